@@ -171,7 +171,9 @@ static const uint8_t first_of[] = {0,   0,   1,   3,   7,   11,  15,  19,  23,  
 /* The first whose limit is not less: at most five steps from the one that its bits tell. */
 static unsigned bucket_of(uint64_t value)
 {
-    unsigned bits = value ? 64 - (unsigned)__builtin_clzll(value) : 0;
+    if (value <= 8) /* each has its own */
+        return (unsigned)value - (value != 0);
+    unsigned bits = 64 - (unsigned)__builtin_clzll(value);
     if (bits >= sizeof first_of)
         return ESTIMATED_BUCKETS;
     unsigned i = first_of[bits];

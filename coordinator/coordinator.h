@@ -47,6 +47,7 @@ int co_fn coordinator_open(env *e, const coordinator_options *o, coordinator **r
 coordinator *coordinator_close(coordinator *c);
 /* At startup, after storage has named its tables: completes the drops that a crash interrupted. */
 void co_fn coordinator_finish_drops(coordinator *c);
+unsigned coordinator_workers(const coordinator *c);
 
 /* ---- the current versions; each call returns a reference ---- */
 schema *coordinator_schema(coordinator *c, env *e);

@@ -223,7 +223,7 @@ coordinator *coordinator_close(coordinator *c)
     free(c->debts);
     streams_free(c->streams);
     builder_free(c->builder);
-    key_lock_free(c->view_locks, e);
+    key_lock_free(c->view_locks);
     build_queue_free(c->build_queue);
     hints_close(c->hints);
     leases_free(c->leases);
@@ -231,14 +231,14 @@ coordinator *coordinator_close(coordinator *c)
     pruner_free(c->pruner);
     free(c->contentions);
     free(c->cas_queues);
-    rmw_free(c->rmw, e);
+    rmw_free(c->rmw);
     free(c->rate_limiter);
     write_rules_free(c->write_rules, e);
     request_stats_free(c->stats, e);
     owed_free(c->owed);
     traffic_free(c->traffic);
     free(c->arbiters);
-    key_lock_free(c->acceptor_locks, e);
+    key_lock_free(c->acceptor_locks);
     commits_free(c->commits);
     paxos_table_free(c->paxos_table);
     uncommitted_free(c->uncommitted);

@@ -128,6 +128,7 @@ typedef struct statement_info {
     const column_spec *columns;
     uint8_t columns_id[16];       /* of a kept statement: hash of their names and types */
     bool is_select, is_batchable; /* INSERT, UPDATE, DELETE */
+    bool reads_row_by_value;      /* its only marker is the whole primary key of the row */
     statement_shape shape;
 } statement_info;
 const statement_info *statement_get_info(const statement *s);

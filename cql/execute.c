@@ -166,8 +166,8 @@ static inline int co_fn check_access(exec *x, const statement *s)
 
 static void count_execution(cql *q, const env *e, bool prepared)
 {
-    executions *of = &q->ran[e->worker % EXECUTION_COUNTERS];
-    atomic_fetch_add_explicit(prepared ? &of->prepared : &of->text, 1, memory_order_relaxed);
+    executions *of = &q->ran[e->worker];
+    tally_add(prepared ? &of->prepared : &of->text, 1);
 }
 
 int co_fn cql_execute(cql *q, request *rq, cql_client *cl, const query *o, cql_result *ret)
@@ -229,21 +229,25 @@ void cql_get_figures(const cql *q, cql_figures *ret)
 {
     *ret = (cql_figures){0};
     prepared_cache_count(q->by_id, &ret->prepared, &ret->evicted);
-    for (unsigned i = 0; i < EXECUTION_COUNTERS; i++) {
-        ret->ran_prepared += atomic_load_explicit(&q->ran[i].prepared, memory_order_relaxed);
-        ret->ran_text += atomic_load_explicit(&q->ran[i].text, memory_order_relaxed);
+    for (const executions *w = q->ran; w < q->ran + coordinator_workers(q->c); w++) {
+        ret->ran_prepared += w->prepared;
+        ret->ran_text += w->text;
+        for (batch_type t = 0; t <= BATCH_COUNTER; t++)
+            estimated_histogram_merge(&ret->batch_partitions[t], &w->batch_partitions[t]);
     }
-    for (batch_type t = 0; t <= BATCH_COUNTER; t++)
-        estimated_histogram_merge(&ret->batch_partitions[t], &q->batch_partitions[t]);
 }
 
 /* ---- batches of the binary protocol ---- */
 
+/* Borrows a prepared statement that is fresh, and takes a reference to any other. */
 static int find_entry(exec *x, const batch_entry *b, statement **ret)
 {
     if (!b->prepared)
         return statement_new(x->q, &x->rq, x->client->keyspace, b->text, ret);
-    return statement_refresh(x->q, &x->rq, statement_ref(b->prepared), ret);
+    if (!statement_is_fresh(x->q, &x->rq, b->prepared))
+        return statement_refresh(x->q, &x->rq, statement_ref(b->prepared), ret);
+    *ret = b->prepared;
+    return 0;
 }
 
 static int bind_entry(exec *x, const batch_entry *b, batch_content *content, statement **ret_held,
@@ -307,6 +311,7 @@ int co_fn cql_batch(cql *q, request *rq, cql_client *cl, const batch *b, cql_res
         rq->work->rows_returned = ret->n_rows;
     shape_note_batch(rq, b->type, held, n);
     for (size_t i = 0; i < n; i++)
-        statement_unref(held[i]);
+        if (held[i] != b->entries[i].prepared)
+            statement_unref(held[i]);
     return r;
 }

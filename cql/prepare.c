@@ -26,6 +26,7 @@ cql *cql_new(coordinator *c, size_t prepared_cache_bytes)
 {
     cql *q = xzalloc_apart(sizeof *q);
     q->c = c;
+    q->ran = xzalloc_apart(coordinator_workers(c) * sizeof *q->ran);
     q->auth = auth_new();
     q->written = written_rows_new();
     q->limits = cql_limits_default;
@@ -42,6 +43,7 @@ cql *cql_free(cql *q)
     prepared_cache_free(q->by_thrift_id);
     auth_free(q->auth);
     written_rows_free(q->written);
+    free(q->ran);
     free(q);
     return NULL;
 }

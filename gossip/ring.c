@@ -158,16 +158,34 @@ ring *ring_ref(ring *r)
     return r;
 }
 
+ring *ring_alias(ring *r)
+{
+    const size_t from = offsetof(ring, partitioner);
+    ring *alias = xzalloc_apart(sizeof *alias);
+    memcpy((char *)alias + from, (const char *)r + from, sizeof *r - from);
+    alias->refs = 1;
+    alias->original = ring_ref(r);
+    return alias;
+}
+
+static void release_content(ring *r)
+{
+    ring_unref(r->other);
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        token_list_unref(r->endpoints[i].list);
+    token_ring_unref(r->placed);
+    arena_done(&r->arena);
+}
+
 ring *ring_unref(ring *r)
 {
-    if (r && atomic_fetch_sub_explicit(&r->refs, 1, memory_order_acq_rel) == 1) {
-        ring_unref(r->other);
-        for (unsigned i = 0; i < r->n_endpoints; i++)
-            token_list_unref(r->endpoints[i].list);
-        token_ring_unref(r->placed);
-        arena_done(&r->arena);
-        free(r);
-    }
+    if (!r || atomic_fetch_sub_explicit(&r->refs, 1, memory_order_acq_rel) != 1)
+        return NULL;
+    if (r->original)
+        ring_unref(r->original);
+    else
+        release_content(r);
+    free(r);
     return NULL;
 }
 

@@ -69,6 +69,7 @@ typedef struct ring_site {
 
 typedef struct ring {
     atomic_int refs;
+    struct ring *original; /* of an alias, a reference; else NULL */
     arena arena;
     partitioner partitioner;
     unsigned local; /* index of this node */
@@ -113,6 +114,8 @@ typedef struct ring_source {
 ring *ring_next(const ring_source *s);
 ring *ring_ref(ring *r);
 ring *ring_unref(ring *r);
+/* The same snapshot with a reference count of its own, for one worker's requests. */
+ring *ring_alias(ring *r);
 /* The same for all who agree on who holds what, now and after the change that runs. */
 uint64_t ring_hash(const ring *r);
 const endpoint *ring_host(const ring *r, const uuid *host); /* NULL: it has none */

@@ -172,6 +172,15 @@ void env_post(env *to, void (*fn)(void *arg), void *arg)
     to->ops->post(to, fn, arg);
 }
 
+env *env_take_idle(env *e)
+{
+    if (e->workers == 1)
+        return NULL;
+    if (e->ops->take_idle)
+        return e->ops->take_idle(e);
+    return e->peers[(e->worker + 1 + env_random(e) % (e->workers - 1)) % e->workers];
+}
+
 typedef struct lookup {
     env *env;
     const char *name;

@@ -99,6 +99,9 @@ void env_post(env *to, void (*fn)(void *arg), void *arg);
 /* Runs fn(arg) on a coroutine of its own on `to`'s thread, also when that is the caller's, and
  * waits until it returned. fn may suspend. */
 void co_fn env_call(env *from, env *to, void (*fn)(void *arg), void *arg);
+/* Another worker that waits for events now, or NULL. It looks at only a few, in turn, and the one
+ * that it returns no longer counts as idle. The simulator returns any other worker. */
+env *env_take_idle(env *e);
 /* Runs fn(arg, i) for each i below n side by side, each on a coroutine of its own on this thread,
  * at most `at_once` at a time, and waits for all. */
 void co_fn env_each(env *e, unsigned n, unsigned at_once, void (*fn)(void *arg, unsigned i),

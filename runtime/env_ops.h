@@ -59,6 +59,7 @@ struct env_ops {
     uint64_t (*random)(env *e);
     uint64_t (*secret)(void); /* NULL: `random` will do */
     void (*post)(env *to, void (*fn)(void *arg), void *arg);
+    env *(*take_idle)(env *e); /* NULL: any other worker will do */
     void (*offload)(env *e, env_pool pool, void (*fn)(void *arg), void *arg);
     void (*give_way)(env *e, bool hurried); /* NULL: nobody waits */
 

@@ -1,7 +1,8 @@
 /* storage.c: what a node may ask of its storage, and most of it is passed on. Writes are in
  * write.c, the start and the end in open.c, figures in figures.c. See storage.h. */
-#include "storage/storage.h"
+#include "base/cache/fifo_cache.h"
 
+#include "base/cache/fifo_cache.h"
 #include "storage/compaction/compaction.h"
 #include "storage/core/failure.h"
 #include "storage/files/files.h"
@@ -62,6 +63,15 @@ int co_fn storage_read(storage *s, request *rq, const read_command *c, read_resu
         tally_add(&counters->tombstones_read, tombstones);
     }
     return r;
+}
+
+void storage_expect_rows(storage *s, const expected_row *rows, unsigned n)
+{
+    uint64_t hashes[EXPECTED_ROWS_MAX];
+    for (unsigned i = 0; i < n; i++)
+        hashes[i] = read_hot_row_hash(rows[i].table, rows[i].key);
+    if (s->hot_rows)
+        fifo_cache_expect(s->hot_rows, hashes, n);
 }
 
 /* ---- the rest, on worker 0 ---- */

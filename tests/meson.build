@@ -1,6 +1,7 @@
 subdir('unit')
 subdir('fuzz')
 subdir('sim')
+subdir('sharing')
 
 # The deployments in examples/ lose nodes and a region.
 test('deployments-long', find_program('/usr/bin/python3'),

@@ -1,11 +1,11 @@
 #include "base/cache/fifo_cache.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 
 #include "base/alloc.h"
 #include "base/buf.h"
-#include "base/hash.h"
 #include "base/must.h"
 #include "base/prefetch.h"
 #include "base/short_mutex.h"
@@ -20,7 +20,7 @@ enum {
 
 /* A slot has the count of bytes written before its record, modulo 2^48, above bits of the hash. */
 typedef struct bucket {
-    uint64_t slots[BUCKET_SLOTS];
+    _Atomic uint64_t slots[BUCKET_SLOTS];
 } bucket;
 
 typedef struct record {
@@ -28,12 +28,13 @@ typedef struct record {
     uint8_t content[];
 } record;
 
+/* The members and slots are written under the lock. fifo_cache_expect reads them without it. */
 typedef struct shard {
     pthread_mutex_t lock;
     bucket *buckets; /* the start of its mapping */
     uint8_t *log;
-    uint64_t written; /* bytes, counting what was skipped at the log's end */
-    size_t at;        /* of the next record */
+    _Atomic uint64_t written; /* bytes, counting what was skipped at the log's end */
+    _Atomic size_t at;        /* of the next record */
 } __attribute__((aligned(64))) shard;
 
 struct fifo_cache {
@@ -93,9 +94,8 @@ typedef struct place {
     uint16_t tag;
 } place;
 
-static place place_of(fifo_cache *c, bytes key)
+static place place_of(fifo_cache *c, uint64_t hash)
 {
-    uint64_t hash = hash_fast(key);
     shard *s = &c->shards[(hash >> 48) * c->n_shards >> 16];
     size_t i = (uint64_t)(uint32_t)(hash >> TAG_BITS) * c->n_buckets >> 32;
     return (place){s, &s->buckets[i], (uint16_t)hash};
@@ -107,56 +107,87 @@ static uint64_t age_of(const shard *s, uint64_t slot)
     return (s->written - (slot >> TAG_BITS)) & UINT64_MAX >> TAG_BITS;
 }
 
-/* The slot with the tag, or else the oldest. A bucket has each tag once. */
-static uint64_t *slot_of(const place *p)
+/* The slot with the tag, or NULL. A bucket has each tag once. */
+static _Atomic uint64_t *slot_with_tag(const place *p)
 {
-    uint64_t *oldest = p->bucket->slots;
-    for (uint64_t *slot = oldest; slot < p->bucket->slots + BUCKET_SLOTS; slot++) {
-        if ((uint16_t)*slot == p->tag)
-            return slot;
+    for (unsigned i = 0; i < BUCKET_SLOTS; i++)
+        if ((uint16_t)p->bucket->slots[i] == p->tag)
+            return &p->bucket->slots[i];
+    return NULL;
+}
+
+static _Atomic uint64_t *oldest_slot(const place *p)
+{
+    _Atomic uint64_t *oldest = p->bucket->slots;
+    for (_Atomic uint64_t *slot = oldest + 1; slot < p->bucket->slots + BUCKET_SLOTS; slot++)
         oldest = age_of(p->shard, *slot) > age_of(p->shard, *oldest) ? slot : oldest;
-    }
     return oldest;
 }
 
-bytes fifo_cache_get(fifo_cache *c, bytes key, arena *a)
+/* The record with the tag, or NULL. Without the lock, it is only some address in the log. */
+static const record *fetch_record(const fifo_cache *c, const place *p)
 {
-    place p = place_of(c, key);
-    shard *s = p.shard;
-    bytes value = BYTES_NULL;
-    prefetch_to_read(p.bucket, sizeof *p.bucket);
-    pthread_mutex_lock(&s->lock);
-    uint64_t slot = *slot_of(&p), age = age_of(s, slot);
-    if ((uint16_t)slot == p.tag && age <= c->log_bytes) {
-        const record *r = (const record *)(s->log + (age > s->at ? c->log_bytes : 0) + s->at - age);
-        prefetch_to_read(r, 4 * CACHE_LINE);
-        if (bytes_eq(bytes_of(r->content, r->key_size), key))
-            value = arena_copy(a, bytes_of(r->content + r->key_size, r->value_size));
+    const _Atomic uint64_t *slot = slot_with_tag(p);
+    uint64_t age = slot ? age_of(p->shard, *slot) : UINT64_MAX, at = p->shard->at;
+    if (age > c->log_bytes)
+        return NULL;
+    const uint8_t *found = p->shard->log + (age > at ? c->log_bytes : 0) + at - age;
+    prefetch_to_read(found, 4 * CACHE_LINE);
+    return (const void *)found;
+}
+
+void fifo_cache_expect(fifo_cache *c, const uint64_t *hashes, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++)
+        __builtin_prefetch(place_of(c, hashes[i]).bucket);
+    for (unsigned i = 0; i < n; i++) {
+        place p = place_of(c, hashes[i]);
+        fetch_record(c, &p);
     }
-    pthread_mutex_unlock(&s->lock);
+}
+
+bytes fifo_cache_get(fifo_cache *c, fifo_key key, arena *a)
+{
+    place p = place_of(c, key.hash);
+    bytes value = BYTES_NULL;
+    __builtin_prefetch(p.bucket);
+    pthread_mutex_lock(&p.shard->lock);
+    const record *r = fetch_record(c, &p);
+    if (r && bytes_eq(bytes_of(r->content, r->key_size), key.bytes))
+        value = arena_copy(a, bytes_of(r->content + r->key_size, r->value_size));
+    pthread_mutex_unlock(&p.shard->lock);
     return value;
 }
 
-void fifo_cache_put(fifo_cache *c, bytes key, bytes value)
+/* Appends a record of `size` bytes to the log. Returns the count of bytes written before it. */
+static uint64_t append_record(const fifo_cache *c, shard *s, size_t size, bytes key, bytes value)
 {
-    place p = place_of(c, key);
-    shard *s = p.shard;
-    size_t n = key.n + value.n, size = sizeof(record) + n + n % 2;
-    pthread_mutex_lock(&s->lock);
-    uint64_t *slot = slot_of(&p);
-    if (n <= FIFO_CACHE_ITEM_MAX && size <= c->log_bytes / ITEMS_MIN) {
-        if (s->at + size > c->log_bytes) {
-            s->written += c->log_bytes - s->at;
-            s->at = 0;
-        }
-        record *r = (record *)(s->log + s->at);
-        *r = (record){(uint16_t)key.n, (uint16_t)value.n};
-        put_bytes(put_bytes(r->content, key), value);
-        *slot = s->written << TAG_BITS | p.tag;
-        s->written += size;
-        s->at += size;
-    } else if ((uint16_t)*slot == p.tag) { /* the value before must not be found */
-        *slot = (s->written - c->log_bytes - 1) << TAG_BITS | p.tag;
+    uint64_t written = s->written, at = s->at;
+    if (at + size > c->log_bytes) {
+        written += c->log_bytes - at;
+        at = 0;
     }
+    record *r = (record *)(s->log + at);
+    *r = (record){(uint16_t)key.n, (uint16_t)value.n};
+    put_bytes(put_bytes(r->content, key), value);
+    atomic_store_explicit(&s->written, written + size, memory_order_relaxed);
+    atomic_store_explicit(&s->at, at + size, memory_order_relaxed);
+    return written;
+}
+
+void fifo_cache_put(fifo_cache *c, fifo_key key, bytes value)
+{
+    place p = place_of(c, key.hash);
+    shard *s = p.shard;
+    size_t n = key.bytes.n + value.n, size = sizeof(record) + n + n % 2;
+    bool fits = n <= FIFO_CACHE_ITEM_MAX && size <= c->log_bytes / ITEMS_MIN;
+    pthread_mutex_lock(&s->lock);
+    _Atomic uint64_t *slot = slot_with_tag(&p);
+    /* If it does not fit, the value before must not be found. */
+    uint64_t position =
+        fits ? append_record(c, s, size, key.bytes, value) : s->written - c->log_bytes - 1;
+    if (slot || fits)
+        atomic_store_explicit(slot ? slot : oldest_slot(&p), position << TAG_BITS | p.tag,
+                              memory_order_relaxed);
     pthread_mutex_unlock(&s->lock);
 }

@@ -18,6 +18,13 @@ typedef struct fifo_cache fifo_cache;
 fifo_cache *fifo_cache_new(uint64_t capacity, unsigned shards);
 fifo_cache *fifo_cache_free(fifo_cache *c); /* NULL is fine; returns NULL */
 
+/* The caller hashes its keys. Of keys with the same hash, the cache keeps only the last. */
+typedef struct fifo_key {
+    bytes bytes;
+    uint64_t hash;
+} fifo_key;
 /* A copy of the value that was put last; null: it is not there. */
-bytes fifo_cache_get(fifo_cache *c, bytes key, arena *a);
-void fifo_cache_put(fifo_cache *c, bytes key, bytes value);
+bytes fifo_cache_get(fifo_cache *c, fifo_key key, arena *a);
+/* Keys with these hashes will be asked for soon: fetches their memory, all at one time. */
+void fifo_cache_expect(fifo_cache *c, const uint64_t *hashes, unsigned n);
+void fifo_cache_put(fifo_cache *c, fifo_key key, bytes value);

@@ -11,9 +11,14 @@ schema *coordinator_schema(coordinator *c, env *e)
     return schema_ref(current_schema(c, e));
 }
 
+unsigned coordinator_workers(const coordinator *c)
+{
+    return c->home->workers;
+}
+
 bool coordinator_has_schema(coordinator *c, env *e, const schema *s)
 {
-    return current_schema(c, e) == s;
+    return s && schema_identity(current_schema(c, e)) == schema_identity(s);
 }
 
 ring *coordinator_ring(coordinator *c, env *e)
@@ -86,12 +91,22 @@ static void delivery_run(void *arg)
     env_post(d->from, delivery_done, d);
 }
 
+/* Worker 0 keeps the originals, which its modules compare by address. */
+static schema *schema_for(unsigned worker, schema *s)
+{
+    return !s ? NULL : worker ? schema_alias(s) : schema_ref(s);
+}
+
+static ring *ring_for(unsigned worker, ring *r)
+{
+    return !r ? NULL : worker ? ring_alias(r) : ring_ref(r);
+}
+
 static void deliver_to_all(coordinator *c, env *from, schema *s, ring *r, publication *of)
 {
     for (unsigned i = 0; i < from->workers; i++) {
         delivery *d = xzalloc(sizeof *d);
-        *d = (delivery){c, from->peers[i], from, s ? schema_ref(s) : NULL, r ? ring_ref(r) : NULL,
-                        of};
+        *d = (delivery){c, from->peers[i], from, schema_for(i, s), ring_for(i, r), of};
         env_post(d->to, delivery_run, d);
     }
 }
@@ -151,8 +166,8 @@ versions *versions_new(env *home, const coordinator_options *o)
     v->newest = schema_system(o->info->partitioner);
     for (unsigned i = 0; i < home->workers; i++) {
         worker_versions *w = &v->workers[i];
-        w->schema = schema_ref(v->newest);
-        w->ring = ring_ref(o->ring);
+        w->schema = schema_for(i, v->newest);
+        w->ring = ring_for(i, o->ring);
         w->proximity.options = o->proximity;
         proximity_set_ring(&w->proximity, w->ring);
     }

@@ -1,7 +1,7 @@
 /* versions.h: the versions of the schema and of the ring that each worker uses.
  *
- * A version is immutable and reference counted. Publishing one gives each worker its own reference,
- * on its own thread, so a request reads both without a lock.
+ * A version is immutable and reference counted. Publishing one gives each worker its own alias, on
+ * its own thread, so a request reads both without a lock and counts references on no shared line.
  *
  * Thread: any worker, with its own env.
  */

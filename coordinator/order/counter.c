@@ -108,7 +108,7 @@ static int co_fn shard_increment(coordinator *c, request *rq, const mutation *m,
         return r;
     const ring *ring = current_ring(c, rq->env);
     /* Not the old clock plus one: a shard's clock must also rise past a deleted shard's. */
-    int64_t clock = rmw_tick(c, CLOCK_OF_COUNTERS, env_now_us(rq->env));
+    int64_t clock = rmw_tick_counter(c, key_lock_hash(&m->table, m->key), env_now_us(rq->env));
     adder x = {ring->endpoints[ring->local].host_id, clock, rq->arena};
     *ret = *m;
     ret->rows = arena_array(rq->arena, row, m->n_rows + 1);

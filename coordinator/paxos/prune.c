@@ -2,6 +2,7 @@
 #include "coordinator/paxos/prune.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
@@ -14,6 +15,7 @@
 
 enum {
     QUEUE_BYTES = 4 << 20,
+    QUEUE_PARTS = 64,
     BATCH_MUTATIONS = 256,
     BUSY_US = 100000, /* between two looks at the queue */
     IDLE_US = 1000000,
@@ -22,24 +24,32 @@ enum {
     HORIZON_AGE_US = 5000000
 };
 
+/* Each worker appends to its own part, unless there are more workers than parts. */
+typedef struct queue_part {
+    pthread_mutex_t lock;
+    buf prunes;
+} __attribute__((aligned(64))) queue_part;
+
 typedef struct pruner {
-    pthread_mutex_t lock; /* guards the queue */
-    buf queue;
+    queue_part queue[QUEUE_PARTS];
     uint64_t activity; /* of system.paxos, at the last checkpoint */
     bool behind;       /* that checkpoint's horizon may precede some writes */
 } pruner;
 
 pruner *pruner_new(void)
 {
-    pruner *p = xzalloc(sizeof *p);
-    pthread_mutex_init(&p->lock, NULL);
+    pruner *p = xzalloc_apart(sizeof *p);
+    for (unsigned i = 0; i < QUEUE_PARTS; i++)
+        pthread_mutex_init(&p->queue[i].lock, NULL);
     return p;
 }
 
 pruner *pruner_free(pruner *p)
 {
-    buf_done(&p->queue);
-    pthread_mutex_destroy(&p->lock);
+    for (unsigned i = 0; i < QUEUE_PARTS; i++) {
+        buf_done(&p->queue[i].prunes);
+        pthread_mutex_destroy(&p->queue[i].lock);
+    }
     free(p);
     return NULL;
 }
@@ -64,21 +74,25 @@ bytes pruner_encode(const coordinator *c, arena *a, const write_request *w)
     return kept;
 }
 
-void pruner_queue(coordinator *c, bytes prunes)
+void pruner_queue(coordinator *c, const env *e, bytes prunes)
 {
-    pruner *p = c->pruner;
+    queue_part *p = &c->pruner->queue[e->worker % QUEUE_PARTS];
     pthread_mutex_lock(&p->lock);
-    if (p->queue.n < QUEUE_BYTES && !SURPRISE("a commit is left for the sweep to prune"))
-        buf_bytes(&p->queue, prunes);
+    if (p->prunes.n < QUEUE_BYTES / MIN(e->workers, QUEUE_PARTS) &&
+        !SURPRISE("a commit is left for the sweep to prune"))
+        buf_bytes(&p->prunes, prunes);
     pthread_mutex_unlock(&p->lock);
 }
 
 static buf take_queue(pruner *p)
 {
-    pthread_mutex_lock(&p->lock);
-    buf all = p->queue;
-    p->queue = (buf){0};
-    pthread_mutex_unlock(&p->lock);
+    buf all = {0};
+    for (queue_part *part = p->queue; part < p->queue + QUEUE_PARTS; part++) {
+        pthread_mutex_lock(&part->lock);
+        buf_bytes(&all, buf_view(&part->prunes));
+        buf_done(&part->prunes);
+        pthread_mutex_unlock(&part->lock);
+    }
     return all;
 }
 

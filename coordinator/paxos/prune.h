@@ -22,4 +22,4 @@ void pruner_start(coordinator *c);
 /* The mutations that prune the commits in a write, encoded in the arena. Empty: there is none. */
 bytes pruner_encode(const coordinator *c, arena *a, const write_request *w);
 /* Copies those to the queue. Does not suspend. */
-void pruner_queue(coordinator *c, bytes prunes);
+void pruner_queue(coordinator *c, const env *e, bytes prunes);

@@ -70,7 +70,7 @@ uuid proposer_new_ballot(proposer *x)
     bool local = x->serial == CL_LOCAL_SERIAL;
     if (x->min_ballot_us > now) /* this must not advance the clock that all partitions share */
         return ballot_make(x->min_ballot_us++, local, env_random(x->rq->env));
-    return ballot_make(rmw_tick(x->c, CLOCK_OF_BALLOTS, now), local, env_random(x->rq->env));
+    return ballot_make(rmw_tick_ballot(x->c, now), local, env_random(x->rq->env));
 }
 
 /* The pause grows with the duration of a round, since distant replicas make competitors slower, and

@@ -78,6 +78,14 @@ static inline bool plan_only_here(const replica_plan *p)
 {
     return p->n == 1 && p->local;
 }
+/* Before plan_make, which it saves: this node is the whole ring, and is enough for any key. */
+static inline bool plan_is_lone_replica(const replica_plan *p)
+{
+    const ring *r = p->ring;
+    const char *dc = r->endpoints->dc;
+    return r->n_endpoints == 1 && r->n_tokens && !r->other && r->endpoints->alive &&
+           replication_in_dc(p->replication, dc) > 0 && plan_need(p->replication, p->cl, dc) == 1;
+}
 /* Reject the consistency levels that do not apply to a read, or to a write without a condition.
  * ERR_INVALID. */
 int plan_check_read(consistency cl, err_info *err);

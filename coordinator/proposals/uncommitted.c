@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/hash.h"
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hooks.h"
@@ -18,7 +19,8 @@ enum {
     ABANDONED_US = 2000000,
     SEARCH_US = 10000000, /* between two searches for abandoned proposals */
     RECENT_US = 60000000,
-    CONCURRENCY = 32
+    CONCURRENCY = 32,
+    SHARDS = 128
 };
 
 /* A partition with an uncommitted proposal. */
@@ -35,15 +37,31 @@ typedef struct open_partition {
     list waiters;
 } open_partition;
 
-struct uncommitted {
+/* The partitions with the same hash of their keys. */
+typedef struct shard {
     _Atomic size_t n; /* usually 0; then reads do not take the lock */
     pthread_mutex_t lock;
     map partitions;
+} __attribute__((aligned(64))) shard;
+
+struct uncommitted {
+    atomic_bool used; /* a proposal has been accepted since the start */
+    shard shards[SHARDS];
 };
 
-bool uncommitted_exist(const coordinator *c)
+bool uncommitted_may_exist(const coordinator *c)
 {
-    return atomic_load(&c->uncommitted->n) != 0;
+    return atomic_load(&c->uncommitted->used);
+}
+
+static shard *shard_of(const coordinator *c, bytes key)
+{
+    return &c->uncommitted->shards[hash_fast(key) % SHARDS];
+}
+
+static bool may_be_open(const coordinator *c, bytes key)
+{
+    return uncommitted_may_exist(c) && (!key.p || atomic_load(&shard_of(c, key)->n));
 }
 
 /* ---- waiters ---- the lock is held */
@@ -77,7 +95,7 @@ static bytes name_of(const uuid *table, bytes key, arena *a)
     return arena_join(a, uuid_bytes(table), key);
 }
 
-static open_partition *partition_new(uncommitted *u, bytes name)
+static open_partition *partition_new(shard *u, bytes name)
 {
     open_partition *p = xzalloc(sizeof *p + name.n);
     memcpy(p + 1, name.p, name.n);
@@ -95,7 +113,7 @@ static bool is_open(const open_partition *p)
 }
 
 /* Wakes the waiters, and frees the partition if nothing is open or being completed. */
-static void partition_changed(uncommitted *u, open_partition *p)
+static void partition_changed(shard *u, open_partition *p)
 {
     wake_all(p);
     if (is_open(p) || p->finishing)
@@ -111,8 +129,10 @@ static void partition_changed(uncommitted *u, open_partition *p)
 
 uuid uncommitted_add(coordinator *c, request *rq, const open_proposal *o)
 {
-    uncommitted *u = c->uncommitted;
+    shard *u = shard_of(c, o->key);
     bytes name = name_of(&o->table, o->key, rq->arena);
+    if (!uncommitted_may_exist(c))
+        atomic_store(&c->uncommitted->used, true);
     pthread_mutex_lock(&u->lock);
     open_partition *p = map_get(&u->partitions, name);
     if (!p)
@@ -132,7 +152,7 @@ uuid uncommitted_add(coordinator *c, request *rq, const open_proposal *o)
 
 void uncommitted_withdraw(coordinator *c, request *rq, const open_proposal *o, uuid before)
 {
-    uncommitted *u = c->uncommitted;
+    shard *u = shard_of(c, o->key);
     bytes name = name_of(&o->table, o->key, rq->arena);
     pthread_mutex_lock(&u->lock);
     open_partition *p = map_get(&u->partitions, name);
@@ -145,7 +165,7 @@ void uncommitted_withdraw(coordinator *c, request *rq, const open_proposal *o, u
 
 void uncommitted_end(coordinator *c, request *rq, const open_proposal *o)
 {
-    uncommitted *u = c->uncommitted;
+    shard *u = shard_of(c, o->key);
     bytes name = name_of(&o->table, o->key, rq->arena);
     pthread_mutex_lock(&u->lock);
     open_partition *p = map_get(&u->partitions, name);
@@ -157,24 +177,37 @@ void uncommitted_end(coordinator *c, request *rq, const open_proposal *o)
     pthread_mutex_unlock(&u->lock);
 }
 
+/* Calls fn for each partition, with the lock of its shard. */
+static void visit_all(uncommitted *all, void (*fn)(void *arg, const open_partition *p), void *arg)
+{
+    const map_slot *s;
+    for (shard *u = all->shards; u < all->shards + SHARDS; u++) {
+        if (!atomic_load(&u->n))
+            continue;
+        pthread_mutex_lock(&u->lock);
+        for (size_t i = 0; (s = map_next(&u->partitions, &i));)
+            fn(arg, s->value);
+        pthread_mutex_unlock(&u->lock);
+    }
+}
+
+static void keep_oldest(void *arg, const open_partition *p)
+{
+    int64_t *oldest_us = arg;
+    *oldest_us = p->first_us < *oldest_us ? p->first_us : *oldest_us;
+}
+
 int64_t uncommitted_oldest_us(coordinator *c)
 {
-    uncommitted *u = c->uncommitted;
     int64_t oldest_us = INT64_MAX;
-    const map_slot *s;
-    pthread_mutex_lock(&u->lock);
-    for (size_t i = 0; (s = map_next(&u->partitions, &i));) {
-        const open_partition *p = s->value;
-        oldest_us = p->first_us < oldest_us ? p->first_us : oldest_us;
-    }
-    pthread_mutex_unlock(&u->lock);
+    visit_all(c->uncommitted, keep_oldest, &oldest_us);
     return oldest_us;
 }
 
 /* ---- waiting ---- */
 
 /* Queues the waiter if the proposal is still open, and returns whether it is. */
-static bool enqueue_if_open(uncommitted *u, bytes name, uuid ballot, waiter *w)
+static bool enqueue_if_open(shard *u, bytes name, uuid ballot, waiter *w)
 {
     pthread_mutex_lock(&u->lock);
     open_partition *p = map_get(&u->partitions, name);
@@ -186,7 +219,7 @@ static bool enqueue_if_open(uncommitted *u, bytes name, uuid ballot, waiter *w)
 }
 
 /* Returns false if the waiter was already dequeued; its wake-up is then on the way. */
-static bool dequeue_waiter(uncommitted *u, waiter *w)
+static bool dequeue_waiter(shard *u, waiter *w)
 {
     pthread_mutex_lock(&u->lock);
     bool was_queued = !list_empty(&w->link);
@@ -204,7 +237,7 @@ typedef struct pending {
 } pending;
 
 /* ERR_TIMEOUT: it is still open. */
-static int co_fn await_end(uncommitted *u, env *e, const pending *x, int64_t until)
+static int co_fn await_end(shard *u, env *e, const pending *x, int64_t until)
 {
     waiter w = {.env = e};
     list_init(&w.link);
@@ -232,7 +265,9 @@ typedef struct pending_list {
 /* The lock is held. */
 static void list_add(pending_list *x, const open_partition *p)
 {
+    x->p = arena_grow(x->rq->arena, x->p, x->n, sizeof *x->p);
     pending *to = &x->p[x->n++];
+    *to = (pending){0};
     to->name = arena_copy(x->rq->arena, p->name);
     to->since_us = p->since_us;
     to->proposal.ballot = p->accepted;
@@ -243,8 +278,8 @@ static void list_add(pending_list *x, const open_partition *p)
 
 static pending_list list_key(coordinator *c, request *rq, const uuid *table, bytes key)
 {
-    uncommitted *u = c->uncommitted;
-    pending_list x = {.c = c, .rq = rq, .p = arena_new(rq->arena, pending)};
+    shard *u = shard_of(c, key);
+    pending_list x = {.c = c, .rq = rq};
     bytes name = name_of(table, key, rq->arena);
     pthread_mutex_lock(&u->lock);
     const open_partition *p = map_get(&u->partitions, name);
@@ -254,32 +289,36 @@ static pending_list list_key(coordinator *c, request *rq, const uuid *table, byt
     return x;
 }
 
+typedef struct search {
+    pending_list found;
+    const uuid *table;
+    int64_t min_age_us, max_stall_us;
+} search;
+
+static void list_if_sought(void *arg, const open_partition *p)
+{
+    search *s = arg;
+    int64_t now = env_mono_us(s->found.rq->env);
+    bool matches = !s->table || !memcmp(p->name.p, s->table->b, sizeof s->table->b);
+    if (matches && is_open(p) && now - p->since_us >= s->min_age_us &&
+        now - p->progress_us <= s->max_stall_us)
+        list_add(&s->found, p);
+}
+
 /* Lists the open proposals of a table (NULL: of all tables) that are old enough, and whose
  * partition has not been stalled for longer than max_stall_us. */
 static pending_list list_many(coordinator *c, request *rq, const uuid *table, int64_t min_age_us,
                               int64_t max_stall_us)
 {
-    uncommitted *u = c->uncommitted;
-    pending_list x = {.c = c, .rq = rq};
-    int64_t now = env_mono_us(rq->env);
-    const map_slot *s;
-    pthread_mutex_lock(&u->lock);
-    x.p = arena_array(rq->arena, pending, u->partitions.n);
-    for (size_t i = 0; (s = map_next(&u->partitions, &i));) {
-        const open_partition *p = s->value;
-        bool matches = !table || !memcmp(p->name.p, table->b, sizeof table->b);
-        if (matches && is_open(p) && now - p->since_us >= min_age_us &&
-            now - p->progress_us <= max_stall_us)
-            list_add(&x, p);
-    }
-    pthread_mutex_unlock(&u->lock);
-    return x;
+    search s = {{.c = c, .rq = rq}, table, min_age_us, max_stall_us};
+    visit_all(c->uncommitted, list_if_sought, &s);
+    return s.found;
 }
 
 /* ---- completing rounds ---- */
 
 /* Only one coroutine completes a partition's round. The others wait for the outcome. */
-static bool claim(uncommitted *u, bytes name)
+static bool claim(shard *u, bytes name)
 {
     pthread_mutex_lock(&u->lock);
     open_partition *p = map_get(&u->partitions, name);
@@ -290,7 +329,7 @@ static bool claim(uncommitted *u, bytes name)
     return mine;
 }
 
-static void release_claim(uncommitted *u, bytes name)
+static void release_claim(shard *u, bytes name)
 {
     pthread_mutex_lock(&u->lock);
     open_partition *p = map_get(&u->partitions, name);
@@ -306,14 +345,14 @@ static void co_fn finish(const pending_list *x, const pending *p)
     request rq = *x->rq;
     rq.err = &ignored;
     rq.deadline = x->deadline;
-    if (!claim(x->c->uncommitted, p->name))
+    if (!claim(shard_of(x->c, p->proposal.key), p->name))
         return;
     arena scratch; /* the proposal may be large, and this may be repeated */
     arena_init(&scratch, 4096);
     rq.arena = &scratch;
     x->c->hooks->finish_proposal(x->c, &rq, &p->proposal);
     arena_done(&scratch);
-    release_claim(x->c->uncommitted, p->name);
+    release_claim(shard_of(x->c, p->proposal.key), p->name);
 }
 
 static void co_fn resolve_one(void *arg, unsigned i)
@@ -323,12 +362,13 @@ static void co_fn resolve_one(void *arg, unsigned i)
     env *e = x->rq->env;
     int64_t next = p->since_us + COMMIT_WAIT_US;
     if (p->optional) {
-        await_end(x->c->uncommitted, e, p, next);
+        await_end(shard_of(x->c, p->proposal.key), e, p, next);
         return;
     }
     if (SURPRISE("a replica completes a proposal without waiting for its commit"))
         next = p->since_us;
-    while (await_end(x->c->uncommitted, e, p, next < x->deadline ? next : x->deadline) < 0) {
+    while (await_end(shard_of(x->c, p->proposal.key), e, p,
+                     next < x->deadline ? next : x->deadline) < 0) {
         if (env_mono_us(e) >= x->deadline || messaging_is_stopped(x->c->messaging, e)) {
             REACHED("an open proposal cannot be completed in time");
             x->timed_out++;
@@ -374,7 +414,7 @@ static void mark_optional(pending_list *x, consistency cl)
 int co_fn uncommitted_resolve(coordinator *c, request *rq, const uuid *table, bytes key,
                               consistency cl)
 {
-    if (!uncommitted_exist(c))
+    if (!may_be_open(c, key))
         return 0;
     pending_list x =
         key.p ? list_key(c, rq, table, key) : list_many(c, rq, table, INT64_MIN, INT64_MAX);
@@ -385,19 +425,17 @@ int co_fn uncommitted_resolve(coordinator *c, request *rq, const uuid *table, by
 
 int co_fn uncommitted_resolve_recent(coordinator *c, request *rq, const uuid *table)
 {
-    if (!uncommitted_exist(c))
-        return 0;
     pending_list x = list_many(c, rq, table, INT64_MIN, RECENT_US);
     return resolve_listed(&x);
 }
 
 void co_fn uncommitted_await(coordinator *c, request *rq, const uuid *table, bytes key)
 {
-    if (!uncommitted_exist(c))
+    if (!may_be_open(c, key))
         return;
     pending_list x = list_key(c, rq, table, key);
     if (x.n)
-        await_end(c->uncommitted, rq->env, x.p, x.p->since_us + COMMIT_WAIT_US);
+        await_end(shard_of(c, key), rq->env, x.p, x.p->since_us + COMMIT_WAIT_US);
 }
 
 /* ---- life cycle ---- */
@@ -420,18 +458,21 @@ void uncommitted_start(coordinator *c)
 
 uncommitted *uncommitted_new(void)
 {
-    uncommitted *u = xzalloc(sizeof *u);
-    pthread_mutex_init(&u->lock, NULL);
-    return u;
+    uncommitted *all = xzalloc_apart(sizeof *all);
+    for (unsigned i = 0; i < SHARDS; i++)
+        pthread_mutex_init(&all->shards[i].lock, NULL);
+    return all;
 }
 
-uncommitted *uncommitted_free(uncommitted *u)
+uncommitted *uncommitted_free(uncommitted *all)
 {
     const map_slot *s;
-    for (size_t i = 0; (s = map_next(&u->partitions, &i));)
-        free(s->value);
-    map_done(&u->partitions);
-    pthread_mutex_destroy(&u->lock);
-    free(u);
+    for (shard *u = all->shards; u < all->shards + SHARDS; u++) {
+        for (size_t i = 0; (s = map_next(&u->partitions, &i));)
+            free(s->value);
+        map_done(&u->partitions);
+        pthread_mutex_destroy(&u->lock);
+    }
+    free(all);
     return NULL;
 }

@@ -19,7 +19,8 @@ typedef struct open_proposal {
 
 uncommitted *uncommitted_new(void);
 uncommitted *uncommitted_free(uncommitted *u); /* returns NULL */
-bool uncommitted_exist(const coordinator *c);
+/* False until this node first accepts a proposal. */
+bool uncommitted_may_exist(const coordinator *c);
 
 /* Call it before the acceptor reads its state. Returns the ballot that was open before. */
 uuid uncommitted_add(coordinator *c, request *rq, const open_proposal *p);

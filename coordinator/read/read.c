@@ -69,6 +69,8 @@ __attribute__((always_inline)) static inline int co_fn read_replicas(coordinator
     int code = plan_set_keyspace(&x.plan, current_keyspace(c, rq, q->keyspace), rq->err);
     if (code < 0)
         return code;
+    if (plan_is_lone_replica(&x.plan))
+        return read_only_here(c, rq, q, ret);
     bool everything_here = r->n_endpoints == 1 || x.plan.replication->strategy == STRATEGY_LOCAL;
     if (!everything_here && !cmd->key.p)
         return read_of_others(c, rq, q, NULL, ret);

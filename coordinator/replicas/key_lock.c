@@ -1,45 +1,53 @@
 #include "coordinator/replicas/key_lock.h"
 
-#include <stdatomic.h>
+#include <pthread.h>
 #include <stdlib.h>
 
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/must.h"
 
 #define STRIPES 256 /* per worker */
 
 struct key_stripe {
-    co_mutex mutex; /* touched on the owner's thread only */
-    env *owner;
-    key_lock *of;
+    pthread_mutex_t mutex; /* for the other members; never held across a suspension */
+    list waiters;
+    bool held;
     bool contended; /* its holder waited */
-};
+} __attribute__((aligned(64)));
 
 struct key_lock {
-    unsigned workers;
-    atomic_uint giving;  /* on their way to another worker */
-    key_stripe *stripes; /* STRIPES of each worker */
+    size_t n_stripes;
+    key_stripe *stripes;
 };
+
+/* On the stack of a coroutine that waits for a stripe. */
+typedef struct stripe_waiter {
+    list link;
+    env *env;
+    bool granted; /* under the stripe's mutex: it holds the stripe, and a wake-up is on its way */
+    bool woken;   /* on its own worker */
+    co_event wake;
+} stripe_waiter;
 
 key_lock *key_lock_new(env *e)
 {
     key_lock *k = xzalloc(sizeof *k);
-    k->workers = e->workers;
-    k->stripes = xzalloc((size_t)k->workers * STRIPES * sizeof *k->stripes);
-    for (unsigned i = 0; i < k->workers * STRIPES; i++) {
-        co_mutex_init(&k->stripes[i].mutex);
-        k->stripes[i].owner = e->peers[i / STRIPES];
-        k->stripes[i].of = k;
+    k->n_stripes = (size_t)e->workers * STRIPES;
+    k->stripes = xzalloc_apart(k->n_stripes * sizeof *k->stripes);
+    for (size_t i = 0; i < k->n_stripes; i++) {
+        pthread_mutex_init(&k->stripes[i].mutex, NULL);
+        list_init(&k->stripes[i].waiters);
     }
     return k;
 }
 
-key_lock *co_fn key_lock_free(key_lock *k, env *e)
+key_lock *key_lock_free(key_lock *k)
 {
     if (!k)
         return NULL;
-    while (atomic_load(&k->giving))
-        env_yield(e);
+    for (size_t i = 0; i < k->n_stripes; i++)
+        pthread_mutex_destroy(&k->stripes[i].mutex);
     free(k->stripes);
     free(k);
     return NULL;
@@ -53,22 +61,7 @@ uint64_t key_lock_hash(const uuid *table, bytes key)
 
 static uint64_t place_of(const key_lock *k, uint64_t hash)
 {
-    return hash % ((uint64_t)k->workers * STRIPES);
-}
-
-typedef struct lock_request {
-    key_stripe *stripe;
-    int64_t deadline;
-    int result;
-} lock_request;
-
-static void co_fn take_there(void *arg)
-{
-    lock_request *t = arg;
-    bool contended = t->stripe->mutex.held;
-    t->result = co_lock_until(t->stripe->owner, &t->stripe->mutex, t->deadline);
-    if (t->result == 0)
-        t->stripe->contended = contended;
+    return hash % k->n_stripes;
 }
 
 bool key_lock_was_contended(const key_stripe *held)
@@ -76,33 +69,67 @@ bool key_lock_was_contended(const key_stripe *held)
     return held->contended;
 }
 
-int co_fn key_lock_take(key_lock *k, env *e, uint64_t hash, int64_t deadline, key_stripe **ret)
+/* Returns false if it had to join the queue. */
+static bool take_or_queue(key_stripe *s, stripe_waiter *w)
 {
-    lock_request t = {&k->stripes[place_of(k, hash)], deadline, 0};
-    if (t.stripe->owner == e)
-        take_there(&t);
-    else
-        env_call(e, t.stripe->owner, take_there, &t);
-    if (t.result == 0)
-        *ret = t.stripe;
-    return t.result;
+    pthread_mutex_lock(&s->mutex);
+    bool is_free = !s->held;
+    if (is_free) {
+        s->held = true;
+        s->contended = false;
+    } else {
+        list_push(&s->waiters, &w->link);
+    }
+    pthread_mutex_unlock(&s->mutex);
+    return is_free;
 }
 
-static void give_there(void *arg)
+/* Returns false if the stripe was granted first. */
+static bool leave_queue(key_stripe *s, stripe_waiter *w)
 {
-    key_stripe *s = arg;
-    co_unlock(s->owner, &s->mutex);
-    atomic_fetch_sub(&s->of->giving, 1); /* from here on it may be gone */
+    pthread_mutex_lock(&s->mutex);
+    bool leaves = !w->granted;
+    if (leaves)
+        list_remove(&w->link);
+    pthread_mutex_unlock(&s->mutex);
+    return leaves;
+}
+
+int co_fn key_lock_take(key_lock *k, env *e, uint64_t hash, int64_t deadline, key_stripe **ret)
+{
+    key_stripe *s = &k->stripes[place_of(k, hash)];
+    stripe_waiter w = {.env = e};
+    co_event_init(&w.wake);
+    if (!take_or_queue(s, &w) && co_wait(e, &w.wake, deadline) < 0) {
+        if (leave_queue(s, &w))
+            return ERR_TIMEOUT;
+        while (!w.woken)
+            co_wait(e, &w.wake, NO_DEADLINE);
+    }
+    *ret = s;
+    return 0;
+}
+
+static void wake(void *arg)
+{
+    stripe_waiter *w = arg;
+    w->woken = true;
+    co_signal(w->env, &w->wake);
 }
 
 void key_lock_give(env *e, key_stripe *s)
 {
-    if (s->owner == e) {
-        co_unlock(e, &s->mutex);
-        return;
-    }
-    atomic_fetch_add(&s->of->giving, 1);
-    env_post(s->owner, give_there, s);
+    pthread_mutex_lock(&s->mutex);
+    list *first = list_pop(&s->waiters);
+    stripe_waiter *next = first ? container_of(first, stripe_waiter, link) : NULL;
+    s->held = s->contended = next != NULL;
+    if (next)
+        next->granted = true;
+    pthread_mutex_unlock(&s->mutex);
+    if (next && next->env == e)
+        wake(next);
+    else if (next)
+        env_post(next->env, wake, next);
 }
 
 static int by_number(const void *a, const void *b)

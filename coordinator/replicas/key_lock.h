@@ -1,7 +1,7 @@
 /* key_lock.h: a lock for each partition, across all workers.
  *
- * A key's hash selects a stripe, which is a co_mutex on one worker. A request queues on that worker
- * and returns to its own with the lock. Keys that share a stripe wait for each other.
+ * A key's hash selects a stripe. A free stripe is taken without a message to another worker. A held
+ * one goes to its first waiter, on any worker. Keys that share a stripe wait for each other.
  *
  * A request that holds a stripe must not take another. key_lock_take_all takes several in a fixed
  * order.
@@ -18,8 +18,8 @@ typedef struct key_lock key_lock;
 typedef struct key_stripe key_stripe;
 
 key_lock *key_lock_new(env *e); /* any worker's env; serves all its peers */
-/* No stripe may be held or wanted. Waits for releases that are in flight. */
-key_lock *co_fn key_lock_free(key_lock *k, env *e);
+/* No stripe may be held or wanted. NULL is fine. Returns NULL. */
+key_lock *key_lock_free(key_lock *k);
 uint64_t key_lock_hash(const uuid *table, bytes key);
 /* Waits in arrival order, until the deadline. */
 int co_fn key_lock_take(key_lock *k, env *e, uint64_t hash, int64_t deadline, key_stripe **ret);

@@ -120,7 +120,7 @@ int co_fn replica_write(coordinator *c, request *rq, const mutation *const *ms, 
                       : apply_by_table(c, rq, all, n_all);
     if (r == ERR_INVALID)
         return write_without_dropped_logs(c, rq, ms, n);
-    if (r == 0 && uncommitted_exist(c))
+    if (r == 0 && uncommitted_may_exist(c))
         commits_note(c, rq, ms, n);
     return r == 0 && w->has_indexes && w->schemas_seen != schemas ? replica_write(c, rq, ms, n) : r;
 }

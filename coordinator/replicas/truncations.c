@@ -17,6 +17,7 @@ typedef struct truncations {
     pthread_mutex_t lock;
     vec(truncated_table) tables;
     _Atomic int64_t latest_us; /* begun_us of any table; writes read it without the lock */
+    _Atomic uint64_t listed;   /* the table_bit of each of `tables`, likewise */
 } truncations;
 
 truncations *truncations_new(void)
@@ -49,8 +50,16 @@ static truncated_table never_truncated(const coordinator *c, const uuid *table)
     return (truncated_table){*table, .since_us = c->info->started_us};
 }
 
+static uint64_t table_bit(const uuid *table)
+{
+    return UINT64_C(1) << table->b[3] % 64; /* this byte varies in IDs of either version */
+}
+
+/* Every Paxos vote asks, so most tables are answered without the lock. */
 static truncated_table copy_state(coordinator *c, const uuid *table)
 {
+    if (!(atomic_load(&c->truncations->listed) & table_bit(table)))
+        return never_truncated(c, table);
     pthread_mutex_lock(&c->truncations->lock);
     const truncated_table *t = truncation_of(c, table);
     truncated_table copy = t ? *t : never_truncated(c, table);
@@ -78,6 +87,7 @@ int64_t truncations_next(coordinator *c, env *e, const uuid *table)
 /* The lock is held. */
 static truncated_table *find_or_add(coordinator *c, const uuid *table)
 {
+    atomic_fetch_or(&c->truncations->listed, table_bit(table));
     if (!truncation_of(c, table))
         vec_push(&c->truncations->tables, never_truncated(c, table));
     return truncation_of(c, table);

@@ -214,7 +214,7 @@ static void hint_or_complete(gather *g)
     const decided_write *d = g->settled_arg;
     hints_add_missed(g);
     if (d && g->answered == g->n && ring_is_steady_since(g->c, g->env, g->ring))
-        d->completed(g->c, d->note);
+        d->completed(g->c, g->env, d->note);
 }
 
 /* The gather outlives the request, so it needs its own copy. */
@@ -258,7 +258,7 @@ static int co_fn write_only_here(const outgoing *x)
     const write_request *w = x->w;
     int r = replica_apply(x->c, x->rq, w->mutations, w->n);
     if (x->decided && x->decided->completed && r == 0)
-        x->decided->completed(x->c, x->decided->note);
+        x->decided->completed(x->c, x->rq->env, x->decided->note);
     if (r != ERR_WRITE_FAILURE)
         return r;
     x->rq->err->write_type = write_kind_name(w->kind);

@@ -17,7 +17,7 @@ typedef struct decided_write {
     bool in_background; /* do not wait for the replicas */
     /* Optional. It gets a copy of `note` once all replicas have the write, unless the ring is
      * changing. Must not suspend. */
-    void (*completed)(coordinator *c, bytes note);
+    void (*completed)(coordinator *c, const env *e, bytes note);
     bytes note;
 } decided_write;
 

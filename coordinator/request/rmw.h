@@ -8,13 +8,14 @@
 #include "coordinator/replicas/key_lock.h"
 
 struct rmw *rmw_new(env *home);
-struct rmw *co_fn rmw_free(struct rmw *x, env *home); /* returns NULL */
+struct rmw *rmw_free(struct rmw *x); /* returns NULL */
 
 key_lock *rmw_locks(const coordinator *c);
 /* Of the home partitions of transactions that are being recovered. A request may take one while it
  * holds those above. */
 key_lock *rmw_recovery_locks(const coordinator *c);
 
-typedef enum rmw_clock { CLOCK_OF_COUNTERS, CLOCK_OF_BALLOTS, RMW_CLOCKS } rmw_clock;
-/* now_us, or the first later time that this clock has not returned yet. */
-int64_t rmw_tick(coordinator *c, rmw_clock which, int64_t now_us);
+/* Both return now_us, or the first later time that their clock has not returned yet. Ballots have
+ * one clock. Counters have many, and a partition always uses the same, by its key_lock_hash. */
+int64_t rmw_tick_ballot(coordinator *c, int64_t now_us);
+int64_t rmw_tick_counter(coordinator *c, uint64_t hash, int64_t now_us);

@@ -350,7 +350,7 @@ int co_fn batch_run(exec *x, const bound_batch *b, cql_result *ret)
     int r = gather_entries(&g, x, b->entries, b->n);
     if (r < 0 || (r = check_gathered(&g, x, b->type)) < 0)
         return r;
-    estimated_histogram_add_shared(&x->q->batch_partitions[b->type], g.n);
+    estimated_histogram_add(&x->q->ran[x->rq.env->worker].batch_partitions[b->type], g.n);
     return write_gathered(&g, x, write_kind_of(&g, b->type));
 }
 

@@ -1,6 +1,7 @@
 /* SELECT, executed: reads partition after partition or along the ring, page by page, filters,
  * projects or aggregates, and says where to go on. */
 #include "cql/select/ann.h"
+#include "cql/select/select_row.h"
 #include "cql/select/selection.h"
 #include "cql/statement/transact.h"
 #include "cql/system/virtual.h"
@@ -203,18 +204,14 @@ static bool reads_on(const selection *s)
     return !s->at.finished && !s->at.stopped && !cursor_is_full(&s->at);
 }
 
-/* The columns of a statement that selects a few of many; otherwise NULL. The cells of a dropped
- * column keep no row alive, so storage must not choose one of them to do that. */
-static const column_filter *few_columns(const selection *s)
+const column_filter *select_few_columns(const select_plan *p, arena *a)
 {
-    const select_plan *p = s->p;
-    if (p->table->n_regular < 2 * p->cells.n + MANY_COLUMNS || !p->plain || counts_itself(s) ||
-        s->cmd.index.value.p)
+    if (p->table->n_regular < 2 * p->cells.n + MANY_COLUMNS || !p->plain)
         return NULL;
-    column_id *ids = arena_array(s->x->rq.arena, column_id, p->cells.n + 1);
+    column_id *ids = arena_array(a, column_id, p->cells.n + 1);
     for (unsigned i = 0; i < p->cells.n; i++)
         ids[i] = p->cells.at[i].column->id;
-    column_filter *f = arena_new(s->x->rq.arena, column_filter);
+    column_filter *f = arena_new(a, column_filter);
     *f = (column_filter){p->cells.n, ids};
     return f;
 }
@@ -223,7 +220,9 @@ static const column_filter *few_columns(const selection *s)
 static int co_fn select_pages(selection *s)
 {
     int r = 0;
-    s->cmd.columns = few_columns(s);
+    /* The cells of a dropped column keep no row alive, so storage must not choose one for that. */
+    if (!counts_itself(s) && !s->cmd.index.value.p)
+        s->cmd.columns = select_few_columns(s->p, s->x->rq.arena);
     while (r == 0 && reads_on(s)) {
         r = s->scratch ? select_scratch_page(s) : select_page(s, s->x->rq.arena);
         if (r == 0 && reads_on(s)) {
@@ -383,18 +382,9 @@ static int co_fn select_at(exec *x, const select_plan *p, consistency cl, cql_re
     return r;
 }
 
-int co_fn execute_select(exec *x, const select_plan *p, cql_result *ret)
+/* The general path: any number of partitions, rows and pages. */
+static int co_fn select_rows(exec *x, const select_plan *p, cql_result *ret)
 {
-    must(p && p->table);
-    if (x->query->cl == CL_ANY)
-        return err_set(x->rq.err, ERR_INVALID, "ANY ConsistencyLevel is only supported for writes");
-    if (transaction_orders_read(p->table, x->query->cl) && !x->transaction && !p->ann_index) {
-        consistency of_scans = transaction_read_level(x->query->cl, false);
-        if (p->where.key_complete)
-            return select_by_key(x, p, ret);
-        if (of_scans != x->query->cl)
-            return select_at(x, p, of_scans, ret);
-    }
     selection s = {.x = x, .p = p, .scratch = p->aggregate || p->grouped || p->where.n_filters};
     int r = selection_begin(&s);
     if (r == 0 && p->ann_index)
@@ -420,4 +410,19 @@ int co_fn execute_select(exec *x, const select_plan *p, cql_result *ret)
     if (s.tombstones.most && s.cmd.from_client)
         warn_of_tombstones(x, s.tombstones.live_rows, s.tombstones.most);
     return p->json ? rows_to_json(x, p, ret) : 0;
+}
+
+int co_fn execute_select(exec *x, const select_plan *p, cql_result *ret)
+{
+    must(p && p->table);
+    if (x->query->cl == CL_ANY)
+        return err_set(x->rq.err, ERR_INVALID, "ANY ConsistencyLevel is only supported for writes");
+    if (transaction_orders_read(p->table, x->query->cl) && !x->transaction && !p->ann_index) {
+        consistency of_scans = transaction_read_level(x->query->cl, false);
+        if (p->where.key_complete)
+            return select_by_key(x, p, ret);
+        if (of_scans != x->query->cl)
+            return select_at(x, p, of_scans, ret);
+    }
+    return select_row_applies(x, p) ? select_row(x, p, ret) : select_rows(x, p, ret);
 }

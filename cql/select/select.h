@@ -47,4 +47,8 @@ struct select_plan {
     bool has_thresholds;          /* the tombstone thresholds apply to a client's read */
     const column_filter *queried; /* selected or restricted; NULL: all (tombstone_rules) */
     cell_targets keys, clusterings, cells, statics;
+    const read_command *row_command; /* of a read of one row (select_row.h); else NULL */
 };
+
+/* The columns of a statement that selects a few of many; otherwise NULL. */
+const column_filter *select_few_columns(const select_plan *p, arena *a);

@@ -1,6 +1,7 @@
 /* SELECT, analysed. */
 #include "cql/select/ann.h"
 #include "cql/select/select.h"
+#include "cql/select/select_row.h"
 
 /* ---- result columns ---- */
 
@@ -448,10 +449,12 @@ static int compile_selection(compiler *c, const ast_select *ast, statement *s)
         *json = (column_spec){p->table->keyspace, p->table->name, "[json]", type_native(TYPE_TEXT)};
         p->json = json;
     }
+    p->row_command = select_row_plan(p, c->rq.arena);
     s->select = p;
     s->info.n_columns = p->json ? 1 : p->n_columns;
     s->info.columns = p->json ? p->json : p->specs;
     s->info.n_key = restrictions_key_markers(&p->where, c->rq.arena, &s->info.key_indexes);
+    s->info.reads_row_by_value = p->row_command && !p->table->n_clustering && s->info.n_key == 1;
     return 0;
 }
 

@@ -61,6 +61,8 @@ int co_fn selection_expect(selection *s, size_t rows);
 /* Takes the rows of a partition that was read, until it has enough (ret_more: others follow).
  * unfinished: the next read may find more of it. */
 int selection_take(selection *s, const partition *part, bool unfinished, arena *a, bool *ret_more);
+/* The values of a plain plan without static columns, for the partition's first row. */
+int co_fn selection_project(exec *x, const select_plan *p, const partition *part, bytes *out);
 bool selection_any_live_row(const partition *part, int64_t now_s);
 /* After the last row: what the open group, or all rows together, make. */
 int selection_end(selection *s);

@@ -75,9 +75,8 @@ static void project_cells(const row_values *v, const row *r, const cell_targets 
     }
 }
 
-static void project_row(selection *s, const row_values *v, bytes *out)
+static void project_row(const select_plan *p, const row_values *v, bytes *out)
 {
-    const select_plan *p = s->p;
     for (unsigned i = 0; i < p->keys.n; i++) {
         const cell_target *t = &p->keys.at[i];
         out[t->out] = v->key_parts[t->column->position];
@@ -129,7 +128,7 @@ static int selection_feed(selection *s, unsigned i, const row_values *v, bool fi
     return r;
 }
 
-static int co_fn select_row(selection *s, const row_values *v)
+static int co_fn add_row(selection *s, const row_values *v)
 {
     const select_plan *p = s->p;
     bytes *out;
@@ -137,7 +136,7 @@ static int co_fn select_row(selection *s, const row_values *v)
     if (r < 0)
         return r;
     if (p->plain)
-        project_row(s, v, out);
+        project_row(p, v, out);
     if (p->plain && !s->scratch)
         return 0;
     for (unsigned i = 0; i < p->n_columns && r == 0; i++)
@@ -250,16 +249,16 @@ static int group_row(selection *s, const row_values *v, const bytes *group)
 
 /* ---- any row ---- */
 
-static int read_clustering(const selection *s, row_values *v, bytes *room)
+static int read_clustering(const select_plan *p, row_values *v, bytes *room, err_info *err)
 {
-    const table *t = s->p->table;
+    const table *t = p->table;
     v->clustering = NULL;
-    if (!v->row || !s->p->wants_clustering || !t->n_clustering)
+    if (!v->row || !p->wants_clustering || !t->n_clustering)
         return 0;
     bytes *values = t->n_clustering <= 8 ? room : arena_array(v->a, bytes, t->n_clustering);
     if (row_clustering(v->row, &t->clustering, v->now_s, v->a, values) < 0)
-        return err_set(s->x->rq.err, ERR_CORRUPT, "unreadable clustering in table %s.%s",
-                       t->keyspace, t->name);
+        return err_set(err, ERR_CORRUPT, "unreadable clustering in table %s.%s", t->keyspace,
+                       t->name);
     v->clustering = values;
     return 0;
 }
@@ -284,13 +283,13 @@ static int take_selected_row(selection *s, row_values *v, bool *ret_stop)
     int r = pace_check(&s->x->pace, &s->x->rq,
                        sizeof(bytes) * s->p->n_columns + (size_t)PACE_STEP_BYTES * s->n_filters);
     if (r == 0)
-        r = read_clustering(s, v, room);
+        r = read_clustering(s->p, v, room, s->x->rq.err);
     if (r < 0 || (s->n_filters && !filters_match(s->filters, s->n_filters, v)))
         return r;
     s->tombstones.page_rows += s->p->grouped || s->p->aggregate;
     if (s->p->grouped)
         return take_grouped_row(s, v, ret_stop);
-    r = s->p->aggregate ? aggregate_row(s, v) : select_row(s, v);
+    r = s->p->aggregate ? aggregate_row(s, v) : add_row(s, v);
     if (r == 0 && s->p->sort_rows)
         s->order[s->n_rows - 1] = order_of(s, v);
     s->at.partition_rows++;
@@ -340,14 +339,13 @@ bool selection_any_live_row(const partition *part, int64_t now_s)
     return false;
 }
 
-static int split_key(const selection *s, bytes key, bytes *parts)
+static int split_key(const table *t, bytes key, bytes *parts, err_info *err)
 {
-    const table *t = s->p->table;
     if (t->n_partition == 1)
         parts[0] = key;
     else if (partition_key_split(key, t->n_partition, parts) < 0)
-        return err_set(s->x->rq.err, ERR_CORRUPT, "unreadable partition key in table %s.%s",
-                       t->keyspace, t->name);
+        return err_set(err, ERR_CORRUPT, "unreadable partition key in table %s.%s", t->keyspace,
+                       t->name);
     return 0;
 }
 
@@ -393,7 +391,7 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
     s->has_rows |= s->at.partition_rows > 0;
     if (table_is_cdc_log(t) && !s->at.keys && bytes_eq(part->key, CDC_RESETS_KEY))
         return 0; /* a scan shows only the streams */
-    int r = split_key(s, part->key, parts);
+    int r = split_key(t, part->key, parts, s->x->rq.err);
     if (r < 0)
         return r;
     if (t->n_dropped && !s->x->transaction)
@@ -405,6 +403,21 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
         v.cache->arena = a;
     }
     return take_partition_rows(s, part, &v, !unfinished, ret_more);
+}
+
+int co_fn selection_project(exec *x, const select_plan *p, const partition *part, bytes *out)
+{
+    const table *t = p->table;
+    arena *a = x->rq.arena;
+    bytes key_room[8], clustering_room[8];
+    bytes *parts = t->n_partition <= 8 ? key_room : arena_array(a, bytes, t->n_partition);
+    row_values v = {t, part->key, parts, .row = part->rows[0], .now_s = x->now_s, .a = a};
+    int r = split_key(t, part->key, parts, x->rq.err);
+    if (r == 0)
+        r = read_clustering(p, &v, clustering_room, x->rq.err);
+    if (r == 0)
+        project_row(p, &v, out);
+    return r;
 }
 
 /* ---- the end ---- */

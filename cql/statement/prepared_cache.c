@@ -116,7 +116,7 @@ static void release_other_schemas(prepared_cache *c, const schema *current)
         for (list *l = sh->lru.next; l != &sh->lru; l = l->next) {
             entry *en = container_of(l, entry, link);
             statement *old = en->s;
-            if (old->schema && old->schema != current) {
+            if (old->schema && schema_identity(old->schema) != current) {
                 en->s = statement_without_plan(old);
                 statement_unref(old);
             }
@@ -127,8 +127,9 @@ static void release_other_schemas(prepared_cache *c, const schema *current)
 
 bool prepared_cache_put(prepared_cache *c, bytes id, statement *s)
 {
-    if (atomic_exchange(&c->schema, s->schema) != s->schema)
-        release_other_schemas(c, s->schema);
+    const schema *current = schema_identity(s->schema);
+    if (atomic_exchange(&c->schema, current) != current)
+        release_other_schemas(c, current);
     shard *sh = cache_shard(c, id);
     pthread_mutex_lock(&sh->lock);
     entry *old = map_get(&sh->by_id, id);

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "base/must.h"
+#include "base/tally.h"
 #include "cql/cql.h"
 #include "cql/parse/ast.h"
 
@@ -22,18 +23,17 @@ typedef struct batch_plan batch_plan;
 typedef struct transaction_plan transaction_plan;
 typedef struct prepared_cache prepared_cache;
 
-/* Counted by one worker, or few. */
+/* Counted by one worker. */
 typedef struct executions {
-    _Atomic uint64_t prepared, text;
+    tally prepared, text;
+    estimated_histogram batch_partitions[BATCH_COUNTER + 1];
 } __attribute__((aligned(64))) executions;
-enum { EXECUTION_COUNTERS = 16 };
 
 struct cql {
     coordinator *c;
     struct auth *auth;
     prepared_cache *by_id, *by_thrift_id;
-    executions ran[EXECUTION_COUNTERS];
-    estimated_histogram batch_partitions[BATCH_COUNTER + 1]; /* shared */
+    executions *ran; /* by worker */
     cql_limits limits;
     virtual_fn *(*find_view)(const char *table);
     void *around; /* for what it finds */

@@ -175,10 +175,23 @@ schema *schema_ref(schema *s)
 schema *schema_unref(schema *s)
 {
     if (s && atomic_fetch_sub_explicit(&s->refs, 1, memory_order_acq_rel) == 1) {
-        schema_memory_unref(s->memory);
+        if (s->original)
+            schema_unref(s->original);
+        else
+            schema_memory_unref(s->memory);
         free(s);
     }
     return NULL;
+}
+
+schema *schema_alias(schema *s)
+{
+    const size_t from = offsetof(schema, memory); /* other threads change what is before it */
+    schema *alias = xzalloc_apart(sizeof *alias);
+    memcpy((char *)alias + from, (const char *)s + from, sizeof *s - from);
+    alias->refs = 1;
+    alias->original = schema_ref(s->original ? s->original : s);
+    return alias;
 }
 
 const keyspace *schema_keyspace(const schema *s, const char *name)

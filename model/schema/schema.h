@@ -355,6 +355,7 @@ typedef struct keyspace {
 
 typedef struct schema {
     atomic_int refs;
+    struct schema *original;      /* of an alias, a reference; else NULL */
     struct schema_memory *memory; /* what all pointers lead to; shared between snapshots */
     uuid version;                 /* digest of the schema rows, as a version 3 UUID */
     unsigned n_keyspaces, n_tables;
@@ -379,6 +380,13 @@ static inline bool schema_may_capture(const schema *s, const uuid *table)
 
 schema *schema_ref(schema *s);
 schema *schema_unref(schema *s); /* returns NULL */
+/* The same snapshot with a reference count of its own, for one worker's requests. */
+schema *schema_alias(schema *s);
+/* The same for a snapshot and its aliases. */
+static inline const schema *schema_identity(const schema *s)
+{
+    return s->original ? s->original : s;
+}
 const keyspace *schema_keyspace(const schema *s, const char *name);
 const table *schema_table(const schema *s, const char *keyspace, const char *name);
 const table *schema_table_by_id(const schema *s, const uuid *id);

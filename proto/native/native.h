@@ -117,6 +117,9 @@ typedef struct native_request {
 /* body: what follows the header, with compression undone. */
 int native_read_request(const native_header *h, bytes body, arena *a, native_request *ret,
                         err_info *e);
+/* The statement id and the first value of an EXECUTE, without checking the rest. False: it is
+ * another message, is compressed, or has no such value. */
+bool native_peek_execute(const native_header *h, bytes body, bytes *ret_id, bytes *ret_value);
 
 /* Of the token of an AUTH_RESPONSE. ERR_BAD_CREDENTIALS: one is missing. */
 int native_read_plain(bytes token, bytes *ret_name, bytes *ret_password, err_info *e);

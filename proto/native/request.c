@@ -143,6 +143,21 @@ static void get_params(reader *r, int version, arena *a, native_params *p, err_i
     get_late_params(r, p, e);
 }
 
+bool native_peek_execute(const native_header *h, bytes body, bytes *ret_id, bytes *ret_value)
+{
+    if (h->opcode != OP_EXECUTE || h->flags & (NATIVE_COMPRESSED | NATIVE_PAYLOAD))
+        return false;
+    reader r = reader_of(body);
+    *ret_id = get_string(&r);
+    if (h->version >= 5)
+        get_string(&r); /* the id of the result's metadata */
+    rd_be16(&r);        /* the consistency level */
+    if ((get_flags(&r, h->version) & (P_VALUES | P_NAMES)) != P_VALUES || !rd_be16(&r))
+        return false;
+    *ret_value = get_bytes(&r);
+    return !r.bad && ret_value->p;
+}
+
 static void get_pairs(reader *r, arena *a, native_pairs *p)
 {
     p->n = rd_be16(r);

@@ -17,7 +17,7 @@ enum {
     MOVE_EVERY_US = 10000 /* at most: where all cores are busy it is of no use */
 };
 
-enum { INPUTS_PER_TURN = 64 };
+enum { INPUTS_PER_TURN = 64, ASKED_MAX = 16 };
 
 static _Thread_local worker *self;
 
@@ -135,6 +135,19 @@ static void post(env *to, void (*fn)(void *arg), void *arg)
     remote_push(p->to, &p->remote);
 }
 
+static env *take_idle(env *e)
+{
+    worker *w = worker_of(e);
+    for (unsigned i = 0; i < e->workers && i < ASKED_MAX; i++) {
+        w->last_asked = (w->last_asked + 1) % e->workers;
+        worker *other = worker_of(e->peers[w->last_asked]);
+        if (other != w && atomic_load_explicit(&other->waits, memory_order_relaxed) &&
+            atomic_exchange(&other->waits, false))
+            return &other->env;
+    }
+    return NULL;
+}
+
 /* Where there are few cores, the system wakes a worker on that of who calls it, though another one
  * is idle. Then they would do one after the other what is meant to be done side by side. */
 static void leave_caller(worker *w)
@@ -203,6 +216,7 @@ void worker_enter(worker *w)
     if (w->fresh)
         return;
     w->fresh = true;
+    atomic_store_explicit(&w->waits, false, memory_order_relaxed);
     w->sched.now_us = clock_us(CLOCK_MONOTONIC);
 }
 
@@ -281,6 +295,7 @@ static void on_prepare(uv_prepare_t *p)
     bool busy = sched_busy(&w->sched) || !list_empty(&w->dirty) || atomic_load(&w->remotes);
     if (busy)
         atomic_store(&w->parked, false);
+    atomic_store_explicit(&w->waits, !busy, memory_order_relaxed);
     set_idle(w, busy);
 }
 
@@ -316,6 +331,7 @@ const struct env_ops uv_ops = {
     .random = random_u64,
     .secret = seed,
     .post = post,
+    .take_idle = take_idle,
     .offload = offload,
     .give_way = give_way,
     .listen = uv_env_listen,
@@ -390,6 +406,7 @@ worker *worker_new(runtime *r, unsigned index)
                    .peers = r->envs,
                    .sched = &w->sched};
     w->runtime = r;
+    w->last_asked = index;
     w->timer_set = NO_DEADLINE;
     w->input = xmalloc(INPUT_BYTES);
     list_init(&w->dirty);

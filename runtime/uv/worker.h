@@ -49,6 +49,8 @@ typedef struct worker {
     bool idling;
     unsigned inputs; /* sockets that were read since the last turn */
     _Atomic bool parked;
+    atomic_bool waits;         /* for events: from the poll until its first callback */
+    unsigned last_asked;       /* the worker that env_take_idle looked at last */
     _Atomic(remote *) remotes; /* newest first */
     atomic_int called_on;      /* the core of the worker that posted last, and 1 */
     int64_t hurried_until_us;

@@ -1,7 +1,7 @@
 /* request_load.h: how many bytes of requests are in flight.
  *
- * Each worker counts its own and looks at those of the others once in a loop turn, so that neither
- * costs anything.
+ * Each worker counts its own. It looks at those of the others once in a millisecond, and before it
+ * finds a limit passed.
  *
  * Thread: that worker's.
  */
@@ -39,16 +39,17 @@ static inline void request_load_add(request_load *l, unsigned worker, int64_t by
     atomic_store_explicit(&l->slots[worker].bytes, now + bytes, memory_order_relaxed);
 }
 
-static inline int64_t request_load_bytes(const request_load *l, env *e)
+/* May be outdated if it is at most `limit`. */
+static inline int64_t request_load_bytes(const request_load *l, env *e, int64_t limit)
 {
     request_slot *own = &l->slots[e->worker];
-    int64_t now = env_mono_us(e);
-    if (own->looked_us != now) {
+    int64_t now = env_mono_us(e), bytes = atomic_load_explicit(&own->bytes, memory_order_relaxed);
+    if (now - own->looked_us >= 1000 || (own->others + bytes > limit && now != own->looked_us)) {
         own->looked_us = now;
         own->others = 0;
         for (unsigned i = 0; i < l->workers; i++)
             if (i != e->worker)
                 own->others += atomic_load_explicit(&l->slots[i].bytes, memory_order_relaxed);
     }
-    return own->others + atomic_load_explicit(&own->bytes, memory_order_relaxed);
+    return own->others + bytes;
 }

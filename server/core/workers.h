@@ -14,6 +14,7 @@ typedef struct node node;
 
 typedef struct worker_stats {
     tally native_requests, thrift_requests;
+    tally handed_off; /* requests that it gave to other workers (native/handoff.h) */
     tally client_errors[CLIENT_ERROR_KINDS];
     tally connections; /* open now */
     tally active;      /* requests in flight */
@@ -48,6 +49,11 @@ typedef struct recent_statement {
     unsigned before;      /* counts replacements, so that a request can detect one */
     unsigned uses;        /* hits; at RECENT_USES, it is refreshed in the shared cache */
 } recent_statement;
+
+static inline unsigned recent_statement_slot(bytes id)
+{
+    return id.n ? id.p[0] % RECENT_STATEMENTS : 0;
+}
 
 typedef struct worker {
     node *node;

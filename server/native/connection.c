@@ -2,17 +2,11 @@
 
 #include <stdio.h>
 
-#include "base/must.h"
+#include "runtime/rare_path.h"
 #include "server/clients/admission.h"
+#include "server/native/handoff.h"
 
-enum {
-    REQUESTS_IN_FLIGHT_MAX = 1024,
-    PAUSE_US = 2000,
-    OLD_HEADER = 8,
-    SMALL_REQUEST_BYTES = 4 << 10
-};
-enum { HELD_WRITES_MAX = 256, REQUESTS_IN_FLIGHT_MIN = 16 };
-enum { YIELD_EVERY = 16, YIELD_EVERY_HURRIED = 2 };
+enum { PAUSE_US = 2000, OLD_HEADER = 8 };
 
 void native_finish(native_connection *c, size_t at)
 {
@@ -107,87 +101,20 @@ static int native_check_header(native_connection *c, const native_header *h)
     return r;
 }
 
-/* ---- bytes in flight ---- */
-
-static void count_bytes(native_connection *c, int64_t bytes)
-{
-    request_load_add(admission_total_load(c->worker->node->admission), c->worker->env->worker,
-                     bytes);
-    request_load_add(c->of_ip, c->worker->env->worker, bytes);
-}
-
-/* Would so many bytes more be too many? One request alone never is. Nor is one small request of a
- * connection: a long and large one of another client must not hold it up. */
-static bool is_overload(const native_connection *c, uint32_t bytes, err_info *e)
-{
-    if (!c->in_flight && bytes <= SMALL_REQUEST_BYTES)
-        return false;
-    const config *o = c->worker->node->config;
-    int64_t max = o->native_transport_max_request_data_in_flight_bytes;
-    int64_t max_of_ip = o->native_transport_max_request_data_in_flight_per_ip_bytes;
-    int64_t all =
-        request_load_bytes(admission_total_load(c->worker->node->admission), c->worker->env);
-    int64_t of_ip = request_load_bytes(c->of_ip, c->worker->env);
-    if ((!of_ip || of_ip + bytes <= max_of_ip) && (!all || all + bytes <= max))
-        return false;
-    err_set(e, ERR_OVERLOADED,
-            "Request breached limit on bytes in flight. (Endpoint: %lld/%lld bytes, Global: "
-            "%lld/%lld bytes.) See native_transport_max_request_data_in_flight and _per_ip.",
-            (long long)of_ip, (long long)max_of_ip, (long long)all, (long long)max);
-    return true;
-}
-
-/* Where storage holds up many writes already, or the worker runs as many requests as its memory
- * allows, more would only take a stack each to wait on: they wait in the socket. Connections that
- * ask little go on. */
-static bool has_room(const native_connection *c)
-{
-    const worker *w = c->worker;
-    if (!c->in_flight)
-        return true;
-    if (!c->ready || c->streaming || w->stats.active * ACCOUNT_ALLOWANCE > w->memory_share)
-        return false;
-    return c->in_flight < REQUESTS_IN_FLIGHT_MIN ||
-           (c->in_flight < REQUESTS_IN_FLIGHT_MAX &&
-            storage_held_writes(w->node->storage, w->env) < HELD_WRITES_MAX);
-}
-
-static void co_fn run_request(void *arg)
-{
-    task *t = arg;
-    native_connection *c = container_of(t->connection, native_connection, base);
-    native_header h;
-    memcpy(&h, t->header, sizeof h);
-    uint32_t bytes = h.length;
-    account_enter(t->rq.account);
-    native_handle(c, &h, t->message, &t->rq);
-    task_free(t);
-    client_send(&c->base);
-    count_bytes(c, -(int64_t)bytes);
-    must(c->in_flight);
-    c->in_flight--;
-    co_signal(c->worker->env, &c->settled);
-}
-
-/* Runs the request until it ends or suspends. */
-static void start_request(native_connection *c, const native_header *h, task *t, bytes body)
-{
-    _Static_assert(sizeof *h <= sizeof t->header, "a header fits a task");
-    memcpy(t->header, h, sizeof *h);
-    t->message = body;
-    unsigned before = c->in_flight++;
-    c->requests++;
-    count_bytes(c, h->length);
-    tally_add(&c->worker->stats.native_requests, 1);
-    env_spawn(c->worker->env, run_request, t);
-    if (c->in_flight > before)
-        c->worker->suspended++;
-}
-
-/* The whole message at the beginning of the input. ERR_OVERLOADED: it has to wait for others. */
+/* Starts the whole message at the beginning of the input, or hands it off with those that follow.
+ * ERR_OVERLOADED: it has to wait for others. */
 static int take_message(native_connection *c, const native_header *h, bytes in)
 {
-    bool overload = is_overload(c, h->length, &c->refused);
+    if (handoff_is_due(c, NATIVE_HEADER + (size_t)h->length) || SURPRISE("a worker is saturated")) {
+        int handed = handoff_try(c);
+        if (handed)
+            return handed < 0 ? handed : 0;
+    }
+    if (c->requests >= c->looked_ahead && in.n > NATIVE_HEADER + (size_t)h->length) {
+        native_look_ahead(c->worker, in);
+        c->looked_ahead = c->requests + EXPECTED_ROWS_MAX;
+    }
+    bool overload = native_is_overload(c, h->length, &c->refused);
     if (overload && !c->throw_on_overload)
         return ERR_OVERLOADED;
     /* Before the request runs: STARTUP changes the form of the input. */
@@ -196,15 +123,14 @@ static int take_message(native_connection *c, const native_header *h, bytes in)
         native_answer_error(c, h->stream, &c->refused);
         return 0;
     }
-    task *t = task_new(&c->base, c->peer);
-    start_request(c, h, t, arena_copy(&t->arena, bytes_of(in.p + NATIVE_HEADER, h->length)));
+    native_start_copy(c, h, in.p + NATIVE_HEADER);
     return 0;
 }
 
 static int co_fn admit_large(native_connection *c, const native_header *h, task *t)
 {
     request rq = t->rq;
-    while (is_overload(c, h->length, &c->refused)) {
+    while (native_is_overload(c, h->length, &c->refused)) {
         if (c->throw_on_overload)
             return (t->err = c->refused).code;
         env_sleep_us(rq.env, PAUSE_US);
@@ -224,8 +150,9 @@ static int co_fn take_large_message(native_connection *c, const native_header *h
     if (!body)
         native_answer_error(c, h->stream, &t->err);
     int r = native_receive(c, body, h->length);
+    t->message = bytes_of(body, h->length);
     if (body && r == 0)
-        start_request(c, h, t, bytes_of(body, h->length));
+        native_start(c, h, t);
     else
         task_free(t);
     return r;
@@ -253,7 +180,7 @@ static int64_t judge_message(native_connection *c, bytes in, native_header *ret)
  * connection. */
 static int64_t co_fn native_take_messages(native_connection *c)
 {
-    for (unsigned taken = 1; !c->base.closing && has_room(c); taken++) {
+    for (unsigned taken = 1; !c->base.closing && native_has_room(c); taken++) {
         if (tasks_burst_is_full(c->worker)) {
             tasks_wait_for_next_burst(c->worker);
             continue;
@@ -274,8 +201,7 @@ static int64_t co_fn native_take_messages(native_connection *c)
             need = take_message(c, &h, in);
         if (need)
             return need;
-        if (taken % (c->worker->env->hurried ? YIELD_EVERY_HURRIED : YIELD_EVERY) == 0)
-            env_yield_if_due(c->worker->env);
+        native_pace(c, taken);
     }
     return 0;
 }
@@ -283,6 +209,7 @@ static int64_t co_fn native_take_messages(native_connection *c)
 static void co_fn native_run(native_connection *c)
 {
     for (;;) {
+        c->looked_ahead = 0;
         int64_t need = native_take_messages(c);
         if (need == ERR_OVERLOADED) {
             env_sleep_us(c->worker->env, PAUSE_US);
@@ -290,7 +217,7 @@ static void co_fn native_run(native_connection *c)
         }
         if (need < 0 || c->base.closing)
             return;
-        while (!has_room(c))
+        while (!native_has_room(c))
             co_wait(c->worker->env, &c->settled, NO_DEADLINE);
         if (stream_input(c->stream).n >= (size_t)need)
             continue;
@@ -303,6 +230,7 @@ static void co_fn native_run(native_connection *c)
 void co_fn native_serve(worker *w, stream *s, client_port port)
 {
     native_connection c = {.worker = w, .stream = s, .base = {.native = true}};
+    c.request_ns = HANDOFF_FIRST_REQUEST_NS;
     snprintf(c.peer, sizeof c.peer, "%s", stream_peer(s));
     c.of_ip = admission_load(w->node->admission, stream_peer_ip(s));
     c.client.unprepared = &c.unprepared;

@@ -3,7 +3,7 @@
  * A reader coroutine takes messages off the stream; each request runs on a coroutine of its own and
  * appends its response to the stream's output when it is done, so requests of one connection
  * overlap and answers may come in another order. All that was answered in one turn of the loop
- * leaves in one write.
+ * leaves in one write. A backlog of requests goes to idle workers (handoff.h).
  *
  * Bounds:  docs/reference/limits.md. Reading stops while too many requests run, too many answers
  * are unread, or the next message does not fit the memory budget or the limit on bytes in flight.
@@ -16,6 +16,8 @@
 #include "server/clients/client_io.h"
 #include "server/clients/request_load.h"
 #include "server/clients/tasks.h"
+
+enum { REQUESTS_IN_FLIGHT_MAX = 1024 };
 
 typedef struct native_connection {
     worker *worker;
@@ -34,19 +36,25 @@ typedef struct native_connection {
     bool streaming;  /* a large answer is under way (large_answer.c) */
     bool truncated;  /* and broke off: nothing more is sent */
     bool probed;     /* its input has ended, and it was sent output to see if it still reads */
-    buf deferred;    /* messages that follow it */
+    buf deferred;    /* messages that follow it; of a proxy: answers to report */
     co_event turn;   /* it has ended */
     native_compression compression;
     cql_client client;
     unprepared_ids unprepared;
-    buf startup;       /* the body of its STARTUP */
-    uint64_t requests; /* so far */
-    char peer[64];     /* "ip:port" */
+    buf startup;           /* the body of its STARTUP */
+    uint64_t requests;     /* so far */
+    uint64_t looked_ahead; /* up to this number of requests */
+    char peer[64];         /* "ip:port" */
     unsigned in_flight;
     request_load *of_ip; /* bytes of requests of this client's address */
     bool throw_on_overload, knows_rate_limit_error;
     err_info refused; /* why a frame was not taken */
     co_event settled; /* a request ended */
+    /* For handoff.h. */
+    struct native_connection *origin; /* of a proxy: the client's connection; else NULL */
+    size_t ended_bytes;               /* of a proxy: the bodies of the requests to report */
+    uint64_t request_ns;              /* how long a request runs until it first waits, on average */
+    uint64_t stay_until;              /* no worker was idle: ask again at this number of requests */
 } native_connection;
 
 enum native_event { EVENT_TOPOLOGY_CHANGE, EVENT_STATUS_CHANGE, EVENT_SCHEMA_CHANGE };
@@ -63,13 +71,35 @@ static inline bool native_is_trusted(const native_connection *c)
 /* Where messages are appended. */
 static inline buf *native_output(native_connection *c)
 {
-    return __builtin_expect(c->streaming, 0) ? &c->deferred : stream_output(c->stream);
+    return c->streaming || c->origin ? &c->deferred : stream_output(c->stream);
 }
 /* Appends an ERROR. */
 void native_answer_error(native_connection *c, int16_t stream, const err_info *e);
 int native_refuse_before_login(size_t length, err_info *e);
 /* Ends the response that begins at `at`, in the form that was agreed. */
 void native_finish(native_connection *c, size_t at);
+
+/* ---- requests in flight (in_flight.c) ---- */
+/* Whether so many more bytes of requests would pass a limit. `e` may be NULL. */
+bool native_is_overload(const native_connection *c, uint32_t bytes, err_info *e);
+/* Whether another request may start. If not, one is in flight, and `settled` tells its end. */
+bool native_has_room(const native_connection *c);
+/* Both count n requests, whose bodies have `bytes` together. The second sends their answers. */
+void native_begin_requests(native_connection *c, unsigned n, size_t bytes);
+void native_end_requests(native_connection *c, unsigned n, size_t bytes);
+/* Both run a request until it ends or suspends. The first takes a task with its message. */
+void native_start(native_connection *c, const native_header *h, task *t);
+void native_start_copy(native_connection *c, const native_header *h, const uint8_t *body);
+/* Call after each of many requests that start in a row, with their number. */
+static inline void co_fn native_pace(native_connection *c, uint64_t started)
+{
+    enum { YIELD_EVERY = 16, YIELD_EVERY_HURRIED = 2 };
+    if (started % (c->worker->env->hurried ? YIELD_EVERY_HURRIED : YIELD_EVERY) == 0)
+        env_yield_if_due(c->worker->env);
+}
+
+/* Prefetches for the first EXPECTED_ROWS_MAX of these messages (look_ahead.c). */
+void native_look_ahead(const worker *w, bytes messages);
 
 /* ---- input (input.c) ---- */
 /* Messages, of which the last may not be all there. */

@@ -2,6 +2,7 @@
  * reads them, so they need no second copy and do not hold up the worker. The connection carries
  * nothing else meanwhile. */
 #include "server/native/call.h"
+#include "server/native/handoff.h"
 
 /* Protocol versions 3 and 4 compress a body as a whole. Larger ones are sent uncompressed, which
  * each frame may choose. */
@@ -53,16 +54,26 @@ static void co_fn put_value(piece_writer *w, bytes value)
     put_in_pieces(w, value);
 }
 
-static void co_fn send_message(native_connection *c, bytes head, const bytes *values, size_t n)
+typedef struct large_message {
+    bytes head;
+    const bytes *values;
+    size_t n;
+} large_message;
+
+/* Sends it after the large answers that are ahead of it, unless one of those broke off. */
+static void co_fn send_message(native_connection *c, void *arg)
 {
+    const large_message *m = arg;
+    if (!native_wait_for_large_answer(c))
+        return;
     piece_writer w = {.c = c, .piece_max = c->checked ? CHECKED_PAYLOAD_MAX : ANSWER_PIECE};
     if (c->worker->env->hurried)
         w.piece_max = HURRIED_PIECE;
     buf_reserve(&w.piece, w.piece_max);
     c->streaming = true;
-    put_in_pieces(&w, head);
-    for (size_t i = 0; i < n && w.result == 0; i++)
-        put_value(&w, values[i]);
+    put_in_pieces(&w, m->head);
+    for (size_t i = 0; i < m->n && w.result == 0; i++)
+        put_value(&w, m->values[i]);
     if (w.result == 0 && w.piece.n)
         send_piece(&w);
     buf_done(&w.piece);
@@ -119,8 +130,8 @@ int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, 
         put_be32(message.p + NATIVE_HEADER - 4, (uint32_t)(size - NATIVE_HEADER));
         if (whole)
             compress_whole(c, &message, rows->values, n);
-        if (native_wait_for_large_answer(c))
-            send_message(c, buf_view(&message), rows->values, whole ? 0 : n);
+        handoff_call_origin(c, send_message,
+                            &(large_message){buf_view(&message), rows->values, whole ? 0 : n});
     }
     account_resize(r->rq->account, &charged, 0);
     buf_done(&message);

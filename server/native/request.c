@@ -5,6 +5,7 @@
 #include "cql/auth/access.h"
 #include "server/native/audit.h"
 #include "server/native/call.h"
+#include "server/native/handoff.h"
 #include "server/observe/audit/audit.h"
 #include "server/observe/slow_queries.h"
 #include "server/observe/statement_stats.h"
@@ -187,9 +188,17 @@ static size_t size_of_values(const native_rows *rows)
     return size;
 }
 
+static void set_keyspace(native_connection *c, void *name)
+{
+    snprintf(c->client.keyspace, sizeof c->client.keyspace, "%s", (const char *)name);
+}
+
+/* A USE on a proxy has changed only its copy of the session. */
 static int co_fn answer_result(native_call *r, const cql_result *result)
 {
     native_connection *c = r->c;
+    if (result->kind == RESULT_SET_KEYSPACE && c->origin && !r->q.params.keyspace.p)
+        handoff_call_origin(c, set_keyspace, (void *)result->keyspace);
     size_t at = begin_result(r, result->n_warnings, result->warnings);
     buf *out = native_output(c);
     switch (result->kind) {
@@ -249,9 +258,8 @@ static cql_client *client_of(native_call *r)
 
 /* A client whose input has ended may still wait for its answers. Only output shows whether it does,
  * so it gets what changes no message: the version byte of the next one, or an empty frame. */
-static bool has_left(void *arg)
+static void probe_client(native_connection *c, void *ret_has_left)
 {
-    native_connection *c = arg;
     if (stream_has_ended(c->stream) && !c->streaming && !c->probed) {
         if (c->checked)
             checked_put_empty(stream_output(c->stream), c->compression == NATIVE_LZ4);
@@ -260,7 +268,14 @@ static bool has_left(void *arg)
         stream_kick(c->stream);
         c->probed = true;
     }
-    return stream_is_broken(c->stream);
+    *(bool *)ret_has_left = stream_is_broken(c->stream);
+}
+
+static bool co_fn has_left(void *arg)
+{
+    bool left = false;
+    handoff_call_origin(arg, probe_client, &left);
+    return left;
 }
 
 /* These two surround a statement. The second needs its shape, so it precedes the release of a
@@ -329,7 +344,7 @@ static void replace_recent(recent_statement *at, statement *s)
 static int hold_statement(native_call *r, bytes id, statement_hold *ret)
 {
     worker *w = r->c->worker;
-    recent_statement *at = &w->recent[id.n ? id.p[0] % RECENT_STATEMENTS : 0];
+    recent_statement *at = &w->recent[recent_statement_slot(id)];
     statement *s = at->statement;
     bool found =
         s && ++at->uses < RECENT_USES && statement_is_fresh(w->node->cql, r->rq, s) &&
@@ -514,13 +529,20 @@ static int co_fn dispatch(native_call *r, bytes body)
     return e < 0 ? e : handlers[op].run(r);
 }
 
-__attribute__((cold)) static void answer_error(native_call *r)
+static void note_unprepared(native_connection *c, void *arg)
 {
+    const err_info *err = arg;
+    unprepared_ids_add(&c->unprepared, bytes_of(err->statement_id, err->statement_id_bytes));
+}
+
+/* Appends the request's error as its answer. */
+__attribute__((cold)) static void co_fn answer_error(native_call *r)
+{
+    err_info *err = r->rq->err;
+    if (err->code == ERR_UNPREPARED)
+        handoff_call_origin(r->c, note_unprepared, err);
     size_t at = native_answer(r, OP_ERROR, 0);
     buf *out = native_output(r->c);
-    const err_info *err = r->rq->err;
-    if (err->code == ERR_UNPREPARED)
-        unprepared_ids_add(&r->c->unprepared, bytes_of(err->statement_id, err->statement_id_bytes));
     if (err->code == ERR_RATE_LIMITED && r->c->knows_rate_limit_error)
         native_put_rate_limit_error(out, err);
     else

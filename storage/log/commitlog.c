@@ -24,6 +24,7 @@ commitlog *commitlog_new(env *e, const commitlog_options *o)
     l->n_streams = e->workers;
     l->full_bytes = full_bytes(o, l->n_streams);
     l->streams = xzalloc(l->n_streams * sizeof *l->streams);
+    l->appended = xzalloc_apart(l->n_streams * sizeof *l->appended);
     l->next_id = o->first_segment;
     pthread_mutex_init(&l->lock, NULL);
     return l;
@@ -214,6 +215,7 @@ commitlog *commitlog_close(commitlog *l, env *e)
     pthread_mutex_destroy(&l->lock);
     vec_done(&l->closed);
     free(l->streams);
+    free(l->appended);
     l->magic = 0;
     free(l);
     return NULL;
@@ -385,7 +387,7 @@ static uint64_t reserved_ahead(const commitlog *l)
  * counts as a part of a full one, which bounds their number. */
 bool commitlog_lacks_room(commitlog *l, uint64_t more)
 {
-    uint64_t bytes = atomic_load(&l->bytes) + more, allowed = l->o.total_bytes - reserved_ahead(l);
+    uint64_t bytes = commitlog_bytes(l) + more, allowed = l->o.total_bytes - reserved_ahead(l);
     uint64_t least = l->o.segment_bytes / LEAST_PART;
     pthread_mutex_lock(&l->lock);
     for (size_t i = 0; i < l->closed.n; i++) {
@@ -406,9 +408,13 @@ bool commitlog_is_over(commitlog *l)
     return commitlog_lacks_room(l, 0);
 }
 
+/* A segment is subtracted after its records were added, so `bytes` is read first. */
 uint64_t commitlog_bytes(const commitlog *l)
 {
-    return atomic_load(&l->bytes);
+    uint64_t sum = atomic_load(&l->bytes);
+    for (unsigned i = 0; i < l->n_streams; i++)
+        sum += l->appended[i].n;
+    return sum;
 }
 
 bool commitlog_refuses(const commitlog *l)

@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include "base/list.h"
+#include "base/tally.h"
 #include "runtime/background.h"
 #include "storage/log/commitlog.h"
 
@@ -46,7 +47,6 @@ typedef struct log_stream {
     const logged_write *made;   /* whose that is */
     /* Marks: bytes appended to the stream in all; of them in the file; being synced; durable. */
     uint64_t appended, handed, claimed, synced;
-    uint64_t uncounted;          /* not in `log->bytes` yet, which all workers write to */
     uint64_t lost_from, lost_to; /* marks given up under POLICY_IGNORE */
     int64_t marked_ms;           /* the last time mark */
     _Atomic log_position position;
@@ -66,16 +66,22 @@ typedef struct log_stream {
     co_event turn_ended;
 } log_stream;
 
+/* Bytes of a stream's records. They are not in `bytes`, which all workers would have to write. */
+typedef struct appended_bytes {
+    tally n;
+} __attribute__((aligned(64))) appended_bytes;
+
 struct commitlog {
     unsigned magic;
     commitlog_options o;
     uint64_t full_bytes; /* a segment ends at this size, unless its first record is larger */
     unsigned n_streams;  /* the workers'; one more for old segments */
     log_stream **streams;
-    _Atomic uint64_t next_id, bytes;
-    atomic_int refusing;  /* an error code that all streams answer */
-    atomic_int full;      /* streams that have no space */
-    pthread_mutex_t lock; /* closed, idle */
+    appended_bytes *appended;        /* by stream */
+    _Atomic uint64_t next_id, bytes; /* bytes: with those above, modulo 2^64, the log's size */
+    atomic_int refusing;             /* an error code that all streams answer */
+    atomic_int full;                 /* streams that have no space */
+    pthread_mutex_t lock;            /* closed, idle */
     vec(closed_segment) closed;
     vec(uint64_t) idle; /* ids of segments whose files wait to be used again */
 };

@@ -152,16 +152,8 @@ static int no_space(log_stream *s, err_info *err)
     return err_set(err, ERR_NO_SPACE, "no space left in %s: writes are refused", s->log->o.dir);
 }
 
-static void count_bytes(log_stream *s)
-{
-    atomic_fetch_add(&s->log->bytes, s->uncounted);
-    s->uncounted = 0;
-}
-
 int log_stream_hand_over(log_stream *s, err_info *err)
 {
-    if (s->uncounted)
-        count_bytes(s);
     if (s->failed) {
         if (err)
             *err = s->why;
@@ -195,7 +187,7 @@ static void note_appended(log_stream *s, size_t n)
     must(s->current);
     s->current->size += n;
     s->appended += n;
-    s->uncounted += n;
+    tally_add(&s->log->appended[s->index].n, (int64_t)n);
     atomic_store(&s->position, log_position_of(s->current->id, s->current->size));
 }
 

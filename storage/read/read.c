@@ -357,6 +357,12 @@ static int read_partition(reading *r, bytes key, bytes prefix)
 
 /* ---- whole reads ---- */
 
+static void begin_scan(reading *r)
+{
+    scan_init(&r->scan, r->command->partitioner, r->arena);
+    r->scan.weight = read_weight(r);
+}
+
 static bool finished_before(const read_command *c)
 {
     return c->resume_key.p && !c->resume_clustering.p;
@@ -396,7 +402,7 @@ static int scan_one(reading *r, bytes prefix)
 static int read_behind_head(reading *r, bytes prefix)
 {
     scan_done(&r->scan);
-    scan_init(&r->scan, r->command->partitioner, r->arena);
+    begin_scan(r);
     head_unref(r->head);
     r->head = NULL;
     r->result = arena_new(r->arena, read_result);
@@ -519,7 +525,7 @@ static int read_once(reading *r)
     } else if (c->limit > 0) {
         if (c->key.p)
             read_expect_files(r);
-        scan_init(&r->scan, c->partitioner, r->arena);
+        begin_scan(r);
         result = c->key.p ? read_one(r) : read_partitions(r);
         scan_done(&r->scan);
         r->files += r->scan.files;

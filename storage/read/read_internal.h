@@ -25,6 +25,13 @@ typedef struct reading {
     scan scan;               /* of a read that is not of one row; scan_init */
 } reading;
 
+/* All workers write an SSTable's count of reads. So one read in 16 counts for all of them, drawn
+ * out of step with any pattern of reads. */
+static inline unsigned read_weight(const reading *r)
+{
+    return (r->counters->reads.n + r->counters->scans.n) * 0x9e3779b97f4a7c15 >> 60 ? 0 : 16;
+}
+
 bytes read_key(reading *r, bytes prefix, int part, bytes rest);
 int read_take_deletion(reading *r, partition *p, bytes value);
 int read_take_static(reading *r, partition *p, bytes value);

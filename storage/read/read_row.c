@@ -7,6 +7,7 @@
  * does a hot row.
  */
 #include "base/cache/fifo_cache.h"
+#include "base/hash.h"
 #include "storage/read/read_internal.h"
 
 enum { SMALL_ROW_BYTES = 512, KNOWN_CELLS_MAX = 4096 };
@@ -223,7 +224,7 @@ static int ask_sstable(single *x, unsigned i)
     sstable *t = r->version->sstables[i];
     sstable_iter *it = sstable_iter_new_for(t, r->arena);
     int result = 0;
-    sstable_count_read(t);
+    sstable_count_reads(t, read_weight(r));
     r->files++;
     uint8_t parts = sstable_get_stats(t)->parts, wanted = parts & wanted_parts(r);
     if (wanted & (SSTABLE_HAS_DELETIONS | SSTABLE_HAS_STATICS))
@@ -279,11 +280,21 @@ static int ask_sstables(single *x)
  * A hot row is what all SSTables of a version have for one row, merged. Its key names the set of
  * files, so nothing invalidates it: after a flush or compaction, reads ask for other keys. */
 
-static bytes hot_key(const single *x)
+uint64_t read_hot_row_hash(const uuid *table, bytes key)
+{
+    return hash_fast(key) + get_be32(table->b) * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+static fifo_key hot_key(const single *x)
 {
     const reading *r = x->reading;
-    uint64_t scope[] = {r->table->number, r->version->files << 1 | r->command->with_static};
-    return arena_join(r->arena, bytes_of(scope, sizeof scope), x->key);
+    const read_command *c = r->command;
+    uint64_t scope[] = {r->table->number, r->version->files << 1 | c->with_static};
+    fifo_key key = {arena_join(r->arena, bytes_of(scope, sizeof scope), x->key),
+                    read_hot_row_hash(&c->table, c->key)};
+    if (!bytes_eq(c->slices[0].start, CLUSTERING_EMPTY))
+        key.hash += 2 * hash_fast(c->slices[0].start) + c->with_static;
+    return key;
 }
 
 static bool found_prelude(const single *x)
@@ -298,7 +309,7 @@ static int ask_hot_rows_or_sstables(single *x)
     fifo_cache *c = r->storage->hot_rows;
     if (!c || !r->version->n_sstables || x->value.p || found_prelude(x))
         return ask_sstables(x);
-    bytes key = hot_key(x);
+    fifo_key key = hot_key(x);
     x->value = fifo_cache_get(c, key, r->arena);
     if (x->value.p)
         return 0;

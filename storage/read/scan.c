@@ -15,6 +15,7 @@ void scan_init(scan *s, partitioner p, arena *a)
     s->sources = NULL;
     s->heap = NULL;
     s->backward = s->valid = s->sequential = false;
+    s->weight = 1;
     s->files = 0;
     s->failed = NULL;
     s->partition = BYTES_NULL;
@@ -175,7 +176,7 @@ static int scan_enter(scan *s, scan_source *x, err_info *err)
     if (x->table && !x->it) {
         s->files++;
         if (!s->sequential)
-            sstable_count_read(x->table);
+            sstable_count_reads(x->table, s->weight);
     }
     int r = source_seek(s, x, s->sought, err);
     if (r < 0)

@@ -34,6 +34,7 @@ typedef struct scan {
     scan_source **current; /* those that stand on `key` */
     bool backward, valid;
     bool sequential; /* whole files once, past the block cache; set before the first seek */
+    unsigned weight; /* how many reads of each SSTable it counts as; 1 at first */
     unsigned files;  /* SSTables that were asked */
     bytes key, value;
     bytes partition; /* the prefix, after scan_seek_partition; else null */

@@ -497,9 +497,10 @@ void sstable_set_level(sstable *t, unsigned level)
     atomic_store_explicit(&t->level, level, memory_order_relaxed);
 }
 
-void sstable_count_read(sstable *t)
+void sstable_count_reads(sstable *t, unsigned n)
 {
-    atomic_fetch_add_explicit(&t->reads, 1, memory_order_relaxed);
+    if (n)
+        atomic_fetch_add_explicit(&t->reads, n, memory_order_relaxed);
 }
 
 uint64_t sstable_reads(const sstable *t)

@@ -118,8 +118,8 @@ uint64_t sstable_index_bytes(const sstable *t); /* in memory, without pages; 0: 
 /* Gives back the memory of index and filter until somebody reads the file. Nobody may use it yet.
  */
 void sstable_rest(sstable *t);
-/* Reads of single partitions that had to look into it; since it was opened. */
-void sstable_count_read(sstable *t);
+/* An estimate of the reads that had to look into it, since it was opened. */
+void sstable_count_reads(sstable *t, unsigned n);
 uint64_t sstable_reads(const sstable *t);
 /* File size over the size of keys and values before compression; -1: it is not compressed. */
 double sstable_compression_ratio(const sstable *t);

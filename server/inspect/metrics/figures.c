@@ -10,6 +10,7 @@ static void add_worker(const worker_stats *s, node_figures *ret)
 {
     ret->cql_requests += s->native_requests;
     ret->thrift_requests += s->thrift_requests;
+    ret->handed_off += s->handed_off;
     ret->active_requests += s->active;
     ret->connections += s->connections;
     for (client_error kind = 0; kind < CLIENT_ERROR_KINDS; kind++)

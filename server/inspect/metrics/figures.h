@@ -11,7 +11,7 @@
 #include "server/inspect/metrics/machine.h"
 
 typedef struct node_figures {
-    uint64_t cql_requests, thrift_requests, active_requests, connections;
+    uint64_t cql_requests, thrift_requests, handed_off, active_requests, connections;
     uint64_t errors[CLIENT_ERROR_KINDS];
     estimated_histogram latency_us[REQUEST_KINDS]; /* as coordinator; also the request counts */
     uint64_t latency_sum_us[REQUEST_KINDS];

@@ -6,12 +6,14 @@
 #include <cmocka.h>
 
 #include "base/cache/fifo_cache.h"
+#include "base/hash.h"
 
 enum { KEYS = 3000, TEXT_BYTES = 1 << 16 };
 
-static bytes key_of(const uint32_t *n)
+static fifo_key key_of(const uint32_t *n)
 {
-    return bytes_of((const uint8_t *)n, sizeof *n);
+    bytes key = bytes_of(n, sizeof *n);
+    return (fifo_key){key, hash_fast(key)};
 }
 
 static uint32_t below(uint64_t *state, uint32_t n)
@@ -32,6 +34,7 @@ static void run_against_model(uint64_t seed, uint64_t capacity, unsigned shards)
         text[i] = (uint8_t)below(&seed, 256);
     for (int i = 0; i < 100000; i++) {
         uint32_t k = below(&seed, 1 + below(&seed, KEYS));
+        fifo_cache_expect(c, (uint64_t[]){key_of(&k).hash, seed}, 2);
         bytes found = fifo_cache_get(c, key_of(&k), &a);
         assert_true(!found.p || (latest[k].p && bytes_eq(found, latest[k])));
         hits += found.p != NULL;

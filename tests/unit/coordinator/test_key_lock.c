@@ -118,7 +118,7 @@ static void co_fn run_all(trial *t, env *home)
         sum += t->keys[i].sum;
     assert_int_equal(sum, (int64_t)n * ROUNDS);
     impatient(t, home);
-    t->lock = key_lock_free(t->lock, home);
+    t->lock = key_lock_free(t->lock);
     free(runners);
 }
 

@@ -1,0 +1,121 @@
+/* The requests in flight on a connection or a proxy: their limits, their start and their end. */
+#include <sys/param.h>
+
+#include "base/must.h"
+#include "server/clients/admission.h"
+#include "server/native/handoff.h"
+
+enum { SMALL_REQUEST_BYTES = 4 << 10, HELD_WRITES_MAX = 256, REQUESTS_IN_FLIGHT_MIN = 16 };
+enum { TIME_EVERY = 16, TIME_ALL_NS = 16000 };
+
+static void count_bytes(native_connection *c, int64_t bytes)
+{
+    request_load_add(admission_total_load(c->worker->node->admission), c->worker->env->worker,
+                     bytes);
+    request_load_add(c->of_ip, c->worker->env->worker, bytes);
+}
+
+/* One request alone is never too much. Nor is one small request of a connection: a long and large
+ * one of another client must not hold it up. */
+bool native_is_overload(const native_connection *c, uint32_t bytes, err_info *e)
+{
+    if (!c->in_flight && bytes <= SMALL_REQUEST_BYTES)
+        return false;
+    const config *o = c->worker->node->config;
+    int64_t max = o->native_transport_max_request_data_in_flight_bytes;
+    int64_t max_of_ip = o->native_transport_max_request_data_in_flight_per_ip_bytes;
+    int64_t all = request_load_bytes(admission_total_load(c->worker->node->admission),
+                                     c->worker->env, max - bytes);
+    int64_t of_ip = request_load_bytes(c->of_ip, c->worker->env, max_of_ip - bytes);
+    if ((!of_ip || of_ip + bytes <= max_of_ip) && (!all || all + bytes <= max))
+        return false;
+    err_set(e, ERR_OVERLOADED,
+            "Request breached limit on bytes in flight. (Endpoint: %lld/%lld bytes, Global: "
+            "%lld/%lld bytes.) See native_transport_max_request_data_in_flight and _per_ip.",
+            (long long)of_ip, (long long)max_of_ip, (long long)all, (long long)max);
+    return true;
+}
+
+/* Where storage holds up many writes already, or the worker runs as many requests as its memory
+ * allows, more would only take a stack each to wait on: they wait in the socket. Connections that
+ * ask little go on. */
+bool native_has_room(const native_connection *c)
+{
+    const worker *w = c->worker;
+    if (!c->in_flight)
+        return true;
+    if (!c->ready || c->streaming || w->stats.active * ACCOUNT_ALLOWANCE > w->memory_share)
+        return false;
+    return c->in_flight < REQUESTS_IN_FLIGHT_MIN ||
+           (c->in_flight < REQUESTS_IN_FLIGHT_MAX &&
+            storage_held_writes(w->node->storage, w->env) < HELD_WRITES_MAX);
+}
+
+/* The origin counts the bytes of a proxy's requests. */
+void native_begin_requests(native_connection *c, unsigned n, size_t bytes)
+{
+    c->in_flight += n;
+    c->requests += n;
+    if (!c->origin)
+        count_bytes(c, (int64_t)bytes);
+}
+
+void native_end_requests(native_connection *c, unsigned n, size_t bytes)
+{
+    if (c->origin) {
+        c->ended_bytes += bytes;
+    } else {
+        client_send(&c->base);
+        count_bytes(c, -(int64_t)bytes);
+    }
+    must(c->in_flight >= n);
+    c->in_flight -= n;
+    co_signal(c->worker->env, &c->settled);
+}
+
+static void co_fn run_request(void *arg)
+{
+    task *t = arg;
+    native_connection *c = container_of(t->connection, native_connection, base);
+    native_header h;
+    memcpy(&h, t->header, sizeof h);
+    account_enter(t->rq.account);
+    native_handle(c, &h, t->message, &t->rq);
+    task_free(t);
+    native_end_requests(c, 1, h.length);
+}
+
+/* A sample counts only up to a multiple of the average, because the thread may have been
+ * preempted. */
+static void run_timed(native_connection *c, task *t)
+{
+    env *e = c->worker->env;
+    int64_t began_ns = env_tick_ns(e);
+    env_spawn(e, run_request, t);
+    uint64_t took_ns = (uint64_t)(env_tick_ns(e) - began_ns);
+    took_ns = MAX(HANDOFF_FIRST_REQUEST_NS, MIN(took_ns, 8 * c->request_ns));
+    c->request_ns = MIN(HANDOFF_BACKLOG_NS, (3 * c->request_ns + took_ns) / 4);
+}
+
+void native_start(native_connection *c, const native_header *h, task *t)
+{
+    _Static_assert(sizeof *h <= sizeof t->header, "a header fits a task");
+    worker *w = c->worker;
+    unsigned before = c->in_flight;
+    memcpy(t->header, h, sizeof *h);
+    native_begin_requests(c, 1, h->length);
+    tally_add(&w->stats.native_requests, 1);
+    if (w->env->workers > 1 && (c->requests % TIME_EVERY == 0 || c->request_ns > TIME_ALL_NS))
+        run_timed(c, t);
+    else
+        env_spawn(w->env, run_request, t);
+    if (c->in_flight > before)
+        w->suspended++;
+}
+
+void native_start_copy(native_connection *c, const native_header *h, const uint8_t *body)
+{
+    task *t = task_new(&c->base, c->peer);
+    t->message = arena_copy(&t->arena, bytes_of(body, h->length));
+    native_start(c, h, t);
+}
