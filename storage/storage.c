@@ -1,6 +1,6 @@
 /* storage.c: what a node may ask of its storage, and most of it is passed on. Writes are in
  * write.c, the start and the end in open.c, figures in figures.c. See storage.h. */
-#include "base/cache/fifo_cache.h"
+#include "storage/storage.h"
 
 #include "base/cache/fifo_cache.h"
 #include "storage/compaction/compaction.h"

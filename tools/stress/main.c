@@ -6,13 +6,16 @@
 
 #include "base/must.h"
 #include "base/version.h"
-#include "tools/stress/stress.h"
+#include "tools/stress/scaling.h"
 
 enum { HOSTS_MAX = 1024 };
 
 static const char usage[] =
     "usage: ilion-stress write|read|mixed|scan|series|counter|collections|batch|transfer\n"
     "                    [options]\n"
+    "       ilion-stress scaling [-W N] [-d SECONDS] [-k N] [-v BYTES]\n"
+    "  scaling        starts temporary nodes with 1, 2, 4, ... workers, and compares their "
+    "throughput\n"
     "  scan           reads 1 to 100 rows from a key on, and inserts new keys\n"
     "  series         appends to one partition for each key, and reads its latest rows\n"
     "  counter        increments and reads one counter for each key\n"
@@ -25,7 +28,8 @@ static const char usage[] =
     "  -c N           connections (50)\n"
     "  -q N           requests in flight on each (1)\n"
     "  -n N           operations; or\n"
-    "  -d SECONDS     duration (10)\n"
+    "  -d SECONDS     duration (10; of each load of scaling: 3)\n"
+    "  -W N           the most workers of scaling (two thirds of the CPUs)\n"
     "  -r RATE        open loop at this many operations per second; latency counts from when each "
     "was due; keeps a core awake\n"
     "  -k N           size of the key space (1000000)\n"
@@ -47,6 +51,7 @@ static const char usage[] =
 
 typedef struct job {
     stress_options o;
+    unsigned most_workers; /* of scaling; else 0 */
     runtime *runtime;
     int status;
 } job;
@@ -54,7 +59,14 @@ typedef struct job {
 static void co_fn run(void *arg)
 {
     job *j = arg;
-    stress_run_all(runtime_env(j->runtime, 0), &j->o, &j->status);
+    env *e = runtime_env(j->runtime, 0);
+    err_info err = {0};
+    if (!j->most_workers) {
+        stress_run_all(e, &j->o, &j->status);
+    } else if (scaling_run(e, &j->o, j->most_workers, &err) < 0) {
+        fprintf(stderr, "ilion-stress: %s\n", err.text);
+        j->status = 1;
+    }
     runtime_stop(j->runtime);
 }
 
@@ -219,6 +231,31 @@ static const char *find_conflict(const stress_options *o)
     return o->sequential && o->zipfian ? "-s and -z exclude each other" : NULL;
 }
 
+/* Both return 0, or the exit code after a message. */
+static int parse_load(int argc, char **argv, stress_options *o)
+{
+    if (parse_kind(argc > 1 ? argv[1] : NULL, &o->kind) < 0)
+        return bad("specify write, read, mixed, scan, series, counter, collections, batch, "
+                   "transfer or scaling",
+                   NULL);
+    for (int c; (c = getopt(argc, argv, "H:P:p:c:q:n:d:r:k:sv:m:l:f:b:R:ixQwzu")) >= 0;)
+        if (parse_option(c, o) < 0)
+            return bad("not understood", optarg);
+    return 0;
+}
+
+static int parse_scaling(int argc, char **argv, job *j)
+{
+    double workers = scaling_default_workers();
+    j->o.seconds = 3;
+    for (int c; (c = getopt(argc, argv, "W:d:k:v:")) >= 0;)
+        if ((c == 'W' ? parse_number(optarg, 1, SCALING_WORKERS_MAX, &workers)
+                      : parse_option(c, &j->o)) < 0)
+            return bad("not understood", optarg);
+    j->most_workers = (unsigned)workers;
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
     version_exit_if_asked("ilion-stress", argc, argv);
@@ -235,20 +272,16 @@ int main(int argc, char **argv)
                    .setup = true,
                    .replication_factor = 1,
                    .wire = &stress_native}};
-    int c;
     for (int i = 1; i < argc; i++)
         if (!strcmp(argv[i], "-h") || !strcmp(argv[i], "--help")) {
             fputs(usage, stdout);
             return 0;
         }
-    if (parse_kind(argc > 1 ? argv[1] : NULL, &j.o.kind) < 0)
-        return bad(
-            "specify write, read, mixed, scan, series, counter, collections, batch or transfer",
-            NULL);
     optind = 2;
-    while ((c = getopt(argc, argv, "H:P:p:c:q:n:d:r:k:sv:m:l:f:b:R:ixQwzu")) >= 0)
-        if (parse_option(c, &j.o) < 0)
-            return bad("not understood", optarg);
+    int status = argc > 1 && !strcmp(argv[1], "scaling") ? parse_scaling(argc, argv, &j)
+                                                         : parse_load(argc, argv, &j.o);
+    if (status)
+        return status;
     if (optind < argc)
         return bad("unexpected argument", argv[optind]);
     if (find_conflict(&j.o))
@@ -258,6 +291,8 @@ int main(int argc, char **argv)
     if (!j.o.port)
         j.o.port = j.o.wire->port;
     runtime_options o = {.workers = 1, .io_threads = 1, .long_threads = 1, .log = &log_stderr};
+    if (j.most_workers)
+        o.workers = scaling_client_threads(j.most_workers);
     j.runtime = runtime_new_uv(&o);
     runtime_run(j.runtime, run, &j);
     runtime_free(j.runtime);

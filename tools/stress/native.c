@@ -11,7 +11,8 @@ static native_params params(const stress_connection *c, bytes *values, unsigned 
                            .n_values = n,
                            .values = values,
                            .page_size = -1,
-                           .timestamp_us = NO_TIMESTAMP,
+                           .timestamp_us =
+                               c->run->o->timestamps ? env_now_us(c->run->env) : NO_TIMESTAMP,
                            .skip_metadata = true};
 }
 

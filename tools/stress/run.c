@@ -294,7 +294,8 @@ static int co_fn open_all(stress_run *r, err_info *e)
     return code == 0 ? watch(r, e) : code;
 }
 
-static void co_fn run_all(stress_run *r)
+/* Returns how many seconds it took. */
+static double co_fn run_all(stress_run *r)
 {
     r->started_us = env_mono_us(r->env);
     r->until_us = r->started_us + (int64_t)(r->o->seconds * 1e6);
@@ -307,10 +308,7 @@ static void co_fn run_all(stress_run *r)
     wait_and_report(r);
     while (r->awake)
         env_yield(r->env);
-    print_result(r, (double)(env_mono_us(r->env) - r->started_us) / 1e6);
-    if (r->failed)
-        fprintf(stderr, "ilion-stress: %llu requests failed; the first: %s\n",
-                (unsigned long long)r->failed, r->first_error.text);
+    return (double)(env_mono_us(r->env) - r->started_us) / 1e6;
 }
 
 static stress_run *run_free(stress_run *r)
@@ -325,7 +323,7 @@ static stress_run *run_free(stress_run *r)
     return NULL;
 }
 
-void co_fn stress_run_all(env *e, const stress_options *o, int *ret_status)
+static stress_run *run_new(env *e, const stress_options *o)
 {
     stress_run *r = xzalloc(sizeof *r); /* too large for a coroutine's stack */
     *r = (stress_run){.o = o, .env = e};
@@ -334,12 +332,35 @@ void co_fn stress_run_all(env *e, const stress_options *o, int *ret_status)
     for (size_t i = 0; i < STRESS_VALUE_POOL + o->value_bytes; i++)
         r->values[i] = (uint8_t)('a' + env_random(e) % 26);
     co_event_init(&r->finished);
+    return r;
+}
+
+void co_fn stress_run_all(env *e, const stress_options *o, int *ret_status)
+{
+    stress_run *r = run_new(e, o);
     err_info err = {0};
     int code = open_all(r, &err);
     if (code < 0)
         fprintf(stderr, "ilion-stress: %s\n", err.text);
     else
-        run_all(r);
+        print_result(r, run_all(r));
+    if (r->failed)
+        fprintf(stderr, "ilion-stress: %llu requests failed; the first: %s\n",
+                (unsigned long long)r->failed, r->first_error.text);
     *ret_status = code < 0 || r->failed;
     run_free(r);
+}
+
+int co_fn stress_measure(env *e, const stress_options *o, stress_totals *ret, err_info *err)
+{
+    stress_run *r = run_new(e, o);
+    int code = open_all(r, err);
+    double seconds = code == 0 ? run_all(r) : 0;
+    if (r->failed)
+        code = err_set(err, ERR_IO, "%llu requests failed; the first: %s",
+                       (unsigned long long)r->failed, r->first_error.text);
+    if (code == 0)
+        *ret = (stress_totals){r->answered, seconds};
+    run_free(r);
+    return code;
 }

@@ -47,6 +47,7 @@ typedef struct stress_options {
     consistency cl;
     unsigned read_percent; /* of the kinds that read and write */
     bool conditional;      /* writes have IF EXISTS */
+    bool timestamps;       /* requests carry the time, as those of drivers do */
     bool setup, quiet;
     bool watch; /* for pauses of the machine */
     int replication_factor;
@@ -116,7 +117,14 @@ bytes stress_value(const stress_connection *c);
 /* The tag of the oldest request, for wires whose answers have none and come in order. */
 uint16_t stress_oldest(stress_connection *c);
 
+/* Runs the load and prints its result. */
 void co_fn stress_run_all(env *e, const stress_options *o, int *ret_status);
+/* Runs it without a result on standard output. A failed request is an error. */
+typedef struct stress_totals {
+    uint64_t operations;
+    double seconds;
+} stress_totals;
+int co_fn stress_measure(env *e, const stress_options *o, stress_totals *ret, err_info *err);
 /* 16 bytes of key text: "key0000000000042". */
 #define STRESS_KEY 16
 void stress_key(uint64_t key, uint8_t out[STRESS_KEY]);

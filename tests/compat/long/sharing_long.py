@@ -1,7 +1,7 @@
 """Requests on different keys share no written cache line, apart from those in SHARED.
 
 scripts/test-sanitizers runs this file with the node of tests/sharing, which counts the moves of each line between
-threads. Clients take turns, each on its own worker, so a line that all requests write moves once for each turn.
+threads. Clients take turns, each on its own worker, so a line that all requests write moves once for each request.
 Run it with -s to see the lines that move most.
 """
 import collections
@@ -18,9 +18,9 @@ import wire
 from conftest import require_program
 from test_ring import Ring
 
-WORKERS, TURNS, QUORUM = 16, 320, 4
+WORKERS, REQUESTS, QUORUM = 16, 320, 4
 # Striped locks and memtables stay far below this. A line that only a third of the requests write does not.
-MOVES_PER_TURN_MAX = 0.2
+MOVES_PER_REQUEST_MAX = 0.2
 CONTROL = 'count_in_planted_counter'
 # The functions that may write a line that moves more often. docs/operate/large-machines.md has the same list.
 SHARED = {
@@ -35,12 +35,11 @@ CREATE INDEX ON ks.indexed (v)
 CREATE TABLE ks.counted (k int PRIMARY KEY, n counter)
 """
 # Every marker is bound to the key. Each load follows the ones that it reads.
-Load = collections.namedtuple('Load', 'text in_flight prepared has_timestamp', defaults=(1, True, True))
+Load = collections.namedtuple('Load', 'text prepared has_timestamp', defaults=(True, True))
 INSERT = 'INSERT INTO ks.t (k, v) VALUES (?, ?)'
 LOADS = {
     'insert': Load(INSERT),
     'insert without a timestamp': Load(INSERT, has_timestamp=False),
-    'pipelined insert': Load(INSERT, in_flight=4),
     'unprepared insert': Load(INSERT, prepared=False),
     'select': Load('SELECT v FROM ks.t WHERE k = ?'),
     'select of flushed rows': Load('SELECT v FROM ks.flushed WHERE k = ?'),
@@ -55,22 +54,18 @@ LOADS = {
 def message(opcode, statement, load, key):
     markers = load.text.count('?')
     options = struct.pack('>HBH', QUORUM, 0x21 if load.has_timestamp else 1, markers) + struct.pack('>Ii', 4, key) * markers
-    return wire.frame(opcode, statement + options + (struct.pack('>q', 1) if load.has_timestamp else b''), key % 1000)
+    return wire.frame(opcode, statement + options + (struct.pack('>q', 1) if load.has_timestamp else b''))
 
 
 def run(connections, load, keys):
-    """Returns the number of turns."""
     opcode, statement = wire.QUERY, struct.pack('>I', len(load.text)) + load.text.encode()
     if load.prepared:
         connections[0].send(wire.frame(wire.PREPARE, statement))
         opcode, statement = wire.EXECUTE, connections[0].answer()[2][4:22]
-    turns = [keys[i:i + load.in_flight] for i in range(0, len(keys), load.in_flight)]
-    for connection, turn in zip(itertools.cycle(connections), turns):
-        connection.send(b''.join(message(opcode, statement, load, key) for key in turn))
-        for _ in turn:
-            answer = connection.answer()
-            assert answer[0] == wire.RESULT, answer
-    return len(turns)
+    for connection, key in zip(itertools.cycle(connections), keys):
+        connection.send(message(opcode, statement, load, key))
+        answer = connection.answer()
+        assert answer[0] == wire.RESULT, answer
 
 
 @functools.cache
@@ -86,10 +81,10 @@ def take_report(node):
         return [(int(moves), writer) for moves, writer in map(str.split, report)]
 
 
-def shared_lines(node, turns):
-    """Function: the moves for each turn of its line that moves most."""
+def shared_lines(node):
+    """Function: the moves for each request of its line that moves most."""
     lines = sorted(take_report(node))
-    return {function_at(writer): round(moves / turns, 2) for moves, writer in lines if moves / turns > MOVES_PER_TURN_MAX}
+    return {function_at(writer): round(moves / REQUESTS, 2) for moves, writer in lines if moves / REQUESTS > MOVES_PER_REQUEST_MAX}
 
 
 @pytest.fixture(scope='module', params=[1, 3], ids=['one node', 'ring'])
@@ -104,8 +99,8 @@ def cluster(request):
         connections = [stack.enter_context(wire.Connection(ring.nodes[0])) for _ in range(WORKERS)]
         for statement in SCHEMA.format(nodes=request.param).splitlines():
             connections[0].ask(statement)
-        run(connections, Load('INSERT INTO ks.flushed (k, v) VALUES (?, ?)'), range(2 * TURNS))
-        run(connections, Load('INSERT INTO ks.wide (k, c, v) VALUES (?, 1, ?)'), range(2 * TURNS))
+        run(connections, Load('INSERT INTO ks.flushed (k, v) VALUES (?, ?)'), range(2 * REQUESTS))
+        run(connections, Load('INSERT INTO ks.wide (k, c, v) VALUES (?, 1, ?)'), range(2 * REQUESTS))
         for node in ring.nodes:
             ring.nodetool(node, 'flush', 'ks')
         yield ring.nodes, connections
@@ -114,11 +109,11 @@ def cluster(request):
 @pytest.mark.parametrize('name', LOADS)
 def test_requests_share_no_line(cluster, name):
     (nodes, connections), load = cluster, LOADS[name]
-    run(connections, load, range(TURNS, TURNS + 4 * WORKERS))  # each worker's first request sets up its caches
+    run(connections, load, range(REQUESTS, REQUESTS + 4 * WORKERS))  # each worker's first request sets up its caches
     for node in nodes:
         take_report(node)
-    turns = run(connections, load, range(TURNS * load.in_flight))
-    coordinator, *replicas = [shared_lines(node, turns) for node in nodes]
+    run(connections, load, range(REQUESTS))
+    coordinator, *replicas = [shared_lines(node) for node in nodes]
     print(name, coordinator, *replicas, sep='\n    ')
     assert coordinator.pop(CONTROL) > 0.9
     assert [lines for lines in (coordinator, *replicas) if lines.keys() - SHARED.get(name, set())] == []

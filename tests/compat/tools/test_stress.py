@@ -57,3 +57,19 @@ def test_counters_collections_and_batches(node, session):
                                    ('batch', '-P', 'thrift'), ('read', '-R', 5)])
 def test_options_that_cannot_apply_are_refused(node, words):
     assert stress(node, *words).returncode == 2
+
+
+def test_scaling_measures_each_load_with_each_number_of_workers(tmp_path):
+    done = subprocess.run([STRESS, *'scaling -W 3 -d 0.02 -k 1000'.split()], capture_output=True, text=True, timeout=120,
+                          env={'TMPDIR': str(tmp_path)})
+    assert done.returncode == 0, done
+    rows = [line.split() for line in done.stdout.splitlines()[1:]]
+    assert [row[:3] for row in rows] == [[workers, load, connections] for workers in '123'
+                                         for load in ('read', 'write', 'counter', 'conditional') for connections in ('64', '1')]
+    assert all(float(row[4]) > 0 and float(row[7]) >= 1 for row in rows) and {row[5] for row in rows[:8]} == {'1.00'}
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize('words', ['scaling -c 4', 'scaling -W 0', 'scaling read', 'read -W 2'])
+def test_scaling_has_its_own_options(words):
+    assert subprocess.run([STRESS, *words.split()], capture_output=True).returncode == 2

@@ -1,0 +1,153 @@
+"""A saturated worker hands requests of its connection to idle workers, and the client notices nothing of it."""
+import re
+import struct
+import subprocess
+import threading
+import urllib.request
+
+import pytest
+
+import wire
+from admin_client import PERMISSIONS
+from conftest import TOOLS, Node, require_program
+from memory_load import MIB, BulkConnection, create_schema, noise, peak_mib, query, reset_peak, second_client_is_served
+from monitor_client import eventually
+from wire import ERROR, RESULT, CheckedConnection, frame
+
+from cassandra.auth import PlainTextAuthProvider
+from cassandra.cluster import Cluster
+
+WORKERS, BACKLOG = 'worker_threads: 8\n', 1000
+UNAUTHORIZED, UNPREPARED = 0x2100, 0x2500
+
+
+def metric(node, name):
+    with urllib.request.urlopen(f'http://{node.host}:{node.admin_port}/metrics') as page:
+        return float(re.search(rf'(?m)^{name} (\S+)$', page.read().decode())[1])
+
+
+def handed_off(node):
+    return metric(node, 'ilion_requests_handed_off_total')
+
+
+@pytest.fixture(scope='module')
+def busy():
+    node = Node(require_program(), config=WORKERS)
+    try:
+        create_schema(node.start())
+        with BulkConnection(node) as c:
+            for k, size in (1, 100_000), (2, 600_000):
+                c.send(query(f'INSERT INTO m.large (k, v) VALUES ({k}, ?)', [noise(size)]))
+                assert c.answer()[0] == RESULT
+        yield node
+        assert node.stop() == 0, node.log()
+    finally:
+        node.remove()
+
+
+def pipeline(connection, messages):
+    """The answers by stream. They are read meanwhile, or the node would stop reading."""
+    sender = threading.Thread(target=connection.send, args=(b''.join(messages),))
+    sender.start()
+    answers = {stream: (opcode, body) for opcode, stream, body in (connection.answer() for _ in messages)}
+    sender.join()
+    assert len(answers) == len(messages)
+    return answers
+
+
+def in_a_backlog(connection, *messages):
+    """The answers to these, which have the streams 1, 2, ... and are sent among many others."""
+    others = [query('SELECT v FROM m.small WHERE k = 1', stream=100 + i) for i in range(BACKLOG)]
+    answers = pipeline(connection, [*others[:BACKLOG // 2], *messages, *others[BACKLOG // 2:]])
+    assert all(answers[100 + i][1].endswith(b'\xca\xfe') for i in range(BACKLOG))
+    return [answers[i + 1] for i in range(len(messages))]
+
+
+def test_single_requests_stay_on_their_worker(busy):
+    before = handed_off(busy)
+    with BulkConnection(busy) as c:
+        for _ in range(300):
+            c.ask('SELECT count(*) FROM m.large')
+    assert handed_off(busy) == before
+
+
+@pytest.mark.parametrize('version', [4, 5])
+def test_each_request_gets_its_own_answer(busy, version):
+    def run(text):
+        messages = [wire.query(text.format(k=10 + k, v=version * k), k, version=version) for k in range(2 * BACKLOG)]
+        return pipeline(c, [wire.checked(m) for m in messages] if version == 5 else messages)
+
+    before = handed_off(busy)
+    with (CheckedConnection if version == 5 else BulkConnection)(busy) as c:
+        assert {opcode for opcode, _ in run('INSERT INTO m.small (k, v) VALUES ({k}, 0x{v:08x})').values()} == {RESULT}
+        for k, (_, body) in run('SELECT v FROM m.small WHERE k = {k}').items():
+            assert body.endswith(struct.pack('>I', version * k))
+    assert handed_off(busy) > before
+    assert eventually(lambda: metric(busy, 'ilion_requests_active') == 0)
+
+
+def test_the_keyspace_goes_both_ways(busy):
+    with BulkConnection(busy) as c:
+        for keyspace, table in [('m', 'small'), ('system', 'local')] * 3:
+            assert in_a_backlog(c, query(f'USE {keyspace}', stream=1))[0][0] == RESULT
+            answers = in_a_backlog(c, *(query(f'SELECT * FROM {table} LIMIT 1', stream=i) for i in range(1, 100)))
+            assert {opcode for opcode, _ in answers} == {RESULT}
+
+
+def test_large_answers_errors_and_other_messages_mix(busy):
+    unknown = struct.pack('>H16sHB', 16, b'never prepared', 1, 0)
+    with BulkConnection(busy) as c:
+        for _ in range(3):
+            *large, unprepared, invalid, options = in_a_backlog(
+                c, *(query('SELECT v FROM m.large WHERE k = 2', stream=i) for i in range(1, 6)),
+                frame(wire.EXECUTE, unknown, 6), query('SELECT v FROM m.none', stream=7), frame(wire.OPTIONS, stream=8))
+            assert all(body.endswith(noise(600_000)) for _, body in large)
+            assert (unprepared[0], unprepared[1][:4], invalid[0]) == (ERROR, struct.pack('>I', UNPREPARED), ERROR)
+            assert options[0] == wire.SUPPORTED
+
+
+def test_a_damaged_frame_ends_the_connection_once(busy):
+    good = wire.checked(wire.query('SELECT v FROM m.small WHERE k = 1', 1, version=5))
+    with CheckedConnection(busy) as c:
+        c.send(good * 700 + good[:-1] + bytes([good[-1] ^ 1]))
+        opcodes = [answer[0] for answer in iter(c.answer, None)]
+    assert (opcodes.count(RESULT), opcodes.count(ERROR)) == (700, 1)
+
+
+def test_a_client_that_reads_nothing_holds_little_memory(own_allocator, busy):
+    reset_peak(busy)
+    before = peak_mib(busy)
+    with second_client_is_served(busy) as second, BulkConnection(busy, receive_buffer=4096) as c:
+        in_a_backlog(c)
+        c.send(b''.join(query('SELECT v FROM m.large WHERE k = 1', stream=i) for i in range(BACKLOG)))
+        second.wait_for_answers(100)
+        assert (peak_mib(busy) - before) * MIB < BACKLOG * 100_000 / 3
+    assert eventually(lambda: metric(busy, 'ilion_connections') == 0)
+
+
+def test_permissions_apply_on_every_worker(make_node):
+    node = make_node(config=WORKERS + PERMISSIONS)
+    with Cluster([node.host], port=node.native_port, auth_provider=PlainTextAuthProvider('cassandra', 'cassandra')) as cluster:
+        session = cluster.connect()
+        session.execute("CREATE ROLE reader WITH PASSWORD = 'secret' AND LOGIN = true")
+    texts = 'SELECT key FROM system.local', 'SELECT salted_hash FROM system_auth.roles'
+    with BulkConnection(node, startup=False) as c:
+        c.send(frame(wire.STARTUP, wire.HELLO))
+        c.answer()
+        c.send(frame(0x0F, struct.pack('>I', 14) + b'\0reader\0secret'))
+        assert c.answer()[0] == 0x10
+        for stream, (opcode, body) in pipeline(c, [query(texts[i % 2], stream=i) for i in range(2 * BACKLOG)]).items():
+            assert (opcode, body[:4]) == ((ERROR, struct.pack('>I', UNAUTHORIZED)) if stream % 2 else (RESULT, b'\0\0\0\2'))
+
+
+def test_acknowledged_increments_survive_a_crash_and_a_node_stops_under_load(make_node):
+    node = make_node(config=WORKERS)
+    command = [TOOLS / 'ilion-stress', 'counter', '-p', str(node.native_port), *'-m 0 -c 1 -q 1024 -k 50 -Q'.split()]
+    subprocess.run([*command, '-n', '20000'], check=True, capture_output=True)
+    assert handed_off(node) > 0
+    node.kill()
+    with BulkConnection(node.start()) as c:
+        assert c.ask('SELECT sum(n) FROM stress.counters').endswith(struct.pack('>q', 20000))
+    with subprocess.Popen([*command, '-d', '60'], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+        assert eventually(lambda: handed_off(node) > 0)
+        assert node.stop() == 0, node.log()
