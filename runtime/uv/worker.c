@@ -397,7 +397,7 @@ static void init_handles(worker *w)
 
 worker *worker_new(runtime *r, unsigned index)
 {
-    worker *w = xzalloc(sizeof *w);
+    worker *w = xzalloc_apart(sizeof *w);
     sched_init(&w->sched, r->options.stack_bytes, true);
     w->env = (env){.ops = &uv_ops,
                    .log = r->options.log,

@@ -1,6 +1,7 @@
 #include "server/native/handoff.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "runtime/rare_path.h"
@@ -207,11 +208,22 @@ static bool can_hand_off(native_connection *c)
            !native_is_overload(c, HANDOFF_BYTES, NULL);
 }
 
+/* Enough requests to be worth a wake-up, and so many that the workers can take the whole backlog.
+ */
+static unsigned full_size(const native_connection *c)
+{
+    size_t waiting = handoff_waiting_bytes(c) / size_to_hand_off(c, native_input(c));
+    size_t share =
+        MIN(c->in_flight + waiting, REQUESTS_IN_FLIGHT_MAX) * 2 / c->worker->env->workers;
+    return 1 +
+           (unsigned)MAX(HANDOFF_NS / c->request_ns, MIN(share, HANDOFF_MAX_NS / c->request_ns));
+}
+
 int handoff_try(native_connection *c)
 {
     if (!can_hand_off(c))
         return 0;
-    unsigned full = HANDOFF_NS / c->request_ns + 1, room = REQUESTS_IN_FLIGHT_MAX - c->in_flight, n;
+    unsigned full = full_size(c), room = REQUESTS_IN_FLIGHT_MAX - c->in_flight, n;
     env *idle = env_take_idle(c->worker->env);
     if (!idle) {
         c->stay_until = c->requests + full;

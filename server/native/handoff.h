@@ -18,15 +18,21 @@
 enum {
     HANDOFF_MIN_NS = 40000,       /* less work is not worth a wake-up */
     HANDOFF_NS = 200000,          /* the work in a full handoff */
+    HANDOFF_MAX_NS = 2000000,     /* it may grow to this in a large backlog */
     HANDOFF_BACKLOG_NS = 300000,  /* a connection with less, waiting or running, needs no help */
     HANDOFF_FIRST_REQUEST_NS = 64 /* so low that the first requests stay, in their order */
 };
+
+static inline size_t handoff_waiting_bytes(const native_connection *c)
+{
+    return native_input(c).n + (c->checked ? stream_input(c->stream).n : 0);
+}
 
 /* Whether the first message of the input, which has `size` bytes, begins a backlog. The others are
  * taken to be of the same size. */
 static inline bool handoff_is_due(const native_connection *c, size_t size)
 {
-    size_t waiting = native_input(c).n + (c->checked ? stream_input(c->stream).n : 0);
+    size_t waiting = handoff_waiting_bytes(c);
     return waiting * c->request_ns >= HANDOFF_MIN_NS * size &&
            (waiting + c->in_flight * size) * c->request_ns >= HANDOFF_BACKLOG_NS * size &&
            (c->in_flight || waiting > size);
