@@ -79,12 +79,13 @@ def test_other_replicas_stand_in_for_a_segment(tmp_path):
 
 
 def test_the_lost_end_of_a_removed_nodes_log(tmp_path):
-    with started(2, tmp_path.as_uri(), 'backup_continuous: true\n') as cluster:
+    with started(2, tmp_path.as_uri(), CONTINUOUS) as cluster:
         cluster.execute(TABLE % 1)
         cluster.tool('backup')
         cluster.execute(';'.join(f'INSERT INTO ks.t (k) VALUES ({k})' for k in range(20)))
-        at = moment()
+        cluster.uploaded_moment(0, 1)
         cluster.nodes[1].kill()
+        at = moment()
         cluster.wait_states({'UN': 1, 'DN': 1}, cluster.nodes[:1])
         cluster.tool('assassinate', cluster.nodes[1].host)
         assert '127.0.0.2: its log ends at' in cluster.refusal('restore', '--at', at, '--replace')
