@@ -51,6 +51,17 @@ def workloads() -> None:
     node.close()
 
 
+def one_busy_connection() -> None:
+    """Its worker hands requests to the others, which read them from the cache of hot rows."""
+    admin_port = free_port()
+    node = Ilion(pinned=False, more={"worker_threads": 4, "admin_port": admin_port}).wait()
+    node.stress("write", 1024, 1, load=True, more=("-c", 1))
+    subprocess.run([growth.NODETOOL, "-p", str(admin_port), "flush"], check=True)
+    for connections, depth in (1, 1024), (50, 32):
+        node.stress("read", depth, SECONDS, more=("-c", connections))
+    node.close()
+
+
 def vector_search() -> None:
     admin_port = free_port()
     node = Ilion(more={"admin_port": admin_port}).wait()
@@ -149,8 +160,8 @@ def rare_statements() -> None:
 
 
 def main() -> None:
-    for part in (usual_requests, workloads, vector_search, many_rows, indexed_rows, ring, transactions, captured_changes,
-                 equal_replicas, new_node, storage_alone, copied_tables, rare_statements):
+    for part in (usual_requests, workloads, one_busy_connection, vector_search, many_rows, indexed_rows, ring, transactions,
+                 captured_changes, equal_replicas, new_node, storage_alone, copied_tables, rare_statements):
         tell(part.__name__.replace("_", " "))
         part()
 

@@ -138,7 +138,7 @@ rpc_port: 9160
 # ---- Client connections --------------------------------------------------------------------
 
 # The memory for all requests together (docs/reference/limits.md). When it is used up, clients wait.
-# Default: a quarter of the node's memory, at most 1GiB.
+# Default: a quarter of the node's memory, at most 1GiB or 512MiB times its scale (see worker_threads).
 # request_memory_budget:
 # A request that needs more is refused. Default: 3/4 of the budget, at most 512MiB.
 # max_request_memory:
@@ -356,6 +356,10 @@ commitlog_sync: periodic
 # defaults grow with the node's scale: a quarter of its workers, rounded up, but at most 1 for each
 # 2GiB of its memory, and at least 1.
 # worker_threads:
+
+# A saturated worker passes a connection's waiting requests to idle workers, so they may begin in
+# another order. With false, all requests of a connection run on one worker and begin in their order.
+# request_handoff: true
 
 # The most disk reads and syncs at a time. A node uses no more than 8 times its scale, which is also
 # the default from a scale of 4 on.

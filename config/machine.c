@@ -67,9 +67,9 @@ static void derive_caches(config *c, int64_t memory, int64_t scale)
     set_if_auto(&c->prepared_statements_cache_size_bytes, clamp(MIB, memory / 64, 10 * MIB));
 }
 
-static void derive_request_limits(config *c, int64_t memory)
+static void derive_request_limits(config *c, int64_t memory, int64_t scale)
 {
-    int64_t budget = clamp(8 * MIB, memory / 4, 1024 * MIB);
+    int64_t budget = clamp(8 * MIB, memory / 4, clamp(2, scale, INT32_MAX) * 512 * MIB);
     if (budget < 2 * c->max_request_memory_bytes)
         budget = 2 * c->max_request_memory_bytes;
     set_if_auto(&c->request_memory_budget_bytes, budget);
@@ -106,7 +106,7 @@ void config_derive_from_machine(config *c, const config_host *h)
         c->memory_ceiling_bytes = memory - at_most(memory / 4, 128 * MIB);
     derive_background_work(c, memory, scale_of(c, memory));
     derive_caches(c, memory, scale_of(c, memory));
-    derive_request_limits(c, memory);
+    derive_request_limits(c, memory, scale_of(c, memory));
     set_if_auto(&c->max_schema_memory_bytes, clamp(16 * MIB, memory / 16, 256 * MIB));
     c->hints_memory_bytes = clamp(16 * MIB, memory / 16, 32 * MIB);
 }

@@ -1,6 +1,7 @@
 #include "server/membership/cluster.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
@@ -25,7 +26,9 @@
 #include "server/observe/tracing.h"
 #include "storage/maintenance/maintenance.h"
 
-enum { QUEUE_BYTES_MAX = 32 << 20 }; /* unsent to a peer, of each worker */
+/* What a worker leaves unsent to a peer. All workers together stay within a quarter of the shared
+ * request budget. */
+enum { QUEUE_BYTES_MAX = 32 << 20 };
 
 cluster *cluster_new(node *n)
 {
@@ -194,9 +197,7 @@ static void open_messaging(node *n)
         .find = c->prefer_local ? find_peer : NULL,
         .arg = n,
         .tls = encryption_of_peers(n),
-        .queue_bytes = n->client_memory.shared_max / 8 < QUEUE_BYTES_MAX
-                           ? n->client_memory.shared_max / 8
-                           : QUEUE_BYTES_MAX,
+        .queue_bytes = MIN(n->client_memory.shared_max / 4 / MAX(n->n_workers, 2), QUEUE_BYTES_MAX),
         .memory = &n->replica_memory,
         .tracer = tracing_tracer(n->tracing),
     };

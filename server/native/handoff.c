@@ -203,8 +203,8 @@ static handoff *handoff_new(native_connection *c, worker *w)
 
 static bool can_hand_off(native_connection *c)
 {
-    return c->ready && c->requests >= c->stay_until && size_to_hand_off(c, native_input(c)) &&
-           account_fits(c->base.account, HANDOFF_BYTES) &&
+    return c->worker->node->config->request_handoff && c->ready && c->requests >= c->stay_until &&
+           size_to_hand_off(c, native_input(c)) && account_fits(c->base.account, HANDOFF_BYTES) &&
            !native_is_overload(c, HANDOFF_BYTES, NULL);
 }
 

@@ -125,6 +125,16 @@ def test_a_client_that_reads_nothing_holds_little_memory(own_allocator, busy):
     assert eventually(lambda: metric(busy, 'ilion_connections') == 0)
 
 
+def test_without_handoffs_requests_begin_in_their_order(make_node):
+    node = make_node(config=WORKERS + 'request_handoff: false\n')
+    create_schema(node)
+    texts = 'UPDATE m.small SET v = 0x{:08x} WHERE k = 2', 'SELECT v FROM m.small WHERE k = 2'
+    with BulkConnection(node) as c:
+        answers = pipeline(c, [query(texts[i % 2].format(i), stream=i) for i in range(2 * BACKLOG)])
+    assert all(answers[i + 1][1].endswith(struct.pack('>I', i)) for i in range(0, 2 * BACKLOG, 2))
+    assert handed_off(node) == 0
+
+
 def test_permissions_apply_on_every_worker(make_node):
     node = make_node(config=WORKERS + PERMISSIONS)
     with Cluster([node.host], port=node.native_port, auth_provider=PlainTextAuthProvider('cassandra', 'cassandra')) as cluster:

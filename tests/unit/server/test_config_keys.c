@@ -342,19 +342,20 @@ static void defaults_follow_workers_and_memory(void **state)
     static const struct {
         int64_t cores, gib;
         const char *yaml;
-        int64_t memtables_mib, cache_mib, log_mib, flushers, compactors, rate_mib, io_threads;
+        int64_t memtables_mib, cache_mib, log_mib, flushers, compactors, rate_mib, io_threads,
+            budget_mib;
     } cases[] = {
-        {4, 128, "# nothing", 128, 192, 256, 1, 2, 64, 8},
-        {64, 2, "# nothing", 128, 64, 256, 1, 2, 64, 8},
-        {64, 128, "worker_threads: 2", 128, 192, 256, 1, 2, 64, 8},
-        {16, 128, "memtable_flush_writers: 0", 512, 768, 1024, 4, 5, 256, 32},
-        {64, 8, "# nothing", 512, 256, 1024, 4, 5, 256, 32},
-        {64, 128, "# nothing", 2048, 3072, 4096, 16, 17, 1024, 128},
+        {4, 128, "# nothing", 128, 192, 256, 1, 2, 64, 8, 1024},
+        {64, 2, "# nothing", 128, 64, 256, 1, 2, 64, 8, 512},
+        {64, 128, "worker_threads: 2", 128, 192, 256, 1, 2, 64, 8, 1024},
+        {16, 128, "memtable_flush_writers: 0", 512, 768, 1024, 4, 5, 256, 32, 2048},
+        {64, 8, "# nothing", 512, 256, 1024, 4, 5, 256, 32, 2048},
+        {64, 128, "# nothing", 2048, 3072, 4096, 16, 17, 1024, 128, 8192},
         {64, 128,
          "memtable_heap_space: 64MiB\nfile_cache_size: 8MiB\ncommitlog_total_space_in_mb: 256\n"
          "memtable_flush_writers: 1\nconcurrent_compactors: 2\ncompaction_throughput: 64MiB/s\n"
          "concurrent_reads: 32",
-         64, 8, 256, 1, 2, 64, 32},
+         64, 8, 256, 1, 2, 64, 32, 8192},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -366,6 +367,7 @@ static void defaults_follow_workers_and_memory(void **state)
         assert_int_equal(c->concurrent_compactors, cases[i].compactors);
         assert_int_equal(c->compaction_throughput_bytes_per_s >> 20, cases[i].rate_mib);
         assert_int_equal(c->io_threads, cases[i].io_threads);
+        assert_int_equal(c->request_memory_budget_bytes >> 20, cases[i].budget_mib);
         config_free(c);
     }
 }
