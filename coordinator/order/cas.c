@@ -234,7 +234,7 @@ static void co_fn run_locked(coordinator *c, cas_member *m)
 static int co_fn cas_with_lock(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
 {
     unsigned need;
-    key_stripe *held = NULL;
+    key_hold *held = NULL;
     cas_member m = {rq, q};
     int r = check_consistency_levels(c, rq, q, &need);
     if (r == 0)

@@ -129,7 +129,7 @@ static int co_fn shard_increment_locked(coordinator *c, request *rq, const write
                                         mutation *ret)
 {
     const mutation *m = w->mutations[0];
-    key_stripe *held;
+    key_hold *held;
     uint64_t hash = key_lock_hash(&m->table, m->key);
     if (key_lock_take(rmw_locks(c), rq->env, hash, rq->deadline, &held) < 0)
         return counter_timeout(c, rq, w);

@@ -204,7 +204,7 @@ static int co_fn propose_nothing(proposer *x)
 static int co_fn settle_home(const proposer *x, const proposal_content *lock)
 {
     must(!x->leaves_locks); /* recovery does not recurse */
-    key_stripe *held;
+    key_hold *held;
     uint64_t hash = key_lock_hash(&lock->home_table, lock->home_key);
     if (key_lock_take(rmw_recovery_locks(x->c), x->rq->env, hash, x->until_us, &held) < 0)
         return proposer_timeout(x, 0);

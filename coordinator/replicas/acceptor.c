@@ -136,7 +136,7 @@ static int co_fn accept(acceptor *x)
 
 static int co_fn vote_locked(acceptor *x, verb v)
 {
-    key_stripe *held;
+    key_hold *held;
     uint64_t hash = key_lock_hash(&x->body.table, x->body.key);
     if (key_lock_take(x->c->acceptor_locks, x->rq->env, hash, x->rq->deadline, &held) < 0)
         return err_set(x->rq->err, ERR_TIMEOUT,

@@ -6,29 +6,38 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/must.h"
+#include "base/short_mutex.h"
 
 #define STRIPES 256 /* per worker */
 
-struct key_stripe {
-    pthread_mutex_t mutex; /* for the other members; never held across a suspension */
+/* The held keys with the same remainder of their hashes. */
+typedef struct stripe {
+    pthread_mutex_t mutex; /* for the holds and their waiters; never held across a suspension */
+    list holds;
+} __attribute__((aligned(64))) stripe;
+
+/* Exists while a key is held, and passes from each holder to the next. */
+struct key_hold {
+    list link;
+    uint64_t hash;
+    stripe *stripe;
     list waiters;
-    bool held;
     bool contended; /* its holder waited */
-} __attribute__((aligned(64)));
+};
 
 struct key_lock {
     size_t n_stripes;
-    key_stripe *stripes;
+    stripe *stripes;
 };
 
-/* On the stack of a coroutine that waits for a stripe. */
-typedef struct stripe_waiter {
+/* On the stack of a coroutine that wants a key. */
+typedef struct key_waiter {
     list link;
     env *env;
-    bool granted; /* under the stripe's mutex: it holds the stripe, and a wake-up is on its way */
-    bool woken;   /* on its own worker */
+    key_hold *granted; /* under the stripe's mutex; NULL until it holds the key */
+    bool woken;        /* on its own worker */
     co_event wake;
-} stripe_waiter;
+} key_waiter;
 
 key_lock *key_lock_new(env *e)
 {
@@ -36,8 +45,8 @@ key_lock *key_lock_new(env *e)
     k->n_stripes = (size_t)e->workers * STRIPES;
     k->stripes = xzalloc_apart(k->n_stripes * sizeof *k->stripes);
     for (size_t i = 0; i < k->n_stripes; i++) {
-        pthread_mutex_init(&k->stripes[i].mutex, NULL);
-        list_init(&k->stripes[i].waiters);
+        short_mutex_init(&k->stripes[i].mutex);
+        list_init(&k->stripes[i].holds);
     }
     return k;
 }
@@ -59,33 +68,39 @@ uint64_t key_lock_hash(const uuid *table, bytes key)
     return h * UINT64_C(0x9e3779b97f4a7c15) >> 20; /* both halves count */
 }
 
-static uint64_t place_of(const key_lock *k, uint64_t hash)
-{
-    return hash % k->n_stripes;
-}
-
-bool key_lock_was_contended(const key_stripe *held)
+bool key_lock_was_contended(const key_hold *held)
 {
     return held->contended;
 }
 
-/* Returns false if it had to join the queue. */
-static bool take_or_queue(key_stripe *s, stripe_waiter *w)
+/* The stripe's mutex is held. */
+static key_hold *find_hold(const stripe *s, uint64_t hash)
 {
-    pthread_mutex_lock(&s->mutex);
-    bool is_free = !s->held;
-    if (is_free) {
-        s->held = true;
-        s->contended = false;
-    } else {
-        list_push(&s->waiters, &w->link);
-    }
-    pthread_mutex_unlock(&s->mutex);
-    return is_free;
+    for (list *l = s->holds.next; l != &s->holds; l = l->next)
+        if (container_of(l, key_hold, link)->hash == hash)
+            return container_of(l, key_hold, link);
+    return NULL;
 }
 
-/* Returns false if the stripe was granted first. */
-static bool leave_queue(key_stripe *s, stripe_waiter *w)
+/* Returns false if it had to join the queue. */
+static bool take_or_queue(stripe *s, uint64_t hash, key_waiter *w)
+{
+    pthread_mutex_lock(&s->mutex);
+    key_hold *of_another = find_hold(s, hash);
+    if (of_another) {
+        list_push(&of_another->waiters, &w->link);
+    } else {
+        w->granted = xmalloc(sizeof *w->granted);
+        *w->granted = (key_hold){.hash = hash, .stripe = s};
+        list_init(&w->granted->waiters);
+        list_push(&s->holds, &w->granted->link);
+    }
+    pthread_mutex_unlock(&s->mutex);
+    return !of_another;
+}
+
+/* Returns false if the key was granted first; its wake-up is then on the way. */
+static bool leave_queue(stripe *s, key_waiter *w)
 {
     pthread_mutex_lock(&s->mutex);
     bool leaves = !w->granted;
@@ -95,40 +110,51 @@ static bool leave_queue(key_stripe *s, stripe_waiter *w)
     return leaves;
 }
 
-int co_fn key_lock_take(key_lock *k, env *e, uint64_t hash, int64_t deadline, key_stripe **ret)
+int co_fn key_lock_take(key_lock *k, env *e, uint64_t hash, int64_t deadline, key_hold **ret)
 {
-    key_stripe *s = &k->stripes[place_of(k, hash)];
-    stripe_waiter w = {.env = e};
+    stripe *s = &k->stripes[hash % k->n_stripes];
+    key_waiter w = {.env = e};
     co_event_init(&w.wake);
-    if (!take_or_queue(s, &w) && co_wait(e, &w.wake, deadline) < 0) {
+    if (!take_or_queue(s, hash, &w) && co_wait(e, &w.wake, deadline) < 0) {
         if (leave_queue(s, &w))
             return ERR_TIMEOUT;
         while (!w.woken)
             co_wait(e, &w.wake, NO_DEADLINE);
     }
-    *ret = s;
+    *ret = w.granted;
     return 0;
 }
 
 static void wake(void *arg)
 {
-    stripe_waiter *w = arg;
+    key_waiter *w = arg;
     w->woken = true;
     co_signal(w->env, &w->wake);
 }
 
-void key_lock_give(env *e, key_stripe *s)
+/* Returns the waiter that holds the key now, or NULL. */
+static key_waiter *pass_on(key_hold *held)
 {
-    pthread_mutex_lock(&s->mutex);
-    list *first = list_pop(&s->waiters);
-    stripe_waiter *next = first ? container_of(first, stripe_waiter, link) : NULL;
-    s->held = s->contended = next != NULL;
+    pthread_mutex_lock(&held->stripe->mutex);
+    list *first = list_pop(&held->waiters);
+    key_waiter *next = first ? container_of(first, key_waiter, link) : NULL;
+    held->contended = true;
     if (next)
-        next->granted = true;
-    pthread_mutex_unlock(&s->mutex);
-    if (next && next->env == e)
+        next->granted = held;
+    else
+        list_remove(&held->link);
+    pthread_mutex_unlock(&held->stripe->mutex);
+    return next;
+}
+
+void key_lock_give(env *e, key_hold *held)
+{
+    key_waiter *next = pass_on(held);
+    if (!next)
+        free(held);
+    else if (next->env == e)
         wake(next);
-    else if (next)
+    else
         env_post(next->env, wake, next);
 }
 
@@ -149,8 +175,6 @@ int co_fn key_lock_take_all(key_lock *k, env *e, key_locks *all, int64_t deadlin
     int r = 0;
     uint64_t *hashes = all->hashes;
     all->n_held = 0;
-    for (unsigned i = 0; i < all->n; i++)
-        hashes[i] = place_of(k, hashes[i]);
     qsort(hashes, all->n, sizeof *hashes, by_number);
     for (unsigned i = 0; i < all->n && r == 0; i++) {
         if (i && hashes[i] == hashes[i - 1])

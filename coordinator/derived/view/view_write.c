@@ -300,7 +300,7 @@ static void co_fn write_remote(view_write *x, const batchlog_entry *entry)
 static int co_fn lock_all(view_write *x, const mutation *const *ms, size_t n, key_locks *ret)
 {
     *ret = (key_locks){.hashes = arena_array(x->rq->arena, uint64_t, n),
-                       .held = arena_array(x->rq->arena, key_stripe *, n)};
+                       .held = arena_array(x->rq->arena, key_hold *, n)};
     for (size_t i = 0; i < n; i++)
         if (has_views(x->schema, ms[i]))
             ret->hashes[ret->n++] = key_lock_hash(&ms[i]->table, ms[i]->key);

@@ -111,7 +111,7 @@ static int co_fn run_attempts(transaction *t)
 static int co_fn run_queued(transaction *t)
 {
     arena *a = t->rq->arena;
-    key_locks locks = {t->n, 0, arena_array(a, uint64_t, t->n), arena_array(a, key_stripe *, t->n)};
+    key_locks locks = {t->n, 0, arena_array(a, uint64_t, t->n), arena_array(a, key_hold *, t->n)};
     for (unsigned i = 0; i < t->n; i++)
         locks.hashes[i] = key_lock_hash(&t->all[i]->proposer.table->id, t->all[i]->proposer.key);
     if (key_lock_take_all(rmw_locks(t->c), t->rq->env, &locks, t->until_us) < 0)

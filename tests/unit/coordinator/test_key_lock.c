@@ -48,7 +48,7 @@ static void co_fn run(void *arg)
         uint8_t name = (uint8_t)(env_random(r->e) % KEYS);
         key *k = &r->t->keys[name];
         uint64_t hash = key_lock_hash(&table, bytes_of(&name, 1));
-        key_stripe *s;
+        key_hold *s;
         assert_int_equal(key_lock_take(r->t->lock, r->e, hash, NO_DEADLINE, &s), 0);
         assert_int_equal(k->inside++, 0);
         int64_t sum = k->sum;
@@ -71,7 +71,7 @@ typedef struct rival {
 static void co_fn want(void *arg)
 {
     rival *r = arg;
-    key_stripe *s;
+    key_hold *s;
     r->result = key_lock_take(r->t->lock, r->e, 7, r->deadline, &s);
     if (r->result == 0)
         key_lock_give(r->e, s);
@@ -81,7 +81,7 @@ static void co_fn want(void *arg)
 /* Who waits too long goes without, on any worker; who comes after gets it. */
 static void co_fn impatient(trial *t, env *home)
 {
-    key_stripe *s;
+    key_hold *s;
     rival r[2 * WORKERS];
     assert_int_equal(key_lock_take(t->lock, home, 7, NO_DEADLINE, &s), 0);
     unsigned n = t->left = 2 * home->workers;
@@ -97,6 +97,19 @@ static void co_fn impatient(trial *t, env *home)
         co_wait(home, &t->done, NO_DEADLINE);
     for (unsigned i = 0; i < n; i++)
         assert_int_equal(r[i].result, i % 2 ? 0 : ERR_TIMEOUT);
+}
+
+/* Far more keys than stripes are held at once, and none has to wait. */
+static void co_fn different_keys(trial *t, env *home)
+{
+    enum { MANY = 5000 };
+    key_locks all = {MANY, 0, calloc(MANY, sizeof(uint64_t)), calloc(MANY, sizeof(key_hold *))};
+    for (; all.n_held < MANY; all.n_held++)
+        assert_int_equal(
+            key_lock_take(t->lock, home, all.n_held, env_mono_us(home), &all.held[all.n_held]), 0);
+    key_lock_give_all(home, &all);
+    free(all.hashes);
+    free(all.held);
 }
 
 static void co_fn run_all(trial *t, env *home)
@@ -118,6 +131,7 @@ static void co_fn run_all(trial *t, env *home)
         sum += t->keys[i].sum;
     assert_int_equal(sum, (int64_t)n * ROUNDS);
     impatient(t, home);
+    different_keys(t, home);
     t->lock = key_lock_free(t->lock);
     free(runners);
 }
