@@ -308,6 +308,14 @@ static int pass_over(digesting *x)
     return x->tree->n < x->asked->n ? go_to(x, wanted->end) : 0;
 }
 
+/* Not after the first entry: on a busy machine that takes tens of milliseconds, for each of a
+ * repair's many small ranges, and the automatic repair pauses in proportion. */
+static void give_way_after(const digesting *x, unsigned entry)
+{
+    if ((entry + 1) % GIVE_WAY_ENTRIES == 0)
+        env_give_way(x->env, false);
+}
+
 static int digest_asked(digesting *x)
 {
     const merkle_tree *asked = x->asked;
@@ -323,8 +331,7 @@ static int digest_asked(digesting *x)
             r = pass_over(x);
         else if (r == 0)
             r = scan_next(&x->scan, x->err);
-        if (i % GIVE_WAY_ENTRIES == 0)
-            env_give_way(x->env, false);
+        give_way_after(x, i);
     }
     while (r == 0 && x->tree->n < asked->n)
         leaf_end(x, asked->leaves[x->tree->n].end);
@@ -348,8 +355,7 @@ static int digest_divided(digesting *x)
             cut_partition(x, key);
         if (r == 0)
             r = scan_next(&x->scan, x->err);
-        if (i % GIVE_WAY_ENTRIES == 0)
-            env_give_way(x->env, false);
+        give_way_after(x, i);
     }
     if (r == 0 && !has_all_leaves(x))
         divide_to_end(x);
