@@ -16,13 +16,14 @@ import report
 import shapes
 import thrift_calls
 import transfers
+import workers
 from parts import Part, Plan
 
 PARTS = {"node": node.PART, "cores": cores.PART, "growth": growth.PART, "cassandra": beside_cassandra.PART,
          "thrift": thrift_calls.PART, "rocksdb": beside_rocksdb.PART, "shapes": shapes.PART, "large": large.PART,
          "disk": beside_rocksdb.DISK, "workloads": beside_cassandra.WORKLOADS, "cassandra-ring": beside_cassandra.RING_PART,
          "cassandra-stress": cassandra_stress.PART, "cassandra-shapes": beside_cassandra.SHAPES_PART, "quorum": quorum.PART,
-         "transfers": transfers.PART}
+         "transfers": transfers.PART, "workers": workers.PART}
 
 
 def arguments() -> argparse.Namespace:

@@ -87,7 +87,7 @@ def check(figures: list[float]) -> None:
 
 def main() -> None:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--requests", type=int, default=5000, metavar="N")
+    p.add_argument("--requests", type=int, default=15000, metavar="N")
     p.add_argument("--vs", metavar="ILIOND", help="another build of the daemon, to compare with")
     p.add_argument("--wire", default="native", choices=("native", "native5"), help="version 4 or 5 of the protocol")
     p.add_argument("--vs-wire", choices=("native", "native5"), help="the same build by another one")
