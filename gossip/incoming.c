@@ -1,6 +1,7 @@
 /* Connections that peers made: the handshake's other side, and requests, each on a coroutine. */
 #include <stdlib.h>
 
+#include "base/hash.h"
 #include "base/must.h"
 #include "gossip/lanes.h"
 #include "runtime/trace.h"
@@ -19,10 +20,11 @@ enum {
 
 typedef struct incoming {
     lane *lane;
-    stream *stream;
+    stream *stream; /* NULL: it has moved to another worker */
     list link;
     list greeting_link;
     bool greeting;
+    bool moved;                           /* here from another worker, which has secured it */
     uint8_t version;                      /* of the protocol */
     char peer[INTERNODE_ADDRESS_MAX + 1]; /* broadcast address; "": before the handshake */
     unsigned in_flight;                   /* requests that are worked on, but for */
@@ -183,11 +185,27 @@ static int co_fn secure(incoming *c, int64_t deadline)
     return r;
 }
 
+static void co_fn incoming_moved(void *arg, stream *s);
+
+/* Each worker of a peer has a connection. If there are enough of them, they get this node's workers
+ * in turn, because the peer may be the only one that is busy. Counting connections cannot ensure
+ * that. */
+static bool move_to_its_worker(incoming *c, const internode_hello *h)
+{
+    messaging *m = c->lane->m;
+    lane *to = &m->lanes[(hash_fast(h->address) % m->n_lanes + h->worker) % m->n_lanes];
+    if (h->purpose != PURPOSE_MESSAGES || h->workers < m->n_lanes || to == c->lane ||
+        !stream_move(c->stream, to->env, incoming_moved, to))
+        return false;
+    c->stream = NULL;
+    return true;
+}
+
 /* Whoever connects and leaves without a word is a probe: nothing is said. */
 static int co_fn greet(incoming *c)
 {
     int64_t deadline = env_mono_us(c->lane->env) + HELLO_TIMEOUT_US;
-    int secured = secure(c, deadline);
+    int secured = c->moved ? 0 : secure(c, deadline);
     if (secured < 0)
         return secured;
     for (;;) {
@@ -196,6 +214,8 @@ static int co_fn greet(incoming *c)
         err_info e = {0};
         bytes in = stream_input(c->stream);
         int r = internode_read_hello(in, &h, &size, &e);
+        if (r == 0 && move_to_its_worker(c, &h))
+            return ERR_CLOSED;
         if (r == 0) {
             r = answer_hello(c, &h);
             stream_consume(c->stream, size);
@@ -504,12 +524,23 @@ static void co_fn run_connection(void *arg)
     l->n_incoming--;
 }
 
+static void co_fn run_and_close(incoming *c)
+{
+    lane *l = c->lane;
+    if (!background_is_stopping(&l->tasks) && l->n_incoming < INCOMING_MAX)
+        background_run(&l->tasks, run_connection, c);
+    if (c->stream)
+        stream_close(c->stream);
+}
+
 void co_fn incoming_main(void *arg, stream *s)
 {
-    lane *l = arg;
-    if (!background_is_stopping(&l->tasks) && l->n_incoming < INCOMING_MAX)
-        background_run(&l->tasks, run_connection, &(incoming){.lane = l, .stream = s});
-    stream_close(s);
+    run_and_close(&(incoming){.lane = arg, .stream = s});
+}
+
+static void co_fn incoming_moved(void *arg, stream *s)
+{
+    run_and_close(&(incoming){.lane = arg, .stream = s, .moved = true});
 }
 
 void incoming_shut(lane *l, const char *peer)

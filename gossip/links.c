@@ -162,6 +162,8 @@ static int co_fn handshake(peer_link *p, int64_t deadline, err_info *err)
         .cluster_name = bytes_str(m->cluster_name),
         .address = bytes_str(m->broadcast_address),
         .generation = m->generation,
+        .worker = p->lane->env->worker,
+        .workers = m->n_lanes,
     };
     internode_put_hello(stream_output(p->stream), &hello);
     stream_kick(p->stream);

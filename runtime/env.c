@@ -341,6 +341,11 @@ void stream_shut(stream *s)
     s->env->ops->stream_shut(s);
 }
 
+bool stream_move(stream *s, env *to, void (*on_accept)(void *arg, stream *s), void *arg)
+{
+    return s->env->ops->stream_move && s->env->ops->stream_move(s, to, on_accept, arg);
+}
+
 void stream_close(stream *s)
 {
     s->env->ops->stream_close(s);

@@ -202,6 +202,10 @@ bool stream_is_broken(stream *s);
 void stream_send_ahead(stream *s, uint8_t first);
 /* Wakes whoever waits on it with ERR_CLOSED; for another coroutine than the owner. */
 void stream_shut(stream *s);
+/* Passes the connection, with its unconsumed input, to another worker. There it is served as
+ * on_accept(arg, s) of env_listen would, unless it breaks first. Owner only; nothing may wait to be
+ * sent. True: s is gone. False: it cannot move, as in the simulator. */
+bool stream_move(stream *s, env *to, void (*on_accept)(void *arg, stream *s), void *arg);
 /* Sends what is queued as far as it goes within five seconds, then frees; does not suspend.
  * Owner only; nobody may wait on it. */
 void stream_close(stream *s);

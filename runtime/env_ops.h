@@ -79,6 +79,8 @@ struct env_ops {
     bool (*stream_is_broken)(stream *s); /* NULL, for the next too: it is not known */
     void (*stream_send_ahead)(stream *s, uint8_t first);
     void (*stream_shut)(stream *s);
+    /* NULL: streams do not move. */
+    bool (*stream_move)(stream *s, env *to, void (*on_accept)(void *arg, stream *s), void *arg);
     void (*stream_close)(stream *s);
 
     /* All NULL: there is no TLS. */

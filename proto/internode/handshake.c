@@ -68,6 +68,10 @@ void internode_put_hello(buf *out, const internode_hello *h)
     buf_u8(out, (uint8_t)h->partitioner);
     buf_vbytes(out, h->address);
     buf_be32(out, (uint32_t)h->generation);
+    if (h->workers) {
+        buf_be32(out, h->worker);
+        buf_be32(out, h->workers);
+    }
     greeting_end(out, at);
 }
 
@@ -86,6 +90,10 @@ int internode_read_hello(bytes in, internode_hello *ret, size_t *ret_size, err_i
     h.partitioner = (enum partitioner)partitioner;
     h.address = rd_vbytes(&rd);
     h.generation = (int32_t)rd_be32(&rd);
+    if (rd_left(&rd) >= sizeof h.worker + sizeof h.workers) {
+        h.worker = rd_be32(&rd);
+        h.workers = rd_be32(&rd);
+    }
     if (rd.bad || !is_address(h.address))
         return err_set(e, ERR_PROTOCOL, "a malformed hello");
     *ret = h;

@@ -129,6 +129,7 @@ typedef struct internode_hello {
     bytes cluster_name;
     bytes address; /* the sender's broadcast address */
     int32_t generation;
+    uint32_t worker, workers; /* the sender's, and how many it has; zeros before release 0.5.0 */
 } internode_hello;
 
 typedef enum internode_verdict {

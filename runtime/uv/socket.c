@@ -60,7 +60,8 @@ void sock_destroy(sock *s)
     uv_close((uv_handle_t *)&s->poll, on_closed);
     if (s->tls)
         s->engine->session_free(s->tls);
-    close(s->fd);
+    if (s->fd >= 0) /* else it has moved */
+        close(s->fd);
     buf_done(&s->keep);
     output_release(s);
 }

@@ -345,6 +345,7 @@ const struct env_ops uv_ops = {
     .stream_is_broken = uv_stream_is_broken,
     .stream_send_ahead = uv_stream_send_ahead,
     .stream_shut = uv_stream_shut,
+    .stream_move = uv_stream_move,
     .stream_close = uv_stream_close,
     .tls_new = uv_tls_new,
     .tls_free = uv_tls_free,

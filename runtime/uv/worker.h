@@ -122,6 +122,8 @@ bool uv_stream_is_broken(stream *s);
 void uv_stream_send_ahead(stream *s, uint8_t first);
 void uv_stream_shut(stream *s);
 void uv_stream_close(stream *s);
+/* move.c */
+bool uv_stream_move(stream *s, env *to, void (*on_accept)(void *arg, stream *s), void *arg);
 /* tls.c */
 int uv_tls_new(env *e, const tls_options *o, tls **ret, err_info *err);
 void uv_tls_free(tls *t);

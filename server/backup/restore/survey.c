@@ -4,6 +4,7 @@
 
 #include "coordinator/cluster/local_state.h"
 #include "coordinator/proposals/checkpoint.h"
+#include "server/backup/jobs/damage.h"
 #include "server/backup/jobs/internal.h"
 #include "storage/restore/restore.h"
 
@@ -138,7 +139,7 @@ static int survey_segment(backup_task *t, reading *x)
     if (r == 0)
         r = log_object_read(t, log_object_name(&x->segment.host, &x->segment.object, &t->arena),
                             survey_mutation, x);
-    if (r == ERR_CORRUPT || r == ERR_NOT_FOUND || r == ERR_CONFIG) {
+    if (is_object_fault(r)) {
         log_holes_add_damaged(&s->holes, x->host->log, &x->segment.object, t->err.text);
         return 0;
     }
