@@ -208,15 +208,16 @@ static bool can_hand_off(native_connection *c)
            !native_is_overload(c, HANDOFF_BYTES, NULL);
 }
 
-/* Enough requests to be worth a wake-up, and so many that the workers can take the whole backlog.
- */
+/* Enough requests to be worth a wake-up, and so many that half of the workers can take the whole
+ * backlog. The last handoff also takes the remainder: a client replaces the requests of each report
+ * together, so a small handoff would recur for good. */
 static unsigned full_size(const native_connection *c)
 {
     size_t waiting = handoff_waiting_bytes(c) / size_to_hand_off(c, native_input(c));
-    size_t share =
-        MIN(c->in_flight + waiting, REQUESTS_IN_FLIGHT_MAX) * 2 / c->worker->env->workers;
-    return 1 +
-           (unsigned)MAX(HANDOFF_NS / c->request_ns, MIN(share, HANDOFF_MAX_NS / c->request_ns));
+    size_t backlog = MIN(c->in_flight + waiting, REQUESTS_IN_FLIGHT_MAX);
+    size_t share = MIN(2 * backlog / c->worker->env->workers, HANDOFF_MAX_NS / c->request_ns);
+    size_t size = 1 + MAX(HANDOFF_NS / c->request_ns, share);
+    return (unsigned)(waiting < 2 * size ? 2 * size : size);
 }
 
 int handoff_try(native_connection *c)
