@@ -70,7 +70,7 @@ def toolchain() -> str:
 
 
 def record(figures: list[float]) -> None:
-    recorded = json.loads(RECORDED.read_text()) | {toolchain(): dict(zip(NAMES, map(round, figures)))}
+    recorded = json.loads(RECORDED.read_text()) | {toolchain(): {name: round(n) for name, n in zip(NAMES, figures)}}
     RECORDED.write_text(json.dumps(recorded, indent=2) + "\n")
 
 

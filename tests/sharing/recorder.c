@@ -78,8 +78,8 @@ static void touch(const volatile void *p, size_t n, const char *writer)
 
 /* ---- reports ---- */
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,bugprone-macro-parentheses): the compiler and the linker
- * give these names. */
+/* NOLINTBEGIN(bugprone-reserved-identifier,bugprone-macro-parentheses,misc-unused-parameters): the
+ * compiler and the linker give these names. */
 extern const char __executable_start[];
 
 /* Begins a new table, and returns the old one. */
@@ -180,4 +180,4 @@ void *__wrap_memset(void *p, int c, size_t n) { touch(p, n, CALLER); return __re
     int __wrap_##name(pthread_mutex_t *m) { touch(m, sizeof(int), CALLER); return __real_##name(m); }
 LOCK(pthread_mutex_lock) LOCK(pthread_mutex_trylock)
     /* clang-format on */
-    /* NOLINTEND(bugprone-reserved-identifier,bugprone-macro-parentheses) */
+    /* NOLINTEND(bugprone-reserved-identifier,bugprone-macro-parentheses,misc-unused-parameters) */
