@@ -2,6 +2,7 @@
 import contextlib
 import pathlib
 import re
+import signal
 import struct
 
 import pytest
@@ -69,3 +70,33 @@ def test_a_coordinator_keeps_every_worker_of_its_replicas_busy():
         for node, then in zip(replicas, before):
             waits = [n - then.get(thread, 0) for thread, n in waits_of_workers(node).items()]
             assert sum(n > rounds / 2 for n in waits) == workers, waits
+
+
+@pytest.mark.rings
+def test_the_messages_for_a_paused_peer_stay_within_the_budget():
+    workers, budget, value = 16, 64 * MIB, noise(100_000)
+    config = (f'worker_threads: {workers}\nrequest_memory_budget: {budget}B\nmax_request_memory: 8MiB\n'
+              'hinted_handoff_enabled: false\nphi_convict_threshold: 16\n')
+    with a_ring(config) as ring, contextlib.ExitStack() as stack:
+        coordinator, paused, _ = ring.nodes
+        create_schema(coordinator, replicas=3)
+        connections = [stack.enter_context(BulkConnection(coordinator)) for _ in range(workers)]
+        for connection in connections:  # each worker connects to the peers
+            connection.send(query('INSERT INTO m.small (k) VALUES (0)', consistency=5))
+            assert connection.answer()[0] == wire.RESULT
+
+        def outbound(column):
+            body = execute(connections[0], f'SELECT sum({column}) FROM system_views.internode_outbound')
+            return struct.unpack('>q', body[-8:])[0]
+
+        paused.signal(signal.SIGSTOP)
+        stack.callback(paused.signal, signal.SIGCONT)
+        for _ in range(300):  # the kernel's buffers fill first
+            for connection in connections:
+                connection.send(query('INSERT INTO m.large (k, v) VALUES (0, ?)', [value]))
+            for connection in connections:
+                connection.answer()
+            assert outbound('using_bytes') <= budget / 4
+            if outbound('overload_count') > 10 * workers:
+                return
+        pytest.fail('the queues never filled')
