@@ -134,14 +134,14 @@ static int co_fn commit_to_quorum(proposer *x, const proposal *p)
     return commit(x, p, paxos_quorum(x->serial), false);
 }
 
-static int co_fn propose(proposer *x, const proposal *p, round *responses)
+static int co_fn propose(proposer *x, const proposal *p, round_audience to, round *responses)
 {
     paxos_body b = {.table = x->table->id, .key = x->key, .proposal = *p};
     must(uuid_eq(p->ballot, x->ballot)); /* the one that a quorum has promised */
     must(!proposer_is_outdated(x));
     TRACE(x->rq, "Proposing");
     account_extend(x->rq->account);
-    int r = proposer_ask(x, VERB_PAXOS_PROPOSE, &b, responses);
+    int r = proposer_ask(x, VERB_PAXOS_PROPOSE, to, &b, responses);
     must(r <= 0 || round_has_quorum(x, responses));
     int logged = r > 0 ? write_log_rows(x, p) : 0;
     return logged < 0 ? logged : r;
@@ -257,7 +257,7 @@ static int co_fn finish_open(proposer *x, const quorum_state *o)
     TRACE(x->rq, "Finishing incomplete paxos round");
     REACHED("a proposer completes a proposal in progress");
     round responses;
-    int r = propose(x, &p, &responses);
+    int r = propose(x, &p, ASK_ALL, &responses);
     if (r == 0)
         return proposer_back_off(x, &responses);
     if (r > 0 && content.role == ROLE_LOCK && x->leaves_locks) {
@@ -316,6 +316,8 @@ static known_fate co_fn fate_of_uncertain(const proposer *x, const quorum_state 
 static int co_fn handle_promises(proposer *x, const round *responses)
 {
     must(round_has_quorum(x, responses));
+    x->quorum = responses->voters;
+    x->n_quorum = responses->n;
     quorum_state o = merge_states(responses);
     known_fate fate = fate_of_uncertain(x, &o);
     if (fate == FATE_DECIDED)
@@ -364,7 +366,7 @@ int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **r
             x->origin = x->ballot;
         if (ballot_is_none(x->uncertain_ballot))
             watch_ballot(x);
-        r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &responses);
+        r = proposer_ask(x, VERB_PAXOS_PREPARE, ASK_QUORUM, &b, &responses);
         r = r > 0 ? handle_promises(x, &responses) : r < 0 ? r : proposer_back_off(x, &responses);
     }
     if (!x->keeps_last)
@@ -379,7 +381,7 @@ int co_fn proposer_observe(proposer *x, const read_command *cmd, read_result **r
     paxos_body b = {.table = x->table->id, .key = x->key, .read = encode_command(cmd, x->rq)};
     int r = proposer_plan(x);
     if (r == 0)
-        r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &responses);
+        r = proposer_ask(x, VERB_PAXOS_PREPARE, ASK_QUORUM, &b, &responses);
     if (r <= 0)
         return r;
     must(round_has_quorum(x, &responses));
@@ -412,7 +414,7 @@ int co_fn proposer_decide(proposer *x, const proposal_content *content, consiste
     bytes encoded = proposal_content_encode(content, x->rq->arena);
     bool is_empty = encoded.n == 1;
     proposal p = proposal_after(&x->last, x->ballot, is_empty ? x->ballot : x->origin, encoded);
-    int r = propose(x, &p, &responses);
+    int r = propose(x, &p, round_audience_for(x, cl), &responses);
     if (r == 0 && !responses.none_accepted && ballot_is_none(x->uncertain_ballot))
         x->uncertain_ballot = x->ballot;
     if (r <= 0)

@@ -52,7 +52,9 @@ typedef struct proposer {
     /* State. */
     arena proposals; /* the mutations in the latest promises, which may be large */
     replica_plan plan;
-    uuid ballot; /* promised by a quorum */
+    uuid ballot;            /* promised by a quorum */
+    const uint16_t *quorum; /* the replicas that have promised it */
+    unsigned n_quorum;
     uuid origin; /* identifies its proposal, even if another proposer completes it */
     /* The first ballot under which a replica may have accepted its proposal. */
     uuid uncertain_ballot;

@@ -4,12 +4,19 @@
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/paxos/turns.h"
+#include "coordinator/proposals/paxos_table.h"
 #include "coordinator/replicas/gather.h"
+#include "coordinator/replicas/speculation.h"
 #include "coordinator/replicas/traffic.h"
 #include "coordinator/request/rmw.h"
 #include "runtime/rare_path.h"
 
-enum { PAUSE_US = 100000, RETRIES_WITHOUT_PAUSE = 4, SMALL_BYTES = 1024 };
+enum {
+    PAUSE_US = 100000,
+    RETRIES_WITHOUT_PAUSE = 4,
+    SMALL_BYTES = 1024,
+    PATIENCE = 20 /* the first quorum has at most this fraction of a phase's time */
+};
 
 /* ---- errors ---- */
 
@@ -107,7 +114,66 @@ int co_fn proposer_back_off(proposer *x, const round *responses)
     return 0;
 }
 
-/* ---- one request to all replicas ---- */
+/* ---- whom to ask ---- */
+
+typedef struct phase {
+    verb verb;
+    bytes question;
+    gather *replies;
+    uint16_t *order; /* the n live replicas; the first replies->n of them were asked */
+    unsigned n;
+    int64_t speculate_us; /* when the others are asked */
+} phase;
+
+static bool is_ring_steady(const proposer *x)
+{
+    return ring_is_steady_since(x->c, x->rq->env, x->plan.ring);
+}
+
+static const char *dc_of(const proposer *x, unsigned endpoint)
+{
+    return x->plan.ring->endpoints[endpoint].dc;
+}
+
+round_audience round_audience_for(const proposer *x, consistency cl)
+{
+    const char *dc = dc_of(x, x->plan.ring->local);
+    return plan_meets(x->plan.replication, cl, x->serial, dc) ? ASK_QUORUM : ASK_ALL;
+}
+
+/* See ASK_QUORUM. The surprise is what a proposer of an earlier release does. */
+static bool is_quorum_enough(const proposer *x, const phase *p)
+{
+    unsigned need = x->plan.need;
+    return p->n > need && !x->retries && !x->plan.both && is_ring_steady(x) &&
+           !strcmp(dc_of(x, p->order[need - 1]), dc_of(x, x->plan.ring->local)) &&
+           !SURPRISE("a Paxos phase asks all replicas at once");
+}
+
+/* Moves the replicas that are asked at first to the front of the order, and returns their number.
+ */
+static unsigned choose_quorum(const proposer *x, phase *p)
+{
+    const gather *g = p->replies;
+    int64_t most_us = (g->deadline - g->begun_us) / PATIENCE;
+    p->speculate_us =
+        g->begun_us + speculation_wait_us(x->c, g->env, paxos_table_id(x->c), most_us);
+    if (p->verb == VERB_PAXOS_PREPARE) {
+        unsigned own = p->order[0] == g->ring->local;
+        proximity_sort(current_proximity(x->c, g->env), g->ring, g->begun_us, p->order + own,
+                       p->n - own);
+        return x->plan.need;
+    }
+    for (unsigned i = 0; i < x->n_quorum; i++)
+        for (unsigned k = i + 1; k < p->n; k++)
+            if (p->order[k] == x->quorum[i]) {
+                p->order[k] = p->order[i];
+                p->order[i] = x->quorum[i];
+            }
+    return x->n_quorum;
+}
+
+/* ---- one phase ---- */
 
 bool round_has_quorum(const proposer *x, const round *responses)
 {
@@ -149,7 +215,7 @@ static void keep_answer(proposer *x, round *out)
 
 static void process_response(proposer *x, const gather_reply *r, uuid ballot, round *out)
 {
-    must(out->n + out->refused < out->asked); /* each replica counts once */
+    must(out->n + out->refused < r->of->n); /* each replica counts once */
     paxos_answer *a = &out->answers[out->n];
     err_info ignored;
     if (paxos_answer_decode(r->body, a, &ignored) < 0)
@@ -188,10 +254,27 @@ static int64_t wait_until(const proposer *x, const gather *g, const round *out)
     return refused && soon < g->deadline ? soon : g->deadline;
 }
 
-/* Returns 1 if a quorum agrees, and 0 if it does not because replicas promised a newer ballot. */
-static int co_fn collect(proposer *x, gather *g, uuid ballot, round *out)
+/* Asks the replicas up to the n-th of the order. This node is last, so the others work meanwhile.
+ */
+static void ask_up_to(phase *p, unsigned n)
 {
-    bool *taken = arena_array(x->rq->arena, bool, g->n);
+    for (unsigned asked = p->replies->n; n > asked; n--)
+        gather_ask(p->replies, p->order[n - 1], p->verb, p->question);
+}
+
+/* Whether the replicas that were asked at first cannot all agree, or not soon. */
+static bool needs_others(const phase *p, const round *out)
+{
+    const gather *g = p->replies;
+    bool hopeful = g->pending && out->n + g->pending - g->lost == g->n;
+    return g->n < p->n && (!hopeful || env_mono_us(g->env) >= p->speculate_us);
+}
+
+/* Returns 1 if a quorum agrees, and 0 if it does not because replicas promised a newer ballot. */
+static int co_fn collect(proposer *x, phase *p, uuid ballot, round *out)
+{
+    gather *g = p->replies;
+    bool *taken = arena_array(x->rq->arena, bool, p->n);
     for (;;) {
         for (unsigned i = 0; i < g->n; i++) {
             if (taken[i] || g->replies[i]->state != REPLY_ANSWERED)
@@ -201,33 +284,41 @@ static int co_fn collect(proposer *x, gather *g, uuid ballot, round *out)
         }
         if (round_has_quorum(x, out))
             return 1;
-        if (!is_quorum_possible(x, g, out) || gather_wait(g, wait_until(x, g, out)) < 0)
+        if (needs_others(p, out)) {
+            REACHED("a Paxos phase asks the replicas beyond its first quorum");
+            ask_up_to(p, p->n);
+        } else if (g->n < p->n) {
+            gather_wait(g, p->speculate_us);
+        } else if (!is_quorum_possible(x, g, out) || gather_wait(g, wait_until(x, g, out)) < 0) {
             return out->refused ? 0 : fail_no_quorum(x, g, out);
+        }
     }
 }
 
-int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out)
+int co_fn proposer_ask(proposer *x, verb v, round_audience to, const paxos_body *b, round *out)
 {
     must(v == VERB_PAXOS_PREPARE || v == VERB_PAXOS_PROPOSE);
     must(x->plan.ring && x->plan.writes); /* planned, with the pending replicas */
-    uint16_t order[RING_NODES_MAX];
-    unsigned n = plan_read_order(&x->plan, order);
+    env *e = x->rq->env;
+    phase p = {v, .order = arena_array(x->rq->arena, uint16_t, x->plan.n)};
+    p.n = plan_read_order(&x->plan, p.order);
+    bool quorum_first = to == ASK_QUORUM && is_quorum_enough(x, &p);
     buf body = {0};
-    gather *g =
+    gather *g = p.replies =
         gather_new(x->c, x->rq, x->plan.ring, coordinator_deadline(x->rq, x->c->timeouts.write_us));
     if (v == VERB_PAXOS_PREPARE)
         proposer_forget_promises(x);
     paxos_body_encode(b, &body);
-    bytes question = gather_keep(g, &body);
+    p.question = gather_keep(g, &body);
     g->retry = true;
-    *out = (round){.asked = n,
-                   .voters = arena_array(x->rq->arena, uint16_t, n),
-                   .answers = arena_array(x->rq->arena, paxos_answer, n)};
-    for (unsigned i = n; i-- > 0;) /* this node last, so that the others work meanwhile */
-        gather_ask(g, order[i], v, question);
+    *out = (round){.voters = arena_array(x->rq->arena, uint16_t, p.n),
+                   .answers = arena_array(x->rq->arena, paxos_answer, p.n)};
+    ask_up_to(&p, quorum_first ? choose_quorum(x, &p) : p.n);
     int r = SURPRISE("a Paxos round times out early") ? fail_no_quorum(x, g, out)
-                                                      : collect(x, g, b->proposal.ballot, out);
-    out->none_accepted = out->refused == n && !g->repeated;
+                                                      : collect(x, &p, b->proposal.ballot, out);
+    if (r > 0 && quorum_first)
+        speculation_record(x->c, e, paxos_table_id(x->c), env_mono_us(e) - g->begun_us);
+    out->none_accepted = out->refused == g->n && !g->repeated;
     gather_leave(g);
     return r;
 }
@@ -236,11 +327,6 @@ int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out)
 
 /* During a topology change, replicas that lose a range must have applied the commit, so that
  * streaming finds it in their rows. */
-static bool is_ring_steady(const proposer *x)
-{
-    return ring_is_steady_since(x->c, x->rq->env, x->plan.ring);
-}
-
 bool round_satisfies_commit(const proposer *x, const round *responses, consistency cl)
 {
     uint16_t voters[RING_NODES_MAX];

@@ -1,4 +1,8 @@
-/* round.h: one Paxos phase: a request to all replicas of the partition, until a quorum agrees.
+/* round.h: one Paxos phase: a request to the replicas of the partition, until a quorum agrees.
+ *
+ * A phase usually asks only a quorum, so the other replicas get nothing but the commit. It asks
+ * them too as soon as one of that quorum refuses or fails, or is slow (speculation.h). To the other
+ * nodes this looks like a delay of the messages, so earlier releases take part unchanged.
  *
  * Thread: any worker. Suspend: functions marked co_fn.
  */
@@ -8,7 +12,7 @@
 
 /* `voters` and `answers` list the n replicas that agreed. */
 typedef struct round {
-    unsigned asked, n, refused;
+    unsigned n, refused;
     bool busy; /* a replica that refused may be in another proposer's round */
     /* All have refused the first request. A replica can refuse a repeated one that it had accepted.
      */
@@ -17,6 +21,14 @@ typedef struct round {
     paxos_answer *answers;
 } round;
 
+/* Whom a phase asks at first. */
+typedef enum round_audience {
+    /* The nearest quorum for a prepare, and the one that has promised for a proposal. All are asked
+     * after contention, during a ring change, and if a quorum needs another data center. */
+    ASK_QUORUM,
+    ASK_ALL
+} round_audience;
+
 /* Plans by the current ring, which may have changed since the last phase. */
 int proposer_plan(proposer *x);
 /* Has the ring changed since then? Its promises may no longer be a quorum. */
@@ -24,7 +36,10 @@ bool proposer_is_outdated(const proposer *x);
 /* A ballot that is newer than this node's earlier ones and than all that this proposer has seen. */
 uuid proposer_new_ballot(proposer *x);
 /* 1: a quorum agrees. 0: it cannot, because replicas have promised a newer ballot. */
-int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out);
+int co_fn proposer_ask(proposer *x, verb v, round_audience to, const paxos_body *b, round *out);
+/* For a proposal that is committed at cl. Its client probably reads at that level too. If such a
+ * read can miss a quorum, all replicas are asked, so that each holds it back until the commit. */
+round_audience round_audience_for(const proposer *x, consistency cl);
 /* Frees the mutations that came with the promises, including those of x->last. */
 void proposer_forget_promises(proposer *x);
 bool round_has_quorum(const proposer *x, const round *responses);

@@ -91,6 +91,57 @@ static void co_fn repeat_a_commit_that_one_replica_has(small_ring *r)
     check(small_ring_select(r, 1, CL_SERIAL, "SELECT v FROM ks.t WHERE k = 0") == 2);
 }
 
+/* ---- whom a phase asks ---- */
+
+enum { KEYS = 20, SPECULATION_MAX_US = 100000 };
+
+static uint64_t paxos_reads_of(const small_ring *r, unsigned member)
+{
+    storage_table_stats stats;
+    const coordinator *c = r->members[member].node->coordinator;
+    storage_stats(c->storage, paxos_table_id(c), &stats);
+    return stats.reads;
+}
+
+static void co_fn insert_keys(small_ring *r, int32_t first, consistency cl)
+{
+    for (int32_t k = first; k < first + KEYS; k++) {
+        autofree char *text =
+            xprintf("INSERT INTO ks.t (k, c, v) VALUES (%d, 0, 1) IF NOT EXISTS", k);
+        int64_t begun_us = env_mono_us(sim_env(r->sim));
+        check(small_ring_query(r, 0, cl, text) == 0);
+        check(env_mono_us(sim_env(r->sim)) - begun_us < SPECULATION_MAX_US + 50000);
+    }
+    small_ring_sleep_ms(r, 10);
+}
+
+/* An acceptor reads its state once for each request. */
+static uint64_t co_fn count_votes_of_others(small_ring *r, int32_t first, consistency cl)
+{
+    uint64_t before = paxos_reads_of(r, 1) + paxos_reads_of(r, 2);
+    insert_keys(r, first, cl);
+    return paxos_reads_of(r, 1) + paxos_reads_of(r, 2) - before;
+}
+
+static void co_fn ask_a_quorum(small_ring *r)
+{
+    check(count_votes_of_others(r, 0, CL_QUORUM) == 2 * KEYS);
+    check(count_votes_of_others(r, KEYS, CL_ONE) == 3 * KEYS);
+    for (unsigned i = 0; i < 3; i++)
+        check(small_ring_select(r, i, CL_ONE, "SELECT k FROM ks.t") == 2 * KEYS);
+}
+
+/* Only the prepare phase waits for it, because the proposal goes to those that have promised. */
+static void co_fn ask_around_a_silent_replica(small_ring *r)
+{
+    for (unsigned silent = 1; silent < 3; silent++) {
+        sim_link_get(r->members[silent].host, r->members[0].host)->cut = true;
+        insert_keys(r, (int32_t)silent * KEYS, CL_QUORUM);
+        sim_link_get(r->members[silent].host, r->members[0].host)->cut = false;
+        small_ring_sleep_ms(r, 10000); /* until all connections have retransmitted */
+    }
+}
+
 /* ---- shared rounds ---- */
 
 /* A worker has 64 queues, so several of these partitions have the same one. */
@@ -149,6 +200,18 @@ static void a_commit_reaches_a_quorum_before_the_next_proposal(void **state)
     small_ring_run("hinted_handoff_enabled: false\n", repeat_a_commit_that_one_replica_has);
 }
 
+static void an_uncontended_round_asks_only_a_quorum(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, ask_a_quorum);
+}
+
+static void a_silent_replica_only_delays_a_round(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, ask_around_a_silent_replica);
+}
+
 static void each_partition_has_its_own_winner(void **state)
 {
     (void)state;
@@ -160,6 +223,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_highest_accepted_ballot_is_completed),
         cmocka_unit_test(a_commit_reaches_a_quorum_before_the_next_proposal),
+        cmocka_unit_test(an_uncontended_round_asks_only_a_quorum),
+        cmocka_unit_test(a_silent_replica_only_delays_a_round),
         cmocka_unit_test(each_partition_has_its_own_winner)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

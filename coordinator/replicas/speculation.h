@@ -1,6 +1,6 @@
 /* speculation.h: speculative retry: how long a read waits before it asks one more replica. This
  * follows the table's speculative_retry and its recent latencies, but is at most a twentieth of the
- * timeout.
+ * timeout. The phases of Paxos count as reads of system.paxos.
  *
  * Thread: any worker; each has its own latencies, in the table's statistics (request/stats.h).
  */
