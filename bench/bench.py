@@ -9,6 +9,7 @@ import beside_rocksdb
 import cassandra_stress
 import cores
 import growth
+import internode
 import large
 import node
 import quorum
@@ -23,7 +24,7 @@ PARTS = {"node": node.PART, "cores": cores.PART, "growth": growth.PART, "cassand
          "thrift": thrift_calls.PART, "rocksdb": beside_rocksdb.PART, "shapes": shapes.PART, "large": large.PART,
          "disk": beside_rocksdb.DISK, "workloads": beside_cassandra.WORKLOADS, "cassandra-ring": beside_cassandra.RING_PART,
          "cassandra-stress": cassandra_stress.PART, "cassandra-shapes": beside_cassandra.SHAPES_PART, "quorum": quorum.PART,
-         "transfers": transfers.PART, "workers": workers.PART}
+         "transfers": transfers.PART, "workers": workers.PART, "internode": internode.PART}
 
 
 def arguments() -> argparse.Namespace:

@@ -534,6 +534,10 @@ authorizer: AllowAllAuthorizer
 # How long to wait for another node to accept a connection and to answer its handshake.
 # internode_tcp_connect_timeout: 2s
 
+# Which connections to other nodes are compressed with LZ4: all, dc (those to other data centers)
+# or none. It applies to this node's requests and to their replies.
+# internode_compression: dc
+
 # The tombstones that one read may scan before a warning, and before it fails.
 # tombstone_warn_threshold: 1000
 # tombstone_failure_threshold: 100000

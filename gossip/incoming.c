@@ -20,7 +20,7 @@ enum {
 
 typedef struct incoming {
     lane *lane;
-    stream *stream; /* NULL: it has moved to another worker */
+    channel channel; /* without a stream: it has moved to another worker */
     list link;
     list greeting_link;
     bool greeting;
@@ -82,7 +82,7 @@ static void warn_once(incoming *c, int what, const char *text)
     stat_add(&c->lane->stats.refused, 1);
     f->m = c->lane->m;
     f->what = what;
-    strncpy(f->ip, stream_peer_ip(c->stream), sizeof f->ip - 1);
+    strncpy(f->ip, stream_peer_ip(c->channel.stream), sizeof f->ip - 1);
     memcpy(f->text, text, strnlen(text, sizeof f->text - 1));
     env_post(f->m->home, say, f);
 }
@@ -133,8 +133,8 @@ static internode_verdict judge_encryption(const incoming *c, const internode_hel
     const char *protocol, *cipher;
     char peer[INTERNODE_ADDRESS_MAX + 1] = "";
     memcpy(peer, h->address.p, h->address.n);
-    bool secure = stream_is_secure(c->stream, &protocol, &cipher);
-    if (secure && m->tls.verify_address && !stream_is_certified_for(c->stream, peer)) {
+    bool secure = stream_is_secure(c->channel.stream, &protocol, &cipher);
+    if (secure && m->tls.verify_address && !stream_is_certified_for(c->channel.stream, peer)) {
         err_set(why, ERR_REFUSED,
                 "the certificate of /%s is not for that address (require_endpoint_verification)",
                 peer);
@@ -149,6 +149,14 @@ static internode_verdict judge_encryption(const incoming *c, const internode_hel
     return VERDICT_WELCOME;
 }
 
+/* The node that connects decides. */
+static bool wants_compression(const messaging *m, const internode_hello *h)
+{
+    return h->compression == COMPRESS_ALL_LINKS ||
+           (h->compression == COMPRESS_REMOTE_LINKS && h->dc_checksum != m->dc_checksum);
+}
+
+/* Sends the answer to a hello. ERR_REFUSED: it is a refusal. */
 static int answer_hello(incoming *c, const internode_hello *h)
 {
     const messaging *m = c->lane->m;
@@ -160,17 +168,20 @@ static int answer_hello(incoming *c, const internode_hello *h)
                           .version = internode_agree(h->version_min, h->version_max),
                           .address = bytes_str(m->broadcast_address),
                           .generation = m->generation,
-                          .reason = bytes_str(why.text)};
+                          .reason = bytes_str(why.text),
+                          .is_compressed = verdict == VERDICT_WELCOME && wants_compression(m, h)};
     if (a.verdict != VERDICT_WELCOME)
         a.version = INTERNODE_VERSION_MAX;
-    internode_put_answer(stream_output(c->stream), &a);
-    stream_kick(c->stream);
+    internode_put_answer(stream_output(c->channel.stream), &a);
+    stream_kick(c->channel.stream);
     if (a.verdict != VERDICT_WELCOME) {
         warn_once(c, (int)a.verdict, why.text);
         return ERR_REFUSED;
     }
     memcpy(c->peer, h->address.p, h->address.n);
     c->version = a.version;
+    if (a.is_compressed)
+        channel_compress(&c->channel, c->lane->env, &c->lane->stats.compression);
     lanes_forgive(c->lane, c->peer);
     return 0;
 }
@@ -179,7 +190,8 @@ static int co_fn secure(incoming *c, int64_t deadline)
 {
     err_info e = {0};
     const messaging_tls *t = &c->lane->m->tls;
-    int r = t->incoming ? stream_secure(c->stream, t->incoming, t->accepts, deadline, &e) : 0;
+    int r =
+        t->incoming ? stream_secure(c->channel.stream, t->incoming, t->accepts, deadline, &e) : 0;
     if (r < 0 && r != ERR_CLOSED && r != ERR_EOF)
         warn_once(c, r, e.text);
     return r;
@@ -195,9 +207,9 @@ static bool move_to_its_worker(incoming *c, const internode_hello *h)
     messaging *m = c->lane->m;
     lane *to = &m->lanes[(hash_fast(h->address) % m->n_lanes + h->worker) % m->n_lanes];
     if (h->purpose != PURPOSE_MESSAGES || h->workers < m->n_lanes || to == c->lane ||
-        !stream_move(c->stream, to->env, incoming_moved, to))
+        !stream_move(c->channel.stream, to->env, incoming_moved, to))
         return false;
-    c->stream = NULL;
+    c->channel.stream = NULL;
     return true;
 }
 
@@ -212,21 +224,21 @@ static int co_fn greet(incoming *c)
         internode_hello h;
         size_t size;
         err_info e = {0};
-        bytes in = stream_input(c->stream);
+        bytes in = stream_input(c->channel.stream);
         int r = internode_read_hello(in, &h, &size, &e);
         if (r == 0 && move_to_its_worker(c, &h))
             return ERR_CLOSED;
         if (r == 0) {
             r = answer_hello(c, &h);
-            stream_consume(c->stream, size);
+            stream_consume(c->channel.stream, size);
             return r;
         }
         if (r != ERR_EOF) {
             warn_once(c, r, e.text);
             return r;
         }
-        r = stream_wait(c->stream, size, deadline);
-        if (r < 0 && stream_input(c->stream).n)
+        r = stream_wait(c->channel.stream, size, deadline);
+        if (r < 0 && stream_input(c->channel.stream).n)
             warn_once(c, r, "an incomplete handshake");
         if (r < 0)
             return r;
@@ -249,7 +261,7 @@ static int co_fn greet_bounded(incoming *c)
     if (l->n_greeting == GREETING_MAX) {
         incoming *oldest = container_of(l->greeting.next, incoming, greeting_link);
         end_greeting(oldest);
-        stream_shut(oldest->stream);
+        stream_shut(oldest->channel.stream);
     }
     c->greeting = true;
     list_push(&l->greeting, &c->greeting_link);
@@ -308,7 +320,7 @@ static void task_put(lane *l, task *t)
 
 static void put_reply(task *t, int result, err_info *err)
 {
-    stream *s = t->from->stream;
+    channel *to = &t->from->channel;
     internode_frame f = {.verb = t->frame.verb, .flags = FRAME_REPLY, .id = t->frame.id};
     if (result == 0 && t->reply.n > INTERNODE_BODY_MAX)
         result = err_set(err, ERR_TOO_LARGE, "the reply is too large (%zu bytes)", t->reply.n);
@@ -320,8 +332,8 @@ static void put_reply(task *t, int result, err_info *err)
         error_body_encode(err, &t->reply);
     }
     f.body = buf_view(&t->reply);
-    internode_put_frame(stream_output(s), &f);
-    stream_kick(s);
+    internode_put_frame(channel_output(to), &f);
+    channel_kick(to);
     message_counts *counts = &t->from->lane->stats.replies[class_of(&f)];
     stat_add(t->from->gone ? &counts->dropped : &counts->sent, 1);
 }
@@ -393,7 +405,7 @@ static unsigned *count_of(incoming *c, const internode_frame *f)
 /* A large reply stays on its request's account until the peer has read those before it. */
 static void co_fn wait_for_reader(task *t)
 {
-    stream *s = t->from->stream;
+    stream *s = t->from->channel.stream;
     account_charge(t->arena.account, t->reply.n);
     if (stream_unsent(s) > UNSENT_MAX)
         stream_drain(s, UNSENT_MAX / 2, NO_DEADLINE);
@@ -457,31 +469,27 @@ static int start_forwarded(incoming *c, internode_frame *f, err_info *e)
 
 /* Starts every whole frame that has arrived; returns how many bytes of input the next one needs, or
  * an error that ends the connection. */
-static int64_t take_frames(incoming *c)
+static int64_t take_frames(incoming *c, err_info *e)
 {
-    err_info e = {0};
     for (;;) {
         internode_frame f;
         size_t size;
-        if (!has_room(c) || stream_unsent(c->stream) > UNSENT_MAX ||
+        if (!has_room(c) || stream_unsent(c->channel.stream) > UNSENT_MAX ||
             background_is_stopping(&c->lane->tasks))
             return INTERNODE_HEADER;
-        int r = internode_read_frame(stream_input(c->stream), &f, &size, &e);
+        int r = internode_read_frame(channel_input(&c->channel), &f, &size, e);
         if (r == ERR_EOF)
             return (int64_t)size;
         if (r == 0 && (f.flags & FRAME_REPLY))
-            r = err_set(&e, ERR_PROTOCOL, "a reply where requests are expected");
+            r = err_set(e, ERR_PROTOCOL, "a reply where requests are expected");
         if (r == 0 && f.verb == VERB_FORWARD)
-            r = start_forwarded(c, &f, &e);
+            r = start_forwarded(c, &f, e);
         else if (r == 0)
             start_task(c, &f, BYTES_NULL);
-        if (r < 0) {
-            log_warn(c->lane->env->log, "Closing the connection of /%s, which sent %s", c->peer,
-                     e.text);
+        if (r < 0)
             return r;
-        }
         stat_add(&c->lane->stats.received, 1);
-        stream_consume(c->stream, size);
+        channel_consume(&c->channel, size);
     }
 }
 
@@ -491,19 +499,20 @@ static void co_fn wait_for_room(incoming *c)
         co_wait(c->lane->env, &c->settled, NO_DEADLINE);
 }
 
-static void co_fn serve(incoming *c)
+/* Takes requests until the connection ends. If the peer has broken the protocol, e says how. */
+static void co_fn serve(incoming *c, err_info *e)
 {
     while (!background_is_stopping(&c->lane->tasks)) {
-        int64_t need = take_frames(c);
+        int64_t need = take_frames(c, e);
         if (need < 0)
             return;
         wait_for_room(c);
-        if (stream_unsent(c->stream) > UNSENT_MAX &&
-            stream_drain(c->stream, UNSENT_MAX / 2, NO_DEADLINE) < 0)
+        if (stream_unsent(c->channel.stream) > UNSENT_MAX &&
+            stream_drain(c->channel.stream, UNSENT_MAX / 2, NO_DEADLINE) < 0)
             return;
-        if (stream_input(c->stream).n >= (size_t)need)
+        if (channel_input(&c->channel).n >= (size_t)need)
             continue;
-        if (stream_wait(c->stream, (size_t)need, NO_DEADLINE) < 0)
+        if (channel_wait(&c->channel, (size_t)need, e) < 0)
             return;
     }
 }
@@ -515,8 +524,11 @@ static void co_fn run_connection(void *arg)
     l->n_incoming++;
     co_event_init(&c->settled);
     list_push(&l->incoming, &c->link);
+    err_info e = {0};
     if (greet_bounded(c) == 0)
-        serve(c);
+        serve(c, &e);
+    if (e.code)
+        log_warn(l->env->log, "Closing the connection of /%s, which sent %s", c->peer, e.text);
     c->gone = true;
     while (c->in_flight + c->increments)
         co_wait(l->env, &c->settled, NO_DEADLINE);
@@ -529,18 +541,20 @@ static void co_fn run_and_close(incoming *c)
     lane *l = c->lane;
     if (!background_is_stopping(&l->tasks) && l->n_incoming < INCOMING_MAX)
         background_run(&l->tasks, run_connection, c);
-    if (c->stream)
-        stream_close(c->stream);
+    stream *s = c->channel.stream;
+    channel_done(&c->channel);
+    if (s)
+        stream_close(s);
 }
 
 void co_fn incoming_main(void *arg, stream *s)
 {
-    run_and_close(&(incoming){.lane = arg, .stream = s});
+    run_and_close(&(incoming){.lane = arg, .channel.stream = s});
 }
 
 static void co_fn incoming_moved(void *arg, stream *s)
 {
-    run_and_close(&(incoming){.lane = arg, .stream = s, .moved = true});
+    run_and_close(&(incoming){.lane = arg, .channel.stream = s, .moved = true});
 }
 
 void incoming_shut(lane *l, const char *peer)
@@ -548,7 +562,7 @@ void incoming_shut(lane *l, const char *peer)
     for (list *i = l->incoming.next; i != &l->incoming; i = i->next) {
         incoming *c = container_of(i, incoming, link);
         if (!peer || !strcmp(c->peer, peer))
-            stream_shut(c->stream);
+            stream_shut(c->channel.stream);
     }
 }
 

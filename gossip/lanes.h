@@ -31,7 +31,7 @@ typedef struct peer_link {
     internode_purpose purpose;
     link_state state;
     bool dropped;    /* the peer went down while connecting */
-    stream *stream;  /* from the handshake on */
+    channel channel; /* has a stream from the handshake on */
     uint8_t version; /* that is spoken on it */
     buf queue;       /* frames, while connecting */
     unsigned n_queued[MESSAGE_CLASSES];
@@ -84,6 +84,8 @@ struct messaging {
     char *cluster_name, *listen_address, *broadcast_address;
     partitioner partitioner;
     uint16_t storage_port;
+    internode_compression compression;
+    uint32_t dc_checksum;
     int32_t generation;
     int64_t connect_timeout_us;
     size_t queue_bytes;

@@ -102,12 +102,12 @@ static int co_fn read_answer(peer_link *p, int64_t deadline, internode_answer *r
 {
     for (;;) {
         size_t size;
-        int r = internode_read_answer(stream_input(p->stream), ret, &size, err);
+        int r = internode_read_answer(stream_input(p->channel.stream), ret, &size, err);
         if (r == 0)
-            stream_consume(p->stream, size);
+            stream_consume(p->channel.stream, size);
         if (r != ERR_EOF)
             return r;
-        r = stream_wait(p->stream, size, deadline);
+        r = stream_wait(p->channel.stream, size, deadline);
         if (r < 0)
             return err_set(err, r, "/%s did not answer the handshake", p->address);
     }
@@ -139,6 +139,8 @@ static int judge_answer(peer_link *p, const internode_answer *a, err_info *err)
         p->refusal_said = false;
         note_rejection(p, NULL);
         p->version = a->version;
+        if (a->is_compressed)
+            channel_compress(&p->channel, p->lane->env, &p->lane->stats.compression);
         return 0;
     }
     autofree char *reason = xprintf("it says '%.*s'", (int)a->reason.n, (const char *)a->reason.p);
@@ -164,9 +166,11 @@ static int co_fn handshake(peer_link *p, int64_t deadline, err_info *err)
         .generation = m->generation,
         .worker = p->lane->env->worker,
         .workers = m->n_lanes,
+        .compression = m->compression,
+        .dc_checksum = m->dc_checksum,
     };
-    internode_put_hello(stream_output(p->stream), &hello);
-    stream_kick(p->stream);
+    internode_put_hello(stream_output(p->channel.stream), &hello);
+    stream_kick(p->channel.stream);
     int r = read_answer(p, deadline, &answer, err);
     return r == 0 ? judge_answer(p, &answer, err) : r;
 }
@@ -177,7 +181,7 @@ static int co_fn secure(peer_link *p, int64_t deadline, err_info *err)
     const messaging *m = p->lane->m;
     if (!m->tls.outgoing || !(p->needs_tls || m->tls.is_encrypted(m->arg, e, p->address)))
         return 0;
-    int r = stream_secure(p->stream, m->tls.outgoing, TLS_CONNECT, deadline, err);
+    int r = stream_secure(p->channel.stream, m->tls.outgoing, TLS_CONNECT, deadline, err);
     if (r < 0 && !p->refusal_said)
         log_warn(e->log, "Cannot communicate with /%s: %s", p->address, err->text);
     if (r == ERR_IO)
@@ -192,7 +196,7 @@ static int co_fn open_link(peer_link *p, err_info *err)
     lane *l = p->lane;
     const char *at = l->m->find ? l->m->find(l->m->arg, l->env, p->address) : p->address;
     int64_t deadline = env_mono_us(l->env) + l->m->connect_timeout_us;
-    int r = env_connect(l->env, at, l->m->storage_port, deadline, &p->stream, err);
+    int r = env_connect(l->env, at, l->m->storage_port, deadline, &p->channel.stream, err);
     if (r == 0)
         r = secure(p, deadline, err);
     if (r == 0)
@@ -202,28 +206,27 @@ static int co_fn open_link(peer_link *p, err_info *err)
     return r;
 }
 
-/* Replies are all that comes. */
+/* Passes replies to their waits until the connection ends or breaks the protocol. */
 static int co_fn read_replies(peer_link *p, err_info *err)
 {
     for (;;) {
         internode_frame f;
         size_t size;
-        int r = internode_read_frame(stream_input(p->stream), &f, &size, err);
+        int r = internode_read_frame(channel_input(&p->channel), &f, &size, err);
         if (r == 0 && !(f.flags & FRAME_REPLY))
             r = err_set(err, ERR_PROTOCOL, "a request where replies are expected");
         if (r == 0) {
             take_reply(p, &f);
-            stream_consume(p->stream, size);
+            channel_consume(&p->channel, size);
             continue;
         }
-        if (r != ERR_EOF) {
+        if (r == ERR_EOF && (r = channel_wait(&p->channel, size, err)) < 0 && r != ERR_CORRUPT)
+            return err_set(err, ERR_CLOSED, "the connection to /%s was lost", p->address);
+        if (r < 0) {
             log_warn(p->lane->env->log, "Closing the connection to /%s, which sent %s", p->address,
                      err->text);
             return r;
         }
-        r = stream_wait(p->stream, size, NO_DEADLINE);
-        if (r < 0)
-            return err_set(err, ERR_CLOSED, "the connection to /%s was lost", p->address);
     }
 }
 
@@ -268,7 +271,7 @@ static void settle_queued(peer_link *p, bool sent)
 /* What waited was written before it was known what the peer speaks. */
 static void send_queue(peer_link *p)
 {
-    buf *out = stream_output(p->stream);
+    buf *out = channel_output(&p->channel);
     bytes in = buf_view(&p->queue);
     internode_frame f;
     if (p->version >= CONTEXT_VERSION)
@@ -281,7 +284,7 @@ static void send_queue(peer_link *p)
     buf_done(&p->queue);
     p->queue = (buf){0};
     settle_queued(p, true);
-    stream_kick(p->stream);
+    channel_kick(&p->channel);
 }
 
 static void drop_queue(peer_link *p)
@@ -294,7 +297,7 @@ static void link_ended(peer_link *p, const err_info *err)
 {
     bool was_up = p->state == LINK_UP;
     p->state = LINK_IDLE;
-    p->stream = NULL;
+    channel_done(&p->channel);
     p->why = *err;
     drop_queue(p);
     if (was_up)
@@ -327,7 +330,7 @@ static void co_fn link_main(void *arg)
         err_set(&err, r, "the connection to /%s failed", p->address);
     /* Whatever ended it, callers need to know only whether their requests may have been sent. */
     err.code = p->state == LINK_UP ? ERR_CLOSED : ERR_REFUSED;
-    stream *s = p->stream;
+    stream *s = p->channel.stream;
     link_ended(p, &err);
     if (s)
         stream_close(s);
@@ -361,12 +364,13 @@ static int put_frame(peer_link *p, const internode_frame *f, err_info *err)
 {
     bool up = p->state == LINK_UP;
     message_counts *counts = &p->lane->stats.requests[class_of(f)];
-    int r = check_room(p, up ? stream_unsent(p->stream) : p->queue.n, f->body.n, err);
+    int r = check_room(p, up ? stream_unsent(p->channel.stream) : p->queue.n, f->body.n, err);
     if (r < 0)
         return r;
-    put_as_spoken(up ? stream_output(p->stream) : &p->queue, f, up ? p->version : CONTEXT_VERSION);
+    put_as_spoken(up ? channel_output(&p->channel) : &p->queue, f,
+                  up ? p->version : CONTEXT_VERSION);
     if (up)
-        stream_kick(p->stream);
+        channel_kick(&p->channel);
     if (up)
         stat_add(&counts->sent, 1);
     else
@@ -396,8 +400,8 @@ void link_drop(peer_link *p)
     if (p->state == LINK_IDLE)
         return;
     p->dropped = true;
-    if (p->stream)
-        stream_shut(p->stream);
+    if (p->channel.stream)
+        stream_shut(p->channel.stream);
     err_set(&err, ERR_CLOSED, "/%s is down", p->address);
     drop_queue(p);
     fail_waits(p, &err);
@@ -452,7 +456,7 @@ void links_add_traffic(const lane *l, const map *by_address)
         t->links.attempts += p->counts.attempts;
         t->links.connects += p->counts.connects;
         t->connections += p->state == LINK_UP;
-        t->unsent_bytes += p->state == LINK_UP ? stream_unsent(p->stream) : p->queue.n;
+        t->unsent_bytes += p->state == LINK_UP ? stream_unsent(p->channel.stream) : p->queue.n;
     }
 }
 

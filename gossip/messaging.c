@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/hash.h"
 #include "base/must.h"
 #include "gossip/lanes.h"
 #include "runtime/trace.h"
@@ -392,6 +393,8 @@ messaging *messaging_new(env *home, const messaging_options *o)
     m->broadcast_address = xstrdup(o->broadcast_address);
     m->partitioner = o->partitioner;
     m->storage_port = o->storage_port;
+    m->compression = o->compression;
+    m->dc_checksum = o->dc ? hash_crc32(0, bytes_str(o->dc)) : 0;
     m->generation = o->generation;
     m->connect_timeout_us = o->connect_timeout_us ? o->connect_timeout_us : 2000000;
     m->tracer = o->tracer;
@@ -457,6 +460,8 @@ void messaging_sum(const messaging *m, messaging_stats *ret)
         add_counts(ret, s);
         ret->received += stat_read(&s->received);
         ret->replies_received += stat_read(&s->replies_received);
+        ret->compression.input_bytes += stat_read(&s->compression.input_bytes);
+        ret->compression.output_bytes += stat_read(&s->compression.output_bytes);
         ret->replying += stat_read(&s->replying);
         ret->timeouts += stat_read(&s->timeouts);
         ret->refused += stat_read(&s->refused);

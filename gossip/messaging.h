@@ -21,6 +21,7 @@
  */
 #pragma once
 #include "base/map.h"
+#include "gossip/channel.h"
 #include "gossip/releases.h"
 #include "proto/internode/internode.h"
 #include "runtime/request.h"
@@ -54,6 +55,10 @@ typedef struct messaging_options {
     memory_budget *memory; /* of requests that come in; NULL: they have no limit */
     messaging_tls tls;     /* its arg is the same */
     struct tracer *tracer; /* of traced requests that come in; NULL: nobody traces */
+    /* Of the connections that this node makes, if the peer can. The peer's setting is for its own.
+     */
+    internode_compression compression;
+    const char *dc; /* this node's data center; NULL: it has none */
 } messaging_options;
 
 /* Copies the strings. */
@@ -153,6 +158,7 @@ typedef struct messaging_stats {
     message_counts requests[MESSAGE_CLASSES], replies[MESSAGE_CLASSES];
     uint64_t sent, dropped, replies_sent, replies_dropped; /* messaging_sum: of all classes */
     uint64_t received, replies_received;
+    compression_counts compression;
     uint64_t timeouts, refused; /* requests; connections */
     /* now: requests that wait for replies; others' that are worked on; connections to peers */
     uint64_t pending, replying, connections;

@@ -220,6 +220,7 @@ env *env_here(void)
 
 void env_hook_turn(env *e, env_hook *h)
 {
+    e->sched->ran = true;
     list_push(&e->sched->hooks, &h->link);
 }
 

@@ -134,8 +134,8 @@ int co_fn env_call_job(env *from, env *to, env_job *fn, void *arg, err_info *err
 void env_give_way(env *e, bool hurried);
 
 /* fn(arg) at the end of every loop turn in which something ran, before streams write out what
- * was queued in that turn (the commit log hands its buffer to the kernel here). Returns a handle;
- * remove with env_unhook. */
+ * was queued in that turn (the commit log hands its buffer to the kernel here). The first call is
+ * at the end of this turn. Remove it with env_unhook. */
 typedef struct env_hook {
     void (*fn)(void *arg);
     void *arg;

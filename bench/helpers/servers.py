@@ -100,13 +100,13 @@ class Ilion:
         self.conf = os.path.join(self.dir, "conf")
         self.address, self.pinned, self.command = address, pinned, command
         shutil.copytree(os.path.join(ROOT, "conf"), self.conf)
-        self.native, self.thrift, storage = ports or (free_port(), free_port(), free_port())
+        self.native, self.thrift, self.storage = ports or (free_port(), free_port(), free_port())
         self.configure({
             "listen_address": address,
             "rpc_address": address,
             "native_transport_port": self.native,
             "rpc_port": self.thrift,
-            "storage_port": storage,
+            "storage_port": self.storage,
             "admin_port": 0,
             "worker_threads": 1,
             **(more or {}),

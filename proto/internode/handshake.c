@@ -2,7 +2,7 @@
 #include "base/hash.h"
 #include "proto/internode/internode.h"
 
-enum { KIND_HELLO = 1, KIND_ANSWER = 2 };
+enum { KIND_HELLO = 1, KIND_ANSWER = 2, CODEC_LZ4 = 1 };
 
 static const uint8_t magic[4] = {'I', 'L', 'I', 'N'};
 
@@ -72,6 +72,10 @@ void internode_put_hello(buf *out, const internode_hello *h)
         buf_be32(out, h->worker);
         buf_be32(out, h->workers);
     }
+    if (h->workers && h->compression) {
+        buf_u8(out, (uint8_t)h->compression);
+        buf_be32(out, h->dc_checksum);
+    }
     greeting_end(out, at);
 }
 
@@ -94,6 +98,11 @@ int internode_read_hello(bytes in, internode_hello *ret, size_t *ret_size, err_i
         h.worker = rd_be32(&rd);
         h.workers = rd_be32(&rd);
     }
+    if (h.workers && rd_left(&rd) > sizeof h.dc_checksum) {
+        uint8_t wanted = rd_u8(&rd);
+        h.compression = wanted <= COMPRESS_ALL_LINKS ? wanted : COMPRESS_NO_LINKS;
+        h.dc_checksum = rd_be32(&rd);
+    }
     if (rd.bad || !is_address(h.address))
         return err_set(e, ERR_PROTOCOL, "a malformed hello");
     *ret = h;
@@ -106,6 +115,8 @@ void internode_put_answer(buf *out, const internode_answer *a)
     buf_vbytes(out, a->address);
     buf_be32(out, (uint32_t)a->generation);
     buf_vbytes(out, a->reason);
+    if (a->is_compressed)
+        buf_u8(out, CODEC_LZ4);
     greeting_end(out, at);
 }
 
@@ -120,6 +131,7 @@ int internode_read_answer(bytes in, internode_answer *ret, size_t *ret_size, err
     a.address = rd_vbytes(&rd);
     a.generation = (int32_t)rd_be32(&rd);
     a.reason = rd_vbytes(&rd);
+    a.is_compressed = rd_left(&rd) && rd_u8(&rd) == CODEC_LZ4;
     if (rd.bad || !is_address(a.address))
         return err_set(e, ERR_PROTOCOL, "a malformed handshake response");
     *ret = a;

@@ -122,6 +122,13 @@ static inline internode_purpose verb_purpose(verb v)
     return verb_describe(v)->work == WORK_STREAM ? PURPOSE_STREAM : PURPOSE_MESSAGES;
 }
 
+/* Which of its connections a node wants compressed (blocks.h). The numbers are on the wire. */
+typedef enum internode_compression {
+    COMPRESS_NO_LINKS = 0,
+    COMPRESS_REMOTE_LINKS = 1,
+    COMPRESS_ALL_LINKS = 2
+} internode_compression;
+
 typedef struct internode_hello {
     uint8_t version_min, version_max;
     internode_purpose purpose;
@@ -130,6 +137,8 @@ typedef struct internode_hello {
     bytes address; /* the sender's broadcast address */
     int32_t generation;
     uint32_t worker, workers; /* the sender's, and how many it has; zeros before release 0.5.0 */
+    internode_compression compression; /* likewise; it needs `workers` */
+    uint32_t dc_checksum;              /* with compression: CRC-32 of its data center's name */
 } internode_hello;
 
 typedef enum internode_verdict {
@@ -149,7 +158,8 @@ typedef struct internode_answer {
     uint8_t version; /* to be spoken; of a refusal: the highest known */
     bytes address;
     int32_t generation;
-    bytes reason; /* a sentence, of a refusal */
+    bytes reason;       /* a sentence, of a refusal */
+    bool is_compressed; /* what follows, in both directions; only if the hello asked for it */
 } internode_answer;
 
 void internode_put_hello(buf *out, const internode_hello *h);

@@ -185,6 +185,9 @@ static const char *find_peer(void *arg, env *e, const char *peer)
 
 static void open_messaging(node *n)
 {
+    static const internode_compression compressions[] = {[COMPRESS_NONE] = COMPRESS_NO_LINKS,
+                                                         [COMPRESS_DC] = COMPRESS_REMOTE_LINKS,
+                                                         [COMPRESS_ALL] = COMPRESS_ALL_LINKS};
     const config *c = n->config;
     messaging_options mo = {
         .cluster_name = c->cluster_name,
@@ -192,6 +195,8 @@ static void open_messaging(node *n)
         .listen_address = c->listen_address,
         .broadcast_address = c->broadcast_address,
         .storage_port = (uint16_t)c->storage_port,
+        .compression = compressions[c->internode_compression],
+        .dc = c->dc,
         .generation = n->generation,
         .connect_timeout_us = c->internode_tcp_connect_timeout_ms * 1000,
         .find = c->prefer_local ? find_peer : NULL,

@@ -6,6 +6,7 @@
 
 #include "base/must.h"
 #include "model/schema/table_history.h"
+#include "proto/internode/blocks.h"
 #include "proto/internode/internode.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -40,6 +41,17 @@ static void try_frames(bytes in, arena *a)
         gossip_body_decode(f.body, a, &g, NULL);
         in = bytes_of(in.p + size, in.n - size);
     }
+}
+
+static void try_blocks(bytes in, arena *a)
+{
+    block_window w = {0};
+    for (size_t size; blocks_read(&w, in, &size, NULL) == 0; in = bytes_from(in, size)) {
+        must(size <= in.n && block_window_pending(&w).n <= BLOCK_CONTENT_MAX);
+        try_frames(block_window_pending(&w), a);
+        w.pending_at = w.data.n;
+    }
+    block_window_done(&w);
 }
 
 static void try_gossip(bytes in, arena *a)
@@ -103,14 +115,14 @@ static void try_small(bytes in, arena *a)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static void (*const decoders[])(bytes, arena *) = {try_greetings, try_frames, try_gossip,
-                                                       try_mutations, try_small,  try_counter};
+    static void (*const decoders[])(bytes, arena *) = {
+        try_greetings, try_frames, try_gossip, try_mutations, try_small, try_counter, try_blocks};
     arena a;
     if (size == 0)
         return 0;
     uint8_t *exact = memcpy(malloc(size), data + 1, size - 1);
     arena_init(&a, 4096);
-    decoders[data[0] % 6](bytes_of(exact, size - 1), &a);
+    decoders[data[0] % ARRAY_LEN(decoders)](bytes_of(exact, size - 1), &a);
     arena_done(&a);
     free(exact);
     return 0;

@@ -100,6 +100,7 @@ static void draw_config(world *w, random_state *dice, buf *yaml)
     buf_printf(yaml, "row_cache_size: %uMiB\n", ONE_OF(dice, 0, 1));
     buf_printf(yaml, "auto_cleanup: %s\n", dice_one_in(dice, 6) ? "false" : "true");
     buf_printf(yaml, "dynamic_snitch: %s\n", dice_one_in(dice, 4) ? "false" : "true");
+    buf_printf(yaml, "internode_compression: %s\n", dice_one_in(dice, 3) ? "all" : "dc");
 }
 
 /* On a slow network, most faults meet requests in flight. */

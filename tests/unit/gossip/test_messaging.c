@@ -119,6 +119,15 @@ static void site_start(site *s, env *e, const char *address)
     site_start_with(s, e, &o);
 }
 
+static void site_start_in(site *s, env *e, const char *address, const char *dc,
+                          internode_compression compression)
+{
+    messaging_options o = options_of(address);
+    o.dc = dc;
+    o.compression = compression;
+    site_start_with(s, e, &o);
+}
+
 static void site_stop(site *s)
 {
     messaging_stop(s->m);
@@ -647,6 +656,84 @@ static void impostors_are_refused(env *e0, const char *dir)
     site_stop(&a);
 }
 
+/* ---- compression ---- */
+
+/* Echoes bodies from one byte to many blocks. Returns whether both sides compressed them. */
+static bool echoes_compressed(site *from, site *to, env *e, const char *address)
+{
+    messaging_stats before[2], after[2];
+    arena mem;
+    arena_init(&mem, 4096);
+    messaging_sum(from->m, &before[0]);
+    messaging_sum(to->m, &before[1]);
+    for (size_t n = 1; n < 5 << 20; n *= 9) {
+        bytes got;
+        err_info err;
+        uint8_t *body = arena_alloc(&mem, n);
+        for (size_t i = 0; i < n; i++)
+            body[i] = (uint8_t)(i % 251);
+        check(ask(from, e, address, VERB_ECHO, bytes_of(body, n), S(20), &mem, &got, &err) == 0);
+        check(bytes_eq(got, bytes_of(body, n)));
+    }
+    arena_done(&mem);
+    messaging_sum(from->m, &after[0]);
+    messaging_sum(to->m, &after[1]);
+    bool compressed = after[0].compression.input_bytes > before[0].compression.input_bytes;
+    check(compressed == (after[1].compression.input_bytes > before[1].compression.input_bytes));
+    check(after[0].compression.output_bytes <= after[0].compression.input_bytes / 10);
+    return compressed;
+}
+
+static void the_connecting_node_chooses_compression(env *e0, const char *dir)
+{
+    (void)dir;
+    site none, remote, all;
+    site_start_in(&none, e0, "127.0.0.1", "east", COMPRESS_NO_LINKS);
+    site_start_in(&remote, e0, "127.0.0.2", "east", COMPRESS_REMOTE_LINKS);
+    site_start_in(&all, e0, "127.0.0.3", "west", COMPRESS_ALL_LINKS);
+    check(!echoes_compressed(&none, &all, e0, "127.0.0.3"));
+    check(!echoes_compressed(&remote, &none, e0, "127.0.0.1"));
+    check(echoes_compressed(&remote, &all, e0, "127.0.0.3"));
+    check(echoes_compressed(&all, &none, e0, "127.0.0.1"));
+    site_stop(&none);
+    site_stop(&remote);
+    site_stop(&all);
+}
+
+static void a_corrupt_block_ends_its_connection(env *e0, const char *dir)
+{
+    (void)dir;
+    site a;
+    stream *s;
+    err_info err = {0};
+    internode_answer answer;
+    size_t size;
+    internode_hello h = {.version_min = 1,
+                         .version_max = INTERNODE_VERSION_MAX,
+                         .partitioner = PARTITIONER_MURMUR3,
+                         .cluster_name = bytes_str("Test Cluster"),
+                         .address = bytes_str("127.0.0.9"),
+                         .workers = 1,
+                         .compression = COMPRESS_ALL_LINKS};
+    int before = atomic_load(&warnings);
+    site_start(&a, e0, "127.0.0.1");
+    check(env_connect(e0, "127.0.0.1", port, NO_DEADLINE, &s, &err) == 0);
+    internode_put_hello(stream_output(s), &h);
+    stream_kick(s);
+    while (internode_read_answer(stream_input(s), &answer, &size, &err) == ERR_EOF)
+        check(stream_wait(s, size, NO_DEADLINE) == 0);
+    check(answer.is_compressed);
+    stream_consume(s, size);
+    buf_bytes(stream_output(s), BYTES_LIT("\x00\x03\x10\x00\xff\xff\xff"));
+    stream_kick(s);
+    int r = stream_wait(s, 1, NO_DEADLINE);
+    check((r == ERR_EOF || r == ERR_IO) && atomic_load(&warnings) == before + 1);
+    stream_close(s);
+    site_stop(&a);
+}
+
+/* ---- addresses ---- */
+
 /* Nobody listens where the other one is called; it is found elsewhere. */
 static const char *find_near(void *arg, env *e, const char *peer)
 {
@@ -713,6 +800,8 @@ static const suite_case cases[] = {
     {"strangers_are_refused", strangers_are_refused},
     {"garbage_is_one_line", garbage_is_one_line},
     {"impostors_are_refused", impostors_are_refused},
+    {"the_connecting_node_chooses_compression", the_connecting_node_chooses_compression},
+    {"a_corrupt_block_ends_its_connection", a_corrupt_block_ends_its_connection},
     {"peers_are_found_elsewhere", peers_are_found_elsewhere},
 };
 

@@ -1,0 +1,66 @@
+"""internode_compression on real processes. The bytes are those that the kernel has counted."""
+import contextlib
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+from releases import LATEST, with_release
+from test_handoffs import metric
+from test_ring import CL, SOON_SURE, Ring, SimpleStatement
+
+ROWS, TEXT = 40, 'the same words again ' * 1000
+TOTAL = ROWS * len(TEXT)
+
+
+@contextlib.contextmanager
+def two_data_centers(setting, last_program=None):
+    """The last of three nodes is in the other data center, and every node has every row."""
+    ring = Ring(config=f'{SOON_SURE}endpoint_snitch: GossipingPropertyFileSnitch\n{setting}\n')
+    try:
+        for node, dc in zip(ring.nodes, ('near', 'near', 'far')):
+            pathlib.Path(node.dir, 'conf/cassandra-rackdc.properties').write_text(f'dc={dc}\nrack=r\n')
+        ring.nodes[2].path = last_program or ring.nodes[2].path
+        ring.start()
+        with ring.cluster(ring.nodes[0]) as cluster:
+            session = cluster.connect()
+            session.execute("CREATE KEYSPACE ks WITH replication = {'class': 'NetworkTopologyStrategy', 'near': 2, 'far': 1}")
+            session.execute('CREATE TABLE ks.t (k int PRIMARY KEY, v text)')
+        yield ring
+    finally:
+        ring.remove()
+
+
+def bytes_received(node):
+    """On the connections that its peers have made."""
+    sockets = subprocess.run(['ss', '-Htin', 'src', f'{node.host}:{node.storage_port}'], check=True, capture_output=True, text=True)
+    return sum(map(int, re.findall(r'bytes_received:(\d+)', sockets.stdout)))
+
+
+def compressed_by_receiver(ring, coordinator):
+    """Writes and reads rows. Returns whether each of the other nodes got them in less than their size."""
+    others = [node for node in ring.nodes if node is not coordinator]
+    before = [bytes_received(node) for node in others]
+    with ring.cluster(coordinator) as cluster:
+        session = cluster.connect()
+        for k in range(ROWS):
+            session.execute(SimpleStatement('INSERT INTO ks.t (k, v) VALUES (%s, %s)', consistency_level=CL.ALL), (k, TEXT))
+        assert [row.v for row in session.execute(SimpleStatement('SELECT v FROM ks.t', consistency_level=CL.ALL))] == [TEXT] * ROWS
+    return [bytes_received(node) - then < TOTAL / 2 for node, then in zip(others, before)]
+
+
+@pytest.mark.parametrize('setting, near, far', [('', False, True), ('internode_compression: all', True, True),
+                                                ('internode_compression: none', False, False)], ids=['dc', 'all', 'none'])
+def test_the_setting_chooses_the_connections(setting, near, far):
+    with two_data_centers(setting) as ring:
+        assert compressed_by_receiver(ring, ring.nodes[0]) == [near, far]
+        plain, sent = (metric(ring.nodes[0], f'ilion_internode_compression_{side}_bytes_total') for side in ('input', 'output'))
+        assert plain // TOTAL == near + far and sent <= plain / 2
+
+
+@with_release('0.1.0', LATEST)
+def test_an_earlier_release_gets_plain_frames(earlier):
+    with two_data_centers('internode_compression: all', earlier) as ring:
+        assert compressed_by_receiver(ring, ring.nodes[0]) == [True, False]
+        assert compressed_by_receiver(ring, ring.nodes[2]) == [False, False]
