@@ -109,7 +109,8 @@ def ring() -> None:
 
 
 def transactions() -> None:
-    nodes = new_ring()
+    """On a disk with slow syncs, the queue for ten accounts can exceed the default timeouts."""
+    nodes = new_ring({"cas_contention_timeout": "10s", "write_request_timeout": "10s"})
     quorum = ("-l", "QUORUM", "-f", "3", "-m", 0)
     nodes[0].stress("transfer", 1, 1, more=(*quorum, "-k", 1000, "-n", 1000, "-s"))
     for accounts in 1000, 10:
