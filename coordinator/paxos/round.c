@@ -6,9 +6,9 @@
 #include "coordinator/paxos/turns.h"
 #include "coordinator/proposals/paxos_table.h"
 #include "coordinator/replicas/gather.h"
-#include "coordinator/replicas/speculation.h"
 #include "coordinator/replicas/traffic.h"
 #include "coordinator/request/rmw.h"
+#include "coordinator/request/speculation.h"
 #include "runtime/rare_path.h"
 
 enum {

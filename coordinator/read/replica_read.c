@@ -15,7 +15,7 @@
 #include "coordinator/read/read.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
-#include "coordinator/replicas/speculation.h"
+#include "coordinator/request/speculation.h"
 #include "coordinator/request/stats.h"
 #include "model/read/repair.h"
 #include "runtime/rare_path.h"

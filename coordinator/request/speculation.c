@@ -1,5 +1,5 @@
 /* speculation.c: see speculation.h. */
-#include "coordinator/replicas/speculation.h"
+#include "coordinator/request/speculation.h"
 
 #include "base/alloc.h"
 #include "coordinator/cluster/versions.h"
