@@ -38,8 +38,8 @@ def bytes_received(node):
     return sum(map(int, re.findall(r'bytes_received:(\d+)', sockets.stdout)))
 
 
-def compressed_by_receiver(ring, coordinator):
-    """Writes and reads rows. Returns whether each of the other nodes got them in less than their size."""
+def transfer_rows(ring, coordinator):
+    """Writes and reads rows. Returns the bytes that each of the other nodes has received meanwhile."""
     others = [node for node in ring.nodes if node is not coordinator]
     before = [bytes_received(node) for node in others]
     with ring.cluster(coordinator) as cluster:
@@ -47,14 +47,18 @@ def compressed_by_receiver(ring, coordinator):
         for k in range(ROWS):
             session.execute(SimpleStatement('INSERT INTO ks.t (k, v) VALUES (%s, %s)', consistency_level=CL.ALL), (k, TEXT))
         assert [row.v for row in session.execute(SimpleStatement('SELECT v FROM ks.t', consistency_level=CL.ALL))] == [TEXT] * ROWS
-    return [bytes_received(node) - then < TOTAL / 2 for node, then in zip(others, before)]
+    return [bytes_received(node) - then for node, then in zip(others, before)]
+
+
+def compressed_from_first(ring):
+    return [received < TOTAL / 2 for received in transfer_rows(ring, ring.nodes[0])]
 
 
 @pytest.mark.parametrize('setting, near, far', [('', False, True), ('internode_compression: all', True, True),
                                                 ('internode_compression: none', False, False)], ids=['dc', 'all', 'none'])
 def test_the_setting_chooses_the_connections(setting, near, far):
     with two_data_centers(setting) as ring:
-        assert compressed_by_receiver(ring, ring.nodes[0]) == [near, far]
+        assert compressed_from_first(ring) == [near, far]
         plain, sent = (metric(ring.nodes[0], f'ilion_internode_compression_{side}_bytes_total') for side in ('input', 'output'))
         assert plain // TOTAL == near + far and sent <= plain / 2
 
@@ -62,5 +66,5 @@ def test_the_setting_chooses_the_connections(setting, near, far):
 @with_release('0.1.0', LATEST)
 def test_an_earlier_release_gets_plain_frames(earlier):
     with two_data_centers('internode_compression: all', earlier) as ring:
-        assert compressed_by_receiver(ring, ring.nodes[0]) == [True, False]
-        assert compressed_by_receiver(ring, ring.nodes[2]) == [False, False]
+        assert compressed_from_first(ring) == [True, False]
+        assert sum(transfer_rows(ring, ring.nodes[2])) > TOTAL  # one of the two may forward a write to the other
