@@ -114,7 +114,11 @@ def test_a_copy_starts_at_another_address(ring):
 
 
 def test_the_original_returns_after_a_copy_has_displaced_it(ring):
+    """The seed ignores the original's address for two ring delays, which by default take as long as this test waits."""
     seed, original, copy = ring.nodes
+    seed.properties += ['-Dcassandra.ring_delay_ms=5000']
+    seed.restart()
+    ring.wait_states({'UN': 2}, [seed, original])
     original.stop()
     copy_directories(original.dir, copy.dir)
     original.start()
