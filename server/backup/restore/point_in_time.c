@@ -73,13 +73,15 @@ static const char *name_holes(const log_holes *all, int64_t after_ms)
     return text;
 }
 
+/* Refuses a point in time that the logs do not reach. Logs with a hole end where the backup began,
+ * which for a small backup is the millisecond in which it was frozen. */
 static int check_logs(restore_plan *p, const log_survey *s, unsigned tolerated)
 {
     backup_task *t = &p->job->task;
     int64_t end_ms = find_end_ms(p, s, tolerated);
     const char *holes =
         name_holes(&s->holes, MAX(log_holes_end(&s->holes, tolerated), p->manifest.id.started_ms));
-    if (end_ms < s->plan->at_ms && end_ms < p->manifest.frozen_ms)
+    if (end_ms < s->plan->at_ms && end_ms <= p->manifest.frozen_ms)
         return err_set(&t->err, ERR_INVALID,
                        "no commit logs continue this backup. A point in time needs "
                        "backup_continuous on every node, without a pause since the backup began%s",
