@@ -17,8 +17,11 @@ async function main() {
       page.on('dialog', (dialog) => problems.push(`a script opened a dialog: ${dialog.message()}`));
       page.on('console', (message) => {
         // The browser logs every error status and refused connection; for the API these are answers.
-        const answer = message.text().startsWith('Failed to load resource') && message.location().url.includes('/api/');
-        if (message.type() === 'error' && !answer) problems.push(`${message.text()} ${message.location().url}`);
+        // It also fetches the icon again at times of its own, when a test may have stopped the node.
+        const text = message.text(), { url } = message.location();
+        const answer = text.startsWith('Failed to load resource') && url.includes('/api/');
+        const lateIcon = text.includes('net::ERR_') && url.endsWith('/icon.svg');
+        if (message.type() === 'error' && !answer && !lateIcon) problems.push(`${text} ${url}`);
       });
       return page;
     },
