@@ -108,13 +108,14 @@ static void note_state(gossiper *g, const gossip_change *c)
 static void note_change(gossiper *g, const gossip_change *c)
 {
     logger *log = g->env->log;
+    const member *m = gossip_find(g->gossip, c->address);
     switch (c->kind) {
     case CHANGE_NEW:
         log_info(log, "Node /%s:%u is now part of the cluster", c->address, g->storage_port);
         break;
     case CHANGE_RESTARTED:
         log_info(log, "Node /%s:%u has restarted, now UP", c->address, g->storage_port);
-        messaging_peer_up(g->messaging, c->address);
+        messaging_peer_restarted(g->messaging, c->address, m ? m->generation : 0);
         break;
     case CHANGE_UP:
         log_info(log, "InetAddress /%s:%u is now UP", c->address, g->storage_port);

@@ -30,10 +30,11 @@ typedef struct peer_link {
     const char *address;
     internode_purpose purpose;
     link_state state;
-    bool dropped;    /* the peer went down while connecting */
-    channel channel; /* has a stream from the handshake on */
-    uint8_t version; /* that is spoken on it */
-    buf queue;       /* frames, while connecting */
+    bool dropped;       /* the peer went down while connecting */
+    channel channel;    /* has a stream from the handshake on */
+    uint8_t version;    /* that is spoken on it */
+    int32_t generation; /* of the peer, from the handshake */
+    buf queue;          /* frames, while connecting */
     unsigned n_queued[MESSAGE_CLASSES];
     link_counts counts;
     vec(wait_slot) slots; /* by the low bits of the id */
@@ -134,6 +135,8 @@ void link_remove_wait(message_wait *w);
 /* Connection and waits end; what follows connects anew. */
 void link_drop(peer_link *p);
 void link_drop_peer(lane *l, const char *peer); /* and what it connected to us */
+/* Drops the stream connection to a run of the peer before this generation. */
+void link_drop_stale(lane *l, const char *peer, int32_t generation);
 /* The peer was heard of: no need to wait before connecting again. */
 void link_forgive(lane *l, const char *peer);
 void lanes_forgive(lane *here, const char *peer); /* on every worker; here at once */

@@ -172,7 +172,10 @@ static int co_fn handshake(peer_link *p, int64_t deadline, err_info *err)
     internode_put_hello(stream_output(p->channel.stream), &hello);
     stream_kick(p->channel.stream);
     int r = read_answer(p, deadline, &answer, err);
-    return r == 0 ? judge_answer(p, &answer, err) : r;
+    if (r < 0)
+        return r;
+    p->generation = answer.generation;
+    return judge_answer(p, &answer, err);
 }
 
 static int co_fn secure(peer_link *p, int64_t deadline, err_info *err)
@@ -429,6 +432,15 @@ void link_drop_peer(lane *l, const char *peer)
             link_drop(p);
     }
     incoming_shut(l, peer);
+}
+
+/* A peer that has lost power closes nothing. The other connection is reset by its next message, but
+ * this one may wait in silence for a long answer. */
+void link_drop_stale(lane *l, const char *peer, int32_t generation)
+{
+    peer_link *p = find(l, peer, PURPOSE_STREAM);
+    if (p && p->state == LINK_UP && p->generation < generation)
+        link_drop(p);
 }
 
 void link_forgive(lane *l, const char *peer)

@@ -297,12 +297,15 @@ bool messaging_is_stopped(messaging *m, env *e)
 typedef struct notice {
     lane *lane;
     bool up;
+    int32_t generation; /* of a peer that has restarted; else 0 */
     char peer[INTERNODE_ADDRESS_MAX + 1];
 } notice;
 
 static void take_notice(void *arg)
 {
     notice *n = arg;
+    if (n->generation)
+        link_drop_stale(n->lane, n->peer, n->generation);
     if (n->up)
         link_forgive(n->lane, n->peer);
     else
@@ -311,12 +314,13 @@ static void take_notice(void *arg)
 }
 
 /* On any worker that is not stopping; what is posted is taken before the lanes end. */
-static void tell_lanes(messaging *m, const char *peer, bool up)
+static void tell_lanes(messaging *m, const char *peer, bool up, int32_t generation)
 {
     for (unsigned i = 0; i < m->n_lanes; i++) {
         notice *n = xzalloc(sizeof *n);
         n->lane = &m->lanes[i];
         n->up = up;
+        n->generation = generation;
         strncpy(n->peer, peer, sizeof n->peer - 1);
         env_post(n->lane->env, take_notice, n);
     }
@@ -325,7 +329,7 @@ static void tell_lanes(messaging *m, const char *peer, bool up)
 void lanes_forgive(lane *here, const char *peer)
 {
     link_forgive(here, peer);
-    tell_lanes(here->m, peer, true);
+    tell_lanes(here->m, peer, true, 0);
 }
 
 void messaging_peer_up(messaging *m, const char *peer)
@@ -337,7 +341,15 @@ void messaging_peer_up(messaging *m, const char *peer)
 void messaging_peer_down(messaging *m, const char *peer)
 {
     if (m->started)
-        tell_lanes(m, peer, false);
+        tell_lanes(m, peer, false, 0);
+}
+
+void messaging_peer_restarted(messaging *m, const char *peer, int32_t generation)
+{
+    if (!m->started)
+        return;
+    link_forgive(&m->lanes[0], peer);
+    tell_lanes(m, peer, true, generation);
 }
 
 /* ---- life ---- */

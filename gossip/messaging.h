@@ -140,6 +140,8 @@ const char *messaging_rejection(messaging *m, env *e, const char *peer);
  * answers of that peer fails with ERR_CLOSED. */
 void messaging_peer_up(messaging *m, const char *peer);
 void messaging_peer_down(messaging *m, const char *peer);
+/* Like up, and what waits for long answers of an earlier generation fails with ERR_CLOSED. */
+void messaging_peer_restarted(messaging *m, const char *peer, int32_t generation);
 
 /* What this node sends, questions and replies, sorted as Cassandra does. */
 typedef enum message_class {
