@@ -275,10 +275,12 @@ commitlog_sync: periodic
 
 # Automatic anti-entropy repair (docs/operate/repair.md). Each table is repaired at least once in half
 # of its gc_grace_seconds, or in max_repair_interval if that is shorter. core_share is the fraction of
-# the time that repair works.
+# the time that repair works. It compares only what has changed, and everything once in
+# full_repair_interval; with 0s, always everything.
 # auto_repair:
 #     enabled: true
 #     max_repair_interval: 7d
+#     full_repair_interval: 30d
 #     core_share: 0.1
 #     initial_scheduler_delay: 5m
 #     repair_check_interval: 5m
@@ -371,6 +373,12 @@ commitlog_sync: periodic
 # The rate limit for all compactions together (docs/operate/compaction.md). 0MiB/s means no limit.
 # Default: 64MiB/s times the node's scale.
 # compaction_throughput: 64MiB/s
+# The size above which flushes and merges divide their output into shards
+# (docs/operate/compaction.md). Default: chosen by the node's data and free space.
+# compaction_shard_size:
+# The SSTables that keep a file descriptor, and at most half of `ulimit -n`. Each uncached read of
+# the others opens its file.
+# max_open_sstables: 2048
 
 # ---- Timeouts ------------------------------------------------------------------------------
 

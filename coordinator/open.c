@@ -25,6 +25,7 @@
 #include "coordinator/repair/heal.h"
 #include "coordinator/repair/repair_compare.h"
 #include "coordinator/repair/repair_internal.h"
+#include "coordinator/repair/repair_round.h"
 #include "coordinator/repair/repaired.h"
 #include "coordinator/replicas/acceptor.h"
 #include "coordinator/replicas/arbiter.h"
@@ -82,6 +83,9 @@ void coordinator_serve(coordinator *c, messaging *m)
         {VERB_HINTS_TAKE, hints_handle},
         {VERB_REPAIR_DIGEST, repair_digest},
         {VERB_REPAIRED, repaired_handle},
+        {VERB_REPAIR_ROUND, repair_handle_round},
+        {VERB_REPAIR_CHANGES, repair_handle_changes},
+        {VERB_REPAIR_MARK, repair_handle_mark},
         {VERB_STREAM_READ, stream_send_rows},
         {VERB_STREAM_ENTRIES, stream_send_entries},
         {VERB_STREAM_SIZE, stream_send_size},

@@ -183,7 +183,7 @@ static void on_reopen_signal(void *arg, int signo)
     log_info(log_file_logger(d->log), "Log reopened");
 }
 
-/* Every SSTable and connection is an open file: as many as the system lets us have. */
+/* SSTables and connections are open files: as many as the system lets us have. */
 static void raise_file_limit(void)
 {
     struct rlimit files;
@@ -193,11 +193,16 @@ static void raise_file_limit(void)
     setrlimit(RLIMIT_NOFILE, &files);
 }
 
-static void check_file_limit(logger *log)
+/* Leaves half of the descriptors to connections and other files. */
+static void apply_file_limit(config *c, logger *log)
 {
     enum { PLENTY = 16384 };
     struct rlimit files;
-    if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < PLENTY)
+    if (getrlimit(RLIMIT_NOFILE, &files) < 0)
+        return;
+    if ((rlim_t)c->max_open_sstables > files.rlim_cur / 2)
+        c->max_open_sstables = (int64_t)(files.rlim_cur / 2);
+    if (files.rlim_cur < PLENTY)
         log_warn(log,
                  "At most %llu files can be open (ulimit -n), which may be too few for many tables "
                  "or connections",
@@ -218,7 +223,7 @@ static int run(daemon_process *d, err_info *err)
     for (size_t i = 0; i < c->warnings.n; i++)
         log_warn(log, "%s", c->warnings.p[i]);
     file_modes_restrict_existing(c, log);
-    check_file_limit(log);
+    apply_file_limit(d->config, log);
     if (c->memory_ceiling_bytes)
         allocator_release_eagerly();
     allocator_start();

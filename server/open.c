@@ -129,6 +129,10 @@ static int co_fn open_storage(node *n, err_info *err)
         .flush_writers = (unsigned)c->memtable_flush_writers,
         .compaction_bytes = (uint64_t)c->request_memory_budget_bytes / 2,
         .mutation_bytes = (uint64_t)c->max_mutation_size_bytes,
+        .shard_bytes = c->compaction_shard_size_bytes == CONFIG_AUTO
+                           ? 0
+                           : (uint64_t)c->compaction_shard_size_bytes,
+        .max_open_sstables = (unsigned)c->max_open_sstables,
         .block_cache_bytes = (uint64_t)(c->file_cache_size_bytes - hot_rows),
         .hot_rows_bytes = (uint64_t)hot_rows,
         .caches = {[CACHE_KEYS] =
@@ -251,7 +255,8 @@ static auto_repair_options repair_configured(const config *c)
                                  .delay_us = c->auto_repair_delay_ms * 1000,
                                  .check_us = c->auto_repair_check_ms * 1000,
                                  .interval_us = c->auto_repair_interval_ms * 1000,
-                                 .pause_factor = repair_pause_factor(c->auto_repair_share)};
+                                 .pause_factor = repair_pause_factor(c->auto_repair_share),
+                                 .full_interval_us = c->auto_repair_full_ms * 1000};
 }
 
 /* Of two rates, where 0 is no limit. */

@@ -75,7 +75,7 @@ storage *open_new(env *e, const storage_options *o)
     s->archive = archive_new();
     s->flushing = flushing_new(e, &s->o, &flushes);
     s->tables = tables_new(&tables, pressure_budget(s->flushing));
-    s->files = files_new(o->block_cache_bytes);
+    s->files = files_new(o->block_cache_bytes, o->max_open_sstables);
     s->keeper = caches_new(s);
     s->snapshots = snapshots_new(o->incremental_backups);
     s->compactor = compactor_new(&compactions);
@@ -148,6 +148,7 @@ int open_sstables(storage *s, const manifest_table *mt, err_info *err)
 {
     err_info why = {0};
     storage_table *t = table_get(s, &mt->id);
+    t->round = mt->round;
     if (mt->dropped)
         table_set_dropped(t);
     if (mt->dropped)
@@ -162,6 +163,7 @@ int open_sstables(storage *s, const manifest_table *mt, err_info *err)
         if (open_sstable(s, mt, f, &x, &why) == 0) {
             rest_unless_large(s, x);
             sstable_set_level(x, f.level);
+            sstable_set_origin(x, (sstable_origin){f.run, f.round});
             vec_push(&open, x);
         } else {
             r = unopened_add(s, t, f, &why, err);

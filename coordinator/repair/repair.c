@@ -233,6 +233,8 @@ static void co_fn run_table(void *arg, unsigned i)
                              .pull = j->q.pull,
                              .force = j->q.force,
                              .stop = &j->stop};
+    /* Tools send thousands of commands for subranges, which must not each flush the table. */
+    base_part.round = j->q.start.p ? 0 : (uint64_t)j->status.began_us / 1000;
     if (j->why.code) {
         repair_history_end_table(j, j->tables[i], &j->why);
         return;

@@ -8,7 +8,8 @@
  * either of them repairs both.
  *
  * Every node automatically repairs its primary ranges, often enough that a tombstone reaches every
- * replica before any of them may purge it (repair_auto.c).
+ * replica before any of them may purge it (repair_auto.c). It compares only what has changed
+ * (repair_round.h), whereas a command compares everything.
  *
  * Owner:   the coordinator; commands run until coordinator_stop.
  * Thread:  worker 0.
@@ -113,6 +114,8 @@ typedef struct auto_repair_options {
     int64_t check_us;      /* how often to check whether a repair is due */
     int64_t interval_us;   /* the longest time between repairs; at most half of gc_grace_seconds */
     unsigned pause_factor; /* pause for this multiple of the time spent working */
+    int64_t
+        full_interval_us; /* between full repairs; the others are incremental. 0: all are full */
 } auto_repair_options;
 static inline unsigned repair_pause_factor(double core_share)
 {

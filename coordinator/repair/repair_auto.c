@@ -9,6 +9,7 @@
 #include "coordinator/repair/repair_compare.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
+#include "storage/maintenance/changes.h"
 
 #define WARN_PERIOD_US 3600000000LL
 
@@ -28,6 +29,13 @@ static int64_t interval_of(const auto_round *x)
     int64_t most = x->all->options.interval_us;
     int64_t half_us = (int64_t)x->table->options.gc_grace_s * 500000;
     return (half_us && half_us < most ? half_us : most) / 4 * 3;
+}
+
+/* Rounds begin at multiples of the interval, and so at the same time on all nodes. The replicas
+ * then agree on what is new, and a table is flushed once for all sessions. */
+static int64_t round_start_us(const auto_round *x, int64_t at_us)
+{
+    return at_us - at_us % interval_of(x);
 }
 
 static void log_result(auto_round *x, const repair_session *s, const repair_sums *sums, int result,
@@ -61,7 +69,9 @@ static void co_fn repair_session_now(auto_round *x, const repair_session *s)
     repair_part base_part = {.table = x->table,
                              .ring = x->ring,
                              .pause_factor = x->all->options.pause_factor,
-                             .stop = &x->all->tasks.stopping};
+                             .stop = &x->all->tasks.stopping,
+                             .round = (uint64_t)round_start_us(x, env_now_us(x->env)) / 1000,
+                             .full_interval_us = x->all->options.full_interval_us};
     x->all->automatic = x->table;
     int r = s->down ? err_set(&why, ERR_UNAVAILABLE, "/%s is down", s->down)
                     : repair_table(c, &base_part, s, &sums, &why);
@@ -77,10 +87,12 @@ static void co_fn check_session(auto_round *x, const repair_session *s, const re
         if (at < oldest)
             oldest = at;
     }
-    int64_t due = oldest + interval_of(x);
-    if (due <= now || (x->table->view && oldest < x->all->views_due_us))
+    int64_t due = round_start_us(x, oldest + 999) + interval_of(x); /* records have milliseconds */
+    if (due <= now || (x->table->view && oldest < x->all->views_due_us)) {
         repair_session_now(x, s);
-    else if (due < x->next_us)
+        due = round_start_us(x, now) + interval_of(x);
+    }
+    if (due < x->next_us)
         x->next_us = due;
 }
 
@@ -107,6 +119,10 @@ static void co_fn check_table(auto_round *x)
         r = repaired_load(x->all->c, rq, &x->table->id, &known);
     for (unsigned i = 0; i < sessions.n && r == 0 && goes_on(x); i++)
         check_session(x, &sessions.list[i], &known);
+    repair_summary all;
+    if (sessions.n && goes_on(x) && repair_summarize(x->all->c, rq, x->table, &all) == 0)
+        storage_set_compared(x->all->c->storage, &x->table->id,
+                             (uint64_t)all.repaired_at_us / 1000);
     arena_done(&a);
 }
 

@@ -32,6 +32,11 @@ typedef struct repair_part {
     /* Sees each mutation before it is written, and may remove rows from it. NULL: none. */
     int co_fn (*filter)(void *arg, request *rq, mutation *m);
     void *filter_arg;
+    /* For repair_table (repair_round.h): the round to begin, or 0 for none; and how long a full
+     * repair lets incremental ones follow, or 0 for a full one. */
+    uint64_t round;
+    int64_t full_interval_us;
+    uint64_t since; /* for repair_changes */
 } repair_part;
 
 /* The result of comparing a materialized view with its base table. */

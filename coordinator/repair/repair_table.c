@@ -1,6 +1,6 @@
 /* Repairs one table over the ranges of a session, one range at a time. See repair_compare.h. */
 #include "coordinator/derived/queue/build_queue.h"
-#include "coordinator/repair/repair_compare.h"
+#include "coordinator/repair/repair_round.h"
 #include "coordinator/repair/repair_view.h"
 #include "coordinator/repair/repaired.h"
 
@@ -116,25 +116,31 @@ static int co_fn compare_view(coordinator *c, const repair_part *p, const repair
 
 /* ---- entry point ---- */
 
+/* A view has no rounds, because its comparison with the base table reads all of it anyway. */
 int co_fn repair_table(coordinator *c, const repair_part *base_part, const repair_session *s,
                        repair_sums *sums, err_info *err)
 {
     repair_part part = *base_part;
-    int64_t began_us = env_now_us(c->home);
+    repair_round round = {&part, s, env_now_us(c->home)};
+    bool is_complete = s->whole && !part.preview && !part.pull;
     if (!s->n_others && !part.table->view)
         return 0;
+    arena a;
+    arena_init(&a, 4096);
+    request *rq = REQUEST(c->home, &a, &(err_info){0});
+    if (is_complete && part.round && !part.table->view)
+        repair_round_begin(c, rq, &round);
     part.others = s->others;
     part.n_others = s->n_others;
-    int r = s->n_others ? repair_ranges((range_work){c, repair_compare}, &part, s, sums, err) : 0;
+    part.since = round.since;
+    range_work work = {c, part.since ? repair_changes : repair_compare};
+    int r = s->n_others ? repair_ranges(work, &part, s, sums, err) : 0;
     if (r == 0 && part.table->view)
         r = compare_view(c, &part, s, sums, err);
-    if (r == 0 && s->whole && !part.preview && !part.pull) {
-        arena a;
-        err_info why = {0};
-        arena_init(&a, 4096);
-        repaired_record(c, REQUEST(c->home, &a, &why),
-                        &(repaired_update){&part.table->id, part.ring, s, began_us});
-        arena_done(&a);
+    if (r == 0 && is_complete) {
+        repair_round_end(c, rq, &round);
+        repaired_record(c, rq, &(repaired_update){&part.table->id, part.ring, s, round.began_us});
     }
+    arena_done(&a);
     return r < 0 ? r : 0;
 }

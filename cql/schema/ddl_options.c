@@ -252,10 +252,9 @@ static void drop_shown_thresholds(ddl_step *s, options *map)
 
 static int complete_compaction(ddl_step *s, options *map)
 {
-    static const char *const idle[] = {
-        "base_shard_count",    "expired_sstable_check_frequency_seconds",
-        "flush_size_override", "overlap_inclusion_method",
-        "sstable_growth",      "unsafe_aggressive_sstable_expiration"};
+    static const char *const idle[] = {"expired_sstable_check_frequency_seconds",
+                                       "flush_size_override", "overlap_inclusion_method",
+                                       "unsafe_aggressive_sstable_expiration"};
     for (size_t i = 0; i < ARRAY_LEN(idle) && compaction_is_unified(*map); i++)
         if (options_get(*map, idle[i]))
             warn_of_meaningless(s, idle[i]);

@@ -53,6 +53,8 @@ static const definition definitions[] = {
     {"system", "ilion_state", "what this node must remember", 0, "P key text; value blob"},
     {"system", "ilion_repairs", "since when ranges were equal on all replicas", 0,
      "P table_id uuid; C range_begin text; C range_end text; repaired_at timestamp"},
+    {"system", "ilion_repair_marks", "where incremental repair continues", 0,
+     "P table_id uuid; C range_begin text; C range_end text; mark blob"},
     {"system", "batches", "batches awaiting replay", 0,
      "P id timeuuid; mutations frozen<list<blob>>; version int"},
     {"system", "paxos", "in-progress paxos proposals", 0,

@@ -1,6 +1,8 @@
 /* backlog.c: see backlog.h. */
 #include "storage/compaction/backlog.h"
 
+#include <math.h>
+
 #include "storage/compaction/compaction.h"
 #include "storage/compaction/compactor_internal.h"
 #include "storage/compaction/control.h"
@@ -11,7 +13,8 @@ enum {
     SLOW_FROM = 16,
     DOUBLES_EVERY = 2,
     LEAST_PAUSE_US = 100,
-    MOST_PAUSE_US = 100000
+    MOST_PAUSE_US = 100000,
+    SPACE_DOUBLINGS_MAX = 12,
 };
 
 /* As many as it would be with the usual min_threshold: who sets a larger one wants more. */
@@ -61,6 +64,17 @@ static int pause_for(unsigned files)
     return doublings > 9 ? MOST_PAUSE_US : LEAST_PAUSE_US << doublings;
 }
 
+/* While large merges run, writes must not take the space that they need. The pause begins when 10 %
+ * of the data's size will be free after the next flushes, and doubles with each 0.5 % less. */
+static int pause_for_space(storage *s)
+{
+    const disk_use *use = &s->compactor->disk;
+    if (!s->compactor->merges_in_parts)
+        return 0;
+    double lacking = 0.1 - ((double)use->free - (double)use->unflushed) / ((double)use->data + 1);
+    return lacking < 0 ? 0 : LEAST_PAUSE_US << (int)fmin(lacking / 0.005, SPACE_DOUBLINGS_MAX);
+}
+
 void backlog_weigh(storage *s)
 {
     must_be_home(s);
@@ -75,7 +89,13 @@ void backlog_weigh(storage *s)
         most = n > most ? n : most;
     }
     int pause = s->compactor->off ? 0 : pause_for(most);
-    if (gate_slow_down(s, pause) == 0 && pause > 0)
+    int space_pause = pause_for_space(s);
+    if (gate_slow_down(s, pause > space_pause ? pause : space_pause) != 0)
+        return;
+    if (space_pause > pause)
+        log_warn(s->env->log, "The disk is nearly full, and writes are throttled until compaction "
+                              "has freed space");
+    else if (pause > 0)
         log_warn(s->env->log,
                  "Compaction cannot keep up: %u SSTables of %s are pending, and writes are "
                  "throttled until the backlog shrinks",

@@ -2,6 +2,7 @@
 #include "storage/compaction/compaction.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/log_history.h"
 #include "runtime/rare_path.h"
@@ -10,9 +11,10 @@
 #include "storage/files/publish.h"
 #include "storage/snapshot/snapshot.h"
 
-bool compaction_is_busy(const storage *s, const sstable *x)
+bool compaction_is_busy(const sstable *x)
 {
-    return sstable_is_suspect(x) || file_work_has(s, x);
+    return sstable_is_suspect(x) || sstable_is_used(x, USE_REWRITE) ||
+           sstable_is_used(x, USE_MERGE);
 }
 
 static int compaction_step(void *arg, uint64_t budget_bytes, err_info *err)
@@ -22,14 +24,6 @@ static int compaction_step(void *arg, uint64_t budget_bytes, err_info *err)
 }
 
 /* ---- the end ---- */
-
-static uint64_t total_size(sstable *const *files, size_t n)
-{
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < n; i++)
-        bytes += sstable_size(files[i]);
-    return bytes;
-}
 
 static void compaction_tell(compaction *c, int64_t began_us)
 {
@@ -44,8 +38,8 @@ static void compaction_tell(compaction *c, int64_t began_us)
                           .took_us = env_mono_us(s->env) - began_us,
                           .files_in = p->n_inputs,
                           .files_out = (unsigned)w->outputs.n,
-                          .bytes_in = total_size(p->inputs, p->n_inputs),
-                          .bytes_out = total_size(w->outputs.p, w->outputs.n),
+                          .bytes_in = sstables_size(p->inputs, p->n_inputs),
+                          .bytes_out = sstables_size(w->outputs.p, w->outputs.n),
                           .partitions = w->partitions,
                           .merged = w->merged};
     compaction_totals *sum = &s->compactor->totals;
@@ -73,27 +67,48 @@ static void compaction_note_failure(compaction *c, int result, const err_info *w
     failure_note(s, result, why);
 }
 
-/* snapshot_before_compaction: what the strategies would take away stays. */
-static int keep_snapshot(const compaction *c, err_info *err)
+int compaction_keep_snapshot(storage *s, storage_table *t, compaction_kind kind, err_info *err)
 {
-    storage *s = c->work.storage;
-    const char *directory = c->work.table->directory, *name = strrchr(directory, '/') + 1;
-    bool wanted = c->plan->kind == COMPACTION_NORMAL || c->plan->kind == COMPACTION_TOMBSTONES;
+    const char *name = strrchr(t->directory, '/') + 1;
+    bool wanted = kind == COMPACTION_NORMAL || kind == COMPACTION_TOMBSTONES;
     if (!s->o.snapshot_before_compaction || !wanted)
         return 0;
     autofree char *tag = xprintf("%lld-compact-%.*s", (long long)(env_now_us(s->env) / 1000),
                                  (int)(strrchr(name, '-') - name), name);
-    int r = snapshot_take(s, &c->work.table->id, tag, false, err);
+    int r = snapshot_take(s, &t->id, tag, false, err);
     return r == ERR_EXISTS ? 0 : r; /* another one began in this very moment */
+}
+
+sstable_origin compaction_origin(const compaction_plan *p)
+{
+    sstable_origin o = p->origin;
+    for (unsigned i = 0; i < p->n_inputs; i++)
+        o.round = MAX(o.round, sstable_get_origin(p->inputs[i]).round);
+    if (!o.run && p->n_inputs == 1 && !p->max_output_bytes)
+        o.run = sstable_get_origin(p->inputs[0]).run;
+    return o;
+}
+
+/* Before they are published, so that no other compaction can take them from a merge in parts. */
+static void mark_outputs(const compaction_plan *p, const rewrite *w)
+{
+    sstable_origin origin = compaction_origin(p);
+    for (size_t i = 0; i < w->outputs.n; i++) {
+        sstable_set_origin(w->outputs.p[i], origin);
+        sstable_set_used(w->outputs.p[i], USE_MERGE, p->outputs);
+        if (p->outputs)
+            vec_push(p->outputs, sstable_ref(w->outputs.p[i]));
+    }
 }
 
 static int compaction_rewrite(compaction *c, err_info *err)
 {
     const compaction_plan *p = c->plan;
     rewrite *w = &c->rewrite;
-    int r = keep_snapshot(c, err);
+    storage *s = c->work.storage;
+    int r = p->outputs ? 0 : compaction_keep_snapshot(s, c->work.table, p->kind, err);
     if (r == 0 && !p->expired)
-        r = file_work_reserve(&c->work, total_size(p->inputs, p->n_inputs), err);
+        r = file_work_reserve(&c->work, sstables_size(p->inputs, p->n_inputs), err);
     if (r == 0 && !p->expired)
         r = file_work_run(&c->work, compaction_step, c, err);
     if (r < 0)
@@ -102,9 +117,10 @@ static int compaction_rewrite(compaction *c, err_info *err)
     file_change change = {.gone = p->inputs,
                           .n_gone = p->n_inputs,
                           .fresh = w->outputs.p,
-                          .n_fresh = (unsigned)w->outputs.n};
+                          .n_fresh = (unsigned)w->outputs.n,
+                          .merges = !p->keep_only && !p->n_without_grace};
+    mark_outputs(p, w);
     c->published = true; /* if it fails: perhaps */
-    storage *s = c->work.storage;
     return s->compactor->hooks.publish(s, c->work.table, &change, err);
 }
 
@@ -140,7 +156,7 @@ int compaction_run(storage *s, storage_table *t, const compaction_plan *p, err_i
     must_be_home(s);
     must(p->n_inputs > 0 && t->directory);
     for (unsigned i = 0; i < p->n_inputs; i++)
-        must(!file_work_has(s, p->inputs[i])); /* in one compaction at a time */
+        must(!sstable_is_used(p->inputs[i], USE_REWRITE)); /* in one compaction at a time */
     int64_t began_us = env_mono_us(s->env), now_us = env_now_us(s->env);
     compaction c = {.plan = p};
     err_info why = {0};

@@ -23,7 +23,12 @@ typedef struct compaction {
 /* Runs to its end. On ERR_CORRUPT the file that could not be read is set aside. */
 int co_fn compaction_run(storage *s, storage_table *t, const compaction_plan *p, err_info *err);
 /* Is the file in a compaction, or set aside? */
-bool compaction_is_busy(const storage *s, const sstable *x);
+bool compaction_is_busy(const sstable *x);
+/* That of the outputs. A shard that is rewritten alone stays in its run. */
+sstable_origin compaction_origin(const compaction_plan *p);
+/* With snapshot_before_compaction, keeps what the strategies would take away. */
+int co_fn compaction_keep_snapshot(storage *s, storage_table *t, compaction_kind kind,
+                                   err_info *err);
 
 /* ---- compactor.c ---- */
 /* Calls into the layer above. */
@@ -58,5 +63,6 @@ bool compactor_is_clearing(const storage_table *t);
 void compactor_end_clearing(storage *s, storage_table *t);
 /* What the strategy sees of a table's files, in the order of v->sstables. */
 strategy_file *compactor_files(storage *s, storage_table *t, const table_version *v, arena *a);
-/* What a choice among those files means; the plan's list of inputs lies in the arena. */
+/* What a choice among those files means; the plan's list of inputs lies in the arena, and
+ * has a reference to each for merge_run. */
 compaction_plan compactor_plan(const table_version *v, const strategy_choice *x, arena *a);

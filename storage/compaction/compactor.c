@@ -2,10 +2,12 @@
 #include "storage/compaction/compaction.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "runtime/rare_path.h"
 #include "storage/compaction/backlog.h"
 #include "storage/compaction/compactor_internal.h"
+#include "storage/compaction/merge.h"
 #include "storage/compaction/overlap.h"
 #include "storage/files/spare.h"
 
@@ -52,24 +54,29 @@ static int64_t now_s(const storage *s)
     return env_now_us(s->env) / 1000000;
 }
 
-static bool is_same_stream(const sstable *a, const sstable *b)
+static uint64_t run_of(const sstable *x)
 {
-    const sstable_stats *x = sstable_get_stats(a), *y = sstable_get_stats(b);
-    return x->streamed && y->streamed && x->created_s == y->created_s;
+    const sstable_stats *st = sstable_get_stats(x);
+    uint64_t run = sstable_get_origin(x).run;
+    return run || !st->streamed ? run : UINT64_C(1) << 63 | (uint64_t)st->created_s;
 }
 
-/* Sets stream_bytes of the streamed files. */
-static void sum_streams(const table_version *v, strategy_file *files)
+/* Repair reads the files of its last round and later ones (maintenance/changes.h), and a merge with
+ * older files would add those. So the current round has a pool, and so has the one before until it
+ * is repaired. This ends before it could keep a purgeable tombstone from its rows. */
+static void assign_pools(const storage *s, const storage_table *t, const table_version *v,
+                         strategy_file *files)
 {
+    uint64_t previous = 0;
+    if (!t->round || now_s(s) - (int64_t)(t->round / 1000) >= t->options.gc_grace_s)
+        return;
+    for (unsigned i = 0; i < v->n_sstables && t->compared_ms < t->round; i++) {
+        uint64_t round = sstable_get_origin(v->sstables[i]).round;
+        previous = round < t->round && round > previous ? round : previous;
+    }
     for (unsigned i = 0; i < v->n_sstables; i++) {
-        if (!sstable_get_stats(v->sstables[i])->streamed || files[i].stream_bytes)
-            continue;
-        uint64_t sum = 0;
-        for (unsigned k = i; k < v->n_sstables; k++)
-            sum += is_same_stream(v->sstables[i], v->sstables[k]) ? files[k].size : 0;
-        for (unsigned k = i; k < v->n_sstables; k++)
-            if (is_same_stream(v->sstables[i], v->sstables[k]))
-                files[k].stream_bytes = sum;
+        uint64_t round = sstable_get_origin(v->sstables[i]).round;
+        files[i].pool = round >= t->round ? 2 : previous && round == previous;
     }
 }
 
@@ -84,18 +91,19 @@ strategy_file *compactor_files(storage *s, storage_table *t, const table_version
         files[i] = (strategy_file){.generation = sstable_generation(x),
                                    .size = sstable_size(x),
                                    .level = sstable_level(x),
-                                   .busy = compaction_is_busy(s, x),
+                                   .busy = compaction_is_busy(x),
                                    .set_aside = sstable_is_suspect(x),
                                    .min_timestamp = st->min_timestamp,
                                    .max_timestamp = st->max_timestamp,
                                    .max_local_deletion_s = st->max_local_deletion_s,
                                    .droppable = sstable_stats_droppable(st, gc_before_s),
                                    .created_s = st->created_s,
+                                   .run = run_of(x),
                                    .reads = sstable_reads(x),
                                    .first = partitions.first,
                                    .last = partitions.last};
     }
-    sum_streams(v, files);
+    assign_pools(s, t, v, files);
     return files;
 }
 
@@ -118,7 +126,8 @@ typedef struct chosen {
     storage_table *table;
     arena arena;
     compaction_plan plan;
-    table_version *version; /* holds the inputs */
+    const table_version *version; /* only while it is chosen */
+    uint64_t room, shard_bytes;
 } chosen;
 
 static chosen *chosen_free(chosen *c)
@@ -132,7 +141,7 @@ compaction_plan compactor_plan(const table_version *v, const strategy_choice *x,
 {
     sstable **inputs = arena_array(a, sstable *, x->n);
     for (unsigned i = 0; i < x->n; i++)
-        inputs[i] = v->sstables[x->files[i]];
+        inputs[i] = sstable_ref(v->sstables[x->files[i]]);
     return (compaction_plan){.kind = x->tombstones ? COMPACTION_TOMBSTONES : COMPACTION_NORMAL,
                              .inputs = inputs,
                              .n_inputs = x->n,
@@ -171,14 +180,18 @@ static bool ask_strategy(chosen *c, const strategy_file *files, strategy_choice 
                          .n = c->version->n_sstables,
                          .now_s = now,
                          .gc_before_s = now - t->options.gc_grace_s,
-                         .memtable_min_timestamp = oldest_elsewhere(c->storage, t)};
+                         .memtable_min_timestamp = oldest_elsewhere(c->storage, t),
+                         .node_bytes = c->storage->compactor->disk.data,
+                         .free_bytes = c->room,
+                         .shard_bytes = c->shard_bytes};
     compaction_params params = params_within_memory(c);
     return strategy_next(&params, &of, &c->arena, ret);
 }
 
-/* And which of its files is the largest. */
-static uint64_t compactor_size_of(const strategy_choice *x, const strategy_file *files,
-                                  unsigned *ret_largest)
+/* The free space that a choice needs, and which of its files is the largest. A merge in parts needs
+ * room for one file or one shard. */
+static uint64_t space_needed(const chosen *c, const strategy_choice *x, const strategy_file *files,
+                             unsigned *ret_largest)
 {
     uint64_t sum = 0;
     *ret_largest = x->files[0];
@@ -187,7 +200,7 @@ static uint64_t compactor_size_of(const strategy_choice *x, const strategy_file 
         if (files[x->files[i]].size > files[*ret_largest].size)
             *ret_largest = x->files[i];
     }
-    return sum;
+    return MIN(sum, MAX(files[*ret_largest].size, c->shard_bytes));
 }
 
 /* Without the largest files, as long as there is no space for them: what is small must not wait for
@@ -197,8 +210,8 @@ static strategy_choice fit(chosen *c, strategy_file *files, strategy_choice firs
 {
     unsigned largest, tries = 0;
     strategy_choice x = first;
-    uint64_t room = file_work_room(c->storage);
-    while (!x.expired && !x.move && compactor_size_of(&x, files, &largest) > room) {
+    uint64_t room = c->room;
+    while (!x.expired && !x.move && space_needed(c, &x, files, &largest) > room) {
         for (unsigned i = 0; i < c->version->n_sstables; i++)
             files[i].busy |= files[i].size > room;
         files[largest].busy = true;
@@ -211,17 +224,20 @@ static strategy_choice fit(chosen *c, strategy_file *files, strategy_choice firs
 /* NULL: nothing to do for the table. */
 static chosen *choose_of_table(storage *s, storage_table *t)
 {
+    if (!t->version->n_sstables)
+        return NULL;
     chosen *c = xzalloc(sizeof *c);
     strategy_choice x;
     c->storage = s;
     c->table = t;
-    c->version = table_files_ref(t);
+    c->version = t->version;
+    c->room = file_work_room(s);
+    c->shard_bytes =
+        shards_choose_rule(s, t, (run_estimate){t->version->bytes, s->compactor->disk}).max_bytes;
     arena_init_shared(&c->arena, 4096);
     strategy_file *files = compactor_files(s, t, c->version, &c->arena);
-    if (!ask_strategy(c, files, &x)) {
-        table_version_unref(c->version);
+    if (!ask_strategy(c, files, &x))
         return chosen_free(c);
-    }
     x = fit(c, files, x);
     c->plan = compactor_plan(c->version, &x, &c->arena);
     return c;
@@ -234,7 +250,12 @@ bool compactor_allows(storage *s, const storage_table *t)
            !c->paused && !t->dropped && compactor_is_enabled(t);
 }
 
-static void start_some(void *arg);
+static void start_some(void *arg)
+{
+    storage *s = arg;
+    s->compactor->choosing = false;
+    compactor_choose_now(s);
+}
 
 /* Once a turn, however much changed; not from here, for what fails at once would go on failing from
  * stack to stack. */
@@ -250,11 +271,11 @@ static void run_chosen(void *arg)
 {
     chosen *c = arg;
     storage *s = c->storage;
-    int r = compaction_run(s, c->table, &c->plan, NULL);
+    int r = merge_run(s, c->table, &c->plan, NULL);
     s->compactor->running--;
     c->table->compaction->wanted = r == 0;
-    table_version_release(s, c->version);
     chosen_free(c);
+    co_signal(s->env, &s->compactor->works_changed); /* a merge may wait for the compactor */
     compactor_choose(s);
 }
 
@@ -278,18 +299,17 @@ static chosen *choose_of_any(storage *s)
     return NULL;
 }
 
-static void start_some(void *arg)
+void compactor_choose_now(storage *s)
 {
-    storage *s = arg;
     struct compactor *all = s->compactor;
     chosen *c;
-    all->choosing = false;
-    backlog_weigh(s);
+    all->disk = disk_use_of(s);
     while (!background_is_stopping(&s->tasks) && !all->off && all->running < all->slots &&
            (c = choose_of_any(s))) {
         all->running++;
         background_spawn(&s->tasks, run_chosen, c);
     }
+    backlog_weigh(s);
     all->hooks.changed(s);
 }
 

@@ -19,6 +19,9 @@ struct compactor {
     unsigned off; /* how many want nothing to run */
     unsigned slots, running;
     bool choosing;
+    disk_use disk;            /* when it last began to choose */
+    uint64_t parts_bytes;     /* merge.c: the inputs of the parts that run */
+    unsigned merges_in_parts; /* merge.c: those that have begun */
     storage_table *last;      /* that was compacted */
     compaction_totals totals; /* compaction.c */
 };
@@ -36,5 +39,7 @@ struct table_compaction {
 
 /* Soon: begins what may begin. */
 void compactor_choose(storage *s); /* compactor.c */
+/* The same, at once. */
+void compactor_choose_now(storage *s); /* compactor.c */
 /* By hand, or else by its options. */
 bool compactor_is_enabled(const storage_table *t); /* control.c */

@@ -138,6 +138,8 @@ unsigned storage_list_compactions(storage *s, arena *a, const compaction_status 
     compaction_status *all = NULL;
     for (list *l = s->compactor->works.next; l != &s->compactor->works; l = l->next) {
         file_work *w = container_of(l, file_work, link);
+        if (w->has_parts)
+            continue;
         all = arena_grow(a, all, n, sizeof *all);
         all[n++] = (compaction_status){.id = w->id,
                                        .table = w->table->id,
@@ -170,8 +172,12 @@ static unsigned pending_of(storage *s, storage_table *t)
 unsigned storage_pending_compactions(storage *s, const uuid *table)
 {
     unsigned pending = 0;
+    for (list *l = s->compactor->works.next; l != &s->compactor->works; l = l->next) {
+        const file_work *w = container_of(l, file_work, link);
+        pending += !table || uuid_eq(*table, w->table->id) ? w->waiting_parts : 0;
+    }
     if (table)
-        return pending_of(s, table_find(s, table));
+        return pending + pending_of(s, table_find(s, table));
     for (storage_table *t = NULL; (t = table_next(s, t));)
         pending += pending_of(s, t);
     return pending;

@@ -16,12 +16,16 @@ void file_work_begin(storage *s, file_work *w)
     w->id = uuid_time(env_now_us(s->env), 0, env_random(s->env));
     w->stop = w->table->compaction->clearing > 0 || s->compactor->off > 0;
     list_push(&s->compactor->works, &w->link);
+    for (unsigned i = 0; i < w->n_inputs; i++)
+        sstable_set_used(w->inputs[i], USE_REWRITE, true);
 }
 
 void file_work_end(file_work *w)
 {
     must_be_home(w->storage);
     list_remove(&w->link);
+    for (unsigned i = 0; i < w->n_inputs; i++)
+        sstable_set_used(w->inputs[i], USE_REWRITE, false);
     co_signal(w->storage->env, &w->storage->compactor->works_changed);
 }
 
@@ -65,17 +69,6 @@ bool file_work_runs(const storage *s, const storage_table *t, compaction_kind ki
         const file_work *w = container_of(l, file_work, link);
         if (w->table == t && w->kind == kind)
             return true;
-    }
-    return false;
-}
-
-bool file_work_has(const storage *s, const sstable *x)
-{
-    for (const list *l = s->compactor->works.next; l != &s->compactor->works; l = l->next) {
-        const file_work *w = container_of(l, file_work, link);
-        for (unsigned i = 0; i < w->n_inputs; i++)
-            if (w->inputs[i] == x)
-                return true;
     }
     return false;
 }

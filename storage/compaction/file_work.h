@@ -25,6 +25,9 @@ typedef struct file_work {
     uint64_t total_bytes;
     uint64_t reserved; /* on the disk: what all of it may write */
     bool stop;
+    /* A merge in parts (merge.h) is not listed, since its parts are. They count as pending. */
+    bool has_parts;
+    unsigned waiting_parts;
 } file_work;
 
 /* 1: there is more to do; 0: done; or an error. */
@@ -44,5 +47,3 @@ int co_fn file_work_run(file_work *w, file_work_step *step, void *arg, err_info 
  * returns how many. */
 unsigned file_work_stop(storage *s, const storage_table *t, compaction_kind kind);
 bool file_work_runs(const storage *s, const storage_table *t, compaction_kind kind);
-/* Is somebody rewriting the file? */
-bool file_work_has(const storage *s, const sstable *x);

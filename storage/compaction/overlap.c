@@ -1,16 +1,10 @@
 /* overlap.c: see overlap.h. */
 #include "storage/compaction/overlap.h"
 
+#include <sys/param.h>
+
 #include "storage/files/unopened.h"
 #include "storage/read/read_internal.h"
-
-static bool is_input(const sstable *x, sstable *const *inputs, unsigned n)
-{
-    for (unsigned i = 0; i < n; i++)
-        if (inputs[i] == x)
-            return true;
-    return false;
-}
 
 static bytes partition_of(partitioner p, bytes key)
 {
@@ -23,16 +17,15 @@ partition_span partitions_of(partitioner p, const sstable *x)
     return (partition_span){partition_of(p, st->min_key), partition_of(p, st->max_key)};
 }
 
-static bool touches_any(partitioner p, const sstable *x, sstable *const *inputs, unsigned n)
+partition_span partitions_of_all(partitioner p, sstable *const *files, size_t n)
 {
-    partition_span a = partitions_of(p, x);
-    for (unsigned i = 0; i < n; i++) {
-        partition_span b = partitions_of(p, inputs[i]);
-        if (sstable_get_stats(x)->min_timestamp <= sstable_get_stats(inputs[i])->max_timestamp &&
-            bytes_cmp(a.first, b.last) <= 0 && bytes_cmp(b.first, a.last) <= 0)
-            return true;
+    partition_span all = partitions_of(p, files[0]);
+    for (size_t i = 1; i < n; i++) {
+        partition_span one = partitions_of(p, files[i]);
+        all.first = bytes_cmp(one.first, all.first) < 0 ? one.first : all.first;
+        all.last = bytes_cmp(one.last, all.last) > 0 ? one.last : all.last;
     }
-    return false;
+    return all;
 }
 
 bool overlap_is_unknown(const storage *s, const storage_table *t)
@@ -45,11 +38,22 @@ void overlap_init(overlap *o, const storage *s, storage_table *t, sstable *const
 {
     must(n_inputs > 0);
     *o = (overlap){.unknown = overlap_is_unknown(s, t), .version = table_version_ref(t)};
+    partition_span span = partitions_of_all(s->o.partitioner, inputs, n_inputs);
+    uint64_t first = key_head(span.first, 0), last = key_head(span.last, 0xff);
+    int64_t newest = INT64_MIN;
+    map is_input = {0};
+    for (unsigned i = 0; i < n_inputs; i++) {
+        newest = MAX(newest, sstable_get_stats(inputs[i])->max_timestamp);
+        map_put(&is_input, bytes_of(&inputs[i], sizeof(sstable *)), inputs[i]);
+    }
     for (unsigned i = 0; i < o->version->n_sstables; i++) {
         sstable *x = o->version->sstables[i];
-        if (!is_input(x, inputs, n_inputs) && touches_any(s->o.partitioner, x, inputs, n_inputs))
+        if (o->version->spans[i].last >= first && o->version->spans[i].first <= last &&
+            sstable_get_stats(x)->min_timestamp <= newest &&
+            !map_get(&is_input, bytes_of(&x, sizeof(sstable *))))
             vec_push(&o->others, x);
     }
+    map_done(&is_input);
 }
 
 void overlap_done(overlap *o)

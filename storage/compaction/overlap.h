@@ -23,6 +23,7 @@ typedef struct partition_span {
     bytes first, last;
 } partition_span;
 partition_span partitions_of(partitioner p, const sstable *x);
+partition_span partitions_of_all(partitioner p, sstable *const *files, size_t n); /* n > 0 */
 
 /* Whether the table may have or receive rows of any age that no compaction can see: a file could
  * not be opened, or purges are held. */

@@ -252,7 +252,8 @@ static int rewrite_begin_partition(rewrite *w, bytes prefix, err_info *err)
     w->partitions++;
     bool full = w->plan.max_output_bytes && w->out.writer &&
                 sstable_writer_size(w->out.writer) >= w->plan.max_output_bytes;
-    int r = full ? rewrite_finish_output(w, err) : 0;
+    bool crosses = shards_advance(&w->plan.bounds, prefix) && w->out.writer;
+    int r = full || crosses ? rewrite_finish_output(w, err) : 0;
     if (r == 0 && w->plan.n_shadows && w->kept)
         r = shadow_begin_partition(&w->shadow, buf_view(&w->prefix), err);
     return r;

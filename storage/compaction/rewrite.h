@@ -19,7 +19,10 @@
 #include "storage/compaction/overlap.h"
 #include "storage/compaction/shadow.h"
 #include "storage/files/new_file.h"
+#include "storage/files/shards.h"
 #include "storage/read/scan.h"
+
+typedef vec(sstable *) sstable_list;
 
 /* What a compaction does. It borrows all that it points to. */
 typedef struct compaction_plan {
@@ -38,7 +41,11 @@ typedef struct compaction_plan {
     unsigned n_keep;
     sstable *const *shadows; /* garbagecollect: what these have killed is left out, too */
     unsigned n_shadows;
-    bool shadow_cells; /* single cells as well */
+    bool shadow_cells;     /* single cells as well */
+    shard_bounds bounds;   /* begin another file at each of these */
+    sstable_origin origin; /* of the outputs; the round is at least that of each input */
+    /* Of a part of a merge (merge.h): gets a reference to each output, marked USE_MERGE. */
+    sstable_list *outputs;
 } compaction_plan;
 
 typedef struct rewrite {

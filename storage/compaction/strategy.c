@@ -74,76 +74,38 @@ uint64_t file_set_bytes(const table_files *t, const file_set *s)
     return sum;
 }
 
-unsigned file_set_count(const table_files *t, const file_set *s)
-{
-    int64_t *streams = NULL;
-    unsigned n_streams = 0, others = 0;
-    for (unsigned i = 0; i < s->n; i++) {
-        const strategy_file *f = &t->at[s->at[i]];
-        unsigned k = 0;
-        while (k < n_streams && streams[k] != f->created_s)
-            k++;
-        others += !f->stream_bytes;
-        if (f->stream_bytes && k == n_streams) {
-            streams = arena_grow(t->a, streams, n_streams, sizeof *streams);
-            streams[n_streams++] = f->created_s;
-        }
-    }
-    return n_streams + others;
-}
-
-bool files_overlap(const strategy_file *a, const strategy_file *b)
-{
-    return bytes_cmp(a->first, b->last) <= 0 && bytes_cmp(b->first, a->last) <= 0;
-}
-
 /* ---- what may be forgotten ---- */
 
-typedef struct age {
-    int64_t gc_before_s, memtable_min_timestamp;
-} age;
-
-static bool is_expired(const strategy_file *f, int64_t gc_before_s)
-{
-    return f->max_local_deletion_s != NO_DELETION_TIME && f->max_local_deletion_s < gc_before_s;
-}
-
-/* Does another file hold something at f's keys that f's newest tombstone may shadow? What has
- * expired does not come back, so that such files may be passed over. */
-static bool strategy_may_shadow(const table_files *t, const strategy_file *f,
-                                const age *passing_over)
-{
-    for (unsigned i = 0; i < t->n; i++) {
-        const strategy_file *o = &t->at[i];
-        if (o != f && o->min_timestamp <= f->max_timestamp &&
-            !(passing_over && is_expired(o, passing_over->gc_before_s)) && files_overlap(f, o))
-            return true;
-    }
-    return false;
-}
-
-static bool expired_next(const table_files *t, const age *age, strategy_choice *ret)
+/* What has expired does not come back, so such files may shadow each other. */
+static bool expired_next(const table_files *t, const strategy_table *of, strategy_choice *ret)
 {
     file_set s = file_set_new(t);
     for (unsigned i = 0; i < t->n; i++) {
         const strategy_file *f = &t->at[i];
-        if (!file_is_idle(f) || !is_expired(f, age->gc_before_s))
-            continue;
-        if (t->p->unsafe_expiration ||
-            (f->max_timestamp < age->memtable_min_timestamp && !strategy_may_shadow(t, f, age)))
+        if (file_is_idle(f) && file_is_expired(f, of->gc_before_s) &&
+            (t->p->unsafe_expiration || f->max_timestamp < of->memtable_min_timestamp))
             file_set_add(&s, i);
     }
+    if (!t->p->unsafe_expiration)
+        keep_shadowless(t, &s, of->gc_before_s);
     *ret = (strategy_choice){.n = s.n, .files = s.at, .expired = true};
     return s.n > 0;
 }
 
-/* What is estimated may stay: a file made anew has to wait for the next try. */
-static bool is_worth_rewriting(const table_files *t, const strategy_file *f)
+/* The share of tombstones is an estimate, so a file that was just written has to wait. */
+static file_set worth_rewriting(const table_files *t)
 {
     int64_t wait_s = t->p->tombstone_interval_s ? t->p->tombstone_interval_s : 1;
-    return file_is_idle(f) && f->droppable > t->p->tombstone_threshold &&
-           t->now_s - f->created_s >= wait_s &&
-           (t->p->unchecked_tombstones || !strategy_may_shadow(t, f, NULL));
+    file_set s = file_set_new(t);
+    for (unsigned i = 0; i < t->n; i++) {
+        const strategy_file *f = &t->at[i];
+        if (file_is_idle(f) && f->droppable > t->p->tombstone_threshold &&
+            t->now_s - f->created_s >= wait_s)
+            file_set_add(&s, i);
+    }
+    if (!t->p->unchecked_tombstones)
+        keep_shadowless(t, &s, INT64_MIN);
+    return s;
 }
 
 static bool is_preferred(const compaction_params *p, const strategy_file *a, const strategy_file *b)
@@ -161,9 +123,10 @@ static bool is_preferred(const compaction_params *p, const strategy_file *a, con
 static bool tombstones_next(const table_files *t, strategy_choice *ret)
 {
     const strategy_file *best = NULL;
-    for (unsigned i = 0; i < t->n; i++)
-        if ((!best || is_preferred(t->p, &t->at[i], best)) && is_worth_rewriting(t, &t->at[i]))
-            best = &t->at[i];
+    file_set s = worth_rewriting(t);
+    for (unsigned i = 0; i < s.n; i++)
+        if (!best || is_preferred(t->p, &t->at[s.at[i]], best))
+            best = &t->at[s.at[i]];
     if (!best)
         return false;
     *ret = (strategy_choice){.n = 1, .files = arena_new(t->a, unsigned), .level = best->level};
@@ -190,10 +153,9 @@ bool strategy_next(const compaction_params *p, const strategy_table *of, arena *
                    strategy_choice *ret)
 {
     table_files t = {p, of->files, of->n, of->now_s, a};
-    age age = {of->gc_before_s, of->memtable_min_timestamp};
     bool purges = !p->only_repaired_tombstones;
-    return (purges && expired_next(&t, &age, ret)) || merge_next(&t, ret) ||
-           (purges && tombstones_next(&t, ret));
+    return (purges && expired_next(&t, of, ret)) || space_next(&t, of, ret) ||
+           merge_next(&t, ret) || (purges && tombstones_next(&t, ret));
 }
 
 unsigned strategy_major(const compaction_params *p, const strategy_file *files, unsigned n,
@@ -240,7 +202,7 @@ unsigned strategy_waiting(const compaction_params *p, const strategy_file *files
     for (unsigned i = 0; i < n; i++)
         if (files[i].level == 0 && !files[i].set_aside)
             file_set_add(&fresh, i);
-    unsigned waiting = p->strategy == STRATEGY_LEVELED ? file_set_count(&t, &fresh)
+    unsigned waiting = p->strategy == STRATEGY_LEVELED ? runs_of(&t, &fresh).all.n
                                                        : size_tiered_waiting(&t, &fresh);
     arena_done(&a);
     return waiting;

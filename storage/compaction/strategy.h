@@ -6,8 +6,11 @@
  * Besides, whatever the strategy: files whose every content has expired are dropped whole, and one
  * file with many droppable tombstones is rewritten alone.
  *
- * The files of one stream count as one file of their total size: they are parts of files that their
- * senders had no reason to merge.
+ * Size tiers and time windows count the shards of a run (files/shards.h) as one file of their total
+ * size. So they do the files of one stream: their senders had no reason to merge them.
+ *
+ * When the disk is nearly full, a size-tiered table is also merged whole to drop what is
+ * overwritten.
  *
  * Whoever runs several choices at once marks their files busy until what replaces them is there,
  * and runs nothing beside a major compaction; then the files of a level (but level 0) never
@@ -27,9 +30,10 @@ typedef struct strategy_file {
     uint32_t max_local_deletion_s; /* when the last thing in it expires; NO_DELETION_TIME: never */
     double droppable;              /* share of tombstones that gc_grace has released, 0 to 1 */
     int64_t created_s;
-    uint64_t stream_bytes; /* of all files of the stream that began at created_s; 0: not streamed */
-    uint64_t reads;        /* since the start: size-tiered prefers hot buckets */
-    bytes first, last;     /* partitions, as prefixes of storage keys */
+    uint64_t run;      /* 0: it is a run by itself */
+    uint64_t reads;    /* since the start: size-tiered prefers hot buckets */
+    bytes first, last; /* partitions, as prefixes of storage keys */
+    unsigned pool;     /* size tiers merge only within a pool */
 } strategy_file;
 
 typedef struct strategy_choice {
@@ -50,6 +54,9 @@ typedef struct strategy_table {
     int64_t gc_before_s;            /* tombstones made before may go */
     int64_t memtable_min_timestamp; /* of what is in memtables (INT64_MAX: nothing): an expired file
                                      * may shadow nothing there */
+    /* The SSTables of all tables, the free space, and the largest shard; 0: space is not a concern.
+     */
+    uint64_t node_bytes, free_bytes, shard_bytes;
 } strategy_table;
 /* False: nothing to do. Does not ask whether p is enabled. */
 bool strategy_next(const compaction_params *p, const strategy_table *t, arena *a,

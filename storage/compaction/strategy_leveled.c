@@ -174,7 +174,9 @@ static file_set level0_in_itself(levels *l)
     for (unsigned i = 0; i < files->n; i++)
         if (!l->t->at[files->at[i]].busy)
             file_set_add(&idle, files->at[i]);
-    return size_tiered_next(l->t, &idle);
+    file_set chosen = size_tiered_next(l->t, &idle); /* a stream may have many files */
+    chosen.n = chosen.n < l->t->p->max_threshold ? chosen.n : l->t->p->max_threshold;
+    return chosen;
 }
 
 static span level0_busy(const levels *l)

@@ -1,23 +1,17 @@
-/* Size-tiered compaction: files of like size make a bucket; of those with enough files the one that
- * is read most is merged. See strategy.h. */
+/* Size-tiered compaction: runs of similar size make a bucket. Of the buckets with enough runs, the
+ * one that is read most is merged. See strategy.h. */
 #include "storage/compaction/strategy_internal.h"
 
 #include <stdlib.h>
 
 typedef struct bucket {
     unsigned from, n; /* in the set by size */
-    unsigned count;   /* by file_set_count */
     double average;
 } bucket;
 
-static uint64_t tier_size(const strategy_file *f)
+static int by_pool_and_size(const strategy_file *a, const strategy_file *b)
 {
-    return f->stream_bytes ? f->stream_bytes : f->size;
-}
-
-static int by_tier_size(const strategy_file *a, const strategy_file *b)
-{
-    return tier_size(a) < tier_size(b) ? -1 : tier_size(a) > tier_size(b);
+    return a->pool != b->pool ? (a->pool < b->pool ? -1 : 1) : by_size(a, b);
 }
 
 static bool belongs(const compaction_params *p, const bucket *b, uint64_t size)
@@ -27,23 +21,22 @@ static bool belongs(const compaction_params *p, const bucket *b, uint64_t size)
            (s < least && b->average < least);
 }
 
-/* Sorts the set by size; a bucket is a run of it. */
+/* Sorts the runs; a bucket is a section of them. */
 static bucket *make_buckets(const table_files *t, file_set *s, unsigned *ret_n)
 {
     bucket *all = arena_array(t->a, bucket, s->n), *last = NULL;
     unsigned n = 0;
-    file_set_sort(t, s, by_tier_size);
+    file_set_sort(t, s, by_pool_and_size);
     for (unsigned i = 0; i < s->n; i++) {
-        uint64_t size = tier_size(&t->at[s->at[i]]);
-        if (!last || !belongs(t->p, last, size)) {
+        uint64_t size = t->at[s->at[i]].size;
+        if (!last || t->at[s->at[i]].pool != t->at[s->at[i - 1]].pool ||
+            !belongs(t->p, last, size)) {
             last = &all[n++];
             *last = (bucket){.from = i};
         }
         last->average = (last->average * last->n + (double)size) / (last->n + 1);
         last->n++;
     }
-    for (unsigned i = 0; i < n; i++)
-        all[i].count = file_set_count(t, &(file_set){all[i].n, s->at + all[i].from});
     *ret_n = n;
     return all;
 }
@@ -89,27 +82,29 @@ static double tiered_trim(const table_files *t, const file_set *s, const bucket 
 file_set size_tiered_next(const table_files *t, file_set *s)
 {
     unsigned n;
-    const bucket *buckets = make_buckets(t, s, &n);
+    run_view v = runs_of(t, s);
+    const bucket *buckets = make_buckets(&v.runs, &v.all, &n);
     file_set best = {0}, one;
     double best_hotness = 0;
     for (unsigned i = 0; i < n; i++) {
-        if (buckets[i].count < t->p->min_threshold)
+        if (buckets[i].n < t->p->min_threshold)
             continue;
-        double h = tiered_trim(t, s, &buckets[i], &one);
+        double h = tiered_trim(&v.runs, &v.all, &buckets[i], &one);
         if (best.n && h <= best_hotness) /* of equals the smaller files */
             continue;
         best = one;
         best_hotness = h;
     }
-    return best;
+    return files_of_runs(&v, &best);
 }
 
 unsigned size_tiered_pending(const table_files *t, file_set *s)
 {
     unsigned n, pending = 0, most = t->p->max_threshold;
-    const bucket *buckets = make_buckets(t, s, &n);
+    run_view v = runs_of(t, s);
+    const bucket *buckets = make_buckets(&v.runs, &v.all, &n);
     for (unsigned i = 0; i < n; i++)
-        if (buckets[i].count >= t->p->min_threshold)
+        if (buckets[i].n >= t->p->min_threshold)
             pending += (buckets[i].n + most - 1) / most;
     return pending;
 }
@@ -117,8 +112,9 @@ unsigned size_tiered_pending(const table_files *t, file_set *s)
 unsigned size_tiered_waiting(const table_files *t, file_set *s)
 {
     unsigned n, waiting = 0;
-    const bucket *buckets = make_buckets(t, s, &n);
+    run_view v = runs_of(t, s);
+    const bucket *buckets = make_buckets(&v.runs, &v.all, &n);
     for (unsigned i = 0; i < n; i++)
-        waiting += buckets[i].count >= t->p->min_threshold ? buckets[i].count : 0;
+        waiting += buckets[i].n >= t->p->min_threshold ? buckets[i].n : 0;
     return waiting;
 }

@@ -51,6 +51,15 @@ static int64_t present(const table_files *t)
     return newest;
 }
 
+/* As many as one merge takes; none if the window has one run. */
+static file_set smallest_runs(const table_files *t, file_set *window)
+{
+    run_view v = runs_of(t, window);
+    file_set_sort(&v.runs, &v.all, by_size);
+    v.all.n = v.all.n < 2 ? 0 : v.all.n < t->p->max_threshold ? v.all.n : t->p->max_threshold;
+    return files_of_runs(&v, &v.all);
+}
+
 bool time_window_next(const table_files *t, strategy_choice *ret)
 {
     file_set idle = idle_files(t);
@@ -59,15 +68,9 @@ bool time_window_next(const table_files *t, strategy_choice *ret)
     file_set *windows = time_windows(t, &idle, &n);
     for (unsigned i = 0; i < n; i++) {
         file_set *w = &windows[i];
-        if (window_window_of(t, &t->at[w->at[0]]) == now) {
-            *w = size_tiered_next(t, w);
-        } else if (file_set_count(t, w) < 2) {
-            continue;
-        } else {
-            file_set_sort(t, w, by_size);
-            w->n = w->n < t->p->max_threshold ? w->n : t->p->max_threshold;
-        }
-        if (w->n >= 2) {
+        bool is_present = window_window_of(t, &t->at[w->at[0]]) == now;
+        *w = is_present ? size_tiered_next(t, w) : smallest_runs(t, w);
+        if (w->n) {
             *ret = (strategy_choice){.n = w->n, .files = w->at};
             return true;
         }
@@ -84,9 +87,8 @@ unsigned time_window_pending(const table_files *t)
     for (unsigned i = 0; i < n; i++) {
         if (window_window_of(t, &t->at[windows[i].at[0]]) == now)
             pending += size_tiered_pending(t, &windows[i]);
-        else if (file_set_count(t, &windows[i]) >=
-                 2) /* each but the last makes one file of `most` */
-            pending += (windows[i].n - 1 + most - 2) / (most - 1);
+        else /* each but the last makes one run of `most` */
+            pending += (runs_of(t, &windows[i]).all.n - 1 + most - 2) / (most - 1);
     }
     return pending;
 }

@@ -122,6 +122,8 @@ typedef struct storage_options {
     /* Called for each file that is written, on any thread; may be NULL. */
     partition_watch (*watch)(void *arg);
     void *watch_arg;
+    uint64_t shard_bytes; /* the size of a shard (files/shards.h); 0: by data and free space */
+    unsigned max_open_sstables; /* that keep a descriptor; 0: all */
 } storage_options;
 
 /* What a table wants of its SSTables; defaults until set. Thread: worker 0. */

@@ -13,12 +13,14 @@ struct files {
     _Atomic uint64_t lent_bytes; /* of them */
     page_cache *pages;
     atomic_bool legacy;
+    atomic_int descriptors; /* that SSTables may still keep */
 };
 
-struct files *files_new(uint64_t cache_bytes)
+struct files *files_new(uint64_t cache_bytes, unsigned max_open)
 {
     struct files *f = xzalloc(sizeof *f);
     co_mutex_init(&f->lock);
+    f->descriptors = max_open ? (int)max_open : INT32_MAX;
     f->cache_bytes = cache_bytes;
     f->blocks = lru_cache_new(cache_bytes);
     f->pages = page_cache_new(PAGES_MIN_BYTES, f->blocks);
@@ -36,7 +38,8 @@ struct files *files_free(struct files *f)
 
 int files_open(storage *s, const char *path, uint64_t generation, sstable **ret, err_info *err)
 {
-    sstable_source from = {path, generation, s->files->blocks, s->files->pages};
+    sstable_source from = {path, generation, s->files->blocks, s->files->pages,
+                           &s->files->descriptors};
     return sstable_open(s->env, &from, ret, err);
 }
 

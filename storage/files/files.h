@@ -7,7 +7,8 @@
 #include "storage/core/parts.h"
 #include "storage/sstable/sstable.h"
 
-struct files *files_new(uint64_t cache_bytes);
+/* max_open: the SSTables that keep a descriptor; 0: all. */
+struct files *files_new(uint64_t cache_bytes, unsigned max_open);
 struct files *files_free(struct files *f); /* when no SSTable is open any more; returns NULL */
 
 /* sstable_open with the node's caches. */

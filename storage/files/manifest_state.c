@@ -34,20 +34,52 @@ static manifest_table *manifest_table_of(manifest_state *m, const uuid *id)
     return t;
 }
 
-static void remove_file(manifest_table *t, uint64_t generation)
+/* The index of the first file with at least this generation. */
+static size_t file_position(const manifest_table *t, uint64_t generation)
 {
-    for (size_t i = 0; i < t->files.n; i++)
-        if (t->files.p[i].generation == generation) {
-            t->files.p[i] = t->files.p[--t->files.n];
-            return;
-        }
+    size_t low = 0, high = t->files.n;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (t->files.p[middle].generation < generation)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
 }
 
-static void manifest_set_level(manifest_table *t, uint64_t generation, uint64_t level)
+manifest_file *manifest_find_file(const manifest_table *t, uint64_t generation)
 {
-    for (size_t i = 0; i < t->files.n; i++)
-        if (t->files.p[i].generation == generation)
-            t->files.p[i].level = (unsigned)level;
+    size_t i = file_position(t, generation);
+    return i < t->files.n && t->files.p[i].generation == generation ? &t->files.p[i] : NULL;
+}
+
+static void insert_file(manifest_table *t, manifest_file f)
+{
+    size_t i = file_position(t, f.generation);
+    vec_push(&t->files, f);
+    memmove(t->files.p + i + 1, t->files.p + i, (t->files.n - 1 - i) * sizeof f);
+    t->files.p[i] = f;
+}
+
+static void remove_file(manifest_table *t, uint64_t generation)
+{
+    manifest_file *f = manifest_find_file(t, generation);
+    if (f)
+        memmove(f, f + 1, (size_t)(t->files.p + --t->files.n - f) * sizeof *f);
+}
+
+static void describe_file(manifest_table *t, const manifest_edit *x)
+{
+    manifest_file *f = manifest_find_file(t, x->generation);
+    if (!f)
+        return;
+    if (x->tag == EDIT_LEVEL)
+        f->level = (unsigned)x->value;
+    else if (x->tag == NOTE_RUN)
+        f->run = x->value;
+    else
+        f->round = x->value;
 }
 
 static void set_positions(manifest_table *t, uint64_t base, bytes positions)
@@ -74,7 +106,8 @@ static void set_string(char **field, bytes value)
     *field = copy_text(value);
 }
 
-static void apply_edit(manifest_state *m, const manifest_edit *x)
+/* merges: the added files of this record have all the rows of the removed ones. */
+static void apply_edit(manifest_state *m, const manifest_edit *x, bool merges)
 {
     manifest_table *t = x->tag == EDIT_IDENTITY ? NULL : manifest_table_of(m, &x->table);
     switch (x->tag) {
@@ -83,10 +116,11 @@ static void apply_edit(manifest_state *m, const manifest_edit *x)
         m->partitioner = (partitioner)x->value;
         break;
     case EDIT_ADD:
-        vec_push(&t->files, (manifest_file){x->generation, x->value, 0});
+        insert_file(t, (manifest_file){x->generation, x->value, .round = t->round});
         break;
     case EDIT_REMOVE:
         remove_file(t, x->generation);
+        t->epoch = merges ? t->epoch : 0;
         break;
     case EDIT_FLUSHED:
         set_positions(t, x->value, x->content);
@@ -94,12 +128,21 @@ static void apply_edit(manifest_state *m, const manifest_edit *x)
     case EDIT_DROP:
         t->dropped = true;
         t->files.n = 0;
+        t->epoch = 0;
         break;
     case EDIT_DIRECTORY:
         set_string(&t->directory, x->content);
         break;
     case EDIT_LEVEL:
-        manifest_set_level(t, x->generation, x->value);
+    case NOTE_RUN:
+    case NOTE_ARRIVAL:
+        describe_file(t, x);
+        break;
+    case NOTE_ROUND:
+        t->round = x->value;
+        break;
+    case NOTE_EPOCH:
+        t->epoch = x->value;
         break;
     case EDIT_LEAVING:
         t->leaving = true;
@@ -118,17 +161,12 @@ bool manifest_state_apply(manifest_state *m, bytes edits)
 {
     reader r = reader_of(edits);
     manifest_edit x;
-    while (rd_left(&r) > 0 && manifest_edit_read(&r, &x))
-        apply_edit(m, &x);
+    bool merges = false;
+    while (rd_left(&r) > 0 && manifest_edit_read(&r, &x)) {
+        merges |= x.tag == NOTE_MERGE;
+        apply_edit(m, &x, merges);
+    }
     return !r.bad;
-}
-
-bool manifest_has_file(const manifest_table *t, uint64_t generation)
-{
-    for (size_t i = 0; i < t->files.n; i++)
-        if (t->files.p[i].generation == generation)
-            return true;
-    return false;
 }
 
 bool manifest_covers(const manifest_table *t, unsigned stream, uint64_t segment, uint64_t end)
@@ -175,6 +213,14 @@ static void manifest_put_table(buf *b, const manifest_table *t)
         manifest_edit_add(b, &t->id, f->generation, f->size);
         if (f->level)
             manifest_edit_level(b, &t->id, f->generation, f->level);
+        if (f->run)
+            manifest_edit_note(b, NOTE_RUN, &t->id, f->generation, f->run);
+        if (f->round)
+            manifest_edit_note(b, NOTE_ARRIVAL, &t->id, f->generation, f->round);
+    }
+    if (t->round) { /* after the files, which would inherit it */
+        manifest_edit_note(b, NOTE_ROUND, &t->id, 0, t->round);
+        manifest_edit_note(b, NOTE_EPOCH, &t->id, 0, t->epoch);
     }
     if (t->leaving && !t->dropped)
         manifest_edit_leaving(b, &t->id);

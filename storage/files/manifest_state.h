@@ -15,16 +15,18 @@
 typedef struct manifest_file {
     uint64_t generation, size;
     unsigned level;
+    uint64_t run, round; /* see sstable_origin */
 } manifest_file;
 
 typedef struct manifest_table {
     uuid id;
-    char *directory; /* relative; NULL until it has files */
-    vec(manifest_file) files;
+    char *directory;          /* relative; NULL until it has files */
+    vec(manifest_file) files; /* by generation */
     bool dropped, leaving;
     uint64_t base; /* of the flushed position */
     unsigned n_positions;
     uint64_t *positions;
+    uint64_t round, epoch; /* see maintenance/changes.h */
 } manifest_table;
 
 typedef struct manifest_state {
@@ -38,7 +40,11 @@ manifest_table *manifest_find(const manifest_state *m, const uuid *table); /* or
 manifest_table *manifest_next(const manifest_state *m, size_t *i);
 /* The one that is there under this directory, or NULL. */
 manifest_table *manifest_find_directory(const manifest_state *m, const char *directory);
-bool manifest_has_file(const manifest_table *t, uint64_t generation);
+manifest_file *manifest_find_file(const manifest_table *t, uint64_t generation); /* or NULL */
+static inline bool manifest_has_file(const manifest_table *t, uint64_t generation)
+{
+    return manifest_find_file(t, generation);
+}
 /* Is what was written at this place of the commit log in files already, or forgotten? */
 bool manifest_covers(const manifest_table *t, unsigned stream, uint64_t segment, uint64_t end);
 /* Greatest segment id and generation that were ever named. */

@@ -119,14 +119,6 @@ void publish_directories(storage *s)
 
 /* ---- versions ---- */
 
-static bool goes(const file_change *c, const sstable *x)
-{
-    for (unsigned i = 0; i < c->n_gone; i++)
-        if (c->gone[i] == x)
-            return true;
-    return false;
-}
-
 void publish_version(storage_table *t, const file_change *c)
 {
     must_be(t, TABLE_MAGIC);
@@ -137,9 +129,13 @@ void publish_version(storage_table *t, const file_change *c)
     for (unsigned i = 0; i < v->n_memtables; i++)
         if (v->memtables[i] != c->flushed)
             mems[n_mems++] = v->memtables[i];
+    map gone = {0};
+    for (unsigned i = 0; i < c->n_gone; i++)
+        map_put(&gone, bytes_of(&c->gone[i], sizeof(sstable *)), c->gone[i]);
     for (unsigned i = 0; i < v->n_sstables; i++)
-        if (!goes(c, v->sstables[i]))
+        if (!map_get(&gone, bytes_of(&v->sstables[i], sizeof(sstable *))))
             ssts[n_ssts++] = v->sstables[i];
+    map_done(&gone);
     for (unsigned i = 0; i < c->n_fresh; i++)
         ssts[n_ssts++] = c->fresh[i];
     table_set_version(t, &(version_parts){mems, ssts, n_mems, n_ssts});
@@ -157,6 +153,8 @@ void publish_edit_flushed(storage *s, const storage_table *t, const memtable *m,
 
 static void publish_put_edits(storage *s, storage_table *t, const file_change *c, buf *edits)
 {
+    if (c->merges)
+        manifest_edit_note(edits, NOTE_MERGE, &t->id, 0, 0);
     if (c->n_fresh && !t->directory_saved)
         manifest_edit_directory(edits, &t->id, t->directory);
     for (unsigned i = 0; i < c->n_fresh; i++) {
@@ -164,6 +162,11 @@ static void publish_put_edits(storage *s, storage_table *t, const file_change *c
         manifest_edit_add(edits, &t->id, sstable_generation(x), sstable_size(x));
         if (sstable_level(x))
             manifest_edit_level(edits, &t->id, sstable_generation(x), sstable_level(x));
+        sstable_origin o = sstable_get_origin(x);
+        if (o.run)
+            manifest_edit_note(edits, NOTE_RUN, &t->id, sstable_generation(x), o.run);
+        if (c->merges)
+            manifest_edit_note(edits, NOTE_ARRIVAL, &t->id, sstable_generation(x), o.round);
     }
     for (unsigned i = 0; i < c->n_gone; i++)
         manifest_edit_remove(edits, &t->id, sstable_generation(c->gone[i]));
@@ -185,6 +188,33 @@ static void co_fn rest_unless_read(storage *s, storage_table *t, const file_chan
         env_offload(s->env, POOL_IO, do_rest, (void *)c);
 }
 
+/* The order of the manifest's edits decides the round of a file. Call this right after the append:
+ * the next one cannot begin before this coroutine suspends. */
+static void adopt_origins(const storage *s, const storage_table *t, sstable *const *files, size_t n)
+{
+    const manifest_table *mt = manifest_find(manifest_now(s->manifest), &t->id);
+    for (size_t i = 0; i < n; i++) {
+        const manifest_file *f = manifest_find_file(mt, sstable_generation(files[i]));
+        if (f)
+            sstable_set_origin(files[i], (sstable_origin){f->run, f->round});
+    }
+}
+
+int publish_origin(storage *s, storage_table *t, sstable *const *files, size_t n, sstable_origin o,
+                   err_info *err)
+{
+    buf edits = {0};
+    for (size_t i = 0; i < n; i++) {
+        manifest_edit_note(&edits, NOTE_RUN, &t->id, sstable_generation(files[i]), o.run);
+        manifest_edit_note(&edits, NOTE_ARRIVAL, &t->id, sstable_generation(files[i]), o.round);
+    }
+    int r = publish_edits(s, &edits, err);
+    buf_done(&edits);
+    if (r == 0)
+        adopt_origins(s, t, files, n);
+    return r;
+}
+
 int publish_files(storage *s, storage_table *t, const file_change *c, err_info *err)
 {
     must_be_home(s);
@@ -201,6 +231,7 @@ int publish_files(storage *s, storage_table *t, const file_change *c, err_info *
         return r;
     if (c->n_fresh)
         table_set_directory(t, t->directory, true);
+    adopt_origins(s, t, c->fresh, c->n_fresh);
     publish_version(t, c);
     for (unsigned i = 0; i < c->n_gone; i++)
         sstable_mark_obsolete(c->gone[i]);

@@ -18,8 +18,14 @@ typedef struct file_change {
     memtable *flushed;                   /* leaves the version; or NULL */
     sstable *const *gone, *const *fresh; /* gone: removed from the disk with their last reader */
     unsigned n_gone, n_fresh;
+    /* The fresh files have all rows of those that go, and say in their origin when these arrived.
+     * Otherwise they arrive now, and a removal counts as a loss (maintenance/changes.h). */
+    bool merges;
 } file_change;
 int co_fn publish_files(storage *s, storage_table *t, const file_change *c, err_info *err);
+/* Gives files of the table another origin. */
+int co_fn publish_origin(storage *s, storage_table *t, sstable *const *files, size_t n,
+                         sstable_origin o, err_info *err);
 /* The version alone: the manifest says so already. */
 void publish_version(storage_table *t, const file_change *c);
 

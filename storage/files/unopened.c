@@ -132,6 +132,7 @@ static int unopened_retry_one(storage *s, storage_table *t, manifest_file f, err
         unopened_find(t->unopened, f.generation); /* unless the table was emptied meanwhile */
     if (i < t->unopened->files.n) {
         sstable_set_level(x, f.level);
+        sstable_set_origin(x, (sstable_origin){f.run, f.round});
         publish_version(t, &(file_change){.fresh = &x, .n_fresh = 1});
         unopened_forget(t->unopened, i);
         log_info(s->env->log, "%s can be opened again", path);

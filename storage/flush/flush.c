@@ -158,8 +158,8 @@ static int do_write(void *arg, err_info *err)
 {
     flush_write *w = arg;
     int r = flush_write_run(w, err);
-    if (r == 0 && !w->options.skip_backups) /* the manifest does not name it yet */
-        w->storage->flushing->hooks.written(w->storage, w->fresh);
+    for (size_t i = 0; i < w->fresh.n && !w->options.skip_backups; i++)
+        w->storage->flushing->hooks.written(w->storage, w->fresh.p[i]); /* still unnamed */
     return r;
 }
 
@@ -171,36 +171,42 @@ static void forget_directory_unless_saved(storage_table *t)
     table_set_directory(t, NULL, false);
 }
 
-static int co_fn write_memtable(storage *s, storage_table *t, memtable *m, sstable **ret,
-                                err_info *err)
+/* Writes the files of one run to w->fresh. */
+static int co_fn write_memtable(storage *s, storage_table *t, flush_write *w, err_info *err)
 {
     struct flushing *f = s->flushing;
-    flush_write w = {s, m, t->options, t->directory};
+    arena a;
+    arena_init_shared(&a, 1024);
+    publish_name_directory(s, t);
+    w->directory = t->directory;
     atomic_fetch_add(&f->active, 1);
-    int r = env_offload_job(s->env, POOL_FLUSH, do_write, &w, err);
+    flush_write_find_shards(w, t, &a);
+    int r = env_offload_job(s->env, POOL_FLUSH, do_write, w, err);
     atomic_fetch_sub(&f->active, 1);
-    *ret = w.fresh;
+    arena_done(&a);
+    sstable_origin origin = {w->fresh.n > 1 ? shards_new_run(s) : 0};
+    for (size_t i = 0; i < w->fresh.n; i++)
+        sstable_set_origin(w->fresh.p[i], origin);
     return r;
 }
 
+/* Replaces the memtable by its files. */
 static int co_fn retire_memtable(storage *s, storage_table *t, memtable *m, err_info *err)
 {
     must(m->sealed && t->flushing->lock.held);
-    sstable *fresh = NULL;
-    int r = 0;
-    if (!memtable_is_empty(m)) {
-        publish_name_directory(s, t);
-        r = write_memtable(s, t, m, &fresh, err);
-    }
-    file_change c = {.flushed = m, .fresh = &fresh, .n_fresh = fresh ? 1 : 0};
+    flush_write w = {s, m, t->options};
+    int r = memtable_is_empty(m) ? 0 : write_memtable(s, t, &w, err);
+    file_change c = {.flushed = m, .fresh = w.fresh.p, .n_fresh = (unsigned)w.fresh.n};
     if (r == 0)
         r = publish_files(s, t, &c, err);
     if (r < 0) {
         memtable_set_written(m, 0);
         forget_directory_unless_saved(t);
-    } else if (fresh)
+    } else if (w.fresh.n)
         s->flushing->done++;
-    sstable_unref(fresh);
+    for (size_t i = 0; i < w.fresh.n; i++)
+        sstable_unref(w.fresh.p[i]);
+    vec_done(&w.fresh);
     return r;
 }
 

@@ -1,6 +1,7 @@
 /* flush_internal.h: what flushes remember, of the node and of each table. */
 #pragma once
 #include "base/cache/slabs.h"
+#include "storage/files/shards.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
 
@@ -84,7 +85,10 @@ typedef struct flush_write {
     memtable *memtable;
     storage_table_options options;
     const char *directory; /* of the table */
-    sstable *fresh;        /* the file, when it is done */
+    shard_bounds bounds;
+    vec(sstable *) fresh; /* the files, when it is done */
 } flush_write;
-/* Any plain stack. */
+/* Worker 0: sets the bounds, in the arena. */
+void co_fn flush_write_find_shards(flush_write *w, const storage_table *t, arena *a);
+/* Any plain stack. When it fails, it leaves no file. */
 int flush_write_run(flush_write *w, err_info *err);

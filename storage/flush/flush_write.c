@@ -1,8 +1,80 @@
-/* flush_write.c: a memtable becomes an SSTable. */
+/* flush_write.c: writes a memtable to an SSTable, or to the shards of a run (files/shards.h). */
 #include "storage/files/new_file.h"
 #include "storage/flush/flush_internal.h"
 
-enum { PROGRESS_BYTES = 128 << 10 };
+enum { PROGRESS_BYTES = 128 << 10, SAMPLES = 4096 };
+
+/* ---- the size on disk ---- */
+
+/* Keys at equal distances in bytes. */
+typedef struct samples {
+    memtable *memtable;
+    arena arena;
+    shard_bounds keys;
+    bytes first, last;
+    uint64_t bytes, file_bytes; /* of all keys and values, and an estimate on disk */
+} samples;
+
+/* An entry that cannot be read counts as empty; writing it reports the error. */
+static void take_samples(void *arg)
+{
+    samples *x = arg;
+    memtable *m = x->memtable;
+    uint64_t distance = m->bytes / SAMPLES + 1;
+    buf last = {0};
+    arena room;
+    arena_init(&room, 4096);
+    memtable_iter *it = memtable_iter_new(m, &x->arena);
+    for (memtable_iter_seek(it, BYTES_NULL, false); memtable_iter_valid(it);
+         memtable_iter_next(it)) {
+        bytes key = memtable_iter_key(it), value = BYTES_EMPTY;
+        memtable_iter_value(it, &room, &value, NULL);
+        last.n = 0;
+        buf_bytes(&last, bytes_of(key.p, memtable_iter_partition_size(it)));
+        x->bytes += key.n + value.n;
+        while (x->keys.n * distance < x->bytes) {
+            x->keys.keys = arena_grow(&x->arena, x->keys.keys, x->keys.n, sizeof key);
+            x->keys.keys[x->keys.n++] = arena_copy(&x->arena, buf_view(&last));
+        }
+        arena_reset(&room);
+    }
+    x->first = x->keys.n ? x->keys.keys[0] : BYTES_EMPTY;
+    x->last = buf_finish(&last, &x->arena);
+    arena_done(&room);
+}
+
+static uint64_t sampled_before(void *arg, bytes key)
+{
+    const samples *x = arg;
+    return x->file_bytes * shards_locate(&x->keys, key) / x->keys.n;
+}
+
+/* By the table's existing files. */
+static double size_on_disk_per_byte(const table_version *v)
+{
+    uint64_t data_bytes = 0;
+    for (unsigned i = 0; i < v->n_sstables; i++)
+        data_bytes += sstable_get_stats(v->sstables[i])->data_bytes;
+    return v->bytes < data_bytes ? (double)v->bytes / (double)data_bytes : 1;
+}
+
+/* A memtable is larger than its file, so most flushes need no estimate. */
+void flush_write_find_shards(flush_write *w, const storage_table *t, arena *a)
+{
+    storage *s = w->storage;
+    run_estimate run = {w->memtable->bytes, disk_use_of(s), true};
+    if (!shard_rule_divides(shards_choose_rule(s, t, run), run.bytes))
+        return;
+    samples x = {w->memtable};
+    arena_init_shared(&x.arena, 4096);
+    env_offload(s->env, POOL_FLUSH, take_samples, &x);
+    run.bytes = x.file_bytes = (uint64_t)((double)x.bytes * size_on_disk_per_byte(t->version));
+    shard_source from = {s->o.partitioner, x.first, x.last, run.bytes, sampled_before, &x};
+    w->bounds = shards_find(&from, shards_choose_rule(s, t, run), a);
+    arena_done(&x.arena);
+}
+
+/* ---- writing ---- */
 
 /* How far it is, for the writers that wait for memory. */
 static void note_progress(const flush_write *x, sstable_writer *w, double share)
@@ -13,7 +85,22 @@ static void note_progress(const flush_write *x, sstable_writer *w, double share)
     sstable_writer_hurry(w, pressure_is_felt(x->storage));
 }
 
-static int flush_entries(const flush_write *x, sstable_writer *w, err_info *err)
+static int finish_shard(flush_write *x, new_file *f, err_info *err)
+{
+    sstable *fresh;
+    int r = new_file_finish(f, 0, &fresh, err);
+    if (r == 0)
+        vec_push(&x->fresh, fresh);
+    return r;
+}
+
+static int next_shard(flush_write *x, new_file *f, err_info *err)
+{
+    int r = finish_shard(x, f, err);
+    return r < 0 ? r : new_file_begin(f, x->storage, x->directory, &x->options, err);
+}
+
+static int flush_entries(flush_write *x, new_file *f, err_info *err)
 {
     size_t rows = 0, all = memtable_rows(x->memtable), since = 0;
     int r = 0;
@@ -25,15 +112,17 @@ static int flush_entries(const flush_write *x, sstable_writer *w, err_info *err)
     for (; r == 0 && memtable_iter_valid(it); memtable_iter_next(it)) {
         sstable_entry e = {memtable_iter_key(it), memtable_iter_partition_size(it)};
         r = memtable_iter_value(it, &room, &e.value, err);
+        if (r == 0 && shards_advance(&x->bounds, bytes_of(e.key.p, e.partition_size)) && rows)
+            r = next_shard(x, f, err);
         if (r == 0)
-            r = sstable_writer_add(w, &e, err);
+            r = sstable_writer_add(f->writer, &e, err);
         arena_reset(&room);
         rows++;
         since += e.key.n + e.value.n;
-        if (since < PROGRESS_BYTES)
+        if (r < 0 || since < PROGRESS_BYTES)
             continue;
         since = 0;
-        note_progress(x, w, (double)rows / (double)all);
+        note_progress(x, f->writer, (double)rows / (double)all);
     }
     arena_done(&room);
     arena_done(&walk);
@@ -47,9 +136,13 @@ int flush_write_run(flush_write *w, err_info *err)
     int r = new_file_begin(&f, w->storage, w->directory, &w->options, err);
     if (r < 0)
         return r;
-    r = flush_entries(w, f.writer, err);
+    r = flush_entries(w, &f, err);
     if (r == 0)
-        return new_file_finish(&f, 0, &w->fresh, err);
+        r = finish_shard(w, &f, err);
     new_file_abandon(&f);
+    for (; r < 0 && w->fresh.n; w->fresh.n--) {
+        sstable_mark_obsolete(w->fresh.p[w->fresh.n - 1]);
+        sstable_unref(w->fresh.p[w->fresh.n - 1]);
+    }
     return r;
 }

@@ -3,6 +3,8 @@
 
 #include "model/token.h"
 
+enum { NOTE_SHIFT = 60 };
+
 void manifest_edit_identity(buf *b, const char *cluster_name, uint8_t partitioner)
 {
     buf_u8(b, EDIT_IDENTITY);
@@ -34,6 +36,14 @@ void manifest_edit_level(buf *b, const uuid *table, uint64_t generation, unsigne
     edit_begin(b, EDIT_LEVEL, table);
     buf_vint(b, generation);
     buf_vint(b, level);
+}
+
+void manifest_edit_note(buf *b, edit_tag note, const uuid *table, uint64_t generation,
+                        uint64_t value)
+{
+    edit_begin(b, EDIT_LEVEL, table);
+    buf_vint(b, (uint64_t)(note - EDIT_REVIVE) << NOTE_SHIFT | generation);
+    buf_vint(b, value);
 }
 
 void manifest_edit_flushed(buf *b, const uuid *table, uint64_t base, const uint64_t *positions,
@@ -91,5 +101,10 @@ bool manifest_edit_read(reader *r, manifest_edit *ret)
     }
     r->bad |= ret->tag < EDIT_IDENTITY || ret->tag > EDIT_REVIVE ||
               (ret->tag == EDIT_IDENTITY && ret->value > PARTITIONER_BYTE_ORDERED);
+    uint64_t note = ret->tag == EDIT_LEVEL ? ret->generation >> NOTE_SHIFT : 0;
+    if (note) {
+        ret->tag = (uint8_t)(EDIT_REVIVE + note);
+        ret->generation ^= note << NOTE_SHIFT;
+    }
     return !r->bad;
 }

@@ -13,6 +13,15 @@
  *            8 leaving    table id: it is to be dropped, unless the schema still has it
  *            9 revive     table id: it is neither dropped nor leaving, and has no directory yet
  *
+ * A note is stored as a level edit that has the note's number in the top 4 bits of its generation.
+ * Earlier releases find no such file, and leave the note out when they rewrite the manifest.
+ *
+ *   note     1 run        generation, the run that the file belongs to
+ *            2 arrival    generation, the file's round; until said, the table's when it was added
+ *            3 round      0, the table's round of repair (maintenance/changes.h)
+ *            4 epoch      0, the table's epoch, which any removal of a file resets to 0
+ *            5 merge      0, 0: the removals in the rest of this record keep the epoch
+ *
  * Edits are gathered in a buf, then appended to the manifest in one step.
  */
 #pragma once
@@ -28,14 +37,19 @@ typedef enum edit_tag {
     EDIT_DIRECTORY,
     EDIT_LEVEL,
     EDIT_LEAVING,
-    EDIT_REVIVE
+    EDIT_REVIVE,
+    NOTE_RUN,
+    NOTE_ARRIVAL,
+    NOTE_ROUND,
+    NOTE_EPOCH,
+    NOTE_MERGE
 } edit_tag;
 
 typedef struct manifest_edit {
     uint8_t tag;
     uuid table;
     uint64_t generation;
-    uint64_t value; /* partitioner, size, base, level */
+    uint64_t value; /* partitioner, size, base, level; of a note */
     bytes content;  /* cluster name, positions, directory; in place */
 } manifest_edit;
 /* The next one; false: there is none that this version knows. */
@@ -45,6 +59,8 @@ void manifest_edit_identity(buf *b, const char *cluster_name, uint8_t partitione
 void manifest_edit_add(buf *b, const uuid *table, uint64_t generation, uint64_t size);
 void manifest_edit_remove(buf *b, const uuid *table, uint64_t generation);
 void manifest_edit_level(buf *b, const uuid *table, uint64_t generation, unsigned level);
+void manifest_edit_note(buf *b, edit_tag note, const uuid *table, uint64_t generation,
+                        uint64_t value);
 void manifest_edit_flushed(buf *b, const uuid *table, uint64_t base, const uint64_t *positions,
                            unsigned n);
 void manifest_edit_drop(buf *b, const uuid *table);

@@ -1,6 +1,6 @@
 /* compact.c: compactions that a person asks for: of a table, of a part of the ring, of files. */
 #include "base/text.h"
-#include "storage/compaction/compaction.h"
+#include "storage/compaction/merge.h"
 #include "storage/compaction/overlap.h"
 #include "storage/flush/flush.h"
 #include "storage/maintenance/maintenance.h"
@@ -20,23 +20,28 @@ static void split_output(compaction_plan *p, const compaction_params *c)
     }
 }
 
+/* Only the plans refer to the files, so that each is removed as soon as it is merged. */
 static int compact_all(storage *s, storage_table *t, bool split, err_info *err)
 {
-    table_version *v = table_files_ref(t);
+    const table_version *v = t->version;
     arena a;
     arena_init(&a, 4096);
     strategy_choice *choices;
     const strategy_file *files = compactor_files(s, t, v, &a);
     unsigned n = strategy_major(&t->options.compaction, files, v->n_sstables, &a, &choices);
-    int r = 0;
-    for (unsigned i = 0; i < n && r == 0; i++) {
-        compaction_plan p = compactor_plan(v, &choices[i], &a);
+    compaction_plan *plans = arena_array(&a, compaction_plan, n);
+    for (unsigned i = 0; i < n; i++) {
+        plans[i] = compactor_plan(v, &choices[i], &a);
         if (split)
-            split_output(&p, &t->options.compaction);
-        r = compaction_run(s, t, &p, err);
+            split_output(&plans[i], &t->options.compaction);
     }
+    int r = 0;
+    for (unsigned i = 0; i < n; i++)
+        if (r == 0)
+            r = merge_run(s, t, &plans[i], err);
+        else
+            merge_release(s, plans[i].inputs, plans[i].n_inputs);
     arena_done(&a);
-    table_version_release(s, v);
     return r;
 }
 
@@ -60,16 +65,15 @@ static int compact_some(storage *s, storage_table *t, const file_choice *choice,
     p.kind = COMPACTION_NORMAL;
     p.inputs = inputs;
     for (unsigned i = 0; i < v->n_sstables; i++)
-        if (choice->wanted(s, v->sstables[i], choice->arg) &&
-            !compaction_is_busy(s, v->sstables[i]))
-            inputs[p.n_inputs++] = v->sstables[i];
+        if (choice->wanted(s, v->sstables[i], choice->arg) && !compaction_is_busy(v->sstables[i]))
+            inputs[p.n_inputs++] = sstable_ref(v->sstables[i]);
+    table_version_release(s, v);
     if (p.n_inputs == 1)
         p.level = sstable_level(inputs[0]);
     if (c->strategy == STRATEGY_LEVELED)
         p.max_output_bytes = c->sstable_bytes;
-    int r = p.n_inputs ? compaction_run(s, t, &p, err) : 0;
+    int r = p.n_inputs ? merge_run(s, t, &p, err) : 0;
     free(inputs);
-    table_version_release(s, v);
     return r;
 }
 

@@ -2,7 +2,7 @@
  * compactor.c, what only looks in inspect.c. */
 #include "storage/maintenance/maintenance.h"
 
-#include "storage/compaction/compaction.h"
+#include "storage/compaction/merge.h"
 #include "storage/core/failure.h"
 #include "storage/files/files.h"
 #include "storage/files/publish.h"
@@ -27,6 +27,16 @@ void storage_release_purges(storage *s, const uuid *table)
 
 /* ---- file by file ---- */
 
+/* The table's files with a reference to each. Unlike a version, the list lets a file be removed as
+ * soon as it is rewritten. */
+static sstable_list list_files(const storage_table *t)
+{
+    sstable_list l = {0};
+    for (unsigned i = 0; i < t->version->n_sstables; i++)
+        vec_push(&l, sstable_ref(t->version->sstables[i]));
+    return l;
+}
+
 typedef bool file_filter(const storage_table *t, const compaction_plan *p, const sstable *x);
 
 typedef struct rewrite_choice {
@@ -46,17 +56,18 @@ static int rewrite_each(storage *s, storage_table *t, const compaction_plan *lik
                         rewrite_choice choice, err_info *err)
 {
     compactor_hold(s, t);
-    table_version *v = table_files_ref(t);
+    sstable_list files = list_files(t);
     int r = 0;
-    for (unsigned i = 0; i < v->n_sstables && r == 0 && !t->dropped; i++) {
+    for (size_t i = 0; i < files.n; i++) {
         compaction_plan p = *like;
-        p.inputs = &v->sstables[i];
+        p.inputs = &files.p[i];
         p.n_inputs = 1;
-        p.level = sstable_level(v->sstables[i]);
-        if (is_chosen(choice, t, &p, v->sstables[i]))
+        p.level = sstable_level(files.p[i]);
+        if (r == 0 && !t->dropped && is_chosen(choice, t, &p, files.p[i]))
             r = compaction_run(s, t, &p, err);
+        merge_release(s, p.inputs, 1);
     }
-    table_version_release(s, v);
+    vec_done(&files);
     compactor_release(s, t);
     return r;
 }
@@ -149,11 +160,6 @@ static sstable *next_file(storage_table *t, uint64_t generation)
     return next;
 }
 
-static void let_go(void *file)
-{
-    sstable_unref(file);
-}
-
 static int co_fn clean_file(storage *s, storage_table *t, const cleanup_cursor *c, sstable *x,
                             err_info *err)
 {
@@ -161,7 +167,7 @@ static int co_fn clean_file(storage *s, storage_table *t, const cleanup_cursor *
     if (r <= 0)
         return r;
     sstable *current = next_file(t, c->generation);
-    bool is_free = current == x && compactor_allows(s, t) && !compaction_is_busy(s, x);
+    bool is_free = current == x && compactor_allows(s, t) && !compaction_is_busy(x);
     sstable_unref(current);
     if (!is_free)
         return err_set(err, ERR_OVERLOADED,
@@ -189,7 +195,7 @@ int storage_cleanup_step(storage *s, cleanup_cursor *c, err_info *err)
     int r = clean_file(s, t, c, x, err);
     if (r == 0)
         c->generation = sstable_generation(x);
-    env_offload(s->env, POOL_LONG, let_go, x); /* the last reference removes the file */
+    merge_release(s, &x, 1);
     return r < 0 ? r : 1;
 }
 
@@ -296,11 +302,13 @@ int storage_collect_garbage(storage *s, const uuid *table, bool cells, err_info 
     if (!t)
         return 0;
     compactor_hold(s, t);
-    table_version *v = table_files_ref(t);
-    for (unsigned i = 0; i < v->n_sstables && r == 0 && !t->dropped; i++)
-        if (!sstable_is_suspect(v->sstables[i]))
-            r = collect_from(s, t, v->sstables[i], cells, err);
-    table_version_release(s, v);
+    sstable_list files = list_files(t);
+    for (size_t i = 0; i < files.n; i++) {
+        if (r == 0 && !t->dropped && !sstable_is_suspect(files.p[i]))
+            r = collect_from(s, t, files.p[i], cells, err);
+        merge_release(s, &files.p[i], 1);
+    }
+    vec_done(&files);
     compactor_release(s, t);
     return r;
 }
@@ -411,14 +419,17 @@ int storage_scrub(storage *s, const uuid *table, bool strict, storage_scrubbed *
         return 0;
     compactor_hold(s, t);
     r = scrub_unopened(s, t, strict, ret, &why);
-    table_version *v = table_files_ref(t);
-    for (unsigned i = 0; i < v->n_sstables && r == 0 && !t->dropped; i++) {
+    sstable_list files = list_files(t);
+    for (size_t i = 0; i < files.n; i++) {
         scrub x;
-        scrub_init(&x, s, v->sstables[i], t->directory, &t->options);
-        x.strict = strict;
-        r = scrub_file(s, t, &x, ret, &why);
+        if (r == 0 && !t->dropped) {
+            scrub_init(&x, s, files.p[i], t->directory, &t->options);
+            x.strict = strict;
+            r = scrub_file(s, t, &x, ret, &why);
+        }
+        merge_release(s, &files.p[i], 1);
     }
-    table_version_release(s, v);
+    vec_done(&files);
     compactor_release(s, t);
     return failure_report(s, r, &why, err);
 }

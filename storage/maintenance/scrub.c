@@ -41,9 +41,11 @@ static int scrub_finish_output(scrub *x, unsigned level, err_info *err)
     if (!x->out.writer)
         return 0;
     int r = new_file_finish(&x->out, level, &fresh, err);
-    if (r == 0)
-        vec_push(&x->outputs, fresh);
-    return r;
+    if (r < 0)
+        return r;
+    sstable_set_origin(fresh, sstable_get_origin(x->file));
+    vec_push(&x->outputs, fresh);
+    return 0;
 }
 
 const key_range *scrub_find_range(const key_range *ranges, unsigned n, bytes key)

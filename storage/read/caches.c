@@ -167,15 +167,16 @@ static bool co_fn warm(storage *s, cache_kind kind, bytes key)
     arena_init(&a, 4096);
     read_command c = {
         .table = id, .partitioner = s->o.partitioner, .now_s = env_now_us(s->env) / 1000000};
+    bytes prefix = bytes_of(key.p + sizeof id.b, key.n - sizeof id.b);
+    table_version *whole = table_version_ref(t);
     reading r = {.storage = s,
                  .table = t,
-                 .version = table_version_ref(t),
+                 .version = table_version_slice(whole, prefix),
                  .counters = table_counters_of(t, s->env->worker),
                  .command = &c,
                  .arena = &a};
-    bytes prefix = bytes_of(key.p + sizeof id.b, key.n - sizeof id.b);
     bool warmed = kind == CACHE_ROWS ? read_warm_head(&r, prefix) : read_warm_places(&r, prefix);
-    table_version_leave(s, r.version);
+    table_version_leave(s, whole);
     arena_done(&a);
     return warmed;
 }

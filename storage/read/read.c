@@ -460,7 +460,9 @@ static int read_by_key(reading *r, bytes key, bytes prefix)
     own.limit -= out->live_rows;
     if (own.resume_key.p && !bytes_eq(own.resume_key, key))
         own.resume_key = own.resume_clustering = BYTES_NULL;
-    reading one = {r->storage, r->table, r->version, r->counters, &own, r->arena, r->err, prefix};
+    reading one = {r->storage,  r->table, table_version_slice(r->version, prefix),
+                   r->counters, &own,     r->arena,
+                   r->err,      prefix};
     int result = read_unchanged(&one);
     if (result < 0)
         return result;
@@ -648,13 +650,16 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
     memset(&r, 0, offsetof(reading, scan)); /* which most reads have no use for */
     r.storage = s;
     r.table = t;
-    r.version = table_begin_read(t, rq->env->worker);
+    table_version *whole = table_begin_read(t, rq->env->worker);
+    r.version = whole;
     r.counters = table_counters_of(t, rq->env->worker);
     r.command = c;
     r.arena = rq->arena;
     r.err = rq->err;
-    if (c->key.p)
+    if (c->key.p) {
         r.prefix = key_partition_prefix(c->partitioner, c->key, r.arena);
+        r.version = table_version_slice(whole, r.prefix);
+    }
     TRACE(rq, "Merging data from memtables and %u sstables", r.version->n_sstables);
     result = read_unchanged(&r);
     for (unsigned i = 0;
@@ -669,6 +674,6 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
     }
     TRACE(rq, "Read %u live and %u tombstoned cells from %u memtables and %u sstables",
           r.result->live_rows, r.result->tombstones, r.version->n_memtables, r.files);
-    table_end_read(s, t, rq->env->worker, r.version);
+    table_end_read(s, t, rq->env->worker, whole);
     return result;
 }

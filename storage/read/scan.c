@@ -14,7 +14,7 @@ void scan_init(scan *s, partitioner p, arena *a)
     s->n = s->heap_size = s->n_current = 0;
     s->sources = NULL;
     s->heap = NULL;
-    s->backward = s->valid = s->sequential = false;
+    s->backward = s->valid = s->sequential = s->keeps_blocks = false;
     s->weight = 1;
     s->files = 0;
     s->failed = NULL;
@@ -100,6 +100,8 @@ static int source_seek(const scan *s, scan_source *x, bytes key, err_info *err)
         r = sstable_iter_new_sequential(x->table, read_ahead_of(s), &x->it, err);
     else if (!x->it)
         x->it = sstable_iter_new_for(x->table, s->arena);
+    if (r == 0 && s->keeps_blocks)
+        sstable_iter_keep_blocks(x->it);
     return r < 0 ? r : sstable_iter_seek(x->it, key, s->backward, err);
 }
 
@@ -169,16 +171,17 @@ static int merge_values(scan *s, err_info *err)
     return 0;
 }
 
-/* Seeks a source and puts it into the heap. */
+/* Seeks a source and puts it into the heap. A file that waited for its first key begins there. */
 static int scan_enter(scan *s, scan_source *x, err_info *err)
 {
+    bytes key = x->deferred && !s->partition.p ? BYTES_EMPTY : s->sought;
     x->deferred = false;
     if (x->table && !x->it) {
         s->files++;
         if (!s->sequential)
             sstable_count_reads(x->table, s->weight);
     }
-    int r = source_seek(s, x, s->sought, err);
+    int r = source_seek(s, x, key, err);
     if (r < 0)
         s->failed = x->table;
     else if (source_settle(x))
@@ -236,12 +239,29 @@ static bytes bound_of(scan *s, scan_source *x)
     return x->bounds[s->backward] = bytes_of(p, n);
 }
 
-/* A read of the latest rows of a time series ends before the bounds of most files. */
+/* Whether a forward scan of a range may open the file only for the keys that it spans. */
+static bool is_lazy(const scan *s, const scan_source *x)
+{
+    return x->table && !s->partition.p && !s->backward;
+}
+
+/* Not the first key: range tombstones are collected from all sources when a partition begins. */
+static bytes first_partition(const scan *s, const sstable_stats *st)
+{
+    return bytes_of(st->min_key.p, key_partition_length(s->partitioner, st->min_key));
+}
+
+/* A read of the latest rows of a time series ends before the bounds of most files, and a scan of a
+ * range needs few shards at a time. */
 static int enter_or_defer(scan *s, scan_source *x, err_info *err)
 {
-    if (x->left_out)
+    const sstable_stats *st = is_lazy(s, x) && !x->it ? sstable_get_stats(x->table) : NULL;
+    x->deferred = false;
+    if (x->left_out || (st && bytes_cmp(st->max_key, s->sought) < 0))
         return 0;
-    bytes bound = s->partition.p && x->table && !x->it ? bound_of(s, x) : BYTES_NULL;
+    bytes bound = st                                     ? first_partition(s, st)
+                  : s->partition.p && x->table && !x->it ? bound_of(s, x)
+                                                         : BYTES_NULL;
     if (!bound.p || (bytes_cmp(bound, s->sought) < 0) != s->backward)
         return scan_enter(s, x, err);
     x->deferred = true;
@@ -323,8 +343,11 @@ int scan_next(scan *s, err_info *err)
         int r = scan_advance(s, s->current[i], err);
         if (r < 0)
             return r;
-        if (!source_settle(s->current[i]))
+        if (!source_settle(s->current[i])) {
+            if (is_lazy(s, s->current[i]))
+                s->current[i]->it = sstable_iter_free(s->current[i]->it);
             continue;
+        }
         if (s->n_current == 1 && stays_alone(s)) {
             s->key = s->current[0]->key;
             return source_value(s, s->current[0], &s->value, err);

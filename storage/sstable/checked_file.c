@@ -10,7 +10,8 @@ enum { PIECE_BYTES = 64 << 10 };
 
 struct checked_file {
     env *env;
-    file *file;
+    file *file; /* or */
+    sstable *table;
     uint64_t size;
     const atomic_bool *stop;
     uint32_t *hashes; /* of each piece; 0: it has not been read */
@@ -28,7 +29,8 @@ static int load_piece(checked_file *c, uint64_t number, err_info *err)
     if (atomic_load(c->stop))
         return err_set(err, ERR_CANCELLED, "it was stopped");
     env_give_way(c->env, false);
-    int r = file_pread(c->file, c->piece, n, at, err);
+    int r = c->file ? file_pread(c->file, c->piece, n, at, err)
+                    : sstable_read_bytes(c->table, at, c->piece, n, err);
     if (r < 0)
         return r == ERR_EOF ? err_set(err, ERR_CORRUPT, "it ends before offset %" PRIu64, at + n)
                             : r;
@@ -124,7 +126,8 @@ checked_file *checked_file_free(checked_file *c)
 
 int checked_file_open(sstable *t, const atomic_bool *stop, checked_file **ret, err_info *err)
 {
-    checked_file *c = checked_file_new(t->env, t->file, t->size, stop);
+    checked_file *c = checked_file_new(t->env, NULL, t->size, stop);
+    c->table = t;
     int r = check_blocks(c, err);
     if (r < 0)
         checked_file_free(c);

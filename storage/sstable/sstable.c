@@ -34,14 +34,6 @@ bool sstable_name_is_foreign(const char *name)
     return end && strcmp(end, "-Data.db") == 0;
 }
 
-/* When both names are there, the plain one is of somebody else's file. */
-static int sstable_open_file(sstable *t, err_info *err)
-{
-    autofree char *unnamed = xprintf("%s" SSTABLE_UNNAMED, t->path);
-    const char *path = env_exists(t->env, unnamed) ? unnamed : t->path;
-    return env_open(t->env, path, FILE_READ, &t->file, err);
-}
-
 void sstable_unlink(env *e, const char *path)
 {
     autofree char *unnamed = xprintf("%s" SSTABLE_UNNAMED, path);
@@ -64,16 +56,11 @@ int sstable_read_file(void *arg, uint64_t offset, void *p, size_t n, err_info *e
 {
     sstable *t = arg;
     err_info why;
-    int r = file_pread_co(t->file, p, n, offset, &why);
+    int r = sstable_read_bytes(t, offset, p, n, &why);
     if (r == 0)
         return 0;
     return err_set(err, r == ERR_EOF ? ERR_CORRUPT : r, "offset %llu: %s",
                    (unsigned long long)offset, why.text);
-}
-
-int sstable_read_bytes(sstable *t, uint64_t offset, void *p, size_t n, err_info *err)
-{
-    return file_pread_co(t->file, p, n, offset, err);
 }
 
 static int read_source(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
@@ -393,11 +380,13 @@ int sstable_open(env *e, const sstable_source *from, sstable **ret, err_info *er
     pthread_mutex_init(&t->damage_lock, NULL);
     pthread_mutex_init(&t->index_lock, NULL);
     int r = open_table(t, err);
-    if (r < 0)
+    if (r < 0) {
         sstable_unref(t);
-    else
-        *ret = t;
-    return r;
+        return r;
+    }
+    sstable_limit_file(t, from->descriptors);
+    *ret = t;
+    return 0;
 }
 
 sstable *sstable_ref(sstable *t)
@@ -413,7 +402,7 @@ sstable *sstable_unref(sstable *t)
     must_be(t, MAGIC);
     index_free(t->index);
     page_cache_free(t->own_pages);
-    file_close(t->file);
+    sstable_close_file(t);
     if (t->obsolete)
         sstable_unlink(t->env, t->path); /* else the next start removes it */
     vec_done(&t->damages);
@@ -477,6 +466,14 @@ uint64_t sstable_size(const sstable *t)
     return t->size;
 }
 
+uint64_t sstables_size(sstable *const *files, size_t n)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < n; i++)
+        sum += files[i]->size;
+    return sum;
+}
+
 const char *sstable_path(const sstable *t)
 {
     return t->path;
@@ -495,6 +492,27 @@ unsigned sstable_level(const sstable *t)
 void sstable_set_level(sstable *t, unsigned level)
 {
     atomic_store_explicit(&t->level, level, memory_order_relaxed);
+}
+
+sstable_origin sstable_get_origin(const sstable *t)
+{
+    return (sstable_origin){t->run, t->round};
+}
+
+void sstable_set_origin(sstable *t, sstable_origin o)
+{
+    t->run = o.run;
+    t->round = o.round;
+}
+
+void sstable_set_used(sstable *t, sstable_use use, bool used)
+{
+    t->used[use] = used;
+}
+
+bool sstable_is_used(const sstable *t, sstable_use use)
+{
+    return t->used[use];
 }
 
 void sstable_count_reads(sstable *t, unsigned n)

@@ -74,6 +74,9 @@ typedef struct sstable_source {
     uint64_t generation;
     lru_cache *cache;  /* of blocks, shared by all files; or NULL */
     page_cache *pages; /* likewise; NULL: the file has a small one of its own */
+    /* How many more SSTables may keep a descriptor; the others open their file for each read. NULL:
+     * this one keeps it. */
+    atomic_int *descriptors;
 } sstable_source;
 /* The statistics and what stays in memory are read and checked. */
 int co_fn sstable_open(env *e, const sstable_source *from, sstable **ret, err_info *err);
@@ -104,6 +107,7 @@ void sstable_set_top(sstable *t, top_partitions *from);
 const top_partitions *sstable_get_top(const sstable *t);
 bool sstable_is_legacy(const sstable *t); /* of format 1 */
 uint64_t sstable_size(const sstable *t);
+uint64_t sstables_size(sstable *const *files, size_t n);
 const char *sstable_path(const sstable *t);
 /* Where in the file the block begins that would hold the key, about. Not of one that rests. */
 uint64_t co_fn sstable_locate(const sstable *t, bytes key);
@@ -113,6 +117,17 @@ uint64_t sstable_generation(const sstable *t);
 /* Of the leveled strategy; the manifest keeps it. */
 unsigned sstable_level(const sstable *t);
 void sstable_set_level(sstable *t, unsigned level);
+/* Where a file comes from; the manifest keeps it. */
+typedef struct sstable_origin {
+    uint64_t run; /* shared by the shards of one flush or merge (files/shards.h); 0: it is whole */
+    uint64_t round; /* of repair, in which its latest rows arrived (maintenance/changes.h) */
+} sstable_origin;
+sstable_origin sstable_get_origin(const sstable *t);
+void sstable_set_origin(sstable *t, sstable_origin o);
+/* Marks of compaction, on worker 0: the file is being rewritten, or belongs to a merge in parts. */
+typedef enum sstable_use { USE_REWRITE, USE_MERGE, SSTABLE_USES } sstable_use;
+void sstable_set_used(sstable *t, sstable_use use, bool used);
+bool sstable_is_used(const sstable *t, sstable_use use);
 uint64_t sstable_bloom_bytes(const sstable *t); /* in the file */
 uint64_t sstable_index_bytes(const sstable *t); /* in memory, without pages; 0: it rests. About */
 /* Gives back the memory of index and filter until somebody reads the file. Nobody may use it yet.
@@ -133,6 +148,8 @@ typedef struct sstable_iter sstable_iter;
 sstable_iter *sstable_iter_new(sstable *t);
 /* One whose large blocks are charged to the account of an arena. ERR_OVERLOADED: that refused. */
 sstable_iter *sstable_iter_new_for(sstable *t, const arena *a);
+/* Before the first seek: its blocks go into the cache even if that is full. */
+void sstable_iter_keep_blocks(sstable_iter *it);
 /* To read the whole file once, in order: reads so many bytes ahead into a buffer of its own and
  * leaves the block cache alone. Fails when the file's index cannot be read. */
 enum { SSTABLE_READ_AHEAD = 256 << 10 }; /* of one file read alone */

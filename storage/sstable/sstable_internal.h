@@ -43,7 +43,10 @@ struct sstable {
     char *path;
     uint64_t generation, size;
     atomic_uint level;
-    file *file;
+    _Atomic uint64_t run, round;
+    bool used[SSTABLE_USES];
+    _Atomic(file *) file;    /* NULL: it is opened for each read */
+    atomic_int *descriptors; /* see sstable_source; `file` counts */
     lru_cache *cache;
     page_cache *pages, *own_pages;
     bool legacy;
@@ -75,6 +78,10 @@ static inline bytes sstable_data_key(const sstable *t, bytes key)
 }
 /* The reverse. A null key becomes one behind all data. */
 bytes sstable_table_key(const sstable *t, bytes key, buf *room);
+/* sstable_file.c: opens the file. sstable_limit_file then closes it if too many are open. */
+int sstable_open_file(sstable *t, err_info *err);
+void sstable_limit_file(sstable *t, atomic_int *descriptors);
+void sstable_close_file(sstable *t);
 /* The plain source; arg is the sstable. */
 int co_fn sstable_read_file(void *arg, uint64_t offset, void *p, size_t n, err_info *err);
 /* Reads the index if it is not in memory; it stays there as long as the sstable. */

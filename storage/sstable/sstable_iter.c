@@ -17,7 +17,7 @@ struct sstable_iter {
     sequential *sequential;         /* or NULL */
     memory_account *account;
     table_cursor cursor;
-    bool backward;
+    bool backward, keeps_blocks;
     bytes key; /* null: the cursor does not stand on data */
 };
 
@@ -62,6 +62,11 @@ sstable_iter *sstable_iter_new_for(sstable *t, const arena *a)
     sstable_iter *it = sstable_iter_new(t);
     it->account = arena_account(a);
     return it;
+}
+
+void sstable_iter_keep_blocks(sstable_iter *it)
+{
+    it->keeps_blocks = true;
 }
 
 static void iter_begin_in(sstable_iter *it, const sstable_content *c, bool keep)
@@ -113,7 +118,7 @@ static int iter_begin(sstable_iter *it, err_info *err)
     int r = sstable_get_index(it->table, &x, err);
     if (r < 0)
         return r;
-    iter_begin_in(it, &x->content, fills_cache(it->table));
+    iter_begin_in(it, &x->content, fills_cache(it->table) | it->keeps_blocks);
     return 0;
 }
 

@@ -93,6 +93,7 @@ static storage_table *table_new(storage *s, const uuid *id)
     t->options = storage_table_defaults();
     t->cached_keys = t->options.caching.keys;
     table_users_init(t, s->env->workers);
+    co_mutex_init(&t->round_lock);
     memtable *m = new_memtable(s);
     t->version = table_version_new(&(version_parts){.memtables = &m, .n_memtables = 1});
     memtable_unref(m);

@@ -42,6 +42,9 @@ typedef struct storage_table {
     _Atomic int64_t repaired_s;   /* storage_set_repaired */
     _Atomic int64_t purged_s;     /* see storage_table_stats */
     atomic_int purge_holds;       /* storage_hold_purges */
+    uint64_t round;               /* of repair (maintenance/changes.h); worker 0 */
+    uint64_t compared_ms;         /* storage_set_compared; worker 0 */
+    co_mutex round_lock;          /* held while a round begins */
     tally switches;               /* of memtables */
     uint64_t reads_seen;          /* by table_was_read; worker 0 */
     bool surveying;               /* storage_survey is running; worker 0 */

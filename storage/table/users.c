@@ -188,7 +188,7 @@ void table_set_version(storage_table *t, const version_parts *p)
     table_lock(t);
     table_version *old = t->version;
     hand_users_over(t, fresh);
-    fresh->files = old->files + !table_version_has_same_files(fresh, old);
+    table_version_set_files(fresh, old->files + !table_version_has_same_files(fresh, old));
     t->version = fresh;
     table_unlock(t);
     table_version_unref(old);

@@ -22,6 +22,11 @@ typedef struct table_version {
     memtable **memtables; /* [0] takes the writes; the last is the oldest */
     sstable **sstables;   /* by greatest timestamp, newest first */
     key_span *spans;      /* of these */
+    uint64_t bytes;       /* of the SSTables */
+    /* With many SSTables: a view for each value of the first slice_bits bits of a key, which has
+     * only the files that span such keys. NULL: there are none. */
+    struct table_version *slices;
+    unsigned slice_bits;
 } table_version;
 
 /* What a version is made of; it references them. */
@@ -32,6 +37,12 @@ typedef struct version_parts {
 } version_parts;
 table_version *table_version_new(const version_parts *p);
 void table_version_unref(table_version *v);
+void table_version_set_files(table_version *v, uint64_t files);
+/* What a read of one partition needs of the version. It has no reference count of its own. */
+static inline table_version *table_version_slice(table_version *v, bytes prefix)
+{
+    return v->slices ? &v->slices[key_head(prefix, 0) >> (64 - v->slice_bits)] : v;
+}
 static inline bool table_version_has_same_files(const table_version *a, const table_version *b)
 {
     return a->n_sstables == b->n_sstables &&

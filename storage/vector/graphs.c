@@ -237,7 +237,7 @@ static void choose_in_table(storage *s, storage_table *t, choice *best)
         uint64_t cost = x->unopened ? 0 : sstable_size(of);
         complete &= x->file != NULL;
         /* The input of a compaction needs a graph only if it is being searched. */
-        if (x->file || x->work || (cost && !g->hurried && file_work_has(s, of)))
+        if (x->file || x->work || (cost && !g->hurried && sstable_is_used(of, USE_REWRITE)))
             continue;
         if (x->retry_at > env_mono_us(s->env))
             best->retry_at = x->retry_at < best->retry_at ? x->retry_at : best->retry_at;

@@ -110,6 +110,8 @@ static int read_sizes(options map, compaction_params *p, err_info *err)
         p->min_sstable_bytes = (uint64_t)least_bytes;
     if (options_get(map, "target_sstable_size"))
         p->sstable_bytes = (uint64_t)target_bytes;
+    p->shards.target_bytes = (uint64_t)target_bytes;
+    p->shards.min_bytes = (uint64_t)(least ? least_bytes : fmin(100 * MIB, target_bytes / 2));
     return 0;
 }
 
@@ -128,8 +130,9 @@ static int read_count(options map, const char *name, bool positive, int64_t *ret
 
 static int read_counts(options map, compaction_params *p, err_info *err)
 {
-    int64_t most = 0, unused;
-    int r = read_count(map, "base_shard_count", true, &unused, err);
+    int64_t most = 0, shards = 4, unused;
+    int r = read_count(map, "base_shard_count", true, &shards, err);
+    p->shards.base_count = (unsigned)shards;
     if (r == 0)
         r = read_count(map, "expired_sstable_check_frequency_seconds", true, &unused, err);
     if (r == 0)
@@ -140,7 +143,7 @@ static int read_counts(options map, compaction_params *p, err_info *err)
 }
 
 /* A fraction or a percentage. */
-static int check_growth(const char *text, err_info *err)
+static int read_growth(const char *text, double *ret, err_info *err)
 {
     char *end;
     double growth = strtod(text, &end);
@@ -149,7 +152,8 @@ static int check_growth(const char *text, err_info *err)
                        "sstable_growth is not a valid number between 0 and 1: For input string: "
                        "\"%s\"",
                        text);
-    return growth >= 0 && growth <= (*end ? 100 : 1)
+    *ret = *end ? growth / 100 : growth;
+    return *ret >= 0 && *ret <= 1
                ? 0
                : err_set(err, ERR_CONFIG, "sstable_growth %s must be between 0 and 1", text);
 }
@@ -158,7 +162,6 @@ static int check_others(options map, err_info *err)
 {
     const char *method = options_get(map, "overlap_inclusion_method");
     const char *unsafe = options_get(map, "unsafe_aggressive_sstable_expiration");
-    const char *growth = options_get(map, "sstable_growth");
     if (method && strcasecmp(method, "none") && strcasecmp(method, "single") &&
         strcasecmp(method, "transitive"))
         return err_set(err, ERR_CONFIG,
@@ -170,7 +173,7 @@ static int check_others(options map, err_info *err)
                        "unsafe_aggressive_sstable_expiration should either be 'true' or 'false', "
                        "not %s",
                        unsafe);
-    return growth ? check_growth(growth, err) : 0;
+    return 0;
 }
 
 int unified_params_read(options map, compaction_params *p, err_info *err)
@@ -180,5 +183,8 @@ int unified_params_read(options map, compaction_params *p, err_info *err)
         r = read_sizes(map, p, err);
     if (r == 0)
         r = read_counts(map, p, err);
-    return r < 0 ? r : check_others(map, err);
+    if (r == 0)
+        r = check_others(map, err);
+    const char *growth = options_get(map, "sstable_growth");
+    return r < 0 ? r : read_growth(growth ? growth : "0.333", &p->shards.growth, err);
 }

@@ -20,6 +20,13 @@ typedef enum compaction_strategy {
 
 enum { LEVELS_MAX = 9 }; /* of leveled compaction, level 0 included */
 
+/* The options of UnifiedCompactionStrategy that decide the number of shards. */
+typedef struct shard_params {
+    unsigned base_count; /* 0: the table has another strategy */
+    uint64_t target_bytes, min_bytes;
+    double growth; /* 0: the count grows with the data; 1: the size does */
+} shard_params;
+
 typedef struct compaction_params {
     compaction_strategy strategy;
     bool enabled;                          /* by itself; a major compaction is always allowed */
@@ -41,6 +48,7 @@ typedef struct compaction_params {
     /* time window */
     int64_t window;         /* in the unit of the table's timestamps, usually microseconds */
     bool unsafe_expiration; /* drop expired files although others overlap */
+    shard_params shards;
 } compaction_params;
 extern const compaction_params compaction_params_default;
 int compaction_params_parse(options map, compaction_params *ret, err_info *err);

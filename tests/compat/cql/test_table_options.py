@@ -87,8 +87,9 @@ def test_unified_shows_only_what_was_given(session):
     statement, = described(session, 't')
     session.execute('DROP TABLE t')
     session.execute(statement)
-    assert warnings(session, f"ALTER TABLE t WITH {unified(base_shard_count='8', sstable_growth='50%')}") == [
-        'base_shard_count has no effect in Ilion, sstable_growth has no effect in Ilion']
+    assert not warnings(session, f"ALTER TABLE t WITH {unified(base_shard_count='8', sstable_growth='50%')}")
+    assert warnings(session, f"ALTER TABLE t WITH {unified(flush_size_override='8MiB')}") == [
+        'flush_size_override has no effect in Ilion']
 
 
 def test_unified_takes_the_description_of_an_earlier_release(session):

@@ -8,6 +8,7 @@
 
 #define CLIENTS_STAY_US (40 * SECOND)
 #define PATIENCE_US (600 * SECOND)
+#define AUTO_REPAIR_US (120 * SECOND)
 #define STOP_US (120 * SECOND)
 
 typedef struct ending {
@@ -96,18 +97,29 @@ static void co_fn inspect_all(world *w, consistency cl, host *via, bool is_repai
             u->feature->inspect(w, u->space, &(inspection){u->space->name, cl, via, is_repaired});
 }
 
+static void co_fn inspect_replicas(world *w)
+{
+    EACH_HOST (w, h)
+        if (h->role == HOST_MEMBER)
+            inspect_all(w, CL_ONE, h, true);
+}
+
+/* Automatic repair alone makes the replicas equal, before any read has repaired them. */
 static void co_fn check_data(ending *e)
 {
     world *w = e->world;
+    if (w->auto_repairs) {
+        expect(e, "stuck", PATIENCE_US, "the data is read after automatic repair");
+        world_sleep(w, AUTO_REPAIR_US);
+        inspect_replicas(w);
+    }
     expect(e, "stuck", PATIENCE_US, "the data is read, and a repair succeeds");
     inspect_all(w, CL_QUORUM, NULL, false);
     EACH_SPACE (w, k)
         space_repair(w, k);
     world_sleep(w, 1);
     inspect_all(w, CL_ALL, NULL, true);
-    EACH_HOST (w, h)
-        if (h->role == HOST_MEMBER)
-            inspect_all(w, CL_ONE, h, true);
+    inspect_replicas(w);
     for (const used_feature *u = w->features; u < w->features + w->n_features; u++) {
         expect(e, "stuck", PATIENCE_US, u->feature->name);
         if (u->feature->finish)

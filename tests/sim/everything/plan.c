@@ -101,6 +101,9 @@ static void draw_config(world *w, random_state *dice, buf *yaml)
     buf_printf(yaml, "auto_cleanup: %s\n", dice_one_in(dice, 6) ? "false" : "true");
     buf_printf(yaml, "dynamic_snitch: %s\n", dice_one_in(dice, 4) ? "false" : "true");
     buf_printf(yaml, "internode_compression: %s\n", dice_one_in(dice, 3) ? "all" : "dc");
+    if (dice_one_in(dice, 2))
+        buf_printf(yaml, "compaction_shard_size: %uB\n", ONE_OF(dice, 512, 2048, 8192));
+    buf_printf(yaml, "max_open_sstables: %u\n", ONE_OF(dice, 4, 2048));
 }
 
 /* On a slow network, most faults meet requests in flight. */

@@ -16,6 +16,10 @@ test('chunk-file', executable('test_chunk_file', 'formats/test_chunk_file.c',
   dependencies: [storage, cmocka]), suite: 'unit')
 test('storage-compaction', executable('test_compaction', 'compaction/test_compaction.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
+test('storage-shards', executable('test_shards', 'compaction/test_shards.c', 'compaction/dense_node.c',
+  dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 300)
+test('storage-changes', executable('test_storage_changes', 'maintenance/test_changes.c', 'compaction/dense_node.c',
+  dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 test('strategy', executable('test_strategy', 'compaction/test_strategy.c', 'compaction/strategy_sim.c',
   dependencies: [storage, cmocka]), suite: 'unit')
 test('storage-archive', executable('test_storage_archive', 'maintenance/test_archive.c', 'small_node.c',

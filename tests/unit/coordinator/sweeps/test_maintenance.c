@@ -104,7 +104,8 @@ static void co_fn automatic_repair(testbed *t)
 {
     data_create(t, 3);
     data_write_without(t->hosts, MISSED_WRITE);
-    sweep_begin(t, &(sweep_targets){{VERB_REPAIR_DIGEST, VERB_REPAIRED}});
+    sweep_begin(t, &(sweep_targets){
+                       {VERB_REPAIR_DIGEST, VERB_REPAIRED, VERB_REPAIR_ROUND, VERB_REPAIR_MARK}});
     data_await_everywhere(t, DATA_QUERY, COMPLETE_ANSWER);
     sweep_end(t);
 }

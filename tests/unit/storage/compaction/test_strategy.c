@@ -532,6 +532,94 @@ static void few_of_a_size_do_not_wait(void **state)
     assert_int_equal(strategy_waiting(&G.p, G.files, G.n), 0);
 }
 
+/* ---- runs, pools and free space ---- */
+
+static void runs_count_as_files(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 6; i++)
+        file(0, 50, i % 2 ? "a" : "n", i % 2 ? "m" : "z")->run = 1 + i / 2;
+    assert_string_equal(next(), "");
+    assert_int_equal(strategy_pending(&G.p, G.files, G.n, G.now_s), 0);
+    strategy_file *whole = file(0, 100, "a", "z");
+    assert_string_equal(next(), "0 1 2 3 4 5 6 > 0");
+    assert_int_equal(strategy_waiting(&G.p, G.files, G.n), 4);
+    whole->pool = 2;
+    assert_string_equal(next(), "");
+    G.p.strategy = STRATEGY_TIME_WINDOW;
+    G.n = 2;
+    file(0, 1, "a", "z")->max_timestamp = G.p.window;
+    assert_string_equal(next(), ""); /* the old window has one run */
+}
+
+/* The number of files that are chosen. */
+static unsigned next_with_space(unsigned node_entries, unsigned free_entries)
+{
+    strategy_table t = {G.files, G.n, G.now_s, G.gc_before_s, INT64_MAX};
+    t.node_bytes = (uint64_t)node_entries * ENTRY_BYTES;
+    t.free_bytes = (uint64_t)free_entries * ENTRY_BYTES;
+    t.shard_bytes = (uint64_t)10 * ENTRY_BYTES;
+    return strategy_next(&G.p, &t, &G.arena, &G.choice) ? G.choice.n : 0;
+}
+
+static void a_full_disk_merges_all(void **state)
+{
+    (void)state;
+    file(0, 470, "a", "m")->run = 1;
+    file(0, 470, "n", "z")->run = 1;
+    strategy_file *newer = file(0, 40, "a", "z");
+    assert_int_equal(next_with_space(1000, 110), 0); /* too little to gain */
+    newer->size = (uint64_t)54 * ENTRY_BYTES;
+    assert_int_equal(next_with_space(1000, 108), 3);
+    assert_int_equal(next_with_space(1000, 200), 0);
+    G.files[0].busy = true;
+    assert_int_equal(next_with_space(1000, 108), 0);
+}
+
+static void a_whole_file_is_divided_while_it_fits(void **state)
+{
+    (void)state;
+    strategy_file *f = file(0, 300, "a", "z");
+    assert_int_equal(next_with_space(300, 700), 0);
+    assert_int_equal(next_with_space(300, 500), 1);
+    assert_int_equal(next_with_space(300, 200), 0);
+    f->run = 1;
+    assert_int_equal(next_with_space(300, 500), 0);
+}
+
+static bool shadows_another(const strategy_file *f)
+{
+    for (const strategy_file *o = G.files; o < G.files + G.n; o++)
+        if (o != f && o->max_local_deletion_s && o->min_timestamp <= f->max_timestamp &&
+            bytes_cmp(f->first, o->last) <= 0 && bytes_cmp(o->first, f->last) <= 0)
+            return true;
+    return false;
+}
+
+static void expired_files_by_comparing_all_pairs(void **state)
+{
+    (void)state;
+    random_state r;
+    random_seed(&r, 1);
+    G.p.min_threshold = G.p.max_threshold = 100;
+    for (unsigned round = 0; round < 2000; round++) {
+        G.n = 0;
+        for (uint64_t i = 1 + random_below(&r, 12); i > 0; i--) {
+            int first = 'a' + (int)random_below(&r, 20);
+            strategy_file *f = file(0, 1, arena_printf(&G.arena, "%c", first),
+                                    arena_printf(&G.arena, "%c", first + (int)random_below(&r, 5)));
+            f->min_timestamp = (int64_t)random_below(&r, 10);
+            f->max_timestamp = f->min_timestamp + (int64_t)random_below(&r, 4);
+            f->max_local_deletion_s = random_below(&r, 2) ? 0 : NO_DELETION_TIME;
+        }
+        const char *wanted = "";
+        for (unsigned i = 0; i < G.n; i++)
+            if (!G.files[i].max_local_deletion_s && !shadows_another(&G.files[i]))
+                wanted = arena_printf(&G.arena, "%s%u ", wanted, i);
+        assert_string_equal(next(), *wanted ? arena_printf(&G.arena, "%s> 0 expired", wanted) : "");
+    }
+}
+
 #define given(test) cmocka_unit_test_setup_teardown(test, begin, done)
 
 int main(void)
@@ -555,6 +643,10 @@ int main(void)
         given(major_takes_all),
         given(pending_is_estimated),
         given(few_of_a_size_do_not_wait),
+        given(runs_count_as_files),
+        given(a_full_disk_merges_all),
+        given(a_whole_file_is_divided_while_it_fits),
+        given(expired_files_by_comparing_all_pairs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,190 @@
+/* Incremental repair of a key range. See repair_round.h.
+ *
+ * Each replica lists its changed partitions with a digest of their new data alone, which reads no
+ * older file. A partition that all of them list alike is equal. Any other is compared in full, and
+ * only that comparison decides what is written. */
+#include <stdlib.h>
+
+#include "coordinator/cluster/versions.h"
+#include "coordinator/repair/repair_round.h"
+#include "coordinator/replicas/gather.h"
+#include "runtime/rare_path.h"
+#include "storage/maintenance/changes.h"
+
+enum {
+    PAGE_PARTITIONS = 4096,
+    LIST_TIMEOUT_US = 600000000, /* a replica that dies is detected sooner */
+    /* Comparing one partition costs about as much as so many bytes of a range, or this time. */
+    PARTITION_COST_BYTES = 16 << 10,
+    PARTITION_COST_US = 100,
+    FEW_PARTITIONS = 16,
+};
+
+/* One page of all replicas. */
+typedef struct change_step {
+    repair_context *x;
+    request *rq;
+    change_query query;      /* its `to` moves down to where the shortest page ends */
+    changed_partition *seen; /* by any replica */
+    uint32_t n_seen;
+} change_step;
+
+/* ---- listing ---- */
+
+static void add_page(change_step *s, const change_page *page)
+{
+    arena *a = s->rq->arena;
+    for (uint32_t i = 0; i < page->n; i++) {
+        s->seen = arena_grow(a, s->seen, s->n_seen, sizeof *s->seen);
+        s->seen[s->n_seen++] =
+            (changed_partition){arena_copy(a, page->p[i].prefix), page->p[i].digest};
+    }
+    if (page->next.p && (!s->query.to.p || bytes_cmp(page->next, s->query.to) < 0))
+        s->query.to = arena_copy(a, page->next);
+}
+
+static int add_reply(change_step *s, const change_query *asked, const gather_reply *reply)
+{
+    change_page page;
+    if (reply->state != REPLY_ANSWERED)
+        return repair_replica_error(s->x, reply->endpoint,
+                                    reply->state == REPLY_FAILED ? reply->code : ERR_TIMEOUT,
+                                    s->rq->err);
+    int r = change_page_decode(reply->body, asked, s->rq->arena, &page, s->rq->err);
+    if (r == 0)
+        add_page(s, &page);
+    return r;
+}
+
+static int co_fn list_others(change_step *s)
+{
+    const repair_part *p = s->x->part;
+    const change_query asked = s->query;
+    buf body = {0};
+    change_query_encode(&asked, &body);
+    gather *g = gather_new(s->x->c, s->rq, p->ring, env_mono_us(s->x->env) + LIST_TIMEOUT_US);
+    bytes question = gather_keep(g, &body);
+    for (unsigned i = 0; i < p->n_others; i++)
+        gather_ask(g, p->others[i], VERB_REPAIR_CHANGES, question);
+    gather_wait_all(g);
+    int r = 0;
+    for (unsigned i = 0; i < g->n && r == 0; i++)
+        r = add_reply(s, &asked, g->replies[i]);
+    gather_leave(g);
+    return r;
+}
+
+static int co_fn list_all(change_step *s)
+{
+    change_page own;
+    int64_t began_us = env_mono_us(s->x->env);
+    int r = storage_list_changes(s->x->c->storage, s->rq, &s->query, &own);
+    if (r < 0)
+        return r;
+    repair_pause(s->x->part, s->x->env, env_mono_us(s->x->env) - began_us);
+    s->x->sums->entries += own.n;
+    add_page(s, &own);
+    return list_others(s);
+}
+
+/* ---- comparing ---- */
+
+static int by_prefix(const void *a, const void *b)
+{
+    return bytes_cmp(((const changed_partition *)a)->prefix,
+                     ((const changed_partition *)b)->prefix);
+}
+
+/* Leaves one entry of each partition that the replicas have not all listed alike. */
+static void keep_differing(change_step *s)
+{
+    uint32_t kept = 0;
+    if (s->n_seen)
+        qsort(s->seen, s->n_seen, sizeof *s->seen, by_prefix);
+    for (uint32_t i = 0; i < s->n_seen;) {
+        const changed_partition first = s->seen[i];
+        unsigned alike = 0;
+        for (; i < s->n_seen && bytes_eq(s->seen[i].prefix, first.prefix); i++)
+            alike += s->seen[i].digest == first.digest;
+        if (alike <= s->x->part->n_others &&
+            (!s->query.to.p || bytes_cmp(first.prefix, s->query.to) < 0))
+            s->seen[kept++] = first;
+    }
+    s->n_seen = kept;
+}
+
+static int co_fn compare_keys(const change_step *s, bytes from, bytes to)
+{
+    repair_part part = *s->x->part;
+    part.from = from;
+    part.to = to;
+    return repair_compare(s->x->c, &part, s->x->sums, s->rq->err);
+}
+
+/* Each is too brief for the pause that a comparison makes by itself. */
+static int co_fn compare_partitions(const change_step *s)
+{
+    int r = 0;
+    for (uint32_t i = 0; i < s->n_seen && r == 0; i++) {
+        bytes prefix = s->seen[i].prefix;
+        r = compare_keys(s, prefix, arena_join(s->rq->arena, prefix, BYTES_LIT("\xff")));
+        repair_pause(s->x->part, s->x->env, PARTITION_COST_US);
+    }
+    return r;
+}
+
+static int co_fn run_step(change_step *s)
+{
+    const change_query *q = &s->query;
+    int r = repair_check_stopped(s->x, s->rq->err);
+    if (r < 0 || (r = list_all(s)) < 0)
+        return r;
+    keep_differing(s);
+    if (s->n_seen <= FEW_PARTITIONS ||
+        s->n_seen <
+            storage_range_bytes(s->x->c->storage, &q->table, q->from, q->to) / PARTITION_COST_BYTES)
+        return compare_partitions(s);
+    REACHED("an incremental repair compares a whole range");
+    return compare_keys(s, q->from, q->to);
+}
+
+int co_fn repair_changes(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err)
+{
+    repair_context x = {.c = c, .env = c->home, .part = p, .sums = sums};
+    uint32_t limit = SURPRISE("a repair lists few changes at a time") ? 2 : PAGE_PARTITIONS;
+    arena a;
+    buf at = {0};
+    int r = 0;
+    REACHED("a repair is incremental");
+    buf_bytes(&at, p->from);
+    arena_init(&a, 64 << 10);
+    for (bool more = true; r == 0 && more; arena_reset(&a)) {
+        change_step s = {&x, REQUEST(x.env, &a, err)};
+        s.query = (change_query){p->table->id, p->since, at.n ? buf_view(&at) : BYTES_EMPTY, p->to,
+                                 limit};
+        r = run_step(&s);
+        more = s.query.to.p != p->to.p;
+        at.n = 0;
+        buf_bytes(&at, s.query.to);
+    }
+    arena_done(&a);
+    buf_done(&at);
+    return r;
+}
+
+/* ---- the replica's side ---- */
+
+int co_fn repair_handle_changes(void *arg, request *rq, const message *q, buf *reply)
+{
+    coordinator *c = arg;
+    change_query query;
+    change_page page;
+    int r = change_query_decode(q->body, &query, rq->err);
+    if (r == 0 && !schema_table_by_id(current_schema(c, rq->env), &query.table))
+        r = err_set(rq->err, ERR_NOT_FOUND, "this node does not know the table");
+    if (r == 0)
+        r = storage_list_changes(c->storage, rq, &query, &page);
+    if (r == 0)
+        change_page_encode(&page, reply);
+    return r;
+}

@@ -1,0 +1,35 @@
+/* changes.h: which data of a table arrived when, for incremental repair.
+ *
+ * Repair numbers its rounds. The manifest gives each new SSTable the table's current round,
+ * whatever brought the file and whatever timestamps it has, and a compaction's outputs get the
+ * latest round of its inputs. So a file with a round below r has only data from before round r
+ * began here.
+ *
+ * The epoch is a random number that changes whenever the table may have lost rows: when files are
+ * removed by anything but a compaction, and with a manifest that has no epoch. What a repair has
+ * established holds only within one epoch.
+ *
+ * Thread:  worker 0, but storage_list_changes on any worker.
+ * Errors:  ERR_CORRUPT, ERR_IO, ERR_NO_SPACE.
+ * Suspend: functions marked co_fn.
+ */
+#pragma once
+#include "model/read/changes.h"
+#include "runtime/request.h"
+#include "storage/core/options.h"
+
+/* Flushes the table and begins the round, unless it or a later one has begun. Rounds are times in
+ * milliseconds. *ret_epoch is not 0. */
+int co_fn storage_begin_round(storage *s, const uuid *table, uint64_t round, uint64_t *ret_epoch,
+                              err_info *err);
+/* Makes the table's present rows survive a power failure. is_logged: they are in the commit log. */
+int co_fn storage_sync_table(storage *s, const uuid *table, bool is_logged, err_info *err);
+/* All ranges of the table were repaired since this time; compaction may mix the earlier rounds. */
+void storage_set_compared(storage *s, const uuid *table, uint64_t at_ms);
+
+/* Whether listing the changes since this round would read most of a large table. */
+bool storage_has_mostly_changed(storage *s, const uuid *table, uint64_t round);
+/* The page is in the request's arena. */
+int co_fn storage_list_changes(storage *s, request *rq, const change_query *q, change_page *ret);
+/* The size of a range (to is null: the ring's end) in the table's SSTables, about. */
+uint64_t co_fn storage_range_bytes(storage *s, const uuid *table, bytes from, bytes to);
