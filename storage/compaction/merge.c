@@ -9,6 +9,7 @@
 enum {
     PART_OF_DATA = 50,      /* one part should have at most 2 % of the node's data, */
     ALL_PARTS_OF_DATA = 20, /* and all parts that run together 5 % */
+    MANY_PARTS = 256, /* each part makes a new version of the table, which lists all its files */
 };
 
 typedef struct merge {
@@ -191,6 +192,7 @@ static void choose_limits(merge *m, uint64_t bytes)
         .partitioner = s->o.partitioner,
         .equal = parts_find_equal_bounds(&m->plan, s->o.partitioner, m->rule.count, &m->arena),
         .small_bytes = m->rule.max_bytes,
+        .tiny_bytes = bytes / MANY_PARTS,
         .large_bytes = MAX(MIN(MAX(data / PART_OF_DATA, 2 * shard), room), shard),
         .room_bytes = room};
     m->budget_bytes = MAX(data / ALL_PARTS_OF_DATA, m->limits.large_bytes);

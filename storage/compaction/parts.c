@@ -54,7 +54,7 @@ static part_list find_in_key_order(sstable_list *files, const part_limits *limit
         merge_part part = take_connected(files->p + i, files->n - i, limits->partitioner);
         partition_span span = partitions_of_all(limits->partitioner, part.files, part.n);
         bool continues = shards_locate(&limits->equal, span.first) == last_shard;
-        join_or_add(&l, part, continues ? limits->small_bytes : 0, a);
+        join_or_add(&l, part, MAX(continues ? limits->small_bytes : 0, limits->tiny_bytes), a);
         last_shard = shards_locate(&limits->equal, span.last);
         i += part.n;
     }

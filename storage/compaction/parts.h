@@ -24,6 +24,7 @@ typedef struct part_limits {
     partitioner partitioner;
     shard_bounds equal;   /* of the equal shards of the rule */
     uint64_t small_bytes; /* within one of these, neighboring parts are joined up to this size */
+    uint64_t tiny_bytes;  /* and up to this size in any case */
     uint64_t large_bytes; /* a part with more should be divided, */
     uint64_t room_bytes;  /* and with more than this it must be */
 } part_limits;
