@@ -144,9 +144,41 @@ static void rest_unless_large(const storage *s, sstable *x)
         log_info(s->env->log, "Opened %s (%llu MiB)", sstable_path(x), mib);
 }
 
+/* The files of one table while they are opened. */
+typedef struct opening {
+    storage *storage;
+    const manifest_table *table;
+    sstable **files;   /* as in the manifest; NULL: it has failed */
+    err_info **errors; /* of those */
+} opening;
+
+static void co_fn open_one(void *arg, unsigned i)
+{
+    opening *x = arg;
+    manifest_file f = x->table->files.p[i];
+    err_info why = {0};
+    if (open_sstable(x->storage, x->table, f, &x->files[i], &why) < 0) {
+        x->errors[i] = memcpy(xmalloc(sizeof why), &why, sizeof why);
+        return;
+    }
+    rest_unless_large(x->storage, x->files[i]);
+    sstable_set_level(x->files[i], f.level);
+    sstable_set_origin(x->files[i], (sstable_origin){f.run, f.round});
+}
+
+/* Many files wait for the disk together. The offline tools have no coroutines. */
+static void open_each(opening *x, unsigned n)
+{
+    enum { AT_ONCE = 16 };
+    if (n > AT_ONCE && env_here())
+        env_each(env_here(), n, AT_ONCE, open_one, x);
+    else
+        for (unsigned i = 0; i < n; i++)
+            open_one(x, i);
+}
+
 int open_sstables(storage *s, const manifest_table *mt, err_info *err)
 {
-    err_info why = {0};
     storage_table *t = table_get(s, &mt->id);
     t->round = mt->round;
     if (mt->dropped)
@@ -155,25 +187,23 @@ int open_sstables(storage *s, const manifest_table *mt, err_info *err)
         return 0;
     if (mt->directory && (mt->files.n || publish_directory_is_safe(mt->directory)))
         table_set_directory(t, xstrdup(mt->directory), true);
-    vec(sstable *) open = {0};
+    unsigned n = (unsigned)mt->files.n, opened = 0;
+    opening x = {s, mt, xzalloc((n + 1) * sizeof *x.files), xzalloc((n + 1) * sizeof *x.errors)};
     int r = 0;
-    for (size_t i = 0; i < mt->files.n && r == 0; i++) {
-        sstable *x;
-        manifest_file f = mt->files.p[i];
-        if (open_sstable(s, mt, f, &x, &why) == 0) {
-            rest_unless_large(s, x);
-            sstable_set_level(x, f.level);
-            sstable_set_origin(x, (sstable_origin){f.run, f.round});
-            vec_push(&open, x);
-        } else {
-            r = unopened_add(s, t, f, &why, err);
-        }
+    open_each(&x, n);
+    for (unsigned i = 0; i < n; i++) {
+        if (x.files[i])
+            x.files[opened++] = x.files[i];
+        else if (r == 0)
+            r = unopened_add(s, t, mt->files.p[i], x.errors[i], err);
+        free(x.errors[i]);
     }
     if (r == 0)
-        table_set_version(t, &(version_parts){t->version->memtables, open.p, 1, (unsigned)open.n});
-    for (size_t i = 0; i < open.n; i++)
-        sstable_unref(open.p[i]);
-    vec_done(&open);
+        table_set_version(t, &(version_parts){t->version->memtables, x.files, 1, opened});
+    for (unsigned i = 0; i < opened; i++)
+        sstable_unref(x.files[i]);
+    free(x.files);
+    free(x.errors);
     return r;
 }
 

@@ -32,6 +32,14 @@ typedef struct merge {
 
 /* ---- references ---- */
 
+sstable_list merge_list_files(const storage_table *t)
+{
+    sstable_list l = {0};
+    for (unsigned i = 0; i < t->version->n_sstables; i++)
+        vec_push(&l, sstable_ref(t->version->sstables[i]));
+    return l;
+}
+
 typedef struct release_job {
     sstable *const *files;
     size_t n;

@@ -1,5 +1,5 @@
 /* inspect.c: SSTables of a table looked into: checked, searched, sampled. See maintenance.h. */
-#include "storage/compaction/file_work.h"
+#include "storage/compaction/merge.h"
 #include "storage/core/failure.h"
 #include "storage/files/publish.h"
 #include "storage/files/unopened.h"
@@ -96,18 +96,22 @@ int storage_verify_with(storage *s, request *rq, const uuid *table, const verify
     if (!t)
         return 0;
     ret->files = ret->n_faults = unopened_retry(s, t, rq->arena, &ret->faults);
-    table_version *v = table_files_ref(t);
+    sstable_list files = merge_list_files(t);
     int r = 0;
-    for (unsigned i = 0; i < v->n_sstables && r != ERR_CANCELLED; i++) {
+    size_t i = 0;
+    for (; i < files.n && r != ERR_CANCELLED; i++) {
         err_info why = {0};
-        r = check_file(s, t, v->sstables[i], o, &why);
+        r = check_file(s, t, files.p[i], o, &why);
+        merge_release(s, &files.p[i], 1);
         ret->files++;
         if (r == ERR_CANCELLED)
             *rq->err = why;
         else if (r < 0)
             add_fault(rq->arena, ret, why.text);
     }
-    table_version_release(s, v);
+    if (i < files.n)
+        merge_release(s, files.p + i, files.n - i);
+    vec_done(&files);
     return r == ERR_CANCELLED ? r : 0;
 }
 

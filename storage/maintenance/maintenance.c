@@ -27,16 +27,6 @@ void storage_release_purges(storage *s, const uuid *table)
 
 /* ---- file by file ---- */
 
-/* The table's files with a reference to each. Unlike a version, the list lets a file be removed as
- * soon as it is rewritten. */
-static sstable_list list_files(const storage_table *t)
-{
-    sstable_list l = {0};
-    for (unsigned i = 0; i < t->version->n_sstables; i++)
-        vec_push(&l, sstable_ref(t->version->sstables[i]));
-    return l;
-}
-
 typedef bool file_filter(const storage_table *t, const compaction_plan *p, const sstable *x);
 
 typedef struct rewrite_choice {
@@ -56,7 +46,7 @@ static int rewrite_each(storage *s, storage_table *t, const compaction_plan *lik
                         rewrite_choice choice, err_info *err)
 {
     compactor_hold(s, t);
-    sstable_list files = list_files(t);
+    sstable_list files = merge_list_files(t);
     int r = 0;
     for (size_t i = 0; i < files.n; i++) {
         compaction_plan p = *like;
@@ -148,16 +138,14 @@ int storage_drop_outside(storage *s, const uuid *table, const key_range *keep, u
 /* A reference to the oldest file after this generation; NULL if there is none. */
 static sstable *next_file(storage_table *t, uint64_t generation)
 {
-    table_version *v = table_files_ref(t);
+    const table_version *v = t->version;
     sstable *next = NULL;
     for (unsigned i = 0; i < v->n_sstables; i++) {
         uint64_t own = sstable_generation(v->sstables[i]);
         if (own > generation && (!next || own < sstable_generation(next)))
             next = v->sstables[i];
     }
-    next = next ? sstable_ref(next) : NULL;
-    table_version_unref(v);
-    return next;
+    return next ? sstable_ref(next) : NULL;
 }
 
 static int co_fn clean_file(storage *s, storage_table *t, const cleanup_cursor *c, sstable *x,
@@ -302,7 +290,7 @@ int storage_collect_garbage(storage *s, const uuid *table, bool cells, err_info 
     if (!t)
         return 0;
     compactor_hold(s, t);
-    sstable_list files = list_files(t);
+    sstable_list files = merge_list_files(t);
     for (size_t i = 0; i < files.n; i++) {
         if (r == 0 && !t->dropped && !sstable_is_suspect(files.p[i]))
             r = collect_from(s, t, files.p[i], cells, err);
@@ -419,7 +407,7 @@ int storage_scrub(storage *s, const uuid *table, bool strict, storage_scrubbed *
         return 0;
     compactor_hold(s, t);
     r = scrub_unopened(s, t, strict, ret, &why);
-    sstable_list files = list_files(t);
+    sstable_list files = merge_list_files(t);
     for (size_t i = 0; i < files.n; i++) {
         scrub x;
         if (r == 0 && !t->dropped) {

@@ -154,6 +154,8 @@ int sstable_range_bytes(sstable *t, bytes from, bytes to, uint64_t *ret, err_inf
 
 int sstable_failure(sstable *t, uint64_t offset, const err_info *why, err_info *err)
 {
+    if (why->code == ERR_NO_SPACE) /* no descriptor is left; the disk is sound */
+        return err_set(err, why->code, "%s: %s", t->path, why->text);
     if (why->code != ERR_CORRUPT) {
         if (!atomic_exchange(&t->unreadable, true))
             log_error(t->env->log, "%s cannot be read: %s", t->path, why->text);

@@ -1,6 +1,6 @@
 /* commands_auto_repair.c: autorepairstatus, getautorepairconfig and setautorepairconfig.
  *
- * Cassandra has a schedule for each type of repair. Ilion has one, of full repairs.
+ * Cassandra has a schedule for each type of repair. Ilion has one for both.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -89,7 +89,7 @@
       "json or yaml")                                                                              \
     X(human, "H", "human-readable", false, "tablestats netstats compactionstats",                  \
       "sizes in KiB, MiB, GiB, TiB")                                                               \
-    X(full, "full", "full", false, "repair", "full repair; the only kind")                         \
+    X(full, "full", "full", false, "repair", "full repair, as without it")                         \
     X(sequential, "seq", "sequential", false, "repair", "repair one replica at a time")            \
     X(dc_parallel, "dcpar", "dc-parallel", false, "repair",                                        \
       "repair one replica of each data center at a time")                                          \
