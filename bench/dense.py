@@ -26,7 +26,7 @@ from servers import Ilion, Process, cpu_s, free_port
 VALUE_BYTES, ROW_BYTES = 1000, 1030  # the second one on disk
 FULL, CHANGED, FILES = 0.85, 0.3, 10_000
 PARTS = "space", "repair", "files"
-NO_SHARDS = {"compaction_shard_size": "1024GiB"}
+SETTINGS: dict[str, dict[str, object]] = {"Ilion": {}, "Ilion without shards": {"compaction_shard_size": "1024GiB"}}
 
 
 class Node(NamedTuple):
@@ -150,6 +150,7 @@ def measure_space(node: Node, rows: int, options: str = "") -> list[str]:
     read_us = (cpu_s(node.process) - used_s) / reads * 1e6
     major = peak_during(node, lambda: node.nodetool("compact", "dense"))
     live = rows * ROW_BYTES
+    tell(f"{rows:,} rows took at most {peak:,} bytes, and {written:,} were written")
     return [f"{peak / live:.2f}", f"{written / ((rows + changed) * ROW_BYTES):.2f}", f"{100 * (major - before) / live:.1f} %",
             f"{read_us:.1f} µs"]
 
@@ -160,9 +161,8 @@ def space(size: int, beside: bool) -> list[list[str]]:
         disk = os.statvfs(root)
         rows = int(disk.f_blocks * disk.f_frsize * FULL / ROW_BYTES)
         found[f"Ilion, {100 * FULL:.0f} % full"] = measure_space(node._replace(data=pathlib.Path(root, "data")), rows)
-    for name, settings in ("Ilion", {}), ("Ilion without shards", NO_SHARDS):
-        tell(str(found))
-        with ilion(1, dict(settings)) as (node,):
+    for name, settings in SETTINGS.items():
+        with ilion(1, settings) as (node,):
             found[name] = measure_space(node, rows)
     if beside:
         with cassandra(1) as (node,):
@@ -211,7 +211,8 @@ def repair(size: int, beside: bool) -> list[list[str]]:
         found = [["Ilion", *measure_repair(nodes, rows, ["--full"], lambda: repair_automatically(nodes), "")]]
     if beside:
         with cassandra(3) as nodes:
-            found.append(["Cassandra", *measure_repair(nodes, rows, [], lambda: nodes[0].nodetool("repair", "dense"), unified(rows))])
+            figures = measure_repair(nodes, rows, [], lambda: nodes[0].nodetool("repair", "dense"), unified(rows))
+            found.append(["Cassandra", *figures])
     return found
 
 
@@ -261,9 +262,8 @@ def main() -> int:
         "files": lambda: ("One table with shards of 16 KiB, restarted with its files in the page cache.\n\n"
                           + table(("SSTables", "start", "memory for each", "descriptors"), files()))}
     text = "\n\n".join(texts[part]() for part in ([args.only] if args.only else PARTS))
-    report.publish("Full disks, repair and many SSTables",
-                   f"Measured by `bench/run dense --gigabytes {args.gigabytes:g}`, beside Apache Cassandra {cassandra5.VERSION}.\n\n{text}",
-                   args.write)
+    method = f"Measured by `bench/run dense --gigabytes {args.gigabytes:g}`, beside Apache Cassandra {cassandra5.VERSION}."
+    report.publish("Full disks, repair and many SSTables", f"{method}\n\n{text}", args.write)
     return 0
 
 

@@ -73,7 +73,7 @@ groups:
           summary: '{{ $labels.instance }} has corrupt or unreadable SSTables.'
           description: The log names the files. Run nodetool scrub, then nodetool repair.
       - alert: IlionCompactionBacklog
-        expr: ilion_compactions_pending > 100 unless delta(ilion_compactions_pending[1h]) < 0
+        expr: (ilion_compactions_pending unless delta(ilion_compactions_pending[1h]) < 0) > 100
         for: 30m
         labels: {severity: warning}
         annotations:

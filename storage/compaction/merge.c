@@ -171,8 +171,7 @@ static void co_fn adopt_lone_shards(merge *m)
             m->parts.p[kept++] = *part;
     m->parts.n = kept;
     if (m->outputs.n && !has_ended(m))
-        publish_origin(m->storage, m->work.table, m->outputs.p, m->outputs.n, m->plan.origin,
-                       &m->why);
+        publish_origin(m->storage, m->work.table, &m->outputs, m->plan.origin, &m->why);
 }
 
 static void co_fn run_phases(merge *m)

@@ -19,10 +19,9 @@
 #include "storage/compaction/overlap.h"
 #include "storage/compaction/shadow.h"
 #include "storage/files/new_file.h"
+#include "storage/files/publish.h"
 #include "storage/files/shards.h"
 #include "storage/read/scan.h"
-
-typedef vec(sstable *) sstable_list;
 
 /* What a compaction does. It borrows all that it points to. */
 typedef struct compaction_plan {

@@ -200,18 +200,19 @@ static void adopt_origins(const storage *s, const storage_table *t, sstable *con
     }
 }
 
-int publish_origin(storage *s, storage_table *t, sstable *const *files, size_t n, sstable_origin o,
+int publish_origin(storage *s, storage_table *t, const sstable_list *files, sstable_origin o,
                    err_info *err)
 {
     buf edits = {0};
-    for (size_t i = 0; i < n; i++) {
-        manifest_edit_note(&edits, NOTE_RUN, &t->id, sstable_generation(files[i]), o.run);
-        manifest_edit_note(&edits, NOTE_ARRIVAL, &t->id, sstable_generation(files[i]), o.round);
+    for (size_t i = 0; i < files->n; i++) {
+        uint64_t generation = sstable_generation(files->p[i]);
+        manifest_edit_note(&edits, NOTE_RUN, &t->id, generation, o.run);
+        manifest_edit_note(&edits, NOTE_ARRIVAL, &t->id, generation, o.round);
     }
     int r = publish_edits(s, &edits, err);
     buf_done(&edits);
     if (r == 0)
-        adopt_origins(s, t, files, n);
+        adopt_origins(s, t, files->p, files->n);
     return r;
 }
 

@@ -14,6 +14,8 @@
 
 int co_fn publish_edits(storage *s, const buf *edits, err_info *err);
 
+typedef vec(sstable *) sstable_list;
+
 typedef struct file_change {
     memtable *flushed;                   /* leaves the version; or NULL */
     sstable *const *gone, *const *fresh; /* gone: removed from the disk with their last reader */
@@ -24,8 +26,8 @@ typedef struct file_change {
 } file_change;
 int co_fn publish_files(storage *s, storage_table *t, const file_change *c, err_info *err);
 /* Gives files of the table another origin. */
-int co_fn publish_origin(storage *s, storage_table *t, sstable *const *files, size_t n,
-                         sstable_origin o, err_info *err);
+int co_fn publish_origin(storage *s, storage_table *t, const sstable_list *files, sstable_origin o,
+                         err_info *err);
 /* The version alone: the manifest says so already. */
 void publish_version(storage_table *t, const file_change *c);
 

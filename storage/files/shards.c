@@ -10,6 +10,7 @@ enum {
     COUNT_MAX = 1 << 16,
     TIGHT_MIN_BYTES = 256 << 10,
     ROOMY_MIN_BYTES = 8 << 20,
+    WHOLE_MAX_BYTES = 64 << 20,
 };
 #define MAX_BYTES (UINT64_C(8) << 30)
 
@@ -45,9 +46,9 @@ unsigned shards_count_unified(const shard_params *p, uint64_t run_bytes)
     return (unsigned)fmin(base * exp2(doublings), COUNT_MAX);
 }
 
-/* Only the merges of the default strategy are divided ahead of need. Flushes and time windows stay
- * whole while there is space, and so do tables with vector graphs, whose searches visit each file.
- * Leveled compaction bounds its files by itself. */
+/* Only the large merges of the default strategy are divided ahead of need. Flushes and time windows
+ * stay whole while there is space, and so do tables with vector graphs, whose searches visit each
+ * file. Leveled compaction bounds its files by itself. */
 shard_rule shards_choose_rule(const storage *s, const storage_table *t, run_estimate run)
 {
     const compaction_params *p = &t->options.compaction;
@@ -62,7 +63,8 @@ shard_rule shards_choose_rule(const storage *s, const storage_table *t, run_esti
     if (p->shards.base_count) /* a node's ranges may lie in few of the equal shards */
         rule.max_bytes =
             MIN(rule.max_bytes, MAX(2 * run.bytes / rule.count, p->shards.target_bytes));
-    else if (p->strategy == STRATEGY_SIZE_TIERED && !run.is_flush && !t->graphs)
+    else if (p->strategy == STRATEGY_SIZE_TIERED && !run.is_flush && !t->graphs &&
+             run.bytes > WHOLE_MAX_BYTES)
         rule.max_bytes = MIN(rule.max_bytes, MAX(least, ROOMY_MIN_BYTES));
     return rule;
 }

@@ -42,9 +42,9 @@ def test_the_default_strategy_divides_large_merges(make_node):
         session = cluster.connect()
         keyspace_of(session, 'ks')
         session.execute('CREATE TABLE ks.t (k int PRIMARY KEY, v blob)')
-        write(session, 'ks.t', 2400, 10_000)
+        write(session, 'ks.t', 800, 100_000)
         ok(node, 'compact', 'ks', 't')
-        assert files(node, 'ks.t') >= 4 and keys(session, 'ks.t') == list(range(2400))
+        assert files(node, 'ks.t') >= 8 and keys(session, 'ks.t') == list(range(800))
 
 
 def test_many_sstables_keep_few_descriptors(make_node):

@@ -32,7 +32,7 @@ static void change_some(dense_node *n, unsigned keys, unsigned count)
 
 static void churn_on_a_full_disk(dense_node *n)
 {
-    sim_disk_space(n->sim, (uint64_t)(LARGE_KEYS * 7 / 8 * (ROW_BYTES + 40) / 0.85));
+    sim_disk_space(n->sim, (uint64_t)LARGE_KEYS * 7 / 8 * (ROW_BYTES + 40) * 100 / 85);
     for (unsigned key = 0; key < LARGE_KEYS; key++) {
         if (key % 8)
             dense_put(n, key);
