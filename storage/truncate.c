@@ -18,6 +18,8 @@ static void truncate_put_edits(storage *s, const storage_table *t, const table_v
 {
     if (v->n_memtables > 1)
         publish_edit_flushed(s, t, v->memtables[1], edits); /* the newest switched: furthest */
+    if (t->round) /* rows in memtables are lost without the removal of a file */
+        manifest_edit_note(edits, NOTE_EPOCH, &t->id, 0, 0);
     for (unsigned i = 0; i < v->n_sstables; i++)
         manifest_edit_remove(edits, &t->id, sstable_generation(v->sstables[i]));
     unopened_edit_removed(t, edits);

@@ -21,8 +21,7 @@ typedef struct merge {
     shard_rule rule;
     part_limits limits;
     uint64_t budget_bytes; /* of the parts of all merges */
-    /* These files are referenced and marked USE_MERGE, as are those of parts that have not ended.
-     */
+    /* Referenced and marked USE_MERGE, as are the files of parts that have not ended. */
     sstable_list inputs, outputs;
     arena arena;
     part_list parts; /* of the current phase */

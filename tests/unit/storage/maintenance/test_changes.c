@@ -76,6 +76,9 @@ static void lose_rows(dense_node *n)
     ok(storage_scrub(n->s, &TABLE, false, &scrubbed, &e));
     expect_loss(n);
     ok(storage_truncate(n->s, &TABLE, &e));
+    expect_loss(n);
+    dense_put(n, 0); /* the table has no file */
+    ok(storage_truncate(n->s, &TABLE, &e));
 }
 
 static void changes_follow_the_files(void **state)
