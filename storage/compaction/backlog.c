@@ -14,7 +14,7 @@ enum {
     DOUBLES_EVERY = 2,
     LEAST_PAUSE_US = 100,
     MOST_PAUSE_US = 100000,
-    SPACE_DOUBLINGS_MAX = 12,
+    SPACE_DOUBLINGS_MAX = 14,
 };
 
 /* As many as it would be with the usual min_threshold: who sets a larger one wants more. */
@@ -53,7 +53,7 @@ unsigned storage_compaction_backlog(storage *s, const uuid *table)
 
 bool backlog_is_long(const storage_table *t)
 {
-    return atomic_load_explicit(&t->compaction->waiting_files, memory_order_relaxed) >= HURRY_FROM;
+    return atomic_load_explicit(&t->compaction->hurried, memory_order_relaxed);
 }
 
 static int pause_for(unsigned files)
@@ -71,7 +71,8 @@ static int pause_for_space(storage *s)
     const disk_use *use = &s->compactor->disk;
     if (!s->compactor->merges_in_parts)
         return 0;
-    double lacking = 0.1 - ((double)use->free - (double)use->unflushed) / ((double)use->data + 1);
+    double lacking =
+        0.1 - ((double)file_work_room(s) - (double)use->unflushed) / ((double)use->data + 1);
     return lacking < 0 ? 0 : LEAST_PAUSE_US << (int)fmin(lacking / 0.005, SPACE_DOUBLINGS_MAX);
 }
 
@@ -80,16 +81,17 @@ void backlog_weigh(storage *s)
     must_be_home(s);
     const storage_table *worst = NULL;
     unsigned most = 0;
+    int space_pause = pause_for_space(s);
     for (storage_table *t = NULL; (t = table_next(s, t));) {
         unsigned n = waiting_files(s, t);
-        atomic_store_explicit(&t->compaction->waiting_files, n, memory_order_relaxed);
+        atomic_store_explicit(&t->compaction->hurried, space_pause || n >= HURRY_FROM,
+                              memory_order_relaxed);
         if (n < SLOW_FROM || t->compaction->paused || !storage_compaction_enabled(s, &t->id))
             continue;
         worst = n > most ? t : worst;
         most = n > most ? n : most;
     }
     int pause = s->compactor->off ? 0 : pause_for(most);
-    int space_pause = pause_for_space(s);
     if (gate_slow_down(s, pause > space_pause ? pause : space_pause) != 0)
         return;
     if (space_pause > pause)

@@ -34,7 +34,7 @@ struct table_compaction {
     bool wanted;       /* something has changed */
     int by_hand;       /* 1: on, -1: off, 0: as the options say */
     unsigned min_threshold, max_threshold; /* set by hand; 0: as the options say */
-    atomic_uint waiting_files;             /* any thread; backlog.c */
+    atomic_bool hurried;                   /* any thread; backlog.c */
 };
 
 /* Soon: begins what may begin. */

@@ -52,6 +52,41 @@ static void churn_on_a_full_disk(dense_node *n)
     dense_check(n, LARGE_KEYS);
 }
 
+static unsigned next_write;
+
+/* Fills the disk to 85 %, and then overwrites. */
+static void write_without_rest(void *arg, unsigned writer)
+{
+    dense_node *n = arg;
+    (void)writer;
+    for (unsigned i; (i = next_write++) < LARGE_KEYS * 3 / 2;) {
+        dense_put(n, i < LARGE_KEYS ? i : (unsigned)(env_random(n->e) % LARGE_KEYS));
+        env_sleep_us(n->e, 100);
+    }
+}
+
+static void outrun_compaction(dense_node *n)
+{
+    enum { WRITERS = 200 };
+    sim_disk_space(n->sim, (uint64_t)LARGE_KEYS * (ROW_BYTES + 60) * 100 / 85);
+    storage_limit_compactions(n->s, 2, (uint64_t)6 * MIB);
+    next_write = 0;
+    env_each(n->e, WRITERS, WRITERS, write_without_rest, n);
+    dense_flush(n);
+    dense_settle(n);
+    dense_check(n, LARGE_KEYS);
+}
+
+static void writes_wait_for_space_and_are_not_refused(void **state)
+{
+    (void)state;
+    dense_node *n = dense_new(1);
+    n->o.memtable_bytes = (uint64_t)6 * MIB;
+    n->t.compaction.min_sstable_bytes = MIB;
+    check(dense_run(n, outrun_compaction));
+    dense_free(n);
+}
+
 static void runs_on_a_disk_that_is_85_percent_full(void **state)
 {
     (void)state;
@@ -256,6 +291,7 @@ int main(void)
         cmocka_unit_test(parts_run_together_and_outlive_a_stop),
         cmocka_unit_test(no_deleted_row_returns_after_a_power_failure),
         cmocka_unit_test(writes_and_reads_as_much_as_without_shards),
+        cmocka_unit_test(writes_wait_for_space_and_are_not_refused),
         cmocka_unit_test(runs_on_a_disk_that_is_85_percent_full),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
