@@ -4,6 +4,7 @@ The full disk is an ext4 image, which only root can mount."""
 
 import argparse
 import contextlib
+import itertools
 import os
 import pathlib
 import random
@@ -49,6 +50,9 @@ class Node(NamedTuple):
 
     def settle(self) -> None:
         self.nodetool("flush", "dense")
+        self.await_compactions()
+
+    def await_compactions(self) -> None:
         while not re.search(r"pending tasks:? +0\b", said := self.nodetool("compactionstats")) or "Compaction " in said:
             time.sleep(1)
 
@@ -135,24 +139,32 @@ def peak_during(node: Node, work: Callable[[], object]) -> int:
     return max(sizes)
 
 
-def measure_space(node: Node, rows: int, options: str = "") -> list[str]:
-    c, changed = create(node, 1, options), int(rows * CHANGED)
+def read_cost(node: Node, c: Connection, rows: int) -> str:
+    reads = 100_000
+    select, used_s = c.prepare("SELECT v FROM dense.t WHERE k = ?"), cpu_s(node.process)
+    c.execute_all(select + bind(number(random.randrange(rows))) for _ in range(reads))
+    return f"{(cpu_s(node.process) - used_s) / reads * 1e6:.1f} µs"
+
+
+def measure_space(node: Node, rows: int, options: str = "", is_warm: bool = True) -> list[str]:
+    c, changed, live = create(node, 1, options), int(rows * CHANGED), rows * ROW_BYTES
 
     def load() -> None:
-        write(c, range(rows))
-        write(c, (random.randrange(rows) for _ in range(changed)))
+        """Compaction catches up after each tenth, so that the speed of the machine does not choose the merges."""
+        keys = itertools.chain(range(rows), (random.randrange(rows) for _ in range(changed)))
+        for _ in range(0, rows + changed, rows // 10):
+            write(c, itertools.islice(keys, rows // 10))
+            node.await_compactions()
         node.settle()
 
     peak = peak_during(node, load)
-    written, before, reads = node.io("write_bytes"), node.size(), 100_000
-    select, used_s = c.prepare("SELECT v FROM dense.t WHERE k = ?"), cpu_s(node.process)
-    c.execute_all(select + bind(number(random.randrange(rows))) for _ in range(reads))
-    read_us = (cpu_s(node.process) - used_s) / reads * 1e6
+    written, before = node.io("write_bytes"), node.size()
+    read = read_cost(node, c, rows) if is_warm else "not warm"
     major = peak_during(node, lambda: node.nodetool("compact", "dense"))
-    live = rows * ROW_BYTES
-    tell(f"{rows:,} rows took at most {peak:,} bytes, and {written:,} were written")
-    return [f"{peak / live:.2f}", f"{written / ((rows + changed) * ROW_BYTES):.2f}", f"{100 * (major - before) / live:.1f} %",
-            f"{read_us:.1f} µs"]
+    amplification = written / ((rows + changed) * ROW_BYTES)
+    found = [f"{peak / live:.2f}", f"{amplification:.2f}", f"{100 * (major - before) / live:.1f} %", read]
+    tell(", ".join(found))
+    return found
 
 
 def space(size: int, beside: bool) -> list[list[str]]:
@@ -166,7 +178,7 @@ def space(size: int, beside: bool) -> list[list[str]]:
             found[name] = measure_space(node, rows)
     if beside:
         with cassandra(1) as (node,):
-            found["Cassandra, unified"] = [*measure_space(node, rows, unified(rows))[:-1], "not warm"]
+            found["Cassandra, unified"] = measure_space(node, rows, unified(rows), False)
     return [[name, *figures] for name, figures in found.items()]
 
 
@@ -188,7 +200,9 @@ def repair_automatically(nodes: Sequence[Node]) -> None:
 def measure_repair(nodes: Sequence[Node], rows: int, first: Sequence[str], again: Callable[[], object], options: str) -> list[str]:
     def bytes_read(work: Callable[[], object]) -> int:
         for node in nodes:
+            node.nodetool("enableautocompaction", "dense")
             node.settle()
+            node.nodetool("disableautocompaction", "dense")
         before = sum(node.io("rchar") for node in nodes)
         work()
         return sum(node.io("rchar") for node in nodes) - before
@@ -201,6 +215,7 @@ def measure_repair(nodes: Sequence[Node], rows: int, first: Sequence[str], again
     full = bytes_read(lambda: nodes[0].nodetool("repair", *first, "dense"))
     write(c, random.sample(range(rows), rows // 100))
     changed, unchanged = bytes_read(again), bytes_read(again)
+    tell(f"repairs have read {full:,}, {changed:,} and {unchanged:,} bytes")
     return [f"{full / 1e6:,.0f} MB", f"{100 * changed / full:.1f} %", f"{100 * unchanged / full:.2f} %"]
 
 
@@ -256,7 +271,8 @@ def main() -> int:
             + table(("node", "peak size over live data", "bytes written for each byte", "free space for a major compaction",
                      "CPU time of a SELECT"), space(size, not args.alone))),
         "repair": lambda: (
-            f"Three replicas of {size / 1e7:,.0f} MB each. The figures are all bytes that the nodes read, from sockets too. "
+            f"Three replicas of {size / 1e7:,.0f} MB each. The figures are all bytes that the nodes read, from sockets too, "
+            "with compaction paused. "
             "After its first repair, Ilion repairs automatically, and Cassandra by an incremental `nodetool repair`.\n\n"
             + table(("ring", "first repair", "after 1 % changed", "unchanged"), repair(size, not args.alone))),
         "files": lambda: ("One table with shards of 16 KiB, restarted with its files in the page cache.\n\n"
