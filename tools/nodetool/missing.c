@@ -12,7 +12,8 @@ static const char STAGES[] =
 
 static const char REPAIRED_STATE[] =
     "SSTables have no repaired state; repairs are full, and are recorded by token range";
-static const char NOTHING_PENDING[] = "repair sets no data aside, so none is ever pending";
+static const char NOTHING_PENDING[] =
+    "there is no incremental repair by command, so no data is ever pending";
 
 static const struct {
     const char *name, *why;
