@@ -2,7 +2,7 @@
  *
  * Storage knows table ids, storage keys (model/key.h) and encoded rows (model/row/row.h), not the
  * schema: replay needs none. A write goes to the commit log, then into a memtable; memtables are
- * flushed to one SSTable each; reads merge memtables and SSTables.
+ * flushed to SSTables; reads merge memtables and SSTables.
  *
  * Owner:   one per node; storage_close() flushes nothing, it makes the commit log durable and
  *          frees (storage_drain flushes everything first).
