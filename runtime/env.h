@@ -97,7 +97,7 @@ void co_unlock(env *e, co_mutex *m);
 /* Any thread: runs fn(arg) soon on `to`'s thread, on a coroutine of its own. FIFO per sender. */
 void env_post(env *to, void (*fn)(void *arg), void *arg);
 /* Runs fn(arg) on a coroutine of its own on `to`'s thread, also when that is the caller's, and
- * waits until it returned and the hooks of `to` have run. fn may suspend. */
+ * waits until it returned. fn may suspend. */
 void co_fn env_call(env *from, env *to, void (*fn)(void *arg), void *arg);
 /* Another worker that waits for events now, or NULL. It looks at only a few, in turn, and the one
  * that it returns no longer counts as idle. The simulator returns any other worker. */
@@ -143,9 +143,6 @@ typedef struct env_hook {
 } env_hook;
 void env_hook_turn(env *e, env_hook *h);
 void env_unhook(env *e, env_hook *h);
-/* Runs the hooks now. Call it before posting a result that another worker may send out, as that
- * worker does not wait for the end of this one's turn. */
-void env_run_hooks(env *e);
 
 /* ---- sockets ---- */
 /* Addresses are textual IPs (v4 or v6). Port 0 lets the system choose (listener_port tells).
@@ -241,6 +238,13 @@ int file_fill(file *f, uint64_t size, err_info *err);
 /* As if it were filled, with what it holds in place of zeros: appending begins at its start, and
  * what was there stays behind it. */
 int file_reuse(file *f, err_info *err);
+/* Maps the first `size` bytes for file_store, until file_close. The file must have that many, and
+ * be open for reading and writing. Some file systems refuse. */
+int file_map(file *f, size_t size, err_info *err);
+/* Overwrites mapped bytes without a system call. Like a write, this survives the process but not a
+ * power failure. False: the file system has failed, and no further store succeeds. Only on the
+ * worker that mapped the file. */
+bool file_store(file *f, size_t offset, const void *p, size_t n);
 /* On a coroutine: takes pages that are in memory, or come within a moment; else reads on POOL_IO
  * while suspended. On a plain stack: file_pread. */
 int co_fn file_pread_co(file *f, void *p, size_t n, uint64_t offset, err_info *err);

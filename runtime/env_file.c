@@ -67,6 +67,16 @@ int file_reuse(file *f, err_info *err)
     return f->env->ops->file_reuse(f, err);
 }
 
+int file_map(file *f, size_t size, err_info *err)
+{
+    return f->env->ops->file_map(f, size, err);
+}
+
+bool file_store(file *f, size_t offset, const void *p, size_t n)
+{
+    return f->env->ops->file_store(f, offset, p, n);
+}
+
 /* ---- reads and syncs that suspend ---- */
 
 typedef struct pread_job {

@@ -104,6 +104,8 @@ struct env_ops {
     int (*file_reserve)(file *f, uint64_t size, err_info *err);
     int (*file_fill)(file *f, uint64_t size, err_info *err);
     int (*file_reuse)(file *f, err_info *err);
+    int (*file_map)(file *f, size_t size, err_info *err);
+    bool (*file_store)(file *f, size_t offset, const void *p, size_t n);
     int (*run)(env *e, const char *const *argv, const atomic_bool *stop, err_info *err);
     int (*capture)(const char *const *argv, const atomic_bool *stop, buf *output, err_info *err);
     int (*lock_file)(env *e, const char *path, file **ret_file, err_info *err);

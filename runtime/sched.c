@@ -166,7 +166,8 @@ void sched_run_long_work(sched *s, env *e)
     while (!list_empty(&s->long_work) && env_tick_ns(e) < s->slice_end_ns);
 }
 
-void sched_run_hooks(sched *s)
+/* Calls each hook once. */
+static void run_hooks(sched *s)
 {
     for (list *l = s->hooks.next; l != &s->hooks; l = s->next_hook) {
         s->next_hook = l->next;
@@ -176,21 +177,28 @@ void sched_run_hooks(sched *s)
     s->next_hook = NULL;
 }
 
+int sched_run_ready(sched *s, int most)
+{
+    int resumes = 0;
+    for (list *l; resumes < most && (l = list_pop(&s->ready)); resumes++) {
+        s->ran = true;
+        s->quantum_end_ns = 0;
+        co_resume(container_of(l, co, link));
+    }
+    return resumes;
+}
+
 /* Coroutines that a hook woke run as well, so that their output leaves in the same turn. */
 void sched_run(sched *s)
 {
     int resumes = 0;
     for (int round = 0; round < MAX_ROUNDS && !s->stopped && (s->ran || !list_empty(&s->ready));
          round++) {
-        for (list *l; resumes < MAX_RESUMES && (l = list_pop(&s->ready)); resumes++) {
-            s->ran = true;
-            s->quantum_end_ns = 0;
-            co_resume(container_of(l, co, link));
-        }
+        resumes += sched_run_ready(s, MAX_RESUMES - resumes);
         if (!s->ran)
             return;
         s->ran = false;
-        sched_run_hooks(s);
+        run_hooks(s);
     }
     if (s->trims && s->pool.n_idle > CO_POOL_KEEP && s->trim.at == 0) {
         s->pool.low = s->pool.n_idle;

@@ -336,9 +336,36 @@ int disk_reuse(file *base, err_info *err)
     buf_done(&i->under);
     i->under = all;
     i->data.n = i->synced = 0;
-    i->reserved = i->filled = n;
+    i->reserved = i->reserved > n ? i->reserved : n;
+    i->filled = n;
     i->fill_synced = true;
     return 0;
+}
+
+int disk_map(file *base, size_t size, err_info *err)
+{
+    sim_file *f = (sim_file *)base;
+    const fault *met = NULL;
+    must(f->writes && size <= size_of(f->node));
+    return file_begin(f, SIM_OPEN, "map", &met, err);
+}
+
+/* The file is never synced, so a power failure keeps any part of the stores. */
+bool disk_store(file *base, size_t offset, const void *p, size_t n)
+{
+    sim_file *f = (sim_file *)base;
+    buf *data = &f->node->data;
+    if (dead(f) || f->disk->node->down)
+        return false;
+    must(offset + n <= size_of(f->node) && !f->node->synced);
+    if (offset + n > data->n) {
+        size_t more = offset + n - data->n;
+        buf_reserve(data, more);
+        inode_read_under(f->node, data->n, data->p + data->n, more);
+        data->n += more;
+    }
+    memcpy(data->p + offset, p, n);
+    return true;
 }
 
 /* ---- names ---- */

@@ -5,6 +5,7 @@
 #include "runtime/sim/world.h"
 
 enum { OFFLOAD_MIN_US = 20, OFFLOAD_SPREAD_US = 400, POST_SPREAD_US = 100 };
+enum { PREEMPTED_ONE_IN = 16, PREEMPTED_AFTER_MAX = 64, PREEMPTION_US = 500 };
 #define EPOCH_US (1600000000LL * 1000000)
 enum { NOTE_POST = 1, NOTE_OFFLOAD, NOTE_CRASH, NOTE_TURN };
 
@@ -137,6 +138,8 @@ const struct env_ops sim_ops = {
     .file_reserve = disk_reserve,
     .file_fill = disk_fill,
     .file_reuse = disk_reuse,
+    .file_map = disk_map,
+    .file_store = disk_store,
     .run = run,
     .lock_file = disk_lock_file,
     .mkdir = disk_mkdir,
@@ -158,7 +161,8 @@ int64_t world_wake_time(const sim_worker *w)
 {
     if (w->node->paused)
         return NO_DEADLINE;
-    bool busy = sched_busy(&w->sched) || !list_empty(&w->accepts) || !list_empty(&w->dirty);
+    bool busy =
+        w->preempted || sched_busy(&w->sched) || !list_empty(&w->accepts) || !list_empty(&w->dirty);
     int64_t wake = busy ? sim_now(w->node->sim) : sched_next_deadline(&w->sched);
     return wake > w->busy_until ? wake : w->busy_until;
 }
@@ -176,24 +180,40 @@ static void shuffle_ready(sim_worker *w)
     vec_done(&ready);
 }
 
-void world_turn(sim_worker *w)
+/* Starts what is due. Returns whether the worker is preempted before its hooks and its output. */
+static bool begin_turn(sim_worker *w)
 {
     sim_node *n = w->node;
     sim *s = n->sim;
-    s->turn_of = w;
-    s->stats.turns++;
-    sim_note_number(s, NOTE_TURN + w->env.worker, n->index);
-    w->sched.now_us = sim_now(s);
     sched_begin(&w->sched);
     sched_fire(&w->sched);
     if (!n->down)
         net_accept(w);
     if (!n->down && s->shuffle)
         shuffle_ready(w);
-    if (!n->down)
-        sched_run(&w->sched);
-    net_flush(w);
-    w->busy_until = sim_now(s) + n->turn_us;
+    if (n->down || n->workers.n == 1 || sim_choose(s, PREEMPTED_ONE_IN))
+        return false;
+    sched_run_ready(&w->sched, 1 + (int)sim_choose(s, PREEMPTED_AFTER_MAX));
+    return !n->down;
+}
+
+void world_turn(sim_worker *w)
+{
+    sim_node *n = w->node;
+    sim *s = n->sim;
+    s->turn_of = w;
+    s->stats.turns += !w->preempted;
+    sim_note_number(s, NOTE_TURN + w->env.worker, n->index);
+    w->sched.now_us = sim_now(s);
+    w->preempted = !w->preempted && begin_turn(w);
+    if (w->preempted) {
+        w->busy_until = sim_now(s) + 1 + (int64_t)sim_choose(s, (uint64_t)n->preemption_us);
+    } else {
+        if (!n->down)
+            sched_run(&w->sched);
+        net_flush(w);
+        w->busy_until = sim_now(s) + n->turn_us;
+    }
     s->turn_of = NULL;
     if (n->down)
         world_forget(n);
@@ -365,6 +385,7 @@ sim_node *world_add(sim *s, const char *name, const char *address)
     n->name = xstrdup(name);
     n->disk = disk_new(n);
     n->turn_us = 1;
+    n->preemption_us = PREEMPTION_US;
     n->offload_factor = 1;
     n->next_port = 32768;
     list_init(&n->sockets);
@@ -398,6 +419,7 @@ void world_forget(sim_node *n)
         for (list *l; (l = list_pop(&w->posts));)
             free(container_of(l, posted, link));
         sched_abandon(&w->sched);
+        w->preempted = false;
     }
     n->down = false;
 }
@@ -481,4 +503,10 @@ void sim_node_slow(sim_node *n, int64_t turn_us, unsigned offload_factor)
     must(turn_us > 0 && offload_factor > 0);
     n->turn_us = turn_us;
     n->offload_factor = offload_factor;
+}
+
+void sim_node_set_preemption(sim_node *n, int64_t most_us)
+{
+    must(most_us > 0);
+    n->preemption_us = most_us;
 }

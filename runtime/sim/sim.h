@@ -6,7 +6,9 @@
  * Nodes: a simulation begins with one, its home, where sim_run starts; a test of several adds them
  *       (sim_node_add), each with its own env, addresses, disk and clock, and drives them from
  *       home. A node may have several workers, which run in turns, never at the same time. Nodes
- *       and workers that could run do so in an order drawn from the seed.
+ *       and workers that could run do so in an order drawn from the seed. If a node has several
+ *       workers, one turn in 16 is preempted before its hooks and its output. The other workers
+ *       run meanwhile, so a kill can fall between the commit log writes of two workers.
  *
  * Disk: a directory tree in memory that knows, next to what the program sees, what a power failure
  *       leaves. A file's data is durable once synced; a name (made, renamed, removed) once its
@@ -93,6 +95,8 @@ void sim_node_pause(sim_node *n, bool paused);
 void sim_node_skew(sim_node *n, int64_t us);
 /* Every turn of its loop takes so long (1: the start), every offload so many times longer. */
 void sim_node_slow(sim_node *n, int64_t turn_us, unsigned offload_factor);
+/* The longest time for which a worker is preempted; 500 microseconds at first. */
+void sim_node_set_preemption(sim_node *n, int64_t most_us);
 /* Coroutines that are ready at the same time run in any order, not in the order of readiness. */
 void sim_shuffle(sim *s, bool on);
 

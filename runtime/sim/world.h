@@ -28,6 +28,7 @@ typedef struct sim_worker {
     sim_node *node;
     sched sched;
     int64_t busy_until;
+    bool preempted;    /* its last turn has not ended */
     list posts;        /* to it, not run yet */
     int64_t posted_us; /* when the newest of them arrives */
     list accepts;      /* connections whose coroutine has not begun */
@@ -51,7 +52,7 @@ struct sim_node {
     bool down; /* crashed, and its turn has not ended yet */
     bool host_off, paused;
     unsigned lives;
-    int64_t skew_us, turn_us;
+    int64_t skew_us, turn_us, preemption_us;
     unsigned offload_factor;
     /* net.c, socket.c */
     vec(sim_link) links; /* by index of the other node */
@@ -156,6 +157,8 @@ int disk_truncate(file *f, uint64_t size, err_info *err);
 int disk_reserve(file *f, uint64_t size, err_info *err);
 int disk_fill(file *f, uint64_t size, err_info *err);
 int disk_reuse(file *f, err_info *err);
+int disk_map(file *f, size_t size, err_info *err);
+bool disk_store(file *f, size_t offset, const void *p, size_t n);
 int disk_lock_file(env *e, const char *path, file **ret_file, err_info *err);
 int disk_mkdir(env *e, const char *path, err_info *err);
 int disk_rename(env *e, const char *from, const char *to, err_info *err);

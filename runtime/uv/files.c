@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "runtime/uv/mapping.h"
 #include "runtime/uv/worker.h"
 
 enum { PAGE_BYTES = 4096, WRITE_BEHIND_BYTES = 8 << 20, WRITEBACK_STEP = 256 << 10 };
@@ -21,6 +22,7 @@ typedef struct posix_file {
     bool filled, writes_behind;
     uint64_t end;               /* with either: where the next bytes go */
     _Atomic off_t written_back; /* start_writeback has come this far */
+    mapping mapped;
 } posix_file;
 
 static int fd_of(file *f)
@@ -68,6 +70,7 @@ int posix_open(env *e, const char *path, int flags, file **ret_file, err_info *e
 
 void posix_close(file *f)
 {
+    mapping_done(&((posix_file *)f)->mapped);
     close(fd_of(f));
     free(f->path);
     free(f);
@@ -259,6 +262,17 @@ int posix_reuse(file *base, err_info *err)
     /* What is appended would wait for pages of which it replaces a part. */
     posix_fadvise(f->fd, 0, 0, POSIX_FADV_WILLNEED);
     return append_in_place(f, 0, err);
+}
+
+int posix_map(file *base, size_t size, err_info *err)
+{
+    posix_file *f = (posix_file *)base;
+    return mapping_init(&f->mapped, f->fd, size) ? 0 : failed(err, errno, "map", base->path);
+}
+
+bool posix_store(file *base, size_t offset, const void *p, size_t n)
+{
+    return mapping_store(&((posix_file *)base)->mapped, offset, p, n);
 }
 
 int posix_lock_file(env *e, const char *path, file **ret_file, err_info *err)

@@ -172,6 +172,8 @@ int posix_run(env *e, const char *const *argv, const atomic_bool *stop, err_info
 int posix_reserve(file *f, uint64_t size, err_info *err);
 int posix_fill(file *f, uint64_t size, err_info *err);
 int posix_reuse(file *f, err_info *err);
+int posix_map(file *f, size_t size, err_info *err);
+bool posix_store(file *f, size_t offset, const void *p, size_t n);
 int posix_lock_file(env *e, const char *path, file **ret_file, err_info *err);
 int posix_mkdir(env *e, const char *path, err_info *err);
 int posix_rename(env *e, const char *from, const char *to, err_info *err);

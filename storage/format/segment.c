@@ -38,21 +38,27 @@ void record_frame(uint8_t *h, uint64_t segment, uint64_t offset, uint32_t body_s
     put_be32(h + 12, hash_crc32(crc, bytes_of(h + RECORD_HEADER, body_size)));
 }
 
-/* Is there a valid record (or end mark) at this offset? */
-static bool segment_record_at(const segment_reader *s, uint64_t at, uint32_t *ret_size)
+/* Whether `b` begins with the record (or end mark) that belongs at this offset of the segment. */
+static bool begins_with_record(bytes b, uint64_t segment, uint64_t at, uint32_t *ret_size)
 {
-    if (s->file.n < RECORD_HEADER || at > s->file.n - RECORD_HEADER)
+    if (b.n < RECORD_HEADER)
         return false;
-    const uint8_t *h = s->file.p + at;
-    uint32_t size = get_be32(h);
-    uint32_t synced = get_be32(h + 4);
-    if (size > s->file.n - at - RECORD_HEADER || (size > 0 && size < RECORD_BODY_MIN) ||
+    uint32_t size = get_be32(b.p);
+    uint32_t synced = get_be32(b.p + 4);
+    if (size > b.n - RECORD_HEADER || (size > 0 && size < RECORD_BODY_MIN) ||
         synced < SEGMENT_HEADER || synced > at) /* few places of old content need the CRC */
         return false;
-    uint32_t crc = header_crc(s->id, at, size, synced);
+    uint32_t crc = header_crc(segment, at, size, synced);
     *ret_size = size;
-    return get_be32(h + 8) == crc &&
-           get_be32(h + 12) == hash_crc32(crc, bytes_of(h + RECORD_HEADER, size));
+    return get_be32(b.p + 8) == crc &&
+           get_be32(b.p + 12) == hash_crc32(crc, bytes_of(b.p + RECORD_HEADER, size));
+}
+
+/* Whether the file has a valid record (or end mark) at this offset. */
+static bool segment_record_at(const segment_reader *s, uint64_t at, uint32_t *ret_size)
+{
+    return at < s->file.n &&
+           begins_with_record(bytes_of(s->file.p + at, s->file.n - at), s->id, at, ret_size);
 }
 
 /* Offset of the first valid record behind `at`, or 0. */
@@ -156,6 +162,44 @@ int segment_next(segment_reader *s, record *ret, err_info *e)
     memcpy(ret->table.b, body, 16);
     ret->content = bytes_of(body + 16, size - 16);
     return 1;
+}
+
+void buffer_put_header(uint8_t header[BUFFER_HEADER], uint64_t segment, uint64_t offset)
+{
+    put_be64(header, segment);
+    put_be64(header + 8, offset);
+}
+
+/* The valid records that a buffer file has for the segment from offset `from` on. */
+static bytes buffered_records(bytes buffer, uint64_t segment, uint64_t from)
+{
+    reader r = reader_of(buffer);
+    uint64_t id = rd_be64(&r), first = rd_be64(&r);
+    if (r.bad || id != segment || from < first || from - first >= rd_left(&r))
+        return BYTES_EMPTY;
+    rd_take(&r, from - first);
+    bytes rest = rd_take(&r, rd_left(&r));
+    size_t n = 0;
+    uint32_t size;
+    while (begins_with_record(bytes_of(rest.p + n, rest.n - n), segment, from + n, &size))
+        n += RECORD_HEADER + size;
+    return bytes_of(rest.p, n);
+}
+
+size_t segment_extend(segment_reader *s, buf *content, bytes buffer)
+{
+    must(!s->ended && s->file.p == content->p);
+    if (s->gap && s->gap < s->end) /* only a power failure leaves a gap between records */
+        return 0;
+    bytes more = buffered_records(buffer, s->id, s->end);
+    if (!more.n)
+        return 0;
+    content->n = s->at = s->end;
+    buf_bytes(content, more);
+    s->file = buf_view(content);
+    s->finished = false;
+    s->gap = s->cut = 0;
+    return more.n;
 }
 
 static const uuid time_marks = {"ilion:time stamp"};

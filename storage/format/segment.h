@@ -22,6 +22,10 @@
  * durable beyond the gap, the gap is damage, and the segment corrupt. The header is synced before
  * the first record is written.
  *
+ * A buffer file (storage/log/buffer_file.h) has records that are on their way into a segment:
+ *
+ *   buffer   be64 segment id | be64 offset in the segment | the records from there on | anything
+ *
  * Errors: ERR_CORRUPT; the sentence names the offset, the caller the file.
  */
 #pragma once
@@ -33,6 +37,7 @@ enum {
     SEGMENT_FORMAT = 2,
     SEGMENT_FORMAT_REUSED = 3,
     SEGMENT_HEADER = 24,
+    BUFFER_HEADER = 16,
     RECORD_HEADER = 16,
     RECORD_BODY_MIN = 17,
     TIME_MARK_BYTES = RECORD_HEADER + 24,
@@ -77,3 +82,9 @@ int segment_open(segment_reader *s, bytes file, uint64_t id, err_info *e);
 /* 1: a record; 0: the end; or ERR_CORRUPT: who wants what is behind the damage sets gap to 0 and
  * goes on. */
 int segment_next(segment_reader *s, record *ret, err_info *e);
+
+void buffer_put_header(uint8_t header[BUFFER_HEADER], uint64_t segment, uint64_t offset);
+/* For a reader that has found no end mark in `content`: if a buffer file has the records that
+ * follow the last one, they replace what lies behind it, and the reader continues with them.
+ * Returns their size. No valid record of the segment is changed or left out. */
+size_t segment_extend(segment_reader *s, buf *content, bytes buffer);

@@ -1,12 +1,12 @@
 /* commitlog.h: what was written and is not yet in an SSTable, durably.
  *
  * Each worker appends to a stream of segments of its own (segment.h); workers share nothing while
- * they write. A record is copied into the stream's buffer, which goes to the file in one append at
- * the end of the loop turn, before replies leave: a killed process loses nothing acknowledged, and
- * what a full disk does not take is not acknowledged. In batch and group mode writers wait for a
- * sync, so the same holds for a failing disk and a power failure. In periodic mode they do not wait
- * for the append into reserved space: if it fails with an I/O error, the writes of that turn are
- * acknowledged, but only in memtables (docs/develop/consistency.md, "Durability").
+ * they write. A record is copied into the stream's buffer, which goes to the segment in one append
+ * at the end of the loop iteration. It survives a kill from the start (buffer_file.h). What a full
+ * disk does not take is not acknowledged. In batch and group mode writers wait for a sync, so a
+ * failing disk or a power failure loses nothing acknowledged either. In periodic mode they do not
+ * wait for the append into reserved space: if it fails with an I/O error, the writes of that
+ * iteration are acknowledged nonetheless (docs/develop/consistency.md, "Durability").
  *
  * A segment is discarded when every memtable with something in it is flushed; the storage tells.
  * Its file is deleted, or used again for another segment.
@@ -80,7 +80,8 @@ typedef struct logged_write {
 
 /* May this worker write? 0 or the reason why not. Starts its stream if need be. */
 int commitlog_begin(commitlog *l, const request *rq, logged_write *w);
-/* Copies the mutations into the worker's buffer: all or none. */
+/* Copies the mutations into the worker's buffer: all or none. From then on a kill cannot lose them,
+ * so the caller may make them visible. */
 int commitlog_append(logged_write *w, err_info *err);
 /* What mutation_encode made of its mutations; good until the worker appends again. */
 typedef struct encoded_mutations {

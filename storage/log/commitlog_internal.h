@@ -7,6 +7,7 @@
 #include "base/list.h"
 #include "base/tally.h"
 #include "runtime/background.h"
+#include "storage/log/buffer_file.h"
 #include "storage/log/commitlog.h"
 
 /* Room behind a full segment for urgent records. */
@@ -43,8 +44,10 @@ typedef struct log_stream {
     bool preparing;
     vec(log_segment *) rotated; /* ended, not yet synced */
     buf pending;                /* not yet in the file */
-    buf scratch;                /* the record made last */
-    const logged_write *made;   /* whose that is */
+    buffer_file copy;           /* of `pending`, for a kill */
+    bool copy_failure_logged;
+    buf scratch;              /* the record made last */
+    const logged_write *made; /* whose that is */
     /* Marks: bytes appended to the stream in all; of them in the file; being synced; durable. */
     uint64_t appended, handed, claimed, synced;
     uint64_t lost_from, lost_to; /* marks given up under POLICY_IGNORE */
@@ -107,6 +110,7 @@ void log_segment_remove(commitlog *l, env *e, log_segment *g);
 
 /* ---- commitlog_stream.c ---- (the stream's worker) */
 log_stream *log_stream_new(commitlog *l, env *e);
+/* On success the record survives a kill: it is in the buffer file or in the segment. */
 int log_stream_append(log_stream *s, logged_write *w, err_info *err);
 /* Waits until the kernel has it: the end of the turn. Does not wait when it has space for it
  * already, for then only a dead file system could refuse. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "runtime/rare_path.h"
+#include "storage/log/buffer_file.h"
 #include "storage/log/commitlog.h"
 
 enum { SLICE_BYTES = 4 << 20, TELL_EVERY_US = 2000000 };
@@ -109,6 +110,7 @@ typedef struct replay {
     const char *dir;
     const replayer *to;
     commitlog_replay_result *ret;
+    buffer_files buffers;
     size_t next; /* segment */
     uint64_t total;
     unsigned lanes; /* that still run */
@@ -127,6 +129,7 @@ typedef struct lane {
     buf content; /* of the segment */
     bool opened, finished;
     segment_reader reader;
+    size_t extended;         /* bytes of `content` that are from a buffer file */
     uint64_t records, bytes; /* since the last stop */
     int result;
     err_info err;
@@ -164,13 +167,18 @@ static int open_segment(lane *l, err_info *err)
     return r < 0 ? in_file(l->path, r, &why, err) : 0;
 }
 
+/* For a full disk. The records from a buffer file go into the segment's reserved space. If it has
+ * none, no client got an acknowledgement for them, and the node starts without saving them. */
 static int sync_in_place(const lane *l, err_info *err)
 {
     file *f;
     int r = env_open(l->replay->env, l->path, FILE_READ | FILE_WRITE, &f, err);
     if (r < 0)
         return r;
-    r = file_sync(f, err);
+    if (l->extended && (r = file_reuse(f, err)) == 0)
+        r = file_append(f, l->content.p, l->reader.end, err);
+    if (r == 0 || r == ERR_NO_SPACE)
+        r = file_sync(f, err);
     file_close(f);
     return r;
 }
@@ -201,7 +209,20 @@ static int apply(lane *l, const record *rec, err_info *err)
     return r;
 }
 
-/* Some of the segment's records, until it is time to stop and tell, or to wait for memory. */
+/* Continues an unfinished segment with the records that only a buffer file has. */
+static bool extend_segment(lane *l)
+{
+    const buffer_files *buffers = &l->replay->buffers;
+    for (size_t i = 0; i < buffers->contents.n && !l->reader.ended; i++) {
+        size_t n = segment_extend(&l->reader, &l->content, buffers->contents.p[i]);
+        l->extended += n;
+        if (n)
+            return true;
+    }
+    return false;
+}
+
+/* Replays some of the segment's records, until it is time to log progress or to wait for memory. */
 static int read_on(lane *l, err_info *err)
 {
     const replayer *to = l->replay->to;
@@ -214,6 +235,10 @@ static int read_on(lane *l, err_info *err)
         r = segment_next(&l->reader, &rec, &why);
         if (r < 0)
             return in_file(l->path, r, &why, err);
+        if (r == 0 && extend_segment(l)) {
+            REACHED("replay takes records from a buffer file");
+            continue;
+        }
         if (r == 0) {
             l->finished = true;
             return l->reader.ended ? 0 : make_durable(l, err);
@@ -261,6 +286,7 @@ static void replay_segment(lane *l)
     l->path = commitlog_path(p->dir, p->ret->ids.p[l->segment]);
     l->opened = l->finished = false;
     l->result = 0;
+    l->extended = 0;
     while (l->result == 0 && p->result == 0 && !l->finished) {
         env_offload(p->env, POOL_IO, run_lane, l);
         p->ret->records += l->records;
@@ -271,6 +297,9 @@ static void replay_segment(lane *l)
     }
     if (l->result < 0)
         replay_fail(p, l->segment, l->result, &l->err);
+    else if (l->extended)
+        log_info(p->env->log, "Commit log segment %s: recovered %zu bytes from its buffer file",
+                 l->path, l->extended);
     else if (l->reader.cut)
         log_warn(p->env->log,
                  "Commit log segment %s: %" PRIu64 " bytes from offset %" PRIu64
@@ -323,31 +352,44 @@ static void run_lanes(replay *p)
         co_wait(p->env, &p->changed, NO_DEADLINE);
 }
 
+/* Replays all segments. On success they are durable, with the records from the buffer files. */
+static int replay_segments(replay *p, err_info *err)
+{
+    commitlog_replay_result *ret = p->ret;
+    int r = list_segments(p->env, p->dir, ret, err);
+    if (r < 0 || !ret->ids.n)
+        return r;
+    for (size_t i = 0; i < ret->ids.n && r == 0; i++)
+        r = take_size(p, ret->ids.p[i], err);
+    if (r < 0)
+        return r;
+    ret->max_segment = ret->ids.p[ret->ids.n - 1];
+    log_info(p->env->log, "Replaying %zu commit log segments", ret->ids.n);
+    co_event_init(&p->changed);
+    run_lanes(p);
+    if (p->result < 0) {
+        if (err)
+            *err = p->err;
+        return p->result;
+    }
+    r = env_sync_dir(p->env, p->dir, err);
+    if (r < 0)
+        return r;
+    log_info(p->env->log, "Log replay complete, %" PRIu64 " replayed mutations", ret->records);
+    return 0;
+}
+
 int commitlog_replay(env *e, const char *dir, const replayer *to, commitlog_replay_result *ret,
                      err_info *err)
 {
     replay p = {.env = e, .dir = dir, .to = to, .ret = ret, .said_us = env_mono_us(e)};
     sweep all = {e, dir};
     env_list(e, dir, remove_left_over, &all, NULL);
-    int r = list_segments(e, dir, ret, err);
-    if (r < 0 || !ret->ids.n)
-        return r;
-    for (size_t i = 0; i < ret->ids.n && r == 0; i++)
-        r = take_size(&p, ret->ids.p[i], err);
-    if (r < 0)
-        return r;
-    ret->max_segment = ret->ids.p[ret->ids.n - 1];
-    log_info(e->log, "Replaying %zu commit log segments", ret->ids.n);
-    co_event_init(&p.changed);
-    run_lanes(&p);
-    if (p.result < 0) {
-        if (err)
-            *err = p.err;
-        return p.result;
-    }
-    r = env_sync_dir(e, dir, err);
-    if (r < 0)
-        return r;
-    log_info(e->log, "Log replay complete, %" PRIu64 " replayed mutations", ret->records);
-    return 0;
+    int r = buffer_files_read(&p.buffers, e, dir, err);
+    if (r == 0)
+        r = replay_segments(&p, err);
+    if (r == 0)
+        buffer_files_remove(e, dir);
+    buffer_files_done(&p.buffers);
+    return r;
 }

@@ -1,16 +1,19 @@
 /* commitlog_stream.c: a worker appends to its stream of segments.
  *
- * Append: frame the records in `pending`. End of the turn: pending -> file (one append). The next
- * segment is made ahead on an I/O thread.
+ * An append frames its record in `pending`, and copies it to the buffer file. The end of the loop
+ * iteration writes `pending` to the segment in one call. The next segment is made ahead on an I/O
+ * thread.
  */
+#include <sys/param.h>
+
 #include "base/must.h"
 #include "base/prefetch.h"
 #include "runtime/rare_path.h"
 #include "storage/log/commitlog_internal.h"
 
 enum {
-    WRITE_EARLY = 1 << 20,
-    KEPT_MAX = 2 * WRITE_EARLY, /* larger buffers are freed after use */
+    COPY_BYTES = (64 << 10) - BUFFER_HEADER, /* more are written before the iteration ends */
+    KEPT_MAX = 2 << 20,                      /* larger buffers are freed after use */
     RETRY_US = 1000000,
     MAX_BATCH = 1 << 30,
     AHEAD_BYTES = 384,      /* of the buffer are sent for while a record is made */
@@ -152,6 +155,18 @@ static int no_space(log_stream *s, err_info *err)
     return err_set(err, ERR_NO_SPACE, "no space left in %s: writes are refused", s->log->o.dir);
 }
 
+/* Without a buffer file each record is written at once. Every new segment tries again. */
+static void open_copy(log_stream *s)
+{
+    err_info why;
+    size_t capacity = MIN(COPY_BYTES, s->log->full_bytes);
+    if (buffer_file_open(&s->copy, s->env, s->log->o.dir, capacity, &why) == 0 ||
+        s->copy_failure_logged)
+        return;
+    s->copy_failure_logged = true;
+    log_info(s->env->log, "Commit log: %s; writes are slower without this buffer file", why.text);
+}
+
 int log_stream_hand_over(log_stream *s, err_info *err)
 {
     if (s->failed) {
@@ -169,6 +184,7 @@ int log_stream_hand_over(log_stream *s, err_info *err)
         s->current->written += s->pending.n;
         s->handed += s->pending.n;
         s->pending.n = 0;
+        buffer_file_reset(&s->copy, s->current->id, s->current->size);
         if (s->pending.cap > KEPT_MAX)
             buf_done(&s->pending);
         return 0;
@@ -225,6 +241,7 @@ static int create_next(log_stream *s, err_info *err)
     return no_space(s, err);
 }
 
+/* Makes the next segment the current one. */
 static int rotate(log_stream *s, err_info *err)
 {
     commitlog *l = s->log;
@@ -235,6 +252,9 @@ static int rotate(log_stream *s, err_info *err)
         return r;
     s->current = s->next;
     s->next = NULL;
+    if (!s->copy.capacity)
+        open_copy(s);
+    buffer_file_reset(&s->copy, s->current->id, s->current->size);
     co_signal(s->env, &s->sync_due); /* what is full need not wait: it can be discarded sooner */
     if (l->o.on_pressure && commitlog_is_over(l))
         l->o.on_pressure(l->o.pressure_arg, s->env);
@@ -327,6 +347,7 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err)
         r = make_room(s, s->scratch.n + (marks ? TIME_MARK_BYTES : 0), w->urgent, err);
     if (r < 0)
         return r;
+    size_t copied = s->pending.n;
     if (__builtin_expect(marks, 0))
         mark_time(s);
     record_frame(s->scratch.p, s->current->id, s->current->size,
@@ -334,9 +355,9 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err)
     buf_bytes(&s->pending, buf_view(&s->scratch));
     note_appended(s, s->scratch.n);
     w->mark = s->appended;
-    if (s->pending.n > WRITE_EARLY)
-        return log_stream_hand_over(s, err);
-    return 0;
+    if (buffer_file_put(&s->copy, copied, bytes_of(s->pending.p + copied, s->pending.n - copied)))
+        return 0;
+    return log_stream_hand_over(s, err);
 }
 
 static void at_end_of_turn(void *arg)
@@ -388,6 +409,7 @@ log_stream *log_stream_close(log_stream *s)
     co_signal(s->env, &s->sync_due);
     background_stop(&s->tasks);
     env_unhook(s->env, &s->hook);
+    buffer_file_close(&s->copy, s->env, s->pending.n > 0);
     if (s->next)
         log_segment_remove(s->log, s->env, s->next);
     if (s->current && s->current->size == SEGMENT_HEADER)

@@ -1,6 +1,7 @@
 /* Any bytes as a commit log segment: read to the end, every mutation decoded and encoded again; and
  * as a segment made whole again (record headers recomputed), so that damage in the bodies gets past
- * the checksums. */
+ * the checksums; and as a buffer file beside a segment. */
+#include "base/hash.h"
 #include "base/must.h"
 #include "model/mutation.h"
 #include "storage/format/segment.h"
@@ -49,6 +50,51 @@ static void read_segment(bytes file)
     must(result == 0 || result == ERR_CORRUPT);
 }
 
+static void read_to_end(segment_reader *s)
+{
+    record r;
+    int result;
+    while ((result = segment_next(s, &r, NULL)) > 0)
+        ;
+    must(result == 0);
+}
+
+/* Returns the end of the first `kept` bytes of a segment, once a buffer file has extended them.
+ * Whatever that file holds, the segment's own records stay as they are. */
+static uint64_t extended_end(bytes whole, size_t kept, bytes buffer)
+{
+    buf content = {0};
+    segment_reader s;
+    buf_put(&content, whole.p, kept);
+    must(segment_open(&s, buf_view(&content), 1, NULL) == 0);
+    read_to_end(&s);
+    uint64_t own_end = s.end;
+    size_t added = segment_extend(&s, &content, buffer);
+    must(memcmp(content.p, whole.p, own_end) == 0);
+    record r;
+    while (segment_next(&s, &r, NULL) > 0)
+        must(r.offset >= own_end);
+    must(s.end <= own_end + added);
+    buf_done(&content);
+    return s.end;
+}
+
+/* An append of all records was cut short at a place that the input chooses. */
+static void extend_framed(bytes whole, bytes data)
+{
+    size_t records = whole.n - SEGMENT_HEADER;
+    size_t kept = SEGMENT_HEADER + hash_crc32(0, data) % (records + 1);
+    buf buffer = {0};
+    buffer_put_header(buf_reserve(&buffer, BUFFER_HEADER), 1, SEGMENT_HEADER);
+    buffer.n = BUFFER_HEADER;
+    buf_put(&buffer, whole.p + SEGMENT_HEADER, records);
+    must(extended_end(whole, kept, buf_view(&buffer)) == whole.n);
+    buffer_put_header(buffer.p, 2, SEGMENT_HEADER);
+    must(extended_end(whole, kept, buf_view(&buffer)) <= kept);
+    extended_end(whole, kept, data);
+    buf_done(&buffer);
+}
+
 /* Two records out of the input, framed properly. */
 static void read_framed(bytes data)
 {
@@ -66,6 +112,7 @@ static void read_framed(bytes data)
         b.n += RECORD_HEADER + parts[i].n;
     }
     read_segment(buf_view(&b));
+    extend_framed(buf_view(&b), data);
     buf_done(&b);
 }
 

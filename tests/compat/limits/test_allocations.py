@@ -9,6 +9,7 @@ import time
 import pytest
 
 from conftest import TOOLS
+from preloading import preloaded
 
 OPERATIONS = 20000
 STRESS = TOOLS / 'ilion-stress'
@@ -16,15 +17,12 @@ STRESS = TOOLS / 'ilion-stress'
 
 @pytest.fixture
 def counted(tmp_path, make_node):
-    cc = shutil.which('cc')
-    if not cc or not STRESS.is_file():
+    if not shutil.which('cc') or not STRESS.is_file():
         pytest.skip('needs a C compiler and ilion-stress')
-    shim, counter = tmp_path / 'count.so', tmp_path / 'count'
-    source = pathlib.Path(__file__).with_name('malloc_count.c')
-    subprocess.run([cc, '-shared', '-fPIC', '-O2', '-fno-builtin', '-o', shim, source], check=True)
+    counter = tmp_path / 'count'
     counter.write_bytes(bytes(8))
     node = make_node(config='slow_query_log_timeout: 1h\n',  # recording a slow request allocates
-                     environment={'LD_PRELOAD': str(shim), 'MALLOC_COUNT_FILE': str(counter)})
+                     environment=preloaded('malloc_count.c', tmp_path) | {'MALLOC_COUNT_FILE': str(counter)})
     node.allocations = lambda: struct.unpack('Q', counter.read_bytes())[0]
     return node
 

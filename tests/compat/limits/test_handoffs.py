@@ -1,5 +1,4 @@
 """A saturated worker hands requests of its connection to idle workers, and the client notices nothing of it."""
-import pathlib
 import re
 import struct
 import subprocess
@@ -13,6 +12,7 @@ from admin_client import PERMISSIONS
 from conftest import TOOLS, Node, require_program
 from memory_load import MIB, BulkConnection, create_schema, noise, peak_mib, query, reset_peak, second_client_is_served
 from monitor_client import eventually
+from preloading import preloaded
 from wire import ERROR, RESULT, CheckedConnection, frame
 
 from cassandra.auth import PlainTextAuthProvider
@@ -153,9 +153,7 @@ def test_permissions_apply_on_every_worker(make_node):
 
 def test_a_kill_right_after_the_answers_loses_no_write(own_allocator, make_node, tmp_path):
     """The worker that sends an answer is not the one whose commit log buffer holds the write."""
-    shim = tmp_path / 'slow.so'
-    subprocess.run(['cc', '-shared', '-fPIC', '-o', shim, pathlib.Path(__file__).with_name('slow_commit_log.c')], check=True)
-    node = make_node(config=WORKERS, environment={'LD_PRELOAD': str(shim)})
+    node = make_node(config=WORKERS, environment=preloaded('slow_commit_log.c', tmp_path))
     create_schema(node)
     writes = [query(f'INSERT INTO m.small (k, v) VALUES ({10 + k}, 0x)', stream=k % BACKLOG) for k in range(4 * BACKLOG)]
     with BulkConnection(node) as c:

@@ -261,6 +261,8 @@ static void visit_log(void *arg, const char *name)
     store *st = arg;
     uint64_t id;
     int end = 0;
+    if (strncmp(name, "Buffer-", strlen("Buffer-")) == 0)
+        return;
     if (sscanf(name, "CommitLog-%" SCNu64 ".log%n", &id, &end) != 1 || !end || name[end])
         store_fail(st, "%s/%s is no segment", st->o.commitlog_dir, name);
 }

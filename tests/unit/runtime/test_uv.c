@@ -132,38 +132,32 @@ static void posts_wake(env *e, const char *dir)
     }
 }
 
-typedef struct slow_hook {
-    env_hook hook;
-    atomic_bool ran;
-} slow_hook;
-
-static void run_slowly(void *arg)
+/* A store beyond the end of a truncated file raises SIGBUS, as after an I/O error. */
+static void store_until_truncated(void *dir)
 {
-    slow_hook *h = arg;
-    usleep(20000);
-    atomic_store(&h->ran, true);
+    enum { SIZE = 16384, AT = 8190 };
+    autofree char *path = xprintf("%s/mapped", (char *)dir);
+    err_info e = {0};
+    file *f;
+    char back[4];
+    ok(env_open(env_here(), path, FILE_READ | FILE_WRITE | FILE_CREATE, &f, &e));
+    ok(file_fill(f, SIZE, &e));
+    ok(file_map(f, SIZE, &e));
+    check(file_store(f, AT, "kept", 4));
+    ok(file_pread(f, back, sizeof back, AT, &e));
+    check(memcmp(back, "kept", 4) == 0);
+    check(truncate(path, 0) == 0);
+    check(!file_store(f, AT, "lost", 4));
+    check(truncate(path, SIZE) == 0);
+    check(!file_store(f, 0, "lost", 4));
+    file_close(f);
 }
 
-static void add_slow_hook(void *arg)
+/* Workers other than the first start with all signals blocked. */
+static void a_failed_mapping_refuses_stores(env *e, const char *dir)
 {
-    slow_hook *h = arg;
-    h->hook = (env_hook){.fn = run_slowly, .arg = h};
-    env_hook_turn(env_here(), &h->hook);
-}
-
-static void remove_slow_hook(void *arg)
-{
-    slow_hook *h = arg;
-    env_unhook(env_here(), &h->hook);
-}
-
-static void calls_return_after_the_hooks(env *e, const char *dir)
-{
-    (void)dir;
-    slow_hook h = {0};
-    env_call(e, e->peers[1], add_slow_hook, &h);
-    check(atomic_load(&h.ran));
-    env_call(e, e->peers[1], remove_slow_hook, &h);
+    env_call(e, e->peers[0], store_until_truncated, (void *)dir);
+    env_call(e, e->peers[1], store_until_truncated, (void *)dir);
 }
 
 /* Workers that call each other do not stay on one core while there is another. */
@@ -621,7 +615,7 @@ static const suite_case thread_cases[] = {
     {"posts_across", posts_across},
     {"posts_wake", posts_wake},
     {"posts_from_pool", posts_from_pool},
-    {"calls_return_after_the_hooks", calls_return_after_the_hooks},
+    {"a_failed_mapping_refuses_stores", a_failed_mapping_refuses_stores},
     {"called_worker_leaves_core", called_worker_leaves_core},
     {"workers_share_port", workers_share_port},
 };

@@ -1,4 +1,4 @@
-/* Starts with a commit log that does not fit into the memtables. */
+/* Starts with a commit log: one that does not fit into the memtables, or that a crash has left. */
 #include "tests/unit/storage/small_node.h"
 
 enum { ROWS = 250, FEW_ROWS = 110, TABLES = 4, BUDGET = 64 << 10 };
@@ -232,12 +232,122 @@ static void pairs_stay_together(void **state)
     check(kept > 0 && kept < 200 * ROWS);
 }
 
+/* ---- a kill before the end of the loop iteration ---- */
+
+/* In periodic mode no write suspends, so the kill precedes the hook that appends the buffer. */
+static void write_and_die_main(void *arg)
+{
+    node *n = arg;
+    open_main(n);
+    check(n->result == 0);
+    for (int i = 0; i < n->tried; i++) {
+        if (i == n->tried / 3)
+            env_yield(n->e);
+        check(write_row(n, &TABLE, i) == 0);
+    }
+    check(count_all(n, &TABLE) == n->tried);
+    sim_node_crash(sim_home(n->sim), SIM_KILL);
+}
+
+static void check_seen_main(void *arg)
+{
+    node *n = arg;
+    open_main(n);
+    check(n->result == 0 && count_all(n, &TABLE) == n->tried);
+    check(!env_exists(n->e, "/n/log/Buffer-0.map"));
+}
+
+static void write_and_die(node *n, int rows, uint64_t segment_bytes)
+{
+    n->o.sync = SYNC_PERIODIC;
+    n->o.sync_period_ms = 100000;
+    n->o.segment_bytes = segment_bytes;
+    n->tried = rows;
+    check(!sim_run_main(n->sim, write_and_die_main, n));
+}
+
+/* The first start makes the recovered rows durable, so they also survive a power failure. */
+static void check_seen_rows_stay(node *n)
+{
+    check(sim_run_main(n->sim, check_seen_main, n));
+    sim_node_crash(sim_home(n->sim), SIM_LOSE_UNSYNCED);
+    sim_heal(n->sim);
+    sim_disk_space(n->sim, UINT64_MAX);
+    check(sim_run_main(n->sim, check_seen_main, n));
+    sim_free(n->sim);
+}
+
+static void visible_rows_survive_a_kill(void **state)
+{
+    (void)state;
+    for (int rows = 1; rows < ROWS; rows += 7) {
+        node n;
+        node_init(&n, (uint64_t)rows);
+        write_and_die(&n, rows, rows % 2 ? 2048 : 1 << 20);
+        check_seen_rows_stay(&n);
+    }
+}
+
+static void visible_rows_survive_without_a_buffer_file(void **state)
+{
+    (void)state;
+    for (unsigned nth = 1; nth <= 3; nth++) { /* opening, filling and mapping it */
+        node n;
+        node_init(&n, nth);
+        sim_fault(n.sim, SIM_EIO, SIM_OPEN | SIM_TRUNCATE, "Buffer-", nth, -1);
+        write_and_die(&n, FEW_ROWS, 8192);
+        check(sim_node_faults_met(sim_home(n.sim)) > 0 && n.failures == 0);
+        check_seen_rows_stay(&n);
+    }
+}
+
+static void visible_rows_survive_a_start_on_a_full_disk(void **state)
+{
+    (void)state;
+    node n;
+    node_init(&n, 1);
+    write_and_die(&n, FEW_ROWS, 1 << 20);
+    sim_fault(n.sim, SIM_ENOSPC, SIM_APPEND, ".log.tmp", 1, -1);
+    check_seen_rows_stay(&n);
+}
+
+static void kill_at_next_write(void *arg, sim_op op, const char *path)
+{
+    node *n = arg;
+    (void)op, (void)path;
+    if (n->acked-- == 0)
+        sim_node_crash(sim_home(n->sim), SIM_KILL);
+}
+
+static void visible_rows_survive_a_kill_during_replay(void **state)
+{
+    (void)state;
+    bool opened = false;
+    for (int writes = 0; !opened; writes++) {
+        node n;
+        node_init(&n, 1);
+        write_and_die(&n, FEW_ROWS, 8192);
+        n.acked = writes;
+        sim_node_watch(sim_home(n.sim), SIM_WRITES, kill_at_next_write, &n);
+        opened = sim_run_main(n.sim, open_main, &n);
+        sim_node_watch(sim_home(n.sim), 0, NULL, NULL);
+        sim_node_crash(sim_home(n.sim), SIM_KILL);
+        check_seen_rows_stay(&n);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(beyond_budget),       cmocka_unit_test(directories),
-        cmocka_unit_test(full_disk),           cmocka_unit_test(truncated),
+        cmocka_unit_test(beyond_budget),
+        cmocka_unit_test(directories),
+        cmocka_unit_test(full_disk),
+        cmocka_unit_test(truncated),
         cmocka_unit_test(pairs_stay_together),
+        cmocka_unit_test(visible_rows_survive_a_kill),
+        cmocka_unit_test(visible_rows_survive_without_a_buffer_file),
+        cmocka_unit_test(visible_rows_survive_a_start_on_a_full_disk),
+        cmocka_unit_test(visible_rows_survive_a_kill_during_replay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,112 @@
+/* buffer_file.c: see buffer_file.h. */
+#include "storage/log/buffer_file.h"
+
+#include <stdio.h>
+
+#include "base/alloc.h"
+#include "storage/format/segment.h"
+
+enum { FILE_BYTES_MAX = 16 << 20 };
+
+/* The zeros allocate the file's blocks, so that a store rarely meets a full disk. */
+int buffer_file_open(buffer_file *b, env *e, const char *dir, size_t capacity, err_info *err)
+{
+    buffer_file_close(b, e, false);
+    autofree char *path = xprintf("%s/Buffer-%u.map", dir, e->worker);
+    int r = env_open(e, path, FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &b->file, err);
+    if (r == 0)
+        r = file_fill(b->file, BUFFER_HEADER + capacity, err);
+    if (r == 0)
+        r = file_map(b->file, BUFFER_HEADER + capacity, err);
+    if (r == 0)
+        b->capacity = capacity;
+    else
+        buffer_file_close(b, e, false);
+    return r;
+}
+
+void buffer_file_close(buffer_file *b, env *e, bool keep)
+{
+    if (b->file && !keep)
+        env_unlink(e, file_path(b->file), NULL);
+    file_close(b->file);
+    *b = (buffer_file){0};
+}
+
+static bool store(buffer_file *b, size_t offset, bytes what)
+{
+    if (!file_store(b->file, offset, what.p, what.n))
+        b->capacity = 0;
+    return b->capacity;
+}
+
+void buffer_file_reset(buffer_file *b, uint64_t segment, uint64_t offset)
+{
+    uint8_t header[BUFFER_HEADER];
+    buffer_put_header(header, segment, offset);
+    if (b->capacity)
+        store(b, 0, bytes_of(header, sizeof header));
+}
+
+bool buffer_file_put(buffer_file *b, size_t at, bytes records)
+{
+    return at + records.n <= b->capacity && store(b, BUFFER_HEADER + at, records);
+}
+
+/* ---- the files of an earlier run ---- */
+
+typedef struct listing {
+    env *env;
+    const char *dir;
+    buffer_files *all;
+    int result;
+    err_info *err;
+} listing;
+
+/* The path (malloc) of a directory entry that is a buffer file, or NULL. */
+static char *path_of(const listing *l, const char *name)
+{
+    int end = 0;
+    sscanf(name, "Buffer-%*[0-9].map%n", &end);
+    return end && !name[end] ? xprintf("%s/%s", l->dir, name) : NULL;
+}
+
+static void read_entry(void *arg, const char *name)
+{
+    listing *l = arg;
+    autofree char *path = path_of(l, name);
+    bytes content;
+    if (!path || l->result < 0)
+        return;
+    l->result = env_read_file(l->env, path, FILE_BYTES_MAX, &l->all->arena, &content, l->err);
+    if (l->result == 0)
+        vec_push(&l->all->contents, content);
+}
+
+int buffer_files_read(buffer_files *all, env *e, const char *dir, err_info *err)
+{
+    listing l = {.env = e, .dir = dir, .all = all, .err = err};
+    *all = (buffer_files){0};
+    arena_init_shared(&all->arena, 4096);
+    int r = env_list(e, dir, read_entry, &l, err);
+    return r < 0 && r != ERR_NOT_FOUND ? r : l.result;
+}
+
+void buffer_files_done(buffer_files *all)
+{
+    vec_done(&all->contents);
+    arena_done(&all->arena);
+}
+
+static void remove_entry(void *arg, const char *name)
+{
+    const listing *l = arg;
+    autofree char *path = path_of(l, name);
+    if (path)
+        env_unlink(l->env, path, NULL);
+}
+
+void buffer_files_remove(env *e, const char *dir)
+{
+    env_list(e, dir, remove_entry, &(listing){.env = e, .dir = dir}, NULL);
+}

@@ -1,0 +1,11 @@
+"""Libraries that tests preload into a daemon. Their sources are in this folder."""
+import pathlib
+import subprocess
+
+
+def preloaded(source, directory):
+    """Compiles the library into the directory, and returns the environment that preloads it."""
+    library = directory / pathlib.Path(source).with_suffix('.so')
+    subprocess.run(['cc', '-shared', '-fPIC', '-O2', '-fno-builtin', '-o', library, pathlib.Path(__file__).with_name(source)],
+                   check=True)
+    return {'LD_PRELOAD': str(library)}
