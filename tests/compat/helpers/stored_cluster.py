@@ -56,8 +56,8 @@ def unpack(path, work):
         archive.extractall(work)
 
 
-def give_data(work, cluster):
+def give_data(work, cluster, parts=PARTS):
     """Moves the unpacked files of the stored nodes to the cluster's nodes."""
     for i, node in enumerate(cluster.nodes):
-        for part in PARTS:
+        for part in parts:
             shutil.move(work / f'node{i}' / part, node.dir)

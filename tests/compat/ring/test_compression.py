@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from releases import LATEST, with_release
+from releases import with_release
 from test_handoffs import metric
 from test_ring import CL, SOON_SURE, Ring, SimpleStatement
 from test_tls import make_certificate
@@ -71,7 +71,7 @@ def test_frames_are_compressed_before_they_are_encrypted(tmp_path):
         assert compressed_from_first(ring) == [False, True]
 
 
-@with_release('0.1.0', LATEST)
+@with_release('0.1.0', '0.4.0')
 def test_an_earlier_release_gets_plain_frames(earlier):
     with two_data_centers('internode_compression: all', earlier) as ring:
         assert compressed_from_first(ring) == [True, False]

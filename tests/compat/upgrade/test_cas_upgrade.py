@@ -57,7 +57,7 @@ def check_linearizable(history):
     assert [op for op, begin in zip(ordered, latest_begins) if op[1] < begin] == []
 
 
-@with_release('0.2.0', '0.3.0', LATEST)
+@with_release('0.2.0', '0.3.0', '0.4.0', LATEST)
 def test_increments_are_linearizable(earlier):
     ring = Ring()
     for node in ring.nodes[1:]:

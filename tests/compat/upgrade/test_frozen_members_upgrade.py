@@ -2,7 +2,7 @@
 import pytest
 
 from conftest import require_program
-from releases import LATEST, with_release
+from releases import with_release
 from test_ring import Ring
 
 from cassandra import ConsistencyLevel, InvalidRequest
@@ -19,7 +19,7 @@ def found(session, where):
     return [r[0] for r in on_all(session, f'SELECT k FROM ks.t WHERE {where}')]
 
 
-@with_release(LATEST)
+@with_release('0.4.0')
 def test_only_indexes_on_members_wait_for_the_last_node(earlier):
     ring = Ring(n=2)
     new, old = ring.nodes

@@ -282,7 +282,7 @@ def upgrade(earlier):
         u.remove()
 
 
-@with_release(LATEST, '0.3.0', '0.2.0')
+@with_release(LATEST, '0.4.0', '0.3.0', '0.2.0')
 def test_rolling_upgrade(upgrade):
     one, two, three = upgrade.ring.nodes
     upgrade.replace(one, upgrade.new)
@@ -297,7 +297,7 @@ def test_rolling_upgrade(upgrade):
     upgrade.end()
 
 
-@with_release(LATEST, '0.3.0', '0.2.0')
+@with_release(LATEST, '0.4.0', '0.3.0', '0.2.0')
 def test_the_ring_changes_while_it_is_upgraded(earlier):
     """Nodes of both releases join, leave, die and are removed, led by one of the other release."""
     ring = Ring(n=6, config=CONFIG)
