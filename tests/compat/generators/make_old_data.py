@@ -25,7 +25,8 @@ from test_nodetool import ok
 from test_ring import RingNode, change_config
 
 HERE = pathlib.Path(__file__).resolve().parent
-SNITCH = 'endpoint_snitch: GossipingPropertyFileSnitch\n'
+# The late batch needs changes of replication that take effect at once, while other nodes are down.
+RING = 'endpoint_snitch: GossipingPropertyFileSnitch\nauto_replication_change: false\n'
 LATE = "{} KEYSPACE late WITH replication = {{'class': 'NetworkTopologyStrategy', '{}': 1}}"
 PAIR = b'\0\x04\0\0\0\x01\0\0\x01x\0'  # (1, 'x')
 UNTIL_2037 = 2127470400 - int(time.time())
@@ -182,7 +183,7 @@ class Maker:
 def ring(program):
     """Addresses that no other test gives to a node: the one that is kept will look for its neighbours."""
     ports = free_ports(6)
-    nodes = [RingNode(program, number, (*ports[:3], port), stored_data.CONFIG + SNITCH)
+    nodes = [RingNode(program, number, (*ports[:3], port), stored_data.CONFIG + RING)
              for number, port in zip((1, 202, 203), ports[3:])]
     for node, node.dc in zip(nodes, ('datacenter1', 'datacenter1', 'elsewhere')):
         change_config(node, 'num_tokens: 256', 'num_tokens: 4')

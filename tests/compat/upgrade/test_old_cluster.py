@@ -53,7 +53,9 @@ def test_the_cluster_goes_on(expected, tmp_path):
         with following(stored_cluster.cdc_command(TOOLS / 'ilion-cdc', cluster, tmp_path / 'checkpoint')) as (_, line):
             assert by_key(json.loads(line()) for _ in expected['changes']) == by_key(expected['changes'])
         check_rules(cluster)
-        cluster.tool('backup', '--name', 'third')
+        writers = set(tmp_path.glob('backups/cluster/*'))  # by cluster id, since 0.5.0; the nodes' files have moved
+        cluster.tool('backup', '--name', 'third', *['--take-over'] * bool(writers))
+        assert not writers or set(tmp_path.glob('backups/cluster/*')) == writers
         cluster.tool('deletebackup', 'first')
         assert set(cluster.backups()) == {'second', 'third'}
         for name in 'second', 'third':

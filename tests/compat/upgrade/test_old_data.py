@@ -5,7 +5,6 @@ stored/NAME.tar.xz is what a killed node of a release had, NAME.txt what was in 
 import pathlib
 import shutil
 import subprocess
-import time
 
 import pytest
 
@@ -13,6 +12,7 @@ pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 
 import stored_data  # noqa: E402
 from conftest import Node, require_program  # noqa: E402
+from monitor_client import eventually  # noqa: E402
 from test_nodetool import get, ok  # noqa: E402
 
 STORED = sorted((pathlib.Path(__file__).parents[1] / 'stored').glob('*.txt'))
@@ -74,8 +74,7 @@ def finish_batch(node):
     """A batch whose coordinator died is written by this node, which kept it."""
     with stored_data.connect(node) as cluster:
         session = cluster.connect()
-        while list(session.execute('SELECT id FROM system.batches')):
-            time.sleep(0.1)
+        eventually(lambda: not list(session.execute('SELECT id FROM system.batches')))
         ours = stored_data.keys_of(node, 'late', 't')
         rows = session.execute(f'SELECT k FROM late.t WHERE k IN ({", ".join(map(str, ours))})')
         assert len(ours) > 1 and [row.k for row in rows] == ours
