@@ -190,18 +190,29 @@ static const column **text_shown_columns(const table *t, arena *a)
     return out;
 }
 
-static bool column_was_dropped(const table *t, const column *c)
+/* Whether the history of a dropped column can be replayed. It cannot once a key column has been
+ * renamed to its name, because a key column cannot be dropped. */
+static bool drop_is_replayed(const table *t, const dropped_column *d)
+{
+    const column *now = table_column(t, bytes_str(d->name));
+    return !now || now->kind >= COLUMN_STATIC;
+}
+
+/* Whether ALTER TABLE ADD has brought back a column of this name. */
+static bool column_was_added_again(const table *t, const column *c)
 {
     for (unsigned i = 0; i < t->n_dropped; i++)
         if (strcmp(t->dropped[i].name, c->name) == 0)
-            return true;
+            return drop_is_replayed(t, &t->dropped[i]);
     return false;
 }
 
-static void text_column(buf *b, arena *a, const char *name, const type *t, bool is_static)
+/* A column's name, type and kind. CQL does not call the columns of a compact table static. */
+static void text_column(buf *b, arena *a, const table *t, const char *name, const type *of,
+                        bool is_static)
 {
-    buf_printf(b, "%s %s%s", schema_text_ident(a, name), type_cql_name(a, t),
-               is_static ? " static" : "");
+    buf_printf(b, "%s %s%s", schema_text_ident(a, name), type_cql_name(a, of),
+               is_static && !table_is_static_compact(t) ? " static" : "");
 }
 
 static const char *masked_with(arena *a, const table *t, const column *c)
@@ -218,23 +229,32 @@ static const char *checked_by(arena *a, const column *c)
                           : "";
 }
 
+/* A column's whole definition, for CREATE TABLE and ALTER TABLE ADD. */
+static void put_column(buf *b, arena *a, const table *t, const column *c)
+{
+    text_column(b, a, t, c->name, c->type, c->kind == COLUMN_STATIC);
+    buf_printf(b, "%s%s", masked_with(a, t, c), checked_by(a, c));
+}
+
+/* The columns and the primary key of CREATE TABLE. With `dropped`, it declares the dropped columns
+ * as they were, and put_drops must follow. */
 static void text_columns(buf *b, arena *a, const table *t, bool dropped)
 {
     bool simple_key = t->n_partition == 1 && !shown_clustering(t);
     const column **columns = text_shown_columns(t, a);
     for (unsigned i = 0; i < t->n_select; i++) {
         const column *c = columns[i];
-        if (dropped && column_was_dropped(t, c))
+        if (dropped && column_was_added_again(t, c))
             continue;
-        bool is_static = c->kind == COLUMN_STATIC && !table_is_static_compact(t);
-        buf_printf(b, "%s    %s %s%s%s%s%s", i ? ",\n" : "", column_ident(a, c),
-                   type_cql_name(a, c->type), is_static ? " static" : "", masked_with(a, t, c),
-                   checked_by(a, c),
-                   simple_key && c->kind == COLUMN_PARTITION ? " PRIMARY KEY" : "");
+        buf_str(b, i ? ",\n    " : "    ");
+        put_column(b, a, t, c);
+        buf_str(b, simple_key && c->kind == COLUMN_PARTITION ? " PRIMARY KEY" : "");
     }
     for (unsigned i = 0; dropped && i < t->n_dropped; i++) {
+        if (!drop_is_replayed(t, &t->dropped[i]))
+            continue;
         buf_str(b, ",\n    ");
-        text_column(b, a, t->dropped[i].name, t->dropped[i].type, t->dropped[i].is_static);
+        text_column(b, a, t, t->dropped[i].name, t->dropped[i].type, t->dropped[i].is_static);
     }
     if (simple_key) {
         buf_str(b, "\n");
@@ -284,20 +304,23 @@ static char *virtual_comment(const char *what, const char *name, const char *tex
                         *what == 'T' ? "table" : "keyspace", text);
 }
 
+/* The statements that drop each dropped column, and add it again if it exists now. */
 static void put_drops(buf *b, arena *a, const table *t)
 {
     const char *what = arena_printf(a, "\nALTER TABLE %s.%s", schema_text_ident(a, t->keyspace),
                                     schema_text_ident(a, t->name));
     for (unsigned i = 0; i < t->n_dropped; i++) {
         const dropped_column *c = &t->dropped[i];
+        if (!drop_is_replayed(t, c))
+            continue;
         buf_printf(b, "%s DROP %s USING TIMESTAMP %lld;", what, schema_text_ident(a, c->name),
                    (long long)c->dropped_us);
         const column *again = table_column(t, bytes_str(c->name));
         if (!again)
             continue;
         buf_printf(b, "%s ADD ", what);
-        text_column(b, a, again->name, again->type, again->kind == COLUMN_STATIC);
-        buf_printf(b, "%s;", masked_with(a, t, again));
+        put_column(b, a, t, again);
+        buf_str(b, ";");
     }
 }
 

@@ -1,0 +1,59 @@
+"""DESCRIBE WITH INTERNALS, a snapshot's schema.cql and a backup recreate all properties of a column that was dropped and added again."""
+import pathlib
+
+import pytest
+
+from backup_clusters import started
+from random_schemas import CONFIG, accepted, describe, statements
+
+KEYSPACE = "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
+ADDED_AGAIN = '''CREATE TABLE ks.t (k int, c int, a int CHECK a < 0, b text, s int static, m map<int, int>, PRIMARY KEY (k, c));
+    ALTER TABLE ks.t DROP (a, b, s, m);
+    ALTER TABLE ks.t ADD (a int MASKED WITH DEFAULT CHECK a > 0 AND NOT NULL, b blob NOT NULL, s int static CHECK s < 9, m map<int, int>);
+    CREATE INDEX ON ks.t (a); CREATE INDEX ON ks.t (keys(m)) USING 'sai';
+    COMMENT ON COLUMN ks.t.a IS 'comment'; SECURITY LABEL ON COLUMN ks.t.s IS 'label' '''
+NAME_TAKEN_BY_KEY = 'CREATE TABLE ks.t (k int PRIMARY KEY, a text, b int); ALTER TABLE ks.t DROP a; ALTER TABLE ks.t RENAME k TO a'
+COMPACT = 'CREATE TABLE ks.t (k int PRIMARY KEY, a text, b int) WITH COMPACT STORAGE; ALTER TABLE ks.t DROP a'
+
+
+@pytest.fixture(scope='module')
+def running(tmp_path_factory):
+    with started(1, tmp_path_factory.mktemp('backups').as_uri(), CONFIG) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def cluster(running):
+    running.execute(f'DROP KEYSPACE IF EXISTS ks; {KEYSPACE}')
+    return running
+
+
+def replay(cluster, texts):
+    """One statement of DESCRIBE may be followed by the ALTER TABLE statements for its dropped columns."""
+    cluster.execute('DROP KEYSPACE ks')
+    for text in texts:
+        for statement in text.split(';\n'):
+            cluster.session.execute(statement)
+
+
+@pytest.mark.parametrize('history', [ADDED_AGAIN, NAME_TAKEN_BY_KEY, COMPACT], ids=['added', 'renamed', 'compact'])
+def test_every_copy_of_the_definition(cluster, history):
+    cluster.execute(history)
+    expected, name = describe(cluster, how=''), f'copy{len(history)}'
+    cluster.tool('snapshot', '-t', name, 'ks')
+    cluster.tool('backup', '--name', name)
+    script = next(pathlib.Path(cluster.nodes[0].dir).glob(f'data/ks/*/snapshots/{name}/schema.cql')).read_text()
+    for texts in describe(cluster), [KEYSPACE, script.strip()]:
+        replay(cluster, texts)
+        assert describe(cluster, how='') == expected
+    cluster.execute('DROP KEYSPACE ks')
+    cluster.tool('restore', name)
+    assert describe(cluster, how='') == expected
+
+
+@pytest.mark.parametrize('seed', range(4))
+def test_generated_schemas(cluster, seed):
+    accepted(cluster.nodes[0], statements(seed, 'ks', 200))
+    expected = describe(cluster, how='')
+    replay(cluster, describe(cluster))
+    assert describe(cluster, how='') == expected
