@@ -32,6 +32,7 @@ static bool mutation_counts(const mutation *m)
 
 /* ---- what is there ---- */
 
+/* Reads the rows of the mutation from this replica. Leaves *ret alone if it has nothing. */
 static int co_fn shard_read_rows(coordinator *c, request *rq, const mutation *m,
                                  const partition **ret)
 {
@@ -48,8 +49,8 @@ static int co_fn shard_read_rows(coordinator *c, request *rq, const mutation *m,
         return rq->err->code = ERR_REFUSED;
     read_result *res;
     int r = replica_read(c, rq, &cmd, &res);
-    if (r == 0)
-        *ret = res->n_partitions ? &res->partitions[0] : NULL;
+    if (r == 0 && res->n_partitions)
+        *ret = res->partitions;
     return r;
 }
 
@@ -58,25 +59,39 @@ static int co_fn shard_read_rows(coordinator *c, request *rq, const mutation *m,
 typedef struct adder {
     uuid self;
     int64_t clock;
+    int64_t gc_before_s;      /* deletions made earlier have outlived gc_grace_seconds */
+    const partition *present; /* what this replica has of the mutation's rows */
     arena *a;
 } adder;
 
-static bytes shard_add(const adder *x, const cell *present, int64_t n)
+/* The cell that adds n to this node's shard. It includes the present shard, so it never gets an
+ * older timestamp. A deleted counter ignores the increment, and its tombstone is written instead,
+ * because a hidden shard would appear when the tombstone is purged. That ends with
+ * gc_grace_seconds, or increments would keep the tombstone from being purged. */
+static cell shard_add(const adder *x, const cell *present, cell increment, int64_t n)
 {
-    counter_shard mine = {.clock = x->clock, .count = n};
+    counter_shard mine = {.clock = x->clock, .count = n}, old;
     memcpy(mine.node, x->self.b, sizeof mine.node);
-    counter_shard old;
+    if (present && (present->flags & CELL_TOMBSTONE) && present->local_s >= x->gc_before_s)
+        return *present;
     if (present && (present->flags & CELL_COUNTER) &&
         counter_find(present->value, mine.node, &old)) {
         mine.clock = old.clock >= x->clock ? old.clock + 1 : x->clock;
         mine.count = (int64_t)((uint64_t)old.count + (uint64_t)n);
     }
-    return counter_build(x->a, &mine, 1);
+    if (present && present->timestamp > increment.timestamp)
+        increment.timestamp = present->timestamp;
+    increment.value = counter_build(x->a, &mine, 1);
+    return increment;
 }
 
-/* Cells are in order; a column incremented twice becomes one cell. */
-static void shard_add_row(const adder *x, const row *present, row *r)
+/* Replaces the increments of r with shards; a column incremented twice becomes one cell. The row
+ * carries the deletion that precedes it (model/row/row_merge.c), but only for gc_grace_seconds: an
+ * old timestamp in every new SSTable would keep compaction from purging tombstones. */
+static void shard_add_row(const adder *x, bytes clustering, row *r)
 {
+    const row *present =
+        clustering.p ? partition_find_row(x->present, clustering) : x->present->static_row;
     row out = *r;
     out.cells = arena_array(x->a, cell, r->n_cells + 1);
     out.n_cells = 0;
@@ -88,7 +103,12 @@ static void shard_add_row(const adder *x, const row *present, row *r)
         uint64_t n = (uint64_t)counter_total(to->value);
         while (i + 1 < r->n_cells && r->cells[i + 1].column == to->column)
             n += (uint64_t)counter_total(r->cells[++i].value);
-        to->value = shard_add(x, present ? row_find(present, to->column) : NULL, (int64_t)n);
+        *to = shard_add(x, present ? row_find(present, to->column) : NULL, *to, (int64_t)n);
+    }
+    deletion d = partition_deletion_at(x->present, clustering);
+    if (d.local_s >= x->gc_before_s) {
+        out.deletion = deletion_max(out.deletion, d);
+        row_normalize(&out);
     }
     *r = out;
 }
@@ -102,24 +122,26 @@ static bool in_ring(const coordinator *c, const request *rq)
  * clustering. */
 static int co_fn shard_increment(coordinator *c, request *rq, const mutation *m, mutation *ret)
 {
-    const partition *present = NULL;
+    const partition none = {.deletion = DELETION_NONE}, *present = &none;
     int r = shard_read_rows(c, rq, m, &present);
     if (r < 0)
         return r;
     const ring *ring = current_ring(c, rq->env);
     /* Not the old clock plus one: a shard's clock must also rise past a deleted shard's. */
     int64_t clock = rmw_tick_counter(c, key_lock_hash(&m->table, m->key), env_now_us(rq->env));
-    adder x = {ring->endpoints[ring->local].host_id, clock, rq->arena};
+    const table *t = schema_table_by_id(current_schema(c, rq->env), &m->table);
+    int64_t gc_before_s = env_now_us(rq->env) / 1000000 - (t ? t->options.gc_grace_s : 0);
+    adder x = {ring->endpoints[ring->local].host_id, clock, gc_before_s, present, rq->arena};
     *ret = *m;
     ret->rows = arena_array(rq->arena, row, m->n_rows + 1);
     for (uint32_t i = 0; i < m->n_rows; i++) {
         ret->rows[i] = m->rows[i];
-        shard_add_row(&x, partition_find_row(present, m->rows[i].clustering), &ret->rows[i]);
+        shard_add_row(&x, m->rows[i].clustering, &ret->rows[i]);
     }
     if (m->static_row) {
         ret->static_row = arena_new(rq->arena, row);
         *ret->static_row = *m->static_row;
-        shard_add_row(&x, present ? present->static_row : NULL, ret->static_row);
+        shard_add_row(&x, BYTES_NULL, ret->static_row);
     }
     const mutation *shard = ret;
     return replica_apply(c, rq, &shard, 1);

@@ -275,6 +275,17 @@ const row *partition_find_row(const partition *p, bytes clustering)
     return found ? *found : NULL;
 }
 
+deletion partition_deletion_at(const partition *p, bytes clustering)
+{
+    const row *r = clustering.p ? partition_find_row(p, clustering) : p->static_row;
+    deletion d = deletion_max(p->deletion, r ? r->deletion : DELETION_NONE);
+    for (uint32_t i = 0; clustering.p && i < p->n_ranges; i++)
+        if (bytes_cmp(p->ranges[i].start, clustering) <= 0 &&
+            bytes_cmp(clustering, p->ranges[i].end) < 0)
+            d = deletion_max(d, p->ranges[i].deletion);
+    return d;
+}
+
 /* A read that resumes inside a partition counts its static row and an open range deletion. */
 static uint32_t counted_again(const read_command *c, const partition *p)
 {

@@ -90,6 +90,9 @@ typedef struct partition {
 } partition;
 /* Of a partition whose rows ascend; NULL: it has none such, or is NULL itself. */
 const row *partition_find_row(const partition *p, bytes clustering);
+/* The newest partition, range or row deletion at a clustering; null stands for the static row. The
+ * rows must ascend. */
+deletion partition_deletion_at(const partition *p, bytes clustering);
 
 typedef struct read_result {
     uint32_t n_partitions;

@@ -88,14 +88,18 @@ void row_apply_deletion(row *r, deletion d)
         return;
     if (deletion_covers(d, r->live.timestamp))
         r->live = LIVENESS_NONE;
-    if (deletion_covers(d, r->deletion.timestamp))
-        r->deletion = DELETION_NONE;
     drop_column_deletions(r, d);
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < r->n_cells; i++)
-        if (!deletion_covers(d, r->cells[i].timestamp))
-            r->cells[kept++] = r->cells[i];
+    uint8_t kept_flags = 0;
+    for (uint32_t i = 0; i < r->n_cells; i++) {
+        if (deletion_covers(d, r->cells[i].timestamp))
+            continue;
+        kept_flags |= r->cells[i].flags;
+        r->cells[kept++] = r->cells[i];
+    }
     r->n_cells = kept;
+    if (deletion_covers(d, r->deletion.timestamp))
+        r->deletion = kept_flags & CELL_COUNTER ? d : DELETION_NONE;
 }
 
 /* Cells and column deletions are both sorted by column: one pass. */

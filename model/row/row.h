@@ -124,7 +124,8 @@ row *row_copy(const row *r, arena *room);
 row *row_merge(const row *a, const row *b, arena *room);
 /* The same for n rows, in n log n time. Increments of counters are not added up. */
 row row_merge_all(const row *rows, size_t n, arena *room);
-/* Drops what d covers (in place): cells, marker, older row and column deletions. */
+/* Drops what d covers (in place): cells, marker, older row and column deletions. If a counter
+ * survives, d becomes the row's own deletion, unless that is newer (see row_merge.c). */
 void row_apply_deletion(row *r, deletion d);
 /* Drops what the row's own deletions cover; a merged row is always so. */
 void row_normalize(row *r);

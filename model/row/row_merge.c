@@ -10,9 +10,13 @@
  * (a tombstone) wins against a counter at any timestamp: a deleted counter cannot be trusted again.
  *
  * Since 1-4 are a total order and a deletion only ever makes way to a greater one, merging is
- * commutative, associative and idempotent. Counters below a row deletion are the one exception: a
- * merged counter has one timestamp, so whether an old shard survives a deletion between two updates
- * depends on the order of merging. Cassandra has the same gap; deleting counters is final there.
+ * commutative, associative and idempotent.
+ *
+ * A merged counter has one timestamp, so a deletion must remove older shards and tombstones before
+ * they meet a newer counter. Therefore a counter's row carries the newest row, range or partition
+ * deletion that precedes it (row_apply_deletion, coordinator/order/counter.c), and a merge applies
+ * row deletions first. If an increment does not carry a deletion, what survives that deletion
+ * depends on the order of merging, as in Cassandra.
  */
 #include <stdlib.h>
 
@@ -65,6 +69,15 @@ liveness liveness_merge(liveness a, liveness b)
     return a.ttl_s >= b.ttl_s ? a : b;
 }
 
+/* Merges two cells of a row whose deletion is d. A cell that d covers takes no part. */
+static cell merge_uncovered(const cell *a, const cell *b, deletion d, arena *room)
+{
+    if (deletion_covers(d, a->timestamp))
+        return *b;
+    return deletion_covers(d, b->timestamp) ? *a : cell_merge(a, b, room);
+}
+
+/* Sets the cells of r, whose deletion is already merged. */
 static void merge_cells(row *r, const row *a, const row *b, arena *room)
 {
     r->cells = arena_alloc(room, sizeof(cell) * (a->n_cells + (size_t)b->n_cells));
@@ -76,7 +89,7 @@ static void merge_cells(row *r, const row *a, const row *b, arena *room)
         else if (c > 0)
             r->cells[n++] = b->cells[j++];
         else
-            r->cells[n++] = cell_merge(&a->cells[i++], &b->cells[j++], room);
+            r->cells[n++] = merge_uncovered(&a->cells[i++], &b->cells[j++], r->deletion, room);
     }
     while (i < a->n_cells)
         r->cells[n++] = a->cells[i++];
@@ -195,14 +208,15 @@ row row_merge_all(const row *rows, size_t n, arena *room)
     for (size_t i = 0; i < n; i++) {
         cells += rows[i].n_cells;
         deletions += rows[i].n_column_deletions;
+        r.deletion = deletion_max(r.deletion, rows[i].deletion);
     }
     r.cells = arena_alloc(room, cells * sizeof *r.cells);
     r.column_deletions = arena_alloc(room, deletions * sizeof *r.column_deletions);
     for (const row *from = rows; from < rows + n; from++) {
         r.live = liveness_merge(r.live, from->live);
-        r.deletion = deletion_max(r.deletion, from->deletion);
         for (uint32_t i = 0; i < from->n_cells; i++)
-            r.cells[r.n_cells++] = from->cells[i];
+            if (!deletion_covers(r.deletion, from->cells[i].timestamp))
+                r.cells[r.n_cells++] = from->cells[i];
         for (uint32_t i = 0; i < from->n_column_deletions; i++)
             r.column_deletions[r.n_column_deletions++] = from->column_deletions[i];
     }

@@ -1,9 +1,10 @@
 /* row_overwritten.c: what of a row another has newer. See row_drop_overwritten. */
 #include "model/row/row_format.h"
 
+/* Timestamps decide nothing for counters: shards add up, and a tombstone beats a newer counter. */
 static bool is_older(const cell *mine, const cell *theirs)
 {
-    return !(mine->flags & CELL_COUNTER) && mine->timestamp < theirs->timestamp;
+    return !((mine->flags | theirs->flags) & CELL_COUNTER) && mine->timestamp < theirs->timestamp;
 }
 
 static bool drop_overwritten_cells(row *x, const row *newer)

@@ -180,6 +180,7 @@ static int rewrite_take_deletion(rewrite *w, bytes value, err_info *err)
 
 /* ---- rows ---- */
 
+/* Writes what deletions, shadowing SSTables and the purge leave of a merged row. */
 static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
 {
     must(w->kept && w->prelude_written); /* the deletions that cover the row are known */
@@ -192,9 +193,9 @@ static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
     if (key.p[n] == PART_ROW && w->n_ranges)
         d = deletion_max(d,
                          ranges_at(w->ranges, w->n_ranges, bytes_of(key.p + n + 1, key.n - n - 1)));
-    bool dies = row_can_die(&x), changed = dies || !deletion_is_none(d);
     if (!deletion_is_none(d))
         row_apply_deletion(&x, d);
+    bool dies = row_can_die(&x), changed = dies || !deletion_is_none(d);
     if (w->plan.n_shadows)
         r = shadow_apply(&w->shadow, key, &x, &changed, err);
     if (r < 0)
