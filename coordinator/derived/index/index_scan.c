@@ -6,21 +6,28 @@ enum {
     ENTRIES_MIN = 16,
     ENTRIES_MAX = 256, /* read at a time */
     SUFFIX_BYTES = 9,
-    MEMORY_MAX = 8 << 20, /* a result ends at this size, even without a row */
+    ENTRY_BYTES = 32,       /* what an entry counts for, besides its position and its row */
+    CELL_BYTES = 16,        /* what a cell counts for, besides its path and value */
+    RESULT_BYTES = 8 << 20, /* for a command without max_bytes */
+    AHEAD_BYTES = 2 << 20,  /* memory for the rows that are read ahead */
 };
 
 typedef struct index_scan {
-    index_query q;
+    index_query q;  /* its request has the arena of the current step */
+    arena *lasting; /* the caller's arena: the result, and what outlives a step */
+    arena ahead;    /* the base rows that were read last */
     const entry_source *source;
     index_search search;
     bool by_table; /* the entries cannot answer: every row is a candidate */
     /* The positions still to scan are [at, end). Null: no bound. */
     bytes at, end;
     read_result *out;
-    size_t used;         /* the arena's size when the scan began */
+    /* The entries that were checked, and their size with their rows, matching or not. Rows that are
+     * only read ahead do not count, nor does memory, so equal replicas end at the same row. */
+    size_t checked, bytes;
     index_position seen; /* of the last entry read; null key: none */
     index_position last; /* of the last entry checked; null key: none */
-    mutations stale;     /* deletions of entries whose value was overwritten */
+    mutations stale;     /* deletions of this step's entries whose value was overwritten */
 } index_scan;
 
 /* ---- positions ---- */
@@ -82,14 +89,46 @@ static void scan_bounds(index_scan *x)
 
 /* ---- the result ---- */
 
+/* The size that the scan may still check. */
+static size_t bytes_left(const index_scan *x)
+{
+    size_t most = x->q.cmd->max_bytes ? x->q.cmd->max_bytes : RESULT_BYTES;
+    return most > x->bytes ? most - x->bytes : 0;
+}
+
 /* Size never ends a page before its first entry, because the next page resumes after the last entry
  * that was checked. */
 static bool scan_is_full(const index_scan *x)
 {
-    const read_command *c = x->q.cmd;
-    size_t used = x->q.rq->arena->used - x->used;
-    bool large = (c->max_bytes && used >= c->max_bytes) || used >= MEMORY_MAX;
-    return x->out->live_rows >= c->limit || (large && x->last.key.p);
+    return x->out->live_rows >= x->q.cmd->limit || (!bytes_left(x) && x->last.key.p);
+}
+
+/* The size of a row, which may be NULL. */
+static size_t row_bytes(const row *r)
+{
+    size_t n = 0;
+    for (uint32_t i = 0; r && i < r->n_cells; i++)
+        n += CELL_BYTES + r->cells[i].path.n + r->cells[i].value.n;
+    return r ? n + r->clustering.n : 0;
+}
+
+/* Copies a row and its values for the result. */
+static row *keep_row(index_scan *x, const row *r)
+{
+    row *own = row_copy(r, x->lasting);
+    own->clustering = arena_copy(x->lasting, r->clustering);
+    for (uint32_t i = 0; i < own->n_cells; i++) {
+        own->cells[i].path = arena_copy(x->lasting, r->cells[i].path);
+        own->cells[i].value = arena_copy(x->lasting, r->cells[i].value);
+    }
+    return own;
+}
+
+/* Appends a copy of a row to a partition of the result. */
+static void append_row(index_scan *x, partition *to, const row *r)
+{
+    to->rows = arena_grow(x->lasting, to->rows, to->n_rows, sizeof *to->rows);
+    to->rows[to->n_rows++] = keep_row(x, r);
 }
 
 static uint32_t rows_before(const index_scan *x, bytes key)
@@ -105,24 +144,26 @@ static partition *scan_partition(index_scan *x, const partition *p)
     if (out->n_partitions && bytes_eq(out->partitions[out->n_partitions - 1].key, p->key))
         return &out->partitions[out->n_partitions - 1];
     out->partitions =
-        arena_grow(x->q.rq->arena, out->partitions, out->n_partitions, sizeof *out->partitions);
+        arena_grow(x->lasting, out->partitions, out->n_partitions, sizeof *out->partitions);
     partition *own = &out->partitions[out->n_partitions++];
-    *own = (partition){.key = p->key, .deletion = DELETION_NONE, .static_row = p->static_row};
+    *own = (partition){.key = arena_copy(x->lasting, p->key),
+                       .deletion = DELETION_NONE,
+                       .static_row = p->static_row ? keep_row(x, p->static_row) : NULL};
+    x->bytes += row_bytes(p->static_row);
     return own;
 }
 
 /* Rows are returned without partition and range tombstones. If replicas differ, the coordinator
  * reads the rows again in full (index_reconcile.c). As in Cassandra, only the tombstones of
  * matching rows count. */
-static void take_row(index_scan *x, const partition *p, row *r)
+static void take_row(index_scan *x, const partition *p, const row *r)
 {
     const read_command *c = x->q.cmd;
     partition *own = scan_partition(x, p);
     if (!own->n_rows && p->static_row)
         x->out->tombstones += tombstones_of_row(&c->counting, p->static_row, c->now_s);
     x->out->tombstones += tombstones_of_row(&c->counting, r, c->now_s);
-    own->rows = arena_grow(x->q.rq->arena, own->rows, own->n_rows, sizeof *own->rows);
-    own->rows[own->n_rows++] = r;
+    append_row(x, own, r);
     x->out->live_rows++;
 }
 
@@ -142,12 +183,7 @@ static bool is_overwritten(const index_scan *x, const partition *p, const index_
 {
     const row *r = p->n_rows ? p->rows[0] : NULL;
     const cell *c = r ? row_find(r, x->q.index->column->id) : NULL;
-    deletion d = deletion_max(p->deletion, r ? r->deletion : DELETION_NONE);
-    bytes clustering = entry->at.clustering;
-    for (uint32_t i = 0; i < p->n_ranges; i++)
-        if (bytes_cmp(p->ranges[i].start, clustering) <= 0 &&
-            bytes_cmp(clustering, p->ranges[i].end) < 0)
-            d = deletion_max(d, p->ranges[i].deletion);
+    deletion d = partition_deletion_at(p, entry->at.clustering);
     return deletion_covers(d, entry->timestamp) || (c && c->timestamp >= entry->timestamp);
 }
 
@@ -169,7 +205,8 @@ static void note_stale(index_scan *x, const partition *p, const index_row *entry
                     .rows = gone};
 }
 
-/* Errors are ignored, because a later scan finds the same entries. */
+/* Deletes the stale entries of this step. Errors are ignored, because a later scan finds the same
+ * entries. */
 static void co_fn drop_stale(index_scan *x)
 {
     err_info ignored;
@@ -178,6 +215,7 @@ static void co_fn drop_stale(index_scan *x)
     if (x->stale.n)
         storage_apply(x->q.c->storage, &own, mutations_list(&x->stale, own.arena), x->stale.n,
                       WRITE_VOLATILE);
+    x->stale = (mutations){0};
 }
 
 /* ---- base rows ---- */
@@ -188,6 +226,7 @@ static bool scan_matches(const index_scan *x, const partition *p, const row *r)
                                 x->q.rq->arena);
 }
 
+/* Takes the row that an entry names if it still matches. */
 static void take_named_row(index_scan *x, const index_row *row)
 {
     const read_result *found = row->found;
@@ -195,10 +234,20 @@ static void take_named_row(index_scan *x, const index_row *row)
     x->out->sstables += found->sstables;
     if (!p)
         return;
+    x->bytes += p->n_rows ? row_bytes(p->rows[0]) : 0;
     if (p->n_rows && row_is_live(p->rows[0], x->q.cmd->now_s) && scan_matches(x, p, p->rows[0]))
         take_row(x, p, p->rows[0]);
     else
         note_stale(x, p, row);
+}
+
+/* Frees the base rows that were read before, and returns the request for reading the next ones. */
+static request begin_base_read(index_scan *x)
+{
+    request own = *x->q.rq;
+    arena_done(&x->ahead);
+    own.arena = &x->ahead;
+    return own;
 }
 
 static bool key_matches(const index_scan *x, const partition *p)
@@ -220,17 +269,20 @@ static int co_fn take_named_partition(index_scan *x, bytes key)
         own.resume_partition_rows = 0;
     }
     own.with_static |= x->q.index->column->kind == COLUMN_STATIC;
-    int r = storage_read(x->q.c->storage, x->q.rq, &own, &found);
+    request rq = begin_base_read(x);
+    int r = storage_read(x->q.c->storage, &rq, &own, &found);
     if (r < 0 || !found->n_partitions)
         return r;
-    partition *p = &found->partitions[0];
+    const partition *p = &found->partitions[0];
+    for (uint32_t i = 0; i < p->n_rows; i++)
+        x->bytes += row_bytes(p->rows[i]);
     if (x->q.index->column->kind == COLUMN_STATIC
             ? !scan_matches(x, p, p->static_row)
             : (!found->live_rows && !found->more) || !key_matches(x, p))
         return 0;
     partition *to = scan_partition(x, p);
-    to->rows = p->rows;
-    to->n_rows = p->n_rows;
+    for (uint32_t i = 0; i < p->n_rows; i++)
+        append_row(x, to, p->rows[i]);
     x->out->live_rows += found->live_rows;
     x->out->tombstones += found->tombstones;
     x->out->sstables += found->sstables;
@@ -269,25 +321,39 @@ static int choose_rows(index_scan *x, const index_entries *found, index_rows *re
         x->seen = row->at;
         ret->n += !names_rows(x) || read_command_selects(x->q.cmd, row->at.clustering);
     }
+    x->bytes += (size_t)(found->n - ret->n) * ENTRY_BYTES;
     return 0;
 }
 
-/* Reads as many rows from i on as the result still needs. */
-static int co_fn read_ahead(index_scan *x, index_rows *rows, uint32_t i)
+/* How many more rows the result is likely to take. The first row is read alone, because the size of
+ * rows is not yet known. */
+static size_t rows_wanted(const index_scan *x)
 {
     const read_command *c = x->q.cmd;
-    size_t used = x->q.rq->arena->used - x->used, most = c->max_bytes ? c->max_bytes : MEMORY_MAX;
-    uint32_t wanted = c->partition_limit < UINT32_MAX ? 1 : c->limit - x->out->live_rows;
-    index_rows some = {.n = wanted < rows->n - i ? i + wanted : rows->n, .read = i, .p = rows->p};
-    int r = index_read_rows(x->q.c, x->q.rq, c, &some, used < most ? most - used : 1);
+    if (!x->checked || c->partition_limit < UINT32_MAX)
+        return 1;
+    size_t by_count = c->limit - x->out->live_rows;
+    size_t by_size = bytes_left(x) / (x->bytes / x->checked) + 1;
+    return by_count < by_size ? by_count : by_size;
+}
+
+/* Reads row i and those after it that the result is likely to take. */
+static int co_fn read_ahead(index_scan *x, index_rows *rows, uint32_t i)
+{
+    size_t end = i + rows_wanted(x);
+    index_rows some = {.n = end < rows->n ? (uint32_t)end : rows->n, .read = i, .p = rows->p};
+    request rq = begin_base_read(x);
+    int r = index_read_rows(x->q.c, &rq, x->q.cmd, &some, AHEAD_BYTES);
     rows->read = some.read;
     return r;
 }
 
+/* Checks entry i, and adds what it names to the result. */
 static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
 {
     const index_row *row = &rows->p[i];
     x->last = row->at;
+    x->bytes += ENTRY_BYTES + row->at.key.n;
     if (!names_rows(x))
         return take_named_partition(x, row->at.key);
     if (partition_is_full(x, row->at.key)) {
@@ -298,6 +364,7 @@ static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
     int r = i < rows->read ? 0 : read_ahead(x, rows, i);
     if (r == 0)
         take_named_row(x, row);
+    x->checked++;
     return r;
 }
 
@@ -315,6 +382,22 @@ static int co_fn next_candidates(index_scan *x, index_rows *ret, bool *ret_more)
     return r < 0 ? r : choose_rows(x, &found, ret);
 }
 
+/* Copies a position out of the arena of a step. */
+static index_position keep_position(index_scan *x, index_position at)
+{
+    return (index_position){arena_copy(x->lasting, at.key), arena_copy(x->lasting, at.clustering)};
+}
+
+/* Frees the entries of a step, and keeps the positions from which the scan continues. */
+static void co_fn end_step(index_scan *x)
+{
+    drop_stale(x);
+    x->at = arena_copy(x->lasting, x->at);
+    x->seen = keep_position(x, x->seen);
+    x->last = keep_position(x, x->last);
+    arena_reset(x->q.rq->arena);
+}
+
 /* Processes one page of entries. Sets *ret_finished if it was the last. */
 static int co_fn scan_step(index_scan *x, bool *ret_finished)
 {
@@ -327,6 +410,7 @@ static int co_fn scan_step(index_scan *x, bool *ret_finished)
     if (i == rows.n)
         x->last = x->seen;
     *ret_finished = r == 0 && !more && i == rows.n;
+    end_step(x);
     return r;
 }
 
@@ -341,20 +425,19 @@ static void end_early(index_scan *x)
     if (!names_rows(x) ||
         (own->n_rows && bytes_eq(own->rows[own->n_rows - 1]->clustering, x->last.clustering)))
         return;
-    row *end = arena_new(x->q.rq->arena, row);
-    *end =
-        (row){.clustering = x->last.clustering, .live = LIVENESS_NONE, .deletion = DELETION_NONE};
-    own->rows = arena_grow(x->q.rq->arena, own->rows, own->n_rows, sizeof *own->rows);
-    own->rows[own->n_rows++] = end;
+    const row end = {x->last.clustering, LIVENESS_NONE, DELETION_NONE};
+    append_row(x, own, &end);
 }
 
+/* Takes steps until the entries end or the result is full. */
 static int co_fn scan_all(index_scan *x)
 {
     bool finished = false;
     int r = 0;
-    x->search = index_search_of(x->q.index, &x->q.cmd->index, x->q.rq->arena);
+    x->search = index_search_of(x->q.index, &x->q.cmd->index, x->lasting);
     x->by_table = x->source->can_answer && !x->source->can_answer(&x->q, &x->search);
     scan_bounds(x);
+    x->end = arena_copy(x->lasting, x->end);
     while (r == 0 && !finished && !x->out->more) {
         if (scan_is_full(x)) {
             end_early(x);
@@ -369,9 +452,16 @@ static int co_fn scan_all(index_scan *x)
 
 int co_fn index_scan_run(const index_query *q, const entry_source *source, read_result **ret)
 {
-    index_scan x = {.q = *q, .source = source, .used = q->rq->arena->used};
-    x.out = *ret = arena_new(q->rq->arena, read_result);
+    arena step;
+    request own = *q->rq;
+    index_scan x = {.q = *q, .lasting = q->rq->arena, .source = source};
+    arena_init(&step, 4 << 10);
+    arena_init(&x.ahead, 4 << 10);
+    own.arena = &step;
+    x.q.rq = &own;
+    x.out = *ret = arena_new(x.lasting, read_result);
     int r = q->cmd->limit ? scan_all(&x) : 0;
-    drop_stale(&x);
+    arena_done(&x.ahead);
+    arena_done(&step);
     return r;
 }

@@ -78,6 +78,7 @@ typedef struct indexed_read {
     const column_query *query;
     const thrift_index_clause *clause;
     thrift_list_key_slice out;
+    size_t rejected; /* keys from the index whose rows did not match */
 } indexed_read;
 
 static int find_index(indexed_read *g, const index_def **ret, bytes *ret_value, err_info *err)
@@ -96,6 +97,7 @@ static int find_index(indexed_read *g, const index_def **ret, bytes *ret_value, 
     return err_set(err, ERR_INVALID, "No indexed columns present in index clause with operator EQ");
 }
 
+/* Adds the requested columns of a row to the result if all expressions hold for it. */
 static int co_fn add_row_if_matching(thrift_context *x, indexed_read *g, bytes key)
 {
     bool matches;
@@ -103,24 +105,26 @@ static int co_fn add_row_if_matching(thrift_context *x, indexed_read *g, bytes k
     int r = thrift_row_matches(x, g->target, key, &g->clause->expressions, &matches);
     if (r == 0 && matches)
         r = thrift_read_row(x, g->target, g->query, key, &row);
-    if (r == 0 && matches)
-        g->out.v[g->out.n++] = (thrift_key_slice){.key = key, .columns = row.out};
-    return r;
+    if (r < 0 || !matches) {
+        g->rejected++;
+        return r;
+    }
+    g->out.v = arena_grow(x->rq.arena, g->out.v, (uint32_t)g->out.n, sizeof *g->out.v);
+    g->out.v[g->out.n++] = (thrift_key_slice){.key = key, .columns = row.out};
+    return 0;
 }
 
+/* Reads the next keys from the index: as many as the result still needs, and one more for each key
+ * that was rejected. */
 static int co_fn read_index_page(thrift_context *x, indexed_read *g, read_command *cmd,
                                  bool *ret_more)
 {
     read_result *found;
-    size_t count = (size_t)g->clause->count;
+    size_t count = (size_t)g->clause->count, wanted = count - g->out.n + g->rejected;
+    cmd->limit = wanted < KEYS_AT_ONCE ? (uint32_t)wanted : KEYS_AT_ONCE;
     int r = thrift_read(x, g->target, cmd, x->rq.arena, &found);
     if (r < 0)
         return r;
-    thrift_key_slice *all =
-        arena_array(x->rq.arena, thrift_key_slice, g->out.n + found->n_partitions);
-    if (g->out.n)
-        memcpy(all, g->out.v, g->out.n * sizeof *all);
-    g->out.v = all;
     for (uint32_t i = 0; i < found->n_partitions && r == 0 && g->out.n < count; i++)
         r = add_row_if_matching(x, g, found->partitions[i].key);
     *ret_more = found->more && found->n_partitions && g->out.n < count;
@@ -151,7 +155,6 @@ static int co_fn read_indexed(thrift_context *x, indexed_read *g)
         .static_only = true,
         .with_static = true,
         .partition_limit = 1,
-        .limit = g->clause->count < KEYS_AT_ONCE ? (uint32_t)g->clause->count : KEYS_AT_ONCE,
         .now_s = thrift_now_s(x),
         .index = {.id = ix->shared_id, .value = index_form(ix, BYTES_NULL, value, x->rq.arena)},
     };
