@@ -16,15 +16,24 @@
 #define INTERNAL_PAGE_BYTES (4u << 20)
 #define PAGE_MAX_BYTES (64u << 20) /* whatever the page size, a page ends early after this */
 
+enum { SPARE_GROWTH = 8, SPARE_MAX = 4096 }; /* of selection.spare */
+
 /* ---- reading ---- */
 
-/* Not every row that storage counts is one of the answer: it may not pass the filter, have nothing
- * but columns that were dropped, or be a part of one. */
+/* Whether rows that storage counts may not be rows of the answer: they may fail a filter, or be
+ * parts of one row. */
 static bool counts_itself(const selection *s)
 {
-    return s->n_filters || s->p->grouped || s->p->table->n_dropped || s->p->table->pivot_of;
+    return s->n_filters || s->p->grouped || s->p->table->pivot_of;
 }
 
+/* Raises a limit by the spare rows. */
+static uint32_t with_spare(const selection *s, uint32_t limit)
+{
+    return limit < UINT32_MAX - s->spare ? limit + s->spare : UINT32_MAX;
+}
+
+/* Sets the limits of the next read. */
 static void next_limits(selection *s)
 {
     read_command *c = &s->cmd;
@@ -32,10 +41,12 @@ static void next_limits(selection *s)
     uint32_t most = s->at.page_left < s->at.limit_left ? s->at.page_left : s->at.limit_left;
     uint32_t page = s->x->s->n_functions ? SCRIPT_PAGE_ROWS : INTERNAL_PAGE_ROWS;
     bool internal = filtered || s->p->aggregate || (s->x->s->n_functions && most > page);
-    c->limit = internal ? page : most;
+    c->limit = internal ? page : with_spare(s, most);
     if (internal || s->tombstones.narrowed)
         c->limit = thresholds_read_limit(s, c->limit);
-    c->partition_limit = counts_itself(s) ? UINT32_MAX : s->at.partition_limit;
+    bool whole = counts_itself(s) || s->spare == SPARE_MAX;
+    c->partition_limit = whole ? UINT32_MAX : with_spare(s, s->at.partition_limit);
+    c->static_only = s->p->one_per_partition && !s->spare && !s->at.clustering.p;
     c->max_bytes = INTERNAL_PAGE_BYTES | READ_END_TOLD;
     if (!s->at.keys && SURPRISE("replicas answer a scan with a small page"))
         c->max_bytes = SURPRISE_BYTES | READ_END_TOLD;
@@ -104,6 +115,45 @@ static int co_fn select_read(selection *s, arena *a, read_result **ret)
     return coordinate_read(x->q->c, &rq, &q, ret);
 }
 
+/* Whether the result has a live row, static or not. */
+static bool has_live_row(const read_result *res, int64_t now_s)
+{
+    for (uint32_t i = 0; i < res->n_partitions; i++) {
+        const partition *p = &res->partitions[i];
+        if (selection_any_live_row(p, now_s) ||
+            (p->static_row && row_is_live(p->static_row, now_s)))
+            return true;
+    }
+    return false;
+}
+
+/* Removes the cells of dropped columns from a result. Replicas count a row that has no other cells,
+ * so if such rows have used up a limit, the following reads get higher limits. Returns whether this
+ * read must be repeated with them. */
+static bool forget_dropped(selection *s, read_result *res)
+{
+    if (!s->x->transaction) /* which has removed them */
+        read_result_forget_dropped(s->p->table, &s->cmd, res);
+    bool fruitless = res->live_rows >= s->cmd.limit && !has_live_row(res, s->x->now_s);
+    if (s->spare == SPARE_MAX || !(res->lacks_rows || fruitless))
+        return false;
+    s->spare = s->spare ? s->spare * SPARE_GROWTH : SPARE_GROWTH;
+    s->ahead.n = 0;
+    return res->lacks_rows;
+}
+
+/* One read from the cursor's position, without the cells of dropped columns. */
+static int co_fn read_existing(selection *s, arena *a, read_result **ret)
+{
+    int r = select_read(s, a, ret);
+    while (r == 0 && s->p->table->n_dropped && forget_dropped(s, *ret)) {
+        next_limits(s);
+        r = select_read(s, a, ret);
+    }
+    return r;
+}
+
+/* Reads the next rows, and counts their tombstones. */
 static int co_fn read_selected(selection *s, arena *a, read_result **ret)
 {
     exec *x = s->x;
@@ -116,13 +166,13 @@ static int co_fn read_selected(selection *s, arena *a, read_result **ret)
     c->resume_partition_rows = counts_itself(s) ? 0 : s->at.partition_rows;
     if (virtual_answers(x, s->p->table))
         return virtual_read(x, s->p->table, c, a, ret);
-    int r = select_read(s, a, ret);
+    int r = read_existing(s, a, ret);
     if (r == 0 && !(*ret)->tombstones && !(*ret)->more && !c->tombstones_before)
         return 0; /* nothing to count */
     while (thresholds_narrow(s, r, r == 0 ? *ret : NULL)) {
         s->ahead.n = 0;
         next_limits(s);
-        r = select_read(s, a, ret);
+        r = read_existing(s, a, ret);
     }
     if (r == 0)
         thresholds_count(s, *ret);
@@ -211,16 +261,13 @@ const column_filter *select_few_columns(const select_plan *p, arena *a)
     column_id *ids = arena_array(a, column_id, p->cells.n + 1);
     for (unsigned i = 0; i < p->cells.n; i++)
         ids[i] = p->cells.at[i].column->id;
-    column_filter *f = arena_new(a, column_filter);
-    *f = (column_filter){p->cells.n, ids};
-    return f;
+    return table_column_filter(p->table, ids, p->cells.n, a);
 }
 
 /* Reads of what is in memory do not suspend by themselves, and a statement may ask for many. */
 static int co_fn select_pages(selection *s)
 {
     int r = 0;
-    /* The cells of a dropped column keep no row alive, so storage must not choose one for that. */
     if (!counts_itself(s) && !s->cmd.index.value.p)
         s->cmd.columns = select_few_columns(s->p, s->x->rq.arena);
     while (r == 0 && reads_on(s)) {

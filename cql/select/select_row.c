@@ -16,10 +16,11 @@ static bool returns_it_as_stored(const select_plan *p)
            !p->per_partition_limit && !p->one_per_partition && !p->wants_statics;
 }
 
+/* Whether a read of the table needs nothing but its replicas. */
 static bool is_ordinary(const table *t)
 {
     return !keyspace_is_system(t->keyspace) && !(t->flags & TABLE_VIRTUAL) && !t->pivot_of &&
-           !t->n_dropped && !t->options.rate_limits[RATE_READS].is_set;
+           !t->options.rate_limits[RATE_READS].is_set;
 }
 
 const read_command *select_row_plan(const select_plan *p, arena *a)
@@ -35,8 +36,9 @@ const read_command *select_row_plan(const select_plan *p, arena *a)
                         .reversed = p->reversed,
                         .limit = UINT32_MAX,
                         .partition_limit = UINT32_MAX,
-                        .counting.queried = p->queried,
+                        .counting = coordinator_tombstone_rules(p->table, 0, a),
                         .columns = select_few_columns(p, a)};
+    c->counting.queried = p->queried;
     return c;
 }
 
@@ -54,9 +56,12 @@ static int bind_command(exec *x, const select_plan *p, read_command *c)
     return r;
 }
 
+/* Projects the row, if it exists. */
 static int co_fn take_result(exec *x, const select_plan *p, const read_result *res, cql_result *ret)
 {
     const partition *part = res->partitions;
+    if (p->table->n_dropped && res->n_partitions)
+        partition_forget_dropped(p->table, part);
     if (res->tombstones && x->rq.client)
         warn_of_tombstones(x, res->live_rows, res->tombstones);
     if (!res->n_partitions || !part->n_rows || !row_is_live(part->rows[0], x->now_s))

@@ -21,6 +21,7 @@ typedef struct selection {
     read_command cmd;
     read_ahead ahead;
     unsigned counted; /* the cursor's keys before this one have passed the rate limit */
+    uint32_t spare;   /* rows to read beyond the limits, in place of rows of dropped columns */
     unsigned n_filters;
     filter *filters;
     bool scratch; /* rows are read into memory that does not last: what stays is copied */
@@ -59,6 +60,7 @@ static inline bytes selection_keep(const selection *s, bytes v)
 /* Makes room for the rows of a first page. */
 int co_fn selection_expect(selection *s, size_t rows);
 /* Takes the rows of a partition that was read, until it has enough (ret_more: others follow).
+ * The cells of dropped columns must have been removed.
  * unfinished: the next read may find more of it. */
 int selection_take(selection *s, const partition *part, bool unfinished, arena *a, bool *ret_more);
 /* The values of a plain plan without static columns, for the partition's first row. */

@@ -186,7 +186,7 @@ int selection_begin(selection *s)
     s->cmd.table = p->table->id;
     s->cmd.partitioner = coordinator_info(x->q->c)->partitioner;
     s->cmd.reversed = p->reversed;
-    s->cmd.static_only = p->one_per_partition && !p->table->n_dropped;
+    s->cmd.static_only = p->one_per_partition;
     s->cmd.with_static = p->wants_statics;
     s->cmd.now_s = x->now_s;
     s->cmd.from_client = x->rq.client && p->has_thresholds;

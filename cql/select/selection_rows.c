@@ -394,8 +394,6 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
     int r = split_key(t, part->key, parts, s->x->rq.err);
     if (r < 0)
         return r;
-    if (t->n_dropped && !s->x->transaction)
-        partition_forget_dropped(t, part);
     row_values v = {.table = t, .key = part->key, .key_parts = parts, .now_s = s->x->now_s, .a = a};
     v.cache = a == s->x->rq.arena ? s->x->row_cache : NULL; /* not for a scratch page */
     if (!s->p->plain && !v.cache) {

@@ -38,9 +38,10 @@ static bool ignores_partition_limit(const selection *s)
     return s->cmd.partition_limit > s->at.partition_limit;
 }
 
+/* Whether the read asks for more rows than the page is sure to need. */
 static bool reads_ahead(const selection *s)
 {
-    return (s->scratch || ignores_partition_limit(s)) && s->cmd.limit > rows_needed(s);
+    return (s->scratch || s->spare || ignores_partition_limit(s)) && s->cmd.limit > rows_needed(s);
 }
 
 uint32_t thresholds_read_limit(const selection *s, uint32_t wanted)

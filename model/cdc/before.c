@@ -1,6 +1,8 @@
 /* before.c: see before.h. */
 #include "model/cdc/before.h"
 
+#include "model/schema/table_entry.h"
+
 static bool deletes_only_row(const change_source *from, const mutation *m)
 {
     return from->base->options.capture.preimage && table_is_unclustered(from->base) &&
@@ -17,13 +19,13 @@ static const row *only_updated_row(const change_source *from)
 }
 
 /* The columns for the pre-image of one change of simple cells, so that the row's collections cost
- * no memory. NULL: all are needed. A filtered row cannot be merged with a change for a later image,
- * and a dropped column's cell might be the one that keeps it alive. */
+ * no memory. NULL: all are needed. A filtered row cannot be merged with a change for a later image.
+ */
 static const column_filter *changed_columns(const change_source *from, arena *a)
 {
     const cdc_options *o = &from->base->options.capture;
     const row *r = only_updated_row(from);
-    if (!r || o->postimage || o->full_preimage || from->base->n_dropped)
+    if (!r || o->postimage || o->full_preimage)
         return NULL;
     column_id *ids = arena_array(a, column_id, r->n_cells);
     for (uint32_t i = 0; i < r->n_cells; i++) {
@@ -31,9 +33,7 @@ static const column_filter *changed_columns(const change_source *from, arena *a)
             return NULL;
         ids[i] = r->cells[i].column;
     }
-    column_filter *f = arena_new(a, column_filter);
-    *f = (column_filter){r->n_cells, ids};
-    return f;
+    return table_column_filter(from->base, ids, r->n_cells, a);
 }
 
 static void add_slice(clustering_slice **slices, uint32_t *n, bytes clustering, arena *a)

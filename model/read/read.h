@@ -104,6 +104,7 @@ typedef struct read_result {
     uint32_t sstables;   /* that were read; sent only by read_result_encode_counted */
     bool range_ended;    /* it reaches the end of a token range; not sent */
     bool differed;       /* it was merged from answers that were not alike; not sent */
+    bool lacks_rows;     /* see read_result_forget_dropped; not sent */
     int64_t took_ns;     /* by whoever read it or had it read; not sent */
 } read_result;
 

@@ -152,9 +152,11 @@ int row_decode(bytes encoded, arena *a, row *ret, err_info *e);
 typedef struct column_filter {
     uint32_t n;
     const column_id *ids;
+    const struct column_filter *dropped; /* the columns that were ever dropped; NULL: none */
 } column_filter;
-/* As row_decode, but it leaves out the live cells of other columns, except one, which keeps
- * the row alive. Such a row must not be merged, compared or stored. */
+/* As row_decode, but it leaves out the live cells of other columns after the first one that keeps
+ * the row alive, which a cell of a dropped column does not.
+ * Such a row must not be merged, compared or stored. */
 int row_decode_columns(bytes encoded, const column_filter *f, int64_t now_s, arena *a, row *ret,
                        err_info *e);
 /* How many cells and column deletions row_decode would allocate, without allocating. */

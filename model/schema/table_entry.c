@@ -1,6 +1,8 @@
 /* table_entry.c: see table_entry.h. */
 #include "model/schema/table_entry.h"
 
+#include "model/read/read_limits.h"
+
 /* ---- cells ---- */
 
 static bool take_path(const type *t, const cell *c, arena *a, wire_cell *ret)
@@ -163,4 +165,30 @@ void partition_forget_dropped(const table *t, const partition *p)
     for (uint32_t i = 0; t->n_dropped && i < p->n_rows; i++)
         row_forget_dropped(t, p->rows[i]);
     row_forget_dropped(t, p->static_row);
+}
+
+void read_result_forget_dropped(const table *t, const read_command *c, read_result *r)
+{
+    for (uint32_t i = 0; t->n_dropped && i < r->n_partitions; i++) {
+        const partition *p = &r->partitions[i];
+        uint32_t allowed = read_rows_allowed(c, p->key);
+        bool was_full = read_stopped_in(c, p, allowed);
+        partition_forget_dropped(t, p);
+        r->lacks_rows |= was_full && !read_stopped_in(c, p, allowed);
+    }
+}
+
+const column_filter *table_column_filter(const table *t, const column_id *ids, uint32_t n, arena *a)
+{
+    column_filter *f = arena_new(a, column_filter);
+    *f = (column_filter){n, ids};
+    if (!t->n_dropped)
+        return f;
+    column_id *dropped_ids = arena_array(a, column_id, t->n_dropped);
+    for (unsigned i = 0; i < t->n_dropped; i++)
+        dropped_ids[i] = t->dropped_by_id[i]->id;
+    column_filter *dropped = arena_new(a, column_filter);
+    *dropped = (column_filter){t->n_dropped, dropped_ids};
+    f->dropped = dropped;
+    return f;
 }

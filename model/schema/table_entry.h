@@ -30,3 +30,11 @@ int table_check_entry(const table *t, bool values, uint8_t part, bytes partition
 /* Cells of dropped columns do not come back, not even when the column does. r may be NULL. */
 void row_forget_dropped(const table *t, row *r);
 void partition_forget_dropped(const table *t, const partition *p);
+/* The same for the result of a command. Replicas count rows that have only such cells, so a
+ * partition may have reached the command's limit with rows that do not exist. That sets lacks_rows:
+ * only a read with a higher limit for each partition finds the rows that follow them. */
+void read_result_forget_dropped(const table *t, const read_command *c, read_result *r);
+
+/* The filter for a read that looks only at these columns, whose ids ascend. It refers to `ids`. */
+const column_filter *table_column_filter(const table *t, const column_id *ids, uint32_t n,
+                                         arena *a);

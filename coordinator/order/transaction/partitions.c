@@ -67,13 +67,13 @@ void participant_plan_read(transaction *t, participant *p)
 }
 
 /* Notes the timestamps of rows that were read, and removes the cells of dropped columns. */
-static void take_rows(transaction *t, const participant *p, const read_result *rows)
+static void take_rows(transaction *t, const participant *p, const read_command *cmd,
+                      read_result *rows)
 {
     int64_t newest_us = read_result_newest(rows);
     if (newest_us > t->newest_us)
         t->newest_us = newest_us;
-    if (rows->n_partitions)
-        partition_forget_dropped(p->proposer.table, rows->partitions);
+    read_result_forget_dropped(p->proposer.table, cmd, rows);
 }
 
 static int co_fn read_from_quorum(transaction *t, const participant *p, request *rq,
@@ -82,7 +82,7 @@ static int co_fn read_from_quorum(transaction *t, const participant *p, request 
     t->read_later = true;
     int r = coordinate_read(t->c, rq, &(read_request){p->proposer.table->in, cmd, CL_QUORUM}, ret);
     if (r == 0)
-        take_rows(t, p, *ret);
+        take_rows(t, p, cmd, *ret);
     return r;
 }
 
@@ -96,7 +96,7 @@ int co_fn participant_begin(transaction *t, participant *p)
         return step;
     int r = 0;
     if (p->rows)
-        take_rows(t, p, p->rows);
+        take_rows(t, p, p->command, p->rows);
     else
         r = read_from_quorum(t, p, &p->rq, p->command, &p->rows);
     return r < 0 ? r : step;

@@ -1,6 +1,7 @@
 /* Reads of rows whose keys are given: get, get_slice, get_count, and those of many keys. */
 #include "base/map.h"
 #include "coordinator/order/transaction/transaction.h"
+#include "model/schema/table_entry.h"
 #include "server/thrift/calls/calls.h"
 #include "server/thrift/calls/masking.h"
 #include "server/thrift/columns/checks.h"
@@ -20,6 +21,7 @@ read_command thrift_read_command(thrift_context *x, const column_query *q, bytes
     return c;
 }
 
+/* Reads one page, and hides what the client must not see: dropped columns and masked values. */
 int co_fn thrift_read(thrift_context *x, const thrift_target *t, read_command *cmd, arena *a,
                       read_result **ret)
 {
@@ -47,6 +49,8 @@ int co_fn thrift_read(thrift_context *x, const thrift_target *t, read_command *c
                  (unsigned long long)before + (*ret)->tombstones, t->keyspace->name,
                  t->layout.table->name);
     read_command_went_on(cmd, *ret);
+    if (t->layout.shape == SHAPE_CELLS) /* a column family keeps the cells of undeclared columns */
+        read_result_forget_dropped(t->layout.table, cmd, *ret);
     return t->masks ? thrift_apply_masks(x, t, a, *ret) : 0;
 }
 
