@@ -1,4 +1,4 @@
-"""DESCRIBE WITH INTERNALS, a snapshot's schema.cql and a backup recreate all properties of a column that was dropped and added again."""
+"""DESCRIBE WITH INTERNALS, a snapshot's schema.cql and a backup recreate tables that have dropped columns."""
 import pathlib
 
 import pytest
@@ -9,7 +9,8 @@ from random_schemas import CONFIG, accepted, describe, statements
 KEYSPACE = "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
 ADDED_AGAIN = '''CREATE TABLE ks.t (k int, c int, a int CHECK a < 0, b text, s int static, m map<int, int>, PRIMARY KEY (k, c));
     ALTER TABLE ks.t DROP (a, b, s, m);
-    ALTER TABLE ks.t ADD (a int MASKED WITH DEFAULT CHECK a > 0 AND NOT NULL, b blob NOT NULL, s int static CHECK s < 9, m map<int, int>);
+    ALTER TABLE ks.t ADD (a int MASKED WITH DEFAULT CHECK a > 0 AND NOT NULL, b blob NOT NULL, s int static CHECK s < 9,
+        m map<int, int>);
     CREATE INDEX ON ks.t (a); CREATE INDEX ON ks.t (keys(m)) USING 'sai';
     COMMENT ON COLUMN ks.t.a IS 'comment'; SECURITY LABEL ON COLUMN ks.t.s IS 'label' '''
 NAME_TAKEN_BY_KEY = 'CREATE TABLE ks.t (k int PRIMARY KEY, a text, b int); ALTER TABLE ks.t DROP a; ALTER TABLE ks.t RENAME k TO a'

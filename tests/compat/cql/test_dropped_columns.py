@@ -61,7 +61,8 @@ def test_one_row_of_a_table_with_many_columns(cluster):
 
 def test_thrift_does_not_show_the_old_values_of_a_column_that_was_added_again(cluster):
     t = thrift_client.generated()[1]
-    cluster.execute("""CREATE TABLE cells (k text PRIMARY KEY, a text, b text); UPDATE cells SET a = 'old', b = 'kept' WHERE k = 'k';
+    cluster.execute("""CREATE TABLE cells (k text PRIMARY KEY, a text, b text);
+        UPDATE cells SET a = 'old', b = 'kept' WHERE k = 'k';
         ALTER TABLE cells DROP a; ALTER TABLE cells ADD a text""")
     everything = t.SlicePredicate(slice_range=t.SliceRange(b'', b'', False, 10))
     with thrift_client.connected(cluster.nodes[0], 'ks') as client:

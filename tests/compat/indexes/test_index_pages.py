@@ -17,7 +17,8 @@ def cluster(request):
                 PRIMARY KEY (k, c)); CREATE INDEX ON {table} (legacy); CREATE INDEX ON {table} (shared);
                 CREATE INDEX ON {table} (sai) USING 'sai'; CREATE CUSTOM INDEX ON {table} (sasi) USING 'sasi' ''')
             write_all(cluster, [f'INSERT INTO {table} (k, c, shared, legacy, sai, sasi, v) '
-                                f"VALUES ({i // 5}, {i}, 1, 1, 1, 1, '{'v' * size}')" for i in range(rows)], 250 if size < 1000 else 5)
+                                f"VALUES ({i // 5}, {i}, 1, 1, 1, 1, '{'v' * size}')" for i in range(rows)],
+                      250 if size < 1000 else 5)
         yield cluster
 
 
