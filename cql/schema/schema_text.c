@@ -207,12 +207,10 @@ static bool column_was_added_again(const table *t, const column *c)
     return false;
 }
 
-/* A column's name, type and kind. CQL does not call the columns of a compact table static. */
-static void text_column(buf *b, arena *a, const table *t, const char *name, const type *of,
-                        bool is_static)
+static void text_column(buf *b, arena *a, const char *name, const type *t, bool is_static)
 {
-    buf_printf(b, "%s %s%s", schema_text_ident(a, name), type_cql_name(a, of),
-               is_static && !table_is_static_compact(t) ? " static" : "");
+    buf_printf(b, "%s %s%s", schema_text_ident(a, name), type_cql_name(a, t),
+               is_static ? " static" : "");
 }
 
 static const char *masked_with(arena *a, const table *t, const column *c)
@@ -232,7 +230,7 @@ static const char *checked_by(arena *a, const column *c)
 /* A column's whole definition, for CREATE TABLE and ALTER TABLE ADD. */
 static void put_column(buf *b, arena *a, const table *t, const column *c)
 {
-    text_column(b, a, t, c->name, c->type, c->kind == COLUMN_STATIC);
+    text_column(b, a, c->name, c->type, c->kind == COLUMN_STATIC && !table_is_static_compact(t));
     buf_printf(b, "%s%s", masked_with(a, t, c), checked_by(a, c));
 }
 
@@ -251,10 +249,11 @@ static void text_columns(buf *b, arena *a, const table *t, bool dropped)
         buf_str(b, simple_key && c->kind == COLUMN_PARTITION ? " PRIMARY KEY" : "");
     }
     for (unsigned i = 0; dropped && i < t->n_dropped; i++) {
-        if (!drop_is_replayed(t, &t->dropped[i]))
+        const dropped_column *d = &t->dropped[i];
+        if (!drop_is_replayed(t, d))
             continue;
         buf_str(b, ",\n    ");
-        text_column(b, a, t, t->dropped[i].name, t->dropped[i].type, t->dropped[i].is_static);
+        text_column(b, a, d->name, d->type, d->is_static && !table_is_static_compact(t));
     }
     if (simple_key) {
         buf_str(b, "\n");

@@ -19,8 +19,7 @@ static const row *only_updated_row(const change_source *from)
 }
 
 /* The columns for the pre-image of one change of simple cells, so that the row's collections cost
- * no memory. NULL: all are needed. A filtered row cannot be merged with a change for a later image.
- */
+ * no memory. NULL: all are needed. A filtered row cannot be merged for a later image. */
 static const column_filter *changed_columns(const change_source *from, arena *a)
 {
     const cdc_options *o = &from->base->options.capture;
