@@ -90,6 +90,9 @@ typedef struct partition {
 } partition;
 /* Of a partition whose rows ascend; NULL: it has none such, or is NULL itself. */
 const row *partition_find_row(const partition *p, bytes clustering);
+/* The newest partition, range or row deletion at a clustering; null stands for the static row. The
+ * rows must ascend. */
+deletion partition_deletion_at(const partition *p, bytes clustering);
 
 typedef struct read_result {
     uint32_t n_partitions;
@@ -101,6 +104,7 @@ typedef struct read_result {
     uint32_t sstables;   /* that were read; sent only by read_result_encode_counted */
     bool range_ended;    /* it reaches the end of a token range; not sent */
     bool differed;       /* it was merged from answers that were not alike; not sent */
+    bool lacks_rows;     /* see read_result_forget_dropped; not sent */
     int64_t took_ns;     /* by whoever read it or had it read; not sent */
 } read_result;
 

@@ -124,7 +124,8 @@ row *row_copy(const row *r, arena *room);
 row *row_merge(const row *a, const row *b, arena *room);
 /* The same for n rows, in n log n time. Increments of counters are not added up. */
 row row_merge_all(const row *rows, size_t n, arena *room);
-/* Drops what d covers (in place): cells, marker, older row and column deletions. */
+/* Drops what d covers (in place): cells, marker, older row and column deletions. If a counter
+ * survives, d becomes the row's own deletion, unless that is newer (see row_merge.c). */
 void row_apply_deletion(row *r, deletion d);
 /* Drops what the row's own deletions cover; a merged row is always so. */
 void row_normalize(row *r);
@@ -151,9 +152,11 @@ int row_decode(bytes encoded, arena *a, row *ret, err_info *e);
 typedef struct column_filter {
     uint32_t n;
     const column_id *ids;
+    const struct column_filter *dropped; /* the columns that were ever dropped; NULL: none */
 } column_filter;
-/* As row_decode, but it leaves out the live cells of other columns, except one, which keeps
- * the row alive. Such a row must not be merged, compared or stored. */
+/* As row_decode, but it leaves out the live cells of other columns after the first one that keeps
+ * the row alive, which a cell of a dropped column does not.
+ * Such a row must not be merged, compared or stored. */
 int row_decode_columns(bytes encoded, const column_filter *f, int64_t now_s, arena *a, row *ret,
                        err_info *e);
 /* How many cells and column deletions row_decode would allocate, without allocating. */
