@@ -1,4 +1,7 @@
-/* Files as the kernel has them. */
+/* The file operations of env.h on POSIX system calls.
+ *
+ * SA_RESTART does not cover every file system: tmpfs, NFS and FUSE can fail a call with EINTR. So
+ * every call that can wait for one is repeated then, except close. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +17,8 @@
 
 enum { PAGE_BYTES = 4096, WRITE_BEHIND_BYTES = 8 << 20, WRITEBACK_STEP = 256 << 10 };
 enum { POLL_NS = 200000, POLL_BYTES_MAX = 32 << 10, LATE_READS_MAX = 16, POLL_ONE_IN = 64 };
+
+#define RETRY(call) ((int)TEMP_FAILURE_RETRY(call))
 
 typedef struct posix_file {
     file base; /* first */
@@ -58,7 +63,7 @@ int posix_open(env *e, const char *path, int flags, file **ret_file, err_info *e
     how |= (flags & FILE_CREATE) ? O_CREAT : 0;
     how |= (flags & FILE_TRUNCATE) ? O_TRUNC : 0;
     how |= (flags & FILE_EXCLUSIVE) ? O_CREAT | O_EXCL : 0;
-    int fd = open(path, how, (flags & FILE_PRIVATE) ? 0600 : 0644);
+    int fd = RETRY(open(path, how, (flags & FILE_PRIVATE) ? 0600 : 0644));
     if (fd < 0)
         return failed(err, errno, "open", path);
     *ret_file = file_new(e, path, fd);
@@ -73,15 +78,14 @@ void posix_close(file *f)
     free(f);
 }
 
-/* Hands the dirty pages before `end` to the disk, and does not wait for it. That takes a
- * millisecond of CPU time for every 3 MiB, so it gives way to the workers in between. */
+/* Starts writing the dirty pages before `end`, without waiting for the disk. That takes a
+ * millisecond of CPU time for every 3 MiB, so it yields to the workers between steps. */
 static int start_writeback(posix_file *f, off_t end, err_info *err)
 {
     for (off_t at = f->written_back; at < end; at += WRITEBACK_STEP) {
         off_t n = end - at < WRITEBACK_STEP ? end - at : WRITEBACK_STEP;
-        if (sync_file_range(f->fd, at, n, SYNC_FILE_RANGE_WRITE) < 0) {
-            bool cannot = errno == ESPIPE || errno == EINVAL || errno == ENOSYS || errno == EPERM ||
-                          errno == EINTR;
+        if (RETRY(sync_file_range(f->fd, at, n, SYNC_FILE_RANGE_WRITE)) < 0) {
+            bool cannot = errno == ESPIPE || errno == EINVAL || errno == ENOSYS || errno == EPERM;
             /* fdatasync would not report the error again. */
             return cannot ? 0 : failed(err, errno, "sync", f->base.path);
         }
@@ -97,9 +101,8 @@ int posix_append(file *base, const void *p, size_t n, err_info *err)
     posix_file *f = (posix_file *)base;
     uint64_t began = f->end;
     for (const char *at = p; n;) {
-        ssize_t k = f->filled ? pwrite(f->fd, at, n, (off_t)f->end) : write(f->fd, at, n);
-        if (k < 0 && errno == EINTR)
-            continue;
+        ssize_t k = TEMP_FAILURE_RETRY(f->filled ? pwrite(f->fd, at, n, (off_t)f->end)
+                                                 : write(f->fd, at, n));
         if (k < 0)
             return failed(err, errno, "write", base->path);
         at += k;
@@ -118,9 +121,7 @@ static int short_read(file *f, uint64_t offset, err_info *err)
 int posix_pread(file *f, void *p, size_t n, uint64_t offset, err_info *err)
 {
     for (char *at = p; n;) {
-        ssize_t k = pread(fd_of(f), at, n, (off_t)offset);
-        if (k < 0 && errno == EINTR)
-            continue;
+        ssize_t k = TEMP_FAILURE_RETRY(pread(fd_of(f), at, n, (off_t)offset));
         if (k < 0)
             return failed(err, errno, "read", f->path);
         if (k == 0)
@@ -174,12 +175,12 @@ int co_fn posix_pread_nowait(file *f, void *p, size_t n, uint64_t offset, err_in
     return found != PAGES_READ;
 }
 
-/* Who appends meanwhile waits for the last page as long as it is on its way out, with all that goes
- * before it: so that goes first. */
+/* An append during a sync waits until the last page is written, and so for all pages queued before
+ * it. Starting the full pages first shortens that wait. */
 static int write_whole_pages(posix_file *f, err_info *err)
 {
     struct stat st;
-    if (f->filled || fstat(f->fd, &st) < 0 || st.st_size < PAGE_BYTES)
+    if (f->filled || RETRY(fstat(f->fd, &st)) < 0 || st.st_size < PAGE_BYTES)
         return 0;
     return start_writeback(f, st.st_size & -(off_t)PAGE_BYTES, err);
 }
@@ -191,16 +192,13 @@ int posix_sync(file *f, err_info *err)
     int r = write_whole_pages((posix_file *)f, err);
     if (r < 0)
         return r;
-    while (fdatasync(fd_of(f)) < 0)
-        if (errno != EINTR)
-            return failed(err, errno, "sync", f->path);
-    return 0;
+    return RETRY(fdatasync(fd_of(f))) < 0 ? failed(err, errno, "sync", f->path) : 0;
 }
 
 int posix_size(file *f, uint64_t *ret_size, err_info *err)
 {
     struct stat st;
-    if (fstat(fd_of(f), &st) < 0)
+    if (RETRY(fstat(fd_of(f), &st)) < 0)
         return failed(err, errno, "stat", f->path);
     *ret_size = (uint64_t)st.st_size;
     return 0;
@@ -208,7 +206,7 @@ int posix_size(file *f, uint64_t *ret_size, err_info *err)
 
 int posix_truncate(file *f, uint64_t size, err_info *err)
 {
-    if (ftruncate(fd_of(f), (off_t)size) < 0)
+    if (RETRY(ftruncate(fd_of(f), (off_t)size)) < 0)
         return failed(err, errno, "truncate", f->path);
     ((posix_file *)f)->end = size;
     return 0;
@@ -216,7 +214,7 @@ int posix_truncate(file *f, uint64_t size, err_info *err)
 
 int posix_reserve(file *f, uint64_t size, err_info *err)
 {
-    if (fallocate(fd_of(f), FALLOC_FL_KEEP_SIZE, 0, (off_t)size) == 0)
+    if (RETRY(fallocate(fd_of(f), FALLOC_FL_KEEP_SIZE, 0, (off_t)size)) == 0)
         return 0;
     if (errno == EOPNOTSUPP || errno == ENOSYS)
         return err_set(err, ERR_NOT_SUPPORTED, "cannot reserve space for %s: %s", f->path,
@@ -245,10 +243,10 @@ int posix_fill(file *base, uint64_t size, err_info *err)
         r = append_in_place(f, at, err);
     while (r == 0 && at < size) {
         size_t n = size - at < sizeof zeros ? (size_t)(size - at) : sizeof zeros;
-        ssize_t k = pwrite(f->fd, zeros, n, (off_t)at);
-        if (k < 0 && errno != EINTR)
-            r = failed(err, errno, "fill", base->path);
-        at += k > 0 ? (uint64_t)k : 0;
+        ssize_t k = TEMP_FAILURE_RETRY(pwrite(f->fd, zeros, n, (off_t)at));
+        if (k < 0)
+            return failed(err, errno, "fill", base->path);
+        at += (uint64_t)k;
     }
     return r;
 }
@@ -263,10 +261,10 @@ int posix_reuse(file *base, err_info *err)
 
 int posix_lock_file(env *e, const char *path, file **ret_file, err_info *err)
 {
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    int fd = RETRY(open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644));
     if (fd < 0)
         return failed(err, errno, "open", path);
-    if (flock(fd, LOCK_EX | LOCK_NB) < 0) {
+    if (RETRY(flock(fd, LOCK_EX | LOCK_NB)) < 0) {
         int saved = errno;
         close(fd);
         if (saved == EWOULDBLOCK)
@@ -281,10 +279,10 @@ int posix_mkdir(env *e, const char *path, err_info *err)
 {
     (void)e;
     struct stat st;
-    if (mkdir(path, 0755) == 0)
+    if (RETRY(mkdir(path, 0755)) == 0)
         return 0;
     int saved = errno;
-    if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
+    if (RETRY(stat(path, &st)) == 0 && S_ISDIR(st.st_mode))
         return 0;
     return failed(err, saved, "make directory", path);
 }
@@ -292,57 +290,69 @@ int posix_mkdir(env *e, const char *path, err_info *err)
 int posix_rename(env *e, const char *from, const char *to, err_info *err)
 {
     (void)e;
-    return rename(from, to) < 0 ? failed(err, errno, "rename", from) : 0;
+    return RETRY(rename(from, to)) < 0 ? failed(err, errno, "rename", from) : 0;
 }
 
 int posix_link(env *e, const char *from, const char *to, err_info *err)
 {
     (void)e;
-    return link(from, to) < 0 ? failed(err, errno, "link", from) : 0;
+    return RETRY(link(from, to)) < 0 ? failed(err, errno, "link", from) : 0;
 }
 
 int posix_unlink(env *e, const char *path, err_info *err)
 {
     (void)e;
-    return unlink(path) < 0 ? failed(err, errno, "remove", path) : 0;
+    return RETRY(unlink(path)) < 0 ? failed(err, errno, "remove", path) : 0;
 }
 
 int posix_rmdir(env *e, const char *path, err_info *err)
 {
     (void)e;
-    return rmdir(path) < 0 ? failed(err, errno, "remove directory", path) : 0;
+    return RETRY(rmdir(path)) < 0 ? failed(err, errno, "remove directory", path) : 0;
 }
 
+/* A file system that cannot sync a directory, such as CIFS, answers EINVAL. The durability of its
+ * names is then up to it. */
 int posix_sync_dir(env *e, const char *path, err_info *err)
 {
     if (skips_syncs(e))
         return 0;
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = RETRY(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (fd < 0)
         return failed(err, errno, "open", path);
-    int r = fsync(fd), saved = errno;
+    int r = RETRY(fsync(fd)), saved = errno;
     close(fd);
-    return r < 0 ? failed(err, saved, "sync", path) : 0;
+    return r < 0 && saved != EINVAL ? failed(err, saved, "sync", path) : 0;
 }
 
 bool posix_exists(env *e, const char *path)
 {
     (void)e;
-    return access(path, F_OK) == 0;
+    return RETRY(access(path, F_OK)) == 0;
+}
+
+/* NULL with errno 0 at the end of the directory. */
+static struct dirent *next_entry(DIR *d)
+{
+    struct dirent *entry;
+    do {
+        errno = 0;
+        entry = readdir(d);
+    } while (!entry && errno == EINTR);
+    return entry;
 }
 
 int posix_list(env *e, const char *path, void (*fn)(void *arg, const char *name), void *arg,
                err_info *err)
 {
     (void)e;
-    DIR *d = opendir(path);
+    DIR *d;
+    do
+        d = opendir(path);
+    while (!d && errno == EINTR);
     if (!d)
         return failed(err, errno, "list", path);
-    for (;;) {
-        errno = 0;
-        struct dirent *entry = readdir(d);
-        if (!entry)
-            break;
+    for (struct dirent *entry; (entry = next_entry(d));) {
         if (strcmp(entry->d_name, ".") && strcmp(entry->d_name, ".."))
             fn(arg, entry->d_name);
     }
@@ -355,7 +365,7 @@ int posix_file_id(env *e, const char *path, file_id *ret, err_info *err)
 {
     (void)e;
     struct stat s;
-    if (stat(path, &s) < 0)
+    if (RETRY(stat(path, &s)) < 0)
         return failed(err, errno, "stat", path);
     *ret = (file_id){s.st_dev, s.st_ino};
     return 0;
@@ -365,7 +375,7 @@ int posix_free_space(env *e, const char *path, uint64_t *ret_bytes, err_info *er
 {
     (void)e;
     struct statvfs v;
-    if (statvfs(path, &v) < 0)
+    if (RETRY(statvfs(path, &v)) < 0)
         return failed(err, errno, "stat", path);
     *ret_bytes = (uint64_t)v.f_bavail * v.f_frsize;
     return 0;
