@@ -90,7 +90,25 @@ static FILE *open_below(const char *root, const char *path)
     return fopen(whole, "re");
 }
 
-/* A line of mountinfo: id parent device mounted-path mount-point ... - type source options. */
+/* Decodes a path of mountinfo in place. The kernel writes a space, tab, newline or backslash as a
+ * backslash and three octal digits. */
+static char *unescape(char *path)
+{
+    char *to = path;
+    for (const char *at = path; *at; at++) {
+        if (*at == '\\' && strspn(at + 1, "01234567") >= 3) {
+            *to++ = (char)((at[1] - '0') << 6 | (at[2] - '0') << 3 | (at[3] - '0'));
+            at += 3;
+        } else {
+            *to++ = *at;
+        }
+    }
+    *to = 0;
+    return path;
+}
+
+/* Reads the limits from every mount of the hierarchy.
+ * A line of mountinfo: id parent device mounted-path mount-point ... - type source options. */
 static void read_hierarchy(const hierarchy *h, cgroup_limits *l)
 {
     FILE *f = open_below(h->root, "/proc/self/mountinfo");
@@ -104,7 +122,7 @@ static void read_hierarchy(const hierarchy *h, cgroup_limits *l)
             continue;
         if (*h->controller ? strcmp(type, "cgroup") == 0 && has_word(options, h->controller)
                            : strcmp(type, "cgroup2") == 0)
-            read_upwards(h, mounted, at, l);
+            read_upwards(h, unescape(mounted), unescape(at), l);
     }
     if (f)
         fclose(f);

@@ -88,6 +88,19 @@ static void v1_with_only_the_containers_part_mounted(void **state)
     assert_int_equal(l.cores, 2);
 }
 
+/* The kernel escapes both paths in mountinfo, but not the one in /proc/self/cgroup. */
+static void paths_with_escapes_in_mountinfo(void **state)
+{
+    (void)state;
+    cgroup_limits l =
+        LIMITS_OF("/proc/self/cgroup", "0::/a\\x2db.scope/inner\n", "/proc/self/mountinfo",
+                  "1 0 0:1 /a\\134x2db.scope /my\\040groups\\134040 rw - cgroup2 cgroup2 rw\n",
+                  "/my groups\\040/cpu.max", "200000 100000\n", "/my groups\\040/inner/memory.max",
+                  "268435456\n");
+    assert_int_equal(l.memory_bytes, 268435456);
+    assert_int_equal(l.cores, 2);
+}
+
 static void without_limits_or_files(void **state)
 {
     (void)state;
@@ -106,6 +119,7 @@ int main(void)
         cmocka_unit_test(v2_takes_the_tightest_limit_up_to_the_root),
         cmocka_unit_test(v2_in_a_namespace_of_its_own),
         cmocka_unit_test(v1_with_only_the_containers_part_mounted),
+        cmocka_unit_test(paths_with_escapes_in_mountinfo),
         cmocka_unit_test(without_limits_or_files),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
