@@ -113,14 +113,19 @@ static int save_if_safe(output *o, marked_checkpoint *m, err_info *e)
 }
 
 /* Saves the newest checkpoint if its lines are safe, and else the oldest unsaved one. So the
- * checkpoint advances even if the consumer always lags behind. */
+ * checkpoint advances even if the consumer always lags behind. Signals wait meanwhile, because they
+ * would interrupt the file operations on some file systems. */
 static int save_any(output *o, err_info *e)
 {
+    sigset_t all, before;
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, &before);
     int r = save_if_safe(o, &o->newest, e);
     if (r == 0)
         r = save_if_safe(o, &o->oldest, e);
     if (!o->oldest.is_unsaved)
         o->oldest = o->newest;
+    sigprocmask(SIG_SETMASK, &before, NULL);
     return r;
 }
 
