@@ -1,4 +1,4 @@
-"""Single nodes, and tools that run without settings of the user, for tests of what an operator sees."""
+"""Nodes, and tools that run without settings of the user, for tests of what an operator sees."""
 import os
 import pathlib
 import subprocess
@@ -7,7 +7,7 @@ import pytest
 
 from conftest import require_program
 from test_operator_mistakes import execute
-from test_ring import PATIENCE_S, Ring, change_config
+from test_ring import PATIENCE_S, Ring, a_ring, change_config
 
 KEYSPACE = "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
 
@@ -31,6 +31,12 @@ def fresh():
     r = Ring(1)
     yield r.nodes[0]
     r.remove()
+
+
+@pytest.fixture
+def three_nodes():
+    with a_ring() as r:
+        yield r
 
 
 @pytest.fixture(scope='module')
