@@ -46,7 +46,8 @@ typedef struct native_connection {
     uint64_t looked_ahead; /* up to this number of requests */
     char peer[64];         /* "ip:port" */
     unsigned in_flight;
-    request_load *of_ip; /* bytes of requests of this client's address */
+    unsigned large_answers; /* being sent or waiting for their turn; no request starts meanwhile */
+    request_load *of_ip;    /* bytes of requests of this client's address */
     bool throw_on_overload, knows_rate_limit_error;
     err_info refused; /* why a frame was not taken */
     co_event settled; /* a request ended */
@@ -80,8 +81,10 @@ int native_refuse_before_login(size_t length, err_info *e);
 void native_finish(native_connection *c, size_t at);
 
 /* ---- requests in flight (in_flight.c) ---- */
-/* Whether so many more bytes of requests would pass a limit. `e` may be NULL. */
+/* Whether a request of so many bytes would exceed a limit on data in flight. */
 bool native_is_overload(const native_connection *c, uint32_t bytes, err_info *e);
+/* Whether several requests with so many bytes together stay within those limits. */
+bool native_fits_in_flight(const native_connection *c, uint32_t bytes);
 /* Whether another request may start. If not, one is in flight, and `settled` tells its end. */
 bool native_has_room(const native_connection *c);
 /* Both count n requests, whose bodies have `bytes` together. The second sends their answers. */

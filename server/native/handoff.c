@@ -19,6 +19,7 @@ typedef struct handoff {
     unsigned started; /* requests since the last report, with those that were running then */
     size_t produced;  /* bytes of answers that were reported since the client was seen to read */
     int64_t reported_us;
+    bool awaits_reader; /* no request starts until the client has read its answers */
 } handoff;
 
 /* Requests that have ended on a proxy. */
@@ -104,16 +105,27 @@ static void co_fn wait_for_an_end(handoff *h)
     co_wait(h->proxy.worker->env, &h->proxy.settled, NO_DEADLINE);
 }
 
+/* Runs on its own coroutine, so that the requests that end meanwhile are still reported. Their
+ * answers are charged to the connection only then. */
+static void co_fn await_reader(void *arg)
+{
+    handoff *h = arg;
+    handoff_call_origin(&h->proxy, wait_for_reader, NULL);
+    h->awaits_reader = false;
+    co_signal(h->proxy.worker->env, &h->proxy.settled);
+}
+
 /* Applies the limits that the connection's own worker applies before it starts a request. */
 static void co_fn wait_for_room(handoff *h)
 {
     native_connection *c = &h->proxy;
     if (h->produced + c->deferred.n > UNREAD_BYTES) {
         send_report(h);
-        handoff_call_origin(c, wait_for_reader, NULL);
         h->produced = 0;
+        h->awaits_reader = true;
+        env_spawn(c->worker->env, await_reader, h);
     }
-    while (!native_has_room(c))
+    while (h->awaits_reader || !native_has_room(c))
         wait_for_an_end(h);
     while (tasks_burst_is_full(c->worker))
         tasks_wait_for_next_burst(c->worker);
@@ -166,16 +178,17 @@ static size_t size_to_hand_off(const native_connection *c, bytes in)
     return size <= in.n && size <= ACCOUNT_ALLOWANCE ? size : 0;
 }
 
-/* Moves at most `most` messages from the input. Errors are those of native_unwrap. */
+/* Moves at most `most` messages and HANDOFF_BYTES from the input. Errors are those of
+ * native_unwrap. */
 static int take_messages(native_connection *c, unsigned most, buf *to, unsigned *ret_n)
 {
     int64_t r = 0;
-    for (*ret_n = 0; *ret_n < most && to->n < HANDOFF_BYTES; ++*ret_n) {
+    for (*ret_n = 0; *ret_n < most; ++*ret_n) {
         if (!native_input(c).n && (r = native_unwrap(c, 1)) != 0)
             break;
         bytes in = native_input(c);
         size_t size = size_to_hand_off(c, in);
-        if (!size)
+        if (!size || to->n + size > HANDOFF_BYTES)
             break;
         buf_put(to, in.p, size);
         native_consume(c, size);
@@ -203,11 +216,12 @@ static handoff *handoff_new(native_connection *c, worker *w)
     return h;
 }
 
+/* The limits on memory and on data in flight must have room for the largest handoff. */
 static bool can_hand_off(native_connection *c)
 {
     return c->worker->node->config->request_handoff && c->ready && c->requests >= c->stay_until &&
            size_to_hand_off(c, native_input(c)) && account_fits(c->base.account, HANDOFF_BYTES) &&
-           !native_is_overload(c, HANDOFF_BYTES, NULL);
+           native_fits_in_flight(c, HANDOFF_BYTES);
 }
 
 /* Enough requests to be worth a wake-up, and so many that half of the workers can take the whole

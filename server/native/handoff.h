@@ -9,8 +9,9 @@
  * waiting requests take longer than that, by an estimate from the earlier ones.
  *
  * Bounds: requests count against the connection's limits and memory until they are reported. A
- * proxy that has produced much output waits for the client to read. Thread: the worker of the
- * connection or proxy that is passed.
+ * proxy starts no request while one of its large answers is unsent. After it has produced much
+ * other output, it waits for the client to read.
+ * Thread: the worker of the connection or proxy that is passed.
  */
 #pragma once
 #include "server/native/connection.h"

@@ -36,6 +36,16 @@ bool native_is_overload(const native_connection *c, uint32_t bytes, err_info *e)
     return true;
 }
 
+bool native_fits_in_flight(const native_connection *c, uint32_t bytes)
+{
+    const worker *w = c->worker;
+    const config *o = w->node->config;
+    int64_t most = o->native_transport_max_request_data_in_flight_bytes - bytes;
+    int64_t most_of_ip = o->native_transport_max_request_data_in_flight_per_ip_bytes - bytes;
+    return request_load_bytes(admission_total_load(w->node->admission), w->env, most) <= most &&
+           request_load_bytes(c->of_ip, w->env, most_of_ip) <= most_of_ip;
+}
+
 /* Where storage holds up many writes already, or the worker runs as many requests as its memory
  * allows, more would only take a stack each to wait on: they wait in the socket. Connections that
  * ask little go on. */
@@ -44,7 +54,7 @@ bool native_has_room(const native_connection *c)
     const worker *w = c->worker;
     if (!c->in_flight)
         return true;
-    if (!c->ready || c->streaming || w->stats.active * ACCOUNT_ALLOWANCE > w->memory_share)
+    if (!c->ready || c->large_answers || w->stats.active * ACCOUNT_ALLOWANCE > w->memory_share)
         return false;
     return c->in_flight < REQUESTS_IN_FLIGHT_MIN ||
            (c->in_flight < REQUESTS_IN_FLIGHT_MAX &&

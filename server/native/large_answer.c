@@ -61,9 +61,8 @@ typedef struct large_message {
 } large_message;
 
 /* Sends it after the large answers that are ahead of it, unless one of those broke off. */
-static void co_fn send_message(native_connection *c, void *arg)
+static void co_fn send_message(native_connection *c, const large_message *m)
 {
-    const large_message *m = arg;
     if (!native_wait_for_large_answer(c))
         return;
     piece_writer w = {.c = c, .piece_max = c->checked ? CHECKED_PAYLOAD_MAX : ANSWER_PIECE};
@@ -85,6 +84,18 @@ static void co_fn send_message(native_connection *c, void *arg)
     buf_bytes(stream_output(c->stream), buf_view(&c->deferred));
     buf_done(&c->deferred);
     c->streaming = false;
+}
+
+/* Passes the message from a proxy to its origin, which sends it. Both count it until then, so
+ * neither starts further requests for a client that does not read. */
+static void co_fn deliver(native_connection *c, void *message)
+{
+    c->large_answers++;
+    if (c->origin)
+        handoff_call_origin(c, deliver, message);
+    else
+        send_message(c, message);
+    c->large_answers--;
 }
 
 static bool is_compressed_whole(const native_connection *c, size_t size)
@@ -130,8 +141,7 @@ int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, 
         put_be32(message.p + NATIVE_HEADER - 4, (uint32_t)(size - NATIVE_HEADER));
         if (whole)
             compress_whole(c, &message, rows->values, n);
-        handoff_call_origin(c, send_message,
-                            &(large_message){buf_view(&message), rows->values, whole ? 0 : n});
+        deliver(c, &(large_message){buf_view(&message), rows->values, whole ? 0 : n});
     }
     account_resize(r->rq->account, &charged, 0);
     buf_done(&message);

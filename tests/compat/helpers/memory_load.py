@@ -6,6 +6,8 @@ import struct
 import threading
 import time
 
+import lz4.block
+
 import clients
 import wire
 from wire import Connection, frame
@@ -37,6 +39,17 @@ def query(text, values=(), page_size=None, stream=0, consistency=1):
     if page_size:
         parts.append(struct.pack('>I', page_size))
     return frame(wire.QUERY, b''.join(parts), stream)
+
+
+def startup(c, version=4, **options):
+    pairs = b''.join(struct.pack('>H', len(s)) + s.encode() for pair in options.items() for s in pair)
+    c.send(frame(wire.STARTUP, struct.pack('>H', 1 + len(options)) + wire.HELLO[2:] + pairs, version=version))
+    return c.answer()[0]
+
+
+def compressed(request):
+    body = request[wire.HEADER.size:]
+    return frame(request[4], struct.pack('>I', len(body)) + lz4.block.compress(body, store_size=False), flags=1)
 
 
 def noise(n, seed=0):

@@ -59,8 +59,10 @@ def without_warnings(body):
 class Connection:
     """One socket to a node."""
 
-    def __init__(self, node, port=None, timeout_s=60, receive_buffer=None, startup=True):
+    def __init__(self, node, port=None, timeout_s=60, receive_buffer=None, startup=True, source=None):
         self.socket = socket.socket()
+        if source:
+            self.socket.bind((source, 0))
         if receive_buffer:
             self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
         self.socket.settimeout(timeout_s)

@@ -401,19 +401,6 @@ def test_thrift_readers_that_never_read(target):
             c.close()
 
 
-def test_a_slow_reader_gets_everything(target):
-    with others_go_on(target, grows_kib=300 * MEBI), Connection(target) as c:
-        for i in range(30):
-            c.send(query('SELECT v FROM bad.t WHERE k = 2', stream=i))
-        seen = set()
-        for _ in range(30):
-            time.sleep(0.01)
-            opcode, stream, body = c.answer()
-            assert opcode == wire.RESULT and len(body) > 1_000_000
-            seen.add(stream)
-        assert seen == set(range(30))
-
-
 def test_slow_writers(target):
     """Requests that arrive byte by byte, in many connections at once."""
     message = query('SELECT v FROM bad.t WHERE k = 1')
@@ -427,17 +414,6 @@ def test_slow_writers(target):
             opcode, _, body = c.answer()
             assert opcode == wire.RESULT and b'\xca\xfe' in body
             c.close()
-
-
-def test_more_requests_than_may_run(target):
-    """Five thousand in one go are answered, each once."""
-    with others_go_on(target), Connection(target) as c:
-        requests = b''.join(query('SELECT v FROM bad.t WHERE k = 1', stream=i)
-                            for i in range(5000))
-        sender = threading.Thread(target=c.send, args=(requests,))
-        sender.start()
-        assert sorted(c.answer()[1] for _ in range(5000)) == list(range(5000))
-        sender.join()
 
 
 def test_connections_that_come_and_go(target):

@@ -1,16 +1,14 @@
 """A saturated worker hands requests of its connection to idle workers, and the client notices nothing of it."""
 import pathlib
-import re
 import struct
 import subprocess
-import threading
-import urllib.request
 
 import pytest
 
 import wire
 from admin_client import PERMISSIONS
 from conftest import TOOLS, Node, require_program
+from handoffs import handed_off, metric, pipeline
 from memory_load import MIB, BulkConnection, create_schema, noise, peak_mib, query, reset_peak, second_client_is_served
 from monitor_client import eventually
 from wire import ERROR, RESULT, CheckedConnection, frame
@@ -20,15 +18,6 @@ from cassandra.cluster import Cluster
 
 WORKERS, BACKLOG = 'worker_threads: 8\n', 1000
 UNAUTHORIZED, UNPREPARED = 0x2100, 0x2500
-
-
-def metric(node, name):
-    with urllib.request.urlopen(f'http://{node.host}:{node.admin_port}/metrics') as page:
-        return float(re.search(rf'(?m)^{name} (\S+)$', page.read().decode())[1])
-
-
-def handed_off(node):
-    return metric(node, 'ilion_requests_handed_off_total')
 
 
 @pytest.fixture(scope='module')
@@ -44,16 +33,6 @@ def busy():
         assert node.stop() == 0, node.log()
     finally:
         node.remove()
-
-
-def pipeline(connection, messages):
-    """The answers by stream. They are read meanwhile, or the node would stop reading."""
-    sender = threading.Thread(target=connection.send, args=(b''.join(messages),))
-    sender.start()
-    answers = {stream: (opcode, body) for opcode, stream, body in (connection.answer() for _ in messages)}
-    sender.join()
-    assert len(answers) == len(messages)
-    return answers
 
 
 def in_a_backlog(connection, *messages):

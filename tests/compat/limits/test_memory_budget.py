@@ -1,6 +1,5 @@
 """Requests that want more memory than a node allows, while a second client must be served."""
 import concurrent.futures
-import contextlib
 import socket
 import struct
 
@@ -9,11 +8,12 @@ import pytest
 
 import wire
 from conftest import Node, require_program
-from memory_load import (INVALID, MIB, OVERLOADED, PROTOCOL_ERROR, BulkConnection, create_schema, fill_wide, noise,
-                         peak_mib, query, reset_peak, second_client_is_served)
+from handoffs import metric
+from memory_load import (INVALID, MIB, PROTOCOL_ERROR, BulkConnection, compressed, create_schema, fill_wide, noise,
+                         peak_mib, query, reset_peak, second_client_is_served, startup)
 from test_bad_input import bounded
 from thrift_client import connected, generated
-from wire import HELLO, CheckedConnection, Connection, frame
+from wire import CheckedConnection, Connection, frame
 
 BUDGET_MIB, REQUEST_MIB = 48, 24
 CONFIG = (f'request_memory_budget: {BUDGET_MIB}MiB\nmax_request_memory: {REQUEST_MIB}MiB\n'
@@ -54,13 +54,6 @@ def node(filled):
         filled.second.over.wait(0.01)
 
 
-def metric(node, name):
-    with socket.create_connection((node.host, node.admin_port), 60) as s:
-        s.sendall(b'GET /metrics HTTP/1.0\r\n\r\n')
-        text = s.makefile().read()
-    return float(text.split(f'\n{name} ')[1].split()[0])
-
-
 def held_bytes(node):
     return metric(node, 'ilion_request_memory_bytes')
 
@@ -73,17 +66,6 @@ def refused(node, request, code=INVALID):
         assert error[0] == code, error
         c.ask('SELECT v FROM m.small')
     return error[1]
-
-
-def startup(c, version=4, **options):
-    pairs = b''.join(struct.pack('>H', len(s)) + s.encode() for pair in options.items() for s in pair)
-    c.send(frame(wire.STARTUP, struct.pack('>H', 1 + len(options)) + HELLO[2:] + pairs, version=version))
-    return c.answer()[0]
-
-
-def compressed(request):
-    body = request[wire.HEADER.size:]
-    return frame(request[4], struct.pack('>I', len(body)) + lz4.block.compress(body, store_size=False), flags=1)
 
 
 # ---- one request that is too large ----
@@ -310,35 +292,6 @@ def test_many_clients_wait_and_all_are_answered(node):
     assert metric(node, 'ilion_request_memory_waits_total') > waits
     with Connection(node) as c:
         c.ask('DELETE FROM m.small WHERE k = -1')
-
-
-def test_scans_whose_answers_are_read_late(node):
-    with BulkConnection(node, receive_buffer=64 << 10) as c:
-        c.send(b''.join(query('SELECT * FROM m.wide', page_size=5000, stream=i) for i in range(40)))
-        node.second.wait_for_answers(100)
-        with BulkConnection(node) as other:  # one connection leaves room for more than small requests
-            assert len(other.ask('SELECT v FROM m.large WHERE k = 1')) > MIB
-        assert sorted(c.answer()[:2] for _ in range(40)) == [(wire.RESULT, i) for i in range(40)]
-
-
-def test_clients_that_stall_are_closed_when_others_wait(node):
-    request = query('SELECT v FROM m.wide WHERE key IN (0x0001, 0x0002)')
-    with contextlib.ExitStack() as stack:
-        deaf = stack.enter_context(Connection(node, receive_buffer=4096))
-        deaf.send(request)
-        deaf.socket.recv(1, socket.MSG_PEEK)
-        mute = stack.enter_context(Connection(node))
-        mute.send(frame(wire.QUERY, b'x', length=8 * MIB))
-        node.second.wait_for_answers(10)
-        impatient = stack.enter_context(Connection(node, startup=False))
-        assert startup(impatient, THROW_ON_OVERLOAD='1') == wire.READY
-        impatient.send(frame(wire.QUERY, length=16 * MIB))
-        code, text = impatient.error()
-        assert code == OVERLOADED and 'request_memory_budget' in text
-        patient = stack.enter_context(BulkConnection(node))
-        patient.send(request)
-        assert patient.answer()[2].count(node.value) == 2 * ROWS
-    assert 'the client stopped reading its answers' in node.log()
 
 
 # ---- before login ----

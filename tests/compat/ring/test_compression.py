@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from releases import LATEST, with_release
-from test_handoffs import metric
+from handoffs import metric
 from test_ring import CL, SOON_SURE, Ring, SimpleStatement
 from test_tls import make_certificate
 

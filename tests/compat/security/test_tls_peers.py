@@ -19,6 +19,7 @@ import pytest
 import wire
 from conftest import Node, free_ports, require_program
 from driver import connected
+from handoffs import Handoffs, costly_reads
 from test_ring import RingNode
 from test_tls import CQLSH, NODETOOL, PASSWORD, for_clients, make_certificate, openssl, trusting
 
@@ -181,6 +182,22 @@ def test_key_updates(large, keys, tmp_path, updates, served):
         client.send(*[client.key_update() for _ in range(updates)], client.record(23, wire.frame(wire.OPTIONS)))
         answer = client.socket.recv(9)
     assert bool(answer) == served
+
+
+def test_key_updates_while_other_workers_run_the_requests(make_node, keys, tmp_path):
+    handoffs = Handoffs(True)
+    node = make_node(config=for_clients(keys, 'node.store') + handoffs.config)
+    for attempt in handoffs.rounds():
+        (tmp_path / str(attempt)).mkdir()
+        client = Records(node, keys, tmp_path / str(attempt))
+        with client.socket, client.socket.makefile('rb') as answers, handoffs.counting(node):
+            messages = [wire.frame(wire.STARTUP, wire.HELLO), *costly_reads(300)]
+            client.send(*(record for message in messages for record in (client.key_update(), client.record(23, message))))
+            for _ in messages:
+                *_, opcode, length = wire.HEADER.unpack(answers.read(wire.HEADER.size))
+                assert opcode != wire.ERROR and len(answers.read(length)) == length
+            client.send(*[client.record(23, message) for message in messages[1:]], *[client.key_update() for _ in range(100)])
+            assert is_closed(client.socket)
 
 
 def test_an_unfinished_key_update_ends_the_connection(large, keys, tmp_path):
