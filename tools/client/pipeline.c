@@ -10,6 +10,7 @@ enum {
     STREAMS = 1024,
     IN_FLIGHT_BYTES = 16 << 20,
     REUSED_BYTES = 16 << 10, /* larger buffers are freed with their request */
+    BUCKETS = 1 << 16,
     BACKOFF_MS = 50,
     TIMEOUT_S = 60
 };
@@ -18,6 +19,8 @@ typedef struct slot {
     buf message, source;
     pipeline_request request;
     unsigned attempts;
+    unsigned blockers; /* earlier requests that conflict with it; it is sent when none is left */
+    bool blocks;       /* it is a blocker of another request */
     bool busy;
 } slot;
 
@@ -30,6 +33,10 @@ struct pipeline {
     unsigned n_idle;
     size_t bytes; /* of the messages in flight */
     uint64_t completed;
+    unsigned awaited;    /* requests that were sent on this connection and are not answered */
+    err_info unprepared; /* code 0, unless the node has forgotten a statement */
+    uint16_t in_bucket[BUCKETS]; /* busy slots by partition, which spares most searches */
+    bool giving_up;              /* nothing is sent while all requests are being failed */
 };
 
 pipeline *pipeline_new(client *c, const pipeline_options *o)
@@ -78,7 +85,40 @@ uint64_t pipeline_completed(const pipeline *p)
 static void send_attempt(pipeline *p, slot *s)
 {
     s->attempts++;
+    if (p->giving_up)
+        return;
+    p->awaited++;
     channel_put(&p->client->channel, buf_view(&s->message));
+}
+
+static bool conflict(const slot *x, const slot *y)
+{
+    const pipeline_order *a = &x->request.order, *b = &y->request.order;
+    return a->partition == b->partition && (a->row == b->row || a->statics != b->statics);
+}
+
+/* Counts the blockers of a new request, whose slot is not busy yet. */
+static void enter_order(pipeline *p, slot *s)
+{
+    uint64_t partition = s->request.order.partition;
+    if (!p->in_bucket[partition % BUCKETS]++ || !partition)
+        return;
+    for (slot *earlier = p->slots; earlier < p->slots + STREAMS; earlier++)
+        if (earlier->busy && conflict(earlier, s)) {
+            earlier->blocks = true;
+            s->blockers++;
+        }
+}
+
+/* Sends the requests that waited only for this one. It had no blockers left, so all requests that
+ * conflict with it are later ones. */
+static void leave_order(pipeline *p, slot *s)
+{
+    p->in_bucket[s->request.order.partition % BUCKETS]--;
+    for (slot *later = p->slots; s->blocks && later < p->slots + STREAMS; later++)
+        if (later->blockers && conflict(s, later) && --later->blockers == 0)
+            send_attempt(p, later);
+    s->blocks = false;
 }
 
 /* Takes an idle slot and begins its message. */
@@ -94,6 +134,7 @@ static slot *begin_request(pipeline *p, native_opcode opcode)
     return s;
 }
 
+/* Ends the message, and sends it unless it has to wait for earlier ones. */
 static void end_request(pipeline *p, slot *s, const pipeline_request *request)
 {
     native_end(&s->message, 0);
@@ -102,8 +143,10 @@ static void end_request(pipeline *p, slot *s, const pipeline_request *request)
     s->request = *request;
     s->request.source = buf_view(&s->source);
     s->attempts = 0;
+    enter_order(p, s);
     s->busy = true;
-    send_attempt(p, s);
+    if (!s->blockers)
+        send_attempt(p, s);
 }
 
 void pipeline_execute(pipeline *p, const native_prepared *statement, const native_params *params,
@@ -138,9 +181,11 @@ static bool retry(pipeline *p, slot *s)
     return true;
 }
 
+/* Frees the slot of a request that has succeeded or failed for good. */
 static void complete(pipeline *p, slot *s)
 {
     s->busy = false;
+    leave_order(p, s);
     p->bytes -= s->message.n;
     if (s->message.cap > REUSED_BYTES) {
         buf_done(&s->message);
@@ -190,6 +235,7 @@ static int handle_response(pipeline *p, int64_t deadline, err_info *e)
         return r;
     if (h.stream < 0 || h.stream >= STREAMS || !p->slots[h.stream].busy)
         return 1; /* an event */
+    p->awaited--;
     if (h.opcode != OP_ERROR) {
         complete(p, &p->slots[h.stream]);
         return 1;
@@ -198,20 +244,40 @@ static int handle_response(pipeline *p, int64_t deadline, err_info *e)
     r = native_read_response(&h, body, &p->error, &response, e);
     if (r < 0)
         return r;
-    if (response.error.code == ERR_UNPREPARED) /* the node has restarted */
-        return err_set(e, ERR_CLOSED, "%s", response.error.text);
-    handle_error(p, &p->slots[h.stream], &response);
+    if (response.error.code == ERR_UNPREPARED)
+        err_set(&p->unprepared, ERR_CLOSED, "%s", response.error.text);
+    else
+        handle_error(p, &p->slots[h.stream], &response);
     return 1;
 }
 
+/* Retries the requests that were sent over the lost connection, or fails them. A failure sends
+ * other requests, so the lost ones are listed first. */
+static void resend_lost(pipeline *p, const char *why)
+{
+    uint16_t lost[STREAMS];
+    unsigned n = 0;
+    for (unsigned i = 0; i < STREAMS; i++)
+        if (p->slots[i].busy && !p->slots[i].blockers)
+            lost[n++] = (uint16_t)i;
+    for (unsigned i = 0; i < n; i++)
+        if (p->giving_up || !retry(p, &p->slots[lost[i]]))
+            fail(p, &p->slots[lost[i]], why);
+}
+
+/* If there is no new connection, all requests fail, conflicting ones in their order. */
 static int reconnect(pipeline *p, err_info *e)
 {
     const err_info why = *e;
     client_close(p->client);
+    p->awaited = 0;
+    p->unprepared.code = 0;
     int r = p->options.reconnect(p->options.user, e);
-    for (slot *s = p->slots; s < p->slots + STREAMS; s++)
-        if (s->busy && (r < 0 || !retry(p, s)))
-            fail(p, s, why.text);
+    p->giving_up = r < 0;
+    do
+        resend_lost(p, why.text);
+    while (p->giving_up && !pipeline_is_empty(p));
+    p->giving_up = false;
     return r;
 }
 
@@ -219,7 +285,14 @@ int pipeline_poll(pipeline *p, bool wait, err_info *e)
 {
     int r;
     int64_t deadline = wait ? socket_deadline(TIMEOUT_S) : 0;
-    while ((r = handle_response(p, deadline, e)) > 0)
-        deadline = 0;
+    while ((r = handle_response(p, deadline, e)) > 0) {
+        /* The statements are prepared again on a new connection. The old one must have answered
+         * everything first, or the node could apply a request after its retry. */
+        if (p->unprepared.code && !p->awaited) {
+            *e = p->unprepared;
+            return reconnect(p, e);
+        }
+        deadline = p->unprepared.code ? socket_deadline(TIMEOUT_S) : 0;
+    }
     return r < 0 ? reconnect(p, e) : 0;
 }

@@ -3,6 +3,9 @@
  * A request is kept until its response arrives. It is retried after a transient error, and over a
  * new connection if the old one fails. Memory does not grow with the number of requests.
  *
+ * The node runs the requests in flight in any order. A write whose order matters carries its own
+ * timestamp, or a pipeline_order.
+ *
  *     while (pipeline_is_full(p))
  *         r = pipeline_poll(p, true, &e);
  *     pipeline_execute(p, &prepared, &params, &(pipeline_request){.idempotent = true});
@@ -18,12 +21,22 @@
 
 typedef struct pipeline pipeline;
 
+/* Hashes of what a request writes. Two requests conflict if they have the same `partition`, and
+ * either the same `row` or different `statics`. A request is sent only after all earlier ones that
+ * conflict with it have succeeded or failed for good. Others overtake it meanwhile. */
+typedef struct pipeline_order {
+    uint64_t partition; /* 0: it conflicts with no request */
+    uint64_t row;
+    uint64_t statics; /* the values that it assigns to columns of the whole partition */
+} pipeline_order;
+
 typedef struct pipeline_request {
     bool idempotent; /* otherwise it is never retried */
     /* For the failed() callback; the text is copied. */
     bytes source;
     uint64_t position;
     bool invalid; /* set for the callback: the node answered that the request is invalid */
+    pipeline_order order;
 } pipeline_request;
 
 typedef struct pipeline_options {

@@ -1,16 +1,26 @@
 """COPY TO and COPY FROM of our cqlsh against a running node: round trips, files as people and
 spreadsheets save them, rows that fail.
 """
+import contextlib
 import random
 import re
+import select
+import socket
+import struct
 import subprocess
+import threading
 
 import pytest
 
+import wire
+from driver import connected, keyspace_of
+from handoffs import Handoffs
+from memory_load import OVERLOADED
 from test_cqlsh import PROGRAM, home  # noqa: F401: home is a fixture
 
 pytestmark = pytest.mark.skipif(not PROGRAM.is_file(), reason='cqlsh is not built')
 names = iter(range(1000))
+UNPREPARED = 0x2500
 
 
 @pytest.fixture
@@ -198,3 +208,108 @@ def test_null_in_a_checked_column(run):
         COPY c FROM 'c.csv';
         COPY c TO STDOUT;""")
     assert '1,2,,' in out.splitlines()
+
+
+# ---- repeated keys ----
+
+@pytest.mark.parametrize('mode', ['off', 'full'])
+def test_the_last_line_of_a_key_wins(make_node, home, tmp_path, mode):  # noqa: F811
+    """Handoff reorders the requests of a connection, and a transactional table ignores the client's timestamps."""
+    node, keys, lines = make_node(config=Handoffs(True).config), 300 if mode == 'off' else 40, 8
+    with connected(node) as session:
+        keyspace_of(session, 'ks')
+        session.execute('CREATE TABLE t (k int, c decimal, f frozen<set<int>>, s int STATIC, v int CHECK v >= 0, l list<int>, '
+                        f"n int, PRIMARY KEY (k, c, f)) WITH transactional_mode = '{mode}'")
+        session.execute('CREATE TABLE plain (k int, c decimal, f frozen<set<int>>, s int, v int, l list<int>, n int, '
+                        f"PRIMARY KEY (k, c, f)) WITH transactional_mode = '{mode}'")
+
+        def line(k, i):
+            """Two rows in each partition, whose keys are spelled in two ways."""
+            key = f'{k // 2},{k % 2}.{"0" * (1 + i % 2)},"{"{1, 2}" if i % 2 else "{2, 1}"}"'
+            return f'{key},{k * lines + i},{"" if i == k % lines else i},"[{i}, {k}]",{"" if i % 2 else i}\n'
+
+        data = [line(k, i) for k in range(keys) for i in range(lines)]
+        middle = len(data) // 2 + 3
+        (tmp_path / 'a.csv').write_text(''.join(data[:middle]))
+        (tmp_path / 'b.csv').write_text(''.join(data[middle:]))
+        subprocess.run([PROGRAM, node.host, str(node.native_port), '-k', 'ks', '-e', """
+            COPY t (k, c, f, s, v, l, n) FROM 'a.csv,b.csv';
+            COPY plain (k, c, f, s, v, l, n) FROM '?.csv';
+            UPDATE t SET n = -1 WHERE k = 0 AND c = 0 AND f = {1, 2}"""], cwd=tmp_path, check=True)
+        last = lines - 1
+        assert sorted(tuple(row) for row in session.execute('SELECT k, c, s, v, l, n FROM t')) == [
+            (k // 2, k % 2, (k | 1) * lines + last, None if k % lines == last else last, [last, k], None if k else -1)
+            for k in range(keys)]
+        assert sorted(row.s for row in session.execute('SELECT s FROM plain')) == [k * lines + last for k in range(keys)]
+
+
+class Unreliable(threading.Thread):
+    """Relays a client's requests one by one. The last value of a write says what happens to its first attempt:
+
+    refuse, forget  The answer is Overloaded, or Unprepared.
+    close, quit     The connection is closed, or also the listener.
+    slow            If the client closes the connection meanwhile, the request is kept in `abandoned`.
+    """
+
+    def __init__(self, node):
+        super().__init__(daemon=True)
+        self.node, self.listener, self.seen, self.abandoned = node, socket.create_server((node.host, 0)), set(), []
+        self.start()
+
+    def run(self):
+        with contextlib.suppress(OSError):
+            while True:
+                with self.listener.accept()[0] as client, wire.Connection(self.node, startup=False) as server:
+                    self.relay(client, server)
+
+    def relay(self, client, server):
+        closed = select.poll()
+        closed.register(client, select.POLLRDHUP)
+        with client.makefile('rb') as requests, contextlib.suppress(ConnectionError):
+            while header := requests.read(wire.HEADER.size):
+                _, _, stream, opcode, length = wire.HEADER.unpack(header)
+                body = requests.read(length)
+                fate = body.rpartition(b'\0')[2][1:] if opcode == wire.EXECUTE and body not in self.seen else None
+                self.seen.add(body)
+                if fate == b'quit':
+                    self.listener.close()
+                if fate in (b'close', b'quit'):
+                    return
+                if fate == b'slow' and closed.poll(200):
+                    self.abandoned.append(header + body)
+                    return
+                if fate == b'refuse':
+                    opcode, body = wire.ERROR, struct.pack('>IH', OVERLOADED, 0)
+                elif fate == b'forget':
+                    opcode, body = wire.ERROR, struct.pack('>IH', UNPREPARED, 0) + body[:18]
+                else:
+                    server.send(header + body)
+                    opcode, _, body = server.answer()
+                client.sendall(wire.frame(opcode, body, stream, version=4 | wire.RESPONSE))
+
+
+@pytest.mark.parametrize('fates', [('close', 'refuse', 'close'), ('forget', 'slow', 'refuse')], ids=['lost', 'unprepared'])
+def test_a_retried_line_does_not_replace_a_later_one(node, home, tmp_path, fates):  # noqa: F811
+    relay = Unreliable(node)
+    with connected(node) as session, relay.listener:
+        keyspace_of(session, 'copy_retried')
+        session.execute('CREATE TABLE t (k int PRIMARY KEY, l list<int>, v text)')
+        (tmp_path / 'x.csv').write_text(''.join(f'{k},[{i}],{v}\n' for k, first in enumerate(fates)
+                                                for i, v in enumerate([first, 'refuse', 'last'])))
+        out = subprocess.run([PROGRAM, node.host, str(relay.listener.getsockname()[1]), '--protocol-version', '4', '-e',
+                              "COPY copy_retried.t FROM 'x.csv'"], cwd=tmp_path, check=True, capture_output=True, text=True)
+        assert '\n9 rows imported' in out.stdout and not relay.abandoned
+        assert sorted(tuple(row) for row in session.execute('SELECT * FROM t')) == [(k, [2], 'last') for k in range(3)]
+
+
+def test_failed_lines_of_a_key_are_saved_in_their_order(node, home, tmp_path):  # noqa: F811
+    relay, data = Unreliable(node), ''.join(f'{i % 2},{v}\n' for i, v in enumerate(['quit', *'abcdefg']))
+    with connected(node) as session:
+        keyspace_of(session, 'copy_failed')
+        session.execute('CREATE TABLE t (k int PRIMARY KEY, v text)')
+    (tmp_path / 'x.csv').write_text(data)
+    done = subprocess.run([PROGRAM, node.host, str(relay.listener.getsockname()[1]), '--protocol-version', '4', '-e',
+                           "COPY copy_failed.t FROM 'x.csv' WITH MAXATTEMPTS=1 AND ERRFILE='bad.csv'"], cwd=tmp_path)
+    assert done.returncode == 2
+    by_key = lambda text: sorted(text.splitlines(), key=lambda line: line[0])
+    assert by_key((tmp_path / 'bad.csv').read_text()) == by_key(data)

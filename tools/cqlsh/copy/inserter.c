@@ -1,8 +1,10 @@
 #include "tools/cqlsh/copy/inserter.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
+#include "base/hash.h"
 #include "tools/cqlsh/copy/copy.h"
 
 uint32_t inserter_marker(const inserter *i, const copy_column *c)
@@ -156,6 +158,56 @@ static void send_with_deletions(inserter *i, native_params p, const pipeline_req
     free(p.values);
 }
 
+static uint64_t hash_pair(uint64_t a, uint64_t b)
+{
+    const uint64_t both[] = {a, b};
+    return hash_fast(bytes_of(both, sizeof both));
+}
+
+/* Equal for all values that the node takes for the same key: for the decimals 1.0 and 1.00, and for
+ * sets and maps whose elements come in another order or repeatedly. */
+static uint64_t hash_key(const type *t, bytes value, buf *scratch)
+{
+    if (!value.n)
+        return 0;
+    if (!type_has_elements(t)) {
+        scratch->n = 0;
+        type_key_encode(t, value, false, scratch);
+        return hash_fast(buf_view(scratch));
+    }
+    uint64_t hash = 0;
+    elements it;
+    bytes item, mapped;
+    elements_open(t, value, &it, NULL);
+    for (unsigned n = 0; elements_next(&it, &item); n++) {
+        uint64_t one = hash_key(t->args[it.fields ? n : 0], item, scratch);
+        hash = t->kind == TYPE_SET || t->kind == TYPE_MAP ? MAX(hash, one) : hash_pair(hash, one);
+        if (t->kind == TYPE_MAP)
+            elements_next(&it, &mapped);
+    }
+    return hash;
+}
+
+/* Lines that write the same cells are applied one after the other, so the last one wins. Client
+ * timestamps could not ensure that: transactional tables replace them, a retry with the same one
+ * doubles the elements of a list, and this machine's clock may differ from the node's. */
+static pipeline_order order_of(inserter *i, const bytes *values)
+{
+    pipeline_order o = {0};
+    for (uint32_t m = 0; m < i->n; m++) {
+        const copy_column *c = i->markers[m];
+        uint64_t *key = c->partition ? &o.partition : &o.row;
+        if (c->position >= 0)
+            *key = hash_pair(*key, hash_key(i->prepared.markers[m].type, values[m], &i->scratch));
+        else if (c->is_static)
+            o.statics = hash_pair(o.statics, values[m].p ? hash_fast(values[m]) : 0);
+    }
+    if (!o.statics) /* rows are independent then, which spares the search in a wide partition */
+        o.partition = hash_pair(o.partition, o.row);
+    return o;
+}
+
+/* Increments of counters need no order, and cannot be retried. */
 void inserter_send(inserter *i, bytes *values, bytes raw, uint64_t line)
 {
     const native_params p = {.cl = i->shell->cl,
@@ -163,7 +215,10 @@ void inserter_send(inserter *i, bytes *values, bytes raw, uint64_t line)
                              .n_values = i->n,
                              .values = values,
                              .timestamp_us = NO_TIMESTAMP};
-    const pipeline_request row = {.idempotent = !i->counters, .source = raw, .position = line};
+    const pipeline_request row = {.idempotent = !i->counters,
+                                  .source = raw,
+                                  .position = line,
+                                  .order = i->counters ? (pipeline_order){0} : order_of(i, values)};
     uint32_t m = 0;
     while (m < i->n && !needs_deletion(i, values, m))
         m++;
@@ -199,5 +254,6 @@ inserter *inserter_new(shell *s, const copy_target *t, const copy_options *o, ar
 void inserter_free(inserter *i)
 {
     pipeline_free(i->pipeline);
+    buf_done(&i->scratch);
     free(i);
 }

@@ -1,5 +1,5 @@
 /* inserter.h: writes the rows of COPY FROM with one prepared statement through a pipeline. Rows
- * that the cluster rejects are added to the failures.
+ * that the cluster rejects are added to the failures. Of several rows with one key, the last wins.
  *
  * Owner:  inserter_free().
  * Thread: one.
@@ -21,6 +21,7 @@ typedef struct inserter {
     const copy_column **markers;
     bool counters;
     pipeline *pipeline;
+    buf scratch;
 } inserter;
 
 inserter *inserter_new(shell *s, const copy_target *t, const copy_options *o, arena *a,
