@@ -46,8 +46,8 @@ typedef struct native_connection {
     uint64_t looked_ahead; /* up to this number of requests */
     char peer[64];         /* "ip:port" */
     unsigned in_flight;
-    unsigned large_answers; /* being sent or waiting for their turn; no request starts meanwhile */
-    request_load *of_ip;    /* bytes of requests of this client's address */
+    atomic_int large_answers; /* unsent ones, with those of its proxies, which change it too */
+    request_load *of_ip;      /* bytes of requests of this client's address */
     bool throw_on_overload, knows_rate_limit_error;
     err_info refused; /* why a frame was not taken */
     co_event settled; /* a request ended */

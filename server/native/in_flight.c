@@ -46,15 +46,16 @@ bool native_fits_in_flight(const native_connection *c, uint32_t bytes)
            request_load_bytes(c->of_ip, w->env, most_of_ip) <= most_of_ip;
 }
 
-/* Where storage holds up many writes already, or the worker runs as many requests as its memory
- * allows, more would only take a stack each to wait on: they wait in the socket. Connections that
- * ask little go on. */
+/* Further requests would only hold memory while a large answer is unsent, storage delays many
+ * writes, or the worker runs as many requests as its memory allows. They wait in the socket then.
+ * Delayed writes do not stop a connection with few requests. */
 bool native_has_room(const native_connection *c)
 {
     const worker *w = c->worker;
     if (!c->in_flight)
         return true;
-    if (!c->ready || c->large_answers || w->stats.active * ACCOUNT_ALLOWANCE > w->memory_share)
+    if (!c->ready || atomic_load_explicit(&c->large_answers, memory_order_relaxed) ||
+        w->stats.active * ACCOUNT_ALLOWANCE > w->memory_share)
         return false;
     return c->in_flight < REQUESTS_IN_FLIGHT_MIN ||
            (c->in_flight < REQUESTS_IN_FLIGHT_MAX &&

@@ -61,8 +61,9 @@ typedef struct large_message {
 } large_message;
 
 /* Sends it after the large answers that are ahead of it, unless one of those broke off. */
-static void co_fn send_message(native_connection *c, const large_message *m)
+static void co_fn send_message(native_connection *c, void *arg)
 {
+    const large_message *m = arg;
     if (!native_wait_for_large_answer(c))
         return;
     piece_writer w = {.c = c, .piece_max = c->checked ? CHECKED_PAYLOAD_MAX : ANSWER_PIECE};
@@ -86,16 +87,20 @@ static void co_fn send_message(native_connection *c, const large_message *m)
     c->streaming = false;
 }
 
-/* Passes the message from a proxy to its origin, which sends it. Both count it until then, so
- * neither starts further requests for a client that does not read. */
-static void co_fn deliver(native_connection *c, void *message)
+static void count_large_answers(native_connection *c, int n)
 {
-    c->large_answers++;
-    if (c->origin)
-        handoff_call_origin(c, deliver, message);
-    else
-        send_message(c, message);
-    c->large_answers--;
+    for (; c; c = c->origin)
+        c->large_answers += n;
+}
+
+/* Sends the message on the origin's worker. Until then, neither a proxy nor its origin starts
+ * further requests. The origin must learn that before this worker suspends, because it would take
+ * the worker for idle and hand it more. */
+static void co_fn deliver(native_connection *c, large_message *m)
+{
+    count_large_answers(c, 1);
+    handoff_call_origin(c, send_message, m);
+    count_large_answers(c, -1);
 }
 
 static bool is_compressed_whole(const native_connection *c, size_t size)

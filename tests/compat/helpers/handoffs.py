@@ -33,7 +33,7 @@ def pipeline(connection, messages):
 
 def costly_reads(n, first_stream=0):
     """Requests with small answers that take long enough for a short backlog to be handed off, in any build."""
-    keys = ', '.join(f"'{k}'" for k in range(30))
+    keys = ', '.join(f"'{k}'" for k in range(60))
     return [wire.query(f'SELECT key FROM system.local WHERE key IN ({keys})', first_stream + i) for i in range(n)]
 
 
