@@ -39,7 +39,9 @@ def costly_reads(n, first_stream=0):
 
 def warm_up(connection):
     """The node estimates the cost of requests from earlier ones, and hands off none of a connection's first."""
-    assert {opcode for opcode, _ in pipeline(connection, costly_reads(130)).values()} == {wire.RESULT}
+    for message in costly_reads(130):
+        connection.send(message)
+        assert connection.answer()[0] == wire.RESULT
     return connection
 
 

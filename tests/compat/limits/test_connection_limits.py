@@ -153,14 +153,15 @@ def test_scans_whose_answers_are_read_late(node, handoffs):  # noqa: F811
 
 
 def test_clients_that_stall_are_closed_when_others_wait(node, handoffs):  # noqa: F811
-    request = query('SELECT v FROM m.wide WHERE key IN (0x0001, 0x0002)')
+    """The request needs the budget's reserve, so the patient client is served only after the deaf one is closed."""
+    request = query('SELECT v FROM m.wide WHERE key IN (0x0000, 0x0001, 0x0002)')
     with contextlib.ExitStack() as stack:
         second = stack.enter_context(second_client_is_served(node))
         for _ in handoffs.rounds():
             deaf = stack.enter_context(warm_up(Connection(node, receive_buffer=4096)))
             with handoffs.counting(node):
                 deaf.send(b''.join([request, *costly_reads(100, 1)]))
-                eventually(lambda: metric(node, 'ilion_request_memory_bytes') > 2 * ROWS * len(node.value))
+                eventually(lambda: metric(node, 'ilion_request_memory_bytes') > 3 * ROWS * len(node.value))
             if handoffs.enabled and not handoffs.count:
                 deaf.close()
                 eventually(lambda: metric(node, 'ilion_request_memory_bytes') < MIB)
@@ -174,7 +175,7 @@ def test_clients_that_stall_are_closed_when_others_wait(node, handoffs):  # noqa
         assert code == OVERLOADED and 'request_memory_budget' in text
         patient = stack.enter_context(BulkConnection(node))
         patient.send(request)
-        assert patient.answer()[2].count(node.value) == 2 * ROWS
+        assert patient.answer()[2].count(node.value) == 3 * ROWS
     assert 'the client stopped reading its answers' in pathlib.Path(node.output).read_text()
 
 
@@ -221,7 +222,7 @@ def fill_data_in_flight(node, limit, throw, counting):
     refused = len(messages) - fitting if throw == '1' else 0
     with Connection(node, startup=False) as c:
         assert startup(c, THROW_ON_OVERLOAD=throw) == READY
-        pipeline(c, costly_reads(130))  # as warm_up, but some may be refused
+        warm_up(c)
         with writes_held(node), counting:
             c.send(b''.join(messages))
             eventually(lambda: active(node) >= fitting)
