@@ -87,6 +87,22 @@ static void co_fn send_message(native_connection *c, void *arg)
     c->streaming = false;
 }
 
+static void count_large_answers(native_connection *c, int n)
+{
+    for (; c; c = c->origin)
+        c->large_answers += n;
+}
+
+/* Sends the message on the origin's worker. Until then, neither a proxy nor its origin starts
+ * further requests. The origin must learn that before this worker suspends, because it would take
+ * the worker for idle and hand it more. */
+static void co_fn deliver(native_connection *c, large_message *m)
+{
+    count_large_answers(c, 1);
+    handoff_call_origin(c, send_message, m);
+    count_large_answers(c, -1);
+}
+
 static bool is_compressed_whole(const native_connection *c, size_t size)
 {
     return !c->checked && c->compression != NATIVE_PLAIN && size <= COMPRESSED_MAX;
@@ -130,8 +146,7 @@ int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, 
         put_be32(message.p + NATIVE_HEADER - 4, (uint32_t)(size - NATIVE_HEADER));
         if (whole)
             compress_whole(c, &message, rows->values, n);
-        handoff_call_origin(c, send_message,
-                            &(large_message){buf_view(&message), rows->values, whole ? 0 : n});
+        deliver(c, &(large_message){buf_view(&message), rows->values, whole ? 0 : n});
     }
     account_resize(r->rq->account, &charged, 0);
     buf_done(&message);

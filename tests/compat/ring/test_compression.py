@@ -6,8 +6,8 @@ import subprocess
 
 import pytest
 
+from handoffs import metric
 from releases import with_release
-from test_handoffs import metric
 from test_ring import CL, SOON_SURE, Ring, SimpleStatement
 from test_tls import make_certificate
 
