@@ -84,6 +84,7 @@ static void take_turns(void *arg)
 static int alternations(uint64_t seed)
 {
     pair p = pair_new(seed);
+    sim_node_set_preemption(p.n, 1); /* a turn takes a microsecond too */
     env_post(p.workers[0], take_turns, &p);
     env_post(p.workers[1], take_turns, &p);
     check(sim_run_main(p.s, wait_a_second, &p));
@@ -99,6 +100,44 @@ static void any_worker_is_next(void **state)
         int n = alternations(seed);
         check(n > 20 && n < 200 && n == alternations(seed));
     }
+}
+
+/* `got` is 1 from the first worker's coroutine until its hook. */
+static void end_work(void *arg)
+{
+    ((pair *)arg)->got = 0;
+}
+
+static void work_in_each_turn(void *arg)
+{
+    pair *p = arg;
+    env_hook hook = {.fn = end_work, .arg = p};
+    env_hook_turn(p->workers[0], &hook);
+    for (int i = 0; i < 1000; i++) {
+        p->got = 1;
+        env_sleep_us(p->workers[0], 100);
+    }
+    env_unhook(p->workers[0], &hook);
+}
+
+static void look_for_unfinished_turns(void *arg)
+{
+    pair *p = arg;
+    for (int i = 0; i < 1000; i++) {
+        p->served[p->got]++;
+        env_sleep_us(p->workers[1], 100);
+    }
+}
+
+static void a_worker_runs_before_the_hooks_of_another(void **state)
+{
+    (void)state;
+    pair p = pair_new(1);
+    env_post(p.workers[0], work_in_each_turn, &p);
+    env_post(p.workers[1], look_for_unfinished_turns, &p);
+    check(sim_run_main(p.s, wait_a_second, &p));
+    check(p.served[1] > 0 && p.served[1] < p.served[0]);
+    sim_free(p.s);
 }
 
 /* ---- one port for both ---- */
@@ -180,6 +219,7 @@ size_t sim_workers_tests(struct CMUnitTest *t)
     const struct CMUnitTest own[] = {
         cmocka_unit_test(posts_arrive_in_order),
         cmocka_unit_test(any_worker_is_next),
+        cmocka_unit_test(a_worker_runs_before_the_hooks_of_another),
         cmocka_unit_test(workers_share_a_port),
         cmocka_unit_test(a_crash_ends_both),
     };
