@@ -177,14 +177,15 @@ static void open_each(opening *x, unsigned n)
             open_one(x, i);
 }
 
+/* Creates the table and opens its files. Of a dropped table, only the id is recorded. */
 int open_sstables(storage *s, const manifest_table *mt, err_info *err)
 {
+    if (mt->dropped) {
+        table_set_dropped(s, &mt->id, true);
+        return 0;
+    }
     storage_table *t = table_get(s, &mt->id);
     t->round = mt->round;
-    if (mt->dropped)
-        table_set_dropped(t);
-    if (mt->dropped)
-        return 0;
     if (mt->directory && (mt->files.n || publish_directory_is_safe(mt->directory)))
         table_set_directory(t, xstrdup(mt->directory), true);
     unsigned n = (unsigned)mt->files.n, opened = 0;
@@ -218,6 +219,8 @@ static int open_tables(storage *s, err_info *err)
         int r = open_sstables(s, mt, err);
         if (r < 0)
             return r;
+        if (mt->dropped)
+            continue;
         const table_version *v = table_get(s, &mt->id)->version;
         files += v->n_sstables;
         for (unsigned k = 0; k < v->n_sstables; k++)

@@ -42,6 +42,7 @@ int co_fn storage_read(storage *s, request *rq, const read_command *c, read_resu
         *ret = arena_new(rq->arena, read_result);
         return 0;
     }
+    TABLE_HOLD(t, rq->env);
     int64_t start_ns = env_tick_ns(rq->env);
     int r = read_table(s, t, rq, c, ret);
     if (__builtin_expect(r == ERR_OVERLOADED, 0))
@@ -96,6 +97,7 @@ static int flush_all(storage *s, err_info *err)
 {
     int r = 0;
     for (storage_table *t = NULL; (t = table_next(s, t));) {
+        TABLE_HOLD(t, s->env);
         int one = flush_table(s, t, r == 0 ? err : NULL);
         if (r == 0)
             r = one;
@@ -109,6 +111,7 @@ int storage_flush(storage *s, const uuid *table, err_info *err)
     if (!table)
         return flush_all(s, err);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     return t ? flush_table(s, t, err) : 0;
 }
 
@@ -116,6 +119,7 @@ int storage_truncate(storage *s, const uuid *table, err_info *err)
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     return t ? truncate_table(s, t, false, err) : 0;
 }
 
@@ -148,10 +152,10 @@ unsigned storage_leaving(storage *s, arena *a, const leaving_table **ret)
     return n;
 }
 
-int storage_drop(storage *s, const uuid *table, err_info *err)
+/* Marks the table as dropped, and removes its rows and its directory. */
+static int co_fn drop_table(storage *s, storage_table *t, err_info *err)
 {
-    must_be_home(s);
-    storage_table *t = table_get(s, table);
+    TABLE_HOLD(t, s->env);
     int r = truncate_table(s, t, true, err);
     if (r == 0 && t->directory) {
         autofree char *path = xprintf("%s/%s", s->o.data_dir, t->directory);
@@ -160,12 +164,31 @@ int storage_drop(storage *s, const uuid *table, err_info *err)
     return r;
 }
 
+int storage_drop(storage *s, const uuid *table, err_info *err)
+{
+    must_be_home(s);
+    int r = drop_table(s, table_get(s, table), err);
+    tables_free_dropped(s);
+    return r;
+}
+
+/* The table's round of repair in the manifest, which outlasts a drop. */
+static uint64_t co_fn saved_round(storage *s, const uuid *table)
+{
+    files_lock(s);
+    uint64_t round = manifest_find(manifest_now(s->manifest), table)->round;
+    files_unlock(s);
+    return round;
+}
+
+/* Completes a drop that failed, records the revival in the manifest, and then accepts writes. */
 int storage_revive(storage *s, const uuid *table, err_info *err)
 {
     must_be_home(s);
-    storage_table *t = table_find(s, table);
-    if (!t || !t->dropped)
+    if (!table_is_dropped(s, table))
         return 0;
+    storage_table *t = table_get(s, table);
+    TABLE_HOLD(t, s->env);
     buf edits = {0};
     manifest_edit_revive(&edits, table);
     bool drop_failed = t->version->n_sstables || t->version->n_memtables > 1;
@@ -173,8 +196,9 @@ int storage_revive(storage *s, const uuid *table, err_info *err)
     if (r == 0)
         r = publish_edits(s, &edits, err);
     if (r == 0) {
+        t->round = saved_round(s, table);
         table_set_directory(t, NULL, false); /* it may have another name now */
-        table_set_revived(t);
+        table_set_dropped(s, table, false);
     }
     buf_done(&edits);
     return r;
@@ -182,8 +206,7 @@ int storage_revive(storage *s, const uuid *table, err_info *err)
 
 bool storage_was_dropped(storage *s, const uuid *table)
 {
-    storage_table *t = table_find(s, table);
-    return t && table_is_dropped(t);
+    return table_is_dropped(s, table);
 }
 
 int storage_drain(storage *s, err_info *err)

@@ -60,7 +60,7 @@ int truncate_table(storage *s, storage_table *t, bool drop, err_info *err)
     compactor_begin_clearing(s, t);
     flush_lock(s, t);
     if (drop)
-        table_set_dropped(t);
+        table_set_dropped(s, &t->id, true);
     flush_switch(s, t);
     table_version *v = table_version_ref(t);
     truncate_put_edits(s, t, v, drop, &edits);

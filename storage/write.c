@@ -187,6 +187,7 @@ static int co_fn apply_logged(storage *s, const request *rq, const mutation *con
     int64_t start_ns = env_tick_ns(rq->env);
     target few[FEW], *to = begin_writes(s, rq, ms, n, few);
     storage_table *first = to[0].table;
+    TABLE_HOLD(first, rq->env); /* for its counters, after the wait */
     TRACE(rq, "Appending to commitlog");
     r = check_targets(rq, ms, to, n);
     if (r == 0)

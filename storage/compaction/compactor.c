@@ -276,6 +276,7 @@ static void run_chosen(void *arg)
 {
     chosen *c = arg;
     storage *s = c->storage;
+    TABLE_HOLD(c->table, s->env);
     int r = merge_run(s, c->table, &c->plan, NULL);
     s->compactor->running--;
     c->table->compaction->wanted = r == 0;
@@ -284,9 +285,10 @@ static void run_chosen(void *arg)
     compactor_choose(s);
 }
 
+/* Tables take turns: the search begins after the one that was compacted last. */
 static chosen *choose_of_any(storage *s)
 {
-    storage_table *last = s->compactor->last;
+    storage_table *last = table_find(s, &s->compactor->last);
     storage_table *first = last ? last : table_next(s, NULL), *t = first;
     while (t) {
         t = table_next(s, t);
@@ -294,7 +296,7 @@ static chosen *choose_of_any(storage *s)
             t = table_next(s, NULL);
         chosen *c = t->compaction->wanted && compactor_allows(s, t) ? choose_of_table(s, t) : NULL;
         if (c) {
-            s->compactor->last = t;
+            s->compactor->last = t->id;
             return c;
         }
         t->compaction->wanted = false;
@@ -328,11 +330,13 @@ void compactor_kick(storage *s, storage_table *t)
     compactor_choose(s);
 }
 
-/* Tombstones come of age and files expire without anything being written. */
+/* The periodic work. Tombstones become purgeable and files expire without any write, and a dropped
+ * table may have been held when it was dropped, or used afterwards. */
 static void look_around(void *arg)
 {
     storage *s = arg;
     spare_keep(s);
+    tables_free_dropped(s);
     compactor_kick(s, NULL);
 }
 

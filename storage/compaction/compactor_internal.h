@@ -22,7 +22,7 @@ struct compactor {
     disk_use disk;            /* when it last began to choose */
     uint64_t parts_bytes;     /* merge.c: the inputs of the parts that run */
     unsigned merges_in_parts; /* merge.c: those that have begun */
-    storage_table *last;      /* that was compacted */
+    uuid last;                /* the table that was compacted last */
     compaction_totals totals; /* compaction.c */
 };
 

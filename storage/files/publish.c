@@ -97,7 +97,7 @@ void publish_directories(storage *s)
     must_be_home(s);
     char id[33];
     buf edits = {0};
-    vec(storage_table *) named = {0};
+    vec(uuid) named = {0};
     for (storage_table *t = NULL; (t = table_next(s, t));) {
         if (t->directory_saved || t->dropped)
             continue;
@@ -107,12 +107,14 @@ void publish_directories(storage *s)
         if (!t->directory)
             continue;
         manifest_edit_directory(&edits, &t->id, t->directory);
-        vec_push(&named, t);
+        vec_push(&named, t->id);
     }
-    if (named.n && publish_edits(s, &edits, NULL) == 0)
-        for (size_t i = 0; i < named.n; i++)
-            if (named.p[i]->directory) /* unless a flush failed */
-                table_set_directory(named.p[i], named.p[i]->directory, true);
+    bool saved = named.n && publish_edits(s, &edits, NULL) == 0;
+    for (size_t i = 0; saved && i < named.n; i++) {
+        storage_table *t = table_find(s, &named.p[i]);
+        if (t && t->directory) /* unless it was dropped, or a flush failed */
+            table_set_directory(t, t->directory, true);
+    }
     vec_done(&named);
     buf_done(&edits);
 }

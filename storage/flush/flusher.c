@@ -104,6 +104,7 @@ static storage_table *next_to_flush(storage *s, bool *ret_for_memory)
 static void co_fn flush_one(storage *s, storage_table *t, bool for_memory)
 {
     flusher *f = &s->flushing->flusher;
+    TABLE_HOLD(t, s->env);
     struct table_flushing *of = t->flushing;
     err_info err = {0};
     int64_t began = env_mono_us(s->env);

@@ -54,6 +54,7 @@ int storage_begin_round(storage *s, const uuid *table, uint64_t round, uint64_t 
 {
     must_be_home(s);
     storage_table *t = table_get(s, table);
+    TABLE_HOLD(t, s->env);
     co_lock(s->env, &t->round_lock);
     int r = begin_round(s, t, round, ret_epoch, err);
     co_unlock(s->env, &t->round_lock);
@@ -64,6 +65,7 @@ int storage_sync_table(storage *s, const uuid *table, bool is_logged, err_info *
 {
     must_be_home(s);
     storage_table *t = table_get(s, table);
+    TABLE_HOLD(t, s->env);
     if (t->version->n_memtables == 1 && memtable_is_empty(t->version->memtables[0]))
         return 0;
     return is_logged ? commitlog_sync_all(s->log, s->env, err) : flush_table(s, t, err);
@@ -172,6 +174,7 @@ static int list_changes(void *arg, err_info *err)
 int storage_list_changes(storage *s, request *rq, const change_query *q, change_page *ret)
 {
     storage_table *t = table_get(s, &q->table);
+    TABLE_HOLD(t, rq->env);
     int r = unopened_check(s, t, rq->err);
     if (r < 0)
         return r;

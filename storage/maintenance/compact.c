@@ -82,6 +82,7 @@ static int flush_and_compact(storage *s, const uuid *table, const file_choice *c
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     int r = t ? flush_table(s, t, err) : 0;
     if (!t || r < 0)
         return r;
@@ -187,6 +188,7 @@ int storage_compact_files(storage *s, const char *const *paths, unsigned n, err_
     path_list l = {paths, n};
     int r = check_paths(s, &l, err);
     for (storage_table *t = NULL; r == 0 && (t = table_next(s, t));) {
+        TABLE_HOLD(t, s->env);
         if (!has_any(s, t, &l))
             continue;
         compactor_hold(s, t);

@@ -411,6 +411,7 @@ static void do_digest(void *arg)
 static int co_fn digest_table(storage *s, request *rq, digesting *x, bytes to)
 {
     storage_table *t = table_get(s, &x->tree->table);
+    TABLE_HOLD(t, rq->env);
     int r = unopened_check(s, t, rq->err);
     if (r < 0)
         return r;

@@ -155,6 +155,7 @@ int storage_find_damage(storage *s, request *rq, const uuid *table, bool all_fil
 {
     must_be_home(s);
     storage_table *t = table_get(s, table);
+    TABLE_HOLD(t, s->env);
     const char **faults;
     *d = (table_damage){.stop = d->stop, .discarded_us = NO_TIMESTAMP, .newest_us = NO_TIMESTAMP};
     d->n_unopened = unopened_retry(s, t, rq->arena, &faults);
@@ -339,6 +340,7 @@ int storage_excise(storage *s, const uuid *table, const table_damage *d, storage
 {
     must_be_home(s);
     excision x = {s, table_get(s, table), d};
+    TABLE_HOLD(x.table, s->env);
     int r = d->discarded_us == NO_TIMESTAMP ? 0 : flush_table(s, x.table, err);
     if (r < 0)
         return r;

@@ -136,6 +136,7 @@ int co_fn storage_export(storage *s, request *rq, const export_order *o, exporte
 {
     must_be(s, STORAGE_MAGIC);
     storage_table *t = table_find(s, &o->table);
+    TABLE_HOLD(t, rq->env);
     *ret = (exported){0};
     int r = t ? unopened_check(s, t, rq->err) : 0;
     if (!t || r < 0)

@@ -179,6 +179,7 @@ int storage_export_size(storage *s, const export_order *o, export_size *ret, err
 {
     must_be_home(s);
     storage_table *t = table_find(s, &o->table);
+    TABLE_HOLD(t, s->env);
     if (!t) {
         *ret = (export_size){0};
         return 0;
@@ -277,6 +278,7 @@ int export_window_open(storage *s, const export_order *o, uint64_t size, export_
 {
     must_be_home(s);
     storage_table *t = table_find(s, &o->table);
+    TABLE_HOLD(t, s->env);
     if (!t)
         return err_set(err, ERR_NOT_FOUND, "the table has no data on this node");
     export_window *w = window_new(s, o);

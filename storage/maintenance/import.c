@@ -342,6 +342,7 @@ int storage_import(storage *s, request *rq, const uuid *table, const import_opti
 {
     must_be_home(s);
     storage_table *t = table_get(s, table);
+    TABLE_HOLD(t, s->env);
     load_job x = {.storage = s, .table = t, .options = o, .arena = rq->arena};
     if (t->dropped)
         return err_set(rq->err, ERR_INVALID, "the table was dropped");
@@ -426,6 +427,7 @@ int storage_check_columns(storage *s, const uuid *table, const entry_check *chec
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     if (!t || !t->directory)
         return 0;
     arena a;

@@ -92,6 +92,7 @@ int storage_verify_with(storage *s, request *rq, const uuid *table, const verify
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     *ret = (storage_verified){0};
     if (!t)
         return 0;
@@ -136,6 +137,7 @@ int storage_find_files(storage *s, request *rq, const uuid *table, bytes partiti
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     buf prefix = {0};
     int r = 0;
     *ret = (storage_paths){0};
@@ -205,6 +207,7 @@ int storage_sample_keys(storage *s, request *rq, const uuid *table, unsigned n, 
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     int r = 0;
     *ret = (storage_keys){0};
     if (!t)
@@ -269,6 +272,7 @@ int storage_find_large_partitions(storage *s, request *rq, const uuid *table, se
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     int r = 0;
     *ret = (large_partitions){0};
     if (!t)

@@ -15,6 +15,7 @@
 struct intake {
     storage *storage;
     storage_table *table;
+    held_table hold;
     storage_table_options options;
     int64_t stream_s;
     new_file file;
@@ -42,6 +43,7 @@ intake *intake_new(storage *s, const uuid *table, int64_t stream_s)
     intake *x = xzalloc(sizeof *x);
     x->storage = s;
     x->table = table_get(s, table);
+    x->hold = table_hold(x->table, s->env->worker);
     x->stream_s = stream_s;
     arena_init_shared(&x->source.keys, 1024);
     return x;
@@ -329,6 +331,7 @@ intake *intake_free(intake *x)
     buf_done(&x->key);
     vec_done(&x->fresh);
     arena_done(&x->source.keys);
+    table_release(&x->hold);
     free(x);
     return NULL;
 }

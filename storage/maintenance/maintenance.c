@@ -20,14 +20,20 @@ int64_t storage_purgeable_before_s(storage *s, const uuid *table, int64_t grace_
     return storage_gc_before_s(&t->options, grace_s, t->repaired_s);
 }
 
+/* Adds to the purge holds of one table, or of all (NULL). Returns their previous number. */
+static int add_purge_holds(storage *s, const uuid *table, int n)
+{
+    return table ? table_add_purge_holds(s, table, n) : atomic_fetch_add(&s->purge_holds, n);
+}
+
 void storage_hold_purges(storage *s, const uuid *table)
 {
-    atomic_fetch_add(table ? &table_get(s, table)->purge_holds : &s->purge_holds, 1);
+    add_purge_holds(s, table, 1);
 }
 
 void storage_release_purges(storage *s, const uuid *table)
 {
-    int before = atomic_fetch_sub(table ? &table_get(s, table)->purge_holds : &s->purge_holds, 1);
+    int before = add_purge_holds(s, table, -1);
     must(before > 0);
 }
 
@@ -84,6 +90,7 @@ int storage_cleanup(storage *s, const uuid *table, const key_range *keep, unsign
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     compaction_plan p = {
         .kind = COMPACTION_CLEANUP, .keep_only = true, .keep = keep, .n_keep = n_keep};
     return t ? rewrite_each(s, t, &p, (rewrite_choice){has_what_goes}, err) : 0;
@@ -113,6 +120,7 @@ int storage_has_keys_outside(storage *s, const uuid *table, const key_range *kee
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     if (!t)
         return 0;
     const cleanup_cursor c = {*table, keep, n_keep};
@@ -136,6 +144,7 @@ int storage_drop_outside(storage *s, const uuid *table, const key_range *keep, u
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     compaction_plan p = {
         .kind = COMPACTION_CLEANUP, .keep_only = true, .keep = keep, .n_keep = n_keep};
     return t ? rewrite_each(s, t, &p, (rewrite_choice){has_unwanted_keys}, err) : 0;
@@ -183,6 +192,7 @@ int storage_cleanup_step(storage *s, cleanup_cursor *c, err_info *err)
 {
     must_be_home(s);
     storage_table *t = table_find(s, &c->table);
+    TABLE_HOLD(t, s->env);
     sstable *x = t && !t->dropped ? next_file(t, c->generation) : NULL;
     if (!x)
         return 0;
@@ -229,6 +239,7 @@ int storage_upgrade_until(storage *s, const uuid *table, bool all, int64_t creat
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     compaction_plan p = {.kind = COMPACTION_UPGRADE};
     file_filter *old = files_are_legacy(s) ? has_old_statistics : has_old_format;
     return t ? rewrite_each(s, t, &p, (rewrite_choice){all ? takes_any : old, created_s}, err) : 0;
@@ -245,6 +256,7 @@ int storage_recompress(storage *s, const uuid *table, err_info *err)
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     compaction_plan p = {.kind = COMPACTION_UPGRADE};
     return t ? rewrite_each(s, t, &p, (rewrite_choice){is_compressed_otherwise}, err) : 0;
 }
@@ -292,6 +304,7 @@ int storage_collect_garbage(storage *s, const uuid *table, bool cells, err_info 
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     int r = 0;
     if (!t)
         return 0;
@@ -406,6 +419,7 @@ int storage_scrub(storage *s, const uuid *table, bool strict, storage_scrubbed *
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     err_info why = {0};
     int r = 0;
     *ret = (storage_scrubbed){0};

@@ -138,6 +138,7 @@ void co_fn storage_survey(storage *s, request *rq, const uuid *table, table_surv
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     *ret = (table_survey){0};
     if (!t)
         return;

@@ -161,6 +161,7 @@ static bool co_fn warm(storage *s, cache_kind kind, bytes key)
     uuid id;
     memcpy(id.b, key.p, sizeof id.b);
     storage_table *t = table_find(s, &id);
+    TABLE_HOLD(t, s->env);
     if (!t)
         return false;
     arena a;

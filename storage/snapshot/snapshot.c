@@ -167,6 +167,7 @@ int snapshot_take_with(storage *s, const uuid *table, const snapshot_options *o,
 {
     must_be_home(s);
     storage_table *t = table_get(s, table);
+    TABLE_HOLD(t, s->env);
     int r = snapshot_check_tag(o->tag, err);
     if (r == 0 && o->flush)
         r = flush_table(s, t, err);
@@ -181,6 +182,7 @@ int snapshot_hold(storage *s, const uuid *table, table_version **ret, err_info *
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     int r = t ? flush_table(s, t, err) : 0;
     if (r == 0)
         *ret = t ? table_files_ref(t) : NULL;

@@ -4,13 +4,24 @@
 #include <sys/param.h>
 
 #include "base/hash.h"
+#include "base/map.h"
+#include "base/vec.h"
 
 enum { TABLE_BUCKETS = 1024, STRIPES_SMALL = 16, STRIPES_MAX = 256, BUDGET_PER_STRIPE = 8 << 20 };
 
+/* A table that lookups no longer find, but that a worker may still hold. */
+typedef struct unlinked_table {
+    storage_table *table;
+    bool held;
+} unlinked_table;
+typedef vec(unlinked_table) unlinked_tables;
+
 struct tables {
     storage_table *_Atomic buckets[TABLE_BUCKETS];
-    pthread_mutex_t add_lock;
-    unsigned last_number; /* under add_lock */
+    pthread_mutex_t lock; /* for changes of the buckets, and for the next two */
+    unsigned last_number;
+    map dropped_ids;          /* each value is the allocated id that its key points to */
+    unlinked_tables unlinked; /* worker 0 */
     memtable_budget *budget;
     table_hooks hooks;
 };
@@ -21,7 +32,7 @@ struct tables *tables_new(const table_hooks *h, memtable_budget *budget)
     struct tables *all = xzalloc(sizeof *all);
     all->hooks = *h;
     all->budget = budget;
-    pthread_mutex_init(&all->add_lock, NULL);
+    pthread_mutex_init(&all->lock, NULL);
     return all;
 }
 
@@ -36,14 +47,22 @@ static void table_free(const struct tables *all, storage_table *t)
     free(t);
 }
 
+/* Frees all tables, including those that were waiting to be freed. */
 struct tables *tables_free(struct tables *all)
 {
+    const map_slot *at;
+    for (size_t i = 0; (at = map_next(&all->dropped_ids, &i));)
+        free(at->value);
+    map_done(&all->dropped_ids);
+    for (size_t i = 0; i < all->unlinked.n; i++)
+        table_free(all, all->unlinked.p[i].table);
+    vec_done(&all->unlinked);
     for (unsigned b = 0; b < TABLE_BUCKETS; b++)
         for (storage_table *t = all->buckets[b], *next; t; t = next) {
             next = t->next;
             table_free(all, t);
         }
-    pthread_mutex_destroy(&all->add_lock);
+    pthread_mutex_destroy(&all->lock);
     free(all);
     return NULL;
 }
@@ -60,7 +79,7 @@ storage_table *table_find(storage *s, const uuid *id)
     storage_table *_Atomic *bucket = &s->tables->buckets[table_bucket_of(id)];
     storage_table *t = atomic_load_explicit(bucket, memory_order_acquire);
     while (t && !uuid_eq(t->id, *id))
-        t = t->next;
+        t = atomic_load_explicit(&t->next, memory_order_acquire);
     return t;
 }
 
@@ -95,20 +114,37 @@ static memtable *new_memtable(storage *s)
     return memtable_new((unsigned)MIN(wanted, most), s->env->workers + 1, s->tables->budget);
 }
 
+/* The caller holds the lock. The caches may still have entries of an earlier table with this id, so
+ * the new one numbers its sets of files in a range of its own. */
 static storage_table *table_new(storage *s, const uuid *id)
 {
     storage_table *t = xzalloc(sizeof *t);
     t->magic = TABLE_MAGIC;
     t->number = ++s->tables->last_number;
     t->id = *id;
+    t->dropped = map_get(&s->tables->dropped_ids, uuid_bytes(id));
     t->options = storage_table_defaults();
     t->cached_keys = t->options.caching.keys;
     table_users_init(t, s->env->workers);
     co_mutex_init(&t->round_lock);
     memtable *m = new_memtable(s);
     t->version = table_version_new(&(version_parts){.memtables = &m, .n_memtables = 1});
+    table_version_set_files(t->version, (uint64_t)t->number << 32);
     memtable_unref(m);
     s->tables->hooks.made(s, t);
+    return t;
+}
+
+/* The caller holds the lock. */
+static storage_table *find_or_add(storage *s, const uuid *id)
+{
+    storage_table *t = table_find(s, id);
+    if (t)
+        return t;
+    t = table_new(s, id);
+    storage_table *_Atomic *bucket = &s->tables->buckets[table_bucket_of(id)];
+    t->next = *bucket;
+    *bucket = t;
     return t;
 }
 
@@ -118,25 +154,18 @@ storage_table *table_get(storage *s, const uuid *id)
     if (__builtin_expect(!!t, 1))
         return t;
     must_be(s, STORAGE_MAGIC);
-    pthread_mutex_lock(&s->tables->add_lock);
-    t = table_find(s, id);
-    if (!t) {
-        t = table_new(s, id);
-        storage_table *_Atomic *bucket = &s->tables->buckets[table_bucket_of(id)];
-        t->next = atomic_load_explicit(bucket, memory_order_relaxed);
-        atomic_store_explicit(bucket, t, memory_order_release);
-    }
-    pthread_mutex_unlock(&s->tables->add_lock);
+    pthread_mutex_lock(&s->tables->lock);
+    t = find_or_add(s, id);
+    pthread_mutex_unlock(&s->tables->lock);
     return t;
 }
 
 storage_table *table_next(storage *s, storage_table *t)
 {
-    unsigned b = 0;
-    if (t && t->next)
-        return t->next;
-    if (t)
-        b = table_bucket_of(&t->id) + 1;
+    storage_table *next = t ? t->next : NULL;
+    if (next)
+        return next;
+    unsigned b = t ? table_bucket_of(&t->id) + 1 : 0;
     for (; b < TABLE_BUCKETS; b++) {
         t = atomic_load_explicit(&s->tables->buckets[b], memory_order_acquire);
         if (t)
@@ -168,29 +197,40 @@ void table_set_options(storage_table *t, const storage_table_options *o)
     table_unlock(t);
 }
 
-void table_set_dropped(storage_table *t)
+void table_set_dropped(storage *s, const uuid *id, bool dropped)
 {
-    must_be(t, TABLE_MAGIC);
+    struct tables *all = s->tables;
+    pthread_mutex_lock(&all->lock);
+    free(map_del(&all->dropped_ids, uuid_bytes(id)));
+    if (dropped) {
+        uuid *kept = xmalloc(sizeof *kept);
+        *kept = *id;
+        map_put(&all->dropped_ids, uuid_bytes(kept), kept);
+    }
+    pthread_mutex_unlock(&all->lock);
+    storage_table *t = table_find(s, id);
+    if (!t)
+        return;
     table_lock(t);
-    t->dropped = true;
+    t->dropped = dropped;
     table_unlock(t);
 }
 
-void table_set_revived(storage_table *t)
+bool table_is_dropped(storage *s, const uuid *id)
 {
-    must_be(t, TABLE_MAGIC);
-    table_lock(t);
-    t->dropped = false;
-    table_unlock(t);
-}
-
-bool table_is_dropped(storage_table *t)
-{
-    must_be(t, TABLE_MAGIC);
-    pthread_mutex_lock(&t->users[0].lock);
-    bool dropped = t->dropped;
-    pthread_mutex_unlock(&t->users[0].lock);
+    pthread_mutex_lock(&s->tables->lock);
+    bool dropped = map_get(&s->tables->dropped_ids, uuid_bytes(id));
+    pthread_mutex_unlock(&s->tables->lock);
     return dropped;
+}
+
+/* Under the lock, so that the table is not unlinked between the lookup and the addition. */
+int table_add_purge_holds(storage *s, const uuid *id, int n)
+{
+    pthread_mutex_lock(&s->tables->lock);
+    int before = atomic_fetch_add(&find_or_add(s, id)->purge_holds, n);
+    pthread_mutex_unlock(&s->tables->lock);
+    return before;
 }
 
 void table_set_directory(storage_table *t, char *path, bool saved)
@@ -211,4 +251,72 @@ bool table_was_read(storage_table *t)
     bool was = reads != t->reads_seen;
     t->reads_seen = reads;
     return was;
+}
+
+/* ---- freeing dropped tables ----
+ *
+ * Worker 0 unlinks a table from its chain, and then asks each worker, on that worker's thread,
+ * whether it holds the table. A worker that answers has finished every lookup that began before the
+ * unlinking, and later ones cannot find the table. So if no worker holds it, it can be freed.
+ */
+
+/* A table that worker 0 holds stays linked. So a walk can continue from it, and two tables with one
+ * id never change the manifest at the same time. */
+static bool can_unlink(const storage_table *t)
+{
+    return t->dropped && !t->version->n_sstables && t->version->n_memtables == 1 &&
+           !t->users[0].holds && !t->purge_holds;
+}
+
+/* An unlinked table keeps its `next`, because a lookup may be passing through it. */
+static void unlink_dropped(struct tables *all)
+{
+    pthread_mutex_lock(&all->lock);
+    for (unsigned b = 0; b < TABLE_BUCKETS; b++) {
+        storage_table *_Atomic *link = &all->buckets[b];
+        for (storage_table *t; (t = *link);) {
+            if (!can_unlink(t)) {
+                link = &t->next;
+                continue;
+            }
+            *link = t->next;
+            vec_push(&all->unlinked, (unlinked_table){t});
+        }
+    }
+    pthread_mutex_unlock(&all->lock);
+}
+
+/* Marks the tables of the list that the calling worker holds. */
+static void mark_held(void *arg)
+{
+    unlinked_tables *list = arg;
+    for (size_t i = 0; i < list->n; i++)
+        list->p[i].held |= list->p[i].table->users[env_here()->worker].holds > 0;
+}
+
+/* Takes the list of unlinked tables, because another call may begin while this one waits, and puts
+ * back those that are held. */
+static void co_fn free_unlinked(void *arg)
+{
+    storage *s = arg;
+    struct tables *all = s->tables;
+    unlinked_tables list = all->unlinked;
+    all->unlinked = (unlinked_tables){0};
+    for (unsigned i = 0; i < s->env->workers; i++)
+        env_call(s->env, s->env->peers[i], mark_held, &list);
+    for (size_t i = 0; i < list.n; i++) {
+        if (list.p[i].held)
+            vec_push(&all->unlinked, (unlinked_table){list.p[i].table});
+        else
+            table_free(all, list.p[i].table);
+    }
+    vec_done(&list);
+}
+
+void tables_free_dropped(storage *s)
+{
+    must_be_home(s);
+    unlink_dropped(s->tables);
+    if (s->tables->unlinked.n)
+        background_spawn(&s->tasks, free_unlinked, s);
 }

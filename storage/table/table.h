@@ -1,12 +1,16 @@
 /* table.h: the tables of a storage, and what each consists of.
  *
- * Tables are found in a hash table whose chains only ever grow, so that workers look without a
- * lock; they are freed with the storage. A table's fields are changed by table.c and users.c alone;
- * what is not behind the users' locks others may read on worker 0. What flushes and compactions
- * remember of a table lies with them.
+ * Workers find tables in a hash table without a lock. Only table.c and users.c change a table's
+ * fields; worker 0 may read those that the users' locks do not guard. Flushes and compactions keep
+ * their own state for each table.
+ *
+ * A dropped table is freed (tables_free_dropped), and only its id is kept. So a pointer to a table
+ * is valid only until the worker's coroutine suspends, unless the coroutine holds the table
+ * (TABLE_HOLD). Pass the id to another worker, not the pointer. A pool thread may use a table that
+ * the waiting coroutine holds, but must not look one up, except during the replay.
  *
  * Owner:  the storage.
- * Thread: table_find, table_get, reads, writes and references on any; changes on worker 0.
+ * Thread: lookups, holds, reads, writes and references on any worker; changes on worker 0.
  */
 #pragma once
 #include <pthread.h>
@@ -22,6 +26,7 @@ typedef struct table_user {
     pthread_mutex_t lock;
     unsigned readers;                 /* of the table's version, which does not count them */
     unsigned writers;                 /* to its first memtable, which does not either */
+    unsigned holds;                   /* table_hold; only this worker uses it, without the lock */
     table_counters *_Atomic counters; /* NULL: none yet */
 } __attribute__((aligned(64))) table_user;
 
@@ -29,7 +34,7 @@ typedef struct storage_table {
     unsigned magic;
     unsigned number; /* for cache keys, where an address would differ from run to run */
     uuid id;
-    struct storage_table *next; /* in its hash chain */
+    struct storage_table *_Atomic next; /* in its hash chain */
     unsigned n_users;
     table_user *users; /* [worker]; their locks guard the next three, which only worker 0 changes */
     table_version *version;
@@ -41,7 +46,7 @@ typedef struct storage_table {
     atomic_bool cached_keys;      /* .keys */
     _Atomic int64_t repaired_s;   /* storage_set_repaired */
     _Atomic int64_t purged_s;     /* see storage_table_stats */
-    atomic_int purge_holds;       /* storage_hold_purges */
+    atomic_int purge_holds;       /* table_add_purge_holds */
     uint64_t round;               /* of repair (maintenance/changes.h); worker 0 */
     uint64_t compared_ms;         /* storage_set_compared; worker 0 */
     co_mutex round_lock;          /* held while a round begins */
@@ -65,9 +70,36 @@ struct tables *tables_new(const table_hooks *h, memtable_budget *budget);
 struct tables *tables_free(struct tables *all); /* and the tables; returns NULL */
 
 storage_table *table_find(storage *s, const uuid *id); /* or NULL */
-storage_table *table_get(storage *s, const uuid *id);  /* made when missing */
-/* Walks all: `for (t = NULL; (t = table_next(s, t));)`. */
+/* Creates a missing table; it is empty and refuses writes if its id was dropped. */
+storage_table *table_get(storage *s, const uuid *id);
+/* Walks all: `for (t = NULL; (t = table_next(s, t));)`. Only worker 0 may suspend during a walk,
+ * and it must hold the current table meanwhile. */
 storage_table *table_next(storage *s, storage_table *t);
+
+/* ---- lifetime ---- */
+/* Keeps the table from being freed until the same worker releases the hold. t may be NULL. */
+typedef table_user *held_table;
+static inline held_table table_hold(const storage_table *t, unsigned worker)
+{
+    if (!t)
+        return NULL;
+    t->users[worker].holds++;
+    return &t->users[worker];
+}
+
+static inline void table_release(const held_table *h)
+{
+    if (*h)
+        (*h)->holds--;
+}
+
+/* Holds the table until the end of the block. e: the env of the calling worker. */
+#define TABLE_HOLD(t, e)                                                                           \
+    __attribute__((cleanup(table_release), unused)) held_table held_ = table_hold(t, (e)->worker)
+
+/* Worker 0: frees the dropped tables in the background. One that is still held, or still has files
+ * because its drop failed, is left for a later call. */
+void tables_free_dropped(storage *s);
 
 /* ---- what one request uses ---- */
 /* All that the table consists of, until table_end_read on the same worker. */
@@ -97,10 +129,12 @@ void table_push_memtable(storage *s, storage_table *t);
 
 /* ---- what is known of it ---- */
 void table_set_options(storage_table *t, const storage_table_options *o);
-/* Nothing is written to it until table_set_revived. */
-void table_set_dropped(storage_table *t);
-void table_set_revived(storage_table *t);
-bool table_is_dropped(storage_table *t); /* any thread */
+/* Sets whether the table with this id refuses writes. The table need not be in memory. */
+void table_set_dropped(storage *s, const uuid *id, bool dropped);
+bool table_is_dropped(storage *s, const uuid *id); /* any thread */
+/* Any worker: adds to purge_holds, and returns its previous value. A table with purge holds is not
+ * freed. */
+int table_add_purge_holds(storage *s, const uuid *id, int n);
 /* Takes the path (malloc); saved: the manifest says so already. NULL: it may be named anew. */
 void table_set_directory(storage_table *t, char *path, bool saved);
 /* Since this was asked last? */

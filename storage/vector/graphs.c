@@ -262,6 +262,7 @@ static void co_fn build_missing(void *arg)
     storage *s = arg;
     while (!background_is_stopping(&s->tasks)) {
         choice c = choose(s);
+        TABLE_HOLD(c.table, s->env);
         if (c.table)
             fill_slot(s, c.table, c.sstable, c.index, &(err_info){0});
         else if (c.retry_at != NO_DEADLINE)
@@ -383,6 +384,7 @@ int storage_rebuild_vector_graphs(storage *s, const uuid *table, column_id colum
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
+    TABLE_HOLD(t, s->env);
     if (!t || !t->graphs)
         return 0;
     table_version *v = table_files_ref(t);

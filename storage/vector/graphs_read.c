@@ -29,14 +29,17 @@ graph_set graphs_begin_search(storage_table *t, const request *rq, const vector_
 
 typedef struct flush_request {
     storage *storage;
-    storage_table *table;
+    uuid table;
 } flush_request;
 
+/* Flushes the table, if it still exists. The flusher retries and reports a failure. */
 static void co_fn flush_searched(void *arg)
 {
     const flush_request *f = arg;
-    if (!background_is_stopping(&f->storage->tasks))
-        flush_table(f->storage, f->table, NULL); /* the flusher retries and reports a failure */
+    storage_table *t = table_find(f->storage, &f->table);
+    TABLE_HOLD(t, f->storage->env);
+    if (t && !background_is_stopping(&f->storage->tasks))
+        flush_table(f->storage, t, NULL);
 }
 
 static void co_fn run_flush(void *arg)
@@ -77,7 +80,7 @@ void graphs_end_search(storage *s, storage_table *t, graph_set *v, uint64_t scan
         env_post(s->env, run_update, s);
     if (scanned && is_worth_flushing(t, scanned)) {
         flush_request *f = xmalloc(sizeof *f);
-        *f = (flush_request){s, t};
+        *f = (flush_request){s, t->id};
         env_post(s->env, run_flush, f);
     }
 }

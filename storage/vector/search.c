@@ -320,6 +320,7 @@ int storage_find_nearest(storage *s, const request *rq, const vector_query *q)
     must_be(s, STORAGE_MAGIC);
     must(q->count > 0);
     storage_table *t = table_find(s, &q->table);
+    TABLE_HOLD(t, rq->env);
     if (!t)
         return 0;
     search x = {s, rq, q, graphs_begin_search(t, rq, &q->index), .walk = {rq, node_rank}};

@@ -4,6 +4,7 @@
 #include "storage/maintenance/maintenance.h"
 #include "storage/read/caches.h"
 #include "storage/storage.h"
+#include "storage/table/table.h"
 #include "tests/unit/storage/files_read.h"
 #include "tests/unit/storage/small_node.h"
 
@@ -321,6 +322,30 @@ static void files_at_rest_are_asked(void **state)
     on_node(exact_places_main);
 }
 
+/* The caches compare the numbers of sets of files, and may outlast a table that is freed. */
+static void revived_main(void *arg)
+{
+    node *n = arg;
+    open_cached(n);
+    fill(n, &TABLE, 10);
+    check(count_row(n, &TABLE, 1) == 1);
+    uint64_t files = table_find(n->s, &TABLE)->version->files;
+    check(storage_drop(n->s, &TABLE, &n->err) == 0 && !table_find(n->s, &TABLE));
+    check(storage_revive(n->s, &TABLE, &n->err) == 0);
+    set_caching(n, &TABLE, true, UINT32_MAX);
+    fill(n, &TABLE, 1);
+    check(table_find(n->s, &TABLE)->version->files != files && count_all(n, &TABLE) == 1);
+    restart(n);
+    check(count_row(n, &TABLE, 0) == 1 && count_row(n, &TABLE, 1) == 0);
+    close_main(n);
+}
+
+static void revived_table_has_other_files(void **state)
+{
+    (void)state;
+    on_node(revived_main);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -329,6 +354,7 @@ int main(void)
         cmocka_unit_test(keys_tell_files),
         cmocka_unit_test(all_tables_are_warmed),
         cmocka_unit_test(damaged_files_are_left_out),
+        cmocka_unit_test(revived_table_has_other_files),
         cmocka_unit_test(size_is_kept),
         cmocka_unit_test(files_at_rest_are_asked),
     };

@@ -6,6 +6,7 @@
 #include "model/key.h"
 #include "storage/read/caches.h"
 #include "storage/storage.h"
+#include "storage/table/table.h"
 #include "tests/unit/runtime/suite.h"
 
 enum { WORKERS = 3, WRITERS = 8, ROWS_EACH = 250 };
@@ -227,6 +228,79 @@ static void flush_main(void *arg)
     once_each(arg, storage_flush);
 }
 
+/* ---- tables that are dropped, freed and revived while all workers use them ---- */
+
+/* Writes and reads the table that is being dropped, and the one that was dropped before it. */
+static void use_dropped_tables(void *arg)
+{
+    writer *w = arg;
+    stress *t = w->t;
+    int at;
+    for (uint32_t i = 0; (at = t->at) < TABLES; i++) {
+        uuid table = table_number(at - (int)(i % 2));
+        storage_table_stats stats;
+        int r = write_row(t->s, w->e, &table, w->number, (uint8_t)(i % 50));
+        check(r == 0 || r == ERR_INVALID);
+        count_rows(t->s, w->e, &table, NULL);
+        storage_stats(t->s, &table, &stats);
+        storage_load_bytes(t->s);
+        env_yield(w->e);
+    }
+    atomic_fetch_sub(&t->left, 1);
+    free(w);
+}
+
+/* Its walk over the tables overlaps the drops. */
+static void flush_all_tables(void *arg)
+{
+    stress *t = arg;
+    while (t->at < TABLES) {
+        check(storage_flush(t->s, NULL, NULL) == 0);
+        env_sleep_us(runtime_env(t->r, 0), 1000);
+    }
+    atomic_fetch_sub(&t->left, 1);
+}
+
+static unsigned count_tables(storage *s)
+{
+    unsigned n = 0;
+    for (storage_table *t = NULL; (t = table_next(s, t));)
+        n++;
+    return n;
+}
+
+static void drop_main(void *arg)
+{
+    stress *t = arg;
+    env *e = runtime_env(t->r, 0);
+    err_info err;
+    check(storage_open(e, &t->o, &t->s, &err) == 0);
+    t->at = 1;
+    start_writers(t, 2 * WORKERS, use_dropped_tables);
+    t->left++;
+    env_spawn(e, flush_all_tables, t);
+    for (; t->at < TABLES; t->at++) {
+        uuid table = table_number(t->at);
+        set_table(t, &table);
+        env_sleep_us(e, 300);
+        check(storage_drop(t->s, &table, &err) == 0);
+        check(write_row(t->s, e, &table, 1, 1) == ERR_INVALID);
+        if (t->at % 4)
+            continue;
+        check(storage_revive(t->s, &table, &err) == 0 && write_row(t->s, e, &table, 1, 1) == 0);
+        check(storage_drop(t->s, &table, &err) == 0);
+    }
+    while (t->left > 0)
+        env_sleep_us(e, 1000);
+    uuid first = table_number(0), last = table_number(TABLES - 1);
+    check(storage_drop(t->s, &first, &err) == 0 && count_tables(t->s) == 0);
+    t->s = storage_close(t->s);
+    check(storage_open(e, &t->o, &t->s, &err) == 0 && count_tables(t->s) == 0);
+    check(storage_was_dropped(t->s, &last) && write_row(t->s, e, &last, 1, 1) == ERR_INVALID);
+    t->s = storage_close(t->s);
+    runtime_stop(t->r);
+}
+
 /* ---- a partition whose rows are written together, after a deletion of what was there ---- */
 
 enum { ROWS = 60, TIMES = 4000 };
@@ -376,6 +450,12 @@ static void truncate_beside_writes(void **state)
     run_stress(truncate_main, SYNC_PERIODIC, 64 << 20);
 }
 
+static void drop_beside_requests(void **state)
+{
+    (void)state;
+    run_stress(drop_main, SYNC_BATCH, 64 << 20);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -384,6 +464,7 @@ int main(void)
         cmocka_unit_test(group),
         cmocka_unit_test(truncate_beside_writes),
         cmocka_unit_test(flush_beside_writes),
+        cmocka_unit_test(drop_beside_requests),
         cmocka_unit_test(writes_are_seen_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
