@@ -218,6 +218,11 @@ void co_fn hints_note_truncated(hints *h, const uuid *table)
         log_warn(h->home->log, "Hints may bring back truncated rows after a restart: %s", err.text);
 }
 
+void co_fn hints_forget_truncation(hints *h, const uuid *table)
+{
+    hint_store_forget_truncation(h->store, table);
+}
+
 /* ---- for operators ---- */
 
 hints_settings hints_get(hints *h)

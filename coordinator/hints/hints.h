@@ -70,6 +70,8 @@ void hints_add_missed(struct gather *g);
 int co_fn hints_flush(hints *h, env *e, err_info *err);
 /* Discards the table's older hints. */
 void co_fn hints_note_truncated(hints *h, const uuid *table);
+/* Worker 0: the table was dropped, so the time of its truncation is no longer needed. */
+void co_fn hints_forget_truncation(hints *h, const uuid *table);
 
 /* ---- for operators ---- */
 hints_settings hints_get(hints *h);

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/must.h"
 
 typedef struct truncated_table {
     uuid id;
@@ -119,14 +118,32 @@ void truncations_begin(coordinator *c, env *e, const uuid *table, int64_t time_u
     pthread_mutex_unlock(&c->truncations->lock);
 }
 
+/* The entry may be gone, if the table was dropped during a truncation that took very long. */
 void truncations_end(coordinator *c, const uuid *table, int64_t time_us)
 {
     pthread_mutex_lock(&c->truncations->lock);
-    truncated_table *t = truncation_of(c, table);
-    must(t && t->begun_us >= time_us);
+    truncated_table *t = find_or_add(c, table);
     if (t->since_us < time_us)
         t->since_us = time_us;
     pthread_mutex_unlock(&c->truncations->lock);
+}
+
+void truncations_forget_dropped(coordinator *c, env *e)
+{
+    truncations *all = c->truncations;
+    uint64_t listed = 0;
+    size_t kept = 0;
+    pthread_mutex_lock(&all->lock);
+    for (size_t i = 0; i < all->tables.n; i++) {
+        truncated_table t = all->tables.p[i];
+        if (t.until_us <= env_mono_us(e) && storage_was_dropped(c->storage, &t.id))
+            continue;
+        all->tables.p[kept++] = t;
+        listed |= table_bit(&t.id);
+    }
+    all->tables.n = kept;
+    atomic_store(&all->listed, listed);
+    pthread_mutex_unlock(&all->lock);
 }
 
 int64_t truncations_enforced(coordinator *c, env *e, const uuid *table)

@@ -26,6 +26,8 @@ int64_t truncations_next(coordinator *c, env *e, const uuid *table);
 /* Before and after this node removes the table's rows. */
 void truncations_begin(coordinator *c, env *e, const uuid *table, int64_t time_us);
 void truncations_end(coordinator *c, const uuid *table, int64_t time_us);
+/* Forgets the truncations of dropped tables, unless they are still enforced. */
+void truncations_forget_dropped(coordinator *c, env *e);
 /* For message.since_us of rows: the last truncation here, or this node's start. */
 int64_t truncations_since(coordinator *c, const uuid *table);
 /* For message.since_us of a new write: now, or this node's last truncation if that is later. */

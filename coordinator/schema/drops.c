@@ -5,6 +5,7 @@
 
 #include "coordinator/hints/hints.h"
 #include "coordinator/maintenance/auto_snapshot.h"
+#include "coordinator/replicas/truncations.h"
 
 static int co_fn drops_keep(drops *d, uuid id, const char *keyspace, const char *name,
                             err_info *err)
@@ -80,13 +81,24 @@ int drops_begin(drops *d, coordinator *c, const schema *old, const schema *new, 
     return result;
 }
 
+/* Drops the table in storage, and forgets its truncations. Its hints are no longer delivered, and a
+ * table that takes the id again counts as truncated then. */
+static int co_fn drop_stored(coordinator *c, const uuid *id, err_info *err)
+{
+    int r = storage_drop(c->storage, id, err);
+    if (r == 0 && c->hints)
+        hints_forget_truncation(c->hints, id);
+    truncations_forget_dropped(c, c->home);
+    return r;
+}
+
 int drops_end(drops *d, err_info *err)
 {
     coordinator *c = d->coordinator;
     int result = 0;
     err_info why = {0};
     for (size_t i = 0; i < d->tables.n; i++)
-        result = first_of(result, storage_drop(c->storage, &d->tables.p[i], &why), &why, err);
+        result = first_of(result, drop_stored(c, &d->tables.p[i], &why), &why, err);
     vec_done(&d->tables);
     return result;
 }
@@ -96,7 +108,7 @@ void drops_unknown(coordinator *c, const uuid *id)
     err_info why = {0};
     storage_table_stats x;
     storage_stats(c->storage, id, &x);
-    if ((x.sstables || x.memtable_rows) && storage_drop(c->storage, id, &why) < 0)
+    if ((x.sstables || x.memtable_rows) && drop_stored(c, id, &why) < 0)
         log_error(c->home->log, "Failed to delete the files of a dropped table: %s", why.text);
 }
 

@@ -72,4 +72,6 @@ unsigned co_fn hint_store_list(hint_store *s, arena *a, const hint_owed **ret);
  * the next start only. */
 int co_fn hint_store_note_truncated(hint_store *s, const uuid *table, int64_t now_us,
                                     err_info *err);
+/* Forgets that time. The file loses it when the next truncation is noted. */
+void co_fn hint_store_forget_truncation(hint_store *s, const uuid *table);
 int64_t hint_store_truncated_us(const hint_store *s, const uuid *table); /* INT64_MIN: never */

@@ -90,6 +90,19 @@ int co_fn hint_store_note_truncated(hint_store *s, const uuid *table, int64_t no
     return r;
 }
 
+void co_fn hint_store_forget_truncation(hint_store *s, const uuid *table)
+{
+    if (hint_store_truncated_us(s, table) == INT64_MIN)
+        return;
+    co_lock(s->env, &s->busy); /* a pool thread may be saving the list */
+    size_t kept = 0;
+    for (size_t i = 0; i < s->truncated.n; i++)
+        if (!uuid_eq(s->truncated.p[i].table, *table))
+            s->truncated.p[kept++] = s->truncated.p[i];
+    s->truncated.n = kept;
+    co_unlock(s->env, &s->busy);
+}
+
 int64_t hint_store_truncated_us(const hint_store *s, const uuid *table)
 {
     for (size_t i = 0; i < s->truncated.n; i++)
