@@ -59,16 +59,20 @@ int co_fn schema_read_rows(coordinator *c, request *rq, const schema *s, const s
     return r;
 }
 
-/* Of one table (part), or all of it. */
+/* Builds a schema from the stored rows of one table (part), or of all. With `scan`, the live names
+ * are not known, so it reads all of system_schema, including the tombstones. */
 static int co_fn schema_load(coordinator *c, request *rq, const schema *from,
-                             const schema_part *part, schema **ret)
+                             const schema_part *part, bool scan, schema **ret)
 {
     schema_rows rows = {.aside = part ? NULL : log_aside, .arg = c};
     arena a;
     request own = *rq;
     arena_init(&a, part ? 4 << 10 : 64 << 10);
     own.arena = &a;
-    int r = schema_read_rows(c, &own, from, part, &rows);
+    int r = part || scan ? schema_read_rows(c, &own, from, part, &rows)
+                         : live_names_read(&c->schemas->names, c, &own, from, &rows);
+    if (r == 0 && !part)
+        live_names_set(&c->schemas->names, &rows);
     if (r == 0)
         r = part ? schema_build_part(from, part, &rows, ret, rq->err)
                  : schema_build(c->info->partitioner, &rows, c->schemas->virtuals,
@@ -168,7 +172,7 @@ int co_fn schema_manager_load(coordinator *c, err_info *err)
     schema *fixed = coordinator_schema(c, c->home), *loaded;
     int r = history_load(c, rq);
     if (r == 0)
-        r = schema_load(c, rq, fixed, NULL, &loaded);
+        r = schema_load(c, rq, fixed, NULL, true, &loaded);
     schema_unref(fixed);
     if (r < 0)
         return r;
@@ -212,7 +216,19 @@ static int co_fn store_all(coordinator *c, request *rq, const mutations *rows, t
     return r < 0 ? r : store(c, rq, *rows, news->n ? news->p + done : NULL, news->n - done);
 }
 
-/* Writes them and reads what has changed thereby. */
+/* Notes the names and timestamps of a change. The next rebuild does not read its tombstones, and a
+ * later change must still be newer than they are. */
+static void note_written(coordinator *c, const schema *s, const mutations *rows)
+{
+    live_names_add(&c->schemas->names, s, rows);
+    for (unsigned i = 0; i < rows->n; i++) {
+        int64_t newest = mutation_timestamps(&rows->p[i]).max;
+        if (newest > c->schemas->last_change_us)
+            c->schemas->last_change_us = newest;
+    }
+}
+
+/* Stores the rows and the history records of a change, and builds the schema that results. */
 static int co_fn schema_renew(coordinator *c, request *rq, const mutations *rows,
                               table_records *news, schema **ret)
 {
@@ -222,15 +238,16 @@ static int co_fn schema_renew(coordinator *c, request *rq, const mutations *rows
     bool one =
         !behind && schema_part_of(old, mutations_list(rows, rq->arena), rows->n, rq->arena, &part);
     c->schemas->behind = true;
+    note_written(c, old, rows);
     int r = store_all(c, rq, rows, news);
     if (r == 0)
         r = storage_sync(c->storage, rq->err);
     if (r == 0 && behind)
         r = history_load(c, rq);
     if (r == 0)
-        r = schema_load(c, rq, old, one ? &part : NULL, ret);
+        r = schema_load(c, rq, old, one ? &part : NULL, behind, ret);
     if (r == ERR_CORRUPT && one)
-        r = schema_load(c, rq, old, NULL, ret);
+        r = schema_load(c, rq, old, NULL, false, ret);
     c->schemas->behind = r < 0;
     return r;
 }

@@ -9,6 +9,7 @@
  * Thread: worker 0, except for the handlers of verbs. Suspend: functions marked co_fn.
  */
 #pragma once
+#include "coordinator/schema/live_names.h"
 #include "coordinator/schema/schema_manager.h"
 #include "gossip/messaging.h"
 #include "model/schema/table_history.h"
@@ -37,6 +38,7 @@ typedef struct schema_manager {
     bool behind;            /* rows were written that the published schema may lack */
     int64_t last_change_us; /* the newest timestamp in the schema */
     table_history history;
+    live_names names;
     uint64_t merges; /* of other nodes' schemas, since the start */
 } schema_manager;
 

@@ -204,6 +204,7 @@ schema_manager *schema_manager_new(const coordinator_options *o)
 schema_manager *schema_manager_free(schema_manager *s)
 {
     table_history_done(&s->history);
+    live_names_done(&s->names);
     vec_done(&s->silent);
     free(s);
     return NULL;
