@@ -7,6 +7,13 @@
 enum { RECORD_BYTES = 32 };
 #define TIME_MAX_US (INT64_MAX / 4) /* leaves room for later timestamps */
 
+/* The values of by_id. */
+typedef struct history_entry {
+    table_record record;
+    /* Of the first id of a chain (table_history_next_id): all ids up to this one were dropped. */
+    struct history_entry *last_dropped;
+} history_entry;
+
 void table_history_done(table_history *h)
 {
     const map_slot *s;
@@ -18,8 +25,8 @@ void table_history_done(table_history *h)
 
 table_record table_history_get(const table_history *h, const uuid *id)
 {
-    const table_record *r = map_get(&h->by_id, uuid_bytes(id));
-    return r ? *r : (table_record){.id = *id};
+    const history_entry *e = map_get(&h->by_id, uuid_bytes(id));
+    return e ? e->record : (table_record){.id = *id};
 }
 
 static int64_t later(int64_t a, int64_t b)
@@ -55,14 +62,14 @@ static void toggle(rows_sum *sum, table_record r)
 
 void table_history_add(table_history *h, table_record r)
 {
-    table_record *kept = map_get(&h->by_id, uuid_bytes(&r.id));
+    history_entry *kept = map_get(&h->by_id, uuid_bytes(&r.id));
     r = table_history_merged(h, r);
     if (kept)
-        toggle(&h->sum, *kept);
+        toggle(&h->sum, kept->record);
     else
-        kept = xmalloc(sizeof *kept);
-    *kept = r;
-    map_put(&h->by_id, uuid_bytes(&kept->id), kept);
+        kept = xzalloc(sizeof *kept);
+    kept->record = r;
+    map_put(&h->by_id, uuid_bytes(&kept->record.id), kept);
     toggle(&h->sum, r);
     h->newest_us = later(h->newest_us, later(r.created_us, r.dropped_us));
 }
@@ -71,7 +78,7 @@ void table_history_news(const table_history *h, const table_history *all, table_
 {
     const map_slot *s;
     for (size_t i = 0; (s = map_next(&all->by_id, &i));) {
-        table_record r = table_history_merged(h, *(const table_record *)s->value);
+        table_record r = table_history_merged(h, ((const history_entry *)s->value)->record);
         table_record known = table_history_get(h, &r.id);
         if (r.created_us != known.created_us || r.dropped_us != known.dropped_us)
             vec_push(ret, r);
@@ -82,7 +89,7 @@ void table_history_encode(const table_history *h, buf *out)
 {
     const map_slot *s;
     for (size_t i = 0; (s = map_next(&h->by_id, &i));)
-        table_record_encode(*(const table_record *)s->value, out);
+        table_record_encode(((const history_entry *)s->value)->record, out);
 }
 
 int table_history_decode(bytes in, table_history *h, err_info *e)
@@ -177,11 +184,26 @@ static void put_shape(const table_draft *d, arena *a, buf *out)
     }
 }
 
+/* The first id of the chain from `id` that was never dropped. A drop is never forgotten, so the
+ * walk continues where the previous one ended, however often a table was created again. */
+static uuid skip_dropped(const table_history *h, uuid id)
+{
+    history_entry *first = map_get(&h->by_id, uuid_bytes(&id));
+    history_entry *e = first && first->last_dropped ? first->last_dropped : first;
+    for (; e && e->record.dropped_us; e = map_get(&h->by_id, uuid_bytes(&id))) {
+        first->last_dropped = e;
+        id = uuid_name(uuid_bytes(&e->record.id));
+    }
+    return id;
+}
+
+/* The candidates form a chain: the first is the hash of the table's shape, and each further one is
+ * the hash of the one before. */
 uuid table_history_next_id(const table_history *h, const schema *s, const table_draft *d, arena *a)
 {
     buf shape = {0};
     put_shape(d, a, &shape);
-    uuid id = uuid_name(buf_view(&shape));
+    uuid id = skip_dropped(h, uuid_name(buf_view(&shape)));
     buf_done(&shape);
     while (table_history_get(h, &id).dropped_us || schema_table_by_id(s, &id) ||
            schema_sets_aside(s, &id))
