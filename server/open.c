@@ -512,7 +512,7 @@ node *node_new(const config *c, env *home, err_info *err)
     n->tracing = tracing_new(n);
     n->audit = audit_new(c, home);
     n->slow_queries = slow_queries_new(n, c->slow_query_log_timeout_ms);
-    n->statement_stats = statement_stats_new(n->n_workers);
+    n->statement_stats = statement_stats_new(n);
     n->admission = admission_new(c, n->n_workers);
     n->column_mover = column_mover_new();
     n->listeners = listeners_new();

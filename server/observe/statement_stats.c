@@ -33,21 +33,24 @@ typedef struct slot {
 
 typedef struct worker_table {
     event_sampler clients;
+    uuid schema_version; /* when it last removed the statements of dropped tables */
     slot sets[SETS][WAYS];
 } __attribute__((aligned(64))) worker_table;
 
 struct statement_stats {
     pthread_mutex_t lock; /* of clients */
     recent_counts clients;
+    node *node;
     unsigned n_workers;
     worker_table workers[];
 };
 
-statement_stats *statement_stats_new(unsigned n_workers)
+statement_stats *statement_stats_new(node *n)
 {
-    statement_stats *s = xzalloc_apart(sizeof *s + n_workers * sizeof *s->workers);
+    statement_stats *s = xzalloc_apart(sizeof *s + n->n_workers * sizeof *s->workers);
     short_mutex_init(&s->lock);
-    s->n_workers = n_workers;
+    s->node = n;
+    s->n_workers = n->n_workers;
     return s;
 }
 
@@ -66,6 +69,32 @@ const char *statement_id_text(uint64_t id, char out[STATEMENT_ID_TEXT])
 {
     snprintf(out, STATEMENT_ID_TEXT, "%016llx", (unsigned long long)id);
     return out;
+}
+
+/* ---- dropped tables ---- */
+
+/* Whether the statement's table was dropped, and no other table has taken its name. */
+static bool is_of_dropped_table(const entry *e, const schema *now)
+{
+    return *e->table && !schema_table_by_id(now, &e->table_id) &&
+           !schema_table(now, e->keyspace, e->table);
+}
+
+/* Frees this worker's entries of dropped tables, once for each version of the schema. A worker does
+ * so before it adds or lists entries, which costs the other calls nothing. */
+__attribute__((cold)) static void forget_dropped(statement_stats *stats, env *e)
+{
+    worker_table *w = &stats->workers[e->worker];
+    schema *now = coordinator_schema(stats->node->coordinator, e);
+    for (unsigned i = 0; i < STATEMENTS_MAX && !uuid_eq(w->schema_version, now->version); i++) {
+        slot *s = &w->sets[i / WAYS][i % WAYS];
+        if (s->entry && is_of_dropped_table(s->entry, now)) {
+            free(s->entry);
+            *s = (slot){0};
+        }
+    }
+    w->schema_version = now->version;
+    schema_unref(now);
 }
 
 /* ---- counting ---- */
@@ -90,12 +119,14 @@ __attribute__((cold)) static entry *admit(slot *set, const statement_shape *shap
     return e;
 }
 
-static entry *entry_of(worker_table *w, const statement_shape *shape, int64_t now_us)
+/* Finds or adds the statement's entry in this worker's table. */
+static entry *entry_of(statement_stats *stats, env *e, const statement_shape *shape, int64_t now_us)
 {
-    slot *set = w->sets[(shape->id >> 32) % SETS];
+    slot *set = stats->workers[e->worker].sets[(shape->id >> 32) % SETS];
     for (slot *s = set; s < set + WAYS; s++)
         if (s->id == shape->id)
             return s->entry;
+    forget_dropped(stats, e);
     return admit(set, shape, now_us);
 }
 
@@ -152,7 +183,7 @@ int64_t statement_stats_record(statement_stats *s, const request *rq, int64_t be
     worker_table *w = &s->workers[rq->env->worker];
     int64_t now_us = env_mono_us(rq->env);
     uint64_t ns = elapsed_ns(rq, began_us, now_us);
-    entry *e = entry_of(w, work->shape, now_us);
+    entry *e = entry_of(s, rq->env, work->shape, now_us);
     if (now_us >= e->period_end_us)
         begin_period(e, rq, now_us);
     e->table_id = work->shape->table_id;
@@ -239,9 +270,11 @@ static void list_slot(listing *l, const slot *s, int64_t now_us)
         f->trace = e->trace;
 }
 
+/* Adds the entries of one worker to the listing, on that worker's thread. */
 static void list_worker(worker *w, void *arg)
 {
     const worker_table *t = &w->node->statement_stats->workers[w->env->worker];
+    forget_dropped(w->node->statement_stats, w->env);
     for (unsigned i = 0; i < STATEMENTS_MAX; i++)
         if (t->sets[i / WAYS][i % WAYS].id)
             list_slot(arg, &t->sets[i / WAYS][i % WAYS], env_mono_us(w->env));

@@ -2,7 +2,7 @@
  *
  * Statements are counted by their shape (cql/cql.h). Each worker has its own table of
  * STATEMENTS_MAX, which it changes without a lock. In a full table, a new statement replaces a
- * rarely called one. Clients are sampled.
+ * rarely called one. The statements of dropped tables are removed. Clients are sampled.
  *
  * Owner: the node. Thread: any worker.
  */
@@ -13,7 +13,7 @@
 enum { STATEMENTS_MAX = 1024, STATEMENT_TEXT_MAX = 1024, STATEMENT_ID_TEXT = 17 };
 
 typedef struct statement_stats statement_stats;
-statement_stats *statement_stats_new(unsigned n_workers);
+statement_stats *statement_stats_new(node *n);
 statement_stats *statement_stats_free(statement_stats *s);
 
 /* Counts a request whose work has a shape. began_us: env_mono_us before it ran. Returns
