@@ -194,7 +194,8 @@ int co_fn grant_add(cql *q, const request *rq, const grant *g, unsigned *ret_had
 int co_fn grant_take(cql *q, const request *rq, const grant *g, unsigned *ret_had);
 /* All that is granted to a role. */
 int co_fn grants_drop_role(cql *q, const request *rq, const char *role);
-/* All that is granted on a resource and on what is in it. */
+/* Revokes all grants on a table, function or role, or on a keyspace with its tables and functions.
+ */
 int co_fn grants_drop_resource(cql *q, const request *rq, const resource *r);
 /* Who makes something may do all with it. */
 int co_fn grant_to_maker(cql *q, const request *rq, const resource *r);

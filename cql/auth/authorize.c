@@ -8,10 +8,10 @@ int co_fn auth_follow(cql *q, request *rq, bool made, const resource *on)
     const resource functions = {ON_FUNCTIONS, on->keyspace, NULL};
     if (!q->auth->params.permissions)
         return 0;
-    int r = made ? grant_to_maker(q, rq, on) : grants_drop_resource(q, rq, on);
-    if (r < 0 || on->name || on->root != ON_DATA)
-        return r;
-    return made ? grant_to_maker(q, rq, &functions) : grants_drop_resource(q, rq, &functions);
+    if (!made)
+        return grants_drop_resource(q, rq, on);
+    int r = grant_to_maker(q, rq, on);
+    return r < 0 || on->name ? r : grant_to_maker(q, rq, &functions);
 }
 
 /* ---- the statements about it ---- */

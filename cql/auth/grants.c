@@ -114,26 +114,27 @@ int co_fn grants_drop_role(cql *q, const request *rq, const char *role)
     return r;
 }
 
-static bool lies_in(const char *name, const char *around, arena *a)
+/* Whether the resource of this stored name is the keyspace, or part of its data or functions. */
+static bool is_in_keyspace(const char *name, const char *keyspace, arena *a)
 {
-    resource inner;
-    if (strncmp(name, around, strlen(around)) != 0 || !resource_parse(name, a, &inner))
-        return false;
-    const resource_chain chain = resource_chain_of(&inner, a);
-    return resource_chain_has(&chain, around);
+    resource on;
+    return resource_parse(name, a, &on) && on.keyspace && strcmp(on.keyspace, keyspace) == 0;
 }
 
+#define SELECT_INDEX "SELECT resource, role FROM system_auth.resource_role_permissons_index"
+
+/* A resource with a name contains no other, so one partition of the index has all its grants. A
+ * keyspace needs a scan, which also finds the grants that outlasted the drop of their table. */
 int co_fn grants_drop_resource(cql *q, const request *rq, const resource *on)
 {
-    const char *name = resource_name(on, rq->arena);
+    const bytes name = bytes_str(resource_name(on, rq->arena));
     cql_result all;
-    int r =
-        auth_query(q, rq, "SELECT resource, role FROM system_auth.resource_role_permissons_index",
-                   NO_VALUES, &all);
+    int r = on->name ? auth_query(q, rq, SELECT_INDEX " WHERE resource = ?", VALUE(name), &all)
+                     : auth_query(q, rq, SELECT_INDEX, NO_VALUES, &all);
     for (size_t i = 0; r == 0 && i < all.n_rows; i++) {
         const grant g = {arena_str(rq->arena, all.values[2 * i + 1]),
                          arena_str(rq->arena, all.values[2 * i]), 0};
-        if (lies_in(g.resource, name, rq->arena))
+        if (on->name || is_in_keyspace(g.resource, on->keyspace, rq->arena))
             r = drop_grant(q, rq, &g);
     }
     return r;
