@@ -11,6 +11,10 @@ test('deployments-long', find_program('/usr/bin/python3'),
 test('overload-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/overload_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
+# 10,000 keyspaces, tables, indexes, functions and roles are created, used and dropped.
+test('dropped-objects-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/dropped_objects_long.py')],
+  suite: 'long', timeout: 7200, is_parallel: false)
 # The dashboard adds and decommissions a node.
 test('dashboard-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/dashboard_long.py')],
