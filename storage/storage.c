@@ -152,6 +152,18 @@ unsigned storage_leaving(storage *s, arena *a, const leaving_table **ret)
     return n;
 }
 
+/* Removes the keyspace's directory above that of a dropped table, if it is empty. It stays while
+ * another table belongs there, because a flush may be creating that table's directory in it. */
+static void remove_keyspace_directory(storage *s, const char *directory)
+{
+    size_t n = strcspn(directory, "/");
+    for (storage_table *t = NULL; (t = table_next(s, t));)
+        if (!t->dropped && t->directory && strncmp(t->directory, directory, n + 1) == 0)
+            return;
+    autofree char *path = xprintf("%s/%.*s", s->o.data_dir, (int)n, directory);
+    env_rmdir(s->env, path, NULL);
+}
+
 /* Marks the table as dropped, and removes its rows and its directory. */
 static int co_fn drop_table(storage *s, storage_table *t, err_info *err)
 {
@@ -160,6 +172,7 @@ static int co_fn drop_table(storage *s, storage_table *t, err_info *err)
     if (r == 0 && t->directory) {
         autofree char *path = xprintf("%s/%s", s->o.data_dir, t->directory);
         folder_remove(s->env, path); /* while a reader has a file of it, the next start does */
+        remove_keyspace_directory(s, t->directory);
     }
     return r;
 }

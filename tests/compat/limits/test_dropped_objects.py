@@ -1,4 +1,5 @@
 """Dropped objects cost a node neither memory nor time. long/dropped_objects_long.py drops 10,000 of each kind."""
+import pathlib
 import uuid
 
 import pytest
@@ -40,6 +41,18 @@ def test_statements_of_a_dropped_table_leave_the_statistics(churn):
     assert b'passing' in churn.admin.execute(listing)
     churn.admin.execute('DROP TABLE kept.passing')
     assert b'passing' not in churn.admin.execute(listing)
+
+
+def test_a_keyspace_directory_goes_with_its_last_table(churn):
+    directory = pathlib.Path(churn.node.dir, 'data', 'kept')
+    for table in 'kept.a', 'kept.b':
+        churn.create_table(table)
+        churn.use_table(table)
+    churn.flush()
+    churn.admin.execute('DROP TABLE kept.a')
+    assert directory.exists()
+    churn.admin.execute('DROP KEYSPACE kept')
+    assert not directory.exists()
 
 
 def test_a_freed_table_returns_empty_with_its_id(churn):
