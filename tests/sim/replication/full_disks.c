@@ -36,7 +36,14 @@ static unsigned any_member(const full_disks *w)
 
 /* ---- filling ---- */
 
-/* A restart leaves the node without a commit log segment, so it refuses every write. */
+static void take_free_space(void *host, sim_op op, const char *path)
+{
+    (void)op, (void)path;
+    sim_node_disk_space(host, 0);
+}
+
+/* A restart leaves the node without a commit log segment, so it refuses every write. A start after
+ * a kill deletes the buffer files, and their space must not suffice for a segment. */
 static void co_fn fill(full_disks *w, unsigned turn)
 {
     sim_member *m = member_at(w, turn);
@@ -46,8 +53,11 @@ static void co_fn fill(full_disks *w, unsigned turn)
     else
         sim_member_crash(m, SIM_KILL);
     sim_node_disk_space(m->host, 0);
+    sim_node_watch(m->host, SIM_ANY, take_free_space, m->host);
     if (sim_member_start(m, STORY_PATIENCE_US) < 0)
         report_failure(w->story.report, "no start on a full disk: %s", m->failure.text);
+    sim_node_watch(m->host, 0, NULL, NULL);
+    sim_node_disk_space(m->host, 0);
     for (unsigned i = 0; i < NODES && !w->story.report->failure[0]; i++)
         story_await(&w->story, i, CL_ALL, "SELECT * FROM sim.t WHERE k = -1", 0);
 }
