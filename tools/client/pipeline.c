@@ -18,6 +18,7 @@ enum {
 typedef struct slot {
     buf message, source;
     pipeline_request request;
+    uint64_t number; /* in the order of queueing */
     unsigned attempts;
     unsigned blockers; /* earlier requests that conflict with it; it is sent when none is left */
     bool blocks;       /* it is a blocker of another request */
@@ -32,7 +33,7 @@ struct pipeline {
     uint16_t idle[STREAMS];
     unsigned n_idle;
     size_t bytes; /* of the messages in flight */
-    uint64_t completed;
+    uint64_t queued, completed;
     unsigned awaited;    /* requests that were sent on this connection and are not answered */
     err_info unprepared; /* code 0, unless the node has forgotten a statement */
     uint16_t in_bucket[BUCKETS]; /* busy slots by partition, which spares most searches */
@@ -142,6 +143,7 @@ static void end_request(pipeline *p, slot *s, const pipeline_request *request)
     buf_bytes(&s->source, request->source);
     s->request = *request;
     s->request.source = buf_view(&s->source);
+    s->number = p->queued++;
     s->attempts = 0;
     enter_order(p, s);
     s->busy = true;
@@ -251,18 +253,25 @@ static int handle_response(pipeline *p, int64_t deadline, err_info *e)
     return 1;
 }
 
-/* Retries the requests that were sent over the lost connection, or fails them. A failure sends
- * other requests, so the lost ones are listed first. */
+static int compare_slots(const void *x, const void *y)
+{
+    const slot *a = *(slot *const *)x, *b = *(slot *const *)y;
+    return (a->number > b->number) - (a->number < b->number);
+}
+
+/* Retries the requests that were sent over the lost connection, or fails them, in their order. A
+ * failure sends other requests, so the lost ones are listed first. */
 static void resend_lost(pipeline *p, const char *why)
 {
-    uint16_t lost[STREAMS];
+    slot *lost[STREAMS];
     unsigned n = 0;
-    for (unsigned i = 0; i < STREAMS; i++)
-        if (p->slots[i].busy && !p->slots[i].blockers)
-            lost[n++] = (uint16_t)i;
+    for (slot *s = p->slots; s < p->slots + STREAMS; s++)
+        if (s->busy && !s->blockers)
+            lost[n++] = s;
+    qsort(lost, n, sizeof(slot *), compare_slots);
     for (unsigned i = 0; i < n; i++)
-        if (p->giving_up || !retry(p, &p->slots[lost[i]]))
-            fail(p, &p->slots[lost[i]], why);
+        if (p->giving_up || !retry(p, lost[i]))
+            fail(p, lost[i], why);
 }
 
 /* If there is no new connection, all requests fail, conflicting ones in their order. */

@@ -16,6 +16,8 @@ import wire
 from driver import connected, keyspace_of
 from handoffs import Handoffs
 from memory_load import OVERLOADED
+from monitor_client import eventually
+from preloading import preloaded
 from test_cqlsh import PROGRAM, home  # noqa: F401: home is a fixture
 
 pytestmark = pytest.mark.skipif(not PROGRAM.is_file(), reason='cqlsh is not built')
@@ -213,14 +215,15 @@ def test_null_in_a_checked_column(run):
 # ---- repeated keys ----
 
 @pytest.mark.parametrize('mode', ['off', 'full'])
-def test_the_last_line_of_a_key_wins(make_node, home, tmp_path, mode):  # noqa: F811
+@pytest.mark.parametrize('kind', ['list<int>', 'frozen<list<int>>'])
+def test_the_last_line_of_a_key_wins(make_node, home, tmp_path, mode, kind):  # noqa: F811
     """Handoff reorders the requests of a connection, and a transactional table ignores the client's timestamps."""
     node, keys, lines = make_node(config=Handoffs(True).config), 300 if mode == 'off' else 40, 8
     with connected(node) as session:
         keyspace_of(session, 'ks')
-        session.execute('CREATE TABLE t (k int, c decimal, f frozen<set<int>>, s int STATIC, v int CHECK v >= 0, l list<int>, '
+        session.execute(f'CREATE TABLE t (k int, c decimal, f frozen<set<int>>, s int STATIC, v int CHECK v >= 0, l {kind}, '
                         f"n int, PRIMARY KEY (k, c, f)) WITH transactional_mode = '{mode}'")
-        session.execute('CREATE TABLE plain (k int, c decimal, f frozen<set<int>>, s int, v int, l list<int>, n int, '
+        session.execute(f'CREATE TABLE plain (k int, c decimal, f frozen<set<int>>, s int, v int, l {kind}, n int, '
                         f"PRIMARY KEY (k, c, f)) WITH transactional_mode = '{mode}'")
 
         def line(k, i):
@@ -244,7 +247,7 @@ def test_the_last_line_of_a_key_wins(make_node, home, tmp_path, mode):  # noqa: 
 
 
 class Unreliable(threading.Thread):
-    """Relays a client's requests one by one. The last value of a write says what happens to its first attempt:
+    """Relays a client's requests one by one. A value of a write says what happens to its first attempt:
 
     refuse, forget  The answer is Overloaded, or Unprepared.
     close, quit     The connection is closed, or also the listener.
@@ -269,7 +272,8 @@ class Unreliable(threading.Thread):
             while header := requests.read(wire.HEADER.size):
                 _, _, stream, opcode, length = wire.HEADER.unpack(header)
                 body = requests.read(length)
-                fate = body.rpartition(b'\0')[2][1:] if opcode == wire.EXECUTE and body not in self.seen else None
+                word = opcode == wire.EXECUTE and body not in self.seen and re.search(rb'refuse|forget|close|quit|slow', body)
+                fate = word and word[0]
                 self.seen.add(body)
                 if fate == b'quit':
                     self.listener.close()
@@ -289,11 +293,12 @@ class Unreliable(threading.Thread):
 
 
 @pytest.mark.parametrize('fates', [('close', 'refuse', 'close'), ('forget', 'slow', 'refuse')], ids=['lost', 'unprepared'])
-def test_a_retried_line_does_not_replace_a_later_one(node, home, tmp_path, fates):  # noqa: F811
+@pytest.mark.parametrize('kind', ['list<int>', 'frozen<list<int>>'])
+def test_a_retried_line_does_not_replace_a_later_one(node, home, tmp_path, fates, kind):  # noqa: F811
     relay = Unreliable(node)
     with connected(node) as session, relay.listener:
         keyspace_of(session, 'copy_retried')
-        session.execute('CREATE TABLE t (k int PRIMARY KEY, l list<int>, v text)')
+        session.execute(f'CREATE TABLE t (k int PRIMARY KEY, l {kind}, v text)')
         (tmp_path / 'x.csv').write_text(''.join(f'{k},[{i}],{v}\n' for k, first in enumerate(fates)
                                                 for i, v in enumerate([first, 'refuse', 'last'])))
         out = subprocess.run([PROGRAM, node.host, str(relay.listener.getsockname()[1]), '--protocol-version', '4', '-e',
@@ -313,3 +318,29 @@ def test_failed_lines_of_a_key_are_saved_in_their_order(node, home, tmp_path):  
     assert done.returncode == 2
     by_key = lambda text: sorted(text.splitlines(), key=lambda line: line[0])
     assert by_key((tmp_path / 'bad.csv').read_text()) == by_key(data)
+
+
+def test_lines_of_one_key_do_not_wait_for_each_other(own_allocator, make_node, home, tmp_path):  # noqa: F811
+    """While the sync is stalled, the node answers no write, and yet the last line arrives."""
+    gate = tmp_path / 'hold'
+    node = make_node(config='commitlog_sync: group\ncommitlog_sync_group_window: 1ms\nwrite_request_timeout: 10m\n',
+                     environment=preloaded('held_syncs.c', tmp_path) | {'HOLD_SYNCS': str(gate)})
+    (tmp_path / 'x.csv').write_text(''.join(f'1,{i % 2},{i}\n' for i in range(10)))
+    with connected(node) as session:
+        keyspace_of(session, 'ks')
+        session.execute('CREATE TABLE t (k int, c int, s int STATIC, PRIMARY KEY (k, c))')
+        gate.touch()
+        with subprocess.Popen([PROGRAM, node.host, str(node.native_port), '-e', "COPY ks.t FROM 'x.csv'"], cwd=tmp_path) as copy:
+            try:
+                eventually(lambda: [row.s for row in session.execute('SELECT s FROM t')] == [9, 9])
+            finally:
+                gate.unlink()
+        assert copy.returncode == 0
+
+
+def test_a_copy_is_ordered_with_the_statements_around_it(run, tmp_path):
+    (tmp_path / 'x.csv').write_text('1,copied\n')
+    rounds = """DELETE FROM c WHERE k = 1; COPY c FROM 'x.csv'; COPY c TO STDOUT;
+        COPY c FROM 'x.csv'; UPDATE c SET v = 'updated' WHERE k = 1; COPY c TO STDOUT;"""
+    out = run('CREATE TABLE c (k int PRIMARY KEY, v text);' + rounds * 20)
+    assert re.findall('(?m)^1,(.*)', out) == ['copied', 'updated'] * 20

@@ -2,8 +2,10 @@
 
 #include <stdlib.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/clock.h"
 #include "base/hash.h"
 #include "tools/cqlsh/copy/copy.h"
 
@@ -97,11 +99,28 @@ static int prepare(inserter *i, err_info *e)
     return client_prepare(&i->shell->client, i->statement, i->n, i->arena, &i->prepared, e);
 }
 
+/* Timestamps follow the node's clock, which other writes of this shell get, and never lead it. The
+ * answer is rounded down to a millisecond, so after the pause they exceed those of earlier writes.
+ * If the server does not answer with its time, the rows are sent in order instead. */
+static void read_node_clock(inserter *i)
+{
+    client_result answer;
+    err_info ignored;
+    int r = shell_query(i->shell, BYTES_LIT("SELECT toUnixTimestamp(now()) FROM system.local"),
+                        &(client_params){.cl = CL_ONE}, &answer, &ignored, false);
+    if (r < 0 || !answer.rows.n_rows || answer.rows.values[0].n != sizeof(int64_t))
+        return;
+    i->clock_offset_us = (int64_t)(get_be64(answer.rows.values[0].p) * 1000) - clock_mono_us();
+    usleep(1000);
+}
+
 int inserter_prepare(inserter *i, const copy_column *const *fields, uint32_t n, err_info *e)
 {
     int r = choose_markers(i, fields, n, e);
     if (r < 0)
         return r;
+    if (i->target->takes_timestamps && !i->clock_offset_us)
+        read_node_clock(i);
     write_statement(i);
     return prepare(i, e);
 }
@@ -188,9 +207,7 @@ static uint64_t hash_key(const type *t, bytes value, buf *scratch)
     return hash;
 }
 
-/* Lines that write the same cells are applied one after the other, so the last one wins. Client
- * timestamps could not ensure that: transactional tables replace them, a retry with the same one
- * doubles the elements of a list, and this machine's clock may differ from the node's. */
+/* Without timestamps, rows that write the same cells must be applied one after the other. */
 static pipeline_order order_of(inserter *i, const bytes *values)
 {
     pipeline_order o = {0};
@@ -207,18 +224,27 @@ static pipeline_order order_of(inserter *i, const bytes *values)
     return o;
 }
 
-/* Increments of counters need no order, and cannot be retried. */
+static int64_t next_timestamp_us(inserter *i)
+{
+    int64_t now_us = clock_mono_us() + i->clock_offset_us;
+    i->timestamp_us = MAX(i->timestamp_us + 1, now_us);
+    return i->timestamp_us;
+}
+
+/* A later row wins by its timestamp, or else by its order. Increments of counters need neither, and
+ * cannot be retried. */
 void inserter_send(inserter *i, bytes *values, bytes raw, uint64_t line)
 {
-    const native_params p = {.cl = i->shell->cl,
-                             .serial_cl = CL_SERIAL,
-                             .n_values = i->n,
-                             .values = values,
-                             .timestamp_us = NO_TIMESTAMP};
-    const pipeline_request row = {.idempotent = !i->counters,
-                                  .source = raw,
-                                  .position = line,
-                                  .order = i->counters ? (pipeline_order){0} : order_of(i, values)};
+    native_params p = {.cl = i->shell->cl,
+                       .serial_cl = CL_SERIAL,
+                       .n_values = i->n,
+                       .values = values,
+                       .timestamp_us = NO_TIMESTAMP};
+    pipeline_request row = {.idempotent = !i->counters, .source = raw, .position = line};
+    if (i->clock_offset_us)
+        p.timestamp_us = next_timestamp_us(i);
+    else if (!i->counters)
+        row.order = order_of(i, values);
     uint32_t m = 0;
     while (m < i->n && !needs_deletion(i, values, m))
         m++;

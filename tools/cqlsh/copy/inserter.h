@@ -20,6 +20,8 @@ typedef struct inserter {
     uint32_t n; /* markers and what they stand for */
     const copy_column **markers;
     bool counters;
+    int64_t clock_offset_us; /* the node's clock minus our monotonic one; 0: no timestamps */
+    int64_t timestamp_us;    /* of the last row */
     pipeline *pipeline;
     buf scratch;
 } inserter;

@@ -88,6 +88,7 @@ static int ask_traits(shell *s, const copy_target *t, arena *a, table_traits *re
     return 0;
 }
 
+/* Fills in all columns of the table, and takes_timestamps. */
 static int read_columns(shell *s, arena *a, copy_target *t, err_info *e)
 {
     client_result answer;
@@ -99,6 +100,7 @@ static int read_columns(shell *s, arena *a, copy_target *t, err_info *e)
     if (r < 0)
         return r;
     t->all = arena_array(a, copy_column, answer.rows.n_rows);
+    t->takes_timestamps = !map_get(&traits.extensions, BYTES_LIT("transactional_mode"));
     for (size_t i = 0; i < answer.rows.n_rows; i++) {
         const bytes *row = &answer.rows.values[4 * i];
         bool partition = bytes_eq_str(row[1], "partition_key"),
@@ -106,11 +108,14 @@ static int read_columns(shell *s, arena *a, copy_target *t, err_info *e)
         bool is_static = bytes_eq_str(row[1], "static");
         if (bytes_eq_str(row[3], "empty") || (traits.static_compact && !partition && !is_static))
             continue;
+        const char *type_name = arena_str(a, row[3]);
+        bool counter = strcmp(type_name, "counter") == 0;
+        t->takes_timestamps &= !counter && strncmp(type_name, "list<", strlen("list<")) != 0;
         bytes checks = arena_join(a, BYTES_LIT(SCHEMA_COLUMN_CHECKS), row[0]);
         t->all[t->n_all++] = (copy_column){arena_str(a, row[0]),
                                            key && row[2].n == 4 ? (int)get_be32(row[2].p) : -1,
                                            partition,
-                                           bytes_eq_str(row[3], "counter"),
+                                           counter,
                                            is_static,
                                            map_get(&traits.extensions, checks) != NULL};
     }

@@ -20,6 +20,9 @@ typedef struct copy_target {
     uint32_t n; /* those that are copied, in their order in the file */
     const copy_column **columns;
     bool named; /* by the user */
+    /* Whether the client's timestamps can order its writes. A transactional table replaces them,
+     * and a retry with the same timestamp doubles the elements of a list. */
+    bool takes_timestamps;
 } copy_target;
 
 int copy_target_read(shell *s, const copy_statement *c, arena *a, copy_target *ret, err_info *e);
