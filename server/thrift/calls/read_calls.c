@@ -1,4 +1,6 @@
 /* Reads of rows whose keys are given: get, get_slice, get_count, and those of many keys. */
+#include <sys/param.h>
+
 #include "base/map.h"
 #include "coordinator/order/transaction/transaction.h"
 #include "model/schema/table_entry.h"
@@ -6,7 +8,7 @@
 #include "server/thrift/calls/masking.h"
 #include "server/thrift/columns/checks.h"
 
-enum { PAGE_ROWS = 1024, PAGE_BYTES = 4 << 20 };
+enum { PAGE_ROWS = 1024, PAGE_BYTES = 4 << 20, LIMIT_GROWTH = 8 };
 
 read_command thrift_read_command(thrift_context *x, const column_query *q, bytes key)
 {
@@ -21,6 +23,26 @@ read_command thrift_read_command(thrift_context *x, const column_query *q, bytes
     return c;
 }
 
+/* Reads without the cells of dropped columns, which a column family keeps as undeclared ones.
+ * Replicas count a row that has no other cells, so if such rows have used up the limit of a
+ * partition, this read and the command's later ones get a higher limit. */
+static int co_fn read_existing(thrift_context *x, const thrift_target *t, request *rq,
+                               read_command *cmd, read_result **ret)
+{
+    read_request q = {t->keyspace, cmd, t->cl};
+    if (transaction_orders_read(t->layout.table, q.cl))
+        q.cl = transaction_read_level(q.cl, cmd->key.p);
+    for (;;) {
+        int r = coordinate_read(x->node->coordinator, rq, &q, ret);
+        if (r < 0 || t->layout.shape != SHAPE_CELLS)
+            return r;
+        read_result_forget_dropped(t->layout.table, cmd, *ret);
+        if (!(*ret)->lacks_rows || cmd->static_only)
+            return 0;
+        cmd->partition_limit = MIN((uint64_t)cmd->partition_limit * LIMIT_GROWTH, UINT32_MAX);
+    }
+}
+
 /* Reads one page, and hides what the client must not see: dropped columns and masked values. */
 int co_fn thrift_read(thrift_context *x, const thrift_target *t, read_command *cmd, arena *a,
                       read_result **ret)
@@ -28,17 +50,14 @@ int co_fn thrift_read(thrift_context *x, const thrift_target *t, read_command *c
     uint64_t warn = (uint64_t)x->node->config->tombstone_warn_threshold;
     uint64_t before = cmd->tombstones_before;
     request rq = x->rq;
-    read_request q = {t->keyspace, cmd, t->cl};
     rq.arena = a;
-    if (transaction_orders_read(t->layout.table, q.cl))
-        q.cl = transaction_read_level(q.cl, cmd->key.p);
     cmd->max_bytes = PAGE_BYTES | READ_END_TOLD;
     int r = rq.arena != x->rq.arena || a->used > ACCOUNT_ALLOWANCE ? request_checkpoint(&rq) : 0;
     if (r == 0 && cmd->key.p && !cmd->resume_key.p && !t->is_internal &&
         t->layout.table->options.rate_limits[RATE_READS].is_set)
         r = coordinate_count_read(x->node->coordinator, &rq, t->layout.table, cmd->key);
     if (r == 0)
-        r = coordinate_read(x->node->coordinator, &rq, &q, ret);
+        r = read_existing(x, t, &rq, cmd, ret);
     if (r < 0)
         return r;
     if (before <= warn && before + (*ret)->tombstones > warn)
@@ -49,8 +68,6 @@ int co_fn thrift_read(thrift_context *x, const thrift_target *t, read_command *c
                  (unsigned long long)before + (*ret)->tombstones, t->keyspace->name,
                  t->layout.table->name);
     read_command_went_on(cmd, *ret);
-    if (t->layout.shape == SHAPE_CELLS) /* a column family keeps the cells of undeclared columns */
-        read_result_forget_dropped(t->layout.table, cmd, *ret);
     return t->masks ? thrift_apply_masks(x, t, a, *ret) : 0;
 }
 

@@ -70,6 +70,31 @@ def test_thrift_does_not_show_the_old_values_of_a_column_that_was_added_again(cl
     assert [one.column.value for one in found] == [b'kept']
 
 
+@pytest.mark.parametrize('count', [1, 3, 7, 100])
+@pytest.mark.parametrize('reverse', [False, True])
+def test_thrift_slices_pass_vanished_rows(cluster, count, reverse):
+    """The answers equal those of a table that never had the rows."""
+    t, level = thrift_client.generated()[1], thrift_client.generated()[1].ConsistencyLevel.ALL
+    cluster.execute(f'CREATE TABLE IF NOT EXISTS sliced {COLUMNS}; CREATE TABLE IF NOT EXISTS control {COLUMNS}')
+    if not cluster.execute('SELECT k FROM control LIMIT 1'):
+        rows = [(k, c) for k in range(3) for c in range(60)]
+        write_all(cluster, [f'UPDATE {table} USING TIMESTAMP 1 SET v = 1 WHERE k = {k} AND c = {c}'
+                            for table in ('sliced', 'control') for k, c in rows if 20 < c < 40 and c % 2])
+        write_all(cluster, [f'UPDATE sliced SET old = 1 WHERE k = {k} AND c = {c}' for k, c in rows])
+        cluster.execute('ALTER TABLE sliced DROP old')
+    predicate = t.SlicePredicate(slice_range=t.SliceRange(b'', b'', reverse, count))
+
+    def answers(table):
+        parent, key = t.ColumnParent(table), (1).to_bytes(4, 'big')
+        return (client.get_slice(key, parent, predicate, level), client.get_count(key, parent, predicate, level),
+                client.get_range_slices(parent, predicate, t.KeyRange(b'', b'', count=10), level),
+                client.get_paged_slice(table, t.KeyRange(b'', b'', count=count), b'', level))
+
+    with thrift_client.connected(cluster.nodes[0], 'ks') as client:
+        expected = answers('control')
+        assert expected[1] == min(count, 10) and answers('sliced') == expected
+
+
 @contextlib.contextmanager
 def missed_by_last_node(cluster, wanted):
     """A session whose writes make the replicas of a ring diverge."""
