@@ -231,6 +231,11 @@ void env_unhook(env *e, env_hook *h)
     list_remove(&h->link);
 }
 
+void env_run_hooks(env *e)
+{
+    sched_run_hooks(e->sched);
+}
+
 /* ---- sockets ---- */
 
 int env_listen(env *e, const char *address, uint16_t port, void (*on_accept)(void *arg, stream *s),

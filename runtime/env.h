@@ -97,7 +97,7 @@ void co_unlock(env *e, co_mutex *m);
 /* Any thread: runs fn(arg) soon on `to`'s thread, on a coroutine of its own. FIFO per sender. */
 void env_post(env *to, void (*fn)(void *arg), void *arg);
 /* Runs fn(arg) on a coroutine of its own on `to`'s thread, also when that is the caller's, and
- * waits until it returned. fn may suspend. */
+ * waits until it returned and the hooks of `to` have run. fn may suspend. */
 void co_fn env_call(env *from, env *to, void (*fn)(void *arg), void *arg);
 /* Another worker that waits for events now, or NULL. It looks at only a few, in turn, and the one
  * that it returns no longer counts as idle. The simulator returns any other worker. */
@@ -143,6 +143,9 @@ typedef struct env_hook {
 } env_hook;
 void env_hook_turn(env *e, env_hook *h);
 void env_unhook(env *e, env_hook *h);
+/* Runs the hooks now. Call it before posting a result that another worker may send out, as that
+ * worker does not wait for the end of this one's turn. */
+void env_run_hooks(env *e);
 
 /* ---- sockets ---- */
 /* Addresses are textual IPs (v4 or v6). Port 0 lets the system choose (listener_port tells).

@@ -41,6 +41,7 @@ static void co_fn call_run(void *arg)
 {
     call *c = arg;
     work_run(&c->work);
+    env_run_hooks(env_here());
     env_post(c->from, call_return, c);
 }
 

@@ -166,8 +166,7 @@ void sched_run_long_work(sched *s, env *e)
     while (!list_empty(&s->long_work) && env_tick_ns(e) < s->slice_end_ns);
 }
 
-/* Calls each hook once. */
-static void run_hooks(sched *s)
+void sched_run_hooks(sched *s)
 {
     for (list *l = s->hooks.next; l != &s->hooks; l = s->next_hook) {
         s->next_hook = l->next;
@@ -198,7 +197,7 @@ void sched_run(sched *s)
         if (!s->ran)
             return;
         s->ran = false;
-        run_hooks(s);
+        sched_run_hooks(s);
     }
     if (s->trims && s->pool.n_idle > CO_POOL_KEEP && s->trim.at == 0) {
         s->pool.low = s->pool.n_idle;

@@ -57,6 +57,8 @@ int64_t sched_next_deadline(const sched *s);     /* NO_DEADLINE: none */
 void sched_begin(sched *s);
 /* Runs the timers that are due. */
 void sched_fire(sched *s);
+/* Calls each hook once. Not reentrant: a hook must not call it. */
+void sched_run_hooks(sched *s);
 /* Resumes at most so many ready coroutines, and returns their number. The hooks stay due. */
 int sched_run_ready(sched *s, int most);
 /* Runs ready coroutines and then the hooks, until nothing is ready or enough was done. */

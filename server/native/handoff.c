@@ -79,7 +79,8 @@ static void co_fn receive_report(void *arg)
     free(r);
 }
 
-/* Passes the answers to the origin, which may be gone once it has the last request's report. */
+/* Passes the answers to the origin, after their writes have been appended to a commit log segment.
+ * The origin may be gone once it has the report of the last request. */
 static void send_report(handoff *h)
 {
     native_connection *c = &h->proxy;
@@ -92,6 +93,7 @@ static void send_report(handoff *h)
     h->produced += c->deferred.n;
     c->deferred = (buf){0};
     c->ended_bytes = 0;
+    env_run_hooks(c->worker->env);
     env_post(c->origin->worker->env, receive_report, r);
 }
 

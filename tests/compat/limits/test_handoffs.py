@@ -1,4 +1,5 @@
 """A saturated worker hands requests of its connection to idle workers, and the client notices nothing of it."""
+import pathlib
 import struct
 import subprocess
 
@@ -141,6 +142,8 @@ def test_a_kill_right_after_the_answers_loses_no_write(own_allocator, make_node,
             assert {opcode for opcode, _ in pipeline(c, writes[first:first + BACKLOG]).values()} == {RESULT}
         node.kill()
     assert before > 0
+    for path in pathlib.Path(node.dir, 'commitlog').glob('Buffer-*.map'):
+        path.unlink()  # an archive has only the segments
     with BulkConnection(node.start()) as c:
         assert c.ask('SELECT count(*) FROM m.small').endswith(struct.pack('>q', 1 + len(writes)))
 

@@ -132,6 +132,40 @@ static void posts_wake(env *e, const char *dir)
     }
 }
 
+typedef struct slow_hook {
+    env_hook hook;
+    atomic_bool ran;
+} slow_hook;
+
+static void run_slowly(void *arg)
+{
+    slow_hook *h = arg;
+    usleep(20000);
+    atomic_store(&h->ran, true);
+}
+
+static void add_slow_hook(void *arg)
+{
+    slow_hook *h = arg;
+    h->hook = (env_hook){.fn = run_slowly, .arg = h};
+    env_hook_turn(env_here(), &h->hook);
+}
+
+static void remove_slow_hook(void *arg)
+{
+    slow_hook *h = arg;
+    env_unhook(env_here(), &h->hook);
+}
+
+static void calls_return_after_the_hooks(env *e, const char *dir)
+{
+    (void)dir;
+    slow_hook h = {0};
+    env_call(e, e->peers[1], add_slow_hook, &h);
+    check(atomic_load(&h.ran));
+    env_call(e, e->peers[1], remove_slow_hook, &h);
+}
+
 /* A store beyond the end of a truncated file raises SIGBUS, as after an I/O error. */
 static void store_until_truncated(void *dir)
 {
@@ -615,6 +649,7 @@ static const suite_case thread_cases[] = {
     {"posts_across", posts_across},
     {"posts_wake", posts_wake},
     {"posts_from_pool", posts_from_pool},
+    {"calls_return_after_the_hooks", calls_return_after_the_hooks},
     {"a_failed_mapping_refuses_stores", a_failed_mapping_refuses_stores},
     {"called_worker_leaves_core", called_worker_leaves_core},
     {"workers_share_port", workers_share_port},
