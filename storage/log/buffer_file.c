@@ -1,6 +1,7 @@
 /* buffer_file.c: see buffer_file.h. */
 #include "storage/log/buffer_file.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/alloc.h"
@@ -8,11 +9,15 @@
 
 enum { FILE_BYTES_MAX = 16 << 20 };
 
+char *buffer_file_path(const char *dir, uint64_t number)
+{
+    return xprintf("%s/Buffer-%" PRIu64 ".map", dir, number);
+}
+
 /* The zeros allocate the file's blocks, so that a store rarely meets a full disk. */
-int buffer_file_open(buffer_file *b, env *e, const char *dir, size_t capacity, err_info *err)
+int buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity, err_info *err)
 {
     buffer_file_close(b, e, false);
-    autofree char *path = xprintf("%s/Buffer-%u.map", dir, e->worker);
     int r = env_open(e, path, FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &b->file, err);
     if (r == 0)
         r = file_fill(b->file, BUFFER_HEADER + capacity, err);

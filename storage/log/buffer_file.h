@@ -11,7 +11,7 @@
  *
  * Owner:  embeds in a log stream; a zeroed one is closed.
  * Thread: the stream's worker.
- * Format: storage/format/segment.h; <commitlog>/Buffer-<worker>.map
+ * Format: storage/format/segment.h; <commitlog>/Buffer-<number>.map
  */
 #pragma once
 #include "base/vec.h"
@@ -22,8 +22,11 @@ typedef struct buffer_file {
     size_t capacity; /* for records; 0: it takes none */
 } buffer_file;
 
-/* Creates the file of e's worker, in place of the one that `b` may have. */
-int buffer_file_open(buffer_file *b, env *e, const char *dir, size_t capacity, err_info *err);
+/* The number is the id of the first segment that the file serves, so no run reuses a name. malloc.
+ */
+char *buffer_file_path(const char *dir, uint64_t number);
+/* Creates a file in place of the one that `b` may have. */
+int buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity, err_info *err);
 /* keep: the file has records that the segment lacks. Otherwise it is deleted. */
 void buffer_file_close(buffer_file *b, env *e, bool keep);
 /* Empties it. The next records belong at this offset of the segment. */

@@ -111,7 +111,8 @@ typedef struct replay {
     const replayer *to;
     commitlog_replay_result *ret;
     buffer_files buffers;
-    size_t next; /* segment */
+    atomic_bool keeps_buffers; /* a full disk has not taken all of their records */
+    size_t next;               /* segment */
     uint64_t total;
     unsigned lanes; /* that still run */
     co_event changed;
@@ -168,7 +169,7 @@ static int open_segment(lane *l, err_info *err)
 }
 
 /* For a full disk. The records from a buffer file go into the segment's reserved space. If it has
- * none, no client got an acknowledgement for them, and the node starts without saving them. */
+ * none, they stay in the buffer file for the next start. */
 static int sync_in_place(const lane *l, err_info *err)
 {
     file *f;
@@ -177,6 +178,8 @@ static int sync_in_place(const lane *l, err_info *err)
         return r;
     if (l->extended && (r = file_reuse(f, err)) == 0)
         r = file_append(f, l->content.p, l->reader.end, err);
+    if (r == ERR_NO_SPACE)
+        l->replay->keeps_buffers = true;
     if (r == 0 || r == ERR_NO_SPACE)
         r = file_sync(f, err);
     file_close(f);
@@ -388,7 +391,7 @@ int commitlog_replay(env *e, const char *dir, const replayer *to, commitlog_repl
     int r = buffer_files_read(&p.buffers, e, dir, err);
     if (r == 0)
         r = replay_segments(&p, err);
-    if (r == 0)
+    if (r == 0 && !p.keeps_buffers)
         buffer_files_remove(e, dir);
     buffer_files_done(&p.buffers);
     return r;

@@ -160,8 +160,8 @@ static void open_copy(log_stream *s)
 {
     err_info why;
     size_t capacity = MIN(COPY_BYTES, s->log->full_bytes);
-    if (buffer_file_open(&s->copy, s->env, s->log->o.dir, capacity, &why) == 0 ||
-        s->copy_failure_logged)
+    autofree char *path = buffer_file_path(s->log->o.dir, s->current->id);
+    if (buffer_file_open(&s->copy, s->env, path, capacity, &why) == 0 || s->copy_failure_logged)
         return;
     s->copy_failure_logged = true;
     log_info(s->env->log, "Commit log: %s; writes are slower without this buffer file", why.text);

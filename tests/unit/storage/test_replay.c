@@ -254,7 +254,6 @@ static void check_seen_main(void *arg)
     node *n = arg;
     open_main(n);
     check(n->result == 0 && count_all(n, &TABLE) == n->tried);
-    check(!env_exists(n->e, "/n/log/Buffer-0.map"));
 }
 
 static void write_and_die(node *n, int rows, uint64_t segment_bytes)
@@ -270,6 +269,7 @@ static void write_and_die(node *n, int rows, uint64_t segment_bytes)
 static void check_seen_rows_stay(node *n)
 {
     check(sim_run_main(n->sim, check_seen_main, n));
+    check(!env_exists(n->e, "/n/log/Buffer-1.map"));
     sim_node_crash(sim_home(n->sim), SIM_LOSE_UNSYNCED);
     sim_heal(n->sim);
     sim_disk_space(n->sim, UINT64_MAX);
@@ -311,6 +311,23 @@ static void visible_rows_survive_a_start_on_a_full_disk(void **state)
     check_seen_rows_stay(&n);
 }
 
+/* As without reserved space, or on a copy-on-write file system. */
+static void visible_rows_survive_starts_that_cannot_save_them(void **state)
+{
+    (void)state;
+    node n;
+    node_init(&n, 1);
+    write_and_die(&n, FEW_ROWS, 1 << 20);
+    sim_fault(n.sim, SIM_ENOSPC, SIM_APPEND, "CommitLog", 1, -1);
+    for (int i = 0; i < 2; i++) {
+        check(sim_run_main(n.sim, check_seen_main, &n));
+        check(env_exists(n.e, "/n/log/Buffer-1.map"));
+        sim_node_crash(sim_home(n.sim), SIM_KILL);
+    }
+    sim_heal(n.sim);
+    check_seen_rows_stay(&n);
+}
+
 static void kill_at_next_write(void *arg, sim_op op, const char *path)
 {
     node *n = arg;
@@ -347,6 +364,7 @@ int main(void)
         cmocka_unit_test(visible_rows_survive_a_kill),
         cmocka_unit_test(visible_rows_survive_without_a_buffer_file),
         cmocka_unit_test(visible_rows_survive_a_start_on_a_full_disk),
+        cmocka_unit_test(visible_rows_survive_starts_that_cannot_save_them),
         cmocka_unit_test(visible_rows_survive_a_kill_during_replay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
