@@ -49,13 +49,16 @@ void buffer_file_reset(buffer_file *b, uint64_t segment, uint64_t offset)
 {
     uint8_t header[BUFFER_HEADER];
     buffer_put_header(header, segment, offset);
+    b->used = 0;
     if (b->capacity)
         store(b, 0, bytes_of(header, sizeof header));
 }
 
-bool buffer_file_put(buffer_file *b, size_t at, bytes records)
+bool buffer_file_put(buffer_file *b, bytes records)
 {
-    return at + records.n <= b->capacity && store(b, BUFFER_HEADER + at, records);
+    size_t at = BUFFER_HEADER + b->used;
+    b->used += records.n;
+    return b->used <= b->capacity && store(b, at, records);
 }
 
 /* ---- the files of an earlier run ---- */

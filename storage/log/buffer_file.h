@@ -20,6 +20,7 @@
 typedef struct buffer_file {
     file *file;
     size_t capacity; /* for records; 0: it takes none */
+    size_t used;     /* by records, including those that the segment has already */
 } buffer_file;
 
 /* The number is the id of the first segment that the file serves, so no run reuses a name. malloc.
@@ -31,9 +32,13 @@ int buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity, 
 void buffer_file_close(buffer_file *b, env *e, bool keep);
 /* Empties it. The next records belong at this offset of the segment. */
 void buffer_file_reset(buffer_file *b, uint64_t segment, uint64_t offset);
-/* Adds records behind the `at` bytes that it has. False: they do not fit, or the file has failed,
- * so the caller must write them to the segment now. */
-bool buffer_file_put(buffer_file *b, size_t at, bytes records);
+/* Adds the segment's next records. False: they do not fit, or the file has failed, so the caller
+ * must write them to the segment now. The file is then full until it is reset. */
+bool buffer_file_put(buffer_file *b, bytes records);
+static inline bool buffer_file_is_full(const buffer_file *b)
+{
+    return b->used >= b->capacity;
+}
 
 /* ---- the files of an earlier run ---- */
 typedef struct buffer_files {

@@ -131,8 +131,8 @@ bool commitlog_refuses(const commitlog *l);
 /* ---- commitlog_replay.c ---- */
 typedef struct commitlog_replay_result {
     uint64_t max_segment, records, bytes, cut;
-    vec(uint64_t) ids; /* of all segments, ascending */
-    vec(uint64_t) sizes;
+    vec(uint64_t) ids;   /* of all segments, ascending */
+    vec(uint64_t) sizes; /* with the records from buffer files */
 } commitlog_replay_result;
 /* Before anything is touched: refuses segments that say they are of a newer format, or renamed. */
 int commitlog_check_headers(env *e, const char *dir, err_info *err);

@@ -44,7 +44,7 @@ typedef struct log_stream {
     bool preparing;
     vec(log_segment *) rotated; /* ended, not yet synced */
     buf pending;                /* not yet in the file */
-    buffer_file copy;           /* of `pending`, for a kill */
+    buffer_file copy;           /* of the latest records, and so of `pending` */
     bool copy_failure_logged;
     buf scratch;              /* the record made last */
     const logged_write *made; /* whose that is */

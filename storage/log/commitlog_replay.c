@@ -2,6 +2,7 @@
  * commitlog.h and segment.h. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "runtime/rare_path.h"
 #include "storage/log/buffer_file.h"
@@ -283,6 +284,7 @@ static void replay_fail(replay *p, size_t segment, int code, const err_info *why
     p->err = *why;
 }
 
+/* Replays the lane's segment, and notes its result and its size, which a buffer file may raise. */
 static void replay_segment(lane *l)
 {
     replay *p = l->replay;
@@ -309,6 +311,7 @@ static void replay_segment(lane *l)
                  " on were never synced and are skipped",
                  l->path, l->reader.cut, l->reader.gap);
     p->ret->cut += l->reader.cut;
+    p->ret->sizes.p[l->segment] = MAX(p->ret->sizes.p[l->segment], l->reader.end);
     free(l->path);
 }
 

@@ -12,7 +12,7 @@
 #include "storage/log/commitlog_internal.h"
 
 enum {
-    COPY_BYTES = (64 << 10) - BUFFER_HEADER, /* more are written before the iteration ends */
+    COPY_BYTES = (64 << 10) - BUFFER_HEADER, /* a record beyond them is written at once */
     KEPT_MAX = 2 << 20,                      /* larger buffers are freed after use */
     RETRY_US = 1000000,
     MAX_BATCH = 1 << 30,
@@ -184,7 +184,8 @@ int log_stream_hand_over(log_stream *s, err_info *err)
         s->current->written += s->pending.n;
         s->handed += s->pending.n;
         s->pending.n = 0;
-        buffer_file_reset(&s->copy, s->current->id, s->current->size);
+        if (buffer_file_is_full(&s->copy))
+            buffer_file_reset(&s->copy, s->current->id, s->current->size);
         if (s->pending.cap > KEPT_MAX)
             buf_done(&s->pending);
         return 0;
@@ -355,7 +356,7 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err)
     buf_bytes(&s->pending, buf_view(&s->scratch));
     note_appended(s, s->scratch.n);
     w->mark = s->appended;
-    if (buffer_file_put(&s->copy, copied, bytes_of(s->pending.p + copied, s->pending.n - copied)))
+    if (buffer_file_put(&s->copy, bytes_from(buf_view(&s->pending), copied)))
         return 0;
     return log_stream_hand_over(s, err);
 }

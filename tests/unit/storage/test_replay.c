@@ -256,6 +256,22 @@ static void check_seen_main(void *arg)
     check(n->result == 0 && count_all(n, &TABLE) == n->tried);
 }
 
+/* A continuous backup uploads as many bytes of a segment as the log has counted. */
+static void check_counted_main(void *arg)
+{
+    node *n = arg;
+    err_info e = {0};
+    storage_totals totals;
+    file *f;
+    uint64_t size;
+    check_seen_main(n);
+    storage_get_totals(n->s, &totals);
+    ok(env_open(n->e, "/n/log/CommitLog-1.log", FILE_READ, &f, &e));
+    ok(file_size(f, &size, &e));
+    file_close(f);
+    check(totals.commitlog_bytes == size);
+}
+
 static void write_and_die(node *n, int rows, uint64_t segment_bytes)
 {
     n->o.sync = SYNC_PERIODIC;
@@ -288,6 +304,16 @@ static void visible_rows_survive_a_kill(void **state)
     }
 }
 
+static void an_extended_segment_counts_whole(void **state)
+{
+    (void)state;
+    node n;
+    node_init(&n, 1);
+    write_and_die(&n, FEW_ROWS, 1 << 20);
+    check(sim_run_main(n.sim, check_counted_main, &n));
+    sim_free(n.sim);
+}
+
 static void visible_rows_survive_without_a_buffer_file(void **state)
 {
     (void)state;
@@ -297,6 +323,37 @@ static void visible_rows_survive_without_a_buffer_file(void **state)
         sim_fault(n.sim, SIM_EIO, SIM_OPEN | SIM_TRUNCATE, "Buffer-", nth, -1);
         write_and_die(&n, FEW_ROWS, 8192);
         check(sim_node_faults_met(sim_home(n.sim)) > 0 && n.failures == 0);
+        check_seen_rows_stay(&n);
+    }
+}
+
+/* Rows of another table fill the buffer file first. */
+static void rewrite_and_die_main(void *arg)
+{
+    node *n = arg;
+    open_main(n);
+    check(n->result == 0);
+    for (int i = 0; i < n->acked; i++) {
+        check(write_row(n, &OTHER, i % ROWS) == 0);
+        if (i % 50 == 0)
+            env_yield(n->e);
+    }
+    for (int i = 0; i < n->tried; i++)
+        check(write_row(n, &TABLE, i) == 0);
+    sim_node_crash(sim_home(n->sim), SIM_KILL);
+}
+
+static void visible_rows_survive_the_reset_of_a_buffer_file(void **state)
+{
+    (void)state;
+    for (int earlier = 300; earlier < 1300; earlier += 17) {
+        node n;
+        node_init(&n, 1);
+        n.o.sync = SYNC_PERIODIC;
+        n.o.segment_bytes = 1 << 20;
+        n.acked = earlier;
+        n.tried = 20;
+        check(!sim_run_main(n.sim, rewrite_and_die_main, &n));
         check_seen_rows_stay(&n);
     }
 }
@@ -362,7 +419,9 @@ int main(void)
         cmocka_unit_test(truncated),
         cmocka_unit_test(pairs_stay_together),
         cmocka_unit_test(visible_rows_survive_a_kill),
+        cmocka_unit_test(an_extended_segment_counts_whole),
         cmocka_unit_test(visible_rows_survive_without_a_buffer_file),
+        cmocka_unit_test(visible_rows_survive_the_reset_of_a_buffer_file),
         cmocka_unit_test(visible_rows_survive_a_start_on_a_full_disk),
         cmocka_unit_test(visible_rows_survive_starts_that_cannot_save_them),
         cmocka_unit_test(visible_rows_survive_a_kill_during_replay),
