@@ -46,6 +46,7 @@ static void next_limits(selection *s)
         c->limit = thresholds_read_limit(s, c->limit);
     bool whole = counts_itself(s) || s->spare == SPARE_MAX;
     c->partition_limit = whole ? UINT32_MAX : with_spare(s, s->at.partition_limit);
+    c->spare_rows = s->spare;
     c->static_only = s->p->one_per_partition && !s->spare && !s->at.clustering.p;
     c->max_bytes = INTERNAL_PAGE_BYTES | READ_END_TOLD;
     if (!s->at.keys && SURPRISE("replicas answer a scan with a small page"))
@@ -204,12 +205,18 @@ static int select_take_answer(selection *s, const read_result *res, arena *a)
     return 0;
 }
 
+/* Reads once, and takes the rows. After a read that found rows, the next one has fewer spare rows,
+ * so one partition with many vanished rows does not raise the cost of all that follow it. */
 static int co_fn select_page(selection *s, arena *a)
 {
     read_result *res;
     int r = read_selected(s, a, &res);
     if (r < 0)
         return r;
+    if (s->spare && has_live_row(res, s->x->now_s)) {
+        s->spare /= SPARE_GROWTH;
+        s->ahead.n = 0;
+    }
     if (!s->cap && res->live_rows && !s->p->aggregate && !s->p->grouped && !s->n_filters)
         r = selection_expect(s, res->live_rows);
     return r < 0 ? r : select_take_answer(s, res, a);

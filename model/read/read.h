@@ -70,7 +70,9 @@ typedef struct read_command {
     bytes resume_key;
     bytes resume_clustering;        /* null with resume_key set: that partition is finished */
     uint32_t resume_partition_rows; /* rows of that partition already returned */
-    index_clause index;             /* not reversed then */
+    /* Not sent: how far partition_limit exceeds the need, in place of rows of dropped columns. */
+    uint32_t spare_rows;
+    index_clause index; /* not reversed then */
     /* Not sent: a range read may skip the SSTables that have only older timestamps. 0: none. */
     int64_t written_since_us;
 } read_command;

@@ -174,7 +174,8 @@ void read_result_forget_dropped(const table *t, const read_command *c, read_resu
         uint32_t allowed = read_rows_allowed(c, p->key);
         bool was_full = read_stopped_in(c, p, allowed);
         partition_forget_dropped(t, p);
-        r->lacks_rows |= was_full && !read_stopped_in(c, p, allowed);
+        uint32_t needed = allowed > c->spare_rows ? allowed - c->spare_rows : 0;
+        r->lacks_rows |= was_full && !read_stopped_in(c, p, needed);
     }
 }
 

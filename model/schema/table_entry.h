@@ -31,8 +31,8 @@ int table_check_entry(const table *t, bool values, uint8_t part, bytes partition
 void row_forget_dropped(const table *t, row *r);
 void partition_forget_dropped(const table *t, const partition *p);
 /* The same for the result of a command. Replicas count rows that have only such cells, so a
- * partition may have reached the command's limit with rows that do not exist. That sets lacks_rows:
- * only a read with a higher limit for each partition finds the rows that follow them. */
+ * partition may have reached the command's limit with rows that do not exist. If they outnumber
+ * spare_rows, that sets lacks_rows: only a read with a higher limit finds the rows that follow. */
 void read_result_forget_dropped(const table *t, const read_command *c, read_result *r);
 
 /* The filter for a read that looks only at these columns, whose ids ascend. It refers to `ids`. */

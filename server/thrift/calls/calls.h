@@ -137,6 +137,9 @@ int thrift_check_cql_version(thrift_context *x, int major);
 /* coordinate_read; the log is told of many tombstones. */
 int co_fn thrift_read(thrift_context *x, const thrift_target *t, read_command *cmd, arena *a,
                       read_result **ret);
+/* The rows of a result's partition that count against its limit, without those that had only cells
+ * of dropped columns. */
+uint32_t thrift_live_rows(const partition *p, int64_t now_s);
 
 #define THRIFT_HANDLERS(X)                                                                         \
     X(LOGIN, login)                                                                                \

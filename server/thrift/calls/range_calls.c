@@ -156,14 +156,6 @@ static int co_fn range_take_partition(thrift_context *x, range_read *g, const pa
     return 1;
 }
 
-static uint32_t live_rows(const partition *p, int64_t now_s)
-{
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < p->n_rows; i++)
-        n += row_is_live(p->rows[i], now_s);
-    return n;
-}
-
 static void range_resume_after(read_command *cmd, const read_result *r)
 {
     const partition *p = &r->partitions[r->n_partitions - 1];
@@ -172,7 +164,7 @@ static void range_resume_after(read_command *cmd, const read_result *r)
     cmd->resume_key = p->key;
     cmd->resume_clustering =
         r->partition_finished || !p->n_rows ? BYTES_NULL : p->rows[p->n_rows - 1]->clustering;
-    cmd->resume_partition_rows = before + live_rows(p, cmd->now_s);
+    cmd->resume_partition_rows = before + thrift_live_rows(p, cmd->now_s);
 }
 
 static uint64_t columns_left(const range_read *g)

@@ -39,7 +39,11 @@ static int co_fn read_existing(thrift_context *x, const thrift_target *t, reques
         read_result_forget_dropped(t->layout.table, cmd, *ret);
         if (!(*ret)->lacks_rows || cmd->static_only)
             return 0;
-        cmd->partition_limit = MIN((uint64_t)cmd->partition_limit * LIMIT_GROWTH, UINT32_MAX);
+        uint32_t raised = MIN((uint64_t)cmd->partition_limit * LIMIT_GROWTH, UINT32_MAX);
+        cmd->spare_rows += raised - cmd->partition_limit;
+        cmd->partition_limit = raised;
+        if (cmd->key.p)
+            cmd->limit = MAX(cmd->limit, MIN(raised, PAGE_ROWS));
     }
 }
 
@@ -71,13 +75,21 @@ int co_fn thrift_read(thrift_context *x, const thrift_target *t, read_command *c
     return t->masks ? thrift_apply_masks(x, t, a, *ret) : 0;
 }
 
-/* Continues behind the last row that came. */
+uint32_t thrift_live_rows(const partition *p, int64_t now_s)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < p->n_rows; i++)
+        n += row_is_live(p->rows[i], now_s);
+    return n;
+}
+
+/* Continues after the last row of the result. */
 static void row_resume_after(read_command *cmd, const read_result *r)
 {
     const partition *p = &r->partitions[r->n_partitions - 1];
     cmd->resume_key = cmd->key;
     cmd->resume_clustering = p->rows[p->n_rows - 1]->clustering;
-    cmd->resume_partition_rows += r->live_rows;
+    cmd->resume_partition_rows += thrift_live_rows(p, cmd->now_s);
 }
 
 static bool has_more(const read_result *r)

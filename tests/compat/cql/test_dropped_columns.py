@@ -48,6 +48,23 @@ def test_vanished_rows_are_passed_in_few_reads(cluster):
         assert local_reads(cluster, 'vanished') - before <= 20
 
 
+@pytest.mark.parametrize('vanished, most', [(1, 400), (600, 10_000)])
+def test_vanished_rows_of_one_partition_do_not_make_the_others_costly(cluster, vanished, most):
+    table, partitions, rows = f'sparse{vanished}', 20, 1000
+    cluster.execute(f'CREATE TABLE {table} {COLUMNS}')
+    updates = '; '.join(f'UPDATE {table} SET v = 1 WHERE k = :k AND c = {c}' for c in range(rows))
+    fill = cluster.session.prepare(f'BEGIN UNLOGGED BATCH {updates} APPLY BATCH')
+    for k in range(partitions):
+        cluster.session.execute(fill, {'k': k})
+    (first,), = cluster.execute(f'SELECT k FROM {table} LIMIT 1')
+    write_all(cluster, [f'UPDATE {table} SET old = 1 WHERE k = {first} AND c = {-1 - c}' for c in range(vanished)])
+    cluster.execute(f'ALTER TABLE {table} DROP old')
+    for query in f'SELECT DISTINCT k FROM {table}', f'SELECT k FROM {table} PER PARTITION LIMIT 1':
+        before = rows_scanned(cluster, table)
+        assert sorted(select(cluster, query, 100)) == [(k,) for k in range(partitions)]
+        assert rows_scanned(cluster, table) - before <= most
+
+
 def test_one_row_of_a_table_with_many_columns(cluster):
     """Storage decodes only the selected columns, and one more that shows that the row exists."""
     names = [f'c{i}' for i in range(40)]
