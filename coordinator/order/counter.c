@@ -86,8 +86,9 @@ static cell shard_add(const adder *x, const cell *present, cell increment, int64
 }
 
 /* Replaces the increments of r with shards; a column incremented twice becomes one cell. The row
- * carries the deletion that precedes it (model/row/row_merge.c), but only for gc_grace_seconds: an
- * old timestamp in every new SSTable would keep compaction from purging tombstones. */
+ * carries the deletion that precedes it (model/row/row_merge.c). After gc_grace_seconds only its
+ * first increment does, because an old timestamp in every new SSTable would keep compaction from
+ * purging tombstones. */
 static void shard_add_row(const adder *x, bytes clustering, row *r)
 {
     const row *present =
@@ -106,7 +107,7 @@ static void shard_add_row(const adder *x, bytes clustering, row *r)
         *to = shard_add(x, present ? row_find(present, to->column) : NULL, *to, (int64_t)n);
     }
     deletion d = partition_deletion_at(x->present, clustering);
-    if (d.local_s >= x->gc_before_s) {
+    if (d.local_s >= x->gc_before_s || !present || !present->n_cells) {
         out.deletion = deletion_max(out.deletion, d);
         row_normalize(&out);
     }

@@ -5,6 +5,7 @@ Environment: ILION_COUNTER_SEEDS is the number of seeds.
 import os
 import pathlib
 import random
+import time
 
 import pytest
 
@@ -116,3 +117,18 @@ def test_random_histories(cluster, seed):
     for node in cluster.nodes:
         post(node, f'compact?keyspace=ks&table={table}')
     check(cluster, table, model, story)
+
+
+def test_an_increment_after_a_deletion_that_is_older_than_gc_grace_seconds(cluster):
+    create(cluster, 'aged')
+    cluster.execute('ALTER TABLE aged WITH gc_grace_seconds = 0; DELETE a FROM aged WHERE k = 0 AND c = 0')
+    for node in cluster.nodes:
+        post(node, 'flush?keyspace=ks')
+    cluster.execute('DELETE FROM aged WHERE k = 0')
+    time.sleep(1)  # deletion times are in seconds
+    cluster.execute('UPDATE aged SET a = a + 3 WHERE k = 0 AND c = 0')
+    for step in 'flush', 'compact':
+        check(cluster, 'aged', {(0, 0, 'a'): 3}, f'before {step}')
+        for node in cluster.nodes:
+            post(node, f'{step}?keyspace=ks')
+    check(cluster, 'aged', {(0, 0, 'a'): 3}, 'at the end')

@@ -48,9 +48,9 @@ def test_vanished_rows_are_passed_in_few_reads(cluster):
         assert local_reads(cluster, 'vanished') - before <= 20
 
 
-@pytest.mark.parametrize('vanished, most', [(1, 400), (600, 10_000)])
+@pytest.mark.parametrize('vanished, most', [(1, 800), (600, 20_000)])
 def test_vanished_rows_of_one_partition_do_not_make_the_others_costly(cluster, vanished, most):
-    table, partitions, rows = f'sparse{vanished}', 20, 1000
+    table, partitions, rows = f'sparse{vanished}', 40, 1000
     cluster.execute(f'CREATE TABLE {table} {COLUMNS}')
     updates = '; '.join(f'UPDATE {table} SET v = 1 WHERE k = :k AND c = {c}' for c in range(rows))
     fill = cluster.session.prepare(f'BEGIN UNLOGGED BATCH {updates} APPLY BATCH')
