@@ -318,13 +318,20 @@ static void co_fn retire(void *arg)
     gossiper_stop(n->gossiper);
 }
 
+/* A stop of the node may begin meanwhile, and must wait for it. */
+static void co_fn retire_in_background(void *arg)
+{
+    node *n = arg;
+    background_run(&n->cluster_tasks, retire, n);
+}
+
 void node_retire(node *n, const err_info *disk_failure)
 {
     if (!node_mark_retired(n))
         return;
     if (disk_failure)
         log_error(n->home->log, "A disk has failed: %s", disk_failure->text);
-    env_post(n->home, retire, n);
+    env_post(n->home, retire_in_background, n);
 }
 
 void co_fn cluster_retire_if_due(node *n)
