@@ -61,6 +61,12 @@ bool buffer_file_put(buffer_file *b, bytes records)
     return b->used <= b->capacity && store(b, at, records);
 }
 
+void buffer_file_written(buffer_file *b, uint64_t segment, uint64_t offset)
+{
+    if (b->used >= b->capacity)
+        buffer_file_reset(b, segment, offset);
+}
+
 /* ---- the files of an earlier run ---- */
 
 typedef struct listing {

@@ -35,10 +35,8 @@ void buffer_file_reset(buffer_file *b, uint64_t segment, uint64_t offset);
 /* Adds the segment's next records. False: they do not fit, or the file has failed, so the caller
  * must write them to the segment now. The file is then full until it is reset. */
 bool buffer_file_put(buffer_file *b, bytes records);
-static inline bool buffer_file_is_full(const buffer_file *b)
-{
-    return b->used >= b->capacity;
-}
+/* The segment has all records up to this offset. A full file is reset then. */
+void buffer_file_written(buffer_file *b, uint64_t segment, uint64_t offset);
 
 /* ---- the files of an earlier run ---- */
 typedef struct buffer_files {

@@ -184,8 +184,7 @@ int log_stream_hand_over(log_stream *s, err_info *err)
         s->current->written += s->pending.n;
         s->handed += s->pending.n;
         s->pending.n = 0;
-        if (buffer_file_is_full(&s->copy))
-            buffer_file_reset(&s->copy, s->current->id, s->current->size);
+        buffer_file_written(&s->copy, s->current->id, s->current->size);
         if (s->pending.cap > KEPT_MAX)
             buf_done(&s->pending);
         return 0;
@@ -356,7 +355,7 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err)
     buf_bytes(&s->pending, buf_view(&s->scratch));
     note_appended(s, s->scratch.n);
     w->mark = s->appended;
-    if (buffer_file_put(&s->copy, bytes_from(buf_view(&s->pending), copied)))
+    if (buffer_file_put(&s->copy, bytes_of(s->pending.p + copied, s->pending.n - copied)))
         return 0;
     return log_stream_hand_over(s, err);
 }
