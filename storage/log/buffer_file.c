@@ -90,11 +90,17 @@ static void read_entry(void *arg, const char *name)
     listing *l = arg;
     autofree char *path = path_of(l, name);
     bytes content;
+    err_info why;
     if (!path || l->result < 0)
         return;
-    l->result = env_read_file(l->env, path, FILE_BYTES_MAX, &l->all->arena, &content, l->err);
+    l->result = env_read_file(l->env, path, FILE_BYTES_MAX, &l->all->arena, &content, &why);
     if (l->result == 0)
         vec_push(&l->all->contents, content);
+    else
+        err_set(l->err, l->result,
+                "%s; to start without this buffer file, which loses no acknowledged write, move it "
+                "away and restart",
+                why.text);
 }
 
 int buffer_files_read(buffer_files *all, env *e, const char *dir, err_info *err)

@@ -23,8 +23,7 @@ typedef struct buffer_file {
     size_t used;     /* by records, including those that the segment has already */
 } buffer_file;
 
-/* The number is the id of the first segment that the file serves, so no run reuses a name. malloc.
- */
+/* The number is the id of the first segment that it serves, so no name is reused. malloc. */
 char *buffer_file_path(const char *dir, uint64_t number);
 /* Creates a file in place of the one that `b` may have. */
 int buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity, err_info *err);

@@ -70,6 +70,22 @@ def test_a_name_that_was_seen_as_taken_keeps_its_owner(own_allocator, make_node,
         assert kills < KILLS_MAX, 'too few kills preceded a write to a segment'
 
 
+def test_an_unreadable_buffer_file_can_be_moved_away(make_node):
+    node = make_node()
+    create_schema(node)
+    with wire.Connection(node) as c:
+        c.ask(INSERTS['plain'].format(1))
+    node.kill()
+    path, *_ = pathlib.Path(node.dir, 'commitlog').glob('Buffer-*.map')
+    path.unlink()
+    path.mkdir()
+    with pytest.raises(RuntimeError, match=f'{path.name}.*move it away and restart'):
+        node.start()
+    path.rename(pathlib.Path(node.dir, 'away'))
+    with wire.Connection(node.start()) as c:
+        assert count(c, 'owner') == 1
+
+
 def test_a_node_continues_without_its_buffer_files(make_node):
     """A store into a truncated file fails like one into a failed file system."""
     node = make_node(config='worker_threads: 2\n')
