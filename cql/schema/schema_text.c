@@ -207,10 +207,9 @@ static bool column_was_added_again(const table *t, const column *c)
     return false;
 }
 
-static void text_column(buf *b, arena *a, const char *name, const type *t, bool is_static)
+static void text_column(buf *b, arena *a, const char *identifier, const type *t, bool is_static)
 {
-    buf_printf(b, "%s %s%s", schema_text_ident(a, name), type_cql_name(a, t),
-               is_static ? " static" : "");
+    buf_printf(b, "%s %s%s", identifier, type_cql_name(a, t), is_static ? " static" : "");
 }
 
 static const char *masked_with(arena *a, const table *t, const column *c)
@@ -230,7 +229,8 @@ static const char *checked_by(arena *a, const column *c)
 /* A column's whole definition, for CREATE TABLE and ALTER TABLE ADD. */
 static void put_column(buf *b, arena *a, const table *t, const column *c)
 {
-    text_column(b, a, c->name, c->type, c->kind == COLUMN_STATIC && !table_is_static_compact(t));
+    text_column(b, a, column_ident(a, c), c->type,
+                c->kind == COLUMN_STATIC && !table_is_static_compact(t));
     buf_printf(b, "%s%s", masked_with(a, t, c), checked_by(a, c));
 }
 
@@ -253,7 +253,8 @@ static void text_columns(buf *b, arena *a, const table *t, bool dropped)
         if (!drop_is_replayed(t, d))
             continue;
         buf_str(b, ",\n    ");
-        text_column(b, a, d->name, d->type, d->is_static && !table_is_static_compact(t));
+        text_column(b, a, schema_text_ident(a, d->name), d->type,
+                    d->is_static && !table_is_static_compact(t));
     }
     if (simple_key) {
         buf_str(b, "\n");
