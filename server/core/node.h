@@ -31,6 +31,7 @@ struct node {
     uuid cluster_id;        /* that its backups bear; zeros: it has none yet */
     int64_t first_start_us; /* when the node chose its host ID, by the wall clock */
     int32_t generation;
+    int64_t state_written_us; /* the timestamp of the last attempt to write stored state */
 
     /* The services of the folders below server/. */
     schema *fixed; /* the system keyspaces alone, for reading the node's stored state */

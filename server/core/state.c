@@ -1,6 +1,7 @@
 #include "server/core/state.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/hash.h"
 #include "base/must.h"
@@ -22,18 +23,18 @@ int co_fn state_get(node *n, const char *key, arena *a, bytes *ret, err_info *er
     return r;
 }
 
-/* What is written last must win, also when the clock was set back meanwhile. */
+/* The last write must win, also when the clock was set back meanwhile. A write that failed counts
+ * too: no read sees it, but it may be in the commit log. */
 static int co_fn state_write(node *n, const char *key, bytes value, write_way way, err_info *err)
 {
     arena a;
     const cell *old;
-    int64_t now_us = env_now_us(n->home);
     arena_init(&a, 1024);
     int r = state_find(n, key, &a, &old, err);
     if (r == 0) {
-        if (old && old->timestamp >= now_us)
-            now_us = old->timestamp + 1;
-        const mutation m = local_state_mutation(n->fixed, bytes_str(key), value, now_us, &a);
+        int64_t last_us = MAX(n->state_written_us, old ? old->timestamp : 0);
+        int64_t at_us = n->state_written_us = MAX(env_now_us(n->home), last_us + 1);
+        const mutation m = local_state_mutation(n->fixed, bytes_str(key), value, at_us, &a);
         const mutation *list = &m;
         r = storage_apply(n->storage, REQUEST(n->home, NULL, err), &list, 1, way);
     }
