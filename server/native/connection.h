@@ -93,11 +93,13 @@ void native_end_requests(native_connection *c, unsigned n, size_t bytes);
 /* Both run a request until it ends or suspends. The first takes a task with its message. */
 void native_start(native_connection *c, const native_header *h, task *t);
 void native_start_copy(native_connection *c, const native_header *h, const uint8_t *body);
-/* Call after each of many requests that start in a row, with their number. */
+/* Call after each of many requests that start in a row, with their number. A request in flight may
+ * have yielded at the end of the time slice, and so would each further one, holding its rows. */
 static inline void co_fn native_pace(native_connection *c, uint64_t started)
 {
     enum { YIELD_EVERY = 16, YIELD_EVERY_HURRIED = 2 };
-    if (started % (c->worker->env->hurried ? YIELD_EVERY_HURRIED : YIELD_EVERY) == 0)
+    if (c->in_flight ||
+        started % (c->worker->env->hurried ? YIELD_EVERY_HURRIED : YIELD_EVERY) == 0)
         env_yield_if_due(c->worker->env);
 }
 
