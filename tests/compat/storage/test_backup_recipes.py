@@ -405,6 +405,20 @@ def test_point_in_time_of_a_node(make_site, machine):
         site.recipe('Point-in-time restore of a node', 1)
 
 
+def test_point_in_time_after_a_crash(make_site):
+    """The last write is only in a buffer file, as if the node had been killed before it wrote the segment."""
+    site, value = with_archive(make_site()), b'zzzz'
+    site.write({2: int.from_bytes(value)}, 'later')
+    site.node.kill()
+    site.sh('cp "$COMMITLOG"/CommitLog-*.log "$COMMITLOG"/Buffer-*.map "$ARCHIVE"')
+    segment, = (path for path in pathlib.Path(site.env['ARCHIVE']).glob('*.log') if value in path.read_bytes())
+    os.truncate(segment, segment.read_bytes().index(value))
+    site.env['POINT_IN_TIME'] = '2100:01:01 00:00:00'
+    site.recipe('Point-in-time restore of a node')
+    site.node.start()
+    assert (2, int.from_bytes(value)) in site.select('later')
+
+
 @pytest.mark.parametrize('dropped', [True, False])
 def test_point_in_time_of_one_table(make_site, dropped):
     site = with_archive(make_site())
