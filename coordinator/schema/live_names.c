@@ -76,6 +76,7 @@ static void add_row(live_names *l, unsigned source, const table *t, bytes keyspa
 void live_names_set(live_names *l, const schema_rows *rows)
 {
     live_names_done(l);
+    l->are_known = true;
     for (unsigned i = 0; i < SCHEMA_SOURCES; i++) {
         const read_result *all = rows->tables[i].result;
         for (uint32_t k = 0; k < all->n_partitions; k++) {
@@ -126,9 +127,11 @@ static size_t select_keyspace(read_command *cmd, live_name *const *names, size_t
 }
 
 /* Sorts the names of one source, and appends their partitions to *ret. */
-static int co_fn read_source(coordinator *c, request *rq, const table *t, live_name **names,
-                             size_t n, read_result *ret)
+static int co_fn read_source(coordinator *c, request *rq, const table *t, live_name_list *list,
+                             read_result *ret)
 {
+    live_name **names = list->p;
+    size_t n = list->n;
     read_command cmd = schema_read_command(c, rq, t);
     if (n)
         qsort(names, n, sizeof *names, name_order);
@@ -154,7 +157,7 @@ int co_fn live_names_read(live_names *l, coordinator *c, request *rq, const sche
         read_result *result = arena_new(rq->arena, read_result);
         ret->tables[i].table = schema_table(s, "system_schema", schema_sources[i]);
         ret->tables[i].result = result;
-        r = read_source(c, rq, ret->tables[i].table, l->of[i].p, l->of[i].n, result);
+        r = read_source(c, rq, ret->tables[i].table, &l->of[i], result);
     }
     return r;
 }

@@ -13,8 +13,11 @@
 #include "base/vec.h"
 #include "coordinator/internal.h"
 
+typedef vec(struct live_name *) live_name_list;
+
 typedef struct live_names {
-    vec(struct live_name *) of[SCHEMA_SOURCES]; /* by index in schema_sources; may repeat */
+    live_name_list of[SCHEMA_SOURCES]; /* by index in schema_sources; may repeat */
+    bool are_known;                    /* since live_names_set */
 } live_names;
 
 void live_names_done(live_names *l);

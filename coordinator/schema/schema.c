@@ -59,18 +59,19 @@ int co_fn schema_read_rows(coordinator *c, request *rq, const schema *s, const s
     return r;
 }
 
-/* Builds a schema from the stored rows of one table (part), or of all. With `scan`, the live names
- * are not known, so it reads all of system_schema, including the tombstones. */
+/* Builds a schema from the stored rows of one table (part), or of all. Unless the live names are
+ * known, it reads all of system_schema, including the tombstones. */
 static int co_fn schema_load(coordinator *c, request *rq, const schema *from,
-                             const schema_part *part, bool scan, schema **ret)
+                             const schema_part *part, schema **ret)
 {
     schema_rows rows = {.aside = part ? NULL : log_aside, .arg = c};
     arena a;
     request own = *rq;
     arena_init(&a, part ? 4 << 10 : 64 << 10);
     own.arena = &a;
-    int r = part || scan ? schema_read_rows(c, &own, from, part, &rows)
-                         : live_names_read(&c->schemas->names, c, &own, from, &rows);
+    int r = part || !c->schemas->names.are_known
+                ? schema_read_rows(c, &own, from, part, &rows)
+                : live_names_read(&c->schemas->names, c, &own, from, &rows);
     if (r == 0 && !part)
         live_names_set(&c->schemas->names, &rows);
     if (r == 0)
@@ -172,7 +173,7 @@ int co_fn schema_manager_load(coordinator *c, err_info *err)
     schema *fixed = coordinator_schema(c, c->home), *loaded;
     int r = history_load(c, rq);
     if (r == 0)
-        r = schema_load(c, rq, fixed, NULL, true, &loaded);
+        r = schema_load(c, rq, fixed, NULL, &loaded);
     schema_unref(fixed);
     if (r < 0)
         return r;
@@ -238,6 +239,8 @@ static int co_fn schema_renew(coordinator *c, request *rq, const mutations *rows
     bool one =
         !behind && schema_part_of(old, mutations_list(rows, rq->arena), rows->n, rq->arena, &part);
     c->schemas->behind = true;
+    if (behind)
+        live_names_done(&c->schemas->names);
     note_written(c, old, rows);
     int r = store_all(c, rq, rows, news);
     if (r == 0)
@@ -245,9 +248,9 @@ static int co_fn schema_renew(coordinator *c, request *rq, const mutations *rows
     if (r == 0 && behind)
         r = history_load(c, rq);
     if (r == 0)
-        r = schema_load(c, rq, old, one ? &part : NULL, behind, ret);
+        r = schema_load(c, rq, old, one ? &part : NULL, ret);
     if (r == ERR_CORRUPT && one)
-        r = schema_load(c, rq, old, NULL, false, ret);
+        r = schema_load(c, rq, old, NULL, ret);
     c->schemas->behind = r < 0;
     return r;
 }
