@@ -140,6 +140,7 @@ void __tsan_destroy_fiber(void *fiber) {}
 void __tsan_vptr_read(void **p) { touch(p, sizeof *p, NULL); }
 void __tsan_vptr_update(void **p, void *value) { touch(p, sizeof *p, CALLER); }
 void __tsan_atomic_thread_fence(int order) { __atomic_thread_fence(__ATOMIC_SEQ_CST); }
+void __tsan_atomic_signal_fence(int order) { __atomic_signal_fence(__ATOMIC_SEQ_CST); }
 
 #define ACCESSES(n) \
     void __tsan_read##n(void *p) { touch(p, n, NULL); } \
