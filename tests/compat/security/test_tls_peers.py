@@ -5,6 +5,7 @@ import hmac
 import os
 import pathlib
 import re
+import select
 import shutil
 import socket
 import ssl
@@ -216,9 +217,11 @@ def test_stalled_handshakes_displace_each_other(large, keys):
                    for _ in range(200)]
         for s in stalled:
             s.sendall(announce_128_kib)
+        # Until the node has seen them all, it could take the next client for an older one.
+        eventually(lambda: len(select.select(stalled, [], [], 0)[0]) >= 200 - 128)
         assert is_served(large, trusting(keys))
         assert is_closed(stalled[0])
-    assert 'oldest of 128 unfinished' in whole_log(large)
+    eventually(lambda: 'oldest of 128 unfinished' in whole_log(large))
 
 
 def test_a_failed_reload_keeps_connections_and_changes_are_noticed(make_node, keys, tmp_path):
