@@ -62,6 +62,7 @@ void cell_write(column_writer *w, const thrift_column *c)
         store_map_key(w, &n, r, &one);
     } else if (!n.is_static) { /* static rows have no marker */
         r->live = written;
+        r->live.timestamp += c->timestamp == NO_TIMESTAMP; /* which would mean "no marker" */
     }
     store_clustering(w, &n, r, written);
 }

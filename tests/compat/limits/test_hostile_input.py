@@ -206,11 +206,22 @@ def test_value_that_names_its_own_types(thrift):
         thrift.insert(b'k', t.ColumnParent('dynamic'), t.Column(name, b'', 1), ONE)
 
 
-def test_lowest_timestamp_over_thrift(thrift):
-    row = b'\0\1a\0'
+def test_lowest_timestamp_over_thrift(own, thrift):
+    def cells(key):
+        everything = t.SlicePredicate(slice_range=t.SliceRange(b'', b'', False, 100))
+        return [(found.column.name, found.column.value, found.column.timestamp)
+                for found in thrift.get_slice(key, t.ColumnParent('t'), everything, ONE)]
+
+    row, before = b'\0\1a\0', cells(b'a')
     for predicate in None, t.SlicePredicate(slice_range=t.SliceRange(row + b'\0\1l\0', row + b'\0\1v\0', False, 1)):
         thrift.batch_mutate({b'a': {'t': [t.Mutation(deletion=t.Deletion(-2**63, None, predicate))]}}, ONE)
-    thrift.insert(b'z', t.ColumnParent('t'), t.Column(row + b'\0\0\0', b'', -2**63, 5), ONE)
+    assert cells(b'a') == before != []
+    marker, value = (row + b'\0\0\0', b''), (row + b'\0\1v\0', b'v')
+    for cell in marker, value:
+        thrift.insert(b'z', t.ColumnParent('t'), t.Column(*cell, -2**63, 1000), ONE)
+    for _ in 'memtable', 'SSTable':
+        assert cells(b'z') == [(*marker, -2**63 + 1), (*value, -2**63)]
+        own.verify()
 
 
 @pytest.mark.parametrize('depth', [30, 70, 20000])
