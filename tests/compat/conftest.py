@@ -22,6 +22,7 @@ import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TOOLS = pathlib.Path(os.environ.get('ILION_TOOLS', ROOT / 'build' / 'tools'))
+CASSANDRA_CLI = pathlib.Path(os.environ.get('CASSANDRA_CLI', TOOLS / 'cassandra-cli'))
 HERE = pathlib.Path(__file__).resolve().parent
 # Helpers and tests import each other by bare names, from any folder. clients/ has programs, not modules.
 sys.path[:0] = [str(HERE), *sorted({str(path.parent) for path in HERE.glob('*/*.py')} - {str(HERE / 'clients')})]

@@ -9,7 +9,7 @@ import pytest
 from admin_client import ask
 from backup_clusters import CONTINUOUS, changed, flipped, moment, objects, started
 from monitor_client import eventually, reasons
-from test_ring import quorum
+from rings import quorum
 
 SIMPLE = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': %d}"
 

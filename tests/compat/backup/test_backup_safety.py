@@ -6,12 +6,11 @@ import pathlib
 import pytest
 
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
-from audit_files import entries_of
+from audit_files import ENABLED, entries_of
 from backup_clusters import flipped, objects, started
 from conftest import require_program
 from monitor_client import eventually
-from test_audit import ENABLED
-from test_full_disk import CrampedNode
+from small_disks import CrampedNode
 
 from cassandra import Unauthorized  # noqa: E402
 

@@ -8,14 +8,13 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from admin_client import ask
-from audit_files import entries_of
+from audit_files import ENABLED, entries_of
 from backup_clusters import CONTINUOUS, moment, objects, started
 from conftest import ROOT
 from mock_bucket import mock_bucket
 from monitor_client import eventually, reasons
-from test_audit import ENABLED
-from test_joins import lose_disk
-from test_ring import change_config
+from joining import lose_disk
+from rings import change_config
 
 pytest_plugins = ['browser']
 pytestmark = pytest.mark.backups

@@ -12,8 +12,8 @@ from backup_clusters import CONTINUOUS, changed, flipped, moment, objects, start
 from conftest import require_program
 from memory_load import segment_sizes
 from monitor_client import eventually, reasons
-from test_full_disk import CrampedNode
-from test_ring import quorum
+from small_disks import CrampedNode
+from rings import quorum
 
 from cassandra.cluster import Cluster  # noqa: E402
 

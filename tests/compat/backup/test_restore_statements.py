@@ -9,10 +9,9 @@ import pytest
 
 import thrift_client
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
-from audit_files import entries_of, wait_for
+from audit_files import ENABLED, entries_of, wait_for
 from backup_clusters import started
 from monitor_client import eventually
-from test_audit import ENABLED
 
 SETTINGS = PERMISSIONS + ENABLED + 'dynamic_data_masking_enabled: true\nauth_bcrypt_cost: 4\nauto_snapshot: false\n'
 ONE = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"

@@ -11,7 +11,7 @@ import sys
 import time
 
 import pytest
-from cassandra import OperationTimedOut, ReadTimeout, Unavailable, WriteTimeout
+from cassandra import ConsistencyLevel as CL, OperationTimedOut, ReadTimeout, Unavailable, WriteTimeout
 from cassandra.cluster import NoHostAvailable
 from cassandra.query import SimpleStatement
 
@@ -20,8 +20,8 @@ from backup_clusters import started
 from conftest import ROOT
 from cql_session import session  # noqa: F401
 from releases import with_release
-from test_cdc_tool import ON, command, run_once
-from test_ring import CL, PATIENCE_S, Ring, a_ring
+from cdc_tool import ON, command, run_once
+from rings import PATIENCE_S, Ring, a_ring
 from thrift_client import connected, generated
 
 thrift = generated()[1]

@@ -1,10 +1,10 @@
 """Images of large rows on nodes with the request limits of 256 MiB of memory."""
 import pytest
-from cassandra import InvalidRequest
+from cassandra import ConsistencyLevel as CL, InvalidRequest
 from cassandra.query import SimpleStatement
 
-from test_cdc_log import DELETE, INSERT, POST, PRE, UPDATE
-from test_ring import CL, SOON_SURE, Ring
+from cdc_tool import DELETE, INSERT, POST, PRE, UPDATE
+from rings import SOON_SURE, Ring
 
 pytestmark = pytest.mark.rings
 CONFIG = SOON_SURE + 'request_memory_budget: 64MiB\n' + ''.join(f'{kind}_request_timeout: 30s\n' for kind in ('read', 'write'))

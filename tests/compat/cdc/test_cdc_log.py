@@ -16,12 +16,12 @@ from cassandra.util import unix_time_from_uuid1
 
 import clients
 from admin_client import nodetool
+from cdc_tool import AFTER, BEFORE, DELETE, DELETE_PARTITION, FROM, INSERT, POST, PRE, UPDATE, UP_TO
 from thrift_client import connected, generated
 from thrift_random import composite, i32
 
 thrift = generated()[1]
 ONE = thrift.ConsistencyLevel.ONE
-PRE, UPDATE, INSERT, DELETE, DELETE_PARTITION, FROM, AFTER, UP_TO, BEFORE, POST = range(10)
 ON = "cdc = {'enabled': true}"
 NUMBERS = itertools.count()
 

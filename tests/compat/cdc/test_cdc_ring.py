@@ -5,7 +5,7 @@ import signal
 import time
 
 import pytest
-from cassandra import InvalidRequest
+from cassandra import ConsistencyLevel as CL, InvalidRequest
 from cassandra.concurrent import execute_concurrent_with_args
 from cassandra.query import SimpleStatement
 from cassandra.util import unix_time_from_uuid1
@@ -13,8 +13,8 @@ from cassandra.util import unix_time_from_uuid1
 import clients
 from conftest import require_program
 from releases import with_release
-from test_cdc_tool import ON, command, following
-from test_ring import CL, Ring, a_ring
+from cdc_tool import ON, command, following
+from rings import Ring, a_ring
 
 KEYSPACE = "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}"
 

@@ -2,14 +2,12 @@
 import contextlib
 import json
 import pathlib
-import queue
 import select
 import signal
 import socket
 import sqlite3
 import subprocess
 import sys
-import threading
 import time
 
 import pytest
@@ -18,23 +16,14 @@ from cassandra import Unauthorized
 import loading
 from admin_client import PERMISSIONS
 from backup_clusters import started
+from cdc_tool import ON, command, following, run_once
 from conftest import ROOT, TOOLS
 from cql_session import session  # noqa: F401
-from test_masking import ENABLED, Sessions, create_roles, rows
-from test_ring import PATIENCE_S
-from test_tls import for_clients, keys  # noqa: F401
+from masked_sessions import ENABLED, Sessions, create_roles, rows
+from rings import PATIENCE_S
+from certificates import for_clients, keys  # noqa: F401
 
 pytestmark = pytest.mark.rings
-ON = "WITH cdc = {'enabled': true}"
-
-
-def command(node, *arguments):
-    return [TOOLS / 'ilion-cdc', '--host', f'{node.host}:{node.native_port}', *map(str, arguments)]
-
-
-def run_once(node, *arguments):
-    """All writes were acknowledged before, so it needs no delay."""
-    return subprocess.run(command(node, '--once', '--delay', 0, *arguments), capture_output=True, text=True, timeout=120)
 
 
 def changes(node, *arguments):
@@ -42,20 +31,6 @@ def changes(node, *arguments):
     assert done.returncode == 0, done.stderr
     return [{name: value for name, value in json.loads(line).items() if name not in ('time', 'timestamp', 'element_ids')}
             for line in done.stdout.splitlines()]
-
-
-@contextlib.contextmanager
-def following(words):
-    """The process, and a function that returns its next line."""
-    lines = queue.Queue()
-    with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as process:
-        reader = threading.Thread(target=lambda: [lines.put(line) for line in process.stdout])
-        reader.start()
-        try:
-            yield process, lambda: lines.get(timeout=PATIENCE_S)
-        finally:
-            process.kill()
-            reader.join()
 
 
 def test_lines(node, session):  # noqa: F811

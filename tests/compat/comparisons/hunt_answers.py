@@ -9,7 +9,7 @@ import time
 
 import hunt_limits
 from cql_random import SIZES, nested
-from test_random_statements import Reader
+from result_reader import Reader
 
 STARTED_US = time.time() * 1e6  # later write times are those of conditional statements
 JSON_TOKEN = re.compile(r'"(?:\\.|[^"\\])*"|[^\s,:\[\]{}"]+|\S')

@@ -5,7 +5,7 @@ import types
 
 import wire
 from hunt_answers import Answer
-from test_random_statements import Reader
+from result_reader import Reader
 
 TIMEOUT_S, PAGES_MAX = 300, 2000
 VALUES, PAGE_SIZE, PAGING_STATE, TIMESTAMP = 1, 4, 8, 32

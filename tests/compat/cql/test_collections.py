@@ -6,7 +6,7 @@ import pytest
 
 from driver import connected, keyspace_of
 from table_files import data_files, directory, tool
-from test_nodetool import ok
+from nodetool_runs import ok
 
 
 @pytest.fixture

@@ -7,41 +7,13 @@ import pytest
 import cql_session
 import driver
 import thrift_client
+from annotations_schema import ANNOTATIONS, SCHEMA, annotate, described
 from backup_clusters import started
 from random_schemas import await_agreement
-from test_cqlsh import WIRES, home, terminal  # noqa: F401
+from cqlsh_sessions import WIRES, home, terminal  # noqa: F401
 
 from cassandra import InvalidRequest, Unauthorized
 from cassandra.protocol import SyntaxException
-
-SCHEMA = [
-    'CREATE TYPE notes."U" (a int, "B b" int)',
-    'CREATE TABLE notes.t (k int, c int, v int, "V;" frozen<"U">, PRIMARY KEY (k, c))',
-]
-ANNOTATIONS = [
-    "COMMENT ON KEYSPACE notes IS 'it''s; é';",
-    "SECURITY LABEL ON KEYSPACE notes IS 'open';",
-    """COMMENT ON TYPE notes."U" IS 'type';""",
-    """SECURITY LABEL ON FIELD notes."U".a IS 'secret';""",
-    """COMMENT ON FIELD notes."U"."B b" IS 'field';""",
-    "COMMENT ON TABLE notes.t IS 'table';",
-    "SECURITY LABEL ON TABLE notes.t IS 'internal';",
-    "COMMENT ON COLUMN notes.t.c IS 'key';",
-    """COMMENT ON COLUMN notes.t."V;" IS 'value';""",
-    "SECURITY LABEL ON COLUMN notes.t.v IS 'personal';",
-]
-
-
-def annotate(session):
-    driver.keyspace_of(session, 'notes')
-    for statement in SCHEMA + ANNOTATIONS:
-        session.execute(statement)
-
-
-def described(session, what='KEYSPACE notes'):
-    """The annotations that DESCRIBE prints."""
-    text = '\n'.join(row[3] for row in session.execute(f'DESCRIBE {what}'))
-    return re.findall(r'(?m)^(?:COMMENT|SECURITY LABEL) ON .*', text)
 
 
 def listed(session, view='schema_comments'):

@@ -9,9 +9,9 @@ from cassandra import InvalidRequest
 from cassandra.protocol import ConfigurationException, SyntaxException
 from conftest import Node, require_program
 from table_files import data_files, directory, tool
-from test_hints import wait_for
-from test_nodetool import ok
-from test_table_options import described, refused, stored, warnings
+from hinted_rings import wait_for
+from nodetool_runs import ok
+from option_checks import described, refused, stored, warnings
 
 CONFIG = """\
 auto_repair: {enabled: false, initial_scheduler_delay: 0s, repair_check_interval: 1s}

@@ -5,7 +5,7 @@ import pytest
 
 from clients import rss_kib
 from driver import connected, keyspace_of
-from test_bad_input import bounded
+from memory_load import bounded
 
 from cassandra import FunctionFailure, InvalidRequest  # noqa: E402
 from cassandra.cluster import SimpleStatement  # noqa: E402

@@ -7,9 +7,8 @@ import driver
 import thrift_client
 from cassandra import ConsistencyLevel, InvalidRequest
 from cassandra.query import SimpleStatement
-from test_hints import own_rows, wait_for
-from test_ring import SOON_SURE, Ring
-from test_virtual_tables import nodetool
+from hinted_rings import own_rows, wait_for
+from rings import SOON_SURE, Ring, nodetool
 
 TTL = 630720000
 LAST_S = 2**31 - 2  # 2038-01-19T03:14:06

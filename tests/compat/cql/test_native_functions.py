@@ -9,7 +9,7 @@ from decimal import Decimal
 import pytest
 
 from driver import connected, keyspace_of
-from test_ring import SOON_SURE, Ring
+from rings import SOON_SURE, Ring
 
 from cassandra import ConsistencyLevel, InvalidRequest  # noqa: E402
 from cassandra.query import SimpleStatement, tuple_factory  # noqa: E402

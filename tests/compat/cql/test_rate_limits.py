@@ -7,11 +7,11 @@ import pytest
 import driver
 import thrift_client
 import wire
+from rate_limiting import admitted_each_second, is_refused, limit
 from cassandra import InvalidRequest
 from cassandra.protocol import ConfigurationException, SyntaxException
-from test_metrics import metrics
+from monitor_client import metrics
 
-OVERLOADED = 0x1001
 READS = ['SELECT * FROM t WHERE k = 1', 'SELECT * FROM t WHERE k IN (1, 2, 3)', 'SELECT count(*) FROM t WHERE k = 1',
          'SELECT * FROM t WHERE k = 1 AND v = 1 ALLOW FILTERING', 'SELECT DISTINCT k FROM t WHERE k = 1']
 WRITES = ['INSERT INTO t (k, c, v) VALUES (1, 1, 2)', 'INSERT INTO t JSON \'{"k": 1, "c": 1}\'',
@@ -19,24 +19,6 @@ WRITES = ['INSERT INTO t (k, c, v) VALUES (1, 1, 2)', 'INSERT INTO t JSON \'{"k"
           'UPDATE t SET v = 2 WHERE k = 1 AND c = 1 IF v = 1', 'UPDATE t SET l[0] = 2 WHERE k = 1 AND c = 1',
           'BEGIN BATCH INSERT INTO free (k) VALUES (1) DELETE FROM t WHERE k = 1 APPLY BATCH',
           'UPDATE counters SET n = n + 1 WHERE k = 1']
-
-
-def limit(**values):
-    return f"per_partition_rate_limit = { {f'max_{kind}_per_second': n for kind, n in values.items()} }"
-
-
-def is_refused(connection, text):
-    connection.send(wire.query(text))
-    opcode, _, body = connection.answer()
-    assert opcode == wire.RESULT or (int.from_bytes(body[:4], 'big') == OVERLOADED and b'rate limit' in body), body
-    return opcode == wire.ERROR
-
-
-def admitted_each_second(connections, text, n):
-    """How many of n requests are admitted, and in how many seconds of the clock."""
-    first = int(time.time())
-    admitted = sum(not is_refused(connections[i % len(connections)], text) for i in range(n))
-    return admitted, int(time.time()) - first + 1
 
 
 @pytest.fixture(scope='module')

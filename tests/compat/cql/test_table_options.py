@@ -10,9 +10,9 @@ import thrift_client
 from cassandra import AlreadyExists, InvalidRequest
 from cassandra.protocol import ConfigurationException, SyntaxException
 from conftest import Node, require_program
-from test_hints import wait_for
-from test_ring import PATIENCE_S
-from test_virtual_tables import nodetool
+from hinted_rings import wait_for
+from option_checks import described, refused, stored, warnings
+from rings import PATIENCE_S, nodetool
 
 CONFIG = """\
 auto_snapshot_ttl: 30d
@@ -46,25 +46,6 @@ def session(connection, request):
     """Uses an empty keyspace with the test's name."""
     driver.keyspace_of(connection, request.node.originalname[5:50])
     return connection
-
-
-def stored(session, table, column):
-    return session.execute(f'SELECT {column} FROM system_schema.tables WHERE keyspace_name = %s AND table_name = %s',
-                           (session.keyspace, table)).one()[0]
-
-
-def described(session, name):
-    return [row.create_statement for row in session.execute(f'DESCRIBE {name}')]
-
-
-def warnings(session, statement):
-    return session.execute(statement).response_future.warnings or []
-
-
-def refused(session, statement, error=InvalidRequest):
-    with pytest.raises(error) as caught:
-        session.execute(statement)
-    return str(caught.value)
 
 
 def unified(**options):

@@ -11,8 +11,8 @@ import time
 import pytest
 
 from driver import connected, keyspace_of
-from test_nodetool import ok
-from test_ring import PATIENCE_S, SOON_SURE, Ring
+from nodetool_runs import ok
+from rings import PATIENCE_S, SOON_SURE, Ring
 
 from cassandra import ConsistencyLevel, InvalidRequest  # noqa: E402
 from cassandra.query import UNSET_VALUE, SimpleStatement  # noqa: E402

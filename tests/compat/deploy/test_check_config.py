@@ -8,7 +8,7 @@ import pytest
 
 from admin_client import ask
 from conftest import ROOT, Node, require_program
-from test_start_refused import change_yaml, snapshot, yaml
+from operator_nodes import change_yaml, snapshot, yaml
 
 UNUSABLE = '/dev/null/x'
 # Values for these would be resolved or connected to. Mistakes in some have cases of their own.

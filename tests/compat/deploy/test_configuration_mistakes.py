@@ -5,8 +5,8 @@ import pytest
 
 import operator_nodes
 from operator_nodes import nodetool
-from test_joins import configure
-from test_ring import PATIENCE_S, Ring, change_config
+from joining import configure
+from rings import PATIENCE_S, Ring, change_config
 
 alone = operator_nodes.alone
 fresh = operator_nodes.fresh

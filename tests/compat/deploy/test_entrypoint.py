@@ -6,8 +6,8 @@ import subprocess
 import pytest
 
 from conftest import ROOT
-from test_nodetool import get
-from test_ring import Ring
+from nodetool_runs import get
+from rings import Ring
 
 yaml = pytest.importorskip('yaml', reason='python3-yaml is not installed')
 ENTRYPOINT = ROOT / 'containers' / 'docker-entrypoint.sh'

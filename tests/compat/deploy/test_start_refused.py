@@ -1,5 +1,4 @@
 """Starts that must not happen: one clear line on stderr, exit status 1, nothing touched."""
-import hashlib
 import os
 import pathlib
 import resource
@@ -12,6 +11,7 @@ import zlib
 import pytest
 
 import conftest
+from operator_nodes import change_yaml, snapshot, yaml
 
 
 @pytest.fixture
@@ -28,17 +28,6 @@ def used(fresh):
     fresh.start()
     assert fresh.stop() == 0
     return fresh
-
-
-def snapshot(node, *without):
-    """Every path under the node's directory with what it holds."""
-    found = {}
-    for path in sorted(pathlib.Path(node.dir).rglob('*')):
-        name = str(path.relative_to(node.dir))
-        if name.startswith(('output', 'system.log', *without)):
-            continue
-        found[name] = hashlib.md5(path.read_bytes()).hexdigest() if path.is_file() else 'directory'
-    return found
 
 
 def refused(node, *words, background=False):
@@ -58,16 +47,6 @@ def refused(node, *words, background=False):
         assert str(word) in lines[0], lines[0]
     assert not os.path.exists(pid_file)
     return lines[0]
-
-
-def yaml(node):
-    return pathlib.Path(node.dir, 'conf', 'cassandra.yaml')
-
-
-def change_yaml(node, old, new):
-    text = yaml(node).read_text()
-    assert old in text
-    yaml(node).write_text(text.replace(old, new))
 
 
 @pytest.mark.parametrize('background', (False, True), ids=('foreground', 'background'))

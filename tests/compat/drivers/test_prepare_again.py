@@ -11,7 +11,7 @@ from conftest import require_program
 from cql_session import rows
 from monitor_client import eventually
 from releases import with_release
-from test_ring import Ring, make_table
+from rings import Ring, make_table
 
 session = cql_session.session
 UNPREPARED = b'\0\0\x25\0'

@@ -1,7 +1,7 @@
 """Clients negotiate the version of the native protocol."""
 import clients
 from operator_nodes import tool
-from test_ring import Cluster
+from cassandra.cluster import Cluster
 
 
 def test_clients_fall_back_to_the_highest_allowed_protocol_version(make_node):

@@ -12,7 +12,9 @@ import urllib.request
 import pytest
 
 import clients
-from test_ring import CL, PATIENCE_S, Cluster, ExecutionProfile, EXEC_PROFILE_DEFAULT, a_ring  # noqa: F401
+from cassandra import ConsistencyLevel as CL  # noqa: F401
+from cassandra.cluster import Cluster, ExecutionProfile, EXEC_PROFILE_DEFAULT  # noqa: F401
+from rings import PATIENCE_S, a_ring  # noqa: F401
 
 from cassandra.policies import (ConstantReconnectionPolicy, DCAwareRoundRobinPolicy, HostStateListener,
                                 TokenAwarePolicy)

@@ -6,7 +6,8 @@ import pytest
 import clients
 import wire
 from releases import with_release
-from test_ring import SOON_SURE, Ring, change_config, free_ports
+from conftest import free_ports
+from rings import SOON_SURE, Ring, change_config
 
 SCHEMA = """
     CREATE KEYSPACE shop WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 2}

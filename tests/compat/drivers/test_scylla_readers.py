@@ -8,8 +8,9 @@ import pytest
 from cassandra.query import SimpleStatement
 
 import clients
-from test_cdc_tool import following
-from test_ring import CL, Ring
+from cdc_tool import following
+from cassandra import ConsistencyLevel as CL
+from rings import Ring
 
 pytestmark = pytest.mark.drivers
 SCHEMA = """

@@ -21,8 +21,8 @@ import thrift_client
 from cassandra import ConsistencyLevel as CL
 from cassandra.query import SimpleStatement
 from conftest import Node, free_ports
-from test_nodetool import ok
-from test_ring import RingNode, change_config
+from nodetool_runs import ok
+from rings import RingNode, change_config
 
 HERE = pathlib.Path(__file__).resolve().parent
 # The late batch needs changes of replication that take effect at once, while other nodes are down.

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 Entry = dict[str, Any]
+ENABLED = 'audit_logging_options:\n  enabled: true\n  logger:\n    - class_name: FileAuditLogger\n'
 
 
 def wait_for(happens: Callable[[], Any]) -> Any:

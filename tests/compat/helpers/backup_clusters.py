@@ -6,7 +6,9 @@ import time
 
 from admin_client import ask, nodetool
 from monitor_client import eventually
-from test_ring import CL, EXEC_PROFILE_DEFAULT, SOON_SURE, Ring, change_config
+from cassandra import ConsistencyLevel as CL
+from cassandra.cluster import EXEC_PROFILE_DEFAULT
+from rings import SOON_SURE, Ring, change_config
 
 from cassandra.auth import PlainTextAuthProvider  # noqa: E402
 

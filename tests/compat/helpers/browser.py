@@ -11,6 +11,7 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import shutil
 import subprocess
 import threading
@@ -19,7 +20,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import clients
-from test_ring import SOON_SURE, Ring, change_config
+from monitor_client import eventually
+from rings import SOON_SURE, Ring, change_config
 
 PATIENCE_MS = 60000
 # Shortens the pauses between polls, and lengthens the life of a toast.
@@ -129,3 +131,24 @@ def loaded_ring(config=''):
             yield ring
         finally:
             ended.set()
+
+
+def region(page, name):
+    return page.getByRole('region', name=name, exact=True)
+
+
+def act(page, label, fields=(), expected='completed'):
+    """Runs an action until its result is as expected. On a busy machine, a node may not be reached at once."""
+    def attempt():
+        page.locator('main').getByRole('button', name=label, exact=True).click()
+        dialog = page.getByRole('dialog')
+        for name, value in dict(fields).items():
+            control = dialog.getByLabel(name)
+            control.selectOption(value) if name == 'Keyspace' else control.fill(value)
+        dialog.getByRole('button', name=label, exact=True).click()
+        result = page.locator('.toast:not(.info)').innerText()
+        page.getByRole('button', name='Dismiss').click()
+        print(result)
+        return re.search(expected, result)
+
+    eventually(attempt)

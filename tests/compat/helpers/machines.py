@@ -9,6 +9,10 @@ import signal
 import subprocess
 import time
 
+import pytest
+
+from conftest import ROOT
+
 PATIENCE_S = 300
 ENVIRONMENT = {'PATH': '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'LANG': 'C.UTF-8', 'HOME': '/root'}
 # The kernel's settings, clock and modules stay out of the machine's reach.
@@ -128,3 +132,17 @@ class Machine:
             for directory, _, _ in os.walk(self.cgroup, topdown=False):
                 os.rmdir(directory)
             shutil.rmtree(self.home)
+
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not own_cgroup() or not shutil.which('debootstrap'),
+                                reason='needs root, cgroup v2 and debootstrap')
+
+
+def given(name, default, make):
+    if name not in os.environ:
+        make(default)
+    return pathlib.Path(os.environ.get(name, default))
+
+
+def sh(script, *arguments):
+    subprocess.run(['bash', '-euc', script, 'bash', *arguments], check=True, cwd=ROOT, stdin=subprocess.DEVNULL)

@@ -135,3 +135,11 @@ def second_client_is_served(node):
     assert node.running, node.log()
     assert second.failure is None, second.failure
     print(f'longest wait {second.longest_s * 1000:.0f} ms, peak {peak_mib(node)} MiB')
+
+
+def bounded(node, condition, what):
+    """Not asked of a daemon built with a sanitizer, which keeps freed memory back."""
+    if not condition:
+        status = pathlib.Path(f'/proc/{node.process.pid}/status').read_text()
+        reserved_kib = int(status.split('VmPeak:')[1].split()[0])
+        assert reserved_kib > 1 << 30, what  # shadow memory

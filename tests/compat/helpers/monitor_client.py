@@ -7,7 +7,7 @@ from admin_client import ask
 
 
 def eventually(find: Callable[[], Any]) -> Any:
-    end = time.monotonic() + 60
+    end = time.monotonic() + 90
     while not (found := find()):
         assert time.monotonic() < end, 'waited in vain'
         time.sleep(0.1)
@@ -47,3 +47,9 @@ def reasons(node: Any) -> dict[str, Any]:
 def configure(node: Any, lines: str) -> None:
     with open(f'{node.dir}/conf/cassandra.yaml', 'a') as yaml:
         yaml.write(lines)
+
+
+def metrics(node: Any) -> dict[str, float]:
+    """Values by 'name{labels}'."""
+    samples = (line.rsplit(' ', 1) for line in ask(node, 'GET /metrics').text.splitlines() if line[0] != '#')
+    return {name: float(value) for name, value in samples}

@@ -1,4 +1,5 @@
 """Nodes, and tools that run without settings of the user, for tests of what an operator sees."""
+import hashlib
 import os
 import pathlib
 import subprocess
@@ -6,8 +7,7 @@ import subprocess
 import pytest
 
 from conftest import require_program
-from test_operator_mistakes import execute
-from test_ring import PATIENCE_S, Ring, a_ring, change_config
+from rings import PATIENCE_S, Ring, a_ring, change_config, execute
 
 KEYSPACE = "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
 
@@ -51,3 +51,24 @@ def alone():
         yield node
     finally:
         r.remove()
+
+
+def snapshot(node, *without):
+    """Every path under the node's directory with what it holds."""
+    found = {}
+    for path in sorted(pathlib.Path(node.dir).rglob('*')):
+        name = str(path.relative_to(node.dir))
+        if name.startswith(('output', 'system.log', *without)):
+            continue
+        found[name] = hashlib.md5(path.read_bytes()).hexdigest() if path.is_file() else 'directory'
+    return found
+
+
+def yaml(node):
+    return pathlib.Path(node.dir, 'conf', 'cassandra.yaml')
+
+
+def change_yaml(node, old, new):
+    text = yaml(node).read_text()
+    assert old in text
+    yaml(node).write_text(text.replace(old, new))

@@ -10,7 +10,7 @@ import driver
 import thrift_client
 from cassandra.policies import WhiteListRoundRobinPolicy
 from cassandra.util import Date, Duration, OrderedMapSerializedKey, SortedSet, Time
-from test_nodetool import ok
+from nodetool_runs import ok
 
 # Each kind of node is stored by itself: one of a ring of three, which then starts without the others, and
 # a lonely one.

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 import driver
-from test_nodetool import TOOL, ok
+from nodetool_runs import TOOL, ok
 
 
 @pytest.fixture(scope='module')

@@ -14,7 +14,7 @@ import wire
 from ann_model import CL, SimpleStatement, Table, packed
 from cassandra import InvalidRequest
 from cassandra.query import UNSET_VALUE
-from test_sstableloader import column
+from loader_nodes import column
 
 NAN, INFINITY = float('nan'), float('inf')
 

@@ -8,7 +8,7 @@ import pytest
 from ann_model import CL, SimpleStatement, Table
 from cassandra import InvalidRequest, Unavailable
 from cassandra.cluster import NoHostAvailable
-from test_ring import Ring
+from rings import Ring
 
 
 @contextlib.contextmanager

@@ -4,8 +4,8 @@ import random
 import pytest
 
 from driver import connected, keyspace_of
-from test_hints import wait_for
-from test_nodetool import ok
+from hinted_rings import wait_for
+from nodetool_runs import ok
 
 from cassandra import InvalidRequest
 from cassandra.query import SimpleStatement

@@ -8,7 +8,7 @@ import random
 import pytest
 
 from driver import connected, keyspace_of
-from test_nodetool import ok
+from nodetool_runs import ok
 
 from cassandra import InvalidRequest  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402

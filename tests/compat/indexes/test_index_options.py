@@ -18,7 +18,7 @@ import pytest
 import stored_data
 from conftest import Node, require_program
 from driver import connected, keyspace_of
-from test_nodetool import ok
+from nodetool_runs import ok
 
 from cassandra import InvalidRequest  # noqa: E402
 from cassandra.protocol import ConfigurationException  # noqa: E402

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from driver import connected, keyspace_of
-from test_ring import PATIENCE_S, Ring
+from rings import PATIENCE_S, Ring
 
 from cassandra import ConsistencyLevel, InvalidRequest  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402

@@ -7,11 +7,10 @@ import time
 import pytest
 
 from driver import connected, keyspace_of
-from test_hints import make, up
-from test_ring import NODETOOL, PATIENCE_S, SOON_SURE, Ring
+from hinted_rings import make, up
+from rings import NODETOOL, PATIENCE_S, SOON_SURE, Ring
 
-from cassandra import ConsistencyLevel as CL  # noqa: E402
-from cassandra import InvalidRequest, WriteFailure  # noqa: E402
+from cassandra import ConsistencyLevel as CL, InvalidRequest, WriteFailure  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402
 
 BY_V = 'CREATE MATERIALIZED VIEW by_v AS SELECT * FROM t WHERE v IS NOT NULL AND k IS NOT NULL PRIMARY KEY (v, k)'

@@ -6,7 +6,6 @@ its memory stays bounded.
 import concurrent.futures
 import contextlib
 import itertools
-import pathlib
 import random
 import resource
 import select
@@ -19,6 +18,7 @@ import pytest
 
 import clients
 import wire
+from memory_load import bounded
 from wire import Connection, HELLO, frame, query
 
 PROTOCOL_ERROR = 0x000A
@@ -48,14 +48,6 @@ def target():
     assert node.running, node.log()
     assert node.stop() == 0
     node.remove()
-
-
-def bounded(node, condition, what):
-    """Not asked of a daemon built with a sanitizer, which keeps freed memory back."""
-    if not condition:
-        status = pathlib.Path(f'/proc/{node.process.pid}/status').read_text()
-        reserved_kib = int(status.split('VmPeak:')[1].split()[0])
-        assert reserved_kib > 1 << 30, what  # shadow memory
 
 
 class Witness:

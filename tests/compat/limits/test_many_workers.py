@@ -10,7 +10,7 @@ import pytest
 import wire
 from memory_load import MIB, BulkConnection, create_schema, noise, query, segment_sizes
 from monitor_client import eventually
-from test_ring import a_ring
+from rings import a_ring
 
 WORKERS, LOG_MIB = 128, 64
 

@@ -9,9 +9,8 @@ import pytest
 import wire
 from conftest import Node, require_program
 from handoffs import metric
-from memory_load import (INVALID, MIB, PROTOCOL_ERROR, BulkConnection, compressed, create_schema, fill_wide, noise,
+from memory_load import (INVALID, MIB, PROTOCOL_ERROR, BulkConnection, bounded, compressed, create_schema, fill_wide, noise,
                          peak_mib, query, reset_peak, second_client_is_served, startup)
-from test_bad_input import bounded
 from thrift_client import connected, generated
 from wire import CheckedConnection, Connection, frame
 

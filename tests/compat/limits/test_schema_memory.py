@@ -6,8 +6,8 @@ import pytest
 import thrift_client
 import wire
 from large_requests import Client, each, function, sized, table
-from test_metrics import eventually
-from test_ring import Ring
+from monitor_client import eventually
+from rings import Ring
 
 TOO_LARGE = 'max_schema_memory'
 

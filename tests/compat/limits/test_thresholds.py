@@ -8,7 +8,7 @@ import hunt_limits
 from conftest import Node, require_program
 from cql_limits import ALL, QUORUM
 from hunt_server import ORDINARY, Server, create_ordinary_role
-from test_ring import Ring
+from rings import Ring
 
 REFUSED = math.inf  # the tombstone thresholds are 20 and 60
 TABLE = 'CREATE TABLE {} (k int, c int, s set<int> STATIC, v int, w int, a set<int>, PRIMARY KEY (k, c))'

@@ -6,7 +6,7 @@ import pytest
 
 import wire
 from memory_load import INVALID, MIB, BulkConnection, noise, query
-from test_ring import Ring
+from rings import Ring
 
 QUORUM, ALL = 4, 5
 PATIENT = ('worker_threads: 1\nwrite_request_timeout: 60s\nread_request_timeout: 60s\ncas_contention_timeout: 60s\n'

@@ -14,7 +14,7 @@ import time
 
 from admin_client import ask, nodetool
 from backup_clusters import CONTINUOUS, BackupCluster, started
-from test_ring import PATIENCE_S, quorum
+from rings import PATIENCE_S, quorum
 
 from cassandra import DriverException  # noqa: E402
 from cassandra.cluster import NoHostAvailable  # noqa: E402

@@ -17,10 +17,10 @@ import pytest
 
 import conftest
 import real_cassandra
-import test_migrate_repair
+import migration_drift
 from cassandra import AuthenticationFailed
 from cassandra.cluster import NoHostAvailable
-from test_migrate import AUTH, login, make_pair
+from migration_pairs import AUTH, login, make_pair
 
 SETTINGS = ('num_tokens: 1\nauthenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\n'
             'materialized_views_enabled: true\nuser_defined_functions_enabled: true\ndynamic_data_masking_enabled: true\n')
@@ -60,7 +60,7 @@ def pair_of(source, target, keyspace, tmp_path):
 
 @pytest.mark.parametrize('order', [1, -1], ids=['to_ilion', 'to_cassandra'])
 def test_every_drift_is_repaired(servers, tmp_path, order):
-    test_migrate_repair.drift_and_repair(pair_of(*servers[::order], 'drifts', tmp_path))
+    migration_drift.drift_and_repair(pair_of(*servers[::order], 'drifts', tmp_path))
 
 
 def test_copy_to_cassandra(servers, tmp_path):

@@ -4,11 +4,10 @@ import pathlib
 import pytest
 import yaml
 
-from browser import loaded_ring
+from browser import act, loaded_ring, region
 from conftest import free_ports, require_program
 from monitor_client import get
-from test_dashboard import act, region
-from test_ring import RingNode
+from rings import RingNode
 
 pytest_plugins = ['browser']
 

@@ -17,8 +17,7 @@ import pytest
 
 import clients
 from conftest import ROOT, free_ports
-from machines import Machine, make_root, own_cgroup
-from machines_long import given, sh
+from machines import Machine, given, make_root, own_cgroup, sh
 from monitor_client import eventually
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason='needs root')

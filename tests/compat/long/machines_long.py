@@ -9,8 +9,6 @@ What it would build or download can be given instead:
 """
 import contextlib
 import json
-import os
-import pathlib
 import re
 import shutil
 import subprocess
@@ -19,10 +17,8 @@ import pytest
 
 from conftest import ROOT
 from deployment import LOAD, Load
-from machines import Machine, make_mirror, make_root, own_cgroup, wait_for
+from machines import Machine, given, make_mirror, make_root, pytestmark, sh, wait_for  # noqa: F401
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not own_cgroup() or not shutil.which('debootstrap'),
-                                reason='needs root, cgroup v2 and debootstrap')
 EARLIER, PACKAGED = '0264207', '2202a503'  # 0.2.0, and 0.3.0, the first with a package and --secure
 EARLIER_LIBRARIES = 'libmicrohttpd12'
 ADDRESSES = ['10.0.0.11', '10.0.0.12', '10.0.0.13']
@@ -44,16 +40,6 @@ CASSANDRA_CONF=/run/ilion exec cassandra -f
 def blocks(heading, path='docs/start/deployment.md'):
     page = (ROOT / path).read_text()
     return re.findall(r'(?ms)^```sh\n(.*?)^```', page.split(f'\n## {heading}\n')[1].split('\n## ')[0])
-
-
-def given(name, default, make):
-    if name not in os.environ:
-        make(default)
-    return pathlib.Path(os.environ.get(name, default))
-
-
-def sh(script, *arguments):
-    subprocess.run(['bash', '-euc', script, 'bash', *arguments], check=True, cwd=ROOT, stdin=subprocess.DEVNULL)
 
 
 def install(revision, prefix):

@@ -17,8 +17,10 @@ import time
 import pytest
 
 from conftest import ROOT, TOOLS
-from test_joins import configure
-from test_ring import CL, PATIENCE_S, Ring, SimpleStatement, change_config
+from joining import configure
+from cassandra import ConsistencyLevel as CL
+from cassandra.query import SimpleStatement
+from rings import PATIENCE_S, Ring, change_config
 
 from cassandra.auth import PlainTextAuthProvider
 

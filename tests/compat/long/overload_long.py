@@ -1,7 +1,8 @@
 """A ring under overload, with each node in a control group."""
 from conftest import free_ports, require_program
-from test_cgroup_limits import cql_client, create_schema, in_group, large_writes, memory_group, overload, run_load
-from test_ring import Ring, RingNode
+from cgroups import cql_client, in_group, large_writes, memory_group, overload, run_load
+from memory_load import create_schema
+from rings import Ring, RingNode
 
 
 def test_overload_of_a_cluster_within_256_mib_each(own_allocator):

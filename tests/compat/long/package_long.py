@@ -8,8 +8,7 @@ import subprocess
 import pytest
 
 from conftest import ROOT
-from machines import Machine, make_mirror, make_root, wait_for
-from machines_long import given, pytestmark, sh  # noqa: F401
+from machines import Machine, given, make_mirror, make_root, pytestmark, sh, wait_for  # noqa: F401
 
 
 @pytest.fixture(scope='module')

@@ -16,7 +16,7 @@ import pytest
 
 import wire
 from conftest import require_program
-from test_ring import Ring
+from rings import Ring
 
 WORKERS, REQUESTS, QUORUM = 16, 320, 4
 # A line of a striped lock stays far below this.

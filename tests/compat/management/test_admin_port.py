@@ -15,6 +15,7 @@ import types
 
 import pytest
 
+from certificates import certificate
 from admin_client import ask, nodetool
 from conftest import ROOT
 
@@ -198,14 +199,6 @@ def test_nodetool_follows_no_redirect(node):
 
 
 # ---- TLS ----
-
-def certificate(directory, name):
-    """Writes NAME.pem, and NAME.p12 with the password `secret`."""
-    for line in (f'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN={name} '
-                 f'-addext subjectAltName=IP:127.0.0.1 -keyout {name}.key -out {name}.pem',
-                 f'pkcs12 -export -inkey {name}.key -in {name}.pem -out {name}.p12 -passout pass:secret'):
-        subprocess.run(['openssl', *line.split()], cwd=directory, check=True, capture_output=True)
-    return directory / f'{name}.pem'
 
 
 def test_tls(make_node, tmp_path):

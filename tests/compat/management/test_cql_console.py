@@ -10,8 +10,8 @@ from admin_client import PASSWORDS, PERMISSIONS, ROOT_LOGIN, ask
 from audit_files import entries_of, wait_for
 from conftest import Node, require_program
 from console_client import MARKUP, attempt, create_keyspace, get, post, run
-from test_admin_access import machines  # noqa: F401
-from test_admin_port import certificate
+from admin_roles import machines  # noqa: F401
+from certificates import certificate
 
 LOCAL = 'SELECT key FROM system.local'
 CLERK = ('clerk', 'opensesame')

@@ -5,7 +5,7 @@ import signal
 import pytest
 
 from admin_client import ask
-from browser import loaded_ring
+from browser import act, loaded_ring, region
 from monitor_client import eventually, get
 
 pytest_plugins = ['browser']
@@ -19,29 +19,8 @@ def ring():
         yield r
 
 
-def region(page, name):
-    return page.getByRole('region', name=name, exact=True)
-
-
 def row(page, text):
     return page.getByRole('row').filter(hasText=text)
-
-
-def act(page, label, fields=(), expected='completed'):
-    """Runs an action until its result is as expected. On a busy machine, a node may not be reached at once."""
-    def attempt():
-        page.locator('main').getByRole('button', name=label, exact=True).click()
-        dialog = page.getByRole('dialog')
-        for name, value in dict(fields).items():
-            control = dialog.getByLabel(name)
-            control.selectOption(value) if name == 'Keyspace' else control.fill(value)
-        dialog.getByRole('button', name=label, exact=True).click()
-        result = page.locator('.toast:not(.info)').innerText()
-        page.getByRole('button', name='Dismiss').click()
-        print(result)
-        return re.search(expected, result)
-
-    eventually(attempt)
 
 
 def table_figures(node, table='orders'):

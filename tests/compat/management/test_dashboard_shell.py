@@ -7,7 +7,7 @@ import pytest
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
 from browser import log_in
 from conftest import Node, require_program
-from test_admin_access import as_superuser, create_role
+from admin_roles import as_superuser, create_role
 
 pytest_plugins = ['browser']
 

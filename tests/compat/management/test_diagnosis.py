@@ -15,7 +15,7 @@ from admin_client import ask, nodetool
 from console_client import get
 from load import Client, load, repeating
 from monitor_client import eventually
-from test_ring import Ring, change_config
+from rings import Ring, change_config
 
 pytestmark = pytest.mark.rings
 pytest_plugins = ['browser']

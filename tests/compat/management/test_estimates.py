@@ -9,8 +9,7 @@ from cassandra.query import BatchStatement, SimpleStatement
 import cql_session
 from cql_session import rows
 from role_client import CONFIG, RoleClient
-from test_ring import Ring, change_config
-from test_virtual_tables import RING, nodetool
+from rings import RING, Ring, change_config, nodetool
 
 session = cql_session.session
 INSERT = ('INSERT INTO system.size_estimates (keyspace_name, table_name, range_start, range_end, partitions_count) '

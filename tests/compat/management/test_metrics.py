@@ -5,7 +5,6 @@ import pathlib
 import re
 import signal
 import subprocess
-import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -17,8 +16,8 @@ import thrift_client
 import wire
 from admin_client import ask
 from conftest import ROOT, Node, free_ports, require_program
-from test_ring import Ring
-from test_virtual_tables import nodetool
+from monitor_client import eventually, metrics
+from rings import Ring, nodetool
 
 MONITORING = ROOT / 'conf' / 'monitoring'
 RULES = MONITORING / 'prometheus-alerts.yml'
@@ -34,20 +33,6 @@ RELEASED = '''requests_total request_errors_total requests_active connections st
     hints_kept_total hints_refused_total hints_delivered_total hints_owed_nodes native_transport_running thrift_running
     build_info'''.split() + [f'{cache}_cache_{name}' for cache in ('key', 'row')
                              for name in ('requests_total', 'hits_total', 'entries', 'bytes', 'capacity_bytes')]
-
-
-def eventually(holds):
-    end = time.monotonic() + 90
-    while not (result := holds()):
-        assert time.monotonic() < end
-        time.sleep(0.1)
-    return result
-
-
-def metrics(node):
-    """Values by 'name{labels}'."""
-    samples = (line.rsplit(' ', 1) for line in ask(node, 'GET /metrics').text.splitlines() if line[0] != '#')
-    return {name: float(value) for name, value in samples}
 
 
 def of_table(name, keyspace, table='t', more=''):

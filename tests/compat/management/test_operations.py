@@ -9,7 +9,7 @@ from admin_client import ask
 from backup_clusters import BackupCluster, started
 from monitor_client import eventually, get
 from releases import with_release
-from test_restarts import ended_run, post, start_run, starts
+from restart_runs import ended_run, post, start_run, starts
 
 pytest_plugins = ['browser']
 pytestmark = pytest.mark.rings

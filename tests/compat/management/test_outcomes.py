@@ -10,9 +10,9 @@ from admin_client import ask, nodetool
 from console_client import change, create_keyspace, get, run
 from load import Client
 from monitor_client import entry, eventually
-from test_groups import a_ring
-from test_joins import lose_disk
-from test_ring import Ring, change_config
+from ring_groups import a_ring
+from joining import lose_disk
+from rings import Ring, change_config
 
 pytest_plugins = ['browser']
 

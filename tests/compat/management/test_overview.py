@@ -7,7 +7,7 @@ import pytest
 from admin_client import ask
 from driver import connected, keyspace_of
 from monitor_client import entry, eventually, get, reasons, relayed, repair
-from test_ring import Ring
+from rings import Ring
 
 
 def problems(node):

@@ -14,9 +14,9 @@ from audit_files import entries_of
 from driver import connected, keyspace_of
 from monitor_client import configure, entry, eventually, get, reasons, relayed, repair
 from releases import with_release
-from test_admin_access import create_role
-from test_old_neighbour import frame, greeting, take_frame, take_greeting, text
-from test_ring import Ring
+from admin_roles import create_role
+from internode_wire import frame, greeting, take_frame, take_greeting, text
+from rings import Ring
 
 from cassandra.auth import PlainTextAuthProvider  # noqa: E402
 

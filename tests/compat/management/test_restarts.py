@@ -1,7 +1,6 @@
 """Kept settings and restarts, through the management port and the dashboard."""
 import concurrent.futures
 import contextlib
-import http.client
 import os
 import pathlib
 import re
@@ -12,31 +11,16 @@ import urllib.parse
 
 import pytest
 
-from admin_client import PERMISSIONS, ROOT_LOGIN, ask, nodetool
+from admin_client import PERMISSIONS, ROOT_LOGIN, nodetool
 from browser import quick_ring
 from conftest import Node, require_program
 from monitor_client import configure, eventually, get
 from releases import with_release
-from test_ring import Ring, change_config
+from restart_runs import ended_run, poll, post, start_run, starts
+from rings import Ring, change_config
 
 pytest_plugins = ['browser']
 pytestmark = pytest.mark.rings
-
-
-def post(node, path, login=None):
-    return ask(node, f'POST /api/v1/{path}', login)
-
-
-def poll(node, path, login=None):
-    """The answer, or an empty one while the node restarts."""
-    with contextlib.suppress(OSError, http.client.HTTPException):
-        answer = ask(node, f'GET /api/v1/{path}', login)
-        return answer.json if answer.status == 200 else {}
-    return {}
-
-
-def starts(node):
-    return pathlib.Path(node.dir, 'system.log').read_text().count('Startup complete')
 
 
 def restart(node):
@@ -53,15 +37,6 @@ def inheritable(pid):
             if not int(re.search(r'flags:\s*(\d+)', info.read_text())[1], 8) & os.O_CLOEXEC:
                 found.add(info.name)
     return found
-
-
-def ended_run(node, login=None):
-    return eventually(lambda: (run := poll(node, 'cluster/restart', login)).get('state') not in (None, 'running') and run)
-
-
-def start_run(node, query, login=None):
-    """A node that has just returned may not be up for all others yet."""
-    eventually(lambda: post(node, f'cluster/restart?{query}', login).status == 200)
 
 
 @pytest.fixture

@@ -6,9 +6,8 @@ from cassandra import ConsistencyLevel, Unauthorized
 from cassandra.auth import PlainTextAuthProvider
 from cassandra.query import SimpleStatement
 from conftest import Node, require_program
-from test_hints import wait_for
-from test_ring import Ring
-from test_virtual_tables import nodetool
+from hinted_rings import wait_for
+from rings import Ring, nodetool
 
 SECRET = 'not-to-be-shown'
 CONFIG = 'authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\nadmin_login: never\n'

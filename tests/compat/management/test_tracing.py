@@ -11,8 +11,8 @@ import thrift_client
 from cassandra import ConsistencyLevel, InvalidRequest, Unauthorized
 from cassandra.protocol import SyntaxException
 from cassandra.query import BatchStatement, QueryTrace, SimpleStatement
-from test_nodetool import ok, refused
-from test_ring import a_ring, make_table
+from nodetool_runs import ok, refused
+from rings import a_ring, make_table
 
 KEYSPACE = 'traced_ks'
 

@@ -1,13 +1,11 @@
 """What a node tells of itself as tables: system_views, the estimates that connectors split scans by."""
-import subprocess
 
 import pytest
 
 import driver
 import wire
+from rings import RING, nodetool
 from cassandra.concurrent import execute_concurrent_with_args
-
-RING = 2**64
 
 
 @pytest.fixture(scope='module')
@@ -27,12 +25,6 @@ def test_clients(session):
     before = sum(c.request_count for c in clients)
     after = sum(c.request_count for c in session.execute('SELECT * FROM system_views.clients'))
     assert after > before
-
-
-def nodetool(node, *command):
-    program = node.path.parents[1] / 'tools' / 'nodetool'
-    return subprocess.run([program, '-h', node.host, '-p', str(node.admin_port), *command],
-                          check=True, capture_output=True, text=True, timeout=60).stdout
 
 
 def test_clientstats(node, session):

@@ -17,7 +17,7 @@ import driver
 import loading
 from admin_client import ask, nodetool
 from audit_files import wait_for
-from test_sstableloader import connected, connection, node, session  # noqa: F401: fixtures
+from loader_nodes import connected, connection, node, session  # noqa: F401: fixtures
 
 NO_DELETION = struct.pack('>iq', 2 ** 31 - 1, -2 ** 63)
 MARSHAL = 'org.apache.cassandra.db.marshal.'

@@ -1,76 +1,12 @@
 """ilion-migrate, with one Ilion node as the source and another as the target."""
-import re
-import subprocess
-import types
 
 import pytest
 
-import conftest
-import driver
-import test_tls
-from cassandra.auth import PlainTextAuthProvider
-
-AUTH = ('authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\nauth_bcrypt_cost: 4\n'
-        'user_defined_functions_enabled: true\nmaterialized_views_enabled: true\ndynamic_data_masking_enabled: true\n')
-REPLICATION = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
+from migration_pairs import AUTH, REPLICATION, login, nodes, pair  # noqa: F401
+import certificates
 
 
-def login(node, name='cassandra', password='cassandra', **options):
-    return driver.connected(node, auth_provider=PlainTextAuthProvider(name, password),
-                            schema_metadata_enabled=False, token_metadata_enabled=False, **options)
-
-
-@pytest.fixture(scope='module')
-def nodes():
-    made = [conftest.Node(conftest.require_program(), config=AUTH + more)
-            for more in ('network_authorizer: CassandraNetworkAuthorizer\n', '')]
-    try:
-        for node in made:
-            node.start()
-        with login(made[0]) as source, login(made[1]) as target:
-            yield made, source, target
-    finally:
-        for node in made:
-            node.remove()
-
-
-@pytest.fixture
-def pair(nodes, tmp_path, request):
-    (old, new), source, target = nodes
-    return make_pair(old, new, source, target, re.sub(r'\W', '_', request.node.name[5:45]), tmp_path)
-
-
-def make_pair(old, new, source, target, keyspace, tmp_path):
-    """Both sessions, with a new keyspace on the source."""
-    (tmp_path / 'password').write_bytes(b'\xef\xbb\xbfcassandra\r\n')
-    source.execute(f'CREATE KEYSPACE {keyspace} {REPLICATION}')
-
-    def command(*arguments, names=(keyspace,), sides=(old, new), user='cassandra', target_user='cassandra'):
-        """The arguments of subprocess.Popen."""
-        words = [conftest.program().parents[1] / 'tools/ilion-migrate', *arguments, *names]
-        for side, node in zip(('--source', '--target'), sides):
-            words += [side, f'{node.host}:{node.native_port}', f'{side}-username', user if node is old else target_user,
-                      f'{side}-password-file', 'password']
-        if arguments[0] != 'check':
-            words += ['--ranges', '4']
-        return dict(args=words, cwd=tmp_path, text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                    stderr=subprocess.STDOUT)
-
-    def run(*arguments, status=0, **more):
-        """status: None for 0 or 1."""
-        done = subprocess.run(**command(*arguments, **more), timeout=300)
-        assert done.returncode in ((0, 1) if status is None else (status,)), done.stdout
-        return done.stdout
-
-    def on(session):
-        return lambda *statements: [[tuple(row) for row in session.execute(s.replace('@', keyspace))]
-                                    for s in statements][-1]
-
-    return types.SimpleNamespace(run=run, source=on(source), target=on(target), keyspace=keyspace, old=old, new=new,
-                                 command=command, copy=lambda **more: run('copy', '--no-roles', **more))
-
-
-def test_cells_keep_their_times(pair):
+def test_cells_keep_their_times(pair):  # noqa: F811
     pair.source(
         'CREATE TYPE @.point (x int, y int)',
         'CREATE TABLE @."Odd" (k int, j text, c int, s text STATIC, a text, "B""b" int, m map<text, int>, u point,'
@@ -99,7 +35,7 @@ def test_cells_keep_their_times(pair):
     assert 'No differences' in pair.run('verify')
 
 
-def test_views_and_functions_follow(pair):
+def test_views_and_functions_follow(pair):  # noqa: F811
     pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)', 'INSERT INTO @.t (k, v) VALUES (1, 2)',
                 'CREATE MATERIALIZED VIEW @.by_v AS SELECT * FROM @.t WHERE k IS NOT NULL AND v IS NOT NULL'
                 ' PRIMARY KEY (v, k)',
@@ -114,7 +50,7 @@ def test_views_and_functions_follow(pair):
     assert pair.target('DESCRIBE KEYSPACE @') == pair.source('DESCRIBE KEYSPACE @')
 
 
-def test_vectors_and_masks_follow(pair):
+def test_vectors_and_masks_follow(pair):  # noqa: F811
     pair.source('CREATE TABLE @.t (k vector<text, 1> PRIMARY KEY, e vector<float, 2>, s text MASKED WITH mask_inner(1, null))',
                 "CREATE INDEX ON @.t (e) USING 'sai' WITH OPTIONS = {'similarity_function': 'euclidean'}",
                 "INSERT INTO @.t (k, e, s) VALUES (['a'], [1, 0], 'secret')", "INSERT INTO @.t (k, e) VALUES (['b'], [9, 9])",
@@ -129,7 +65,7 @@ def test_vectors_and_masks_follow(pair):
     assert 'No differences' in pair.run('verify')
 
 
-def test_repeating_adds_nothing(pair):
+def test_repeating_adds_nothing(pair):  # noqa: F811
     pair.source('CREATE TABLE @.n (k int, c int, s counter STATIC, a counter, b counter, PRIMARY KEY (k, c))',
                 'UPDATE @.n SET s = s + 5, a = a - 3 WHERE k = 1 AND c IN (1, 2, 3)',
                 'UPDATE @.n SET b = b + 0 WHERE k = 2 AND c = 1',
@@ -150,7 +86,7 @@ def test_repeating_adds_nothing(pair):
     pair.run('verify')
 
 
-def test_newer_writes_on_the_target_win(pair):
+def test_newer_writes_on_the_target_win(pair):  # noqa: F811
     pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)', 'INSERT INTO @.t (k) VALUES (1)',
                 'INSERT INTO @.t (k, v) VALUES (2, 1)', 'INSERT INTO @.t (k, v) VALUES (3, 1)')
     pair.run('copy', '--no-roles', '--no-rows')
@@ -159,7 +95,7 @@ def test_newer_writes_on_the_target_win(pair):
     assert pair.target('SELECT * FROM @.t') == [(3, 2)]
 
 
-def test_verify_names_the_keys(pair):
+def test_verify_names_the_keys(pair):  # noqa: F811
     pair.source('CREATE TABLE @.t (k text, c int, v int, PRIMARY KEY (k, c))', 'BEGIN UNLOGGED BATCH ' + ''.join(
         f"INSERT INTO @.t (k, c, v) VALUES ('k{n % 20}', {n}, 0) USING TIMESTAMP 10;" for n in range(200))
         + 'APPLY BATCH')
@@ -176,7 +112,7 @@ def test_verify_names_the_keys(pair):
     assert pair.run('verify', '--max-differences', '1', status=1).count(' WHERE ') == 1
 
 
-def test_resumes_after_a_failure(pair, tmp_path):
+def test_resumes_after_a_failure(pair, tmp_path):  # noqa: F811
     pair.source('CREATE TABLE @.a (k int PRIMARY KEY)', 'CREATE TABLE @.b (k int PRIMARY KEY, v int)',
                 *(f'INSERT INTO @.b (k) VALUES ({k})' for k in range(20)))
     pair.target(f'CREATE KEYSPACE @ {REPLICATION}', 'CREATE TABLE @.b (k int PRIMARY KEY, v text)')
@@ -190,7 +126,7 @@ def test_resumes_after_a_failure(pair, tmp_path):
     assert pair.target('SELECT k FROM @.b') == pair.source('SELECT k FROM @.b WHERE token(k) > 0')
 
 
-def test_roles(pair):
+def test_roles(pair):  # noqa: F811
     pair.source('CREATE TABLE @.t (k int PRIMARY KEY)',
                 "CREATE FUNCTION @.f (a int, b list<text>) CALLED ON NULL INPUT RETURNS int LANGUAGE java"
                 " AS 'return a;'",
@@ -206,7 +142,7 @@ def test_roles(pair):
         session.execute(f'SELECT * FROM {pair.keyspace}.t')
 
 
-def test_mistakes_are_refused(pair, tmp_path):
+def test_mistakes_are_refused(pair, tmp_path):  # noqa: F811
     assert 'same node' in pair.run('verify', status=1, sides=(pair.old, pair.old))
     assert "no user keyspace or table 'nothing'" in pair.run('verify', status=1, names=['nothing'])
     assert '--target is required' in pair.run('copy', status=2, sides=[pair.old])
@@ -218,7 +154,7 @@ def test_mistakes_are_refused(pair, tmp_path):
 
 
 @pytest.mark.parametrize('partitioner', ['RandomPartitioner', 'ByteOrderedPartitioner'])
-def test_ranges_cover_the_ring(pair, make_node, partitioner):
+def test_ranges_cover_the_ring(pair, make_node, partitioner):  # noqa: F811
     sides = [make_node(config=AUTH, partitioner=partitioner) for _ in range(2)]
     with login(sides[0]) as session:
         session.execute(f'CREATE KEYSPACE ks {REPLICATION}')
@@ -230,11 +166,11 @@ def test_ranges_cover_the_ring(pair, make_node, partitioner):
     assert 'same partitioner' in pair.run('verify', sides=(sides[0], pair.new), names=['ks'], status=1)
 
 
-def test_over_tls(pair, make_node, tmp_path):
+def test_over_tls(pair, make_node, tmp_path):  # noqa: F811
     for name in 'node', 'client':
-        test_tls.make_certificate(tmp_path, name)
-    node = make_node(config=AUTH + test_tls.for_clients(tmp_path, 'node.store', require_client_auth='true',
-                                                        truststore=tmp_path / 'client.pem'))
+        certificates.make_certificate(tmp_path, name)
+    node = make_node(config=AUTH + certificates.for_clients(tmp_path, 'node.store', require_client_auth='true',
+                                                            truststore=tmp_path / 'client.pem'))
     client = '--target-cert', 'client.pem', '--target-key', 'client.key'
     pair.source('CREATE TABLE @.t (k int PRIMARY KEY)', 'INSERT INTO @.t (k) VALUES (1)')
     assert 'cannot connect to the target' in pair.run('copy', '--target-ca', 'client.pem', *client, status=1,

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from test_migrate import AUTH, REPLICATION, login, nodes, pair  # noqa: F401: fixtures
+from migration_pairs import AUTH, REPLICATION, login, nodes, pair  # noqa: F401: fixtures
 from admin_client import nodetool
 
 ADDR = 'CREATE TYPE @.addr (street text, city text)'

@@ -7,7 +7,7 @@ import time
 import pytest
 
 import mock_source
-from test_migrate import REPLICATION, nodes, pair  # noqa: F401: fixtures
+from migration_pairs import REPLICATION, nodes, pair  # noqa: F401: fixtures
 
 # flake8: noqa: F811
 

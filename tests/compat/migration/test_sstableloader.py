@@ -15,14 +15,12 @@ import wire
 from admin_client import nodetool
 from audit_files import brief, entries_of, wait_for
 from cassandra import ConsistencyLevel, RequestExecutionException
-from cassandra.murmur3 import murmur3
-from cassandra.query import SimpleStatement, tuple_factory
-from conftest import Node, require_program
+from cassandra.query import SimpleStatement
 from role_client import CONFIG, PASSWORD, RoleClient
-from test_admin_port import certificate
-from test_ring import a_ring
+from certificates import certificate
+from loader_nodes import column, connected, connection, node, session, started  # noqa: F401
+from rings import a_ring
 
-VIEWS = 'materialized_views_enabled: true\n'
 REPLICATION = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': %d}"
 BULK_ROWS, BULK = 600, 'CREATE TABLE bulk (k int PRIMARY KEY, v blob)'
 SOURCE = [
@@ -48,28 +46,14 @@ QUERIES = ['SELECT k, c, s, v, writetime(v), m, e, l, p FROM rich WHERE k IN (\'
            'SELECT * FROM large', 'SELECT count(*) FROM bulk']
 
 
-@contextlib.contextmanager
-def started(**options):
-    node = Node(require_program(), **options)
-    try:
-        yield node.start()
-        assert node.running, node.log()
-    finally:
-        node.remove()
-
-
-def connected(node):
-    return driver.connected(node, row_factory=tuple_factory, schema_metadata_enabled=False)
-
-
-def answers(session):
+def answers(session):  # noqa: F811
     return [repr(list(session.execute(query))) for query in QUERIES]
 
 
 @pytest.fixture(scope='module')
 def source(tmp_path_factory):
     """A data directory with the snapshot `moving`, and what its node answered."""
-    with started(partitioner='RandomPartitioner') as node, connected(node) as session:
+    with started(partitioner='RandomPartitioner') as node, connected(node) as session:  # noqa: F811
         driver.keyspace_of(session, 'shop')
         for statement in SOURCE:
             assert nodetool(node, 'flush').returncode == 0 if statement == 'FLUSH' else session.execute(statement) is not None
@@ -82,38 +66,20 @@ def source(tmp_path_factory):
         return data, answers(session)
 
 
-@pytest.fixture(scope='module')
-def node():
-    with started(config=VIEWS) as target:
-        yield target
-
-
-@pytest.fixture(scope='module')
-def connection(node):
-    with connected(node) as session:
-        yield session
-
-
-@pytest.fixture
-def session(connection):
-    driver.keyspace_of(connection, 'shop')
-    return connection
-
-
 def snapshot(source, table):
     return next(source[0].glob(f'shop/{table}-*/snapshots/moving'))
 
 
-def count(session, table):
+def count(session, table):  # noqa: F811
     return session.execute(f'SELECT count(*) FROM {table}').one()[0]
 
 
-def built(session, query):
+def built(session, query):  # noqa: F811
     with contextlib.suppress(RequestExecutionException):
         return session.execute(query) is not None
 
 
-def test_a_snapshot_loads_twice_into_another_partitioner(node, session, source):
+def test_a_snapshot_loads_twice_into_another_partitioner(node, session, source):  # noqa: F811
     session.execute('DROP KEYSPACE shop')
     arguments = '--create-schema', '--snapshot', 'moving', source[0]
     assert 'Would create table shop.rich' in loading.must_run(node, '--dry-run', *arguments)
@@ -125,7 +91,7 @@ def test_a_snapshot_loads_twice_into_another_partitioner(node, session, source):
     assert not list(pathlib.Path(node.dir, 'ilion').iterdir())  # the progress file
 
 
-def test_indexes_and_views_follow(node, session, source):
+def test_indexes_and_views_follow(node, session, source):  # noqa: F811
     session.execute(SOURCE[0])
     session.execute(SOURCE[1].replace('s int static, ', 's int, '))
     assert 'rich' in loading.run(node, snapshot(source, 'rich')).stderr and count(session, 'rich') == 0
@@ -140,7 +106,7 @@ def test_indexes_and_views_follow(node, session, source):
 
 
 @pytest.mark.parametrize('damage', [lambda b: b[:len(b) // 2], lambda b: b[:900000] + bytes([b[900000] ^ 1]) + b[900001:]])
-def test_a_damaged_file_loads_nothing_and_others_are_loaded(node, session, source, tmp_path, damage):
+def test_a_damaged_file_loads_nothing_and_others_are_loaded(node, session, source, tmp_path, damage):  # noqa: F811
     path, = shutil.copytree(snapshot(source, 'bulk'), tmp_path / 'any name').glob('*-Data.ldb')
     path.write_bytes(damage(path.read_bytes()))
     done = loading.run(node, '--create-schema', path.parent, snapshot(source, 'counts'))
@@ -161,13 +127,13 @@ def test_a_damaged_file_loads_nothing_and_others_are_loaded(node, session, sourc
     (['--frobnicate'], 'unknown option'),
     (['-k', 'system_auth', '-tb', 'roles'], 'no SSTables'),
 ])
-def test_refusals(node, session, source, arguments, message):
+def test_refusals(node, session, source, arguments, message):  # noqa: F811
     done = loading.run(node, *arguments, snapshot(source, 'bulk'))
     assert done.returncode == 1 and message in done.stderr
 
 
 @contextlib.contextmanager
-def slow_load(node, progress, *arguments):
+def slow_load(node, progress, *arguments):  # noqa: F811
     """It has recorded some progress, and needs many more seconds."""
     with subprocess.Popen(loading.command(*arguments, '-p', node.native_port, '--progress-file', progress),
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
@@ -178,7 +144,7 @@ def slow_load(node, progress, *arguments):
             process.kill()
 
 
-def test_an_interrupted_load_resumes(node, session, source, tmp_path):
+def test_an_interrupted_load_resumes(node, session, source, tmp_path):  # noqa: F811
     session.execute(BULK)
     with slow_load(node, tmp_path / 'progress', '-d', node.host, '--throttle', 1, snapshot(source, 'bulk')):
         pass
@@ -188,7 +154,7 @@ def test_an_interrupted_load_resumes(node, session, source, tmp_path):
 
 
 def test_a_host_that_stops_is_replaced_by_another(source, tmp_path):
-    with a_ring() as ring, connected(ring.nodes[0]) as session:
+    with a_ring() as ring, connected(ring.nodes[0]) as session:  # noqa: F811
         session.execute(f'CREATE KEYSPACE shop {REPLICATION % 3}')
         first, _, last = ring.nodes
         with slow_load(first, tmp_path / 'progress', '-d', f'{last.host},{first.host}', '--throttle', 3, '--create-schema',
@@ -203,7 +169,7 @@ def test_a_host_that_stops_is_replaced_by_another(source, tmp_path):
 
 def test_login_tls_and_audit_log(make_node, source, tmp_path):
     trusted, other = certificate(tmp_path, 'node'), certificate(tmp_path, 'other')
-    node = make_node(config=CONFIG + 'audit_logging_options: {enabled: true}\nclient_encryption_options: '
+    node = make_node(config=CONFIG + 'audit_logging_options: {enabled: true}\nclient_encryption_options: '  # noqa: F811
                      f'{{enabled: true, optional: true, keystore: {tmp_path}/node.p12, keystore_password: secret}}\n')
     with RoleClient(node, 'cassandra', 'cassandra') as root:
         root.execute(f'CREATE KEYSPACE shop {REPLICATION % 1}')
@@ -221,7 +187,7 @@ def test_login_tls_and_audit_log(make_node, source, tmp_path):
 
 
 @pytest.mark.parametrize('how', ['import', 'refresh'])
-def test_nodetool_names_the_command_for_files_of_cassandra(node, session, tmp_path, how):
+def test_nodetool_names_the_command_for_files_of_cassandra(node, session, tmp_path, how):  # noqa: F811
     session.execute(BULK)
     folder = tmp_path
     if how == 'refresh':
@@ -239,16 +205,12 @@ def test_nodetool_names_the_command_for_files_of_cassandra(node, session, tmp_pa
 KEY, NUMBER = struct.pack('>i', 1), struct.pack('>i', 7)
 
 
-def column(name):
-    return murmur3(name.encode()) & 0xFFFFFFFF
-
-
 def at(*texts, end=b'\x38'):
     return b''.join(b'\x40' + text + b'\0\1' for text in texts) + end
 
 
 @pytest.fixture
-def send(node, session):
+def send(node, session):  # noqa: F811
     """send(key, rows, ranges) returns the text of the error, or None."""
     session.execute('CREATE TABLE t (k int, c text, d text, v int, e set<int>, PRIMARY KEY (k, c, d))')
     table_id = session.execute("SELECT id FROM system_schema.tables WHERE keyspace_name = 'shop'").one()[0]
@@ -261,7 +223,7 @@ def send(node, session):
     return do
 
 
-def test_invalid_mutations_are_refused(send, session):
+def test_invalid_mutations_are_refused(send, session):  # noqa: F811
     good = loading.row([(column('v'), NUMBER)])
     for key, clustering, row, message in [
         (b'', at(b'a', b'b'), good, 'partition key'),
@@ -289,7 +251,7 @@ def test_invalid_mutations_are_refused(send, session):
     assert list(session.execute('SELECT k, c, d, v FROM t')) == [(1, 'a', 'b', 7)]
 
 
-def test_a_row_without_its_last_clustering_value(send, session):
+def test_a_row_without_its_last_clustering_value(send, session):  # noqa: F811
     """DROP COMPACT STORAGE leaves such rows."""
     session.execute('CREATE INDEX ON t (d)')
     session.execute('CREATE INDEX ON t (v)')
@@ -300,7 +262,7 @@ def test_a_row_without_its_last_clustering_value(send, session):
     assert list(session.execute('SELECT c, d FROM t WHERE v = 7')) == [('a', None)] and count(session, 'w') == 0
 
 
-def test_expiry_times_up_to_2106_are_kept(node, send, session):
+def test_expiry_times_up_to_2106_are_kept(node, send, session):  # noqa: F811
     expiries = {b'a': 2**31 - 2, b'b': 2**31, b'c': 3_000_000_000, b'd': 2**32 - 2}
     for name, expiry in [*expiries.items(), (b'expired', 1000)]:
         assert send(KEY, [(at(name, b''), loading.row([(column('v'), NUMBER)], ttl=600_000_000, expiry=expiry))]) is None

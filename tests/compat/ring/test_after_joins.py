@@ -4,11 +4,11 @@ import re
 
 import pytest
 
-from test_groups import a_ring, ownership, start_together, stopped_ring
-from test_hints import own_rows
-from test_joins import configure
-from test_membership import ROWS, make, wait_for
-from test_ring import SOON_SURE
+from ring_groups import a_ring, ownership, start_together, stopped_ring
+from hinted_rings import own_rows
+from joining import configure
+from ring_changes import ROWS, make, wait_for
+from rings import SOON_SURE
 
 pytestmark = pytest.mark.rings
 

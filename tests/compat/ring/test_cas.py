@@ -4,8 +4,8 @@ import contextlib
 import pytest
 
 import thrift_client
-from test_hints import wait_for
-from test_ring import SOON_SURE, Ring, a_ring
+from hinted_rings import wait_for
+from rings import SOON_SURE, Ring, a_ring
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402

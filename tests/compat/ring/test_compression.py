@@ -8,8 +8,10 @@ import pytest
 
 from handoffs import metric
 from releases import with_release
-from test_ring import CL, SOON_SURE, Ring, SimpleStatement
-from test_tls import make_certificate
+from cassandra import ConsistencyLevel as CL
+from cassandra.query import SimpleStatement
+from rings import SOON_SURE, Ring
+from certificates import make_certificate
 
 ROWS, TEXT = 40, 'the same words again ' * 1000
 TOTAL = ROWS * len(TEXT)

@@ -7,9 +7,9 @@ import urllib.request
 
 import pytest
 
-from test_joins import configure, lose_disk, refusal, wait_for_line
-from test_membership import wait_for
-from test_ring import NODETOOL, PATIENCE_S, SOON_SURE, Ring, change_config
+from joining import configure, lose_disk, refusal, wait_for_line
+from ring_changes import wait_for
+from rings import NODETOOL, PATIENCE_S, SOON_SURE, Ring, change_config
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402

@@ -1,52 +1,18 @@
 """Several nodes that join or leave in one change, and a ring that has lost its majority."""
-import contextlib
 import re
 
 import pytest
 
 from releases import with_release
-from test_hints import own_rows, write
-from test_membership import CONFIG, ROWS, begin, host_id, make, refusal, wait_for
-from test_ring import PATIENCE_S, SOON_SURE, Ring
+from hinted_rings import own_rows, write
+from ring_changes import CONFIG, ROWS, begin, host_id, refusal, wait_for
+from rings import PATIENCE_S
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
+from ring_groups import a_ring, ownership, start_together  # noqa: E402
 
 pytestmark = pytest.mark.rings
-
-
-@contextlib.contextmanager
-def stopped_ring(total, config=SOON_SURE):
-    """The default timeouts give nodes 5 s to get into a change."""
-    ring = Ring(total, config=config)
-    for node in ring.nodes:
-        node.properties.append('-Dcassandra.ring_delay_ms=5000')
-        yaml = f'{node.dir}/conf/cassandra.yaml'
-        text = re.sub(r'(?m)^num_tokens: .*$', 'num_tokens: 16', open(yaml).read())
-        open(yaml, 'w').write(text)
-    try:
-        yield ring
-    finally:
-        ring.remove()
-
-
-@contextlib.contextmanager
-def a_ring(started, total, factor=3, config=SOON_SURE):
-    """A ring of the first nodes, with data."""
-    with stopped_ring(total, config) as ring:
-        for node in ring.nodes[:started]:
-            node.start()
-        ring.wait_states({'UN': started}, ring.nodes[:started])
-        with ring.cluster(ring.nodes[0]) as c:
-            make(c.connect(), factor)
-        yield ring
-
-
-def start_together(nodes):
-    for node in nodes:
-        node.launch()
-    for node in nodes:
-        wait_for(lambda: node.log_lines('Startup complete'), node.log)
 
 
 def changes(node, verb):
@@ -56,10 +22,6 @@ def changes(node, verb):
         epoch, address = re.search(r'Ring change (\d+): /(\S+)', line).groups()
         found.setdefault(epoch, []).append(address)
     return list(found.values())
-
-
-def ownership(ring):
-    return [float(share) for share in re.findall(r'([\d.]+)%', ring.nodetool(ring.nodes[0], 'status', 'ks'))]
 
 
 def test_three_nodes_join_in_one_change_and_leave_in_one():

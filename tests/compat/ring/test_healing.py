@@ -6,9 +6,8 @@ import time
 
 import pytest
 
-from test_hints import down, make, own_rows, up, wait_for, write
-from test_repair import NO_HINTS
-from test_ring import Ring
+from hinted_rings import NO_HINTS, down, make, own_rows, up, wait_for, write
+from rings import Ring
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402

@@ -7,9 +7,9 @@ import subprocess
 import pytest
 
 from conftest import require_program
-from test_joins import ROWS, check, growing, wait_for_line  # noqa: F401
-from test_hints import QUICK, make, own_rows, wait_for, wait_for_rows, wait_owed, write
-from test_ring import Ring, RingNode
+from joining import ROWS, check, growing, wait_for_line  # noqa: F401
+from hinted_rings import QUICK, make, own_rows, wait_for, wait_for_rows, wait_owed, write
+from rings import Ring, RingNode
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402

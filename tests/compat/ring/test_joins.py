@@ -1,83 +1,15 @@
 """A node that joins a ring with data takes its ranges over before it serves."""
 import os
 import re
-import shutil
-import subprocess
-import time
 
 import pytest
 
-from test_hints import own_rows, wait_for_rows, write
-from test_ring import PATIENCE_S, SOON_SURE, Ring
+from hinted_rings import own_rows, wait_for_rows, write
+from rings import PATIENCE_S, SOON_SURE, Ring
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
-
-ROWS = 5000
-SCHEMA = (
-    "CREATE KEYSPACE one WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
-    'CREATE TABLE one.t (k int PRIMARY KEY, v int)',
-    'CREATE TABLE one.wide (k int, c int, s int static, v text, PRIMARY KEY (k, c))')
-
-
-@pytest.fixture
-def growing():
-    """Two nodes with data, of which each row has one copy, and one that is not started yet."""
-    r = Ring(config=SOON_SURE + 'stream_throughput_outbound: 1MiB/s\nwrite_request_timeout: 500ms\n'
-                                'counter_write_request_timeout: 500ms\n')
-    try:
-        for node in r.nodes[:2]:
-            node.start()
-        with r.cluster(r.nodes[0]) as c:
-            session = c.connect()
-            for statement in SCHEMA:
-                session.execute(statement)
-            write(session, range(ROWS), CL.ONE, 'one.t')
-            session.execute('INSERT INTO one.wide (k, s) VALUES (1, 7)')
-            wide = session.prepare('INSERT INTO one.wide (k, c, v) VALUES (?, ?, ?)')
-            for i in range(600):
-                session.execute(wide, (i % 30, i, 'x' * 10000))  # enough partitions that some move
-        yield r
-    finally:
-        r.remove()
-
-
-def wait_for_line(node, *words):
-    end = time.monotonic() + PATIENCE_S
-    while not node.log_lines(*words):
-        assert time.monotonic() < end, node.log()
-        time.sleep(0.02)
-
-
-def refusal(ring, node, *args):
-    with pytest.raises(subprocess.CalledProcessError) as refused:
-        ring.nodetool(node, *args)
-    return refused.value.stderr
-
-
-def configure(node, more):
-    with open(os.path.join(node.dir, 'conf', 'cassandra.yaml'), 'a') as yaml:
-        yaml.write(more)
-
-
-def lose_disk(node):
-    node.kill()
-    for name in os.listdir(node.dir):
-        if name not in ('conf', 'output'):
-            shutil.rmtree(os.path.join(node.dir, name), ignore_errors=True)
-
-
-def check(ring, keys=range(ROWS + 100)):
-    """The former owners let go of what is not theirs any more: all is there all the same."""
-    wait_for_line(ring.nodes[2], 'can now run nodetool cleanup')
-    for node in ring.nodes[:2]:
-        ring.nodetool(node, 'cleanup')
-    for node in ring.nodes:
-        assert own_rows(ring, node, 'one.t') == set(keys)
-        with ring.cluster(node) as c:
-            rows = list(c.connect().execute('SELECT k, c, s, v FROM one.wide'))
-            assert sorted(row.c for row in rows) == list(range(600))
-            assert {row.s for row in rows if row.k == 1} == {7}
+from joining import ROWS, check, configure, growing, lose_disk, refusal, wait_for_line  # noqa: E402, F401
 
 
 def limit_streams(ring, megabits):
@@ -85,7 +17,7 @@ def limit_streams(ring, megabits):
         ring.nodetool(node, 'setstreamthroughput', str(megabits))
 
 
-def test_a_node_takes_its_ranges_over(growing):
+def test_a_node_takes_its_ranges_over(growing):  # noqa: F811
     new = growing.nodes[2]
     limit_streams(growing, 1)
     new.launch()
@@ -110,7 +42,7 @@ def taken_over(node):
 
 
 @pytest.mark.parametrize('end, after', [('kill', 'one.t'), ('stop', 'one.t'), ('kill', 'bytes in')])
-def test_a_node_that_ends_while_it_joins_goes_on(growing, end, after):
+def test_a_node_that_ends_while_it_joins_goes_on(growing, end, after):  # noqa: F811
     """What had come by then need not come again."""
     new = growing.nodes[2]
     new.launch()
@@ -130,7 +62,7 @@ def test_a_node_that_ends_while_it_joins_goes_on(growing, end, after):
     check(growing)
 
 
-def test_a_node_that_was_wiped_during_its_bootstrap_joins(growing):
+def test_a_node_that_was_wiped_during_its_bootstrap_joins(growing):  # noqa: F811
     new = growing.nodes[2]
     new.launch()
     wait_for_line(growing.nodes[0], 'joins: begins')
@@ -140,7 +72,7 @@ def test_a_node_that_was_wiped_during_its_bootstrap_joins(growing):
     check(growing, range(ROWS))
 
 
-def test_a_node_joins_when_it_is_told_to(growing):
+def test_a_node_joins_when_it_is_told_to(growing):  # noqa: F811
     new = growing.nodes[2]
     configure(new, 'allocate_tokens_for_local_replication_factor: 1\n')
     new.properties.append('-Dcassandra.join_ring=false')
@@ -202,7 +134,7 @@ def test_a_dead_node_is_replaced():
         ring.remove()
 
 
-def test_a_node_that_shall_not_joins_at_once(growing):
+def test_a_node_that_shall_not_joins_at_once(growing):  # noqa: F811
     new = growing.nodes[2]
     configure(new, 'auto_bootstrap: false\n')
     new.start()
@@ -210,7 +142,7 @@ def test_a_node_that_shall_not_joins_at_once(growing):
     assert not new.log_lines('JOINING')
 
 
-def test_rebuild_gives_a_node_what_it_lacks(growing):
+def test_rebuild_gives_a_node_what_it_lacks(growing):  # noqa: F811
     """A second copy of each row, made by hand after ALTER KEYSPACE."""
     one, two = growing.nodes[:2]
     with growing.cluster(one) as c:

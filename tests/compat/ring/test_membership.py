@@ -4,19 +4,16 @@ import queue
 import re
 import shutil
 import signal
-import subprocess
 import time
 
 import pytest
 
-from test_hints import own_rows, write
-from test_ring import NODETOOL, PATIENCE_S, SOON_SURE, Ring
+from hinted_rings import own_rows, write
+from rings import PATIENCE_S, Ring
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
-
-ROWS = 3000
-CONFIG = SOON_SURE + 'write_request_timeout: 1500ms\ncounter_write_request_timeout: 1500ms\n'
+from ring_changes import CONFIG, ROWS, begin, host_id, make, refusal, wait_for  # noqa: E402
 
 
 @contextlib.contextmanager
@@ -32,36 +29,6 @@ def a_ring(n, tokens=16, more=''):
         yield r
     finally:
         r.remove()
-
-
-def make(session, factor):
-    session.execute(f"CREATE KEYSPACE ks WITH replication = {{'class': 'SimpleStrategy', "
-                    f"'replication_factor': {factor}}}")
-    session.execute('CREATE TABLE ks.t (k int PRIMARY KEY, v int)')
-    write(session, range(ROWS), CL.QUORUM, 'ks.t')
-
-
-def begin(node, *args):
-    """In the background."""
-    return subprocess.Popen([NODETOOL, '-h', node.host, '-p', str(node.admin_port), *args],
-                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-
-
-def refusal(ring, node, *args):
-    with pytest.raises(subprocess.CalledProcessError) as refused:
-        ring.nodetool(node, *args)
-    return refused.value.stderr
-
-
-def wait_for(true, why=lambda: ''):
-    end = time.monotonic() + PATIENCE_S
-    while not true():
-        assert time.monotonic() < end, why()
-        time.sleep(0.05)
-
-
-def host_id(ring, node):
-    return re.search(r'(?m)^ID +: (\S+)$', ring.nodetool(node, 'info'))[1]
 
 
 def removed_nodes(cluster):

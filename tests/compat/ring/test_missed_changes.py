@@ -6,7 +6,7 @@ import pytest
 from cassandra import CoordinationFailure, Timeout, Unavailable
 from cassandra.cluster import NoHostAvailable
 
-from test_ring import SOON_SURE, Ring, make_table, quorum
+from rings import SOON_SURE, Ring, make_table, quorum
 
 pytestmark = pytest.mark.rings
 KEYS = range(600)

@@ -7,11 +7,12 @@ import time
 
 import pytest
 
-from test_hints import wait_for
-from test_nodetool import get, nodetool, ok, refused
-from test_ring import CL, Ring, SimpleStatement
+from hinted_rings import wait_for
+from nodetool_runs import get, nodetool, ok, refused
+from cassandra import ConsistencyLevel as CL, Unauthorized
+from cassandra.query import SimpleStatement
+from rings import Ring
 
-from cassandra import Unauthorized  # after test_ring, which skips the file without the driver
 from cassandra.auth import PlainTextAuthProvider
 
 pytestmark = pytest.mark.rings

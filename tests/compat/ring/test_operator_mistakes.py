@@ -2,27 +2,23 @@
 
 tests/sim/membership/mistakes.c has the cases that need partitions, skewed clocks or hours of time.
 """
-import os
 import pathlib
 import re
-import shutil
 import time
 
 import pytest
 
 import driver
 import thrift_client
-from test_hints import own_rows, write
-from test_joins import configure, lose_disk
-from test_nodetool import get
-from test_ring import PATIENCE_S, SOON_SURE, Ring, change_config
+from hinted_rings import own_rows, write
+from joining import configure, lose_disk
+from nodetool_runs import get
+from rings import PATIENCE_S, SOON_SURE, Ring, change_config, copy_directories, execute  # noqa: E402
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
-from cassandra.query import SimpleStatement  # noqa: E402
 
 ROWS = set(range(50))
-PARTS = 'data', 'commitlog'
 MANUAL = pathlib.Path(__file__).parents[3] / 'docs/operate/troubleshooting.md'
 
 
@@ -44,13 +40,6 @@ def ring():
         r.remove()
 
 
-def execute(ring, node, *statements):
-    with ring.cluster(node, max_schema_agreement_wait=0.01) as c:
-        session = c.connect()
-        for statement in statements:
-            session.execute(SimpleStatement(statement, consistency_level=CL.ONE))
-
-
 def exit_message(node, words):
     assert node.process.wait(PATIENCE_S) == 1, node.log()
     message = node.log_lines('iliond: ')[-1]
@@ -68,12 +57,6 @@ def start_with(node, message, name):
     node.properties.append(re.search(rf'-Dcassandra\.{name}\w*=\w+(\.\d+)*', message)[0])
     node.start()
     node.properties.pop()
-
-
-def copy_directories(source, target):
-    for part in PARTS:
-        shutil.rmtree(os.path.join(target, part), ignore_errors=True)
-        shutil.copytree(os.path.join(source, part), os.path.join(target, part))
 
 
 def test_the_only_seed_is_wiped(ring):

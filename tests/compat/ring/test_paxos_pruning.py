@@ -12,7 +12,7 @@ import pytest
 from conftest import require_program
 from monitor_client import eventually
 from releases import with_release
-from test_ring import Ring, quorum
+from rings import Ring, quorum
 
 from cassandra.concurrent import execute_concurrent_with_args  # noqa: E402
 

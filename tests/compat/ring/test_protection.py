@@ -7,9 +7,9 @@ import pytest
 
 import wire
 from releases import with_release
-from test_metrics import eventually
-from test_rate_limits import admitted_each_second, is_refused, limit
-from test_ring import Ring, a_ring, make_table, quorum
+from monitor_client import eventually
+from rate_limiting import admitted_each_second, is_refused, limit
+from rings import Ring, a_ring, make_table, quorum
 
 pytestmark = pytest.mark.rings
 ALL, READ_TIMEOUT, WRITE_TIMEOUT = 5, 0x1200, 0x1100

@@ -6,14 +6,13 @@ import subprocess
 
 import pytest
 
-from test_hints import down, make, own_rows, up, wait_for, write
-from test_ring import NODETOOL, PATIENCE_S, SOON_SURE, Ring
+from hinted_rings import NO_HINTS, down, make, own_rows, up, wait_for, write  # noqa: E402
+from rings import NODETOOL, PATIENCE_S, Ring
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402
 
-NO_HINTS = SOON_SURE + 'hinted_handoff_enabled: false\n'
 STAMP = r'\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}\] '
 
 

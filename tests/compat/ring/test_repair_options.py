@@ -6,14 +6,14 @@ import time
 
 import pytest
 
-import test_incremental_repair as incremental
+import incremental_repairs as incremental
 import wire
 from backup_clusters import started
 from releases import with_release
 from table_files import data_files, directory, tool
-from test_hints import down, own_rows, up, wait_for, write
-from test_repair import NO_HINTS
-from test_ring import CL, Ring, a_ring, make_table, quorum
+from hinted_rings import NO_HINTS, down, own_rows, up, wait_for, write
+from cassandra import ConsistencyLevel as CL
+from rings import Ring, a_ring, make_table, quorum
 
 from cassandra.query import SimpleStatement
 

@@ -7,11 +7,12 @@ import pytest
 
 from monitor_client import eventually
 from releases import with_release
-from test_groups import stopped_ring
-from test_hints import own_rows, write
-from test_membership import CONFIG, ROWS, make
-from test_ring import CL, SimpleStatement
-from test_transaction_faults import BALANCE, KEYS, check_total, running, session_without_retries, transfer
+from ring_groups import stopped_ring
+from hinted_rings import own_rows, write
+from ring_changes import CONFIG, ROWS, make
+from cassandra import ConsistencyLevel as CL
+from cassandra.query import SimpleStatement
+from transferring import BALANCE, KEYS, check_total, running, session_without_retries, transfer
 
 from cassandra.policies import ConstantReconnectionPolicy  # after test_ring, which skips the file without the driver
 

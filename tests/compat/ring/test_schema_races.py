@@ -10,7 +10,7 @@ import zlib
 import pytest
 
 import wire
-from test_ring import PATIENCE_S, SOON_SURE, Ring
+from rings import PATIENCE_S, SOON_SURE, Ring
 
 pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402

@@ -1,12 +1,11 @@
 """Seeds that are host names: they resolve late, to several addresses, or to new ones."""
-import time
 
 import pytest
 
 from private_hosts import Hosts
-from test_hints import own_rows, write
-from test_operator_mistakes import CL, copy_directories, execute
-from test_ring import PATIENCE_S, SOON_SURE, Ring, change_config
+from hinted_rings import own_rows, write
+from cassandra import ConsistencyLevel as CL
+from rings import PATIENCE_S, SOON_SURE, Ring, change_config, copy_directories, execute, wait_log
 
 ROWS = set(range(20))
 
@@ -28,13 +27,6 @@ def ring(hosts):
 def name_seeds(nodes, seeds):
     for node in nodes:
         change_config(node, 'seeds: "127.0.0.1"', f'seeds: "{seeds}"')
-
-
-def wait_log(node, *words):
-    end = time.monotonic() + PATIENCE_S
-    while not node.log_lines(*words):
-        assert time.monotonic() < end, node.log()
-        time.sleep(0.05)
 
 
 def test_a_name_resolves_late_and_then_to_new_addresses(ring, hosts):

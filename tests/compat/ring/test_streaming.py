@@ -10,9 +10,9 @@ import time
 import pytest
 
 from releases import with_release
-from test_hints import wait_for
-from test_joins import configure, lose_disk, wait_for_line
-from test_ring import SOON_SURE, Ring
+from hinted_rings import wait_for
+from joining import configure, lose_disk, wait_for_line
+from rings import SOON_SURE, Ring
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402

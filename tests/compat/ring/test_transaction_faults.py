@@ -6,26 +6,21 @@ import random
 import signal
 import subprocess
 import sys
-import threading
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
 
 from backup_clusters import CONTINUOUS, moment, started
-from monitor_client import eventually
-from test_ring import CL, Ring, SimpleStatement, change_config
+from cassandra import ConsistencyLevel as CL, Unavailable  # noqa: E402
+from cassandra.query import SimpleStatement
+from rings import Ring, change_config
+from transferring import BALANCE, ERRORS, KEYS, check_total, running, session_without_retries, transfer
 
-from cassandra import DriverException, Unavailable  # noqa: E402
-from cassandra.cluster import EXEC_PROFILE_DEFAULT, NoHostAvailable  # noqa: E402
-from cassandra.connection import ConnectionException  # noqa: E402
-from cassandra.policies import ConstantReconnectionPolicy, FallthroughRetryPolicy  # noqa: E402
-from cassandra.protocol import ErrorMessage  # noqa: E402
+from cassandra.policies import ConstantReconnectionPolicy  # noqa: E402
 
 pytestmark = pytest.mark.rings
 
-KEYS, BALANCE = range(6), 100
-ERRORS = DriverException, NoHostAvailable, ErrorMessage, ConnectionException
 FAULT_ROUNDS = int(os.environ.get('ILION_FAULT_ROUNDS', 1))
 UNSHARE = ['unshare', '--map-root-user', '--net']
 
@@ -36,18 +31,6 @@ def create(session, mode='full'):
         session.execute(f"CREATE TABLE bank.{table} (k int PRIMARY KEY, n int, l list<int>) WITH transactional_mode = '{mode}'")
     for k in KEYS:
         session.execute(f'INSERT INTO bank.accounts (k, n) VALUES ({k}, {BALANCE})')
-
-
-def transfer(session):
-    (a, b), amount = random.sample(KEYS, 2), random.randint(1, BALANCE // 2)
-    session.execute(f'BEGIN TRANSACTION LET x = (SELECT n FROM bank.accounts WHERE k = {a}); IF x.n >= {amount} THEN '
-                    f'UPDATE bank.accounts SET n -= {amount} WHERE k = {a}; UPDATE bank.accounts SET n += {amount} WHERE k = {b}; '
-                    'END IF COMMIT TRANSACTION')
-
-
-def check_total(session, keyspace='bank'):
-    balances = [n for n, in session.execute(f'SELECT n FROM {keyspace}.accounts WHERE k IN {tuple(KEYS)}')]
-    assert sum(balances) == BALANCE * len(KEYS) and min(balances) >= 0, balances
 
 
 class History:
@@ -105,47 +88,6 @@ class History:
                 del before[i]
                 for later in after[i]:
                     before[later] -= 1
-
-
-@contextlib.contextmanager
-def running(session, steps):
-    """Repeats each step on a thread of its own. Yields a function that waits until every thread has succeeded again."""
-    stop, done, failures = threading.Event(), [0] * len(steps), []
-
-    def repeat(i):
-        while not stop.is_set():
-            try:
-                steps[i](session)
-                done[i] += 1
-            except ERRORS:
-                time.sleep(0.05)
-            except Exception as e:  # noqa: BLE001: asserted below
-                failures.append(e)
-                return
-
-    def progress():
-        earlier = list(done)
-        eventually(lambda: failures or all(now > then + 1 for now, then in zip(done, earlier)))
-        assert not failures, failures
-
-    threads = [threading.Thread(target=repeat, args=(i,)) for i in range(len(steps))]
-    for thread in threads:
-        thread.start()
-    try:
-        progress()
-        yield progress
-        progress()
-    finally:
-        stop.set()
-        for thread in threads:
-            thread.join()
-    assert not failures, failures
-
-
-def session_without_retries(cluster):
-    profile = cluster.profile_manager.profiles[EXEC_PROFILE_DEFAULT]
-    profile.retry_policy, profile.request_timeout = FallthroughRetryPolicy(), 8
-    return cluster.connect()
 
 
 def ip(command):

@@ -4,25 +4,21 @@ import contextlib
 import os
 import pathlib
 import pty
-import shutil
 import socket
 import subprocess
 import sys
 import time
-import types
 
 import pytest
 
 from admin_client import PASSWORDS, PERMISSIONS, ROOT_LOGIN, ask, basic, nodetool, nodetool_command
+from admin_roles import as_superuser, create_role, machines  # noqa: F401
 from admin_rows import ANYONE, PUBLIC, ROWS
 from conftest import Node, free_ports, require_program
-from driver import connected, keyspace_of
-from test_ring import RingNode
+from driver import keyspace_of
+from rings import RingNode
 
-from cassandra.auth import PlainTextAuthProvider  # noqa: E402
 
-# The password 'a' at bcrypt's lowest cost.
-HASH = '$2a$04$8hePBi4WAHRX69zZd3cXmumy0uoDQymEQeMag/3CzW6y/VBDpcSCe'
 ON_MBEANS = ['SELECT', 'MODIFY', 'EXECUTE', 'DESCRIBE', 'AUTHORIZE']
 GRANTS = {
     'nobody': [],
@@ -33,16 +29,6 @@ GRANTS = {
     'etl': ['ALL ON ALL MBEANS', 'SELECT ON ALL KEYSPACES', 'MODIFY ON ALL KEYSPACES'],
 }
 VERSION, FLUSH = 'GET /api/v1/version', 'POST /api/v1/flush'
-
-
-@contextlib.contextmanager
-def as_superuser(node):
-    with connected(node, auth_provider=PlainTextAuthProvider(*ROOT_LOGIN)) as session:
-        yield session
-
-
-def create_role(session, name, options=''):
-    session.execute(f"CREATE ROLE {name} WITH HASHED PASSWORD = '{HASH}' AND LOGIN = true {options}")
 
 
 def status(node, request, role):
@@ -232,28 +218,6 @@ def test_cached_logins_outlive_system_auth():
 
 # ---- another machine ----
 
-@pytest.fixture
-def machines():
-    """Command prefixes for two network namespaces: `here` is 192.0.2.1 and .3, `there` is 192.0.2.2."""
-    if not shutil.which('ip') or subprocess.run(['unshare', '-rn', 'true'], capture_output=True).returncode:
-        pytest.skip('needs iproute2 and the right to create network namespaces')
-    with contextlib.ExitStack() as stack:
-        def hold(*unshare):
-            holder = stack.enter_context(subprocess.Popen([*unshare, 'sh', '-c', 'echo; read _'],
-                                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE))
-            holder.stdout.readline()
-            return holder.pid, ['nsenter', '-t', str(holder.pid), '-U', '-n', '--preserve-credentials']
-
-        _, here = hold('unshare', '-rn')
-        pid, there = hold(*here, 'unshare', '-n')
-        if subprocess.run([*here, *f'ip link add eth1 type veth peer name eth2 netns {pid}'.split()]).returncode:
-            pytest.skip('needs veth devices')
-        for side, line in ((here, 'addr add 192.0.2.1/24 dev eth1'), (here, 'addr add 192.0.2.3/24 dev eth1'),
-                           (here, 'link set eth1 up'), (here, 'link set lo up'),
-                           (there, 'addr add 192.0.2.2/24 dev eth2'), (there, 'link set eth2 up')):
-            subprocess.run([*side, 'ip', *line.split()], check=True)
-        yield types.SimpleNamespace(here=here, there=there)
-
 
 def status_from(machine, source, node, request, headers=None):
     program = (f'import http.client; c = http.client.HTTPConnection({node.host!r}, {node.admin_port}, 30, ({source!r}, 0));'
@@ -261,7 +225,7 @@ def status_from(machine, source, node, request, headers=None):
     return int(subprocess.run([*machine, sys.executable, '-c', program], capture_output=True, check=True).stdout)
 
 
-def test_other_machines_log_in(machines):
+def test_other_machines_log_in(machines):  # noqa: F811
     node = Node(require_program(), config=PERMISSIONS + 'admin_address: 192.0.2.1\n')
     command = node.command()
     node.command, node.host = lambda: machines.here + command, '192.0.2.1'

@@ -13,13 +13,12 @@ import pytest
 import thrift_client
 import wire
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask, nodetool
-from audit_files import brief, entries_of, files_of, wait_for
+from audit_files import ENABLED, brief, entries_of, files_of, wait_for
 from conftest import Node, require_program
 from role_client import AUTH_RESPONSE, Refused, RoleClient
 
 SECRET = 'Tr0ub4dor'
 REPLICATION = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
-ENABLED = 'audit_logging_options:\n  enabled: true\n  logger:\n    - class_name: FileAuditLogger\n'
 ONE, GZIP, PLAIN = 1, 1, 2
 TRACING = 0x02  # flag of a header
 

@@ -10,7 +10,7 @@ import thrift_client
 import wire
 from conftest import TOOLS, free_ports, require_program
 from driver import cluster_of
-from test_ring import RingNode
+from rings import RingNode
 
 from cassandra import InvalidRequest, Unauthorized  # noqa: E402
 from cassandra.auth import PlainTextAuthProvider  # noqa: E402

@@ -14,9 +14,9 @@ from load import repeating
 from monitor_client import configure, eventually
 from operator_nodes import nodetool, three_nodes, tool  # noqa: F401: three_nodes is a fixture
 from role_client import CONFIG, RoleClient
-from test_logins import login
-from test_ring import change_config
-from test_security_guide import blocks
+from logins import login
+from rings import change_config
+from manual_blocks import blocks
 
 
 def statement(beginning):

@@ -11,7 +11,7 @@ import wire
 from admin_client import ask, nodetool
 from conftest import Node, require_program
 from role_client import AUTH_RESPONSE, AUTHENTICATE, Refused, RoleClient
-from test_tls import make_certificate, openssl
+from certificates import make_certificate, openssl
 
 from thrift.protocol.TBinaryProtocol import TBinaryProtocol  # noqa: E402
 from thrift.transport import TSocket, TTransport  # noqa: E402

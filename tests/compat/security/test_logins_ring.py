@@ -10,9 +10,8 @@ import pytest
 import thrift_client
 from conftest import free_ports, require_program
 from role_client import RoleClient
-from test_logins import (BAD_CREDENTIALS, INVALID, LOCAL, NETWORK, NO_ACCESS, SYNTAX, login, refused, rows,
-                         thrift_login, whole_log)
-from test_ring import PATIENCE_S, RingNode, change_config
+from logins import BAD_CREDENTIALS, INVALID, LOCAL, NETWORK, NO_ACCESS, SYNTAX, login, refused, rows, thrift_login, whole_log
+from rings import PATIENCE_S, RingNode, change_config
 
 CONFIG = NETWORK + 'endpoint_snitch: GossipingPropertyFileSnitch\nphi_convict_threshold: 5\nauto_bootstrap: false\n'
 SECRETS = 'SELECT * FROM system_views.clients'

@@ -2,7 +2,6 @@
 import contextlib
 import pathlib
 import struct
-import time
 from concurrent.futures import ThreadPoolExecutor
 from uuid import UUID
 
@@ -13,14 +12,12 @@ import thrift_client
 import wire
 from admin_client import PERMISSIONS, ask
 from conftest import Node, require_program
-from driver import cluster_of, keyspace_of
+from masked_sessions import ENABLED, GRANTS, Sessions, create_roles, eventually, rows
 from role_client import Refused, RoleClient
 
 from cassandra import FunctionFailure, InvalidRequest, Unauthorized  # noqa: E402
-from cassandra.auth import PlainTextAuthProvider  # noqa: E402
-from cassandra.query import BatchStatement, SimpleStatement, tuple_factory  # noqa: E402
+from cassandra.query import BatchStatement, SimpleStatement  # noqa: E402
 
-ENABLED = 'dynamic_data_masking_enabled: true\n'
 CONFIG = PERMISSIONS + 'initial_superuser_password: a\nuser_defined_functions_enabled: true\n'
 JAVA = 'CALLED ON NULL INPUT RETURNS text LANGUAGE java AS'
 SCHEMA = [
@@ -39,33 +36,7 @@ SCHEMA = [
     "INSERT INTO cf (key, v, gone, plain) VALUES ('a', 'secret', 'secret', 'p')",
     *(f"INSERT INTO keys (k, c, i) VALUES ('secret{i // 3}', 'secret{i}', {i})" for i in range(6)),
 ]
-GRANTS = {'reader': 'SELECT, MODIFY', 'searcher': 'SELECT, MODIFY, SELECT_MASKED', 'trusted': 'SELECT, MODIFY, UNMASK'}
 MASKED_ROW = (1, 1, '****', {'x': 'y'}, 7, 'p', None, 's*****')
-
-
-class Sessions:
-    """sessions.ROLE is a session of that role."""
-
-    def __init__(self, node, policy=None, **passwords):
-        self.node, self.policy, self.passwords, self.clusters = node, policy, passwords, []
-
-    def __getattr__(self, role):
-        self.clusters.append(cluster_of(self.node, self.policy, tuple_factory, schema_metadata_enabled=False, protocol_version=4,
-                                        auth_provider=PlainTextAuthProvider(role, self.passwords.get(role, 'a'))))
-        setattr(self, role, self.clusters[-1].connect(None if role == 'cassandra' else 'ks'))
-        return getattr(self, role)
-
-    def close(self):
-        for cluster in self.clusters:
-            cluster.shutdown()
-
-
-def create_roles(admin):
-    keyspace_of(admin, 'ks')
-    for role, permissions in GRANTS.items():
-        admin.execute(f"CREATE ROLE {role} WITH LOGIN = true AND PASSWORD = 'a'")
-        admin.execute(f'GRANT {permissions} ON KEYSPACE ks TO {role}')
-        admin.execute(f'GRANT EXECUTE ON ALL FUNCTIONS TO {role}')
 
 
 @pytest.fixture(scope='module')
@@ -82,18 +53,6 @@ def db():
     finally:
         sessions.close()
         node.remove()
-
-
-def rows(session, statement, *values):
-    return list(session.execute(statement, values or None))
-
-
-def eventually(function):
-    deadline = time.monotonic() + 60
-    while not (result := function()):
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
-    return result
 
 
 def await_indexes(session, *names):

@@ -2,16 +2,10 @@
 import json
 import os
 import pathlib
-import re
 import subprocess
-import textwrap
 
-from conftest import ROOT, Node, require_program
-
-
-def blocks(page, language):
-    text = ROOT.joinpath('docs/operate', page).read_text()
-    return [textwrap.dedent(block) for block in re.findall(rf'```{language}\n(.*?) *```', text, re.S)]
+from conftest import Node, require_program
+from manual_blocks import blocks
 
 
 def test_from_nothing_to_everything_on():

@@ -10,49 +10,12 @@ import pytest
 
 import thrift_client
 import wire
-from conftest import TOOLS, Node, free_ports, require_program
+from certificates import CQLSH, NODETOOL, PASSWORD, for_clients, keys, make_certificate, trusting  # noqa: F401
+from conftest import Node, free_ports, require_program
 from driver import connected
-from test_ring import RingNode
+from rings import RingNode
 
 from cassandra.cluster import NoHostAvailable  # noqa: E402
-
-CQLSH, NODETOOL = (TOOLS / name for name in ('cqlsh', 'nodetool'))
-PASSWORD = 'secret'
-
-
-def openssl(*arguments):
-    subprocess.run(['openssl', *map(str, arguments)], check=True, capture_output=True)
-
-
-def make_certificate(path, name, address='127.0.0.1'):
-    openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', 2, '-subj',
-            f'/CN={name}', '-addext', f'subjectAltName=IP:{address}', '-keyout', path / f'{name}.key', '-out', path / f'{name}.pem')
-    (path / f'{name}.store').write_text((path / f'{name}.key').read_text() + (path / f'{name}.pem').read_text())
-
-
-@pytest.fixture(scope='module')
-def keys(tmp_path_factory):
-    """node.store, client.store, other.store: a key and its certificate as PEM; node.p12, trusted.p12 as PKCS #12."""
-    path = tmp_path_factory.mktemp('keys')
-    for name in 'node', 'client', 'other':
-        make_certificate(path, name)
-    openssl('pkcs12', '-export', '-in', path / 'node.store', '-out', path / 'node.p12', '-passout', f'pass:{PASSWORD}')
-    openssl('pkcs12', '-export', '-nokeys', '-in', path / 'client.pem', '-out', path / 'trusted.p12', '-passout',
-            f'pass:{PASSWORD}')
-    return path
-
-
-def for_clients(keys, keystore='node.p12', **more):
-    options = {'enabled': 'true', 'keystore': keys / keystore, 'keystore_password': PASSWORD, **more}
-    return 'client_encryption_options:\n' + ''.join(f'  {k}: {v}\n' for k, v in options.items())
-
-
-def trusting(keys, server='node', client=None):
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.load_verify_locations(keys / f'{server}.pem')
-    if client:
-        context.load_cert_chain(keys / f'{client}.pem', keys / f'{client}.key')
-    return context
 
 
 def one_row(node, **options):
@@ -60,7 +23,7 @@ def one_row(node, **options):
         return session.execute('SELECT key FROM system.local').one().key
 
 
-def test_clients(make_node, keys, tmp_path):
+def test_clients(make_node, keys, tmp_path):  # noqa: F811
     node = make_node(config=for_clients(keys))
     for version in 4, 5:
         assert one_row(node, protocol_version=version, ssl_context=trusting(keys)) == 'local'
@@ -87,7 +50,7 @@ def test_clients(make_node, keys, tmp_path):
     assert 'local' in subprocess.run(shell, capture_output=True, text=True, timeout=30, env=environment).stdout
 
 
-def test_thrift_by_tls(make_node, keys):
+def test_thrift_by_tls(make_node, keys):  # noqa: F811
     from thrift.protocol.TBinaryProtocol import TBinaryProtocol
     from thrift.transport import TTransport
     from thrift.transport.TSocket import TSocket
@@ -105,7 +68,7 @@ def test_thrift_by_tls(make_node, keys):
     transport.close()
 
 
-def test_clients_that_have_to_show_a_certificate(make_node, keys):
+def test_clients_that_have_to_show_a_certificate(make_node, keys):  # noqa: F811
     node = make_node(config=for_clients(keys, 'node.store', require_client_auth='true', truststore=keys / 'trusted.p12',
                                         truststore_password=PASSWORD, accepted_protocols='[TLSv1.2]',
                                         cipher_suites='[TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, TLS_UNKNOWN]'))
@@ -120,7 +83,7 @@ def test_clients_that_have_to_show_a_certificate(make_node, keys):
 
 
 @pytest.mark.parametrize('protocol', ('TLSv1.2', 'TLSv1.3'))
-def test_a_client_with_a_certificate_resumes_its_session(make_node, keys, protocol):
+def test_a_client_with_a_certificate_resumes_its_session(make_node, keys, protocol):  # noqa: F811
     """As Java does with each connection but the first."""
     node = make_node(config=for_clients(keys, require_client_auth='true', truststore=keys / 'trusted.p12',
                                         truststore_password=PASSWORD, accepted_protocols=f'[{protocol}]'))
@@ -135,14 +98,14 @@ def test_a_client_with_a_certificate_resumes_its_session(make_node, keys, protoc
     assert resumed == [False, True]
 
 
-def test_optional(make_node, keys):
+def test_optional(make_node, keys):  # noqa: F811
     node = make_node(config=for_clients(keys, optional='true'))
     assert one_row(node) == one_row(node, ssl_context=trusting(keys)) == 'local'
     with contextlib.closing(thrift_client.connect(node)) as client:
         assert client.describe_cluster_name()
 
 
-def test_certificates_are_replaced_while_it_runs(make_node, keys, tmp_path):
+def test_certificates_are_replaced_while_it_runs(make_node, keys, tmp_path):  # noqa: F811
     shutil.copy(keys / 'node.store', tmp_path / 'store')
     node = make_node(config=for_clients(tmp_path, 'store'))
     nodetool = [NODETOOL, '-h', node.host, '-p', str(node.admin_port), 'reloadssl']
@@ -160,7 +123,7 @@ def test_certificates_are_replaced_while_it_runs(make_node, keys, tmp_path):
 @pytest.mark.drivers
 @pytest.mark.skipif(not shutil.which('keytool'), reason='no Java')
 @pytest.mark.parametrize('kind, key', [('PKCS12', 'EC'), ('JKS', 'EC'), ('JKS', 'RSA')])
-def test_stores_of_java(make_node, keys, tmp_path, kind, key):
+def test_stores_of_java(make_node, keys, tmp_path, kind, key):  # noqa: F811
     def keytool(action, store, *more):
         subprocess.run(['keytool', action, '-keystore', tmp_path / store, '-storetype', kind, '-storepass', PASSWORD, *more],
                        check=True, capture_output=True)
@@ -190,7 +153,7 @@ def test_stores_of_java(make_node, keys, tmp_path, kind, key):
     ({'cipher_suites': '[NONE]'}, 'NONE: the accepted protocols support neither this cipher suite'),
     ({'accepted_protocols': '[SSLv3]'}, 'SSLv3: TLSv1.2 and TLSv1.3 are supported'),
 ])
-def test_what_stops_the_start(keys, options, said):
+def test_what_stops_the_start(keys, options, said):  # noqa: F811
     if 'keystore' in options:
         options = {'keystore': keys / options['keystore']}
     node = Node(require_program(), config=for_clients(keys, **options))
@@ -202,13 +165,13 @@ def test_what_stops_the_start(keys, options, said):
         node.remove()
 
 
-def for_peers(keys, number, **more):
+def for_peers(keys, number, **more):  # noqa: F811
     options = {'internode_encryption': 'all', 'keystore': keys / f'n{number}.store', 'truststore': keys / 'all.pem',
                'require_client_auth': 'true', 'require_endpoint_verification': 'true', **more}
     return ('phi_convict_threshold: 5\nserver_encryption_options:\n' + ''.join(f'  {k}: {v}\n' for k, v in options.items()))
 
 
-def test_nodes_among_themselves(keys):
+def test_nodes_among_themselves(keys):  # noqa: F811
     for number in 1, 2, 3:
         make_certificate(keys, f'n{number}', f'127.0.0.{number}')
     (keys / 'all.pem').write_text(''.join((keys / f'n{i}.pem').read_text() for i in (1, 2)))

@@ -21,8 +21,8 @@ import wire
 from conftest import Node, free_ports, require_program
 from driver import connected
 from handoffs import Handoffs, costly_reads
-from test_ring import RingNode
-from test_tls import CQLSH, NODETOOL, PASSWORD, for_clients, make_certificate, openssl, trusting
+from rings import RingNode
+from certificates import CQLSH, NODETOOL, PASSWORD, for_clients, make_certificate, openssl, trusting
 
 PATIENCE_S = 60
 WELCOME, NEEDS_TLS, WRONG_CERTIFICATE = 0, 7, 8

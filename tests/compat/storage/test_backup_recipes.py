@@ -12,7 +12,7 @@ import pytest
 
 import wire
 from conftest import ROOT, Node, require_program
-from test_ring import Ring
+from rings import Ring
 
 PAGE = (ROOT / 'docs/operate/snapshots.md').read_text()
 BLOCKS = {section.partition('\n')[0]: re.findall(r'(?s)```sh\n(.*?)```', section)

@@ -6,7 +6,7 @@ import pytest
 
 from conftest import Node, require_program
 from driver import cluster_of, keyspace_of
-from test_nodetool import get, ok, refused, pytestmark  # noqa: F401
+from nodetool_runs import get, ok, refused, pytestmark  # noqa: F401
 
 CONFIG = ('row_cache_size_in_mb: 16\nrow_cache_save_period: 3600\nrow_cache_keys_to_save: 100\n'
           'key_cache_size_in_mb:\nkey_cache_save_period: 14400\n')

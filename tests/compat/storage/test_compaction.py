@@ -6,9 +6,9 @@ import time
 
 import pytest
 
+from nodetool_runs import UUID, ask, files, get, nodetool, ok, pytestmark, refused, stats, wait_for  # noqa: F401
 from conftest import Node, require_program
 from driver import cluster_of, keyspace_of
-from test_nodetool import UUID, ask, get, nodetool, ok, refused, pytestmark  # noqa: F401
 
 ROWS, VALUE = 50, os.urandom(2000)
 
@@ -48,22 +48,6 @@ def fill(node, session, table, files, rows=ROWS, value=VALUE):
         for k in range(rows):
             session.execute(insert, (k, value))
         ok(node, 'flush', *table.split('.'))
-
-
-def stats(node, table):
-    ks, name = table.split('.')
-    return get(node, f'tables?keyspace={ks}&table={name}')['keyspaces'][0]['tables'][0]
-
-
-def files(node, table):
-    return stats(node, table)['sstables']
-
-
-def wait_for(what, why, seconds=30):
-    end = time.monotonic() + seconds
-    while not what():
-        assert time.monotonic() < end, why()
-        time.sleep(0.05)
 
 
 def intact(session, table, rows=ROWS, value=VALUE):

@@ -15,7 +15,7 @@ import pytest
 
 import wire
 from conftest import free_ports
-from test_nodetool import ok
+from nodetool_runs import ok
 
 SMALL = """\
 memtable_heap_space: 1MiB

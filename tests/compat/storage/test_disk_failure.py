@@ -11,7 +11,7 @@ import conftest
 import driver
 import wire
 from cassandra import ReadFailure
-from test_nodetool import TOOL, ask, ok
+from nodetool_runs import TOOL, ask, ok
 
 pytestmark = pytest.mark.skipif(not TOOL.is_file(), reason='nodetool is not built')
 ROWS = 300

@@ -12,7 +12,7 @@ from cassandra import ReadFailure
 import driver
 import table_files
 from table_files import damage, data_files, directory, fill, numbers, tool
-from test_nodetool import TOOL, nodetool, ok
+from nodetool_runs import TOOL, nodetool, ok
 
 pytestmark = pytest.mark.skipif(not TOOL.is_file(), reason='nodetool is not built')
 keyspace = table_files.keyspace

@@ -4,8 +4,7 @@ import os
 from cassandra.concurrent import execute_concurrent_with_args
 
 from driver import cluster_of, keyspace_of
-from test_compaction import files, wait_for
-from test_nodetool import ok, pytestmark  # noqa: F401
+from nodetool_runs import files, ok, pytestmark, wait_for  # noqa: F401
 
 
 def write(session, table, rows, size):

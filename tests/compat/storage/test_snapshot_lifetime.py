@@ -6,11 +6,10 @@ import pytest
 
 import operator_nodes
 from operator_nodes import KEYSPACE, nodetool, snapshots
-from test_hints import write
-from test_joins import configure
-from test_operator_mistakes import CL, execute
-from test_ring import PATIENCE_S, SOON_SURE, Ring
-from test_seed_names import wait_log
+from hinted_rings import write
+from joining import configure
+from cassandra import ConsistencyLevel as CL
+from rings import PATIENCE_S, SOON_SURE, Ring, execute, wait_log
 
 alone = operator_nodes.alone
 

@@ -8,7 +8,7 @@ import pytest
 import driver
 import table_files
 from table_files import data_files, directory, fill, numbers, snapshots
-from test_nodetool import TOOL, ok, refused
+from nodetool_runs import TOOL, ok, refused
 
 pytestmark = pytest.mark.skipif(not TOOL.is_file(), reason='nodetool is not built')
 keyspace = table_files.keyspace

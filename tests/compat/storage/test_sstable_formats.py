@@ -11,7 +11,7 @@ import pytest
 import stored_data
 from conftest import Node, require_program
 from table_files import directory, tool
-from test_nodetool import TOOL, nodetool, ok
+from nodetool_runs import TOOL, nodetool, ok
 
 COMPRESSORS = ['LZ4', 'Snappy', 'Deflate', 'Zstd', None]
 CHANGED = 'All nodes are upgraded: new SSTables have format 2'

@@ -13,8 +13,8 @@ import wire
 from backup_clusters import started
 from conftest import ROOT
 from table_files import damage, data_files, directory, fill, numbers, snapshots, tool
-from test_nodetool import TOOL, nodetool, ok, refused
-from test_ring import Ring
+from nodetool_runs import TOOL, nodetool, ok, refused
+from rings import Ring
 
 pytestmark = pytest.mark.skipif(not TOOL.is_file(), reason='nodetool is not built')
 keyspace = table_files.keyspace

@@ -3,17 +3,14 @@ shell of Cassandra 2.0 prints.
 
 Environment: CASSANDRA_CLI names the program; else cassandra-cli in ILION_TOOLS.
 """
-import os
-import pathlib
 import re
 import subprocess
 
 import pytest
 
-from conftest import TOOLS
-from test_cqlsh import Terminal
+from conftest import CASSANDRA_CLI as PROGRAM
+from cqlsh_sessions import Terminal
 
-PROGRAM = pathlib.Path(os.environ.get('CASSANDRA_CLI', TOOLS / 'cassandra-cli'))
 pytestmark = pytest.mark.skipif(not PROGRAM.is_file(), reason='cassandra-cli is not built')
 VERSION = re.compile(r'^[0-9a-f-]{36}\n', re.M)
 

@@ -5,21 +5,16 @@ Environment: CQLSH names the program; else cqlsh in ILION_TOOLS.
 """
 import contextlib
 import os
-import pathlib
-import pty
 import re
-import select
-import signal
 import socket
 import subprocess
 import threading
-import time
 
 import pytest
 
-from conftest import TOOLS, free_ports
+from conftest import free_ports
+from cqlsh_sessions import PROGRAM, home, terminal, wire  # noqa: F401
 
-PROGRAM = pathlib.Path(os.environ.get('CQLSH', TOOLS / 'cqlsh'))
 pytestmark = pytest.mark.skipif(not PROGRAM.is_file(), reason='cqlsh is not built')
 
 SESSION = """\
@@ -41,38 +36,8 @@ TABLE = """
 """
 
 
-class Wire:
-    """A port of the node and the options to speak to it."""
-
-    def __init__(self, name, port, *options):
-        self.name, self.port, self.options = name, port, options
-
-    def command(self, node, *more):
-        return [str(PROGRAM), *self.options, '127.0.0.1', str(getattr(node, self.port)), *more]
-
-
-WIRES = [Wire('native', 'native_port'), Wire('native_on_9160', 'rpc_port'),
-         Wire('thrift', 'rpc_port', '--thrift')]
-
-
-@pytest.fixture(params=WIRES, ids=lambda w: w.name)
-def wire(request):
-    return request.param
-
-
 @pytest.fixture
-def home(tmp_path, monkeypatch):
-    monkeypatch.setenv('HOME', str(tmp_path))
-    # libedit never frees the names of functions added to it; for builds with a leak detector.
-    (tmp_path / 'leaks').write_text('leak:wcsdup\n')
-    monkeypatch.setenv('LSAN_OPTIONS', f'print_suppressions=0:suppressions={tmp_path}/leaks')
-    for name in ('CQLSH_HOST', 'CQLSH_PORT'):
-        monkeypatch.delenv(name, raising=False)
-    return tmp_path
-
-
-@pytest.fixture
-def run(node, wire, home):
+def run(node, wire, home):  # noqa: F811
     def run(*more, text=None):
         return subprocess.run(wire.command(node, *more), input=text, capture_output=True, text=True,
                               timeout=30)
@@ -108,7 +73,7 @@ def test_pipe(run, ks):
     shows(run(text=SESSION.format(ks=ks)), TABLE)
 
 
-def test_errors_do_not_end_a_file(run, wire, ks):
+def test_errors_do_not_end_a_file(run, wire, ks):  # noqa: F811
     r = run(text=SESSION.format(ks=ks) + 'SELEC 1;\nSELECT lastname FROM customers\n'
             ' WHERE customer_id = 2;\nUSE nowhere_at_all;\n')
     assert r.returncode == 2
@@ -156,7 +121,7 @@ def test_conditional(run, ks):
           'Current consistency level is ONE.\n')
 
 
-def test_unavailable(run, wire, ks):
+def test_unavailable(run, wire, ks):  # noqa: F811
     run('-e', SESSION.format(ks=ks))
     r = run('-k', ks, '-e', 'CONSISTENCY QUORUM\nSELECT * FROM customers;')
     if wire.options:
@@ -244,7 +209,7 @@ def test_byte_order_marks(run, tmp_path):
     shows(run('-f', f'{path}x'), '', f"Can't open '{path}x': [Errno 2] No such file or directory: '{path}x'\n", 1)
 
 
-def test_zones_and_forms(run, home, monkeypatch):
+def test_zones_and_forms(run, home, monkeypatch):  # noqa: F811
     rc = home / 'rc'
     query = ('--cqlshrc', str(rc), '-e', 'SELECT blobAsTimestamp(0x000000000012d687) AS t FROM system.local')
     rc.write_text('[ui]\ntimezone = Asia/Tokyo\n')
@@ -270,7 +235,7 @@ def test_replicas(run, ks):
 
 # ---- connecting ----
 
-def test_refused(home):
+def test_refused(home):  # noqa: F811
     port = free_ports(1)[0]
     r = subprocess.run([str(PROGRAM), '127.0.0.1', str(port), '-e', 'x'], capture_output=True,
                        text=True, timeout=30)
@@ -279,7 +244,7 @@ def test_refused(home):
           f"[('127.0.0.1', {port})]. Last error: Connection refused\")}})\n", 1)
 
 
-def test_configured(node, home):
+def test_configured(node, home):  # noqa: F811
     (home / '.cassandra').mkdir()
     (home / '.cassandra' / 'cqlshrc').write_text(
         f'[connection]\nhostname = 127.0.0.1\nport = {node.native_port}\n')
@@ -300,7 +265,7 @@ def test_unknown_keyspace(run):
                                     b'\x84\0\0\0\x02\0\0\0\0' + b'\xff' * 64,
                                     b'\x7f\xff\xff\xff', b'\0\0\0\x04\x80\x01\0\x02'])
 @pytest.mark.parametrize('options', [[], ['--thrift']])
-def test_strange_servers(home, answer, options):
+def test_strange_servers(home, answer, options):  # noqa: F811
     server = socket.create_server(('127.0.0.1', 0))
 
     def serve():
@@ -323,65 +288,8 @@ def test_strange_servers(home, answer, options):
 
 # ---- at a terminal ----
 
-class Terminal:
-    """cqlsh on a pseudo-terminal."""
 
-    def __init__(self, command):
-        self.pid, self.fd = pty.fork()
-        if self.pid == 0:
-            os.environ['TERM'] = 'dumb'
-            os.execv(command[0], command)
-        self.seen = ''
-
-    def expect(self, text, timeout=10):
-        """Reads until this was seen; what came up to it."""
-        end = time.monotonic() + timeout
-        while text not in self.seen:
-            left = end - time.monotonic()
-            assert left > 0 and select.select([self.fd], [], [], left)[0], (text, self.seen)
-            try:
-                data = os.read(self.fd, 65536)
-            except OSError:
-                data = b''
-            assert data, ('ended', text, self.seen)
-            self.seen += data.decode().replace('\r', '')
-        before, self.seen = self.seen.split(text, 1)
-        return before
-
-    def type(self, text):
-        os.write(self.fd, text.encode())
-
-    def end(self, timeout=10):
-        """Waits for its end; the exit code."""
-        while True:
-            assert select.select([self.fd], [], [], timeout)[0], ('does not end', self.seen)
-            try:
-                if not os.read(self.fd, 65536):
-                    break
-            except OSError:
-                break
-        os.close(self.fd)
-        return os.waitstatus_to_exitcode(os.waitpid(self.pid, 0)[1])
-
-
-@pytest.fixture
-def terminal(node, wire, home):
-    made = []
-
-    def start(*more):
-        made.append(Terminal(wire.command(node, *more)))
-        return made[-1]
-
-    yield start
-    for t in made:
-        try:
-            os.kill(t.pid, signal.SIGKILL)
-            os.waitpid(t.pid, 0)
-        except (ProcessLookupError, ChildProcessError):
-            pass
-
-
-def test_terminal(terminal, node, wire, ks, home):
+def test_terminal(terminal, node, wire, ks, home):  # noqa: F811
     t = terminal('--no-color')
     banner = t.expect('cqlsh> ')
     assert f'Connected to Compat at 127.0.0.1:{getattr(node, wire.port)}\n[cqlsh ' in banner
@@ -403,7 +311,7 @@ def test_terminal(terminal, node, wire, ks, home):
     assert 'FROM' in (home / '.cassandra' / 'cqlsh_history').read_text()
 
 
-def test_terminal_interrupt_and_end(terminal):
+def test_terminal_interrupt_and_end(terminal):  # noqa: F811
     t = terminal('--no-color')
     t.expect('cqlsh> ')
     t.type('SELECT wrong\n')
@@ -420,7 +328,7 @@ def test_terminal_interrupt_and_end(terminal):
     assert t.end() == 0
 
 
-def test_terminal_colors(terminal):
+def test_terminal_colors(terminal):  # noqa: F811
     t = terminal('-C')
     t.expect('cqlsh> ')
     t.type('SELECT key FROM system.local;\n')
@@ -432,7 +340,7 @@ def test_terminal_colors(terminal):
     assert t.end() == 0
 
 
-def test_terminal_completion(terminal, ks, run, home):
+def test_terminal_completion(terminal, ks, run, home):  # noqa: F811
     run('-e', SESSION.format(ks=ks))
     t = terminal('--no-color', '-k', ks)
     prompt = f'cqlsh:{ks}> '
@@ -459,7 +367,7 @@ def test_terminal_completion(terminal, ks, run, home):
     assert t.end() == 0
 
 
-def test_terminal_pages(terminal, wire, run, ks):
+def test_terminal_pages(terminal, wire, run, ks):  # noqa: F811
     if wire.options:
         pytest.skip('Thrift has no pages')
     rows = ''.join(f'INSERT INTO t (k, c) VALUES (1, {i});\n' for i in range(250))

@@ -13,45 +13,25 @@ import threading
 import pytest
 
 import wire
+from cqlsh_sessions import PROGRAM, home, pytestmark, run  # noqa: F401
 from driver import connected, keyspace_of
 from handoffs import Handoffs
 from memory_load import OVERLOADED
 from monitor_client import eventually
 from preloading import preloaded
-from test_cqlsh import PROGRAM, home  # noqa: F401: home is a fixture
 
-pytestmark = pytest.mark.skipif(not PROGRAM.is_file(), reason='cqlsh is not built')
-names = iter(range(1000))
 UNPREPARED = 0x2500
-
-
-@pytest.fixture
-def run(node, home, tmp_path):  # noqa: F811
-    """Runs statements in a keyspace with a table t and in a folder of their own."""
-    ks = f'copy_{next(names)}'
-
-    def run(text, *options, status=0):
-        r = subprocess.run([str(PROGRAM), '127.0.0.1', str(node.native_port), *options, '-k', ks],
-                           input=text, capture_output=True, text=True, timeout=60, cwd=tmp_path)
-        assert r.returncode == status, (r.stdout, r.stderr)
-        run.err = r.stderr
-        return r.stdout
-
-    subprocess.run([str(PROGRAM), '127.0.0.1', str(node.native_port), '-e', f"""
-        CREATE KEYSPACE {ks} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': 1}};
-        CREATE TABLE {ks}.t (k int PRIMARY KEY, name text, v double, day date);"""], check=True)
-    return run
 
 
 CLEAN = 'k,day,name,v\n1,2024-01-31,Jäger,1234.5\n2,,"a, ""b""",-0.25\n'
 
 
-def rows(run):
+def rows(run):  # noqa: F811
     return sorted(line for line in run('PAGING OFF\nCOPY t TO STDOUT;').splitlines() if ',' in line)
 
 
 @pytest.fixture
-def clean(run, tmp_path):
+def clean(run, tmp_path):  # noqa: F811
     (tmp_path / 'clean.csv').write_text(CLEAN)
     out = run("COPY t FROM 'clean.csv' WITH HEADER=true;")
     assert '\n2 rows imported from 1 files in ' in out
@@ -83,7 +63,7 @@ GERMAN_OPTIONS = "DATETIMEFORMAT='%d.%m.%Y' AND DECIMALSEP=',' AND THOUSANDSSEP=
     (CLEAN.replace(',', ', ').replace('"a,  ""b"""', '"a, ""b"""').encode(), ''),
     ('v,name,day,k\n1234.5,Jäger,2024-01-31,1\n-0.25,"a, \\"b\\"",,2\n'.encode(), ''),
 ])
-def test_files_of_people(run, clean, tmp_path, data, options):
+def test_files_of_people(run, clean, tmp_path, data, options):  # noqa: F811
     (tmp_path / 'x.csv').write_bytes(data)
     run("COPY t FROM 'x.csv'" + (f' WITH {options};' if options else ';'))
     assert rows(run) == clean
@@ -102,13 +82,13 @@ def test_files_of_people(run, clean, tmp_path, data, options):
     (b'', "ENCODING='klingon'", "'klingon' is not a known encoding"),
     (b'', "SKIPCOLS='k'", "Primary key column 'k' missing or skipped"),
 ])
-def test_causes_are_named(run, tmp_path, data, options, why):
+def test_causes_are_named(run, tmp_path, data, options, why):  # noqa: F811
     (tmp_path / 'x.csv').write_bytes(data)
     run("COPY t FROM 'x.csv'" + (f' WITH {options};' if options else ';'), status=2)
     assert why in run.err, run.err
 
 
-def test_failed_rows_are_kept(run, tmp_path):
+def test_failed_rows_are_kept(run, tmp_path):  # noqa: F811
     lines = [f'{"x" if i % 10 == 3 else ""}{i},n{i}' for i in range(100)]
     (tmp_path / 'x.csv').write_text('k,name\n' + '\n'.join(lines))
     out = run("COPY t FROM 'x.csv' WITH ERRFILE='bad.csv';", status=2)
@@ -123,7 +103,7 @@ def test_failed_rows_are_kept(run, tmp_path):
     assert 'Exceeded maximum number of parse errors 2' in run.err
 
 
-def test_round_trip(run, tmp_path):
+def test_round_trip(run, tmp_path):  # noqa: F811
     """Everything that a type can hold, by a table of each kind."""
     seed = random.Random(5)
     run("""CREATE TYPE place (street text, no int);
@@ -153,7 +133,7 @@ def test_round_trip(run, tmp_path):
     assert first[:2] == second[:2] and first[1]
 
 
-def test_counters_and_patterns(run, tmp_path):
+def test_counters_and_patterns(run, tmp_path):  # noqa: F811
     run('CREATE TABLE c (k text PRIMARY KEY, n counter, m counter);')
     for name in 'ab':
         (tmp_path / f'part_{name}.csv').write_text(f'{name},1,\nz,2,5\n')
@@ -162,7 +142,7 @@ def test_counters_and_patterns(run, tmp_path):
     assert sorted(out.replace('\r', '').splitlines()[-3:]) == ['a,1,0', 'b,1,0', 'z,4,10']
 
 
-def test_streams_and_parts(run, tmp_path):
+def test_streams_and_parts(run, tmp_path):  # noqa: F811
     data = ''.join(f'{i},,n{i},\n' for i in range(25))
     out = run(f"COPY t FROM STDIN WITH SKIPROWS=5 AND MAXROWS=20 AND TTL=1000 AND NUMPROCESSES=3;\n{data}\\.\n"
               "SELECT ttl(name) FROM t WHERE k = 5;\nCOPY t (k) TO 'x.csv' WITH MAXOUTPUTSIZE=10;")
@@ -202,7 +182,7 @@ def test_node_that_restarts(make_node, home, tmp_path):  # noqa: F811
         f'{i},{i}' for i in range(1000)]
 
 
-def test_null_in_a_checked_column(run):
+def test_null_in_a_checked_column(run):  # noqa: F811
     out = run("""CREATE TABLE c (k int, c int, s int STATIC CHECK s > 0, v int CHECK v > 0, PRIMARY KEY (k, c));
         INSERT INTO c (k, c) VALUES (1, 2);
         COPY c TO 'c.csv';
@@ -259,7 +239,7 @@ class Unreliable(threading.Thread):
         self.node, self.listener, self.seen, self.abandoned = node, socket.create_server((node.host, 0)), set(), []
         self.start()
 
-    def run(self):
+    def run(self):  # noqa: F811
         with contextlib.suppress(OSError):
             while True:
                 with self.listener.accept()[0] as client, wire.Connection(self.node, startup=False) as server:
@@ -338,7 +318,7 @@ def test_lines_of_one_key_do_not_wait_for_each_other(own_allocator, make_node, h
         assert copy.returncode == 0
 
 
-def test_a_copy_is_ordered_with_the_statements_around_it(run, tmp_path):
+def test_a_copy_is_ordered_with_the_statements_around_it(run, tmp_path):  # noqa: F811
     (tmp_path / 'x.csv').write_text('1,copied\n')
     rounds = """DELETE FROM c WHERE k = 1; COPY c FROM 'x.csv'; COPY c TO STDOUT;
         COPY c FROM 'x.csv'; UPDATE c SET v = 'updated' WHERE k = 1; COPY c TO STDOUT;"""

@@ -2,7 +2,7 @@
 import pytest
 
 import driver
-from test_cqlsh_copy import home, pytestmark, run  # noqa: F401: fixtures and marks
+from cqlsh_sessions import home, pytestmark, run  # noqa: F401
 
 ROWS = {(1, '', None), (2, 'a', ''), (3, 'N/A', ' '), (4, '""', '-'), (5, '-', 'N/A'), (6, '\\', 'a,b')}
 OMITTED = """/*

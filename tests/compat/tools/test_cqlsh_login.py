@@ -9,7 +9,7 @@ import threading
 
 import pytest
 
-from test_cqlsh import PROGRAM, Terminal, home  # noqa: F401: home is a fixture
+from cqlsh_sessions import PROGRAM, Terminal, home  # noqa: F401: home is a fixture
 
 pytestmark = pytest.mark.skipif(not PROGRAM.is_file(), reason='cqlsh is not built')
 

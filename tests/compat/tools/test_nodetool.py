@@ -1,60 +1,17 @@
 """nodetool and the management port of a running node."""
 import http.client
 import json
-import os
 import pathlib
 import re
 import signal
 import socket
-import subprocess
 import threading
 
 import pytest
 
 import wire
 from conftest import ROOT, Node, free_ports, program
-
-UUID = r'[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}'
-TOOL = pathlib.Path(program() or ROOT / 'build/server/iliond').parents[1] / 'tools' / 'nodetool'
-
-pytestmark = pytest.mark.skipif(not TOOL.is_file(), reason='nodetool is not built')
-
-
-def nodetool(n, *args, env=None):
-    return run('-h', n.host, '-p', str(n.admin_port), *args, env=env)
-
-
-def run(*args, env=None):
-    return subprocess.run([str(TOOL), *args], capture_output=True, text=True, timeout=60,
-                          env={**os.environ, **(env or {})})
-
-
-def ok(n, *args):
-    r = nodetool(n, *args)
-    assert (r.returncode, r.stderr) == (0, ''), r
-    return r.stdout
-
-
-def refused(n, *args, status=1):
-    r = nodetool(n, *args)
-    assert r.returncode == status and r.stdout == '', r
-    return r.stderr
-
-
-def ask(n, method, path, headers=None, body=None):
-    c = http.client.HTTPConnection(n.host, n.admin_port, timeout=30)
-    try:
-        c.request(method, path, body=body, headers=headers or {})
-        r = c.getresponse()
-        return r.status, r.headers, r.read().decode()
-    finally:
-        c.close()
-
-
-def get(n, path):
-    status, _, text = ask(n, 'GET', '/api/v1/' + path)
-    assert status == 200, text
-    return json.loads(text)
+from nodetool_runs import UUID, ask, get, nodetool, ok, pytestmark, refused, run  # noqa: F401
 
 
 # ---- what it prints ----

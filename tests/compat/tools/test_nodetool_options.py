@@ -14,9 +14,9 @@ import driver
 from cassandra import InvalidRequest
 from conftest import Node, require_program
 from table_files import damage, data_files, directory, keyspace, numbers, session, snapshots  # noqa: F401
-from test_hints import wait_for
-from test_nodetool import get, nodetool, ok, refused, run
-from test_ring import change_config
+from hinted_rings import wait_for
+from nodetool_runs import get, nodetool, ok, refused, run
+from rings import change_config
 
 pytestmark = pytest.mark.rings  # too slow for scripts/test
 MANUAL = "compaction = {'class': 'SizeTieredCompactionStrategy', 'enabled': false}"

@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
-from test_cassandra_cli import PROGRAM
-from test_tls import for_clients, make_certificate
+from conftest import CASSANDRA_CLI as PROGRAM
+from certificates import for_clients, make_certificate
 
 STRING = b'\x0b\x00\x00'  # the field that holds the result
 MALFORMED = 'is truncated or malformed'

@@ -6,7 +6,7 @@ import pytest
 
 import operator_nodes
 from operator_nodes import nodetool, snapshots, tool
-from test_seed_names import wait_log
+from rings import wait_log
 
 alone = operator_nodes.alone
 fresh = operator_nodes.fresh

@@ -1,7 +1,7 @@
 """Backups in a ring that is being upgraded, and those of an earlier release."""
 from backup_clusters import CONTINUOUS, BackupCluster, moment, started
 from releases import with_release
-from test_ring import change_config
+from rings import change_config
 
 
 @with_release('0.1.0', '0.3.0')

@@ -12,7 +12,7 @@ from cassandra.query import SimpleStatement
 
 from conftest import require_program
 from releases import LATEST, with_release
-from test_ring import Ring
+from rings import Ring
 
 CLIENTS, APPLIED = 12, 150  # increments for each state of the ring
 UNKNOWN = cassandra.Timeout, cassandra.Unavailable, cassandra.CoordinationFailure, cassandra.OperationTimedOut, NoHostAvailable

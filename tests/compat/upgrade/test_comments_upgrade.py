@@ -4,8 +4,8 @@ import pytest
 from conftest import require_program
 from monitor_client import eventually
 from releases import with_release
-from test_comments import ANNOTATIONS, annotate, described
-from test_ring import Ring
+from annotations_schema import ANNOTATIONS, annotate, described
+from rings import Ring
 
 from cassandra import InvalidRequest
 

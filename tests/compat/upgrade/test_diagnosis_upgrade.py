@@ -4,7 +4,7 @@ from console_client import get
 from load import Client
 from monitor_client import eventually
 from releases import with_release
-from test_ring import Ring
+from rings import Ring
 
 
 @with_release('0.3.0')

@@ -5,7 +5,7 @@ from cassandra import InvalidRequest
 from cassandra.protocol import SyntaxException
 from conftest import require_program
 from releases import with_release
-from test_ring import Ring
+from rings import Ring
 
 
 @with_release('0.3.0')

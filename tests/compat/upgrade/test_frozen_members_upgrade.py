@@ -3,7 +3,7 @@ import pytest
 
 from conftest import require_program
 from releases import with_release
-from test_ring import Ring
+from rings import Ring
 
 from cassandra import ConsistencyLevel, InvalidRequest
 from cassandra.query import SimpleStatement

@@ -5,7 +5,7 @@ import pytest
 
 from conftest import require_program
 from releases import with_release
-from test_ring import Ring
+from rings import Ring
 
 from cassandra import ConsistencyLevel as CL, InvalidRequest  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402

@@ -5,8 +5,8 @@ from admin_client import nodetool
 from conftest import require_program
 from releases import with_release
 from role_client import CONFIG
-from test_masking import ENABLED, Sessions, create_roles, eventually, rows
-from test_ring import SOON_SURE, Ring
+from masked_sessions import ENABLED, Sessions, create_roles, eventually, rows
+from rings import SOON_SURE, Ring
 
 from cassandra import InvalidRequest  # noqa: E402
 from cassandra.policies import WhiteListRoundRobinPolicy  # noqa: E402

@@ -10,7 +10,7 @@ from cassandra import InvalidRequest, Unauthorized
 import stored_cluster
 from backup_clusters import CONTINUOUS
 from conftest import TOOLS
-from test_cdc_tool import following
+from cdc_tool import following
 
 pytestmark = pytest.mark.backups
 

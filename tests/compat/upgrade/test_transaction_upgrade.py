@@ -4,7 +4,7 @@ import pytest
 from cassandra import InvalidRequest
 from conftest import require_program
 from releases import with_release
-from test_ring import Ring, make_table
+from rings import Ring, make_table
 
 MODE = "ALTER TABLE ks.t WITH transactional_mode = 'full'"
 

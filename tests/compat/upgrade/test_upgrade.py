@@ -13,9 +13,9 @@ import pytest
 
 from conftest import require_program
 from releases import LATEST, with_release
-from test_hints import own_rows
-from test_membership import CONFIG, ROWS, host_id, make
-from test_ring import PATIENCE_S, Ring
+from hinted_rings import own_rows
+from ring_changes import CONFIG, ROWS, host_id, make
+from rings import PATIENCE_S, Ring
 from thrift_client import connected, generated
 
 pytest.importorskip('cassandra', reason='python3-cassandra is not installed')

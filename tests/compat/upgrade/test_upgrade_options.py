@@ -4,7 +4,7 @@ import pytest
 from cassandra import InvalidRequest
 from conftest import require_program
 from releases import with_release
-from test_ring import SOON_SURE, Ring
+from rings import SOON_SURE, Ring
 
 LATE = 'INSERT INTO t (k) VALUES (1) USING TTL 630720000'
 

@@ -4,7 +4,7 @@ import pytest
 import thrift_client
 from conftest import require_program
 from releases import with_release
-from test_ring import Ring
+from rings import Ring
 
 from cassandra import InvalidRequest
 

@@ -1,0 +1,61 @@
+"""Rings whose nodes miss writes: rows of single replicas, and waits for nodes and hints."""
+import time
+
+from rings import PATIENCE_S, SOON_SURE
+
+from cassandra import ConsistencyLevel as CL
+from cassandra.concurrent import execute_concurrent_with_args
+from cassandra.query import SimpleStatement
+
+QUICK = SOON_SURE + 'hints_flush_period: 100ms\n'
+NO_HINTS = SOON_SURE + 'hinted_handoff_enabled: false\n'
+
+
+def write(session, keys, level, table, value=None):
+    statement = session.prepare(f'INSERT INTO {table} (k, v) VALUES (?, ?)')
+    statement.consistency_level = level
+    for success, result in execute_concurrent_with_args(session, statement, [(k, value or k) for k in keys],
+                                                        concurrency=200):
+        assert success, result
+
+
+def own_rows(ring, node, table):
+    """What the node itself has: it is the first that it asks."""
+    with ring.cluster(node) as c:
+        rows = c.connect().execute(SimpleStatement(f'SELECT k FROM {table}', fetch_size=5000,
+                                                   consistency_level=CL.ONE))
+        return {row.k for row in rows}
+
+
+def wait_for(true):
+    end = time.monotonic() + PATIENCE_S
+    while not true():
+        assert time.monotonic() < end
+        time.sleep(0.1)
+
+
+def wait_for_rows(ring, node, want, table):
+    wait_for(lambda: own_rows(ring, node, table) == want)
+
+
+def wait_owed(ring, node, some):
+    """Until the node keeps hints on its disk, or none."""
+    wait_for(lambda: ('Host ID' in ring.nodetool(node, 'listpendinghints')) == some)
+
+
+def down(ring, node):
+    node.kill()
+    others = [n for n in ring.nodes if n is not node]
+    ring.wait_states({'UN': 2, 'DN': 1}, others)
+    return others
+
+
+def up(ring, node):
+    node.start()
+    ring.wait_states({'UN': 3})
+
+
+def make(session, keyspace, factor, columns='k int PRIMARY KEY, v int'):
+    session.execute(f"CREATE KEYSPACE {keyspace} WITH replication = "
+                    f"{{'class': 'SimpleStrategy', 'replication_factor': {factor}}}")
+    session.execute(f'CREATE TABLE {keyspace}.t ({columns})')

@@ -1,0 +1,78 @@
+"""Rings that grow, and nodes that lose their disks or are refused."""
+import os
+import shutil
+import subprocess
+import time
+
+import pytest
+
+from hinted_rings import own_rows, write
+from rings import PATIENCE_S, SOON_SURE, Ring
+
+from cassandra import ConsistencyLevel as CL
+
+ROWS = 5000
+SCHEMA = (
+    "CREATE KEYSPACE one WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+    'CREATE TABLE one.t (k int PRIMARY KEY, v int)',
+    'CREATE TABLE one.wide (k int, c int, s int static, v text, PRIMARY KEY (k, c))')
+
+
+@pytest.fixture
+def growing():
+    """Two nodes with data, of which each row has one copy, and one that is not started yet."""
+    r = Ring(config=SOON_SURE + 'stream_throughput_outbound: 1MiB/s\nwrite_request_timeout: 500ms\n'
+                                'counter_write_request_timeout: 500ms\n')
+    try:
+        for node in r.nodes[:2]:
+            node.start()
+        with r.cluster(r.nodes[0]) as c:
+            session = c.connect()
+            for statement in SCHEMA:
+                session.execute(statement)
+            write(session, range(ROWS), CL.ONE, 'one.t')
+            session.execute('INSERT INTO one.wide (k, s) VALUES (1, 7)')
+            wide = session.prepare('INSERT INTO one.wide (k, c, v) VALUES (?, ?, ?)')
+            for i in range(600):
+                session.execute(wide, (i % 30, i, 'x' * 10000))  # enough partitions that some move
+        yield r
+    finally:
+        r.remove()
+
+
+def wait_for_line(node, *words):
+    end = time.monotonic() + PATIENCE_S
+    while not node.log_lines(*words):
+        assert time.monotonic() < end, node.log()
+        time.sleep(0.02)
+
+
+def refusal(ring, node, *args):
+    with pytest.raises(subprocess.CalledProcessError) as refused:
+        ring.nodetool(node, *args)
+    return refused.value.stderr
+
+
+def configure(node, more):
+    with open(os.path.join(node.dir, 'conf', 'cassandra.yaml'), 'a') as yaml:
+        yaml.write(more)
+
+
+def lose_disk(node):
+    node.kill()
+    for name in os.listdir(node.dir):
+        if name not in ('conf', 'output'):
+            shutil.rmtree(os.path.join(node.dir, name), ignore_errors=True)
+
+
+def check(ring, keys=range(ROWS + 100)):
+    """The former owners let go of what is not theirs any more: all is there all the same."""
+    wait_for_line(ring.nodes[2], 'can now run nodetool cleanup')
+    for node in ring.nodes[:2]:
+        ring.nodetool(node, 'cleanup')
+    for node in ring.nodes:
+        assert own_rows(ring, node, 'one.t') == set(keys)
+        with ring.cluster(node) as c:
+            rows = list(c.connect().execute('SELECT k, c, s, v FROM one.wide'))
+            assert sorted(row.c for row in rows) == list(range(600))
+            assert {row.s for row in rows if row.k == 1} == {7}

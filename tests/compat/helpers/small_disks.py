@@ -1,0 +1,31 @@
+"""A node on a small file system."""
+import errno
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+from conftest import Node
+
+
+class CrampedNode(Node):
+    """All its files, the log too, lie on a small file system of a mount namespace."""
+
+    def mount(self, stack):
+        script = 'mount -t tmpfs -o size=48m tmpfs "$0" && echo && read _'
+        self.holder = stack.enter_context(subprocess.Popen(
+            ['unshare', '-rm', 'sh', '-c', script, self.dir], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        if not self.holder.stdout.readline():
+            pytest.skip('cannot mount a tmpfs in a user namespace')
+        self.disk = pathlib.Path(f'/proc/{self.holder.pid}/root{self.dir}')
+        shutil.copytree(pathlib.Path(self.dir, 'conf'), self.disk / 'conf')
+
+    def command(self):
+        return ['nsenter', '-t', str(self.holder.pid), '-U', '-m', '--preserve-credentials', *super().command()]
+
+    def fill(self):
+        with pytest.raises(OSError) as full, open(self.disk / 'filler', 'ab', buffering=0) as filler:
+            while True:
+                filler.write(bytes(1 << 20))
+        assert full.value.errno == errno.ENOSPC
