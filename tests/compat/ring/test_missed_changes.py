@@ -1,4 +1,4 @@
-"""A node that was paused during a ring change keeps QUORUM's guarantees. The simulator's `sleepers` has more cases."""
+"""A node that was paused during a ring change keeps QUORUM's guarantees. The simulator's `outdated-ring` has more cases."""
 import signal
 import time
 

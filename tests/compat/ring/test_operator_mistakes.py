@@ -1,6 +1,6 @@
 """Real nodes refuse operator mistakes, and the advice and the override of each refusal work.
 
-tests/sim/membership/mistakes.c has the cases that need partitions, skewed clocks or hours of time.
+tests/sim/membership/operator_mistakes.c has the cases that need partitions, skewed clocks or hours of time.
 """
 import os
 import pathlib

@@ -4,9 +4,9 @@
  * Whatever has failed, in the end a client's rows are all of one batch, and of none before the last
  * that was acknowledged.
  *
- * In `batch-changes` nodes join, leave and move meanwhile (reshape.h), with hints or without; with
- * three replicas one may also die for good. Batches are written at ALL, so
- * every replica must come to have them, without the help of read repair. */
+ * In `batches-ring-changes` nodes join, leave and move meanwhile (reshape.h), with hints or
+ * without; with three replicas one may also die for good. Batches are written at ALL, so every
+ * replica must come to have them, without the help of read repair. */
 #include <stdio.h>
 
 #include "base/must.h"
@@ -200,8 +200,7 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     ring_run(s, seed, &p, report);
 }
 
-const workload workload_batches = {
-    "batches", "a ring of four: logged batches are written whole or not at all", run};
+const workload workload_batches = {"batches", "logged batches are atomic under faults", run};
 
 static void co_fn run_changing(sim *s, uint64_t seed, sim_report *report)
 {
@@ -216,6 +215,6 @@ static void co_fn run_changing(sim *s, uint64_t seed, sim_report *report)
     reshape_done(&ring);
 }
 
-const workload workload_batch_changes = {
-    "batch-changes", "the ring changes: logged batches are written whole or not at all",
+const workload workload_batches_ring_changes = {
+    "batches-ring-changes", "logged batches stay atomic while nodes join, leave and move",
     run_changing};

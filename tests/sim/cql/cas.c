@@ -352,7 +352,7 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     run_ring(s, seed, &w, &p);
 }
 
-static void co_fn run_crowds(sim *s, uint64_t seed, sim_report *report)
+static void co_fn run_contention(sim *s, uint64_t seed, sim_report *report)
 {
     registers w = {.s = s, .report = report, .nodes = 3, .crowded = true, .rest_us = REST_US};
     w.nodes += (unsigned)sim_choose(s, 2);
@@ -360,7 +360,7 @@ static void co_fn run_crowds(sim *s, uint64_t seed, sim_report *report)
     run_ring(s, seed, &w, &p);
 }
 
-static void co_fn run_waves(sim *s, uint64_t seed, sim_report *report)
+static void co_fn run_ring_changes(sim *s, uint64_t seed, sim_report *report)
 {
     reshape changes = {.s = s, .report = report, .waves = true};
     ring_plan p = {RESHAPE_WAVE_NODES, RING_USUAL_FAULTS};
@@ -371,7 +371,7 @@ static void co_fn run_waves(sim *s, uint64_t seed, sim_report *report)
     reshape_done(&changes);
 }
 
-static void co_fn run_regions(sim *s, uint64_t seed, sim_report *report)
+static void co_fn run_multi_dc(sim *s, uint64_t seed, sim_report *report)
 {
     registers w = {.s = s, .report = report, .nodes = 6, .regions = true, .rest_us = REST_US};
     w.copies = "{'class': 'NetworkTopologyStrategy', '0': 3, '1': 3}";
@@ -380,7 +380,7 @@ static void co_fn run_regions(sim *s, uint64_t seed, sim_report *report)
 }
 
 /* The only copy may lose nothing. */
-static void co_fn run_alone(sim *s, uint64_t seed, sim_report *report)
+static void co_fn run_first_join(sim *s, uint64_t seed, sim_report *report)
 {
     registers w = {.s = s, .report = report, .nodes = 1, .joins = true, .rest_us = REST_US};
     ring_plan p = {.nodes = 1, .late = 1, RING_USUAL_FAULTS};
@@ -389,16 +389,19 @@ static void co_fn run_alone(sim *s, uint64_t seed, sim_report *report)
     run_ring(s, seed, &w, &p);
 }
 
-const workload workload_cas = {
-    "cas", "a ring of three to five: conditional statements happen in one order", run};
-const workload workload_cas_crowds = {
-    "cas-crowds", "conditional statements happen in one order when they share rounds", run_crowds};
-const workload workload_cas_waves = {
-    "cas-waves", "transactions stay linearizable while several nodes join or leave at once",
-    run_waves};
-const workload workload_cas_regions = {
-    "cas-regions", "conditional statements happen in one order, in one data centre or in two",
-    run_regions};
-const workload workload_cas_alone = {
-    "cas-alone", "conditional statements happen in one order when a node is not alone any more",
-    run_alone};
+const workload workload_cas = {"cas", "lightweight transactions are linearizable under faults",
+                               run};
+const workload workload_cas_contention_faults = {
+    "cas-contention-faults",
+    "lightweight transactions that share Paxos rounds are linearizable under faults",
+    run_contention};
+const workload workload_cas_ring_changes = {
+    "cas-ring-changes",
+    "lightweight transactions stay linearizable while several nodes join or leave",
+    run_ring_changes};
+const workload workload_cas_multi_dc = {
+    "cas-multi-dc", "lightweight transactions are linearizable at SERIAL and LOCAL_SERIAL",
+    run_multi_dc};
+const workload workload_cas_first_join = {
+    "cas-first-join",
+    "lightweight transactions stay linearizable when a single node becomes a ring", run_first_join};

@@ -302,4 +302,4 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 }
 
 const workload workload_schema = {
-    "schema", "a ring: schema changes under faults end in one schema, with all acknowledged", run};
+    "schema", "schema changes under faults end in one schema with every acknowledged change", run};

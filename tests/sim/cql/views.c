@@ -4,8 +4,8 @@
  * which changes who has what of both. When all is well again, every view must come to have exactly
  * the rows of its table. Repairs run meanwhile, and must do no harm.
  *
- * In `view-changes` nodes also leave, move and are replaced (reshape.h), with hints or without.
- * Then the views must be right after a repair. */
+ * In `views-ring-changes` nodes also leave, move and are replaced (reshape.h), with hints or
+ * without. Then the views must be right after a repair. */
 #include <stdio.h>
 
 #include "base/must.h"
@@ -332,8 +332,8 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     ring_run(s, seed, &p, report);
 }
 
-const workload workload_views = {
-    "views", "a ring of four: materialized views come to have the rows of their table", run};
+const workload workload_views = {"views", "materialized views converge to the rows of their table",
+                                 run};
 
 /* ---- through ring changes ---- */
 
@@ -422,6 +422,6 @@ static void co_fn run_changing(sim *s, uint64_t seed, sim_report *report)
     reshape_done(&ring);
 }
 
-const workload workload_view_changes = {
-    "view-changes", "the ring changes: repair makes materialized views equal to their table",
+const workload workload_views_ring_changes = {
+    "views-ring-changes", "after ring changes, a repair makes materialized views match their table",
     run_changing};

@@ -101,11 +101,11 @@ static void co_fn run_steps(world *w)
     }
 }
 
-static void co_fn run(sim *s, uint64_t seed, sim_report *report, bool is_dense)
+static void co_fn run(sim *s, uint64_t seed, sim_report *report, bool has_small_disks)
 {
     static world w;
     plan p;
-    w = (world){s, sim_env(s), report, .is_dense = is_dense};
+    w = (world){s, sim_env(s), report, .has_small_disks = has_small_disks};
     plan_draw(&w, seed, &p);
     found_cluster(&w, &p);
     if (p.has_surprises) {
@@ -113,7 +113,7 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report, bool is_dense)
         surprises_start(seed);
     }
     w.clients_run = true;
-    if (is_dense)
+    if (has_small_disks)
         small_disks_start(&w);
     for (unsigned i = 0; i < w.n_features; i++)
         if (w.features[i].feature->request)
@@ -129,7 +129,7 @@ static void co_fn run_everything(sim *s, uint64_t seed, sim_report *report)
     run(s, seed, report, false);
 }
 
-static void co_fn run_dense(sim *s, uint64_t seed, sim_report *report)
+static void co_fn run_small_disks(sim *s, uint64_t seed, sim_report *report)
 {
     run(s, seed, report, true);
 }
@@ -137,6 +137,7 @@ static void co_fn run_dense(sim *s, uint64_t seed, sim_report *report)
 const workload workload_everything = {
     "everything", "all features, operations and faults at once, as the seed chooses them",
     run_everything, 20000000};
-const workload workload_dense = {
-    "dense", "`everything` on nearly full disks, with tiny shards and power failures", run_dense,
+const workload workload_everything_small_disks = {
+    "everything-small-disks",
+    "`everything` on nearly full disks, with tiny shards and power failures", run_small_disks,
     20000000};

@@ -83,7 +83,7 @@ static void draw_spaces(world *w, const theme *t, random_state *dice)
 
 static void draw_config(world *w, random_state *dice, buf *yaml)
 {
-    w->auto_repairs = dice_one_in(dice, w->is_dense ? 2 : 6);
+    w->auto_repairs = dice_one_in(dice, w->has_small_disks ? 2 : 6);
     w->moves_replicas = !dice_one_in(dice, 8);
     buf_printf(yaml, "auto_replication_change: %s\n", w->moves_replicas ? "true" : "false");
     buf_str(yaml, "endpoint_snitch: RackInferringSnitch\n");
@@ -101,7 +101,7 @@ static void draw_config(world *w, random_state *dice, buf *yaml)
     buf_printf(yaml, "auto_cleanup: %s\n", dice_one_in(dice, 6) ? "false" : "true");
     buf_printf(yaml, "dynamic_snitch: %s\n", dice_one_in(dice, 4) ? "false" : "true");
     buf_printf(yaml, "internode_compression: %s\n", dice_one_in(dice, 3) ? "all" : "dc");
-    if (dice_one_in(dice, 2) || w->is_dense)
+    if (dice_one_in(dice, 2) || w->has_small_disks)
         buf_printf(yaml, "compaction_shard_size: %uB\n", ONE_OF(dice, 512, 2048, 8192));
     buf_printf(yaml, "max_open_sstables: %u\n", ONE_OF(dice, 4, 2048));
 }
@@ -130,7 +130,7 @@ static void make_cluster(world *w, random_state *dice, const char *yaml)
                              .management = true};
     o.sync =
         (int)ONE_OF(dice, COMMITLOG_PERIODIC, COMMITLOG_BATCH, COMMITLOG_GROUP, COMMITLOG_GROUP);
-    if (w->is_dense && o.sync == COMMITLOG_PERIODIC) /* it would rule out power failures */
+    if (w->has_small_disks && o.sync == COMMITLOG_PERIODIC) /* it would rule out power failures */
         o.sync = COMMITLOG_GROUP;
     w->syncs_writes = o.sync != COMMITLOG_PERIODIC;
     o.sync_ms = w->syncs_writes ? 2 : 2000;
@@ -173,8 +173,8 @@ static void draw_features(world *w, uint64_t seed, plan *p, buf *yaml, actions *
     for (unsigned i = 0; i < ARRAY_LEN(features); i++) {
         const feature *f = features[i];
         random_state dice = dice_for(seed, PART_FEATURES + i);
-        bool is_needed = w->is_dense && (f == &feature_purges || f == &feature_rows);
-        if (dice_below(&dice, w->is_dense ? 300 : 100) >= f->percent && !is_needed)
+        bool is_needed = w->has_small_disks && (f == &feature_purges || f == &feature_rows);
+        if (dice_below(&dice, w->has_small_disks ? 300 : 100) >= f->percent && !is_needed)
             continue;
         draw_actions(&dice, f->actions, 85, to);
         if (!takes_part(w, PART_FEATURES + i))
@@ -203,11 +203,11 @@ static void draw_steps(world *w, uint64_t seed, const theme *t, actions *from)
     draw_actions(&dice, factor_actions, t->factors, from);
     draw_actions(&dice, dc_actions, t->dcs, from);
     draw_actions(&dice, maintenance_actions, t->maintenance, from);
-    draw_actions(&dice, dense_actions, w->is_dense ? 100 : 0, from);
+    draw_actions(&dice, small_disk_actions, w->has_small_disks ? 100 : 0, from);
     dice = dice_for(seed, DICE_STEPS);
     unsigned n = ONE_OF(&dice, 6, 10, 14, 20, STEPS_MAX),
              give_up_one_in = ONE_OF(&dice, 2, 4, 1000);
-    n = w->is_dense ? n / 2 : n; /* its many files make each second cost more */
+    n = w->has_small_disks ? n / 2 : n; /* its many files make each second cost more */
     for (unsigned i = 0; i < n && from->n; i++) {
         step s = {w, from->p[dice_below(&dice, from->n)], dice_for(seed, PART_STEPS + i),
                   dice_one_in(&dice, give_up_one_in)};

@@ -165,10 +165,10 @@ struct world {
     step steps[STEPS_MAX];
     unsigned n_features, n_steps, n_dcs;
 
-    bool is_dense;       /* the workload `dense`: small disks, tiny shards and power failures */
-    bool syncs_writes;   /* a power failure or a disk error loses no acknowledged write */
-    bool auto_repairs;   /* so a repair can run at any time */
-    bool moves_replicas; /* auto_replication_change */
+    bool has_small_disks; /* `everything-small-disks`, also with tiny shards and power failures */
+    bool syncs_writes;    /* a power failure or a disk error loses no acknowledged write */
+    bool auto_repairs;    /* so a repair can run at any time */
+    bool moves_replicas;  /* auto_replication_change */
     bool clients_run;
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus;     /* of the last step */

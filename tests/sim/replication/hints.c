@@ -236,5 +236,5 @@ static void run(sim *s, uint64_t seed, sim_report *report)
     ring_run(s, seed, &p, report);
 }
 
-const workload workload_hints = {
-    "hints", "a ring of three that nobody reads: every node gets every acknowledged row", run};
+const workload workload_hints = {"hints",
+                                 "hints alone bring every acknowledged row to every replica", run};

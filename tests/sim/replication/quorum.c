@@ -121,6 +121,7 @@ static void co_fn run_four(sim *s, uint64_t seed, sim_report *report)
 }
 
 const workload workload_quorum = {
-    "quorum", "a ring of three: acknowledged QUORUM writes are read by every later QUORUM read",
-    run_three};
-const workload workload_quorum4 = {"quorum4", "the same in a ring of four", run_four};
+    "quorum", "three nodes: every QUORUM read sees the acknowledged QUORUM writes", run_three};
+const workload workload_quorum_four_nodes = {
+    "quorum-four-nodes", "four nodes: every QUORUM read sees the acknowledged QUORUM writes",
+    run_four};

@@ -406,5 +406,4 @@ static void run(sim *s, uint64_t seed, sim_report *report)
 }
 
 const workload workload_repairs = {
-    "repairs", "a ring of three without hints: a repair makes all equal, deleted rows stay so",
-    run};
+    "repairs", "a repair makes the replicas equal, and deleted rows stay deleted", run};

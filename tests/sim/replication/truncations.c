@@ -149,4 +149,4 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 }
 
 const workload workload_truncations = {
-    "truncations", "a table truncated while a node is given what it has missed stays empty", run};
+    "truncations", "hints, repairs and read repairs bring back no truncated row", run};

@@ -209,7 +209,7 @@ int main(int argc, char **argv)
     for (int option; (option = getopt(argc, argv, "w:n:f:j:t:k:g:s:qbdml")) != -1;)
         parse_option(option, &o);
     for (size_t i = 0; o.lists && i < ARRAY_LEN(workloads); i++)
-        printf("%-10s %s\n", workloads[i]->name, workloads[i]->what);
+        printf("%-26s %s\n", workloads[i]->name, workloads[i]->what);
     rare_paths_count();
     return !(o.lists || (optind < argc ? run_one(&o, argv[optind]) : run_many(&o)));
 }

@@ -191,4 +191,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 }
 
 const workload workload_storage_cut = {
-    "storage-cut", "a storage is cut off at every write to its disk, and recovers", run, 50000000};
+    "storage-cut", "the storage engine recovers from a power failure at every disk write", run,
+    50000000};

@@ -267,4 +267,4 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 }
 
 const workload workload_storage_fault = {
-    "storage-fault", "each operation of a storage's disk fails in turn", run, 50000000};
+    "storage-fault", "each disk operation of the storage engine fails in turn", run, 50000000};

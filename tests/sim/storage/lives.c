@@ -208,6 +208,7 @@ static void co_fn run_crashes(sim *s, uint64_t seed, sim_report *report)
 }
 
 const workload workload_storage_model = {
-    "storage-model", "every answer of a storage is what a naive memory of it says", run_model};
+    "storage-model", "every result of the storage engine agrees with a naive model", run_model};
 const workload workload_storage_crash = {
-    "storage-crash", "a storage dies at any moment and keeps what it acknowledged", run_crashes};
+    "storage-crash", "the storage engine keeps acknowledged writes when it is killed at any moment",
+    run_crashes};

@@ -6,7 +6,7 @@
 #include "tests/sim/everything/world.h"
 
 extern const action fault_actions[], topology_actions[], factor_actions[], dc_actions[],
-    maintenance_actions[], dense_actions[];
+    maintenance_actions[], small_disk_actions[];
 
 /* A node misses some writes, and gets no hints. Many runs begin with it. */
 extern const action action_lapse;

@@ -311,5 +311,5 @@ const action fault_actions[] = {{"crash", 6, run_kill_host, true},
                                 {"sigterm", 5, terminate, true},
                                 {0}};
 
-/* Each run of the workload `dense` has these, beside those that its seed chooses. */
-const action dense_actions[] = {{"power", 4, run_cut_power, true}, {0}};
+/* Each run of `everything-small-disks` has these, beside those that its seed chooses. */
+const action small_disk_actions[] = {{"power", 4, run_cut_power, true}, {0}};

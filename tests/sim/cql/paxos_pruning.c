@@ -123,4 +123,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_pruning = {"pruning", "settled Paxos state is pruned, and no other", run};
+const workload workload_paxos_pruning = {"paxos-pruning",
+                                         "settled Paxos state is pruned, and no other", run};

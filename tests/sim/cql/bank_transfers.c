@@ -60,19 +60,20 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     transactions_run(&(transactions){s, report, step, read_all}, seed, RING_FAULTY);
 }
 
-static void co_fn run_crowds(sim *s, uint64_t seed, sim_report *report)
+static void co_fn run_contention(sim *s, uint64_t seed, sim_report *report)
 {
     transactions_run(&(transactions){s, report, step, read_all}, seed, RING_CALM);
 }
 
-static void co_fn run_blackouts(sim *s, uint64_t seed, sim_report *report)
+static void co_fn run_power_failure(sim *s, uint64_t seed, sim_report *report)
 {
     transactions_run(&(transactions){s, report, step, read_all}, seed, RING_BLACKOUT);
 }
 
-const workload workload_transfers = {"transfers", "transfers between accounts keep the total", run};
-const workload workload_transfers_crowds = {
-    "transfers-crowds", "many clients transfer between few accounts, and none times out",
-    run_crowds};
-const workload workload_transfers_blackouts = {
-    "transfers-blackouts", "transfers keep the total when all nodes lose power", run_blackouts};
+const workload workload_bank_transfers = {"bank-transfers",
+                                          "transfers between accounts keep the total", run};
+const workload workload_bank_contention = {
+    "bank-contention", "many clients transfer between few accounts, and none times out",
+    run_contention};
+const workload workload_bank_power_failure = {
+    "bank-power-failure", "transfers keep the total when all nodes lose power", run_power_failure};

@@ -338,5 +338,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_operations = {
-    "operations", "cluster-wide operations wait for each other, or are refused", run};
+const workload workload_concurrent_operations = {
+    "concurrent-operations", "cluster-wide operations wait for each other, or are refused", run};

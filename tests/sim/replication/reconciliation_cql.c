@@ -1,7 +1,7 @@
 /* Random SELECT statements, and what the model says that they give. */
 #include <stdio.h>
 
-#include "tests/sim/replication/shapes.h"
+#include "tests/sim/replication/reconciliation.h"
 
 enum { PAGES_MAX = 4 * SHAPE_KEYS * SHAPE_ROWS, NO_LIMIT = 1000, CONDITIONS_MAX = 2 };
 
@@ -26,7 +26,7 @@ typedef struct condition {
 } condition;
 
 typedef struct shape {
-    shapes *w;
+    reconciliation *w;
     select_kind kind;
     buf text;
     bool has_where;
@@ -54,8 +54,9 @@ __attribute__((format(printf, 2, 3))) static void restrict_by(shape *q, const ch
 
 static void draw_keys(shape *q)
 {
-    shapes *w = q->w;
-    int kind = shapes_draw(w, 6), from = 0, to = SHAPE_KEYS, p = shapes_draw(w, SHAPE_KEYS);
+    reconciliation *w = q->w;
+    int kind = reconciliation_draw(w, 6), from = 0, to = SHAPE_KEYS,
+        p = reconciliation_draw(w, SHAPE_KEYS);
     q->keyed = kind <= 2;
     q->single = kind <= 1;
     if (q->single) {
@@ -70,8 +71,8 @@ static void draw_keys(shape *q)
         return;
     }
     if (kind == 3) {
-        from = 1 + shapes_draw(w, 2);
-        to = from + 1 + shapes_draw(w, 2);
+        from = 1 + reconciliation_draw(w, 2);
+        to = from + 1 + reconciliation_draw(w, 2);
         int low = w->by_token[from - 1], high = w->by_token[to - 1];
         restrict_by(q, "token(p, k) > token(%d, %d) AND token(p, k) <= token(%d, %d)", low, low % 2,
                     high, high % 2);
@@ -87,7 +88,8 @@ static unsigned rows_between(int from_c, int to_c)
 
 static void draw_slices(shape *q)
 {
-    int kind = q->kind == DISTINCT ? -1 : shapes_draw(q->w, 9), c = shapes_draw(q->w, 2);
+    int kind = q->kind == DISTINCT ? -1 : reconciliation_draw(q->w, 9),
+        c = reconciliation_draw(q->w, 2);
     q->sliced = kind >= 0 && kind <= 2;
     q->rows = rows_between(0, SHAPE_FIRSTS);
     if (kind == 0) {
@@ -120,8 +122,8 @@ static void draw_condition(shape *q)
                                        ON_W, ON_MAP_KEY, ON_MAP_VALUE, ON_MAP_ENTRY};
     static const char *const texts[] = {
         "s =", "k =", "d =", "v =", "v >=", "w =", "m CONTAINS KEY", "m CONTAINS", "m[0] ="};
-    condition c = {subjects[shapes_draw(q->w, ARRAY_LEN(subjects))], 0};
-    c.value = shapes_draw(q->w, SHAPE_VALUES);
+    condition c = {subjects[reconciliation_draw(q->w, ARRAY_LEN(subjects))], 0};
+    c.value = reconciliation_draw(q->w, SHAPE_VALUES);
     if (!may_restrict(q, c.on))
         return;
     restrict_by(q, "%s %d", texts[c.on], c.value);
@@ -130,9 +132,9 @@ static void draw_condition(shape *q)
 
 static int draw_limit(shape *q, const char *clause, int most)
 {
-    if (shapes_draw(q->w, 2))
+    if (reconciliation_draw(q->w, 2))
         return NO_LIMIT;
-    int limit = 1 + shapes_draw(q->w, most);
+    int limit = 1 + reconciliation_draw(q->w, most);
     buf_printf(&q->text, " %s %d", clause, limit);
     return limit;
 }
@@ -141,9 +143,9 @@ static void draw_shape(shape *q)
 {
     static const select_kind kinds[] = {ROWS,     ROWS,  ROWS,         ROWS,    DISTINCT,
                                         DISTINCT, TOTAL, BY_PARTITION, BY_FIRST};
-    shapes *w = q->w;
+    reconciliation *w = q->w;
     const char *s = w->source == SOURCE_TABLE ? ", s" : "";
-    q->kind = kinds[shapes_draw(w, ARRAY_LEN(kinds))];
+    q->kind = kinds[reconciliation_draw(w, ARRAY_LEN(kinds))];
     if (q->kind == ROWS)
         buf_printf(&q->text, "SELECT p, c, d, v, w%s FROM sim.t", s);
     else if (q->kind == DISTINCT)
@@ -152,11 +154,11 @@ static void draw_shape(shape *q)
         buf_printf(&q->text, "SELECT p, c, count(*), sum(v) FROM sim.t");
     draw_keys(q);
     draw_slices(q);
-    for (int n = shapes_draw(w, CONDITIONS_MAX + 1); n > 0; n--)
+    for (int n = reconciliation_draw(w, CONDITIONS_MAX + 1); n > 0; n--)
         draw_condition(q);
     if (q->kind >= BY_PARTITION)
         buf_str(&q->text, q->kind == BY_FIRST ? " GROUP BY p, k, c" : " GROUP BY p, k");
-    q->reversed = q->single && q->kind != DISTINCT && shapes_draw(w, 3) == 0;
+    q->reversed = q->single && q->kind != DISTINCT && reconciliation_draw(w, 3) == 0;
     if (q->reversed)
         buf_str(&q->text, " ORDER BY c DESC, d DESC");
     bool per_partition = q->kind == ROWS || q->kind == BY_FIRST;
@@ -270,7 +272,8 @@ static void expect(const shape *q, buf *out)
 static void put_page(const native_rows *rows, buf *out)
 {
     for (size_t i = 0; i < rows->n_rows * rows->n_columns; i++)
-        buf_printf(out, "%c%d", i % rows->n_columns ? ',' : ' ', shapes_number(rows->values[i]));
+        buf_printf(out, "%c%d", i % rows->n_columns ? ',' : ' ',
+                   reconciliation_number(rows->values[i]));
 }
 
 static int co_fn read_pages(const shape *q, int page_size, buf *out)
@@ -280,7 +283,7 @@ static int co_fn read_pages(const shape *q, int page_size, buf *out)
     buf state = {0};
     int r, pages = 0;
     p.page_size = page_size;
-    while ((r = shapes_ask(q->w, (const char *)q->text.p, &p, &answer)) == 0) {
+    while ((r = reconciliation_ask(q->w, (const char *)q->text.p, &p, &answer)) == 0) {
         put_page(&answer.rows, out);
         if (page_size > 0 && answer.rows.n_rows > (size_t)page_size)
             buf_str(out, " (too large a page)");
@@ -296,12 +299,12 @@ static int co_fn read_pages(const shape *q, int page_size, buf *out)
     return r;
 }
 
-void co_fn shapes_check_cql(shapes *w)
+void co_fn reconciliation_check_cql(reconciliation *w)
 {
     static const int page_sizes[] = {-1, 1, 1, 2, 3};
     shape q = {.w = w};
     buf expected = {0}, got = {0};
-    int page_size = page_sizes[shapes_draw(w, ARRAY_LEN(page_sizes))];
+    int page_size = page_sizes[reconciliation_draw(w, ARRAY_LEN(page_sizes))];
     draw_shape(&q);
     buf_u8(&q.text, 0);
     int r = read_pages(&q, page_size, &got);
@@ -313,5 +316,5 @@ void co_fn shapes_check_cql(shapes *w)
         got.n = 0;
     else
         expect(&q, &expected);
-    shapes_compare(w, &q.text, &expected, &got);
+    reconciliation_compare(w, &q.text, &expected, &got);
 }

@@ -165,13 +165,13 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     run_on(s, seed, report, RING_FAULTY);
 }
 
-static void co_fn run_blackouts(sim *s, uint64_t seed, sim_report *report)
+static void co_fn run_power_failure(sim *s, uint64_t seed, sim_report *report)
 {
     run_on(s, seed, report, RING_BLACKOUT);
 }
 
-const workload workload_appends = {"appends", "transactions on lists are strictly serializable",
-                                   run};
-const workload workload_appends_blackouts = {
-    "appends-blackouts", "no acknowledged transaction is lost when all nodes lose power",
-    run_blackouts};
+const workload workload_list_append = {"list-append",
+                                       "transactions on lists are strictly serializable", run};
+const workload workload_list_append_power_failure = {
+    "list-append-power-failure", "no acknowledged transaction is lost when all nodes lose power",
+    run_power_failure};

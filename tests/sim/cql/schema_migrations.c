@@ -122,5 +122,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_migrations = {
-    "migrations", "a healthy ring: serial schema changes need no merge and rename no type", run};
+const workload workload_schema_migrations = {
+    "schema-migrations", "serial schema changes on a healthy ring need no merge and rename no type",
+    run};

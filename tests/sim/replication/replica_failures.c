@@ -436,5 +436,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_answers = {
-    "answers", "a ring of four: what one slow, silent or dead node may cost a client", run};
+const workload workload_replica_failures = {
+    "replica-failures",
+    "one slow, silent or dead replica costs a client little and breaks no guarantee", run};

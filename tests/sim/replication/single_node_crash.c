@@ -71,5 +71,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     kv_done(&w.kv);
 }
 
-const workload workload_single = {
-    "single", "independent nodes: acknowledged writes outlive every crash", run};
+const workload workload_single_node_crash = {
+    "single-node-crash", "the acknowledged writes of a single node survive every crash", run};

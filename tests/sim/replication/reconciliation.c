@@ -1,7 +1,7 @@
 /* The workload of read shapes: three replicas, no hints and no repair. Replicas refuse writes and
  * deletions of every kind at random, but never so many that a read could miss one. So every read,
  * of any shape and page size, must give exactly what a naive model gives. */
-#include "tests/sim/replication/shapes.h"
+#include "tests/sim/replication/reconciliation.h"
 
 #include <stdio.h>
 
@@ -18,12 +18,12 @@ bool shape_row_is_live(const shape_row *r)
            r->m[1] != SHAPE_NULL;
 }
 
-int shapes_number(bytes value)
+int reconciliation_number(bytes value)
 {
     return value.n ? (int)get_be32(value.p + value.n - 4) : SHAPE_NULL;
 }
 
-void shapes_compare(shapes *w, buf *question, buf *expected, buf *got)
+void reconciliation_compare(reconciliation *w, buf *question, buf *expected, buf *got)
 {
     sim_say(w->s, "%.*s", (int)question->n, question->p);
     if (!bytes_eq(buf_view(expected), buf_view(got)))
@@ -34,9 +34,10 @@ void shapes_compare(shapes *w, buf *question, buf *expected, buf *got)
     buf_done(got);
 }
 
-int co_fn shapes_ask(shapes *w, const char *text, const native_params *p, native_response *ret)
+int co_fn reconciliation_ask(reconciliation *w, const char *text, const native_params *p,
+                             native_response *ret)
 {
-    client *c = &w->clients[shapes_draw(w, (int)w->c->options.n)];
+    client *c = &w->clients[reconciliation_draw(w, (int)w->c->options.n)];
     err_info err = {0};
     int id;
     client_ask(c, text, p);
@@ -52,7 +53,8 @@ int co_fn shapes_ask(shapes *w, const char *text, const native_params *p, native
 
 /* ---- schema ---- */
 
-__attribute__((format(printf, 2, 3))) static void co_fn define(shapes *w, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void co_fn define(reconciliation *w,
+                                                               const char *format, ...)
 {
     char text[300];
     native_response r;
@@ -66,18 +68,18 @@ __attribute__((format(printf, 2, 3))) static void co_fn define(shapes *w, const 
         report_failure(w->report, "%s: %s", text, err.text);
 }
 
-static void co_fn define_index(shapes *w, const char *target, bool sasi_can)
+static void co_fn define_index(reconciliation *w, const char *target, bool sasi_can)
 {
     static const char *const classes[] = {"StorageAttachedIndex",
                                           "org.apache.cassandra.index.sasi.SASIIndex"};
-    int kind = shapes_draw(w, sasi_can ? 4 : 3);
+    int kind = reconciliation_draw(w, sasi_can ? 4 : 3);
     if (kind == 1)
         define(w, "CREATE INDEX ON sim.t (%s)", target);
     else if (kind > 1)
         define(w, "CREATE CUSTOM INDEX ON sim.t (%s) USING '%s'", target, classes[kind - 2]);
 }
 
-static void co_fn define_table(shapes *w, const char *repair)
+static void co_fn define_table(reconciliation *w, const char *repair)
 {
     static const char *const of_map[] = {"KEYS(m)", "VALUES(m)", "ENTRIES(m)"};
     define(w,
@@ -88,10 +90,10 @@ static void co_fn define_table(shapes *w, const char *repair)
     define_index(w, "s", true);
     define_index(w, "d", true);
     define_index(w, "k", false);
-    define_index(w, of_map[shapes_draw(w, 3)], false);
+    define_index(w, of_map[reconciliation_draw(w, 3)], false);
 }
 
-static void co_fn define_view(shapes *w)
+static void co_fn define_view(reconciliation *w)
 {
     define(w, "CREATE TABLE sim.base (p int, k int, c int, d int, v int, w int, "
               "PRIMARY KEY (k, c, d))");
@@ -100,7 +102,7 @@ static void co_fn define_view(shapes *w)
               "WITH read_repair = 'NONE'");
 }
 
-static void co_fn define_compact(shapes *w, const char *repair)
+static void co_fn define_compact(reconciliation *w, const char *repair)
 {
     static const char options[] = "WITH COMPACT STORAGE AND read_repair";
     define(w, "CREATE TABLE sim.t (p int, c int, v int, PRIMARY KEY (p, c)) %s = '%s'", options,
@@ -109,9 +111,9 @@ static void co_fn define_compact(shapes *w, const char *repair)
     define(w, "CREATE INDEX ON sim.flat (s)");
 }
 
-static void co_fn define_all(shapes *w)
+static void co_fn define_all(reconciliation *w)
 {
-    const char *repair = shapes_draw(w, 3) ? "NONE" : "BLOCKING";
+    const char *repair = reconciliation_draw(w, 3) ? "NONE" : "BLOCKING";
     define(w, "CREATE KEYSPACE sim WITH replication = {'class': 'SimpleStrategy', "
               "'replication_factor': 3}");
     if (w->source == SOURCE_TABLE)
@@ -122,7 +124,7 @@ static void co_fn define_all(shapes *w)
         define_compact(w, repair);
 }
 
-static void sort_by_token(shapes *w)
+static void sort_by_token(reconciliation *w)
 {
     arena a;
     bytes places[SHAPE_KEYS];
@@ -165,9 +167,9 @@ static void delete_rows(change *x, int from_c, int to_c)
         x->partition->rows[i] = NO_ROW;
 }
 
-static void draw_deletion(shapes *w, change *x)
+static void draw_deletion(reconciliation *w, change *x)
 {
-    int kind = shapes_draw(w, 8), to = x->c + 1 + shapes_draw(w, 2);
+    int kind = reconciliation_draw(w, 8), to = x->c + 1 + reconciliation_draw(w, 2);
     if (kind == 0) {
         buf_printf(&x->text, "DELETE FROM sim.t WHERE %s", x->key);
         delete_rows(x, 0, SHAPE_FIRSTS);
@@ -184,10 +186,10 @@ static void draw_deletion(shapes *w, change *x)
     }
 }
 
-static void draw_static(shapes *w, change *x)
+static void draw_static(reconciliation *w, change *x)
 {
     const char *name = w->source == SOURCE_THRIFT ? "flat" : "t";
-    bool deletes = shapes_draw(w, 3) == 0;
+    bool deletes = reconciliation_draw(w, 3) == 0;
     if (deletes)
         buf_printf(&x->text, "DELETE s FROM sim.%s WHERE %s", name, x->key);
     else
@@ -196,9 +198,9 @@ static void draw_static(shapes *w, change *x)
     x->partition->s = deletes ? SHAPE_NULL : value_after(x, x->v);
 }
 
-static void draw_row(shapes *w, change *x)
+static void draw_row(reconciliation *w, change *x)
 {
-    int kind = w->source == SOURCE_THRIFT ? 0 : shapes_draw(w, 5);
+    int kind = w->source == SOURCE_THRIFT ? 0 : reconciliation_draw(w, 5);
     if (kind == 0) {
         buf_printf(&x->text, "UPDATE sim.t USING TTL %d SET v = %d WHERE %s", x->ttl, x->v,
                    x->row_key);
@@ -218,9 +220,9 @@ static void draw_row(shapes *w, change *x)
     }
 }
 
-static void draw_of_base(shapes *w, change *x)
+static void draw_of_base(reconciliation *w, change *x)
 {
-    if (shapes_draw(w, 4) == 0)
+    if (reconciliation_draw(w, 4) == 0)
         buf_printf(&x->text, "DELETE FROM sim.base WHERE k = %d AND c = %d AND d = %d", x->p % 2,
                    x->c, x->d);
     else
@@ -230,21 +232,21 @@ static void draw_of_base(shapes *w, change *x)
                    x->p, x->p % 2, x->c, x->d, x->v, x->w, x->ttl);
 }
 
-static void draw_change(shapes *w, change *x)
+static void draw_change(reconciliation *w, change *x)
 {
     bool compact = w->source == SOURCE_THRIFT;
-    x->p = shapes_draw(w, SHAPE_KEYS);
-    x->c = shapes_draw(w, SHAPE_FIRSTS);
-    x->d = compact ? 0 : shapes_draw(w, SHAPE_SECONDS);
-    x->v = shapes_draw(w, SHAPE_VALUES);
-    x->w = shapes_draw(w, SHAPE_VALUES);
-    x->ttl = shapes_draw(w, 6) == 0;
+    x->p = reconciliation_draw(w, SHAPE_KEYS);
+    x->c = reconciliation_draw(w, SHAPE_FIRSTS);
+    x->d = compact ? 0 : reconciliation_draw(w, SHAPE_SECONDS);
+    x->v = reconciliation_draw(w, SHAPE_VALUES);
+    x->w = reconciliation_draw(w, SHAPE_VALUES);
+    x->ttl = reconciliation_draw(w, 6) == 0;
     x->partition = &w->model[x->p];
     x->row = &x->partition->rows[x->c * SHAPE_SECONDS + x->d];
     snprintf(x->key, sizeof x->key, compact ? "p = %d" : "p = %d AND k = %d", x->p, x->p % 2);
     snprintf(x->row_key, sizeof x->row_key, compact ? "%s AND c = %d" : "%s AND c = %d AND d = %d",
              x->key, x->c, x->d);
-    int kind = shapes_draw(w, 10);
+    int kind = reconciliation_draw(w, 10);
     if (w->source == SOURCE_VIEW)
         draw_of_base(w, x);
     else if (kind < 3)
@@ -256,24 +258,24 @@ static void draw_change(shapes *w, change *x)
 }
 
 /* One node, or two where reads ask all replicas. */
-static void choose_refusers(shapes *w)
+static void choose_refusers(reconciliation *w)
 {
     for (int i = 0; i < (w->cl == CL_ALL ? 2 : 1); i++) {
-        int node = shapes_draw(w, (int)w->c->options.n);
+        int node = reconciliation_draw(w, (int)w->c->options.n);
         memcpy(w->refused[node], "sim", sizeof "sim");
         sim_say(w->s, "n%d refuses", node + 1);
     }
 }
 
 /* Releases the text. */
-static void co_fn send_write(shapes *w, buf *text)
+static void co_fn send_write(reconciliation *w, buf *text)
 {
     native_response answer;
     native_params p = client_params(CL_ALL);
     p.timestamp_us = w->timestamp += 10;
     buf_u8(text, 0);
     sim_say(w->s, "%.200s", text->p);
-    int r = shapes_ask(w, (const char *)text->p, &p, &answer);
+    int r = reconciliation_ask(w, (const char *)text->p, &p, &answer);
     if (r < 0 && r != ERR_WRITE_FAILURE)
         report_failure(w->report, "%.200s: %s", text->p, answer.error.text);
     env_sleep_us(sim_env(w->s), SPREAD_US); /* the first refusal has answered the client */
@@ -281,7 +283,7 @@ static void co_fn send_write(shapes *w, buf *text)
     buf_done(text);
 }
 
-static void co_fn write_one(shapes *w)
+static void co_fn write_one(reconciliation *w)
 {
     change x = {0};
     draw_change(w, &x);
@@ -290,7 +292,7 @@ static void co_fn write_one(shapes *w)
 }
 
 /* Rows before all others of the first partition. */
-static void co_fn write_many(shapes *w, const char *statement)
+static void co_fn write_many(reconciliation *w, const char *statement)
 {
     buf text = {0};
     int p = w->by_token[0];
@@ -301,7 +303,7 @@ static void co_fn write_many(shapes *w, const char *statement)
     send_write(w, &text);
 }
 
-static void clear_model(shapes *w)
+static void clear_model(reconciliation *w)
 {
     for (int p = 0; p < SHAPE_KEYS; p++) {
         w->model[p].s = SHAPE_NULL;
@@ -311,26 +313,28 @@ static void clear_model(shapes *w)
 }
 
 /* A view lags behind a table whose replicas differ. So its model is one plain scan of it. */
-static void co_fn load_view(shapes *w)
+static void co_fn load_view(reconciliation *w)
 {
     native_response r;
     native_params p = client_params(CL_ALL);
     clear_model(w);
-    if (shapes_ask(w, "SELECT p, c, d, v, w FROM sim.t", &p, &r) < 0) {
+    if (reconciliation_ask(w, "SELECT p, c, d, v, w FROM sim.t", &p, &r) < 0) {
         report_failure(w->report, "scanning the view: %s", r.error.text);
         return;
     }
     for (size_t i = 0; i < r.rows.n_rows; i++) {
         const bytes *v = &r.rows.values[5 * i];
-        int at = shapes_number(v[1]) * SHAPE_SECONDS + shapes_number(v[2]);
-        w->model[shapes_number(v[0])].rows[at] =
-            (shape_row){true, shapes_number(v[3]), shapes_number(v[4]), {SHAPE_NULL, SHAPE_NULL}};
+        int at = reconciliation_number(v[1]) * SHAPE_SECONDS + reconciliation_number(v[2]);
+        w->model[reconciliation_number(v[0])].rows[at] = (shape_row){true,
+                                                                     reconciliation_number(v[3]),
+                                                                     reconciliation_number(v[4]),
+                                                                     {SHAPE_NULL, SHAPE_NULL}};
     }
 }
 
 /* ---- the run ---- */
 
-static void co_fn play_round(shapes *w)
+static void co_fn play_round(reconciliation *w)
 {
     for (int i = 0; i < WRITES && !w->report->failure[0]; i++)
         write_one(w);
@@ -338,21 +342,21 @@ static void co_fn play_round(shapes *w)
     if (w->source == SOURCE_VIEW)
         load_view(w);
     for (int i = 0; i < READS && !w->report->failure[0]; i++)
-        (w->source == SOURCE_THRIFT ? shapes_check_thrift : shapes_check_cql)(w);
+        (w->source == SOURCE_THRIFT ? reconciliation_check_thrift : reconciliation_check_cql)(w);
 }
 
 /* A replica misses so many deletions that passing them one by one would exceed
  * tombstone_failure_threshold. */
-static void co_fn play_deep_round(shapes *w)
+static void co_fn play_deep_round(reconciliation *w)
 {
     write_many(w, "UPDATE sim.t SET v = 0");
     choose_refusers(w);
     write_many(w, "DELETE FROM sim.t");
     for (int i = 0; i < DEEP_READS && !w->report->failure[0]; i++)
-        shapes_check_cql(w);
+        reconciliation_check_cql(w);
 }
 
-static bool co_fn start_nodes(shapes *w)
+static bool co_fn start_nodes(reconciliation *w)
 {
     nemesis *n = xmalloc(sizeof *n); /* its coroutines run until the simulation ends */
     err_info err = {0};
@@ -372,15 +376,17 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 {
     static const shape_source sources[] = {SOURCE_TABLE, SOURCE_TABLE, SOURCE_THRIFT,
                                            SOURCE_TABLE, SOURCE_VIEW,  SOURCE_TABLE};
-    shapes *w = xzalloc(sizeof *w); /* the nodes outlive this function, and read `refused` */
-    *w = (shapes){.s = s, .report = report, .source = sources[seed % ARRAY_LEN(sources)]};
-    w->cl = w->source == SOURCE_VIEW || shapes_draw(w, 2) ? CL_ALL : CL_QUORUM;
-    sim_cluster_options o = {.n = w->source == SOURCE_VIEW ? 3 : 3 + (unsigned)shapes_draw(w, 2),
-                             .sync_ms = 10000,
-                             .memtable_mib = 4,
-                             .num_tokens = 2,
-                             .config = "hinted_handoff_enabled: false\n",
-                             .ring = true};
+    reconciliation *w =
+        xzalloc(sizeof *w); /* the nodes outlive this function, and read `refused` */
+    *w = (reconciliation){.s = s, .report = report, .source = sources[seed % ARRAY_LEN(sources)]};
+    w->cl = w->source == SOURCE_VIEW || reconciliation_draw(w, 2) ? CL_ALL : CL_QUORUM;
+    sim_cluster_options o = {
+        .n = w->source == SOURCE_VIEW ? 3 : 3 + (unsigned)reconciliation_draw(w, 2),
+        .sync_ms = 10000,
+        .memtable_mib = 4,
+        .num_tokens = 2,
+        .config = "hinted_handoff_enabled: false\n",
+        .ring = true};
     w->c = sim_cluster_new(s, &o);
     if (!start_nodes(w))
         return;
@@ -393,5 +399,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
         play_deep_round(w);
 }
 
-const workload workload_shapes = {
-    "shapes", "replicas that differ: reads of every shape agree with a naive model", run};
+const workload workload_read_reconciliation = {
+    "read-reconciliation", "reads of every shape over diverged replicas agree with a naive model",
+    run};

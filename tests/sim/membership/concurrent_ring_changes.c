@@ -79,5 +79,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     kv_done(&w.kv);
 }
 
-const workload workload_waves = {
-    "waves", "several nodes join at once, and several leave: no acknowledged write is lost", run};
+const workload workload_concurrent_ring_changes = {
+    "concurrent-ring-changes",
+    "no acknowledged write is lost while several nodes join or leave at once", run};

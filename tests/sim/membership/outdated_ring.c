@@ -171,5 +171,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&w.x);
 }
 
-const workload workload_sleepers = {
-    "sleepers", "a node that was paused during a join keeps the guarantees of QUORUM", run};
+const workload workload_outdated_ring = {
+    "outdated-ring", "a node that was paused during a join keeps the guarantees of QUORUM", run};

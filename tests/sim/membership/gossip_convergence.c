@@ -161,5 +161,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
         report->faults += n.counts[i];
 }
 
-const workload workload_converge = {"converge",
-                                    "a ring: after all faults every node sees every node up", run};
+const workload workload_gossip_convergence = {
+    "gossip-convergence", "after the faults, every node sees every node up", run};

@@ -123,5 +123,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&w.x);
 }
 
-const workload workload_stragglers = {
-    "stragglers", "what was written slowly while a node joined is there, too", run};
+const workload workload_join_slow_batches = {
+    "join-slow-batches", "a joining node gets the slow batches that were in flight", run};

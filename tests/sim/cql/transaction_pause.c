@@ -74,5 +74,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_pauses = {"pauses", "a pause of one table does not hold up the others",
-                                  run};
+const workload workload_transaction_pause = {
+    "transaction-pause", "pausing the transactions of one table does not hold up other tables",
+    run};

@@ -186,5 +186,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_decisions = {
-    "decisions", "conditional statements take two round trips, and are read whoever dies", run};
+const workload workload_paxos_commit = {
+    "paxos-commit", "a Paxos decision takes two round trips, and outlasts its coordinator", run};

@@ -1,5 +1,6 @@
 /* Many conditional statements on one partition at once, so that rounds decide them in groups and
- * coordinators take turns. The ring has no faults (cas-crowds has them), so none may fail.
+ * coordinators take turns. The ring has no faults (`cas-contention-faults` has them), so none may
+ * fail.
  *
  * Statements claim and release a few rows, and increment a static column. One that misses a row, a
  * deletion or a static cell of an earlier member of its group breaks a count. */
@@ -157,5 +158,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_crowds = {
-    "crowds", "many conditional statements on one partition share rounds, and none times out", run};
+const workload workload_cas_contention = {
+    "cas-contention", "lightweight transactions on one partition share rounds, and none times out",
+    run};

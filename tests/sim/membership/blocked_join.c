@@ -67,5 +67,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_waits = {
-    "waits", "a node that cannot join yet does not change the ring again and again", run};
+const workload workload_blocked_join = {
+    "blocked-join", "a node that cannot join yet does not change the ring again and again", run};

@@ -1,12 +1,12 @@
 /* Random Thrift reads, and what the model says that they give. Range calls also return keys
  * without columns; these count as rows of a page, and are left out of the comparison. */
 #include "proto/thrift/thrift.h"
-#include "tests/sim/replication/shapes.h"
+#include "tests/sim/replication/reconciliation.h"
 
 enum { PORT = 9160, CALLS_MAX = 4 * SHAPE_KEYS * SHAPE_ROWS };
 
 typedef struct thrift_check {
-    shapes *w;
+    reconciliation *w;
     stream *s;
     arena arena;
     int32_t level;
@@ -70,11 +70,11 @@ static void select_all(thrift_check *x)
 static void draw_predicate(thrift_check *x)
 {
     select_all(x);
-    x->range.count = x->count = 1 + shapes_draw(x->w, 3);
-    x->range.reversed = shapes_draw(x->w, 2);
-    if (shapes_draw(x->w, 2)) {
-        x->from = shapes_draw(x->w, 2);
-        x->to = x->from + 1 + shapes_draw(x->w, 2);
+    x->range.count = x->count = 1 + reconciliation_draw(x->w, 3);
+    x->range.reversed = reconciliation_draw(x->w, 2);
+    if (reconciliation_draw(x->w, 2)) {
+        x->from = reconciliation_draw(x->w, 2);
+        x->to = x->from + 1 + reconciliation_draw(x->w, 2);
         x->range.start = int_bytes(x, x->range.reversed ? x->to : x->from);
         x->range.finish = int_bytes(x, x->range.reversed ? x->from : x->to);
     }
@@ -100,15 +100,16 @@ static void put_columns(thrift_check *x, bytes key, const thrift_list_column_or_
                         size_t from)
 {
     for (size_t i = from; i < all->n; i++)
-        buf_printf(&x->got, " %d,%d,%d", shapes_number(key), shapes_number(all->v[i].column->name),
-                   shapes_number(all->v[i].column->value));
+        buf_printf(&x->got, " %d,%d,%d", reconciliation_number(key),
+                   reconciliation_number(all->v[i].column->name),
+                   reconciliation_number(all->v[i].column->value));
 }
 
 /* ---- calls ---- */
 
 static void co_fn check_slice(thrift_check *x)
 {
-    int p = shapes_draw(x->w, SHAPE_KEYS);
+    int p = reconciliation_draw(x->w, SHAPE_KEYS);
     draw_predicate(x);
     buf_printf(&x->question, "get_slice and get_count of %d", p);
     thrift_get_slice_args args = {int_bytes(x, p), {BYTES_LIT("t")}, x->predicate, x->level};
@@ -125,7 +126,7 @@ static void co_fn check_slice(thrift_check *x)
 /* Each page begins with the last key of the page before. */
 static void co_fn check_range(thrift_check *x)
 {
-    int rows = 2 + shapes_draw(x->w, 2);
+    int rows = 2 + reconciliation_draw(x->w, 2);
     draw_predicate(x);
     buf_printf(&x->question, "get_range_slices in pages of %d", rows);
     for (int i = 0; i < SHAPE_KEYS; i++)
@@ -148,7 +149,7 @@ static void co_fn check_range(thrift_check *x)
 /* Each page begins with the last column of the page before. */
 static void co_fn check_paged(thrift_check *x)
 {
-    size_t columns = 2 + (size_t)shapes_draw(x->w, 2), n = columns;
+    size_t columns = 2 + (size_t)reconciliation_draw(x->w, 2), n = columns;
     select_all(x);
     buf_printf(&x->question, "get_paged_slice in pages of %zu", columns);
     for (int i = 0; i < SHAPE_KEYS; i++)
@@ -172,7 +173,7 @@ static void co_fn check_paged(thrift_check *x)
 
 static void co_fn check_indexed(thrift_check *x)
 {
-    int value = shapes_draw(x->w, SHAPE_VALUES), rows = 1 + shapes_draw(x->w, 2);
+    int value = reconciliation_draw(x->w, SHAPE_VALUES), rows = 1 + reconciliation_draw(x->w, 2);
     select_all(x);
     buf_printf(&x->question, "get_indexed_slices of %d rows with s = %d", rows, value);
     for (int i = 0, n = 0; i < SHAPE_KEYS && n < rows; i++)
@@ -185,10 +186,10 @@ static void co_fn check_indexed(thrift_check *x)
         {BYTES_LIT("flat")}, {{1, &e}, BYTES_EMPTY, rows}, x->predicate, x->level};
     const thrift_get_indexed_slices_reply *r = call(x, THRIFT_METHOD_GET_INDEXED_SLICES, &args);
     for (size_t i = 0; r && i < r->success.n; i++)
-        buf_printf(&x->got, " %d", shapes_number(r->success.v[i].key));
+        buf_printf(&x->got, " %d", reconciliation_number(r->success.v[i].key));
 }
 
-void co_fn shapes_check_thrift(shapes *w)
+void co_fn reconciliation_check_thrift(reconciliation *w)
 {
     static void co_fn (*const checks[])(thrift_check *) = {check_slice, check_range, check_paged,
                                                            check_indexed};
@@ -196,15 +197,15 @@ void co_fn shapes_check_thrift(shapes *w)
     err_info err = {0};
     thrift_check x = {.w = w};
     x.level = w->cl == CL_ALL ? THRIFT_CONSISTENCY_LEVEL_ALL : THRIFT_CONSISTENCY_LEVEL_QUORUM;
-    const char *ip = w->c->members[shapes_draw(w, (int)w->c->options.n)].address;
+    const char *ip = w->c->members[reconciliation_draw(w, (int)w->c->options.n)].address;
     if (env_connect(e, ip, PORT, env_mono_us(e) + SHAPE_REQUEST_US, &x.s, &err) < 0) {
         report_failure(w->report, "connecting: %s", err.text);
         return;
     }
     arena_init(&x.arena, 4096);
     if (call(&x, THRIFT_METHOD_SET_KEYSPACE, &(thrift_set_keyspace_args){BYTES_LIT("sim")}))
-        checks[shapes_draw(w, ARRAY_LEN(checks))](&x);
-    shapes_compare(w, &x.question, &x.expected, &x.got);
+        checks[reconciliation_draw(w, ARRAY_LEN(checks))](&x);
+    reconciliation_compare(w, &x.question, &x.expected, &x.got);
     stream_close(x.s);
     arena_done(&x.arena);
 }

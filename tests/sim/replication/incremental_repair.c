@@ -170,5 +170,5 @@ static void run(sim *s, uint64_t seed, sim_report *report)
     free(w);
 }
 
-const workload workload_changes = {
-    "changes", "a ring of three without hints: incremental repair alone makes all equal", run};
+const workload workload_incremental_repair = {
+    "incremental-repair", "incremental repair alone makes the replicas equal", run};

@@ -58,5 +58,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(x);
 }
 
-const workload workload_resets = {"resets", "no transaction is applied twice after a lost reply",
-                                  run};
+const workload workload_transaction_lost_replies = {
+    "transaction-lost-replies", "no transaction is applied twice after a lost reply", run};

@@ -47,5 +47,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_round_trips = {
-    "round-trips", "transactions across two data centers take the documented round trips", run};
+const workload workload_transaction_round_trips = {
+    "transaction-round-trips",
+    "transactions across two data centers take the documented round trips", run};

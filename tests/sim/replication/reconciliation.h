@@ -1,7 +1,7 @@
-/* shapes.h: the workload of read shapes over diverged replicas, and its naive model.
+/* reconciliation.h: the workload of read shapes over diverged replicas, and its naive model.
  *
- * shapes.c makes the replicas differ and keeps the model. shapes_cql.c and shapes_thrift.c draw
- * one read, compute its answer from the model, and compare.
+ * reconciliation.c makes the replicas differ and keeps the model. reconciliation_cql.c and
+ * reconciliation_thrift.c draw one read, compute its answer from the model, and compare.
  *
  * Suspend: functions marked co_fn, on home.
  */
@@ -38,7 +38,7 @@ typedef struct shape_partition {
     shape_row rows[SHAPE_ROWS]; /* [c * SHAPE_SECONDS + d] */
 } shape_partition;
 
-typedef struct shapes {
+typedef struct reconciliation {
     sim *s;
     sim_cluster *c;
     sim_report *report;
@@ -49,20 +49,21 @@ typedef struct shapes {
     char refused[SHAPE_NODES_MAX][4]; /* each node's fail_writes_keyspace */
     int by_token[SHAPE_KEYS];
     shape_partition model[SHAPE_KEYS];
-} shapes;
+} reconciliation;
 
-static inline int shapes_draw(shapes *w, int n)
+static inline int reconciliation_draw(reconciliation *w, int n)
 {
     return (int)sim_choose(w->s, (uint64_t)n);
 }
 
 bool shape_row_is_live(const shape_row *r);
 /* Through any node. An ERROR is given as its err_t, with the message in ret->error. */
-int co_fn shapes_ask(shapes *w, const char *text, const native_params *p, native_response *ret);
+int co_fn reconciliation_ask(reconciliation *w, const char *text, const native_params *p,
+                             native_response *ret);
 /* Reports a difference, and releases the three buffers. */
-void shapes_compare(shapes *w, buf *question, buf *expected, buf *got);
+void reconciliation_compare(reconciliation *w, buf *question, buf *expected, buf *got);
 /* Of an int or a bigint. */
-int shapes_number(bytes value);
+int reconciliation_number(bytes value);
 
-void co_fn shapes_check_cql(shapes *w);
-void co_fn shapes_check_thrift(shapes *w);
+void co_fn reconciliation_check_cql(reconciliation *w);
+void co_fn reconciliation_check_thrift(reconciliation *w);

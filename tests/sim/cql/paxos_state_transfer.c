@@ -177,5 +177,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&w.x);
 }
 
-const workload workload_heirs = {"heirs",
-                                 "who takes a replica's place knows what was decided there", run};
+const workload workload_paxos_state_transfer = {
+    "paxos-state-transfer", "a new replica of a range knows its earlier Paxos decisions", run};

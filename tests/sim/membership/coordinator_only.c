@@ -192,5 +192,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     kv_done(&w.kv);
 }
 
-const workload workload_coordinators = {
-    "coordinators", "a coordinator-only node serves while the ring grows, and then joins it", run};
+const workload workload_coordinator_only = {
+    "coordinator-only", "a coordinator-only node serves while the ring grows, and then joins it",
+    run};

@@ -101,5 +101,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     remove_dead(&w);
 }
 
-const workload workload_orphans = {"orphans", "work that waits for a dead node blocks no removal",
-                                   run};
+const workload workload_remove_dead_node = {
+    "remove-dead-node", "work that waits for a dead node does not block its removal", run};

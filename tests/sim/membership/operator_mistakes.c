@@ -324,5 +324,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_mistakes = {
-    "mistakes", "operator mistakes are refused, and ordinary restarts are not", run};
+const workload workload_operator_mistakes = {
+    "operator-mistakes", "operator mistakes are refused, and ordinary restarts are not", run};

@@ -4,7 +4,7 @@
  * every cell, and compares each result with an exact search: it has no stale cell, it is in order,
  * and it lacks no nearer row whose last changes were acknowledged before the search began.
  *
- * In `nearest-changes` nodes also join, leave and move (reshape.h). */
+ * In `vector-search-ring-changes` nodes also join, leave and move (reshape.h). */
 #include <stdio.h>
 
 #include "base/must.h"
@@ -367,7 +367,8 @@ static void co_fn run_changing(sim *s, uint64_t seed, sim_report *report)
     reshape_done(&ring);
 }
 
-const workload workload_nearest = {"nearest",
-                                   "a ring of five: ANN queries agree with an exact search", run};
-const workload workload_nearest_changes = {
-    "nearest-changes", "the same while nodes join, leave and move", run_changing};
+const workload workload_vector_search = {"vector-search", "ANN queries agree with an exact search",
+                                         run};
+const workload workload_vector_search_ring_changes = {
+    "vector-search-ring-changes",
+    "ANN queries agree with an exact search while nodes join, leave and move", run_changing};

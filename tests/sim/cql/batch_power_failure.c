@@ -49,5 +49,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_batch_blackout = {
-    "batch-blackout", "a batch with a transactional table survives a power failure whole", run};
+const workload workload_batch_power_failure = {
+    "batch-power-failure", "a batch with a transactional table survives a power failure whole",
+    run};

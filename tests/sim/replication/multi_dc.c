@@ -132,5 +132,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_regions = {
-    "regions", "two data centres: what leaves for the other, and what each does without it", run};
+const workload workload_multi_dc = {
+    "multi-dc", "the traffic between two data centers, and what each can do without the other",
+    run};

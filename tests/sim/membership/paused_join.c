@@ -117,5 +117,5 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_end(&x);
 }
 
-const workload workload_overtaken = {
-    "overtaken", "a node whose change of the ring has ended leaves the next one alone", run};
+const workload workload_paused_join = {
+    "paused-join", "a node that was paused while it joined leaves the next ring change alone", run};
