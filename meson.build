@@ -77,6 +77,9 @@ endif
 # For code whose speed nobody notices, or that gains nothing from more: it compiles much faster.
 light_optimization = get_option('optimization') in ['2', '3'] ? ['-O1', '-fno-lto'] : []
 
+# The daemon and ilion-stress say when they were built without full optimization.
+quick_build = '-DQUICK_BUILD=@0@'.format(get_option('optimization') in ['0', 'g', '1'] ? 1 : 0)
+
 # Generated lexers and grammars: NDEBUG takes the parser's tracing out.
 parser_args = ['-DNDEBUG', '-DYYNOERRORRECOVERY', '-Wno-unused-parameter', '-Wno-unused-variable',
   '-Wno-unused-but-set-variable', '-Wno-unused-function', '-Wno-missing-prototypes',
@@ -124,7 +127,7 @@ subdir('conf')
 cmocka = dependency('cmocka', required: get_option('tests'))
 if cmocka.found()
   # Unit tests: half the time to build them. What they test is built as ever.
-  cmocka = declare_dependency(dependencies: cmocka, compile_args: '-O1')
+  cmocka = declare_dependency(dependencies: cmocka, compile_args: ['-O1', '-fno-lto'])
   subdir('bench')
   subdir('tests')
 endif

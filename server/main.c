@@ -134,6 +134,9 @@ static void co_fn start(void *arg)
     env *home = runtime_env(d->runtime, 0);
     daemon_notify("STATUS=Opening the data files and replaying the commit log");
     d->starting = true;
+    if (QUICK_BUILD)
+        log_info(home->log, "This is a quick build, which is slower than a release. Before you "
+                            "measure its speed, run scripts/build and restart it");
     int r = preflight_check(home, d->config, NULL, &err);
     if (d->stopping)
         return;

@@ -68,6 +68,6 @@ server = declare_dependency(link_with: server_lib, include_directories: inc, dep
 
 subdir('admin')
 
-iliond_exe = executable('iliond', 'main.c', include_directories: inc,
+iliond_exe = executable('iliond', 'main.c', include_directories: inc, c_args: quick_build,
   dependencies: [whole_program, jemalloc, admin, server, runtime_uv], install: true, install_dir: program_dir,
   build_rpath: '$ORIGIN/../runtime/tls:$ORIGIN/backup', install_rpath: '$ORIGIN')

@@ -3,7 +3,7 @@ stress_lib = static_library('stress', 'stress/histogram.c', 'stress/native.c', '
   'stress/zipfian.c', include_directories: inc, dependencies: [runtime_uv, native, proto_thrift, libm, jansson])
 stress = declare_dependency(link_with: stress_lib, dependencies: [runtime_uv, native, proto_thrift],
   include_directories: inc)
-stress_exe = executable('ilion-stress', 'stress/main.c', include_directories: inc, dependencies: [stress],
+stress_exe = executable('ilion-stress', 'stress/main.c', include_directories: inc, c_args: quick_build, dependencies: [stress],
   install: true, install_dir: program_dir)
 
 # No subdir: its build folder would stand where the program goes.

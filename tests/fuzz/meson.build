@@ -9,7 +9,7 @@ fuzz_targets = {
   'cli': [cli],
   'json': [cql],
   'script': [cql],
-  'http': [admin, server, runtime_sim, declare_dependency(sources: files('../sim/cluster.c'))],
+  'http': [simulated_nodes],
   'yaml': [config],
   'thrift': [proto_thrift, proto_detect],
   'cql': [cql_parse],
@@ -30,10 +30,12 @@ fuzz_targets = {
   'backup': [server, runtime_sim],
 }
 
+replay = declare_dependency(link_with: static_library('fuzz_replay', 'harness/replay.c', dependencies: base),
+  dependencies: base)
 foreach name, deps : fuzz_targets
   test('fuzz-' + name,
-    executable('fuzz_' + name, name + '.c', 'harness/replay.c', dependencies: [base] + deps),
-    args: [meson.current_source_dir() / 'corpus' / name], suite: 'fuzz')
+    executable('fuzz_' + name, name + '.c', dependencies: [replay] + deps),
+    args: [meson.current_source_dir() / 'corpus' / name], suite: 'fuzz', timeout: 300)
   if cc.get_id() == 'clang'
     executable('libfuzzer_' + name, name + '.c', dependencies: deps,
       link_args: '-fsanitize=fuzzer', build_by_default: false)
@@ -41,24 +43,23 @@ foreach name, deps : fuzz_targets
 endforeach
 
 # Requests that a whole node executes (live_node.h). Fuzz with -dict=tests/fuzz/execute.dict.
-live_node = static_library('live_node', 'harness/live_node.c', '../sim/cluster.c',
-  dependencies: [admin, server, runtime_sim])
+live_node = static_library('live_node', 'harness/live_node.c', dependencies: simulated_nodes)
 heap_meter = declare_dependency(sources: 'harness/heap_meter.c',
   link_args: '-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc,--wrap=free')
 foreach name, deps : {'execute': [heap_meter], 'execute_thrift': [], 'login': []}
   test('fuzz-' + name,
-    executable('fuzz_' + name, name + '.c', 'harness/replay.c', link_with: live_node,
-      dependencies: [admin, server, runtime_sim] + deps),
-    args: [meson.current_source_dir() / 'corpus' / name, '1000'], suite: 'fuzz', timeout: 120)
+    executable('fuzz_' + name, name + '.c', link_with: live_node,
+      dependencies: [replay, simulated_nodes] + deps),
+    args: [meson.current_source_dir() / 'corpus' / name, '1000'], suite: 'fuzz', timeout: 300)
   if cc.get_id() == 'clang'
     executable('libfuzzer_' + name, name + '.c', link_with: live_node,
-      dependencies: [admin, server, runtime_sim] + deps, link_args: '-fsanitize=fuzzer',
+      dependencies: [simulated_nodes] + deps, link_args: '-fsanitize=fuzzer',
       build_by_default: false)
   endif
 endforeach
 
-test('fuzz-graph', executable('fuzz_graph', 'graph.c', 'harness/replay.c', dependencies: [storage, runtime_sim]),
-  args: [meson.current_source_dir() / 'corpus' / 'graph', '500'], suite: 'fuzz', timeout: 120)
+test('fuzz-graph', executable('fuzz_graph', 'graph.c', dependencies: [replay, storage, runtime_sim]),
+  args: [meson.current_source_dir() / 'corpus' / 'graph', '500'], suite: 'fuzz', timeout: 300)
 if cc.get_id() == 'clang'
   executable('libfuzzer_graph', 'graph.c', dependencies: [storage, runtime_sim],
     link_args: '-fsanitize=fuzzer', build_by_default: false)

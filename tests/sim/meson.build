@@ -16,7 +16,7 @@ subdir('everything')
 subdir('storage')
 sim_run = executable('sim_run',
   'ballast.c',
-  'checker.c', 'client.c', 'cluster.c', 'faults.c', 'kv.c', 'question.c', 'register.c', 'reshape.c',
+  'checker.c', 'faults.c', 'kv.c', 'question.c', 'register.c', 'reshape.c',
   'ring.c', 'serial.c', 'sim_test.c', 'story.c',
   'runner/known.c', 'runner/main.c', 'runner/search.c', 'runner/shrink.c', 'runner/trial.c',
   'cql/bank_transfers.c', 'cql/batch_power_failure.c', 'cql/batches.c', 'cql/cas.c', 'cql/cas_contention.c',
@@ -32,7 +32,7 @@ sim_run = executable('sim_run',
   'replication/quorum.c', 'replication/reconciliation.c', 'replication/reconciliation_cql.c',
   'replication/reconciliation_thrift.c', 'replication/repairs.c', 'replication/replica_failures.c',
   'replication/single_node_crash.c', 'replication/truncations.c',
-  everything_sim, storage_sim, include_directories: inc, dependencies: [admin, cdc_follower, server, native, runtime_sim])
+  everything_sim, storage_sim, include_directories: inc, dependencies: [simulated_nodes, cdc_follower])
 sim_seeds = files('seeds.txt')
 sim_known = files('known-failures.txt')
 # How many seeds scripts/test draws of each; those in seeds.txt come first.

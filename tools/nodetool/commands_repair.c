@@ -111,7 +111,7 @@ static int follow(session *s, long long number, err_info *err)
 
 static int repair_one(session *s, const char *keyspace, err_info *err)
 {
-    long long number;
+    long long number = 0;
     int r = begin(s, keyspace, &number, err);
     if (r < 0 || number)
         return r < 0 ? r : follow(s, number, err);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/must.h"
 #include "base/version.h"
@@ -290,6 +291,11 @@ int main(int argc, char **argv)
         j.o.rows = 100;
     if (!j.o.port)
         j.o.port = j.o.wire->port;
+    if (QUICK_BUILD && isatty(STDERR_FILENO))
+        fputs(
+            "ilion-stress: this is a quick build, which is slower than a release, and so is a node "
+            "of the same build. Before you compare figures, run scripts/build and restart it.\n",
+            stderr);
     runtime_options o = {.workers = 1, .io_threads = 1, .long_threads = 1, .log = &log_stderr};
     if (j.most_workers)
         o.workers = scaling_client_threads(j.most_workers);

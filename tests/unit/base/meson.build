@@ -1,3 +1,14 @@
-foreach name : ['estimated_histogram', 'fifo_cache', 'huge_heap', 'memory_budget', 'recent_counts', 'similarity', 'slabs', 'top_counts', 'unicode']
-  test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [jemalloc, base, cmocka]), suite: 'unit')
-endforeach
+unit_programs += {'base': {
+  'dependencies': [jemalloc, base],
+  'tests': {
+    'estimated_histogram': ['test_estimated_histogram.c'],
+    'fifo_cache': ['test_fifo_cache.c'],
+    'huge_heap': ['test_huge_heap.c'],
+    'memory_budget': ['test_memory_budget.c'],
+    'recent_counts': ['test_recent_counts.c'],
+    'similarity': ['test_similarity.c'],
+    'slabs': ['test_slabs.c'],
+    'top_counts': ['test_top_counts.c'],
+    'unicode': ['test_unicode.c'],
+  },
+}}

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "base/estimated_histogram.h"
+#include "tests/unit/test_main.h"
 
 static void expect_bucket(uint64_t value, unsigned bucket)
 {
@@ -25,7 +26,7 @@ static void test_buckets(void **state)
     expect_bucket(UINT64_MAX, ESTIMATED_BUCKETS);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_buckets)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,7 @@
 
 #include "base/cache/fifo_cache.h"
 #include "base/hash.h"
+#include "tests/unit/test_main.h"
 
 enum { KEYS = 3000, TEXT_BYTES = 1 << 16 };
 
@@ -75,7 +76,7 @@ static void keeps_what_fits(void **state)
     arena_done(&a);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(returns_only_the_latest_value),
                                        cmocka_unit_test(keeps_what_fits)};

@@ -12,6 +12,7 @@
 #include <sys/mman.h>
 
 #include "base/cache/huge_heap.h"
+#include "tests/unit/test_main.h"
 
 enum { BLOCKS = 8000, BLOCK_BYTES = 4200 };
 
@@ -56,7 +57,7 @@ static void only_much_is_in_huge_pages(void **state)
     free(huge_heap_alloc(0));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(only_much_is_in_huge_pages)};
     return cmocka_run_group_tests(tests, NULL, NULL);

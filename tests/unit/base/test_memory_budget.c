@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "base/memory_budget.h"
+#include "tests/unit/test_main.h"
 
 enum { MIB = 1 << 20, SHARED = 16 * MIB, REQUEST_MAX = 12 * MIB, CONNECTIONS = 5, REQUESTS = 40 };
 
@@ -187,7 +188,7 @@ static void every_request_ends_and_the_budget_holds(void **state)
         run_to_the_end(seed);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(large_requests_wait_at_the_ceiling),

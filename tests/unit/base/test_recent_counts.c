@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "base/recent_counts.h"
+#include "tests/unit/test_main.h"
 
 static void add(recent_counts *c, int64_t now_us, uint32_t key, uint64_t n)
 {
@@ -75,7 +76,7 @@ static void a_long_key_is_counted_but_not_kept(void **state)
     recent_counts_done(&c);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_sampled_heavy_key_is_found_with_its_share),

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
+#include "tests/unit/test_main.h"
 
 enum { N_MAX = 131 };
 
@@ -54,7 +55,7 @@ static void scores(void **state)
     assert_false(similarity_accepts(SIMILARITY_DOT_PRODUCT, (float[]){-INFINITY, 1}, 2));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(kernels), cmocka_unit_test(scores)};
     return cmocka_run_group_tests(tests, NULL, NULL);

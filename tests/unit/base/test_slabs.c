@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "base/cache/slabs.h"
 #include "base/must.h"
+#include "tests/unit/test_main.h"
 
 enum { MOST = 40, STEPS = 2000 };
 
@@ -80,7 +81,7 @@ static void arenas_take_their_large_chunks_there(void **state)
     arena_done(&a);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(blocks_do_not_overlap),

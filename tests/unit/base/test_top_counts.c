@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "base/top_counts.h"
+#include "tests/unit/test_main.h"
 
 enum { CAPACITY = 16, RARE = 5000, OFTEN = 3 };
 
@@ -59,7 +60,7 @@ static void keeps_the_greatest(void **state)
     top_counts_done(&t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(finds_the_frequent),
                                        cmocka_unit_test(keeps_the_greatest)};

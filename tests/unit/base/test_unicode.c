@@ -8,6 +8,7 @@
 #include "base/errors.h"
 #include "base/log.h"
 #include "base/unicode.h"
+#include "tests/unit/test_main.h"
 
 static void test_error_is_cut_between_characters(void **state)
 {
@@ -45,7 +46,7 @@ static void test_log_line_cannot_be_forged(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_error_is_cut_between_characters),
                                        cmocka_unit_test(test_invalid_bytes_are_replaced),

@@ -1,25 +1,29 @@
-test('plan', executable('plan_test', 'test_plan.c', dependencies: [coordinator, cmocka]), suite: 'unit')
-test('proximity', executable('proximity_test', 'test_proximity.c',
-  dependencies: [coordinator, cmocka]), suite: 'unit')
-test('key-lock', executable('key_lock_test', 'test_key_lock.c',
-  dependencies: [coordinator, runtime_uv, runtime_sim, cmocka]), suite: ['unit', 'threads'])
-test('gather', executable('gather_test', 'test_gather.c',
-  dependencies: [coordinator, runtime_sim, cmocka]), suite: 'unit')
-test('hints', executable('hints_test', 'test_hints.c', dependencies: cql_node_dep), suite: 'unit')
-test('stream', executable('stream_test', 'test_stream.c', dependencies: [coordinator, cmocka]),
-  suite: 'unit')
-test('repair', executable('repair_test', 'test_repair.c', twins,
-  dependencies: [coordinator, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
+small_ring = declare_dependency(link_with: static_library('small_ring', 'small_ring.c', dependencies: [simulated_nodes, cmocka]),
+  dependencies: simulated_nodes)
 
-small_ring = files('small_ring.c', '../../sim/client.c', '../../sim/cluster.c')
-foreach name : ['counter_shards', 'failed_joins', 'incomplete_replicas', 'index_imports', 'proposer',
-                'healing', 'held_writes', 'owed', 'repair_pauses', 'votes']
-  test(name.replace('_', '-'), executable(name + '_test', 'test_' + name + '.c', small_ring,
-    dependencies: [admin, server, native, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-endforeach
-foreach name : ['old_data', 'replication_changes']
-  test(name.replace('_', '-'), executable(name + '_test', 'test_' + name + '.c', 'moving_rows.c', small_ring,
-    dependencies: [admin, server, native, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-endforeach
+unit_programs += {'coordinator': {
+  'dependencies': [small_ring, cql_node, declare_dependency(link_with: twins)],
+  'support': files('moving_rows.c'),
+  'tests': {
+    'counter-shards': ['test_counter_shards.c'],
+    'failed-joins': ['test_failed_joins.c'],
+    'gather': ['test_gather.c'],
+    'healing': ['test_healing.c'],
+    'held-writes': ['test_held_writes.c'],
+    'hints': ['test_hints.c'],
+    'incomplete-replicas': ['test_incomplete_replicas.c'],
+    'index-imports': ['test_index_imports.c'],
+    'old-data': ['test_old_data.c'],
+    'owed': ['test_owed.c'],
+    'plan': ['test_plan.c'],
+    'proposer': ['test_proposer.c'],
+    'proximity': ['test_proximity.c'],
+    'repair': ['test_repair.c'],
+    'repair-pauses': ['test_repair_pauses.c'],
+    'replication-changes': ['test_replication_changes.c'],
+    'stream': ['test_stream.c'],
+    'votes': ['test_votes.c'],
+  },
+}}
 
 subdir('sweeps')

@@ -1,15 +1,9 @@
 #include "tests/unit/coordinator/small_ring.h"
 
 #include "coordinator/coordinator.h"
+#include "tests/unit/test_main.h"
 
 enum { STARTED = 3, PATIENCE_US = 60000000, POLL_MS = 100, SELECT_TRIES = 300 };
-
-/* The memory of a killed node is not freed. */
-const char *__asan_default_options(void);
-const char *__asan_default_options(void)
-{
-    return "detect_leaks=0";
-}
 
 void co_fn small_ring_sleep_ms(small_ring *r, int64_t ms)
 {
@@ -112,6 +106,7 @@ static void co_fn test_main(void *arg)
 
 void small_ring_run(const char *config, void co_fn (*test)(small_ring *r))
 {
+    test_allow_leaks();
     sim_cluster_options o = {.n = STARTED + 1,
                              .sync = COMMITLOG_BATCH,
                              .sync_ms = 2,

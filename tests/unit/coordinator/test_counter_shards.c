@@ -1,5 +1,6 @@
 /* A node's shard of a counter must advance with each increment, whatever the node's clock does. */
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum { SET_BACK_US = 60000000 };
 
@@ -29,7 +30,7 @@ static void an_increment_counts_after_the_clock_was_set_back(void **state)
     small_ring_run(NULL, count_across_a_restart);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_increment_counts_after_the_clock_was_set_back)};

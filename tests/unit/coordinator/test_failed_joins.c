@@ -3,6 +3,7 @@
 
 #include "server/membership/leaving.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum {
     JOINER = 3,
@@ -96,7 +97,7 @@ static void a_node_that_never_joined_brings_no_departed_node_back(void **state)
     small_ring_run(NULL, return_with_an_old_peer_list);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(truncate_fails_if_it_would_miss_a_joining_node),

@@ -5,6 +5,7 @@
 #include "coordinator/replicas/truncations.h"
 #include "runtime/sim/sim.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 enum { NODES = 4, PORT = 7000 };
 #define S(n) ((int64_t)((n)*1000000))
@@ -208,7 +209,7 @@ static void all_seeds(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(all_seeds)};
     return cmocka_run_group_tests_name("gather", tests, NULL, NULL);

@@ -4,6 +4,7 @@
 #include "coordinator/repair/heal.h"
 #include "storage/storage.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum { ROWS = 20, DELETED = 10, VICTIM = 2, POLL_MS = 100, PATIENCE_MS = 120000, QUIET_MS = 40000 };
 enum { IN_A_BLOCK = 20, IN_THE_FOOTER = -12 }; /* offsets; a negative one counts from the end */
@@ -350,7 +351,7 @@ TEST(the_only_replica_stays_as_it_is, "", corrupt_the_only_replica)
 TEST(a_failing_disk_is_not_healed_forever, "", corrupt_again_and_again)
 TEST(indexes_views_counters_and_paxos_state_heal, "", corrupt_other_tables)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(healing_waits_for_the_replicas_and_keeps_young_writes),

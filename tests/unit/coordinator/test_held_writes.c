@@ -3,6 +3,7 @@
 #include "coordinator/replicas/key_lock.h"
 #include "storage/flush/pressure.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum { SLOW = 2, PAUSE_US = 1600000 };
 
@@ -76,7 +77,7 @@ static void a_write_behind_a_view_lock_does_not_outlive_a_truncation(void **stat
     small_ring_run(NULL, truncate_behind_a_view_lock);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_held_write_does_not_outlive_a_truncation),

@@ -4,6 +4,7 @@
 #include "base/must.h"
 #include "gossip/messaging.h"
 #include "tests/unit/cql/node.h"
+#include "tests/unit/test_main.h"
 
 enum { ROWS = 40, GONE_US = 70000000, WINDOW_MS = 10800000 };
 
@@ -197,7 +198,7 @@ static void hints_of_a_node_that_leaves(void **state)
         node_run(seed, leaving, NULL);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(hints_of_a_node_that_leaves),

@@ -5,6 +5,7 @@
 #include "coordinator/stream/stream.h"
 #include "server/membership/leaving.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum {
     OUTAGE_MS = 60000, /* the failure detector notices it */
@@ -244,7 +245,7 @@ static void cleanup_is_refused_while_ranges_move(void **state)
     small_ring_run(NULL, clean_up_during_a_join);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(without_hints_a_batch_waits_for_its_last_replica),

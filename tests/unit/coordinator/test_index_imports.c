@@ -3,6 +3,7 @@
 
 #include "coordinator/internal.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum { MOMENTS = 60, STEP_US = 200 };
 
@@ -48,7 +49,7 @@ static void an_import_at_any_moment_of_a_build_is_indexed(void **state)
     small_ring_run(NULL, import_at_each_moment);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_import_at_any_moment_of_a_build_is_indexed)};

@@ -11,6 +11,7 @@
 
 #include "coordinator/replicas/key_lock.h"
 #include "runtime/sim/sim.h"
+#include "tests/unit/test_main.h"
 
 enum { KEYS = 5, RUNNERS = 8, ROUNDS = 60, WORKERS = 3 };
 
@@ -173,7 +174,7 @@ static void simulation(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(threads), cmocka_unit_test(simulation)};
     return cmocka_run_group_tests_name("key lock", tests, NULL, NULL);

@@ -9,6 +9,7 @@
 #include "server/membership/ledger.h"
 #include "server/membership/old_data.h"
 #include "tests/unit/coordinator/moving_rows.h"
+#include "tests/unit/test_main.h"
 
 #define NO_CLEANUP NO_HINTS "auto_cleanup: false\n"
 
@@ -234,7 +235,7 @@ RING_TEST(a_rebuild_asks_the_former_owners, NO_HINTS, rebuild_the_only_replica)
 RING_TEST(the_only_copy_does_not_leave, NO_HINTS, leave_before_a_rebuild)
 RING_TEST(a_rebuild_needs_every_quorum, NO_HINTS, rebuild_beside_a_stale_replica)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_failed_decommission_revives_no_row),

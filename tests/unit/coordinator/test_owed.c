@@ -7,6 +7,7 @@
 #include "model/paxos.h"
 #include "server/membership/leaving.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum { ROWS = 40, OUTAGE_MS = 40000, POLL_MS = 50, PATIENCE_MS = 120000 };
 
@@ -316,7 +317,7 @@ TEST(a_node_that_missed_a_removal_is_up_while_it_waits_for_sources, return_witho
 TEST(the_receivers_of_a_forced_removal_fetch_their_ranges, force_a_slow_removal)
 TEST(a_replacement_owes_the_ranges_whose_sources_were_down, replace_without_a_source)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(owed_ranges_are_read_elsewhere_until_enough_sources_are_up),

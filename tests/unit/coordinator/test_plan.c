@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "coordinator/placement/plan.h"
+#include "tests/unit/test_main.h"
 
 typedef struct place {
     const char *dc;
@@ -316,7 +317,7 @@ static void levels_for_one_direction(void **state)
     assert_int_equal(plan_check_write(CL_ANY, &e), 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_node_of_three),

@@ -4,6 +4,7 @@
 #include "coordinator/replicas/acceptor.h"
 #include "coordinator/replicas/replica.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 /* ---- rounds that were interrupted ---- */
 
@@ -218,7 +219,7 @@ static void each_partition_has_its_own_winner(void **state)
     small_ring_run(NULL, share_rounds_within_a_partition);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_highest_accepted_ballot_is_completed),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "coordinator/placement/proximity.h"
+#include "tests/unit/test_main.h"
 
 enum { MS = 1000, UPDATE = 100 * MS, RESET = 10000 * MS };
 static const proximity_options config = {.update_us = UPDATE, .reset_us = RESET, .badness = 0.1};
@@ -61,7 +62,7 @@ static void the_quickest_first(void **state)
     ring_unref(grown);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(the_quickest_first)};
     return cmocka_run_group_tests(tests, NULL, NULL);

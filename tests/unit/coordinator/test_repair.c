@@ -3,6 +3,7 @@
  * while deletions outlive their gc_grace at one and not yet at the other. */
 #include "coordinator/repair/repair_compare.h"
 #include "tests/unit/storage/twins.h"
+#include "tests/unit/test_main.h"
 
 enum { SEEDS = 10, BATCHES = 40, BATCH = 6, REPAIR_EVERY = 3 };
 
@@ -154,7 +155,7 @@ static void test_counters(void **state)
     twins_run(&(change_style){.jitter_us = 1000000, .counters = true}, SEEDS, heal);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_kinds),

@@ -2,6 +2,7 @@
 #include "coordinator/repair/repair.h"
 #include "server/core/node.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum { SLOW_DISK = 100, STALL_MS = 60000, STOP_US = 30000000 };
 
@@ -31,7 +32,7 @@ static void a_stop_ends_the_pause(void **state)
                    stop_after_a_stall);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_stop_ends_the_pause)};
     return cmocka_run_group_tests(tests, NULL, NULL);

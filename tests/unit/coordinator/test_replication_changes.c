@@ -4,6 +4,7 @@
 #include "server/membership/leaving.h"
 #include "server/membership/membership_internal.h"
 #include "tests/unit/coordinator/moving_rows.h"
+#include "tests/unit/test_main.h"
 
 static int co_fn await_in_force(node *n, err_info *err)
 {
@@ -271,7 +272,7 @@ RING_TEST(a_new_keyspace_of_the_same_name_has_its_own_replication, NO_HINTS, cre
 RING_TEST(the_setting_restores_the_old_behavior, NO_HINTS "auto_replication_change: false\n",
           alter_at_once)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(new_replicas_answer_only_when_they_have_the_rows),

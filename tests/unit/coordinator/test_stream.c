@@ -9,6 +9,7 @@
 
 #include "coordinator/stream/received.h"
 #include "coordinator/stream/stream_internal.h"
+#include "tests/unit/test_main.h"
 
 #define S(text) bytes_str(text)
 
@@ -265,7 +266,7 @@ static void progress_counts_every_job_and_sender(void **state)
     assert_int_equal(stream_left_after(700, 100, true), 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(others_give_again),

@@ -3,6 +3,7 @@
 #include "server/membership/cluster.h"
 #include "server/membership/membership_internal.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum { VOTERS = 3, JOINER = 3, WAIT_US = 20000000 };
 
@@ -51,7 +52,7 @@ static void a_voter_counts_once(void **state)
     small_ring_run(NULL, join_with_one_voter);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_voter_counts_once)};
     return cmocka_run_group_tests(tests, NULL, NULL);

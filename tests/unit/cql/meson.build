@@ -1,38 +1,33 @@
-test('cql-parse',
-  executable('cql_parse_test', 'test_parse.c', 'dump.c', dependencies: [cmocka, cql_parse]),
-  args: [files('statements.txt'), files('errors.txt')], suite: 'unit')
-
-cql_node = static_library('cql_node', 'node.c', include_directories: inc,
-  dependencies: [cql, runtime_sim, cmocka])
-cql_node_dep = declare_dependency(link_with: cql_node, dependencies: [cql, runtime_sim, cmocka])
-test('cql-script', executable('cql_script_test', 'test_script.c', dependencies: cql_node_dep),
-  args: [files('scripts/compact.txt', 'scripts/condition_edges.txt', 'scripts/conditions.txt', 'scripts/counters.txt', 'scripts/customers.txt', 'scripts/functions.txt', 'scripts/group.txt', 'scripts/json.txt', 'scripts/literals.txt', 'scripts/numbers.txt', 'scripts/options.txt', 'scripts/pages.txt', 'scripts/reference.txt', 'scripts/refusals.txt', 'scripts/rows.txt', 'scripts/schema.txt', 'scripts/terms.txt')], suite: 'unit', timeout: 60)
-test('cql-select', executable('cql_select_test', 'test_select.c', dependencies: cql_node_dep),
-  suite: 'unit', timeout: 60)
-test('cql-index-kinds', executable('cql_index_kinds_test', 'test_index_kinds.c', dependencies: cql_node_dep),
-  suite: 'unit')
-test('cql-execute', executable('cql_execute_test', 'test_execute.c', dependencies: cql_node_dep),
-  suite: 'unit', timeout: 60)
-cql_mutate = executable('cql_mutate_test', 'test_mutate.c', dependencies: cql_node_dep)
-test('cql-mutate', cql_mutate,
-  args: [files('scripts/refusals.txt', 'scripts/rows.txt', 'scripts/schema.txt')],
-  suite: 'unit', timeout: 60)
-# Scripts with tables of their own, of names that others have, too.
-foreach script : ['compact', 'conditions', 'counters', 'group', 'json', 'numbers']
-  test('cql-mutate-' + script, cql_mutate, args: [files('scripts' / script + '.txt')],
-    suite: 'unit', timeout: 60)
+cql_node = declare_dependency(link_with: static_library('cql_node', 'node.c', dependencies: [cql, runtime_sim, cmocka]),
+  dependencies: [cql, runtime_sim])
+cql_scripts = []
+foreach name : ['compact', 'condition_edges', 'conditions', 'counters', 'customers', 'functions', 'group', 'json',
+    'literals', 'numbers', 'options', 'pages', 'reference', 'refusals', 'rows', 'schema', 'terms']
+  cql_scripts += files('scripts' / name + '.txt')
 endforeach
-test('cql-resource', executable('cql_resource_test', 'test_resource.c', dependencies: [cql, cmocka]),
-  suite: 'unit')
-test('cql-cursor', executable('cql_cursor_test', 'test_cursor.c', dependencies: [cql, cmocka]),
-  suite: 'unit')
-test('cql-numbers', executable('cql_numbers_test', 'test_numbers.c', dependencies: [model, cmocka]),
-  suite: 'unit')
-test('cql-passwords', executable('cql_passwords_test', 'test_passwords.c', dependencies: [cql_parse, cmocka]),
-  suite: 'unit')
-test('cql-normalize', executable('cql_normalize_test', 'test_normalize.c', dependencies: [cql_parse, cmocka]),
-  suite: 'unit')
-test('cql-bodies', executable('cql_bodies_test', 'test_bodies.c', dependencies: [cql, runtime_sim]),
-  args: [files('bodies.txt')], suite: 'unit')
-test('cql-schema-merge', executable('cql_schema_merge_test', 'test_schema_merge.c', dependencies: cql_node_dep),
-  args: [files('schema_grammar.txt')], suite: 'unit', timeout: 120)
+
+unit_programs += {'cql': {
+  'dependencies': [cql_node, cql_parse],
+  'support': files('dump.c'),
+  'tests': {
+    'cql-bodies': ['test_bodies.c', files('bodies.txt')],
+    'cql-cursor': ['test_cursor.c'],
+    'cql-execute': ['test_execute.c'],
+    'cql-index-kinds': ['test_index_kinds.c'],
+    'cql-mutate': ['test_mutate.c', files('scripts/refusals.txt', 'scripts/rows.txt', 'scripts/schema.txt')],
+    'cql-mutate-compact': ['test_mutate.c', files('scripts/compact.txt')],
+    'cql-mutate-conditions': ['test_mutate.c', files('scripts/conditions.txt')],
+    'cql-mutate-counters': ['test_mutate.c', files('scripts/counters.txt')],
+    'cql-mutate-group': ['test_mutate.c', files('scripts/group.txt')],
+    'cql-mutate-json': ['test_mutate.c', files('scripts/json.txt')],
+    'cql-mutate-numbers': ['test_mutate.c', files('scripts/numbers.txt')],
+    'cql-normalize': ['test_normalize.c'],
+    'cql-numbers': ['test_numbers.c'],
+    'cql-parse': ['test_parse.c', files('statements.txt', 'errors.txt')],
+    'cql-passwords': ['test_passwords.c'],
+    'cql-resource': ['test_resource.c'],
+    'cql-schema-merge': ['test_schema_merge.c', files('schema_grammar.txt')],
+    'cql-script': ['test_script.c', cql_scripts],
+    'cql-select': ['test_select.c'],
+  },
+}}

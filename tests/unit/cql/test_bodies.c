@@ -12,6 +12,7 @@
 
 #include "base/must.h"
 #include "cql/java/script.h"
+#include "tests/unit/test_main.h"
 
 enum { ARGUMENTS_MAX = 64 };
 
@@ -81,7 +82,7 @@ static bool run_function(const arguments *args, char *const fields[4], bool prin
     return passed;
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     arena a;
     arguments args = {0};

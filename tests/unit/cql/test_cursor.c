@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "cql/select/cursor.h"
+#include "tests/unit/test_main.h"
 
 /* As the first release wrote them: after row "cl" of partition "key", which gave 3 rows, with 7
  * left of LIMIT; and at the end of "key", without a LIMIT. */
@@ -130,7 +131,7 @@ static void test_count(void **state)
     assert_int_equal(c.limit_left, UINT32_MAX);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_format),

@@ -1,6 +1,7 @@
 /* Prepared statements, batches of the protocol, names, paging states that are garbage. */
 #include "cql/thrift_ids.h"
 #include "tests/unit/cql/node.h"
+#include "tests/unit/test_main.h"
 
 static void make_table(test_node *n, arena *a)
 {
@@ -532,7 +533,7 @@ static void test_clocks_apart(void **state)
     node_run(10, in_dropped_ahead, state);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_prepare),    cmocka_unit_test(test_alter),

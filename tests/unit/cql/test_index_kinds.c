@@ -2,6 +2,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/index/indexes.h"
 #include "tests/unit/cql/node.h"
+#include "tests/unit/test_main.h"
 
 /* What a coordinator with an ordered index asks for an open range. */
 static read_command ask_for_range(test_node *n)
@@ -50,7 +51,7 @@ static void a_legacy_index_refuses_a_range(void **state)
     node_run(1, recreate_as_legacy, NULL);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_legacy_index_refuses_a_range)};
     return cmocka_run_group_tests(tests, NULL, NULL);

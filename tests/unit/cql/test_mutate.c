@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "tests/unit/cql/node.h"
+#include "tests/unit/test_main.h"
 
 #define STATEMENTS_MAX 1024
 #define WORDS_MAX 4096
@@ -149,7 +150,7 @@ static void test_mutations(void **state)
     free(c);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_mutations)};
     paths_n = argc - 1;

@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "cql/parse/normalize.h"
+#include "tests/unit/test_main.h"
 
 static void literals_and_layout_are_removed(void **state)
 {
@@ -51,7 +52,7 @@ static void long_statements_are_cut(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(literals_and_layout_are_removed),

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "model/type/bigint.h"
+#include "tests/unit/test_main.h"
 
 typedef __int128 wide;
 
@@ -102,7 +103,7 @@ static void long_shift(void **state)
     arena_done(&a);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(operations),
                                        cmocka_unit_test(long_division),

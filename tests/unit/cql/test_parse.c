@@ -12,6 +12,7 @@
 
 #include "base/vec.h"
 #include "tests/unit/cql/dump.h"
+#include "tests/unit/test_main.h"
 
 typedef struct example {
     char *statement;
@@ -368,7 +369,7 @@ static void test_disturbed(void **state)
     }
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     if (argc != 3)
         return 2;

@@ -9,6 +9,7 @@
 #include "base/must.h"
 #include "cql/parse/ast.h"
 #include "cql/parse/passwords.h"
+#include "tests/unit/test_main.h"
 
 #define MASK "'*******'"
 
@@ -249,7 +250,7 @@ static void no_mistake_shows_the_password(void **state)
         check_mistakes(seed);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(other_statements_stay_whole),

@@ -8,6 +8,7 @@
 
 #include "base/must.h"
 #include "cql/auth/resource.h"
+#include "tests/unit/test_main.h"
 
 static const struct {
     resource r;
@@ -86,7 +87,7 @@ static void permissions_have_names(void **state)
     assert_string_equal(permission_name(MAY_EXECUTE), "EXECUTE");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(resources_have_names_and_parents),

@@ -10,6 +10,7 @@
 #include "coordinator/restore.h"
 #include "coordinator/schema/schema_internal.h"
 #include "cql/auth/auth.h"
+#include "tests/unit/test_main.h"
 
 enum { SEEDS = 6, CHANGES = 250, MERGE_EVERY = 4 };
 
@@ -199,7 +200,7 @@ static void test_merge_without_conflicts(void **state)
     }
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_merge_without_conflicts)};
     grammar_path = argv[1];

@@ -14,6 +14,7 @@
  * With CQL_SCRIPT_PRINT set it prints what was answered, to write scripts with. */
 #include "base/buf.h"
 #include "tests/unit/cql/node.h"
+#include "tests/unit/test_main.h"
 
 typedef struct script {
     const char *path;
@@ -244,7 +245,7 @@ static void test_script(void **state)
     assert_int_equal(s.failures, 0);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     struct CMUnitTest tests[32] = {0};
     int n = 0;

@@ -1,5 +1,6 @@
 /* Random WHERE clauses against filtering by hand, and every answer page by page. */
 #include "tests/unit/cql/node.h"
+#include "tests/unit/test_main.h"
 
 #define VALUES 4 /* clustering values are 0..3, so that slices hit and miss */
 #define COLUMNS 3
@@ -258,7 +259,7 @@ static void test_random_where(void **state)
         node_run(seed, run, &questions);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_where)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,19 +1,14 @@
-test('ring', executable('ring_test', 'test_ring.c', dependencies: [gossip, cmocka]), suite: 'unit')
-test('gossip', executable('gossip_test', 'test_gossip.c', 'net.c', dependencies: [gossip, cmocka]),
-  suite: 'unit')
-test('messaging', executable('messaging_test', 'test_messaging.c',
-  dependencies: [gossip, runtime_uv, cmocka]), suite: ['unit', 'threads'])
-test('gossiper', executable('gossiper_test', 'test_gossiper.c',
-  dependencies: [gossip, runtime_uv, cmocka]), suite: ['unit', 'threads'])
-test('gossiper_sim', executable('gossiper_sim_test', 'test_gossiper_sim.c',
-  dependencies: [gossip, runtime_sim, cmocka]), suite: 'unit')
-test('transition', executable('transition_test', 'test_transition.c', dependencies: [gossip, cmocka]),
-  suite: 'unit')
-test('bad-peers', executable('bad_peers_test', 'test_bad_peers.c', dependencies: [gossip, runtime_sim, cmocka]),
-  suite: 'unit')
-test('seed-names', executable('seed_names_test', 'test_seed_names.c', dependencies: [gossip, runtime_sim, cmocka]),
-  suite: 'unit')
-test('garbled-states', executable('garbled_states_test', 'test_garbled_states.c', 'net.c',
-  dependencies: [gossip, cmocka]), suite: 'unit')
-test('releases', executable('releases_test', 'test_releases.c', 'net.c', dependencies: [gossip, cmocka]),
-  suite: 'unit')
+unit_programs += {'gossip': {
+  'dependencies': [gossip, runtime_sim],
+  'support': files('net.c'),
+  'tests': {
+    'bad-peers': ['test_bad_peers.c'],
+    'garbled-states': ['test_garbled_states.c'],
+    'gossip': ['test_gossip.c'],
+    'gossiper_sim': ['test_gossiper_sim.c'],
+    'releases': ['test_releases.c'],
+    'ring': ['test_ring.c'],
+    'seed-names': ['test_seed_names.c'],
+    'transition': ['test_transition.c'],
+  },
+}}

@@ -3,6 +3,7 @@
 #include "gossip/messaging.h"
 #include "runtime/sim/sim.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 #define NODE "10.0.0.1"
 #define PEER "10.0.0.2"
@@ -398,7 +399,7 @@ static void run(void **state)
 #fn, run, .initial_state = (void *)(fn)                                                    \
     }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         SCENARIO(refused_hellos),      SCENARIO(truncated_hellos),  SCENARIO(stalled_hellos),

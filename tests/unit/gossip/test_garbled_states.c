@@ -2,6 +2,7 @@
 #include "gossip/gossip.h"
 #include "tests/unit/gossip/net.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 #define STRANGER "10.0.0.9"
 #define STRANGER_ID "99999999-9999-4999-8999-999999999999"
@@ -205,7 +206,7 @@ static void saved_peer_lists(void **state)
     net_done(&w);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(garbled_values),

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "tests/unit/gossip/net.h"
+#include "tests/unit/test_main.h"
 
 #define S(n) ((int64_t)((n)*1000000))
 
@@ -899,7 +900,7 @@ static void clients_hear_of_a_node_when_it_serves(void **state)
     net_done(&w);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(three_nodes_find_each_other),

@@ -1,6 +1,7 @@
 /* Gossip in nodes: three in one process on loopback addresses. */
 #include "gossip/gossiper.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 #define S(n) ((int64_t)((n)*1000000))
 
@@ -271,7 +272,7 @@ static const suite_case cases[] = {
     {"a_seed_must_answer", a_seed_must_answer},
 };
 
-int main(void)
+TEST_MAIN()
 {
     struct CMUnitTest t[ARRAY_LEN(cases)];
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)

@@ -5,6 +5,7 @@
 #include "gossip/gossiper.h"
 #include "runtime/sim/sim.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 #define S(n) ((int64_t)((n)*1000000))
 
@@ -303,7 +304,7 @@ static const story stories[] = {
     {"on_a_bad_network", on_a_bad_network},     {"idle", idle},
 };
 
-int main(void)
+TEST_MAIN()
 {
     struct CMUnitTest t[ARRAY_LEN(stories)];
     for (size_t i = 0; i < ARRAY_LEN(stories); i++)

@@ -5,6 +5,7 @@
 #include "gossip/messaging.h"
 #include "runtime/trace.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 #define S(n) ((int64_t)((n)*1000000))
 
@@ -805,7 +806,7 @@ static const suite_case cases[] = {
     {"peers_are_found_elsewhere", peers_are_found_elsewhere},
 };
 
-int main(void)
+TEST_MAIN()
 {
     struct CMUnitTest t[ARRAY_LEN(cases)];
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)

@@ -7,6 +7,7 @@
 
 #include "base/must.h"
 #include "tests/unit/gossip/net.h"
+#include "tests/unit/test_main.h"
 
 #define S(n) ((int64_t)((n)*1000000))
 
@@ -139,7 +140,7 @@ static void the_table_has_the_current_protocol_version(void **state)
     assert_int_equal(protocols[RELEASE_CURRENT], INTERNODE_VERSION_MAX);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(downgrades_and_upgrades_are_followed),

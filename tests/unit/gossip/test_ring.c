@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "gossip/ring.h"
+#include "tests/unit/test_main.h"
 
 /* nodes: "dc/rack" each; node i has the tokens i, i + n, i + 2n, ... (vnodes of them). */
 static ring *make_ring(const char *const *places, unsigned n, unsigned vnodes, arena *a)
@@ -287,7 +288,7 @@ static void bad_options(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(simple_walks_clockwise),

@@ -3,6 +3,7 @@
 #include "runtime/env_ops.h"
 #include "runtime/sim/sim.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 #define OWN "10.0.0.1"
 enum { PORT = 7000, SECOND_US = 1000000 };
@@ -140,7 +141,7 @@ static void a_failed_start_names_the_seeds(void **state)
     run(explain_failed_starts);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_follow_their_addresses),

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "gossip/transition.h"
+#include "tests/unit/test_main.h"
 
 enum { NODES = 3, ROUNDS = 20000 };
 
@@ -141,7 +142,7 @@ static void another_aim_is_another_change(void **state)
     assert_false(transition_same_goal(&moves, &moves_on));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_value_for_each_epoch),

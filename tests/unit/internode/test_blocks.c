@@ -8,6 +8,7 @@
 
 #include "proto/internode/blocks.h"
 #include "runtime/random.h"
+#include "tests/unit/test_main.h"
 
 enum { SEEDS = 60, TURNS = 40 };
 
@@ -117,7 +118,7 @@ static void a_flipped_bit_stays_within_bounds(void **state)
     buf_done(&got);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(streams_come_back_whole),
                                        cmocka_unit_test(a_small_block_refers_to_the_one_before),

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "proto/internode/internode.h"
 #include "tests/unit/model/gen.h"
+#include "tests/unit/test_main.h"
 
 static internode_hello sample_hello(void)
 {
@@ -278,7 +279,7 @@ static void a_forward_round_trips(void **state)
     buf_done(&out);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(hello_round_trip),

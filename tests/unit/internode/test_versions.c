@@ -10,6 +10,7 @@
 
 #include "model/read/read.h"
 #include "tests/unit/internode/versions.h"
+#include "tests/unit/test_main.h"
 
 arena memory;
 
@@ -523,7 +524,7 @@ static void hashes_of_results_stay(void **state)
     assert_int_equal(get_be64(digest + 8), 0x6001c324468d497f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_sent_stays),

@@ -1,25 +1,22 @@
+model_gen = declare_dependency(link_with: static_library('model_gen', 'gen.c', dependencies: model))
 
-model_gen = static_library('model_gen', 'gen.c', include_directories: inc, dependencies: [model])
-test('row', executable('test_row', 'test_row.c', link_with: model_gen,
-  dependencies: [model, cmocka]), suite: 'unit')
-
-types_gen = static_library('types_gen', 'types_gen.c', include_directories: inc,
-  dependencies: [model])
-foreach name : ['raw_clustering', 'spelling', 'token', 'type', 'type_key', 'type_text']
-  test(name, executable('test_' + name, 'test_' + name + '.c', link_with: types_gen,
-    dependencies: [model, cmocka]), suite: 'unit')
-endforeach
-test('read', executable('test_read', 'test_read.c', link_with: model_gen,
-  dependencies: [model, cmocka]), suite: 'unit')
-test('retry-policy', executable('test_retry_policy', 'test_retry_policy.c',
-  dependencies: [model, cmocka]), suite: 'unit')
-test('schema', executable('test_schema', 'test_schema.c', dependencies: [model, cmocka]),
-  suite: 'unit')
-test('table-params', executable('test_table_params', 'test_table_params.c',
-  dependencies: [model, cmocka]), args: [files('table_params.txt')], suite: 'unit')
-test('table-entry', executable('test_table_entry', 'test_table_entry.c',
-  dependencies: [model, cmocka]), suite: 'unit')
-test('paxos', executable('test_paxos', 'test_paxos.c', dependencies: [model, cmocka]),
-  suite: 'unit')
-test('view-rows', executable('test_view_rows', 'test_view_rows.c', link_with: model_gen,
-  dependencies: [model, cmocka]), suite: 'unit')
+unit_programs += {'model': {
+  'dependencies': [model, model_gen],
+  'support': files('types_gen.c'),
+  'tests': {
+    'paxos': ['test_paxos.c'],
+    'raw_clustering': ['test_raw_clustering.c'],
+    'read': ['test_read.c'],
+    'retry-policy': ['test_retry_policy.c'],
+    'row': ['test_row.c'],
+    'schema': ['test_schema.c'],
+    'spelling': ['test_spelling.c'],
+    'table-entry': ['test_table_entry.c'],
+    'table-params': ['test_table_params.c', files('table_params.txt')],
+    'token': ['test_token.c'],
+    'type': ['test_type.c'],
+    'type_key': ['test_type_key.c'],
+    'type_text': ['test_type_text.c'],
+    'view-rows': ['test_view_rows.c'],
+  },
+}}

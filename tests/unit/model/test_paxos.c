@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "model/paxos.h"
+#include "tests/unit/test_main.h"
 
 static uuid at(int64_t us)
 {
@@ -78,7 +79,7 @@ static void bytes_and_back(void **state)
     buf_done(&again);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_older_is_agreed_to),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "model/row/raw_clustering.h"
+#include "tests/unit/test_main.h"
 #include "types_gen.h"
 
 static arena A;
@@ -21,12 +22,12 @@ typedef struct sample {
 
 static void draw(types_gen *g, sample *s)
 {
-    s->ct = (clustering_type){1 + gen_below(g, 3), s->types, s->desc, true};
-    s->n = 1 + gen_below(g, s->ct.n);
+    s->ct = (clustering_type){1 + gen_less_than(g, 3), s->types, s->desc, true};
+    s->n = 1 + gen_less_than(g, s->ct.n);
     for (unsigned i = 0; i < s->ct.n; i++) {
         s->types[i] = gen_type(g, 2);
-        s->desc[i] = gen_below(g, 2);
-        s->values[i] = gen_below(g, 12) ? gen_value(g, s->types[i]) : BYTES_NULL;
+        s->desc[i] = gen_less_than(g, 2);
+        s->values[i] = gen_less_than(g, 12) ? gen_value(g, s->types[i]) : BYTES_NULL;
         s->ct.exact &= type_key_is_exact(s->types[i]);
     }
 }
@@ -141,7 +142,7 @@ static void foreign_values(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_values),

@@ -10,6 +10,7 @@
 #include "gen.h"
 #include "model/read/read.h"
 #include "model/read/repair.h"
+#include "tests/unit/test_main.h"
 
 #define KEYS 3
 #define ROWS 4
@@ -565,7 +566,7 @@ static void test_ranges(void **state)
     gen_done(&g);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_ranges),        cmocka_unit_test(test_merge_equals_all),

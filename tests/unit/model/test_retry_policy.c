@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "model/schema/options/retry_policy.h"
+#include "tests/unit/test_main.h"
 
 static void test_waits(void **state)
 {
@@ -60,7 +61,7 @@ static void test_refusals(void **state)
         assert_false(retry_policy_parse(bad[i], &p));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_waits),
                                        cmocka_unit_test(test_refusals)};

@@ -8,6 +8,7 @@
 #include "gen.h"
 #include "model/row/plain.h"
 #include "model/row/spelling.h"
+#include "tests/unit/test_main.h"
 
 static arena A;
 
@@ -474,7 +475,7 @@ static void test_late_times(void **state)
     assert_int_equal(time_stored(NO_DELETION_TIME), 0x7FFFFFFF);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_reconcile),      cmocka_unit_test(test_overwritten),

@@ -10,6 +10,7 @@
 
 #include "base/must.h"
 #include "model/schema/schema_internal.h"
+#include "tests/unit/test_main.h"
 
 static arena A;
 #define P PARTITIONER_MURMUR3
@@ -612,7 +613,7 @@ static int reset(void **state)
     return 0;
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_system, reset),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "model/row/spelling.h"
+#include "tests/unit/test_main.h"
 #include "types_gen.h"
 
 enum { WRITES = 6, NOW_S = 100, GRACE_ENDS_S = 90 };
@@ -27,7 +28,7 @@ static change draw(types_gen *g, const type *of, bytes near, int64_t timestamp)
                        .timestamp = timestamp,
                        .path = type_key_form(of, c.key, &A),
                        .value = BYTES_LIT("v")};
-    unsigned how = gen_below(g, 5);
+    unsigned how = gen_less_than(g, 5);
     if (how < 2) {
         c.element.flags = CELL_EXPIRING;
         c.element.ttl_s = 1;
@@ -81,9 +82,9 @@ static void the_newest_key_stays_and_nothing_else(void **state)
             rows[i] = row_of(of, &changes[i]);
         }
         for (unsigned n = WRITES - 1; n > 0; n--) {
-            unsigned to = gen_below(&g, n);
+            unsigned to = gen_less_than(&g, n);
             rows[to] = row_merge(rows[to], rows[n], &A);
-            if (gen_below(&g, 2))
+            if (gen_less_than(&g, 2))
                 row_purge(rows[to], NOW_S, GRACE_ENDS_S, INT64_MAX);
         }
         row_purge(rows[0], NOW_S, NOW_S + 1, INT64_MAX);
@@ -92,7 +93,7 @@ static void the_newest_key_stays_and_nothing_else(void **state)
     assert_true(spelt > 1000);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(the_newest_key_stays_and_nothing_else)};
     int r = cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "model/schema/table_entry.h"
+#include "tests/unit/test_main.h"
 
 static arena A;
 static schema *S;
@@ -158,7 +159,7 @@ static void keys(void **state)
         table_check_entry(T, true, PART_DELETION, good_key(), BYTES_EMPTY, BYTES_EMPTY, &A, &e), 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(cells), cmocka_unit_test(keys)};
     return cmocka_run_group_tests(tests, setup, teardown);

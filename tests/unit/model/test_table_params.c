@@ -13,6 +13,7 @@
 
 #include "model/schema/options/option_values.h"
 #include "model/schema/options/table_params.h"
+#include "tests/unit/test_main.h"
 
 static const char *Path;
 
@@ -287,7 +288,7 @@ static void defaults_are_the_tables(void **state)
     assert_int_equal(k.rows_per_partition, caching_params_default.rows_per_partition);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(kept_or_refused),

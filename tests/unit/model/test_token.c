@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "model/key.h"
 #include "model/token.h"
+#include "tests/unit/test_main.h"
 
 static arena A;
 
@@ -195,7 +196,7 @@ static int teardown(void **state)
     return 0;
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(murmur3),       cmocka_unit_test(murmur3_text),

@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "model/consistency.h"
+#include "tests/unit/test_main.h"
 #include "types_gen.h"
 
 static arena A;
@@ -305,9 +306,9 @@ static void validation_random(void **state)
         uint8_t raw[64];
         size_t n = v.n < sizeof raw ? v.n : sizeof raw;
         memcpy(raw, v.p, n);
-        for (unsigned k = 1 + gen_below(&g, 3); n && k--;)
-            raw[gen_below(&g, (unsigned)n)] = (uint8_t)gen_u64(&g);
-        n -= n ? gen_below(&g, 2) : 0;
+        for (unsigned k = 1 + gen_less_than(&g, 3); n && k--;)
+            raw[gen_less_than(&g, (unsigned)n)] = (uint8_t)gen_u64(&g);
+        n -= n ? gen_less_than(&g, 2) : 0;
         if (type_validate(t, bytes_of(raw, n), &E) == 0) {
             buf key = {0};
             type_key_encode(t, bytes_of(raw, n), false, &key);
@@ -365,7 +366,7 @@ static int teardown(void **state)
     return 0;
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names),

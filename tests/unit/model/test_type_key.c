@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "model/key.h"
+#include "tests/unit/test_main.h"
 #include "types_gen.h"
 
 static arena A;
@@ -167,9 +168,9 @@ static void garbage(void **state)
         arena_reset(&A);
         const type *t = gen_type(&g, 3);
         uint8_t raw[40];
-        size_t n = gen_below(&g, sizeof raw);
+        size_t n = gen_less_than(&g, sizeof raw);
         for (size_t k = 0; k < n; k++)
-            raw[k] = gen_below(&g, 2) ? (uint8_t)gen_below(&g, 4) : (uint8_t)gen_u64(&g);
+            raw[k] = gen_less_than(&g, 2) ? (uint8_t)gen_less_than(&g, 4) : (uint8_t)gen_u64(&g);
         reader r = reader_of(bytes_of(raw, n));
         bytes v = type_key_decode(t, &r, i & 1, &A);
         assert_int_equal(r.bad, bytes_is_null(v));
@@ -203,13 +204,13 @@ static void clustering_slices(void **state)
         bytes row[3], other[3];
         for (int k = 0; k < 3; k++) {
             types[k] = gen_type(&g, 1);
-            desc[k] = gen_below(&g, 2);
+            desc[k] = gen_less_than(&g, 2);
             row[k] = gen_value(&g, types[k]);
-            other[k] = gen_below(&g, 2) ? row[k] : gen_neighbour(&g, types[k], row[k]);
-            if (gen_below(&g, 12) == 0)
+            other[k] = gen_less_than(&g, 2) ? row[k] : gen_neighbour(&g, types[k], row[k]);
+            if (gen_less_than(&g, 12) == 0)
                 other[k] = BYTES_NULL;
         }
-        unsigned n = 1 + gen_below(&g, 3), prefix = gen_below(&g, n + 1);
+        unsigned n = 1 + gen_less_than(&g, 3), prefix = gen_less_than(&g, n + 1);
         clustering_type ct = {n, types, desc};
         buf a = {0}, b = {0}, before = {0}, after = {0};
         clustering_encode(&ct, row, n, &a);
@@ -305,7 +306,7 @@ static void fields_of_later(void **state)
     assert_true(bytes_eq(encode(t, now, false), encode(t, later, false)));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(order),           cmocka_unit_test(order_native),

@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "model/type/bigint.h"
 #include "model/type/calendar.h"
+#include "tests/unit/test_main.h"
 #include "types_gen.h"
 
 static arena A;
@@ -347,7 +348,7 @@ static void instants(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(accepted), cmocka_unit_test(refused), cmocka_unit_test(round_trip),

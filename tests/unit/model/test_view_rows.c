@@ -11,6 +11,7 @@
 #include "gen.h"
 #include "model/view/view_diff.h"
 #include "model/view/view_rows.h"
+#include "tests/unit/test_main.h"
 
 enum { NOW = 100, EXPIRY = 1000, MANY = 12, VIEW_ROWS = 64 };
 
@@ -361,7 +362,7 @@ static void test_conditions(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_by_another_column), cmocka_unit_test(test_by_key_columns),

@@ -10,14 +10,14 @@ uint64_t gen_u64(types_gen *g)
     return z ^ z >> 31;
 }
 
-unsigned gen_below(types_gen *g, unsigned n)
+unsigned gen_less_than(types_gen *g, unsigned n)
 {
     return (unsigned)(gen_u64(g) % n);
 }
 
 static const type *gen_native(types_gen *g)
 {
-    return type_native((type_kind)gen_below(g, TYPE_DURATION)); /* all but duration */
+    return type_native((type_kind)gen_less_than(g, TYPE_DURATION)); /* all but duration */
 }
 
 static const type *gen_udt(types_gen *g, const type *const *args, unsigned n)
@@ -37,13 +37,13 @@ static const type *gen_udt(types_gen *g, const type *const *args, unsigned n)
 
 const type *gen_type(types_gen *g, unsigned depth)
 {
-    if (depth == 0 || gen_below(g, 3) == 0)
+    if (depth == 0 || gen_less_than(g, 3) == 0)
         return gen_native(g);
     const type *args[4];
-    unsigned n = 1 + gen_below(g, 4);
+    unsigned n = 1 + gen_less_than(g, 4);
     for (unsigned i = 0; i < 4; i++)
         args[i] = gen_type(g, depth - 1);
-    switch (gen_below(g, 6)) {
+    switch (gen_less_than(g, 6)) {
     case 0:
         return type_list(g->a, args[0], true);
     case 1:
@@ -63,10 +63,10 @@ const type *gen_type(types_gen *g, unsigned depth)
 static bytes gen_bytes(types_gen *g, size_t n)
 {
     static const uint8_t some[] = {0x00, 0x01, 0xff, 0x7f, 0x80, 0xfe, 'a', 0x02};
-    bool few = gen_below(g, 2);
+    bool few = gen_less_than(g, 2);
     uint8_t *p = arena_alloc(g->a, n + 1);
     for (size_t i = 0; i < n; i++)
-        p[i] = few ? some[gen_below(g, 8)] : (uint8_t)gen_u64(g);
+        p[i] = few ? some[gen_less_than(g, 8)] : (uint8_t)gen_u64(g);
     return bytes_of(p, n);
 }
 
@@ -75,10 +75,10 @@ static bytes gen_text(types_gen *g, bool ascii)
     static const char *const bits[] = {
         "a", "b", "'", "Z", " ", "\xc3\xa9", "\xe2\x82\xac", "\xf0\x9f\x98\x80"};
     buf b = {0};
-    for (unsigned n = gen_below(g, 8); n--;) {
-        unsigned i = gen_below(g, ascii ? 6 : 9);
+    for (unsigned n = gen_less_than(g, 8); n--;) {
+        unsigned i = gen_less_than(g, ascii ? 6 : 9);
         if (i == 5)
-            buf_u8(&b, (uint8_t)gen_below(g, 3)); /* NUL and its neighbours */
+            buf_u8(&b, (uint8_t)gen_less_than(g, 3)); /* NUL and its neighbours */
         else
             buf_str(&b, bits[i > 5 ? i - 1 : i]);
     }
@@ -90,7 +90,7 @@ static bytes gen_text(types_gen *g, bool ascii)
 static bytes gen_uuid(types_gen *g, bool v1)
 {
     uint8_t *p = (uint8_t *)gen_bytes(g, 16).p;
-    if (v1 || gen_below(g, 2))
+    if (v1 || gen_less_than(g, 2))
         p[6] = (uint8_t)((p[6] & 0x0f) | 0x10);
     return bytes_of(p, 16);
 }
@@ -98,31 +98,31 @@ static bytes gen_uuid(types_gen *g, bool v1)
 static bytes gen_decimal(types_gen *g)
 {
     static const int32_t scales[] = {0, 1, -1, 2, 5, -7, 18, INT32_MAX, INT32_MIN, 19};
-    bytes unscaled = gen_below(g, 2) ? gen_bytes(g, 1 + gen_below(g, 20)) : gen_bytes(g, 2);
-    if (gen_below(g, 2)) { /* powers of ten times small numbers: equal values of many scales */
-        int64_t v = (int64_t)gen_below(g, 21) - 10;
-        for (unsigned i = gen_below(g, 6); i--;)
+    bytes unscaled = gen_less_than(g, 2) ? gen_bytes(g, 1 + gen_less_than(g, 20)) : gen_bytes(g, 2);
+    if (gen_less_than(g, 2)) { /* powers of ten times small numbers: equal values of many scales */
+        int64_t v = (int64_t)gen_less_than(g, 21) - 10;
+        for (unsigned i = gen_less_than(g, 6); i--;)
             v *= 10;
         uint8_t *p = arena_alloc(g->a, 8);
         put_be64(p, (uint64_t)v);
         unscaled = bytes_of(p, 8);
     }
     uint8_t *p = arena_alloc(g->a, 4 + unscaled.n);
-    put_be32(p, (uint32_t)scales[gen_below(g, 10)]);
+    put_be32(p, (uint32_t)scales[gen_less_than(g, 10)]);
     memcpy(p + 4, unscaled.p, unscaled.n);
     return bytes_of(p, 4 + unscaled.n);
 }
 
 static bytes gen_varint(types_gen *g)
 {
-    unsigned n = gen_below(g, 20) ? 1 + gen_below(g, 12) : 110 + gen_below(g, 300);
+    unsigned n = gen_less_than(g, 20) ? 1 + gen_less_than(g, 12) : 110 + gen_less_than(g, 300);
     return gen_bytes(g, n);
 }
 
 static bytes gen_time(types_gen *g)
 {
     uint8_t *p = arena_alloc(g->a, 8);
-    put_be64(p, gen_u64(g) % (gen_below(g, 2) ? 86400000000000 : 100));
+    put_be64(p, gen_u64(g) % (gen_less_than(g, 2) ? 86400000000000 : 100));
     return bytes_of(p, 8);
 }
 
@@ -130,18 +130,18 @@ static bytes gen_floating(types_gen *g, size_t n)
 {
     static const double some[] = {0.0, -0.0, 1, -1, 0.1, 1e30, -1e-30, 3.5};
     bytes any = gen_bytes(g, n);
-    if (gen_below(g, 2))
+    if (gen_less_than(g, 2))
         return any;
-    double d = some[gen_below(g, 8)];
+    double d = some[gen_less_than(g, 8)];
     float f = (float)d;
     uint64_t v = 0;
     uint32_t w;
     memcpy(&v, &d, 8);
     memcpy(&w, &f, 4);
     if (n == 4)
-        put_be32((uint8_t *)any.p, gen_below(g, 8) ? w : 0xffc00001);
+        put_be32((uint8_t *)any.p, gen_less_than(g, 8) ? w : 0xffc00001);
     else
-        put_be64((uint8_t *)any.p, gen_below(g, 8) ? v : 0x7ff8000000000001);
+        put_be64((uint8_t *)any.p, gen_less_than(g, 8) ? v : 0x7ff8000000000001);
     return any;
 }
 
@@ -149,10 +149,10 @@ static bytes gen_items(types_gen *g, const type *t)
 {
     bytes items[8];
     bool fields = t->kind == TYPE_TUPLE || t->kind == TYPE_UDT;
-    unsigned n = fields ? (gen_below(g, 4) ? t->n_args : gen_below(g, t->n_args + 1U))
-                        : gen_below(g, 4) * t->n_args;
+    unsigned n = fields ? (gen_less_than(g, 4) ? t->n_args : gen_less_than(g, t->n_args + 1U))
+                        : gen_less_than(g, 4) * t->n_args;
     for (unsigned i = 0; i < n; i++)
-        items[i] = fields && gen_below(g, 4) == 0
+        items[i] = fields && gen_less_than(g, 4) == 0
                        ? BYTES_NULL
                        : gen_value(g, t->args[fields ? i : i % t->n_args]);
     return elements_build(g->a, t, items, n);
@@ -186,7 +186,7 @@ static bool may_be_empty(type_kind k)
 
 bytes gen_value(types_gen *g, const type *t)
 {
-    if (gen_below(g, 16) == 0 && may_be_empty(t->kind))
+    if (gen_less_than(g, 16) == 0 && may_be_empty(t->kind))
         return BYTES_EMPTY;
     switch (t->kind) {
     case TYPE_EMPTY:
@@ -197,7 +197,7 @@ bytes gen_value(types_gen *g, const type *t)
     case TYPE_BLOB:
     case TYPE_CUSTOM:
     case TYPE_COMPOSITE:
-        return gen_bytes(g, gen_below(g, 6));
+        return gen_bytes(g, gen_less_than(g, 6));
     case TYPE_DECIMAL:
         return gen_decimal(g);
     case TYPE_VARINT:
@@ -209,7 +209,7 @@ bytes gen_value(types_gen *g, const type *t)
     case TYPE_TIMEUUID:
         return gen_uuid(g, t->kind == TYPE_TIMEUUID);
     case TYPE_INET:
-        return gen_bytes(g, gen_below(g, 2) ? 4 : 16);
+        return gen_bytes(g, gen_less_than(g, 2) ? 4 : 16);
     case TYPE_TIME:
         return gen_time(g);
     case TYPE_DURATION:
@@ -231,11 +231,11 @@ bytes gen_neighbour(types_gen *g, const type *t, bytes v)
 {
     bytes other = gen_value(g, t);
     bool nested = t->n_args != 0;
-    if (!nested || gen_below(g, 3) == 0 || v.n == 0 || other.n == 0)
+    if (!nested || gen_less_than(g, 3) == 0 || v.n == 0 || other.n == 0)
         return other;
     elements x, y;
     bytes items[8];
-    unsigned n = 0, keep = gen_below(g, 8);
+    unsigned n = 0, keep = gen_less_than(g, 8);
     elements_open(t, v, &x, NULL);
     elements_open(t, other, &y, NULL);
     while (n < 8 && elements_next(&y, &items[n])) {

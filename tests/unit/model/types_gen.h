@@ -9,7 +9,7 @@ typedef struct types_gen {
 } types_gen;
 
 uint64_t gen_u64(types_gen *g);
-unsigned gen_below(types_gen *g, unsigned n);
+unsigned gen_less_than(types_gen *g, unsigned n);
 /* Any native type; with depth also collections, tuples and UDTs of such types. */
 const type *gen_type(types_gen *g, unsigned depth);
 bytes gen_value(types_gen *g, const type *t);

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "proto/native/checked.h"
+#include "tests/unit/test_main.h"
 
 /* Bytes that compress to about a half. */
 static void put_text(buf *out, size_t n)
@@ -117,7 +118,7 @@ static void damage(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(known_frames),

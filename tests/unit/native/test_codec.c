@@ -8,6 +8,7 @@
 
 #include "model/row/row.h"
 #include "proto/native/native.h"
+#include "tests/unit/test_main.h"
 
 static native_params some_params(bytes *values, unsigned n)
 {
@@ -332,7 +333,7 @@ static void version_error(void **state)
                 "and the greatest is 5");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(query_round_trip), cmocka_unit_test(named_values),

@@ -2,6 +2,7 @@
 #include "runtime/background.h"
 #include "runtime/sim/sim.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 enum { SECOND = 1000000 };
 
@@ -108,7 +109,7 @@ static void sleeps_and_stops(void **state)
     sim_free(s);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(sleeps_and_stops)};
     return cmocka_run_group_tests_name("background", tests, NULL, NULL);

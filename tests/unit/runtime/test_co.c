@@ -3,6 +3,7 @@
 #include "runtime/random.h"
 #include "runtime/sched.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 static co *last;
 
@@ -159,7 +160,7 @@ static void timers_in_order(void **state)
     free(m);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest t[] = {
         cmocka_unit_test(unused_pages_go),

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "tests/unit/runtime/sockets.h"
+#include "tests/unit/test_main.h"
 
 static _Thread_local bool interrupting, interrupted_last;
 static _Thread_local int fsync_error;
@@ -151,7 +152,7 @@ static void run_case(void **state)
         }                                                                                          \
     }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         CASE(directories_that_cannot_be_synced),

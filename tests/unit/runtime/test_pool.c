@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "runtime/uv/pool.h"
+#include "tests/unit/test_main.h"
 
 enum { THREADS = 4 };
 
@@ -46,7 +47,7 @@ static void free_waits_for_thread_local_destructors(void **state)
     assert_int_equal(destroyed, THREADS);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(free_waits_for_thread_local_destructors)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
 #include "tests/unit/runtime/test_sim.h"
 #include "runtime/sim/sim.h"
 #include "tests/unit/runtime/sockets.h"
+#include "tests/unit/test_main.h"
 
 typedef struct run {
     env *e;
@@ -493,7 +494,7 @@ static void shared_files_have_the_space_of_home_and_the_faults_of_a_node(void **
     sim_free(s);
 }
 
-int main(void)
+TEST_MAIN()
 {
     struct CMUnitTest t[64];
     size_t n = 0;

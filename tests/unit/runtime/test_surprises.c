@@ -5,6 +5,7 @@
 
 #include "runtime/sim/surprises.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 enum { SEEDS = 100, TRIES = 1024 };
 
@@ -115,7 +116,7 @@ static void path_that_never_ran_is_listed(void **state)
     assert_true(find("a surprise")->is_surprise);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(no_surprise_unless_started),
                                        cmocka_unit_test(seed_decides_and_marks_change_nothing),

@@ -2,6 +2,7 @@
 #include "runtime/sim/sim.h"
 #include "runtime/trace.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 static unsigned handed_over; /* by traces that ended */
 
@@ -86,7 +87,7 @@ static void traces(void **state)
     sim_free(s);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(traces)};
     return cmocka_run_group_tests_name("trace", tests, NULL, NULL);

@@ -11,6 +11,7 @@
 
 #include "tests/unit/runtime/kernel.h"
 #include "tests/unit/runtime/sockets.h"
+#include "tests/unit/test_main.h"
 
 typedef struct run {
     runtime *r;
@@ -662,7 +663,7 @@ static size_t add(struct CMUnitTest *t, const suite_case *c, size_t n, CMUnitTes
     return n;
 }
 
-int main(void)
+TEST_MAIN()
 {
     struct CMUnitTest t[64];
     size_t n = add(t, common_cases, n_common_cases, common);

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "server/admin/http/guard.h"
+#include "tests/unit/test_main.h"
 
 static void hosts(void **state)
 {
@@ -67,7 +68,7 @@ static void origins(void **state)
         assert_int_equal(guard_check(&cases[i].h, NULL) == NULL, cases[i].taken);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(hosts), cmocka_unit_test(origins)};
     return cmocka_run_group_tests(tests, NULL, NULL);

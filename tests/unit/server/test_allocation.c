@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "server/membership/allocation.h"
+#include "tests/unit/test_main.h"
 
 enum { NODES = 48, TOKENS = 16, FACTOR = 3 };
 
@@ -98,7 +99,7 @@ static void keys_in_their_own_order_have_no_even_spread(void **state)
     ring_unref(r);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(ownership_is_within_a_tenth_of_the_mean_at_every_size),

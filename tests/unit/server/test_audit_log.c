@@ -7,6 +7,7 @@
 
 #include "runtime/sim/sim.h"
 #include "server/observe/audit/audit.h"
+#include "tests/unit/test_main.h"
 
 #define DIR "/logs/audit"
 #define SECOND INT64_C(1000000)
@@ -300,7 +301,7 @@ static void run_scenario(void **state)
         }                                                                                          \
     }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         SCENARIO(rolls_when_the_cycle_ends),           SCENARIO(keeps_the_newest_within_the_size),

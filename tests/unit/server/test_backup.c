@@ -10,6 +10,7 @@
 #include "config/backup.h"
 #include "server/backup/catalog/log_coverage.h"
 #include "server/backup/destination/seal.h"
+#include "tests/unit/test_main.h"
 
 #define KEY_A "0123456789abcdef0123456789abcdef"
 #define KEY_B "fedcba9876543210fedcba9876543210"
@@ -302,7 +303,7 @@ static void a_status_forgets_no_gap(void **state)
 
 #define WITH_LOGS(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(schedules_name_their_next_time),

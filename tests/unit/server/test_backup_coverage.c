@@ -8,6 +8,7 @@
 #include "base/must.h"
 #include "server/backup/destination/s3_address.h"
 #include "server/backup/jobs/coverage.h"
+#include "tests/unit/test_main.h"
 
 static arena room;
 
@@ -137,7 +138,7 @@ static void a_bucket_has_the_host_of_its_partition(void **state)
     assert_false(s3_regions_share_domain("us-east-1", "cn-north-1"));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_range_needs_a_complete_replica_in_every_quorum),

@@ -13,6 +13,7 @@
 
 #include "base/alloc.h"
 #include "config/cgroup.h"
+#include "tests/unit/test_main.h"
 
 #define V2_MOUNT "29 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n"
 
@@ -113,7 +114,7 @@ static void without_limits_or_files(void **state)
     assert_true(!l.memory_bytes && !l.cores);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(v2_takes_the_tightest_limit_up_to_the_root),

@@ -1,5 +1,6 @@
 /* What keys say together, addresses, and -D properties. */
 #include "tests/unit/server/config_test.h"
+#include "tests/unit/test_main.h"
 
 static void contradictions(void **state)
 {
@@ -136,7 +137,7 @@ static void properties_set_keys(void **state)
     config_free(c);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(contradictions),

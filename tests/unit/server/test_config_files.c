@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "base/log.h"
 #include "config/internal.h"
+#include "tests/unit/test_main.h"
 
 static char dir[64];
 
@@ -278,7 +279,7 @@ static void a_missing_file_is_named(void **state)
     assert_string_equal(e.text, "/nowhere/c.yaml: no such file");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(shipped_files_load_without_warning),

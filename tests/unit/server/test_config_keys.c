@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "config/internal.h"
+#include "tests/unit/test_main.h"
 
 /* A value that the row takes, as YAML; NULL where the key takes none. */
 static const char *sample(const config_key *row, const config_key *given, char *out, size_t cap)
@@ -383,7 +384,7 @@ static void memory_decides_the_file_cache(void **state)
     assert_int_equal(file_cache_of(4096 * mib, "file_cache_size: 0MiB\n"), 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_key_is_accepted_and_no_value_of_it_is_null),

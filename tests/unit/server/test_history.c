@@ -13,6 +13,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "server/admin/monitor/history.h"
+#include "tests/unit/test_main.h"
 
 enum { DAY_S = 86400 };
 static const int64_t START_S = 20000LL * DAY_S;
@@ -215,7 +216,7 @@ static void percentiles_are_those_of_all_requests(void **state)
     assert_true(value_of(&p, "write_p99_us") == -1 && value_of(&p, "disk_utilization") == -1);
 }
 
-int main(void)
+TEST_MAIN()
 {
 #define ON_DISK(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
     const struct CMUnitTest tests[] = {

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "server/admin/monitor/journal.h"
+#include "tests/unit/test_main.h"
 
 enum { HOUR = 480000 };
 static const int64_t START_MS = (int64_t)HOUR * JOURNAL_HOUR_MS;
@@ -128,7 +129,7 @@ static void what_several_nodes_saw_is_listed_once(void **state)
     assert_int_equal(json_integer_value(field(newest, "events", 0, "begin_ms")), START_MS + 9000);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_finding_lasts_across_pages_and_keeps_its_worst_words),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "server/core/node.h"
+#include "tests/unit/test_main.h"
 
 /* The states that can follow, in any number of steps, as a bit set. */
 static unsigned reachable_from(node_state from)
@@ -49,7 +50,7 @@ static void a_drain_overtakes_a_move(void **unused)
     lifecycle_free(n.lifecycle);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_state_follows_the_start_and_leads_to_a_stop),

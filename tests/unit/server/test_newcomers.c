@@ -1,6 +1,7 @@
 /* What a node learns from the cluster when it starts: its generation, and the kept settings. */
 #include "server/operations/kept_settings.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum { NEW = 3 };
 
@@ -123,7 +124,7 @@ TEST(add_a_node)
 TEST(replace_a_node)
 TEST(miss_changes)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_wipe_a_joiner),

@@ -11,6 +11,7 @@
 
 #include "server/process/log_file.h"
 #include "server/process/options.h"
+#include "tests/unit/test_main.h"
 
 static char dir[64];
 
@@ -298,7 +299,7 @@ static void unwritable_log(void **state)
     assert_non_null(strstr(e.text, "cannot write the log /proc/nowhere/a.log"));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(command_line),

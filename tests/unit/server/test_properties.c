@@ -2,6 +2,7 @@
 #include "tests/unit/server/config_test.h"
 
 #include "config/properties.h"
+#include "tests/unit/test_main.h"
 
 static void syntax(void **state)
 {
@@ -96,7 +97,7 @@ static void topology(void **state)
     arena_done(&a);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(syntax),

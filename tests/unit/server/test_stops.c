@@ -8,6 +8,7 @@
 #include "server/membership/membership.h"
 #include "server/open.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum { PROMPT_MS = 15000, ADMIN_PORT = 7199 };
 enum { SUBJECT = 2 }; /* no seed, so the others do not gossip to it once it has left */
@@ -199,7 +200,7 @@ TEST(stop_during_a_patient_write, "write_request_timeout: 10m\n")
 TEST(stop_a_throttled_sender, NULL)
 TEST(give_up_a_stuck_stop, NULL)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_decommission_with_a_batch),

@@ -6,6 +6,7 @@
 #include "server/membership/cluster.h"
 #include "server/membership/leaving.h"
 #include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
 
 enum { LEAVER = 2 };
 
@@ -150,7 +151,7 @@ static void enablegossip_repeats_an_unanswered_echo(void **state)
     small_ring_run(NULL, stop_gossip_during_an_echo);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_ring_change_needs_gossip),

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "server/admin/monitor/saturation.h"
+#include "tests/unit/test_main.h"
 
 typedef struct period {
     uint64_t cpu_percent, disk_percent, latency_ms;
@@ -94,7 +95,7 @@ static void damaged_symptoms_are_dropped(void **state)
     arena_done(&a);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_resource_is_saturated_only_if_requests_are_slow),

@@ -11,6 +11,7 @@
 #include "model/schema/schema_internal.h"
 #include "runtime/random.h"
 #include "server/thrift/columns/cells.h"
+#include "tests/unit/test_main.h"
 
 enum { NOW_S = 1000, NAMES = 60 };
 
@@ -220,7 +221,7 @@ static void test_random_cells(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_cells)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,6 +13,7 @@
 #include "runtime/random.h"
 #include "server/thrift/columns/checks.h"
 #include "server/thrift/schema/cf_def.h"
+#include "tests/unit/test_main.h"
 
 enum { NOW_S = 1000, ROWS_MAX = 4096, COLUMNS_MAX = 512 };
 
@@ -774,7 +775,7 @@ static void test_refusals(void **state)
     arena_done(&a);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_random_histories),

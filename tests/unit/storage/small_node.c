@@ -1,13 +1,7 @@
 #include "tests/unit/storage/small_node.h"
 
 #include "model/key.h"
-
-/* A crashed node's memory is gone with it, not freed. */
-const char *__asan_default_options(void);
-const char *__asan_default_options(void)
-{
-    return "detect_leaks=0";
-}
+#include "tests/unit/test_main.h"
 
 static void count_failure(void *arg, failure_policy policy, const err_info *why)
 {
@@ -18,6 +12,7 @@ static void count_failure(void *arg, failure_policy policy, const err_info *why)
 
 void node_init(node *n, uint64_t seed)
 {
+    test_allow_leaks();
     memset(n, 0, sizeof *n);
     n->sim = sim_new(seed);
     n->e = sim_env(n->sim);

@@ -2,6 +2,7 @@
 #include "base/buf.h"
 #include "storage/memtable/btree.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 enum { N = 20000 };
 
@@ -206,7 +207,7 @@ static void runs(void **state)
     arena_done(&a);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(against_array), cmocka_unit_test(runs)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,7 @@
 #include "storage/table/table.h"
 #include "tests/unit/storage/files_read.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 static void set_caching(node *n, const uuid *table, bool keys, uint32_t rows)
 {
@@ -346,7 +347,7 @@ static void revived_table_has_other_files(void **state)
     on_node(revived_main);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rows_come_from_memory),

@@ -3,6 +3,7 @@
 #include "runtime/sim/sim.h"
 #include "storage/storage.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 static const uuid TABLE = {{7}};
 #define FILE_PATH "/n/data/unnamed/table-07000000000000000000000000000000/1-Data.ldb"
@@ -259,7 +260,7 @@ static void policies_of_a_failing_disk(void **state)
         run(failing_reads, all[i], COMPRESSION_LZ4);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_corrupt_block_is_all_that_is_lost),

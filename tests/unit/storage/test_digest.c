@@ -2,6 +2,7 @@
  * compactions of their own while deletions outlive their gc_grace; they must agree all the same, in
  * every leaf of whatever size, and one more write must be seen in the leaf where it belongs. */
 #include "tests/unit/storage/twins.h"
+#include "tests/unit/test_main.h"
 
 enum { SEEDS = 10, BATCHES = 40, BATCH = 8 };
 
@@ -62,7 +63,7 @@ static void test_counters(void **state)
     twins_run(&(change_style){.jitter_us = 3000000, .counters = true}, SEEDS, agree);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_kinds),

@@ -4,6 +4,7 @@
 #include "storage/format/segment.h"
 #include "storage/storage.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 enum { ROWS = 40 };
 
@@ -515,7 +516,7 @@ static void long_manifest(void **state)
     sim_free(s);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(failing_sync),          cmocka_unit_test(full_disk),

@@ -2,6 +2,7 @@
  * while it runs, but a simulated one does. So this test counts syncs instead of cutting the power.
  */
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 enum { SLOW_DISK = 1000, STALLED_DISK = 1000000, LATER_US = 1000 };
 
@@ -85,7 +86,7 @@ static void a_stalled_sync_is_logged(void **state)
     sim_free(w.node.sim);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_write_during_a_sync_waits_for_the_next),
                                        cmocka_unit_test(a_stalled_sync_is_logged)};

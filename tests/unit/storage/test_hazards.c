@@ -3,6 +3,7 @@
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 enum { SEEDS = 20, LOOK_AROUND_S = 61 };
 
@@ -333,7 +334,7 @@ static void failed_drains_and_files(void **state)
     run_seeds(no_file_stays, 1);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(deletions_beside_rows), cmocka_unit_test(truncate_beside_maintenance),

@@ -5,6 +5,7 @@
 #include "runtime/sim/sim.h"
 #include "storage/hints/hint_store.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 enum { HINTS_MAX = 4000 };
 
@@ -437,7 +438,7 @@ static void released(void **state)
     sim_free(w.sim);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(in_order), cmocka_unit_test(limits),     cmocka_unit_test(truncations),

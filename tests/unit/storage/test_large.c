@@ -4,6 +4,7 @@
 #include "model/key.h"
 #include "storage/storage.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 static const uuid TABLE = {{7}};
 enum { PAGE_ROWS = 5000, PAGE_BYTES = 4 << 20, DELETED_EVERY = 10 };
@@ -392,7 +393,7 @@ static void large_partition(void **state)
     run(large_partition_main);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(large_partition),

@@ -2,6 +2,7 @@
 #include "runtime/random.h"
 #include "storage/memtable/memtable.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 typedef struct table {
     memtable_budget budget;
@@ -375,7 +376,7 @@ static void large_rows_grow_in_parts(void **state)
     table_done(&t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(least_timestamp),

@@ -6,6 +6,7 @@
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 enum { KIB = 1024, MIB = 1024 * KIB, CHUNK = 256 * KIB };
 
@@ -355,7 +356,7 @@ static void standing_request(void **state)
     run(due_while_it_rests, 1);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(budget),

@@ -2,6 +2,7 @@
  * matter (tests/sim/storage). */
 #include "runtime/sim/sim.h"
 #include "tests/unit/storage/files_read.h"
+#include "tests/unit/test_main.h"
 
 static const uuid TABLE = {{5}};
 
@@ -414,7 +415,7 @@ static void only_what_is_read_takes_memory(void **state)
     on_sim(only_what_is_read_takes_memory_main);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(newest_row_is_enough),

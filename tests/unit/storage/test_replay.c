@@ -1,5 +1,6 @@
 /* Starts with a commit log: one that does not fit into the memtables, or that a crash has left. */
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 enum { ROWS = 250, FEW_ROWS = 110, TABLES = 4, BUDGET = 64 << 10 };
 
@@ -410,7 +411,7 @@ static void visible_rows_survive_a_kill_during_replay(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(beyond_budget),

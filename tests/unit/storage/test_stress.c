@@ -8,6 +8,7 @@
 #include "storage/storage.h"
 #include "storage/table/table.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 enum { WORKERS = 3, WRITERS = 8, ROWS_EACH = 250 };
 
@@ -456,7 +457,7 @@ static void drop_beside_requests(void **state)
     run_stress(drop_main, SYNC_BATCH, 64 << 20);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(periodic),

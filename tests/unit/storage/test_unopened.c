@@ -3,6 +3,7 @@
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 #define DIR "/n/data/unnamed/table-07000000000000000000000000000000"
 #define FIRST DIR "/1-Data.ldb"
@@ -188,7 +189,7 @@ static void unreadable_file(void **state)
     run(unreadable_main);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(missing),

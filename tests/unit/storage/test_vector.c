@@ -6,6 +6,7 @@
 #include "storage/compaction/control.h"
 #include "storage/vector/vector.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 #define DIRECTORY "/n/data/unnamed/table-07000000000000000000000000000000"
 #define FIRST_GRAPH DIRECTORY "/1-00000005-Graph.vec"
@@ -623,7 +624,7 @@ static void damaged_graph_is_rebuilt(void **state)
     run_small(1, 20, damage_main);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(recall_of_shapes),

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "proto/detect.h"
+#include "tests/unit/test_main.h"
 
 #define CHECK(lit, kind) assert_int_equal(wire_detect(BYTES_LIT(lit)), WIRE_KIND_##kind)
 
@@ -59,7 +60,7 @@ static void test_others(void **state)
     CHECK("", MORE);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_kinds),

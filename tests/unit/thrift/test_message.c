@@ -9,6 +9,7 @@
 
 #include "proto/thrift/scan.h"
 #include "proto/thrift/table.h"
+#include "tests/unit/test_main.h"
 
 static arena mem;
 static buf out;
@@ -314,7 +315,7 @@ static void test_method_names(void **state)
     assert_int_equal(THRIFT_METHOD_COUNT, 46);
 }
 
-int main(void)
+TEST_MAIN()
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {

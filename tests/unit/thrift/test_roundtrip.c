@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "proto/thrift/scan.h"
+#include "tests/unit/test_main.h"
 #include "tests/unit/thrift/random_struct.h"
 
 static void check_struct(const thrift_struct *st, uint64_t *seed)
@@ -114,7 +115,7 @@ static void test_methods(void **state)
             check_method(m, &seed);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_structs),

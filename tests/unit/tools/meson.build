@@ -1,15 +1,46 @@
-foreach name : ['nodetool_format', 'nodetool_options']
-  test(name.replace('_', '-'),
-    executable(name + '_test', 'test_' + name + '.c', dependencies: [nodetool, cmocka]), suite: 'unit')
-endforeach
-foreach name : ['cqlsh_csv', 'cqlsh_options', 'cqlsh_split', 'cqlsh_table']
-  test(name.replace('_', '-'),
-    executable(name + '_test', 'test_' + name + '.c', dependencies: [cqlsh, cmocka]), suite: 'unit')
-endforeach
-test('stress-pauses', executable('stress_pauses_test', 'test_stress_pauses.c', dependencies: [stress, cmocka]),
-  suite: 'unit')
-test('cdc-output', executable('cdc_output_test', 'test_cdc_output.c', link_args: '-Wl,--wrap=fdatasync',
-  dependencies: [cdc, cmocka]), suite: 'unit')
-test('cli-parse', executable('cli_parse_test', 'test_cli_parse.c', dependencies: [cli, cmocka]), suite: 'unit')
-test('thrift-codec', executable('thrift_codec_test', 'test_thrift_codec.c', dependencies: [client, cmocka]),
-  suite: 'unit', env: {'G_DEBUG': 'fatal-warnings'})
+# The tools are separate programs, so their symbols may collide.
+unit_programs += {'nodetool': {
+  'folder': 'tools',
+  'dependencies': [nodetool],
+  'tests': {
+    'nodetool-format': ['test_nodetool_format.c'],
+    'nodetool-options': ['test_nodetool_options.c'],
+  },
+}}
+
+unit_programs += {'cqlsh': {
+  'folder': 'tools',
+  'dependencies': [cqlsh],
+  'env': {'G_DEBUG': 'fatal-warnings'},
+  'tests': {
+    'cqlsh-csv': ['test_cqlsh_csv.c'],
+    'cqlsh-options': ['test_cqlsh_options.c'],
+    'cqlsh-split': ['test_cqlsh_split.c'],
+    'cqlsh-table': ['test_cqlsh_table.c'],
+    'thrift-codec': ['test_thrift_codec.c'],
+  },
+}}
+
+unit_programs += {'cli': {
+  'folder': 'tools',
+  'dependencies': [cli],
+  'tests': {
+    'cli-parse': ['test_cli_parse.c'],
+  },
+}}
+
+unit_programs += {'stress': {
+  'folder': 'tools',
+  'dependencies': [stress],
+  'tests': {
+    'stress-pauses': ['test_stress_pauses.c'],
+  },
+}}
+
+unit_programs += {'cdc': {
+  'folder': 'tools',
+  'dependencies': [cdc, declare_dependency(link_args: '-Wl,--wrap=fdatasync')],
+  'tests': {
+    'cdc-output': ['test_cdc_output.c'],
+  },
+}}

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "tests/unit/test_main.h"
 #include "tools/cdc/output.h"
 
 static volatile sig_atomic_t interrupted;
@@ -49,7 +50,7 @@ static void a_signal_waits_for_the_checkpoint(void **state)
     unlink(path);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_signal_waits_for_the_checkpoint)};
     return cmocka_run_group_tests(tests, NULL, NULL);

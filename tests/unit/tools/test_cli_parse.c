@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "proto/thrift/thrift.h"
+#include "tests/unit/test_main.h"
 #include "tools/cli/composite.h"
 #include "tools/cli/statement.h"
 #include "tools/cli/value.h"
@@ -178,7 +179,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(statements_end),    cmocka_unit_test(attributes_nest),

@@ -6,6 +6,7 @@
 /* cmocka needs the above first */
 #include <cmocka.h>
 
+#include "tests/unit/test_main.h"
 #include "tools/cqlsh/copy/layout.h"
 #include "tools/cqlsh/copy/value.h"
 #include "tools/cqlsh/format/format.h"
@@ -350,7 +351,7 @@ static void layouts(void **state)
     stands("a,1,2\nk,name,v\n", false, NULL, ", 0: k Name -");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rows),

@@ -5,6 +5,7 @@
 /* cmocka needs the above first */
 #include <cmocka.h>
 
+#include "tests/unit/test_main.h"
 #include "tools/client/report.h"
 #include "tools/cqlsh/complete.h"
 
@@ -205,7 +206,7 @@ static void completion(void **state)
     expect_completion("", 5, "");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(arguments),  cmocka_unit_test(refused),

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 #include <stdlib.h>
 
+#include "tests/unit/test_main.h"
 #include "tools/cqlsh/parse/command.h"
 #include "tools/cqlsh/parse/limit.h"
 #include "tools/cqlsh/parse/omitted.h"
@@ -203,7 +204,7 @@ static void omitted_tables(void **state)
     assert_null(omitted_table_name(BYTES_LIT("/*\nWarning: Table ks.t is a virtual table*/")).p);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(semicolons),     cmocka_unit_test(quotes),

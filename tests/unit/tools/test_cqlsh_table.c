@@ -7,6 +7,7 @@
 #include <locale.h>
 #include <stdlib.h>
 
+#include "tests/unit/test_main.h"
 #include "tools/cqlsh/format/format.h"
 
 static const format_options plain = {
@@ -191,7 +192,7 @@ static void names(void **state)
     expect_text(&out, "<empty>\n");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(natives),   cmocka_unit_test(floats),      cmocka_unit_test(timestamps),

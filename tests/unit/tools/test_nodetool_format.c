@@ -7,6 +7,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "tests/unit/test_main.h"
 #include "tools/nodetool/format.h"
 
 typedef void format_fn(buf *out, const json_t *answer);
@@ -611,7 +612,7 @@ static void nothing(void **state)
         }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(sizes),

@@ -5,6 +5,7 @@
 /* cmocka needs the above first */
 #include <cmocka.h>
 
+#include "tests/unit/test_main.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/port.h"
 
@@ -172,7 +173,7 @@ static void queries(void **state)
     buf_done(&b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_forms),      cmocka_unit_test(pasted_dashes),

@@ -5,6 +5,7 @@
 /* cmocka needs the above first */
 #include <cmocka.h>
 
+#include "tests/unit/test_main.h"
 #include "tools/stress/pauses.h"
 
 static void test_a_pause_and_what_piled_up(void **state)
@@ -45,7 +46,7 @@ static void test_old_pauses_are_forgotten(void **state)
     assert_int_equal(l.p[PAUSE_LOG - 1].from_us, (3 * PAUSE_LOG - 1) * 1000);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_pause_and_what_piled_up),

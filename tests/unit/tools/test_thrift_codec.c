@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "proto/thrift/table.h"
+#include "tests/unit/test_main.h"
 #include "tools/client/thrift_codec.h"
 
 enum { SEQID = 7 };
@@ -147,7 +148,7 @@ static void nesting_is_limited(void **state)
     assert_false(decode_nested_unknown_field(1000000));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(every_call_and_reply),
                                        cmocka_unit_test(truncated_and_altered_replies),

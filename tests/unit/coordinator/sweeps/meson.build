@@ -1,12 +1,15 @@
-coordinator_sweeps = static_library('coordinator_sweeps', 'data.c', 'sweep.c', 'testbed.c',
-  '../../../sim/client.c', '../../../sim/cluster.c', '../../../sim/sim_test.c',
-  dependencies: [admin, server, native, runtime_sim])
 # The regular run tries one in so many cases, and the long one all.
-foreach name, stride : {'requests': '4', 'maintenance': '5', 'ring_changes': '5', 'refusals': '1'}
-  program = executable('sweep_' + name, 'test_' + name + '.c', link_whole: coordinator_sweeps,
-    dependencies: [admin, server, native, runtime_sim])
-  test('sweep-' + name.replace('_', '-'), program, args: stride, suite: 'unit', timeout: 300)
-  if stride != '1'
-    test('sweep-' + name.replace('_', '-') + '-long', program, suite: 'long', timeout: 1800)
-  endif
-endforeach
+unit_programs += {'sweeps': {
+  'folder': 'coordinator/sweeps',
+  'dependencies': [simulated_nodes],
+  'support': files('data.c', 'sweep.c', 'testbed.c', '../../../sim/sim_test.c'),
+  'tests': {
+    'sweep-maintenance': ['test_maintenance.c', '5'],
+    'sweep-maintenance-long': ['test_maintenance.c'],
+    'sweep-refusals': ['test_refusals.c'],
+    'sweep-requests': ['test_requests.c', '4'],
+    'sweep-requests-long': ['test_requests.c'],
+    'sweep-ring-changes': ['test_ring_changes.c', '5'],
+    'sweep-ring-changes-long': ['test_ring_changes.c'],
+  },
+}}

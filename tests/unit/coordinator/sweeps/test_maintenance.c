@@ -2,6 +2,7 @@
  * has done its work, a retry succeeds, and background work resumes by itself. */
 #include "tests/unit/coordinator/sweeps/data.h"
 #include "tests/unit/coordinator/sweeps/sweep.h"
+#include "tests/unit/test_main.h"
 
 #define VIEW_QUERY "SELECT count(*), sum(v) FROM ks.by_v"
 #define MISSED_WRITE "UPDATE ks.t SET v = 10 WHERE k IN (0, 1, 2, 3, 4, 5, 6, 7) AND c = 2"
@@ -238,7 +239,7 @@ static void co_fn view_build(testbed *t)
     sweep_end(t);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     static const scenario scenarios[] = {
         {"repair", repair},

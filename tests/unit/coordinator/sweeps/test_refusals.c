@@ -5,6 +5,7 @@
 #include "server/core/state.h"
 #include "tests/unit/coordinator/sweeps/data.h"
 #include "tests/unit/coordinator/sweeps/sweep.h"
+#include "tests/unit/test_main.h"
 
 enum { LAST = FOUNDERS - 1, NEW = FOUNDERS };
 
@@ -466,7 +467,7 @@ static void co_fn changes_beside_the_first_release(testbed *t)
     expect_ring(t, FOUNDERS + 1);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     static const scenario scenarios[] = {
         {"damaged-state", damaged_state},

@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+#include "tests/unit/test_main.h"
+
 #define READS VERB_READ, VERB_READ_HASH, VERB_READ_REPAIR
 #define PAXOS VERB_PAXOS_PREPARE, VERB_PAXOS_PROPOSE, VERB_PAXOS_TURN, VERB_MUTATION
 
@@ -227,7 +229,7 @@ static void co_fn drop(testbed *t)
     data_expect_everywhere(t, "SELECT count(*) FROM ks.t", "0");
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     static const scenario scenarios[] = {{"partition-read", partition_read},
                                          {"range-read", range_read},

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "tests/unit/coordinator/sweeps/data.h"
 #include "tests/unit/coordinator/sweeps/sweep.h"
+#include "tests/unit/test_main.h"
 
 #define CHANGES VERB_CHANGE_VOTE, VERB_CHANGE_TELL, VERB_CHANGE_TAKE
 
@@ -203,7 +204,7 @@ static void co_fn restart(testbed *t)
     expect_ring(t, FOUNDERS);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     static const scenario scenarios[] = {
         {"join", join},

@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "server/open.h"
 #include "tests/sim/client.h"
+#include "tests/unit/test_main.h"
 
 enum {
     PATIENCE_US = 400 * SECOND, /* of a whole scenario */
@@ -16,13 +17,6 @@ enum {
     RING_DELAY_MS = 3000,
     MANAGEMENT_PORT = 7199,
 };
-
-/* The memory of a killed node is not freed. */
-const char *__asan_default_options(void);
-const char *__asan_default_options(void)
-{
-    return "detect_leaks=0";
-}
 
 /* ---- reports ---- */
 
@@ -430,6 +424,7 @@ static void co_fn run_main(void *arg)
 
 void testbed_run(const scenario *s, struct sweep *sweep, bool prints_log)
 {
+    test_allow_leaks();
     char *yaml autofree = xprintf("dynamic_snitch: false\nwrite_request_timeout: 1s\n"
                                   "counter_write_request_timeout: 1s\nread_request_timeout: 1s\n"
                                   "range_request_timeout: 1s\ntruncate_request_timeout: 5s\n%s",

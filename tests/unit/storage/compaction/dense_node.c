@@ -1,14 +1,10 @@
 #include "tests/unit/storage/compaction/dense_node.h"
 
-/* A crashed node's memory is gone with it, not freed. */
-const char *__asan_default_options(void);
-const char *__asan_default_options(void)
-{
-    return "detect_leaks=0";
-}
+#include "tests/unit/test_main.h"
 
 dense_node *dense_new(uint64_t seed)
 {
+    test_allow_leaks();
     dense_node *n = xzalloc(sizeof *n);
     n->sim = sim_new(seed);
     n->e = sim_env(n->sim);

@@ -10,7 +10,7 @@
 #include "base/alloc.h"
 #include "base/buf.h"
 
-sim_table *sim_new(const compaction_params *p, uint64_t seed)
+sim_table *strategy_sim_new(const compaction_params *p, uint64_t seed)
 {
     sim_table *t = xzalloc(sizeof *t);
     t->p = *p;
@@ -19,7 +19,7 @@ sim_table *sim_new(const compaction_params *p, uint64_t seed)
     return t;
 }
 
-void sim_free(sim_table *t)
+void strategy_sim_free(sim_table *t)
 {
     for (unsigned i = 0; i < t->n; i++)
         free(t->files[i].entries);

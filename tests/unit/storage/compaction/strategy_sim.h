@@ -34,8 +34,8 @@ typedef struct sim_table {
     int64_t newest[SIM_KEYS]; /* what was written last */
 } sim_table;
 
-sim_table *sim_new(const compaction_params *p, uint64_t seed);
-void sim_free(sim_table *t);
+sim_table *strategy_sim_new(const compaction_params *p, uint64_t seed);
+void strategy_sim_free(sim_table *t);
 /* A flush of n entries of any keys, all written at the table's timestamp and the n - 1 before. */
 void sim_flush(sim_table *t, unsigned n);
 /* Starts what the strategy wants, or ends something that runs; false: nothing was to be done. */

@@ -3,6 +3,7 @@
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 #define DIR "/n/data/unnamed/table-07000000000000000000000000000000"
 enum { KEYS = 5 };
@@ -195,7 +196,7 @@ static void space_is_counted_once(void **state)
     run(space_main);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(of_files),

@@ -4,6 +4,7 @@
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 static const uuid TABLE = {{7}};
 enum { GC_GRACE_S = 100 };
@@ -783,7 +784,7 @@ static void damage_sets_a_file_aside(fixture *f)
     {                                                                                              \
 #fn, run_one, NULL, NULL, (void *)(fn)                                                     \
     }
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(merges_to_one),

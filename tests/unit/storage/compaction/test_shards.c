@@ -4,6 +4,7 @@
 
 #include "storage/files/shards.h"
 #include "tests/unit/storage/compaction/dense_node.h"
+#include "tests/unit/test_main.h"
 
 enum { MIB = 1 << 20, LARGE_KEYS = 64000, SMALL_KEYS = 400 };
 
@@ -283,7 +284,7 @@ static void unified_shards_need_not_be_a_power_of_two(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(unified_counts),

@@ -11,6 +11,7 @@
 #include <math.h>
 
 #include "tests/unit/storage/compaction/strategy_sim.h"
+#include "tests/unit/test_main.h"
 
 enum { SEEDS = 8 };
 
@@ -34,7 +35,7 @@ static void size_tiered_settles(void **state)
         compaction_params p = params(STRATEGY_SIZE_TIERED);
         p.min_threshold = 2 + (unsigned)(seed % 4);
         p.max_threshold = p.min_threshold + (unsigned)(seed % 7);
-        sim_table *t = sim_new(&p, seed);
+        sim_table *t = strategy_sim_new(&p, seed);
         for (unsigned i = 0; i < 600; i++) {
             t->timestamp += 64;
             sim_flush(t, 1 + (unsigned)random_below(&t->rng, 64));
@@ -49,7 +50,7 @@ static void size_tiered_settles(void **state)
         if (amplification > 12)
             fail_msg("seed %u: %.1f times", (unsigned)seed, amplification);
         assert_true(t->given_up > 0);
-        sim_free(t);
+        strategy_sim_free(t);
     }
 }
 
@@ -80,7 +81,7 @@ static void leveled_settles(void **state)
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         compaction_params p = params(STRATEGY_LEVELED);
-        sim_table *t = sim_new(&p, seed);
+        sim_table *t = strategy_sim_new(&p, seed);
         unsigned deepest;
         for (unsigned i = 0; i < 1200; i++) {
             t->timestamp += 64;
@@ -96,7 +97,7 @@ static void leveled_settles(void **state)
         double amplification = (double)t->written_bytes / (double)t->flushed_bytes;
         if (amplification > (p.fanout + 2) * deepest)
             fail_msg("seed %u: %.1f times", (unsigned)seed, amplification);
-        sim_free(t);
+        strategy_sim_free(t);
     }
 }
 
@@ -106,7 +107,7 @@ static void leveled_falls_behind(void **state)
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         compaction_params p = params(STRATEGY_LEVELED);
-        sim_table *t = sim_new(&p, seed);
+        sim_table *t = strategy_sim_new(&p, seed);
         unsigned deepest, most = 0, zero = 0;
         for (unsigned i = 0; i < 800; i++) {
             t->timestamp += 64;
@@ -120,7 +121,7 @@ static void leveled_falls_behind(void **state)
         assert_in_range(most, 33, 400);
         sim_settle(t);
         check_levels(t, p.sstable_bytes, &deepest);
-        sim_free(t);
+        strategy_sim_free(t);
     }
 }
 
@@ -130,7 +131,7 @@ static void strategies_change(void **state)
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         compaction_params p = params(STRATEGY_LEVELED);
-        sim_table *t = sim_new(&p, seed);
+        sim_table *t = strategy_sim_new(&p, seed);
         unsigned deepest;
         for (unsigned i = 0; i < 600; i++) {
             if (i % 50 == 0) {
@@ -145,7 +146,7 @@ static void strategies_change(void **state)
         t->p = p;
         sim_settle(t);
         check_levels(t, 3 * p.sstable_bytes, &deepest); /* some were written for larger ones */
-        sim_free(t);
+        strategy_sim_free(t);
     }
 }
 
@@ -162,7 +163,7 @@ static void time_window_settles(void **state)
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         compaction_params p = params(STRATEGY_TIME_WINDOW);
-        sim_table *t = sim_new(&p, seed);
+        sim_table *t = strategy_sim_new(&p, seed);
         for (unsigned i = 0; i < 500; i++) {
             int64_t now = (i + 1) * p.window / 30, late = i > 60 && i % 25 == 0 ? p.window : 0;
             t->timestamp = now - late;
@@ -177,7 +178,7 @@ static void time_window_settles(void **state)
         for (int64_t w = 0; w < newest; w++)
             assert_int_equal(files_in_window(t, w), 1);
         assert_in_range(files_in_window(t, newest), 1, 30);
-        sim_free(t);
+        strategy_sim_free(t);
     }
 }
 
@@ -622,7 +623,7 @@ static void expired_files_by_comparing_all_pairs(void **state)
 
 #define given(test) cmocka_unit_test_setup_teardown(test, begin, done)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(size_tiered_settles),

@@ -15,6 +15,7 @@
 #include "runtime/sim/sim.h"
 #include "storage/cassandra/cassandra_reader.h"
 #include "storage/cassandra/cassandra_schema.h"
+#include "tests/unit/test_main.h"
 
 enum { CHUNK = 256 };
 #define TABLE_FOLDER "/d/k/t-0123456789abcdef0123456789abcdef"
@@ -429,7 +430,7 @@ static void reports_what_is_not_supported(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(finds_only_finished_tables),    TEST(a_large_collection_comes_in_pieces),

@@ -5,6 +5,7 @@
 #include "storage/cassandra/cassandra_reader.h"
 #include "storage/cassandra/cassandra_schema.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 typedef struct world {
     sim *sim;
@@ -127,7 +128,7 @@ static void disk_errors_are_reported(void **state)
         sweep_seed(*path);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     check(argc > 1);
     const struct CMUnitTest tests[] = {

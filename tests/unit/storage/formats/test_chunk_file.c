@@ -2,6 +2,7 @@
 #include "base/hash.h"
 #include "storage/sstable/chunk_file.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 typedef struct memory_file {
     buf b;
@@ -204,7 +205,7 @@ static void other_files_have_no_chunks(void **state)
     buf_done(&f.b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_goes_in_comes_out),

@@ -7,6 +7,7 @@
 #include "storage/sstable/table_cursor.h"
 #include "tests/fuzz/harness/memory.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/test_main.h"
 
 enum { ENTRIES_MAX = 1500, ROUNDS = 50, CELLS_MAX = 4 };
 
@@ -415,7 +416,7 @@ static void a_time_series_is_dense_without_compression(void **state)
     buf_done(&value);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_written_is_read),

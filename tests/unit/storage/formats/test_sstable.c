@@ -5,6 +5,7 @@
 #include "storage/sstable/sstable_internal.h"
 #include "tests/unit/runtime/suite.h"
 #include "tests/unit/storage/formats/sstable_v1.h"
+#include "tests/unit/test_main.h"
 
 enum { PARTITIONS = 30, ROWS = 200 };
 
@@ -552,7 +553,7 @@ static void format_1_is_read(void **state)
     on_sim(format_1_main);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(drop_times_are_exact_while_few),

@@ -8,6 +8,7 @@
 #include "tests/fuzz/harness/memory.h"
 #include "tests/unit/runtime/suite.h"
 #include "tests/unit/storage/formats/leveldb.h"
+#include "tests/unit/test_main.h"
 
 enum { ENTRIES_MAX = 3000, ROUNDS = 40 };
 
@@ -204,7 +205,7 @@ static void checksum(void **state)
     check(hash_crc32c(hash_crc32c(0, BYTES_LIT("12345")), BYTES_LIT("6789")) == 0xe3069283u);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(as_leveldb), cmocka_unit_test(filters_are_leveldb_s),

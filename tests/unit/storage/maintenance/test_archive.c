@@ -5,6 +5,7 @@
 #include "storage/log/commitlog.h"
 #include "storage/storage.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 enum { ROWS = 200 };
 
@@ -408,7 +409,7 @@ static void point_in_time(void **state)
     sim_free(w.n.sim);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(archives),

@@ -1,6 +1,7 @@
 /* Rounds, epochs and the list of changed partitions, through compactions and restarts. */
 #include "storage/maintenance/changes.h"
 #include "tests/unit/storage/compaction/dense_node.h"
+#include "tests/unit/test_main.h"
 
 static uint64_t round_ms, epoch;
 
@@ -96,7 +97,7 @@ static void changes_follow_the_files(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(changes_follow_the_files)};
     return cmocka_run_group_tests(tests, NULL, NULL);

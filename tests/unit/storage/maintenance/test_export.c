@@ -3,6 +3,7 @@
 #include "storage/maintenance/intake.h"
 #include "storage/maintenance/maintenance.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 enum { ROWS = 250, SMALL_PAGE = 300 };
 
@@ -116,7 +117,7 @@ static void what_is_not_whole_leaves_nothing(void **state)
     run(refuse_main);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pages_make_the_same_table),

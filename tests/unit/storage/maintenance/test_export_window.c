@@ -5,6 +5,7 @@
 #include "storage/maintenance/maintenance.h"
 #include "storage/table/table.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 enum { SEEDS = 24, PARTITIONS = 200, RANGES_MAX = 6, VALUE_MAX = 300, STREAM_S = 1000 };
 
@@ -422,7 +423,7 @@ static void a_window_is_published_whole_or_not_at_all(void **state)
     run(1, fault_main);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_windows_make_the_same_table),

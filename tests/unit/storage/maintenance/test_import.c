@@ -4,6 +4,7 @@
 #include "storage/snapshot/snapshot.h"
 #include "storage/storage.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 #define DIR "/n/data/unnamed/table-07000000000000000000000000000000"
 enum { LOADED = 12 };
@@ -194,7 +195,7 @@ static void cut_everywhere(void **state)
     check(inside > 10);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(loads),

@@ -5,6 +5,7 @@
 #include "storage/sstable/sstable.h"
 #include "storage/storage.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 #define NAME "unnamed/table-07000000000000000000000000000000"
 #define DIR "/n/data/" NAME
@@ -142,7 +143,7 @@ static void cut(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(mending),

@@ -3,6 +3,7 @@
 #include "storage/storage.h"
 
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 static int rows_of(env *e, storage *s, const uuid *table)
 {
@@ -48,7 +49,7 @@ static void peeking(void **state)
     sim_free(n.sim);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(peeking)};
     return cmocka_run_group_tests(tests, NULL, NULL);

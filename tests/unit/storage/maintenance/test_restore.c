@@ -3,6 +3,7 @@
 
 #include "storage/snapshot/snapshot.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 enum { SAVED = 8, LATER = 4 };
 static const char *const DIRECTORIES[] = {"/n/data/unnamed/table-07000000000000000000000000000000",
@@ -119,7 +120,7 @@ static void disk_errors(void **state)
     fail_everywhere(SIM_EIO, false);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(power_failures),

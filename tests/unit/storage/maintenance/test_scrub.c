@@ -3,6 +3,7 @@
 #include "storage/sstable/sstable.h"
 #include "storage/storage.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 static const char PATH[] = "/n/data/unnamed/table-07000000000000000000000000000000/1-Data.ldb";
 enum { MANY = 250 };
@@ -160,7 +161,7 @@ static void cut(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(whole),

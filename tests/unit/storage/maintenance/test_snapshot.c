@@ -5,6 +5,7 @@
 #include "storage/sstable/sstable.h"
 #include "storage/storage.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 static const char TABLE_DIR[] = "/n/data/ks/t-07000000000000000000000000000000";
 
@@ -340,7 +341,7 @@ static void backups(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(life),      cmocka_unit_test(before_compaction),

@@ -4,6 +4,7 @@
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 #include "tests/unit/storage/small_node.h"
+#include "tests/unit/test_main.h"
 
 static const char PATH[] = "/n/data/unnamed/table-07000000000000000000000000000000/1-Data.ldb";
 enum { FILE_ROWS = 40 };
@@ -160,7 +161,7 @@ static void of_table(void **state)
     sim_free(n.sim);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(whole),

@@ -6,6 +6,7 @@
 #include "storage/restore/restore.h"
 #include "tests/sim/storage/rows.h"
 #include "tests/unit/storage/sweeps/scene.h"
+#include "tests/unit/test_main.h"
 
 static bytes read_whole(scene *x, const char *path)
 {
@@ -190,7 +191,7 @@ static void run(void **state)
 #fn, run, .initial_state = (void *)(fn)                                                    \
     }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {SCENARIO(saved_caches), SCENARIO(restore_notes),
                                        SCENARIO(hint_directory), SCENARIO(malformed_records)};

@@ -6,6 +6,7 @@
  */
 #include "base/hash.h"
 #include "tests/unit/storage/sweeps/scene.h"
+#include "tests/unit/test_main.h"
 
 typedef struct fault_way {
     const char *name;
@@ -187,7 +188,7 @@ static int sweep_all(const operation *all, const char *only)
 }
 
 /* An argument names the only operation to run. */
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const char *only = argc > 1 ? argv[1] : NULL;
     return sweep_all(queries, only) + sweep_all(changes, only) + sweep_all(log_operations, only);

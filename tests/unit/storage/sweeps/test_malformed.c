@@ -9,6 +9,7 @@
 #include "storage/maintenance/import.h"
 #include "storage/sstable/legacy_builder.h"
 #include "tests/unit/storage/sweeps/scene.h"
+#include "tests/unit/test_main.h"
 
 #define FORGED_DIRECTORY "/n/forged"
 
@@ -353,7 +354,7 @@ static void verify_names_wrong_statistics(void **state)
     run_on(&(trial){0}, NULL, try_lies);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_prestate(operations_refuse_flaws, (void *)queries),
