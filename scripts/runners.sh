@@ -16,7 +16,7 @@ clean_up() {
         fi
     done < <(find "$work" -name '*.pid')
     for file in data/clusters/test-*; do
-        [ ! -d "$file" ] || scripts/cluster destroy "${file##*/}" >/dev/null
+        [ -z "${ran_pytest:-}" ] || [ ! -d "$file" ] || scripts/cluster destroy "${file##*/}" >/dev/null
     done
     rm -rf "$work"
 }
@@ -54,6 +54,7 @@ run_meson() { # BUILD_DIR ARGUMENT...
 # Debian's Python packages belong to this interpreter, whichever comes first on the PATH.
 run_pytest() { # ARGUMENT...
     local summary
+    ran_pytest=true
     run_limited /usr/bin/python3 -m pytest -q -rfEs -p no:cacheprovider "$@"
     summary=$(grep -E '[0-9]+ (passed|failed|errors?|skipped).* in [0-9.]+s' "$output" | tail -n 1 || true)
     if ((status)); then cat "$output"; else grep '^SKIPPED' "$output" || true; echo "$summary"; fi

@@ -6,5 +6,8 @@ made = custom_target('c_glib',
   command: [thrift_compiler, '--gen', 'c_glib', '-out', '@OUTDIR@', '@INPUT@'])
 made_lib = static_library('c_glib', made, c_args: '-w', dependencies: thrift_c_glib,
   override_options: 'optimization=0') # or it takes longer than all else
-executable('c_glib_client', 'clients/c_glib.c', made[0], made[1], link_with: made_lib,
+c_glib_client = executable('c_glib_client', 'clients/c_glib.c', made[0], made[1], link_with: made_lib,
   dependencies: thrift_c_glib)
+
+# What the tests in this folder need.
+alias_target('test-clients', programs, c_glib_client)

@@ -3,6 +3,7 @@ unit_programs += {'sweeps': {
   'folder': 'coordinator/sweeps',
   'dependencies': [simulated_nodes],
   'support': files('data.c', 'sweep.c', 'testbed.c', '../../../sim/sim_test.c'),
+  'suite': ['unit', 'sim'],
   'tests': {
     'sweep-maintenance': ['test_maintenance.c', '5'],
     'sweep-maintenance-long': ['test_maintenance.c'],
