@@ -156,17 +156,6 @@ const struct env_ops sim_ops = {
 
 /* ---- turns ---- */
 
-/* Every turn takes some time, so that who polls sees it pass. */
-int64_t world_wake_time(const sim_worker *w)
-{
-    if (w->node->paused)
-        return NO_DEADLINE;
-    bool busy =
-        w->preempted || sched_busy(&w->sched) || !list_empty(&w->accepts) || !list_empty(&w->dirty);
-    int64_t wake = busy ? sim_now(w->node->sim) : sched_next_deadline(&w->sched);
-    return wake > w->busy_until ? wake : w->busy_until;
-}
-
 static void shuffle_ready(sim_worker *w)
 {
     vec(list *) ready = {0};

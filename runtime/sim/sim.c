@@ -178,13 +178,38 @@ bool sim_crashed(const sim *s)
 
 /* ---- the order of events ---- */
 
+/* Every turn takes some time, so that a coroutine that polls sees time pass. This runs for every
+ * worker at every event, so it has sched_busy and sched_next_deadline inline. */
+static int64_t wake_time(const sim_worker *w, int64_t now_us)
+{
+    const sched *q = &w->sched;
+    if (w->node->paused)
+        return NO_DEADLINE;
+    bool busy = w->preempted || !list_empty(&w->accepts) || !list_empty(&w->dirty) ||
+                !list_empty(&q->ready) || !list_empty(&q->later) || !list_empty(&q->long_work);
+    int64_t wake = busy ? now_us : q->timers.n ? q->timers.p[0]->deadline : NO_DEADLINE;
+    return wake > w->busy_until ? wake : w->busy_until;
+}
+
+/* Sets each worker's wake_us, and returns the earliest. */
+static int64_t find_wake_times(sim *s)
+{
+    int64_t earliest = NO_DEADLINE, now_us = sim_now(s);
+    for (size_t i = 0; i < s->workers.n; i++) {
+        sim_worker *w = s->workers.p[i];
+        w->wake_us = wake_time(w, now_us);
+        earliest = w->wake_us < earliest ? w->wake_us : earliest;
+    }
+    return earliest;
+}
+
 /* One of those that may run now, any of them. */
 static sim_worker *next_worker(sim *s)
 {
     sim_worker *chosen = NULL;
     unsigned candidates = 0;
     for (size_t i = 0; i < s->workers.n; i++) {
-        if (world_wake_time(s->workers.p[i]) > sim_now(s))
+        if (s->workers.p[i]->wake_us > sim_now(s))
             continue;
         if (++candidates == 1 || sim_choose(s, candidates) == 0)
             chosen = s->workers.p[i];
@@ -192,21 +217,25 @@ static sim_worker *next_worker(sim *s)
     return chosen;
 }
 
+/* Runs the next turn, after the events of the network that precede it. Only events and turns change
+ * the wake times. False: the run has ended. */
 static bool step(sim *s)
 {
-    int64_t next = sched_next_deadline(&s->sched);
-    for (size_t i = 0; i < s->workers.n && next > sim_now(s); i++) {
-        int64_t wake = world_wake_time(s->workers.p[i]);
-        next = wake < next ? wake : next;
+    int64_t wake = find_wake_times(s);
+    sim_worker *w = NULL;
+    while (!w) {
+        int64_t event = sched_next_deadline(&s->sched), next = event < wake ? event : wake;
+        if (s->stopped || s->crashed || next == NO_DEADLINE || sim_ran_away(s))
+            return false;
+        if (next > sim_now(s))
+            s->sched.now_us = next;
+        if (event <= sim_now(s)) {
+            sched_fire(&s->sched);
+            wake = find_wake_times(s);
+        }
+        w = next_worker(s);
     }
-    if (s->stopped || s->crashed || next == NO_DEADLINE || sim_ran_away(s))
-        return false;
-    if (next > sim_now(s))
-        s->sched.now_us = next;
-    sched_fire(&s->sched);
-    sim_worker *w = next_worker(s);
-    if (w)
-        world_turn(w);
+    world_turn(w);
     return true;
 }
 

@@ -28,6 +28,7 @@ typedef struct sim_worker {
     sim_node *node;
     sched sched;
     int64_t busy_until;
+    int64_t wake_us;   /* when it wants its next turn, as sim.c last found */
     bool preempted;    /* its last turn has not ended */
     list posts;        /* to it, not run yet */
     int64_t posted_us; /* when the newest of them arrives */
@@ -109,8 +110,6 @@ sim_node *world_add(sim *s, const char *name, const char *address);
 void world_free(sim_node *n);
 /* Nothing that was under way goes on. */
 void world_forget(sim_node *n);
-/* When it wants its next turn. */
-int64_t world_wake_time(const sim_worker *w);
 void world_turn(sim_worker *w);
 /* The fault that this operation meets, or NULL; counts it. */
 const fault *world_meet(sim_node *n, sim_op op, const char *path);
