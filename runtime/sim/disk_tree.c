@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/hash.h"
 
 /* ---- entries and inodes ---- */
 
@@ -15,15 +16,16 @@ static void entries_done(entries *s)
     vec_done(s);
 }
 
-static size_t position(const entries *s, const char *name)
+static size_t position(const entries *s, bytes name)
 {
+    uint64_t hash = hash_fast(name);
     size_t i = 0;
-    while (i < s->n && strcmp(s->p[i].name, name) != 0)
+    while (i < s->n && (s->p[i].hash != hash || !bytes_eq(bytes_str(s->p[i].name), name)))
         i++;
     return i;
 }
 
-inode *entries_find(const entries *s, const char *name)
+static inode *entries_find(const entries *s, bytes name)
 {
     size_t i = position(s, name);
     return i < s->n ? s->p[i].to : NULL;
@@ -31,10 +33,10 @@ inode *entries_find(const entries *s, const char *name)
 
 static void entries_put(entries *s, const char *name, inode *to)
 {
-    size_t i = position(s, name);
+    size_t i = position(s, bytes_str(name));
     inode_ref(to);
     if (i == s->n) {
-        vec_push(s, (entry){xstrdup(name), to});
+        vec_push(s, (entry){xstrdup(name), to, hash_fast(bytes_str(name))});
         return;
     }
     inode_unref(s->p[i].to);
@@ -43,7 +45,7 @@ static void entries_put(entries *s, const char *name, inode *to)
 
 static void entries_remove(entries *s, const char *name)
 {
-    size_t i = position(s, name);
+    size_t i = position(s, bytes_str(name));
     if (i == s->n)
         return;
     entry gone = s->p[i];
@@ -89,29 +91,31 @@ void inode_read_under(const inode *i, size_t at, uint8_t *ret, size_t n)
 
 /* ---- paths ---- */
 
+/* The name at the start of a path, without the slashes behind it. */
+static bytes first_name(const char *path)
+{
+    return bytes_of(path, (size_t)(strchrnul(path, '/') - path));
+}
+
 inode *tree_parent(disk *d, const char *path, const char **ret_name)
 {
     inode *dir = d->root;
     for (;;) {
         while (*path == '/' || (*path == '.' && (path[1] == '/' || !path[1])))
             path++;
-        size_t n = strcspn(path, "/");
-        if (!path[n + strspn(path + n, "/")]) {
+        bytes name = first_name(path);
+        const char *rest = path + name.n;
+        while (*rest == '/')
+            rest++;
+        if (!*rest) {
             *ret_name = path;
             return dir->is_dir ? dir : NULL;
         }
-        char *name autofree = xprintf("%.*s", (int)n, path);
         dir = entries_find(&dir->now, name);
         if (!dir || !dir->is_dir)
             return NULL;
-        path += n;
+        path = rest;
     }
-}
-
-/* The last name without slashes behind it. */
-static char *plain(const char *name)
-{
-    return xprintf("%.*s", (int)strcspn(name, "/"), name);
 }
 
 inode *tree_find(disk *d, const char *path)
@@ -120,14 +124,22 @@ inode *tree_find(disk *d, const char *path)
     inode *dir = tree_parent(d, path, &last);
     if (!dir || !*last)
         return dir;
-    char *name autofree = plain(last);
-    if (strcmp(name, "..") != 0)
+    bytes name = first_name(last);
+    if (!bytes_eq(name, bytes_str("..")))
         return entries_find(&dir->now, name);
     char *below autofree = xprintf("%.*s", (int)(last - path), path);
     return tree_parent(d, below, &last);
 }
 
 /* ---- changes ---- */
+
+/* A copy of the last name, without the slashes behind it. */
+static char *plain(const char *name)
+{
+    char *copy = xstrdup(name);
+    copy[first_name(name).n] = 0;
+    return copy;
+}
 
 static void journal(disk *d, inode *dir, const char *old_name, inode *to_dir, const char *new_name,
                     inode *node)
@@ -137,10 +149,14 @@ static void journal(disk *d, inode *dir, const char *old_name, inode *to_dir, co
                 .node = node ? inode_ref(node) : NULL,
                 .old_name = old_name ? plain(old_name) : NULL,
                 .new_name = new_name ? plain(new_name) : NULL};
-    if (dir)
+    if (dir) {
         entries_remove(&dir->now, c.old_name);
-    if (to_dir)
+        dir->journaled++;
+    }
+    if (to_dir) {
         entries_put(&to_dir->now, c.new_name, node);
+        to_dir->journaled++;
+    }
     vec_push(&d->journal, c);
 }
 
@@ -156,8 +172,7 @@ void tree_remove(disk *d, inode *dir, const char *name)
 
 void tree_move(disk *d, inode *from, const char *name, inode *to, const char *new_name)
 {
-    char *old autofree = plain(name);
-    inode *node = inode_ref(entries_find(&from->now, old));
+    inode *node = inode_ref(entries_find(&from->now, first_name(name)));
     journal(d, from, name, to, new_name, node);
     inode_unref(node);
 }
@@ -172,20 +187,35 @@ static void change_apply(const change *c)
 
 static void change_done(change *c)
 {
-    if (c->dir)
+    if (c->dir) {
+        c->dir->journaled--;
         inode_unref(c->dir);
-    if (c->to_dir)
+    }
+    if (c->to_dir) {
+        c->to_dir->journaled--;
         inode_unref(c->to_dir);
+    }
     if (c->node)
         inode_unref(c->node);
     free(c->old_name);
     free(c->new_name);
 }
 
+/* Searches from the end: the journal begins with the directories that are never synced. */
+static size_t first_change_of(const disk *d, const inode *dir)
+{
+    size_t i = d->journal.n;
+    for (size_t left = dir->journaled; left;) {
+        const change *c = &d->journal.p[--i];
+        left -= (size_t)(c->dir == dir) + (size_t)(c->to_dir == dir);
+    }
+    return i;
+}
+
 void tree_sync_dir(disk *d, inode *dir)
 {
-    size_t kept = 0;
-    for (size_t i = 0; i < d->journal.n; i++) {
+    size_t kept = first_change_of(d, dir);
+    for (size_t i = kept; i < d->journal.n; i++) {
         change c = d->journal.p[i];
         if (c.dir == dir || c.to_dir == dir) {
             change_apply(&c);
@@ -290,8 +320,10 @@ static inode *copy_of(inode *i, inodes *seen);
 
 static void entries_copy(entries *to, const entries *from, inodes *seen)
 {
-    for (size_t i = 0; i < from->n; i++)
-        vec_push(to, (entry){xstrdup(from->p[i].name), inode_ref(copy_of(from->p[i].to, seen))});
+    for (size_t i = 0; i < from->n; i++) {
+        const entry *e = &from->p[i];
+        vec_push(to, (entry){xstrdup(e->name), inode_ref(copy_of(e->to, seen)), e->hash});
+    }
 }
 
 static inode *copy_of(inode *i, inodes *seen)
@@ -300,6 +332,7 @@ static inode *copy_of(inode *i, inodes *seen)
         return i->copy;
     inode *c = i->copy = inode_new(i->is_dir);
     vec_push(seen, i);
+    c->journaled = i->journaled;
     c->synced = i->synced;
     c->lossy = i->lossy;
     c->reserved = i->reserved;

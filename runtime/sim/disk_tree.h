@@ -18,6 +18,7 @@ typedef struct inode inode;
 typedef struct entry {
     char *name;
     inode *to;
+    uint64_t hash; /* of the name: a directory may have thousands that begin alike */
 } entry;
 
 typedef struct entries {
@@ -29,6 +30,7 @@ struct inode {
     unsigned refs; /* entries of both sets, journal, open files, and the root's own */
     bool is_dir, locked;
     entries now, durable;
+    size_t journaled; /* how often the journal has it as `dir` or `to_dir` */
     buf data;
     size_t synced;   /* so much of data is durable */
     size_t reserved; /* space taken, unless data takes more */
@@ -64,7 +66,6 @@ void inode_unref(inode *i);
 /* What is on the disk where data was not written (n may be 0). */
 void inode_read_under(const inode *i, size_t at, uint8_t *ret, size_t n);
 
-inode *entries_find(const entries *s, const char *name);
 /* The inode of a path, or NULL. Only its last name may be "..". */
 inode *tree_find(disk *d, const char *path);
 /* The directory that has, or would have, the last name of a path; NULL: there is none. ret_name
