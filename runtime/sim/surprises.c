@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 #include <sys/mman.h>
 
+#include "base/alloc.h"
 #include "base/hash.h"
 #include "base/must.h"
 #include "runtime/random.h"
@@ -14,7 +15,7 @@ extern const rare_path paths_end[] __asm__("__stop_rare_paths") __attribute__((w
 static struct {
     _Atomic uint64_t *hits;
     bool surprising;
-    uint64_t seed;
+    uint8_t *one_in; /* for each path, how rarely it happens in this run; 0: never */
     random_state random;
 } state;
 
@@ -26,11 +27,17 @@ const rare_path *rare_paths_list(size_t *ret_n)
 
 /* A run has one surprise in four, which then happens once in 4, 16 or 64 times. The choice depends
  * on the text, because the order of the paths differs between builds. */
+static uint8_t choose_rarity(const rare_path *p, uint64_t seed)
+{
+    const uint64_t parts[] = {seed, hash_fast(bytes_str(p->text))};
+    uint64_t choice = hash_fast(bytes_of(parts, sizeof parts)) % 12;
+    return choice < 3 ? (uint8_t)(4u << 2 * choice) : 0;
+}
+
 static bool happens(const rare_path *p)
 {
-    const uint64_t parts[] = {state.seed, hash_fast(bytes_str(p->text))};
-    uint64_t choice = hash_fast(bytes_of(parts, sizeof parts)) % 12;
-    return state.surprising && choice < 3 && random_below(&state.random, 4u << 2 * choice) == 0;
+    unsigned one_in = state.surprising ? state.one_in[p - first_path] : 0;
+    return one_in && random_below(&state.random, one_in) == 0;
 }
 
 static bool meet(const rare_path *p)
@@ -48,6 +55,7 @@ void rare_paths_count(void)
     state.hits = mmap(NULL, (n + 1) * sizeof *state.hits, PROT_READ | PROT_WRITE,
                       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     must(state.hits != MAP_FAILED);
+    state.one_in = xrealloc(state.one_in, n + 1);
     rare_path_hook = meet;
 }
 
@@ -60,7 +68,8 @@ void surprises_start(uint64_t seed)
 {
     must(state.hits);
     state.surprising = true;
-    state.seed = seed;
+    for (const rare_path *p = first_path; p < paths_end; p++)
+        state.one_in[p - first_path] = choose_rarity(p, seed);
     random_seed(&state.random, seed);
 }
 
