@@ -208,10 +208,14 @@ char *arena_strdup(arena *a, const char *s)
 char *arena_vprintf(arena *a, const char *fmt, va_list ap)
 {
     va_list again;
+    char first[256]; /* most texts fit, and are formatted only once */
     va_copy(again, ap);
-    int n = vsnprintf(NULL, 0, fmt, ap);
+    int n = vsnprintf(first, sizeof first, fmt, ap);
     char *s = arena_alloc(a, (size_t)n + 1);
-    vsnprintf(s, (size_t)n + 1, fmt, again);
+    if ((size_t)n < sizeof first)
+        memcpy(s, first, (size_t)n + 1);
+    else
+        vsnprintf(s, (size_t)n + 1, fmt, again);
     va_end(again);
     return s;
 }
