@@ -26,7 +26,7 @@ static unsigned waiting_files(storage *s, storage_table *t)
         return 0;
     arena a;
     arena_init(&a, 4096);
-    const strategy_file *files = compactor_files(s, t, t->version, &a);
+    const strategy_file *files = compactor_file_sizes(s, t, t->version, &a);
     unsigned n = strategy_waiting(p, files, t->version->n_sstables);
     arena_done(&a);
     return 4 * n / threshold;

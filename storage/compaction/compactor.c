@@ -85,30 +85,39 @@ static int64_t table_gc_before_s(const storage_table *t, int64_t now)
     return storage_gc_before_s(&t->options, now - t->options.gc_grace_s, t->repaired_s);
 }
 
-strategy_file *compactor_files(storage *s, storage_table *t, const table_version *v, arena *a)
+strategy_file *compactor_file_sizes(storage *s, storage_table *t, const table_version *v, arena *a)
 {
     strategy_file *files = arena_array(a, strategy_file, v->n_sstables);
+    for (unsigned i = 0; i < v->n_sstables; i++) {
+        const sstable *x = v->sstables[i];
+        files[i].generation = sstable_generation(x);
+        files[i].size = sstable_size(x);
+        files[i].level = sstable_level(x);
+        files[i].set_aside = sstable_is_suspect(x);
+        files[i].run = run_of(x);
+    }
+    assign_pools(s, t, v, files);
+    return files;
+}
+
+strategy_file *compactor_files(storage *s, storage_table *t, const table_version *v, arena *a)
+{
+    strategy_file *files = compactor_file_sizes(s, t, v, a);
     int64_t gc_before_s = table_gc_before_s(t, now_s(s));
     for (unsigned i = 0; i < v->n_sstables; i++) {
         const sstable *x = v->sstables[i];
         const sstable_stats *st = sstable_get_stats(x);
         partition_span partitions = partitions_of(s->o.partitioner, x);
-        files[i] = (strategy_file){.generation = sstable_generation(x),
-                                   .size = sstable_size(x),
-                                   .level = sstable_level(x),
-                                   .busy = compaction_is_busy(x),
-                                   .set_aside = sstable_is_suspect(x),
-                                   .min_timestamp = st->min_timestamp,
-                                   .max_timestamp = st->max_timestamp,
-                                   .max_local_deletion_s = st->max_local_deletion_s,
-                                   .droppable = sstable_stats_droppable(st, gc_before_s),
-                                   .created_s = st->created_s,
-                                   .run = run_of(x),
-                                   .reads = sstable_reads(x),
-                                   .first = partitions.first,
-                                   .last = partitions.last};
+        files[i].busy = compaction_is_busy(x);
+        files[i].min_timestamp = st->min_timestamp;
+        files[i].max_timestamp = st->max_timestamp;
+        files[i].max_local_deletion_s = st->max_local_deletion_s;
+        files[i].droppable = sstable_stats_droppable(st, gc_before_s);
+        files[i].created_s = st->created_s;
+        files[i].reads = sstable_reads(x);
+        files[i].first = partitions.first;
+        files[i].last = partitions.last;
     }
-    assign_pools(s, t, v, files);
     return files;
 }
 

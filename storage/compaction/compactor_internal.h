@@ -41,5 +41,8 @@ struct table_compaction {
 void compactor_choose(storage *s); /* compactor.c */
 /* The same, at once. */
 void compactor_choose_now(storage *s); /* compactor.c */
+/* The part of compactor_files that strategy_waiting reads; the other fields are 0. It is much
+ * cheaper, and the backlog is weighed after each part of a merge. In compactor.c. */
+strategy_file *compactor_file_sizes(storage *s, storage_table *t, const table_version *v, arena *a);
 /* By hand, or else by its options. */
 bool compactor_is_enabled(const storage_table *t); /* control.c */

@@ -66,7 +66,8 @@ bool strategy_next(const compaction_params *p, const strategy_table *t, arena *a
 unsigned strategy_major(const compaction_params *p, const strategy_file *files, unsigned n,
                         arena *a, strategy_choice **ret);
 /* How many files of level 0 are more than the strategy wants to stand: they wait for a compaction,
- * or are in one. Time window: none ever, for one file per window is as it should be. */
+ * or are in one. Time window: none ever, for one file per window is as it should be.
+ * It reads only each file's generation, size, level, set_aside, run and pool. */
 unsigned strategy_waiting(const compaction_params *p, const strategy_file *files, unsigned n);
 /* How many compactions strategy_next would give in a row, estimated. */
 unsigned strategy_pending(const compaction_params *p, const strategy_file *files, unsigned n,
