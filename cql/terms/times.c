@@ -67,7 +67,8 @@ int run_now(const function *f, exec *x, const bytes *args, bytes *ret)
 int run_uuid(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     (void)f, (void)args;
-    *ret = uuid_value(x->rq.arena, uuid_random(env_random(x->rq.env), env_random(x->rq.env)));
+    uint64_t second = env_random(x->rq.env);
+    *ret = uuid_value(x->rq.arena, uuid_random(env_random(x->rq.env), second));
     return 0;
 }
 

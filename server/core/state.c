@@ -62,7 +62,8 @@ static int co_fn host_id(node *n, arena *a, err_info *err)
         return 0;
     }
     n->first_start_us = env_now_us(n->home);
-    n->host_id = uuid_random(env_random(n->home), env_random(n->home));
+    uint64_t second = env_random(n->home);
+    n->host_id = uuid_random(env_random(n->home), second);
     return state_put(n, "host_id", uuid_bytes(&n->host_id), err);
 }
 
@@ -143,8 +144,10 @@ static int choose_tokens(node *n, arena *a, bytes **ret, unsigned *ret_n, err_in
     if (c->initial_token.n)
         return configured_tokens(c, n->info.partitioner, a, ret, err);
     bytes *tokens = arena_array(a, bytes, *ret_n);
-    for (unsigned i = 0; i < *ret_n; i++)
-        tokens[i] = token_random(n->info.partitioner, env_random(n->home), env_random(n->home), a);
+    for (unsigned i = 0; i < *ret_n; i++) {
+        uint64_t second = env_random(n->home);
+        tokens[i] = token_random(n->info.partitioner, env_random(n->home), second, a);
+    }
     qsort(tokens, *ret_n, sizeof *tokens, bytes_order);
     *ret = tokens;
     return 0;

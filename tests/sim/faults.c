@@ -154,8 +154,9 @@ static void do_disk_crash(nemesis *n, sim_member *m)
     static const char *const paths[] = {NULL, "commitlog", "data", "MANIFEST", "system"};
     static const sim_op ops[] = {SIM_ANY, SIM_WRITES, SIM_SYNC, SIM_NAMES, SIM_APPEND};
     sim_member_heal(m);
-    sim_node_fault(m->host, SIM_CRASH, ops[choose(n, 5)], paths[choose(n, 5)],
-                   1 + (uint64_t)choose(n, choose(n, 2) ? 200 : 10), 0);
+    uint64_t nth = 1 + (uint64_t)choose(n, choose(n, 2) ? 200 : 10);
+    const char *path = paths[choose(n, 5)];
+    sim_node_fault(m->host, SIM_CRASH, ops[choose(n, 5)], path, nth, 0);
 }
 
 static void do_stop(nemesis *n, sim_member *m)
@@ -202,7 +203,8 @@ static void do_reset(nemesis *n, sim_member *m)
 
 static void co_fn do_slow(nemesis *n, sim_member *m)
 {
-    sim_node_slow(m->host, 1 + choose(n, 2000), 1 + (unsigned)choose(n, 50));
+    unsigned offload_factor = 1 + (unsigned)choose(n, 50);
+    sim_node_slow(m->host, 1 + choose(n, 2000), offload_factor);
     sim_member_excuse(m, 2 * n->length_us);
     env_sleep_us(home_of(n), length(n));
     sim_node_slow(m->host, 1, 1);

@@ -186,7 +186,8 @@ static void co_fn write_batch_entry(const audit_request *r, audit_entry e, int r
 static void co_fn write_entries(const audit_request *r, int result)
 {
     env *env = r->rq->env;
-    uuid batch = uuid_random(env_random(env), env_random(env));
+    uint64_t second = env_random(env);
+    uuid batch = uuid_random(env_random(env), second);
     audit_entry common = entry_of(r);
     common.batch = r->is_batch ? &batch : NULL;
     bool opens_batch = r->is_batch;

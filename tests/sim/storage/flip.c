@@ -134,14 +134,17 @@ static void change_byte(rot *x, uint64_t at, uint8_t difference)
 
 static void flip_one(rot *x)
 {
-    sim_node_corrupt(x->st.node, x->file->path, below(x, x->file->size),
-                     (unsigned)below(x, 8)); /* the mark alone does not matter */
+    unsigned bit = (unsigned)below(x, 8);
+    /* the mark alone does not matter */
+    sim_node_corrupt(x->st.node, x->file->path, below(x, x->file->size), bit);
 }
 
 static void flip_some(rot *x)
 {
-    for (uint64_t n = 2 + below(x, 3); n; n--)
-        change_byte(x, below(x, x->file->size), (uint8_t)(1u << below(x, 8)));
+    for (uint64_t n = 2 + below(x, 3); n; n--) {
+        uint8_t difference = (uint8_t)(1u << below(x, 8));
+        change_byte(x, below(x, x->file->size), difference);
+    }
 }
 
 static void burst(rot *x)

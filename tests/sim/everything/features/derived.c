@@ -199,8 +199,8 @@ static void co_fn check_answer(world *w, const sim_query *read, const inspection
 static void co_fn query_index(world *w, const space *k)
 {
     unsigned column = world_choose(w, COLUMNS), p = world_choose(w, PARTITIONS);
-    condition c = condition_of(column, 1 + world_choose(w, VALUES),
-                               columns[column].wider && world_choose(w, 3) == 0);
+    bool wider = columns[column].wider && world_choose(w, 3) == 0;
+    condition c = condition_of(column, 1 + world_choose(w, VALUES), wider);
     QUERY(q, CL_QUORUM, .page_size = world_choose(w, 3) ? 0 : 1 + (int)world_choose(w, 8),
           .may_be_invalid = true);
     if (world_choose(w, 3) == 0) {
