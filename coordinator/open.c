@@ -79,7 +79,6 @@ void coordinator_serve(coordinator *c, messaging *m)
         {VERB_TRUNCATE, truncate_handle},
         {VERB_COUNTER_MUTATION, counter_handle},
         {VERB_PARTITION_RATE, rate_limiter_handle},
-        {VERB_PLACE_CHECK, stream_handle_place_check},
         {VERB_HINTS_TAKE, hints_handle},
         {VERB_REPAIR_DIGEST, repair_digest},
         {VERB_REPAIRED, repaired_handle},

@@ -54,7 +54,7 @@ void cql_set_keyspace_factor(cql *q, int factor);
 bool cql_changes_replication(const cql *q);
 void cql_set_changes_replication(cql *q, bool on);
 /* The last time at which a write may expire. */
-uint32_t cql_max_expiry_s(cql *q, env *e);
+uint32_t cql_max_expiry_s(const cql *q);
 /* Drafts of the virtual tables (system.local, peers, ...), to be given to the coordinator. */
 const table_draft *cql_virtual_tables(unsigned *ret_n);
 /* Some of them, as all of system_views, tell of things that cql/ does not know. Before the first

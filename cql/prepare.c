@@ -4,7 +4,6 @@
 #include "base/hash.h"
 #include "base/hex.h"
 #include "base/unicode.h"
-#include "coordinator/cluster/features.h"
 #include "cql/auth/auth.h"
 #include "cql/modify/batch.h"
 #include "cql/modify/transaction_plan.h"
@@ -343,16 +342,13 @@ static const char *co_fn expected_keyspace(const unprepared_ids *told, statement
 }
 
 /* As in Cassandra, the session's keyspace is not part of the id of a statement that names its own.
- * Releases before 0.5.0 include it. So does this node while one of them is in the ring, because
- * some drivers compare the ids of all nodes, and for a client that prepares such an id again. */
+ * Releases before 0.5.0 included it, so a client that prepares such an id again gets that id. */
 static void co_fn choose_id(cql *q, const request *rq, unprepared_ids *told, statement *s)
 {
     const char *keyspace = s->keyspace;
     if (names_its_keyspaces(s->ast)) {
-        if (coordinator_has_feature(q->c, rq->env, FEATURE_STATEMENT_IDS))
-            keyspace = "";
-        if (told)
-            keyspace = expected_keyspace(told, s, keyspace);
+
+        keyspace = told ? expected_keyspace(told, s, "") : "";
     }
     make_id(s, keyspace);
     if (told)

@@ -99,6 +99,15 @@ static const char *text_of(const member *m, application_state s, const char *oth
     return v.p ? arena_str(a, v) : otherwise;
 }
 
+release_number member_release(const member *m)
+{
+    char text[24] = "";
+    bytes v = member_value(m, STATE_NET_VERSION);
+    if (v.n)
+        memcpy(text, v.p, v.n < sizeof text ? v.n : sizeof text - 1);
+    return release_of_net_version(strtol(text, NULL, 10));
+}
+
 static disk_usage disk_of(const member *m)
 {
     bytes v = member_value(m, STATE_DISK_USAGE);
@@ -174,8 +183,7 @@ static bool endpoint_of(const gossip *g, member *m, arena *a, endpoint *ret)
         .host_id = member_uuid(m, STATE_HOST_ID),
         .schema_version = member_uuid(m, STATE_SCHEMA),
         .release_version = text_of(m, STATE_RELEASE_VERSION, NULL, a),
-        .release = release_identify(strtol(text_of(m, STATE_NET_VERSION, "0", a), NULL, 10),
-                                    m->alive ? m->protocol : 0),
+        .release = member_release(m),
         .alive = m->alive,
         .serves = member_serves(m),
         .served = m->served,

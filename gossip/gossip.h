@@ -83,7 +83,7 @@ typedef struct data_position {
 /* The CHECKPOINT of a node that could not store its generation. It keeps its previous position. */
 #define CHECKPOINT_UNSAVED "unsaved"
 
-/* The STATUS of a coordinator-only node. Earlier releases treat it as a node without a status. */
+/* The STATUS of a coordinator-only node.  */
 #define STATUS_COORDINATOR "COORDINATOR"
 
 /* What is known of one node. */
@@ -96,7 +96,6 @@ typedef struct member {
     /* The highest version of any state; and of the heartbeat, too. */
     int32_t newest_state, newest;
     bool alive;
-    uint8_t protocol; /* the version on which it answered the ECHO that made it alive */
     /* By its STATUS: it has tokens; has left for good; or is never up again all the same. */
     bool has_tokens, left, dead;
     bool echoing; /* an ECHO is under way */
@@ -197,9 +196,8 @@ typedef struct gossip_message {
 } gossip_message;
 int gossip_receive(gossip *g, const gossip_message *m, int64_t now_us, gossip_output *out,
                    err_info *err);
-/* The outcome of an ECHO: the protocol version on which the peer answered, or 0 if it did not. */
-void gossip_echoed(gossip *g, const char *peer, uint8_t protocol, int64_t now_us,
-                   gossip_output *out);
+/* The outcome of an ECHO: a peer that has answered is up, unless its release is too old. */
+void gossip_echoed(gossip *g, const char *peer, bool answered, int64_t now_us, gossip_output *out);
 /* Sends this node's states to all live nodes, without a round trip. */
 void gossip_push(gossip *g, gossip_output *out);
 /* SHUTDOWN to all live nodes. */
@@ -241,6 +239,7 @@ const member *gossip_find(const gossip *g, const char *address);
 const member *gossip_find_host(const gossip *g, uuid host);
 const member *gossip_self(const gossip *g);
 bytes member_value(const member *m, application_state s); /* null: not set */
+release_number member_release(const member *m);           /* by its NET_VERSION */
 bool member_is(const member *m, const char *status);      /* STATUS begins with it: "NORMAL" */
 uuid member_host(const member *m);                        /* zeros: not told yet */
 bool member_has_left(const member *m);                    /* for good, or it was removed */

@@ -53,8 +53,7 @@ static void echo_done(message_wait *w, int result, bytes body, const err_info *e
     (void)body, (void)err;
     list_remove(&x->link);
     gossip_output_init(&out);
-    uint8_t protocol = result == 0 ? messaging_protocol(g->messaging, g->env, x->peer) : 0;
-    gossip_echoed(g->gossip, x->peer, protocol, env_mono_us(g->env), &out);
+    gossip_echoed(g->gossip, x->peer, result == 0, env_mono_us(g->env), &out);
     carry_out(g, &out);
     free(x);
 }

@@ -25,7 +25,6 @@ typedef struct incoming {
     list greeting_link;
     bool greeting;
     bool moved;                           /* here from another worker, which has secured it */
-    uint8_t version;                      /* of the protocol */
     char peer[INTERNODE_ADDRESS_MAX + 1]; /* broadcast address; "": before the handshake */
     unsigned in_flight;                   /* requests that are worked on, but for */
     unsigned increments;                  /* of counters, which may wait for each other for long */
@@ -89,11 +88,18 @@ static void warn_once(incoming *c, int what, const char *text)
 
 /* ---- handshake ---- */
 
+/* Whether the node that sent this hello may talk to this one. */
 static internode_verdict judge(const lane *l, const internode_hello *h, err_info *why)
 {
     const messaging *m = l->m;
     int len = (int)h->address.n;
     const char *address = (const char *)h->address.p;
+    const release_number release = release_of_handshake(h->version_max, h->workers > 0);
+    if (release_is_too_old(release)) {
+        autofree char *peer = xprintf("%.*s", len, address);
+        release_refuse(release, peer, why);
+        return VERDICT_VERSION;
+    }
     if (!internode_agree(h->version_min, h->version_max)) {
         err_set(why, ERR_REFUSED,
                 "it supports protocol versions %u to %u; this node supports %u to %u",
@@ -179,7 +185,6 @@ static int answer_hello(incoming *c, const internode_hello *h)
         return ERR_REFUSED;
     }
     memcpy(c->peer, h->address.p, h->address.n);
-    c->version = a.version;
     if (a.is_compressed)
         channel_compress(&c->channel, c->lane->env, &c->lane->stats.compression);
     lanes_forgive(c->lane, c->peer);
@@ -383,7 +388,7 @@ static int co_fn call_handler(task *t, err_info *err)
         .trace = trace_of(t),
         .account = t->arena.account,
     };
-    message q = {c->peer, (verb)f->verb, f->body, f->since_us, f->cl, c->version};
+    message q = {c->peer, (verb)f->verb, f->body, f->since_us, f->cl};
     if (t->to)
         TRACE(&rq, "Enqueuing forwarded write to /%s", t->to);
     else

@@ -32,7 +32,6 @@ typedef struct peer_link {
     link_state state;
     bool dropped;       /* the peer went down while connecting */
     channel channel;    /* has a stream from the handshake on */
-    uint8_t version;    /* that is spoken on it */
     int32_t generation; /* of the peer, from the handshake */
     buf queue;          /* frames, while connecting */
     unsigned n_queued[MESSAGE_CLASSES];

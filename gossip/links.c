@@ -10,7 +10,6 @@ enum {
     BACKOFF_FIRST_US = 50000,
     BACKOFF_MAX_US = 1000000,
     BACKOFF_REFUSED_US = 30000000, /* another cluster does not become ours soon */
-    CONTEXT_VERSION = 2,           /* frames have one from here on */
 };
 
 /* ---- replies that are waited for ---- */
@@ -119,6 +118,7 @@ static void note_rejection(peer_link *p, const char *reason)
     p->rejection = reason ? xstrdup(reason) : NULL;
 }
 
+/* Accepts the answer to this node's hello, or logs once why the two cannot talk. */
 static int judge_answer(peer_link *p, const internode_answer *a, err_info *err)
 {
     /* Two nodes can disagree on where the other is, for example while one of them joins. */
@@ -126,7 +126,13 @@ static int judge_answer(peer_link *p, const internode_answer *a, err_info *err)
         p->needs_tls = true;
         return err_set(err, ERR_REFUSED, "/%s requires TLS", p->address);
     }
-    if (a->verdict != VERDICT_WELCOME) {
+    /* Only the hello of a node of 0.4.0 tells it from one of 0.5.0, so it is refused as a client.
+     */
+    const release_number release = release_of_handshake(a->version, true);
+    const bool is_too_old = a->verdict == VERDICT_VERSION && release_is_too_old(release);
+    if (is_too_old) {
+        release_refuse(release, p->address, err);
+    } else if (a->verdict != VERDICT_WELCOME) {
         err_set(err, ERR_REFUSED, "/%s refuses this node: %.*s", p->address, (int)a->reason.n,
                 (const char *)a->reason.p);
     } else if (!bytes_eq_str(a->address, p->address)) {
@@ -138,13 +144,12 @@ static int judge_answer(peer_link *p, const internode_answer *a, err_info *err)
     } else {
         p->refusal_said = false;
         note_rejection(p, NULL);
-        p->version = a->version;
         if (a->is_compressed)
             channel_compress(&p->channel, p->lane->env, &p->lane->stats.compression);
         return 0;
     }
     autofree char *reason = xprintf("it says '%.*s'", (int)a->reason.n, (const char *)a->reason.p);
-    note_rejection(p, a->verdict == VERDICT_WELCOME ? err->text : reason);
+    note_rejection(p, a->verdict == VERDICT_WELCOME || is_too_old ? err->text : reason);
     if (!p->refusal_said)
         log_warn(p->lane->env->log, "%s", err->text);
     p->refusal_said = true;
@@ -246,18 +251,6 @@ static void back_off(peer_link *p)
         p->backoff_us = BACKOFF_MAX_US;
 }
 
-/* Older peers take no context. */
-static void put_as_spoken(buf *out, const internode_frame *f, uint8_t version)
-{
-    internode_frame spoken = *f;
-    if (version < CONTEXT_VERSION) {
-        spoken.client = spoken.trace = BYTES_NULL;
-        spoken.since_us = 0;
-        spoken.cl = CL_ANY;
-    }
-    internode_put_frame(out, &spoken);
-}
-
 /* The messages that waited are sent now, or never will be. */
 static void settle_queued(peer_link *p, bool sent)
 {
@@ -271,19 +264,10 @@ static void settle_queued(peer_link *p, bool sent)
     }
 }
 
-/* What waited was written before it was known what the peer speaks. */
+/* Sends the frames that waited for the connection. */
 static void send_queue(peer_link *p)
 {
-    buf *out = channel_output(&p->channel);
-    bytes in = buf_view(&p->queue);
-    internode_frame f;
-    if (p->version >= CONTEXT_VERSION)
-        buf_bytes(out, in);
-    for (size_t size; in.n && p->version < CONTEXT_VERSION;
-         in = bytes_of(in.p + size, in.n - size)) {
-        must(internode_read_frame(in, &f, &size, NULL) == 0);
-        put_as_spoken(out, &f, p->version);
-    }
+    buf_bytes(channel_output(&p->channel), buf_view(&p->queue));
     buf_done(&p->queue);
     p->queue = (buf){0};
     settle_queued(p, true);
@@ -370,8 +354,7 @@ static int put_frame(peer_link *p, const internode_frame *f, err_info *err)
     int r = check_room(p, up ? stream_unsent(p->channel.stream) : p->queue.n, f->body.n, err);
     if (r < 0)
         return r;
-    put_as_spoken(up ? channel_output(&p->channel) : &p->queue, f,
-                  up ? p->version : CONTEXT_VERSION);
+    internode_put_frame(up ? channel_output(&p->channel) : &p->queue, f);
     if (up)
         channel_kick(&p->channel);
     if (up)

@@ -109,15 +109,10 @@ void messaging_cancel(message_wait *w)
 
 /* ---- through one to others ---- */
 
-uint8_t messaging_protocol(messaging *m, env *e, const char *peer)
+bool messaging_is_connected(messaging *m, env *e, const char *peer)
 {
     const peer_link *p = link_get(lane_of(m, e), peer, PURPOSE_MESSAGES);
-    return p && p->state == LINK_UP ? p->version : 0;
-}
-
-bool messaging_has_feature(messaging *m, env *e, const char *peer, release_feature f)
-{
-    return protocol_has_feature(messaging_protocol(m, e, peer), f);
+    return p && p->state == LINK_UP;
 }
 
 const char *messaging_rejection(messaging *m, env *e, const char *peer)
@@ -408,7 +403,7 @@ messaging *messaging_new(env *home, const messaging_options *o)
     m->compression = o->compression;
     m->dc_checksum = o->dc ? hash_crc32(0, bytes_str(o->dc)) : 0;
     m->generation = o->generation;
-    m->connect_timeout_us = o->connect_timeout_us ? o->connect_timeout_us : 2000000;
+    m->connect_timeout_us = o->connect_timeout_us ? o->connect_timeout_us : CONNECT_TIMEOUT_US;
     m->tracer = o->tracer;
     m->find = o->find;
     m->tls = o->tls;

@@ -29,6 +29,8 @@
 
 typedef struct messaging messaging;
 
+enum { CONNECT_TIMEOUT_US = 2000000 }; /* unless the options have one */
+
 /* Where it is all NULL, nothing is encrypted. */
 typedef struct messaging_tls {
     tls *incoming, *outgoing;
@@ -71,7 +73,6 @@ typedef struct message {
     bytes body;
     int64_t since_us; /* see internode_frame, also of the next one */
     consistency cl;
-    uint8_t version; /* of the protocol on which it arrived */
 } message;
 
 /* ---- what others ask ---- */
@@ -127,10 +128,8 @@ typedef struct message_copy {
 } message_copy;
 int messaging_request_through(messaging *m, request *rq, const message *q, const message_copy *to,
                               unsigned n);
-/* The protocol version of this worker's connection to a peer; 0: it is not connected. */
-uint8_t messaging_protocol(messaging *m, env *e, const char *peer);
-/* Whether this worker is connected to the peer, with a protocol version that has the feature. */
-bool messaging_has_feature(messaging *m, env *e, const char *peer, release_feature f);
+/* Whether this worker has a connection to the peer. */
+bool messaging_is_connected(messaging *m, env *e, const char *peer);
 /* Why the last handshake of this worker with a peer failed, if the peer is up and the two are
  * configured differently (cluster name, partitioner, TLS); else NULL. Valid until a suspension. */
 const char *messaging_rejection(messaging *m, env *e, const char *peer);

@@ -14,19 +14,17 @@ void member_try(member *m, gossip_output *out)
     out_send(out, m->address, VERB_ECHO, BYTES_EMPTY);
 }
 
-void gossip_echoed(gossip *g, const char *peer, uint8_t protocol, int64_t now_us,
-                   gossip_output *out)
+void gossip_echoed(gossip *g, const char *peer, bool answered, int64_t now_us, gossip_output *out)
 {
     member *m = members_find(g, peer);
     if (!m || m == g->self)
         return;
     m->echoing = false;
-    if (!protocol || m->alive || member_is_dead(m))
+    if (!answered || m->alive || member_is_dead(m) || release_is_too_old(member_release(m)))
         return;
     if (!m->arrivals.last_us) /* recalled, and nothing heard of it yet: silence counts from now */
         arrival_window_report(&m->arrivals, now_us, g->first_arrival_us, 1);
     m->alive = true;
-    m->protocol = protocol;
     m->updated_us = now_us;
     out_change(out, CHANGE_UP, m);
     gossip_ask_about_self(g, m->address, out);

@@ -1,31 +1,29 @@
 #include "gossip/releases.h"
 
-#include "base/must.h"
-
 static const struct {
+    const char *version;
     uint8_t net_version, protocol;
 } releases[] = {
-#define X(name, net_version, protocol) [name] = {net_version, protocol},
-    RELEASES(X)
-#undef X
+    [RELEASE_UNKNOWN] = {"unknown"},
+#define RELEASE(name, version, net_version, protocol) [name] = {version, net_version, protocol},
+#include "proto/internode/releases.def"
+#undef RELEASE
 };
 
-static const struct {
-    release_number since;
-    const char *text;
-} features[] = {
-#define FEATURE(name, since, text) [FEATURE_##name] = {since, text},
-#include "gossip/features.def"
-#undef FEATURE
-};
-
-release_number release_identify(long net_version, uint8_t protocol)
+release_number release_of_net_version(long net_version)
 {
     release_number r = RELEASE_CURRENT;
-    while (r > RELEASE_UNKNOWN &&
-           (releases[r].net_version > net_version || (protocol && releases[r].protocol > protocol)))
+    while (r > RELEASE_UNKNOWN && releases[r].net_version > net_version)
         r--;
     return r;
+}
+
+release_number release_of_handshake(uint8_t protocol, bool is_extended)
+{
+    release_number r = RELEASE_CURRENT;
+    while (r > RELEASE_UNKNOWN && releases[r].protocol > protocol)
+        r--;
+    return r == RELEASE_0_5 && !is_extended ? RELEASE_0_4 : r;
 }
 
 unsigned release_net_version(release_number r)
@@ -33,19 +31,21 @@ unsigned release_net_version(release_number r)
     return releases[r].net_version;
 }
 
-bool release_has_feature(release_number r, release_feature f)
+const char *release_version_text(release_number r)
 {
-    return r >= features[f].since;
+    return releases[r].version;
 }
 
-bool protocol_has_feature(uint8_t protocol, release_feature f)
+bool release_is_too_old(release_number r)
 {
-    release_number since = features[f].since;
-    must(releases[since].protocol > releases[since - 1].protocol);
-    return protocol >= releases[since].protocol;
+    return r != RELEASE_UNKNOWN && r < RELEASE_PREVIOUS;
 }
 
-const char *release_feature_text(release_feature f)
+int release_refuse(release_number r, const char *peer, err_info *err)
 {
-    return features[f].text;
+    const char *current = releases[RELEASE_CURRENT].version;
+    return err_set(err, ERR_REFUSED,
+                   "/%s runs Ilion %s, and %s shares a ring only with %s. Upgrade all nodes to "
+                   "each release in turn, or stop all nodes and start them on %s",
+                   peer, releases[r].version, current, releases[RELEASE_PREVIOUS].version, current);
 }

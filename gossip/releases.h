@@ -1,8 +1,7 @@
-/* releases.h: which release has which feature (features.def), and which release a peer runs.
+/* releases.h: which release a peer runs, and whether this node can share a ring with it.
  *
- * Code that must work beside earlier releases names a feature, never a release. It asks one member
- * (endpoint_has_feature) or all (ring_has_feature, coordinator/cluster/features.h). Only the choice
- * of a message's encoding asks the connection, which notices a restart before gossip does.
+ * The table is proto/internode/releases.def. A feature that the previous release would misread
+ * waits until all members run this one (coordinator/cluster/features.h).
  *
  * Thread: pure functions.
  * Manual: docs/internals/releases.md.
@@ -11,37 +10,28 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* X(name, the NET_VERSION that it gossips, its highest internode protocol version), oldest first.
- */
-#define RELEASES(X)                                                                                \
-    X(RELEASE_0_1, 7, 1)                                                                           \
-    X(RELEASE_0_2, 7, 6)                                                                           \
-    X(RELEASE_0_3, 8, 7)                                                                           \
-    X(RELEASE_0_4, 9, 8)                                                                           \
-    X(RELEASE_0_5, 10, 8)
+#include "base/errors.h"
 
 typedef enum release_number {
-    RELEASE_UNKNOWN, /* has no feature */
-#define X(name, ...) name,
-    RELEASES(X)
-#undef X
-        RELEASE_END,
-    RELEASE_CURRENT = RELEASE_END - 1
+    RELEASE_UNKNOWN,
+#define RELEASE(name, ...) name,
+#include "proto/internode/releases.def"
+#undef RELEASE
+    RELEASE_END,
+    RELEASE_CURRENT = RELEASE_END - 1,
+    RELEASE_PREVIOUS = RELEASE_CURRENT - 1
 } release_number;
 
-typedef enum release_feature {
-#define FEATURE(name, ...) FEATURE_##name,
-#include "gossip/features.def"
-#undef FEATURE
-} release_feature;
+/* The newest release that fits what a node gossips. A later release counts as this one. */
+release_number release_of_net_version(long net_version);
+/* The same by the highest protocol version of a handshake. Releases 0.4.0 and 0.5.0 share one, so
+ * `is_extended` says whether the handshake had the fields that 0.5.0 added. */
+release_number release_of_handshake(uint8_t protocol, bool is_extended);
 
-/* The newest release that fits what a node gossips and the protocol version of a connection to it
- * (0: none is known). A release after this one counts as this one. */
-release_number release_identify(long net_version, uint8_t protocol);
 unsigned release_net_version(release_number r);
+const char *release_version_text(release_number r); /* such as "0.5.0" */
 
-bool release_has_feature(release_number r, release_feature f);
-/* Whether a connection of this protocol version (0: none) proves the feature. Only for the features
- * of a release that raised the protocol version. */
-bool protocol_has_feature(uint8_t protocol, release_feature f);
-const char *release_feature_text(release_feature f);
+/* Whether it is a known release before the previous one. */
+bool release_is_too_old(release_number r);
+/* Returns ERR_REFUSED, with a message that names the peer and the two ways to upgrade. */
+int release_refuse(release_number r, const char *peer, err_info *err);

@@ -255,22 +255,12 @@ const bytes *ring_common_token(const endpoint *a, const endpoint *b)
     return NULL;
 }
 
-bool endpoint_has_feature(const endpoint *e, release_feature f)
-{
-    return release_has_feature(e->release, f);
-}
-
-const endpoint *ring_find_without_feature(const ring *r, release_feature f)
+const endpoint *ring_find_earlier(const ring *r, release_number release)
 {
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (i != r->local && !endpoint_has_feature(&r->endpoints[i], f))
+        if (i != r->local && r->endpoints[i].release < release)
             return &r->endpoints[i];
     return NULL;
-}
-
-bool ring_has_feature(const ring *r, release_feature f)
-{
-    return !ring_find_without_feature(r, f);
 }
 
 bool ring_has_dc(const ring *r, const char *dc)

@@ -126,10 +126,8 @@ const char *ring_describe_change(const ring *r, const transition *t, unsigned i,
 bool ring_has_dc(const ring *r, const char *dc); /* of any node, also a joining one */
 const bytes *ring_common_token(const endpoint *a, const endpoint *b); /* NULL: there is none */
 
-bool endpoint_has_feature(const endpoint *e, release_feature f);
-/* Whether all members have it, also those that are down or joining. */
-bool ring_has_feature(const ring *r, release_feature f);
-const endpoint *ring_find_without_feature(const ring *r, release_feature f); /* NULL: all have it */
+/* A member, also one that is down or joining, that runs a release before `release`. NULL: none. */
+const endpoint *ring_find_earlier(const ring *r, release_number release);
 
 /* Index in tokens of the first token >= t (wrapping): its owner is the primary replica. */
 unsigned ring_find(const ring *r, bytes token);

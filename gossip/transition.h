@@ -28,7 +28,6 @@
 #pragma once
 #include "base/errors.h"
 #include "base/uuid.h"
-#include "gossip/releases.h"
 #include "model/schema/options/replication.h"
 #include "model/token.h"
 
@@ -77,7 +76,7 @@ typedef struct transition {
     transition_step step;
     transition_kind kind;
     uuid new_host, old_host; /* host ids; all zeros: none */
-    unsigned n_companions;   /* only of a join or a leave; earlier releases cannot decode any */
+    unsigned n_companions;   /* only of a join or a leave */
     uuid companions[TRANSITION_COMPANIONS_MAX];
     transition_token from, to; /* the old and the new token of a move */
     struct {
@@ -121,16 +120,6 @@ bool transition_drops(const transition *t, const uuid *host);
 bool transition_add_altered(transition *t, const altered_keyspace *k);
 /* Iterates over those keyspaces; *at is 0 at first. Their strings point into *t. */
 bool transition_next_altered(const transition *t, size_t *at, altered_keyspace *ret);
-/* Whether an earlier release cannot decode the record. */
-static inline bool transition_is_extended(const transition *t)
-{
-    return t->n_companions || t->kind == TRANSITION_REPLICATION;
-}
-/* What a node needs to decode such a record. */
-static inline release_feature transition_feature(const transition *t)
-{
-    return t->kind == TRANSITION_REPLICATION ? FEATURE_REPLICATION_CHANGES : FEATURE_COMPANIONS;
-}
 /* Whether both have the same kind, new_host, old_host, target token and altered keyspaces. */
 bool transition_same_goal(const transition *t, const transition *other);
 /* Whether both are the same step of the same change, with the same leader. */

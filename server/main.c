@@ -13,6 +13,7 @@
 #include "server/core/version.h"
 #include "server/membership/cluster.h"
 #include "server/membership/join.h"
+#include "server/membership/old_peers.h"
 #include "server/open.h"
 #include "server/process/file_modes.h"
 #include "server/process/log_file.h"
@@ -138,6 +139,8 @@ static void co_fn start(void *arg)
         log_info(home->log, "This is a quick build, which is slower than a release. Before you "
                             "measure its speed, run scripts/build and restart it");
     int r = preflight_check(home, d->config, NULL, &err);
+    if (r == 0)
+        r = old_peers_check_saved(d->node, &err);
     if (d->stopping)
         return;
     if (r == 0)
@@ -151,6 +154,8 @@ static void co_fn start(void *arg)
         daemon_notify("STATUS=Joining the ring; nodetool netstats shows the progress");
     if (r == 0)
         r = node_join(d->node, &err);
+    if (r == 0 && !d->stopping)
+        old_peers_note_start(d->node);
     d->starting = false;
     if (d->stopping) /* before the node had joined: stop() does the rest */
         return;

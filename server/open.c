@@ -380,7 +380,7 @@ int co_fn node_join(node *n, err_info *err)
         r = node_listen_thrift(n, err);
     if (r < 0)
         return r;
-    cluster_allow_new_format(n);
+    storage_allow_new_format(n->storage); /* only now: a start that fails can be rolled back */
     if (!n->config->join_ring)
         log_info(log, "Not joining ring as requested. Use nodetool join to initiate ring joining");
     log_info(log, "Startup complete");

@@ -286,7 +286,7 @@ static void deliver(world *w, const parcel *p)
         must(gossip_receive(g, &(gossip_message){from, p->verb, bytes_of(p->body, p->n)}, now_us,
                             &out, NULL) == 0);
     else
-        gossip_echoed(g, from, p->kind == PARCEL_ANSWER ? INTERNODE_VERSION_MAX : 0, now_us, &out);
+        gossip_echoed(g, from, p->kind == PARCEL_ANSWER, now_us, &out);
     carry_out(w, p->to, &out);
 }
 

@@ -1,12 +1,14 @@
-/* features.h: whether all members of the current ring, up or down, have a feature of
- * gossip/features.def.
+/* features.h: gates for features that the previous release would misread. Members that are down
+ * count too, because they get the schema and their hints when they return.
  *
- * Thread: any worker. Does not suspend and sends nothing.
+ * Thread: any worker.
  */
 #pragma once
 #include "coordinator/coordinator.h"
 #include "gossip/releases.h"
 
-bool coordinator_has_feature(coordinator *c, env *e, release_feature f);
-/* ERR_NOT_SUPPORTED, which names the feature and a node that lacks it. */
-int coordinator_require_feature(coordinator *c, request *rq, release_feature f);
+/* Whether all members of the current ring run this release or a later one. */
+bool coordinator_all_run(coordinator *c, env *e, release_number release);
+/* ERR_NOT_SUPPORTED unless they do. `feature` is a plural noun, which begins the message. */
+int coordinator_require_release(coordinator *c, request *rq, release_number release,
+                                const char *feature);

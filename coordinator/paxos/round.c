@@ -141,7 +141,7 @@ round_audience round_audience_for(const proposer *x, consistency cl)
     return plan_meets(x->plan.replication, cl, x->serial, dc) ? ASK_QUORUM : ASK_ALL;
 }
 
-/* See ASK_QUORUM. The surprise is what a proposer of an earlier release does. */
+/* See ASK_QUORUM.  */
 static bool is_quorum_enough(const proposer *x, const phase *p)
 {
     unsigned need = x->plan.need;
@@ -183,11 +183,6 @@ bool round_has_quorum(const proposer *x, const round *responses)
 
 static int fail_no_quorum(const proposer *x, const gather *g, const round *out)
 {
-    for (unsigned i = 0; i < g->n; i++)
-        if (g->replies[i]->code == ERR_NOT_SUPPORTED)
-            return err_set(x->rq->err, ERR_NOT_SUPPORTED,
-                           "Lightweight transactions require a newer release on /%s",
-                           g->ring->endpoints[g->replies[i]->endpoint].address);
     if (!g->failed)
         return proposer_timeout(x, out->n);
     x->rq->err->write_type = write_kind_name(WRITE_CAS);

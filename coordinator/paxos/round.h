@@ -2,7 +2,7 @@
  *
  * A phase usually asks only a quorum, so the other replicas get nothing but the commit. It asks
  * them too as soon as one of that quorum refuses or fails, or is slow (speculation.h). To the other
- * nodes this looks like a delay of the messages, so earlier releases take part unchanged.
+ * nodes this looks like a delay of the messages.
  *
  * Thread: any worker. Suspend: functions marked co_fn.
  */

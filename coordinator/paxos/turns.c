@@ -53,8 +53,7 @@ void turn_note_contention(const proposer *x)
         (uint32_t)least(LEASE_MIN_US + LEASE_PHASES * (now - x->begun_us), TURN_LEASE_MAX_US);
 }
 
-/* False if a replica runs an earlier release. Its proposers know no turns, and would lose every
- * conflict to those that retry without a pause. */
+/* The first live replica that takes part. False: there is none. */
 static bool choose_arbiter(const proposer *x, uint16_t *ret)
 {
     const ring *r = x->plan.ring;
@@ -65,9 +64,6 @@ static bool choose_arbiter(const proposer *x, uint16_t *ret)
         if (!e->alive ||
             (x->serial == CL_LOCAL_SERIAL && strcmp(e->dc, r->endpoints[r->local].dc) != 0))
             continue;
-        if (at != r->local &&
-            !messaging_has_feature(x->c->messaging, x->rq->env, e->address, FEATURE_PAXOS_TURNS))
-            return false;
         *ret = at;
         found = true;
     }

@@ -1,7 +1,6 @@
 #include "coordinator/read/nearest.h"
 
 #include "base/map.h"
-#include "coordinator/cluster/features.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/read/nearest_ring.h"
 #include "coordinator/read/read.h"
@@ -305,9 +304,6 @@ int co_fn coordinate_nearest(coordinator *c, request *rq, const nearest_request 
                              read_result **ret)
 {
     int64_t start_us = env_mono_us(rq->env);
-    int r = coordinator_require_feature(c, rq, FEATURE_ANN_QUERIES);
-    if (r < 0)
-        return r;
     request own = *rq;
     own.deadline = coordinator_client_deadline(rq, c->timeouts.range_us);
     search x = {c, &own, q, command_of(q, rq->arena), .seen.arena = rq->arena};
@@ -316,7 +312,7 @@ int co_fn coordinate_nearest(coordinator *c, request *rq, const nearest_request 
     bind_clause(&x);
     arena_init(&x.scratch, 16 << 10);
     top_rows_init(&x.best, rq, x.cmd.rows.partitioner, q->command->limit);
-    r = search_all(&x);
+    int r = search_all(&x);
     if (x.exact.finished)
         TRACE(rq, "Scored all rows that match the restrictions");
     read_result *best = top_rows_finish(&x.best);

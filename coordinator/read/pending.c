@@ -80,11 +80,11 @@ static void co_fn compare_digests(spread *x)
     const int64_t now_us = env_mono_us(x->rq->env);
     uint8_t digest[16];
     buf body = {0};
-    read_result_digest(cmd, x->of->result, replica_digest_kind(VERB_READ_DIGEST), digest);
+    read_result_digest(cmd, x->of->result, DIGEST_XXH128, digest);
     digest_body_encode(digest, &body);
     bytes expected = buf_finish(&body, x->rq->arena);
     read_command_encode(cmd, &body);
-    ask_others(x, VERB_READ_DIGEST, &body, expected, now_us + (x->of->deadline - now_us) / 20);
+    ask_others(x, VERB_READ_HASH, &body, expected, now_us + (x->of->deadline - now_us) / 20);
 }
 
 /* At replication factor 1, the failure of a pending replica must not stop the reads. */

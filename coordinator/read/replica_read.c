@@ -33,7 +33,6 @@ typedef struct reading {
     const replicated_read *q;
     bytes question; /* the command, in the gather's memory */
     gather *replies;
-    verb for_digest;
     uint16_t *order;        /* whom to ask, best first */
     unsigned n_order, next; /* next: the first not asked yet */
     read_answer *answers;
@@ -51,27 +50,14 @@ typedef struct reading {
 
 static void reading_ask(reading *x, unsigned i, bool data)
 {
-    verb v = !x->q->command->key.p ? VERB_RANGE_READ : data ? VERB_READ : x->for_digest;
+    verb v = !x->q->command->key.p ? VERB_RANGE_READ : data ? VERB_READ : VERB_READ_HASH;
     gather_ask(x->replies, x->order[i], v, x->question);
-}
-
-/* Digests must be of one kind: the best that all know who are asked for one. */
-static verb digest_verb(const reading *x)
-{
-    const ring *r = x->replies->ring;
-    for (unsigned i = 1; i < x->next; i++)
-        if (x->order[i] != r->local &&
-            !messaging_has_feature(x->c->messaging, x->rq->env, r->endpoints[x->order[i]].address,
-                                   FEATURE_READ_HASH))
-            return VERB_READ_DIGEST;
-    return VERB_READ_HASH;
 }
 
 /* The closest, which gives the data, comes last: if it is this node, the others work meanwhile. */
 static void ask_first(reading *x, unsigned n)
 {
     x->next = n < x->n_order ? n : x->n_order;
-    x->for_digest = digest_verb(x);
     for (unsigned i = x->next; i-- > 0;)
         reading_ask(x, i, i == 0);
 }
@@ -133,7 +119,7 @@ static int take_data(reading *x, gather_reply *r, read_result **ret)
 static int take_answer(reading *x, gather_reply *r, read_answer *ret)
 {
     *ret = (read_answer){.endpoint = r->endpoint};
-    if (r->verb == x->for_digest && !r->data)
+    if (r->verb == VERB_READ_HASH && !r->data)
         return digest_body_decode(r->body, ret->digest, x->rq->err);
     return take_data(x, r, &ret->data);
 }
@@ -224,8 +210,7 @@ static bool all_agree(const reading *x)
 {
     for (read_answer *a = x->answers; a < x->answers + x->n_answers; a++)
         if (a->data)
-            read_result_digest(x->q->command, a->data, replica_digest_kind(x->for_digest),
-                               a->digest);
+            read_result_digest(x->q->command, a->data, DIGEST_XXH128, a->digest);
     for (unsigned i = 1; i < x->n_answers; i++)
         if (memcmp(x->answers[i].digest, x->answers[0].digest, 16))
             return false;

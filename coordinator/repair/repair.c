@@ -1,5 +1,4 @@
 /* repair.c: commands. See repair.h. */
-#include "coordinator/cluster/new_tables.h"
 #include "coordinator/repair/repair_internal.h"
 
 #include <stdlib.h>
@@ -332,7 +331,7 @@ static void copy_request(repair_job *j, const repair_request *q)
 
 static void add_table(repair_job *j, map *added, const table *t)
 {
-    if (!t || map_get(added, uuid_bytes(&t->id)) || !ring_knows_table(j->ring, t))
+    if (!t || map_get(added, uuid_bytes(&t->id)))
         return;
     map_put(added, uuid_bytes(&t->id), j);
     j->tables[j->n_tables++] = t;

@@ -6,7 +6,6 @@
 
 #include "base/alloc.h"
 #include "base/log_history.h"
-#include "coordinator/cluster/new_tables.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/repair/repair_compare.h"
 #include "coordinator/repair/repair_internal.h"
@@ -164,7 +163,7 @@ static bool wants_repair(const auto_round *x)
 {
     const bool *is_off = x->table->options.auto_repair.is_off;
     return !(is_off[AUTO_REPAIR_FULL] && is_off[AUTO_REPAIR_INCREMENTAL]) &&
-           (x->ring->n_endpoints > 1 || x->table->view) && ring_knows_table(x->ring, x->table);
+           (x->ring->n_endpoints > 1 || x->table->view);
 }
 
 typedef struct ranked_table {

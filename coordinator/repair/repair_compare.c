@@ -39,10 +39,6 @@ typedef struct span {
 
 int repair_check_stopped(const repair_context *x, err_info *err)
 {
-    if (x->n_unsupported == x->part->n_others) { /* no replica is left to compare with */
-        *err = x->unsupported_error;
-        return err->code;
-    }
     return *x->part->stop ? err_set(err, ERR_CANCELLED, "The repair was stopped") : 0;
 }
 
@@ -59,8 +55,6 @@ int repair_check_reply(const repair_context *x, const gather_reply *reply, err_i
     REACHED("a replica fails during a repair");
     const char *who = x->part->ring->endpoints[reply->endpoint].address;
     int code = reply->state == REPLY_FAILED ? reply->code : ERR_TIMEOUT;
-    if (code == ERR_NOT_SUPPORTED)
-        return err_set(err, code, "/%s runs a release that does not support repair", who);
     if (code == ERR_TIMEOUT || code == ERR_CLOSED || code == ERR_REFUSED)
         return err_set(err, ERR_UNAVAILABLE, "/%s does not respond", who);
     return err_set(err, code, "/%s has failed: %s", who, err_text(code));
@@ -79,13 +73,6 @@ const table *repair_find_table(coordinator *c, request *rq, const uuid *id)
 static int process_response(span *s, unsigned other, const gather_reply *reply)
 {
     merkle_differences found = {0};
-    if (reply->state == REPLY_FAILED && reply->code == ERR_NOT_SUPPORTED) {
-        repair_context *x = s->x;
-        x->unsupported[other] = true;
-        x->n_unsupported++;
-        repair_check_reply(x, reply, &x->unsupported_error);
-        return 0;
-    }
     int r = repair_check_reply(s->x, reply, s->rq->err);
     if (r == 0)
         r = merkle_answer_decode(reply->body, &s->tree, s->rq->arena, &found, s->rq->err);
@@ -119,7 +106,7 @@ static int co_fn ask_round(span *s, unsigned round, bytes question)
     gather *g = gather_new(s->x->c, s->rq, p->ring, env_mono_us(s->x->env) + DIGEST_TIMEOUT_US);
     int r = 0;
     for (unsigned i = 0; i < p->n_others; i++)
-        if (round_of(p, i) == round && !s->x->unsupported[i]) {
+        if (round_of(p, i) == round) {
             targets[g->n] = i;
             gather_ask(g, p->others[i], VERB_REPAIR_DIGEST, question);
         }
@@ -286,15 +273,10 @@ static int co_fn compare_range(repair_context *x, unsigned level, bytes from, by
 
 int co_fn repair_compare(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err)
 {
-    bool *flags = xzalloc((2 * p->n_others + 1) * sizeof *flags);
+    bool *flags = xzalloc((p->n_others + 1) * sizeof *flags);
     repair_context x = {.c = c, .env = c->home, .part = p, .sums = sums, .differs = flags};
-    x.unsupported = flags + p->n_others;
     int r = compare_range(&x, 0, p->from, p->to, err);
     free(flags);
-    if (r == 0 && x.n_unsupported) {
-        *err = x.unsupported_error;
-        r = err->code;
-    }
     return r;
 }
 

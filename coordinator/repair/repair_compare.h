@@ -54,8 +54,7 @@ typedef struct repair_sums {
     view_sums view;
 } repair_sums;
 
-/* Adds to *sums even if it fails. ERR_NOT_SUPPORTED: a replica's release does not support repair;
- * the other replicas are now in sync. ERR_CANCELLED. Any other error: a replica did not respond, or
+/* Adds to *sums even if it fails. ERR_CANCELLED. Any other error: a replica did not respond, or
  * failed to read or write; the message names it. */
 int co_fn repair_compare(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);
 
@@ -83,10 +82,7 @@ typedef struct repair_context {
     env *env;
     const repair_part *part;
     repair_sums *sums;
-    bool *differs;     /* by other replica: it differs from this node in the current leaves */
-    bool *unsupported; /* by other replica: its release does not support repair */
-    unsigned n_unsupported;
-    err_info unsupported_error; /* names such a replica */
+    bool *differs; /* by other replica: it differs from this node in the current leaves */
     purge_time time;
 } repair_context;
 int repair_check_stopped(const repair_context *x, err_info *err); /* ERR_CANCELLED */

@@ -166,7 +166,7 @@ static int co_fn send_diff(exchange *e, gather *g, unsigned i)
     bytes question = gather_keep(g, &body);
     send_page(e, g, e->readers[i], question);
     for (unsigned k = 0; i == 0 && k < p->n_others; k++)
-        if (!e->x->differs[k] && !e->x->unsupported[k])
+        if (!e->x->differs[k])
             send_page(e, g, p->others[k], question);
     return 0;
 }

@@ -4,7 +4,6 @@
  * The Paxos state of a range comes before its rows. A source sends rows only after its open
  * proposals have ended, and those may need this node's vote. */
 #include "base/log_history.h"
-#include "coordinator/cluster/new_tables.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/proposals/checkpoint.h"
 #include "coordinator/proposals/paxos_table.h"
@@ -194,9 +193,7 @@ static const table *find_table(payer *x, const debt *d)
     for (unsigned i = 0; i < s->n_keyspaces && d->kind == DEBT_PAXOS; i++)
         if (uuid_eq(owed_keyspace_id(s->keyspaces[i]), d->id))
             x->keyspace = s->keyspaces[i];
-    return x->keyspace && keyspace_is_replicated(x->keyspace) && ring_knows_table(x->ring, t)
-               ? t
-               : NULL;
+    return x->keyspace && keyspace_is_replicated(x->keyspace) ? t : NULL;
 }
 
 static void co_fn pay_debt(payer *x, const debt *d)

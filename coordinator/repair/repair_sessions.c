@@ -40,20 +40,18 @@ static bool is_first_on_ring(const ring *r, bytes token, const repair_session *s
 
 /* Finds the other replicas of a token that take part. Returns false if the range is not to be
  * repaired: this node is not a replica, is the only one, or is not the first for
- * `primary_range`. All nodes must agree on the first, and earlier releases take it from the list of
- * replicas, which begins with one data center. */
+ * `primary_range`. */
 static bool find_replicas(const session_search *x, bytes token, repair_session *ret)
 {
     uint16_t all[RING_NODES_MAX];
     const ring *r = x->ring;
-    unsigned n = ring_replicas(r, x->replication, token, all), before = 0;
+    unsigned n = ring_replicas(r, x->replication, token, all);
     bool here = false;
     ret->others = arena_array(x->arena, uint16_t, n);
     for (unsigned i = 0; i < n; i++) {
         const endpoint *e = &r->endpoints[all[i]];
         if (!takes_part(x, e) || (x->q->force && !e->alive))
             continue;
-        before += !here && all[i] != r->local;
         here |= all[i] == r->local;
         if (all[i] != r->local)
             ret->others[ret->n_others++] = all[i];
@@ -63,9 +61,7 @@ static bool find_replicas(const session_search *x, bytes token, repair_session *
     ret->whole = ret->n_others + 1 == n;
     if (!here || !(ret->n_others || x->q->alone))
         return false;
-    return !x->q->primary_range ||
-           (ring_has_feature(r, FEATURE_PRIMARY_BY_RING) ? is_first_on_ring(r, token, ret)
-                                                         : !before);
+    return !x->q->primary_range || is_first_on_ring(r, token, ret);
 }
 
 static void add_range(session_search *x, const repair_session *session, token_range range)

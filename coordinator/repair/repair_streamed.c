@@ -33,7 +33,7 @@ static int co_fn ask_ready(stream_session *x, const stream_comparison *job, err_
     int r = messaging_ask(x->c->messaging, &rq, &q, &ignored);
     buf_done(&body);
     arena_done(&a);
-    return r == ERR_NOT_SUPPORTED ? 0 : r;
+    return r;
 }
 
 static int co_fn compare_ranges(comparing *all, const stream_comparison *job, err_info *err)
@@ -46,7 +46,6 @@ static int co_fn compare_ranges(comparing *all, const stream_comparison *job, er
         part.from = ranges.p[i].from;
         part.to = ranges.p[i].to;
         r = repair_compare(x->c, &part, &all->sums, err);
-        r = r == ERR_NOT_SUPPORTED ? 0 : r; /* a release without repair */
         key_range done = {part.from, i + 1 < ranges.n ? ranges.p[i + 1].from : part.to};
         if (r == 0)
             received_add(x->received, &job->received_as, x->ring->endpoints[job->replica].address,

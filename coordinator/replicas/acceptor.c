@@ -20,7 +20,6 @@ typedef struct acceptor {
     const table *table;
     paxos_body body;
     paxos_state state;
-    bool proposer_merges_rows; /* of all promises, as releases before 0.4.0 do */
 } acceptor;
 
 /* ---- the stored state ---- */
@@ -159,11 +158,8 @@ static int co_fn read_requested(acceptor *x, buf *out)
     int r = read_command_decode(x->body.read, x->rq->arena, &cmd, x->rq->err);
     if (r < 0)
         return r;
-    r = owed_check_read(x->c, x->rq, &cmd);
-    if (r == 0)
+    if (owed_check_read(x->c, x->rq, &cmd) == 0)
         r = replica_read(x->c, x->rq, &cmd, &found);
-    else if (!x->proposer_merges_rows)
-        r = 0;
     if (r == 0)
         read_result_encode(found, out);
     return r;
@@ -199,7 +195,7 @@ static bool trim_promise(acceptor *x)
         s->accepted.mutations = BYTES_EMPTY;
     if (refused || (!observes && paxos_is_open(s)))
         s->committed.mutations = BYTES_EMPTY;
-    return !refused && (!paxos_is_open(s) || x->proposer_merges_rows);
+    return !refused && !paxos_is_open(s);
 }
 
 static int co_fn answer_for_table(acceptor *x, verb v, buf *reply)
@@ -226,8 +222,6 @@ static int co_fn answer_for_table(acceptor *x, verb v, buf *reply)
 int co_fn paxos_handle(void *arg, request *rq, const message *q, buf *reply)
 {
     acceptor x = {.c = arg, .rq = rq};
-    x.proposer_merges_rows =
-        q->peer && !protocol_has_feature(q->version, FEATURE_PAXOS_SPARSE_ROWS);
     int r = paxos_body_decode(q->body, &x.body, rq->err);
     if (r < 0)
         return r;

@@ -352,8 +352,7 @@ void gather_ask(gather *g, uint16_t endpoint, verb v, bytes question)
 static bool passes_on(const gather *g, uint16_t endpoint)
 {
     const proximity *p = current_proximity(g->c, g->env);
-    return messaging_has_feature(g->c->messaging, g->env, address_of(g, endpoint),
-                                 FEATURE_FORWARD) &&
+    return messaging_is_connected(g->c->messaging, g->env, address_of(g, endpoint)) &&
            !proximity_is_silent(p, g->ring, endpoint);
 }
 

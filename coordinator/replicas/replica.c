@@ -271,10 +271,9 @@ int co_fn replica_handle_read(void *arg, request *rq, const message *q, buf *rep
     read_command cmd;
     read_result *result;
     int r = read_asked(arg, rq, q, &cmd, &result);
-    if (r == 0 && protocol_has_feature(q->version, FEATURE_COUNTED_READS))
+    if (r == 0)
         read_result_encode_counted(result, reply);
-    else if (r == 0)
-        read_result_encode(result, reply);
+
     return r;
 }
 
@@ -285,7 +284,8 @@ int co_fn replica_handle_digest(void *arg, request *rq, const message *q, buf *r
     uint8_t digest[16];
     int r = read_asked(arg, rq, q, &cmd, &result);
     if (r == 0) {
-        read_result_digest(&cmd, result, replica_digest_kind(q->verb), digest);
+        read_result_digest(&cmd, result, q->verb == VERB_READ_DIGEST ? DIGEST_MD5 : DIGEST_XXH128,
+                           digest);
         digest_body_encode(digest, reply);
     }
     return r;

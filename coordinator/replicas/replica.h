@@ -41,10 +41,6 @@ int replica_admit(void *arg, request *rq, const message *q);
 /* Handlers of verbs. */
 int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf *reply);
 int co_fn replica_handle_read(void *arg, request *rq, const message *q, buf *reply);
-static inline digest_kind replica_digest_kind(verb v)
-{
-    return v == VERB_READ_DIGEST ? DIGEST_MD5 : DIGEST_XXH128;
-}
 int co_fn replica_handle_digest(void *arg, request *rq, const message *q, buf *reply);
 
 /* Sets a read's tombstone counting and failure threshold from this node's schema and configuration.

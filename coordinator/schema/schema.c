@@ -363,7 +363,7 @@ static int co_fn change_locked(change_call *x, const schema_round *round, schema
     if (r == 0 && ms.n)
         r = schema_check_change(old, rows.mutations, ms.n, x->rq.err);
     if (r == 0 && ms.n) {
-        table_history_of_change(&(schema_edit){old, a, &ms, m.timestamp_us}, !round->mixed, &h);
+        table_history_of_change(&(schema_edit){old, a, &ms, m.timestamp_us}, &h);
         table_history_encode(&h, &records);
         *ret = (schema_update){m.timestamp_us, arena_copy(a, buf_view(&records)), rows};
         r = schema_commit(c, &x->rq, &ms, &h);

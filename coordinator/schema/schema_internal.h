@@ -67,9 +67,8 @@ void history_sync_with_schema(coordinator *c, const schema *s);
 /* Applies the change of one statement. ERR_SCHEMA_DISAGREEMENT: it is based on a different schema
  * than this node's. */
 int co_fn schema_receive_change(coordinator *c, request *rq, const schema_update *u);
-/* Merges another node's whole schema. With `earlier`, the rows come from a node of an earlier
- * release and may be incomplete. */
-int co_fn schema_receive_merge(coordinator *c, request *rq, const schema_update *u, bool earlier);
+/* Merges another node's whole schema. */
+int co_fn schema_receive_merge(coordinator *c, request *rq, const schema_update *u);
 
 /* ---- schema_round.c ---- */
 typedef struct schema_round {
@@ -82,7 +81,6 @@ typedef struct schema_round {
     int64_t lease_end_us;
     int64_t newest_us; /* the latest timestamp in the schema of any node that answered */
     unsigned agreed;   /* nodes that have this node's schema, itself included */
-    bool mixed;
 } schema_round;
 /* Never fails: a node that cannot be reached is left out. */
 void co_fn schema_round_begin(schema_round *r, coordinator *c, request *rq);

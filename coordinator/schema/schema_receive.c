@@ -126,9 +126,9 @@ static void add_own_history(const coordinator *c, table_history *h)
     vec_done(&own);
 }
 
-/* A node of an earlier release may send only some of its rows, which do not form a valid schema. */
-static int co_fn merge_locked(coordinator *c, request *rq, const schema_body *b, table_history *h,
-                              bool earlier)
+/* Commits the rows of another node's schema that this node lacks, and the corrections of conflicts.
+ */
+static int co_fn merge_locked(coordinator *c, request *rq, const schema_body *b, table_history *h)
 {
     schema *ours = coordinator_schema(c, c->home), *theirs = NULL, *merged = NULL;
     partitioner p = c->info->partitioner;
@@ -138,14 +138,13 @@ static int co_fn merge_locked(coordinator *c, request *rq, const schema_body *b,
     int r = read_both(c, rq, ours, b, &x);
     if (r == 0)
         r = schema_build(p, &x.merged, NULL, 0, &merged, rq->err);
-    if (r == 0 && !earlier)
+    if (r == 0)
         r = schema_build(p, &x.theirs, NULL, 0, &theirs, rq->err);
     if (r == 0) {
         add_own_history(c, h);
         int64_t newest_us = h->newest_us > x.newest_us ? h->newest_us : x.newest_us;
         int32_t now_s = (int32_t)(env_now_us(c->home) / 1000000);
-        schema_merge m = {ours, earlier ? merged : theirs, merged, &x.merged, earlier,
-                          h,    report_conflict,           c};
+        schema_merge m = {ours, theirs, merged, &x.merged, h, report_conflict, c};
         schema_merge_correct(&m, &(schema_edit){ours, rq->arena, &x.missing, newest_us + 1, now_s});
         r = schema_commit(c, rq, &x.missing, h);
     }
@@ -155,7 +154,7 @@ static int co_fn merge_locked(coordinator *c, request *rq, const schema_body *b,
     return r;
 }
 
-int co_fn schema_receive_merge(coordinator *c, request *rq, const schema_update *u, bool earlier)
+int co_fn schema_receive_merge(coordinator *c, request *rq, const schema_update *u)
 {
     table_history h = {0};
     request own = *rq;
@@ -169,7 +168,7 @@ int co_fn schema_receive_merge(coordinator *c, request *rq, const schema_update 
     if (r == 0)
         r = schema_catch_up(c, &own);
     if (r == 0)
-        r = merge_locked(c, &own, &u->rows, &h, earlier);
+        r = merge_locked(c, &own, &u->rows, &h);
     co_unlock(c->home, &c->schemas->changing);
     table_history_done(&h);
     arena_done(&a);

@@ -201,8 +201,7 @@ void co_fn schema_round_begin(schema_round *r, coordinator *c, request *rq)
     *r = (schema_round){c, *rq, coordinator_ring(c, c->home), .leader = -1, .agreed = 1};
     r->rq.err = &r->ignored;
     r->rq.deadline = NO_DEADLINE;
-    r->mixed = !ring_has_feature(r->ring, FEATURE_SCHEMA_ROUNDS);
-    if (r->mixed || r->ring->n_endpoints == 1)
+    if (r->ring->n_endpoints == 1)
         return;
     if (take_lock(r))
         r->lease_end_us = 0;
@@ -216,9 +215,7 @@ schema_reach schema_round_reach(const schema_round *r)
     return (schema_reach){.all = locked && r->agreed == n,
                           .majority = n == 1 || r->agreed - is_coordinator_only(r) >
                                                     (n - is_coordinator_only(r)) / 2,
-                          .mixed = r->mixed,
                           .alone = n == 1,
-                          .dates_logs = ring_has_feature(r->ring, FEATURE_DATED_LOGS),
                           .history = &r->c->schemas->history};
 }
 
@@ -236,22 +233,14 @@ static void co_fn push_to_coordinators(schema_round *r, bytes change)
 
 void co_fn schema_round_push(schema_round *r, const schema_update *u)
 {
-    schema_body rows = u->rows;
     buf body = {0};
     SURPRISE_DELAY("a schema change is slow to reach the other nodes", r->c->home, 500000);
-    rows.version = current_schema(r->c, r->c->home)->version;
     gather *g = begin_gather(r);
     schema_update_encode(u, &body);
     bytes change = gather_keep(g, &body);
-    if (r->mixed)
-        schema_body_encode(&rows, &body);
-    bytes for_earlier = gather_keep(g, &body);
     for (unsigned i = 0; i < r->ring->n_endpoints; i++)
-        if (is_live_peer(r, i) &&
-            endpoint_has_feature(&r->ring->endpoints[i], FEATURE_SCHEMA_ROUNDS))
+        if (is_live_peer(r, i))
             gather_ask(g, (uint16_t)i, VERB_SCHEMA_CHANGE, change);
-        else if (is_live_peer(r, i))
-            gather_ask(g, (uint16_t)i, VERB_SCHEMA_PUSH, for_earlier);
     await(r, g);
     push_to_coordinators(r, change);
     gather_leave(g);

@@ -32,20 +32,27 @@ static int co_fn collect_rows(coordinator *c, request *rq, const schema *s, sche
     return r;
 }
 
-static int co_fn give_locked(coordinator *c, request *rq, verb v, buf *reply)
+/* What is given of the schema. */
+typedef enum schema_part {
+    PART_STATE, /* its digest and its latest timestamp */
+    PART_WHOLE, /* also its rows and its history */
+    PART_ROWS   /* only its rows, as a backup stores them */
+} schema_part;
+
+static int co_fn give_locked(coordinator *c, request *rq, schema_part part, buf *reply)
 {
     schema_update u = {0};
     buf history = {0};
     int r = schema_catch_up(c, rq);
-    if (r == 0 && v != VERB_SCHEMA_STATE)
+    if (r == 0 && part != PART_STATE)
         r = collect_rows(c, rq, current_schema(c, c->home), &u.rows);
     if (r < 0)
         return r;
-    if (v == VERB_SCHEMA_PULL) {
+    if (part == PART_ROWS) {
         schema_body_encode(&u.rows, reply);
         return 0;
     }
-    if (v == VERB_SCHEMA_FETCH)
+    if (part == PART_WHOLE)
         table_history_encode(&c->schemas->history, &history);
     u.rows.version = schema_state(c);
     u.timestamp_us = c->schemas->last_change_us;
@@ -56,28 +63,21 @@ static int co_fn give_locked(coordinator *c, request *rq, verb v, buf *reply)
 }
 
 /* Never in the middle of a change. */
-static int co_fn give(coordinator *c, request *rq, verb v, buf *reply)
+static int co_fn give(coordinator *c, request *rq, schema_part part, buf *reply)
 {
     if (co_lock_until(c->home, &c->schemas->changing, rq->deadline) < 0)
         return err_set(rq->err, ERR_TIMEOUT, "the schema is being changed");
-    int r = give_locked(c, rq, v, reply);
+    int r = give_locked(c, rq, part, reply);
     co_unlock(c->home, &c->schemas->changing);
     return r;
 }
 
 int co_fn coordinator_dump_schema(coordinator *c, request *rq, buf *out)
 {
-    return give(c, rq, VERB_SCHEMA_PULL, out);
+    return give(c, rq, PART_ROWS, out);
 }
 
 /* ---- taking ---- */
-
-static int co_fn take_earlier(coordinator *c, request *rq, bytes body)
-{
-    schema_update u = {0};
-    int r = schema_body_decode(body, rq->arena, &u.rows, rq->err);
-    return r < 0 ? r : schema_receive_merge(c, rq, &u, true);
-}
 
 int co_fn coordinator_pull_schema(coordinator *c, request *rq, const char *peer)
 {
@@ -87,14 +87,9 @@ int co_fn coordinator_pull_schema(coordinator *c, request *rq, const char *peer)
     message q = {peer, VERB_SCHEMA_FETCH, BYTES_EMPTY};
     own.deadline = coordinator_deadline(rq, PULL_WAIT_US);
     int r = messaging_ask(c->messaging, &own, &q, &body);
-    if (r == ERR_NOT_SUPPORTED) {
-        q.verb = VERB_SCHEMA_PULL;
-        r = messaging_ask(c->messaging, &own, &q, &body);
-        return r < 0 ? r : take_earlier(c, rq, body);
-    }
     if (r == 0)
         r = schema_update_decode(body, rq->arena, &u, rq->err);
-    return r < 0 ? r : schema_receive_merge(c, rq, &u, false);
+    return r < 0 ? r : schema_receive_merge(c, rq, &u);
 }
 
 static int co_fn ask_state(coordinator *c, request *rq, const char *peer, uuid *ret)
@@ -119,10 +114,6 @@ int co_fn coordinator_reconcile_schema(coordinator *c, request *rq, const char *
     for (unsigned pauses = 0;; env_sleep_us(c->home, PUSH_WAIT_US)) {
         uuid our_last = ours, their_last = theirs;
         int r = ask_state(c, rq, peer, &theirs);
-        if (r == ERR_NOT_SUPPORTED) { /* a release without states */
-            env_sleep_us(c->home, PUSH_WAIT_US);
-            break;
-        }
         ours = schema_state(c);
         if (r < 0 || uuid_eq(ours, theirs))
             return r;
@@ -154,14 +145,12 @@ static int co_fn take_lock(coordinator *c, request *rq, const message *q)
 static int co_fn answer(coordinator *c, request *rq, const message *q, buf *reply)
 {
     switch (q->verb) {
-    case VERB_SCHEMA_PUSH:
-        return take_earlier(c, rq, q->body);
     case VERB_SCHEMA_CHANGE:
         return take_change(c, rq, q);
     case VERB_SCHEMA_LOCK:
         return take_lock(c, rq, q);
     default:
-        return give(c, rq, q->verb, reply);
+        return give(c, rq, q->verb == VERB_SCHEMA_FETCH ? PART_WHOLE : PART_STATE, reply);
     }
 }
 
@@ -183,8 +172,8 @@ static int co_fn schema_answer(void *arg, request *rq, const message *q, buf *re
 
 void schema_manager_serve(coordinator *c, messaging *m)
 {
-    static const verb verbs[] = {VERB_SCHEMA_PUSH,  VERB_SCHEMA_PULL,   VERB_SCHEMA_LOCK,
-                                 VERB_SCHEMA_STATE, VERB_SCHEMA_CHANGE, VERB_SCHEMA_FETCH};
+    static const verb verbs[] = {VERB_SCHEMA_LOCK, VERB_SCHEMA_STATE, VERB_SCHEMA_CHANGE,
+                                 VERB_SCHEMA_FETCH};
     for (size_t i = 0; i < ARRAY_LEN(verbs); i++)
         messaging_handle_at_home(m, verbs[i], schema_answer, c);
 }

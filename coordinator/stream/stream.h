@@ -74,7 +74,6 @@ int co_fn stream_send_size(void *arg, request *rq, const struct message *q, buf 
 int co_fn stream_send_sections(void *arg, request *rq, const struct message *q, buf *reply);
 int co_fn stream_send_entries(void *arg, request *rq, const struct message *q, buf *reply);
 int co_fn stream_send_rows(void *arg, request *rq, const struct message *q, buf *reply);
-int co_fn stream_handle_place_check(void *arg, request *rq, const struct message *q, buf *reply);
 
 struct streams *streams_new(env *home);
 struct streams *streams_free(struct streams *s);

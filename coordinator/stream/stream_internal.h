@@ -112,10 +112,6 @@ void co_fn stream_save_progress(stream_session *x, bool now);
 /* Returns ERR_CANCELLED if the node is stopping or the topology change has ended; otherwise 0. */
 int stream_check_cancelled(const stream_session *x, err_info *err);
 
-/* Fetches all the ranges from a node that does not support STREAM_ENTRIES (stream_rows.c). */
-int co_fn stream_receive_rows(coordinator *c, const char *sender, const stream_table *t,
-                              key_ranges r, err_info *err);
-
 /* For nodetool netstats: adds p->bytes and p->left_bytes to the totals of its peer and table. */
 void stream_add_progress(coordinator *c, const stream_progress *p);
 /* The bytes that a job has left after a page. An estimate that runs out early stays above 0. */

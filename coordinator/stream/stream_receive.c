@@ -175,7 +175,7 @@ static void advance_to(stream_job *j, bytes next)
         put(&j->received_to, next);
 }
 
-/* Sections need both nodes to support them, and a sender that has some. */
+/* Sections need a sender that has some, and a receiver that writes their format. */
 static int co_fn choose_method(stream_session *x, stream_job *j, request *rq)
 {
     bytes response;
@@ -185,7 +185,7 @@ static int co_fn choose_method(stream_session *x, stream_job *j, request *rq)
     if (r == 0)
         r = stream_size_decode(response, &size, rq->err);
     if (r < 0)
-        return r == ERR_NOT_SUPPORTED ? 0 : r;
+        return r;
     if (size.has_sections && storage_takes_windows(x->c->storage) &&
         !SURPRISE("entries are streamed instead of SSTable sections"))
         j->method = METHOD_SECTIONS;
@@ -314,17 +314,6 @@ static int co_fn receive_pages(stream_session *x, stream_job *j, intake *in, boo
 
 /* ---- one job ---- */
 
-/* Fetches all remaining ranges from a node of an earlier release. */
-static int co_fn receive_rows(stream_session *x, stream_job *j, err_info *err)
-{
-    arena a;
-    arena_init(&a, 4096);
-    int r = stream_receive_rows(x->c, j->sender->address, j->table, ranges_left(j, &a), err);
-    arena_done(&a);
-    j->finished = r == 0;
-    return r;
-}
-
 static void fail_job(stream_session *x, stream_job *j, int r, bool local, const err_info *why)
 {
     const table *t = j->table->table;
@@ -349,8 +338,6 @@ static void co_fn run_job(stream_session *x, stream_job *j)
     bool local;
     intake *in = intake_new(x->c->storage, &j->table->table->id, stream_time_s(x, j));
     int r = receive_pages(x, j, in, &local, &why);
-    if (r == ERR_NOT_SUPPORTED && !local)
-        r = receive_rows(x, j, &why);
     if (r < 0)
         fail_job(x, j, r, local, &why);
     /* Keeps the entries that arrived before the sender failed. A part of a window is useless. */

@@ -130,7 +130,7 @@ static void co_fn pay_for_read(coordinator *c, int64_t took_us)
     stream_end_turn(&t);
 }
 
-/* Sends decoded rows, for repair and for nodes that do not support STREAM_ENTRIES. */
+/* Sends decoded rows, for repair . */
 int co_fn stream_send_rows(void *arg, request *rq, const message *q, buf *reply)
 {
     coordinator *c = arg;
@@ -152,20 +152,4 @@ int co_fn stream_send_rows(void *arg, request *rq, const message *q, buf *reply)
     pay_for_read(c, (env_tick_ns(rq->env) - began_ns) / 1000);
     stream_throttle(c, rq->env, q->peer, reply->n);
     return 0;
-}
-
-int co_fn stream_handle_place_check(void *arg, request *rq, const message *q, buf *reply)
-{
-    coordinator *c = arg;
-    place_step step;
-    const ring *r = current_ring(c, rq->env);
-    const endpoint *e = ring_host(r, &r->change.new_host);
-    (void)reply;
-    int code = place_body_decode(q->body, &step, rq->err);
-    if (code < 0)
-        return code;
-    transition_step want = step == PLACE_JOINS ? STEP_STREAMING : STEP_SWITCHED;
-    return e && r->change.step == want && !strcmp(e->address, q->peer)
-               ? 0
-               : err_set(rq->err, ERR_BOOTSTRAPPING, "/%s is not known to be joining", q->peer);
 }

@@ -3,7 +3,6 @@
 
 #include <arpa/inet.h>
 
-#include "coordinator/cluster/features.h"
 #include "cql/auth/auth.h"
 #include "cql/terms/types.h"
 
@@ -153,9 +152,9 @@ static int by_name(const void *a, const void *b)
 int co_fn cidr_groups_read(cql *q, request *rq, cidr_groups *ret)
 {
     cql_result all;
-    int r = coordinator_require_feature(q->c, rq, FEATURE_CIDR_GROUPS);
-    if (r < 0 || (r = auth_query(q, rq, "SELECT cidr_group, cidrs FROM system_auth.cidr_groups",
-                                 NO_VALUES, &all)) < 0)
+    int r =
+        auth_query(q, rq, "SELECT cidr_group, cidrs FROM system_auth.cidr_groups", NO_VALUES, &all);
+    if (r < 0)
         return r;
     *ret = (cidr_groups){(unsigned)all.n_rows, arena_array(rq->arena, cidr_group, all.n_rows + 1)};
     for (size_t i = 0; i < all.n_rows; i++)
@@ -179,14 +178,11 @@ static bytes networks_value(const cidr_group *g, arena *a)
 int co_fn cidr_group_write(cql *q, request *rq, const cidr_group *g)
 {
     const bytes values[] = {networks_value(g, rq->arena), bytes_str(g->name)};
-    int r = coordinator_require_feature(q->c, rq, FEATURE_CIDR_GROUPS);
-    if (r < 0)
-        return r;
-    r = g->n
-            ? auth_query(q, rq, "UPDATE system_auth.cidr_groups SET cidrs = ? WHERE cidr_group = ?",
-                         VALUES(values), NULL)
-            : auth_query(q, rq, "DELETE FROM system_auth.cidr_groups WHERE cidr_group = ?",
-                         VALUE(values[1]), NULL);
+    int r = g->n ? auth_query(q, rq,
+                              "UPDATE system_auth.cidr_groups SET cidrs = ? WHERE cidr_group = ?",
+                              VALUES(values), NULL)
+                 : auth_query(q, rq, "DELETE FROM system_auth.cidr_groups WHERE cidr_group = ?",
+                              VALUE(values[1]), NULL);
     q->auth->changes++;
     return r;
 }

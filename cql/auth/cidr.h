@@ -3,7 +3,7 @@
  *
  * Owner:  results live in the request's arena.
  * Thread: any worker.
- * Errors: ERR_INVALID, ERR_NOT_SUPPORTED during an upgrade, and those of system_auth.
+ * Errors: ERR_INVALID and those of system_auth.
  */
 #pragma once
 #include "cql/cql.h"

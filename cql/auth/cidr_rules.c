@@ -1,7 +1,6 @@
 /* ACCESS FROM CIDRS: the groups that a role is limited to, and the check of a client's address.
  *
  * A role's groups and their networks are read and cached with its permissions (rights.c). */
-#include "coordinator/cluster/features.h"
 #include "cql/auth/users.h"
 
 /* ---- figures ---- */
@@ -77,9 +76,7 @@ int co_fn cidr_read_rule(cql *q, request *rq, const char *role, bool superuser, 
     cql_result found;
     if (superuser && !p->cidr_for_superusers)
         return 0;
-    int r = coordinator_require_feature(q->c, rq, FEATURE_CIDR_GROUPS);
-    if (r == 0)
-        r = auth_query(q, rq, "SELECT cidr_groups FROM system_auth.cidr_permissions WHERE role = ?",
+    int r = auth_query(q, rq, "SELECT cidr_groups FROM system_auth.cidr_permissions WHERE role = ?",
                        VALUE(key), &found);
     if (r == 0 && found.n_rows)
         ret->allowed = auth_texts_of(found.values[0], rq->arena, &ret->n_allowed);

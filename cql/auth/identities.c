@@ -1,5 +1,4 @@
 /* The identities of client certificates, and the roles that they log in as. */
-#include "coordinator/cluster/features.h"
 #include "cql/auth/access.h"
 #include "cql/auth/auth.h"
 
@@ -87,8 +86,8 @@ int co_fn execute_identity_statement(exec *x)
 {
     const ast_identity *ast = x->s->ast->add_identity;
     const char *bound;
-    int r = coordinator_require_feature(x->q->c, &x->rq, FEATURE_IDENTITIES);
-    if (r < 0 || (r = identity_read_role(x->q, &x->rq, ast->identity, &bound)) < 0)
+    int r = identity_read_role(x->q, &x->rq, ast->identity, &bound);
+    if (r < 0)
         return r;
     return ast->role.p ? add_identity(x, ast, bound) : drop_identity(x, ast, bound);
 }

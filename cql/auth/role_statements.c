@@ -2,7 +2,6 @@
  * are declared in access_statements.c; the rules here hold without an authorizer too. */
 #include <stdlib.h>
 
-#include "coordinator/cluster/features.h"
 #include "cql/auth/access.h"
 #include "cql/auth/users.h"
 
@@ -342,11 +341,10 @@ static int co_fn drop_role(exec *x, const ast_drop *ast)
                        "Only superusers can drop a role with superuser status");
     if (is_own_name(x, name))
         return err_set(x->rq.err, ERR_INVALID, "Cannot DROP primary role for current login");
-    const bool has_tables = coordinator_has_feature(x->q->c, x->rq.env, FEATURE_ADDED_AUTH_TABLES);
-    r = has_tables ? identities_drop_role(x, name) : 0;
+    r = identities_drop_role(x, name);
     if (r == 0)
         r = remove_role(x, &held.at[0]);
-    if (r == 0 && has_tables)
+    if (r == 0)
         r = cidr_drop_rule(x, name);
     return r < 0 ? r : remove_datacenters(x, name);
 }

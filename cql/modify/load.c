@@ -1,6 +1,5 @@
 #include "cql/modify/load.h"
 
-#include "coordinator/cluster/features.h"
 #include "cql/auth/access.h"
 #include "cql/auth/auth.h"
 #include "cql/statement/guards.h"
@@ -56,8 +55,6 @@ static int co_fn decode(exec *x, const table *t, bytes encoded, mutation *ret)
         return err_set(rq->err, ERR_INVALID, "table %s.%s was created again during the load",
                        t->keyspace, t->name);
     r = mutation_check(t, ret, rq->arena, rq->err);
-    if (r > 0)
-        r = coordinator_require_feature(x->q->c, rq, FEATURE_LATE_LOADED_TIMES);
     if (r < 0)
         return r;
     mutation_merge_rows(ret, rq->arena);

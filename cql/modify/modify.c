@@ -33,7 +33,7 @@ static int read_timestamp(const modify_plan *p, exec *x, int64_t *ret)
 static int limit_expiry(const modify_plan *p, exec *x, write_params *w)
 {
     late_write late = {.table = p->table, .ttl_s = w->ttl_s, .is_default = !p->ttl};
-    uint32_t max_s = cql_max_expiry_s(x->q, x->rq.env);
+    uint32_t max_s = cql_max_expiry_s(x->q);
     if (w->expiry_s <= max_s)
         return 0;
     w->expiry_s = max_s;

@@ -5,7 +5,6 @@
 
 #include "base/text.h"
 #include "base/unicode.h"
-#include "coordinator/cluster/features.h"
 #include "cql/auth/access_statements.h"
 #include "cql/auth/auth.h"
 #include "cql/terms/types.h"
@@ -232,20 +231,11 @@ int ddl_check_type_size(ddl_step *s, const keyspace *ks, const type *udt)
     return r;
 }
 
-int ddl_check_vectors(const ddl_step *s, const type *t)
-{
-    return type_mentions(t, TYPE_VECTOR)
-               ? coordinator_require_feature(s->d->q->c, s->rq, FEATURE_VECTORS)
-               : 0;
-}
-
 int ddl_type(ddl_step *s, const char *ks, const ast_type *t, const type **ret)
 {
     compiler c = {.q = s->d->q, .schema = s->now->schema, .keyspace = ks, .rq = *s->rq};
     int r = compile_type_in(&c, ks, t, ret);
-    if (r == 0)
-        r = check_size(s, *ret, NULL);
-    return r < 0 ? r : ddl_check_vectors(s, *ret);
+    return r < 0 ? r : check_size(s, *ret, NULL);
 }
 
 bool type_uses(const type *t, const char *udt)
@@ -324,13 +314,7 @@ static int begin_statement(exec *x, const ddl_additions *additions, ddl **ret)
     if (!changes[ast->kind])
         return err_set(x->rq.err, ERR_NOT_SUPPORTED, "%s is not supported yet",
                        ast_statement_name(ast));
-    return ast->kind == AST_CREATE_INDEX
-               ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_INDEXES)
-           : ast->kind == AST_CREATE_VIEW
-               ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_VIEWS)
-           : ast->kind == AST_CREATE_FUNCTION
-               ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_FUNCTIONS)
-               : 0;
+    return 0;
 }
 
 void ddl_warn(ddl *d, const char *fmt, ...)

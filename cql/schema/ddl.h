@@ -88,8 +88,6 @@ bool ddl_table_name_is_valid(const char *name);
 int co_fn ddl_reserve_constant(ddl_step *s, bytes value);
 int co_fn ddl_reserve_class_name(ddl_step *s, const type *t);
 int ddl_type(ddl_step *s, const char *ks, const ast_type *t, const type **ret);
-/* Refuses a type with vectors while a node of an earlier release is in the ring. */
-int ddl_check_vectors(const ddl_step *s, const type *t);
 /* Of a new or altered user type, and of all that contains it. ERR_INVALID. */
 int ddl_check_type_size(ddl_step *s, const keyspace *ks, const type *udt);
 /* A fresh table id. */

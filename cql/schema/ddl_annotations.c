@@ -1,6 +1,5 @@
 /* COMMENT ON and SECURITY LABEL ON. The statements differ only in the text that they set. */
 #include "base/unicode.h"
-#include "coordinator/cluster/features.h"
 #include "cql/schema/ddl.h"
 #include "model/schema/annotations.h"
 
@@ -108,8 +107,7 @@ int ddl_annotate(ddl_step *s)
                     .text = ast->text.p ? arena_str(s->rq->arena, ast->text) : NULL,
                     .name = arena_str(s->rq->arena, ast->name.name)};
     int r = x.text ? check_text(&x) : 0;
-    if (r < 0 || (r = ddl_keyspace_of(s, &ast->name, &x.in)) < 0 ||
-        (r = coordinator_require_feature(s->d->q->c, s->rq, FEATURE_ANNOTATIONS)) < 0)
+    if (r < 0 || (r = ddl_keyspace_of(s, &ast->name, &x.in)) < 0)
         return r;
     if (ast->provider.p)
         ddl_warn(s->d,

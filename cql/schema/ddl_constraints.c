@@ -1,7 +1,6 @@
 /* CHECK and NOT NULL: from their syntax to their stored form. */
 #include <strings.h>
 
-#include "coordinator/cluster/features.h"
 #include "cql/schema/ddl.h"
 #include "model/schema/constraints.h"
 
@@ -132,7 +131,7 @@ int ddl_set_constraints(ddl_step *s, const table_draft *t, const ast_constraints
         return refuse(s, "Column '%s' has more than %d constraints", name_of(s, col),
                       CONSTRAINTS_MAX);
     constraint *all = arena_array(a, constraint, ast->n);
-    int r = coordinator_require_feature(s->d->q->c, s->rq, FEATURE_CONSTRAINTS);
+    int r = 0;
     size_t earlier = s->patterns.bytes; /* those of one column may replace larger ones */
     for (unsigned i = 0; i < ast->n && r == 0; i++) {
         r = schema_budget_check_patterns(

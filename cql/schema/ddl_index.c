@@ -1,5 +1,4 @@
 /* CREATE and DROP INDEX. */
-#include "coordinator/cluster/features.h"
 #include "cql/schema/ddl_index_class.h"
 #include "cql/schema/schema_text.h"
 #include "model/index/index_options.h"
@@ -247,15 +246,6 @@ static int check_options(ddl_step *s, const wanted_index *w, const index_class *
     return r;
 }
 
-/* A node of an earlier release would not maintain such an index. */
-static int check_features(ddl_step *s, const wanted_index *w)
-{
-    int r = ddl_check_vectors(s, w->column->type);
-    return r == 0 && w->target != INDEX_VALUE && !type_is_multicell(w->column->type)
-               ? coordinator_require_feature(s->d->q->c, s->rq, FEATURE_FROZEN_MEMBERS)
-               : r;
-}
-
 static void warn_of_twin(ddl_step *s, const wanted_index *w)
 {
     const index_def *twin = find_equal(w, !w->local);
@@ -316,7 +306,7 @@ int ddl_create_index(ddl_step *s)
     const index_def *equal = find_equal(&w, w.local);
     if (equal)
         return ast->if_not_exists ? 0 : refuse_duplicate(s, &w, equal);
-    if ((r = check_options(s, &w, &class)) < 0 || (r = check_features(s, &w)) < 0)
+    if ((r = check_options(s, &w, &class)) < 0)
         return r;
     warn_of_twin(s, &w);
     put_index(s, &w);

@@ -189,8 +189,7 @@ static bool needs_ring_change(const ddl_step *s, const keyspace *ks)
 {
     const ring *r = s->d->ring;
     bool is_empty = s->now->reach.all && !keyspace_tables(s->now->schema, ks).n;
-    return cql_changes_replication(s->d->q) && r->n_endpoints > 1 && !is_empty &&
-           ring_has_feature(r, FEATURE_REPLICATION_CHANGES);
+    return cql_changes_replication(s->d->q) && r->n_endpoints > 1 && !is_empty;
 }
 
 int keyspace_put_altered(ddl_step *s, const keyspace *old, const keyspace_draft *k)

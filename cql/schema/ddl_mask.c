@@ -1,7 +1,6 @@
 /* MASKED WITH: from the syntax of a mask to its stored form. */
 #include "cql/schema/ddl_mask.h"
 
-#include "coordinator/cluster/features.h"
 #include "cql/auth/auth.h"
 #include "cql/terms/column_masks.h"
 #include "model/type/type_match.h"
@@ -159,7 +158,7 @@ int ddl_check_masking(const ddl_step *s, const table_draft *t)
             "enable it with the dynamic_data_masking_enabled property on cassandra.yaml");
     if (t->flags & TABLE_SUPER)
         return err_set(s->rq->err, ERR_INVALID, "Cannot mask columns of a super column family");
-    return coordinator_require_feature(s->d->q->c, s->rq, FEATURE_MASKS);
+    return 0;
 }
 
 bool ddl_mask_takes(const ddl_step *s, const table *t, const column *c, const type *to)

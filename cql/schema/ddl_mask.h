@@ -1,4 +1,4 @@
-/* ddl_mask.h: masks in schema changes. Errors: ERR_INVALID; ERR_NOT_SUPPORTED during an upgrade. */
+/* ddl_mask.h: masks in schema changes. Errors: ERR_INVALID. */
 #pragma once
 #include "cql/schema/ddl.h"
 

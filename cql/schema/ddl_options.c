@@ -1,5 +1,4 @@
 /* Table options: a table of names, where they live and what values they may have. */
-#include "coordinator/cluster/features.h"
 #include "cql/schema/ddl_foreign.h"
 #include "cql/terms/json.h"
 #include "model/cdc/cdc_options.h"
@@ -121,19 +120,14 @@ static int set_table_switch(ddl_step *s, const char *name, const ast_term *t, op
     if (r < 0 || on == (*to != SWITCH_OFF))
         return r;
     *to = on ? SWITCH_ON : SWITCH_OFF;
-    bool is_backups = !strcmp(name, "incremental_backups");
-    return coordinator_require_feature(
-        s->d->q->c, s->rq, is_backups ? FEATURE_BACKUPS_OPTION : FEATURE_AUTO_SNAPSHOT_OPTION);
+    return 0;
 }
 
 static int set_rate_limits(ddl_step *s, const char *name, const ast_term *t, table_options *to)
 {
     options map;
     int r = ddl_map_options(s, name, t, &map);
-    if (r == 0)
-        r = rate_limits_parse(map, to, s->rq->err);
-    return r < 0 || !map.n ? r
-                           : coordinator_require_feature(s->d->q->c, s->rq, FEATURE_RATE_LIMITS);
+    return r < 0 ? r : rate_limits_parse(map, to, s->rq->err);
 }
 
 /* Hints, the batch log and repair rely on gc_grace_seconds, so no mode purges earlier. */
@@ -152,9 +146,7 @@ static int set_tombstone_gc(ddl_step *s, const char *name, const ast_term *t, to
         ddl_warn(s->d,
                  "tombstone_gc mode 'repair' keeps tombstones until they are repaired, and in "
                  "Ilion also for at least gc_grace_seconds");
-    return to->mode == TOMBSTONE_GC_TIMEOUT
-               ? 0
-               : coordinator_require_feature(s->d->q->c, s->rq, FEATURE_TOMBSTONE_GC);
+    return 0;
 }
 
 static int set_auto_repair(ddl_step *s, const char *name, const ast_term *t, table_auto_repair *to)
@@ -167,9 +159,7 @@ static int set_auto_repair(ddl_step *s, const char *name, const ast_term *t, tab
         ddl_warn(s->d,
                  "auto_repair with 'full_enabled': 'false' ends the periodic full repairs. Ilion "
                  "still repairs a range in full if an incremental repair is not possible");
-    return auto_repair_map(to, s->rq->arena).n
-               ? coordinator_require_feature(s->d->q->c, s->rq, FEATURE_AUTO_REPAIR_OPTION)
-               : 0;
+    return 0;
 }
 
 /* A map of a table, in Ilion's terms. */
@@ -195,7 +185,7 @@ static int set_transactional_mode(ddl_step *s, const char *text, transactional_m
                        "Invalid value '%s' for option 'transactional_mode': use 'off', "
                        "'mixed_reads' or 'full'",
                        text);
-    return *to ? coordinator_require_feature(s->d->q->c, s->rq, FEATURE_TRANSACTIONS) : 0;
+    return 0;
 }
 
 /* Cassandra's DESCRIBE prints it. */
@@ -233,7 +223,7 @@ static int set_cdc_map(ddl_step *s, const ast_term *t, table_options *to)
         ddl_warn(s->d,
                  "Not all nodes were reached. A node logs the writes that it coordinates only once "
                  "it has this schema");
-    return to->capture.enabled ? coordinator_require_feature(s->d->q->c, s->rq, FEATURE_CDC) : 0;
+    return 0;
 }
 
 /* Cassandra's form, which is about its commit log. */

@@ -1,7 +1,6 @@
 /* Columns whose user types a schema merge has renamed: ALTER TABLE ... ALTER c TYPE t gives one its
  * declared type again. No stored value is rewritten, so the new type must read them all as they
  * are. docs/develop/schema-changes.md describes the procedure. */
-#include "coordinator/cluster/features.h"
 #include "cql/schema/ddl_mask.h"
 #include "model/schema/schema_merge.h"
 #include "model/type/type_match.h"
@@ -88,9 +87,6 @@ int ddl_restore_column_type(ddl_step *s, const ast_column_def *def, const table 
         return refuse_other_type(&x, c->type, to);
     if (!ddl_mask_takes(s, t, c, to))
         return refuse(&x, "its masking function takes another type. Change the mask first");
-    if (!coordinator_has_feature(s->d->q->c, s->rq->env, FEATURE_STABLE_TYPE_NAMES))
-        return refuse(&x, "a node of an earlier release would rename the type again. Upgrade all "
-                          "nodes first");
     if (!s->now->reach.all) /* another node may add a field to the renamed type meanwhile */
         return refuse(&x, "not all nodes were reached. Retry when all are up");
     d->columns[c->ordinal].type = to;

@@ -1,6 +1,5 @@
 /* The tables of a restore. CQL cannot state the ids of columns, the dropped columns, or what only
  * Thrift defines, and the backup's SSTables depend on them. */
-#include "coordinator/cluster/features.h"
 #include "cql/schema/ddl_mask.h"
 
 /* A new id with the restore's mark. Like any other, it is the same on every node. */
@@ -28,21 +27,12 @@ static int read_options(ddl_step *s, const ast_create_table *ast, table_options 
     return r;
 }
 
-static int check_features(const ddl_step *s, const table *original)
-{
-    coordinator *c = s->d->q->c;
-    int r = original->n_checked ? coordinator_require_feature(c, s->rq, FEATURE_CONSTRAINTS) : 0;
-    return r == 0 && options_get(original->options.extensions, SCHEMA_COMPOSITES)
-               ? coordinator_require_feature(c, s->rq, FEATURE_COMPOSITES)
-               : r;
-}
-
 int ddl_draft_restored(ddl_step *s, const ast_create_table *ast, table_draft *t)
 {
     const table *original = s->d->additions.original;
     table_draft_of(original, s->rq->arena, t);
     int r = read_options(s, ast, &t->options);
-    if (r < 0 || (r = check_features(s, original)) < 0 || (r = ddl_check_copied_masks(s, t)) < 0)
+    if (r < 0 || (r = ddl_check_copied_masks(s, t)) < 0)
         return r;
     t->id = marked_id(s, t);
     return table_check(s, t);

@@ -159,8 +159,6 @@ int table_check(const ddl_step *s, const table_draft *t)
         r = ddl_check_mode(s, t);
     if (r == 0)
         r = check_columns(s, t);
-    for (unsigned i = 0; i < t->n_columns && r == 0; i++) /* Thrift's do not pass ddl_type */
-        r = ddl_check_vectors(s, t->columns[i].type);
     if (r == 0)
         r = schema_check_table(t, err);
     return r < 0 ? r : table_options_check(s, &t->options);
@@ -325,13 +323,12 @@ static int check_id(ddl_step *s, const uuid *id)
     return 0;
 }
 
-/* An earlier release never uses an id twice, so it must get one that is certain to be new. */
+/* In a ring, the id follows from the definition, so that equal statements create one table. */
 uuid ddl_new_table_id(ddl_step *s, const table_draft *t)
 {
     const schema_reach *reach = &s->now->reach;
-    return reach->alone || reach->mixed
-               ? ddl_table_id(s)
-               : table_history_next_id(reach->history, s->now->schema, t, s->rq->arena);
+    return reach->alone ? ddl_table_id(s)
+                        : table_history_next_id(reach->history, s->now->schema, t, s->rq->arena);
 }
 
 int ddl_settle_table_id(ddl_step *s, table_draft *t)
@@ -383,7 +380,7 @@ static column_id added_id(ddl_step *s, const column_draft *c, const dropped_colu
 {
     if (old)
         return old->id;
-    return s->now->reach.all || s->now->reach.mixed ? 0 : column_id_of_type(c);
+    return s->now->reach.all ? 0 : column_id_of_type(c);
 }
 
 static int check_added(ddl_step *s, const table *t, const column_draft *c, const char *name,

@@ -142,7 +142,7 @@ static bool orders_by(const type *t, const char *udt)
  * added different fields, no type could read both. */
 static int check_reach(ddl_step *s, const keyspace *ks, const ast_alter *ast, const type *t)
 {
-    if (ast->what != AST_ALTER_ADD || s->now->reach.majority || s->now->reach.mixed)
+    if (ast->what != AST_ALTER_ADD || s->now->reach.majority)
         return 0;
     table_list tables = keyspace_tables(s->now->schema, ks);
     for (unsigned i = 0; i < tables.n; i++)

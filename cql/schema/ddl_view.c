@@ -1,5 +1,4 @@
 /* CREATE, ALTER and DROP MATERIALIZED VIEW, and what ALTER TABLE changes in views. */
-#include "coordinator/cluster/features.h"
 #include "cql/schema/ddl_foreign.h"
 #include "cql/schema/schema_text.h"
 #include "cql/terms/term.h"
@@ -234,9 +233,6 @@ static int check_relation(wanted_view *w, const ast_relation *r)
                            "(got: %s restricted illegally)",
                            c->name);
     }
-    /* Earlier releases cannot parse the stored clause. */
-    if (r->op == AST_BETWEEN || operator_is_exclusion(r->op))
-        return coordinator_require_feature(w->s->d->q->c, w->s->rq, FEATURE_VIEW_OPERATORS);
     return 0;
 }
 

@@ -1,5 +1,4 @@
 /* The same changes for drafts, as Thrift's system_* calls make them. */
-#include "coordinator/cluster/features.h"
 #include "cql/auth/auth.h"
 #include "cql/schema/ddl.h"
 #include "model/schema/dynamic_names.h"
@@ -159,37 +158,17 @@ int co_fn cql_alter_keyspace(cql *q, request *rq, const keyspace_draft *ks)
     return ddl_run(q, rq, &d.base, decide_alter_keyspace);
 }
 
-static int check_drafts(cql *q, request *rq, const table_draft *tables, unsigned n)
-{
-    for (unsigned i = 0; i < n; i++)
-        if (tables[i].n_indexes)
-            return coordinator_require_feature(q->c, rq, FEATURE_INDEXES);
-    return 0;
-}
-
-static int check_new_tables(cql *q, request *rq, const table_draft *tables, unsigned n)
-{
-    int r = check_drafts(q, rq, tables, n);
-    for (unsigned i = 0; i < n && r == 0; i++)
-        if (options_get(tables[i].options.extensions, SCHEMA_COMPOSITES))
-            return coordinator_require_feature(q->c, rq, FEATURE_COMPOSITES);
-    return r;
-}
-
 int co_fn cql_alter_table(cql *q, request *rq, const table_draft *t)
 {
     draft_ddl d = {.tables = t};
-    int r = check_drafts(q, rq, t, 1);
-    return r < 0 ? r : ddl_run(q, rq, &d.base, decide_alter_table);
+    return ddl_run(q, rq, &d.base, decide_alter_table);
 }
 
 int co_fn cql_create_keyspace(cql *q, request *rq, const keyspace_draft *ks,
                               const table_draft *tables, unsigned n)
 {
     draft_ddl d = {.ks = ks, .tables = tables, .n = n};
-    int r = check_new_tables(q, rq, tables, n);
-    if (r == 0)
-        r = ddl_run(q, rq, &d.base, decide_keyspace_draft);
+    int r = ddl_run(q, rq, &d.base, decide_keyspace_draft);
     return r < 0 ? r : auth_follow(q, rq, true, &(resource){ON_DATA, ks->name, NULL});
 }
 
@@ -203,9 +182,7 @@ int co_fn cql_drop_keyspace(cql *q, request *rq, const char *name)
 int co_fn cql_create_table(cql *q, request *rq, const table_draft *t)
 {
     draft_ddl d = {.tables = t, .n = 1};
-    int r = check_new_tables(q, rq, t, 1);
-    if (r == 0)
-        r = ddl_run(q, rq, &d.base, decide_table_draft);
+    int r = ddl_run(q, rq, &d.base, decide_table_draft);
     return r < 0 ? r : auth_follow(q, rq, true, &(resource){ON_DATA, t->keyspace, t->name});
 }
 

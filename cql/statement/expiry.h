@@ -9,6 +9,6 @@ typedef struct late_write {
     const char *warning; /* set for the client if the policy says so; in the request's arena */
 } late_write;
 
-/* Applies expiration_date_overflow_policy. ERR_INVALID, ERR_NOT_SUPPORTED: the write is refused.
+/* Applies expiration_date_overflow_policy. ERR_INVALID: the write is refused.
  * Otherwise the caller caps its expiry. */
 int cql_check_late_write(cql *q, request *rq, late_write *w);

@@ -1,7 +1,6 @@
 /* Thresholds of the configuration: what clients and the log are warned of, and what is refused. */
 #include <inttypes.h>
 
-#include "coordinator/cluster/features.h"
 #include "cql/parse/passwords.h"
 #include "cql/statement/exec.h"
 #include "cql/statement/expiry.h"
@@ -188,10 +187,9 @@ int co_fn check_batch(exec *x, bool logged, mutation *const *ms, const table *co
     return r;
 }
 
-uint32_t cql_max_expiry_s(cql *q, env *e)
+uint32_t cql_max_expiry_s(const cql *q)
 {
-    bool late = q->limits.late_expiry && coordinator_has_feature(q->c, e, FEATURE_LATE_EXPIRY);
-    return (late ? NO_DELETION_TIME : LATE_TIME_S) - 1;
+    return (q->limits.late_expiry ? NO_DELETION_TIME : LATE_TIME_S) - 1;
 }
 
 /* Only the limit of 2038 can be reached: the clock ends there, and a TTL is at most 20 years. */
@@ -207,15 +205,11 @@ int cql_check_late_write(cql *q, request *rq, late_write *w)
                      " seconds exceeds maximum supported expiration date of "
                      "2038-01-19T03:14:06+00:00",
                      w->table->keyspace, w->table->name, w->is_default ? "default " : "", w->ttl_s);
-    if (q->limits.overflow_policy == OVERFLOW_REJECT) {
-        int r =
-            q->limits.late_expiry ? coordinator_require_feature(q->c, rq, FEATURE_LATE_EXPIRY) : 0;
-        return r < 0 ? r
-                     : err_set(rq->err, ERR_INVALID,
-                               "%s. In order to avoid this use a lower TTL, change the expiration "
-                               "date overflow policy %s",
-                               what, see);
-    }
+    if (q->limits.overflow_policy == OVERFLOW_REJECT)
+        return err_set(rq->err, ERR_INVALID,
+                       "%s. In order to avoid this use a lower TTL, change the expiration "
+                       "date overflow policy %s",
+                       what, see);
     w->warning = arena_printf(rq->arena,
                               "%s and will have its expiration capped to that date. In order to "
                               "avoid this use a lower TTL %s",

@@ -3,10 +3,10 @@
 #include "model/cdc/generation.h"
 #include "model/cdc/streams.h"
 
-/* All nodes give the same answer, also while some run release 0.4.0. */
+/* All nodes give the same answer. */
 static bytes generation_time(const virtual_rows *v)
 {
-    int64_t ms = cdc_generation_ms(v->schema, ring_has_feature(v->ring, FEATURE_DATED_LOGS));
+    int64_t ms = cdc_generation_ms(v->schema);
     return arena_be(v->a, ms, 8);
 }
 

@@ -49,10 +49,10 @@ static int64_t placeholder(const schema *s)
     return ms;
 }
 
-int64_t cdc_generation_ms(const schema *s, bool dates_logs)
+int64_t cdc_generation_ms(const schema *s)
 {
     int64_t ms = earliest_date(s);
-    return ms != NO_LOG ? ms : dates_logs ? placeholder(s) : CDC_UNDATED_MS;
+    return ms != NO_LOG ? ms : placeholder(s);
 }
 
 bool cdc_log_is_dated(const table *log)

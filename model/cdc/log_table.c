@@ -230,7 +230,7 @@ int cdc_put_table(const schema_edit *e, const schema_reach *reach, const table_d
                 short_ttl_extensions(old_log, old->options.capture.ttl_s,
                                      base.options.capture.ttl_s, e->timestamp / 1000, e->arena);
             cdc_log_keep_date(&log, old_log, old_log, e->arena);
-        } else if (reach->dates_logs) {
+        } else {
             cdc_log_date_new(&log, e);
         }
         schema_put_table(e->schema, &log, old_log, e->timestamp, e->now_s, e->arena, e->out);

@@ -111,7 +111,7 @@ typedef struct read_result {
 } read_result;
 
 /* In max_bytes: a digest tells of an answer that ended by its size how it did, for others may have
- * no more behind it, or more. Nodes of earlier releases take it for one byte. */
+ * no more behind it, or more.  */
 enum { READ_END_TOLD = 1 };
 
 /* The request continues behind r, which has `more`. Its tombstones count toward the thresholds of
@@ -138,11 +138,11 @@ int64_t read_result_newest(const read_result *r);
 void read_command_encode(const read_command *c, buf *out);
 int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e);
 void read_result_encode(const read_result *r, buf *out);
-/* With the number of SSTables, which earlier releases cannot decode. */
+/* With the number of SSTables that were read. */
 void read_result_encode_counted(const read_result *r, buf *out);
 int read_result_decode(bytes encoded, arena *a, read_result *ret, err_info *e);
 
-/* MD5 costs more than the read itself: it is for nodes of earlier releases. */
+/* MD5 costs more than the read itself. Only nodes of release 0.5.0 ask for it. */
 typedef enum digest_kind { DIGEST_XXH128, DIGEST_MD5 } digest_kind;
 
 /* A hash over what a reader could see, and the timestamps of deletions: two replicas with equal

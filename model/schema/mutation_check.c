@@ -11,7 +11,6 @@ typedef struct checker {
     err_info *err;
     bytes *values; /* of the clustering that was checked last */
     buf encoded;
-    bool late;
 } checker;
 
 static int refuse(checker *k, const char *what)
@@ -35,7 +34,6 @@ static bool is_value(const type *t, bytes value)
 
 static bool is_time(checker *k, uint32_t s)
 {
-    k->late |= s >= LATE_TIME_S && s != NO_DELETION_TIME;
     return s != NO_DELETION_TIME;
 }
 
@@ -228,8 +226,8 @@ static int check_partition(checker *k, mutation *m)
 
 int mutation_check(const table *t, mutation *m, arena *a, err_info *err)
 {
-    checker k = {t, a, err, arena_array(a, bytes, t->n_clustering + 2), {0}, false};
+    checker k = {t, a, err, arena_array(a, bytes, t->n_clustering + 2), {0}};
     int r = check_partition(&k, m);
     buf_done(&k.encoded);
-    return r < 0 ? r : k.late;
+    return r;
 }

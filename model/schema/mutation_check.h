@@ -8,6 +8,5 @@
 #pragma once
 #include "model/schema/schema.h"
 
-/* Removes from m what belongs to dropped columns. The arena is scratch. Returns 1 if m has
- * late times (row.h), else 0. */
+/* Removes from m what belongs to dropped columns. The arena is scratch. */
 int mutation_check(const table *t, mutation *m, arena *a, err_info *err);

@@ -136,7 +136,7 @@ static void decide(merging *m, merged_table *t)
     t->dropped = table_record_is_dropped(table_history_get(in->history, id)) ||
                  !schema_keyspace(in->merged, t->newer->keyspace);
     bool in_rows = t->by_rows || schema_sets_aside(in->merged, id);
-    if (!t->dropped && !in_rows && (in->rows_decide || !t->created_us))
+    if (!t->dropped && !in_rows && !t->created_us)
         record_drop(m, t);
     if (!t->dropped)
         merge_definitions(m, t);

@@ -15,7 +15,6 @@ typedef struct schema_merge {
     const schema *ours, *theirs;
     const schema *merged;    /* built from the rows of both, */
     const schema_rows *rows; /* which are these */
-    bool rows_decide;        /* the other node is of a release that records no drops */
     table_history *history;  /* of both; gets the drops that the merge decides */
     void (*report)(void *arg, const char *conflict);
     void *arg;

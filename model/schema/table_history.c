@@ -115,13 +115,13 @@ static void note_dropped(const schema_edit *change, const table *t, table_histor
         table_history_add(ret, (table_record){t->id, 0, change->timestamp});
 }
 
-static void note_row(const schema_edit *change, schema_row *r, bool creations, table_history *ret)
+static void note_row(const schema_edit *change, schema_row *r, table_history *ret)
 {
     bytes id = row_get(r, "id");
     table_record created = {.created_us = change->timestamp};
     if (id.n == sizeof created.id.b) {
         memcpy(created.id.b, id.p, id.n);
-        if (creations && !schema_table_by_id(change->schema, &created.id))
+        if (!schema_table_by_id(change->schema, &created.id))
             table_history_add(ret, created);
     } else if (clustering_decode(&r->table->clustering, r->row->clustering, r->arena,
                                  r->clustering) == 1) {
@@ -130,7 +130,7 @@ static void note_row(const schema_edit *change, schema_row *r, bool creations, t
     }
 }
 
-void table_history_of_change(const schema_edit *change, bool creations, table_history *ret)
+void table_history_of_change(const schema_edit *change, table_history *ret)
 {
     const schema *s = change->schema;
     for (unsigned i = 0; i < change->out->n; i++) {
@@ -147,7 +147,7 @@ void table_history_of_change(const schema_edit *change, bool creations, table_hi
             note_dropped(change, tables.p[k], ret);
         for (uint32_t k = 0; k < m->n_rows; k++) {
             r.row = &m->rows[k];
-            note_row(change, &r, creations, ret);
+            note_row(change, &r, ret);
         }
     }
 }

@@ -42,9 +42,8 @@ void table_history_encode(const table_history *h, buf *out);
 int table_history_decode(bytes in, table_history *h, err_info *e);
 void table_record_encode(table_record r, buf *out);
 
-/* Adds a record for each table that a statement's mutations drop from `s`, and with `creations`
- * for each that they create. */
-void table_history_of_change(const schema_edit *change, bool creations, table_history *ret);
+/* Adds a record for each table that a statement's mutations drop or create. */
+void table_history_of_change(const schema_edit *change, table_history *ret);
 
 /* The id that every node gives a new table of this name and these columns, so that concurrent equal
  * statements create one table. It is not the id of a table that exists or was dropped. */
@@ -52,10 +51,8 @@ uuid table_history_next_id(const table_history *h, const schema *s, const table_
 
 /* Which nodes a schema change was agreed with. */
 typedef struct schema_reach {
-    bool all;        /* no other change is under way, and all nodes have this schema */
-    bool majority;   /* the same, of more than half of the nodes */
-    bool mixed;      /* the cluster has nodes of a release without table histories */
-    bool alone;      /* the cluster is this node */
-    bool dates_logs; /* all members know dated CDC logs (cdc/generation.h) */
+    bool all;      /* no other change is under way, and all nodes have this schema */
+    bool majority; /* the same, of more than half of the nodes */
+    bool alone;    /* the cluster is this node */
     const table_history *history;
 } schema_reach;

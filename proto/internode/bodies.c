@@ -232,19 +232,6 @@ int counter_body_decode(bytes in, arena *a, counter_body *ret, err_info *e)
     return failed;
 }
 
-void place_body_encode(place_step s, buf *out)
-{
-    buf_u8(out, (uint8_t)s);
-}
-
-int place_body_decode(bytes in, place_step *ret, err_info *e)
-{
-    if (in.n != 1 || in.p[0] > PLACE_SETTLES)
-        return malformed(e, "place");
-    *ret = (place_step)in.p[0];
-    return 0;
-}
-
 void forward_body_encode(const forward_body *b, buf *out)
 {
     buf_be16(out, b->verb);

@@ -20,9 +20,17 @@
 #include "model/paxos.h"
 #include "model/token.h"
 
+/* A node speaks the protocol versions of its own release and of the previous one. */
 enum {
-    INTERNODE_VERSION_MIN = 1,
-    INTERNODE_VERSION_MAX = 8,      /* gossip/releases.h has that of each release */
+#define RELEASE(name, version, net_version, protocol) name##_PROTOCOL = (protocol),
+#include "proto/internode/releases.def"
+#undef RELEASE
+    INTERNODE_VERSION_END,
+    INTERNODE_VERSION_MAX = INTERNODE_VERSION_END - 1,
+    INTERNODE_VERSION_MIN = INTERNODE_VERSION_MAX - 1
+};
+
+enum {
     INTERNODE_HEADER = 28,          /* of a frame */
     INTERNODE_GREETING = 16,        /* fixed part of hello and answer */
     INTERNODE_GREETING_MAX = 4096,  /* their body */
@@ -47,7 +55,7 @@ typedef enum verb_work {
 typedef enum verb_sender { FROM_CURRENT_RING, FROM_ANY_RING } verb_sender;
 
 /* X(name, number on the wire, name in logs and traces, verb_work, verb_sender). Numbers are never
- * reused. The first release does not know those from 64 on. */
+ * reused; 32, 33 and 64 are retired. */
 #define INTERNODE_VERBS(X)                                                                         \
     X(VERB_GOSSIP_SYN, 1, "GOSSIP_DIGEST_SYN", WORK_CONTROL, FROM_ANY_RING)                        \
     X(VERB_GOSSIP_ACK, 2, "GOSSIP_DIGEST_ACK", WORK_CONTROL, FROM_ANY_RING)                        \
@@ -62,9 +70,6 @@ typedef enum verb_sender { FROM_CURRENT_RING, FROM_ANY_RING } verb_sender;
     X(VERB_TRUNCATE, 21, "TRUNCATE", WORK_WRITE, FROM_CURRENT_RING)                                \
     X(VERB_COUNTER_MUTATION, 22, "COUNTER_MUTATION", WORK_READ, FROM_CURRENT_RING)                 \
     X(VERB_PARTITION_RATE, 23, "PARTITION_RATE", WORK_CONTROL, FROM_CURRENT_RING)                  \
-    X(VERB_SCHEMA_PUSH, 32, "DEFINITIONS_UPDATE", WORK_CONTROL, FROM_ANY_RING)                     \
-    X(VERB_SCHEMA_PULL, 33, "MIGRATION_REQUEST", WORK_CONTROL, FROM_ANY_RING)                      \
-    X(VERB_PLACE_CHECK, 64, "PLACE_CHECK", WORK_CONTROL, FROM_ANY_RING)                            \
     X(VERB_STREAM_READ, 65, "STREAM_READ", WORK_STREAM, FROM_ANY_RING)                             \
     X(VERB_FORWARD, 66, "FORWARD", WORK_CONTROL, FROM_CURRENT_RING)                                \
     X(VERB_STREAM_ENTRIES, 67, "STREAM_ENTRIES", WORK_STREAM, FROM_ANY_RING)                       \
@@ -195,7 +200,7 @@ typedef struct internode_frame {
     bytes body;
 } internode_frame;
 
-/* Appends a frame. To a peer that speaks version 1 the context must be null. */
+/* Appends a frame.  */
 void internode_put_frame(buf *out, const internode_frame *f);
 /* One whole frame at the start of `in`. ERR_EOF: *ret_size says how many bytes it takes. */
 int internode_read_frame(bytes in, internode_frame *ret, size_t *ret_size, err_info *e);
@@ -243,7 +248,7 @@ int gossip_body_decode(bytes in, arena *a, gossip_body *ret, err_info *e);
 void mutations_encode(const mutation *const *list, size_t n, buf *out);
 int mutations_decode(bytes in, arena *a, const mutation *const **ret, size_t *ret_n, err_info *e);
 
-/* SCHEMA_PUSH, and the reply to SCHEMA_PULL (its request is empty): rows of system_schema. */
+/* Rows of system_schema, as a schema_update and a backup hold them. */
 typedef struct schema_body {
     uuid version; /* of the sender, with these rows */
     const mutation *const *mutations;
@@ -285,12 +290,6 @@ typedef struct counter_body {
 } counter_body;
 void counter_body_encode(const counter_body *b, buf *out);
 int counter_body_decode(bytes in, arena *a, counter_body *ret, err_info *e);
-
-/* PLACE_CHECK: does the asked node's ring have the asker as the one that takes ranges over, and in
- * this step of it? The reply is empty; ERR_BOOTSTRAPPING: not yet. */
-typedef enum place_step { PLACE_JOINS, PLACE_SETTLES } place_step;
-void place_body_encode(place_step s, buf *out);
-int place_body_decode(bytes in, place_step *ret, err_info *e);
 
 /* FORWARD: a question to the asked node and to others near it, to whom it passes it on. Each
  * answer comes as a reply of its own; that of the asked node has the frame's id. */

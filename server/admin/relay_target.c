@@ -20,7 +20,6 @@ typedef struct job {
     uint64_t ticket;
     admin_request q;
     bool collects;        /* the request is one of monitor_endpoint */
-    bool samples_by_get;  /* as a node of an earlier release sends it */
     bool caller_is_local; /* on the serving node's machine */
     bytes role;           /* null: anonymous */
     int64_t role_created;
@@ -67,10 +66,6 @@ static int decode_request(job *j, bytes body)
     j->collects = q->endpoint != NULL;
     if (!j->collects)
         q->endpoint = endpoint_find(arena_str(&q->arena, method), q->path, &allow);
-    if (!q->endpoint) {
-        q->endpoint = samples_find_by_get(arena_str(&q->arena, method), q->path);
-        j->samples_by_get = q->endpoint != NULL;
-    }
     if (!q->endpoint || !(j->collects || endpoint_is_relayed(q->endpoint)))
         return err_set(&q->err, ERR_NOT_SUPPORTED, "The release of this node has no endpoint %s",
                        q->path);
@@ -103,8 +98,6 @@ static int check_policy(job *j)
                        "Node %s accepts no requests through other nodes. Use its own management "
                        "port, or set admin_relay: always there",
                        c->broadcast_address);
-    if (j->samples_by_get && !c->admin_allow_get_samples && !samples_is_brief(q))
-        return samples_refuse_get(q);
     if (needs_direct_call(q))
         return err_set(&q->err, ERR_UNAUTHORIZED,
                        "Changes to the audit log and loads from a directory cannot be relayed. Use "

@@ -380,6 +380,13 @@ messaging_tls encryption_of_peers(node *n)
                            .is_encrypted = is_encrypted};
 }
 
+bool encryption_of_probes(const config *c, tls_options *ret)
+{
+    *ret = of_outgoing(c);
+    ret->quiet = true;
+    return c->internode_encryption != ENCRYPT_NONE;
+}
+
 /* ---- clients ---- */
 
 /* Logs the first 16 failures and then every power of two, so that a flood does not fill the log. */

@@ -72,15 +72,12 @@ static void note_missing(ack_round *x, unsigned i)
 }
 
 /* A host that is permanently dead is not asked. If it returns, it has no effect until it has
- * learned the record. The same holds for a node of an earlier release that has appeared after a
- * change of several nodes or of replication began, because it cannot decode the record. */
+ * learned the record. */
 static bool is_declared_dead(const ack_round *x, const endpoint *e)
 {
     const transition *t = &x->ring->change;
-    bool local = e == &x->ring->endpoints[x->ring->local];
     return uuid_eq(e->host_id, x->m->dead_host) ||
-           (!local && !endpoint_has_feature(e, transition_feature(t)) &&
-            transition_is_extended(t)) ||
+
            (transition_removes_dead_node(t) && uuid_eq(e->host_id, t->old_host));
 }
 

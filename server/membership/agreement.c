@@ -206,7 +206,6 @@ typedef struct poll {
     transition_vote vote;
     unsigned voters, yes;
     transition_acceptor best; /* newest known record; value of the highest accepted ballot */
-    const char *old_release;  /* a member whose release does not vote */
     bool rejected;            /* a voter finds the change inapplicable */
     err_info conflict;        /* with another operation, if a voter reports one */
 } poll;
@@ -307,8 +306,7 @@ static void co_fn poll_one(void *arg, unsigned i)
     int r = ask_voter(p, e, &a, &answer);
     if (r == 0)
         count_vote(p, answer);
-    else if (r == ERR_NOT_SUPPORTED)
-        p->old_release = e->address;
+
     else if (r == ERR_INVALID)
         p->rejected = true;
     arena_done(&a);
@@ -338,11 +336,6 @@ static int co_fn try_once(membership *m, poll *p, const transition *next, err_in
     p->vote.ballot = (ballot){p->best.promised.round + 1, m->node->host_id};
     p->best = (transition_acceptor){.promised = p->vote.ballot};
     bool promised = poll_all(p, false);
-    if (p->old_release)
-        return err_set(err, ERR_NOT_SUPPORTED,
-                       "The ring cannot change while /%s runs a release without coordinated "
-                       "topology changes; upgrade all nodes first",
-                       p->old_release);
     if (p->conflict.code) /* not ERR_EXISTS, for which a leaving node would wait */
         return err_set(err, ERR_UNAVAILABLE, "%s", p->conflict.text);
     if (p->rejected && next->n_companions)

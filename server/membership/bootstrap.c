@@ -293,14 +293,6 @@ int co_fn bootstrap_run(node *n, err_info *err)
     log_info(n->home->log, "JOINING: Starting to bootstrap...");
     r = n->cluster->same_address_replace ? stream_lost_ranges(n->coordinator, err)
                                          : run_topology_change(n, err);
-    if (r == ERR_NOT_SUPPORTED && !replaces(n)) {
-        log_warn(n->home->log,
-                 "This node joins without the data of its ranges, because a node runs a release "
-                 "that cannot stream them: %s, then run nodetool rebuild on this node",
-                 err->text);
-        r = set_unstreamed(n, BYTES_LIT("true"), err);
-        return r < 0 ? r : join_without_streaming(n, err);
-    }
     if (!node_is_in_cluster(n))
         return err_set(err, ERR_CANCELLED, "This node was stopped before it had joined the ring");
     if (r == 0 && n->cluster->same_address_replace)

@@ -79,7 +79,7 @@ unsigned clock_skew_choose(safeguards *s, const ring *r, const endpoint **ret, u
     follow_ring(s, r);
     for (unsigned i = 0; i < r->n_endpoints && n < max; i++) {
         const clock_sample *x = &s->clocks.p[i];
-        if (i == r->local || !r->endpoints[i].alive || x->unsupported)
+        if (i == r->local || !r->endpoints[i].alive)
             continue;
         if (!x->asked_us)
             ret[n++] = &r->endpoints[i];
@@ -110,7 +110,6 @@ void clock_skew_record(safeguards *s, const endpoint *peer, const peer_report *r
 {
     clock_sample *x = find_sample(s, peer);
     x->asked_us = env_mono_us(s->node->home);
-    x->unsupported = report->result == ERR_NOT_SUPPORTED;
     if (report->result < 0)
         return;
     x->measured = true;

@@ -15,7 +15,7 @@ typedef struct clock_skew {
 
 /* The wall clock less the monotonic one. It changes when the wall clock is set. */
 int64_t clock_epoch_us(const node *n);
-/* False if the peer is down, runs an earlier release or has not been measured yet. */
+/* False if the peer is down or has not been measured yet. */
 bool clock_skew_of(const node *n, const endpoint *peer, clock_skew *ret);
 /* The peer whose clock differs most, or NULL if none has been measured. */
 const endpoint *clock_skew_largest(const node *n, const ring *r, clock_skew *ret);

@@ -114,19 +114,6 @@ static void tell_clients(void *arg, ring_news news, const endpoint *e)
     events_address(arg, events[news].kind, events[news].change, e->rpc_address, e->native_port);
 }
 
-/* A ring that is upgraded in part can still be rolled back. */
-static void check_format(node *n)
-{
-    if (n->cluster->new_format_ready && ring_has_feature(n->ring, FEATURE_SSTABLE_FORMAT_2))
-        storage_allow_new_format(n->storage);
-}
-
-void cluster_allow_new_format(node *n)
-{
-    n->cluster->new_format_ready = true;
-    check_format(n);
-}
-
 static void take_ring(void *arg, ring *r)
 {
     node *n = arg;
@@ -138,7 +125,6 @@ static void take_ring(void *arg, ring *r)
     safeguards_see_ring(n->cluster->safeguards, r, n->ring);
     ring_unref(n->ring);
     n->ring = r;
-    check_format(n);
     membership_see_ring(n->cluster->membership, r);
 }
 

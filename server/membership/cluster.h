@@ -36,10 +36,6 @@ void node_retire(node *n, const err_info *disk_failure);
  */
 void co_fn cluster_retire_if_due(node *n);
 
-/* Allows the new SSTable format as soon as all nodes are upgraded. Called when the start has
- * succeeded, so that a release that fails to start can still be rolled back. */
-void cluster_allow_new_format(node *n);
-
 /* Sets what happens if a running node must exit (safeguards.h). By default it retires. */
 typedef void co_fn refusal_fn(void *arg, const err_info *why);
 void cluster_on_refusal(node *n, refusal_fn *fn, void *arg);

@@ -118,13 +118,7 @@ static bool may_join_too(const membership *m, const ring *r, const transition *t
 
 /* ---- the leader's view ---- */
 
-static bool has_room(const ring *r, const transition *t)
-{
-    return (t->kind == TRANSITION_JOIN || t->kind == TRANSITION_LEAVE) &&
-           t->n_companions < TRANSITION_COMPANIONS_MAX && ring_has_feature(r, FEATURE_COMPANIONS);
-}
-
-static bool is_candidate(const transition *t, const endpoint *e)
+static bool has_room(const endpoint *e)
 {
     return e->alive && !transition_adds(t, &e->host_id) && !transition_drops(t, &e->host_id);
 }
@@ -133,13 +127,13 @@ bool companions_add(const membership *m, transition *t)
 {
     const unsigned before = t->n_companions;
     const ring *r = m->node->ring;
-    bool room = has_room(r, t);
+    bool room = has_room(t);
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints && room; e++) {
         if (!is_candidate(t, e) ||
             !(t->kind == TRANSITION_JOIN ? may_join_too(m, r, t, e) : may_leave_too(m, t, e)))
             continue;
         t->companions[t->n_companions++] = e->host_id;
-        room = has_room(r, t);
+        room = has_room(t);
     }
     return t->n_companions > before;
 }
@@ -150,7 +144,7 @@ bool companions_are_expected(const membership *m, const transition *t)
     const ring *r = m->node->ring;
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
         expected |= is_new(e) && is_candidate(t, e) && intent_of(m, e) == INTENT_NONE;
-    expected &= t->kind == TRANSITION_JOIN && has_room(r, t);
+    expected &= t->kind == TRANSITION_JOIN && has_room(t);
     return expected;
 }
 

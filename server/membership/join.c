@@ -9,6 +9,7 @@
 #include "server/membership/leaving.h"
 #include "server/membership/ledger.h"
 #include "server/membership/membership.h"
+#include "server/membership/old_peers.h"
 #include "server/membership/peer_list.h"
 #include "server/membership/safeguards.h"
 #include "server/membership/schema_sync.h"
@@ -213,6 +214,8 @@ int co_fn join_prepare(node *n, err_info *err)
     n->cluster->management.reachable = r == 0;
     if (r == 0)
         r = ask_seeds(n, err);
+    if (r == 0 && !cluster_is_member(n))
+        r = old_peers_check_members(n, err);
     if (r == 0)
         r = leaving_check_rejoin(n, err);
     if (r == 0)

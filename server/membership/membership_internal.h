@@ -15,10 +15,9 @@ struct membership {
     transition_acceptor acceptor;
     co_mutex acceptor_lock; /* held while the acceptor is changed and saved */
     bool leading;
-    bool forced;      /* skip nodes that are down, and do not wait for streaming */
-    uuid dead_host;   /* the operator has declared it permanently dead; zeros: none */
-    bool watching;    /* watch_leader is running */
-    bool simplifying; /* propose_plain_record is running */
+    bool forced;    /* skip nodes that are down, and do not wait for streaming */
+    uuid dead_host; /* the operator has declared it permanently dead; zeros: none */
+    bool watching;  /* watch_leader is running */
     bool learning;
     intent intent;
     int64_t companions_up_us; /* when the leader last saw all of them up */
@@ -77,7 +76,7 @@ int co_fn membership_end_change(membership *m, err_info *err);
  * known. */
 int co_fn agreement_learn(membership *m, const transition *t, err_info *err);
 /* Proposes the next record, and fills in its epoch, leader and absent hosts. ERR_EXISTS: another
- * record was chosen, which this node now knows. ERR_NOT_SUPPORTED, ERR_UNAVAILABLE,
+ * record was chosen, which this node now knows.  ERR_UNAVAILABLE,
  * ERR_CANCELLED. */
 int co_fn agreement_propose(membership *m, transition *next, err_info *err);
 int co_fn agreement_handle_vote(void *arg, request *rq, const message *q, buf *reply);

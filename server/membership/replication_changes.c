@@ -125,8 +125,7 @@ int co_fn replication_catch_up(membership *m, const transition *next, err_info *
     node *n = m->node;
     const ring *r = n->ring;
     char source[INTERNODE_ADDRESS_MAX + 1] = "";
-    if (!may_have_missed_change(&m->acceptor.known, next) ||
-        !ring_has_feature(r, FEATURE_REPLICATION_CHANGES))
+    if (!may_have_missed_change(&m->acceptor.known, next))
         return 0;
     schema *s = coordinator_schema(n->coordinator, n->home);
     const uuid own = s->version;
@@ -148,35 +147,6 @@ int co_fn replication_catch_up(membership *m, const transition *next, err_info *
     return has_schema || r->n_endpoints == 1
                ? 0
                : err_set(err, ERR_BOOTSTRAPPING, "this node has not yet received the schema");
-}
-
-/* A member of an earlier release places rows by the wanted replication, so all others must too. */
-static bool has_earlier_member(const ring *r)
-{
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (i != r->local && r->endpoints[i].placed &&
-            !endpoint_has_feature(&r->endpoints[i], FEATURE_REPLICATION_CHANGES))
-            return true;
-    return false;
-}
-
-static void co_fn apply_at_once(node *n)
-{
-    schema *s = coordinator_schema(n->coordinator, n->home);
-    for (unsigned i = 0; i < s->n_keyspaces; i++) {
-        const keyspace *ks = s->keyspaces[i];
-        err_info err = {0};
-        if (!keyspace_awaits_replication(ks))
-            continue;
-        const altered_keyspace k = {ks->name, ks->wanted_us, *ks->wanted};
-        if (coordinator_set_placed(n->coordinator, &k, 1, &err) == 0)
-            log_warn(
-                n->home->log,
-                "The new replication of keyspace %s applies without moving data, because a node "
-                "runs an earlier release. Run nodetool repair %s on every node",
-                ks->name, ks->name);
-    }
-    schema_unref(s);
 }
 
 /* ---- the background task ---- */
@@ -266,8 +236,7 @@ static bool co_fn look(membership *m)
     err_info why = {0};
     transition change;
     note_outcome(m);
-    if (has_earlier_member(n->ring))
-        apply_at_once(n);
+
     const unsigned waiting = find_waiting(m, &change, &why);
     const bool is_running = is_replication_change(known);
     if (why.code) /* the failures had this cause, and it may end at any moment */

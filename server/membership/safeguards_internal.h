@@ -24,7 +24,7 @@ typedef struct absence {
 typedef struct clock_sample {
     uuid host;
     int32_t generation;
-    bool measured, unsupported;
+    bool measured;
     int64_t offset_us, round_trip_us;
     int64_t epoch_us;            /* clock_epoch_us when it was measured */
     int64_t asked_us, warned_us; /* env_mono_us; 0: never */
@@ -73,8 +73,8 @@ typedef struct overdue_table {
 
 typedef struct peer_report {
     const char *address; /* set by the caller */
-    int result;          /* ERR_NOT_SUPPORTED: the peer runs an earlier release */
-    uuid host;           /* the peer's own */
+    int result;
+    uuid host; /* the peer's own */
     int64_t clock_offset_us, round_trip_us;
     data_position position; /* of this node's previous run */
     int64_t absence_s;      /* only before this node has announced itself, like the tables */

@@ -58,16 +58,13 @@ int co_fn safeguards_check_tokens(safeguards *s, err_info *err)
 
 /* ---- the host id at another address ---- */
 
-/* A node of an earlier release cannot report its host id, so only gossip can identify it. */
-static int co_fn check_not_alive(safeguards *s, const char *address, bool by_gossip, arena *a,
-                                 err_info *err)
+/* Refuses the start if the node at this address answers with this node's host id. */
+static int co_fn check_not_alive(safeguards *s, const char *address, arena *a, err_info *err)
 {
     char id[UUID_TEXT];
     peer_report report = {.address = arena_strdup(a, address)};
     peer_reports_ask(s, &report, 1, a);
-    bool alive = report.result == 0 ? uuid_eq(report.host, s->node->host_id)
-                                    : report.result == ERR_NOT_SUPPORTED && by_gossip;
-    if (!alive)
+    if (report.result < 0 || !uuid_eq(report.host, s->node->host_id))
         return 0;
     return refusal_set(s, REFUSAL_HOST_ID, err,
                        "Host id %s is in use by the live node /%s: both nodes have a copy of one "
@@ -82,11 +79,11 @@ static int co_fn check_host_id(safeguards *s, bytes stored_address, arena *a, er
     const char *other = gossip_other_address(g);
     char *const *seeds;
     if (other)
-        return check_not_alive(s, other, true, a, err);
+        return check_not_alive(s, other, a, err);
     if (!stored_address.n || bytes_eq_str(stored_address, s->node->config->broadcast_address) ||
         (gossip_size(g) == 1 && !gossip_seeds(g, &seeds)))
         return 0;
-    return check_not_alive(s, arena_str(a, stored_address), false, a, err);
+    return check_not_alive(s, arena_str(a, stored_address), a, err);
 }
 
 /* ---- stale data ---- */
@@ -179,7 +176,8 @@ static void pass_generation(safeguards *s, const peer_report *p)
     gossiper_set_generation(s->node->gossiper, s->generation);
 }
 
-/* The shadow round also works with seeds of earlier releases, but shows only the generation. */
+/* Compares the data directory with the peers' reports, and with the generation that a seed knows.
+ */
 static int co_fn check_data(safeguards *s, arena *a, err_info *err)
 {
     const gossip *g = gossiper_state(s->node->gossiper);

@@ -58,42 +58,6 @@ static void co_fn watch_leader(void *arg)
     m->watching = false;
 }
 
-/* ---- records that an earlier release cannot decode ---- */
-
-static bool needs_plain_record(const membership *m)
-{
-    const transition *t = &m->acceptor.known;
-    return transition_is_extended(t) && !transition_is_active(t) && cluster_is_member(m->node) &&
-           !ring_has_feature(m->node->ring, transition_feature(t));
-}
-
-/* Repeats the last step without its companions, whose statuses place them by now. A change of
- * replication is in the schema by now, and is followed by one that is about nothing. */
-static void co_fn propose_plain_record(void *arg)
-{
-    membership *m = arg;
-    env *home = m->node->home;
-    while (needs_plain_record(m)) {
-        err_info err = {0};
-        int64_t pause_us = RETRY_US + (int64_t)(env_random(home) % REQUEST_TIMEOUT_US);
-        if (!background_sleep_us(&m->node->cluster_tasks, pause_us))
-            break;
-        if (m->leading || !needs_plain_record(m))
-            continue;
-        transition t = m->acceptor.known;
-        const uint64_t epoch = t.epoch;
-        t.n_companions = 0;
-        if (t.kind == TRANSITION_REPLICATION)
-            t = (transition){.step = STEP_CANCELLED};
-        m->leading = true;
-        acks_inherit_absent(m);
-        if (acks_wait(m, epoch, &err) == 0 && m->acceptor.known.epoch == epoch)
-            agreement_propose(m, &t, &err);
-        m->leading = false;
-    }
-    m->simplifying = false;
-}
-
 /* ---- records from gossip ---- */
 
 /* Repeats while the node lacks what it needs first, such as the schema. */
@@ -125,9 +89,5 @@ void membership_see_ring(membership *m, const ring *r)
     if (!m->watching && (transition_is_active(&r->change) || lacks_statuses(m))) {
         m->watching = true;
         background_spawn(&m->node->cluster_tasks, watch_leader, m);
-    }
-    if (needs_plain_record(m) && !m->simplifying) {
-        m->simplifying = true;
-        background_spawn(&m->node->cluster_tasks, propose_plain_record, m);
     }
 }

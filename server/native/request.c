@@ -119,13 +119,12 @@ static int handle_startup(native_call *r)
     return 0;
 }
 
-/* A driver that takes one node for ScyllaDB sends ScyllaDB's queries to the others too, which
- * releases before 0.4.0 refuse. It also ignores system.peers_v2, and so assumes that all nodes have
- * one native port. */
+/* A driver that takes one node for ScyllaDB ignores system.peers_v2, and so assumes that all nodes
+ * have one native port. */
 static bool can_pass_for_scylla(native_call *r)
 {
     ring *now = coordinator_ring(r->c->worker->node->coordinator, r->rq->env);
-    bool can = ring_has_feature(now, FEATURE_SCYLLA_QUERIES);
+    bool can = true;
     for (unsigned i = 0; i < now->n_endpoints && can; i++)
         can = now->endpoints[i].native_port == now->endpoints[now->local].native_port;
     ring_unref(now);

@@ -69,7 +69,7 @@ buf member_begin_call(member_call call, const lease *l)
     return out;
 }
 
-/* A leader of release 0.4.0 sends only the title of its backup job. */
+/* Reads what member_begin_call has written of a lease. False: it is malformed. */
 static bool read_description(reader *in, lease *l)
 {
     size_t n = 0;
@@ -77,11 +77,6 @@ static bool read_description(reader *in, lease *l)
     for (reader ahead = *in; rd_u8(&ahead);)
         n++;
     l->title[unicode_fit(l->title, sizeof l->title - 1, rd_take(in, n))] = 0;
-    if (!rd_left(in)) {
-        bool restores = strncmp(l->title, "restore", strlen("restore")) == 0;
-        l->kind = restores ? OPERATION_RESTORE : OPERATION_BACKUP;
-        return !in->bad;
-    }
     rd_u8(in);
     l->kind = rd_u8(in);
     l->granted = rd_u8(in);

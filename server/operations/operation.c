@@ -66,8 +66,7 @@ static void broadcast(node *n, buf *call)
     request *rq = REQUEST(n->home, NULL, &ignored);
     member_answer(n->operations->member, NULL, buf_view(call), NULL, &ignored);
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (i != r->local && r->endpoints[i].alive &&
-            endpoint_has_feature(&r->endpoints[i], FEATURE_BACKUPS))
+        if (i != r->local && r->endpoints[i].alive)
             messaging_send(n->messaging, rq,
                            &(message){r->endpoints[i].address, VERB_OPERATION, buf_view(call)});
     for (unsigned i = 0; i < r->n_coordinators; i++)
@@ -172,14 +171,14 @@ static int by_address(const void *a, const void *b)
                   ((const participant *)b)->endpoint->address);
 }
 
-/* Nodes before 0.5.0 would take any claim for that of a backup job. */
+/* The nodes that own tokens, in the order of their addresses. */
 static void choose_nodes(operation *op)
 {
     const ring *r = op->ring = ring_ref(op->node->ring);
     const endpoint *self = &r->endpoints[r->local];
     op->nodes = arena_array(&op->arena, participant, r->n_endpoints + 1);
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
-        if (e->placed && (steps_of(op) || endpoint_has_feature(e, FEATURE_OPERATION_KINDS)))
+        if (e->placed)
             op->nodes[op->n++].endpoint = e;
     qsort(op->nodes, op->n, sizeof *op->nodes, by_address);
     for (op->self = op->nodes; op->self->endpoint && op->self->endpoint != self;)

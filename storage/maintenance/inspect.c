@@ -75,8 +75,7 @@ static int co_fn check_file(storage *s, storage_table *t, sstable *x, const veri
         r = check_ownership(x, o, err);
     if (r >= 0 && o->newest_format && sstable_is_legacy(x))
         return err_set(err, ERR_INVALID,
-                       "%s is not in the latest format; run nodetool upgradesstables when all "
-                       "nodes are upgraded",
+                       "%s is not in the latest format; run nodetool upgradesstables",
                        sstable_path(x));
     return r;
 }

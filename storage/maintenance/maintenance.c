@@ -231,8 +231,8 @@ void storage_allow_new_format(storage *s)
     if (!files_are_legacy(s))
         return;
     files_set_legacy(s, false);
-    log_info(s->env->log, "All nodes are upgraded: new SSTables have format 2, which earlier "
-                          "releases cannot read; nodetool upgradesstables rewrites the others");
+    log_info(s->env->log, "New SSTables have format 2, which releases before 0.3.0 "
+                          "cannot read; nodetool upgradesstables rewrites the others");
 }
 
 int storage_upgrade_until(storage *s, const uuid *table, bool all, int64_t created_s, err_info *err)

@@ -65,8 +65,8 @@ typedef struct cleanup_cursor {
     uint64_t generation;
 } cleanup_cursor;
 int co_fn storage_cleanup_step(storage *s, cleanup_cursor *c, err_info *err);
-/* A node that starts with SSTables of format 1 only goes on writing that format, so that it can
- * still be downgraded. This ends that. */
+/* A node that starts with SSTables of format 1 only goes on writing that format, so that a start
+ * that fails can be rolled back. This ends that. */
 void storage_allow_new_format(storage *s);
 /* Rewrites the SSTables of an older format, or with `all` every SSTable, one at a time. A nonzero
  * created_s limits this to those created by that time, in seconds since 1970. */

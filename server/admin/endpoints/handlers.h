@@ -19,9 +19,7 @@ int request_key(const table *t, const char *text, arena *a, bytes *ret, err_info
 /* The share of the ring that each endpoint has replicas of, in the request's arena. */
 const double *co_fn admin_ownership(admin_request *q, const ring *r, const replication *rep);
 json_t *clock_skew_json(const endpoint *peer, const clock_skew *skew);
-/* samples.c: whether a node of an earlier release may relay this sampling by GET, because it is as
- * short as its dashboard's. */
-bool samples_is_brief(const admin_request *q);
+/* samples.c: the error for a sampling that is started with GET. */
 int samples_refuse_get(admin_request *q);
 /* Ends the scheduled sampling, if there is one, and waits for it. */
 void co_fn samples_stop_job(admin *a);

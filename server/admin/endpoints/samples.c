@@ -8,13 +8,7 @@
 #include "server/admin/endpoints/handlers.h"
 #include "server/core/key_text.h"
 
-enum {
-    CAPACITY_MAX = 65536,
-    DURATION_MAX_MS = 86400000,
-    BRIEF_MS = 5000,
-    INTERVAL_MIN_MS = 100,
-    PAUSE_US = 100000
-};
+enum { CAPACITY_MAX = 65536, DURATION_MAX_MS = 86400000, INTERVAL_MIN_MS = 100, PAUSE_US = 100000 };
 
 static const char *const names[TRAFFIC_KINDS] = {
     [TRAFFIC_READS] = "READS",
@@ -270,12 +264,6 @@ int co_fn admin_stop_samples(admin_request *q)
 }
 
 /* ---- GET, as earlier releases send it ---- */
-
-bool samples_is_brief(const admin_request *q)
-{
-    const char *ms = request_param(q, "duration_ms");
-    return ms && strtol(ms, NULL, 10) <= BRIEF_MS;
-}
 
 int samples_refuse_get(admin_request *q)
 {

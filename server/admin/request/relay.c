@@ -13,7 +13,7 @@ enum { PROBE_US = 1000000 };
 typedef struct call {
     list link;
     admin_request *q;
-    const char *peer, *method;
+    const char *peer;
     uint64_t ticket;
     bool fetched, ended;
     int result;
@@ -44,7 +44,7 @@ static void put_request(const call *c, buf *out)
 {
     const admin_request *q = c->q;
     const user *u = q->rq.user;
-    buf_vbytes(out, bytes_str(c->method));
+    buf_vbytes(out, bytes_str(q->endpoint->method));
     buf_vbytes(out, bytes_str(q->endpoint->path));
     buf_vbytes(out, bytes_str(q->rq.client ? q->rq.client : ""));
     buf_u8(out, request_is_local(q));
@@ -186,22 +186,14 @@ static int co_fn await_answer(call *c)
     }
 }
 
-static int co_fn call_with(admin_request *q, const char *address, const char *method)
+int co_fn relay_call(admin_request *q, const char *address)
 {
-    call c = {.q = q, .peer = address, .method = method, .ticket = env_random(q->admin->home)};
+    call c = {.q = q, .peer = address, .ticket = env_random(q->admin->home)};
     co_event_init(&c.changed);
     list_push(&q->admin->relay->calls, &c.link);
     int r = await_answer(&c);
     list_remove(&c.link);
     return r;
-}
-
-/* Earlier releases know a sampling only as a GET. */
-int co_fn relay_call(admin_request *q, const char *address)
-{
-    int r = call_with(q, address, q->endpoint->method);
-    bool knows_only_get = r == ERR_NOT_SUPPORTED && !strcmp(q->endpoint->path, "/api/v1/samples");
-    return knows_only_get ? call_with(q, address, "GET") : r;
 }
 
 /* ---- the parameter ---- */

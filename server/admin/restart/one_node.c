@@ -89,7 +89,7 @@ int co_fn restart_check_process(admin_request *q)
 
 /* ---- the other nodes ---- */
 
-/* Gossip alone vouches for a node of an earlier release. */
+/* Gossip alone vouches for a node that has no management port. */
 static int co_fn check_cluster(admin_request *q)
 {
     unsigned n;

@@ -2,7 +2,7 @@
  *
  * A node restarts itself (one_node.c): it stops as on SIGTERM, and main runs the program again in
  * the same process, so no supervisor is needed. It first marks itself as restarting and then asks
- * all others (monitor/readiness.c), so two nodes never both go ahead, even of earlier releases.
+ * all others (monitor/readiness.c), so two nodes never both go ahead.
  * Both kinds of restart then claim the nodes (server/operations/operation.h).
  *
  * In a rolling restart (rolling.c), the node that got the request asks each other node in turn to

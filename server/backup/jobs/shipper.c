@@ -3,7 +3,6 @@
  * writes a status that says how far its log is complete. */
 #include <sys/param.h>
 
-#include "coordinator/cluster/features.h"
 #include "runtime/rare_path.h"
 #include "server/backup/catalog/shipped_log.h"
 #include "server/backup/jobs/internal.h"
@@ -296,16 +295,11 @@ static void co_fn keep_shipping(void *arg)
     }
 }
 
-/* A failure is left to the leader, which finds out how far the logs reach. A leader of an earlier
- * release would not say how to replay them. */
+/* A failure is left to the leader, which finds out how far the logs reach. */
 int co_fn step_ship_log(backup_task *t, reader *args, buf *answer)
 {
     shipper *s = t->node->backups->shipper;
     (void)args, (void)answer;
-    int r =
-        coordinator_require_feature(t->node->coordinator, TASK_REQUEST(t), FEATURE_EXACT_REPLAY);
-    if (r < 0) /* for ERR_NOT_SUPPORTED, the leader would blame this node's release */
-        return t->err.code = ERR_INVALID;
     if (!s || writer_is_refused(t->node->backups->writer))
         return 0;
     /* The current millisecond is never complete, and the leader's clock may be ahead. */

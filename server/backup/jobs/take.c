@@ -23,15 +23,13 @@ typedef struct taking {
 /* ---- on each node ---- */
 
 /* The arguments of step_hold are followed by the cluster's id, which is zeros when the step is
- * repeated. A leader of release 0.4.0 sends none. */
+ * repeated.  */
 int co_fn step_begin_backup(backup_task *t, reader *args, buf *answer)
 {
     reader rest = *args;
     rd_be64(&rest);
     uuid cluster = rd_uuid(&rest);
-    int r = rest.bad                      ? writer_check(t)
-            : uuid_eq(cluster, (uuid){0}) ? 0
-                                          : writer_follow(t, &cluster);
+    int r = uuid_eq(cluster, (uuid){0}) ? 0 : writer_follow(t, &cluster);
     if (r < 0)
         return r;
     buf_vint(answer, (uint64_t)task_now_ms(t));
@@ -108,7 +106,7 @@ static int co_fn align_schemas(backup_task *t)
                                     &(schema_change){change_nothing});
 }
 
-/* The manifest gets a host for each of the job's nodes. A node of release 0.4.0 answers nothing. */
+/* The manifest gets a host for each of the job's nodes.  */
 static int co_fn run_hold_step(taking *x, uuid cluster)
 {
     job *j = x->job;

@@ -340,17 +340,6 @@ static totals sum_up(const upload *u)
     return sum;
 }
 
-/* A leader of release 0.4.0 would take a damaged replica for a complete one. */
-static int check_leader_understands(backup_task *t, const backup_part *part)
-{
-    for (const part_table *x = part->tables; x < part->tables + part->n_tables; x++)
-        if (x->damaged.n && !ring_has_feature(t->node->ring, FEATURE_SHARED_DOWNLOADS))
-            return err_set(&t->err, ERR_CORRUPT,
-                           "it has a corrupt SSTable, which its log names. Wait until the table is "
-                           "healed, scrub it, or upgrade all nodes");
-    return 0;
-}
-
 static int co_fn store_files(backup_task *t, upload *u)
 {
     int r = task_run(t, choose_actions, u);
@@ -360,9 +349,7 @@ static int co_fn store_files(backup_task *t, upload *u)
         r = task_each(t, u->files.n, store_file, u);
     if (r == 0 && sum_up(u).files[FILE_LEAVE_OUT])
         r = task_run(t, write_part, u);
-    if (r == 0)
-        r = task_run(t, remove_marks, u);
-    return r < 0 ? r : check_leader_understands(t, &u->held->part);
+    return r < 0 ? r : task_run(t, remove_marks, u);
 }
 
 int co_fn step_upload(backup_task *t, reader *args, buf *answer)

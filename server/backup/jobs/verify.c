@@ -295,8 +295,7 @@ static bool is_verifier(const ring *r)
 {
     const endpoint *self = &r->endpoints[r->local];
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
-        if (e->alive && e->placed && strcmp(e->address, self->address) > 0 &&
-            endpoint_has_feature(e, FEATURE_SHARED_DOWNLOADS))
+        if (e->alive && e->placed && strcmp(e->address, self->address) > 0)
             return false;
     return self->placed;
 }

@@ -17,7 +17,7 @@ typedef struct source {
 
 typedef struct download {
     backup_task *task;
-    job *job; /* NULL: this node downloads for itself */
+    job *job;
     const restore_order *order;
     backup_contents contents;
     map judged; /* the ids of the tables whose rows come from the parts */
@@ -125,19 +125,17 @@ static void lose(download *d, source *s, const char *why)
     contents_lose_file(&d->contents, s->table, s->file, (lost_object){object_of(s, a), why}, a);
 }
 
-/* A node that downloads for itself cannot warn the operator, so it accepts no doubt. Nor does
- * a point in time. */
+/* Refuses a backup with gaps, unless the operator allows them. A point in time accepts no doubt. */
 static int check_coverage(download *d)
 {
     backup_task *t = d->task;
     const lost_objects *lost = &d->contents.lost;
-    const char *gaps = coverage_summary(&d->contents, !d->job || d->order->replay.at_ms, &t->arena);
-    if (!gaps || (d->job && d->job->order.allows_missing))
+    const char *gaps = coverage_summary(&d->contents, d->order->replay.at_ms, &t->arena);
+    if (!gaps || d->job->order.allows_missing)
         return 0;
-    return err_set(&t->err, ERR_CORRUPT, "%.350s%s%s. %s", lost->n ? lost->p->why : "",
-                   lost->n ? ", and " : "", gaps,
-                   d->job ? "Restore another backup, or add --allow-missing to restore the rest"
-                          : "Upgrade all nodes to restore the rest");
+    return err_set(&t->err, ERR_CORRUPT,
+                   "%.350s%s%s. Restore another backup, or add --allow-missing to restore the rest",
+                   lost->n ? lost->p->why : "", lost->n ? ", and " : "", gaps);
 }
 
 static int write_marks(backup_task *t, void *arg)
@@ -170,20 +168,15 @@ static int co_fn run_phase(download *d, fetch_phase phase, bytes *ret)
     buf encoded = {0}, args = {0}, answers = {0};
     fetch_work w = d->work;
     restore_order order = *d->order;
-    int r;
     w.phase = phase;
     w.n_files = phase == FETCH_FILES ? w.n_files : 0;
-    if (d->job) {
-        fetch_work_encode(&w, &encoded);
-        order.fetch = buf_view(&encoded);
-        restore_order_encode(&order, &args);
-        buf_done(&encoded);
-        r = job_run_step(d->job, STEP_FETCH, &args);
-        for (unsigned i = 0; r == 0 && i < d->job->op.n; i++)
-            buf_bytes(&answers, d->job->op.nodes[i].answer);
-    } else {
-        r = fetch_run(d->task, &order, &w, &answers);
-    }
+    fetch_work_encode(&w, &encoded);
+    order.fetch = buf_view(&encoded);
+    restore_order_encode(&order, &args);
+    buf_done(&encoded);
+    int r = job_run_step(d->job, STEP_FETCH, &args);
+    for (unsigned i = 0; r == 0 && i < d->job->op.n; i++)
+        buf_bytes(&answers, d->job->op.nodes[i].answer);
     *ret = buf_finish(&answers, &d->task->arena);
     return r;
 }
@@ -224,30 +217,11 @@ static int co_fn stage(download *d)
                    (int)corrupt.n, (const char *)corrupt.p);
 }
 
-static int read_manifest(backup_task *t, void *arg)
-{
-    backup_manifest *m = arg;
-    return catalog_read_manifest(t, m->id.name, m);
-}
-
-static int co_fn download_alone(backup_task *t, const restore_order *o)
-{
-    backup_manifest m = {o->backup};
-    download d = {t, NULL, o, {&m}, .work = {.n_nodes = 1, .nodes = &t->node->host_id}};
-    int r = task_run(t, read_manifest, &m);
-    if (r == 0 && (r = task_run(t, find_sources, &d)) == 0)
-        r = stage(&d);
-    remember_losses(&d);
-    return r;
-}
-
 int co_fn step_fetch(backup_task *t, reader *args, buf *answer)
 {
     restore_order o;
     fetch_work w;
     int r = restore_order_read(t, args, &o);
-    if (r == 0 && !o.fetch.n)
-        return download_alone(t, &o);
     return r < 0 || (r = fetch_work_decode(t, &o, &w)) < 0 ? r : fetch_run(t, &o, &w, answer);
 }
 
@@ -284,33 +258,17 @@ static int co_fn rehearse(download *d)
     return check_coverage(d);
 }
 
-/* Nodes of release 0.4.0 do not know that a replica can be incomplete, so the leader checks. */
-static int co_fn let_each_download(download *d)
-{
-    job *j = d->job;
-    buf args = {0};
-    int r = task_run(d->task, plan_files, d);
-    if (r < 0 || (r = check_coverage(d)) < 0)
-        return r;
-    restore_order_encode(d->order, &args);
-    return job_run_step(j, STEP_FETCH, &args);
-}
-
 int co_fn restore_download(restore_plan *p)
 {
     job *j = p->job;
     backup_task *t = &j->task;
     download d = {t, j, &p->order, {&p->manifest}, .work.n_nodes = j->op.n};
-    bool is_shared = ring_has_feature(j->op.ring, FEATURE_SHARED_DOWNLOADS);
-    if (j->order.allows_missing && !is_shared)
-        return err_set(&t->err, ERR_NOT_SUPPORTED,
-                       "--allow-missing requires all nodes to be upgraded");
     d.work.nodes = arena_array(&t->arena, uuid, j->op.n);
     for (unsigned i = 0; i < j->op.n; i++)
         d.work.nodes[i] = j->op.nodes[i].endpoint->host_id;
     int r = task_run(t, find_sources, &d);
     if (r == 0)
-        r = j->order.is_dry_run ? rehearse(&d) : is_shared ? stage(&d) : let_each_download(&d);
+        r = j->order.is_dry_run ? rehearse(&d) : stage(&d);
     coverage_report(j, &d.contents);
     if (r == 0 && d.contents.lost.n && !d.contents.n_gaps)
         job_say(j, "Other replicas cover the damaged or missing objects");

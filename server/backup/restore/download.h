@@ -1,8 +1,7 @@
 /* download.h: plans and runs a restore's download.
  *
  * The leader reads the parts, and gives each SSTable and each log segment to one node (fetch.h).
- * When an object turns out to be lost, it plans again without it. While a node of release 0.4.0 is
- * in the ring, each node does all this for itself, as if it were the only one.
+ * When an object turns out to be lost, it plans again without it.
  *
  * Thread: worker 0. Errors: in the job's task.
  */

@@ -319,8 +319,7 @@ static void plan_replication(planner *p, const schema *after)
         replication_equal(&adapted, usual))
         return;
     const char *text = keyspace_definition(&wanted, p->arena) + strlen("CREATE");
-    if (j->op.ring->n_endpoints == 1 || (cql_changes_replication(j->task.node->cql) &&
-                                         ring_has_feature(j->op.ring, FEATURE_REPLICATION_CHANGES)))
+    if (j->op.ring->n_endpoints == 1 || cql_changes_replication(j->task.node->cql))
         script_add(p->script, SCRIPT_SCHEMA_CHANGE, "ALTER%s", text);
     else
         script_add(p->script, SCRIPT_NOTE,

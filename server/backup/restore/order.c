@@ -76,7 +76,7 @@ int restore_order_read(backup_task *t, reader *in, restore_order *o)
         x->is_transactional = rd_u8(in);
         choose_directory(t, o, x);
     }
-    o->fetch = rd_left(in) ? rd_vbytes(in) : BYTES_EMPTY; /* release 0.4.0 ends before it */
+    o->fetch = rd_vbytes(in);
     int r = step_check_args(t, in);
     return r < 0 ? r : ring_check_version(t, o->ring_version);
 }

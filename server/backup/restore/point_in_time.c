@@ -3,7 +3,6 @@
 #include <limits.h>
 #include <sys/param.h>
 
-#include "coordinator/cluster/features.h"
 #include "server/backup/jobs/placement.h"
 #include "server/backup/restore/decisions.h"
 
@@ -14,13 +13,9 @@ int co_fn point_in_time_read(restore_plan *p, log_survey *ret)
     job *j = p->job;
     backup_task *t = &j->task;
     *ret = (log_survey){&p->manifest, &p->order.replay, &p->saved.rows};
-    int r =
-        coordinator_require_feature(t->node->coordinator, TASK_REQUEST(t), FEATURE_EXACT_REPLAY);
-    if (r < 0)
-        return r;
     job_say(j, "Reading the commit logs from backup %s up to %s", j->name,
             task_time_text(t, j->order.at_ms));
-    r = job_run_step(j, STEP_SHIP_LOG, &(buf){0});
+    int r = job_run_step(j, STEP_SHIP_LOG, &(buf){0});
     return r < 0 ? r : task_run(t, survey_logs, ret);
 }
 

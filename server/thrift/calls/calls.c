@@ -73,7 +73,7 @@ int thrift_find(thrift_context *x, bytes column_family, thrift_access access, co
     if (r < 0)
         return r;
     ret->now_s = thrift_now_s(x);
-    ret->max_expiry_s = cql_max_expiry_s(x->node->cql, x->rq.env);
+    ret->max_expiry_s = cql_max_expiry_s(x->node->cql);
     ret->expiry_overflow = expiry_overflow;
     ret->arg = x;
     if (ret->moving)

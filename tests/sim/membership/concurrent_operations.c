@@ -161,38 +161,6 @@ static void co_fn a_rolling_restart_outlasts_its_nodes(story *x)
     end(x, &backup);
 }
 
-/* ---- and release 0.4.0 ---- */
-
-static void co_fn claim_as_before(void *arg)
-{
-    node *n = arg;
-    arena a;
-    bytes reply;
-    arena_init(&a, 256);
-    static const char call[] = "\0\1\2\3\4\5\6\7\11the restore of backup b";
-    request rq = *REQUEST(n->home, &a, &(err_info){0});
-    rq.deadline = env_mono_us(n->home) + SECOND_US;
-    messaging_ask(n->messaging, &rq,
-                  &(message){"10.0.0.2", VERB_OPERATION, bytes_of(call, sizeof call - 1)}, &reply);
-    arena_done(&a);
-}
-
-/* Its leader stays up, but never renews the claim. */
-static void co_fn an_earlier_claim_counts_until_it_lapses(story *x)
-{
-    leader restart, backup;
-    sim_node_run(x->c->members[0].host, claim_as_before, x->c->members[0].node);
-    wait_s(x, 1);
-    launch(x, &restart, 2, OPERATION_RESTART);
-    launch(x, &backup, 3, OPERATION_BACKUP);
-    expect(x, &restart, FAILS, "an earlier release's restore");
-    expect(x, &backup, WAITS, "an earlier release's restore");
-    wait_s(x, LEASE_S);
-    expect(x, &backup, RUNS, "nothing any more");
-    end(x, &restart);
-    end(x, &backup);
-}
-
 /* ---- and ring changes ---- */
 
 typedef struct ring_command {
@@ -328,7 +296,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
                                        a_crowd_takes_turns,
                                        a_waiting_one_is_cancelled,
                                        a_rolling_restart_outlasts_its_nodes,
-                                       an_earlier_claim_counts_until_it_lapses,
                                        a_join_waits_and_then_excludes,
                                        a_dead_leader_is_removed,
                                        a_restore_yields_to_a_removal};

@@ -144,7 +144,7 @@ static void merge(test_node *n, const history *h, size_t ours, size_t theirs)
     int64_t newest_us = *last_us > u->timestamp_us ? *last_us : u->timestamp_us;
     arena a;
     arena_init(&a, 4096);
-    assert_int_equal(schema_receive_merge(n->c, REQUEST(n->e, &a, &(err_info){0}), u, false), 0);
+    assert_int_equal(schema_receive_merge(n->c, REQUEST(n->e, &a, &(err_info){0}), u), 0);
     arena_done(&a);
     if (*last_us > newest_us ||
         !uuid_eq(schema_state(n->c), h->versions.p[ours > theirs ? ours : theirs].rows.version))

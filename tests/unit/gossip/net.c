@@ -62,7 +62,6 @@ void net_start(net *w, unsigned i, int32_t generation, endpoint_status status)
     o.generation = generation;
     must(!w->nodes[i]);
     must(gossip_new(&o, &w->nodes[i], NULL) == 0);
-    w->protocols[i] = INTERNODE_VERSION_MAX;
     endpoint self = {.address = o.address,
                      .listen_address = o.address,
                      .rpc_address = o.address,
@@ -148,8 +147,7 @@ static void deliver(net *w, packet *k)
         return;
     gossip_output_init(&out);
     if (k->verb == ECHO_REPLY || k->verb == ECHO_LOST)
-        gossip_echoed(g, net_address(k->from), k->verb == ECHO_REPLY ? w->protocols[k->from] : 0,
-                      w->now_us, &out);
+        gossip_echoed(g, net_address(k->from), k->verb == ECHO_REPLY, w->now_us, &out);
     else
         must(gossip_receive(
                  g, &(gossip_message){net_address(k->from), (verb)k->verb, bytes_of(k->p, k->n)},

@@ -17,9 +17,8 @@ typedef struct net {
     unsigned n;
     gossip *nodes[NET_MAX]; /* NULL: not running */
     uint32_t lives[NET_MAX];
-    uint8_t protocols[NET_MAX]; /* on which it answers an ECHO; net_start sets the newest */
-    unsigned hosts[NET_MAX];    /* whose host id and tokens it has */
-    bool frozen[NET_MAX];       /* stopped with SIGSTOP */
+    unsigned hosts[NET_MAX]; /* whose host id and tokens it has */
+    bool frozen[NET_MAX];    /* stopped with SIGSTOP */
     int64_t next_tick_us[NET_MAX];
     bool cut[NET_MAX][NET_MAX]; /* one-way */
     unsigned loss_percent;

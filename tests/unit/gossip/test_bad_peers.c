@@ -351,7 +351,7 @@ static void unsendable_messages(world *w)
     check(messaging_send(w->node, rq, &huge) == ERR_TOO_LARGE);
     check(messaging_request_through(w->node, rq, &(message){.verb = VERB_READ}, copies, 2) ==
           ERR_INVALID);
-    check(!messaging_protocol(w->node, w->env, endless));
+    check(!messaging_is_connected(w->node, w->env, endless));
     messaging_stats stats;
     messaging_sum(w->node, &stats);
     check(stats.pending == 0 && stats.sent == 0);

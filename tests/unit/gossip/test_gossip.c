@@ -770,7 +770,7 @@ static void a_recalled_one_that_falls_silent_is_down(void **state)
     assert_int_equal(gossip_recall(w.nodes[1], buf_view(&kept), NULL), 0);
     gossip_output out;
     gossip_output_init(&out);
-    gossip_echoed(w.nodes[1], net_address(0), INTERNODE_VERSION_MAX, w.now_us, &out);
+    gossip_echoed(w.nodes[1], net_address(0), true, w.now_us, &out);
     gossip_output_done(&out);
     assert_placed(w.nodes[1], 2, 2);
     net_kill(&w, 0);

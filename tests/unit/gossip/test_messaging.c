@@ -109,7 +109,7 @@ static void site_start_with(site *s, env *env0, const messaging_options *o)
     messaging_handle(s->m, VERB_ECHO, on_echo, s);
     messaging_handle(s->m, VERB_FAIL, on_fail, s);
     messaging_handle(s->m, VERB_HANG, on_hang, s);
-    messaging_handle(s->m, VERB_SCHEMA_PUSH, on_count, s);
+    messaging_handle(s->m, VERB_SCHEMA_CHANGE, on_count, s);
     messaging_handle(s->m, VERB_COUNTER_MUTATION, on_increment, s);
     ok(messaging_start(s->m, &e));
 }
@@ -181,7 +181,7 @@ static void ask_and_answer(env *e0, const char *dir)
     check(ask(&a, e0, "127.0.0.2", (verb)99, BYTES_EMPTY, S(2), &mem, &got, &e) ==
           ERR_NOT_SUPPORTED);
     check(ask(&a, e0, "127.0.0.1", VERB_ECHO, BYTES_EMPTY, S(2), &mem, &got, &e) == ERR_INVALID);
-    ok(tell(&a, e0, "127.0.0.2", VERB_SCHEMA_PUSH, BYTES_LIT("told")));
+    ok(tell(&a, e0, "127.0.0.2", VERB_SCHEMA_CHANGE, BYTES_LIT("told")));
     while (!atomic_load(&b.one_way))
         env_sleep_us(e0, 1000);
     messaging_stats st;
@@ -303,7 +303,7 @@ static void increments_hold_up_nobody(env *e0, const char *dir)
         t[i] = (tally){.w.done = count_done};
         ok(request_empty(&a, e0, VERB_COUNTER_MUTATION, env_mono_us(e0) + S(20), &t[i].w));
     }
-    ok(tell(&a, e0, "127.0.0.2", VERB_SCHEMA_PUSH, BYTES_LIT("told")));
+    ok(tell(&a, e0, "127.0.0.2", VERB_SCHEMA_CHANGE, BYTES_LIT("told")));
     while (done < MANY && t[done].result == 0)
         if (t[done].calls)
             done++;
@@ -508,56 +508,6 @@ static void traces_cross_nodes(env *e0, const char *dir)
     arena_done(&mem);
 }
 
-/* Speaks version 1, in which a frame has no context. */
-static void old_peer_main(void *arg, stream *s)
-{
-    int *seen = arg;
-    internode_hello h;
-    internode_frame f;
-    size_t size;
-    while (internode_read_hello(stream_input(s), &h, &size, NULL) == ERR_EOF)
-        check(stream_wait(s, size, NO_DEADLINE) == 0);
-    stream_consume(s, size);
-    internode_answer a = {VERDICT_WELCOME, 1, bytes_str("127.0.0.2"), 1, BYTES_EMPTY};
-    internode_put_answer(stream_output(s), &a);
-    stream_kick(s);
-    while (*seen < 3) {
-        while (internode_read_frame(stream_input(s), &f, &size, NULL) == ERR_EOF)
-            check(stream_wait(s, size, NO_DEADLINE) == 0);
-        check(f.verb == VERB_ECHO && !f.client.p && !f.trace.p && bytes_eq_str(f.body, "hello"));
-        stream_consume(s, size);
-        ++*seen;
-    }
-    stream_close(s);
-}
-
-static void old_peers_get_no_context(env *e0, const char *dir)
-{
-    (void)dir;
-    site a;
-    listener *l;
-    err_info e = {0};
-    int seen = 0;
-    notebook here = {.tracer.record = take_notes};
-    site_start(&a, e0, "127.0.0.1");
-    ok(env_listen(e0, "127.0.0.2", port, old_peer_main, &seen, &l, &e));
-    request rq = {e0,          NULL,         &e,
-                  NO_DEADLINE, "10.0.0.9:5", trace_new(&here.tracer, e0, uuid_random(1, 2))};
-    message q = {"127.0.0.2", VERB_ECHO, bytes_str("hello")};
-    ok(messaging_send(a.m, &rq, &q)); /* two before it is known which version it speaks */
-    ok(messaging_send(a.m, &rq, &q));
-    while (seen < 2)
-        env_sleep_us(e0, 1000);
-    check(!messaging_has_feature(a.m, e0, "127.0.0.2", FEATURE_FORWARD));
-    ok(messaging_send(a.m, &rq, &q));
-    while (seen < 3)
-        env_sleep_us(e0, 1000);
-    trace_unref(rq.trace);
-    buf_done(&here.text);
-    listener_close(l);
-    site_stop(&a);
-}
-
 /* ---- who is refused ---- */
 
 static void refuse(env *e0, site *a, const messaging_options *o, const char *why)
@@ -756,8 +706,7 @@ static void peers_are_found_elsewhere(env *e0, const char *dir)
     site_start_with(&a, e0, &here);
     site_start_with(&b, e0, &there);
     check(ask(&a, e0, "127.0.0.9", VERB_ECHO, BYTES_LIT("x"), S(2), &mem, &reply, &err) == 0);
-    check(messaging_has_feature(a.m, e0, "127.0.0.9", FEATURE_FORWARD));
-    check(messaging_protocol(a.m, e0, "127.0.0.9") == INTERNODE_VERSION_MAX);
+    check(messaging_is_connected(a.m, e0, "127.0.0.9"));
     site_stop(&a);
     site_stop(&b);
     arena_done(&mem);
@@ -797,7 +746,6 @@ static const suite_case cases[] = {
     {"lost_connections_end_what_waits", lost_connections_end_what_waits},
     {"stopped_peers_block_nobody", stopped_peers_block_nobody},
     {"traces_cross_nodes", traces_cross_nodes},
-    {"old_peers_get_no_context", old_peers_get_no_context},
     {"strangers_are_refused", strangers_are_refused},
     {"garbage_is_one_line", garbage_is_one_line},
     {"impostors_are_refused", impostors_are_refused},

@@ -73,7 +73,8 @@ static void newer_hello_is_understood(void **state)
 static void versions_agree(void **state)
 {
     (void)state;
-    assert_int_equal(internode_agree(1, 1), 1);
+    assert_int_equal(internode_agree(1, INTERNODE_VERSION_MIN - 1), 0);
+    assert_int_equal(internode_agree(1, INTERNODE_VERSION_MIN), INTERNODE_VERSION_MIN);
     assert_int_equal(internode_agree(1, 200), INTERNODE_VERSION_MAX);
     assert_int_equal(internode_agree(INTERNODE_VERSION_MAX + 1, 200), 0);
     assert_int_equal(internode_agree(0, 0), 0);

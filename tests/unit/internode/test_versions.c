@@ -232,16 +232,6 @@ static void put_request_of_client(buf *out)
                                                 .body = S("asked")});
 }
 
-static void put_joins(buf *out)
-{
-    place_body_encode(PLACE_JOINS, out);
-}
-
-static void put_settles(buf *out)
-{
-    place_body_encode(PLACE_SETTLES, out);
-}
-
 static void put_hello(buf *out)
 {
     internode_put_hello(out, &(internode_hello){.version_min = 1,
@@ -335,15 +325,6 @@ static int again_gossip(bytes in, buf *out)
     int r = gossip_body_decode(in, &memory, &b, NULL);
     if (r == 0)
         gossip_body_encode(&b, out);
-    return r;
-}
-
-static int again_place(bytes in, buf *out)
-{
-    place_step step;
-    int r = place_body_decode(in, &step, NULL);
-    if (r == 0)
-        place_body_encode(step, out);
     return r;
 }
 
@@ -452,16 +433,6 @@ static void what_is_sent_is_understood(void **state)
     sent_is_understood(third_version, n_third_version);
 }
 
-static void who_knows_only_an_old_version_is_spoken_to(void **state)
-{
-    (void)state;
-    assert_int_equal(internode_agree(1, 1), 1);
-    assert_int_equal(internode_agree(1, 2), 2);
-    assert_int_equal(internode_agree(1, 3), 3);
-}
-
-/* Up to 33 those that a node of version 1 answers, up to 65 of version 2, the rest of version 3;
- * any other gets an error from it. */
 static void verbs_keep_their_numbers(void **state)
 {
     (void)state;
@@ -482,9 +453,6 @@ static void verbs_keep_their_numbers(void **state)
         {VERB_TRUNCATE, 21},
         {VERB_COUNTER_MUTATION, 22},
         {VERB_PARTITION_RATE, 23},
-        {VERB_SCHEMA_PUSH, 32},
-        {VERB_SCHEMA_PULL, 33},
-        {VERB_PLACE_CHECK, 64},
         {VERB_STREAM_READ, 65},
         {VERB_FORWARD, 66},
         {VERB_STREAM_ENTRIES, 67},
@@ -529,7 +497,6 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_sent_stays),
         cmocka_unit_test(what_is_sent_is_understood),
-        cmocka_unit_test(who_knows_only_an_old_version_is_spoken_to),
         cmocka_unit_test(verbs_keep_their_numbers),
         cmocka_unit_test(hashes_of_results_stay),
     };

@@ -22,7 +22,7 @@ typedef struct sweep_targets {
     verb verbs[SWEEP_VERBS_MAX];
     unsigned disks;   /* a bit for each member */
     const char *path; /* only files whose path contains this; NULL: all */
-    /* The nodes answer these verbs as an earlier release does, which does not know them. */
+    /* The nodes answer these verbs as if they did not know them. */
     verb unknown_verbs[SWEEP_VERBS_MAX];
     verb lost_verbs[SWEEP_VERBS_MAX]; /* all their messages are lost */
 } sweep_targets;

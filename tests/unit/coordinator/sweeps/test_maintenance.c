@@ -93,14 +93,6 @@ static void co_fn repair_with_silent_replicas(testbed *t)
     sweep_end(t);
 }
 
-static void co_fn repair_with_earlier_release(testbed *t)
-{
-    data_create(t, 3);
-    sweep_begin(t, &(sweep_targets){.unknown_verbs = {VERB_REPAIR_DIGEST}});
-    nodetool_expect_error(t->hosts, "repair?keyspace=ks", "release");
-    sweep_end(t);
-}
-
 static void co_fn automatic_repair(testbed *t)
 {
     data_create(t, 3);
@@ -128,17 +120,6 @@ static void co_fn rebuild(testbed *t)
 static void co_fn large_rebuild(testbed *t)
 {
     sweep_large_command(t, &(sweep_targets){{VERB_STREAM_SECTIONS}}, "rebuild?keyspace=ks");
-}
-
-static void co_fn rebuild_from_earlier_release(testbed *t)
-{
-    sweep_large_command(
-        t,
-        &(sweep_targets){{VERB_STREAM_READ},
-                         FIRST_DISK,
-                         "/ks/",
-                         {VERB_STREAM_SIZE, VERB_STREAM_ENTRIES, VERB_STREAM_SECTIONS}},
-        "rebuild?keyspace=ks");
 }
 
 static void co_fn cleanup(testbed *t)
@@ -196,13 +177,6 @@ static void co_fn missed_schema(testbed *t)
                                             "/system_schema/keyspaces"});
 }
 
-static void co_fn schema_of_earlier_release(testbed *t)
-{
-    sweep_missed_schema(t,
-                        &(sweep_targets){{VERB_SCHEMA_PULL},
-                                         .unknown_verbs = {VERB_SCHEMA_STATE, VERB_SCHEMA_FETCH}});
-}
-
 /* ---- indexes and views ---- */
 
 static void co_fn index_build(testbed *t)
@@ -247,17 +221,14 @@ TEST_MAIN()
         {"view-repair", view_repair},
         {"large-repair", large_repair, .num_tokens = 1},
         {"repair-with-silent-replicas", repair_with_silent_replicas},
-        {"repair-with-earlier-release", repair_with_earlier_release},
         {"automatic-repair", automatic_repair,
          "auto_repair: {enabled: true, initial_scheduler_delay: 10s, repair_check_interval: 5s, "
          "max_repair_interval: 10s}\n"},
         {"rebuild", rebuild},
         {"large-rebuild", large_rebuild, .num_tokens = 1},
-        {"rebuild-from-earlier-release", rebuild_from_earlier_release, .num_tokens = 1},
         {"cleanup", cleanup, "auto_replication_change: false\n"},
         {"hint-delivery", hint_delivery},
         {"missed-schema", missed_schema},
-        {"schema-of-earlier-release", schema_of_earlier_release},
         {"index-build", index_build},
         {"large-index-build", large_index_build},
         {"view-build", view_build},

@@ -451,22 +451,6 @@ static void co_fn removal_without_a_live_receiver(testbed *t)
     expect_ring(t, FOUNDERS - 1);
 }
 
-/* Nodes of the first release do not vote on changes of the ring. */
-static void co_fn changes_beside_the_first_release(testbed *t)
-{
-    data_create(t, 3);
-    sweep_begin(t, &(sweep_targets){.unknown_verbs = {VERB_CHANGE_VOTE, VERB_PEER_REPORT}});
-    nodetool_expect_error(t->hosts + LAST, "decommission?force=true", "upgrade all nodes first");
-    host_start(t->hosts + NEW);
-    EXPECT(t, testbed_has_logged(t, "then run nodetool rebuild on this node"));
-    host_stop(t->hosts + NEW);
-    host_start(t->hosts + NEW);
-    sweep_end(t);
-    testbed_await_ring(t, FOUNDERS + 1);
-    nodetool_insist(t->hosts + NEW, "rebuild");
-    expect_ring(t, FOUNDERS + 1);
-}
-
 TEST_MAIN()
 {
     static const scenario scenarios[] = {
@@ -489,7 +473,6 @@ TEST_MAIN()
         {"stop-without-majority", stop_without_majority},
         {"disk-failure-during-decommission", disk_failure_during_decommission},
         {"removal-without-a-live-receiver", removal_without_a_live_receiver},
-        {"changes-beside-the-first-release", changes_beside_the_first_release},
         {0}};
     return sweep_main(argc, argv, scenarios);
 }
