@@ -524,7 +524,7 @@ authorizer: AllowAllAuthorizer
 # The release of Cassandra that the node reports to clients (docs/develop/clients.md).
 # release_version: 5.0.9
 
-# With NONE, writes may expire after 2038-01-19 once all nodes are upgraded. Earlier releases
+# With NONE, writes may expire after 2038-01-19. Earlier releases
 # cannot read such data (docs/develop/table-options.md).
 # storage_compatibility_mode: CASSANDRA_4
 

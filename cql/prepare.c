@@ -343,7 +343,7 @@ static const char *co_fn expected_keyspace(const unprepared_ids *told, statement
 
 /* As in Cassandra, the session's keyspace is not part of the id of a statement that names its own.
  * Releases before 0.5.0 included it, so a client that prepares such an id again gets that id. */
-static void co_fn choose_id(cql *q, const request *rq, unprepared_ids *told, statement *s)
+static void co_fn choose_id(unprepared_ids *told, statement *s)
 {
     const char *keyspace = s->keyspace;
     if (names_its_keyspaces(s->ast)) {
@@ -363,7 +363,7 @@ int cql_prepare(cql *q, request *rq, const cql_client *cl, bytes text, statement
     int r = statement_new(q, rq, cl->keyspace, text, &s);
     if (r < 0)
         return r;
-    choose_id(q, rq, cl->unprepared, s);
+    choose_id(cl->unprepared, s);
     if (!keep_statement(q, s)) { /* an MD5 collision */
         make_strong_id(s, s->keyspace);
         keep_statement(q, s);

@@ -33,13 +33,13 @@ static int co_fn collect_rows(coordinator *c, request *rq, const schema *s, sche
 }
 
 /* What is given of the schema. */
-typedef enum schema_part {
+typedef enum given_part {
     PART_STATE, /* its digest and its latest timestamp */
     PART_WHOLE, /* also its rows and its history */
     PART_ROWS   /* only its rows, as a backup stores them */
-} schema_part;
+} given_part;
 
-static int co_fn give_locked(coordinator *c, request *rq, schema_part part, buf *reply)
+static int co_fn give_locked(coordinator *c, request *rq, given_part part, buf *reply)
 {
     schema_update u = {0};
     buf history = {0};
@@ -63,7 +63,7 @@ static int co_fn give_locked(coordinator *c, request *rq, schema_part part, buf 
 }
 
 /* Never in the middle of a change. */
-static int co_fn give(coordinator *c, request *rq, schema_part part, buf *reply)
+static int co_fn give(coordinator *c, request *rq, given_part part, buf *reply)
 {
     if (co_lock_until(c->home, &c->schemas->changing, rq->deadline) < 0)
         return err_set(rq->err, ERR_TIMEOUT, "the schema is being changed");

@@ -32,20 +32,20 @@ static bool is_value(const type *t, bytes value)
 
 /* ---- times ---- */
 
-static bool is_time(checker *k, uint32_t s)
+static bool is_time(uint32_t s)
 {
     return s != NO_DELETION_TIME;
 }
 
-static bool is_deletion(checker *k, deletion d)
+static bool is_deletion(deletion d)
 {
-    return deletion_is_none(d) ? d.local_s == NO_DELETION_TIME : is_time(k, d.local_s);
+    return deletion_is_none(d) ? d.local_s == NO_DELETION_TIME : is_time(d.local_s);
 }
 
 static bool is_lifetime(checker *k, int32_t ttl_s, uint32_t expiry_s)
 {
     return ttl_s == NO_TTL ||
-           (ttl_s <= MAX_TTL_S && is_time(k, expiry_s) && !table_is_counter(k->table));
+           (ttl_s <= MAX_TTL_S && is_time(expiry_s) && !table_is_counter(k->table));
 }
 
 /* ---- keys ---- */
@@ -140,7 +140,7 @@ static int check_cell(checker *k, const cell *c, column_kind kind)
         return refuse(k, "timestamp, TTL or deletion time");
     if (c->column == COLUMN_RAW_CLUSTERING)
         return kind == COLUMN_REGULAR && !c->path.p && !(c->flags & CELL_COUNTER) &&
-                       (is_time(k, c->local_s) || !c->flags)
+                       (is_time(c->local_s) || !c->flags)
                    ? 0
                    : refuse(k, "clustering");
     int r = find_column(k, c->column, kind, &col);
@@ -148,7 +148,7 @@ static int check_cell(checker *k, const cell *c, column_kind kind)
         return r;
     if (!wire_cell_of(col, c, k->arena, &v) || (v.path_type && !is_path(k, c, &v)))
         return refuse_cell(k, "element", col);
-    if ((c->flags & CELL_TOMBSTONE) && !is_time(k, c->local_s) && !v.is_spelling)
+    if ((c->flags & CELL_TOMBSTONE) && !is_time(c->local_s) && !v.is_spelling)
         return refuse_cell(k, "deletion time", col);
     const type *t = v.type ? value_type(k, &v) : NULL;
     bool counter = t && t->kind == TYPE_COUNTER;
@@ -170,7 +170,7 @@ static int check_column_deletions(checker *k, row *x, column_kind kind)
         int r = find_column(k, d.column, kind, &col);
         if (r < 0)
             return r;
-        if (!type_is_multicell(col->type) || !is_deletion(k, d.deletion))
+        if (!type_is_multicell(col->type) || !is_deletion(d.deletion))
             return refuse_cell(k, "deletion", col);
         x->column_deletions[kept++] = d;
     }
@@ -182,7 +182,7 @@ static int check_row(checker *k, row *x, column_kind kind)
 {
     if (kind == COLUMN_REGULAR && !is_clustering(k, x))
         return refuse(k, "clustering");
-    if (!is_deletion(k, x->deletion) || !is_lifetime(k, x->live.ttl_s, x->live.expiry_s) ||
+    if (!is_deletion(x->deletion) || !is_lifetime(k, x->live.ttl_s, x->live.expiry_s) ||
         (kind == COLUMN_STATIC && x->live.timestamp != NO_TIMESTAMP))
         return refuse(k, "timestamp, TTL or deletion time");
     row_forget_dropped(k->table, x);
@@ -213,11 +213,11 @@ static int check_partition(checker *k, mutation *m)
 {
     if (!is_partition_key(k, m->key))
         return refuse(k, "partition key");
-    if (!is_deletion(k, m->deletion))
+    if (!is_deletion(m->deletion))
         return refuse(k, "partition deletion");
     for (uint32_t i = 0; i < m->n_ranges; i++) {
         const range_tombstone *t = &m->ranges[i];
-        if (deletion_is_none(t->deletion) || !is_deletion(k, t->deletion) ||
+        if (deletion_is_none(t->deletion) || !is_deletion(t->deletion) ||
             bytes_cmp(t->start, t->end) >= 0 || !is_bound(k, t->start) || !is_bound(k, t->end))
             return refuse(k, "range tombstone");
     }

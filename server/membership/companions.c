@@ -118,7 +118,13 @@ static bool may_join_too(const membership *m, const ring *r, const transition *t
 
 /* ---- the leader's view ---- */
 
-static bool has_room(const endpoint *e)
+static bool has_room(const transition *t)
+{
+    return (t->kind == TRANSITION_JOIN || t->kind == TRANSITION_LEAVE) &&
+           t->n_companions < TRANSITION_COMPANIONS_MAX;
+}
+
+static bool is_candidate(const transition *t, const endpoint *e)
 {
     return e->alive && !transition_adds(t, &e->host_id) && !transition_drops(t, &e->host_id);
 }

@@ -8,7 +8,7 @@ import time
 from typing import Any
 
 import cluster_network
-from cluster_env import DEFAULT_CONF, PROGRAM, ROOT, Failure, write_private
+from cluster_env import DEFAULT_CONF, PROGRAM, ROOT, VERSION_FILE, Failure, write_private
 from cluster_layout import Balancer, Host, Layout, Node
 from cluster_process import PATIENCE_S, call, output_of, pause
 from cluster_ring import Cluster
@@ -110,6 +110,12 @@ class LocalCluster(Cluster):
                      *([f'-Dcassandra.replace_address_first_boot={dead}'] if dead else [])], timeout_s=timeout_s, env=environment)
         if done.returncode:
             raise Failure(f'{node.name} did not start\n{(done.stdout + done.stderr).decode(errors="replace").strip()}')
+
+    def fetch_upgrade(self, node: Node) -> str:
+        return VERSION_FILE.read_text().strip()
+
+    def install_upgrade(self, node: Node) -> None:
+        """The next start runs the programs that came with this tool."""
 
     def wait_until_stopped(self, node: Node) -> None:
         end = time.monotonic() + PATIENCE_S

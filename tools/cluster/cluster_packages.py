@@ -14,6 +14,7 @@ class Kind:
     magic: bytes
     check: str  # fails if the host cannot take this kind
     fetch: str  # reads the file, and does all that can fail or take long while the node still runs
+    version: str  # prints the version of what was fetched
     install: str  # while the node is stopped; prints the version
 
 
@@ -32,7 +33,8 @@ DEB = Kind(
 [ -z "$(dpkg --audit)" ] || dpkg --force-confold --configure -a </dev/null >&2
 fetch() { apt install --no-remove --no-install-recommends --reinstall --download-only ./ilion.deb; }
 fetch 2>/dev/null || { apt update; fetch; }''',
-    install=APT + '''apt install --no-remove --no-install-recommends --reinstall /var/cache/ilion-cluster/ilion.deb
+    version='dpkg-deb --field /var/cache/ilion-cluster/ilion.deb Version',
+    install=APT +  '''apt install --no-remove --no-install-recommends --reinstall /var/cache/ilion-cluster/ilion.deb
 rm -r /var/cache/ilion-cluster
 dpkg-query -W -f '${Version}' ilion''')
 
@@ -51,7 +53,8 @@ bin/cassandra --version >/dev/null || { echo "the archive does not run on this $
 if [ -f $home/VERSION ] && ! systemctl --quiet is-failed ilion && ! cat $home/VERSION VERSION | sort -CV; then
     echo "refusing a downgrade from $(cat $home/VERSION) to $(cat VERSION)" >&2; exit 1
 fi''',
-    install=HOME + '''getent group ilion >/dev/null || groupadd --system ilion
+    version=HOME + 'cat $home.new/VERSION',
+    install=HOME +  '''getent group ilion >/dev/null || groupadd --system ilion
 getent passwd ilion >/dev/null || useradd --system --gid ilion --home-dir /var/lib/ilion --shell /usr/sbin/nologin ilion
 rm -rf $home; mv $home.new $home
 mkdir -p /etc/ilion /etc/default /usr/local/bin

@@ -116,8 +116,13 @@ class Cluster(abc.ABC):
     def is_upgraded(self, node: Node) -> bool:
         return False
 
-    def upgrade_node(self, node: Node) -> None:
-        self.stop([node])
+    @abc.abstractmethod
+    def fetch_upgrade(self, node: Node) -> str:
+        """Does all of an upgrade that can be done while the node runs. Returns the new version of Ilion."""
+
+    @abc.abstractmethod
+    def install_upgrade(self, node: Node) -> None:
+        """Installs what fetch_upgrade has fetched. The node is stopped."""
 
     def names_of(self, node: Node) -> list[str]:
         return [node.address]

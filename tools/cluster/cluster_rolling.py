@@ -2,15 +2,19 @@
 
 A node that restarts on request first checks that it would start again, and that no other operation is in the way. So the tool
 stops and starts a process itself only for an upgrade, or if the node is down or runs a release before 0.4.0.
+
+An upgrade that skips a release cannot roll, so it stops all nodes at once.
 """
 import contextlib
+import functools
+import re
 import time
 from http import HTTPStatus
 
 from cluster_env import PROGRAM, Failure
 from cluster_http import Refusal
 from cluster_layout import Node
-from cluster_process import pause, retry, took
+from cluster_process import in_parallel, pause, retry, took
 from cluster_ring import Cluster
 from cluster_steps import DONE, Steps
 
@@ -125,6 +129,17 @@ class Restart:
         steps.finish()
 
 
+def release_of(version: str) -> tuple[int, int]:
+    """The major and the minor number."""
+    found = re.search(r'(\d+)\.(\d+)', version)
+    return (int(found[1]), int(found[2])) if found else (0, 0)
+
+
+def skips_a_release(old: str, new: str) -> bool:
+    major, minor = release_of(old)
+    return release_of(new) > (major, minor + 1) and release_of(new) != (major + 1, 0)
+
+
 class Upgrade(Restart):
     noun, result = 'upgrade', 'is upgraded'
     revives = True  # as after a failed upgrade
@@ -136,7 +151,32 @@ class Upgrade(Restart):
         return 'is up to date' if self.cluster.is_upgraded(node) else ''
 
     def stop(self, node: Node) -> None:
-        self.cluster.upgrade_node(node)
+        self.check_peers(node, self.cluster.fetch_upgrade(node))
+        self.cluster.stop([node])
+        self.cluster.install_upgrade(node)
+
+    def check_peers(self, node: Node, version: str) -> None:
+        """The upgraded node would refuse to join peers that are more than one release behind."""
+        cluster = self.cluster
+        for other in cluster.others(node):
+            answer = retry(functools.partial(cluster.ask, other, 'GET version', (HTTPStatus.NOT_FOUND,)))
+            running = str(answer.get('ilion_version', '0.1.0'))
+            if skips_a_release(running, version):
+                raise Failure(f'{other.name} runs Ilion {running}, and a rolling upgrade to {version} would skip a release. Upgrade '
+                              f'to each release in turn, or with downtime: {PROGRAM} upgrade {cluster.name} --stop-all')
+
+
+def upgrade_at_once(cluster: Cluster) -> None:
+    """Stops all nodes, upgrades them and starts them. A repeated run leaves the nodes alone that have the package."""
+    nodes = cluster.layout.nodes
+    outdated = [node for node in nodes if not cluster.is_upgraded(node)]
+    in_parallel(outdated, lambda node: f'{node.name} is ready for Ilion {cluster.fetch_upgrade(node)}')
+    cluster.stop(outdated)
+    for node in outdated:
+        cluster.install_upgrade(node)
+    cluster.start(nodes)
+    cluster.wait_for_health(nodes)
+    print('All nodes are upgraded and healthy', flush=True)
 
 
 # ---- Led by a node ----

@@ -213,10 +213,12 @@ class RemoteCluster(Cluster):
     def is_upgraded(self, node: Node) -> bool:
         return self.layout.upgraded.get(node.name) == self.digest()
 
-    def upgrade_node(self, node: Node) -> None:
+    def fetch_upgrade(self, node: Node) -> str:
         self.require_claim(node)
         self.script(node, self.kind.fetch, data=self.package.read_bytes())
-        self.stop([node])
+        return self.script(node, self.kind.version).strip()
+
+    def install_upgrade(self, node: Node) -> None:
         print(f'{node.name} has ilion {self.script(node, self.kind.install)} installed', flush=True)
         self.layout.upgraded[node.name] = self.digest()
         self.save()

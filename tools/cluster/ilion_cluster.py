@@ -47,6 +47,7 @@ Options:
   --on NODE,...                   nodetool: only these nodes; it stands before the command
   --days N                        renew: how long the certificates last (default: 3650)
   --within DAYS                   renew: only if a certificate expires within this time
+  --stop-all                      upgrade: stop all nodes, upgrade them and start them; needed to skip a release
   --force                         remove: also a node that is down, or one that a keyspace needs as a replica
   --yes                           destroy: do not ask
   -h, --help                      print this help
@@ -311,13 +312,18 @@ def restart(cluster: Cluster, names: list[str], options: Options) -> None:
 
 def upgrade(cluster: Cluster, names: list[str], options: Options) -> None:
     nodes, pause = cluster.nodes(names) or cluster.layout.nodes, pause_s(options)
+    if names and '--stop-all' in options:
+        usage('--stop-all upgrades all nodes, and takes no NODE')
     if isinstance(cluster, RemoteCluster):
         cluster.use_package(package(options, (cluster.kind,)))
     else:
         refuse_here(options, '--package')
         need_programs()
     cluster.refuse_departed()
-    cluster_rolling.Upgrade(cluster).run(nodes, pause)
+    if '--stop-all' in options:
+        cluster_rolling.upgrade_at_once(cluster)
+    else:
+        cluster_rolling.Upgrade(cluster).run(nodes, pause)
 
 
 def set_settings(cluster: Cluster, assignments: list[str], options: Options) -> None:
@@ -378,7 +384,7 @@ COMMANDS: dict[str, tuple[Command | None, int, int, list[str]]] = {
     'add': (add, 0, 2, ['count=', 'nodes=', 'racks=', 'host=', 'hosts=', 'address=', 'pause=']),
     'remove': (remove, 1, ANY, ['force']),
     'replace': (replace, 1, 1, ['host=', 'address=']),
-    'upgrade': (upgrade, 0, ANY, ['package=', 'pause=']),
+    'upgrade': (upgrade, 0, ANY, ['package=', 'pause=', 'stop-all']),
     'renew': (renew, 0, 0, ['days=', 'within=']),
     'destroy': (destroy, 0, 0, ['yes']),
     'kill': (send('KILL'), 1, ANY, []),
