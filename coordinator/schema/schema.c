@@ -149,8 +149,8 @@ static void warn_of_renamed_types(const coordinator *c, const table *t, arena *a
         const type *declared = merge_declared_type(a, col->type);
         if (declared != col->type)
             log_warn(c->home->log,
-                     "A schema merge renamed the type of a column to %s. When all nodes are "
-                     "upgraded, restore it with: ALTER TABLE %s.%s ALTER %s TYPE %s;",
+                     "A schema merge renamed the type of a column to %s. Restore it with: "
+                     "ALTER TABLE %s.%s ALTER %s TYPE %s;",
                      type_cql_name(a, col->type), identifier(a, t->keyspace),
                      identifier(a, t->name), identifier(a, col->name), type_cql_name(a, declared));
     }
