@@ -34,7 +34,7 @@ DEB = Kind(
 fetch() { apt install --no-remove --no-install-recommends --reinstall --download-only ./ilion.deb; }
 fetch 2>/dev/null || { apt update; fetch; }''',
     version='dpkg-deb --field /var/cache/ilion-cluster/ilion.deb Version',
-    install=APT +  '''apt install --no-remove --no-install-recommends --reinstall /var/cache/ilion-cluster/ilion.deb
+    install=APT + '''apt install --no-remove --no-install-recommends --reinstall /var/cache/ilion-cluster/ilion.deb
 rm -r /var/cache/ilion-cluster
 dpkg-query -W -f '${Version}' ilion''')
 
@@ -54,7 +54,7 @@ if [ -f $home/VERSION ] && ! systemctl --quiet is-failed ilion && ! cat $home/VE
     echo "refusing a downgrade from $(cat $home/VERSION) to $(cat VERSION)" >&2; exit 1
 fi''',
     version=HOME + 'cat $home.new/VERSION',
-    install=HOME +  '''getent group ilion >/dev/null || groupadd --system ilion
+    install=HOME + '''getent group ilion >/dev/null || groupadd --system ilion
 getent passwd ilion >/dev/null || useradd --system --gid ilion --home-dir /var/lib/ilion --shell /usr/sbin/nologin ilion
 rm -rf $home; mv $home.new $home
 mkdir -p /etc/ilion /etc/default /usr/local/bin

@@ -162,8 +162,8 @@ class Upgrade(Restart):
             answer = retry(functools.partial(cluster.ask, other, 'GET version', (HTTPStatus.NOT_FOUND,)))
             running = str(answer.get('ilion_version', '0.1.0'))
             if skips_a_release(running, version):
-                raise Failure(f'{other.name} runs Ilion {running}, and a rolling upgrade to {version} would skip a release. Upgrade '
-                              f'to each release in turn, or with downtime: {PROGRAM} upgrade {cluster.name} --stop-all')
+                raise Failure(f'{other.name} runs Ilion {running}, and a rolling upgrade to {version} would skip a release. '
+                              f'Upgrade to each release in turn, or with downtime: {PROGRAM} upgrade {cluster.name} --stop-all')
 
 
 def upgrade_at_once(cluster: Cluster) -> None:

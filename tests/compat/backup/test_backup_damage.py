@@ -260,25 +260,21 @@ def test_a_node_that_joined_without_its_rows_is_incomplete(tmp_path):
 # ---- release 0.4.0 ----
 
 @with_release('0.4.0')
-def test_a_corrupt_sstable_that_was_uploaded_and_a_ring_of_two_releases(earlier, tmp_path):
+def test_a_corrupt_sstable_that_release_0_4_uploaded(earlier, tmp_path):
     cluster = BackupCluster(2, tmp_path.as_uri())
-    old, new = cluster.nodes
-    old.path = earlier
+    old, other = cluster.nodes
+    current, old.path, other.path = old.path, earlier, earlier
     try:
         cluster.start()
         cluster.execute(f"{KEYSPACE.format('ks', 2)}; {TABLE.format('ks.t')}")
-        rows = fill(cluster, 'ks.t')
-        for leader in 0, 1:
-            cluster.tool('backup', '--name', f'b{leader}', node=leader)
-            cluster.tool('restore', f'b{leader}', '--table', 'ks.t', *INTO_COPY, node=leader)
-            assert cluster.rows('SELECT * FROM ks.copy') == rows
-        assert 'upgraded' in cluster.refusal('restore', 'b0', '--allow-missing', '--replace', node=1)
+        fill(cluster, 'ks.t')
+        cluster.tool('backup', '--name', 'sound')
         rows = fill(cluster, 'ks.t', range(200, 400))
         corrupt(sstables(old, 'ks.t')[1])
         cluster.tool('backup', '--name', 'corrupt')
+        old.path = other.path = current
+        cluster.restart(0, 1)
         assert 'holds a corrupt SSTable' in cluster.refusal('verifybackup', 'corrupt', node=1)
-        old.path = new.path
-        cluster.restart(0)
         assert 'holds a corrupt SSTable' in cluster.tool('restore', 'corrupt', '--table', 'ks.t', *INTO_COPY)
         assert cluster.rows('SELECT * FROM ks.copy') == rows
     finally:

@@ -213,7 +213,7 @@ def test_truncate_import_and_restore(tmp_path):
 
 
 @with_release('0.4.0')
-def test_a_node_of_the_previous_release(earlier, tmp_path):
+def test_a_node_of_release_0_4(earlier, tmp_path):
     ring = Ring(n=1)
     [node] = ring.nodes
     node.path = earlier

@@ -96,20 +96,17 @@ def test_a_log_that_was_created_twice_has_the_earlier_date(pair):
 
 
 @with_release('0.4.0')
-def test_logs_of_a_ring_with_0_4_keep_their_generation_and_order(pair, earlier):
+def test_logs_of_release_0_4_keep_their_generation_and_order(pair, earlier):
     old, new = pair.nodes
-    old.path = earlier
+    old.path = new.path = earlier
     pair.start()
-    run(pair, new, KEYSPACE)
-    assert generations(pair) == {UNDATED}
-    run(pair, new, create('mixed'))
-    run(pair, old, create('old'))
-    assert generations(pair) == {UNDATED} and orders(pair, 'mixed') + orders(pair, 'old') == [AS_0_4] * 4
-    old.stop()
-    old.path = require_program()
-    old.start()
-    pair.wait_states({'UN': 2})
+    run(pair, old, KEYSPACE, create('old'))
+    for node in pair.nodes:
+        node.stop()
+        node.path = require_program()
+    pair.start()
+    assert generations(pair) == {UNDATED} and orders(pair, 'old') == [AS_0_4] * 2
     run(pair, old, "ALTER TABLE ks.old WITH comment = 'upgraded'", create('new'))
     assert orders(pair, 'old') + orders(pair, 'new') == [AS_0_4] * 2 + [AS_SCYLLA] * 2
-    run(pair, new, 'DROP TABLE ks.old', 'DROP TABLE ks.mixed')
+    run(pair, new, 'DROP TABLE ks.old')
     assert generations(pair) == {UNDATED}

@@ -1,4 +1,4 @@
-"""CDC on a ring: shared Paxos rounds, late writes, ScyllaDB's Rust library, and an earlier release."""
+"""CDC on a ring: shared Paxos rounds, late writes, and ScyllaDB's Rust library."""
 import collections
 import json
 import signal
@@ -11,10 +11,8 @@ from cassandra.query import SimpleStatement
 from cassandra.util import unix_time_from_uuid1
 
 import clients
-from conftest import require_program
-from releases import with_release
 from cdc_tool import ON, command, following
-from rings import Ring, a_ring
+from rings import a_ring
 
 KEYSPACE = "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}"
 
@@ -112,26 +110,3 @@ def test_the_rust_library_follows_a_table(ring, session):
         while seen != expected:
             seen.add(next_line())
             assert seen <= expected
-
-
-@with_release('0.3.0')
-def test_cdc_waits_for_the_upgrade(earlier):
-    mixed = Ring(n=2)
-    old, new = mixed.nodes
-    old.path = earlier
-    try:
-        mixed.start()
-        with mixed.cluster(new) as cluster:
-            s = cluster.connect()
-            s.execute(KEYSPACE)
-            with pytest.raises(InvalidRequest, match='require all nodes to be upgraded'):
-                s.execute(f'CREATE TABLE ks.t (k int PRIMARY KEY) {ON}')
-            old.stop()
-            old.path = require_program()
-            old.start()
-            mixed.wait_states({'UN': 2})
-            s.execute(f'CREATE TABLE ks.t (k int PRIMARY KEY) {ON}')
-            at_quorum(s, 'INSERT INTO ks.t (k) VALUES (1)')
-            assert at_quorum(s, 'SELECT k FROM ks.t_scylla_cdc_log').one() == (1,)
-    finally:
-        mixed.remove()

@@ -5,7 +5,6 @@ import pytest
 
 import clients
 import wire
-from releases import with_release
 from conftest import free_ports
 from rings import SOON_SURE, Ring, change_config
 
@@ -66,10 +65,3 @@ def test_nodes_with_different_ports_do_not_pass_for_scylla(pair):
     second.start()
     pair.wait_states({'UN': 2})
     assert not offers_rate_limit_error(first) and not offers_rate_limit_error(second)
-
-
-@with_release('0.3.0')
-def test_a_ring_with_a_release_that_refuses_their_queries(pair, earlier):
-    pair.nodes[0].path = earlier
-    pair.start()
-    assert not offers_rate_limit_error(pair.nodes[1])

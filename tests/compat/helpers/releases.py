@@ -1,6 +1,6 @@
 """Earlier releases for tests of mixed rings. scripts/test-upgrade builds the releases and runs these tests.
 
-Environment: ILION_EARLIER names an iliond, in its build directory, to use in place of the latest release.
+Environment: ILION_EARLIER names an iliond, in its build directory, to use in place of the previous release.
 """
 import os
 import pathlib
@@ -10,12 +10,12 @@ import pytest
 from conftest import ROOT
 
 REVISIONS = dict(line.split() for line in (ROOT / 'tests/releases.txt').read_text().splitlines() if line[0] != '#')
-LATEST = list(REVISIONS)[-1]
+REFUSED, PREVIOUS = list(REVISIONS)[-2:]  # only these are built
 
 
 def program(version):
     built = ROOT / 'build/releases' / REVISIONS[version] / 'build/server/iliond'
-    return pathlib.Path(version == LATEST and os.environ.get('ILION_EARLIER') or built)
+    return pathlib.Path(version == PREVIOUS and os.environ.get('ILION_EARLIER') or built)
 
 
 def with_release(*versions):

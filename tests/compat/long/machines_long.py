@@ -155,7 +155,11 @@ def test_the_life_of_a_secured_cluster(at):
 
     with at.application(f'{CLUSTER}/ca.pem') as application:
         application.may_fail(False)
-        at.run(blocks('With ilion-cluster', 'docs/operate/upgrading.md')[0])
+        upgrade = blocks('With ilion-cluster', 'docs/operate/upgrading.md')[0].strip()
+        assert '--stop-all' in at.fail(upgrade)
+        application.may_fail(True)
+        at.run(f'{upgrade} --stop-all')
+        application.may_fail(False)
     rows = application.check()
     print(application.seen['done'], 'requests during the upgrade')
     version = (ROOT / 'VERSION').read_text().strip()

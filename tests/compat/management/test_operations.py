@@ -8,7 +8,7 @@ import pytest
 from admin_client import ask
 from backup_clusters import BackupCluster, started
 from monitor_client import eventually, get
-from releases import with_release
+from releases import PREVIOUS, with_release
 from restart_runs import ended_run, post, start_run, starts
 
 pytest_plugins = ['browser']
@@ -115,7 +115,7 @@ def test_the_dashboard_cancels_an_operation(browser, cluster):
     assert ended_run(first)['state'] == 'cancelled'
 
 
-@with_release('0.4.0')
+@with_release(PREVIOUS)
 def test_either_release_leads_jobs_and_restarts(earlier, tmp_path):
     cluster = BackupCluster(2, tmp_path.as_uri())
     old, new = cluster.nodes

@@ -13,7 +13,6 @@ from admin_client import PERMISSIONS, ROOT_LOGIN, ask
 from audit_files import entries_of
 from driver import connected, keyspace_of
 from monitor_client import configure, entry, eventually, get, reasons, relayed, repair
-from releases import with_release
 from admin_roles import create_role
 from internode_wire import frame, greeting, take_frame, take_greeting, text
 from rings import Ring
@@ -223,26 +222,3 @@ def test_peers_are_not_believed(nodes):
             answer = mock.relay(request)
             assert answer[0] == 1 and why in answer, request
     assert second.stop() == 0
-
-
-@with_release('0.2.0')
-def test_a_node_of_an_earlier_release(earlier):
-    ring = Ring(2)
-    new, old = ring.nodes
-    upgraded = new.path
-    new.path = old.path = earlier  # only a node that was upgraded can go back
-    try:
-        ring.start()
-        new.path = upgraded
-        new.restart()
-        eventually(lambda: entry(new, old)['contact'] == 'unsupported')
-        answer = relayed(new, old, 'POST stop')
-        assert answer.status == 501 and 'earlier release' in answer.text
-        assert [m['address'] for m in get(new, 'history')['missing']] == [old.host]
-        assert not old.log_lines('ERROR') and not old.log_lines('WARN', new.host)
-        eventually(pathlib.Path(new.dir, 'saved_caches/history/CURRENT').exists)
-        assert new.stop() == 0
-        new.path = old.path
-        new.start()
-    finally:
-        ring.remove()

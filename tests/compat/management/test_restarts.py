@@ -15,9 +15,8 @@ from admin_client import PERMISSIONS, ROOT_LOGIN, nodetool
 from browser import quick_ring
 from conftest import Node, require_program
 from monitor_client import configure, eventually, get
-from releases import with_release
 from restart_runs import ended_run, poll, post, start_run, starts
-from rings import Ring, change_config
+from rings import change_config
 
 pytest_plugins = ['browser']
 pytestmark = pytest.mark.rings
@@ -182,25 +181,6 @@ def test_a_rolling_restart_uses_the_role_of_its_caller():
         for node in ring.nodes:
             log = ''.join(path.read_text() for path in pathlib.Path(node.dir, 'audit').iterdir())
             assert re.search(f'"user":"cassandra".*POST /api/v1/{"cluster/" * (node is first)}restart', log)
-
-
-@with_release('0.2.0', '0.3.0')
-def test_beside_an_earlier_release_only_single_nodes_restart(earlier):
-    ring = Ring(2)
-    new, old = ring.nodes
-    old.path, new.path, upgraded = earlier, earlier, new.path
-    try:
-        ring.start()
-        new.path = upgraded
-        new.restart()
-        ring.wait_states({'UN': 2})
-        assert 'earlier release' in post(new, 'cluster/restart').text
-        restart(new)
-        old.stop()
-        ring.wait_states({'UN': 1, 'DN': 1}, [new])
-        assert post(new, 'restart').status == 409
-    finally:
-        ring.remove()
 
 
 # ---- the dashboard ----

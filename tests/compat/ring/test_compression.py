@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from handoffs import metric
-from releases import with_release
+from releases import PREVIOUS, with_release
 from cassandra import ConsistencyLevel as CL
 from cassandra.query import SimpleStatement
 from rings import SOON_SURE, Ring
@@ -73,8 +73,7 @@ def test_frames_are_compressed_before_they_are_encrypted(tmp_path):
         assert compressed_from_first(ring) == [False, True]
 
 
-@with_release('0.1.0', '0.4.0')
-def test_an_earlier_release_gets_plain_frames(earlier):
+@with_release(PREVIOUS)
+def test_the_previous_release_gets_compressed_frames(earlier):
     with two_data_centers('internode_compression: all', earlier) as ring:
-        assert compressed_from_first(ring) == [True, False]
-        assert sum(transfer_rows(ring, ring.nodes[2])) > TOTAL  # one of the two may forward a write to the other
+        assert compressed_from_first(ring) == [True, True]

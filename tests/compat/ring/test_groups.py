@@ -3,7 +3,6 @@ import re
 
 import pytest
 
-from releases import with_release
 from hinted_rings import own_rows, write
 from ring_changes import CONFIG, ROWS, begin, host_id, refusal, wait_for
 from rings import PATIENCE_S
@@ -97,17 +96,3 @@ def test_the_messages_name_the_way_out_after_losing_a_majority():
         ring.nodetool(first, 'removenode', *ids.values())
         ring.wait_states({'UN': 1}, [first])
         assert own_rows(ring, first, 'ks.t') == set(range(ROWS))
-
-
-@with_release('0.3.0')
-def test_an_earlier_release_joins_after_a_group_and_then_changes_have_one_node(earlier):
-    with a_ring(1, 6, factor=1) as ring:
-        first, old = ring.nodes[0], ring.nodes[3]
-        start_together(ring.nodes[1:3])
-        old.path = earlier
-        old.start()
-        start_together(ring.nodes[4:])
-        ring.wait_states({'UN': 6}, [first])
-        sizes = [len(hosts) for hosts in changes(first, 'joins')]
-        assert sizes[0] == 2 and set(sizes[1:]) == {1}
-        assert own_rows(ring, old, 'ks.t') == set(range(ROWS))

@@ -11,7 +11,7 @@ import pytest
 
 from conftest import require_program
 from monitor_client import eventually
-from releases import with_release
+from releases import PREVIOUS, with_release
 from rings import Ring, quorum
 
 from cassandra.concurrent import execute_concurrent_with_args  # noqa: E402
@@ -107,7 +107,7 @@ def test_the_state_of_an_earlier_release_is_pruned(earlier, dropped):
             assert_rows(ring, rows)
 
 
-@with_release('0.4.0')
+@with_release(PREVIOUS)
 @pytest.mark.parametrize('mode, insert', [('full', INSERT), ('off', f'{INSERT} IF NOT EXISTS')], ids=['full', 'off'])
 def test_pruning_in_a_ring_of_two_releases(earlier, mode, insert):
     with ring_of(require_program(), require_program(), earlier) as ring:

@@ -6,7 +6,6 @@ import time
 import pytest
 
 import wire
-from releases import with_release
 from monitor_client import eventually
 from rate_limiting import admitted_each_second, is_refused, limit
 from rings import Ring, a_ring, make_table, quorum
@@ -89,24 +88,5 @@ def test_trace_shows_one_message_to_a_remote_data_center():
         assert {first, other} == {'127.0.0.2', '127.0.0.3'}
         assert [text for source, text in events if source == '127.0.0.1' and 'MUTATION' in text][:2] == [
             f'Sending MUTATION message to /{first}', f'Asking /{first} to forward the MUTATION message to /{other}']
-    finally:
-        ring.remove()
-
-
-@with_release('0.3.0')
-def test_with_an_earlier_release(earlier):
-    ring = Ring(2)
-    ring.nodes[1].path = earlier
-    try:
-        ring.start()
-        with ring.cluster(ring.nodes[0]) as cluster:
-            session = cluster.connect()
-            make_table(session)
-            session.execute(quorum('INSERT INTO ks.t (k, v) VALUES (1, 2) USING TIMEOUT 1m'))
-            assert session.execute(quorum('SELECT v FROM ks.t WHERE k = 1 USING TIMEOUT 1m')).one()[0] == 2
-        with wire.Connection(ring.nodes[0]) as c:
-            for change in f'WITH {limit(reads=1)}', 'ALTER v CHECK v > 0':
-                c.send(wire.query(f'ALTER TABLE ks.t {change}'))
-                assert 'require all nodes to be upgraded' in c.error()[1]
     finally:
         ring.remove()

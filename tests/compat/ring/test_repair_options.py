@@ -7,13 +7,11 @@ import time
 import pytest
 
 import incremental_repairs as incremental
-import wire
 from backup_clusters import started
-from releases import with_release
 from table_files import data_files, directory, tool
 from hinted_rings import NO_HINTS, down, own_rows, up, wait_for, write
 from cassandra import ConsistencyLevel as CL
-from rings import Ring, a_ring, make_table, quorum
+from rings import a_ring, quorum
 
 from cassandra.query import SimpleStatement
 
@@ -210,22 +208,3 @@ def test_without_incremental_repair(filled_ring):
     assert bytes_of_a_repair() < table_bytes / 4
     alter("{'incremental_enabled': false}")
     assert bytes_of_a_repair() > table_bytes
-
-
-@with_release('0.4.0')
-def test_with_an_earlier_release(earlier):
-    ring = Ring(2)
-    ring.nodes[1].path = earlier
-    try:
-        ring.start()
-        with ring.cluster(ring.nodes[0]) as cluster:
-            session = cluster.connect()
-            make_table(session)
-            session.execute("ALTER TABLE ks.t WITH tombstone_gc = {'mode': 'timeout'} AND auto_repair = {'priority': 0}"
-                            " AND compaction = {'class': 'IncrementalCompactionStrategy'}")
-        with wire.Connection(ring.nodes[0]) as c:
-            for option in "tombstone_gc = {'mode': 'repair'}", "auto_repair = {'priority': 1}":
-                c.send(wire.query(f'ALTER TABLE ks.t WITH {option}'))
-                assert 'require all nodes to be upgraded' in c.error()[1]
-    finally:
-        ring.remove()

@@ -6,7 +6,7 @@ import random
 import pytest
 
 from monitor_client import eventually
-from releases import with_release
+from releases import PREVIOUS, with_release
 from ring_groups import stopped_ring
 from hinted_rings import own_rows, write
 from ring_changes import CONFIG, ROWS, make
@@ -92,8 +92,8 @@ def test_from_one_replica_to_a_second_data_center_and_back_while_nodes_are_kille
         assert 'SSTable count: 0' in ring.nodetool(west[1], 'tablestats', 'bank.rows')
 
 
-@with_release('0.4.0')
-def test_a_node_of_an_earlier_release_joins_after_a_change(earlier):
+@with_release(PREVIOUS)
+def test_either_release_changes_the_replication(earlier):
     simple = "ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': %d}"
     with stopped_ring(3, CONFIG) as ring:
         first, second, old = ring.nodes
@@ -109,9 +109,8 @@ def test_a_node_of_an_earlier_release_joins_after_a_change(earlier):
             old.start()
             ring.wait_states({'UN': 3})
             assert own_rows(ring, old, 'ks.t') == set(range(ROWS))
-        with ring.cluster(old) as cluster:  # its statement applies at once, on all nodes
+        with ring.cluster(old) as cluster:
             cluster.connect().execute(simple % 3)
-        eventually(lambda: all(node.log_lines('applies without moving data') for node in (first, second)))
         with ring.cluster(first) as cluster:
             write(cluster.connect(), range(ROWS, ROWS + 50), CL.ALL, 'ks.t')
         for node in ring.nodes:

@@ -359,7 +359,7 @@ def test_counters_through_nodes_that_do_not_hold_them(ring):
 def hello(cluster, address, generation, partitioner=0):
     """What a node says first (docs/internals/formats.md, "internode")."""
     body = bytes([len(cluster)]) + cluster + bytes([partitioner, len(address)]) + address + struct.pack('>I', generation)
-    head = b'ILIN' + bytes([1, 1, 1, 0]) + struct.pack('>I', len(body))
+    head = b'ILIN' + bytes([1, 1, 255, 0]) + struct.pack('>I', len(body))
     return head + struct.pack('>I', zlib.crc32(head + body)) + body
 
 

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from releases import with_release
+from releases import PREVIOUS, with_release
 from hinted_rings import wait_for
 from joining import configure, lose_disk, wait_for_line
 from rings import SOON_SURE, Ring
@@ -230,8 +230,8 @@ def test_a_corrupt_block_stops_the_stream_until_it_is_scrubbed(ring):
     assert len(rows) > 0.95 * ROWS and all(v == value(k) for k, v in rows.items())
 
 
-@with_release('0.3.0')
-def test_an_earlier_release_sends_and_gets_entries(earlier):
+@with_release(PREVIOUS)
+def test_the_previous_release_sends_and_gets_streams(earlier):
     ring = Ring()
     old, new, late = ring.nodes
     old.path = late.path = earlier
@@ -241,7 +241,7 @@ def test_an_earlier_release_sends_and_gets_entries(earlier):
             create(c.connect(), 3, 'tiered')
             fill(ring, c.connect(), 'tiered')
         new.start()
-        assert new.log_lines('Streamed s.tiered') and not copied_bytes(new, 'tiered')
+        assert new.log_lines('Streamed s.tiered')
         late.start()
         old.stop()
         late.stop()

@@ -319,7 +319,7 @@ def verdict(node, address, context=None):
     """The answer to the hello of a node with that address."""
     cluster = re.search(r"cluster_name: '?([^'\n]*)", pathlib.Path(node.dir, 'conf', 'cassandra.yaml').read_text()).group(1)
     body = bytes([len(cluster)]) + cluster.encode() + bytes([0, len(address)]) + address.encode() + struct.pack('>i', 1)
-    head = b'ILIN' + struct.pack('>4BI', 1, 1, 6, 0, len(body))
+    head = b'ILIN' + struct.pack('>4BI', 1, 1, 255, 0, len(body))
     with (encrypted(node, context, node.storage_port) if context
           else socket.create_connection((node.host, node.storage_port), PATIENCE_S)) as s:
         s.sendall(head + struct.pack('>I', zlib.crc32(head + body)) + body)

@@ -2,9 +2,9 @@
 import contextlib
 import ctypes
 import pathlib
-import random
 import struct
 import subprocess
+import tarfile
 
 import pytest
 
@@ -14,12 +14,12 @@ from table_files import directory, tool
 from nodetool_runs import TOOL, nodetool, ok
 
 COMPRESSORS = ['LZ4', 'Snappy', 'Deflate', 'Zstd', None]
-CHANGED = 'All nodes are upgraded: new SSTables have format 2'
+CHANGED = 'New SSTables have format 2'
 
 
 @contextlib.contextmanager
 def upgraded(kind):
-    """With the data of the last release. The other nodes of its ring are down, and not upgraded."""
+    """With the data of release 0.2.0. The other nodes of its ring are down, and not upgraded."""
     node = Node(require_program(), config=stored_data.CONFIG, partitioner=stored_data.PARTITIONERS[kind])
     try:
         stored_data.unpack(pathlib.Path(__file__).parents[1] / 'stored' / f'0264207-{kind}.tar.xz', node)
@@ -34,35 +34,20 @@ def formats(node, keyspace='*'):
 
 
 @pytest.fixture(scope='module')
-def mixed():
-    with upgraded('ring') as node:
-        yield node.start()
+def files(tmp_path_factory):
+    """An SSTable of format 1 for each compressor: random blocks, compressible ones, and a value of many chunks."""
+    folder = tmp_path_factory.mktemp('format1')
+    with tarfile.open(pathlib.Path(__file__).parents[1] / 'stored/format1.tar.xz') as archive:
+        archive.extractall(folder)
+    return {name: folder / str(name) / '1-Data.ldb' for name in COMPRESSORS}
 
 
-@pytest.fixture(scope='module')
-def files(mixed):
-    """An SSTable for each compressor: random blocks, compressible ones, and a value of many chunks."""
-    noise = random.Random(1).randbytes
-    rows = [noise(1000) for _ in range(100)] + [bytes(1000)] * 100 + [noise(100) * 5000]
-    with stored_data.connect(mixed) as cluster:
-        session = cluster.connect()
-        session.execute("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
-        for name in COMPRESSORS:
-            compression = f"'class': '{name}Compressor', 'min_compress_ratio': 1.1" if name else "'enabled': false"
-            session.execute(f'CREATE TABLE ks.t_{name} (k int, c int, v blob, PRIMARY KEY (k, c)) '
-                            f'WITH compression = {{{compression}}}')
-            insert = session.prepare(f'INSERT INTO ks.t_{name} (k, c, v) VALUES (0, ?, ?)')
-            for row in enumerate(rows):
-                session.execute(insert, row)
-    ok(mixed, 'flush', 'ks')
-    ok(mixed, 'compact', 'ks')
-    return {name: next(directory(mixed, 'ks', f't_{name}'.lower()).glob('*-Data.ldb')) for name in COMPRESSORS}
-
-
-def test_format_1_stays_while_the_ring_has_an_earlier_release(mixed, files):
-    ok(mixed, 'drain')
-    assert formats(mixed) == {1} and CHANGED not in mixed.log()
+def test_format_2_begins_although_the_saved_peers_are_old(files):
     assert 'Format version: 1' in tool('sstablemetadata', files['LZ4'])
+    with upgraded('ring') as node:
+        node.start()
+        ok(node, 'upgradesstables', 'kept')
+        assert formats(node, 'kept') == {2} and CHANGED in node.log()
 
 
 def test_upgradesstables_writes_format_2():

@@ -11,7 +11,7 @@ from cassandra.cluster import NoHostAvailable
 from cassandra.query import SimpleStatement
 
 from conftest import require_program
-from releases import LATEST, with_release
+from releases import PREVIOUS, with_release
 from rings import Ring
 
 CLIENTS, APPLIED = 12, 150  # increments for each state of the ring
@@ -57,7 +57,7 @@ def check_linearizable(history):
     assert [op for op, begin in zip(ordered, latest_begins) if op[1] < begin] == []
 
 
-@with_release('0.2.0', '0.3.0', '0.4.0', LATEST)
+@with_release(PREVIOUS)
 def test_increments_are_linearizable(earlier):
     ring = Ring()
     for node in ring.nodes[1:]:

@@ -1,13 +1,18 @@
-"""ilion-cluster operates and upgrades nodes of earlier releases, whose management ports lack routes and fields."""
+"""ilion-cluster operates and upgrades nodes of earlier releases: one at a time, or all at once."""
 import json
 import pathlib
+import shutil
+import tarfile
+import types
 
 import pytest
 
+import stored_data
+from conftest import CONFIG, ROOT
 from deployment import Tool
-from releases import REVISIONS, with_release
+from releases import PREVIOUS, REFUSED, REVISIONS, with_release
 
-pytest.importorskip('yaml', reason='python3-yaml is not installed')
+yaml = pytest.importorskip('yaml', reason='python3-yaml is not installed')
 
 
 @pytest.fixture
@@ -22,8 +27,8 @@ def running(tool):
     return [pathlib.Path('/proc', pid.strip(), 'exe').readlink() for pid in tool.files('ilion.pid')]
 
 
-@with_release(*REVISIONS)
-def test_restart_and_upgrade(tool, earlier, request):
+def create_with(tool, earlier):
+    """Two nodes of that release. Returns the link whose removal makes this build the tool's program."""
     program, conf = tool.directory / 'libexec/ilion/iliond', tool.directory / 'share/ilion/conf'
     program.parent.mkdir(parents=True)
     program.symlink_to(earlier)  # bin/cassandra prefers it to the checkout's
@@ -33,16 +38,55 @@ def test_restart_and_upgrade(tool, earlier, request):
         json.dumps({'demo': [{'region': 'eu', 'nodes': 2}], 'cassandra.yaml': tool.ports}))
     tool('create')
     assert running(tool) == [earlier.resolve()] * 2
-    tool.cql('127.1.0.1', "CREATE KEYSPACE shop WITH replication = {'class': 'NetworkTopologyStrategy', 'eu': 2}")
-    release = request.node.callspec.id
-    assert ('upgrade it first' if release == '0.1.0' else 'keyspace shop (RF = 2, N = 1)') in tool('remove', '2', status=1)
-    refusal = 'cannot check settings' if release in ('0.1.0', '0.2.0', '0.3.0') else 'No node was changed'
-    assert refusal in tool('set', 'read_request_timeout=soon', status=1)
+    tool.cql('127.1.0.1', """CREATE KEYSPACE shop WITH replication = {'class': 'NetworkTopologyStrategy', 'eu': 2};
+        CREATE TABLE shop.t (k text PRIMARY KEY); INSERT INTO shop.t (k) VALUES ('kept')""")
+    assert 'keyspace shop (RF = 2, N = 1)' in tool('remove', '2', status=1)
+    assert 'No node was changed' in tool('set', 'read_request_timeout=soon', status=1)
     assert tool('restart', '--pause', '0').count('is restarted and healthy') == 2
+    return program
 
-    program.unlink()
+
+@with_release(PREVIOUS)
+def test_restart_and_upgrade(tool, earlier):
+    create_with(tool, earlier).unlink()
     assert 'node2 is upgraded and healthy' in tool('upgrade', '2')
     assert [path == earlier.resolve() for path in running(tool)] == [True, False]
     assert tool('restart', '--pause', '0').count('is restarted and healthy') == 2
     assert 'node1 is upgraded and healthy' in tool('upgrade', '1')
     assert earlier.resolve() not in running(tool) and tool('status').count('\nUN ') == 2
+
+
+@with_release(REFUSED)
+def test_skipping_a_release_needs_stop_all(tool, earlier):
+    create_with(tool, earlier).unlink()
+    pids = tool.files('ilion.pid')
+    refusal = tool('upgrade', status=1)
+    assert f'node2 runs Ilion {REFUSED}' in refusal and 'ilion-cluster upgrade demo --stop-all' in refusal
+    assert 'takes no NODE' in tool('upgrade', '1', '--stop-all', status=2)
+    assert tool.files('ilion.pid') == pids and running(tool) == [earlier.resolve()] * 2
+    assert 'All nodes are upgraded and healthy' in tool('upgrade', '--stop-all')
+    assert earlier.resolve() not in running(tool) and tool('status').count('\nUN ') == 2
+    assert 'kept' in tool.cql('127.1.0.2', 'CONSISTENCY ALL; SELECT * FROM shop.t')
+
+
+@pytest.mark.upgrade
+@pytest.mark.parametrize('release', REVISIONS)
+def test_stop_all_with_the_stored_data(tool, release):
+    stored, home = ROOT / 'tests/compat/stored' / f'{REVISIONS[release]}-alone', tool.home / 'node1'
+    tool.describe(1)
+    tool('create')
+    tool('stop')
+    for part in stored_data.PARTS:
+        shutil.rmtree(home / part, ignore_errors=True)
+    with tarfile.open(f'{stored}.tar.xz') as archive:
+        archive.extractall(home)
+    node = types.SimpleNamespace(host='127.1.0.1', native_port=tool.ports['native_transport_port'], rpc_port=tool.ports['rpc_port'],
+                                 admin_port=tool.ports['admin_port'], dir=str(home))
+    settings = yaml.safe_load((home / 'conf/cassandra.yaml').read_text())
+    own = yaml.safe_load(CONFIG.format(dir=home, rpc_port=0, native_port=0, storage_port=0, partitioner='ByteOrderedPartitioner'))
+    settings |= {key: own[key] for key in ('cluster_name', 'partitioner', 'num_tokens')}
+    settings |= {'endpoint_snitch': 'SimpleSnitch', 'start_rpc': True}
+    (home / 'conf/cassandra.yaml').write_text(yaml.safe_dump(settings | yaml.safe_load(stored_data.CONFIG)))
+    assert 'All nodes are upgraded and healthy' in tool('upgrade', '--stop-all')
+    text = stored.with_suffix('.txt').read_text()
+    assert stored_data.answers(node, stored_data.questions_of(text)) == text

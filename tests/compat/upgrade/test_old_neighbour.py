@@ -1,6 +1,7 @@
-"""A neighbour that speaks nothing but version 1 of the protocol between nodes, byte by byte as
-docs/internals/formats.md, "internode", has it: whatever newer versions there are, it is understood."""
+"""A neighbor that speaks the protocol of an earlier release, byte by byte as docs/internals/formats.md, "internode", has it.
+That of the previous release is understood, and older ones are refused."""
 import contextlib
+import pathlib
 import socket
 import struct
 
@@ -10,7 +11,9 @@ from conftest import Node, require_program
 from internode_wire import frame, greeting, take_frame, take_greeting, text
 
 HELLO, ANSWER = 1, 2
-GOSSIP_SYN, ECHO, SCHEMA_PULL = 1, 5, 33
+GOSSIP_SYN, ECHO, SCHEMA_FETCH = 1, 5, 100
+PREVIOUS = 8  # the protocol version of the previous release
+OLDER = {'0.1.0': 1, '0.2.0': 6, '0.3.0': 7, '0.4.0': 8}
 ME = '127.0.0.91'  # no other test has a node there
 
 
@@ -25,39 +28,66 @@ def listener():
 def test_asks_a_node(make_node):
     node = make_node()
     with socket.create_connection((node.host, node.storage_port), 60) as c:
-        c.sendall(greeting(HELLO, (1, 1, 0), text('Compat') + b'\0' + text(ME) + struct.pack('>I', 1)))
+        c.sendall(greeting(HELLO, (1, PREVIOUS, 0), text('Compat') + b'\0' + text(ME) + struct.pack('>3I', 1, 0, 1)))
         kind, (version, again, verdict), body = take_greeting(c)
-        assert (kind, version, again, verdict) == (ANSWER, 1, 1, 0)
+        assert (kind, version, again, verdict) == (ANSWER, PREVIOUS, PREVIOUS, 0)
         assert body.startswith(text(node.host)) and body.endswith(text(''))
         c.sendall(frame(ECHO, 7))
         assert take_frame(c) == (ECHO, 7, 1, b'')
-        c.sendall(frame(SCHEMA_PULL, 8))
+        c.sendall(frame(SCHEMA_FETCH, 8))
         verb, number, flags, body = take_frame(c)
-        assert (verb, number, flags) == (SCHEMA_PULL, 8, 1) and len(body) > 16
+        assert (verb, number, flags) == (SCHEMA_FETCH, 8, 1) and len(body) > 16
         c.sendall(frame(99, 9))
         assert take_frame(c)[:3] == (99, 9, 3)  # an error, and the connection goes on
         c.sendall(frame(ECHO, 10))
         assert take_frame(c) == (ECHO, 10, 1, b'')
 
 
-def test_is_asked_by_a_node(listener):
+@pytest.mark.parametrize('release', OLDER)
+def test_an_older_node_is_refused(make_node, release):
+    node = make_node()
+    with socket.create_connection((node.host, node.storage_port), 60) as c:
+        c.sendall(greeting(HELLO, (1, OLDER[release], 0), text('Compat') + b'\0' + text(ME) + struct.pack('>I', 1)))
+        _, (_, _, verdict), body = take_greeting(c)
+        assert verdict == 1 and f'/{ME} runs Ilion {release}'.encode() in body and b'each release in turn' in body
+
+
+@pytest.fixture
+def seeded(listener):
+    """A new node that is starting, with the neighbor as a seed."""
     node = Node(require_program())
     listener.bind((ME, node.storage_port))
     listener.listen()
-    with open(f'{node.dir}/conf/cassandra.yaml', 'r+') as f:
-        config = f.read().replace('seeds: "127.0.0.1"', f'seeds: "127.0.0.1,{ME}"')
-        f.seek(0)
-        f.write(config)
-    try:
-        node.launch()
-        c, _ = listener.accept()
-        with c:
-            c.settimeout(60)
-            kind, (lowest, highest, purpose), body = take_greeting(c)
-            assert (kind, lowest, purpose) == (HELLO, 1, 0) and highest >= 1
-            assert body.startswith(text('Compat') + b'\0' + text(node.host))
-            c.sendall(greeting(ANSWER, (1, 1, 0), text(ME) + struct.pack('>I', 1) + text('')))
-            verb, _, _, body = take_frame(c)
-            assert (verb, body[:1]) == (GOSSIP_SYN, b'\0')  # it asks for everything
-    finally:
-        node.remove()
+    config = pathlib.Path(node.dir, 'conf/cassandra.yaml')
+    config.write_text(config.read_text().replace('seeds: "127.0.0.1"', f'seeds: "127.0.0.1,{ME}"'))
+    node.launch()
+    yield node
+    node.remove()
+
+
+@contextlib.contextmanager
+def welcomed(listener, node, version, more=b''):
+    """The node's next connection."""
+    with listener.accept()[0] as c:
+        c.settimeout(60)
+        kind, (lowest, highest, purpose), body = take_greeting(c)
+        assert (kind, purpose) == (HELLO, 0) and lowest <= version <= highest
+        assert body.startswith(text('Compat') + b'\0' + text(node.host))
+        c.sendall(greeting(ANSWER, (version, version, 0), text(ME) + struct.pack('>I', 1) + text('') + more))
+        yield c
+
+
+def test_is_asked_by_a_node(listener, seeded):
+    with welcomed(listener, seeded, PREVIOUS, b'\1') as probe:  # it grants compression
+        assert probe.recv(1) == b''
+    with welcomed(listener, seeded, PREVIOUS) as c:
+        verb, _, _, body = take_frame(c)
+        assert (verb, body[:1]) == (GOSSIP_SYN, b'\0')  # it asks for everything
+
+
+@pytest.mark.parametrize('release', OLDER)
+def test_a_new_node_refuses_an_older_seed(listener, seeded, release):
+    with welcomed(listener, seeded, OLDER[release]) as probe:
+        assert probe.recv(1) == b''
+    assert seeded.process.wait(60) == 1 and f'Cannot join the ring: /{ME} runs Ilion {release}' in seeded.log()
+    assert not pathlib.Path(seeded.dir, 'data').exists()

@@ -54,7 +54,7 @@ def upgrade(ring):
 
 
 def logged_statements(ring):
-    return [line.split('restore it with: ')[1].rstrip(';') for line in ring.nodes[0].log_lines('WARN', 'A schema merge renamed')]
+    return [line.split('Restore it with: ')[1].rstrip(';') for line in ring.nodes[0].log_lines('WARN', 'A schema merge renamed')]
 
 
 @contextlib.contextmanager
@@ -71,7 +71,7 @@ def ring_of(programs, schema, destination=None, config=''):
         ring.remove()
 
 
-@with_release('0.3.0', '0.4.0')
+@with_release('0.4.0')
 def test_the_logged_statements_restore_the_schema(earlier):
     with ring_of([earlier] * 2, SCHEMA) as ring:
         rows = [ring.rows(query) for query in QUERIES]
@@ -140,14 +140,12 @@ def test_types_that_were_altered_afterwards(earlier):
 
 
 @with_release('0.4.0')
-def test_a_ring_agrees_with_a_node_that_still_renames(earlier, tmp_path):
-    with ring_of([require_program(), earlier], SCHEMA, tmp_path.as_uri()) as ring:
+def test_a_backup_with_renamed_types_is_restored(earlier, tmp_path):
+    with ring_of([earlier] * 2, SCHEMA, tmp_path.as_uri()) as ring:
         rows = [ring.rows(query) for query in QUERIES]
         for table in 'other', 'another':
             miss_a_change(ring, table)
             assert len(copies(ring)) == 2 and [ring.rows(query) for query in QUERIES] == rows
-        with pytest.raises(InvalidRequest, match='earlier release'):
-            ring.execute('ALTER TABLE ks.t ALTER home TYPE frozen<address>')
         upgrade(ring)
         ring.tool('backup', '--name', 'renamed')
         ring.execute(';'.join(logged_statements(ring)))
@@ -158,15 +156,12 @@ def test_a_ring_agrees_with_a_node_that_still_renames(earlier, tmp_path):
         assert '_conflict_' not in str(column_types(ring)) and [ring.rows(query) for query in QUERIES] == rows
 
 
-@with_release('0.3.0', '0.4.0')
-def test_a_rolling_upgrade_renames_nothing(earlier):
+@with_release('0.4.0')
+def test_an_upgrade_renames_nothing(earlier):
     with ring_of([earlier] * 2, SCHEMA) as ring:
         await_agreement(ring)
         before = column_types(ring)
-        for i, node in enumerate(ring.nodes):
-            node.path = require_program()
-            ring.restart(i)
-            await_agreement(ring)
+        upgrade(ring)
         assert column_types(ring) == before
 
 

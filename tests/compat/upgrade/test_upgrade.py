@@ -1,4 +1,4 @@
-"""A rolling upgrade: nodes of an earlier release become this build, one after the other, on their own
+"""A rolling upgrade: nodes of the previous release become this build, one after the other, on their own
 data, while clients write and read; and one goes back for a while.
 """
 import contextlib
@@ -12,17 +12,14 @@ import time
 import pytest
 
 from conftest import require_program
-from releases import LATEST, with_release
+from releases import PREVIOUS, with_release
 from hinted_rings import own_rows
 from ring_changes import CONFIG, ROWS, host_id, make
 from rings import PATIENCE_S, Ring
-from thrift_client import connected, generated
 
 pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402
-
-t = generated()[1]
 
 SCHEMA = """\
 CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}
@@ -282,7 +279,7 @@ def upgrade(earlier):
         u.remove()
 
 
-@with_release(LATEST, '0.4.0', '0.3.0', '0.2.0')
+@with_release(PREVIOUS)
 def test_rolling_upgrade(upgrade):
     one, two, three = upgrade.ring.nodes
     upgrade.replace(one, upgrade.new)
@@ -297,7 +294,7 @@ def test_rolling_upgrade(upgrade):
     upgrade.end()
 
 
-@with_release(LATEST, '0.4.0', '0.3.0', '0.2.0')
+@with_release(PREVIOUS)
 def test_the_ring_changes_while_it_is_upgraded(earlier):
     """Nodes of both releases join, leave, die and are removed, led by one of the other release."""
     ring = Ring(n=6, config=CONFIG)
@@ -318,9 +315,6 @@ def test_the_ring_changes_while_it_is_upgraded(earlier):
         with ring.cluster(old) as c:
             make(c.connect(), 2)
         joins_late.start()
-        if joins_late.log_lines('joins without the data of its ranges', 'runs a release that cannot stream them'):
-            ring.wait_states({'UN': 4}, [old, leaves, new, joins_late])
-            return  # nothing else changes before all are upgraded
         joins.start()
         check(old, leaves, new, joins, joins_late)
         ring.nodetool(leaves, 'decommission')
@@ -337,29 +331,5 @@ def test_the_ring_changes_while_it_is_upgraded(earlier):
         check(old, joins_late, replaces)
         ring.nodetool(joins_late, 'decommission')
         check(old, replaces)
-    finally:
-        ring.remove()
-
-
-@with_release('0.1.0')
-def test_what_earlier_nodes_would_order_otherwise(earlier):
-    """Column families whose names are composites as one value are made when all nodes know their order."""
-    fields = dict(column_type='Super', comparator_type='CompositeType(UTF8Type,Int32Type)')
-    ring = Ring(n=2)
-    new, old = ring.nodes
-    old.path = earlier
-    try:
-        ring.start()
-        with connected(new) as c:
-            c.system_add_keyspace(t.KsDef('ks', 'SimpleStrategy', {'replication_factor': '2'}, cf_defs=[]))
-            c.set_keyspace('ks')
-            with pytest.raises(t.InvalidRequestException) as refused:
-                c.system_add_column_family(t.CfDef('ks', 'ordered', **fields))
-            assert f'/{old.host} runs an earlier release' in refused.value.why
-            old.stop()
-            old.path = new.path
-            old.start()
-            ring.wait_states({'UN': 2}, ring.nodes)
-            c.system_add_column_family(t.CfDef('ks', 'ordered', **fields))
     finally:
         ring.remove()
