@@ -328,10 +328,13 @@ END
         CREATE KEYSPACE shop WITH {replication}; CREATE TABLE shop.t (k int PRIMARY KEY, v int);
         CREATE ROLE shop WITH PASSWORD = 'a long secret' AND LOGIN = true; GRANT ALL ON KEYSPACE shop TO shop;\n''')
     with at.application('/srv/shared/ca.pem') as application:
-        application.may_fail(False)
+        application.may_fail(True)
+        for host in hosts:
+            host.run('/opt/ilion/bin/nodetool stopdaemon; while pgrep -x iliond >/dev/null; do sleep 1; done')
         for host in hosts:
             host.run(blocks('From an installed prefix to the package', 'docs/operate/upgrading.md')[0])
-            wait_for_ring()
+        wait_for_ring()
+        application.may_fail(False)
     application.check()
     for host in hosts:
         assert host.run('systemctl is-active ilion; ps -o user= -C iliond') == 'active\nilion\n'

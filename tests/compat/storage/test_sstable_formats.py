@@ -46,8 +46,9 @@ def test_format_2_begins_although_the_saved_peers_are_old(files):
     assert 'Format version: 1' in tool('sstablemetadata', files['LZ4'])
     with upgraded('ring') as node:
         node.start()
+        assert CHANGED in node.log()
         ok(node, 'upgradesstables', 'kept')
-        assert formats(node, 'kept') == {2} and CHANGED in node.log()
+        assert formats(node, 'kept') == {2}
 
 
 def test_upgradesstables_writes_format_2():

@@ -3,10 +3,12 @@ That of the previous release is understood, and older ones are refused."""
 import contextlib
 import pathlib
 import socket
+import ssl
 import struct
 
 import pytest
 
+from certificates import make_certificate
 from conftest import Node, require_program
 from internode_wire import frame, greeting, take_frame, take_greeting, text
 
@@ -52,23 +54,32 @@ def test_an_older_node_is_refused(make_node, release):
         assert verdict == 1 and f'/{ME} runs Ilion {release}'.encode() in body and b'each release in turn' in body
 
 
-@pytest.fixture
-def seeded(listener):
-    """A new node that is starting, with the neighbor as a seed."""
-    node = Node(require_program())
+@contextlib.contextmanager
+def new_node(listener, settings=''):
+    """A node that is starting, with the neighbor as a seed."""
+    node = Node(require_program(), config=settings)
     listener.bind((ME, node.storage_port))
     listener.listen()
     config = pathlib.Path(node.dir, 'conf/cassandra.yaml')
     config.write_text(config.read_text().replace('seeds: "127.0.0.1"', f'seeds: "127.0.0.1,{ME}"'))
-    node.launch()
-    yield node
-    node.remove()
+    try:
+        node.launch()
+        yield node
+    finally:
+        node.remove()
+
+
+@pytest.fixture
+def seeded(listener):
+    with new_node(listener) as node:
+        yield node
 
 
 @contextlib.contextmanager
-def welcomed(listener, node, version, more=b''):
+def welcomed(listener, node, version, more=b'', tls=None):
     """The node's next connection."""
-    with listener.accept()[0] as c:
+    accepted, _ = listener.accept()
+    with tls.wrap_socket(accepted, server_side=True) if tls else accepted as c:
         c.settimeout(60)
         kind, (lowest, highest, purpose), body = take_greeting(c)
         assert (kind, purpose) == (HELLO, 0) and lowest <= version <= highest
@@ -91,3 +102,13 @@ def test_a_new_node_refuses_an_older_seed(listener, seeded, release):
         assert probe.recv(1) == b''
     assert seeded.process.wait(60) == 1 and f'Cannot join the ring: /{ME} runs Ilion {release}' in seeded.log()
     assert not pathlib.Path(seeded.dir, 'data').exists()
+
+
+def test_an_older_seed_is_recognized_through_tls(listener, tmp_path):
+    make_certificate(tmp_path, 'node')
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(tmp_path / 'node.store')
+    options = f'internode_encryption: all, keystore: {tmp_path}/node.store, truststore: {tmp_path}/node.pem'
+    with new_node(listener, f'server_encryption_options: {{{options}}}\n') as node:
+        with welcomed(listener, node, OLDER['0.3.0'], tls=tls):
+            assert node.process.wait(60) == 1 and f'/{ME} runs Ilion 0.3.0' in node.log()

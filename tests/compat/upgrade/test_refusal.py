@@ -4,11 +4,10 @@ import pathlib
 
 import pytest
 
-from certificates import make_certificate
 from conftest import require_program
 from monitor_client import eventually
 from releases import PREVIOUS, REFUSED, program, with_release
-from rings import SOON_SURE, Ring
+from rings import Ring
 
 from cassandra import ConsistencyLevel as CL
 from cassandra.query import SimpleStatement
@@ -102,17 +101,3 @@ def test_a_new_node_refuses_an_old_member_that_its_seed_names(ring):
     old.start()
     assert_refuses(new, old)
     assert new.host not in ring.nodetool(seed, 'gossipinfo')
-
-
-@with_release(REFUSED)
-def test_the_refusal_with_tls(earlier, tmp_path):
-    make_certificate(tmp_path, 'node')
-    tls = f'internode_encryption: all, keystore: {tmp_path}/node.store, truststore: {tmp_path}/node.pem, require_client_auth: true'
-    ring = Ring(2, f'{SOON_SURE}server_encryption_options: {{{tls}}}\n')
-    old, new = ring.nodes
-    old.path = earlier
-    try:
-        old.start()
-        assert_refuses(new, old)
-    finally:
-        ring.remove()
