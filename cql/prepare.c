@@ -346,10 +346,8 @@ static const char *co_fn expected_keyspace(const unprepared_ids *told, statement
 static void co_fn choose_id(unprepared_ids *told, statement *s)
 {
     const char *keyspace = s->keyspace;
-    if (names_its_keyspaces(s->ast)) {
-
+    if (names_its_keyspaces(s->ast))
         keyspace = told ? expected_keyspace(told, s, "") : "";
-    }
     make_id(s, keyspace);
     if (told)
         unprepared_ids_remove(told, prepared_id(s));

@@ -126,8 +126,7 @@ static void add_own_history(const coordinator *c, table_history *h)
     vec_done(&own);
 }
 
-/* Commits the rows of another node's schema that this node lacks, and the corrections of conflicts.
- */
+/* Commits the other node's rows that this node lacks, and the corrections of conflicts. */
 static int co_fn merge_locked(coordinator *c, request *rq, const schema_body *b, table_history *h)
 {
     schema *ours = coordinator_schema(c, c->home), *theirs = NULL, *merged = NULL;

@@ -28,7 +28,7 @@ typedef struct restore_order {
     replay_plan replay;
     unsigned n;
     restore_target *targets;
-    bytes fetch; /* of STEP_FETCH: a fetch_work. Empty: each node downloads for itself */
+    bytes fetch; /* of STEP_FETCH: a fetch_work */
 } restore_order;
 
 void restore_order_encode(const restore_order *o, buf *out);

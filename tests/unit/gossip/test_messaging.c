@@ -405,7 +405,8 @@ static void stopped_main(void *arg, stream *s)
     if (p->welcome) {
         while (internode_read_hello(stream_input(s), &h, &size, NULL) == ERR_EOF)
             check(stream_wait(s, size, NO_DEADLINE) == 0);
-        internode_answer a = {VERDICT_WELCOME, 1, bytes_str("127.0.0.2"), 1, BYTES_EMPTY};
+        internode_answer a = {VERDICT_WELCOME, INTERNODE_VERSION_MAX, bytes_str("127.0.0.2"), 1,
+                              BYTES_EMPTY};
         internode_put_answer(stream_output(s), &a);
         stream_kick(s);
     }
