@@ -584,7 +584,7 @@ static void impostors_are_refused(env *e0, const char *dir)
     site_start(&a, e0, "127.0.0.1");
     for (int i = 0; i < 2; i++) {
         internode_hello h = {1,
-                             7,
+                             INTERNODE_VERSION_MAX,
                              PURPOSE_MESSAGES,
                              PARTITIONER_MURMUR3,
                              bytes_str("Test Cluster"),
