@@ -83,7 +83,7 @@ typedef struct data_position {
 /* The CHECKPOINT of a node that could not store its generation. It keeps its previous position. */
 #define CHECKPOINT_UNSAVED "unsaved"
 
-/* The STATUS of a coordinator-only node.  */
+/* The STATUS of a coordinator-only node. */
 #define STATUS_COORDINATOR "COORDINATOR"
 
 /* What is known of one node. */

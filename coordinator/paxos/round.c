@@ -141,7 +141,7 @@ round_audience round_audience_for(const proposer *x, consistency cl)
     return plan_meets(x->plan.replication, cl, x->serial, dc) ? ASK_QUORUM : ASK_ALL;
 }
 
-/* See ASK_QUORUM.  */
+/* See ASK_QUORUM. */
 static bool is_quorum_enough(const proposer *x, const phase *p)
 {
     unsigned need = x->plan.need;

@@ -15,7 +15,7 @@
 enum { PAUSE_LEASE_US = 10000000 };
 
 typedef struct transaction_pause {
-    /* The affected tables, which the caller sets.  */
+    /* The affected tables, which the caller sets. */
     uuid table;          /* zeros: all tables */
     bool whole_keyspace; /* all tables in that table's keyspace */
     /* State. */

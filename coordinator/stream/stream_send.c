@@ -130,7 +130,7 @@ static void co_fn pay_for_read(coordinator *c, int64_t took_us)
     stream_end_turn(&t);
 }
 
-/* Sends decoded rows, for repair . */
+/* Sends decoded rows, for repair. */
 int co_fn stream_send_rows(void *arg, request *rq, const message *q, buf *reply)
 {
     coordinator *c = arg;

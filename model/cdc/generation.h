@@ -13,7 +13,7 @@
 #define CDC_UNDATED_MS INT64_C(1767225600000) /* 2026-01-01 */
 
 /* The generation of a schema. Without logs it is a placeholder that precedes the date of the first
- * one, so a node that has not yet received a log makes no reader skip its changes.  */
+ * one, so a node that has not yet received a log makes no reader skip its changes. */
 int64_t cdc_generation_ms(const schema *s);
 
 bool cdc_log_is_dated(const table *log);

@@ -111,7 +111,7 @@ typedef struct read_result {
 } read_result;
 
 /* In max_bytes: a digest tells of an answer that ended by its size how it did, for others may have
- * no more behind it, or more.  */
+ * no more behind it, or more. */
 enum { READ_END_TOLD = 1 };
 
 /* The request continues behind r, which has `more`. Its tombstones count toward the thresholds of

@@ -200,7 +200,7 @@ typedef struct internode_frame {
     bytes body;
 } internode_frame;
 
-/* Appends a frame.  */
+/* Appends a frame. */
 void internode_put_frame(buf *out, const internode_frame *f);
 /* One whole frame at the start of `in`. ERR_EOF: *ret_size says how many bytes it takes. */
 int internode_read_frame(bytes in, internode_frame *ret, size_t *ret_size, err_info *e);

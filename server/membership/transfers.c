@@ -249,7 +249,7 @@ static void co_fn stream_new_ranges(void *arg)
     m->transfer.runs = false;
 }
 
-/* The receiver's answer.  */
+/* The receiver's answer. */
 static void put_answer(const membership *m, bool done, buf *reply)
 {
     stream_share share = m->transfer.share;

@@ -23,7 +23,7 @@ typedef struct taking {
 /* ---- on each node ---- */
 
 /* The arguments of step_hold are followed by the cluster's id, which is zeros when the step is
- * repeated.  */
+ * repeated. */
 int co_fn step_begin_backup(backup_task *t, reader *args, buf *answer)
 {
     reader rest = *args;
@@ -106,7 +106,7 @@ static int co_fn align_schemas(backup_task *t)
                                     &(schema_change){change_nothing});
 }
 
-/* The manifest gets a host for each of the job's nodes.  */
+/* The manifest gets a host for each of the job's nodes. */
 static int co_fn run_hold_step(taking *x, uuid cluster)
 {
     job *j = x->job;
