@@ -50,10 +50,15 @@ seed_provider:
 
 LONGEST = ['test_dashboard.py', 'test_repair.py', 'test_ring.py', 'test_joins.py', 'test_cgroup_limits.py',
            'test_interrupted_transfers.py', 'test_hints.py']
+SLOW = {line for line in (ROOT / 'tests/slow-clients.txt').read_text().splitlines() if not line.startswith('#')}
 
 
+@pytest.hookimpl(tryfirst=True)  # before -m selects
 def pytest_collection_modifyitems(items):
-    """The longest files come first: one that several runners reach at the end keeps only one of them busy."""
+    """Marks the slow tests. The longest files come first: one that starts late keeps only one runner busy."""
+    for item in items:
+        if item.nodeid.partition('[')[0] in SLOW:
+            item.add_marker('slow')
     items.sort(key=lambda item: LONGEST.index(item.path.name) if item.path.name in LONGEST else len(LONGEST))
 
 
