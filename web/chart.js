@@ -18,7 +18,7 @@ function runsOf(values, top) {
   values.forEach((value, i) => {
     if (value === null) return;
     if (i === 0 || values[i - 1] === null) runs.push([]);
-    runs.at(-1).push([i, (HEIGHT * (1 - value / top)).toFixed(1)]);
+    runs.at(-1).push([i, (HEIGHT * Math.max(0, 1 - value / top)).toFixed(1)]);
   });
   return runs;
 }
