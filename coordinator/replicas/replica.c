@@ -273,7 +273,6 @@ int co_fn replica_handle_read(void *arg, request *rq, const message *q, buf *rep
     int r = read_asked(arg, rq, q, &cmd, &result);
     if (r == 0)
         read_result_encode_counted(result, reply);
-
     return r;
 }
 

@@ -46,8 +46,8 @@ int membership_check_leaving(const membership *m, bool force, err_info *err);
  * ERR_EXISTS: another change is running or started first, or this one has lost a companion.
  *
  * Other errors before the change begins: ERR_INVALID, the change is not possible any more;
- * ERR_UNAVAILABLE, too few nodes
- * answer, or another operation excludes it (coordinator/cluster/operations.def).
+ * ERR_UNAVAILABLE, too few nodes answer, or another operation excludes it
+ * (coordinator/cluster/operations.def).
  *
  * Later errors, which leave the ring unchanged: ERR_UNAVAILABLE, a node that must stream is down;
  * ERR_CANCELLED, this node is stopping or another node has ended the change; errors of streaming.

@@ -35,7 +35,7 @@ sim_run = executable('sim_run',
   everything_sim, storage_sim, include_directories: inc, dependencies: [simulated_nodes, cdc_follower])
 sim_seeds = files('seeds.txt')
 sim_known = files('known-failures.txt')
-# How many seeds scripts/test draws of each; those in seeds.txt come first.
+# How many seeds CI draws of each (scripts/test-units --seeds); those in seeds.txt come first.
 sim_workloads = {
   'everything': '40',
   'everything-small-disks': '10',

@@ -110,9 +110,9 @@ def need_programs() -> None:
         return
     subprocess.run([ROOT / 'scripts/setup', '--build'], check=True)
     if not (ROOT / 'build/server/iliond').exists():
-        print('Building Ilion; the first time takes a minute or two.', flush=True)
-    done = subprocess.run([ROOT / 'scripts/build', '--quiet', 'programs'], stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True)
+        print('Building Ilion; the first time takes about two minutes on two cores.', flush=True)
+    done = subprocess.run([ROOT / 'scripts/build', '--quick', '--quiet', 'programs'],
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if done.returncode:
         raise Failure(f'it does not build\n{done.stdout}')
 
