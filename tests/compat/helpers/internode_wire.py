@@ -2,6 +2,8 @@
 import struct
 import zlib
 
+PREVIOUS = 8  # the protocol version of the previous release
+
 
 def greeting(kind, three, body):
     head = b'ILIN' + bytes([kind, *three]) + struct.pack('>I', len(body))

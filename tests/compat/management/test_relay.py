@@ -5,6 +5,7 @@ import pathlib
 import select
 import signal
 import socket
+import struct
 import threading
 
 import pytest
@@ -14,7 +15,7 @@ from audit_files import entries_of
 from driver import connected, keyspace_of
 from monitor_client import configure, entry, eventually, get, reasons, relayed, repair
 from admin_roles import create_role
-from internode_wire import frame, greeting, take_frame, take_greeting, text
+from internode_wire import PREVIOUS, frame, greeting, take_frame, take_greeting, text
 from rings import Ring
 
 from cassandra.auth import PlainTextAuthProvider  # noqa: E402
@@ -172,7 +173,7 @@ class Mock:
     def serve(self, c):
         with c, contextlib.suppress(OSError, AssertionError):
             take_greeting(c)
-            c.sendall(greeting(2, (1, 1, 0), text(self.address) + bytes(4) + text('')))
+            c.sendall(greeting(2, (PREVIOUS, PREVIOUS, 0), text(self.address) + bytes(4) + text('')))
             while True:
                 verb, number, _, body = take_frame(c)
                 if verb == MANAGEMENT and body[0] == FETCH:
@@ -184,7 +185,8 @@ class Mock:
     def send(self, body, address=None):
         """The flags of the reply."""
         with socket.create_connection((self.node.host, self.node.storage_port), 60) as c:
-            c.sendall(greeting(1, (1, 1, 0), text('Compat') + b'\0' + text(address or self.address) + bytes(4)))
+            hello = text('Compat') + b'\0' + text(address or self.address) + struct.pack('>3I', 0, 0, 1)
+            c.sendall(greeting(1, (1, PREVIOUS, 0), hello))
             take_greeting(c)
             c.sendall(frame(MANAGEMENT, 1, body))
             return take_frame(c)[2]
@@ -200,8 +202,8 @@ class Mock:
         self.listener.close()
 
 
-def request_of(path='/api/v1/version', client='10.0.0.1:1', role='cassandra', params=b'\0'):
-    return text('GET') + text(path) + text(client) + b'\0' + bytes([len(role) + 1]) + role.encode() + b'\0' + params
+def request_of(path='/api/v1/version', client='10.0.0.1:1', role='cassandra', params=b'\0', method='GET'):
+    return text(method) + text(path) + text(client) + b'\0' + bytes([len(role) + 1]) + role.encode() + b'\0' + params
 
 
 def test_peers_are_not_believed(nodes):
@@ -212,8 +214,8 @@ def test_peers_are_not_believed(nodes):
             assert mock.send(body) == REPLY | ERROR
         assert mock.send(bytes([CALL]) + bytes(8), '127.0.0.9') == REPLY | ERROR  # not a member
         assert mock.relay(request_of('report'))[0] == 0
-        assert mock.relay(request_of('/api/v1/samples', params=b'\1' + text('duration_ms') + text('1')))[0] == 0
-        for request, why in ((b'', b'malformed'), (request_of('/api/v1/samples'), b'must be started with POST'),
+        assert mock.relay(request_of('/api/v1/samples', params=b'\1' + text('duration_ms') + text('1'), method='POST'))[0] == 0
+        for request, why in ((b'', b'malformed'), (request_of('/api/v1/samples'), b'no endpoint'),
                              (request_of(client=''), b'malformed'),
                              (request_of(role='\0'), b'malformed'), (request_of(params=b'\x7f'), b'malformed'),
                              (request_of('/metrics'), b'no endpoint'),

@@ -10,11 +10,10 @@ import pytest
 
 from certificates import make_certificate
 from conftest import Node, require_program
-from internode_wire import frame, greeting, take_frame, take_greeting, text
+from internode_wire import PREVIOUS, frame, greeting, take_frame, take_greeting, text
 
 HELLO, ANSWER = 1, 2
 GOSSIP_SYN, ECHO, SCHEMA_FETCH = 1, 5, 100
-PREVIOUS = 8  # the protocol version of the previous release
 OLDER = {'0.1.0': 1, '0.2.0': 6, '0.3.0': 7, '0.4.0': 8}
 ME = '127.0.0.91'  # no other test has a node there
 
