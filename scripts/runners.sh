@@ -66,7 +66,7 @@ run_pytest() { # ARGUMENT...
 finish() {
     local unexpected
     if [ -n "${CI:-}" ]; then
-        unexpected=$(grep -hE '^SKIPPED|^ *[0-9]+/[0-9]+ .* SKIP ' "$work"/*.txt |
+        unexpected=$(grep -hsE '^SKIPPED|^ *[0-9]+/[0-9]+ .* SKIP ' "$work"/*.txt |
             grep -vEf <(grep -vE '^(#|$)' tests/allowed-skips.txt) || true)
         if [ -n "$unexpected" ]; then
             printf '== skipped for a reason that tests/allowed-skips.txt does not list\n%s\n' "$unexpected"
