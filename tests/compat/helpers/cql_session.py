@@ -18,10 +18,14 @@ def connect(node, version=4):
 
 
 @pytest.fixture
-def session(node):
+def session(node, request):
+    """Uses the keyspace `more`. The tests of a file share it, but not the files that share a node."""
     cluster = connect(node)
     try:
         s = cluster.connect()
+        if getattr(node, 'last_file', request.path) != request.path:
+            s.execute('DROP KEYSPACE IF EXISTS more')
+        node.last_file = request.path
         s.execute("CREATE KEYSPACE IF NOT EXISTS more WITH replication = "
                   "{'class': 'SimpleStrategy', 'replication_factor': 1}")
         s.set_keyspace('more')
