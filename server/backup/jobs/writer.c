@@ -22,6 +22,7 @@ typedef struct writer_state {
 struct writer {
     node *node;
     background *tasks;
+    co_mutex checking;
     writer_state state;
     bool is_saved;
     uint64_t site;
@@ -31,9 +32,11 @@ struct writer {
 
 writer *writer_new(node *n)
 {
-    writer *w = n->config->backup ? xzalloc(sizeof *w) : NULL;
-    if (w)
-        w->node = n;
+    if (!n->config->backup)
+        return NULL;
+    writer *w = xzalloc(sizeof *w);
+    w->node = n;
+    co_mutex_init(&w->checking);
     return w;
 }
 
@@ -343,15 +346,22 @@ static int co_fn check_once(writer *w, backup_task *t, intent i, const uuid *clu
     return r != 0 ? r : save_state(w, &x.state, &t->err);
 }
 
+/* Jobs, the continuous backup and the renewal check in turn. Otherwise two of them could claim an
+ * empty destination with different cluster ids. */
 static int co_fn run_check(backup_task *t, intent i, const uuid *cluster)
 {
     writer *w = t->node->backups->writer;
+    env *e = t->node->home;
+    while (co_lock_until(e, &w->checking, env_mono_us(e) + POLL_US) < 0)
+        if (task_check_stop(t) < 0)
+            return ERR_CANCELLED;
     int r = check_once(w, t, i, cluster);
     if (r > 0)
         r = check_once(w, t, INTENT_CLAIM, NULL);
     w->is_refused = r == ERR_UNAUTHORIZED;
     if (r == 0 || w->is_refused)
         w->is_accepted = r == 0 && w->state.confirmed == w->state.token;
+    co_unlock(e, &w->checking);
     return r > 0 ? refuse_cluster(t, "it has just claimed it") : r;
 }
 

@@ -25,7 +25,7 @@ TABLE = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 're
 def test_the_cluster_follows_its_schedule(tmp_path):
     with started(2, tmp_path.as_uri(), 'backup_schedule: 1s\nbackup_retention: 2\n' + ENABLED) as cluster:
         cluster.execute(f'{TABLE}; INSERT INTO ks.t (k) VALUES (1)')
-        truncated = eventually(lambda: [path for path in objects(tmp_path, 'data/*/*') if path.suffix != '.tmp'])
+        truncated = eventually(lambda: objects(tmp_path, 'data/*/*'))
         cluster.execute('TRUNCATE ks.t; INSERT INTO ks.t (k) VALUES (2)')
         written_ms = time.time() * 1000
         eventually(lambda: min((b['started_ms'] for b in cluster.backups().values()), default=0) > written_ms)

@@ -139,7 +139,8 @@ def test_the_backlog_does_not_fill_a_small_disk(tmp_path):
         session = stack.enter_context(Cluster([node.host], port=node.native_port, **clients.PATIENT)).connect()
         for statement in (TABLE % 1).split(';'):
             session.execute(statement)
-        assert ask(node, 'POST /api/v1/backups/create').json['state'] == 'succeeded'
+        job = ask(node, 'POST /api/v1/backups/create').json
+        assert job['state'] == 'succeeded', str(job)
         directory.rename(tmp_path / 'away')
         insert = session.prepare('INSERT INTO ks.t (k, v) VALUES (0, ?)')
         for _ in range(1000):

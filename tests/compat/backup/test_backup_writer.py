@@ -3,11 +3,14 @@ import contextlib
 import pathlib
 import re
 import shutil
+import time
 import uuid
 
 import pytest
 
 from backup_clusters import CONTINUOUS, BackupCluster, flipped, moment, objects, started
+from buckets import VARIABLES
+from mock_bucket import mock_bucket
 from monitor_client import eventually
 
 pytestmark = pytest.mark.backups
@@ -47,6 +50,15 @@ def test_a_second_cluster_only_reads(tmp_path):
         assert 'name the backup' in second.refusal('restore', '--at', at, '--replace')
         assert eventually(lambda: second.status()['log_behind']) and not second.backups()['b']['own']
     assert contents(tmp_path) == before
+
+
+def test_a_backup_and_the_first_log_upload_make_one_claim():
+    """The bucket is slow, so the backup starts while the continuous backup claims it."""
+    with mock_bucket() as bucket:
+        bucket.fault = lambda x: time.sleep(1) if x.method == 'PUT' and x.key.startswith('cluster/') else None
+        with started(1, bucket.url, CONTINUOUS, environment=VARIABLES) as cluster:
+            cluster.tool('backup')
+        assert len([key for key in bucket.objects if key.startswith('cluster/owner/')]) == 1
 
 
 def test_a_takeover(tmp_path):

@@ -149,7 +149,8 @@ def moment():
 
 
 def objects(directory, pattern='*/*/*'):
-    return sorted(path for path in pathlib.Path(directory).glob(pattern) if path.is_file())
+    """Omits the temporary files of uploads in progress."""
+    return sorted(path for path in pathlib.Path(directory).glob(pattern) if path.suffix != '.tmp' and path.is_file())
 
 
 @contextlib.contextmanager

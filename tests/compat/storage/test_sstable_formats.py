@@ -10,6 +10,7 @@ import pytest
 
 import stored_data
 from conftest import Node, require_program
+from monitor_client import eventually
 from table_files import directory, tool
 from nodetool_runs import TOOL, nodetool, ok
 
@@ -46,7 +47,7 @@ def test_format_2_begins_although_the_saved_peers_are_old(files):
     assert 'Format version: 1' in tool('sstablemetadata', files['LZ4'])
     with upgraded('ring') as node:
         node.start()
-        assert CHANGED in node.log()
+        eventually(lambda: CHANGED in node.log())
         ok(node, 'upgradesstables', 'kept')
         assert formats(node, 'kept') == {2}
 
@@ -55,7 +56,8 @@ def test_upgradesstables_writes_format_2():
     text = (pathlib.Path(__file__).parents[1] / 'stored' / '0264207-alone.txt').read_text()
     with upgraded('alone') as node:
         node.start()
-        assert 1 in formats(node, 'kept') and CHANGED in node.log()
+        eventually(lambda: CHANGED in node.log())
+        assert 1 in formats(node, 'kept')
         assert 'not in the latest format' in nodetool(node, 'verify', '-c', 'kept').stdout
         ok(node, 'upgradesstables', 'kept')
         ok(node, 'verify', '--check-version', 'kept')
