@@ -8,8 +8,9 @@ import pytest
 
 from admin_client import ask
 from backup_clusters import CONTINUOUS, changed, flipped, moment, objects, started
-from monitor_client import eventually, reasons
+from monitor_client import reasons
 from rings import quorum
+from waiting import eventually
 
 SIMPLE = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': %d}"
 

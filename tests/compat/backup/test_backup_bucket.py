@@ -14,7 +14,8 @@ import pytest
 from admin_client import ask, nodetool, nodetool_command
 from backup_clusters import CONTINUOUS, moment, started
 from buckets import KEY_ID, SECRET, VARIABLES
-from monitor_client import eventually, reasons
+from monitor_client import reasons
+from waiting import eventually
 
 pytest_plugins = ['buckets']
 pytestmark = pytest.mark.backups

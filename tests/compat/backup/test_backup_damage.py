@@ -12,8 +12,9 @@ import pytest
 from admin_client import ask
 from backup_clusters import BackupCluster, changed, flipped, objects, started
 from buckets import flip
-from monitor_client import eventually, reasons
+from monitor_client import reasons
 from releases import with_release
+from waiting import eventually
 
 pytestmark = pytest.mark.backups
 KEYSPACE = "CREATE KEYSPACE {} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': {}}}"

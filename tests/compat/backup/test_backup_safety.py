@@ -9,8 +9,8 @@ from admin_client import PERMISSIONS, ROOT_LOGIN, ask
 from audit_files import ENABLED, entries_of
 from backup_clusters import flipped, objects, started
 from conftest import require_program
-from monitor_client import eventually
 from small_disks import CrampedNode
+from waiting import eventually
 
 from cassandra import Unauthorized  # noqa: E402
 

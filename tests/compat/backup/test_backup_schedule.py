@@ -12,9 +12,10 @@ from audit_files import ENABLED, entries_of
 from backup_clusters import CONTINUOUS, moment, objects, started
 from conftest import ROOT
 from mock_bucket import mock_bucket
-from monitor_client import eventually, reasons
+from monitor_client import reasons
 from joining import lose_disk
 from rings import change_config
+from waiting import eventually
 
 pytest_plugins = ['browser']
 pytestmark = pytest.mark.backups

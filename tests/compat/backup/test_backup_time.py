@@ -11,9 +11,10 @@ from admin_client import ask
 from backup_clusters import CONTINUOUS, changed, flipped, moment, objects, started
 from conftest import require_program
 from memory_load import segment_sizes
-from monitor_client import eventually, reasons
+from monitor_client import reasons
 from small_disks import CrampedNode
 from rings import quorum
+from waiting import eventually
 
 from cassandra.cluster import Cluster  # noqa: E402
 

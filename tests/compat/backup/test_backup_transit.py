@@ -12,7 +12,8 @@ from admin_client import ask
 from backup_clusters import CONTINUOUS, BackupCluster, moment, started
 from buckets import VARIABLES, flip
 from mock_bucket import error, mock_bucket
-from monitor_client import configure, eventually
+from monitor_client import configure
+from waiting import eventually
 
 pytestmark = pytest.mark.backups
 TABLE = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': %d};

@@ -11,7 +11,7 @@ import pytest
 from backup_clusters import CONTINUOUS, BackupCluster, flipped, moment, objects, started
 from buckets import VARIABLES
 from mock_bucket import mock_bucket
-from monitor_client import eventually
+from waiting import eventually
 
 pytestmark = pytest.mark.backups
 TABLE = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};

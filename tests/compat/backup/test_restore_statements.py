@@ -9,9 +9,9 @@ import pytest
 
 import thrift_client
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
-from audit_files import ENABLED, entries_of, wait_for
+from audit_files import ENABLED, entries_of
 from backup_clusters import started
-from monitor_client import eventually
+from waiting import eventually
 
 SETTINGS = PERMISSIONS + ENABLED + 'dynamic_data_masking_enabled: true\nauth_bcrypt_cost: 4\nauto_snapshot: false\n'
 ONE = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
@@ -150,7 +150,7 @@ def test_replace_keeps_the_present_grants_and_is_audited(cluster):
     assert grants(cluster, 'app') == {('<table shop.u>', 'SELECT')}
     assert cluster.execute('SELECT k FROM shop.by_v') == cluster.execute('SELECT k FROM shop.u WHERE v = 2') == [(1,)]
     expected = {('DROP_TABLE', 't'), ('CREATE_TABLE', 't'), ('DROP_VIEW', 'by_v'), ('CREATE_VIEW', 'by_v')}
-    wait_for(lambda: expected <= {(e['type'], e.get('scope')) for e in entries_of(cluster.nodes[0]) if e['user'] == 'op'})
+    eventually(lambda: expected <= {(e['type'], e.get('scope')) for e in entries_of(cluster.nodes[0]) if e['user'] == 'op'})
 
 
 def test_a_dry_run_prints_the_plan_and_changes_nothing(cluster):

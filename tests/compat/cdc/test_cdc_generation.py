@@ -7,8 +7,8 @@ from cassandra.util import unix_time_from_uuid1
 
 from conftest import require_program
 from releases import with_release
-from monitor_client import eventually
 from rings import Ring
+from waiting import eventually
 
 KEYSPACE = "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}"
 UNDATED = calendar.timegm((2026, 1, 1, 0, 0, 0))

@@ -9,9 +9,9 @@ from cassandra import InvalidRequest
 from cassandra.protocol import ConfigurationException, SyntaxException
 from conftest import Node, require_program
 from table_files import data_files, directory, tool
-from hinted_rings import wait_for
 from nodetool_runs import ok
 from option_checks import described, refused, stored, warnings
+from waiting import eventually
 
 CONFIG = """\
 auto_repair: {enabled: false, initial_scheduler_delay: 0s, repair_check_interval: 1s}
@@ -75,7 +75,7 @@ def test_a_table_and_a_view_as_scylladb_prints_them(session):
     assert 'WHERE v IS NOT NULL AND "K" IS NOT NULL' in described(session, 'by_v')[0]
     check_round_trip(session)
     session.execute('INSERT INTO t ("K", v) VALUES (1, 2)')
-    wait_for(lambda: session.execute('SELECT * FROM by_v WHERE v = 2').all() == [(2, 1)])
+    eventually(lambda: session.execute('SELECT * FROM by_v WHERE v = 2').all() == [(2, 1)])
 
 
 @pytest.mark.parametrize('option, column, value', [
@@ -233,6 +233,6 @@ def test_tombstone_gc_on_one_node(node, session):
         return {table for table, path in paths.items()
                 if any(json.loads(tool('sstabledump', path / name)) for name in data_files(path))}
 
-    wait_for(lambda: with_tombstones() == {'delayed', 'disabled'})
+    eventually(lambda: with_tombstones() == {'delayed', 'disabled'})
     session.execute(f'ALTER TABLE t_disabled WITH {TIMEOUT}')
-    wait_for(lambda: with_tombstones() == {'delayed'})
+    eventually(lambda: with_tombstones() == {'delayed'})

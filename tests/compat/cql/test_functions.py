@@ -1,43 +1,36 @@
 """Functions and aggregates of the users' own, as drivers see them; tests/unit/cql/scripts/functions.txt has what they do."""
-import time
 
 import pytest
 
 from clients import rss_kib
 from driver import connected, keyspace_of
 from memory_load import bounded
+from waiting import eventually
 
 from cassandra import FunctionFailure, InvalidRequest  # noqa: E402
 from cassandra.cluster import SimpleStatement  # noqa: E402
 from cassandra.concurrent import execute_concurrent_with_args  # noqa: E402
 
 
-def wait_for(told):
-    end = time.monotonic() + 10
-    while not told():
-        assert time.monotonic() < end
-        time.sleep(0.05)
-
-
 def test_drivers_know_them(node):
     with connected(node) as session, connected(node) as other:
         keyspace_of(session, 'fn')
-        wait_for(lambda: 'fn' in other.cluster.metadata.keyspaces)
+        eventually(lambda: 'fn' in other.cluster.metadata.keyspaces)
         theirs = other.cluster.metadata.keyspaces['fn']
         session.execute('CREATE FUNCTION fn.plus(a int, b map<text, frozen<list<int>>>) CALLED ON NULL INPUT RETURNS int '
                         "LANGUAGE java AS 'return a + b.size();'")
         session.execute('CREATE FUNCTION fn.sum_up(a int, b int) CALLED ON NULL INPUT RETURNS int LANGUAGE java AS '
                         "'return a + b;'")
         session.execute('CREATE AGGREGATE fn.total(int) SFUNC sum_up STYPE int INITCOND 0')
-        wait_for(lambda: 'total(int)' in theirs.aggregates)  # by the events
+        eventually(lambda: 'total(int)' in theirs.aggregates)  # by the events
         plus = theirs.functions['plus(int,map<text, frozen<list<int>>>)']
         assert (plus.argument_names, plus.return_type, plus.language) == (['a', 'b'], 'int', 'java')
         session.execute('CREATE OR REPLACE FUNCTION fn.sum_up(b int, a int) CALLED ON NULL INPUT RETURNS int LANGUAGE java AS '
                         "'return a + b;'")
-        wait_for(lambda: theirs.functions['sum_up(int,int)'].argument_names == ['b', 'a'])
+        eventually(lambda: theirs.functions['sum_up(int,int)'].argument_names == ['b', 'a'])
         session.execute('DROP AGGREGATE fn.total')
         session.execute('DROP FUNCTION fn.plus(int, map<text, frozen<list<int>>>)')
-        wait_for(lambda: not theirs.aggregates and len(theirs.functions) == 1)
+        eventually(lambda: not theirs.aggregates and len(theirs.functions) == 1)
 
 
 def test_prepared_and_paged(node):

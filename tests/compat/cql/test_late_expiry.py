@@ -7,8 +7,9 @@ import driver
 import thrift_client
 from cassandra import ConsistencyLevel, InvalidRequest
 from cassandra.query import SimpleStatement
-from hinted_rings import own_rows, wait_for
+from hinted_rings import own_rows
 from rings import SOON_SURE, Ring, nodetool
+from waiting import eventually
 
 TTL = 630720000
 LAST_S = 2**31 - 2  # 2038-01-19T03:14:06
@@ -120,7 +121,7 @@ def test_reaches_replicas_by_hints_repair_and_streaming():
             ring.nodetool(first, 'enablehandoff')
             second.start()
             ring.wait_states({'UN': 2})
-        wait_for(lambda: own_rows(ring, second, 'ks.t') >= {1, 2, 3})
+        eventually(lambda: own_rows(ring, second, 'ks.t') >= {1, 2, 3})
         ring.nodetool(first, 'repair', 'ks')
         first.stop()
         ring.wait_states({'UN': 1, 'DN': 1}, [second])

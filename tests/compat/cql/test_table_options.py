@@ -10,9 +10,9 @@ import thrift_client
 from cassandra import AlreadyExists, InvalidRequest
 from cassandra.protocol import ConfigurationException, SyntaxException
 from conftest import Node, require_program
-from hinted_rings import wait_for
 from option_checks import described, refused, stored, warnings
 from rings import PATIENCE_S, nodetool
+from waiting import eventually
 
 CONFIG = """\
 auto_snapshot_ttl: 30d
@@ -110,7 +110,7 @@ def test_unified_runs_as_the_nearest_strategy(node, session):
     for k in range(2):  # size-tiered compaction would wait for four
         session.execute(f'INSERT INTO t (k) VALUES ({k})')
         nodetool(node, 'flush', session.keyspace)
-    wait_for(lambda: table_figures(node, session.keyspace)['sstables'] == 1)
+    eventually(lambda: table_figures(node, session.keyspace)['sstables'] == 1)
 
 
 def test_unified_survives_a_thrift_update(node, session):
@@ -203,7 +203,8 @@ def test_like_with_indexes(session):
                             [session.keyspace])
     assert [row[0] for row in names] == ['named_1', 'u_m_idx', 'u_m_idx_1', 'u_v_idx']
     session.execute("INSERT INTO u (k, v, w, m) VALUES (1, 2, 'Word', {3: 4})")
-    wait_for(lambda: len(list(session.execute('SELECT * FROM system."IndexInfo" WHERE table_name = %s', [session.keyspace]))) == 9)
+    built = 'SELECT * FROM system."IndexInfo" WHERE table_name = %s'
+    eventually(lambda: len(list(session.execute(built, [session.keyspace]))) == 9)
     for condition in 'v = 2', "w = 'WORD'", 'm CONTAINS KEY 3', 'm CONTAINS 4':
         assert [row.k for row in session.execute(f'SELECT k FROM u WHERE {condition}')] == [1]
         assert not list(session.execute(f'SELECT k FROM t WHERE {condition}'))

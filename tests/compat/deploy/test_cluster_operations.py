@@ -14,7 +14,7 @@ import pytest
 from admin_client import ask
 from conftest import ROOT, free_ports
 from deployment import Tool
-from monitor_client import eventually
+from waiting import eventually
 
 pytest.importorskip('yaml', reason='python3-yaml is not installed')
 sys.path.insert(0, str(ROOT / 'tools/cluster'))

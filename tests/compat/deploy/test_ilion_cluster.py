@@ -16,7 +16,7 @@ import pytest
 
 from conftest import ROOT, free_ports, require_program
 from deployment import install_tool
-from monitor_client import eventually
+from waiting import eventually
 
 yaml = pytest.importorskip('yaml', reason='python3-yaml is not installed')
 sys.path.insert(0, str(ROOT / 'tools/cluster'))

@@ -13,8 +13,8 @@ import pytest
 import thrift_client
 from admin_client import ask
 from conftest import require_program
-from monitor_client import eventually
 from wire import Connection
+from waiting import eventually
 
 
 @pytest.fixture

@@ -10,6 +10,7 @@ import pytest
 import clients
 import driver
 import wire
+from waiting import eventually
 from cassandra import AlreadyExists, ConsistencyLevel, InvalidRequest, Unavailable, WriteFailure
 from cassandra.cluster import NoHostAvailable
 from cassandra.concurrent import execute_concurrent_with_args
@@ -346,13 +347,6 @@ def test_keyspace_metadata(cluster, session):
     assert 'nts' not in cluster.metadata.keyspaces
 
 
-def eventually(what, seconds=10):
-    end = time.monotonic() + seconds
-    while not what():
-        assert time.monotonic() < end, 'waited in vain'
-        time.sleep(0.02)
-
-
 def test_each_schema_change_is_one_event(cluster, session):
     told = []
     cluster.control_connection._connection.register_watcher(
@@ -598,7 +592,7 @@ def test_prepared_statements_outlive_a_restart(make_node):
         except NoHostAvailable:
             return False
 
-    eventually(back, 20)
+    eventually(back)
     session.execute(insert, (2, 2))
     assert session.execute(read, (2,)).one().v == 2
     cluster.shutdown()

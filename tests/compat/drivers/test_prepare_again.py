@@ -9,9 +9,9 @@ import cql_session
 import wire
 from conftest import require_program
 from cql_session import rows
-from monitor_client import eventually
 from releases import with_release
 from rings import Ring, make_table
+from waiting import eventually
 
 session = cql_session.session
 UNPREPARED = b'\0\0\x25\0'

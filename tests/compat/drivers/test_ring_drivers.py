@@ -15,6 +15,7 @@ import clients
 from cassandra import ConsistencyLevel as CL  # noqa: F401
 from cassandra.cluster import Cluster, ExecutionProfile, EXEC_PROFILE_DEFAULT  # noqa: F401
 from rings import PATIENCE_S, a_ring  # noqa: F401
+from waiting import eventually
 
 from cassandra.policies import (ConstantReconnectionPolicy, DCAwareRoundRobinPolicy, HostStateListener,
                                 TokenAwarePolicy)
@@ -26,13 +27,6 @@ KEYS = 40
 def ring():
     with a_ring() as r:
         yield r
-
-
-def wait_for(what):
-    end = time.monotonic() + PATIENCE_S
-    while not what():
-        assert time.monotonic() < end
-        time.sleep(0.05)
 
 
 def addresses(ring):
@@ -102,13 +96,13 @@ def test_python_hears_of_schema_changes(ring, python):
         elsewhere = other.connect()
         keyspace, table = tables('py_events', 3)
         elsewhere.execute(keyspace)
-        wait_for(lambda: 'py_events' in python.metadata.keyspaces)  # the driver takes in two at once in any order
+        eventually(lambda: 'py_events' in python.metadata.keyspaces)  # the driver takes in two at once in any order
         elsewhere.execute(table)
-        wait_for(lambda: 't' in python.metadata.keyspaces['py_events'].tables)
+        eventually(lambda: 't' in python.metadata.keyspaces['py_events'].tables)
         elsewhere.execute('ALTER TABLE py_events.t ADD more text')
-        wait_for(lambda: 'more' in python.metadata.keyspaces['py_events'].tables['t'].columns)
+        eventually(lambda: 'more' in python.metadata.keyspaces['py_events'].tables['t'].columns)
         elsewhere.execute('DROP KEYSPACE py_events')
-        wait_for(lambda: 'py_events' not in python.metadata.keyspaces)
+        eventually(lambda: 'py_events' not in python.metadata.keyspaces)
     assert s.execute('SELECT key FROM system.local').one().key == 'local'
 
 
@@ -116,7 +110,7 @@ def test_python_hears_of_schema_changes(ring, python):
 def test_python_fails_over(ring, python, number):
     listener, dead = Listener(), ring.nodes[number]
     s = python.connect()
-    wait_for(lambda: all(h.is_up for h in python.metadata.all_hosts()))
+    eventually(lambda: all(h.is_up for h in python.metadata.all_hosts()))
     python.register_listener(listener)
     keyspace = f'py_over{number}'
     for text in tables(keyspace, 3):
@@ -129,7 +123,7 @@ def test_python_fails_over(ring, python, number):
     listener.wait(('down', dead.host))
     dead.start()
     listener.wait(('up', dead.host))
-    wait_for(lambda: all(h.is_up for h in python.metadata.all_hosts()))
+    eventually(lambda: all(h.is_up for h in python.metadata.all_hosts()))
     ring.wait_states({'UN': 3})
     select = s.prepare(f'SELECT v FROM {keyspace}.t WHERE k = ?')
     select.consistency_level = CL.QUORUM
@@ -187,7 +181,7 @@ def test_no_request_fails_while_all_restart(ring, python, how):
     workers = [Worker(s, how, i) for i in range(WORKERS)]
     try:
         for _ in restart_all(ring, how):
-            wait_for(lambda: all(h.is_up for h in python.metadata.all_hosts()))
+            eventually(lambda: all(h.is_up for h in python.metadata.all_hosts()))
     finally:
         for w in workers:
             w.over.set()
@@ -223,7 +217,7 @@ def test_no_request_of_others_fails_while_all_restart(ring, client, how):
         try:
             assert program.stdout.readline() == 'ready\n'
             for node in restart_all(ring, how):
-                wait_for(lambda: requests(node) > 50)  # the driver has come back
+                eventually(lambda: requests(node) > 50)  # the driver has come back
             said = json.loads(program.communicate(timeout=PATIENCE_S)[0])
         finally:
             program.kill()
@@ -292,9 +286,9 @@ def test_npm_hears_of_schema_changes(ring, js):
         elsewhere = other.connect()
         for text in tables('js_events', 3):
             elsewhere.execute(text)
-        wait_for(lambda: 'js_events' in js('keyspaces'))
+        eventually(lambda: 'js_events' in js('keyspaces'))
         elsewhere.execute('DROP KEYSPACE js_events')
-        wait_for(lambda: 'js_events' not in js('keyspaces'))
+        eventually(lambda: 'js_events' not in js('keyspaces'))
 
 
 @pytest.mark.parametrize('number', [0, 2])
@@ -316,4 +310,4 @@ def test_npm_fails_over(ring, js, number):
     for k in range(KEYS):
         assert js('query', text=f'SELECT v FROM {keyspace}.t WHERE k = ?', params=[k], consistency='quorum')['rows'] == [[k]]
     # For its first minute the driver asks a host that came back only once in twelve times.
-    wait_for(lambda: js('query', text=f'SELECT v FROM {keyspace}.t WHERE k = ?', params=[0])['host'] == dead.host)
+    eventually(lambda: js('query', text=f'SELECT v FROM {keyspace}.t WHERE k = ?', params=[0])['host'] == dead.host)

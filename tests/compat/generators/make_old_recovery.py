@@ -18,9 +18,10 @@ if __name__ == '__main__':  # conftest.py puts the helpers on the path
     runpy.run_path(pathlib.Path(__file__).resolve().parents[1] / 'conftest.py')
 
 import stored_recovery
-from monitor_client import eventually, get
+from monitor_client import get
 from stored_data import anonymous
 from stored_recovery import PARTS, ROWS
+from waiting import eventually
 
 SCHEMA = '''
 CREATE KEYSPACE kept WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2};

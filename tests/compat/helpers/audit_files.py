@@ -1,21 +1,11 @@
 """Reading a node's audit log."""
 import json
 import pathlib
-import time
-from collections.abc import Callable
 from typing import Any
+
 
 Entry = dict[str, Any]
 ENABLED = 'audit_logging_options:\n  enabled: true\n  logger:\n    - class_name: FileAuditLogger\n'
-
-
-def wait_for(happens: Callable[[], Any]) -> Any:
-    """Entries are written a moment after the answer."""
-    end = time.monotonic() + 30
-    while not (result := happens()):
-        assert time.monotonic() < end, 'waited in vain'
-        time.sleep(0.005)
-    return result
 
 
 def files_of(node: Any) -> list[pathlib.Path]:

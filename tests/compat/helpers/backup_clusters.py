@@ -5,10 +5,10 @@ import pathlib
 import time
 
 from admin_client import ask, nodetool
-from monitor_client import eventually
 from cassandra import ConsistencyLevel as CL
 from cassandra.cluster import EXEC_PROFILE_DEFAULT
 from rings import SOON_SURE, Ring, change_config
+from waiting import eventually
 
 from cassandra.auth import PlainTextAuthProvider  # noqa: E402
 

@@ -20,8 +20,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import clients
-from monitor_client import eventually
 from rings import SOON_SURE, Ring, change_config
+from waiting import eventually
 
 PATIENCE_MS = 60000
 # Shortens the pauses between polls, and lengthens the life of a toast.

@@ -17,7 +17,7 @@ import pytest
 
 import clients
 from conftest import free_ports
-from monitor_client import eventually
+from waiting import eventually
 
 KEY_ID, SECRET = 'test-key-id', 'test/secret+4f1c9a'
 VARIABLES = {'AWS_ACCESS_KEY_ID': KEY_ID, 'AWS_SECRET_ACCESS_KEY': SECRET}

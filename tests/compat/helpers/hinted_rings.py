@@ -1,7 +1,7 @@
 """Rings whose nodes miss writes: rows of single replicas, and waits for nodes and hints."""
-import time
 
-from rings import PATIENCE_S, SOON_SURE
+from rings import SOON_SURE
+from waiting import eventually
 
 from cassandra import ConsistencyLevel as CL
 from cassandra.concurrent import execute_concurrent_with_args
@@ -27,20 +27,13 @@ def own_rows(ring, node, table):
         return {row.k for row in rows}
 
 
-def wait_for(true):
-    end = time.monotonic() + PATIENCE_S
-    while not true():
-        assert time.monotonic() < end
-        time.sleep(0.1)
-
-
 def wait_for_rows(ring, node, want, table):
-    wait_for(lambda: own_rows(ring, node, table) == want)
+    eventually(lambda: own_rows(ring, node, table) == want)
 
 
 def wait_owed(ring, node, some):
     """Until the node keeps hints on its disk, or none."""
-    wait_for(lambda: ('Host ID' in ring.nodetool(node, 'listpendinghints')) == some)
+    eventually(lambda: ('Host ID' in ring.nodetool(node, 'listpendinghints')) == some)
 
 
 def down(ring, node):

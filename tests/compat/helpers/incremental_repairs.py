@@ -5,9 +5,10 @@ import re
 
 import pytest
 
-from hinted_rings import NO_HINTS, wait_for
+from hinted_rings import NO_HINTS
 from cassandra import ConsistencyLevel as CL
 from rings import Ring
+from waiting import eventually
 
 from cassandra.concurrent import execute_concurrent_with_args
 
@@ -48,7 +49,7 @@ def repair_automatically(ring):
     before = last_repair()
     for node in ring.nodes:
         ring.nodetool(node, 'setautorepairconfig', 'enabled', 'true')
-    wait_for(lambda: last_repair() != before)
+    eventually(lambda: last_repair() != before)
     for node in ring.nodes:
         ring.nodetool(node, 'setautorepairconfig', 'enabled', 'false')
 

@@ -2,12 +2,12 @@
 import os
 import shutil
 import subprocess
-import time
 
 import pytest
 
 from hinted_rings import own_rows, write
-from rings import PATIENCE_S, SOON_SURE, Ring
+from rings import SOON_SURE, Ring
+from waiting import eventually
 
 from cassandra import ConsistencyLevel as CL
 
@@ -41,10 +41,7 @@ def growing():
 
 
 def wait_for_line(node, *words):
-    end = time.monotonic() + PATIENCE_S
-    while not node.log_lines(*words):
-        assert time.monotonic() < end, node.log()
-        time.sleep(0.02)
+    eventually(lambda: node.log_lines(*words), node.log)
 
 
 def refusal(ring, node, *args):
@@ -66,7 +63,7 @@ def lose_disk(node):
 
 
 def check(ring, keys=range(ROWS + 100)):
-    """The former owners let go of what is not theirs any more: all is there all the same."""
+    """Every row is still readable after the former owners have run cleanup."""
     wait_for_line(ring.nodes[2], 'can now run nodetool cleanup')
     for node in ring.nodes[:2]:
         ring.nodetool(node, 'cleanup')

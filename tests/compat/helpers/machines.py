@@ -7,11 +7,11 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import time
 
 import pytest
 
 from conftest import ROOT
+from waiting import eventually
 
 PATIENCE_S = 300
 ENVIRONMENT = {'PATH': '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'LANG': 'C.UTF-8', 'HOME': '/root'}
@@ -41,10 +41,7 @@ exec env container=other setpriv --bounding-set -sys_time,-sys_module,-sys_rawio
 
 
 def wait_for(condition, what):
-    end = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < end, f'no {what} after {PATIENCE_S} s'
-        time.sleep(0.2)
+    eventually(condition, lambda: f'no {what} after {PATIENCE_S} s', PATIENCE_S)
 
 
 def own_cgroup():

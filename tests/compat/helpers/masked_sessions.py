@@ -1,5 +1,4 @@
 """Roles and sessions for the tests of masked columns."""
-import time
 
 from driver import cluster_of, keyspace_of
 
@@ -37,11 +36,3 @@ def create_roles(admin):
 
 def rows(session, statement, *values):
     return list(session.execute(statement, values or None))
-
-
-def eventually(function):
-    deadline = time.monotonic() + 60
-    while not (result := function()):
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
-    return result

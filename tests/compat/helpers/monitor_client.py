@@ -1,17 +1,8 @@
 """Helpers for the tests of relayed requests, the overview and the history."""
-import time
-from collections.abc import Callable
 from typing import Any
 
 from admin_client import ask
-
-
-def eventually(find: Callable[[], Any]) -> Any:
-    end = time.monotonic() + 90
-    while not (found := find()):
-        assert time.monotonic() < end, 'waited in vain'
-        time.sleep(0.1)
-    return found
+from waiting import eventually
 
 
 def relayed(via: Any, target: Any, request: str, login: Any = None) -> Any:

@@ -4,7 +4,6 @@ import json
 import os
 import pathlib
 import subprocess
-import time
 
 import pytest
 
@@ -59,10 +58,3 @@ def stats(node, table):
 
 def files(node, table):
     return stats(node, table)['sstables']
-
-
-def wait_for(what, why, seconds=30):
-    end = time.monotonic() + seconds
-    while not what():
-        assert time.monotonic() < end, why()
-        time.sleep(0.05)

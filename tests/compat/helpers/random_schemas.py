@@ -5,7 +5,7 @@ import re
 
 import wire
 from conftest import ROOT
-from monitor_client import eventually
+from waiting import eventually
 
 CONFIG = """dynamic_data_masking_enabled: true
 auto_snapshot: false

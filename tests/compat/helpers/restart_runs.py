@@ -4,7 +4,7 @@ import http.client
 import pathlib
 
 from admin_client import ask
-from monitor_client import eventually
+from waiting import eventually
 
 
 def post(node, path, login=None):

@@ -1,12 +1,11 @@
 """A table and the commands for the tests of ring changes."""
 import re
 import subprocess
-import time
 
 import pytest
 
 from hinted_rings import write
-from rings import NODETOOL, PATIENCE_S, SOON_SURE
+from rings import NODETOOL, SOON_SURE
 
 from cassandra import ConsistencyLevel as CL
 
@@ -31,13 +30,6 @@ def refusal(ring, node, *args):
     with pytest.raises(subprocess.CalledProcessError) as refused:
         ring.nodetool(node, *args)
     return refused.value.stderr
-
-
-def wait_for(true, why=lambda: ''):
-    end = time.monotonic() + PATIENCE_S
-    while not true():
-        assert time.monotonic() < end, why()
-        time.sleep(0.05)
 
 
 def host_id(ring, node):

@@ -2,8 +2,9 @@
 import contextlib
 import re
 
-from ring_changes import make, wait_for
+from ring_changes import make
 from rings import SOON_SURE, Ring
+from waiting import eventually
 
 
 @contextlib.contextmanager
@@ -37,7 +38,7 @@ def start_together(nodes):
     for node in nodes:
         node.launch()
     for node in nodes:
-        wait_for(lambda: node.log_lines('Startup complete'), node.log)
+        eventually(lambda: node.log_lines('Startup complete'), node.log)
 
 
 def ownership(ring):

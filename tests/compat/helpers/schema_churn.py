@@ -7,8 +7,8 @@ import admin_client
 import clients
 import role_client
 import wire
-from monitor_client import eventually
 from role_client import RoleClient
+from waiting import eventually
 
 WORKERS = 16
 ADMIN = ('cassandra', 'cassandra')

@@ -4,7 +4,7 @@ import random
 import threading
 import time
 
-from monitor_client import eventually
+from waiting import eventually
 
 from cassandra import DriverException
 from cassandra.cluster import EXEC_PROFILE_DEFAULT, NoHostAvailable

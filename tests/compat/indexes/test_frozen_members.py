@@ -4,8 +4,8 @@ import random
 import pytest
 
 from driver import connected, keyspace_of
-from hinted_rings import wait_for
 from nodetool_runs import ok
+from waiting import eventually
 
 from cassandra import InvalidRequest
 from cassandra.query import SimpleStatement
@@ -67,7 +67,7 @@ def test_indexes_find_what_filters_find(make_node):
         check(s, 'ALLOW FILTERING')
         for target in TARGETS:
             s.execute(f"CREATE INDEX ON t ({target}) USING 'sai'")
-        wait_for(lambda: all(r.is_queryable for r in s.execute('SELECT * FROM system_views.sai_column_indexes')))
+        eventually(lambda: all(r.is_queryable for r in s.execute('SELECT * FROM system_views.sai_column_indexes')))
         check(s)
         ok(node, 'flush')
         write(s, rng, 150)
@@ -90,7 +90,7 @@ def test_text_options_and_expiry(session):
 
     def found(where):
         return sorted(r.k for r in session.execute(f'SELECT k FROM tags WHERE {where}'))
-    wait_for(lambda: found("v CONTAINS 'rED'") == [0])
+    eventually(lambda: found("v CONTAINS 'rED'") == [0])
     assert found(f"v CONTAINS '{long}a'") == found("v CONTAINS ''") == [3]
     assert found("v NOT CONTAINS 'RED' ALLOW FILTERING") == [1, 3]
 

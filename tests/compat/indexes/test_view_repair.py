@@ -8,7 +8,8 @@ import pytest
 
 from driver import connected, keyspace_of
 from hinted_rings import make, up
-from rings import NODETOOL, PATIENCE_S, SOON_SURE, Ring
+from rings import NODETOOL, SOON_SURE, Ring
+from waiting import eventually
 
 from cassandra import ConsistencyLevel as CL, InvalidRequest, WriteFailure  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402
@@ -24,13 +25,6 @@ def nodetool(node, *args):
 
 def run(session, text, level=CL.ALL):
     return sorted(tuple(row) for row in session.execute(SimpleStatement(text, consistency_level=level)))
-
-
-def eventually(holds):
-    end = time.monotonic() + PATIENCE_S
-    while not holds():
-        assert time.monotonic() < end
-        time.sleep(0.05)
 
 
 def wait_built(session):

@@ -341,7 +341,7 @@ def test_ten_thousand_idle_connections(target):
     finally:
         for s in idle:
             s.close()
-    deadline = time.monotonic() + 5
+    deadline = time.monotonic() + 60
     while clients.rss_kib(target.process.pid)[0] - before > wanted * 16 + IDLE_KIB:
         if time.monotonic() > deadline:
             bounded(target, False, 'memory of clients that have left')

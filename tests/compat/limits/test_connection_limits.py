@@ -11,10 +11,11 @@ from conftest import Node, require_program
 from handoffs import WORKERS, costly_reads, handed_off, handoffs, metric, pipeline, warm_up  # noqa: F401: a fixture
 from memory_load import (MIB, OVERLOADED, PROTOCOL_ERROR, BulkConnection, compressed, create_schema, fill_wide, noise, query,
                          second_client_is_served, startup)
-from monitor_client import configure, eventually
+from monitor_client import configure
 from role_client import AUTH_RESPONSE, AUTHENTICATE
 from preloading import preloaded
 from wire import ERROR, READY, RESULT, Connection, frame
+from waiting import eventually
 
 ROWS = 60  # of 100 KB in each partition of m.wide
 SIZES = {1: 100_000, 2: 1_000_000}  # of the rows of m.large; only the second is sent in pieces

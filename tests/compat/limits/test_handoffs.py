@@ -10,9 +10,9 @@ from admin_client import PERMISSIONS
 from conftest import TOOLS, Node, require_program
 from handoffs import handed_off, metric, pipeline
 from memory_load import MIB, BulkConnection, create_schema, noise, peak_mib, query, reset_peak, second_client_is_served
-from monitor_client import eventually
 from preloading import preloaded
 from wire import ERROR, RESULT, CheckedConnection, frame
+from waiting import eventually
 
 from cassandra.auth import PlainTextAuthProvider
 from cassandra.cluster import Cluster

@@ -14,7 +14,7 @@ import thrift_client
 import wire
 from conftest import Node, require_program
 from large_requests import CONFIG, ROW, Client, batch, batch_frame, bound, decimal, each, function, integers
-from monitor_client import eventually
+from waiting import eventually
 
 CPU_MAX_S = 10
 WRITE_TIMEOUT, READ_TIMEOUT = 0x1100, 0x1200

@@ -9,8 +9,8 @@ import pytest
 
 import wire
 from memory_load import MIB, BulkConnection, create_schema, noise, query, segment_sizes
-from monitor_client import eventually
 from rings import a_ring
+from waiting import eventually
 
 WORKERS, LOG_MIB = 128, 64
 

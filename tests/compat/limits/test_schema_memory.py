@@ -6,8 +6,8 @@ import pytest
 import thrift_client
 import wire
 from large_requests import Client, each, function, sized, table
-from monitor_client import eventually
 from rings import Ring
+from waiting import eventually
 
 TOO_LARGE = 'max_schema_memory'
 

@@ -18,7 +18,7 @@ import pytest
 import clients
 from conftest import ROOT, free_ports
 from machines import Machine, given, make_root, own_cgroup, sh
-from monitor_client import eventually
+from waiting import eventually
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason='needs root')
 KEYSPACE = "CREATE KEYSPACE ks WITH replication = {'class': 'NetworkTopologyStrategy', '%s': %d};"

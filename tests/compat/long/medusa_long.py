@@ -12,7 +12,6 @@ import shlex
 import shutil
 import socket
 import subprocess
-import time
 
 import pytest
 
@@ -20,7 +19,8 @@ from conftest import ROOT, TOOLS
 from joining import configure
 from cassandra import ConsistencyLevel as CL
 from cassandra.query import SimpleStatement
-from rings import PATIENCE_S, Ring, change_config
+from rings import Ring, change_config
+from waiting import eventually
 
 from cassandra.auth import PlainTextAuthProvider
 
@@ -39,13 +39,6 @@ def run(*command):
     done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=600, stdin=subprocess.DEVNULL)
     assert done.returncode == 0, done.stdout[-3000:] + done.stderr[-6000:]
     return done.stdout
-
-
-def eventually(condition):
-    end = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < end
-        time.sleep(0.1)
 
 
 def listens(host, port):

@@ -12,8 +12,8 @@ import pytest
 
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask, nodetool
 from browser import quick_ring
-from monitor_client import eventually
 from thrift_client import connected, generated
+from waiting import eventually
 
 from cassandra import ConsistencyLevel as CL, WriteTimeout
 from cassandra.auth import PlainTextAuthProvider

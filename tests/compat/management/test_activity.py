@@ -7,10 +7,10 @@ import pytest
 import thrift_client
 import wire
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
-from audit_files import wait_for
 from conftest import Node, require_program
 from console_client import MARKUP, change, create_keyspace, get, post, run
 from role_client import PASSWORD, Refused, RoleClient
+from waiting import eventually
 
 t = thrift_client.generated()[1]
 ONE = t.ConsistencyLevel.ONE
@@ -51,7 +51,7 @@ def recorded(node, request, words, path='slowqueries'):
     def find():
         request()
         return [q for q in get(node, path, ROOT_LOGIN)['queries'] if words in q['statement']]
-    return wait_for(find)[0]
+    return eventually(find)[0]
 
 
 def test_slow_statements_show_values_only_to_those_who_may_read_them(node, root):
@@ -108,7 +108,7 @@ def test_a_flood_of_slow_queries_is_bounded_and_zero_turns_them_off(make_node):
         assert all(client.answer()[0] != wire.ERROR for _ in range(300))
         return get(node, 'slowqueries')['total']
 
-    wait_for(lambda: flood() > 1000)
+    eventually(lambda: flood() > 1000)
     slow = get(node, 'slowqueries')
     assert len(slow['queries']) <= 100 and log_of(node).count('Slow query:') <= 50 * (get(node, 'info')['uptime_s'] // 5 + 2)
     change(node, 'slow_query_log_timeout', '0ms')

@@ -7,11 +7,12 @@ import sys
 import pytest
 
 from admin_client import PASSWORDS, PERMISSIONS, ROOT_LOGIN, ask
-from audit_files import entries_of, wait_for
+from audit_files import entries_of
 from conftest import Node, require_program
 from console_client import MARKUP, attempt, create_keyspace, get, post, run
 from admin_roles import machines  # noqa: F401
 from certificates import certificate
+from waiting import eventually
 
 LOCAL = 'SELECT key FROM system.local'
 CLERK = ('clerk', 'opensesame')
@@ -107,7 +108,7 @@ def test_paging(plain):
 def test_tracing(plain):
     trace = run(plain, 'SELECT * FROM ks.t WHERE k = 7', tracing=True, consistency='QUORUM')['trace_id']
     select = f'SELECT parameters FROM system_traces.sessions WHERE session_id = {trace}'
-    (parameters,), = wait_for(lambda: run(plain, select)['rows'])
+    (parameters,), = eventually(lambda: run(plain, select)['rows'])
     assert "'consistency_level': 'QUORUM'" in parameters and 'k = 7' in parameters
     assert 'trace_id' in attempt(plain, 'SELECT * FROM ks.none', tracing=True).json
 
@@ -188,7 +189,7 @@ def test_statements_are_audited_once_and_without_passwords(locked):
     attempt(locked, 'SELECT id FROM shop.secrets', CLERK)
     assert attempt(locked, "ALTER ROLE clerk WITH PASSWORT = 'opensesame'", CLERK).json['sensitive']
     assert not run(locked, 'SELECT id FROM orders', CLERK, keyspace='shop')['sensitive']
-    wait_for(lambda: any(e['operation'] == 'SELECT id FROM orders' for e in entries_of(locked)))
+    eventually(lambda: any(e['operation'] == 'SELECT id FROM orders' for e in entries_of(locked)))
     entries = entries_of(locked)
     assert [(e['type'], e['user'], e['protocol'], e['ks'], e['scope']) for e in entries if 'SELECT id FROM' in e['operation']] == [
         ('UNAUTHORIZED_ATTEMPT', 'clerk', 'http', 'shop', 'secrets'), ('SELECT', 'clerk', 'http', 'shop', 'orders')]
@@ -236,7 +237,7 @@ def test_another_machine_must_reach_the_native_port(machines, rpc_address, statu
     node.command = lambda: machines.here + command
     try:
         node.launch()
-        wait_for(lambda: 'Startup complete' in pathlib.Path(node.output).read_text())
+        eventually(lambda: 'Startup complete' in pathlib.Path(node.output).read_text())
         assert (status_from(machines.here), status_from(machines.there)) == (200, status)
     finally:
         node.remove()

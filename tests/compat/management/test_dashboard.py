@@ -6,7 +6,8 @@ import pytest
 
 from admin_client import ask
 from browser import act, loaded_ring, region
-from monitor_client import eventually, get
+from monitor_client import get
+from waiting import eventually
 
 pytest_plugins = ['browser']
 

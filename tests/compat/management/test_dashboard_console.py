@@ -5,9 +5,9 @@ import signal
 import pytest
 
 from admin_client import PASSWORDS
-from audit_files import wait_for
 from browser import loaded_ring, log_in
 from console_client import MARKUP, change, create_keyspace, get, post, run
+from waiting import eventually
 
 pytest_plugins = ['browser']
 
@@ -40,7 +40,7 @@ def row(parent, *words):
 
 def confirm(page):
     """Submits the dialog until it closes: on a busy machine a node can seem silent for a moment."""
-    wait_for(lambda: page.evaluate("(form => !form || form.requestSubmit())(document.querySelector('dialog[open] form'))"))
+    eventually(lambda: page.evaluate("(form => !form || form.requestSubmit())(document.querySelector('dialog[open] form'))"))
 
 
 # ---- the CQL console ----
@@ -70,7 +70,7 @@ def test_statements_results_and_paging(browser, ring):
 
 
 def test_statements_are_not_relayed(ring):
-    wait_for(lambda: 'not relayed' in post(ring.nodes[0], 'cql', statement='USE shop', node=ring.nodes[1].host).text)
+    eventually(lambda: 'not relayed' in post(ring.nodes[0], 'cql', statement='USE shop', node=ring.nodes[1].host).text)
 
 
 def test_a_trace_has_a_lane_for_each_node(browser, ring):
@@ -85,7 +85,7 @@ def test_a_trace_has_a_lane_for_each_node(browser, ring):
         page.getByRole('group', name='Steps').getByText('Parsing').first().waitFor()
         return page.getByRole('group', name='Time on each node').locator('strong').allInnerTexts()
 
-    wait_for(lambda: sorted(lanes()) == [node.host for node in ring.nodes])
+    eventually(lambda: sorted(lanes()) == [node.host for node in ring.nodes])
 
 
 def test_the_console_asks_for_a_login_and_keeps_no_password(browser, make_node):
@@ -148,7 +148,7 @@ def test_clients_and_a_compaction_that_is_stopped(browser, ring):
     row(region(page, 'Running'), 'Compaction', second.host, 'shop.large', '%').getByRole('button', name='Stop').click()
     running, = (c['id'] for c in get(second, 'compactionstats')['active'] if c['table'] == 'large')
     confirm(page)
-    wait_for(lambda: running not in str(get(second, 'compactionstats')))
+    eventually(lambda: running not in str(get(second, 'compactionstats')))
     change(second, 'compaction_throughput', '0MiB/s')
 
 
@@ -162,17 +162,17 @@ def test_a_node_that_fails_and_what_that_causes(browser, ring):
     finally:
         third.signal(signal.SIGCONT)
     assert third.stop() == 0
-    wait_for(lambda: run(second, "INSERT INTO shop.orders (customer, id) VALUES ('hinted', 1)")
-             and 'DOWN' in str(get(second, 'hints')['nodes']))
+    eventually(lambda: run(second, "INSERT INTO shop.orders (customer, id) VALUES ('hinted', 1)")
+               and 'DOWN' in str(get(second, 'hints')['nodes']))
     assert post(second, 'repair', keyspace='shop').status == 200
-    wait_for(lambda: get(second, 'repairs')['repairs'][0]['error'])
+    eventually(lambda: get(second, 'repairs')['repairs'][0]['error'])
     page.getByRole('button', name='Tasks').click()
     row(region(page, 'Running'), 'Hints', third.host, 'Node is down').waitFor()
     row(region(page, 'Failed'), second.host, 'of shop', ') is dead').waitFor()
     page.getByRole('button', name='Warnings').click()
     row(page, second.host, 'Warning', 'sessions failed').waitFor()
     third.start()
-    wait_for(lambda: 'Finished hinted handoff' in str(get(second, 'activity')['finished']))
+    eventually(lambda: 'Finished hinted handoff' in str(get(second, 'activity')['finished']))
     page.getByRole('button', name='Tasks').click()
     row(region(page, 'Finished'), second.host, 'Finished hinted handoff').waitFor()
 
@@ -182,7 +182,7 @@ def test_slow_queries(browser, make_node):
                             'write_request_timeout: 30s\n')
     create_keyspace(node, 'ks')
     run(node, 'CREATE TABLE ks.t (k text PRIMARY KEY)')
-    wait_for(lambda: run(node, f"INSERT INTO ks.t (k) VALUES ('{MARKUP}')") and 'INSERT' in str(get(node, 'slowqueries')))
+    eventually(lambda: run(node, f"INSERT INTO ks.t (k) VALUES ('{MARKUP}')") and 'INSERT' in str(get(node, 'slowqueries')))
     page = browser.open(node, 'activity?view=slow')
     row(page, 'INSERT INTO ks.t (k) VALUES (?)').waitFor()
     page.getByLabel('Show values').check()

@@ -14,8 +14,8 @@ import pytest
 from admin_client import ask, nodetool
 from console_client import get
 from load import Client, load, repeating
-from monitor_client import eventually
 from rings import Ring, change_config
+from waiting import eventually
 
 pytestmark = pytest.mark.rings
 pytest_plugins = ['browser']

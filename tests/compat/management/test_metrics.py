@@ -16,8 +16,9 @@ import thrift_client
 import wire
 from admin_client import ask
 from conftest import ROOT, Node, free_ports, require_program
-from monitor_client import eventually, metrics
+from monitor_client import metrics
 from rings import Ring, nodetool
+from waiting import eventually
 
 MONITORING = ROOT / 'conf' / 'monitoring'
 RULES = MONITORING / 'prometheus-alerts.yml'

@@ -7,9 +7,10 @@ import pytest
 
 from admin_client import ask
 from backup_clusters import BackupCluster, started
-from monitor_client import eventually, get
+from monitor_client import get
 from releases import PREVIOUS, with_release
 from restart_runs import ended_run, post, start_run, starts
+from waiting import eventually
 
 pytest_plugins = ['browser']
 pytestmark = pytest.mark.rings

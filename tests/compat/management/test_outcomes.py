@@ -9,10 +9,11 @@ import pytest
 from admin_client import ask, nodetool
 from console_client import change, create_keyspace, get, run
 from load import Client
-from monitor_client import entry, eventually
+from monitor_client import entry
 from ring_groups import a_ring
 from joining import lose_disk
 from rings import Ring, change_config
+from waiting import eventually
 
 pytest_plugins = ['browser']
 

@@ -6,8 +6,9 @@ import pytest
 
 from admin_client import ask
 from driver import connected, keyspace_of
-from monitor_client import entry, eventually, get, reasons, relayed, repair
+from monitor_client import entry, get, reasons, relayed, repair
 from rings import Ring
+from waiting import eventually
 
 
 def problems(node):

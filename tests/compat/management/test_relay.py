@@ -13,10 +13,11 @@ import pytest
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
 from audit_files import entries_of
 from driver import connected, keyspace_of
-from monitor_client import configure, entry, eventually, get, reasons, relayed, repair
+from monitor_client import configure, entry, get, reasons, relayed, repair
 from admin_roles import create_role
 from internode_wire import PREVIOUS, frame, greeting, take_frame, take_greeting, text
 from rings import Ring
+from waiting import eventually
 
 from cassandra.auth import PlainTextAuthProvider  # noqa: E402
 

@@ -14,9 +14,10 @@ import pytest
 from admin_client import PERMISSIONS, ROOT_LOGIN, nodetool
 from browser import quick_ring
 from conftest import Node, require_program
-from monitor_client import configure, eventually, get
+from monitor_client import configure, get
 from restart_runs import ended_run, poll, post, start_run, starts
 from rings import change_config
+from waiting import eventually
 
 pytest_plugins = ['browser']
 pytestmark = pytest.mark.rings

@@ -1,8 +1,8 @@
 """system_views.slow_queries."""
 import pytest
 
-from audit_files import wait_for
 from driver import connected, keyspace_of
+from waiting import eventually
 
 from cassandra import Unauthorized
 from cassandra.auth import PlainTextAuthProvider
@@ -36,7 +36,7 @@ def test_slow_queries(make_node):
             """Writes that share a sync end in the same millisecond."""
             execute_concurrent_with_args(root, insert, [(k,) for k in range(20)])
             return list(root.execute(f"{ALL} WHERE keyspace_name = 'ks' AND times_reported > 1"))
-        row = wait_for(merged)[0]
+        row = eventually(merged)[0]
         assert (row.table_name, row.query, row.cross_node) == ('t', 'INSERT INTO t (k, v) VALUES (?, ?)', False)
         assert 1 <= row.min_ms <= row.avg_ms <= row.max_ms
         everything = repr(list(root.execute(ALL)))

@@ -9,8 +9,8 @@ from admin_client import PERMISSIONS, ROOT_LOGIN, ask, nodetool
 from conftest import Node, require_program
 from console_client import MARKUP, attempt, change, create_keyspace, get, run
 from load import Client
-from monitor_client import eventually
 from role_client import PASSWORD, Refused, RoleClient
+from waiting import eventually
 
 pytest_plugins = ['browser']
 t = thrift_client.generated()[1]

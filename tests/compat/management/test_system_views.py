@@ -6,8 +6,8 @@ from cassandra import ConsistencyLevel, Unauthorized
 from cassandra.auth import PlainTextAuthProvider
 from cassandra.query import SimpleStatement
 from conftest import Node, require_program
-from hinted_rings import wait_for
 from rings import Ring, nodetool
+from waiting import eventually
 
 SECRET = 'not-to-be-shown'
 CONFIG = 'authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\nadmin_login: never\n'
@@ -45,7 +45,7 @@ def test_sai(node, session):
     session.execute("CREATE INDEX by_t ON s (t) USING 'sai' WITH OPTIONS = {'case_sensitive': 'false'}")
     session.execute("CREATE INDEX by_n ON s (n) USING 'sai'")
     session.execute('CREATE INDEX by_old ON s (old)')
-    wait_for(lambda: all(r.is_queryable for r in rows(session, 'sai_column_indexes')))
+    eventually(lambda: all(r.is_queryable for r in rows(session, 'sai_column_indexes')))
     assert [(r.index_name, r.table_name, r.column_name, r.analyzer, r.is_string, r.is_building)
             for r in rows(session, 'sai_column_indexes') if r.table_name == 's'] == [
         ('by_n', 's', 'n', 'NoOpAnalyzer', False, False), ('by_t', 's', 't', 'NonTokenizingAnalyzer', True, False)]
@@ -62,7 +62,7 @@ def test_sai_of_vectors(node, session):
     session.execute('BEGIN BATCH ' + ' '.join(f'INSERT INTO e (k, v) VALUES ({k}, [1, {k}])' for k in range(100)) + ' APPLY BATCH')
     nodetool(node, 'flush', 'ks')
     where = "WHERE keyspace_name = 'ks' AND index_name = 'by_v'"
-    wait_for(lambda: sum(r.cell_count for r in rows(session, f'sai_sstable_indexes {where}')) == 100)
+    eventually(lambda: sum(r.cell_count for r in rows(session, f'sai_sstable_indexes {where}')) == 100)
     segments = rows(session, f'sai_sstable_index_segments {where}')
     tokens = [row[0] for row in session.execute('SELECT token(k) FROM e')]
     assert (min(int(s.start_token) for s in segments), max(int(s.end_token) for s in segments)) == (tokens[0], tokens[-1])
@@ -128,7 +128,7 @@ def test_peers_and_repairs():
             after, = rows(session, 'internode_outbound')
             assert after.address == second.host and after.sent_count > before.sent_count
             assert after.sent_bytes > before.sent_bytes + 50000 and after.successful_connection_attempts > 0
-            wait_for(lambda: rows(session, 'internode_inbound')[0].processed_count > 0)
+            eventually(lambda: rows(session, 'internode_inbound')[0].processed_count > 0)
 
             ring.nodetool(first, 'repair', 'ks')
             command, = rows(session, 'repairs')

@@ -16,8 +16,8 @@ import pytest
 import driver
 import loading
 from admin_client import ask, nodetool
-from audit_files import wait_for
 from loader_nodes import connected, connection, node, session  # noqa: F401: fixtures
+from waiting import eventually
 
 NO_DELETION = struct.pack('>iq', 2 ** 31 - 1, -2 ** 63)
 MARSHAL = 'org.apache.cassandra.db.marshal.'
@@ -266,7 +266,7 @@ def test_an_import_says_that_a_truncation_stopped_it(node, session, tmp_path):  
     assert nodetool(node, 'setcompactionthroughput', '1').returncode == 0
     with concurrent.futures.ThreadPoolExecutor() as pool:
         running = pool.submit(nodetool, node, 'import', 'shop', 't', tmp_path)
-        wait_for(lambda: 'Verify' in nodetool(node, 'compactionstats').stdout)
+        eventually(lambda: 'Verify' in nodetool(node, 'compactionstats').stdout)
         while not running.done():
             session.execute('TRUNCATE t')
     done = running.result()

@@ -13,13 +13,14 @@ import driver
 import loading
 import wire
 from admin_client import nodetool
-from audit_files import brief, entries_of, wait_for
+from audit_files import brief, entries_of
 from cassandra import ConsistencyLevel, RequestExecutionException
 from cassandra.query import SimpleStatement
 from role_client import CONFIG, PASSWORD, RoleClient
 from certificates import certificate
 from loader_nodes import column, connected, connection, node, session, started  # noqa: F401
 from rings import a_ring
+from waiting import eventually
 
 REPLICATION = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': %d}"
 BULK_ROWS, BULK = 600, 'CREATE TABLE bulk (k int PRIMARY KEY, v blob)'
@@ -98,11 +99,11 @@ def test_indexes_and_views_follow(node, session, source):  # noqa: F811
     session.execute('CREATE TABLE copy (k int PRIMARY KEY, v blob)')
     session.execute('CREATE INDEX ON copy (v)')
     session.execute('CREATE MATERIALIZED VIEW by_v AS SELECT * FROM copy WHERE k IS NOT NULL AND v IS NOT NULL PRIMARY KEY (v, k)')
-    wait_for(lambda: built(session, 'SELECT k FROM copy WHERE v = 0x00'))
+    eventually(lambda: built(session, 'SELECT k FROM copy WHERE v = 0x00'))
     loading.must_run(node, '-tb', 'copy', snapshot(source, 'bulk'))
     value, = session.execute('SELECT v FROM copy WHERE k = 7').one()
     assert list(session.execute('SELECT k FROM copy WHERE v = %s', [value])) == [(7,)]
-    wait_for(lambda: count(session, 'by_v') == BULK_ROWS)
+    eventually(lambda: count(session, 'by_v') == BULK_ROWS)
 
 
 @pytest.mark.parametrize('damage', [lambda b: b[:len(b) // 2], lambda b: b[:900000] + bytes([b[900000] ^ 1]) + b[900001:]])
@@ -138,7 +139,7 @@ def slow_load(node, progress, *arguments):  # noqa: F811
     with subprocess.Popen(loading.command(*arguments, '-p', node.native_port, '--progress-file', progress),
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
         try:
-            wait_for(lambda: progress.exists() and progress.read_text())
+            eventually(lambda: progress.exists() and progress.read_text())
             yield process
         finally:
             process.kill()
@@ -183,7 +184,7 @@ def test_login_tls_and_audit_log(make_node, source, tmp_path):
     loading.must_run(node, '-ts', trusted, '-prtcl', 'TLSv1.2', *login)
     loading.must_run(node, '-ts', tmp_path / 'node.p12', '-tspw', 'secret', *login)
     loading.must_run(node, '-f', pathlib.Path(node.dir, 'conf', 'cassandra.yaml'), *login)
-    wait_for(lambda: ('UPDATE', 'shop', 'counts') in brief(entries_of(node)))
+    eventually(lambda: ('UPDATE', 'shop', 'counts') in brief(entries_of(node)))
 
 
 @pytest.mark.parametrize('how', ['import', 'refresh'])
@@ -258,7 +259,7 @@ def test_a_row_without_its_last_clustering_value(send, session):  # noqa: F811
     session.execute('CREATE MATERIALIZED VIEW w AS SELECT * FROM t WHERE k IS NOT NULL AND c IS NOT NULL AND d IS NOT NULL '
                     'PRIMARY KEY (d, c, k)')
     assert send(KEY, [(at(b'a'), loading.row([(column('v'), NUMBER)]))]) is None
-    wait_for(lambda: built(session, 'SELECT k FROM t WHERE v = 7'))
+    eventually(lambda: built(session, 'SELECT k FROM t WHERE v = 7'))
     assert list(session.execute('SELECT c, d FROM t WHERE v = 7')) == [('a', None)] and count(session, 'w') == 0
 
 

@@ -7,8 +7,9 @@ import pytest
 from ring_groups import a_ring, ownership, start_together, stopped_ring
 from hinted_rings import own_rows
 from joining import configure
-from ring_changes import ROWS, make, wait_for
+from ring_changes import ROWS, make
 from rings import SOON_SURE
+from waiting import eventually
 
 pytestmark = pytest.mark.rings
 
@@ -60,11 +61,11 @@ def test_cleanup_runs_by_itself_after_a_restart_and_a_following_change():
         before = stored(ring, first), stored(ring, off)
         ring.nodetool(first, 'disableautocompaction')  # which also pauses the cleanup
         start_together([third, fourth])
-        wait_for(lambda: first.log_lines('Starting automatic cleanup'))
+        eventually(lambda: first.log_lines('Starting automatic cleanup'))
         ring.nodetool(fourth, 'decommission')  # some of the lost ranges come back
         assert not first.log_lines(COMPLETED)
         first.restart()
-        wait_for(lambda: first.log_lines(COMPLETED), first.log)
+        eventually(lambda: first.log_lines(COMPLETED), first.log)
         ring.nodetool(first, 'compact', 'ks')
         assert stored(ring, first) < 0.9 * before[0] and stored(ring, off) >= before[1]
         assert not off.log_lines('automatic cleanup')
@@ -79,7 +80,7 @@ def test_cleanup_spares_the_rows_of_a_node_that_joined_without_streaming():
         unstreamed.start()
         ring.wait_states({'UN': 2}, [first, unstreamed])
         third.start()
-        wait_for(lambda: first.log_lines('Skipping automatic cleanup', unstreamed.host), first.log)
+        eventually(lambda: first.log_lines('Skipping automatic cleanup', unstreamed.host), first.log)
         for node in unstreamed, third:
             ring.nodetool(node, 'decommission')
         assert own_rows(ring, first, 'ks.t') == set(range(ROWS)) and not first.log_lines(COMPLETED)

@@ -4,8 +4,8 @@ import contextlib
 import pytest
 
 import thrift_client
-from hinted_rings import wait_for
 from rings import SOON_SURE, Ring, a_ring
+from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -152,7 +152,7 @@ def test_statements_that_share_a_round_keep_their_own_outcomes():
         assert sorted(appended) == [n for n in range(40) if n % 5] and v == 100 + appended[-1]
         assert rows(f'SELECT c FROM cas.t WHERE v = {v}') == [(0,)]
         expected = sorted([(0, v), *winners[1:]])
-        wait_for(lambda: sorted(rows('SELECT c, v FROM cas.by_v')) == expected)
+        eventually(lambda: sorted(rows('SELECT c, v FROM cas.by_v')) == expected)
 
         pops = at_once(session, ['BEGIN BATCH UPDATE cas.t SET v = 1 WHERE k = 0 AND c = 1 IF EXISTS; '
                                  'DELETE l[0] FROM cas.t WHERE k = 0 AND c = 0 APPLY BATCH'] * 10)

@@ -8,8 +8,8 @@ import urllib.request
 import pytest
 
 from joining import configure, lose_disk, refusal, wait_for_line
-from ring_changes import wait_for
 from rings import NODETOOL, PATIENCE_S, SOON_SURE, Ring, change_config
+from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -135,7 +135,7 @@ def test_a_join_can_fail_and_does_not_delay_a_stop():
         ring.wait_states({'UN': 1})
         first.stop()
         with subprocess.Popen([NODETOOL, '-h', coordinator.host, '-p', str(coordinator.admin_port), 'join']) as join:
-            wait_for(lambda: len(coordinator.log_lines('JOINING: waiting for ring information')) == 2)
+            eventually(lambda: len(coordinator.log_lines('JOINING: waiting for ring information')) == 2)
             assert coordinator.stop() == 0
         assert join.returncode != 0
 

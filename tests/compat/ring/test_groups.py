@@ -4,12 +4,13 @@ import re
 import pytest
 
 from hinted_rings import own_rows, write
-from ring_changes import CONFIG, ROWS, begin, host_id, refusal, wait_for
+from ring_changes import CONFIG, ROWS, begin, host_id, refusal
 from rings import PATIENCE_S
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
 from ring_groups import a_ring, ownership, start_together  # noqa: E402
+from waiting import eventually  # noqa: E402
 
 pytestmark = pytest.mark.rings
 
@@ -55,9 +56,9 @@ def test_a_late_decommission_waits_for_the_next_change():
             write(session, range(300), CL.ONE, 'ks.wide', b'x' * 20000)
         ring.nodetool(third, 'setstreamthroughput', '1')
         early = begin(third, 'decommission')
-        wait_for(lambda: 'Sending' in ring.nodetool(third, 'netstats') or early.poll() is not None)
+        eventually(lambda: 'Sending' in ring.nodetool(third, 'netstats') or early.poll() is not None)
         late = begin(second, 'decommission')
-        wait_for(lambda: second.log_lines('LEAVING: the ring is changing'))
+        eventually(lambda: second.log_lines('LEAVING: the ring is changing'))
         ring.nodetool(third, 'setstreamthroughput', '0')
         assert (early.wait(PATIENCE_S), late.wait(PATIENCE_S)) == (0, 0)
         assert len(changes(first, 'leaves')) == 2
@@ -69,11 +70,11 @@ def test_a_join_goes_on_without_a_node_that_dies():
         first, *new = ring.nodes
         for node in new:
             node.launch()
-        wait_for(lambda: all(first.log_lines(f'/{node.host} joins: begins') for node in new))
+        eventually(lambda: all(first.log_lines(f'/{node.host} joins: begins') for node in new))
         companion = re.search(r'/(\S+) joins', first.log_lines('joins: begins')[-1])[1]
         dead, survivor = sorted(new, key=lambda node: node.host != companion)
         dead.kill()
-        wait_for(lambda: survivor.log_lines('Startup complete'), survivor.log)
+        eventually(lambda: survivor.log_lines('Startup complete'), survivor.log)
         assert changes(first, 'joins') == [[survivor.host]]
         assert own_rows(ring, survivor, 'ks.t') == set(range(ROWS))
 

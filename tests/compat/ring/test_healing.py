@@ -6,8 +6,9 @@ import time
 
 import pytest
 
-from hinted_rings import NO_HINTS, down, make, own_rows, up, wait_for, write
+from hinted_rings import NO_HINTS, down, make, own_rows, up, write
 from rings import Ring
+from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -64,7 +65,7 @@ def test_a_file_with_the_last_tombstones_heals(ring):
     assert path in files_of(third)
 
     up(ring, second)
-    wait_for(lambda: third.log_lines('has repaired the ranges that it owed'))
+    eventually(lambda: third.log_lines('has repaired the ranges that it owed'))
     assert 'serves no reads' not in ring.nodetool(third, 'netstats')
     assert [os.path.basename(p) for p in files_of(third, 'damaged')] == [os.path.basename(path)]
     assert 'pre-heal-' in ring.nodetool(third, 'listsnapshots')

@@ -9,7 +9,8 @@ from rings import Ring
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
 from cassandra.cluster import NoHostAvailable  # noqa: E402
-from hinted_rings import QUICK, down, make, own_rows, up, wait_for, wait_for_rows, wait_owed, write  # noqa: E402
+from hinted_rings import QUICK, down, make, own_rows, up, wait_for_rows, wait_owed, write  # noqa: E402
+from waiting import eventually  # noqa: E402
 
 
 @pytest.fixture(scope='module')
@@ -63,10 +64,10 @@ def test_either_side_dies_in_the_middle(ring):
         wait_owed(ring, first, True)
     ring.nodetool(first, 'sethintedhandoffthrottlekb', '40')
     up(ring, third)
-    wait_for(lambda: own_rows(ring, third, 'slowly.t'))
+    eventually(lambda: own_rows(ring, third, 'slowly.t'))
     third.kill()
     up(ring, third)
-    wait_for(lambda: own_rows(ring, third, 'slowly.t'))
+    eventually(lambda: own_rows(ring, third, 'slowly.t'))
     first.kill()
     some = own_rows(ring, third, 'slowly.t')
     assert some and some != set(rows)

@@ -3,8 +3,9 @@ import pathlib
 
 
 from table_files import tool
-from hinted_rings import down, own_rows, up, wait_for
+from hinted_rings import down, own_rows, up
 from incremental_repairs import ROWS, bytes_read, repair_automatically, ring, write  # noqa: F401
+from waiting import eventually
 from cassandra import ConsistencyLevel as CL
 
 
@@ -19,7 +20,7 @@ def test_it_reads_what_has_changed(ring):  # noqa: F811
     write(ring, range(ROWS, ROWS + 10), CL.QUORUM, 'USING TIMESTAMP 1')
     up(ring, third)
     assert bytes_read(ring, lambda: repair_automatically(ring)) < full / 4
-    wait_for(lambda: repair_automatically(ring) or own_rows(ring, third, 'ks.t') == set(range(ROWS + 10)))
+    eventually(lambda: repair_automatically(ring) or own_rows(ring, third, 'ks.t') == set(range(ROWS + 10)))
 
 
 def test_a_replica_that_has_lost_its_files(ring):  # noqa: F811
@@ -32,4 +33,4 @@ def test_a_replica_that_has_lost_its_files(ring):  # noqa: F811
     tool('sstablescrub', directory)
     up(ring, third)
     assert not own_rows(ring, third, 'ks.t')
-    wait_for(lambda: repair_automatically(ring) or own_rows(ring, third, 'ks.t') == set(range(ROWS)))
+    eventually(lambda: repair_automatically(ring) or own_rows(ring, third, 'ks.t') == set(range(ROWS)))

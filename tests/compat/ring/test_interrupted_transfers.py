@@ -8,8 +8,9 @@ import pytest
 
 from conftest import require_program
 from joining import ROWS, check, growing, wait_for_line  # noqa: F401
-from hinted_rings import QUICK, make, own_rows, wait_for, wait_for_rows, wait_owed, write
+from hinted_rings import QUICK, make, own_rows, wait_for_rows, wait_owed, write
 from rings import Ring, RingNode
+from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -67,7 +68,7 @@ def stand_still(ring, node, meanwhile=None):
     """For so long that the others take it for dead."""
     other = next(n for n in ring.nodes if n is not node)
     node.signal(signal.SIGSTOP)
-    wait_for(lambda: any(state[0] == 'D' and host == node.host for state, host in ring.states(other)))
+    eventually(lambda: any(state[0] == 'D' and host == node.host for state, host in ring.states(other)))
     if meanwhile:
         meanwhile()
     node.signal(signal.SIGCONT)
@@ -80,7 +81,7 @@ def test_hints(ring):
         make(c.connect(), 'slowly', 3, 'k int PRIMARY KEY, v blob')
         ring.nodetool(first, 'sethintedhandoffthrottlekb', '40')
         stand_still(ring, third, lambda: write(c.connect(), rows, CL.ONE, 'slowly.t', os.urandom(1000)))
-    wait_for(lambda: own_rows(ring, third, 'slowly.t'))
+    eventually(lambda: own_rows(ring, third, 'slowly.t'))
     stand_still(ring, third)
     stand_still(ring, first)
     some = own_rows(ring, third, 'slowly.t')
@@ -98,7 +99,7 @@ def test_a_full_disk(ring):
         third.fill()
         write(session, range(3000), CL.QUORUM, 'cramped.t', os.urandom(1000))
         wait_owed(ring, first, True)
-        wait_for(lambda: first.log_lines('Hinted handoff to', third.host, 'space'))
+        eventually(lambda: first.log_lines('Hinted handoff to', third.host, 'space'))
         ring.nodetool(first, 'disablehandoff')
         write(session, range(3000, 6000), CL.QUORUM, 'cramped.t', os.urandom(1000))
     with pytest.raises(subprocess.CalledProcessError) as failure:
@@ -106,7 +107,7 @@ def test_a_full_disk(ring):
     assert 'space' in failure.value.stdout
     assert len(own_rows(ring, third, 'cramped.t')) < 3000
     os.unlink(third.filler)
-    wait_for(lambda: own_rows(ring, third, 'cramped.t') >= set(range(3000)))
+    eventually(lambda: own_rows(ring, third, 'cramped.t') >= set(range(3000)))
     ring.nodetool(first, 'repair', 'cramped')
     assert own_rows(ring, third, 'cramped.t') == set(range(6000))
     ring.nodetool(first, 'enablehandoff')

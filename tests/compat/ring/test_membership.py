@@ -13,7 +13,8 @@ from rings import PATIENCE_S, Ring
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
-from ring_changes import CONFIG, ROWS, begin, host_id, make, refusal, wait_for  # noqa: E402
+from ring_changes import CONFIG, ROWS, begin, host_id, make, refusal  # noqa: E402
+from waiting import eventually  # noqa: E402
 
 
 @contextlib.contextmanager
@@ -50,7 +51,7 @@ def test_a_node_leaves():
             write(session, range(300), CL.ONE, 'ks.wide', b'x' * 20000)
             told = removed_nodes(c)
             leaving = begin(third, 'decommission')
-            wait_for(lambda: first.log_lines('leaves: begins'))
+            eventually(lambda: first.log_lines('leaves: begins'))
             ring.wait_states({'UN': 2, 'UL': 1}, [first])
             assert 'Mode: LEAVING' in ring.nodetool(third, 'netstats')
             third.kill()
@@ -58,7 +59,7 @@ def test_a_node_leaves():
             third.start()
             ring.wait_states({'UN': 3})
             leaving = begin(third, 'decommission')
-            wait_for(lambda: len(first.log_lines('leaves: begins')) == 2)
+            eventually(lambda: len(first.log_lines('leaves: begins')) == 2)
             second.signal(signal.SIGSTOP)
             write(session, range(ROWS, ROWS + 100), CL.ANY, 'ks.t')
             time.sleep(1)
@@ -67,7 +68,7 @@ def test_a_node_leaves():
             assert told.get(timeout=PATIENCE_S) == ('REMOVED_NODE', third.host)
         assert 'Mode: DECOMMISSIONED' in ring.nodetool(third, 'netstats')
         ring.wait_states({'UN': 2}, [first, second])
-        wait_for(lambda: own_rows(ring, first, 'ks.t') == set(range(ROWS + 100)))
+        eventually(lambda: own_rows(ring, first, 'ks.t') == set(range(ROWS + 100)))
         assert own_rows(ring, second, 'ks.wide') == set(range(300))
         third.stop()
         third.launch()
@@ -94,13 +95,13 @@ def test_a_dead_node_is_removed():
             write(c.connect(), range(ROWS, ROWS + 100), CL.QUORUM, 'ks.t')
         # Who leads it dies in the middle: another one ends it, and begins anew.
         removal = begin(first, 'removenode', ids[3])
-        wait_for(lambda: second.log_lines('is removed: begins'))
+        eventually(lambda: second.log_lines('is removed: begins'))
         assert '/127.0.0.4' in ring.nodetool(second, 'removenode', 'status')
         assert 'A topology change is already in progress' in refusal(ring, third, 'decommission', '-f')
         first.kill()
         assert removal.wait(PATIENCE_S) == 1
         first.start()
-        wait_for(lambda: 'No token removals' in ring.nodetool(second, 'removenode', 'status'))
+        eventually(lambda: 'No token removals' in ring.nodetool(second, 'removenode', 'status'))
         if second.log_lines('is removed: is cancelled'):
             ring.nodetool(second, 'removenode', ids[3])
         ring.wait_states({'UN': 3}, [first, second, third])

@@ -7,11 +7,11 @@ import time
 
 import pytest
 
-from hinted_rings import wait_for
 from nodetool_runs import get, nodetool, ok, refused
 from cassandra import ConsistencyLevel as CL, Unauthorized
 from cassandra.query import SimpleStatement
 from rings import Ring
+from waiting import eventually
 
 from cassandra.auth import PlainTextAuthProvider
 
@@ -140,7 +140,7 @@ def test_cancel_through_another_node(ring, cql):
     try:
         with concurrent.futures.ThreadPoolExecutor() as pool:
             repair = pool.submit(nodetool, one, 'repair', 'h')
-            wait_for(lambda: 'running' in ok(one, 'repair_admin'))
+            eventually(lambda: 'running' in ok(one, 'repair_admin'))
             session = re.search(r'(?m)^(\S+) .*running', ok(one, 'repair_admin'))[1]
             assert 'No repair' in refused(two, 'repair_admin', 'cancel', '-s', session, status=2)
             ok(two, 'repair_admin', 'cancel', '-f', '-s', session)
@@ -158,9 +158,9 @@ def test_automatic_repair_is_switched_on(ring, cql):
         ok(node, 'setautorepairconfig', 'core_share', '0.01' if node is ring.nodes[2] else '1')
         ok(node, 'setautorepairconfig', '-t', 'full', 'enabled', 'true')
     host_id = get(ring.nodes[2], 'info')['host_id']
-    wait_for(lambda: host_id in ok(ring.nodes[0], 'autorepairstatus', '-t', 'full'))
+    eventually(lambda: host_id in ok(ring.nodes[0], 'autorepairstatus', '-t', 'full'))
     ok(ring.nodes[2], 'setautorepairconfig', 'core_share', '1')
-    wait_for(lambda: stored(ring.nodes[1], 'i') == KEYS)
+    eventually(lambda: stored(ring.nodes[1], 'i') == KEYS)
 
 
 def test_disablebinary_by_force(ring):
@@ -169,7 +169,7 @@ def test_disablebinary_by_force(ring):
         cluster.connect()
         ok(two, 'disablebinary', '-f')
         assert not two.answers(two.native_port) and two.log_lines('without waiting for their requests')
-        wait_for(lambda: not get(two, 'clients')['clients'])
+        eventually(lambda: not get(two, 'clients')['clients'])
     ok(two, 'enablebinary')
     assert two.answers(two.native_port)
 
@@ -207,6 +207,6 @@ def test_auth_caches():
             while time.monotonic() < until:
                 assert may_read()
             ok(two, 'setauthcacheconfig', '--cache-name', 'PermissionsCache', '--update-interval', '100')
-            wait_for(lambda: not may_read())
+            eventually(lambda: not may_read())
     finally:
         ring.remove()

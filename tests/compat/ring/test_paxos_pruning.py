@@ -10,9 +10,9 @@ import re
 import pytest
 
 from conftest import require_program
-from monitor_client import eventually
 from releases import PREVIOUS, with_release
 from rings import Ring, quorum
+from waiting import eventually
 
 from cassandra.concurrent import execute_concurrent_with_args  # noqa: E402
 

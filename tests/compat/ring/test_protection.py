@@ -6,9 +6,9 @@ import time
 import pytest
 
 import wire
-from monitor_client import eventually
 from rate_limiting import admitted_each_second, is_refused, limit
 from rings import Ring, a_ring, make_table, quorum
+from waiting import eventually
 
 pytestmark = pytest.mark.rings
 ALL, READ_TIMEOUT, WRITE_TIMEOUT = 5, 0x1200, 0x1100

@@ -6,8 +6,9 @@ import subprocess
 
 import pytest
 
-from hinted_rings import NO_HINTS, down, make, own_rows, up, wait_for, write  # noqa: E402
+from hinted_rings import NO_HINTS, down, make, own_rows, up, write  # noqa: E402
 from rings import NODETOOL, PATIENCE_S, Ring
+from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -195,7 +196,7 @@ def test_in_the_middle(ring, how, side):
     up(ring, third)
     repair = subprocess.Popen([NODETOOL, '-h', first.host, '-p', str(first.admin_port), 'repair', keyspace],
                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    wait_for(lambda: here(ring, third, f'SELECT k FROM {keyspace}.t LIMIT 1'))
+    eventually(lambda: here(ring, third, f'SELECT k FROM {keyspace}.t LIMIT 1'))
     node = ring.nodes[side]
     if how == signal.SIGKILL:
         node.kill()
@@ -224,9 +225,9 @@ def test_by_itself():
             down(r, third)
             write(c.connect(), range(1000), CL.QUORUM, 'alone.t')
         up(r, third)
-        wait_for(lambda: own_rows(r, third, 'alone.t') == set(range(1000)))
+        eventually(lambda: own_rows(r, third, 'alone.t') == set(range(1000)))
         for node in r.nodes:
-            wait_for(lambda: re.search(r'Percent repaired: 100\.0\n\t\tLast repaired whole: 2',
-                                       r.nodetool(node, 'tablestats', 'alone.t')))
+            eventually(lambda: re.search(r'Percent repaired: 100\.0\n\t\tLast repaired whole: 2',
+                                         r.nodetool(node, 'tablestats', 'alone.t')))
     finally:
         r.remove()

@@ -9,9 +9,10 @@ import pytest
 import incremental_repairs as incremental
 from backup_clusters import started
 from table_files import data_files, directory, tool
-from hinted_rings import NO_HINTS, down, own_rows, up, wait_for, write
+from hinted_rings import NO_HINTS, down, own_rows, up, write
 from cassandra import ConsistencyLevel as CL
 from rings import a_ring, quorum
+from waiting import eventually
 
 from cassandra.query import SimpleStatement
 
@@ -55,7 +56,7 @@ def test_a_tombstone_waits_for_repair(ring, session):
     for table in 'waits', 'control':
         session.execute(quorum(f'DELETE FROM {table} WHERE k = 1'))
     for node in others:
-        wait_for(lambda: is_purged('control', node))
+        eventually(lambda: is_purged('control', node))
         assert not is_purged('waits', node)
     up(ring, third)
     assert own_rows(ring, third, f'{keyspace}.waits') == {1}
@@ -64,7 +65,7 @@ def test_a_tombstone_waits_for_repair(ring, session):
     third.restart()  # it must remember the repair
     ring.wait_states({'UN': 3})
     for node in ring.nodes:
-        wait_for(lambda: is_purged('waits', node))
+        eventually(lambda: is_purged('waits', node))
 
 
 def keeping(mode, delay_s=0):
@@ -127,9 +128,9 @@ def test_old_tombstones_reach_every_replica(ring):
         ring.nodetool(node, 'setautorepairconfig', 'enabled', 'true')
     try:
         for node in ring.nodes:
-            wait_for(lambda: stored_partitions(ring, node, keyspace, 'auto_disabled') == len(keys))
+            eventually(lambda: stored_partitions(ring, node, keyspace, 'auto_disabled') == len(keys))
         for node in reversed(ring.nodes):
-            wait_for(lambda: not stored_partitions(ring, node, keyspace, 'auto_repair'))
+            eventually(lambda: not stored_partitions(ring, node, keyspace, 'auto_repair'))
     finally:
         for node in ring.nodes:
             ring.nodetool(node, 'setautorepairconfig', 'enabled', 'false')
@@ -149,7 +150,7 @@ def test_old_tombstones_are_streamed(ring, session):
     time.sleep(2)  # beyond gc_grace_seconds
     session.execute(alter % 3)
     for node in ring.nodes:
-        wait_for(lambda: all(stored_partitions(ring, node, keyspace, f't_{mode}') == 20 for mode in modes))
+        eventually(lambda: all(stored_partitions(ring, node, keyspace, f't_{mode}') == 20 for mode in modes))
 
 
 def test_a_restore_keeps_the_options_and_the_tombstones(tmp_path):
@@ -182,11 +183,11 @@ def test_auto_repair_of_a_table(ring, session):
     def repaired():
         return re.findall(rf'Repaired {keyspace}\.(\w+):', '\n'.join(first.log_lines('Repaired')))
 
-    wait_for(lambda: 'a_usual' in repaired() and len(own_rows(ring, third, f'{keyspace}.a_usual')) == 60)
+    eventually(lambda: 'a_usual' in repaired() and len(own_rows(ring, third, f'{keyspace}.a_usual')) == 60)
     assert list(dict.fromkeys(repaired())) == ['d_first', 'c_later', 'a_usual']
     assert not own_rows(ring, third, f'{keyspace}.b_never')
     session.execute('ALTER TABLE b_never WITH auto_repair = {}')
-    wait_for(lambda: len(own_rows(ring, third, f'{keyspace}.b_never')) == 60)
+    eventually(lambda: len(own_rows(ring, third, f'{keyspace}.b_never')) == 60)
     for node in ring.nodes:
         ring.nodetool(node, 'setautorepairconfig', 'enabled', 'false')
 

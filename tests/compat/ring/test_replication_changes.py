@@ -5,7 +5,6 @@ import random
 
 import pytest
 
-from monitor_client import eventually
 from releases import PREVIOUS, with_release
 from ring_groups import stopped_ring
 from hinted_rings import own_rows, write
@@ -13,6 +12,7 @@ from ring_changes import CONFIG, ROWS, make
 from cassandra import ConsistencyLevel as CL
 from cassandra.query import SimpleStatement
 from transferring import BALANCE, KEYS, check_total, running, session_without_retries, transfer
+from waiting import eventually
 
 from cassandra.policies import ConstantReconnectionPolicy  # after test_ring, which skips the file without the driver
 

@@ -3,14 +3,14 @@ import concurrent.futures
 import contextlib
 import os
 import struct
-import time
 import uuid
 import zlib
 
 import pytest
 
 import wire
-from rings import PATIENCE_S, SOON_SURE, Ring
+from rings import SOON_SURE, Ring
+from waiting import eventually
 
 pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -25,18 +25,11 @@ def ring():
     try:
         for node in r.nodes:
             node.start()
-        wait_for(lambda: all(n.log_lines('is now UP') for n in r.nodes))
+        eventually(lambda: all(n.log_lines('is now UP') for n in r.nodes))
         yield r
     finally:
         for node in r.nodes:
             node.remove()
-
-
-def wait_for(condition):
-    end = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < end
-        time.sleep(0.05)
 
 
 def run(node, *statements):
@@ -105,8 +98,8 @@ def test_changes_of_nodes_that_were_apart_merge(ring):
     alone(b, 2, 'int', 7, 'ALTER TABLE ks.dropped ADD x int', 'CREATE INDEX ON ks.dropped (x)',
           'ALTER TABLE ks.masks ADD later int MASKED WITH DEFAULT')
     a.start()
-    wait_for(lambda: all(succeeds(n, 'SELECT * FROM ks.same', CL.ALL) for n in ring.nodes))
-    wait_for(lambda: succeeds(b, reused))  # which needs one schema on all nodes
+    eventually(lambda: all(succeeds(n, 'SELECT * FROM ks.same', CL.ALL) for n in ring.nodes))
+    eventually(lambda: succeeds(b, reused))  # which needs one schema on all nodes
 
     assert not succeeds(a, 'SELECT * FROM ks.dropped') and not succeeds(b, 'SELECT * FROM ks.dropped')
     with reader(ring) as read:

@@ -10,9 +10,9 @@ import time
 import pytest
 
 from releases import PREVIOUS, with_release
-from hinted_rings import wait_for
 from joining import configure, lose_disk, wait_for_line
 from rings import SOON_SURE, Ring
+from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -150,7 +150,7 @@ def test_derived_data_survives_a_bootstrap_and_a_decommission(ring):
         session.execute('ALTER TABLE s.t DROP gone')
         session.execute('ALTER TABLE s.t ADD gone text')
         session.execute(VIEW)
-        wait_for(lambda: session.execute('SELECT count(*) FROM s.by_g').one()[0] == ROWS)
+        eventually(lambda: session.execute('SELECT count(*) FROM s.by_g').one()[0] == ROWS)
     ring.nodetool(old, 'flush', 's', 'by_g')
     new.start()
     assert all(copied_bytes(new, table) for table in ('t', 'by_g', 'counts'))
@@ -199,7 +199,7 @@ def test_a_truncation_discards_what_is_being_streamed(ring):
         began = time.monotonic()
         new.launch()
         wait_for_line(new, 'Starting to bootstrap')
-        wait_for(lambda: received_bytes(ring, new) > 300000)
+        eventually(lambda: received_bytes(ring, new) > 300000)
         assert received_bytes(ring, new) < 125000 * (time.monotonic() - began + 1)
         session.execute('TRUNCATE s.tiered')
         session.execute('INSERT INTO s.tiered (k) VALUES (-1)')

@@ -13,9 +13,10 @@ import pytest
 import thrift_client
 import wire
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask, nodetool
-from audit_files import ENABLED, brief, entries_of, files_of, wait_for
+from audit_files import ENABLED, brief, entries_of, files_of
 from conftest import Node, require_program
 from role_client import AUTH_RESPONSE, Refused, RoleClient
+from waiting import eventually
 
 SECRET = 'Tr0ub4dor'
 REPLICATION = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
@@ -52,7 +53,7 @@ def mark(node):
     """Makes an entry that the tests' filters accept, and waits for it."""
     text = f'SELECT a FROM k.t WHERE a = -{next(node.marks)}'
     node.root.execute(text)
-    return wait_for(lambda: [i for i, e in enumerate(entries_of(node)) if e['operation'] == text])[0]
+    return eventually(lambda: [i for i, e in enumerate(entries_of(node)) if e['operation'] == text])[0]
 
 
 @contextlib.contextmanager
@@ -390,7 +391,7 @@ def test_no_password_in_entries_traces_or_tables(audited):
     def sessions():
         rows = root.execute('SELECT * FROM system_traces.sessions')
         return all(trace in rows for trace in traces) and rows
-    assert SECRET.encode() not in wait_for(sessions)
+    assert SECRET.encode() not in eventually(sessions)
     for table in 'system_traces.events', 'system.prepared_statements', 'system_views.queries':
         rows = root.execute(f"SELECT * FROM {table} -- ALTER ROLE p WITH PASSWORD = '{SECRET}'")
         assert b'*******' in rows and SECRET.encode() not in rows, table
@@ -437,7 +438,7 @@ def test_rolling_archiving_and_restart(make_node, tmp_path):
     with wire.Connection(node) as client:
         for n in range(150):
             client.ask(f'SELECT * FROM system_traces.events LIMIT {n + 1}')
-        wait_for(lambda: sum('.archived.' in path.name for path in files_of(node)) >= 3)
+        eventually(lambda: sum('.archived.' in path.name for path in files_of(node)) >= 3)
         for n in range(150, 600):
             client.ask(f'SELECT * FROM system_traces.events LIMIT {n + 1}')
     assert node.stop() == 0
@@ -466,7 +467,7 @@ def test_requests_wait_while_the_log_cannot_be_written(make_node):
         directory.touch()
     with wire.Connection(node) as client:
         client.ask('SELECT * FROM system_traces.events')
-        wait_for(lambda: 'Failed to write the audit log' in node.log())
+        eventually(lambda: 'Failed to write the audit log' in node.log())
         client.send(wire.query(f'CREATE KEYSPACE waiting {REPLICATION}'))
         assert ask(node, 'POST /api/v1/flush?keyspace=waiting').status == 404
         directory.unlink()

@@ -11,6 +11,7 @@ import wire
 from conftest import TOOLS, free_ports, require_program
 from driver import cluster_of
 from rings import RingNode
+from waiting import eventually
 
 from cassandra import InvalidRequest, Unauthorized  # noqa: E402
 from cassandra.auth import PlainTextAuthProvider  # noqa: E402
@@ -279,10 +280,7 @@ def test_rings_share_their_roles_and_outlive_their_replicas():
             sessions[1].session(name).execute('SELECT * FROM r.t')
         for change, allowed in (('REVOKE SELECT ON r.t FROM rita0', False), ('GRANT SELECT ON r.t TO rita0', True)):
             first.execute(change)
-            end = time.monotonic() + 20
-            while (refusal('rita0', 'SELECT * FROM r.t', sessions[1]) is None) != allowed:
-                assert time.monotonic() < end, change
-                time.sleep(0.1)
+            eventually(lambda: (refusal('rita0', 'SELECT * FROM r.t', sessions[1]) is None) == allowed, lambda: change)
         nodes[0].kill()
         time.sleep(2.5)  # what is known of roles is too old now, and half of their rows cannot be read
         for name in names:

@@ -11,12 +11,13 @@ import wire
 from clients import PATIENT
 from conftest import TOOLS
 from load import repeating
-from monitor_client import configure, eventually
+from monitor_client import configure
 from operator_nodes import nodetool, three_nodes, tool  # noqa: F401: three_nodes is a fixture
 from role_client import CONFIG, RoleClient
 from logins import login
 from rings import change_config
 from manual_blocks import blocks
+from waiting import eventually
 
 
 def statement(beginning):

@@ -2,7 +2,6 @@
 import base64
 import contextlib
 import signal
-import time
 import urllib.request
 
 import pytest
@@ -11,7 +10,8 @@ import thrift_client
 from conftest import free_ports, require_program
 from role_client import RoleClient
 from logins import BAD_CREDENTIALS, INVALID, LOCAL, NETWORK, NO_ACCESS, SYNTAX, login, refused, rows, thrift_login, whole_log
-from rings import PATIENCE_S, RingNode, change_config
+from rings import RingNode, change_config
+from waiting import eventually
 
 CONFIG = NETWORK + 'endpoint_snitch: GossipingPropertyFileSnitch\nphi_convict_threshold: 5\nauto_bootstrap: false\n'
 SECRETS = 'SELECT * FROM system_views.clients'
@@ -25,13 +25,6 @@ def http_status(node, name, password):
             return answer.status
     except urllib.error.HTTPError as error:
         return error.code
-
-
-def eventually(holds):
-    end = time.monotonic() + PATIENCE_S
-    while not holds():
-        assert time.monotonic() < end
-        time.sleep(0.05)
 
 
 @contextlib.contextmanager

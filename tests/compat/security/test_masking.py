@@ -12,8 +12,9 @@ import thrift_client
 import wire
 from admin_client import PERMISSIONS, ask
 from conftest import Node, require_program
-from masked_sessions import ENABLED, GRANTS, Sessions, create_roles, eventually, rows
+from masked_sessions import ENABLED, GRANTS, Sessions, create_roles, rows
 from role_client import Refused, RoleClient
+from waiting import eventually
 
 from cassandra import FunctionFailure, InvalidRequest, Unauthorized  # noqa: E402
 from cassandra.query import BatchStatement, SimpleStatement  # noqa: E402

@@ -12,7 +12,6 @@ import ssl
 import struct
 import subprocess
 import textwrap
-import time
 import zlib
 
 import pytest
@@ -23,6 +22,7 @@ from driver import connected
 from handoffs import Handoffs, costly_reads
 from rings import RingNode
 from certificates import CQLSH, NODETOOL, PASSWORD, for_clients, make_certificate, openssl, trusting
+from waiting import eventually
 
 PATIENCE_S = 60
 WELCOME, NEEDS_TLS, WRONG_CERTIFICATE = 0, 7, 8
@@ -68,13 +68,6 @@ def keys(tmp_path_factory):
 
 def whole_log(node):
     return pathlib.Path(node.output).read_text()
-
-
-def eventually(condition):
-    end = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < end
-        time.sleep(0.05)
 
 
 def encrypted(node, context, port=None):

@@ -4,7 +4,7 @@ import shutil
 import time
 
 import wire
-from monitor_client import eventually
+from waiting import eventually
 
 SMALL = """\
 commitlog_segment_size: 1MiB

@@ -13,6 +13,7 @@ import pytest
 import wire
 from conftest import ROOT, Node, require_program
 from rings import Ring
+from waiting import eventually
 
 PAGE = (ROOT / 'docs/operate/snapshots.md').read_text()
 BLOCKS = {section.partition('\n')[0]: re.findall(r'(?s)```sh\n(.*?)```', section)
@@ -92,13 +93,6 @@ class Site:
     def folder(self, table):
         path, = self.data.glob(f'shop/{table}-*')
         return path
-
-
-def eventually(condition):
-    end = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < end
-        time.sleep(0.05)
 
 
 @pytest.fixture

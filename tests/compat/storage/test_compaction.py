@@ -6,9 +6,10 @@ import time
 
 import pytest
 
-from nodetool_runs import UUID, ask, files, get, nodetool, ok, pytestmark, refused, stats, wait_for  # noqa: F401
+from nodetool_runs import UUID, ask, files, get, nodetool, ok, pytestmark, refused, stats  # noqa: F401
 from conftest import Node, require_program
 from driver import cluster_of, keyspace_of
+from waiting import eventually
 
 ROWS, VALUE = 50, os.urandom(2000)
 
@@ -60,7 +61,7 @@ def test_runs_by_itself_and_is_remembered(node, session, table):
     assert files(node, table) == 5
     session.execute(f"ALTER TABLE {table} WITH compaction = "
                     "{'class': 'SizeTieredCompactionStrategy', 'min_threshold': 3}")
-    wait_for(lambda: files(node, table) == 1, lambda: stats(node, table))
+    eventually(lambda: files(node, table) == 1, lambda: stats(node, table))
     intact(session, table)
     ks, name = table.split('.')
     text = ok(node, 'compactionhistory')
@@ -127,7 +128,7 @@ def test_switched_off_and_on(node, session, table):
     fill(node, session, table, 6, rows=2)
     assert files(node, table) == 6
     assert ok(node, 'enableautocompaction', ks, name) == ''
-    wait_for(lambda: files(node, table) == 1, lambda: stats(node, table))
+    eventually(lambda: files(node, table) == 1, lambda: stats(node, table))
     assert 'nosuch' in refused(node, 'disableautocompaction', 'nosuch')
     assert 'ks.nosuch' in refused(node, 'statusautocompaction', ks, 'nosuch', status=2)
 
@@ -141,7 +142,7 @@ def test_thresholds(node, session, table):
     session.execute(f"ALTER TABLE {table} WITH compaction = "
                     "{'class': 'SizeTieredCompactionStrategy', 'min_threshold': 8}")
     fill(node, session, table, 2, rows=2)
-    wait_for(lambda: files(node, table) == 1, lambda: stats(node, table))
+    eventually(lambda: files(node, table) == 1, lambda: stats(node, table))
     bad = lambda *a: refused(node, 'setcompactionthreshold', ks, name, *a)
     assert bad('1', '4') == 'Min threshold must be at least 2\n'
     assert bad('5', '4') == 'Min threshold cannot be greater than max.\n'
@@ -184,7 +185,7 @@ def test_progress_and_stop(node, session, table):
         found = line.search(text[0])
         return found and int(found['done']) > 0
 
-    wait_for(shows_progress, lambda: text)
+    eventually(shows_progress, lambda: text)
     assert re.search(r'^Active compaction remaining time :   0h\d\dm\d\ds$', text[0], re.M), text
     assert ' compaction type keyspace ' in text[0]
     assert ok(node, 'stop', 'CLEANUP') == '' and ok(node, 'stop', 'VALIDATION') == ''
@@ -206,14 +207,14 @@ def test_another_strategy(node, session, table):
     assert 'SSTables in each level' not in ok(node, 'cfstats', table)
     session.execute(f"ALTER TABLE {table} WITH compaction = {{'class': "
                     "'LeveledCompactionStrategy', 'sstable_size_in_mb': 1}")
-    wait_for(lambda: stats(node, table)['level_sstables'][1] > 1, lambda: stats(node, table))
+    eventually(lambda: stats(node, table)['level_sstables'][1] > 1, lambda: stats(node, table))
     levels = stats(node, table)['level_sstables']
     assert levels[0] == 0 and sum(levels) == files(node, table)
     line = f'\t\tSSTables in each level: [0, {levels[1]}, 0, 0, 0, 0, 0, 0, 0]\n'
     assert line in ok(node, 'cfstats', table)
     session.execute(f"ALTER TABLE {table} WITH compaction = {{'class': "
                     "'TimeWindowCompactionStrategy', 'min_threshold': 2}")
-    wait_for(lambda: files(node, table) == 1, lambda: stats(node, table))
+    eventually(lambda: files(node, table) == 1, lambda: stats(node, table))
     assert len(list(session.execute(f'SELECT k FROM {table}'))) == 40
 
 
@@ -224,7 +225,7 @@ def test_expired_data_leaves_the_disk(node, session, table):
     assert files(node, table) == 1
     time.sleep(2.5)
     ok(node, 'enableautocompaction', *table.split('.'))  # looks whether there is something to do
-    wait_for(lambda: files(node, table) == 0, lambda: stats(node, table))
+    eventually(lambda: files(node, table) == 0, lambda: stats(node, table))
 
 
 def test_over_thrift(node, session):
@@ -249,8 +250,8 @@ def test_over_thrift(node, session):
         assert refusal.value.why == 'much is not a parsable int (base10) for sstable_size_in_mb'
         cf.compaction_strategy_options = {'sstable_size_in_mb': '1'}
         c.system_update_column_family(cf)
-        wait_for(lambda: stats(node, 'ks.by_thrift').get('level_sstables', [9, 0])[1] > 0,
-                 lambda: stats(node, 'ks.by_thrift'))
+        eventually(lambda: stats(node, 'ks.by_thrift').get('level_sstables', [9, 0])[1] > 0,
+                   lambda: stats(node, 'ks.by_thrift'))
         told = next(x for x in c.describe_keyspace('ks').cf_defs if x.name == 'by_thrift')
         assert told.compaction_strategy_options == {'sstable_size_in_mb': '1'}
         assert told.min_compaction_threshold == 20

@@ -3,7 +3,6 @@ disk_failure_policy makes of it."""
 import pathlib
 import re
 import socket
-import time
 
 import pytest
 
@@ -12,6 +11,7 @@ import driver
 import wire
 from cassandra import ReadFailure
 from nodetool_runs import TOOL, ask, ok
+from waiting import eventually
 
 pytestmark = pytest.mark.skipif(not TOOL.is_file(), reason='nodetool is not built')
 ROWS = 300
@@ -70,13 +70,6 @@ def test_only_what_is_in_the_block_is_lost(make_node):
     cluster.shutdown()
 
 
-def wait_until(what):
-    deadline = time.monotonic() + 10
-    while not what():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
-
-
 def test_stop_paranoid_turns_clients_away(make_node):
     node, cluster = running(make_node, 'stop_paranoid')
     session = cluster.connect()
@@ -86,9 +79,9 @@ def test_stop_paranoid_turns_clients_away(make_node):
         for k in range(ROWS):
             session.execute('SELECT v FROM bad.t WHERE k = %s', (k,))
         list(session.execute('SELECT * FROM bad.t'))
-    wait_until(lambda: not node.answers(node.native_port) and not node.answers(node.rpc_port))
+    eventually(lambda: not node.answers(node.native_port) and not node.answers(node.rpc_port))
     assert ok(node, 'statusbinary') == 'not running\n'
-    wait_until(lambda: ok(node, 'statusgossip') == 'not running\n')  # once the last client is gone
+    eventually(lambda: ok(node, 'statusgossip') == 'not running\n')  # once the last client is gone
     assert 'Stopping gossip and client listeners' in node.log()
     cluster.shutdown()
 

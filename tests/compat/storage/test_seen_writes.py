@@ -8,8 +8,8 @@ import threading
 import pytest
 
 import wire
-from monitor_client import eventually
 from preloading import preloaded
+from waiting import eventually
 
 CLIENTS, KILLS_MAX = 8, 40
 SCHEMA = ["CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",

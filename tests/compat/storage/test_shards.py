@@ -4,7 +4,8 @@ import os
 from cassandra.concurrent import execute_concurrent_with_args
 
 from driver import cluster_of, keyspace_of
-from nodetool_runs import files, ok, pytestmark, wait_for  # noqa: F401
+from nodetool_runs import files, ok, pytestmark  # noqa: F401
+from waiting import eventually
 
 
 def write(session, table, rows, size):
@@ -62,4 +63,4 @@ def test_many_sstables_keep_few_descriptors(make_node):
         assert files(node, 'ks.t') > 500 and len(os.listdir(f'/proc/{node.process.pid}/fd')) < 150
         node.verify()
         session.execute('TRUNCATE ks.t')
-        wait_for(lambda: files(node, 'ks.t') == 0, node.log)
+        eventually(lambda: files(node, 'ks.t') == 0, node.log)

@@ -10,9 +10,9 @@ import pytest
 
 import stored_data
 from conftest import Node, require_program
-from monitor_client import eventually
 from table_files import directory, tool
 from nodetool_runs import TOOL, nodetool, ok
+from waiting import eventually
 
 COMPRESSORS = ['LZ4', 'Snappy', 'Deflate', 'Zstd', None]
 CHANGED = 'New SSTables have format 2'

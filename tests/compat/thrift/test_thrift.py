@@ -4,7 +4,6 @@ import random
 import socket
 import struct
 import subprocess
-import time
 import zlib
 
 import pytest
@@ -12,6 +11,7 @@ import pytest
 from clients import rss_kib
 from conftest import TOOLS
 from thrift_client import TTransport, connect, connected, generated
+from waiting import eventually
 
 service, t = generated()
 MARSHAL = 'org.apache.cassandra.db.marshal.'
@@ -152,10 +152,7 @@ def test_newer_timestamp_wins(client, key):
 def test_ttl_is_told_and_kept(client, key):
     put(client, key, 'Standard1', column(b'stays', ttl=500), column(b'goes', ttl=1))
     assert client.get(key, path('Standard1', b'stays'), ONE).column.ttl == 500
-    end = time.monotonic() + 8
-    while got(client.get_slice(key, parent('Standard1'), between(), ONE)) != [b'stays']:
-        assert time.monotonic() < end
-        time.sleep(0.1)
+    eventually(lambda: got(client.get_slice(key, parent('Standard1'), between(), ONE)) == [b'stays'])
     absent(client.get, key, path('Standard1', b'goes'), ONE)
 
 

@@ -17,8 +17,8 @@ from cqlsh_sessions import PROGRAM, home, pytestmark, run  # noqa: F401
 from driver import connected, keyspace_of
 from handoffs import Handoffs
 from memory_load import OVERLOADED
-from monitor_client import eventually
 from preloading import preloaded
+from waiting import eventually
 
 UNPREPARED = 0x2500
 

@@ -14,9 +14,9 @@ import driver
 from cassandra import InvalidRequest
 from conftest import Node, require_program
 from table_files import damage, data_files, directory, keyspace, numbers, session, snapshots  # noqa: F401
-from hinted_rings import wait_for
 from nodetool_runs import get, nodetool, ok, refused, run
 from rings import change_config
+from waiting import eventually
 
 pytestmark = pytest.mark.rings  # too slow for scripts/test
 MANUAL = "compaction = {'class': 'SizeTieredCompactionStrategy', 'enabled': false}"
@@ -115,7 +115,7 @@ def test_vtable(node, cql, ks):
     compacting = threading.Thread(target=nodetool, args=(node, 'compact', ks, 'b'))
     compacting.start()
     try:
-        wait_for(lambda: ks in ok(node, 'compactionstats'))
+        eventually(lambda: ks in ok(node, 'compactionstats'))
         lines = ok(node, 'compactionstats', '-V').splitlines()
         assert re.split(' +', lines[2].strip()) == \
             'keyspace table task id completion ratio kind progress sstables total total compressed unit target directory'.split()
@@ -345,7 +345,7 @@ def test_scheduled_sampling(node, cql, ks):
     assert ok(node, 'profileload', '-i', '100', '-a', 'WRITES', ks, '*', '90') == ''
     assert ok(node, 'toppartitions', '-l').split() == ['KEYSPACE', 'TABLE', ks, '*']
     assert 'existing' in refused(node, 'profileload', '-i', '10000', status=2)
-    wait_for(lambda: samples() >= 2)
+    eventually(lambda: samples() >= 2)
     assert 'non-existent' in refused(node, 'profileload', '-t', 'system', 'local')
     assert ok(node, 'profileload', '--stop', ks, '*') == '' and ok(node, 'profileload', '-l') == 'KEYSPACE TABLE\n'
     before = samples()

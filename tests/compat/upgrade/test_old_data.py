@@ -12,8 +12,8 @@ pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 
 import stored_data  # noqa: E402
 from conftest import Node, require_program  # noqa: E402
-from monitor_client import eventually  # noqa: E402
 from nodetool_runs import get, ok  # noqa: E402
+from waiting import eventually  # noqa: E402
 
 STORED = sorted((pathlib.Path(__file__).parents[1] / 'stored').glob('*.txt'))
 WRITTEN_ON = {  # and the lines that are new then

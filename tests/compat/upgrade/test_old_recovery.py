@@ -6,9 +6,10 @@ import pytest
 
 import stored_cluster
 import stored_recovery
-from monitor_client import eventually, get
+from monitor_client import get
 from preloading import preloaded
 from stored_recovery import PARTS, ROWS
+from waiting import eventually
 
 
 @pytest.mark.rings

@@ -5,9 +5,9 @@ import pathlib
 import pytest
 
 from conftest import require_program
-from monitor_client import eventually
 from releases import PREVIOUS, REFUSED, program, with_release
 from rings import Ring
+from waiting import eventually
 
 from cassandra import ConsistencyLevel as CL
 from cassandra.query import SimpleStatement
