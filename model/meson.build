@@ -22,6 +22,6 @@ model_lib = static_library('model',
   'type/type_key.c', 'type/type_match.c', 'type/type_name.c', 'type/type_parse.c', 'type/type_print.c',
   'type/json_check.c', 'type/regexp.c', 'schema/constraints.c', 'schema/schema_size.c',
   'type/type_text.c', 'type/type_validate.c', 'type/zone.c', 'type/zone_file.c',
-  include_directories: inc, dependencies: [base, gmp, text_analysis])
+  include_directories: inc, dependencies: [base, gmp, text_analysis], c_args: hot_code)
 model = declare_dependency(link_with: model_lib, dependencies: [base, gmp, text_analysis],
   include_directories: inc)

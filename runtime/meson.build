@@ -1,4 +1,4 @@
-runtime_args = []
+runtime_args = hot_code
 fcontext = dependency('', required: false)
 if get_option('coroutines') == 'ucontext'
   runtime_args += '-DCO_UCONTEXT'

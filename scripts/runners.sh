@@ -3,6 +3,8 @@
 
 work=$(mktemp -d -t ilion-test-XXXXXX)
 export ILION_TEST_DIR=$work
+# Without cached bytecode, each pytest worker spends ten CPU-seconds on rewriting assertions.
+unset PYTHONDONTWRITEBYTECODE
 passed=0 failed=0 skipped=0 runs=0
 hang_s=${hang_s:-7200} # ends a run that hangs; far above what a slow machine needs
 

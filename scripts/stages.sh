@@ -8,15 +8,15 @@ trap 'for job in $(jobs -p); do kill -- "-$job"; done; wait; exit 130' INT TERM
 
 # Runs each command, and records its counts and its time.
 run_stages() { # COMMAND...
-    local stage output started status passed failed skipped
+    local stage output status passed failed skipped TIMEFORMAT='%0R %0U %0S'
     for stage in "$@"; do
-        output=$(mktemp -p "$stages") started=$SECONDS status=0 passed=0 failed=0 skipped=0
+        output=$(mktemp -p "$stages") status=0 passed=0 failed=0 skipped=0
         echo "==== $stage"
-        $stage 2>&1 </dev/null | tee "$output" || status=$?
+        { time $stage 2>&1 </dev/null | tee "$output" || status=$?; } 2>"$output.time"
         if [[ $(tail -n 1 "$output") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed,\ ([0-9]+)\ skipped$ ]]; then
             passed=${BASH_REMATCH[1]} failed=${BASH_REMATCH[2]} skipped=${BASH_REMATCH[3]}
         fi
-        echo "$passed $((status && !failed ? 1 : failed)) $skipped $status $((SECONDS - started)) $stage" >>"$stages/results"
+        echo "$passed $((status && !failed ? 1 : failed)) $skipped $status $(<"$output.time") $stage" >>"$stages/results"
     done
 }
 
@@ -34,7 +34,7 @@ finish_stages() {
     wait "$beside"
     cat "$stages/beside"
     echo "==== $script: $SECONDS s in all"
-    awk '{ passed += $1; failed += $2; skipped += $3; status = $4; seconds = $5; sub(/^([0-9]+ )+/, "")
-           printf "%6d s  exit status %d  %s\n", seconds, status, $0 }
+    awk '{ passed += $1; failed += $2; skipped += $3; status = $4; seconds = $5; cpu = $6 + $7; sub(/^([0-9]+ )+/, "")
+           printf "%6d s %6d CPU-s  exit status %d  %s\n", seconds, cpu, status, $0 }
          END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped; exit failed > 0 }' "$stages/results"
 }

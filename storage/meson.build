@@ -45,7 +45,7 @@ storage_lib = static_library('storage',
   'restore/archive_plan.c', 'restore/folders.c', 'restore/restore.c',
   'figures.c', 'open.c', 'replay.c', 'storage.c', 'sweep.c', 'truncate.c', 'write.c',
   'offline/offline.c', 'offline/peek.c',
-  include_directories: inc, dependencies: [model, runtime, lz4, snappy, deflate, zstd, threads])
+  include_directories: inc, dependencies: [model, runtime, lz4, snappy, deflate, zstd, threads], c_args: hot_code)
 
 storage = declare_dependency(link_with: storage_lib,
   dependencies: [model, runtime, threads], include_directories: inc)
