@@ -78,7 +78,7 @@ endif
 light_optimization = get_option('optimization') in ['2', '3'] ? ['-O1', '-fno-lto'] : []
 
 # A quick build (scripts/build --quick) optimizes only the libraries in which a node spends most of its time.
-hot_code = get_option('optimization') == '0' and not get_option('debug') ? ['-O1'] : []
+hot_code = get_option('optimization') == '0' and not get_option('debug') ? ['-Og'] : []
 
 # The daemon and ilion-stress say when they were built without full optimization.
 quick_build = '-DQUICK_BUILD=@0@'.format(get_option('optimization') in ['0', 'g', '1'] ? 1 : 0)

@@ -12,7 +12,8 @@ run_stages() { # COMMAND...
     for stage in "$@"; do
         output=$(mktemp -p "$stages") status=0 passed=0 failed=0 skipped=0
         echo "==== $stage"
-        { time $stage 2>&1 </dev/null | tee "$output" || status=$?; } 2>"$output.time"
+        # In a subshell, the time does not include a background job that ends meanwhile.
+        (time $stage 2>&1 </dev/null | tee "$output") 2>"$output.time" || status=$?
         if [[ $(tail -n 1 "$output") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed,\ ([0-9]+)\ skipped$ ]]; then
             passed=${BASH_REMATCH[1]} failed=${BASH_REMATCH[2]} skipped=${BASH_REMATCH[3]}
         fi
