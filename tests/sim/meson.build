@@ -73,7 +73,7 @@ sim_workloads = {
   'list-append': '20',
   'bank-transfers': '10',
   'bank-contention': '3',
-  'bank-power-failure': '6',
+  'bank-power-failure': '30',
   'list-append-power-failure': '6',
   'batch-power-failure': '1',
   'transaction-pause': '8',

@@ -61,20 +61,21 @@ static int co_fn commit_here(coordinator *c, request *rq, const table *t, const 
     return replica_apply(c, rq, (const mutation *[]){m, paxos_commit_row(c, rq, t, m->key, &p)}, 2);
 }
 
-/* In partition k, node k has accepted a proposal that lost to one that the other two accepted. So
- * the loser comes first among the promises for one partition, and last for the other. */
+/* In each partition, one of the surviving nodes has accepted a proposal that lost to one that the
+ * other two accepted. There are enough partitions for the promises to arrive in either order. */
 static void co_fn complete_the_highest_ballot(small_ring *r)
 {
-    for (int32_t k = 0; k < 2; k++) {
+    enum { CONTESTED = 16 };
+    for (int32_t k = 0; k < CONTESTED; k++) {
         past_proposal lost = next_proposal(r, k, 1), decided = next_proposal(r, k, 2);
         for (int32_t i = 0; i < 3; i++)
-            check(small_ring_call(r, (unsigned)i, accept_here, i == k ? &lost : &decided) == 0);
+            check(small_ring_call(r, (unsigned)i, accept_here, i == k % 2 ? &lost : &decided) == 0);
     }
     sim_member_crash(&r->members[2], SIM_KILL);
-    check(small_ring_select(r, 0, CL_SERIAL, "SELECT v FROM ks.t WHERE k = 0") == 1);
-    check(small_ring_int(r, 0) == 2);
-    check(small_ring_select(r, 0, CL_SERIAL, "SELECT v FROM ks.t WHERE k = 1") == 1);
-    check(small_ring_int(r, 0) == 2);
+    for (int32_t k = 0; k < CONTESTED; k++) {
+        autofree char *text = xprintf("SELECT v FROM ks.t WHERE k = %d", k);
+        check(small_ring_select(r, 0, CL_SERIAL, text) == 1 && small_ring_int(r, 0) == 2);
+    }
 }
 
 /* The next proposal concerns another row, so no read repair spreads the first one. */
@@ -168,6 +169,8 @@ static void co_fn claim_row(void *arg)
     if (result.rows.values[0].p[0]) {
         x->winners[k]++;
         x->winning_value[k] = v;
+    } else { /* after [applied], k and c, the answer has the value of this partition's winner */
+        check((int32_t)get_be32(result.rows.values[3].p) % PARTITIONS == k);
     }
     client_close(&c);
     x->finished++;

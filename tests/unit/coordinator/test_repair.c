@@ -155,12 +155,38 @@ static void test_counters(void **state)
     twins_run(&(change_style){.jitter_us = 1000000, .counters = true}, SEEDS, heal);
 }
 
+/* A tombstone that may be purged is sent only to a replica that still has a row below it. */
+static void an_old_tombstone_goes_where_it_deletes_a_row(void **state)
+{
+    (void)state;
+    const deletion old = {.timestamp = 20, .local_s = 100};
+    const purge_time time = {.now_s = 1000, .gc_before_s = 500};
+    row deleted = {BYTES_LIT("b"), {10, NO_TTL, NO_DELETION_TIME}, DELETION_NONE};
+    range_tombstone range = {.start = BYTES_LIT("a"), .end = BYTES_LIT("c"), .deletion = old};
+    const bytes key = BYTES_LIT("k");
+    const partition stale = {key, DELETION_NONE, .n_rows = 1, .rows = &(row *){&deleted}};
+    const partition whole = {key, old};
+    const partition part = {key, DELETION_NONE, .n_ranges = 1, .ranges = &range};
+    const read_command command = {0};
+    mutation m;
+    arena a;
+    arena_init(&a, 4096);
+    check(!repair_diff(&(repair_pair){&command, &whole, NULL, BYTES_NULL, &time}, &a, &m));
+    check(!repair_diff(&(repair_pair){&command, &part, NULL, BYTES_NULL, &time}, &a, &m));
+    check(repair_diff(&(repair_pair){&command, &whole, &stale, BYTES_NULL, &time}, &a, &m));
+    check(deletion_eq(m.deletion, old));
+    check(repair_diff(&(repair_pair){&command, &part, &stale, BYTES_NULL, &time}, &a, &m));
+    check(m.n_ranges == 1 && deletion_eq(m.ranges[0].deletion, old));
+    arena_done(&a);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_kinds),
         cmocka_unit_test(test_ranges),
         cmocka_unit_test(test_counters),
+        cmocka_unit_test(an_old_tombstone_goes_where_it_deletes_a_row),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
