@@ -101,11 +101,7 @@ static const char *text_of(const member *m, application_state s, const char *oth
 
 release_number member_release(const member *m)
 {
-    char text[24] = "";
-    bytes v = member_value(m, STATE_NET_VERSION);
-    if (v.n)
-        memcpy(text, v.p, v.n < sizeof text ? v.n : sizeof text - 1);
-    return release_of_net_version(strtol(text, NULL, 10));
+    return release_of_net_version(member_value(m, STATE_NET_VERSION));
 }
 
 static disk_usage disk_of(const member *m)

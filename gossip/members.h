@@ -57,6 +57,7 @@ void members_remove(gossip *g, member *m);
 member *member_new_departed(member *m);
 bool told_host_id(const gossip_node *n, uuid *ret);
 bool told_has_left(const gossip_node *n);
+release_number told_release(const gossip_node *n);
 void member_beat(member *m, int32_t heartbeat);
 void member_set(member *m, unsigned state, int32_t version, bytes value);
 void member_clear(member *m);

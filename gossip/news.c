@@ -128,6 +128,11 @@ static bytes told_value(const gossip_node *n, application_state state)
     return BYTES_NULL;
 }
 
+release_number told_release(const gossip_node *n)
+{
+    return release_of_net_version(told_value(n, STATE_NET_VERSION));
+}
+
 bool told_host_id(const gossip_node *n, uuid *ret)
 {
     bytes text = told_value(n, STATE_HOST_ID);

@@ -1,5 +1,7 @@
 #include "gossip/releases.h"
 
+#include <stdlib.h>
+
 static const struct {
     const char *version;
     uint8_t net_version, protocol;
@@ -10,8 +12,12 @@ static const struct {
 #undef RELEASE
 };
 
-release_number release_of_net_version(long net_version)
+release_number release_of_net_version(bytes value)
 {
+    char text[24] = "";
+    if (value.n)
+        memcpy(text, value.p, value.n < sizeof text ? value.n : sizeof text - 1);
+    const long net_version = strtol(text, NULL, 10);
     release_number r = RELEASE_CURRENT;
     while (r > RELEASE_UNKNOWN && releases[r].net_version > net_version)
         r--;

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/bytes.h"
 #include "base/errors.h"
 
 typedef enum release_number {
@@ -23,7 +24,7 @@ typedef enum release_number {
 } release_number;
 
 /* The newest release that fits what a node gossips. A later release counts as this one. */
-release_number release_of_net_version(long net_version);
+release_number release_of_net_version(bytes value);
 /* The same by the highest protocol version of a handshake. Releases 0.4.0 and 0.5.0 share one, so
  * `is_extended` says whether the handshake had the fields that 0.5.0 added. */
 release_number release_of_handshake(uint8_t protocol, bool is_extended);

@@ -11,12 +11,21 @@ enum { PARALLEL_PROBES = 64, START_RECORD_BYTES = 5 };
 
 /* ---- asking the peers ---- */
 
+typedef struct peer {
+    const char *address;
+    release_number last; /* that it is known to have run */
+    bool has_left;
+} peer;
+
+/* The addresses are in the arena. */
 typedef struct survey {
     node *node;
     arena arena;
-    vec(const char *) hosts; /* addresses or names, in the arena */
+    vec(peer) peers;
     probe_options options;
-    err_info refusal;
+    /* Findings: peers that are too old, and a live one of the previous release. */
+    peer live_old, silent_old;
+    const char *previous;
 } survey;
 
 static void survey_init(survey *s, node *n)
@@ -33,46 +42,79 @@ static void survey_init(survey *s, node *n)
 
 static void survey_done(survey *s)
 {
-    vec_done(&s->hosts);
+    vec_done(&s->peers);
     arena_done(&s->arena);
 }
 
-static void co_fn ask_address(survey *s, const char *address)
-{
-    if (!strcmp(address, s->options.broadcast_address))
-        return;
-    release_number release = probe_release(s->node->home, &s->options, address);
-    if (release_is_too_old(release) && !s->refusal.code)
-        release_refuse(release, address, &s->refusal);
-}
-
-/* A seed may be a name with several addresses. */
-static void co_fn ask_host(void *arg, unsigned i)
+static void co_fn ask_peer(void *arg, unsigned i)
 {
     survey *s = arg;
-    const char *host = s->hosts.p[i];
-    uint8_t order[17];
-    host_addresses found;
-    if (address_order(host, order))
-        ask_address(s, host);
-    else if (env_resolve(s->node->home, host, &found, &(err_info){0}) == 0)
-        for (unsigned k = 0; k < found.n; k++)
-            ask_address(s, found.ips[k]);
+    const peer p = s->peers.p[i];
+    if (p.has_left || !strcmp(p.address, s->options.broadcast_address))
+        return;
+    release_number release = probe_release(s->node->home, &s->options, p.address);
+    if (release_is_too_old(release))
+        s->live_old = (peer){p.address, release};
+    else if (release == RELEASE_PREVIOUS)
+        s->previous = p.address;
+    else if (release == RELEASE_UNKNOWN && release_is_too_old(p.last))
+        s->silent_old = p;
+}
+
+/* The previous release accepts older peers. Through such a node, an old member that is down could
+ * return and get a schema that it misreads. */
+static int judge(const survey *s, err_info *err)
+{
+    err_info why = {0};
+    if (s->live_old.address)
+        release_refuse(s->live_old.last, s->live_old.address, &why);
+    else if (s->silent_old.address && s->previous)
+        err_set(&why, ERR_REFUSED,
+                "/%s is down and last ran Ilion %s, so it could return through /%s. Upgrade it to "
+                "%s or remove it, while this node runs that release too. Or stop all nodes and "
+                "start them on %s",
+                s->silent_old.address, release_version_text(s->silent_old.last), s->previous,
+                release_version_text(RELEASE_PREVIOUS), release_version_text(RELEASE_CURRENT));
+    return why.code ? err_set(err, ERR_REFUSED, "Cannot join the ring: %s", why.text) : 0;
 }
 
 static int co_fn ask_all(survey *s, err_info *err)
 {
     node *n = s->node;
     tls_options tls_of_probes;
-    if (!s->hosts.n)
+    if (!s->peers.n)
         return 0;
     if (encryption_of_probes(n->config, &tls_of_probes) &&
         tls_new(n->home, &tls_of_probes, &s->options.tls, err) < 0)
         return err->code;
-    env_each(n->home, (unsigned)s->hosts.n, PARALLEL_PROBES, ask_host, s);
+    env_each(n->home, (unsigned)s->peers.n, PARALLEL_PROBES, ask_peer, s);
     s->options.tls = tls_free(s->options.tls);
-    return s->refusal.code ? err_set(err, ERR_REFUSED, "Cannot join the ring: %s", s->refusal.text)
-                           : 0;
+    return judge(s, err);
+}
+
+/* ---- the seeds ---- */
+
+/* What is saved about an address has priority: its node may have left the ring. */
+static void add_seed_address(survey *s, const char *address)
+{
+    for (size_t i = 0; i < s->peers.n; i++)
+        if (!strcmp(s->peers.p[i].address, address))
+            return;
+    vec_push(&s->peers, (peer){arena_strdup(&s->arena, address)});
+}
+
+/* A seed may be a name with several addresses. */
+static void co_fn add_seed(void *arg, unsigned i)
+{
+    survey *s = arg;
+    const char *host = s->node->config->seeds.p[i];
+    uint8_t order[17];
+    host_addresses found;
+    if (address_order(host, order))
+        add_seed_address(s, host);
+    else if (env_resolve(s->node->home, host, &found, &(err_info){0}) == 0)
+        for (unsigned k = 0; k < found.n; k++)
+            add_seed_address(s, found.ips[k]);
 }
 
 /* ---- the node's state, read without opening the storage ---- */
@@ -131,8 +173,10 @@ static void add_saved_peers(survey *s, bytes saved)
     gossip_body b;
     if (!saved.n || gossip_body_decode(saved, &s->arena, &b, NULL) < 0)
         return;
-    for (uint32_t i = 0; i < b.n_nodes; i++)
-        vec_push(&s->hosts, arena_str(&s->arena, b.nodes[i].address));
+    for (const gossip_node *x = b.nodes; x < b.nodes + b.n_nodes; x++) {
+        const peer p = {arena_str(&s->arena, x->address), told_release(x), told_has_left(x)};
+        vec_push(&s->peers, p);
+    }
 }
 
 /* ---- the checks ---- */
@@ -146,10 +190,11 @@ int co_fn old_peers_check_saved(node *n, err_info *err)
     const saved_state flushed = peek_state(&s, NULL);
     const saved_state logged =
         flushed.is_current ? flushed : peek_state(&s, c->commitlog_directory);
-    add_saved_peers(&s, logged.peers.n ? logged.peers : flushed.peers);
-    for (size_t i = 0; i < c->seeds.n; i++)
-        vec_push(&s.hosts, c->seeds.p[i]);
-    int r = logged.is_current ? 0 : ask_all(&s, err);
+    if (!logged.is_current) {
+        add_saved_peers(&s, logged.peers.n ? logged.peers : flushed.peers);
+        env_each(n->home, (unsigned)c->seeds.n, PARALLEL_PROBES, add_seed, &s);
+    }
+    int r = ask_all(&s, err);
     survey_done(&s);
     return r;
 }
@@ -159,10 +204,14 @@ int co_fn old_peers_check_members(node *n, err_info *err)
     const gossip *g = gossiper_state(n->gossiper);
     survey s;
     survey_init(&s, n);
-    for (size_t i = 0; i < gossip_size(g); i++)
-        if (release_is_too_old(member_release(gossip_member(g, i))))
-            vec_push(&s.hosts, arena_strdup(&s.arena, gossip_member(g, i)->address));
-    int r = ask_all(&s, err);
+    bool has_old = false;
+    for (size_t i = 0; i < gossip_size(g); i++) {
+        const member *m = gossip_member(g, i);
+        const peer p = {arena_strdup(&s.arena, m->address), member_release(m), member_has_left(m)};
+        has_old |= !p.has_left && release_is_too_old(p.last);
+        vec_push(&s.peers, p);
+    }
+    int r = has_old ? ask_all(&s, err) : 0;
     survey_done(&s);
     return r;
 }

@@ -1,9 +1,9 @@
-/* old_peers.h: refuses a start beside a live peer whose release is too old to share a ring with.
+/* old_peers.h: refuses a start beside a peer whose release is too old to share a ring with.
  *
  * Only the first start of this release on a data directory is refused, because only then can the
- * operator still go back. Later the node starts, and refuses the connections of such a peer. A peer
- * that does not answer is no obstacle, whatever it ran last: all nodes may be starting on this
- * release.
+ * operator still go back. Later the node starts, and refuses the connections of such a peer. An old
+ * member that does not answer is an obstacle only while another one runs the previous release.
+ * Otherwise all nodes may be starting on this release.
  *
  * Thread: worker 0. Errors: ERR_REFUSED, which names the peer and the ways to upgrade; ERR_CONFIG.
  * Manual: docs/internals/releases.md.
@@ -13,7 +13,7 @@
 
 /* Asks the seeds and the saved peers. It runs before node_start, and writes nothing. */
 int co_fn old_peers_check_saved(node *n, err_info *err);
-/* For a node that is not yet a member: asks the members that the seeds have named as too old. */
+/* For a node that is not yet a member: asks the members, if the seeds have named one as too old. */
 int co_fn old_peers_check_members(node *n, err_info *err);
 /* Records that this release has run the node's present generation. */
 void co_fn old_peers_note_start(node *n);

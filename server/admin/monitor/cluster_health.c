@@ -178,6 +178,16 @@ static const char *hint_evidence(const cluster_health *v, const endpoint *e)
             : "No more are stored, so it needs a repair when it is back.");
 }
 
+/* A node of an old release may be running, but counts as down. */
+static const char *down_evidence(const cluster_health *v, const endpoint *e)
+{
+    if (!release_is_too_old(e->release))
+        return hint_evidence(v, e);
+    return arena_printf(&v->q->arena,
+                        "Node %s last ran Ilion %s, which this release refuses. Upgrade it.",
+                        e->address, release_version_text(e->release));
+}
+
 static const char *clock_evidence(const cluster_health *v, const endpoint *e)
 {
     clock_skew skew = {0};
@@ -206,7 +216,7 @@ static const struct check {
     {"nodes_down", LEVEL_WARNING, is_down, "is down", "are down",
      "Start the node on its machine, and read its log if it fails. Replace a node only if its data "
      "is lost for good: rows that have no other replica then need a backup.",
-     hint_evidence},
+     down_evidence},
     {"nodes_silent", LEVEL_WARNING, is_silent, "does not answer", "do not answer",
      "Check that the node's process is running and not overloaded, and that the network passes "
      "the internode port in both directions."},

@@ -4,6 +4,7 @@ import pathlib
 
 import pytest
 
+from admin_client import nodetool
 from conftest import require_program
 from releases import PREVIOUS, REFUSED, program, with_release
 from rings import Ring
@@ -38,17 +39,23 @@ def start_and_fill(ring):
         'CREATE TABLE ks.t (k int PRIMARY KEY)', 'INSERT INTO ks.t (k) VALUES (1)', level=CL.ALL)
 
 
+def upgrade(node, path):
+    node.stop()
+    node.path = path
+    node.start()
+
+
 def files_of(node):
     """All but the logs."""
     return {path: path.is_file() and hashlib.sha256(path.read_bytes()).digest() for folder in pathlib.Path(node.dir).iterdir()
             if folder.is_dir() for path in folder.rglob('*')}
 
 
-def assert_refuses(node, peer):
+def assert_refuses(node, peer, state='runs', advice=WAYS):
     node.path = require_program()
     node.launch()
     assert node.process.wait(60) == 1
-    assert node.log_lines('Cannot join the ring', f'/{peer.host} runs Ilion {REFUSED}', WAYS), node.log()
+    assert node.log_lines('Cannot join the ring', f'/{peer.host} {state} Ilion {REFUSED}', advice), node.log()
 
 
 @with_release(REFUSED)
@@ -85,10 +92,9 @@ def test_an_old_node_returns_to_upgraded_ones(ring):
         two.start()
     ring.wait_states({'UN': 2, 'DN': 1}, [one, two])
     ring.wait_states({'UN': 1, 'DN': 2}, [old])
+    assert f'{old.host} last ran Ilion {REFUSED}' in nodetool(one, 'diagnose').stdout
     run(ring, one, 'INSERT INTO ks.t (k) VALUES (2)')
-    old.stop()
-    old.path = require_program()
-    old.start()
+    upgrade(old, require_program())
     ring.wait_states({'UN': 3})
     assert run(ring, old, 'SELECT k FROM ks.t', level=CL.ALL) == [(1,), (2,)]
 
@@ -101,3 +107,36 @@ def test_a_new_node_refuses_an_old_member_that_its_seed_names(ring):
     old.start()
     assert_refuses(new, old)
     assert new.host not in ring.nodetool(seed, 'gossipinfo')
+
+
+@with_release(REFUSED)
+def test_an_old_member_that_is_down_stops_the_next_rolling_upgrade(ring):
+    """It could return through the node of the previous release."""
+    one, two, old = ring.nodes
+    start_and_fill(ring)
+    old.stop()
+    for node in one, two:
+        upgrade(node, program(PREVIOUS))
+    one.stop()
+    before = files_of(one)
+    assert_refuses(one, old, 'is down and last ran', f'Upgrade it to {PREVIOUS} or remove it')
+    assert files_of(one) == before
+    for node in one, old:
+        upgrade(node, program(PREVIOUS))
+    ring.wait_states({'UN': 3})
+    upgrade(one, require_program())
+    assert run(ring, one, 'SELECT k FROM ks.t') == [(1,)]
+
+
+@with_release(REFUSED)
+def test_an_old_node_that_has_left_is_no_obstacle(ring):
+    """It still runs, and is still the seed."""
+    left, one, two = ring.nodes
+    ring.start()
+    ring.nodetool(left, 'decommission', '--force')
+    ring.wait_states({'UN': 2}, [one, two])
+    for path in program(PREVIOUS), require_program():
+        for node in one, two:
+            upgrade(node, path)
+            ring.wait_states({'UN': 2}, [one, two])
+    assert left.running
