@@ -3,7 +3,7 @@ import itertools
 import shlex
 from collections.abc import Iterator
 
-from cluster_env import INSTALLED, PROGRAM, Failure
+from cluster_env import INSTALLED, PROGRAM, ROOT, Failure
 from cluster_layout import Node
 from cluster_ring import Cluster
 from cluster_security import SUPERUSER
@@ -88,3 +88,10 @@ def print_how_to_connect(cluster: Cluster) -> None:
     print(f'Dashboard, on every node:            {url}{" (inside their network)" if layout.own_network else ""}')
     print(f'See what the others do without one:  {PROGRAM} stop {name} {len(layout.nodes)}')
     print(f'The end of it:                       {PROGRAM} destroy {name}')
+
+
+def print_quick_build_note() -> None:
+    options = ROOT / 'build/meson-private/cmd_line.txt'
+    if not INSTALLED and options.is_file() and 'whole_program = false' in options.read_text():
+        print('\nThese nodes are a quick build, which is slower than a release. Before you measure their speed, run '
+              'scripts/build and restart them.')

@@ -208,6 +208,8 @@ def create(home: pathlib.Path, options: Options) -> None:
     print(cluster.status(), end='')
     cluster_report.print_backups(cluster)
     cluster_report.print_how_to_connect(cluster)
+    if isinstance(cluster, LocalCluster):
+        cluster_report.print_quick_build_note()
 
 
 def open_cluster(home: pathlib.Path) -> Cluster:

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/must.h"
 #include "base/version.h"
@@ -291,7 +290,7 @@ int main(int argc, char **argv)
         j.o.rows = 100;
     if (!j.o.port)
         j.o.port = j.o.wire->port;
-    if (QUICK_BUILD && isatty(STDERR_FILENO))
+    if (QUICK_BUILD)
         fputs(
             "ilion-stress: this is a quick build, which is slower than a release, and so is a node "
             "of the same build. Before you compare figures, run scripts/build and restart it.\n",
