@@ -1,4 +1,6 @@
 """Images of large rows on nodes with the request limits of 256 MiB of memory."""
+import itertools
+
 import pytest
 from cassandra import ConsistencyLevel as CL, InvalidRequest
 from cassandra.query import SimpleStatement
@@ -48,11 +50,14 @@ class Table:
         self.run(f"ALTER TABLE @ WITH cdc = {{'enabled': true, {options}}}")
 
     def logged(self, text, *values):
-        """The operation, v, and the number of elements of m, of each new row of the log."""
+        """The operation, v, and the number of elements of m, of each new row of the log. A write that takes
+        more than two seconds is logged again, so equal rows with a later time are left out."""
         self.run(text, *values)
-        rows = self.run('SELECT "cdc$operation", v, collection_count(m) FROM @_scylla_cdc_log').all()
+        rows = self.run('SELECT "cdc$time", "cdc$operation", v, collection_count(m) FROM @_scylla_cdc_log').all()
         new, self.seen = rows[self.seen:], len(rows)
-        return [(operation, v, n or 0) for operation, v, n in new]
+        changes = [[(operation, v, n or 0) for _, operation, v, n in change]
+                   for _, change in itertools.groupby(new, lambda row: row[0])]
+        return [row for change, _ in itertools.groupby(changes) for row in change]
 
 
 @pytest.fixture

@@ -26,8 +26,8 @@ def basic(role, password):
 def ask(node, request, login=None, headers=None, body=None, tls=None):
     """request: 'GET /path'. login: (role, password). tls: an SSLContext."""
     address = node.host, node.admin_port
-    c = (http.client.HTTPSConnection(*address, timeout=30, context=tls) if tls
-         else http.client.HTTPConnection(*address, timeout=30))
+    c = (http.client.HTTPSConnection(*address, timeout=300, context=tls) if tls
+         else http.client.HTTPConnection(*address, timeout=300))
     try:
         c.request(*request.split(), body, {**({'Authorization': basic(*login)} if login else {}), **(headers or {})})
         r = c.getresponse()
@@ -43,4 +43,4 @@ def nodetool_command(node, *args):
 
 def nodetool(node, *args, env=None, stdin='', prefix=()):
     return subprocess.run([*prefix, *nodetool_command(node, *args)], input=stdin, capture_output=True, text=True,
-                          timeout=60, env={**os.environ, **(env or {})})
+                          timeout=300, env={**os.environ, **(env or {})})

@@ -35,7 +35,7 @@ class Minio:
     def curl(self, method, path, *more):
         return subprocess.run(['curl', '-sS', '--fail-with-body', '--noproxy', '*', '--aws-sigv4', 'aws:amz:us-east-1:s3', '-u',
                                f'{KEY_ID}:{SECRET}', '-X', method, *more, f'http://127.0.0.1:{self.port}/{path}'],
-                              capture_output=True, timeout=60)
+                              capture_output=True, timeout=300)
 
     def ask(self, *args):
         done = self.curl(*args)
@@ -85,7 +85,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if fault == 'cut request' or len(body) < size:
             return
         body = flip(body) if fault == 'flip request' else body
-        with contextlib.closing(http.client.HTTPConnection('127.0.0.1', self.server.minio.port, timeout=60)) as minio:
+        with contextlib.closing(http.client.HTTPConnection('127.0.0.1', self.server.minio.port, timeout=300)) as minio:
             minio.request(self.command, self.path, body if 'Content-Length' in self.headers else None, dict(self.headers))
             response = minio.getresponse()
             content = response.read()

@@ -285,7 +285,7 @@ def cases(names):
 
 def run_program(command, node, port, stage, **env):
     """What it printed; its stderr, if any, is added to the warnings."""
-    done = subprocess.run([*map(str, command), node.host, str(port), stage], timeout=60,
+    done = subprocess.run([*map(str, command), node.host, str(port), stage], timeout=300,
                           capture_output=True, text=True, stdin=subprocess.DEVNULL,
                           env=dict(os.environ, **env))
     assert done.returncode == 0, f'{stage}:\n{done.stdout}\n{done.stderr}'

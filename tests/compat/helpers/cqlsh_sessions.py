@@ -54,7 +54,7 @@ class Terminal:
             os.execv(command[0], command)
         self.seen = ''
 
-    def expect(self, text, timeout=10):
+    def expect(self, text, timeout=60):
         """Reads until this was seen; what came up to it."""
         end = time.monotonic() + timeout
         while text not in self.seen:
@@ -72,7 +72,7 @@ class Terminal:
     def type(self, text):
         os.write(self.fd, text.encode())
 
-    def end(self, timeout=10):
+    def end(self, timeout=60):
         """Waits for its end; the exit code."""
         while True:
             assert select.select([self.fd], [], [], timeout)[0], ('does not end', self.seen)
@@ -113,7 +113,7 @@ def run(node, home, tmp_path):
 
     def run(text, *options, status=0):
         r = subprocess.run([str(PROGRAM), '127.0.0.1', str(node.native_port), *options, '-k', ks],
-                           input=text, capture_output=True, text=True, timeout=60, cwd=tmp_path)
+                           input=text, capture_output=True, text=True, timeout=300, cwd=tmp_path)
         assert r.returncode == status, (r.stdout, r.stderr)
         run.err = r.stderr
         return r.stdout

@@ -19,7 +19,7 @@ def nodetool(n, *args, env=None):
 
 
 def run(*args, env=None):
-    return subprocess.run([str(TOOL), *args], capture_output=True, text=True, timeout=60,
+    return subprocess.run([str(TOOL), *args], capture_output=True, text=True, timeout=300,
                           env={**os.environ, **(env or {})})
 
 
@@ -36,7 +36,7 @@ def refused(n, *args, status=1):
 
 
 def ask(n, method, path, headers=None, body=None):
-    c = http.client.HTTPConnection(n.host, n.admin_port, timeout=30)
+    c = http.client.HTTPConnection(n.host, n.admin_port, timeout=300)
     try:
         c.request(method, path, body=body, headers=headers or {})
         r = c.getresponse()

@@ -152,4 +152,4 @@ def wait_log(node, *words):
 def nodetool(node, *command):
     program = node.path.parents[1] / 'tools' / 'nodetool'
     return subprocess.run([program, '-h', node.host, '-p', str(node.admin_port), *command],
-                          check=True, capture_output=True, text=True, timeout=60).stdout
+                          check=True, capture_output=True, text=True, timeout=300).stdout

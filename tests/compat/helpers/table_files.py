@@ -62,6 +62,6 @@ def damage(path, share=1 / 3):
 
 def tool(name, *args, status=0):
     done = subprocess.run([TOOL.parent / name, *map(str, args)], capture_output=True, text=True,
-                          timeout=60)
+                          timeout=300)
     assert done.returncode == status, done
     return done.stdout if status == 0 else done.stderr

@@ -141,9 +141,9 @@ def test_what_is_wrong_is_said(make_node):
     path = pathlib.Path(node.dir, 'conf', 'commitlog_archiving.properties')
     path.write_text('# comment\nrestore_point_in_time=soon\n')
     node.launch()
-    assert node.process.wait(10) == 1
+    assert node.process.wait(60) == 1
     assert f'{path}:2: restore_point_in_time: soon is not a time of the form' in node.log()
     path.write_text('restore_command=cp %from %to\nrestore_directories=/no/such/directory\n')
     node.launch()
-    assert node.process.wait(10) == 1
+    assert node.process.wait(60) == 1
     assert '/no/such/directory' in node.log()

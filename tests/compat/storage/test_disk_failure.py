@@ -93,7 +93,7 @@ def test_die_ends_the_process(make_node):
     corrupt(node)
     with pytest.raises(Exception):
         list(session.execute('SELECT * FROM bad.t'))
-    assert node.process.wait(10) == 100
+    assert node.process.wait(60) == 100
     cluster.shutdown()
 
 

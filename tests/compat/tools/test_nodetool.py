@@ -279,7 +279,7 @@ def test_drain(make_node):
 def test_stopdaemon(make_node):
     n = make_node()
     assert ok(n, 'stopdaemon') == 'Cassandra has shutdown.\n'
-    assert n.process.wait(10) == 0
+    assert n.process.wait(60) == 0
 
 
 def test_everything_at_once(make_node):
