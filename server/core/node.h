@@ -30,6 +30,7 @@ struct node {
     uuid host_id;
     uuid cluster_id;        /* that its backups bear; zeros: it has none yet */
     int64_t first_start_us; /* when the node chose its host ID, by the wall clock */
+    bool is_new_to_release; /* this release did not run the last generation */
     int32_t generation;
     int64_t state_written_us; /* the timestamp of the last attempt to write stored state */
 

@@ -214,7 +214,7 @@ int co_fn join_prepare(node *n, err_info *err)
     n->cluster->management.reachable = r == 0;
     if (r == 0)
         r = ask_seeds(n, err);
-    if (r == 0 && !cluster_is_member(n))
+    if (r == 0 && (n->is_new_to_release || !cluster_is_member(n)))
         r = old_peers_check_members(n, err);
     if (r == 0)
         r = leaving_check_rejoin(n, err);

@@ -13,7 +13,7 @@ enum { PARALLEL_PROBES = 64, START_RECORD_BYTES = 5 };
 
 typedef struct peer {
     const char *address;
-    release_number last; /* that it is known to have run */
+    release_number last; /* that it is known to have run, if it has a place in the ring */
     bool has_left;
 } peer;
 
@@ -190,7 +190,8 @@ int co_fn old_peers_check_saved(node *n, err_info *err)
     const saved_state flushed = peek_state(&s, NULL);
     const saved_state logged =
         flushed.is_current ? flushed : peek_state(&s, c->commitlog_directory);
-    if (!logged.is_current) {
+    n->is_new_to_release = !logged.is_current;
+    if (n->is_new_to_release) {
         add_saved_peers(&s, logged.peers.n ? logged.peers : flushed.peers);
         env_each(n->home, (unsigned)c->seeds.n, PARALLEL_PROBES, add_seed, &s);
     }
@@ -207,8 +208,10 @@ int co_fn old_peers_check_members(node *n, err_info *err)
     bool has_old = false;
     for (size_t i = 0; i < gossip_size(g); i++) {
         const member *m = gossip_member(g, i);
-        const peer p = {arena_strdup(&s.arena, m->address), member_release(m), member_has_left(m)};
-        has_old |= !p.has_left && release_is_too_old(p.last);
+        const peer p = {arena_strdup(&s.arena, m->address),
+                        member_has_place(m) ? member_release(m) : RELEASE_UNKNOWN,
+                        member_has_left(m)};
+        has_old |= !p.has_left && release_is_too_old(member_release(m));
         vec_push(&s.peers, p);
     }
     int r = has_old ? ask_all(&s, err) : 0;

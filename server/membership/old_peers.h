@@ -13,7 +13,8 @@
 
 /* Asks the seeds and the saved peers. It runs before node_start, and writes nothing. */
 int co_fn old_peers_check_saved(node *n, err_info *err);
-/* For a node that is not yet a member: asks the members, if the seeds have named one as too old. */
+/* After the seeds were asked: asks all known nodes, if gossip names one as too old. This finds
+ * coordinators, which are not saved, and peers that were slow to answer before. */
 int co_fn old_peers_check_members(node *n, err_info *err);
 /* Records that this release has run the node's present generation. */
 void co_fn old_peers_note_start(node *n);

@@ -140,3 +140,19 @@ def test_an_old_node_that_has_left_is_no_obstacle(ring):
             upgrade(node, path)
             ring.wait_states({'UN': 2}, [one, two])
     assert left.running
+
+
+@with_release(REFUSED)
+def test_an_old_coordinator_stops_a_rolling_upgrade(ring):
+    """The saved peer list does not have it."""
+    seed, member, coordinator = ring.nodes
+    for node in seed, member:
+        node.path = program(PREVIOUS)
+        node.start()
+    coordinator.properties.append('-Dcassandra.join_ring=false')
+    coordinator.start()
+    eventually(lambda: coordinator.host in ring.nodetool(seed, 'gossipinfo'))
+    member.stop()
+    assert_refuses(member, coordinator)
+    upgrade(member, program(PREVIOUS))
+    ring.wait_states({'UN': 2}, [seed, member])
