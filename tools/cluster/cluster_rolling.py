@@ -160,7 +160,7 @@ class Upgrade(Restart):
         cluster = self.cluster
         for other in cluster.others(node):
             answer = retry(functools.partial(cluster.ask, other, 'GET version', (HTTPStatus.NOT_FOUND,)))
-            running = str(answer.get('ilion_version', '0.1.0'))
+            running = str(answer.get('ilion_version', '0.2.0 or earlier'))
             if skips_a_release(running, version):
                 raise Failure(f'{other.name} runs Ilion {running}, and a rolling upgrade to {version} would skip a release. '
                               f'Upgrade to each release in turn, or with downtime: {PROGRAM} upgrade {cluster.name} --stop-all')

@@ -7,8 +7,9 @@ from cassandra import ConsistencyLevel as CL
 from cassandra.concurrent import execute_concurrent_with_args
 from cassandra.query import SimpleStatement
 
-QUICK = SOON_SURE + 'hints_flush_period: 100ms\n'
-NO_HINTS = SOON_SURE + 'hinted_handoff_enabled: false\n'
+OWN_READS = SOON_SURE + 'dynamic_snitch: false\n'  # or own_rows could read a faster replica
+QUICK = OWN_READS + 'hints_flush_period: 100ms\n'
+NO_HINTS = OWN_READS + 'hinted_handoff_enabled: false\n'
 
 
 def write(session, keys, level, table, value=None):

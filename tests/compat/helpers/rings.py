@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -11,6 +12,7 @@ import urllib.request
 
 import clients
 from conftest import TOOLS, Node, free_ports, require_program
+from waiting import eventually
 
 from cassandra import ConsistencyLevel as CL
 from cassandra.cluster import Cluster, ExecutionProfile, EXEC_PROFILE_DEFAULT
@@ -41,7 +43,17 @@ class RingNode(Node):
         open(yaml, 'w').write(text)
 
     def signal(self, how):
+        """A thread can still answer requests after SIGSTOP was sent, so this waits until all have stopped."""
         self.process.send_signal(how)
+        if how == signal.SIGSTOP:
+            eventually(lambda: not self.running or self.thread_states() <= set('TtZX'))
+
+    def thread_states(self):
+        states = set()
+        for path in pathlib.Path(f'/proc/{self.process.pid}/task').glob('*/stat'):
+            with contextlib.suppress(OSError):  # the thread has ended
+                states.add(path.read_text().rpartition(')')[2].split()[0])
+        return states
 
     def log_lines(self, *words):
         """Those of the whole log that have all the words."""
