@@ -19,6 +19,7 @@ import pytest
 import thrift_client
 import wire
 from conftest import ROOT, free_ports, require_program
+from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import (ConsistencyLevel as CL, ReadFailure, ReadTimeout, Unavailable, WriteFailure, WriteTimeout,  # noqa: E402
@@ -143,8 +144,8 @@ def test_a_node_leaves_its_clients_before_it_is_told_down():
 
 
 def of_host(error):
-    """What the one node has said."""
-    return list(error.errors.values())[0] if isinstance(error, NoHostAvailable) else error
+    """What the one node has said. The driver may record that after it has raised the error."""
+    return eventually(lambda: list(error.errors.values()))[0] if isinstance(error, NoHostAvailable) else error
 
 
 @pytest.mark.parametrize('how', [signal.SIGKILL, signal.SIGSTOP])
