@@ -43,18 +43,20 @@ def taken_over(node):
 
 @pytest.mark.parametrize('end, after', [('kill', 'one.t'), ('stop', 'one.t'), ('kill', 'bytes in')])
 def test_a_node_that_ends_while_it_joins_goes_on(growing, end, after):  # noqa: F811
-    """What had come by then need not come again."""
+    """What had come by then need not come again. After the last stream, the join takes its remaining
+    steps at once, so that the node may already be a member when the kill arrives."""
     new = growing.nodes[2]
     new.launch()
     wait_for_line(new, 'Streamed', after)
     getattr(new, end)()
-    assert not new.log_lines('Bootstrap completed')
+    is_streaming = after == 'one.t'
+    assert not (is_streaming and new.log_lines('Bootstrap completed'))
     before = taken_over(new)
     with growing.cluster(growing.nodes[0]) as c:
         write(c.connect(), range(ROWS, ROWS + 100), CL.ANY, 'one.t')
     os.truncate(new.output, 0)
     new.start()
-    assert new.log_lines('Bootstrap completed')
+    assert new.log_lines('Bootstrap completed' if is_streaming else 'state jump to NORMAL')
     if (end, after) != ('kill', 'one.t'):
         assert 'one.t' in before and taken_over(new) == {'one.t', 'one.wide'} - before
     growing.wait_states({'UN': 3})
