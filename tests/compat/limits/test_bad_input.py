@@ -330,7 +330,7 @@ def test_ten_thousand_idle_connections(target):
         with others_go_on(target, grows_kib=IDLE_KIB + wanted * 16):
             for i in range(wanted):
                 s = socket.create_connection(
-                    (target.host, (target.native_port, target.rpc_port)[i % 2]), 10)
+                    (target.host, (target.native_port, target.rpc_port)[i % 2]), 60)
                 if i % 10 == 0:
                     s.sendall(frame(wire.STARTUP, HELLO))
                 idle.append(s)
@@ -412,7 +412,7 @@ def test_connections_that_come_and_go(target):
     with others_go_on(target):
         for i in range(1500):
             s = socket.create_connection(
-                (target.host, (target.native_port, target.rpc_port)[i % 2]), 10)
+                (target.host, (target.native_port, target.rpc_port)[i % 2]), 60)
             s.close()
 
 

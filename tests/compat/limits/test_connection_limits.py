@@ -1,6 +1,8 @@
 """The limits of a connection in docs/reference/limits.md, on several workers with and without request handoff."""
 import contextlib
+import os
 import pathlib
+import signal
 import socket
 import struct
 
@@ -283,6 +285,16 @@ def test_the_number_of_connections(make_node, handoffs):  # noqa: F811
     assert 'Too many client connections' in node.log()
 
 
+@contextlib.contextmanager
+def paused(node):
+    node.process.send_signal(signal.SIGSTOP)
+    try:
+        os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
+        yield
+    finally:
+        node.process.send_signal(signal.SIGCONT)
+
+
 def test_the_idle_timeout_waits_for_requests_in_flight(slow_disk, handoffs):  # noqa: F811
     node = slow_disk()
     configure(node, 'native_transport_idle_timeout: 300ms\n')
@@ -291,8 +303,9 @@ def test_the_idle_timeout_waits_for_requests_in_flight(slow_disk, handoffs):  # 
     for _ in handoffs.rounds():
         with contextlib.ExitStack() as stack:
             with writes_held(node), handoffs.counting(node):
-                c = stack.enter_context(Connection(node, startup=False))
-                c.send(backlog)
+                with paused(node):  # so that the connection is not idle before its first request
+                    c = stack.enter_context(Connection(node, startup=False))
+                    c.send(backlog)
                 eventually(lambda: active(node) >= 300)
                 with Connection(node, startup=False) as idle:
                     assert idle.closed()

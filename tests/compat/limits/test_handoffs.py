@@ -8,6 +8,7 @@ import pytest
 import wire
 from admin_client import PERMISSIONS
 from conftest import TOOLS, Node, require_program
+from driver import connected
 from handoffs import handed_off, metric, pipeline
 from memory_load import MIB, BulkConnection, create_schema, noise, peak_mib, query, reset_peak, second_client_is_served
 from preloading import preloaded
@@ -15,7 +16,6 @@ from wire import ERROR, RESULT, CheckedConnection, frame
 from waiting import eventually
 
 from cassandra.auth import PlainTextAuthProvider
-from cassandra.cluster import Cluster
 
 WORKERS, BACKLOG = 'worker_threads: 8\n', 1000
 UNAUTHORIZED, UNPREPARED = 0x2100, 0x2500
@@ -118,8 +118,7 @@ def test_without_handoffs_requests_begin_in_their_order(make_node):
 
 def test_permissions_apply_on_every_worker(make_node):
     node = make_node(config=WORKERS + PERMISSIONS)
-    with Cluster([node.host], port=node.native_port, auth_provider=PlainTextAuthProvider('cassandra', 'cassandra')) as cluster:
-        session = cluster.connect()
+    with connected(node, auth_provider=PlainTextAuthProvider('cassandra', 'cassandra')) as session:
         session.execute("CREATE ROLE reader WITH PASSWORD = 'secret' AND LOGIN = true")
     texts = 'SELECT key FROM system.local', 'SELECT salted_hash FROM system_auth.roles'
     with BulkConnection(node, startup=False) as c:

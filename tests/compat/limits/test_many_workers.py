@@ -65,7 +65,7 @@ def test_a_coordinator_keeps_every_worker_of_its_replicas_busy():
         connections = [stack.enter_context(BulkConnection(coordinator)) for _ in range(workers)]
         before = [waits_of_workers(node) for node in replicas]
         for k, connection in enumerate(connections * rounds):
-            connection.send(query(f'INSERT INTO m.small (k) VALUES ({k})', consistency=5))
+            connection.send(query(f'INSERT INTO m.small (k) VALUES ({k}) USING TIMEOUT 30s', consistency=5))
             assert connection.answer()[0] == wire.RESULT
         for node, then in zip(replicas, before):
             waits = [n - then.get(thread, 0) for thread, n in waits_of_workers(node).items()]
@@ -82,7 +82,7 @@ def test_the_messages_for_a_paused_peer_stay_within_the_budget():
         create_schema(coordinator, replicas=3)
         connections = [stack.enter_context(BulkConnection(coordinator)) for _ in range(workers)]
         for connection in connections:  # each worker connects to the peers
-            connection.send(query('INSERT INTO m.small (k) VALUES (0)', consistency=5))
+            connection.send(query('INSERT INTO m.small (k) VALUES (0) USING TIMEOUT 30s', consistency=5))
             assert connection.answer()[0] == wire.RESULT
 
         def outbound(column):

@@ -12,6 +12,7 @@ from handoffs import metric
 from memory_load import (INVALID, MIB, PROTOCOL_ERROR, BulkConnection, bounded, compressed, create_schema, fill_wide, noise,
                          peak_mib, query, reset_peak, second_client_is_served, startup)
 from thrift_client import connected, generated
+from waiting import eventually
 from wire import CheckedConnection, Connection, frame
 
 BUDGET_MIB, REQUEST_MIB = 48, 24
@@ -318,11 +319,23 @@ def test_a_connection_gets_a_few_kib_before_login(make_node):
         assert 'at most 8192 bytes' in e.value.why
 
 
+def ready_connection(node):
+    """None if the idle timeout has closed the connection before its STARTUP."""
+    c = Connection(node, startup=False)
+    c.send(frame(wire.STARTUP, wire.HELLO))
+    if answer := c.answer():
+        assert answer[0] == wire.READY
+        return c
+    c.close()
+    return None
+
+
 def test_the_idle_timeout_applies_to_every_client_connection(make_node):
     node = make_node(config='native_transport_idle_timeout: 300ms\n')
     call = b'\x80\x01\x00\x01\0\0\0\x10describe_version\0\0\0\x01\0'
     beginnings = b'', b'\0', call, struct.pack('>I', len(call)) + call, struct.pack('>I', MIB) + call + bytes(1000)
-    connections = [Connection(node, node.rpc_port, startup=False) for _ in beginnings] + [Connection(node)]
+    connections = [Connection(node, node.rpc_port, startup=False) for _ in beginnings]
+    connections.append(eventually(lambda: ready_connection(node)))
     for c, data in zip(connections, (*beginnings, frame(wire.QUERY, b'x', length=MIB))):
         c.send(data)
     for c in connections:

@@ -165,8 +165,8 @@ def test_replicas_count_alike():
                 TABLE.format(f'{name}.t'), TABLE.format(f'{name}.dropped'))
         for k in range(6):
             for c in range(70):
-                assert first.ask(f'INSERT INTO two.dropped (k, c, w, a) VALUES ({k}, {c}, null, {{1}})', (), 0, 1,
-                                 ALL).kind == 'done'
+                insert = f'INSERT INTO two.dropped (k, c, w, a) VALUES ({k}, {c}, null, {{1}}) USING TIMEOUT 30s'
+                assert first.ask(insert, (), 0, 1, ALL).kind == 'done'
         assert counted(first, 'SELECT * FROM two.dropped WHERE k = 1', level=QUORUM) == REFUSED
         run(first, 'ALTER TABLE two.dropped DROP w')
         each(first, 'INSERT INTO one.t (k, c, v) VALUES (#, 1, null)', range(70))

@@ -18,6 +18,7 @@ import pytest
 from certificates import certificate
 from admin_client import ask, nodetool
 from conftest import ROOT
+from waiting import eventually
 
 JSON = {'Content-Type': 'application/json'}
 VERSION = b'GET /api/v1/version HTTP/1.1\r\n\r\n'
@@ -40,6 +41,7 @@ def test_reference_page_is_current():
 
 def test_health(make_node):
     node = make_node()
+    eventually(lambda: 'Startup complete' in node.log())  # the Thrift port answers before it counts as open
     assert ask(node, 'GET /health').json == {'status': 'ok'}
     for action, status, reason in (('binary/disable', 200, ''), ('thrift/disable', 503, 'not listening'),
                                    ('binary/enable', 200, ''), ('drain', 503, 'drained')):

@@ -99,7 +99,8 @@ def test_a_waiting_node_joins_after_a_rolling_restart():
         eventually(lambda: get(first, 'cluster/restart')['nodes'][0]['state'] == 'done')
         joining.start()
         assert joining.log_lines('JOINING: waiting', 'rolling restart')
-        assert ended_run(first)['state'] == 'completed' and starts(first) == 2
+        assert ended_run(first)['state'] == 'completed'
+        eventually(lambda: starts(first) == 2)
         cluster.wait_states({'UN': 3})
     finally:
         cluster.remove()
@@ -134,7 +135,7 @@ def test_either_release_leads_jobs_and_restarts(earlier, tmp_path):
         for leader in new, old:
             start_run(leader, 'pause_s=0')
             assert ended_run(leader)['state'] == 'completed'
-        assert [starts(old), starts(new)] == [3, 3]
+        eventually(lambda: [starts(old), starts(new)] == [3, 3])
     finally:
         cluster.disconnect()
         cluster.remove()

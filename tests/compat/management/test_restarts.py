@@ -29,6 +29,11 @@ def restart(node):
     eventually(lambda: (info := poll(node, 'info')).get('thrift_active') and info['generation'] != before)
 
 
+def await_starts(nodes, expected):
+    """A rolling restart counts a node as back before the node has logged the end of its start."""
+    eventually(lambda: [starts(node) for node in nodes] == expected, lambda: [starts(node) for node in nodes])
+
+
 def inheritable(pid):
     """The file descriptors that would outlast a restart."""
     found = set()
@@ -88,6 +93,7 @@ def test_a_restart_keeps_the_process_and_reads_the_file(alone):
             states = pool.submit(lambda: list(iter(lambda: systemd.recv(999).split()[0], b'STOPPING=1')))
             try:
                 alone.start()
+                eventually(lambda: starts(alone))  # an earlier restart would omit the first READY=1
                 configure(alone, 'max_hint_window: 4h\n')
                 restart(alone)
                 assert alone.running and get(alone, 'hints')['max_window_ms'] == 4 * 3600000
@@ -149,7 +155,7 @@ def test_a_rolling_restart_waits_for_a_node_that_is_down(ring):
     assert [node['state'] for node in run['nodes']] == ['done', 'waiting', 'waiting'] and run['nodes'][2]['address'] == first.host
     assert 'already leads' in eventually(lambda: 'all nodes up' not in (text := post(second, 'cluster/restart').text) and text)
     assert post(first, 'cluster/restart/cancel').status == 200 and ended_run(first)['state'] == 'cancelled'
-    assert sum(starts(node) for node in ring.nodes) == sum(before) + 1
+    eventually(lambda: sum(starts(node) for node in ring.nodes) == sum(before) + 1)
 
     third.kill()  # gossip has not noticed yet
     for path in 'restart', 'cluster/restart':
@@ -178,7 +184,8 @@ def test_a_rolling_restart_uses_the_role_of_its_caller():
         assert ended_run(first, ROOT_LOGIN)['state'] == 'completed'
         assert post(first, 'cluster/restart').status == 401
         start_run(first, 'pause_s=0', ROOT_LOGIN)
-        assert ended_run(first, ROOT_LOGIN)['state'] == 'completed' and [starts(node) for node in ring.nodes] == [3, 3, 3]
+        assert ended_run(first, ROOT_LOGIN)['state'] == 'completed'
+        await_starts(ring.nodes, [3, 3, 3])
         for node in ring.nodes:
             log = ''.join(path.read_text() for path in pathlib.Path(node.dir, 'audit').iterdir())
             assert re.search(f'"user":"cassandra".*POST /api/v1/{"cluster/" * (node is first)}restart', log)
@@ -205,7 +212,7 @@ def test_the_dashboard_keeps_a_setting_and_restarts_the_nodes(browser, ring):
     page.getByLabel('Seconds between two nodes').fill('0')
     page.getByRole('dialog').getByRole('button', name='Restart').click()
     page.getByText('Restarted 3 of 3 nodes.').waitFor()
-    assert [starts(node) - n for node, n in zip(ring.nodes, before)] == [1, 1, 1]
+    await_starts(ring.nodes, [n + 1 for n in before])
     assert [get(node, 'hints')['max_window_ms'] for node in ring.nodes] == [4 * 3600000] * 3
 
     ring.wait_states({'UN': 3})
@@ -214,7 +221,7 @@ def test_the_dashboard_keeps_a_setting_and_restarts_the_nodes(browser, ring):
     page.getByLabel('to confirm').fill(second.host)
     page.getByRole('dialog').getByRole('button', name='Restart').click()
     page.getByText(f'Restart completed on {second.host}').waitFor()
-    assert starts(second) == before[1] + 2
+    await_starts([second], [before[1] + 2])
 
     ring.wait_states({'UN': 3})
     page.getByRole('navigation').getByRole('link', name='Settings').click()

@@ -122,7 +122,7 @@ def test_thrift(node, session):
     client.execute_cql3_query(text.encode(), 2, 1)
     client.execute_cql3_query(text.encode(), 2, 1)  # no more than one is traced
     trace = QueryTrace(wanted, session)
-    trace.populate()
+    trace.populate(max_wait=120)
     assert (trace.request_type, trace.parameters) == ('execute_cql3_query', {'query': text})
     assert told(trace)[0] == f'Parsing {text}'
 
@@ -168,7 +168,8 @@ def check_ring(ring):
                             'Read 0 live', 'Enqueuing response to /127.0.0.1')
     slow = ring.nodes[2]
     slow.signal(signal.SIGSTOP)
-    write = SimpleStatement('INSERT INTO ks.t (k, v) VALUES (1, 1)', consistency_level=ConsistencyLevel.QUORUM)
+    write = SimpleStatement('INSERT INTO ks.t (k, v) VALUES (1, 1) USING TIMEOUT 30s',
+                            consistency_level=ConsistencyLevel.QUORUM)
     trace = session.execute(write, trace=True).get_query_trace()
     assert slow.host not in sources(session, trace.trace_id)
     slow.signal(signal.SIGCONT)

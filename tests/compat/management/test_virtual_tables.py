@@ -5,6 +5,7 @@ import pytest
 import driver
 import wire
 from rings import RING, nodetool
+from waiting import eventually
 from cassandra.concurrent import execute_concurrent_with_args
 
 
@@ -59,7 +60,7 @@ def test_figures(node, session):
     assert set(caches) == {'keys', 'rows'} and caches['keys'].capacity_bytes > 0
     one = session.execute("SELECT * FROM system_views.thread_pools WHERE name = 'Native-Transport-Requests'").one()
     assert one.active_tasks >= 1 and one.completed_tasks > 1
-    assert list(session.execute('SELECT * FROM system_views.sstable_tasks')) == []
+    eventually(lambda: list(session.execute('SELECT * FROM system_views.sstable_tasks')) == [])  # the node is shared
     assert list(session.execute('SELECT * FROM system_views.pending_hints')) == []
     (self,) = session.execute('SELECT * FROM system_views.gossip_info')
     local = session.execute('SELECT * FROM system.local').one()

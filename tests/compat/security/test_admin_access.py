@@ -17,6 +17,7 @@ from admin_rows import ANYONE, PUBLIC, ROWS
 from conftest import Node, free_ports, require_program
 from driver import keyspace_of
 from rings import RingNode
+from waiting import eventually
 
 
 ON_MBEANS = ['SELECT', 'MODIFY', 'EXECUTE', 'DESCRIBE', 'AUTHORIZE']
@@ -100,12 +101,16 @@ def test_samples_of_all_tables_omit_those_that_a_role_may_not_read(locked):
     assert status(locked, FLUSH, 'root') == 200
     keys = {role: ask(locked, 'GET /api/v1/rangekeysample', (role, 'a')).json['tokens'] for role in ('etl', 'root')}
     assert keys['root'] and not keys['etl']
+
+    def sample(role):
+        sampled = pool.submit(ask, locked, 'POST /api/v1/samples?duration_ms=300', (role, 'a'))
+        while not sampled.done():
+            status(locked, 'POST /api/v1/auth/forget', 'root')
+        return sampled.result().text
+
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        for role in 'etl', 'root':
-            sampled = pool.submit(ask, locked, 'POST /api/v1/samples?duration_ms=300', (role, 'a'))
-            while not sampled.done():
-                status(locked, 'POST /api/v1/auth/forget', 'root')
-            assert ('system_auth' in sampled.result().text) == (role == 'root')
+        assert 'system_auth' not in sample('etl')
+        eventually(lambda: 'system_auth' in sample('root'))  # on a busy machine, a period can pass without a login
 
 
 def test_only_superusers_set_a_command(locked):

@@ -252,8 +252,12 @@ def test_tools(own_node, users, tmp_path):
     assert refused.returncode and 'Provided username cassandra and/or password are incorrect' in refused.stderr
     users.session('cassandra')
     nodetool = [str(NODETOOL), '-h', own_node.host, '-p', str(own_node.admin_port)]
-    said = subprocess.run([*nodetool, 'clientstats'], capture_output=True, text=True, timeout=30).stdout
-    assert [line.split()[0] for line in said.splitlines()[3:]] == ['cassandra']
+
+    def listed_users():
+        said = subprocess.run([*nodetool, 'clientstats'], capture_output=True, text=True, timeout=30).stdout
+        return [line.split()[0] for line in said.splitlines()[3:]]
+
+    eventually(lambda: listed_users() == ['cassandra'], listed_users)  # once the node has seen the others leave
     assert subprocess.run([*nodetool, 'invalidatepermissionscache'], timeout=30).returncode == 0
     assert users.session('cassandra').execute('SELECT username FROM system_views.clients').one().username == 'cassandra'
 

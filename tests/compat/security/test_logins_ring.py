@@ -7,6 +7,7 @@ import urllib.request
 import pytest
 
 import thrift_client
+from admin_client import ask
 from conftest import free_ports, require_program
 from role_client import RoleClient
 from logins import BAD_CREDENTIALS, INVALID, LOCAL, NETWORK, NO_ACCESS, SYNTAX, login, refused, rows, thrift_login, whole_log
@@ -73,7 +74,7 @@ def test_a_dropped_default_role_never_returns():
 @pytest.fixture(scope='module')
 def two():
     """All roles are stored in the east. Rights are cached until a statement on the same node expires them."""
-    with nodes_in('east', 'west', config='permissions_validity: 1h\nroles_validity: 1h\nread_request_timeout: 2s\n') as nodes:
+    with nodes_in('east', 'west', config='permissions_validity: 1h\nroles_validity: 1h\n') as nodes:
         for node in nodes:
             node.start()
         for node in nodes:
@@ -148,6 +149,7 @@ def test_cached_logins_outlive_system_auth(two):
     with RoleClient(west, 'dropped', 'a') as dropped:
         admin.execute("ALTER ROLE changed WITH PASSWORD = 'b'")
         admin.execute('DROP ROLE dropped')
+        assert ask(west, 'POST /api/v1/timeout/set?type=read&ms=2000').status == 200
         east.signal(signal.SIGSTOP)  # first silent, then known to be down
         assert login(west, 'cached', 'a') is None
         east.kill()

@@ -4,6 +4,7 @@ import os
 import pathlib
 import subprocess
 
+from audit_files import files_of
 from conftest import Node, require_program
 from manual_blocks import blocks
 
@@ -33,7 +34,7 @@ def test_from_nothing_to_everything_on():
                         "cqlsh --ssl $ADDRESS -u shop -p 'another secret' -e 'DROP KEYSPACE shop'"):
             assert shell(trusting + refused).returncode != 0, refused
         assert node.stop() == 0
-        audit = pathlib.Path(node.dir, 'audit', 'audit.log').read_text()
+        audit = ''.join(path.read_text() for path in files_of(node))  # the log rolls on the hour
         types = {json.loads(line)['type'] for line in audit.splitlines()}
         assert {'CREATE_ROLE', 'DROP_ROLE', 'LOGIN_ERROR', 'UNAUTHORIZED_ATTEMPT'} <= types
         log = pathlib.Path(node.output).read_text()

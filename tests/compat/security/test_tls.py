@@ -184,7 +184,7 @@ def test_nodes_among_themselves(keys):  # noqa: F811
             session.execute("CREATE KEYSPACE t WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
             session.execute('CREATE TABLE t.t (k int PRIMARY KEY, v blob)')
             from cassandra import ConsistencyLevel
-            insert = session.prepare('INSERT INTO t.t (k, v) VALUES (?, ?)')
+            insert = session.prepare('INSERT INTO t.t (k, v) VALUES (?, ?) USING TIMEOUT 30s')
             insert.consistency_level = ConsistencyLevel.ALL
             value = os.urandom(300_000)
             for i in range(20):

@@ -289,7 +289,7 @@ client_encryption_options:
 ''')
     assert clients_served(node, keys, 'sibling', 'lasting', 'other') == ['sibling']
     for said in 'longer than max_certificate_validity_period', 'TLSv1.4 has no effect', 'SHA348 has no effect':
-        assert said in whole_log(node)
+        eventually(lambda: said in whole_log(node), node.log)  # a refusal is logged after the client has seen it
 
 
 @pytest.mark.parametrize('store, offered', [('node.store', True), ('missing', False)])

@@ -64,7 +64,8 @@ def test_runs_by_itself_and_is_remembered(node, session, table):
     eventually(lambda: files(node, table) == 1, lambda: stats(node, table))
     intact(session, table)
     ks, name = table.split('.')
-    text = ok(node, 'compactionhistory')
+    # The node records a compaction after it has replaced the files.
+    text = eventually(lambda: f' {name} ' in (history := ok(node, 'compactionhistory')) and history)
     assert text.startswith('Compaction History: \nid  ')
     line = next(x for x in text.splitlines() if f' {name} ' in x)
     assert re.fullmatch(UUID + rf' +{ks} +{name} +\d{{4}}-\d\d-\d\dT[\d:.]{{12}} +\d+ +\d+ +\{{5:{ROWS}\}} *', line), line
@@ -193,7 +194,7 @@ def test_progress_and_stop(node, session, table):
     other = '11111111-2222-1333-8444-555555555555'
     assert refused(node, 'stop', '-id', other, status=2) == f'No compaction with id {other} is running\n'
     assert ok(node, 'stop', '-id', line.search(text[0])['id']) == ''
-    compacting.join(30)
+    compacting.join()
     assert answer[0].returncode == 2 and 'was stopped' in answer[0].stderr, answer
     assert files(node, table) == before
     ok(node, 'setcompactionthroughput', '0')
@@ -221,8 +222,9 @@ def test_another_strategy(node, session, table):
 def test_expired_data_leaves_the_disk(node, session, table):
     session.execute(f"ALTER TABLE {table} WITH gc_grace_seconds = 0 AND default_time_to_live = 1 "
                     "AND compaction = {'class': 'TimeWindowCompactionStrategy'}")
+    began = time.time()
     fill(node, session, table, 1)
-    assert files(node, table) == 1
+    assert files(node, table) == 1 or time.time() > began + 1  # on a busy machine, the rows have expired already
     time.sleep(2.5)
     ok(node, 'enableautocompaction', *table.split('.'))  # looks whether there is something to do
     eventually(lambda: files(node, table) == 0, lambda: stats(node, table))

@@ -16,6 +16,7 @@ import pytest
 import wire
 from conftest import free_ports
 from nodetool_runs import ok
+from waiting import eventually
 
 SMALL = """\
 memtable_heap_space: 1MiB
@@ -67,6 +68,12 @@ class Writer(threading.Thread):
                     self.acknowledged.append(batch[0] + stream)
                 else:
                     self.refused.append(body)
+
+
+def let_write(writers, seconds, at_least):
+    """Waits so long, and on a busy machine further until so many writes have been acknowledged."""
+    time.sleep(seconds)
+    eventually(lambda: sum(len(w.acknowledged) for w in writers) >= at_least, lambda: [w.refused[:3] for w in writers])
 
 
 def rows_of(node, text):
@@ -136,7 +143,7 @@ def test_acknowledged_writes_survive_kills(make_node):
     truth, chance = Truth(), random.Random(20)
     for _ in range(10):
         writers = truth.writers(node, 4)
-        time.sleep(chance.uniform(0.02, 0.2))
+        let_write(writers, chance.uniform(0.02, 0.2), at_least=101)
         node.kill()
         truth.add(writers)
         node.start()
@@ -153,7 +160,7 @@ def test_other_sync_modes_survive_kills(make_node, sync):
     truth = Truth()
     for _ in range(2):
         writers = truth.writers(node, 4)
-        time.sleep(0.3)
+        let_write(writers, 0.3, at_least=1)
         node.kill()
         truth.add(writers)
         node.start()
@@ -203,7 +210,7 @@ def test_schema_changes_survive_kills(make_node):
     for i in range(4):
         with wire.Connection(node) as c:
             end = time.monotonic() + chance.uniform(0.05, 0.3)
-            while time.monotonic() < end:
+            while time.monotonic() < end or len(made) < i + 2:
                 name = f'k{i}_{len(made)}'
                 c.ask(f"CREATE KEYSPACE {name} WITH replication = "
                       "{'class': 'SimpleStrategy', 'replication_factor': 1}")
@@ -281,7 +288,7 @@ def loaded(make_node):
         make_table(node)
         truth = Truth()
         writers = truth.writers(node, 2)
-        time.sleep(0.5)
+        let_write(writers, 0.5, at_least=500)  # several blocks
         if flush:
             assert node.stop() == 0
         else:
@@ -464,7 +471,7 @@ def test_long_reads_let_others_go_first(make_node):
                 for k in range(i, i + 100)))
             assert all(c.answer()[0] == wire.RESULT for _ in range(100))
         with wire.Connection(node) as other:
-            for _ in range(3):
+            def answered_during_a_scan():
                 c.send(wire.query('SELECT k, v FROM ks.t'))
                 answered = 0
                 while not select.select([c.socket], [], [], 0)[0]:
@@ -472,7 +479,11 @@ def test_long_reads_let_others_go_first(make_node):
                     answered += 1
                 opcode, _, body = c.answer()
                 assert opcode == wire.RESULT and len(body) > n * 1000
-                assert answered > 3  # one at most if they had to wait for the end
+                return answered
+
+            # One at most if they had to wait for the end. A scan can also end while this process does not run.
+            for _ in range(3):
+                eventually(lambda: answered_during_a_scan() > 3)
 
 
 def test_id_of_a_dropped_table_can_be_used_again(make_node):

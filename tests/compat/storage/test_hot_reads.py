@@ -2,8 +2,8 @@
 import random
 
 import pytest
-from cassandra.cluster import Cluster
 from admin_client import nodetool
+from driver import connected
 
 COLUMNS = [f'c{i}' for i in range(40)]
 
@@ -11,8 +11,8 @@ COLUMNS = [f'c{i}' for i in range(40)]
 @pytest.mark.parametrize('seed', range(2))
 def test_reads_agree_with_a_model(node, seed):
     rng, rows = random.Random(seed), {}  # (k, c) -> column -> value; '' is the marker of an INSERT
-    with Cluster([node.host], port=node.native_port) as cluster:
-        run = cluster.connect().execute
+    with connected(node) as session:
+        run = session.execute
         run(f"CREATE KEYSPACE hot{seed} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': 1}}")
         run(f'USE hot{seed}')
         run(f'CREATE TABLE t (k int, c int, {" int, ".join(COLUMNS)} int, PRIMARY KEY (k, c))')

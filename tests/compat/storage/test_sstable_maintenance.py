@@ -93,7 +93,7 @@ def test_cleanup_in_a_ring():
                         "{'class': 'SimpleStrategy', 'replication_factor': 2}")
         session.execute('CREATE TABLE ks.t (k int PRIMARY KEY, v int)')
         for k in range(200):
-            session.execute(SimpleStatement(f'INSERT INTO ks.t (k, v) VALUES ({k}, {k * k})',
+            session.execute(SimpleStatement(f'INSERT INTO ks.t (k, v) VALUES ({k}, {k * k}) USING TIMEOUT 30s',
                                             consistency_level=ConsistencyLevel.ALL))
         session.execute("ALTER KEYSPACE ks WITH replication = "
                         "{'class': 'SimpleStrategy', 'replication_factor': 1}")

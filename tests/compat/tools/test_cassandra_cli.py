@@ -10,6 +10,7 @@ import pytest
 
 from conftest import CASSANDRA_CLI as PROGRAM
 from cqlsh_sessions import Terminal
+from waiting import eventually
 
 pytestmark = pytest.mark.skipif(not PROGRAM.is_file(), reason='cassandra-cli is not built')
 VERSION = re.compile(r'^[0-9a-f-]{36}\n', re.M)
@@ -171,7 +172,7 @@ def test_built_indexes(run, ks):
     run("""create column family T with comparator = UTF8Type and column_metadata =
         [{column_name : a, validation_class : UTF8Type, index_type : KEYS, index_name : by_a},
          {column_name : b, validation_class : UTF8Type}];""", '-k', ks)
-    assert any('Built indexes: [T.by_a]\n' in run('describe T;', '-k', ks) for _ in range(100))
+    eventually(lambda: 'Built indexes: [T.by_a]\n' in run('describe T;', '-k', ks))
 
 
 # ---- mistakes ----

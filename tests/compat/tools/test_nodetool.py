@@ -12,6 +12,7 @@ import pytest
 import wire
 from conftest import ROOT, Node, free_ports, program
 from nodetool_runs import UUID, ask, get, nodetool, ok, pytestmark, refused, run  # noqa: F401
+from waiting import eventually
 
 
 # ---- what it prints ----
@@ -69,8 +70,7 @@ def test_statistics(node):
     assert 'ThreadPools:\n' in ok(node, 'tpstats', '-F', 'yaml')
     assert 'json,yaml' in refused(node, 'tpstats', '-F', 'xml')
     assert ok(node, 'netstats').startswith('Mode: NORMAL\nNot sending any streams.\n')
-    assert ok(node, 'compactionstats') == \
-        'pending tasks: 0\n\n'
+    eventually(lambda: ok(node, 'compactionstats') == 'pending tasks: 0\n\n')  # the node is shared
     assert re.fullmatch(r'\nLogger Name {40}Log Level\nROOT +(DEBUG|INFO|WARN|ERROR)\n',
                         ok(node, 'getlogginglevels'))
 
@@ -206,11 +206,17 @@ def test_profile_load(node):
                 c.ask("INSERT INTO sampled.t (k, l) VALUES ('ü', 1)")
             c.ask("INSERT INTO sampled.t (k, l) VALUES ('b', 2)")
             c.ask("SELECT * FROM sampled.t WHERE k = 'ü' AND l = 1")
+
+    def sample(wanted, *args):
+        """On a busy machine, a period can pass with too few requests."""
+        return eventually(lambda: re.search(wanted, text := ok(node, *args, '300')) and text)
+
     client = threading.Thread(target=ask)
     client.start()
     try:
-        writes = ok(node, 'toppartitions', '-k', '1', '-a', 'writes', 'sampled', 't', '300').splitlines()
-        everything = ok(node, 'profileload', '300')
+        writes = sample(r'sampled\.t +\S+ +([3-9]|\d\d+) ',  # from a count of 3, the partitions cannot tie
+                        'toppartitions', '-k', '1', '-a', 'writes', 'sampled', 't').splitlines()
+        everything = sample(r'SELECT \* FROM sampled\.t', 'profileload')
     finally:
         seen.set()
         client.join()
@@ -250,10 +256,16 @@ def test_flush(node):
     assert 'nosuch' in refused(node, 'flush', 'system_traces', 'events', 'nosuch', status=2)
 
 
+def started(n):
+    """A port answers before all workers listen on it, and only then does it count as open."""
+    eventually(lambda: 'Startup complete' in n.log())
+    return n
+
+
 @pytest.mark.parametrize('what, port, other', [('binary', 'native_port', 'rpc_port'),
                                                ('thrift', 'rpc_port', 'native_port')])
 def test_switches(make_node, what, port, other):
-    n = make_node()
+    n = started(make_node())
     for _ in range(2):
         assert ok(n, 'status' + what) == 'running\n'
         with wire.Connection(n, getattr(n, port)) as leaves, wire.Connection(n, getattr(n, other)) as stays:
@@ -267,7 +279,7 @@ def test_switches(make_node, what, port, other):
 
 
 def test_drain(make_node):
-    n = make_node()
+    n = started(make_node())
     assert ok(n, 'drain') == ok(n, 'drain') == ''
     assert ok(n, 'netstats').startswith('Mode: DRAINED\n')
     assert not n.answers(n.native_port) and not n.answers(n.rpc_port)

@@ -4,8 +4,8 @@ import pathlib
 import subprocess
 
 import pytest
-from cassandra.cluster import Cluster
 from conftest import ROOT, program
+from driver import connected
 
 STRESS = pathlib.Path(program() or ROOT / 'build/server/iliond').parent.parent / 'tools' / 'ilion-stress'
 
@@ -17,8 +17,7 @@ def stress(node, *words):
 
 @pytest.fixture
 def session(node):
-    with Cluster([node.host], port=node.native_port) as cluster:
-        session = cluster.connect()
+    with connected(node) as session:
         yield session
         session.execute('DROP KEYSPACE IF EXISTS stress')
 
