@@ -259,7 +259,8 @@ def test_a_node_down(source, target):
 
     cluster.execute('DROP KEYSPACE few')
     cluster.tool('backup', '--name', 'partial')
-    assert cluster.backups()['partial']['missing_nodes'] == ['127.0.0.3'] and 'backup_failed' not in reasons(cluster.nodes[1])
+    assert cluster.backups()['partial']['missing_nodes'] == ['127.0.0.3']
+    eventually(lambda: 'backup_failed' not in reasons(cluster.nodes[1]))
     target.tool('restore', 'partial')
     assert {(10,), (11,)} <= set(target.rows('SELECT k FROM shop.changed'))
     target.tool('restore', '--at', cluster.uploaded_moment(0, 1), '--replace')

@@ -1,5 +1,6 @@
 """Backups to a real MinIO. scripts/test-backup runs these tests."""
 import collections
+import contextlib
 import itertools
 import json
 import os
@@ -170,7 +171,9 @@ def test_sources_of_credentials(bucket, tmp_path):
         node = cluster.nodes[0]
         said += [ask(node, f'GET /api/v1/{path}').text for path in ('settings/details', 'backups/status', 'overview', 'log')]
         said += [str(cluster.rows('SELECT * FROM system_views.settings'))]
-        said += [path.read_text(errors='replace') for path in pathlib.Path(node.dir).rglob('*') if path.is_file()]
+        for path in filter(pathlib.Path.is_file, pathlib.Path(node.dir).rglob('*')):
+            with contextlib.suppress(FileNotFoundError):  # a running node renames and deletes files
+                said.append(path.read_text(errors='replace'))
         assert not any(SECRET in text or KEY_ID in text for text in said)
     with started(1, bucket.url) as cluster:
         del bucket.requests[:]
@@ -216,8 +219,9 @@ def test_a_node_stops_while_the_bucket_hangs(bucket):
     with on(bucket.url) as cluster:
         bucket.fault = lambda request: (hanging.set(), ended.wait(), '503')[2]
         with subprocess.Popen(nodetool_command(cluster.nodes[0], 'backup'), stderr=subprocess.PIPE, text=True) as backup:
-            hanging.wait()
             try:
+                eventually(lambda: cluster.status()['jobs'])  # the node also sends requests without a job
+                hanging.wait()
                 assert cluster.nodes[0].stop() == 0
             finally:
                 ended.set()
@@ -228,12 +232,13 @@ def test_a_node_stops_while_the_bucket_hangs(bucket):
 
 def kill_at_request(proxy, pattern, node):
     """Returns an event that is set just before the kill, since a client can notice it before the process has ended."""
-    killed = threading.Event()
+    killed, process = threading.Event(), node.process  # a late request must not kill the restarted node
 
     def fault(request):
-        if re.search(pattern, request) and node.running:
+        if re.search(pattern, request) and process.poll() is None:
             killed.set()
-            node.kill()
+            process.kill()
+            process.wait()
     proxy.fault = fault
     return killed
 
@@ -285,7 +290,10 @@ def test_a_kill_at_each_step_of_a_restore(bucket, victim):
         expected = cluster.shop()
         for i, step in enumerate(['GET .*/manifest', 'GET .*/data/', 'Creating the tables', 'Imported', 'Building indexes']):
             command = 'restore', 'b', '--keyspace', 'shop', '--as', f'copy{i}'
+            builds = len(cluster.nodes[0].log_lines('Building indexes'))
             if not run_with_kill(cluster, bucket, step, victim, *command):
                 again = nodetool(cluster.nodes[1], *command)
-                assert again.returncode == 0 or cluster.nodes[0].log_lines('is complete', 'restore')[i:], again
+                # After the last step has begun, the kill may come too late to leave anything to resume.
+                is_late = cluster.nodes[0].log_lines('Building indexes')[builds:]
+                assert again.returncode == 0 or (is_late and 'already have rows' in again.stdout + again.stderr), again
             assert cluster.shop(f'copy{i}') == expected

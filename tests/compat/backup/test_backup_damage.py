@@ -148,7 +148,7 @@ def test_the_next_backup_replaces_a_damaged_object(ring, verifies):
     path.write_bytes(flip(path.read_bytes()))
     if verifies:
         assert path.name in cluster.refusal('verifybackup', 'b', node=2)
-        assert path.name in str(eventually(lambda: reasons(cluster.nodes[2]).get('backup_damaged')))
+        eventually(lambda: path.name in str(reasons(cluster.nodes[2]).get('backup_damaged')))
         assert '\nilion_backup_damaged 1\n' in ask(cluster.nodes[2], 'GET /metrics').text
     cluster.tool('backup', '--name', 'next')
     assert not objects(ring.directory, 'backups/*/damaged.*')
@@ -182,7 +182,7 @@ def test_a_scheduled_verification_reports_decay_until_it_is_cured(tmp_path):
     """The node no longer has the SSTable, so only the deletion of the backup helps."""
     with started(1, tmp_path.as_uri(), 'backup_schedule: 1s\n') as cluster:
         cluster.execute(f"{KEYSPACE.format('ks', 1)}; {TABLE.format('ks.t')}")
-        fill(cluster, 'ks.t')
+        fill(cluster, 'ks.t', [1])  # a scheduled backup could flush several rows into two SSTables
         cluster.tool('backup', '--name', 'old')
         path, = stored(cluster, tmp_path, 'ks.t')
         cluster.execute('TRUNCATE ks.t')

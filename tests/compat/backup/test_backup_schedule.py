@@ -35,6 +35,7 @@ def test_the_cluster_follows_its_schedule(tmp_path):
             entry['operation'].partition(' name=')[0] for node in cluster.nodes for entry in entries_of(node)})
         cluster.nodes[0].stop()
         eventually(lambda: any(backup['missing_nodes'] for backup in cluster.backups(1).values()))  # the other takes over
+        eventually(lambda: len(cluster.backups(1)) == 2)  # it also purges what the first node has left
         cluster.nodes[1].stop()
         for node in cluster.nodes:
             change_config(node, 'backup_schedule: 1s\n', '')

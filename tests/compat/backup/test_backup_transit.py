@@ -80,7 +80,7 @@ def test_a_bit_that_flips_in_transit_is_sent_again(ring, at):
 def test_a_staged_file_is_reused_if_it_is_intact(ring, is_flipped):
     """The first attempt gets only one object."""
     cluster, bucket = ring.cluster, ring.bucket
-    first = min(key for key in bucket.objects if key.startswith('data/'))
+    first = min(key for key in list(bucket.objects) if key.startswith('data/'))
     bucket.fault = lambda x: x.key.startswith('data/') and x.key != first and error(404, 'NoSuchKey')
     assert 'no intact replica' in cluster.refusal('restore', 'b', *COPY)
     staged, *_ = (path for node in cluster.nodes for path in pathlib.Path(node.dir).glob('data/.restore/files/*/*-Data.ldb'))
@@ -94,7 +94,7 @@ def test_a_staged_file_is_reused_if_it_is_intact(ring, is_flipped):
 
 def test_a_restore_needs_no_write(ring):
     cluster, bucket = ring.cluster, ring.bucket
-    lost = min(key for key in bucket.objects if key.startswith('data/'))
+    lost = min(key for key in list(bucket.objects) if key.startswith('data/'))
     bucket.fault = lambda x: error(403, 'AccessDenied') if x.method != 'GET' else x.key == lost and error(404, 'NoSuchKey')
     assert f'{lost} is missing' in cluster.tool('restore', 'b', *COPY)
     assert cluster.rows('SELECT * FROM ks.copy') == ring.rows
@@ -124,7 +124,7 @@ def test_a_conflict_is_retried(ring):
     ring.bucket.fault = lambda x: x.method != 'GET' and x[:2] not in seen and (seen.add(x[:2]), error(409, 'OperationAborted'))[1]
     ring.cluster.tool('backup', '--name', 'conflict')
     ring.cluster.tool('deletebackup', 'conflict')
-    assert not any('conflict' in key for key in ring.bucket.objects)
+    assert not any('conflict' in key for key in list(ring.bucket.objects))
 
 
 def test_redirects_and_a_bucket_in_the_host_name():

@@ -304,7 +304,9 @@ def test_conditional_writes_that_are_retried_after_a_crash(ring, tmp_path):
 
     def fault():
         with ring.cluster(ring.nodes[0]) as cluster:
-            send_all(cluster.connect(), inserts)[len(inserts) // 2].result()
+            writes = send_all(cluster.connect(), inserts)
+            with contextlib.suppress(ReadTimeout, WriteTimeout):  # it only chooses the moment of the crash
+                writes[len(inserts) // 2].result()
             ring.nodes[0].kill()
         time.sleep(5)
         for text in inserts:

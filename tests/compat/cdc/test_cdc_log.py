@@ -24,6 +24,7 @@ thrift = generated()[1]
 ONE = thrift.ConsistencyLevel.ONE
 ON = "cdc = {'enabled': true}"
 NUMBERS = itertools.count()
+LATE_S = 2  # a write that takes longer is logged again
 
 
 @pytest.fixture(scope='module')
@@ -37,6 +38,16 @@ def session(node):
         s.execute('CREATE TYPE pair (a int, b text)')
         yield s
         s.execute('DROP KEYSPACE cdc')
+
+
+def without_late_copies(rows):
+    """The rows are in the order of their times. A copy keeps the random half of its cdc$time."""
+    first_s = {}
+    for row in rows:
+        time_s = unix_time_from_uuid1(row['cdc$time'])
+        origin = row['cdc$stream_id'], row['cdc$time'].bytes[8:], row['cdc$timestamp'], row['cdc$batch_seq_no']
+        if time_s - first_s.setdefault(origin, time_s) < LATE_S:
+            yield row
 
 
 class Table:
@@ -53,7 +64,7 @@ class Table:
             return row['cdc$time'].time, row['cdc$time'], row['cdc$batch_seq_no']
         rows = [row for row in self.run(f'SELECT * FROM {self.log}') if place(row) not in self.seen]
         self.seen.update(map(place, rows))
-        return sorted(rows, key=place)
+        return list(without_late_copies(sorted(rows, key=place)))
 
     def logged(self, text=None):
         """(operation, the other columns that are not null) of the rows that are new after the statement."""

@@ -46,6 +46,11 @@ def await_replication_change(tool):
         time.sleep(0.5)
 
 
+def await_starts(tool, counts):
+    """A node that restarts itself is healthy before it logs the end of its start."""
+    eventually(lambda: tool.starts() == counts, tool.starts)
+
+
 def test_restart_set_and_nodetool(tool):
     tool.describe(2)
     with tool.interrupted('node1 runs on', signal.SIGKILL, 'create'):
@@ -58,7 +63,7 @@ def test_restart_set_and_nodetool(tool):
         assert tool('status').count('\nUN ') == 2 and tool('nodetool', 'status').count('\nUN ') == 4
     eventually(lambda: request(tool, '127.1.0.2', 'GET cluster/restart')['state'] == 'cancelled')
     assert 'node1 was done by the earlier run' in tool('restart', '--pause', '0')
-    assert tool.starts() == [2, 2]
+    await_starts(tool, [2, 2])
 
     before = tool.files('conf/cassandra.yaml')
     assert 'read_request_timeout' in tool('set', 'read_request_timeot=7s', status=1)
@@ -67,14 +72,16 @@ def test_restart_set_and_nodetool(tool):
     [port] = free_ports(1)
     with socket.create_server(('127.1.0.2', port)):  # only the second node fails
         assert 'undone on all nodes' in tool('set', f'native_transport_port={port}', '--pause', '0', status=1)
-    assert tool.files('conf/cassandra.yaml') == before and tool.starts() == [4, 3]
+    assert tool.files('conf/cassandra.yaml') == before
+    await_starts(tool, [4, 3])
 
     request(tool, '127.1.0.2', 'POST settings/set?name=read_request_timeout&value=9s&keep=true')
     with tool.interrupted('node1 has the new settings', signal.SIGINT, 'set', 'read_request_timeout=7s', '--pause', '3600'):
         pass
     assert 'node2 has forgotten its kept value' in tool('set', 'read_request_timeout=7s', '--pause', '0')
     assert tool('nodetool', 'gettimeout', 'read').count('7000 ms') == 2
-    assert tool('set', 'read_request_timeout=7s').count('has these settings already') == 2 and tool.starts() == [5, 4]
+    assert tool('set', 'read_request_timeout=7s').count('has these settings already') == 2
+    await_starts(tool, [5, 4])
 
     tool('stop', '1')
     assert 'these are down: node1' in tool('restart', status=1) and 'start node1' in tool('restart', '2', status=1)
@@ -91,7 +98,7 @@ def test_a_node_leads_the_restart_and_outlasts_the_tool(tool):
     output = tool('restart')
     assert 'node1 was done by the earlier run' in output and 'node2 is restarted and healthy' in output
     assert request(tool, '127.1.0.2', 'GET cluster/restart')['state'] == 'completed'
-    eventually(lambda: tool.starts() == [2, 2])
+    await_starts(tool, [2, 2])
     assert tool.files('ilion.pid') == processes
 
 
@@ -106,7 +113,8 @@ def test_restart_stops_no_node_that_would_not_start(tool, settings):
         assert 'would not start again' in tool('restart', *nodes, '--pause', '0', status=1)
     assert tool.starts() == [1, 1] and tool('status').count('\nUN ') == 2
     file.write_text(valid)
-    assert tool('restart', '--pause', '0').count('is restarted and healthy') == 2 and tool.starts() == [2, 2]
+    assert tool('restart', '--pause', '0').count('is restarted and healthy') == 2
+    await_starts(tool, [2, 2])
     tool('stop', '1')
     assert 'node1 is restarted and healthy' in tool('restart', '1') and tool.starts() == [3, 2]
 
@@ -253,7 +261,7 @@ def test_a_secured_cluster_grows_renews_and_shrinks(tool):
     assert certificate() > first and 'warning' not in tool('status') and tool.starts() == [1, 1, 1, 1]
 
     assert tool('restart', '--pause', '0').count('is restarted and healthy') == 4
-    eventually(lambda: tool.starts() == [2, 2, 2, 2])
+    await_starts(tool, [2, 2, 2, 2])
     tool('remove', 'us', '2', '3')
     assert tool.replication('127.1.0.1', 'system_auth').endswith("Strategy', 'eu': '1'}")
     assert tool('status').count('\nUN ') == 1 and len(tool.starts()) == 1

@@ -1,7 +1,5 @@
 """scripts/cluster: how its file is read, and that nothing stays behind."""
-import os
 import pathlib
-import signal
 import subprocess
 import sys
 import time
@@ -79,7 +77,7 @@ def test_a_killed_create_leaves_nothing(tmp_path):
             time.sleep(0.01)
         if create.poll() is not None:
             check_created(create.returncode, create.stderr.read())
-        os.kill(create.pid, signal.SIGKILL)
+        create.kill()
     assert processes(name)
     subprocess.run([command, 'destroy', name], check=True, capture_output=True)
     assert not processes(name) and not (ROOT / 'data/clusters' / name).exists()

@@ -85,9 +85,9 @@ BAD = {
 def test_damage_ends_one_connection(table, says):
     with CheckedConnection(table) as other, CheckedConnection(table) as c:
         c.send(GOOD + BAD[says])
-        assert c.answer()[0] == wire.RESULT
-        code, text = c.error()
-        assert code == PROTOCOL_ERROR and says in text
+        bodies = {opcode: body for opcode, _, body in (c.answer(), c.answer())}  # the error may overtake the result
+        assert bodies[wire.RESULT].endswith(b'\xca\xfe')
+        assert struct.unpack_from('>I', bodies[wire.ERROR]) == (PROTOCOL_ERROR,) and says.encode() in bodies[wire.ERROR]
         assert c.closed()
         other.send(GOOD)
         assert other.answer()[2].endswith(b'\xca\xfe')

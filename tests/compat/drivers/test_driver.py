@@ -27,7 +27,8 @@ PROVOKED = ('Error preparing query', 'Server warning: Aggregation query used wit
 
 @pytest.fixture(scope='module')
 def cluster(node):
-    c = driver.cluster_of(node, TokenAwarePolicy(RoundRobinPolicy()))
+    """It refreshes its schema only after its own statements. A refresh for an event could store an older schema."""
+    c = driver.cluster_of(node, TokenAwarePolicy(RoundRobinPolicy()), schema_event_refresh_window=-1)
     with clients.Warnings('cassandra') as lines:
         yield c
         c.shutdown()
@@ -147,8 +148,9 @@ def test_ttl_and_timestamps(session):
     assert 990 <= row.tb <= 1000
     prepared = session.prepare('INSERT INTO stamps (k, a) VALUES (?, ?) USING TTL ? '
                                'AND TIMESTAMP ?')
-    session.execute(prepared, (2, 2, 1, 5000))
+    session.execute(prepared, (2, 2, 1000, 5000))
     assert values(session, 'SELECT a FROM stamps WHERE k = 2') == [2]
+    session.execute(prepared, (2, 2, 1, 5001))  # it expires when the next second begins, which may be at once
     session.execute('DELETE FROM stamps USING TIMESTAMP 1500 WHERE k = 1')
     assert tuple(session.execute('SELECT a, b FROM stamps WHERE k = 1').one()) == (None, 2)
     before = time.time() * 1e6

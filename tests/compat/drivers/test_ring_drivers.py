@@ -77,7 +77,7 @@ def python(ring):
 
 
 def test_python_discovers_and_routes(ring, python):
-    s = python.connect()
+    s = python.connect(wait_for_all_pools=True)
     assert sorted(h.address for h in python.metadata.all_hosts()) == addresses(ring)
     for text in tables('py', 1):
         s.execute(text)

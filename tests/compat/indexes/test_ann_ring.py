@@ -9,6 +9,7 @@ from ann_model import CL, SimpleStatement, Table
 from cassandra import InvalidRequest, Unavailable
 from cassandra.cluster import NoHostAvailable
 from rings import Ring
+from waiting import eventually
 
 
 @contextlib.contextmanager
@@ -31,6 +32,7 @@ def grown():
             pathlib.Path(node.dir, 'conf', 'cassandra-rackdc.properties').write_text(f'dc={dc}\nrack=r1\n')
         for node in ring.nodes[:2]:
             node.start()
+        ring.wait_states({'UN': 2}, ring.nodes[:2])
         with through(ring, ring.nodes[0]) as session:
             tables = {}
             for factor in 1, 2, 3:
@@ -67,7 +69,7 @@ def test_data_centers(grown):
     t.write(range(60), CL.ALL)
     t.check(level=CL.EACH_QUORUM)
     search = SimpleStatement('SELECT k FROM dcs.t ORDER BY v ANN OF [1, 1, 1, 1] LIMIT 5', consistency_level=CL.LOCAL_ONE)
-    events = session.execute(search, trace=True).get_query_trace(60).events
+    events = session.execute(search, trace=True).response_future.get_query_trace(60, query_cl=CL.ALL).events
     assert any(event.description.endswith('candidates from 2 nodes') for event in events)
     assert ring.nodes[1].host not in {event.source for event in events}
     t.check(level=CL.LOCAL_QUORUM)
@@ -123,8 +125,12 @@ def test_quorum_reconciles_a_replica_that_missed_writes(grown):
     t = tables[3]
     third.stop()
     ring.wait_states({'UN': 2, 'DN': 1}, [first, second])
-    with pytest.raises((Unavailable, NoHostAvailable), match='Cannot achieve consistency level ONE'):
+    with pytest.raises((Unavailable, NoHostAvailable)) as raised:
         tables[1].check()
+    error = raised.value
+    if isinstance(error, NoHostAvailable):  # the driver may record the node's error after it has raised this one
+        error, = eventually(lambda: list(raised.value.errors.values()))
+    assert 'Cannot achieve consistency level ONE' in str(error)
     tables[2].check()
     target = t.draw()
     t.delete(t.nearest(target, 40), CL.QUORUM)

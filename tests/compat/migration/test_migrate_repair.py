@@ -73,29 +73,44 @@ def test_an_interrupted_repair_is_completed(pair):
     assert pair.target('SELECT * FROM @.t') == pair.source('SELECT * FROM @.t')
 
 
+class BeforeEachRequest:
+    """In place of the answers of a mock. It answers no request, but calls the function before each."""
+
+    def __init__(self, function):
+        self.function, self.lock = function, threading.Lock()
+
+    def items(self):
+        with self.lock:
+            self.function()
+        return ()
+
+
 def test_writes_in_flight_are_left_alone(pair):
+    """Each read of the source finds another write in flight, however long a process stalls."""
     pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int, w int, l list<int>)', 'CREATE TABLE @.n (k int PRIMARY KEY, a counter)',
                 *(f'INSERT INTO @.t (k, w) VALUES ({k}, 1)' for k in range(3)))
     pair.copy()
     pair.target('UPDATE @.t SET w = 2 WHERE k IN (0, 1, 2)')
-    stop, rng = threading.Event(), random.Random(1)
+    rng, numbers, pending = random.Random(1), itertools.count(), []
 
-    def write():
-        for n in itertools.takewhile(lambda _: not stop.is_set(), range(100000)):
-            using = f'USING TIMESTAMP {time.time_ns() // 1000}'
-            statements = [f'UPDATE @.t {using} SET v = {n}, l = l + [{n}] WHERE k = {n % 3}', 'UPDATE @.n SET a = a + 1 WHERE k = 1',
-                          f'INSERT INTO @.t (k) VALUES ({10 + n}) {using}', f'DELETE FROM @.t {using} WHERE k = {9 + n}']
-            for side in rng.sample([pair.source, pair.target], 2):
-                side(*statements)
-                time.sleep(0.01)
+    def finish_write():
+        if pending:
+            side, statements = pending.pop()
+            side(*statements)
 
-    writer = threading.Thread(target=write)
-    writer.start()
-    try:
-        output = pair.run('verify', '--repair', '--settle', '1000', status=None)
-    finally:
-        stop.set()
-        writer.join()
+    def begin_next_write():
+        finish_write()
+        n, using = next(numbers), f'USING TIMESTAMP {time.time_ns() // 1000}'
+        statements = [f'UPDATE @.t {using} SET v = {n}, l = l + [{n}] WHERE k = {n % 3}',
+                      'UPDATE @.n SET a = a + 1 WHERE k = 1', f'INSERT INTO @.t (k) VALUES ({10 + n}) {using}',
+                      f'DELETE FROM @.t {using} WHERE k = {9 + n}']
+        first, second = rng.sample([pair.source, pair.target], 2)
+        first(*statements)
+        pending.append((second, statements))
+
+    with mock_source.serving(pair.old, BeforeEachRequest(begin_next_write)) as source:
+        output = pair.run(*REPAIR, sides=(source, pair.new), status=None)
+    finish_write()
     assert all('it keeps changing' in line for line in output.splitlines() if line.startswith('Cannot'))
     assert 'No differences' in pair.run('verify')
 
