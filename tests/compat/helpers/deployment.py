@@ -5,11 +5,11 @@ import os
 import re
 import shutil
 import subprocess
-import time
 
 import pytest
 
 from conftest import ROOT, free_ports, require_program
+from waiting import eventually
 
 PATIENCE_S = 120
 LOAD = ['/usr/bin/python3', ROOT / 'tests/compat/clients/loss.py']
@@ -124,10 +124,14 @@ class Deployment:
 
     def wait_equal(self, keyspace, rows, *addresses):
         """Until each node answers for itself with what was written."""
-        end = time.monotonic() + PATIENCE_S
-        while any((different := self.differences(keyspace, rows, *addresses)).values()):
-            assert time.monotonic() < end, different
-            time.sleep(1)
+        different = {}
+
+        def is_equal():
+            nonlocal different
+            different = self.differences(keyspace, rows, *addresses)
+            return not any(different.values())
+
+        eventually(is_equal, lambda: different, PATIENCE_S)
 
 
 class Load:

@@ -1,19 +1,21 @@
 """Rings whose nodes miss writes: rows of single replicas, and waits for nodes and hints."""
 
-from rings import SOON_SURE
+from rings import LONG_TIMEOUT, SOON_SURE
 from waiting import eventually
 
 from cassandra import ConsistencyLevel as CL
 from cassandra.concurrent import execute_concurrent_with_args
 from cassandra.query import SimpleStatement
 
-OWN_READS = SOON_SURE + 'dynamic_snitch: false\n'  # or own_rows could read a faster replica
+# Otherwise own_rows could read a faster replica. A scan asks a second replica after 1/20 of its timeout.
+OWN_READS = SOON_SURE + 'dynamic_snitch: false\nrange_request_timeout: 600s\n'
 QUICK = OWN_READS + 'hints_flush_period: 100ms\n'
 NO_HINTS = OWN_READS + 'hinted_handoff_enabled: false\n'
 
 
 def write(session, keys, level, table, value=None):
-    statement = session.prepare(f'INSERT INTO {table} (k, v) VALUES (?, ?)')
+    timeout = '' if level == CL.ANY else LONG_TIMEOUT  # at ANY, a write that times out succeeds with a hint
+    statement = session.prepare(f'INSERT INTO {table} (k, v) VALUES (?, ?) {timeout}')
     statement.consistency_level = level
     for success, result in execute_concurrent_with_args(session, statement, [(k, value or k) for k in keys],
                                                         concurrency=200):

@@ -1,13 +1,14 @@
 """A ring that repairs automatically, and what its repairs read."""
 import os
 import pathlib
-import re
+import time
 
 import pytest
 
 from hinted_rings import NO_HINTS
 from cassandra import ConsistencyLevel as CL
-from rings import Ring
+from nodetool_runs import stats
+from rings import LONG_TIMEOUTS, Ring
 from waiting import eventually
 
 from cassandra.concurrent import execute_concurrent_with_args
@@ -28,7 +29,7 @@ def write(ring, keys, level, using=''):
 
 @pytest.fixture
 def ring():
-    r = Ring(config=NO_HINTS + CONFIG)
+    r = Ring(config=NO_HINTS + LONG_TIMEOUTS + CONFIG)
     try:
         r.start()
         with r.cluster(r.nodes[0]) as cluster:
@@ -43,13 +44,10 @@ def ring():
 
 def repair_automatically(ring):
     """Until all ranges were repaired once more."""
-    def last_repair():
-        return re.findall(r'Last repaired whole: .*', ring.nodetool(ring.nodes[0], 'tablestats', 'ks.t'))
-
-    before = last_repair()
+    began_ms = int(time.time() * 1000)
     for node in ring.nodes:
         ring.nodetool(node, 'setautorepairconfig', 'enabled', 'true')
-    eventually(lambda: last_repair() != before)
+    eventually(lambda: (stats(ring.nodes[0], 'ks.t')['repaired_ms'] or 0) >= began_ms)
     for node in ring.nodes:
         ring.nodetool(node, 'setautorepairconfig', 'enabled', 'false')
 

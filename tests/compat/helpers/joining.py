@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from hinted_rings import own_rows, write
-from rings import SOON_SURE, Ring
+from rings import LONG_TIMEOUT, SOON_SURE, Ring
 from waiting import eventually
 
 from cassandra import ConsistencyLevel as CL
@@ -26,13 +26,14 @@ def growing():
     try:
         for node in r.nodes[:2]:
             node.start()
+        r.wait_states({'UN': 2}, r.nodes[:2])
         with r.cluster(r.nodes[0]) as c:
             session = c.connect()
             for statement in SCHEMA:
                 session.execute(statement)
             write(session, range(ROWS), CL.ONE, 'one.t')
-            session.execute('INSERT INTO one.wide (k, s) VALUES (1, 7)')
-            wide = session.prepare('INSERT INTO one.wide (k, c, v) VALUES (?, ?, ?)')
+            session.execute(f'INSERT INTO one.wide (k, s) VALUES (1, 7) {LONG_TIMEOUT}')
+            wide = session.prepare(f'INSERT INTO one.wide (k, c, v) VALUES (?, ?, ?) {LONG_TIMEOUT}')
             for i in range(600):
                 session.execute(wide, (i % 30, i, 'x' * 10000))  # enough partitions that some move
         yield r

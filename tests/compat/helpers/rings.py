@@ -7,15 +7,15 @@ import re
 import shutil
 import signal
 import subprocess
-import time
 import urllib.request
+from collections import Counter
 
 import clients
 from conftest import TOOLS, Node, free_ports, require_program
 from waiting import eventually
 
 from cassandra import ConsistencyLevel as CL
-from cassandra.cluster import Cluster, ExecutionProfile, EXEC_PROFILE_DEFAULT
+from cassandra.cluster import Cluster, ExecutionProfile, EXEC_PROFILE_DEFAULT, NoHostAvailable
 from cassandra.policies import RoundRobinPolicy, WhiteListRoundRobinPolicy
 from cassandra.query import SimpleStatement
 
@@ -23,6 +23,11 @@ NODETOOL = TOOLS / 'nodetool'
 RING = 2**64  # tokens
 SOON_SURE = 'phi_convict_threshold: 5\n'
 PATIENCE_S = 60  # for what must come; a machine may have much else to do
+# Requests must outlast a stall of the machine. A ring change waits for the configured write timeout, so only a ring
+# that does not change can have LONG_TIMEOUTS. In other rings, statements have a LONG_TIMEOUT of their own.
+LONG_TIMEOUTS = ''.join(f'{kind}_timeout: 20s\n'
+                        for kind in ('read_request', 'write_request', 'counter_write_request', 'cas_contention'))
+LONG_TIMEOUT = 'USING TIMEOUT 20s'
 
 
 class RingNode(Node):
@@ -89,13 +94,13 @@ class Ring:
 
     def wait_states(self, want, nodes=None):
         """want: {'UN': 3}; seen by every node given."""
-        end = time.monotonic() + PATIENCE_S
-        while True:
-            seen = {n.host: self.states(n) for n in nodes or self.nodes}
-            if all(sorted(s for s, _ in v) == sorted(sum(([k] * c for k, c in want.items()), [])) for v in seen.values()):
-                return
-            assert time.monotonic() < end, seen
-            time.sleep(0.05)
+        seen = {}
+
+        def is_reached():
+            seen.update({n.host: self.states(n) for n in nodes or self.nodes})
+            return all(Counter(state for state, _ in states) == +Counter(want) for states in seen.values())
+
+        eventually(is_reached, lambda: seen)
 
     def cluster(self, node=None, **options):
         """Through one node only, or all."""
@@ -141,6 +146,11 @@ def quorum(text):
     return SimpleStatement(text, consistency_level=CL.QUORUM)
 
 
+def of_host(error):
+    """The error that the only contacted node has returned. The driver may record it after raising NoHostAvailable."""
+    return eventually(lambda: list(error.errors.values()))[0] if isinstance(error, NoHostAvailable) else error
+
+
 def execute(ring, node, *statements):
     with ring.cluster(node, max_schema_agreement_wait=0.01) as c:
         session = c.connect()
@@ -155,10 +165,7 @@ def copy_directories(source, target):
 
 
 def wait_log(node, *words):
-    end = time.monotonic() + PATIENCE_S
-    while not node.log_lines(*words):
-        assert time.monotonic() < end, node.log()
-        time.sleep(0.05)
+    eventually(lambda: node.log_lines(*words), node.log)
 
 
 def nodetool(node, *command):

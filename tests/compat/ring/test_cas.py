@@ -4,17 +4,19 @@ import contextlib
 import pytest
 
 import thrift_client
-from rings import SOON_SURE, Ring, a_ring
+from rings import LONG_TIMEOUTS, SOON_SURE, Ring, a_ring
 from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402
 
+CONFIG = SOON_SURE + LONG_TIMEOUTS
+
 
 @pytest.fixture(scope='module')
 def ring():
-    r = Ring(config=SOON_SURE)
+    r = Ring(config=CONFIG)
     try:
         r.start()
         with r.cluster(r.nodes[0]) as c:
@@ -65,7 +67,7 @@ def test_no_increment_is_lost(ring):
 
 def test_a_list_is_changed_as_the_conditions_saw_it():
     """Not as the nearest replica has it."""
-    with a_ring(SOON_SURE + 'hinted_handoff_enabled: false\n') as ring:
+    with a_ring(CONFIG + 'hinted_handoff_enabled: false\n') as ring:
         first, _, stale = ring.nodes
         ask(ring, first, "CREATE KEYSPACE cas WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
         ask(ring, first, "CREATE TABLE cas.queues (k int, c int, l list<int>, PRIMARY KEY (k, c)) WITH read_repair = 'NONE'")
@@ -127,7 +129,7 @@ def at_once(session, texts):
 
 def test_statements_that_share_a_round_keep_their_own_outcomes():
     """With an index and a view, an invalid statement, mutations that are too large to share, and lists that are read."""
-    with a_ring() as ring, ring.cluster(ring.nodes[0]) as cluster:
+    with a_ring(CONFIG) as ring, ring.cluster(ring.nodes[0]) as cluster:
         session = cluster.connect()
         session.execute("CREATE KEYSPACE cas WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
         session.execute('CREATE TABLE cas.t (k int, c int, v int, l list<int>, big text, PRIMARY KEY (k, c))')

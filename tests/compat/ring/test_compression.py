@@ -10,7 +10,7 @@ from handoffs import metric
 from releases import PREVIOUS, with_release
 from cassandra import ConsistencyLevel as CL
 from cassandra.query import SimpleStatement
-from rings import SOON_SURE, Ring
+from rings import LONG_TIMEOUTS, SOON_SURE, Ring
 from certificates import make_certificate
 
 ROWS, TEXT = 40, 'the same words again ' * 1000
@@ -20,7 +20,7 @@ TOTAL = ROWS * len(TEXT)
 @contextlib.contextmanager
 def two_data_centers(setting, last_program=None):
     """The last of three nodes is in the other data center, and every node has every row."""
-    ring = Ring(config=f'{SOON_SURE}endpoint_snitch: GossipingPropertyFileSnitch\n{setting}\n')
+    ring = Ring(config=f'{SOON_SURE}{LONG_TIMEOUTS}endpoint_snitch: GossipingPropertyFileSnitch\n{setting}\n')
     try:
         for node, dc in zip(ring.nodes, ('near', 'near', 'far')):
             pathlib.Path(node.dir, 'conf/cassandra-rackdc.properties').write_text(f'dc={dc}\nrack=r\n')

@@ -8,7 +8,7 @@ import urllib.request
 import pytest
 
 from joining import configure, lose_disk, refusal, wait_for_line
-from rings import NODETOOL, PATIENCE_S, SOON_SURE, Ring, change_config
+from rings import NODETOOL, PATIENCE_S, SOON_SURE, Ring, change_config, of_host
 from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
@@ -65,6 +65,9 @@ def test_a_coordinator_serves_while_the_ring_changes_and_then_joins():
             coordinator.start()
             lose_disk(coordinator)  # it holds nothing that the ring needs
             coordinator.start()
+            ring.wait_states({'UN': 1}, [coordinator])
+            for kind in 'write', 'counterwrite', 'cascontention':  # ring changes still wait for those of QUICK
+                ring.nodetool(coordinator, 'settimeout', kind, '20000')
             with ring.cluster(coordinator, **login) as on_coordinator:
                 session, told_here = on_coordinator.connect(), events(on_coordinator)
                 session.execute('CREATE INDEX ON ks.t (v)')
@@ -111,8 +114,9 @@ def test_a_coordinator_without_a_ring_stores_nothing():
             session.execute(KEYSPACE % 1)
             session.execute('CREATE TABLE ks.t (k int PRIMARY KEY)')
             for statement in 'INSERT INTO ks.t (k) VALUES (1)', 'SELECT * FROM ks.t':
-                with pytest.raises((cassandra.Unavailable, NoHostAvailable), match='Cannot achieve consistency level'):
+                with pytest.raises((cassandra.Unavailable, NoHostAvailable)) as e:
                     session.execute(statement)
+                assert 'Cannot achieve consistency level' in str(of_host(e.value))
             ring.nodetool(alone, 'join')
             session.execute('INSERT INTO ks.t (k) VALUES (2)')
             assert keys(session) == {2}
@@ -165,6 +169,7 @@ def test_events_of_a_move_a_hibernation_and_a_decommission():
             second.properties.append(OUTSIDE)
             second.start()
             wait_for_line(second, 'Not joining ring as requested')
+            eventually(lambda: ('UN', first.host) in ring.states(second))
             with ring.cluster(second) as on_second:
                 assert keys(on_second.connect(), 'SELECT k FROM ks.t WHERE k = 2') == set()
             assert 'Repair completed successfully' in ring.nodetool(second, 'repair', 'ks')

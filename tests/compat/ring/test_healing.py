@@ -7,7 +7,7 @@ import time
 import pytest
 
 from hinted_rings import NO_HINTS, down, make, own_rows, up, write
-from rings import Ring
+from rings import LONG_TIMEOUT, Ring
 from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
@@ -49,7 +49,7 @@ def test_a_file_with_the_last_tombstones_heals(ring):
         write(session, range(ROWS), CL.ALL, 'ks.t')
         ring.nodetool(third, 'flush', 'ks')
         for k in range(DELETED):
-            session.execute(SimpleStatement(f'DELETE FROM ks.t WHERE k = {k}', consistency_level=CL.ALL))
+            session.execute(SimpleStatement(f'DELETE FROM ks.t {LONG_TIMEOUT} WHERE k = {k}', consistency_level=CL.ALL))
     ring.nodetool(third, 'flush', 'ks')
     time.sleep(1.1)  # the tombstones become purgeable
     for node in first, second:

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from rings import Ring
+from rings import LONG_TIMEOUTS, Ring, of_host, wait_log
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -16,7 +16,7 @@ from waiting import eventually  # noqa: E402
 @pytest.fixture(scope='module')
 def ring():
     """Whole at the end of each test."""
-    r = Ring(config=QUICK)
+    r = Ring(config=QUICK + LONG_TIMEOUTS)
     try:
         r.start()
         yield r
@@ -36,7 +36,8 @@ def test_a_node_that_was_down(ring):
     third.start()
     wait_for_rows(ring, third, set(range(1, 3000)), 'missed.t')
     wait_owed(ring, first, False)
-    assert first.log_lines('Finished hinted handoff of', third.host)
+    wait_log(first, 'Finished hinted handoff of', third.host)
+    ring.wait_states({'UN': 3})
 
 
 def test_any_is_content_with_a_hint(ring):
@@ -45,8 +46,9 @@ def test_any_is_content_with_a_hint(ring):
     with ring.cluster(first) as c:
         make(c.connect(), 'anywhere', 1)
         down(ring, third)
-        with pytest.raises(NoHostAvailable, match='Unavailable'):
+        with pytest.raises(NoHostAvailable) as e:
             write(c.connect(), range(300), CL.ONE, 'anywhere.t')
+        assert isinstance(of_host(e.value), cassandra.Unavailable)
         write(c.connect(), range(300), CL.ANY, 'anywhere.t')
     first.kill()
     first.start()

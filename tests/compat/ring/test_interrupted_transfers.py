@@ -9,7 +9,7 @@ import pytest
 from conftest import require_program
 from joining import ROWS, check, growing, wait_for_line  # noqa: F401
 from hinted_rings import QUICK, make, own_rows, wait_for_rows, wait_owed, write
-from rings import Ring, RingNode
+from rings import LONG_TIMEOUTS, Ring, RingNode
 from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
@@ -49,7 +49,7 @@ class CrampedNode(RingNode):
 @pytest.fixture(scope='module')
 def ring():
     """Whole at the end of each test. The third has little space."""
-    r = Ring(config=QUICK + DISK + 'auto_repair:\n  enabled: false\n')
+    r = Ring(config=QUICK + LONG_TIMEOUTS + DISK + 'auto_repair:\n  enabled: false\n')
     cramped = CrampedNode(require_program(), 3, (r.nodes[0].rpc_port, r.nodes[0].native_port,
                                                  r.nodes[0].storage_port, r.nodes[2].admin_port), QUICK + DISK)
     if subprocess.run(cramped.command()[:6] + ['mount -t tmpfs tmpfs "$0"', cramped.disk], capture_output=True).returncode:
@@ -117,13 +117,15 @@ def test_a_join(request):
     """The new node stands still, then one that gives it rows; another one dies and comes back."""
     ring = request.getfixturevalue('growing')
     one, two, new = ring.nodes
+    for node in one, two:  # keeps the streams running until the faults arrive
+        ring.nodetool(node, 'setstreamthroughput', '1')
     new.launch()
     wait_for_line(new, 'JOINING: Starting to bootstrap')
     stand_still(ring, new)
     wait_for_line(new, 'Streamed one.t')
-    stand_still(ring, two)
-    one.kill()
+    stand_still(ring, two, one.kill)
     assert not new.log_lines('Bootstrap completed')
+    ring.nodetool(two, 'setstreamthroughput', '0')
     one.start()
     wait_for_line(new, 'Startup complete')
     ring.wait_states({'UN': 3})

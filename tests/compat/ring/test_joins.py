@@ -66,9 +66,11 @@ def test_a_node_that_ends_while_it_joins_goes_on(growing, end, after):  # noqa: 
 
 def test_a_node_that_was_wiped_during_its_bootstrap_joins(growing):  # noqa: F811
     new = growing.nodes[2]
+    limit_streams(growing, 1)
     new.launch()
     wait_for_line(growing.nodes[0], 'joins: begins')
     lose_disk(new)
+    limit_streams(growing, 0)
     new.start()
     growing.wait_states({'UN': 3})
     check(growing, range(ROWS))
@@ -99,6 +101,7 @@ def test_a_dead_node_is_replaced():
             node.properties.append('-Dcassandra.ring_delay_ms=3000')
         for node in ring.nodes[:3]:
             node.start()
+        ring.wait_states({'UN': 3}, [one, two, dead])
         with ring.cluster(one) as c:
             session = c.connect()
             session.execute("CREATE KEYSPACE one WITH replication = "

@@ -1,5 +1,6 @@
 """Nodes that leave the ring, are removed from it, and move in it, with data and under clients."""
 import contextlib
+import os
 import queue
 import re
 import shutil
@@ -50,6 +51,7 @@ def test_a_node_leaves():
             session.execute('CREATE TABLE ks.wide (k int PRIMARY KEY, v blob)')
             write(session, range(300), CL.ONE, 'ks.wide', b'x' * 20000)
             told = removed_nodes(c)
+            ring.nodetool(third, 'setstreamthroughput', '1')  # keeps it leaving until it is killed
             leaving = begin(third, 'decommission')
             eventually(lambda: first.log_lines('leaves: begins'))
             ring.wait_states({'UN': 2, 'UL': 1}, [first])
@@ -84,7 +86,10 @@ def test_a_dead_node_is_removed():
     with a_ring(4) as ring:
         first, second, third, dead = ring.nodes
         with ring.cluster(first) as c:
-            make(c.connect(), 3)
+            session = c.connect()
+            make(session, 3)
+            session.execute('CREATE TABLE ks.wide (k int PRIMARY KEY, v blob)')
+            write(session, range(300), CL.ALL, 'ks.wide', os.urandom(20000))
         ids = [host_id(ring, node) for node in ring.nodes]
         assert 'is alive and owns this ID' in refusal(ring, first, 'removenode', ids[3])
         assert 'Host ID not found' in refusal(ring, first, 'removenode', ids[3][:-4] + '0000')
@@ -94,11 +99,15 @@ def test_a_dead_node_is_removed():
         with ring.cluster(second) as c:
             write(c.connect(), range(ROWS, ROWS + 100), CL.QUORUM, 'ks.t')
         # Who leads it dies in the middle: another one ends it, and begins anew.
+        for node in first, second, third:  # keeps the removal running until then
+            ring.nodetool(node, 'setstreamthroughput', '1')
         removal = begin(first, 'removenode', ids[3])
-        eventually(lambda: second.log_lines('is removed: begins'))
+        eventually(lambda: all(node.log_lines('is removed: begins') for node in (second, third)))
         assert '/127.0.0.4' in ring.nodetool(second, 'removenode', 'status')
         assert 'A topology change is already in progress' in refusal(ring, third, 'decommission', '-f')
         first.kill()
+        for node in second, third:
+            ring.nodetool(node, 'setstreamthroughput', '0')
         assert removal.wait(PATIENCE_S) == 1
         first.start()
         eventually(lambda: 'No token removals' in ring.nodetool(second, 'removenode', 'status'))

@@ -6,7 +6,7 @@ import pytest
 from cassandra import CoordinationFailure, Timeout, Unavailable
 from cassandra.cluster import NoHostAvailable
 
-from rings import SOON_SURE, Ring, make_table, quorum
+from rings import LONG_TIMEOUT, SOON_SURE, Ring, make_table, quorum
 
 pytestmark = pytest.mark.rings
 KEYS = range(600)
@@ -37,14 +37,14 @@ def test_reads_that_waited_for_a_paused_node_are_not_stale(four):
         writer, reader = awake.connect(), asleep.connect()
         make_table(writer)
         for k in KEYS:
-            writer.execute(quorum(f'INSERT INTO ks.t (k, v) VALUES ({k}, 1)'))
+            writer.execute(quorum(f'INSERT INTO ks.t (k, v) VALUES ({k}, 1) {LONG_TIMEOUT}'))
         assert {reader.execute(quorum(f'SELECT v FROM ks.t WHERE k = {k}')).one().v for k in KEYS} == {1}
         sleeper.signal(signal.SIGSTOP)
         four.wait_states({'UN': 2, 'DN': 1}, [first, second])
         joiner.start()
         four.wait_states({'UN': 3, 'DN': 1}, [first, second, joiner])
         for k in KEYS:
-            writer.execute(quorum(f'INSERT INTO ks.t (k, v) VALUES ({k}, 2)'))
+            writer.execute(quorum(f'INSERT INTO ks.t (k, v) VALUES ({k}, 2) {LONG_TIMEOUT}'))
         reads = [reader.execute_async(quorum(f'SELECT v FROM ks.t WHERE k = {k}')) for k in KEYS]
         time.sleep(1)  # the driver sends in the background
         sleeper.signal(signal.SIGCONT)

@@ -10,7 +10,7 @@ import pytest
 from nodetool_runs import get, nodetool, ok, refused
 from cassandra import ConsistencyLevel as CL, Unauthorized
 from cassandra.query import SimpleStatement
-from rings import Ring
+from rings import LONG_TIMEOUTS, Ring
 from waiting import eventually
 
 from cassandra.auth import PlainTextAuthProvider
@@ -26,7 +26,7 @@ auto_replication_change: false
 
 @pytest.fixture(scope='module')
 def ring():
-    r = Ring(config=CONFIG)
+    r = Ring(config=CONFIG + LONG_TIMEOUTS)
     try:
         for node, dc in zip(r.nodes, ('east', 'east', 'west')):
             pathlib.Path(node.dir, 'conf', 'cassandra-rackdc.properties').write_text(f'dc={dc}\nrack=r1\n')

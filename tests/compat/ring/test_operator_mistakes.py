@@ -13,7 +13,8 @@ import thrift_client
 from hinted_rings import own_rows, write
 from joining import configure, lose_disk
 from nodetool_runs import get
-from rings import PATIENCE_S, SOON_SURE, Ring, change_config, copy_directories, execute  # noqa: E402
+from rings import LONG_TIMEOUT, PATIENCE_S, SOON_SURE, Ring, change_config, copy_directories, execute
+from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -29,10 +30,10 @@ def ring():
     try:
         for node in r.nodes[:2]:
             node.start()
+        r.wait_states({'UN': 2}, r.nodes[:2])
         execute(r, r.nodes[0],
                 "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}",
                 'CREATE TABLE ks.t (k int PRIMARY KEY, v int)')
-        r.wait_states({'UN': 2}, r.nodes[:2])
         with r.cluster(r.nodes[0]) as c:
             write(c.connect(), ROWS, CL.ALL, 'ks.t')
         yield r
@@ -83,6 +84,7 @@ def test_a_copy_starts_at_another_address(ring):
     original.stop()
     copy_directories(original.dir, copy.dir)
     original.start()
+    ring.wait_states({'UN': 2}, [seed, original])
     message = refusal(copy, 'is in use by the live node')
     assert ring.states(seed) == [('UN', seed.host), ('UN', original.host)]
 
@@ -105,8 +107,10 @@ def test_the_original_returns_after_a_copy_has_displaced_it(ring):
     original.stop()
     copy_directories(original.dir, copy.dir)
     original.start()
+    ring.wait_states({'UN': 2}, [seed, original])
     execute(ring, original, "CREATE KEYSPACE one WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
-            'CREATE TABLE one.t (k int PRIMARY KEY, v int)', *(f'INSERT INTO one.t (k) VALUES ({k})' for k in ROWS))
+            'CREATE TABLE one.t (k int PRIMARY KEY, v int)',
+            *(f'INSERT INTO one.t (k) VALUES ({k}) {LONG_TIMEOUT}' for k in ROWS))
     copy.properties += ['-Dcassandra.allow_stale_data=true', '-Dcassandra.allow_duplicate_host_id=true']
     copy.start()
     message = exit_message(original, 'which started later from a copy')
@@ -168,11 +172,9 @@ def test_tokens_that_are_taken(ring):
     new.start()
     assert get(new, 'info')['tokens'] == ['7', '8']
 
-    end = time.monotonic() + PATIENCE_S
-    while 'clock_skew' not in get(new, 'info'):
-        assert time.monotonic() < end
-        time.sleep(0.05)
-    assert re.search(r'(?m)^Largest Clock Skew +: [+-]0\.\d{3} s at /127\.0\.0\.[12]$', ring.nodetool(new, 'info'))
+    small_skew = r'(?m)^Largest Clock Skew +: [+-]0\.\d{3} s at /127\.0\.0\.[12]$'
+    eventually(lambda: re.search(small_skew, ring.nodetool(new, 'info')))  # a slow round trip distorts a sample
+    assert 'clock_skew' in get(new, 'info')
     assert 'Clock skew' not in ring.nodetool(new, 'status')  # all nodes share the machine's clock
 
 

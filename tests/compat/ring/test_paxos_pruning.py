@@ -11,7 +11,7 @@ import pytest
 
 from conftest import require_program
 from releases import PREVIOUS, with_release
-from rings import Ring, quorum
+from rings import LONG_TIMEOUTS, SOON_SURE, Ring, quorum
 from waiting import eventually
 
 from cassandra.concurrent import execute_concurrent_with_args  # noqa: E402
@@ -22,7 +22,7 @@ INSERT = 'INSERT INTO ks.t (k, v) VALUES (?, ?)'
 
 @contextlib.contextmanager
 def ring_of(*programs):
-    ring = Ring(len(programs))
+    ring = Ring(len(programs), SOON_SURE + LONG_TIMEOUTS)
     try:
         for node, program in zip(ring.nodes, programs):
             node.path = program

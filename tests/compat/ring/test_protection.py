@@ -12,7 +12,8 @@ from waiting import eventually
 
 pytestmark = pytest.mark.rings
 ALL, READ_TIMEOUT, WRITE_TIMEOUT = 5, 0x1200, 0x1100
-NEVER_DOWN = 'phi_convict_threshold: 16\n'
+# A worker may open its first connection to a node that is paused.
+NEVER_DOWN = 'phi_convict_threshold: 16\ninternode_tcp_connect_timeout: 60s\n'
 
 
 def test_limit_is_shared_by_coordinators_and_survives_a_restart():

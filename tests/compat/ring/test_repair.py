@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from hinted_rings import NO_HINTS, down, make, own_rows, up, write  # noqa: E402
-from rings import NODETOOL, PATIENCE_S, Ring
+from rings import LONG_TIMEOUTS, NODETOOL, PATIENCE_S, Ring
 from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
@@ -20,7 +20,7 @@ STAMP = r'\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}\] '
 @pytest.fixture(scope='module')
 def ring():
     """Whole at the end of each test. What a node misses stays missing."""
-    r = Ring(config=NO_HINTS + 'stream_throughput_outbound: 2MiB/s\nauto_repair:\n  enabled: false\n')
+    r = Ring(config=NO_HINTS + LONG_TIMEOUTS + 'auto_repair:\n  enabled: false\n')
     try:
         r.start()
         yield r
@@ -194,6 +194,7 @@ def test_in_the_middle(ring, how, side):
         down(ring, third)
         write(c.connect(), rows, CL.QUORUM, f'{keyspace}.t', os.urandom(1000))
     up(ring, third)
+    ring.nodetool(first, 'setstreamthroughput', '3')  # keeps the repair running until the signal arrives
     repair = subprocess.Popen([NODETOOL, '-h', first.host, '-p', str(first.admin_port), 'repair', keyspace],
                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     eventually(lambda: here(ring, third, f'SELECT k FROM {keyspace}.t LIMIT 1'))
@@ -207,7 +208,8 @@ def test_in_the_middle(ring, how, side):
         ring.wait_states({'UN': 2, 'DN': 1}, [n for n in ring.nodes if n is not node])
         assert side == 0 or repair.wait(PATIENCE_S) == 1
         node.signal(signal.SIGCONT)
-        repair.wait(PATIENCE_S)  # the one that asks may go on, or not
+    ring.nodetool(first, 'setstreamthroughput', '0')
+    repair.wait(PATIENCE_S)  # the one that asks may go on after its pause, or not
     ring.wait_states({'UN': 3})
     ring.nodetool(second, 'repair', keyspace)
     assert all(own_rows(ring, node, f'{keyspace}.t') == rows for node in ring.nodes)

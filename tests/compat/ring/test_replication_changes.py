@@ -56,6 +56,10 @@ def is_changing(ring, node):
     return 'replication' in ring.nodetool(node, 'operations')
 
 
+def completed_changes(node):
+    return len(node.log_lines('keyspace bank changes its replication: is done'))
+
+
 def test_from_one_replica_to_a_second_data_center_and_back_while_nodes_are_killed():
     with stopped_ring(5, DATA_CENTERS) as ring:
         east, west = ring.nodes[:3], ring.nodes[3:]
@@ -75,11 +79,12 @@ def test_from_one_replica_to_a_second_data_center_and_back_while_nodes_are_kille
             with running(session, [rows.step, transfer, check_total]) as progress:
                 for done, (replication, victim) in enumerate(steps):
                     alter(session, replication)
-                    eventually(lambda: 'ring change (keyspace bank' in ring.nodetool(stays, 'operations'))
+                    eventually(lambda: 'ring change (keyspace bank' in ring.nodetool(stays, 'operations') or
+                               completed_changes(stays) > done)  # it may end between two polls
                     victim.kill()
                     victim.start()
                     eventually(lambda: not any(is_changing(ring, node) for node in ring.nodes))
-                    assert len(stays.log_lines('keyspace bank changes its replication: is done')) == done + 1
+                    assert completed_changes(stays) == done + 1
                     progress()
                     if 'west' in replication:
                         acknowledged = set(rows.present)

@@ -19,19 +19,20 @@ import pytest
 import thrift_client
 import wire
 from conftest import ROOT, free_ports, require_program
-from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import (ConsistencyLevel as CL, ReadFailure, ReadTimeout, Unavailable, WriteFailure, WriteTimeout,  # noqa: E402
                        WriteType)
 from cassandra.cluster import NoHostAvailable  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402
-from rings import PATIENCE_S, Ring, RingNode, a_ring, change_config, make_table, quorum  # noqa: E402
+from rings import (LONG_TIMEOUTS, PATIENCE_S, SOON_SURE, Ring, RingNode, a_ring, change_config,  # noqa: E402
+                   make_table, of_host, quorum, wait_log)
 
 
 @pytest.fixture
-def ring():
-    with a_ring() as r:
+def ring(request):
+    """An indirect parameter adds to the configuration."""
+    with a_ring(SOON_SURE + LONG_TIMEOUTS + getattr(request, 'param', '')) as r:
         yield r
 
 
@@ -64,12 +65,15 @@ def test_ring_forms_and_schema_travels(ring):
 
 
 @pytest.mark.parametrize('how', [signal.SIGKILL, signal.SIGSTOP])
+@pytest.mark.parametrize('ring', ['dynamic_snitch: false\n'], ids=['static_snitch'], indirect=True)
 def test_quorum_goes_on_without_one(ring, how):
+    """The count of mismatches is exact only if the coordinator always reads its own replica."""
     alive = ring.nodes[:2]
     with ring.cluster(ring.nodes[0]) as c:
         s = c.connect()
         make_table(s)
         s.set_keyspace('ks')
+        s.execute("ALTER TABLE t WITH speculative_retry = 'NONE'")
         for i in range(100):
             s.execute(quorum(f'INSERT INTO t (k, v) VALUES ({i}, {i})'))
         for node in alive:  # what it misses it gets by read repair alone
@@ -129,7 +133,9 @@ def test_a_node_leaves_its_clients_before_it_is_told_down():
 
         def hears_down_after_the_end(leave):
             with wire.Connection(node) as client:
-                client.send(wire.query('INSERT INTO ks.t (k, v) VALUES (1, 1)', consistency=CL.ALL))
+                client.send(wire.query('INSERT INTO ks.t (k, v) VALUES (1, 1)', consistency=CL.ALL) +
+                            wire.frame(wire.OPTIONS, stream=1))
+                assert client.answer()[0] == wire.SUPPORTED  # so the node has begun the write
                 leave()
                 assert told.get(timeout=PATIENCE_S) == ('DOWN', node.host)
                 client.socket.setblocking(False)
@@ -141,11 +147,6 @@ def test_a_node_leaves_its_clients_before_it_is_told_down():
         ring.nodetool(node, 'enablebinary')
         assert told.get(timeout=PATIENCE_S) == ('UP', node.host)
         hears_down_after_the_end(lambda: node.signal(signal.SIGTERM))
-
-
-def of_host(error):
-    """What the one node has said. The driver may record that after it has raised the error."""
-    return eventually(lambda: list(error.errors.values()))[0] if isinstance(error, NoHostAvailable) else error
 
 
 @pytest.mark.parametrize('how', [signal.SIGKILL, signal.SIGSTOP])
@@ -222,7 +223,7 @@ def spoil(node):
 
 def test_replicas_that_fail_are_told_of():
     """Two of three cannot write what is long, or read what is damaged: at once and with numbers, by each protocol."""
-    ring = Ring()
+    ring = Ring(config=SOON_SURE + LONG_TIMEOUTS)
     _, t = thrift_client.generated()
 
     def refused(text, level, kind, older_kind):
@@ -377,7 +378,7 @@ def test_gossip_off_and_on(ring):
 
 
 def test_two_data_centres():
-    ring = Ring()
+    ring = Ring(config=SOON_SURE + LONG_TIMEOUTS)
     try:
         for node, dc in zip(ring.nodes, ('east', 'east', 'west')):
             with open(os.path.join(node.dir, 'conf', 'cassandra-rackdc.properties'), 'w') as f:
@@ -444,10 +445,8 @@ def test_foreign_nodes_stay_out(ring):
     try:
         for stranger, words in zip(strangers, ('is of cluster "Other"', "does not use this node's partitioner")):
             stranger.launch()
-            end = time.monotonic() + PATIENCE_S
-            while not stranger.log_lines('refuses this node', words):
-                assert time.monotonic() < end and stranger.running, stranger.log()
-                time.sleep(0.05)
+            wait_log(stranger, 'refuses this node', words)
+            wait_log(first, 'Refused the connection of /', f'/{stranger.host} ')  # logged after the answer
         for stranger in strangers:
             assert len(stranger.log_lines('refuses this node')) == 1
             assert len(first.log_lines('Refused the connection of /', f'/{stranger.host} ')) == 1

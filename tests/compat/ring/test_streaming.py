@@ -167,6 +167,7 @@ def test_a_rebuild_and_a_replacement_copy_sections(ring):
     first, second, third = ring.nodes
     second.start()
     third.start()
+    ring.wait_states({'UN': 3})
     with ring.cluster(first) as c:
         create(c.connect(), 3, 'tiered')
         fill(ring, c.connect(), 'tiered')

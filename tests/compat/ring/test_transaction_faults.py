@@ -14,7 +14,7 @@ import pytest
 from backup_clusters import CONTINUOUS, moment, started
 from cassandra import ConsistencyLevel as CL, Unavailable  # noqa: E402
 from cassandra.query import SimpleStatement
-from rings import Ring, change_config
+from rings import Ring, change_config, of_host
 from transferring import BALANCE, ERRORS, KEYS, check_total, running, session_without_retries, transfer
 
 from cassandra.policies import ConstantReconnectionPolicy  # noqa: E402
@@ -129,6 +129,7 @@ def test_kills_pauses_and_partitions():
                     time.sleep(2.5)
                     end(node)
                     progress()
+            ring.wait_states({'UN': 3})
             history.run(session, KEYS, [])
             history.check()
             check_total(session)
@@ -239,8 +240,9 @@ def test_mode_changes_truncate_and_drop_under_load():
         assert_whole_pairs()
 
         cluster.nodes[2].stop()
-        with pytest.raises(ERRORS, match='Try again when all nodes are up'):
+        with pytest.raises(ERRORS) as e:
             session.execute("ALTER TABLE bank.accounts WITH transactional_mode = 'full'")
+        assert 'Try again when all nodes are up' in str(of_host(e.value))
         session.execute('DROP KEYSPACE bank')
 
 

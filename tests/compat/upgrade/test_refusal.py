@@ -105,6 +105,7 @@ def test_a_new_node_refuses_an_old_member_that_its_seed_names(ring):
     seed.path = program(PREVIOUS)
     seed.start()
     old.start()
+    ring.wait_states({'UN': 2}, [seed, old])
     assert_refuses(new, old)
     assert new.host not in ring.nodetool(seed, 'gossipinfo')
 
@@ -125,6 +126,7 @@ def test_an_old_member_that_is_down_stops_the_next_rolling_upgrade(ring):
         upgrade(node, program(PREVIOUS))
     ring.wait_states({'UN': 3})
     upgrade(one, require_program())
+    ring.wait_states({'UN': 3})
     assert run(ring, one, 'SELECT k FROM ks.t') == [(1,)]
 
 

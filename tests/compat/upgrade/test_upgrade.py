@@ -15,7 +15,7 @@ from conftest import require_program
 from releases import PREVIOUS, with_release
 from hinted_rings import own_rows
 from ring_changes import CONFIG, ROWS, host_id, make
-from rings import PATIENCE_S, Ring
+from rings import LONG_TIMEOUTS, PATIENCE_S, Ring
 
 pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -109,7 +109,7 @@ class Upgrade:
 
     def __init__(self, earlier):
         self.new, self.earlier = require_program(), earlier
-        self.ring, self.clients, self.cluster = Ring(config=PATIENT), [], None
+        self.ring, self.clients, self.cluster = Ring(config=PATIENT + LONG_TIMEOUTS), [], None
         self.count = self.tables = 0
         for node in self.ring.nodes:
             node.path = self.earlier
@@ -312,6 +312,7 @@ def test_the_ring_changes_while_it_is_upgraded(earlier):
     try:
         for node in old, leaves, new:
             node.start()
+        ring.wait_states({'UN': 3}, [old, leaves, new])
         with ring.cluster(old) as c:
             make(c.connect(), 2)
         joins_late.start()
