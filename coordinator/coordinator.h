@@ -30,7 +30,8 @@ typedef struct coordinator_options {
     int64_t counter_timeout_us, cas_timeout_us;
     proximity_options proximity;
     bool auto_snapshot;                /* before TRUNCATE and DROP */
-    bool auto_heal;                    /* repair/heal.h */
+    bool auto_heal;                    /* recovery/heal.h */
+    bool auto_cleanup;                 /* recovery/cleanup.h */
     bool sync_transactions;            /* commitlog_sync_transactions */
     int64_t auto_snapshot_ttl_ms;      /* 0: those snapshots do not expire */
     const char *fail_writes_keyspace;  /* its writes fail on this node; NULL: none. Outlives us */
@@ -67,9 +68,6 @@ void coordinator_publish_ring(coordinator *c, ring *r);
 /* Registers the handlers of the data and schema verbs. Call it before messaging_start. */
 struct messaging;
 void coordinator_serve(coordinator *c, struct messaging *m);
-/* While on, this node refuses peers' requests that need its rows, which it has yet to stream again.
- * Any thread. */
-void coordinator_withhold(coordinator *c, bool on);
 /* Start and stop the background work: batch log replay, index builds, hinted handoff and repair.
  * Worker 0. Stop after messaging_stop; a second call does nothing. */
 void coordinator_start(coordinator *c);
@@ -219,10 +217,12 @@ typedef struct schema_moment {
     schema_reach reach;
 } schema_moment;
 typedef struct schema_change {
-    int (*decide)(void *arg, request *rq, const schema_moment *now, mutations *ret);
+    int co_fn (*decide)(void *arg, request *rq, const schema_moment *now, mutations *ret);
     void *arg;
 } schema_change;
 int co_fn coordinate_schema_change(coordinator *c, request *rq, const schema_change *ch);
+/* Whether every node says that it has no row of the keyspace. Worker 0. */
+bool co_fn coordinator_keyspace_is_empty(coordinator *c, request *rq, const char *keyspace);
 /* Records in this node's schema that a replication is in force, unless a later one is or the
  * keyspace is gone. Worker 0. */
 int co_fn coordinator_set_placed(coordinator *c, const altered_keyspace *list, unsigned n,

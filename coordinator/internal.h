@@ -34,8 +34,8 @@ struct coordinator {
     /* Of transactions, likewise: some table is transactional; the end of a pause (pause.h). */
     atomic_bool has_transactional;
     _Atomic int64_t paused_until_us;
-    atomic_bool requested; /* since streaming last looked; likewise */
-    atomic_bool owes;      /* some ranges (replicas/owed.h); likewise */
+    atomic_bool requested;     /* since streaming last looked; likewise */
+    atomic_bool refuses_reads; /* of some ranges (holdings/holdings.h); likewise */
 
     struct versions *versions; /* cluster/ */
     struct leases *leases;
@@ -45,13 +45,14 @@ struct coordinator {
     struct commits *commits;
     _Atomic int64_t paxos_horizon_us; /* no stored checkpoint has a later one (checkpoint.h) */
 
+    struct holdings *holdings;
+
     struct replica *replica; /* replicas/ */
     struct key_lock *acceptor_locks;
     struct arbiter *arbiters;
     struct gathers *gathers;
     struct truncations *truncations;
     struct traffic *traffic;
-    struct owed *owed;
 
     struct request_stats *stats; /* request paths */
     struct write_rules *write_rules;
@@ -72,11 +73,11 @@ struct coordinator {
     struct builder *builder;
 
     struct streams *streams; /* upkeep */
-    struct debts *debts;
     struct schema_manager *schemas;
     struct schema_budget *schema_budget;
     struct repairs *repairs;
     struct repair_summaries *repair_summaries;
+    struct recovery *recovery;
     struct healer *healer;
 };
 

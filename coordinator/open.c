@@ -12,6 +12,7 @@
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/derived/view/views.h"
 #include "coordinator/hints/hints.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/hooks.h"
 #include "coordinator/maintenance/truncate.h"
 #include "coordinator/order/counter.h"
@@ -22,7 +23,8 @@
 #include "coordinator/paxos/sweep.h"
 #include "coordinator/paxos/turns.h"
 #include "coordinator/proposals/paxos_table.h"
-#include "coordinator/repair/heal.h"
+#include "coordinator/recovery/heal.h"
+#include "coordinator/recovery/recovery.h"
 #include "coordinator/repair/repair_compare.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repair_round.h"
@@ -30,7 +32,6 @@
 #include "coordinator/replicas/acceptor.h"
 #include "coordinator/replicas/arbiter.h"
 #include "coordinator/replicas/gather.h"
-#include "coordinator/replicas/owed.h"
 #include "coordinator/replicas/pause.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/replica_nearest.h"
@@ -41,7 +42,6 @@
 #include "coordinator/request/stats.h"
 #include "coordinator/schema/budget.h"
 #include "coordinator/schema/schema_manager.h"
-#include "coordinator/stream/debts.h"
 #include "coordinator/stream/stream.h"
 
 static void schema_changed(coordinator *c, env *e)
@@ -52,6 +52,8 @@ static void schema_changed(coordinator *c, env *e)
     transactions_schema_changed(c, e);
     traffic_forget_dropped(c);
     sweeper_request(c);
+    if (e == c->home)
+        holdings_follow_schema(c);
 }
 
 static const coordinator_hooks hooks = {
@@ -82,6 +84,7 @@ void coordinator_serve(coordinator *c, messaging *m)
         {VERB_HINTS_TAKE, hints_handle},
         {VERB_REPAIR_DIGEST, repair_digest},
         {VERB_REPAIRED, repaired_handle},
+        {VERB_REPAIR_CLOCK, repaired_handle_clock},
         {VERB_REPAIR_ROUND, repair_handle_round},
         {VERB_REPAIR_CHANGES, repair_handle_changes},
         {VERB_REPAIR_MARK, repair_handle_mark},
@@ -97,6 +100,7 @@ void coordinator_serve(coordinator *c, messaging *m)
     };
     c->messaging = m;
     schema_manager_serve(c, m);
+    messaging_handle_at_home(m, VERB_SCHEMA_HAS_ROWS, schema_handle_has_rows, c);
     messaging_guard(m, replica_admit, c);
     for (unsigned i = 0; i < sizeof handlers / sizeof *handlers; i++)
         messaging_handle(m, handlers[i].verb, handlers[i].fn, c);
@@ -115,7 +119,7 @@ void coordinator_start(coordinator *c)
     if (c->hints)
         hints_start(c->hints);
     repairs_start(c);
-    background_spawn(&c->tasks, repair_owed_loop, c);
+    recovery_start(c);
     heal_start(c);
 }
 
@@ -125,6 +129,7 @@ void co_fn coordinator_stop(coordinator *c)
     streams_stop(c);
     background_cancel(&c->tasks);
     sweeper_stop_compaction(c);
+    recovery_stop(c);
     background_join(&c->tasks);
     if (c->hints)
         hints_stop(c->hints);
@@ -171,7 +176,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->acceptor_locks = key_lock_new(e);
     c->arbiters = arbiters_new();
     c->traffic = traffic_new(e);
-    c->owed = owed_new();
+    c->holdings = holdings_new(c);
     c->stats = request_stats_new(e);
     c->write_rules = write_rules_new(e);
     c->rate_limiter = rate_limiter_new();
@@ -185,7 +190,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->view_locks = key_lock_new(e);
     c->builder = builder_new();
     c->streams = streams_new(c->home);
-    c->debts = debts_new();
+    c->recovery = recovery_new(o);
     c->schemas = schema_manager_new(o);
     c->schema_budget = schema_budget_new(o->schema_max);
     c->repairs = repairs_new(c, o->repair);
@@ -198,9 +203,9 @@ int co_fn coordinator_open(env *e, const coordinator_options *o, coordinator **r
     must(e->worker == 0);
     coordinator *c = coordinator_new(e, o);
     create_modules(c, o);
-    int r = debts_load(c, err); /* first, because debts hold purges */
+    int r = schema_manager_load(c, err);
     if (r == 0)
-        r = schema_manager_load(c, err);
+        r = holdings_load(c, err);
     if (r == 0)
         r = paxos_recover(c, e, err);
     if (r == 0 && o->hints)
@@ -223,7 +228,7 @@ coordinator *coordinator_close(coordinator *c)
     repairs_free(c->repairs);
     schema_manager_free(c->schemas);
     schema_budget_free(c->schema_budget);
-    free(c->debts);
+    recovery_free(c->recovery);
     streams_free(c->streams);
     builder_free(c->builder);
     key_lock_free(c->view_locks);
@@ -238,7 +243,7 @@ coordinator *coordinator_close(coordinator *c)
     free(c->rate_limiter);
     write_rules_free(c->write_rules, e);
     request_stats_free(c->stats, e);
-    owed_free(c->owed);
+    holdings_free(c->holdings);
     traffic_free(c->traffic);
     free(c->arbiters);
     key_lock_free(c->acceptor_locks);

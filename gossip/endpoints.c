@@ -185,6 +185,8 @@ static bool endpoint_of(const gossip *g, member *m, arena *a, endpoint *ret)
         .served = m->served,
         .unstreamed = bytes_eq_str(member_value(m, STATE_UNSTREAMED), "true"),
         .is_owed = member_value(m, STATE_OWED).n > 0,
+        .is_replacing = strstr(text_of(m, STATE_REPLACED, "", a), ",streaming"),
+        .replaced = (int32_t)(strtoul(text_of(m, STATE_REPLACED, "0", a), NULL, 10) & INT32_MAX),
         .status = status_of(m),
         .load_bytes = strtod(text_of(m, STATE_LOAD, "0", a), NULL),
         .disk = disk_of(m),

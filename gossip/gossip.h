@@ -59,7 +59,8 @@
     X(STATE_UNSTREAMED, 40, "UNSTREAMED")                                                          \
     X(STATE_INTENT, 41, "INTENT")                                                                  \
     X(STATE_OWED, 42, "OWED")                                                                      \
-    X(STATE_KEPT_SETTINGS, 48, "KEPT_SETTINGS")
+    X(STATE_KEPT_SETTINGS, 48, "KEPT_SETTINGS")                                                    \
+    X(STATE_REPLACED, 49, "REPLACED")
 
 typedef enum application_state {
 #define X(name, number, text) name = number,

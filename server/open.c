@@ -8,6 +8,7 @@
 #include "base/must.h"
 #include "config/cgroup.h"
 #include "coordinator/hints/hints.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
 #include "server/backup/backup.h"
@@ -77,6 +78,7 @@ static void co_fn on_import(void *arg, const uuid *table, bool done)
 {
     node *n = arg;
     backups_note_import(n->backups, table);
+    holdings_note_import(n->coordinator, table);
     coordinator_index_import(n->coordinator, table, done);
 }
 
@@ -291,6 +293,7 @@ static int co_fn open_coordinator(node *n, err_info *err)
         .mutation_max = (size_t)c->max_mutation_size_bytes,
         .schema_max = (size_t)c->max_schema_memory_bytes,
         .auto_snapshot = c->auto_snapshot,
+        .auto_cleanup = c->auto_cleanup,
         .auto_heal = heals_corruption(c),
         .sync_transactions = c->commitlog_sync_transactions,
         .auto_snapshot_ttl_ms = c->auto_snapshot_ttl_ms,
@@ -372,6 +375,8 @@ int co_fn node_join(node *n, err_info *err)
         r = restore_await_builds(n, err);
     if (r == 0)
         r = join_finish(n, err);
+    if (r == 0)
+        state_secure_identity(n);
     if (r == 0 && node_requires_login(n))
         cql_start_logins(n->cql, n->home);
     if (r == 0 && n->config->start_native_transport)

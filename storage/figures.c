@@ -81,6 +81,19 @@ void storage_stats(storage *s, const uuid *table, storage_table_stats *ret)
         add_counters(t->users[i].counters, ret);
 }
 
+bool storage_has_rows(storage *s, const uuid *table)
+{
+    storage_table *t = table_find(s, table);
+    if (!t)
+        return false;
+    table_version *v = table_version_ref(t);
+    bool has_rows = v->n_sstables || unopened_count(t);
+    for (unsigned i = 0; i < v->n_memtables; i++)
+        has_rows |= !memtable_is_empty(v->memtables[i]);
+    table_version_unref(v);
+    return has_rows;
+}
+
 unsigned storage_list_sstables(storage *s, const uuid *table, arena *a, const sstable_figures **ret)
 {
     storage_table *t = table_find(s, table);

@@ -43,7 +43,7 @@ storage_lib = static_library('storage',
   'maintenance/changes.c', 'maintenance/excise.c',
   'maintenance/maintenance.c', 'maintenance/scrub.c', 'maintenance/staging.c', 'maintenance/verify.c',
   'restore/archive_plan.c', 'restore/folders.c', 'restore/restore.c',
-  'figures.c', 'open.c', 'replay.c', 'storage.c', 'sweep.c', 'truncate.c', 'write.c',
+  'figures.c', 'losses.c', 'open.c', 'replay.c', 'storage.c', 'sweep.c', 'truncate.c', 'write.c',
   'offline/offline.c', 'offline/peek.c',
   include_directories: inc, dependencies: [model, runtime, lz4, snappy, deflate, zstd, threads], c_args: hot_code)
 

@@ -21,6 +21,7 @@
 #include "storage/flush/pressure.h"
 #include "storage/log/archive.h"
 #include "storage/log/commitlog.h"
+#include "storage/losses.h"
 #include "storage/maintenance/import.h"
 #include "storage/read/caches.h"
 #include "storage/replay.h"
@@ -294,7 +295,7 @@ static int open_parts(storage *s, err_info *err)
 {
     env *e = s->env;
     manifest_identity own = {s->o.cluster_name, s->o.partitioner};
-    int r = commitlog_check_headers(e, s->o.commitlog_dir, err);
+    int r = losses_note_log(s, commitlog_check_headers(e, s->o.commitlog_dir, err));
     if (r == 0)
         r = directory_make(e, s->o.data_dir, err);
     if (r == 0)
@@ -310,7 +311,8 @@ static int open_parts(storage *s, err_info *err)
         return r;
     flusher_start(s);
     commitlog_replay_result replayed = {0};
-    r = replay_log(s, &replayed, err);
+    r = losses_note_log(s, replay_log(s, &replayed, err));
+    s->has_torn_log = replayed.cut > 0;
     if (r == 0)
         r = start_log(s, &replayed, err);
     vec_done(&replayed.ids);

@@ -103,6 +103,8 @@ typedef struct storage_table_stats {
 } storage_table_stats;
 void storage_stats(storage *s, const uuid *table,
                    storage_table_stats *ret); /* zeros when unknown */
+/* Whether a table has anything here, if only a tombstone or a file that cannot be read. */
+bool storage_has_rows(storage *s, const uuid *table);
 typedef struct storage_histograms {
     estimated_histogram read_files; /* SSTables asked per read */
     estimated_histogram read_us, write_us;

@@ -1,6 +1,7 @@
 # Whole nodes in the simulator, and a client for them.
 simulated_nodes = declare_dependency(dependencies: [admin, server, native, runtime_sim],
-  link_with: static_library('simulated_nodes', 'sim/client.c', 'sim/cluster.c', dependencies: [admin, server, native, runtime_sim]))
+  link_with: static_library('simulated_nodes', 'sim/client.c', 'sim/cluster.c', 'sim/disk_files.c',
+    dependencies: [admin, server, native, runtime_sim]))
 
 subdir('unit')
 subdir('fuzz')

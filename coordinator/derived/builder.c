@@ -11,6 +11,7 @@
 #include "coordinator/derived/index/indexes.h"
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/derived/view/views.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/replicas/replica.h"
 #include "model/read/page_position.h"
 #include "model/read/repair.h"
@@ -26,6 +27,7 @@ enum {
 
 typedef struct builder {
     co_event wake;
+    uint64_t epoch;       /* of the ring, when the queue was last empty */
     vec(uuid) receiving;  /* a table for each builder_begin_range that has not ended */
     pthread_mutex_t lock; /* guards the progress, which any thread reads */
     index_progress progress;
@@ -57,6 +59,7 @@ typedef struct building {
     uuid id;
     key_range range;  /* of the ring; zero: all */
     page_position at; /* after the last row that was indexed */
+    bool is_resumed;  /* so the ring may have changed since it began */
     unsigned pages;
     uint64_t done;
 } building;
@@ -122,6 +125,18 @@ static int co_fn put_entries(building *b, request *rq, const table *t, const ind
                          WRITE_VOLATILE);
 }
 
+/* A ring change gives a view other replicas and other pairs, and the nodes that have streamed the
+ * table's rows may have ended their builds. So after one, a build sends its rows to all replicas of
+ * the view, also those of the ranges that it has lost. */
+static key_ranges find_unpaired(const building *b, const table *t, arena *a)
+{
+    coordinator *c = b->c;
+    if (!b->is_resumed && !ring_changed_since(c, c->home, c->builder->epoch))
+        return (key_ranges){0};
+    return key_ranges_union(record_ranges(holdings_of(c, t->keyspace), STATES(RANGE_OWNED), a),
+                            holdings_usable(c, t, RANGE_COPIED | RANGE_UNSHARED, a), a);
+}
+
 static int co_fn build_rows(building *b, request *rq, const table *t, const derived *d,
                             bool *ret_more)
 {
@@ -141,7 +156,8 @@ static int co_fn build_rows(building *b, request *rq, const table *t, const deri
         return r;
     report_progress(b, t, d, rq->arena->used - before);
     read_result_diff(&cmd, page, &nothing, rq->arena, &rows);
-    r = d->view ? views_add_rows(b->c, rq, d->view, &rows) : put_entries(b, rq, t, d->index, &rows);
+    r = d->view ? views_add_rows(b->c, rq, d->view, &rows, find_unpaired(b, t, rq->arena))
+                : put_entries(b, rq, t, d->index, &rows);
     if (r == 0)
         r = page_position_advance(&b->at, page, rq->err);
     *ret_more = r > 0;
@@ -265,6 +281,7 @@ static int co_fn build_queued(coordinator *c, const uuid *id, err_info *err)
     int r = build_state_get(c, &a, id, &saved, err);
     if (r == 0) {
         position_decode(&b.at, saved);
+        b.is_resumed = b.at.begun;
         r = build_all(&b, err);
     }
     if (r == 0)
@@ -286,6 +303,7 @@ static void co_fn build_loop(void *arg)
         if (!build_queue_first(c, &id)) {
             c->builder->failures = 0;
             background_wait_for(&c->tasks, &c->builder->wake, NO_DEADLINE);
+            c->builder->epoch = current_ring(c, c->home)->change.epoch;
             continue;
         }
         /* Until the ring is known, a view's rows would wait in the batch log. */
@@ -409,5 +427,6 @@ void builder_wake(coordinator *c)
 
 void builder_start(coordinator *c)
 {
+    c->builder->epoch = current_ring(c, c->home)->change.epoch;
     background_spawn(&c->tasks, build_loop, c);
 }

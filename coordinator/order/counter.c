@@ -4,7 +4,7 @@
 #include "coordinator/order/counter.h"
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/replicas/owed.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/request/rmw.h"
 
@@ -45,7 +45,7 @@ static int co_fn shard_read_rows(coordinator *c, request *rq, const mutation *m,
     qsort(slices, m->n_rows, sizeof *slices, slice_order);
     cmd.slices = slices;
     cmd.n_slices = m->n_rows;
-    if (owed_check_read(c, rq, &cmd) < 0) /* its own shard may be missing */
+    if (holdings_check_read(c, rq, &cmd) < 0) /* its own shard may be missing */
         return rq->err->code = ERR_REFUSED;
     read_result *res;
     int r = replica_read(c, rq, &cmd, &res);

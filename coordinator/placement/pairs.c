@@ -37,6 +37,14 @@ static void find_all(const ring *r, const keyspace *ks, bytes token, replicas *r
             ret->list[ret->n++] = later[i];
 }
 
+unsigned pairs_find_all_replicas(const ring *r, const keyspace *ks, bytes token, uint16_t *out)
+{
+    replicas all;
+    find_all(r, ks, token, &all);
+    memcpy(out, all.list, all.n * sizeof *out);
+    return all.n;
+}
+
 unsigned pairs_find_view_replicas(const ring *r, const keyspace *ks, bytes row_token,
                                   bytes view_token, uint16_t *out)
 {

@@ -13,3 +13,5 @@
  * row. The ring must place the keyspace (ring_replication). */
 unsigned pairs_find_view_replicas(const ring *r, const keyspace *ks, bytes row_token,
                                   bytes view_token, uint16_t *out);
+/* The replicas of a token, pending ones included. */
+unsigned pairs_find_all_replicas(const ring *r, const keyspace *ks, bytes token, uint16_t *out);

@@ -2,10 +2,10 @@
 
 #include "base/map.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/read/nearest_ring.h"
 #include "coordinator/read/read.h"
 #include "coordinator/read/top_rows.h"
-#include "coordinator/replicas/owed.h"
 #include "coordinator/replicas/replica_nearest.h"
 #include "coordinator/request/stats.h"
 #include "model/index/entries.h"
@@ -264,8 +264,8 @@ static int co_fn search_all(search *x)
         r = ring_cover_plan(&cover, x->rq, current_keyspace(x->c, x->rq, x->q->table->in),
                             &x->cmd.rows);
         if (r == 0)
-            r = ring_cover_is_local(&cover) && !owed_any(x->c) ? search_here(x)
-                                                               : search_ring(x, &cover);
+            r = ring_cover_is_local(&cover) && !holdings_refuse_any(x->c) ? search_here(x)
+                                                                          : search_ring(x, &cover);
         ring_unref(cover.ring);
     } while (r == 0 && ring_changed_since(x->c, x->rq->env, epoch));
     return r;

@@ -3,6 +3,7 @@
  * Materialized views are also due after a restart and after a topology change, because those can
  * make a view diverge from its base table. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "base/log_history.h"
@@ -90,11 +91,11 @@ static void co_fn repair_session_now(auto_round *x, const repair_session *s)
     log_result(x, s, &sums, r, &why);
 }
 
-static void co_fn check_session(auto_round *x, const repair_session *s, const repaired_table *known)
+static void co_fn check_session(auto_round *x, const repair_session *s, const proofs *known)
 {
     int64_t oldest = INT64_MAX, now = env_now_us(x->env);
     for (unsigned i = 0; i < s->n_ranges; i++) {
-        int64_t at = repaired_since(known, &s->ranges[i]);
+        int64_t at = proofs_since(known, &s->ranges[i]);
         if (at < oldest)
             oldest = at;
     }
@@ -115,7 +116,7 @@ static bool goes_on(const auto_round *x)
 static void co_fn check_table(auto_round *x)
 {
     const replication *rep = ring_replication(x->ring, x->table->in);
-    repaired_table known;
+    proofs known;
     repair_sessions sessions;
     err_info why = {0};
     arena a;
@@ -127,7 +128,7 @@ static void co_fn check_table(auto_round *x)
     request *rq = REQUEST(x->env, &a, &why);
     int r = repair_find_sessions(rq, &q, x->ring, rep, &sessions);
     if (r == 0 && sessions.n)
-        r = repaired_load(x->all->c, rq, &x->table->id, &known);
+        r = proofs_load(x->all->c, rq, PROOF_TIME, &x->table->id, &known);
     for (unsigned i = 0; i < sessions.n && r == 0 && goes_on(x); i++)
         check_session(x, &sessions.list[i], &known);
     repair_summary all;
@@ -144,18 +145,13 @@ static bool is_current(const auto_round *x)
            !ring_changed_since(x->all->c, x->env, x->ring->change.epoch);
 }
 
-/* For tombstone_gc in the mode 'repair'. Storage forgets the last repair in a restart, a ring
- * change can add ranges that are not repaired, and no repair runs for data with one replica. */
+/* For tombstone_gc in the mode 'repair'. Storage forgets the last repair in a restart and when the
+ * node gains ranges, and no repair runs for data with one replica. */
 static void co_fn release_tombstones(auto_round *x)
 {
-    coordinator *c = x->all->c;
-    const replication *rep = ring_replication(x->ring, x->table->in);
     arena a;
     arena_init(&a, 4096);
-    if (rep && (x->ring->n_endpoints == 1 || replication_total(rep) == 1))
-        storage_set_repaired(c->storage, &x->table->id, env_now_us(x->env) / 1000000);
-    else
-        repaired_update_storage(c, REQUEST(x->env, &a, &(err_info){0}), x->table);
+    repaired_update_storage(x->all->c, REQUEST(x->env, &a, &(err_info){0}), x->table);
     arena_done(&a);
 }
 
@@ -195,8 +191,10 @@ static void co_fn check_all_tables(auto_round *x)
     coordinator *c = x->all->c;
     x->schema = coordinator_schema(c, x->env);
     x->ring = coordinator_ring(c, x->env);
-    if (!x->all->views_due_us || x->ring->change.epoch != x->all->epoch)
-        x->all->views_due_us = env_now_us(x->env);
+    const int64_t now_us = env_now_us(x->env);
+    if (!x->all->views_due_us || x->all->views_due_us > now_us ||
+        x->ring->change.epoch != x->all->epoch)
+        x->all->views_due_us = now_us;
     x->all->epoch = x->ring->change.epoch;
     ranked_table *order = rank_tables(x->schema);
     for (unsigned i = 0; i < x->schema->n_tables && !x->ring->other; i++) {
@@ -232,8 +230,9 @@ void co_fn repair_auto_loop(void *arg)
                         .next_us = now + o->check_us,
                         .next_warning_us = &next_warning_us};
         check_all_tables(&x);
-        now = env_now_us(e);
-        until = env_mono_us(e) + (x.next_us > now + 1000000 ? x.next_us - now : 1000000);
+        const int64_t left_us =
+            MIN(x.next_us - env_now_us(e), o->check_us); /* if the clock jumps */
+        until = env_mono_us(e) + MAX(left_us, 1000000);
     }
 }
 

@@ -2,6 +2,7 @@
 #include "coordinator/repair/repair_compare.h"
 
 #include "coordinator/cluster/versions.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/replicas/gather.h"
 #include "runtime/rare_path.h"
 #include "storage/maintenance/digest.h"
@@ -235,6 +236,8 @@ static int co_fn compare_span(span *s, bytes to)
     repair_context *x = s->x;
     int r = repair_check_stopped(x, s->rq->err);
     if (r == 0)
+        r = holdings_check_source(x->c, s->rq, &s->tree.table, (key_range){s->tree.from, to});
+    if (r == 0)
         r = divide_span(s, to);
     if (r < 0)
         return r;
@@ -291,6 +294,9 @@ int co_fn repair_digest(void *arg, request *rq, const message *q, buf *reply)
         r = err_set(rq->err, ERR_PROTOCOL, "the digest request uses a different partitioner");
     if (r == 0 && !repair_find_table(c, rq, &asked.table))
         r = ERR_NOT_FOUND;
+    if (r == 0 && asked.n)
+        r = holdings_check_source(c, rq, &asked.table,
+                                  (key_range){asked.from, asked.leaves[asked.n - 1].end});
     if (r == 0)
         r = storage_digest(c->storage, rq, &asked, &own);
     if (r == 0)

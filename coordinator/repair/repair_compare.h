@@ -27,6 +27,7 @@ typedef struct repair_part {
     repair_order order;
     bool preview;            /* compare, but do not write */
     bool pull;               /* write only to this node */
+    bool push;               /* write only to the others */
     bool force;              /* skipping view rows with a down replica is not an error */
     unsigned pause_factor;   /* pause for this multiple of the time spent working; 0: no pauses */
     const atomic_bool *stop; /* the repair ends soon after this becomes true */
@@ -59,7 +60,7 @@ typedef struct repair_sums {
 int co_fn repair_compare(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);
 
 /* Repairs all ranges of a session for one table, with the table and options of `base_part`. After a
- * complete repair, all replicas record it (repaired.h). */
+ * complete repair, all replicas record it (holdings/proofs.h). */
 int co_fn repair_table(coordinator *c, const repair_part *base_part, const repair_session *s,
                        repair_sums *sums, err_info *err);
 

@@ -148,7 +148,8 @@ static void co_fn send_page(exchange *e, gather *g, uint16_t endpoint, bytes bod
 }
 
 /* Writes to the replica of the i-th result. If that is this node, also writes to the replicas that
- * match it. */
+ * match it. An incremental repair writes to all, so that the next one finds the same new data on
+ * each, and need not compare those partitions again. */
 static int co_fn send_diff(exchange *e, gather *g, unsigned i)
 {
     const repair_part *p = e->x->part;
@@ -164,9 +165,12 @@ static int co_fn send_diff(exchange *e, gather *g, unsigned i)
         e->x->sums->rows += ms.p[k].n_rows;
     mutations_encode(mutations_list(&ms, e->rq->arena), ms.n, &body);
     bytes question = gather_keep(g, &body);
-    send_page(e, g, e->readers[i], question);
-    for (unsigned k = 0; i == 0 && k < p->n_others; k++)
-        if (!e->x->differs[k])
+    if (p->since)
+        gather_wait_all(g); /* this node takes one request of a gather at a time */
+    if (i == 0 || p->since)
+        send_page(e, g, e->readers[0], question);
+    for (unsigned k = 0; k < p->n_others; k++)
+        if (p->since || (i ? p->others[k] == e->readers[i] : !e->x->differs[k]))
             send_page(e, g, p->others[k], question);
     return 0;
 }
@@ -178,7 +182,7 @@ static int co_fn send_diffs(exchange *e)
     int r = 0;
     g->retry = true;
     g->since_us = e->since_us;
-    for (unsigned i = 0; i < (e->x->part->pull ? 1 : e->n) && r == 0; i++)
+    for (unsigned i = e->x->part->push; i < (e->x->part->pull ? 1 : e->n) && r == 0; i++)
         r = send_diff(e, g, i);
     if (gather_wait_all(g) == ERR_TIMEOUT && r == 0)
         r = ERR_TIMEOUT;

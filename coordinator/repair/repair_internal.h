@@ -48,9 +48,6 @@ void co_fn repairs_stop(coordinator *c); /* a second call does nothing */
 /* repair_auto.c: a coroutine, until the stop. */
 void co_fn repair_auto_loop(void *arg);
 
-/* repair_owed.c: a coroutine of the coordinator, until its stop. */
-void co_fn repair_owed_loop(void *arg);
-
 /* ---- repair_history.c ----
  * Records commands in system_distributed, as Cassandra 4.1 does. The repair waits for these writes,
  * but continues if they fail. */

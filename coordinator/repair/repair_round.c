@@ -37,12 +37,11 @@ static int read_job(request *rq, bytes body, replica_job *j)
 }
 
 /* The mark that all ranges have, if there is one. */
-static repair_mark find_shared_mark(const repaired_table *known, const repaired_body *b)
+static repair_mark find_shared_mark(const proofs *known, const repaired_body *b)
 {
     repair_mark shared = {0};
     for (size_t i = 0; i < b->n_ranges; i++) {
-        const repaired_range *x =
-            repaired_find(known, &(token_range){b->tokens[2 * i], b->tokens[2 * i + 1]});
+        const proof *x = proofs_find(known, &(token_range){b->tokens[2 * i], b->tokens[2 * i + 1]});
         reader in = reader_of(x ? x->value : BYTES_EMPTY);
         repair_mark mark = repair_mark_decode(&in);
         if (in.bad || (i && (!is_same_repair(&mark, &shared) || mark.epoch != shared.epoch)))
@@ -70,9 +69,9 @@ static int co_fn begin_in_storage(void *arg, err_info *err)
 int co_fn repair_handle_round(void *arg, request *rq, const message *q, buf *reply)
 {
     replica_job j = {arg};
-    repaired_table known;
+    proofs known;
     int r = read_job(rq, q->body, &j);
-    if (r < 0 || (r = repaired_load_kind(j.c, rq, RECORD_MARK, &j.body.table, &known)) < 0)
+    if (r < 0 || (r = proofs_load(j.c, rq, PROOF_MARK, &j.body.table, &known)) < 0)
         return r;
     j.mark = find_shared_mark(&known, &j.body);
     if ((r = env_call_job(rq->env, j.c->home, begin_in_storage, &j, rq->err)) < 0)
@@ -98,7 +97,7 @@ int co_fn repair_handle_mark(void *arg, request *rq, const message *q, buf *repl
     int r = read_job(rq, in.bad ? BYTES_EMPTY : rd_take(&in, rd_left(&in)), &j);
     if (r == 0)
         r = env_call_job(rq->env, j.c->home, sync_in_storage, &j, rq->err);
-    return r < 0 ? r : repaired_write(j.c, rq, RECORD_MARK, &j.body, mark);
+    return r < 0 ? r : proofs_write(j.c, rq, PROOF_MARK, &j.body, mark);
 }
 
 /* ---- the repairing node's side ---- */
@@ -186,4 +185,18 @@ void co_fn repair_round_end(coordinator *c, request *rq, const repair_round *x)
     repair_handle_mark(c, rq, &(message){.body = encode_mark(x, s->n_others, rq->arena)}, NULL);
     gather_wait_all(g);
     gather_leave(g);
+}
+
+int co_fn repair_sync_replica(coordinator *c, request *rq, const endpoint *e, const uuid *table)
+{
+    buf body = {0};
+    bytes ignored;
+    request own = *rq;
+    own.deadline = env_mono_us(rq->env) + BEGIN_TIMEOUT_US;
+    repair_mark_encode(&(repair_mark){0}, &body);
+    repaired_body_encode(&(repaired_body){*table}, &body);
+    int r = messaging_ask(c->messaging, &own,
+                          &(message){e->address, VERB_REPAIR_MARK, buf_view(&body)}, &ignored);
+    buf_done(&body);
+    return r;
 }

@@ -26,6 +26,8 @@ typedef struct repair_round {
 void co_fn repair_round_begin(coordinator *c, request *rq, repair_round *x);
 /* After a successful repair: stores the marks, on a best-effort basis. */
 void co_fn repair_round_end(coordinator *c, request *rq, const repair_round *x);
+/* Makes a table's rows durable on another node, as a mark for no ranges does. */
+int co_fn repair_sync_replica(coordinator *c, request *rq, const endpoint *e, const uuid *table);
 
 /* repair_changes.c: like repair_compare, for the partitions that have changed since p->since. */
 int co_fn repair_changes(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);

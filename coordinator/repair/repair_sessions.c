@@ -84,30 +84,6 @@ static void add_range(session_search *x, const repair_session *session, token_ra
 
 /* ---- subranges ---- */
 
-/* Compares two tokens by their clockwise distance from `left`. */
-static int order_from(bytes left, bytes a, bytes b)
-{
-    bool a_behind = bytes_cmp(a, left) > 0, b_behind = bytes_cmp(b, left) > 0;
-    return a_behind != b_behind ? (a_behind ? -1 : 1) : bytes_cmp(a, b);
-}
-
-bool token_range_contains(const token_range *x, const token_range *part)
-{
-    bool all = bytes_eq(x->left, x->right);
-    if (all)
-        return true;
-    return !bytes_eq(part->left, part->right) &&
-           (bytes_eq(part->left, x->left) || order_from(x->left, part->left, x->right) < 0) &&
-           order_from(x->left, part->right, x->right) <= 0 &&
-           (bytes_eq(part->left, x->left) || order_from(x->left, part->left, part->right) < 0);
-}
-
-bool token_range_overlaps(const token_range *x, const token_range *y)
-{
-    return order_from(x->left, y->right, x->right) <= 0 ||
-           order_from(y->left, x->right, y->right) <= 0;
-}
-
 static token_range range_of(const ring *r, unsigned i)
 {
     return (token_range){r->tokens[(i + r->n_tokens - 1) % r->n_tokens].token, r->tokens[i].token};
@@ -178,9 +154,4 @@ int repair_find_sessions(request *rq, const repair_request *q, const ring *r,
             add_range(&x, &session, range_of(r, i));
     }
     return 0;
-}
-
-const char *token_range_text(const token_range *x, partitioner p, arena *a)
-{
-    return arena_printf(a, "(%s,%s]", token_to_text(p, x->left, a), token_to_text(p, x->right, a));
 }

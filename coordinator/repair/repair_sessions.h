@@ -1,11 +1,8 @@
 /* repair_sessions.h: which ranges a repair covers, and with which replicas. A pure function of the
  * ring. */
 #pragma once
+#include "coordinator/placement/token_range.h"
 #include "coordinator/repair/repair.h"
-
-typedef struct token_range {
-    bytes left, right; /* (left, right]; equal: the whole ring */
-} token_range;
 
 /* Ranges with the same replicas. */
 typedef struct repair_session {
@@ -26,10 +23,6 @@ typedef struct repair_sessions {
  * the request's tokens do not lie within one range of this node. */
 int repair_find_sessions(request *rq, const repair_request *q, const ring *r,
                          const replication *rep, repair_sessions *ret);
-bool token_range_contains(const token_range *x, const token_range *part);
-bool token_range_overlaps(const token_range *x, const token_range *y);
-/* "(a,b]", as nodetool prints it. */
-const char *token_range_text(const token_range *x, partitioner p, arena *a);
 /* ERR_INVALID: the request names a data center or a host that the ring lacks, or omits this node.
  */
 int repair_check_names(const repair_request *q, const ring *r, err_info *err);

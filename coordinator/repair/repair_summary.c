@@ -16,6 +16,7 @@
 typedef struct cached_summary {
     uuid table;
     uint64_t replication; /* a hash of its options */
+    int64_t computed_us;  /* wall clock; which proofs are from the future depends on it */
     repair_summary summary;
 } cached_summary;
 
@@ -77,7 +78,8 @@ static bool cache_get(coordinator *c, const ring *r, cached_summary *x, uint64_t
     repair_summaries *all = c->repair_summaries;
     pthread_mutex_lock(&all->lock);
     const cached_summary *old = map_get(&all->by_table, uuid_bytes(&x->table));
-    bool found = old && old->replication == x->replication && all->placed == r->placed;
+    bool found = old && old->replication == x->replication && all->placed == r->placed &&
+                 old->computed_us < x->computed_us + PROOF_CLOCK_SKEW_US;
     if (found)
         x->summary = old->summary;
     *ret_changes = all->changes;
@@ -109,20 +111,20 @@ static void cache_put(coordinator *c, const ring *r, const cached_summary *x, ui
 static int co_fn compute(coordinator *c, request *rq, const table *t, const ring *r,
                          repair_summary *ret)
 {
-    repaired_table known;
+    proofs known;
     repair_sessions all;
     repair_request q = {.keyspace = t->keyspace};
     unsigned repaired = 0;
     int result = repair_find_sessions(rq, &q, r, ring_replication(r, t->in), &all);
     if (result < 0 || !all.n_ranges)
         return result;
-    result = repaired_load(c, rq, &t->id, &known);
+    result = proofs_load(c, rq, PROOF_TIME, &t->id, &known);
     if (result < 0)
         return result;
     *ret = (repair_summary){.replicated = true, .repaired_at_us = INT64_MAX};
     for (unsigned i = 0; i < all.n; i++)
         for (unsigned k = 0; k < all.list[i].n_ranges; k++) {
-            int64_t at = repaired_since(&known, &all.list[i].ranges[k]);
+            int64_t at = proofs_since(&known, &all.list[i].ranges[k]);
             ret->repaired_at_us = at < ret->repaired_at_us ? at : ret->repaired_at_us;
             repaired += at > 0;
         }
@@ -138,7 +140,7 @@ int co_fn repair_summarize(coordinator *c, request *rq, const table *t, repair_s
         return 0;
     int result = 0;
     ring *r = coordinator_ring(c, rq->env);
-    cached_summary x = {.table = t->id, .replication = replication_hash(t->in)};
+    cached_summary x = {t->id, replication_hash(t->in), env_now_us(rq->env)};
     if (!cache_get(c, r, &x, &changes) && (result = compute(c, rq, t, r, &x.summary)) == 0)
         cache_put(c, r, &x, changes);
     ring_unref(r);
@@ -156,13 +158,13 @@ static bool is_in_span(const token_range *x, const bytes span[2])
 int co_fn repair_list_sections(coordinator *c, request *rq, const table *t, const bytes span[2],
                                repair_section **ret)
 {
-    repaired_table known;
+    proofs known;
     repair_sessions all = {0};
     repair_section *list = NULL;
     unsigned n = 0;
     ring *r = coordinator_ring(c, rq->env);
     const replication *rep = ring_replication(r, t->in);
-    int result = repaired_load(c, rq, &t->id, &known);
+    int result = proofs_load(c, rq, PROOF_TIME, &t->id, &known);
     if (result == 0 && rep)
         result = repair_find_sessions(rq, &(repair_request){t->keyspace}, r, rep, &all);
     for (unsigned i = 0; i < all.n; i++)
@@ -171,9 +173,8 @@ int co_fn repair_list_sections(coordinator *c, request *rq, const table *t, cons
             if (!is_in_span(x, span))
                 continue;
             list = arena_grow(rq->arena, list, n, sizeof *list);
-            list[n++] =
-                (repair_section){arena_copy(rq->arena, x->left), arena_copy(rq->arena, x->right),
-                                 repaired_since(&known, x)};
+            list[n++] = (repair_section){arena_copy(rq->arena, x->left),
+                                         arena_copy(rq->arena, x->right), proofs_since(&known, x)};
         }
     ring_unref(r);
     *ret = list;

@@ -1,15 +1,9 @@
 /* Repairs one table over the ranges of a session, one range at a time. See repair_compare.h. */
+#include "coordinator/cluster/versions.h"
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/repair/repair_round.h"
 #include "coordinator/repair/repair_view.h"
 #include "coordinator/repair/repaired.h"
-
-static bytes bound_after(partitioner p, bytes token, arena *a)
-{
-    buf b = {0};
-    key_encode_token_bound(p, token, true, &b);
-    return buf_finish(&b, a);
-}
 
 /* The function that repairs each range. */
 typedef struct range_work {
@@ -17,24 +11,19 @@ typedef struct range_work {
     int co_fn (*repair)(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);
 } range_work;
 
-/* A range that wraps around the end of the ring is repaired in two parts. */
 static int co_fn repair_range(range_work work, const repair_part *base_part,
                               const token_range *range, repair_sums *sums, err_info *err)
 {
     arena a;
-    repair_part first = *base_part, second = *base_part;
-    partitioner p = base_part->ring->partitioner;
+    repair_part part = *base_part;
+    int r = 0;
     arena_init(&a, 256);
-    first.from = bound_after(p, range->left, &a);
-    first.to = bound_after(p, range->right, &a);
-    bool wraps = bytes_cmp(first.from, first.to) >= 0;
-    second.from = BYTES_EMPTY;
-    second.to = first.to;
-    if (wraps)
-        first.to = BYTES_NULL;
-    int r = work.repair(work.c, &first, sums, err);
-    if (r == 0 && wraps)
-        r = work.repair(work.c, &second, sums, err);
+    const key_ranges keys = token_range_keys(range, part.ring->partitioner, &a);
+    for (unsigned i = 0; i < keys.n && r == 0; i++) {
+        part.from = keys.p[i].from;
+        part.to = keys.p[i].to;
+        r = work.repair(work.c, &part, sums, err);
+    }
     arena_done(&a);
     return r;
 }
@@ -116,7 +105,11 @@ static int co_fn compare_view(coordinator *c, const repair_part *p, const repair
 
 /* ---- entry point ---- */
 
-/* A view has no rounds, because its comparison with the base table reads all of it anyway. */
+/* A view has no rounds, because its comparison with the base table reads all of it anyway. Nor has
+ * a repair whose clock is ahead, because later ones could not begin theirs.
+ *
+ * A replica that was pending meanwhile may have streamed rows before they were repaired, so a
+ * repair that a ring change overlaps proves nothing. */
 int co_fn repair_table(coordinator *c, const repair_part *base_part, const repair_session *s,
                        repair_sums *sums, err_info *err)
 {
@@ -128,7 +121,9 @@ int co_fn repair_table(coordinator *c, const repair_part *base_part, const repai
     arena a;
     arena_init(&a, 4096);
     request *rq = REQUEST(c->home, &a, &(err_info){0});
-    if (is_complete && part.round && !part.table->view)
+    const int64_t proven_us = is_complete ? repaired_read_clocks(c, rq, part.ring, s) : 0;
+    if (is_complete && part.round && !part.table->view &&
+        (int64_t)part.round * 1000 < proven_us + PROOF_CLOCK_SKEW_US)
         repair_round_begin(c, rq, &round);
     part.others = s->others;
     part.n_others = s->n_others;
@@ -137,9 +132,9 @@ int co_fn repair_table(coordinator *c, const repair_part *base_part, const repai
     int r = s->n_others ? repair_ranges(work, &part, s, sums, err) : 0;
     if (r == 0 && part.table->view)
         r = compare_view(c, &part, s, sums, err);
-    if (r == 0 && is_complete) {
+    if (r == 0 && is_complete && ring_is_steady_since(c, c->home, part.ring)) {
         repair_round_end(c, rq, &round);
-        repaired_record(c, rq, &(repaired_update){&part.table->id, part.ring, s, round.began_us});
+        repaired_record(c, rq, &(repaired_update){&part.table->id, part.ring, s, proven_us});
     }
     arena_done(&a);
     return r < 0 ? r : 0;

@@ -1,6 +1,7 @@
 #include "coordinator/repair/repair_view.h"
 
 #include "coordinator/cluster/versions.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
@@ -122,7 +123,7 @@ static int co_fn read_row(view_check *x, request *rq, const table *t, row_key ke
 static int check_ring(const view_check *x, err_info *err)
 {
     const ring *now = current_ring(x->c, x->c->home);
-    bool lacks_rows = replica_is_withheld(x->c) && now->n_endpoints > 1;
+    bool lacks_rows = holdings_are_withheld(x->c) && now->n_endpoints > 1;
     if (now->other || now->change.epoch != x->part->ring->change.epoch || lacks_rows)
         return err_set(err, ERR_UNAVAILABLE,
                        "The view cannot be compared with its table while the ring changes; run "

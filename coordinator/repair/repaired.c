@@ -1,130 +1,107 @@
-/* repaired.c: see repaired.h. */
 #include "coordinator/repair/repaired.h"
 
+#include "coordinator/cluster/versions.h"
+#include "coordinator/holdings/holdings.h"
+#include "coordinator/placement/local_ranges.h"
 #include "coordinator/replicas/gather.h"
-#include "coordinator/replicas/replica.h"
 #include "storage/maintenance/maintenance.h"
 
-enum { RECORD_TTL_S = 90 * 24 * 3600, NOTIFY_TIMEOUT_US = 5000000, CLOCK_SKEW_S = 60 };
+enum { ASK_US = 5000000 };
 
-static const struct {
-    const char *table, *column;
-} kinds[] = {[RECORD_TIME] = {"ilion_repairs", "repaired_at"},
-             [RECORD_MARK] = {"ilion_repair_marks", "mark"}};
+/* ---- clocks ---- */
 
-/* ---- reading ---- */
-
-static bool decode_range(const table *t, const row *r, partitioner p, arena *a, repaired_range *ret)
+int repaired_handle_clock(void *arg, request *rq, const message *q, buf *reply)
 {
-    bytes ends[2];
-    const cell *at = r->n_cells ? r->cells : NULL;
-    if (!at || at->value.n < 8 || clustering_decode(&t->clustering, r->clustering, a, ends) != 2)
-        return false;
-    ret->at_us = (int64_t)get_be64(at->value.p) * 1000;
-    ret->value = at->value;
-    return token_from_text(p, ends[0], a, &ret->range.left, NULL) == 0 &&
-           token_from_text(p, ends[1], a, &ret->range.right, NULL) == 0;
+    (void)arg, (void)q;
+    buf_be64(reply, (uint64_t)env_now_us(rq->env));
+    return 0;
 }
 
-int co_fn repaired_load_kind(coordinator *c, request *rq, record_kind kind, const uuid *table_id,
-                             repaired_table *ret)
+int64_t co_fn repaired_read_clocks(coordinator *c, request *rq, ring *r, const repair_session *s)
 {
-    schema *s = coordinator_schema(c, rq->env);
-    const table *t = schema_table(s, "system", kinds[kind].table);
-    partitioner p = c->info->partitioner;
-    read_result *found;
-    read_command cmd = {.table = t->id,
-                        .partitioner = p,
-                        .key = uuid_bytes(table_id),
-                        .limit = UINT32_MAX,
-                        .partition_limit = UINT32_MAX,
-                        .now_s = env_now_us(rq->env) / 1000000};
-    int r = replica_read(c, rq, &cmd, &found);
-    *ret = (repaired_table){0};
-    if (r == 0 && found->n_partitions) {
-        const partition *all = &found->partitions[0];
-        ret->ranges = arena_array(rq->arena, repaired_range, all->n_rows);
-        for (uint32_t i = 0; i < all->n_rows; i++)
-            if (row_is_live(all->rows[i], cmd.now_s))
-                ret->n += decode_range(t, all->rows[i], p, rq->arena, &ret->ranges[ret->n]);
+    int64_t earliest_us = env_now_us(rq->env);
+    gather *g = gather_new(c, rq, r, env_mono_us(rq->env) + ASK_US);
+    for (unsigned i = 0; i < s->n_others; i++)
+        if (r->endpoints[s->others[i]].release >= RELEASE_0_6)
+            gather_ask(g, s->others[i], VERB_REPAIR_CLOCK, BYTES_EMPTY);
+    gather_wait_all(g);
+    for (unsigned i = 0; i < g->n; i++) {
+        const gather_reply *x = g->replies[i];
+        const int64_t us =
+            x->state == REPLY_ANSWERED && x->body.n == 8 ? (int64_t)get_be64(x->body.p) : 0;
+        earliest_us = us > 0 && us < earliest_us ? us : earliest_us;
     }
-    schema_unref(s);
-    return r;
+    gather_leave(g);
+    return earliest_us;
 }
 
-int co_fn repaired_load(coordinator *c, request *rq, const uuid *table_id, repaired_table *ret)
-{
-    return repaired_load_kind(c, rq, RECORD_TIME, table_id, ret);
-}
-
-const repaired_range *repaired_find(const repaired_table *t, const token_range *range)
-{
-    const repaired_range *newest = NULL;
-    for (const repaired_range *x = t->ranges; x < t->ranges + t->n; x++)
-        if ((!newest || x->at_us > newest->at_us) && token_range_contains(&x->range, range))
-            newest = x;
-    return newest;
-}
-
-int64_t repaired_since(const repaired_table *t, const token_range *range)
-{
-    const repaired_range *newest = repaired_find(t, range);
-    return newest ? newest->at_us : 0;
-}
-
-/* ---- writing ---- */
+/* ---- recording ---- */
 
 /* With only_purge_repaired_tombstones or tombstone_gc, storage must know which tombstones are
  * repaired: those written before the whole table was last repaired. The former option has a fixed
- * margin for clock skew, and the latter its propagation delay. */
+ * margin for clock skew, and the latter its propagation delay. With the latter, data without
+ * another replica needs no repair. */
 void co_fn repaired_update_storage(coordinator *c, request *rq, const table *t)
 {
     compaction_params p;
     repair_summary sum;
-    bool only_repaired =
+    const ring *r = current_ring(c, rq->env);
+    const uint64_t epoch = r->change.epoch;
+    const bool by_mode = t->options.tombstone_gc.mode == TOMBSTONE_GC_REPAIR;
+    const bool only_repaired =
         compaction_params_parse(t->options.compaction, &p, NULL) == 0 && p.only_repaired_tombstones;
-    if ((only_repaired || t->options.tombstone_gc.mode == TOMBSTONE_GC_REPAIR) &&
-        repair_summarize(c, rq, t, &sum) == 0)
-        storage_set_repaired(c->storage, &t->id,
-                             sum.repaired_at_us / 1000000 - (only_repaired ? CLOCK_SKEW_S : 0));
+    if (!(only_repaired || by_mode) || r->other || repair_summarize(c, rq, t, &sum) < 0 ||
+        ring_changed_since(c, rq->env, epoch))
+        return;
+    const int64_t at_us = by_mode && !sum.replicated ? env_now_us(rq->env) : sum.repaired_at_us;
+    storage_set_repaired(c->storage, &t->id,
+                         (at_us - (only_repaired ? PROOF_CLOCK_SKEW_US : 0)) / 1000000);
 }
 
-int co_fn repaired_write(coordinator *c, request *rq, record_kind kind, const repaired_body *b,
-                         bytes value)
+typedef struct recording {
+    coordinator *c;
+    const repaired_body *body;
+} recording;
+
+/* A repair among replicas that have mostly joined without streaming does not find their rows. */
+static int complete_ranges(void *arg, err_info *err)
 {
-    schema *s = coordinator_schema(c, rq->env);
-    partitioner p = c->info->partitioner;
-    mutation m;
-    const mutation *list = &m;
-    row_builder row;
-    bytes key = uuid_bytes(&b->table);
-    int64_t now_us = env_now_us(rq->env);
-    row_builder_init(&row, schema_table(s, "system", kinds[kind].table), rq->arena, &m, &key,
-                     now_us);
-    row.ttl_s = RECORD_TTL_S;
-    row.now_s = (int32_t)(now_us / 1000000);
-    for (uint32_t i = 0; i < b->n_ranges; i++) {
-        const bytes ends[] = {bytes_str(token_to_text(p, b->tokens[2 * i], rq->arena)),
-                              bytes_str(token_to_text(p, b->tokens[2 * i + 1], rq->arena))};
-        row_builder_row(&row, ends);
-        row_builder_set(&row, kinds[kind].column, value);
+    const recording *x = arg;
+    coordinator *c = x->c;
+    const table *t = schema_table_by_id(current_schema(c, c->home), &x->body->table);
+    const ring *r = current_ring(c, c->home);
+    (void)err;
+    if (!t || !keyspace_is_replicated(t->in) || !(c->holdings->causes & CAUSES_MANUAL))
+        return 0;
+    arena a;
+    key_ranges all = {0};
+    arena_init_shared(&a, 4096);
+    for (size_t i = 0; i < x->body->n_ranges; i++) {
+        const token_range range = {x->body->tokens[2 * i], x->body->tokens[2 * i + 1]};
+        all = key_ranges_union(all, token_range_keys(&range, r->partitioner, &a), &a);
     }
-    int r = replica_apply(c, rq, &list, 1);
-    schema_unref(s);
-    return r;
+    const key_ranges unfetched = ring_unstreamed_ranges(r, ring_replication(r, t->in), &a);
+    holdings_itemize(c, t->in, keyspace_stored_tables(current_schema(c, c->home), t->in, &a),
+                     CAUSES_MANUAL);
+    holdings_complete(c, t->in, t, CAUSES_MANUAL, key_ranges_subtract(all, unfetched, &a));
+    arena_done(&a);
+    return 0;
 }
 
-static int co_fn write_ranges(coordinator *c, request *rq, const repaired_body *b)
+/* A node of release 0.5.0 reports a repair also without the pending replicas, and by its own clock
+ * alone. */
+static int co_fn record_here(coordinator *c, request *rq, const repaired_body *b)
 {
+    if (current_ring(c, rq->env)->other || b->at_us > env_now_us(rq->env) + PROOF_CLOCK_SKEW_US)
+        return 0;
     schema *s = coordinator_schema(c, rq->env);
-    int r =
-        repaired_write(c, rq, RECORD_TIME, b, arena_be(rq->arena, (uint64_t)(b->at_us / 1000), 8));
+    int r = proofs_write(c, rq, PROOF_TIME, b, arena_be(rq->arena, (uint64_t)(b->at_us / 1000), 8));
     repair_summaries_forget(c, &b->table);
     const table *t = schema_table_by_id(s, &b->table);
     if (r == 0 && t)
         repaired_update_storage(c, rq, t);
     schema_unref(s);
-    return r;
+    return r < 0 ? r : env_call_job(rq->env, c->home, complete_ranges, &(recording){c, b}, rq->err);
 }
 
 int co_fn repaired_handle(void *arg, request *rq, const message *q, buf *reply)
@@ -132,7 +109,7 @@ int co_fn repaired_handle(void *arg, request *rq, const message *q, buf *reply)
     repaired_body b;
     (void)reply;
     int r = repaired_body_decode(q->body, rq->arena, &b, rq->err);
-    return r < 0 ? r : write_ranges(arg, rq, &b);
+    return r < 0 ? r : record_here(arg, rq, &b);
 }
 
 repaired_body repaired_body_of(const repaired_update *x, arena *a)
@@ -152,11 +129,11 @@ void co_fn repaired_record(coordinator *c, request *rq, const repaired_update *x
     repaired_body b = repaired_body_of(x, rq->arena);
     buf body = {0};
     repaired_body_encode(&b, &body);
-    gather *g = gather_new(c, rq, x->ring, env_mono_us(rq->env) + NOTIFY_TIMEOUT_US);
+    gather *g = gather_new(c, rq, x->ring, env_mono_us(rq->env) + ASK_US);
     bytes question = gather_keep(g, &body);
     for (unsigned i = 0; i < s->n_others; i++)
         gather_ask(g, s->others[i], VERB_REPAIRED, question);
-    if (write_ranges(c, rq, &b) < 0)
+    if (record_here(c, rq, &b) < 0)
         log_warn(rq->env->log, "system.ilion_repairs: %s", rq->err->text);
     gather_wait_all(g);
     gather_leave(g);

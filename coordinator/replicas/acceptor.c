@@ -2,12 +2,12 @@
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/proposals/checkpoint.h"
 #include "coordinator/proposals/commits.h"
 #include "coordinator/proposals/paxos_table.h"
 #include "coordinator/proposals/uncommitted.h"
 #include "coordinator/replicas/key_lock.h"
-#include "coordinator/replicas/owed.h"
 #include "coordinator/replicas/pause.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
@@ -140,7 +140,7 @@ static int co_fn vote_locked(acceptor *x, verb v)
     if (key_lock_take(x->c->acceptor_locks, x->rq->env, hash, x->rq->deadline, &held) < 0)
         return err_set(x->rq->err, ERR_TIMEOUT,
                        "other lightweight transactions hold the lock of this partition");
-    int r = owed_check_vote(x->c, x->rq, x->table->in, x->body.key);
+    int r = holdings_check_vote(x->c, x->rq, x->table->in, x->body.key);
     if (r == 0)
         r = v == VERB_PAXOS_PROPOSE ? accept(x) : promise(x);
     key_lock_give(x->rq->env, held);
@@ -158,7 +158,7 @@ static int co_fn read_requested(acceptor *x, buf *out)
     int r = read_command_decode(x->body.read, x->rq->arena, &cmd, x->rq->err);
     if (r < 0)
         return r;
-    if (owed_check_read(x->c, x->rq, &cmd) == 0)
+    if (holdings_check_read(x->c, x->rq, &cmd) == 0)
         r = replica_read(x->c, x->rq, &cmd, &found);
     if (r == 0)
         read_result_encode(found, out);

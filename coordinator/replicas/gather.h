@@ -71,7 +71,8 @@ typedef struct gather {
 /* The endpoints are those of r, to which it takes a reference. */
 gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline);
 /* The request must live as long as the gather (gather_keep). If it cannot be sent, it counts at
- * once as lost or, without `retry`, as missed. */
+ * once as lost or, without `retry`, as missed. This node must not be asked again before it has
+ * answered, because its answers share the arena `here`. */
 void gather_ask(gather *g, uint16_t endpoint, verb v, bytes question);
 /* The same for replicas in one remote data center: one of them forwards it to the others. */
 void gather_ask_remote_dc(gather *g, const uint16_t *endpoints, unsigned n, verb v, bytes question);

@@ -3,10 +3,10 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/hooks.h"
 #include "coordinator/proposals/commits.h"
 #include "coordinator/proposals/uncommitted.h"
-#include "coordinator/replicas/owed.h"
 #include "coordinator/replicas/traffic.h"
 #include "coordinator/replicas/truncations.h"
 #include "model/cdc/streams.h"
@@ -29,8 +29,7 @@ typedef struct replica_worker {
 typedef struct replica {
     const char *fail_writes_keyspace;
     bool sync_transactions;
-    atomic_bool withheld; /* coordinator_withhold */
-    co_mutex epoch_lock;  /* there are two epochs, so one caller waits for writes at a time */
+    co_mutex epoch_lock; /* there are two epochs, so one caller waits for writes at a time */
     replica_worker workers[];
 } replica;
 
@@ -194,7 +193,7 @@ static int co_fn read_by_index(coordinator *c, request *rq, const read_command *
     int64_t start_ns = env_tick_ns(rq->env);
     int r = c->hooks->read_by_index(c, rq, cmd, ret);
     if (r == 0) /* it reads in several steps, between which rows may have been discarded */
-        r = owed_check_read(c, rq, cmd);
+        r = holdings_check_read(c, rq, cmd);
     if (r == 0)
         (*ret)->took_ns = env_tick_ns(rq->env) - start_ns;
     return r;
@@ -222,7 +221,7 @@ int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *
 {
     int r = uncommitted_resolve(c, rq, &cmd->table, cmd->key, cl);
     if (r == 0)
-        r = owed_check_read(c, rq, cmd);
+        r = holdings_check_read(c, rq, cmd);
     return r < 0 ? r : replica_read(c, rq, cmd, ret);
 }
 
@@ -311,19 +310,9 @@ int replica_admit(void *arg, request *rq, const message *q)
     if (v->sender != FROM_ANY_RING && is_barred(current_ring(c, rq->env), q->peer))
         return err_set(rq->err, ERR_BOOTSTRAPPING, "/%s has not yet received the current ring",
                        q->peer);
-    return (v->work == WORK_READ || v->work == WORK_STREAM) && replica_is_withheld(c)
+    return (v->work == WORK_READ || v->work == WORK_STREAM) && holdings_are_withheld(c)
                ? err_set(rq->err, ERR_BOOTSTRAPPING, "this node has not yet streamed its data back")
                : 0;
-}
-
-bool replica_is_withheld(const coordinator *c)
-{
-    return atomic_load(&c->replica->withheld);
-}
-
-void coordinator_withhold(coordinator *c, bool on)
-{
-    atomic_store_explicit(&c->replica->withheld, on, memory_order_relaxed);
 }
 
 /* ---- life cycle ---- */

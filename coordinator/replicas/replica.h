@@ -33,8 +33,6 @@ int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *
  * requested. */
 int co_fn replica_answer_read(coordinator *c, request *rq, const message *q, read_result **ret);
 
-/* See coordinator_withhold. */
-bool replica_is_withheld(const coordinator *c);
 /* Runs before every handler (messaging_guard). ERR_BOOTSTRAPPING: the sender's ring is outdated, or
  * this node does not have its rows yet. */
 int replica_admit(void *arg, request *rq, const message *q);

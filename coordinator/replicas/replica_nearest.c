@@ -1,7 +1,7 @@
 #include "coordinator/replicas/replica_nearest.h"
 
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/proposals/uncommitted.h"
-#include "coordinator/replicas/owed.h"
 #include "runtime/trace.h"
 #include "storage/format/entry.h"
 #include "storage/vector/vector.h"
@@ -82,7 +82,7 @@ int co_fn replica_find_nearest(coordinator *c, request *rq, const nearest_comman
         return 0;
     int r = uncommitted_resolve(c, rq, &cmd->rows.table, cmd->rows.key, cl);
     if (r == 0)
-        r = owed_check_read(c, rq, &cmd->rows);
+        r = holdings_check_read(c, rq, &cmd->rows);
     if (r < 0)
         return r;
     arena_init(&x.scratch, 16 << 10);
@@ -100,7 +100,7 @@ int co_fn replica_find_nearest(coordinator *c, request *rq, const nearest_comman
     TRACE(rq, "Searched the vector index for %u rows and read %u", cmd->rows.limit, x.reads);
     if (r == ERR_IO || r == ERR_CORRUPT)
         log_warn(rq->env->log, "A local vector search failed: %s", rq->err->text);
-    return r < 0 ? r : owed_check_read(c, rq, &cmd->rows); /* rows may be discarded meanwhile */
+    return r < 0 ? r : holdings_check_read(c, rq, &cmd->rows); /* rows may be discarded meanwhile */
 }
 
 /* ---- for a coordinator ---- */

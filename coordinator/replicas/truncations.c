@@ -71,9 +71,14 @@ int64_t truncations_since(coordinator *c, const uuid *table)
     return copy_state(c, table).since_us;
 }
 
+int64_t truncations_latest(coordinator *c)
+{
+    return atomic_load(&c->truncations->latest_us);
+}
+
 int64_t truncations_now(coordinator *c, env *e)
 {
-    int64_t now = env_now_us(e), latest = atomic_load(&c->truncations->latest_us);
+    int64_t now = env_now_us(e), latest = truncations_latest(c);
     return now > latest ? now : latest;
 }
 

@@ -30,6 +30,8 @@ void truncations_end(coordinator *c, const uuid *table, int64_t time_us);
 void truncations_forget_dropped(coordinator *c, env *e);
 /* For message.since_us of rows: the last truncation here, or this node's start. */
 int64_t truncations_since(coordinator *c, const uuid *table);
+/* The time of the last truncation of any table since this node started, or 0. */
+int64_t truncations_latest(coordinator *c);
 /* For message.since_us of a new write: now, or this node's last truncation if that is later. */
 int64_t truncations_now(coordinator *c, env *e);
 /* For message.since_us of a read: the truncation that this node enforces; 0: none. */

@@ -314,7 +314,7 @@ int co_fn coordinator_set_placed(coordinator *c, const altered_keyspace *list, u
         if (ks && !ks->virtual_ && !keyspace_is_local(ks->name) &&
             ks->placed_us < list[i].wanted_us)
             schema_put_placed(&(schema_edit){s, &a, &rows, list[i].wanted_us}, ks->name,
-                              &list[i].replication);
+                              &list[i].replication, PLACED_BY_CHANGE);
     }
     int r = schema_commit(c, REQUEST(c->home, &a, err), &rows, &(table_history){0});
     co_unlock(c->home, &c->schemas->changing);

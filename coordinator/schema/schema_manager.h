@@ -12,3 +12,6 @@ struct schema_manager *schema_manager_free(struct schema_manager *s); /* returns
 int co_fn schema_manager_load(coordinator *c, err_info *err);
 /* Registers the handlers of the schema verbs. */
 void schema_manager_serve(coordinator *c, struct messaging *m);
+/* empty_keyspace.c: the handler of SCHEMA_HAS_ROWS. */
+struct message;
+int schema_handle_has_rows(void *arg, request *rq, const struct message *q, buf *reply);

@@ -2,7 +2,7 @@
  * Pure functions of the ring and the schema.
  */
 #pragma once
-#include "coordinator/stream/key_ranges.h"
+#include "coordinator/placement/key_ranges.h"
 #include "gossip/ring.h"
 
 typedef struct rebuild_scope {

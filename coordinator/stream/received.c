@@ -112,9 +112,9 @@ static key_range read_range(reader *r)
     return (key_range){from, rd_nullable(r)};
 }
 
-typedef vec(range_list *) range_lists;
+typedef vec(range_list *) list_table;
 
-static size_t find_or_add_list(range_lists *lists, range_list *l)
+static size_t find_or_add_list(list_table *lists, range_list *l)
 {
     size_t i = 0;
     while (i < lists->n && lists->p[i] != l)
@@ -126,7 +126,7 @@ static size_t find_or_add_list(range_lists *lists, range_list *l)
 
 void received_encode(const received *t, buf *out)
 {
-    range_lists lists = {0};
+    list_table lists = {0};
     for (size_t i = 0; i < t->parts.n; i++)
         find_or_add_list(&lists, t->parts.p[i].list);
     buf_vint(out, lists.n);
@@ -147,7 +147,7 @@ void received_encode(const received *t, buf *out)
     vec_done(&lists);
 }
 
-static void read_list(reader *in, range_lists *lists)
+static void read_list(reader *in, list_table *lists)
 {
     arena a;
     key_ranges r = {0};
@@ -159,7 +159,7 @@ static void read_list(reader *in, range_lists *lists)
     arena_done(&a);
 }
 
-static void read_part(reader *in, const range_lists *lists, received *ret)
+static void read_part(reader *in, const list_table *lists, received *ret)
 {
     uuid table = {0};
     bytes id = rd_take(in, sizeof table.b), sender = rd_vbytes(in);
@@ -177,7 +177,7 @@ static void read_part(reader *in, const range_lists *lists, received *ret)
 int received_decode(bytes bytes, received *ret, err_info *err)
 {
     reader in = reader_of(bytes);
-    range_lists lists = {0};
+    list_table lists = {0};
     *ret = (received){0};
     for (uint64_t n = rd_vint(&in); n > 0 && !in.bad; n--)
         read_list(&in, &lists);

@@ -9,7 +9,7 @@
 #include "base/errors.h"
 #include "base/uuid.h"
 #include "base/vec.h"
-#include "coordinator/stream/key_ranges.h"
+#include "coordinator/placement/key_ranges.h"
 
 /* Immutable, reference counted. */
 typedef struct range_list {

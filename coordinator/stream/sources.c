@@ -1,13 +1,14 @@
 #include "coordinator/stream/sources.h"
 
-#include "coordinator/stream/stream_plan.h"
+#include "coordinator/placement/local_ranges.h"
 
 /* ---- pieces ---- */
 
 static ring_piece piece_at(const ring *r, const keyspace *ks, bytes token, arena *a)
 {
     uint16_t list[RING_NODES_MAX];
-    ring_piece p = {.is_replica = arena_array(a, bool, r->n_endpoints)};
+    ring_piece p = {.replication = ring_replication(r, ks),
+                    .is_replica = arena_array(a, bool, r->n_endpoints)};
     for (unsigned i = ring_replicas(r, ring_replication(r, ks), token, list); i-- > 0;)
         p.is_replica[list[i]] = true;
     unsigned n =
@@ -65,37 +66,52 @@ ring_pieces sources_cut(const ring *r, const keyspace *ks, key_ranges ranges, ar
 
 /* ---- sources ---- */
 
+/* A node that streams its data back appears down. */
+static bool has_lost_data(const ring *r, const endpoint *e)
+{
+    return e->is_replacing ||
+           (transition_is_active(&r->change) && transition_removes_dead_node(&r->change) &&
+            uuid_eq(e->host_id, r->change.old_host));
+}
+
+bool sources_is_missing(const ring *r, const endpoint *e)
+{
+    return !e->alive && !has_lost_data(r, e);
+}
+
 source_state *sources_of(const ring *r, arena *a)
 {
     source_state *states = arena_array(a, source_state, r->n_endpoints);
-    bool removes = transition_is_active(&r->change) && transition_removes_dead_node(&r->change);
     for (unsigned i = 0; i < r->n_endpoints; i++) {
         const endpoint *e = &r->endpoints[i];
-        bool is_gone = removes && uuid_eq(e->host_id, r->change.old_host);
-        states[i] = !e->alive && !is_gone                    ? SOURCE_MISSING
-                    : is_gone || e->is_owed || e->unstreamed ? SOURCE_PARTIAL
-                                                             : SOURCE_SOUND;
+        states[i] = sources_is_missing(r, e)                             ? SOURCE_MISSING
+                    : has_lost_data(r, e) || e->is_owed || e->unstreamed ? SOURCE_PARTIAL
+                                                                         : SOURCE_SOUND;
     }
     return states;
 }
 
-/* The same as sources_find_missing, for one data center or for all (NULL). */
+/* The same as sources_find_missing, for one data center or for all (NULL). Where a factor exceeds
+ * the nodes, a quorum may have included nodes that are removed by now. */
 static const endpoint *find_missing_in(const ring *r, const ring_piece *p,
                                        const source_state *states, const char *dc)
 {
-    uint16_t list[RING_NODES_MAX];
-    bool unsound[RING_NODES_MAX];
-    unsigned n = 0;
+    const replication *rep = p->replication;
+    const unsigned factor =
+        (unsigned)(!dc                                          ? replication_total(rep)
+                   : rep->strategy == STRATEGY_NETWORK_TOPOLOGY ? replication_in_dc(rep, dc)
+                                                                : 0);
+    unsigned n = 0, sound = 0;
     const endpoint *missing = NULL;
     for (unsigned i = 0; i < r->n_endpoints; i++) {
-        unsound[i] = i == r->local || states[i] != SOURCE_SOUND;
         if (!p->is_replica[i] || (dc && strcmp(r->endpoints[i].dc, dc) != 0))
             continue;
-        list[n++] = (uint16_t)i;
+        n++;
+        sound += i != r->local && states[i] == SOURCE_SOUND;
         if (i != r->local && states[i] == SOURCE_MISSING)
             missing = &r->endpoints[i];
     }
-    return missing && !stream_quorums_have_source(r, list, n, dc, unsound) ? missing : NULL;
+    return meets_every_quorum(sound, n > factor ? n : factor) ? NULL : missing;
 }
 
 const endpoint *sources_find_missing(const ring *r, const ring_piece *p, const source_state *states)

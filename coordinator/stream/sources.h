@@ -2,12 +2,13 @@
  * functions of a ring. Results are in the arena.
  */
 #pragma once
-#include "coordinator/stream/key_ranges.h"
+#include "coordinator/placement/key_ranges.h"
 #include "gossip/ring.h"
 
 /* A range with the same replicas throughout. */
 typedef struct ring_piece {
     key_range range;
+    const replication *replication;
     bool *is_replica; /* by endpoint, in the placement that reads use */
     bool is_pending;  /* this node is a replica only in the other placement of a ring change */
 } ring_piece;
@@ -26,8 +27,10 @@ typedef enum source_state {
     SOURCE_SOUND
 } source_state;
 
-/* By endpoint. A node that owes ranges is partial, and so is a dead one that is being removed. */
+/* By endpoint. A node that owes ranges is partial, and so is a dead one that is being removed or
+ * replaced. */
 source_state *sources_of(const ring *r, arena *a);
+bool sources_is_missing(const ring *r, const endpoint *e);
 /* Returns NULL if the sources suffice, and otherwise a replica to wait for. They suffice if every
  * quorum has a sound source or no replica is missing, both in the ring and in this data center. */
 const endpoint *sources_find_missing(const ring *r, const ring_piece *p,

@@ -3,8 +3,9 @@
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/hooks.h"
-#include "coordinator/stream/debts.h"
+#include "coordinator/stream/sources.h"
 #include "runtime/rare_path.h"
 #include "storage/maintenance/maintenance.h"
 
@@ -350,10 +351,61 @@ static int co_fn run_round(stream_session *x, err_info *err)
         *err = x->why;
         r = x->result;
     }
+    x->obstacle = x->why;
     if (r == 0 && x->why.text[0])
         pause_round(x); /* before end_round, so that a truncation still finds the tables */
     end_round(x);
     return r < 0 ? r : has_jobs || waiting;
+}
+
+/* A new replica that takes the place of a live one needs only that one. */
+static key_ranges find_unsourced(const ring *r, const keyspace *ks, bool is_lost, arena *a)
+{
+    const bool removes =
+        transition_is_active(&r->change) && transition_removes_dead_node(&r->change);
+    const source_state *states = sources_of(r, a);
+    const ring_pieces all = sources_cut(r, ks, KEY_RANGES_ALL, a);
+    key_ranges found = {0};
+    for (const ring_piece *p = all.p; p < all.p + all.n; p++) {
+        int n = 0;
+        for (unsigned i = 0; i < r->n_endpoints; i++)
+            n += p->is_replica[i];
+        const bool needs_all = is_lost || removes || n < replication_total(p->replication);
+        if (needs_all && (is_lost ? p->is_replica[r->local] : p->is_pending) &&
+            sources_find_missing(r, p, states))
+            key_ranges_add(&found, p->range, a);
+    }
+    return found;
+}
+
+/* The last round found nothing left to stream from the replicas that are up in this ring. The
+ * ranges for which those did not suffice stay incomplete. */
+static int co_fn record_arrival(const stream_session *x, err_info *err)
+{
+    coordinator *c = x->c;
+    holdings_record *record = &c->holdings->record;
+    const ring *r = current_ring(c, c->home);
+    const schema *s = current_schema(c, c->home);
+    bool all_are_up = true;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        all_are_up &= i == r->local || !sources_is_missing(r, &r->endpoints[i]);
+    for (unsigned i = 0; i < s->n_keyspaces && !all_are_up; i++) {
+        const keyspace *ks = s->keyspaces[i];
+        if (!keyspace_is_replicated(ks) || keyspace_is_system(ks->name))
+            continue;
+        arena a;
+        arena_init(&a, 4096);
+        const key_ranges unsourced = find_unsourced(r, ks, x->goal == STREAM_LOST, &a);
+        if (unsourced.n)
+            REACHED("a stream ends without enough sources");
+        record_add(record, record_open(record, ks->name),
+                   &(holding){RANGE_INCOMPLETE, .causes = CAUSE_SOURCES_DOWN, .ranges = unsourced});
+        arena_done(&a);
+    }
+    if (x->goal == STREAM_GAINED)
+        record->view.received = x->change;
+    holdings_changed(c);
+    return holdings_save(c, err);
 }
 
 static int co_fn run_session(stream_session *x, err_info *err)
@@ -368,7 +420,7 @@ static int co_fn run_session(stream_session *x, err_info *err)
     while (r > 0)
         r = run_round(x, err);
     if (r == 0 && x->goal != STREAM_REBUILD)
-        r = debts_owe_unsourced(x->c, x->goal == STREAM_LOST, err);
+        r = record_arrival(x, err);
     storage_release_purges(x->c->storage, NULL);
     vec_done(&x->jobs);
     vec_done(&x->comparisons);
@@ -473,9 +525,23 @@ void stream_gained_progress(const coordinator *c, uint64_t *ret_done, uint64_t *
     }
 }
 
+const err_info *stream_gained_obstacle(const coordinator *c)
+{
+    return c->streams->gaining ? &c->streams->gaining->obstacle : NULL;
+}
+
 int co_fn stream_lost_ranges(coordinator *c, err_info *err)
 {
     return run_resumable(&(stream_session){.c = c, .env = c->home, .goal = STREAM_LOST}, err);
+}
+
+static void complete_rebuilt(coordinator *c, const rebuild_scope *scope)
+{
+    const schema *s = current_schema(c, c->home);
+    const key_ranges ranges = scope->ranges.n ? scope->ranges : KEY_RANGES_ALL;
+    for (unsigned i = 0; i < s->n_keyspaces; i++)
+        if (!scope->keyspace || !strcmp(scope->keyspace, s->keyspaces[i]->name))
+            holdings_complete(c, s->keyspaces[i], NULL, CAUSES_MANUAL, ranges);
 }
 
 int co_fn stream_rebuild(coordinator *c, const rebuild_scope *scope, err_info *err)
@@ -492,6 +558,10 @@ int co_fn stream_rebuild(coordinator *c, const rebuild_scope *scope, err_info *e
     r = run_session(&x, err);
     received_done(&received);
     c->streams->rebuilding = false;
+    if (r == 0 && !x.is_partial) {
+        complete_rebuilt(c, scope);
+        r = holdings_save(c, err);
+    }
     return r < 0 ? r : x.is_partial;
 }
 

@@ -16,6 +16,7 @@
  */
 #pragma once
 #include "coordinator/coordinator.h"
+#include "coordinator/placement/key_ranges.h"
 
 typedef struct gained_stream {
     uint64_t change;  /* its first_epoch */
@@ -33,6 +34,9 @@ typedef struct gained_stream {
 int co_fn stream_gained_ranges(coordinator *c, gained_stream *g, err_info *err);
 /* Its progress, in bytes and compared rows. Both are 0 if it is not running. */
 void stream_gained_progress(const coordinator *c, uint64_t *ret_done, uint64_t *ret_total);
+
+/* Why its last round has failed, while it retries; NULL: it is not running. */
+const err_info *stream_gained_obstacle(const coordinator *c);
 
 /* Streams all ranges of a node that has lost its data; it then has every write that a quorum
  * acknowledged. The other nodes must consider it down meanwhile. Errors: as above. */
@@ -68,6 +72,9 @@ void streams_note_request(coordinator *c);
 void co_fn streams_hold(coordinator *c, const uuid *table);
 void streams_release(coordinator *c);
 
+/* ERR_BOOTSTRAPPING, which the receiver retries: this node cannot send some of the ranges yet. */
+int stream_check_sending(coordinator *c, request *rq, const char *peer, const uuid *table,
+                         key_ranges ranges);
 /* The handlers of the STREAM verbs and PLACE_CHECK. Any worker. */
 struct message;
 int co_fn stream_send_size(void *arg, request *rq, const struct message *q, buf *reply);

@@ -86,6 +86,7 @@ typedef struct stream_session {
     uint64_t compared_rows;    /* of this node */
     int64_t all_down_since_us; /* 0: a sender is up */
     unsigned failures;
+    err_info obstacle; /* why the last round has failed */
     uint64_t bytes;
     int64_t began_s;
     int64_t logged_us;            /* when progress was last logged */

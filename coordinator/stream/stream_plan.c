@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/must.h"
-#include "coordinator/stream/local_ranges.h"
+#include "coordinator/placement/local_ranges.h"
 
 typedef struct replicas {
     uint16_t list[RING_NODES_MAX];
@@ -99,20 +99,6 @@ static uint16_t closest(const ring *r, const replicas *list)
 }
 
 /* ---- rebuilding ---- */
-
-/* Whether every quorum of so many replicas includes one of these sources. */
-static bool meets_every_quorum(unsigned sources, unsigned all)
-{
-    return sources >= all - all / 2;
-}
-
-static bool is_orphaned(const ring *r, const replicas *all)
-{
-    unsigned streamed = 0;
-    for (unsigned i = 0; i < all->n; i++)
-        streamed += !r->endpoints[all->list[i]].unstreamed;
-    return !meets_every_quorum(streamed, all->n);
-}
 
 /* A node that has not streamed needs enough senders that have. */
 static void check_senders(planner *x, const replicas *allowed, unsigned n_replicas)
@@ -221,7 +207,8 @@ static replicas difference(const planner *x, const replicas *list, const replica
 }
 
 /* The n-th replica that gains the range streams from the n-th replica that loses it, so a write
- * keeps its number of replicas. If more lose it than gain it, none has a predecessor of its own. */
+ * keeps its number of replicas. If more lose it than gain it, none has a predecessor of its own. If
+ * fewer do, the range gets more replicas, and the new one needs the writes of all. */
 static void assign_predecessor(planner *x, const replicas *current, const replicas *future,
                                key_range k)
 {
@@ -241,7 +228,8 @@ static void assign_predecessor(planner *x, const replicas *current, const replic
     assign_range(x, sender, true, k);
     if (current->n > 1)
         compare_with_live(x, current, k);
-    x->plan.must_compare |= r->endpoints[sender].unstreamed;
+    x->plan.must_compare |=
+        r->endpoints[sender].unstreamed || (position >= losing.n && current->n > 1);
 }
 
 bool stream_has_altered_sources(const ring *r, const uint16_t *old, unsigned n, uint16_t receiver,
@@ -280,7 +268,7 @@ static void plan_range(planner *x, bytes token, key_range k)
     if (q->goal != STREAM_GAINED && !has(&current, (uint16_t)q->ring->local))
         return;
     if (q->goal == STREAM_REBUILD) {
-        if (x->former && is_orphaned(q->ring, &current))
+        if (x->former && replicas_mostly_unstreamed(q->ring, current.list, current.n))
             current.n = x->former->n_tokens
                             ? ring_replicas(x->former, q->replication, token, current.list)
                             : 0;
@@ -315,19 +303,4 @@ stream_plan stream_plan_make(const stream_plan_input *q, arena *a)
         plan_range(&x, tokens[0].token, (key_range){from, BYTES_NULL});
     ring_unref(x.former);
     return x.plan;
-}
-
-key_ranges stream_orphaned_ranges(const ring *r, const replication *rep, arena *a)
-{
-    key_ranges found = {0};
-    replicas all;
-    bool any = false;
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        any |= r->endpoints[i].unstreamed;
-    for (unsigned i = 0; any && r->n_tokens && i <= r->n_tokens; i++) {
-        all.n = ring_replicas(r, rep, r->tokens[i % r->n_tokens].token, all.list);
-        if (is_orphaned(r, &all))
-            key_ranges_add(&found, ring_range(r, i, a), a);
-    }
-    return found;
 }

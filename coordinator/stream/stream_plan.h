@@ -13,7 +13,7 @@
  * Owner: the arena.
  */
 #pragma once
-#include "coordinator/stream/key_ranges.h"
+#include "coordinator/placement/key_ranges.h"
 #include "coordinator/stream/rebuild_scope.h"
 #include "gossip/ring.h"
 
@@ -54,9 +54,6 @@ typedef struct stream_plan {
 } stream_plan;
 
 stream_plan stream_plan_make(const stream_plan_input *q, arena *a);
-/* The ranges of which so many replicas have joined without streaming that acknowledged writes may
- * be on former owners alone. */
-key_ranges stream_orphaned_ranges(const ring *r, const replication *rep, arena *a);
 /* Whether every quorum of a range's replicas, in one data center or in all (NULL), includes a node
  * that can send the range. missing: by endpoint, those that cannot. */
 bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n, const char *dc,

@@ -3,10 +3,11 @@
 #include <stdio.h>
 
 #include "coordinator/cluster/versions.h"
+#include "coordinator/holdings/holdings.h"
+#include "coordinator/proposals/paxos_table.h"
 #include "coordinator/proposals/uncommitted.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
-#include "coordinator/stream/debts.h"
 #include "coordinator/stream/stream_internal.h"
 #include "storage/maintenance/export.h"
 
@@ -81,14 +82,51 @@ void stream_record_sent(coordinator *c, const char *peer, const stream_order *o,
     stream_add_progress(c, &p);
 }
 
+/* Whether the peer takes the place of a dead node. One that replaces itself appears down. */
+static bool restores_dead_node(const ring *r, const char *peer)
+{
+    for (const endpoint *e = r->endpoints; peer && e < r->endpoints + r->n_endpoints; e++)
+        if (e->placed && !e->alive && !strcmp(e->address, peer))
+            return true;
+    return transition_is_active(&r->change) && transition_removes_dead_node(&r->change);
+}
+
+/* An order for system.paxos does not name its keyspace. */
+static bool lacks_range(const coordinator *c, const env *e, const uuid *table, key_range k)
+{
+    const schema *s = current_schema(c, e);
+    const bool is_paxos = uuid_eq(*table, *paxos_table_id(c));
+    for (unsigned i = 0; is_paxos && i < s->n_keyspaces; i++)
+        if (holdings_lack_paxos(c, s->keyspaces[i], k))
+            return true;
+    return holdings_lack_rows(c, e, table, k);
+}
+
+/* Incomplete ranges are still sent to a node that takes the place of a dead one, because this node
+ * may be waiting for that. */
+int stream_check_sending(coordinator *c, request *rq, const char *peer, const uuid *table,
+                         key_ranges ranges)
+{
+    if (!holdings_refuse_any(c))
+        return 0;
+    const bool sends_all = restores_dead_node(current_ring(c, rq->env), peer);
+    int r = 0;
+    for (unsigned i = 0; i < ranges.n && r == 0; i++)
+        r = !sends_all && lacks_range(c, rq->env, table, ranges.p[i])
+                ? err_set(rq->err, ERR_BOOTSTRAPPING,
+                          "the sender has yet to fetch these ranges from the other replicas")
+                : holdings_check_source(c, rq, table, ranges.p[i]);
+    return r;
+}
+
 int co_fn stream_accept_order(coordinator *c, request *rq, const message *q, const stream_order *o)
 {
     if (o->partitioner != c->info->partitioner)
         return err_set(rq->err, ERR_PROTOCOL, "the stream request uses a different partitioner");
     int r = truncations_check_read(c, rq, q, &o->table);
     if (r == 0)
-        r = debts_check_sending(c, rq, q->peer, &o->table,
-                                (key_ranges){(key_range *)o->ranges, o->n_ranges});
+        r = stream_check_sending(c, rq, q->peer, &o->table,
+                                 (key_ranges){(key_range *)o->ranges, o->n_ranges});
     return r < 0 ? r : uncommitted_resolve_recent(c, rq, &o->table);
 }
 

@@ -183,13 +183,15 @@ static int settle_known(const ddl_step *s, keyspace_draft *k, options old)
     return r;
 }
 
-/* Whether a ring change brings an altered replication into force. Otherwise it applies at once,
- * which is also right if no other node or no table can have rows. */
-static bool needs_ring_change(const ddl_step *s, const keyspace *ks)
+/* How an altered replication comes into force. It needs no ring change if no row must move. */
+static placed_by co_fn choose_placement(const ddl_step *s, const keyspace *ks)
 {
-    const ring *r = s->d->ring;
-    bool is_empty = s->now->reach.all && !keyspace_tables(s->now->schema, ks).n;
-    return cql_changes_replication(s->d->q) && r->n_endpoints > 1 && !is_empty;
+    if (!ks->placed || s->d->ring->n_endpoints == 1)
+        return PLACED_BY_STATEMENT;
+    if (s->now->reach.all && (!keyspace_tables(s->now->schema, ks).n ||
+                              coordinator_keyspace_is_empty(s->d->q->c, s->rq, ks->name)))
+        return PLACED_EMPTY;
+    return cql_changes_replication(s->d->q) ? PLACED_BY_CHANGE : PLACED_UNMOVED;
 }
 
 int keyspace_put_altered(ddl_step *s, const keyspace *old, const keyspace_draft *k)
@@ -200,9 +202,11 @@ int keyspace_put_altered(ddl_step *s, const keyspace *old, const keyspace_draft 
     if (r < 0)
         return r;
     schema_put_keyspace(e.schema, k, e.timestamp, e.arena, e.out);
-    if (!old->placed || !needs_ring_change(s, old)) {
-        if (old->placed != old->wanted) /* a stored one would stay in force */
-            schema_put_placed(&e, k->name, &wanted.replication);
+    const placed_by how = choose_placement(s, old);
+    if (how != PLACED_BY_CHANGE) {
+        if (how != PLACED_BY_STATEMENT ||
+            old->placed != old->wanted) /* or that would stay in force */
+            schema_put_placed(&e, k->name, &wanted.replication, how);
         return 0;
     }
     if (!transition_add_altered(arena_new(e.arena, transition), &wanted))
@@ -212,7 +216,7 @@ int keyspace_put_altered(ddl_step *s, const keyspace *old, const keyspace_draft 
                        TRANSITION_ALTERED_BYTES);
     e.timestamp = old->placed_us;
     if (!replication_equal(old->placed, &wanted.replication))
-        schema_put_placed(&e, k->name, old->placed);
+        schema_put_placed(&e, k->name, old->placed, old->placed_by);
     return 0;
 }
 

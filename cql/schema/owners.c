@@ -32,8 +32,8 @@ bytes owners_of(exec *x, const keyspace *ks)
 {
     arena *a = x->rq.arena;
     const replication *rep = NULL;
-    keyspace_replication(ks, &rep, NULL);
     ring *r = coordinator_ring(x->q->c, x->rq.env);
+    ring_find_replication(r, ks, &rep, NULL);
     bytes *items = arena_array(a, bytes, 2 * (size_t)r->n_tokens);
     for (unsigned i = 0; i < r->n_tokens; i++) {
         items[2 * i] = bytes_str(token_to_text(r->partitioner, r->tokens[i].token, a));

@@ -371,6 +371,14 @@ typedef struct aggregate_def {
     const char *initial;                         /* a state as CQL writes it; NULL: null */
 } aggregate_def;
 
+/* How a keyspace's replication came into force. The numbers are stored. */
+typedef enum placed_by {
+    PLACED_BY_CHANGE,   /* a ring change has moved the rows */
+    PLACED_UNMOVED,     /* at once, because auto_replication_change was off */
+    PLACED_EMPTY,       /* at once, because no node had a row */
+    PLACED_BY_STATEMENT /* at once, by CREATE KEYSPACE or on a single node; not stored */
+} placed_by;
+
 typedef struct keyspace {
     const char *name;
     bool durable_writes, virtual_;
@@ -380,6 +388,7 @@ typedef struct keyspace {
      * has stored one. A running ring change may have a newer one (gossip/ring.h). */
     const struct replication *placed;
     int64_t wanted_us, placed_us; /* the timestamps of the statements that set them */
+    placed_by placed_by;
     unsigned n_types;
     const type *const *types; /* UDTs by name */
     unsigned n_functions, n_aggregates;
@@ -573,7 +582,8 @@ typedef struct schema_edit {
 } schema_edit;
 /* Stores the replication that is in force, in a cell of the keyspace's row that clients do not see.
  * e->timestamp is that of the statement that asked for it, so every node writes the same cell. */
-void schema_put_placed(const schema_edit *e, const char *keyspace, const struct replication *r);
+void schema_put_placed(const schema_edit *e, const char *keyspace, const struct replication *r,
+                       placed_by how);
 void schema_put_function(const schema_edit *e, const char *keyspace, const function_def *f);
 void schema_put_aggregate(const schema_edit *e, const char *keyspace, const aggregate_def *g);
 void schema_drop_signature(const schema_edit *e, const char *keyspace, const signature *s,

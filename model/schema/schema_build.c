@@ -30,6 +30,7 @@ static keyspace_build *add_keyspace(build *b, const char *name)
     k->ks = arena_new(b->arena, keyspace);
     k->ks->name = arena_strdup(b->arena, name);
     k->ks->durable_writes = true;
+    k->ks->placed_by = PLACED_BY_STATEMENT;
     k->ks->type_annotations.arena = b->arena;
     vec_push(&b->keyspaces, k);
     map_put(&b->keyspace_by_name, bytes_str(k->ks->name), k);
@@ -56,6 +57,7 @@ static void read_placed(schema_row *r, keyspace *ks)
     const column *c = table_column(r->table, BYTES_LIT("replication"));
     const cell *wanted = row_find(r->row, c->id), *placed = row_find(r->row, PLACED_COLUMN);
     ks->wanted_us = ks->placed_us = wanted ? wanted->timestamp : 0;
+    ks->placed_by = PLACED_BY_STATEMENT;
     if (!placed || !cell_is_live(placed, 0))
         return;
     replication *rep = arena_new(r->arena, replication);
@@ -65,6 +67,8 @@ static void read_placed(schema_row *r, keyspace *ks)
         return;
     ks->placed = rep;
     ks->placed_us = placed->timestamp;
+    const uint8_t how = rd_u8(&in);
+    ks->placed_by = how == PLACED_UNMOVED || how == PLACED_EMPTY ? how : PLACED_BY_CHANGE;
 }
 
 static int read_keyspace(void *arg, schema_row *r, err_info *e)

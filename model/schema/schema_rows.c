@@ -180,13 +180,16 @@ void schema_put_keyspace(const schema *s, const keyspace_draft *ks, int64_t ts, 
     put_keyspace(&(change){s, a, ret, ts, 0}, ks);
 }
 
-void schema_put_placed(const schema_edit *e, const char *keyspace, const replication *r)
+void schema_put_placed(const schema_edit *e, const char *keyspace, const replication *r,
+                       placed_by how)
 {
     buf value = {0};
     row_builder b = schema_edit_begin(e, "keyspaces", keyspace);
     row_builder_row(&b, NULL);
     b.row->live = LIVENESS_NONE;
     replication_encode(r, &value);
+    if (how == PLACED_UNMOVED || how == PLACED_EMPTY)
+        buf_u8(&value, (uint8_t)how);
     row_builder_set_column(&b, &(column){.id = PLACED_COLUMN}, buf_finish(&value, e->arena));
 }
 

@@ -86,6 +86,7 @@ typedef enum verb_sender { FROM_CURRENT_RING, FROM_ANY_RING } verb_sender;
     X(VERB_REPAIR_ROUND, 82, "REPAIR_ROUND", WORK_STREAM, FROM_CURRENT_RING)                       \
     X(VERB_REPAIR_CHANGES, 83, "REPAIR_CHANGES", WORK_STREAM, FROM_CURRENT_RING)                   \
     X(VERB_REPAIR_MARK, 84, "REPAIR_MARK", WORK_CONTROL, FROM_CURRENT_RING)                        \
+    X(VERB_REPAIR_CLOCK, 85, "REPAIR_CLOCK", WORK_CONTROL, FROM_ANY_RING)                          \
     X(VERB_PAXOS_PREPARE, 90, "PAXOS_PREPARE", WORK_READ, FROM_CURRENT_RING)                       \
     X(VERB_PAXOS_PROPOSE, 91, "PAXOS_PROPOSE", WORK_READ, FROM_CURRENT_RING)                       \
     X(VERB_PAXOS_TURN, 92, "PAXOS_TURN", WORK_CONTROL, FROM_CURRENT_RING)                          \
@@ -94,6 +95,7 @@ typedef enum verb_sender { FROM_CURRENT_RING, FROM_ANY_RING } verb_sender;
     X(VERB_SCHEMA_STATE, 97, "SCHEMA_STATE", WORK_CONTROL, FROM_ANY_RING)                          \
     X(VERB_SCHEMA_CHANGE, 98, "SCHEMA_CHANGE", WORK_CONTROL, FROM_ANY_RING)                        \
     X(VERB_SCHEMA_FETCH, 100, "SCHEMA_FETCH", WORK_CONTROL, FROM_ANY_RING)                         \
+    X(VERB_SCHEMA_HAS_ROWS, 101, "SCHEMA_HAS_ROWS", WORK_CONTROL, FROM_ANY_RING)                   \
     X(VERB_NEAREST, 104, "VECTOR_SEARCH", WORK_READ, FROM_CURRENT_RING)                            \
     X(VERB_PEER_REPORT, 112, "PEER_REPORT", WORK_CONTROL, FROM_ANY_RING)                           \
     X(VERB_MANAGEMENT, 113, "MANAGEMENT", WORK_CONTROL, FROM_ANY_RING)                             \

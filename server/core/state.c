@@ -48,6 +48,15 @@ int co_fn state_put(node *n, const char *key, bytes value, err_info *err)
     return r < 0 ? r : storage_sync(n->storage, err);
 }
 
+void co_fn state_secure_identity(node *n)
+{
+    const uuid *id = &local_state_table(n->fixed)->id;
+    storage_table_stats stats;
+    storage_stats(n->storage, id, &stats);
+    if (!stats.sstables)
+        storage_flush(n->storage, id, &(err_info){0});
+}
+
 /* ---- who am I? ---- */
 
 static int co_fn host_id(node *n, arena *a, err_info *err)

@@ -17,6 +17,9 @@ int state_check_initial_tokens(const config *c, partitioner p, err_info *err);
 int co_fn state_identity(node *n, arena *a, endpoint *ret, err_info *err);
 /* The generation that this data directory announced last; 0: none. */
 int co_fn state_last_generation(node *n, arena *a, int32_t *ret, err_info *err);
+/* Puts the node's identity into an SSTable if it is only in the commit log, so that it outlasts the
+ * loss of a segment. */
+void co_fn state_secure_identity(node *n);
 /* The next life of this node in gossip: kept before it is told. */
 int co_fn state_set_generation(node *n, int32_t generation, err_info *err);
 /* Stores the current generation again, after a full disk prevented that. */

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/must.h"
+#include "coordinator/holdings/holdings.h"
 #include "runtime/rare_path.h"
-#include "server/membership/holdings.h"
 #include "server/membership/membership_internal.h"
 #include "server/membership/peer_list.h"
 
@@ -48,7 +48,8 @@ int co_fn acks_handle(void *arg, request *rq, const message *q, buf *reply)
         return r;
     if (!peer_list_save(n->cluster->peer_list, n->ring))
         return err_set(rq->err, ERR_BOOTSTRAPPING, "the peer list is being saved");
-    holdings_update(n->cluster->holdings);
+    missed_ranges_see_ring(m, n->ring);
+    holdings_save(n->coordinator, &(err_info){0}); /* an older record only costs work */
     workers_visit(n, no_op, NULL); /* they receive rings in order, so each now has the newest */
     return 0;
 }

@@ -125,8 +125,10 @@ int co_fn agreement_learn(membership *m, const transition *t, err_info *err)
             log_record(m->node, t);
         }
     }
-    if (r == 0)
+    if (r == 0) {
+        missed_ranges_see_ring(m, m->node->ring);
         gossip_record(m);
+    }
     co_unlock(m->node->home, &m->acceptor_lock);
     return r;
 }

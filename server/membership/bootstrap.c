@@ -1,7 +1,9 @@
 #include "server/membership/bootstrap.h"
 
-#include "coordinator/repair/heal.h"
-#include "coordinator/stream/debts.h"
+#include <stdio.h>
+
+#include "coordinator/holdings/holdings.h"
+#include "coordinator/recovery/heal.h"
 #include "coordinator/stream/stream.h"
 #include "server/core/state.h"
 #include "server/membership/cluster_internal.h"
@@ -40,14 +42,6 @@ endpoint_status bootstrap_status(const node *n)
 
 /* ---- a node that joined without streaming ---- */
 
-static int co_fn set_unstreamed(node *n, bytes value, err_info *err)
-{
-    int r = state_put(n, "unstreamed", value, err);
-    if (r == 0)
-        gossiper_set(n->gossiper, STATE_UNSTREAMED, value);
-    return r;
-}
-
 static bool has_tables(const schema *s)
 {
     for (unsigned i = 0; i < s->n_keyspaces; i++)
@@ -71,56 +65,80 @@ static bool others_may_have_rows(const gossip *g, const schema *own)
     return false;
 }
 
+/* Tells the peers why this node has incomplete ranges. UNSTREAMED is "false" after a rebuild. */
+static void gossip_causes(const node *n)
+{
+    const bool is_unstreamed = n->coordinator->holdings->causes & CAUSE_UNSTREAMED;
+    arena a;
+    arena_init(&a, 256);
+    if (is_unstreamed || member_value(gossip_self(gossiper_state(n->gossiper)), STATE_UNSTREAMED).n)
+        gossiper_set(n->gossiper, STATE_UNSTREAMED, bytes_str(is_unstreamed ? "true" : "false"));
+    gossiper_set(n->gossiper, STATE_OWED, bytes_str(holdings_causes_text(n->coordinator, &a)));
+    arena_done(&a);
+}
+
 int co_fn bootstrap_skip(node *n, err_info *err)
 {
     schema *s = coordinator_schema(n->coordinator, n->home);
     bool lacks_rows = others_may_have_rows(gossiper_state(n->gossiper), s);
     schema_unref(s);
-    int r = lacks_rows ? set_unstreamed(n, BYTES_LIT("true"), err) : 0;
+    if (lacks_rows)
+        holdings_lack_all(n->coordinator, CAUSE_UNSTREAMED, KEY_RANGES_ALL);
+    gossip_causes(n);
+    int r = holdings_save(n->coordinator, err);
     return r < 0 ? r : cluster_set_standing(n, STANDING_MEMBER, err);
 }
 
-static void gossip_owed(void *arg, const char *why)
+/* Gossip may be publishing a ring, and must not publish the next one meanwhile. */
+static void co_fn gossip_causes_later(void *arg)
 {
     const node *n = arg;
-    gossiper_set(n->gossiper, STATE_OWED, bytes_str(why));
+    env_yield(n->home);
+    gossip_causes(n);
+}
+
+static void announce_causes(void *arg)
+{
+    node *n = arg;
+    if (!background_is_stopping(&n->cluster_tasks))
+        background_spawn(&n->cluster_tasks, gossip_causes_later, n);
 }
 
 int co_fn bootstrap_load(node *n, err_info *err)
 {
     arena a;
-    bytes saved;
+    bytes replaced;
     arena_init(&a, 64);
-    int r = state_get(n, "unstreamed", &a, &saved, err);
-    if (r == 0 && saved.n)
-        gossiper_set(n->gossiper, STATE_UNSTREAMED, saved);
+    int r = state_get(n, "replaced", &a, &replaced, err);
+    if (r == 0 && replaced.n)
+        gossiper_set(n->gossiper, STATE_REPLACED, replaced);
     arena_done(&a);
-    debts_announce_with(n->coordinator, gossip_owed, n);
+    holdings_announce_with(n->coordinator, announce_causes, n);
+    gossip_causes(n);
     bool has_peers = gossip_size(gossiper_state(n->gossiper)) > 1;
     return r < 0 ? r : heal_check_start(n->coordinator, has_peers, err);
 }
 
-static bool is_unstreamed(const member *m)
+/* ---- a replacement at the same address ---- */
+
+/* It takes no ring change, so the peers learn from gossip that this node's rows were lost. */
+static void gossip_replacing(const node *n)
 {
-    return bytes_eq_str(member_value(m, STATE_UNSTREAMED), "true");
+    char text[32];
+    snprintf(text, sizeof text, "%d,streaming", n->generation);
+    gossiper_set(n->gossiper, STATE_REPLACED, bytes_str(text));
 }
 
-int co_fn bootstrap_rebuilt(node *n, err_info *err)
+static int co_fn end_replacement(node *n, err_info *err)
 {
-    return is_unstreamed(gossip_self(gossiper_state(n->gossiper)))
-               ? set_unstreamed(n, BYTES_LIT("false"), err)
-               : 0;
-}
-
-const char *bootstrap_unstreamed_peer(const node *n, arena *a)
-{
-    const gossip *g = gossiper_state(n->gossiper);
-    for (size_t i = 0; i < gossip_size(g); i++) {
-        const member *m = gossip_member(g, i);
-        if (m != gossip_self(g) && member_is(m, "NORMAL") && is_unstreamed(m))
-            return arena_strdup(a, m->address);
-    }
-    return NULL;
+    char text[32];
+    snprintf(text, sizeof text, "%d", n->generation);
+    int r = state_put(n, "replaced", bytes_str(text), err);
+    if (r == 0)
+        r = state_put(n, "restores", BYTES_EMPTY, err);
+    if (r == 0)
+        gossiper_set(n->gossiper, STATE_REPLACED, bytes_str(text));
+    return r;
 }
 
 /* ---- deciding whether to stream ---- */
@@ -158,6 +176,7 @@ static bool hide_if_replacing_own_address(node *n)
 {
     if (n->cluster->same_address_replace) {
         gossiper_hide(n->gossiper, true);
+        gossip_replacing(n);
         gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
     }
     return n->cluster->same_address_replace;
@@ -298,11 +317,11 @@ int co_fn bootstrap_run(node *n, err_info *err)
     if (r == 0 && n->cluster->same_address_replace)
         r = join_without_streaming(n, err);
     if (r == 0 && n->cluster->same_address_replace)
-        r = state_put(n, "restores", BYTES_EMPTY, err);
+        r = end_replacement(n, err);
     if (r < 0)
         return r;
     gossiper_hide(n->gossiper, false);
-    coordinator_withhold(n->coordinator, false);
+    holdings_withhold(n->coordinator, WITHHOLD_REPLACING, false);
     streams_set_checkpointer(n->coordinator, &(stream_checkpointer){0});
     state_put(n, "taken", BYTES_EMPTY, &(err_info){0});
     log_info(n->home->log, "Bootstrap completed!");

@@ -25,5 +25,3 @@ bool bootstrap_is_seed(const node *n);
  * rebuilt, because its neighbors may hold the only replicas of its rows. */
 int co_fn bootstrap_skip(node *n, err_info *err); /* records that the node has joined */
 int co_fn bootstrap_load(node *n, err_info *err);
-int co_fn bootstrap_rebuilt(node *n, err_info *err);
-const char *bootstrap_unstreamed_peer(const node *n, arena *a); /* its address, or NULL */

@@ -1,10 +1,13 @@
 /* A node in a ring writes numbered checkpoints and gossips the number of the last durable one. If a
- * peer knows a higher number than the data directory holds, the directory is an older copy.
+ * peer knows a higher number than the data directory holds, the directory is an older copy. So it
+ * is if the commit log has a checkpoint with a later edition of the manifest (storage/losses.h).
  *
  * A checkpoint also records for how long this node has run without each peer that is down. Time in
  * which this node was down itself does not count, so a cluster may be switched off for any time. */
+#include "coordinator/replicas/truncations.h"
 #include "server/core/state.h"
 #include "server/membership/safeguards_internal.h"
+#include "storage/losses.h"
 #include "storage/storage.h"
 
 enum { BUSY_PERIOD_US = 3000000, IDLE_PERIOD_US = 60000000 };
@@ -23,6 +26,8 @@ static int decode(safeguards *s, bytes stored, err_info *err)
         if (!in.bad)
             vec_push(&s->absences, x);
     }
+    s->logged_edition = rd_left(&in) ? rd_vint(&in) : 0;
+    s->truncated_us = rd_left(&in) ? rd_svint(&in) : 0;
     return in.bad ? err_set(err, ERR_CORRUPT, "system.ilion_state: the checkpoint is malformed")
                   : 0;
 }
@@ -82,6 +87,9 @@ static void encode(const safeguards *s, buf *out)
         buf_be32(out, (uint32_t)m->generation);
         buf_vint(out, (uint64_t)checkpoint_absence_s(s, m));
     }
+    buf_vint(out, storage_edition(s->node->storage));
+    const int64_t latest_us = truncations_latest(s->node->coordinator);
+    buf_svint(out, latest_us > s->truncated_us ? latest_us : s->truncated_us);
 }
 
 static uint64_t commitlog_size(const safeguards *s)

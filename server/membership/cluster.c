@@ -9,14 +9,10 @@
 #include "server/core/encryption.h"
 #include "server/core/state.h"
 #include "server/listen/listen.h"
-#include "server/membership/auto_cleanup.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/cluster_internal.h"
-#include "server/membership/holdings.h"
 #include "server/membership/initial_tokens.h"
-#include "server/membership/ledger.h"
 #include "server/membership/membership.h"
-#include "server/membership/old_data.h"
 #include "server/membership/peer_list.h"
 #include "server/membership/safeguards.h"
 #include "server/membership/schema_sync.h"
@@ -56,16 +52,6 @@ void cluster_on_refusal(node *n, refusal_fn *fn, void *arg)
 membership *cluster_membership(const node *n)
 {
     return n->cluster->membership;
-}
-
-const ledger_store *cluster_ledger(const node *n)
-{
-    return n->cluster->ledger;
-}
-
-bool cluster_deletes_old_data(const node *n)
-{
-    return old_data_is_busy(n->cluster->old_data);
 }
 
 /* ---- the standing ---- */
@@ -229,10 +215,6 @@ int co_fn cluster_open(node *n, const endpoint *identity, err_info *err)
     n->ring = ring_new(n->info.partitioner, &self, 1, 0, NULL);
     open_messaging(n);
     n->cluster->membership = membership_new(n);
-    n->cluster->ledger = ledger_store_new(n);
-    n->cluster->holdings = holdings_new(n);
-    n->cluster->old_data = old_data_new(n);
-    n->cluster->auto_cleanup = auto_cleanup_new(n);
     n->cluster->token_claims = token_claims_new(n);
     n->cluster->safeguards = safeguards_new(n);
     return open_gossip(n, &self, err);
@@ -266,8 +248,6 @@ void co_fn cluster_stop_messaging(node *n)
         coordinator_stop(n->coordinator);
     while (n->cluster->join_waits || membership_is_busy(n->cluster->membership))
         env_sleep_us(n->home, 10000);
-    old_data_stop(n->cluster->old_data);
-    auto_cleanup_stop(n->cluster->auto_cleanup);
     background_join(&n->cluster_tasks);
     if (!node_is_stopping(n))
         management_reopen(n);
@@ -279,10 +259,6 @@ void co_fn cluster_close(node *n)
     must(node_get_state(n) == NODE_STOPPING);
     n->gossiper = gossiper_free(n->gossiper);
     n->cluster->membership = membership_free(n->cluster->membership);
-    n->cluster->ledger = ledger_store_free(n->cluster->ledger);
-    n->cluster->holdings = holdings_free(n->cluster->holdings);
-    n->cluster->old_data = old_data_free(n->cluster->old_data);
-    n->cluster->auto_cleanup = auto_cleanup_free(n->cluster->auto_cleanup);
     n->cluster->token_claims = token_claims_free(n->cluster->token_claims);
     n->cluster->safeguards = safeguards_free(n->cluster->safeguards);
     n->messaging = messaging_free(n->messaging);

@@ -45,7 +45,4 @@ void cluster_on_refusal(node *n, refusal_fn *fn, void *arg);
 typedef int management_fn(void *arg, const message *m, buf *reply, err_info *err);
 void cluster_on_management(node *n, management_fn *fn, void *arg);
 
-struct membership *cluster_membership(const node *n);     /* membership.h */
-const struct ledger_store *cluster_ledger(const node *n); /* ledger.h */
-/* Whether the node is deleting old rows of ranges that it gains (old_data.h). */
-bool cluster_deletes_old_data(const node *n);
+struct membership *cluster_membership(const node *n); /* membership.h */

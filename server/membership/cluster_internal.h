@@ -15,10 +15,6 @@ struct cluster {
     bool same_address_replace; /* it has a dead node's address, ID and tokens, but no rows */
 
     struct membership *membership;
-    struct ledger_store *ledger;
-    struct holdings *holdings;
-    struct old_data *old_data;
-    struct auto_cleanup *auto_cleanup;
     struct token_claims *token_claims;
     struct safeguards *safeguards;
     struct schema_sync *schema_sync;

@@ -1,5 +1,6 @@
 #include "server/membership/initial_tokens.h"
 
+#include "coordinator/holdings/holdings.h"
 #include "server/core/state.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/cluster_internal.h"
@@ -180,8 +181,8 @@ static int co_fn load_same_address_replace(node *n, err_info *err)
 int co_fn initial_tokens_load_replacement(node *n, err_info *err)
 {
     int r = load_same_address_replace(n, err);
-    coordinator_withhold(n->coordinator, n->cluster->same_address_replace ||
-                                             initial_tokens_replaces_own_address(n));
+    holdings_withhold(n->coordinator, WITHHOLD_REPLACING,
+                      n->cluster->same_address_replace || initial_tokens_replaces_own_address(n));
     return r < 0 ? r : 0;
 }
 
@@ -198,7 +199,7 @@ int co_fn initial_tokens_choose(node *n, err_info *err)
 {
     const config *c = n->config;
     int same_address_replace = load_same_address_replace(n, err);
-    coordinator_withhold(n->coordinator, n->cluster->same_address_replace);
+    holdings_withhold(n->coordinator, WITHHOLD_REPLACING, n->cluster->same_address_replace);
     if (same_address_replace != 0)
         return same_address_replace < 0 ? same_address_replace
                : c->join_ring           ? 0

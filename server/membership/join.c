@@ -1,13 +1,12 @@
 #include "server/membership/join.h"
 
 #include "base/must.h"
+#include "coordinator/holdings/holdings.h"
 #include "server/core/state.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/cluster_internal.h"
-#include "server/membership/holdings.h"
 #include "server/membership/initial_tokens.h"
 #include "server/membership/leaving.h"
-#include "server/membership/ledger.h"
 #include "server/membership/membership.h"
 #include "server/membership/old_peers.h"
 #include "server/membership/peer_list.h"
@@ -135,10 +134,10 @@ static int announce(node *n, err_info *err)
     if (!node_advance(n, NODE_STARTING, NODE_ANNOUNCED))
         return cancelled(err);
     schema_sync_start(n->cluster->schema_sync);
+    holdings_start(n->coordinator, join_last_up_us(n));
     gossiper_start(n->gossiper);
     topology_file_watch(n);
     safeguards_start(n->cluster->safeguards);
-    holdings_start(n->cluster->holdings);
     membership_start(n->cluster->membership);
     return 0;
 }
@@ -172,8 +171,9 @@ static int co_fn start_as_member(node *n, err_info *err)
 {
     bool bootstraps, is_new = !cluster_is_member(n);
     int r = decide_bootstrap(n, &bootstraps, err);
+    const bool may_lack_schema = is_new || n->coordinator->holdings->causes & CAUSE_LOST_WRITES;
     if (r == 0)
-        r = is_new && !bootstraps ? announce_and_catch_up(n, err) : announce(n, err);
+        r = may_lack_schema && !bootstraps ? announce_and_catch_up(n, err) : announce(n, err);
     if (r < 0 || !bootstraps)
         return r;
     node_enter(n, NODE_JOINING);
@@ -205,8 +205,6 @@ int co_fn join_prepare(node *n, err_info *err)
         r = initial_tokens_load_replacement(n, err);
     if (r == 0)
         r = bootstrap_load(n, err);
-    if (r == 0)
-        r = ledger_load(n->cluster->ledger, err);
     if (r == 0)
         r = safeguards_load(n->cluster->safeguards, err);
     if (r == 0)

@@ -65,8 +65,9 @@ int co_fn membership_await_replication(membership *m, const char *keyspace, err_
 /* Completes a running removal without waiting for streaming. This node must be its leader, or the
  * leader must be dead. */
 int co_fn membership_force(membership *m, err_info *err);
-/* Before the coordinator gets a ring: refuses reads if that gives this node ranges without rows. */
-void missed_ranges_see_ring(membership *m, const ring *r);
+/* Before the coordinator gets a ring: updates the record of this node's ranges. Returns false if
+ * the node has yet to learn the ring's change. */
+bool missed_ranges_see_ring(membership *m, ring *r);
 /* The newest record that this node knows. */
 const transition *membership_newest(const membership *m);
 /* A message that says what the change led by this node is waiting for; "" if there is none. */

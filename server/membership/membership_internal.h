@@ -25,8 +25,6 @@ struct membership {
     /* The hosts that did not acknowledge the last step. */
     unsigned n_absent;
     transition_absent absent[TRANSITION_ABSENT_MAX];
-    bool catching_up;
-    uint64_t caught_up; /* first_epoch of the last change whose missed ranges it has owed */
     struct {
         uint64_t change; /* first_epoch of the current or last transfer */
         bool runs, done;
@@ -99,7 +97,8 @@ int companions_check(membership *m, err_info *err);
 /* ---- replication_changes.c ---- */
 /* Replaces the keyspaces of the change if more are ready. Returns whether it has. */
 bool replication_add_keyspaces(const membership *m, transition *t);
-/* Whether the schema still asks for the replication of one of its keyspaces. */
+/* Whether the schema still asks for the replication of one of its keyspaces, and has revoked none.
+ */
 bool replication_is_wanted(const membership *m, const transition *t);
 /* ERR_UNAVAILABLE: too many replicas are down for the newest change to switch. */
 int replication_check_replicas(const membership *m, err_info *err);
@@ -140,8 +139,7 @@ int co_fn acks_wait(membership *m, uint64_t epoch, err_info *err);
 int co_fn acks_handle(void *arg, request *rq, const message *q, buf *reply);
 
 /* ---- missed_ranges.c: ranges that this node gained while it was down ---- */
-/* Before a record is learned. Returns 0 if there are none, or they are durably owed.
- * ERR_BOOTSTRAPPING: they are being recorded in the background. */
+/* Before a record is learned: stores that there are some. */
 int co_fn missed_ranges_check(membership *m, const transition *t, err_info *err);
 
 /* ---- transfers.c: streaming the ranges that move ---- */
@@ -151,7 +149,8 @@ int co_fn transfers_wait(membership *m, const transition *t, err_info *err);
 int transfers_handle(void *arg, request *rq, const message *q, buf *reply);
 /* Whether the change may continue without the missing endpoints. Among the old replicas of a moving
  * range, the missing ones must not form a quorum that could acknowledge writes. During streaming, a
- * majority must be available as sources. */
+ * majority must be available as sources. A removal always may, because the missing nodes may be
+ * lost too; its receivers then owe those ranges. */
 bool transfers_have_enough_sources(const membership *m, const ring *r, const bool *missing);
 /* ERR_UNAVAILABLE unless a keyspace can change its replication with the nodes that are up. For each
  * range that needs streaming, they must include one of every quorum of its old replicas, and a

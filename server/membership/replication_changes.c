@@ -66,23 +66,27 @@ bool replication_add_keyspaces(const membership *m, transition *t)
     return true;
 }
 
-/* A later statement makes it pointless, and so does the end of the keyspace. */
-static bool is_still_wanted(const keyspace *ks, const altered_keyspace *k)
+/* Whether a later statement asks for another replication. */
+static bool is_revoked(const keyspace *ks, const altered_keyspace *k)
 {
-    return ks && ks->placed && ks->placed_us < k->wanted_us &&
-           (ks->wanted_us <= k->wanted_us || !ks->wanted ||
-            replication_equal(ks->wanted, &k->replication));
+    return ks->wanted_us > k->wanted_us && ks->wanted &&
+           !replication_equal(ks->wanted, &k->replication);
 }
 
+/* A revoked replication must not come into force. The other keyspaces then get a new change. */
 bool replication_is_wanted(const membership *m, const transition *t)
 {
     schema *s = coordinator_schema(m->node->coordinator, m->node->home);
     altered_keyspace k;
-    bool wanted = false;
-    for (size_t at = 0; transition_next_altered(t, &at, &k);)
-        wanted |= is_still_wanted(schema_keyspace(s, k.name), &k);
+    bool any_waits = false, any_revoked = false;
+    for (size_t at = 0; transition_next_altered(t, &at, &k);) {
+        const keyspace *ks = schema_keyspace(s, k.name);
+        const bool waits = ks && ks->placed && ks->placed_us < k.wanted_us;
+        any_waits |= waits;
+        any_revoked |= waits && is_revoked(ks, &k);
+    }
     schema_unref(s);
-    return wanted;
+    return any_waits && !any_revoked;
 }
 
 int replication_check_replicas(const membership *m, err_info *err)

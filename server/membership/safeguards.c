@@ -1,5 +1,6 @@
 /* The safeguards of a running node. */
 #include "server/membership/safeguards.h"
+#include "coordinator/holdings/holdings.h"
 
 #include "server/core/state.h"
 #include "server/membership/safeguards_internal.h"
@@ -11,7 +12,7 @@ static void refuse(safeguards *s, refusal_kind kind)
 {
     s->refusal = kind;
     log_error(s->node->home->log, "%s", s->why.text);
-    coordinator_withhold(s->node->coordinator, true);
+    holdings_withhold(s->node->coordinator, WITHHOLD_REFUSED, true);
     co_signal(s->node->home, &s->wake);
 }
 
@@ -88,10 +89,8 @@ void safeguards_see_ring(safeguards *s, const ring *now, const ring *before)
 {
     if (s->refusal)
         return;
-    if (s->withholds && gossip_size(gossiper_state(s->node->gossiper)) > 1) {
-        s->withholds = false;
-        coordinator_withhold(s->node->coordinator, false);
-    }
+    if (gossip_size(gossiper_state(s->node->gossiper)) > 1)
+        holdings_withhold(s->node->coordinator, WITHHOLD_NEW, false);
     if (now->placed != before->placed)
         watch_tokens(s, now);
 }
@@ -193,9 +192,8 @@ static void co_fn watch(void *arg)
 void safeguards_start(safeguards *s)
 {
     node *n = s->node;
-    s->withholds = s->is_new && gossip_size(gossiper_state(n->gossiper)) == 1;
-    if (s->withholds) /* peers may mistake it for the host that had its address */
-        coordinator_withhold(n->coordinator, true);
+    holdings_withhold(n->coordinator, WITHHOLD_NEW,
+                      s->is_new && gossip_size(gossiper_state(n->gossiper)) == 1);
     s->checkpoint.tried_us = env_mono_us(n->home);
     s->running = true;
     background_spawn(&n->cluster_tasks, watch, s);

@@ -34,13 +34,15 @@ struct safeguards {
     node *node;
     /* As of the start. */
     data_position position;
-    int64_t last_up_us;    /* the last time at which the node is known to have run */
-    vec(absence) absences; /* counted by earlier runs */
+    int64_t last_up_us;      /* the last time at which the node is known to have run */
+    vec(absence) absences;   /* counted by earlier runs */
+    uint64_t logged_edition; /* of the manifest, by the last checkpoint */
+    int64_t truncated_us;    /* the last truncation of any table, likewise */
     int32_t generation;
+    bool knows_loss;  /* it has lost writes on its disk, so its peers may know later checkpoints */
     bool is_restored; /* an operator has put a backup in place */
     bool is_member;   /* it was in the ring, and has its data */
     bool is_new;      /* it brings its own tokens into the ring */
-    bool withholds;   /* it is new and alone, so it serves no reads to peers */
     struct {
         co_mutex lock;
         uint64_t number;

@@ -1,6 +1,9 @@
 /* The checks that a node passes before it announces itself. */
+#include "coordinator/holdings/holdings.h"
+#include "coordinator/holdings/proofs.h"
 #include "server/core/state.h"
 #include "server/membership/safeguards_internal.h"
+#include "storage/losses.h"
 #include "storage/restore/restore.h"
 #include "storage/storage.h"
 
@@ -92,7 +95,7 @@ static int check_position(const safeguards *s, data_position known, const char *
                           err_info *err)
 {
     const data_position *own = &s->position;
-    if (known.generation < own->generation ||
+    if (s->knows_loss || known.generation < own->generation ||
         (known.generation == own->generation && known.checkpoint <= own->checkpoint))
         return 0;
     return refusal_set(s, REFUSAL_STALE, err,
@@ -112,13 +115,6 @@ int start_check_generation(const safeguards *s, const char *source, err_info *er
 {
     data_position known = {gossip_shadow_generation(gossiper_state(s->node->gossiper))};
     return check_position(s, known, source, err);
-}
-
-static bool has_rows(const node *n, const table *t)
-{
-    storage_table_stats stats;
-    storage_stats(n->storage, &t->id, &stats);
-    return stats.sstables || stats.memtable_rows;
 }
 
 /* A gc_grace_seconds of 0 accepts that any restart can bring rows back. */
@@ -142,7 +138,7 @@ static int check_absence(const safeguards *s, const peer_report *p, err_info *wa
     for (const overdue_table *x = p->tables; x < p->tables + p->n_tables && r == 0; x++) {
         const table *t = schema_table_by_id(tables, &x->id);
         bool purged = x->purged_s >= s->last_up_us / 1000000;
-        if (!t || absence_s < x->gc_grace_s || !has_rows(n, t))
+        if (!t || absence_s < x->gc_grace_s || !storage_has_rows(n->storage, &t->id))
             continue;
         if (is_unsafe(x, purged, absence_s))
             r = refusal_set(s, REFUSAL_STALE, err,
@@ -204,13 +200,85 @@ static int co_fn check_data(safeguards *s, arena *a, err_info *err)
     return r;
 }
 
+/* ---- writes that are lost on the disk ---- */
+
+/* A table whose rows in an older data directory may have been truncated since, or deleted by
+ * tombstones that are purged. NULL: there is none. */
+static const table *find_unsafe_table(const safeguards *s, const schema *tables)
+{
+    const node *n = s->node;
+    const int64_t copied_us = (int64_t)storage_edition(n->storage) * 1000;
+    const int64_t age_s = (env_now_us(n->home) - copied_us) / 1000000;
+    for (unsigned i = 0; i < tables->n_tables; i++) {
+        const table *t = tables->tables[i];
+        if (keyspace_is_replicated(t->in) && !keyspace_is_system(t->keyspace) &&
+            !table_is_cdc_log(t) && storage_has_rows(n->storage, &t->id) &&
+            (age_s >= t->options.gc_grace_s || s->truncated_us > copied_us))
+            return t;
+    }
+    return NULL;
+}
+
+static int check_rolled_back(const safeguards *s, err_info *err)
+{
+    const node *n = s->node;
+    schema *tables = coordinator_schema(n->coordinator, n->home);
+    const table *t = find_unsafe_table(s, tables);
+    int r = t ? refusal_set(s, REFUSAL_STALE, err,
+                            "The data directory is an older copy than the commit log. Deleted or "
+                            "truncated rows of %s.%s could return",
+                            t->keyspace, t->name)
+              : 0;
+    schema_unref(tables);
+    return r;
+}
+
+/* The other replicas have the writes. An operator who restores a backup does not want those. */
+static int co_fn check_losses(safeguards *s, range_cause *ret_cause, err_info *err)
+{
+    const node *n = s->node;
+    const storage_losses losses = storage_get_losses(n->storage);
+    const bool is_rolled_back = s->logged_edition > storage_edition(n->storage);
+    *ret_cause = losses.has_torn_log ? CAUSE_TORN_LOG : 0;
+    if (s->is_restored || !(is_rolled_back || losses.had_damaged_log))
+        return 0;
+    s->knows_loss = true;
+    *ret_cause = CAUSE_LOST_WRITES;
+    log_warn(n->home->log,
+             "%s, so this node fetches the writes that it lacks from the other replicas",
+             is_rolled_back ? "The data directory is an older copy than the commit log"
+                            : "The commit log was damaged");
+    return is_rolled_back ? check_rolled_back(s, err) : 0;
+}
+
+/* Repairs may have proven more than the node now has. A torn record was never part of a proof. */
+static int co_fn record_losses(const safeguards *s, range_cause cause, err_info *err)
+{
+    coordinator *c = s->node->coordinator;
+    if (!cause)
+        return 0;
+    holdings_lack_all(c, cause, KEY_RANGES_ALL);
+    if (cause == CAUSE_TORN_LOG) /* a full disk must not prevent this start */
+        return 0;
+    int r = proofs_forget(c, err);
+    return r < 0 ? r : holdings_save(c, err);
+}
+
 static int co_fn check_member(safeguards *s, bytes stored_address, arena *a, err_info *err)
 {
     int r = check_host_id(s, stored_address, a, err);
     r = unless_overridden(s, REFUSAL_HOST_ID, r, err);
     if (r < 0 || !s->is_member)
         return r;
-    return unless_overridden(s, REFUSAL_STALE, check_data(s, a, err), err);
+    range_cause cause = 0;
+    if (gossip_size(gossiper_state(s->node->gossiper)) > 1)
+        r = check_losses(s, &cause, err);
+    if (r == 0)
+        r = check_data(s, a, err);
+    if (r < 0 && !s->is_restored && cause != CAUSE_LOST_WRITES)
+        cause = CAUSE_OLD_COPY;
+    r = unless_overridden(s, REFUSAL_STALE, r, err);
+    return r < 0 ? r : record_losses(s, s->is_restored ? 0 : cause, err);
 }
 
 /* ---- all checks ---- */
@@ -234,6 +302,8 @@ int co_fn safeguards_admit(safeguards *s, err_info *err)
         r = check_member(s, stored_address, &a, err);
     if (r == 0)
         r = safeguards_check_tokens(s, err);
+    if (r == 0)
+        storage_accept_losses(n->storage);
     if (r == 0 && !bytes_eq(stored_address, address)) /* a full disk must not prevent a start */
         state_put(n, "address", address, &(err_info){0});
     arena_done(&a);

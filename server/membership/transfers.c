@@ -3,12 +3,11 @@
 #include <stdio.h>
 
 #include "base/must.h"
+#include "coordinator/recovery/recovery.h"
 #include "coordinator/stream/stream.h"
 #include "coordinator/stream/stream_plan.h"
 #include "runtime/rare_path.h"
-#include "server/membership/holdings.h"
 #include "server/membership/membership_internal.h"
-#include "server/membership/old_data.h"
 #include "server/membership/schema_sync.h"
 
 enum { PREPARE_AGAIN_US = 2000000 };
@@ -117,6 +116,8 @@ static void check_sources(void *arg, const moving_range *x)
 
 bool transfers_have_enough_sources(const membership *m, const ring *r, const bool *missing)
 {
+    if (r->change.kind == TRANSITION_REMOVE)
+        return true;
     source_check s = {missing, &r->change, &m->dead_host, true};
     visit_moving(m->node, r, check_sources, &s);
     return s.enough;
@@ -194,6 +195,13 @@ static void note_gains(void *arg, const moving_range *x)
 
 /* ---- streaming at the leader's request ---- */
 
+static bool gains_ranges(const node *n)
+{
+    bool gains[RING_NODES_MAX] = {0};
+    visit_moving(n, n->ring, note_gains, gains);
+    return gains[n->ring->local];
+}
+
 static bool is_transfer_wanted(const membership *m)
 {
     const transition *t = &m->node->ring->change;
@@ -206,13 +214,11 @@ static int co_fn delete_old_data(membership *m, err_info *err)
 {
     node *n = m->node;
     while (is_transfer_wanted(m)) {
-        if (holdings_update(n->cluster->holdings)) {
-            int r = old_data_prepare_change(n->cluster->old_data, err);
-            if (r >= 0 || cluster_is_member(n))
-                return r;
-            if (r != ERR_CANCELLED)
-                log_error(n->home->log, "Streaming failed and will be retried: %s", err->text);
-        }
+        const int r = recovery_prepare_stream(n->coordinator, m->transfer.change, err);
+        if (r >= 0 || (r != ERR_CANCELLED && cluster_is_member(n)))
+            return r;
+        if (r != ERR_CANCELLED)
+            log_error(n->home->log, "Streaming failed and will be retried: %s", err->text);
         background_sleep_us(&n->cluster_tasks, PREPARE_AGAIN_US);
     }
     return err_set(err, ERR_CANCELLED,
@@ -220,10 +226,19 @@ static int co_fn delete_old_data(membership *m, err_info *err)
 }
 
 /* Recent writes were deleted with the old data. Their other replicas have them after a write
- * timeout, and a comparison finds those that the sender has missed. */
+ * timeout, and a comparison finds those that the sender has missed.
+ *
+ * The last copies of a dead node's rows reach their new owners before those serve them. If that
+ * fails, it is repeated after the change. */
 static int co_fn receive_ranges(membership *m, err_info *err)
 {
     node *n = m->node;
+    if (transition_removes_dead_node(&n->ring->change))
+        recovery_hand_over(n->coordinator, RANGE_ORPHANED, &(err_info){0});
+    m->transfer.n_skipped = 0;
+    m->transfer.share = (stream_share){0};
+    if (transition_removes_dead_node(&n->ring->change) && !gains_ranges(n))
+        return 0;
     int r = delete_old_data(m, err);
     gained_stream g = {m->transfer.change, .starts_over = r > 0};
     if (r > 0)
@@ -341,7 +356,8 @@ static void co_fn poll_receiver(void *arg, unsigned i)
     buf here = {0};
     bytes answer = BYTES_NULL;
     err_info err = {0};
-    if (!x->gains[i] || acks_has_missed_ranges(x->m, &e->host_id))
+    const bool hands_over = transition_removes_dead_node(&x->ring->change) && e->placed && e->alive;
+    if (!(x->gains[i] || hands_over) || acks_has_missed_ranges(x->m, &e->host_id))
         return;
     put_be64(body, x->change);
     arena_init(&a, 256);
@@ -356,7 +372,7 @@ static void co_fn poll_receiver(void *arg, unsigned i)
         r = messaging_ask(x->m->node->messaging, &rq, &q, &answer);
     }
     if (r == ERR_REFUSED || r == ERR_TIMEOUT || r == ERR_CLOSED) {
-        x->down = e;
+        x->down = x->gains[i] ? e : x->down;
     } else if (r == 0) {
         take_answer(x, e, answer);
     } else if (r == ERR_BOOTSTRAPPING) {

@@ -37,8 +37,9 @@ struct storage {
     struct strays *strays;   /* maintenance/import.c */
     struct restore *restore; /* NULL for files at rest */
     struct writers *writers;
-    uint64_t replayed;      /* mutations, when it was opened */
-    atomic_int purge_holds; /* storage_hold_purges, for all tables */
+    uint64_t replayed;                  /* mutations, when it was opened */
+    bool had_damaged_log, has_torn_log; /* losses.h */
+    atomic_int purge_holds;             /* storage_hold_purges, for all tables */
 };
 
 /* At the doors of what only worker 0 may call, on a coroutine. */

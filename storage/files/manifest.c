@@ -22,6 +22,7 @@ struct manifest {
     file *lock, *file;        /* NULL: it is only looked at */
     bool broken;              /* an append failed: the next one rewrites the file */
     uint64_t size, rewritten; /* of the file; when it was written anew */
+    atomic_bool counts_editions;
     manifest_state now;
 };
 
@@ -223,11 +224,8 @@ static bool is_long(const manifest *m)
     return m->size > SMALL && m->size / GROWTH > m->rewritten;
 }
 
-int manifest_append(manifest *m, bytes edits, bool *ret_doubtful, err_info *err)
+static int append_and_apply(manifest *m, bytes edits, bool *ret_doubtful, err_info *err)
 {
-    must_be(m, MAGIC);
-    must(m->lock && edits.n > 0);
-    *ret_doubtful = false;
     /* nothing is tried again on a file whose write or sync failed */
     if (m->broken || is_long(m) || SURPRISE("the manifest is rewritten early")) {
         int r = rewrite_manifest(m, err);
@@ -246,6 +244,31 @@ int manifest_append(manifest *m, bytes edits, bool *ret_doubtful, err_info *err)
     name_added(m, edits);
     m->broken = append_record(m, BYTES_EMPTY, NULL) < 0; /* says that what is before was synced */
     return 0;
+}
+
+int manifest_append(manifest *m, bytes edits, bool *ret_doubtful, err_info *err)
+{
+    must_be(m, MAGIC);
+    must(m->lock && edits.n > 0);
+    const uint64_t now_ms = (uint64_t)env_now_us(m->env) / 1000, next = m->now.edition + 1;
+    buf all = {0};
+    buf_bytes(&all, edits);
+    if (m->counts_editions)
+        manifest_edit_note(&all, NOTE_EDITION, &(uuid){0}, 0, now_ms > next ? now_ms : next);
+    *ret_doubtful = false;
+    int r = append_and_apply(m, buf_view(&all), ret_doubtful, err);
+    buf_done(&all);
+    return r;
+}
+
+void manifest_count_editions(manifest *m)
+{
+    m->counts_editions = true;
+}
+
+uint64_t manifest_edition(const manifest *m)
+{
+    return m->now.edition;
 }
 
 /* ---- opening ---- */

@@ -51,3 +51,6 @@ const char *manifest_path(const manifest *m);
 /* All of the edits hold after a crash, or none. *ret_doubtful: it failed, and they may be there all
  * the same. */
 int manifest_append(manifest *m, bytes edits, bool *ret_doubtful, err_info *err);
+/* From now on, each append raises the edition (losses.h). These two on any thread. */
+void manifest_count_editions(manifest *m);
+uint64_t manifest_edition(const manifest *m);

@@ -109,8 +109,12 @@ static void set_string(char **field, bytes value)
 /* merges: the added files of this record have all the rows of the removed ones. */
 static void apply_edit(manifest_state *m, const manifest_edit *x, bool merges)
 {
-    manifest_table *t = x->tag == EDIT_IDENTITY ? NULL : manifest_table_of(m, &x->table);
+    const bool has_table = x->tag != EDIT_IDENTITY && x->tag != NOTE_EDITION;
+    manifest_table *t = has_table ? manifest_table_of(m, &x->table) : NULL;
     switch (x->tag) {
+    case NOTE_EDITION:
+        m->edition = x->value;
+        break;
     case EDIT_IDENTITY:
         set_string(&m->cluster_name, x->content);
         m->partitioner = (partitioner)x->value;
@@ -232,6 +236,8 @@ void manifest_state_put(const manifest_state *m, buf *edits)
 {
     const manifest_table *t;
     manifest_edit_identity(edits, m->cluster_name, (uint8_t)m->partitioner);
+    if (m->edition)
+        manifest_edit_note(edits, NOTE_EDITION, &(uuid){0}, 0, m->edition);
     for (size_t i = 0; (t = manifest_next(m, &i));)
         manifest_put_table(edits, t);
 }

@@ -32,7 +32,8 @@ typedef struct manifest_table {
 typedef struct manifest_state {
     char *cluster_name;
     partitioner partitioner;
-    map tables; /* id -> manifest_table */
+    _Atomic uint64_t edition; /* any thread may read it */
+    map tables;               /* id -> manifest_table */
 } manifest_state;
 
 manifest_table *manifest_find(const manifest_state *m, const uuid *table); /* or NULL */

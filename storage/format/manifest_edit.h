@@ -21,6 +21,7 @@
  *            3 round      0, the table's round of repair (maintenance/changes.h)
  *            4 epoch      0, the table's epoch, which any removal of a file resets to 0
  *            5 merge      0, 0: the removals in the rest of this record keep the epoch
+ *            6 edition    0, the manifest's edition (losses.h); its table id is zeros
  *
  * Edits are gathered in a buf, then appended to the manifest in one step.
  */
@@ -42,7 +43,8 @@ typedef enum edit_tag {
     NOTE_ARRIVAL,
     NOTE_ROUND,
     NOTE_EPOCH,
-    NOTE_MERGE
+    NOTE_MERGE,
+    NOTE_EDITION
 } edit_tag;
 
 typedef struct manifest_edit {

@@ -308,7 +308,7 @@ static void replay_segment(lane *l)
     else if (l->reader.cut)
         log_warn(p->env->log,
                  "Commit log segment %s: %" PRIu64 " bytes from offset %" PRIu64
-                 " on were never synced and are skipped",
+                 " on are unfinished or damaged, and are skipped",
                  l->path, l->reader.cut, l->reader.gap);
     p->ret->cut += l->reader.cut;
     p->ret->sizes.p[l->segment] = MAX(p->ret->sizes.p[l->segment], l->reader.end);

@@ -105,7 +105,7 @@ static long long count_tokens(const json_t *nodes)
     return n;
 }
 
-static void put_skew_notes(buf *out, const json_t *nodes)
+static void put_node_notes(buf *out, const json_t *nodes)
 {
     size_t i;
     json_t *node;
@@ -117,6 +117,9 @@ static void put_skew_notes(buf *out, const json_t *nodes)
             buf_printf(out, "Note: Clock skew: the clock of /%s is %.3f s %s this node's\n",
                        field_str(skew, "address"), offset_s > 0 ? offset_s : -offset_s,
                        offset_s > 0 ? "ahead of" : "behind");
+        if (field_bool(node, "owes_ranges"))
+            buf_printf(out, "Note: /%s is fetching rows that it lacks; stop no other node\n",
+                       field_str(node, "address"));
     }
 }
 
@@ -145,7 +148,7 @@ void format_status(buf *out, const json_t *status)
         put_status_dc(&v, nodes, dcs.p[i]);
     }
     buf_printf(out, "\n%s", v.effective ? "" : note);
-    put_skew_notes(out, nodes);
+    put_node_notes(out, nodes);
     json_decref(nodes);
     vec_done(&dcs);
 }

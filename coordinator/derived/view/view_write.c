@@ -23,6 +23,7 @@ typedef struct view_write {
     mutations here;    /* view updates for this node */
     mutations *others; /* view updates for other nodes, by endpoint */
     mutations all_others;
+    bool is_unpaired; /* all replicas of the view get the current row */
 } view_write;
 
 static void begin(view_write *x, coordinator *c, request *rq)
@@ -40,9 +41,19 @@ static void end(view_write *x)
 
 /* ---- routing view updates ---- */
 
-static void route_changes(view_write *x, const table *t, bytes key, const mutations *changes)
+static unsigned find_targets(const view_write *x, const keyspace *ks, bytes key, bytes view_key,
+                             uint16_t *out)
 {
     uint8_t room[2][TOKEN_FIXED_MAX];
+    const ring *r = x->ring;
+    const bytes view_token = token_of(r->partitioner, view_key, room[1]);
+    return x->is_unpaired ? pairs_find_all_replicas(r, ks, view_token, out)
+                          : pairs_find_view_replicas(r, ks, token_of(r->partitioner, key, room[0]),
+                                                     view_token, out);
+}
+
+static void route_changes(view_write *x, const table *t, bytes key, const mutations *changes)
+{
     uint16_t targets[RING_NODES_MAX];
     const ring *r = x->ring;
     arena *a = x->rq->arena;
@@ -55,11 +66,7 @@ static void route_changes(view_write *x, const table *t, bytes key, const mutati
         return;
     for (unsigned i = 0; i < changes->n; i++) {
         const mutation *m = &changes->p[i];
-        unsigned n =
-            r->n_endpoints == 1
-                ? 0
-                : pairs_find_view_replicas(r, ks, token_of(r->partitioner, key, room[0]),
-                                           token_of(r->partitioner, m->key, room[1]), targets);
+        unsigned n = r->n_endpoints == 1 ? 0 : find_targets(x, ks, key, m->key, targets);
         bool here = r->n_endpoints == 1, away = false;
         for (unsigned k = 0; k < n; k++) {
             here |= targets[k] == r->local;
@@ -343,7 +350,8 @@ int co_fn views_write(coordinator *c, request *rq, const mutation *const *ms, si
     return r;
 }
 
-int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const mutations *rows)
+int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const mutations *rows,
+                         key_ranges unpaired)
 {
     view_write x;
     batchlog_entry entry;
@@ -363,6 +371,9 @@ int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const m
             view_derive(&(view_source){t, view, m->key, now_s}, NULL, &m->rows[k], rq->arena,
                         &changes);
         }
+        const bytes prefix = key_partition_prefix(x.ring->partitioner, m->key, rq->arena);
+        x.is_unpaired = key_ranges_find(
+            unpaired, (key_range){prefix, arena_join(rq->arena, prefix, BYTES_LIT("\xff"))});
         route_changes(&x, t, m->key, &changes);
     }
     int r = write_local(&x, NULL, 0, &entry);

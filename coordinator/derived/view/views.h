@@ -12,11 +12,14 @@
  */
 #pragma once
 #include "coordinator/internal.h"
+#include "coordinator/placement/key_ranges.h"
 
 /* replica_apply for a schema that has views. */
 int co_fn views_write(coordinator *c, request *rq, const mutation *const *ms, size_t n);
-/* For the builder: adds these rows of the base table to the view. Modifies them. */
-int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const mutations *rows);
+/* For the builder: adds these rows of the base table to the view. Modifies them. Those in the
+ * `unpaired` ranges go to all replicas of the view. */
+int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const mutations *rows,
+                         key_ranges unpaired);
 /* Writes this node's row of system_distributed.view_build_status, which tools wait for. status:
  * "STARTED" or "SUCCESS"; NULL: the view was dropped. Worker 0. */
 void co_fn view_status_write(coordinator *c, const table *view, const char *status);

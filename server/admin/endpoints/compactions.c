@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "coordinator/recovery/heal.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/admin/endpoints/settings.h"
 #include "server/observe/compaction_history.h"
@@ -165,6 +166,8 @@ int co_fn admin_rebuild_index(admin_request *q)
     const char *const *names;
     unsigned n = request_values(q, "index", &names);
     int r = request_one_table(q, &t);
+    if (r == 0)
+        r = heal_indexes(q->node->coordinator, rq, t, &(storage_scrubbed){0});
     for (unsigned i = 0; i < n && r == 0; i++)
         r = coordinator_rebuild_index(q->node->coordinator, rq, &t->id, names[i]);
     return r < 0 || n ? r : coordinator_rebuild_index(q->node->coordinator, rq, &t->id, NULL);

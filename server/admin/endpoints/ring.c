@@ -25,13 +25,13 @@ static void view_common(view *v)
         const replication *r;
         if (ks->virtual_ || keyspace_is_system(ks->name))
             continue;
-        v->effective = keyspace_replication(ks, &r, NULL) == 0 &&
+        v->effective = ring_find_replication(v->ring, ks, &r, NULL) == 0 &&
                        (!found || replication_equal(r, v->replication));
         v->replication = r;
         found++;
     }
     if (!found)
-        v->effective = traces && keyspace_replication(traces, &v->replication, NULL) == 0;
+        v->effective = traces && ring_find_replication(v->ring, traces, &v->replication, NULL) == 0;
 }
 
 /* name: of the keyspace; NULL: the replication that all have in common. */
@@ -43,7 +43,7 @@ static int view_init(view *v, admin_request *q, const char *name)
         return 0;
     }
     const keyspace *ks = schema_keyspace(v->schema, name);
-    return ks ? keyspace_replication(ks, &v->replication, &q->err) : no_keyspace(q, name);
+    return ks ? ring_find_replication(v->ring, ks, &v->replication, &q->err) : no_keyspace(q, name);
 }
 
 /* ---- shares ---- */
@@ -95,6 +95,8 @@ static json_t *node_json(admin_request *q, const view *v, unsigned i, double own
     clock_skew skew;
     if (clock_skew_of(q->node, e, &skew))
         json_object_set_new(json, "clock_skew", clock_skew_json(e, &skew));
+    if (e->is_owed)
+        json_object_set_new(json, "owes_ranges", json_true());
     return json;
 }
 

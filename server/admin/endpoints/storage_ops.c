@@ -4,14 +4,12 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "coordinator/maintenance/cleanup.h"
 #include "coordinator/order/resets.h"
-#include "coordinator/repair/heal.h"
+#include "coordinator/recovery/cleanup.h"
+#include "coordinator/recovery/heal.h"
 #include "server/admin/endpoints/handlers.h"
-#include "server/membership/bootstrap.h"
 #include "server/membership/cluster.h"
 #include "server/membership/leaving.h"
-#include "server/membership/ledger.h"
 #include "server/membership/membership.h"
 #include "server/operations/restore.h"
 #include "storage/maintenance/import.h"
@@ -48,6 +46,13 @@ static int co_fn await_ranges(admin_request *q)
 
 /* ---- verify ---- */
 
+static void add_faults(json_t *faults, const storage_verified *v)
+{
+    for (unsigned i = 0; i < v->n_faults; i++)
+        json_array_append_new(faults, json_string(v->faults[i]));
+}
+
+/* The faults of its indexes count for the table. */
 static int co_fn verify_one(admin_request *q, const table *t, json_t **ret)
 {
     node *n = q->node;
@@ -67,8 +72,14 @@ static int co_fn verify_one(admin_request *q, const table *t, json_t **ret)
         r = storage_verify_with(n->storage, rq, &t->id, &o, &v);
     schema_check_end(&f);
     json_t *faults = json_array();
-    for (unsigned i = 0; i < v.n_faults; i++)
-        json_array_append_new(faults, json_string(v.faults[i]));
+    add_faults(faults, &v);
+    o.check = NULL;
+    o.n_foreign = 0;
+    for (unsigned i = 0; i < t->n_indexes && r >= 0; i++) {
+        storage_verified index = {0};
+        r = storage_verify_with(n->storage, rq, &t->indexes[i].id, &o, &index);
+        add_faults(faults, &index);
+    }
     *ret = json_pack("{s:i, s:o}", "files", (int)v.files, "faults", faults);
     if (f.n_unfit)
         json_object_set_new(*ret, "unfit", json_integer(f.n_unfit));
@@ -122,8 +133,11 @@ static int co_fn scrub_one(admin_request *q, const table *t, json_t **ret)
         r = heal_before_scrub(q, t, &healed);
     if (r == 0)
         r = storage_scrub(q->node->storage, &t->id, strict, &x, &q->err);
-    if (r == 0)
+    if (r == 0) {
         storage_add_losses(&x, &healed);
+        r = heal_indexes(q->node->coordinator, REQUEST(q->node->home, &q->arena, &q->err), t,
+                         &healed);
+    }
     if (r == 0)
         *ret = json_pack("{s:i, s:i, s:I, s:I, s:I, s:I, s:I, s:I}", "files", (int)x.files,
                          "put_aside", (int)x.put_aside, "kept", (json_int_t)x.kept, "holes",
@@ -146,9 +160,7 @@ static int co_fn cleanup_one(admin_request *q, const table *t, json_t **ret)
     node *n = q->node;
     arena a;
     arena_init_shared(&a, 4096);
-    const cleanup_doubt doubt = {bootstrap_unstreamed_peer(n, &a),
-                                 ledger_copied_ranges(cluster_ledger(n), t->keyspace, &a)};
-    int r = cleanup_table(n->coordinator, REQUEST(n->home, &a, &q->err), &t->id, &doubt);
+    int r = cleanup_table(n->coordinator, REQUEST(n->home, &a, &q->err), &t->id);
     arena_done(&a);
     return r;
 }

@@ -1,5 +1,5 @@
 /* The endpoints for streams, internode messages and joining. */
-#include "coordinator/stream/debts.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/stream/rebuild_scope.h"
 #include "coordinator/stream/stream.h"
 #include "server/admin/endpoints/handlers.h"
@@ -68,7 +68,7 @@ int co_fn admin_netstats(admin_request *q)
         0, "commands", messages_json(m.pending, m.sent, m.dropped), "responses",
         messages_json(m.replying, m.replies_sent, m.replies_dropped));
     json_object_set_new(q->json, "rebuilding", json_boolean(stream_is_rebuilding(c)));
-    const char *owed = debts_describe(c, &q->arena);
+    const char *owed = holdings_describe_owed(c, &q->arena);
     json_object_set_new(q->json, "owed", owed ? json_string(owed) : json_null());
     json_object_set_new(q->json, "large_messages", class_json(&m, MESSAGE_LARGE));
     json_object_set_new(q->json, "small_messages", class_json(&m, MESSAGE_SMALL));
@@ -86,7 +86,6 @@ int co_fn admin_limit_streams(admin_request *q)
     return request_set_numbers(q, params, 4);
 }
 
-/* Only a complete rebuild makes up for a join without streaming. */
 int co_fn admin_rebuild(admin_request *q)
 {
     node *n = q->node;
@@ -106,7 +105,7 @@ int co_fn admin_rebuild(admin_request *q)
         log_warn(n->home->log,
                  "This node stays marked UNSTREAMED, because nodes that the rebuild has "
                  "left out may have its rows. Run nodetool rebuild without options");
-    return r < 0 ? r : r > 0 || scope.keyspace ? 0 : bootstrap_rebuilt(n, &q->err);
+    return r < 0 ? r : 0;
 }
 
 /* ---- joining ---- */

@@ -142,8 +142,6 @@ monitor *monitor_new(admin *a)
     background_init(&m->tasks, a->home);
     background_init(&m->collecting, a->home);
     background_init(&m->survey, a->home);
-    background_init(&m->replicas.task, a->home);
-    m->replicas.sound = json_object();
     journal_init(&m->journal);
     co_mutex_init(&m->inquiring);
     co_mutex_init(&m->history_lock);
@@ -156,7 +154,6 @@ void co_fn monitor_stop(monitor *m)
     background_stop(&m->tasks);
     background_stop(&m->collecting);
     background_stop(&m->survey);
-    background_stop(&m->replicas.task);
 }
 
 monitor *monitor_free(monitor *m)
@@ -166,8 +163,6 @@ monitor *monitor_free(monitor *m)
     history_free(m->history);
     buf_done(&m->huge_partitions);
     vec_done(&m->outcomes.operations);
-    json_decref(m->replicas.sound);
-    buf_done(&m->replicas.symptoms);
     journal_done(&m->journal);
     events_done(&m->events);
     free(m);

@@ -33,14 +33,6 @@ typedef struct monitor {
     background survey;
     int64_t surveyed_us;
     outcome_watch outcomes;
-    struct {
-        background task;
-        json_t *sound;       /* by keyspace: the time of the ALTER whose check found nothing */
-        uuid schema_version; /* of the last check */
-        bool is_settled;     /* it found all keyspaces sound */
-        int64_t checked_us;
-        buf symptoms;
-    } replicas; /* replica_check.c */
     journal journal;
     event_watch events;
     /* The cluster. */
@@ -111,8 +103,6 @@ int co_fn readiness_ask(admin_request *q, const char *address, readiness *ret);
 
 /* self_check.c: appends this node's encoded symptoms. unattended: no caller waits for them. */
 void co_fn self_check(admin_request *q, bool unattended, buf *out);
-/* replica_check.c: the same for other replicas that lack rows. Reuses a result up to that age. */
-void co_fn replica_check(admin_request *q, int64_t max_age_us, buf *out);
 
 /* recorder.c */
 void recorder_start(monitor *m);

@@ -5,6 +5,7 @@
 #include "coordinator/backlog.h"
 #include "coordinator/cluster/leases.h"
 #include "coordinator/hints/hints.h"
+#include "coordinator/recovery/recovery.h"
 #include "coordinator/stream/stream.h"
 #include "server/admin/monitor/outcomes.h"
 #include "server/membership/cluster.h"
@@ -13,6 +14,7 @@
 enum { FAILURES_MIN = 5, FAILURES_PERCENT = 1 };
 enum { BATCH_AGE_S = 120, BUILD_IDLE_S = 60 };
 enum { CORRUPT_TABLES_SENT = 8, HINT_TARGETS_SENT = 32, STATEMENT_BYTES = 400 };
+enum { RANGES_SENT_BYTES = 4 << 10 };
 
 /* Notes the state of some work, and returns for how many seconds it has been the same. */
 static uint64_t idle_s(progress_mark *m, const node *n, uint64_t id, uint64_t state)
@@ -133,6 +135,32 @@ static void co_fn check_files(admin_request *q, buf *out)
     }
 }
 
+/* ---- ranges ---- */
+
+/* Gossip tells of the ranges that the node fetches by itself, and of a join without streaming. */
+static void check_ranges(admin_request *q, buf *out)
+{
+    const coordinator *c = q->node->coordinator;
+    const schema *all = request_schema(q);
+    const size_t most = out->n + RANGES_SENT_BYTES;
+    for (unsigned i = 0; i < all->n_keyspaces && out->n < most; i++) {
+        const keyspace *ks = all->keyspaces[i];
+        const keyspace_holdings *k = holdings_of(c, ks->name);
+        const err_info *why = recovery_awaits_hand_over(c, ks);
+        symptom s = {SYMPTOM_LACKING, .key = bytes_str(ks->name),
+                     .text = q->node->config->broadcast_address};
+        for (size_t x = 0; k && x < k->all.n && !keyspace_is_system(ks->name); x++)
+            s.lacking.causes |= k->all.p[x].causes & (CAUSE_UNMOVED | CAUSE_OLD_COPY);
+        if (s.lacking.causes)
+            symptom_encode(&s, out);
+        if (why)
+            symptom_encode(&(symptom){SYMPTOM_UNSHARED, .key = s.key, .text = why->text}, out);
+    }
+    const err_info *obstacle = stream_gained_obstacle(c);
+    if (obstacle && obstacle->code == ERR_CORRUPT)
+        symptom_encode(&(symptom){SYMPTOM_CORRUPT_SOURCE, .text = obstacle->text}, out);
+}
+
 /* ---- operations ---- */
 
 typedef vec(lease) lease_list;
@@ -170,7 +198,7 @@ static uint64_t state_of(admin_request *q, const lease *l)
     index_progress build;
     if (lease_is_ring_change(l)
             ? coordinator_list_streams(n->coordinator, &q->arena, &streams) > 0 ||
-                  cluster_deletes_old_data(n)
+                  recovery_is_discarding(n->coordinator)
             : !l->granted && leases_check(n->coordinator, n->home, l->kind, lease_operation(l),
                                           &q->err) == LEASE_WAITS)
         return (uint64_t)env_mono_us(n->home);
@@ -277,6 +305,7 @@ void co_fn outcomes_check(outcome_watch *w, admin_request *q, const statement_li
     check_files(q, out);
     if (!node_is_in_cluster(q->node))
         return;
+    check_ranges(q, out);
     check_operations(w, q, out);
     check_hints(w, q, out);
     check_batches(q->node, out);

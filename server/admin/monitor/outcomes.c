@@ -2,6 +2,7 @@
 #include "server/admin/monitor/outcomes.h"
 
 #include "base/unicode.h"
+#include "coordinator/holdings/record.h"
 #include "server/membership/cluster.h"
 #include "server/membership/membership.h"
 
@@ -85,7 +86,9 @@ static void put_corrupt(const group *g)
                          count_text(g->a, g->sum.corrupt.unreadable)),
             "Check the disk. With auto_heal, the node sets such a file aside and fetches its "
             "rows from the other replicas, so start those that are down. If the table has no "
-            "sound replica, restore it from a backup. Do not delete the files: the rows that "
+            "sound replica, run nodetool scrub on that node, which keeps what is readable, and "
+            "then restore the rest from a backup with --merge. Do not delete the files: the rows "
+            "that "
             "they have deleted would return."});
 }
 
@@ -100,16 +103,41 @@ static void put_lacking(const group *g)
         &(reason_words){
             "replicas_lack_data", LEVEL_CRITICAL,
             arena_printf(g->a, "The data of keyspace %s is missing on %s.", name, g->where),
-            arena_printf(
-                g->a,
-                "Node %s lacks %u of %u sampled rows that node %s has from before the last "
-                "ALTER KEYSPACE. Reads can miss such rows.",
-                s->text, (unsigned)s->lacking.rows, (unsigned)s->lacking.of_sample, s->node),
+            arena_printf(g->a, "Node %s %s. Reads can miss such rows.", s->text,
+                         s->lacking.causes & CAUSE_OLD_COPY
+                             ? "was started with old data, and lacks the writes since"
+                             : "has not got the rows from before the last ALTER KEYSPACE"),
             arena_printf(g->a,
                          "Run nodetool repair %s on each of these nodes. Until then, do not lower "
                          "the replication, remove a node or run nodetool cleanup.",
                          name)});
     json_object_set_new(reason, "keyspaces", json_pack("[s]", name));
+}
+
+static void put_unshared(const group *g)
+{
+    const symptom *s = g->worst;
+    const char *name = key_text_of(g->a, s);
+    json_t *reason = put(
+        g,
+        &(reason_words){
+            "rows_unshared", LEVEL_WARNING,
+            arena_printf(g->a, "Rows of keyspace %s are being handed over by %s.", name, g->where),
+            arena_printf(g->a, "Node %s has rows that their owners may lack%s%s.", s->node,
+                         *s->text ? ", and waits: " : "", s->text),
+            "This ends by itself. Start, replace or remove the nodes that are down, and keep "
+            "the data of these nodes meanwhile."});
+    json_object_set_new(reason, "keyspaces", json_pack("[s]", name));
+}
+
+static void put_corrupt_source(const group *g)
+{
+    put(g, &(reason_words){
+               "stream_blocked", LEVEL_WARNING,
+               arena_printf(g->a, "A corrupt SSTable blocks the stream to %s.", g->where),
+               arena_printf(g->a, "Node %s retries: %s.", g->worst->node, g->worst->text),
+               "The sender heals the file by itself if the other replicas are up. Otherwise run "
+               "nodetool scrub there. The ring change then continues."});
 }
 
 static void put_hints(const group *g)
@@ -171,7 +199,8 @@ static bool is_reported(const findings *f, const symptom *s)
 
 static bool have_one_subject(const symptom *a, const symptom *b)
 {
-    return uuid_eq(a->table, b->table) && (a->kind != SYMPTOM_LACKING || bytes_eq(a->key, b->key));
+    const bool names_keyspace = a->kind == SYMPTOM_LACKING || a->kind == SYMPTOM_UNSHARED;
+    return uuid_eq(a->table, b->table) && (!names_keyspace || bytes_eq(a->key, b->key));
 }
 
 static double severity(const symptom *s)
@@ -286,6 +315,8 @@ void outcomes_find(const findings *f, const symptoms *all)
     find_kind(f, all, SYMPTOM_LACKING, put_lacking);
     find_unstreamed(f);
     find_owed(f);
+    find_kind(f, all, SYMPTOM_UNSHARED, put_unshared);
+    find_kind(f, all, SYMPTOM_CORRUPT_SOURCE, put_corrupt_source);
     find_waiting_replication(f);
     find_kind(f, all, SYMPTOM_HINTS, put_hints);
     find_kind(f, all, SYMPTOM_BATCHES, put_batches);

@@ -19,10 +19,7 @@ static bool has_tables(const schema *s, const keyspace *ks)
 /* NULL: the keyspace does not count. */
 static const replication *replication_of(const keyspace *ks)
 {
-    const replication *rep;
-    if (keyspace_is_system(ks->name) || keyspace_replication(ks, &rep, NULL) < 0)
-        return NULL;
-    return rep->strategy == STRATEGY_LOCAL ? NULL : rep;
+    return keyspace_is_system(ks->name) || !keyspace_is_replicated(ks) ? NULL : ks->placed;
 }
 
 static imbalance compare_nodes(const ring *r, const char *dc, const double *shares)

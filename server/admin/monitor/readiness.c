@@ -2,6 +2,7 @@
  *
  * Format: docs/internals/formats.md, "kept settings and restarts".
  */
+#include "coordinator/holdings/holdings.h"
 #include "server/admin/monitor/monitor.h"
 
 enum { ASK_US = 5000000 };
@@ -19,6 +20,9 @@ static const char *find_obstacle(const admin *a, arena *mem)
         if (!n->ring->endpoints[i].alive)
             return arena_printf(mem, "Node %s sees %s as down", self,
                                 n->ring->endpoints[i].address);
+    if (n->coordinator->holdings->causes & CAUSES_OWED)
+        return arena_printf(mem, "Node %s is fetching rows that it lacks, after %s", self,
+                            holdings_causes_text(n->coordinator, mem));
     if (transition_is_active(&n->ring->change) && n->ring->change.kind != TRANSITION_REPLICATION)
         return "A node is joining, leaving or moving";
     return NULL;

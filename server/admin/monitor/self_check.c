@@ -242,7 +242,6 @@ void co_fn self_check(admin_request *q, bool unattended, buf *out)
     if (!unattended || outcomes_mark_requests(&m->outcomes, q->node))
         statements = statement_stats_list(q->node, &q->rq, true);
     outcomes_check(&m->outcomes, q, &statements, out);
-    replica_check(q, max_age_us, out);
     saturation_encode(&m->saturation, out);
     for (unsigned i = 0; i < peers.n; i++)
         check_peer(q, &peers.at[i], &peers.all, out);

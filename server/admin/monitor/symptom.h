@@ -27,8 +27,10 @@ typedef enum symptom_kind {
     SYMPTOM_OPERATION, /* any that runs; text: its title; key: what it waits for */
     SYMPTOM_HINTS,     /* for a node that is down or has some; text: its address */
     SYMPTOM_BATCHES,
-    SYMPTOM_BUILD,   /* text: the index; empty: the table is a materialized view */
-    SYMPTOM_LACKING, /* text: the address of another replica; key: the keyspace */
+    SYMPTOM_BUILD,          /* text: the index; empty: the table is a materialized view */
+    SYMPTOM_LACKING,        /* text: the address of the replica; key: the keyspace */
+    SYMPTOM_UNSHARED,       /* key: the keyspace; text: why its rows are not handed over yet */
+    SYMPTOM_CORRUPT_SOURCE, /* text: the error of this node's stream */
     SYMPTOM_KINDS
 } symptom_kind;
 
@@ -90,7 +92,8 @@ typedef struct symptom {
             uint64_t idle_s;
         } build;
         struct {
-            uint64_t rows, of_sample;
+            uint64_t rows, of_sample; /* only from release 0.5.0 */
+            uint64_t causes;
         } lacking;
     };
 } symptom;

@@ -12,7 +12,7 @@
  */
 #pragma once
 #include "base/uuid.h"
-#include "coordinator/stream/key_ranges.h"
+#include "coordinator/placement/key_ranges.h"
 
 enum { RECORD_MAX_BYTES = 256 << 20 };
 #define TIME_MAX_MS (INT64_MAX / 2000) /* still a time in microseconds */

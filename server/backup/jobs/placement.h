@@ -3,7 +3,7 @@
  * Thread: worker 0.
  */
 #pragma once
-#include "coordinator/stream/local_ranges.h"
+#include "coordinator/placement/local_ranges.h"
 #include "server/backup/jobs/job.h"
 
 /* ERR_SCHEMA_DISAGREEMENT: this node's ring has another version. */

@@ -2,8 +2,8 @@
  * nodes choose theirs at nearly the same time, and then uploads those that the destination lacks or
  * has damaged. A corrupt SSTable is left out, and the part says where the replica is incomplete.
  */
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/proposals/uncommitted.h"
-#include "coordinator/stream/debts.h"
 #include "runtime/rare_path.h"
 #include "server/backup/jobs/coverage.h"
 #include "server/backup/jobs/internal.h"
@@ -38,30 +38,22 @@ void co_fn held_files_release(node *n)
     free(h);
 }
 
-static void add_debt(const node *n, debt_kind kind, const uuid *id, part_table *x, arena *a)
-{
-    const debt *found = owed_find(n->coordinator, kind, id);
-    if (!found)
-        return;
-    debt d = owed_copy(found, a);
-    key_ranges *to = d.causes & CAUSE_CORRUPTION && kind == DEBT_ROWS ? &x->damaged : &x->behind;
-    *to = key_ranges_union(*to, debt_ranges(&d), a);
-}
-
 /* Adds the ranges in which this node knows that it lacks rows. */
-static void add_known_gaps(const node *n, part_table *x, arena *a)
+static void add_known_gaps(const node *n, const table *source, part_table *x, arena *a)
 {
     const key_ranges all = key_ranges_complement((key_ranges){0}, a);
     const storage_table *stored = table_find(n->storage, &x->id);
-    add_debt(n, DEBT_ROWS, &x->id, x, a);
-    add_debt(n, DEBT_EVERYTHING, &(uuid){0}, x, a);
-    if (n->ring->endpoints[n->ring->local].unstreamed)
-        x->behind = all;
+    const keyspace_holdings *k = holdings_of(n->coordinator, source->keyspace);
+    holding_filter f = {RANGE_INCOMPLETE, PART_ROWS, x->id, ~(unsigned)CAUSE_CORRUPTION};
+    x->behind = key_ranges_union(x->behind, record_ranges(k, &f, a), a);
+    f.causes = CAUSE_CORRUPTION;
+    x->damaged = key_ranges_union(x->damaged, record_ranges(k, &f, a), a);
     if (stored && unopened_any(stored))
         x->damaged = all;
 }
 
-/* A debt may be paid during the flush, with rows that the flush lacks, so it counts from before. */
+/* A range may become complete during the flush, with rows that the flush lacks, so a gap counts
+ * from before. */
 static int co_fn hold_table(backup_task *t, held_files *h, const table *source)
 {
     node *n = t->node;
@@ -70,7 +62,7 @@ static int co_fn hold_table(backup_task *t, held_files *h, const table *source)
     int r = task_check_stop(t);
     if (r == 0)
         r = uncommitted_resolve_recent(n->coordinator, TASK_REQUEST(t), &source->id);
-    add_known_gaps(n, &x, &h->arena);
+    add_known_gaps(n, source, &x, &h->arena);
     if (r == 0)
         r = snapshot_hold(n->storage, &source->id, &v, &t->err);
     if (r < 0 && storage_was_dropped(n->storage, &source->id))
@@ -78,7 +70,7 @@ static int co_fn hold_table(backup_task *t, held_files *h, const table *source)
     if (r < 0)
         return err_set(&t->err, r, "%s.%s: %s", source->keyspace, source->name,
                        arena_strdup(&t->arena, t->err.text));
-    add_known_gaps(n, &x, &h->arena);
+    add_known_gaps(n, source, &x, &h->arena);
     x.frozen_us = env_now_us(n->home);
     x.n_files = v ? v->n_sstables : 0;
     x.files = arena_array(&h->arena, part_file, x.n_files + 1);

@@ -96,7 +96,7 @@ static void put_estimates(virtual_rows *v, const owned_ranges *local)
         const keyspace *ks = s->keyspaces[k];
         const replication *rep;
         if (ks->virtual_ || !virtual_wants(v, ks->name) ||
-            keyspace_replication(ks, &rep, NULL) < 0 || rep->strategy == STRATEGY_LOCAL)
+            ring_find_replication(v->ring, ks, &rep, NULL) < 0 || rep->strategy == STRATEGY_LOCAL)
             continue;
         const double owned = ring_ownership(v->ring, rep, v->ring->local);
         const owned_ranges primary = primary_ranges(v, rep);

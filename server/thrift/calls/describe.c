@@ -125,7 +125,7 @@ static int describe_ring(thrift_context *x, bytes keyspace_name, bool here)
     ring *r = coordinator_ring(x->node->coordinator, x->rq.env);
     const keyspace *ks = schema_keyspace(s, name);
     const replication *rep = NULL;
-    int e = ks ? keyspace_replication(ks, &rep, x->rq.err)
+    int e = ks ? ring_find_replication(r, ks, &rep, x->rq.err)
                : err_set(x->rq.err, ERR_INVALID, "No such keyspace: %s", name);
     if (e == 0 && rep->strategy == STRATEGY_LOCAL)
         e = err_set(x->rq.err, ERR_INVALID, "There is no ring for the keyspace: %s", name);

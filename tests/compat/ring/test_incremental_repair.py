@@ -23,6 +23,16 @@ def test_it_reads_what_has_changed(ring):  # noqa: F811
     eventually(lambda: repair_automatically(ring) or own_rows(ring, third, 'ks.t') == set(range(ROWS + 10)))
 
 
+def test_repaired_rows_are_not_compared_in_full_again(ring):  # noqa: F811
+    full = bytes_read(ring, lambda: ring.nodetool(ring.nodes[0], 'repair', '--full', 'ks'))
+    third = ring.nodes[2]
+    down(ring, third)
+    write(ring, range(0, ROWS, 100), CL.QUORUM)
+    up(ring, third)
+    repair_automatically(ring)
+    assert bytes_read(ring, lambda: repair_automatically(ring)) < full / 10
+
+
 def test_a_replica_that_has_lost_its_files(ring):  # noqa: F811
     ring.nodetool(ring.nodes[0], 'repair', 'ks')
     third = ring.nodes[2]

@@ -3,10 +3,13 @@ import signal
 import time
 
 import pytest
-from cassandra import CoordinationFailure, Timeout, Unavailable
+from cassandra import ConsistencyLevel, CoordinationFailure, Timeout, Unavailable
 from cassandra.cluster import NoHostAvailable
 
-from rings import LONG_TIMEOUT, SOON_SURE, Ring, make_table, quorum
+from admin_client import ask
+from hinted_rings import NO_HINTS, down, make, own_rows, write
+from rings import LONG_TIMEOUT, SOON_SURE, Ring, a_ring, make_table, quorum, wait_log
+from waiting import eventually
 
 pytestmark = pytest.mark.rings
 KEYS = range(600)
@@ -51,3 +54,23 @@ def test_reads_that_waited_for_a_paused_node_are_not_stale(four):
         assert set(map(outcome, reads)) <= {2, None}
         four.wait_states({'UN': 4})
         assert {reader.execute(quorum(f'SELECT v FROM ks.t WHERE k = {k}')).one().v for k in KEYS} == {2}
+
+
+def test_a_node_that_owes_ranges_says_so():
+    with a_ring(NO_HINTS) as ring:
+        first, second, third = ring.nodes
+        with ring.cluster(first, max_schema_agreement_wait=0.01) as c:
+            session = c.connect()
+            make(session, 'ks', 2)
+            write(session, KEYS, ConsistencyLevel.ALL, 'ks.t')
+            down(ring, third)
+            session.execute("ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+        wait_log(first, 'keyspace ks changes its replication: is done')
+        second.stop()
+        third.start()
+        eventually(lambda: f'Note: /{third.host} is fetching rows that it lacks' in ring.nodetool(first, 'status'))
+        health = ask(third, 'GET /health')
+        assert health.status == 503 and 'serves no reads of some ranges' in health.text
+        second.start()
+        eventually(lambda: ask(third, 'GET /health').status == 200)
+        assert own_rows(ring, third, 'ks.t') == set(KEYS)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "coordinator/internal.h"
+#include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/snapshot/snapshot.h"
@@ -74,7 +75,7 @@ int co_fn moving_call(small_ring *r, unsigned member, node_fn *fn)
     return small_ring_call(r, member, call_with_node, &(node_call){r->members[member].node, fn});
 }
 
-static uuid table_id(node *n)
+uuid moving_table_id(node *n)
 {
     schema *s = coordinator_schema(n->coordinator, n->home);
     const uuid id = schema_table(s, "m", "t")->id;
@@ -82,11 +83,39 @@ static uuid table_id(node *n)
     return id;
 }
 
+int co_fn moving_flush(node *n, err_info *err)
+{
+    const uuid id = moving_table_id(n);
+    return storage_flush(n->storage, &id, err);
+}
+
+int moving_factor(node *n, err_info *err)
+{
+    (void)err;
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    const int factor = ring_replication(n->ring, schema_keyspace(s, "m"))->factor;
+    schema_unref(s);
+    return factor;
+}
+
+int co_fn moving_repair_age_s(node *n, err_info *err)
+{
+    arena a;
+    repair_summary sum;
+    arena_init(&a, 4096);
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    check(repair_summarize(n->coordinator, REQUEST(n->home, &a, err), schema_table(s, "m", "t"),
+                           &sum) == 0);
+    schema_unref(s);
+    arena_done(&a);
+    return sum.repaired_at_us ? (int)((env_now_us(n->home) - sum.repaired_at_us) / 1000000) : -1;
+}
+
 static int co_fn count_stored(node *n, err_info *err)
 {
     arena a;
     read_result *all;
-    const uuid id = table_id(n);
+    const uuid id = moving_table_id(n);
     arena_init(&a, 4096);
     request *rq = REQUEST(n->home, &a, err);
     const read_command cmd = read_command_for(n->coordinator, rq, &id, BYTES_NULL);
@@ -125,7 +154,7 @@ static bool is_running(const sim_member *m)
 
 static int co_fn compact(node *n, err_info *err)
 {
-    const uuid id = table_id(n);
+    const uuid id = moving_table_id(n);
     return storage_compact(n->storage, &id, err);
 }
 

@@ -28,6 +28,11 @@ void moving_limit_streams(small_ring *r, uint64_t bytes_per_s);
 /* Calls fn on worker 0 of a member, and returns its result. */
 typedef int co_fn node_fn(node *n, err_info *err);
 int co_fn moving_call(small_ring *r, unsigned member, node_fn *fn);
+/* For moving_call. */
+int co_fn moving_flush(node *n, err_info *err);
+int moving_factor(node *n, err_info *err);             /* that is in force */
+int co_fn moving_repair_age_s(node *n, err_info *err); /* -1: a range was never repaired */
+uuid moving_table_id(node *n);
 /* Waits until the newest ring change that a member knows has this step. */
 void co_fn moving_await_step(small_ring *r, unsigned member, transition_step step);
 

@@ -1,7 +1,7 @@
 /* Corrupt SSTables heal from the other replicas, and no deleted row returns. */
 #include <stdio.h>
 
-#include "coordinator/repair/heal.h"
+#include "coordinator/recovery/heal.h"
 #include "storage/storage.h"
 #include "tests/unit/coordinator/small_ring.h"
 #include "tests/unit/test_main.h"
@@ -123,7 +123,7 @@ static bool is_in_use(small_ring *r, const victim_file *f)
 
 static bool owes(small_ring *r, unsigned member)
 {
-    return owed_any(r->members[member].node->coordinator);
+    return holdings_refuse_any(r->members[member].node->coordinator);
 }
 
 static void co_fn await_healed(small_ring *r, const victim_file *f)
@@ -263,6 +263,20 @@ static void co_fn crash_at_each_step(small_ring *r)
 
 /* ---- without a sound replica ---- */
 
+static void co_fn corrupt_all_replicas(small_ring *r)
+{
+    uuid id = table_id(r, "ks", "t", false);
+    run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
+    victim_file files[] = {flush(r, 0, id), flush(r, 1, id), flush(r, VICTIM, id)};
+    flip(r, &files[0], IN_A_BLOCK);
+    flip(r, &files[1], IN_A_BLOCK);
+    corrupt(r, &files[VICTIM]);
+    for (size_t i = 0; i < ARRAY_LEN(files); i++)
+        check_untouched(r, &files[i]);
+}
+
+/* ---- beside replicas that lack rows themselves ---- */
+
 static void co_fn corrupt_two_replicas(small_ring *r)
 {
     uuid id = table_id(r, "ks", "t", false);
@@ -270,9 +284,61 @@ static void co_fn corrupt_two_replicas(small_ring *r)
     victim_file unnoticed = flush(r, 1, id), f = flush(r, VICTIM, id);
     flip(r, &unnoticed, IN_A_BLOCK);
     corrupt(r, &f);
-    check_untouched(r, &f);
-    check_untouched(r, &unnoticed);
+    await_healed(r, &f);
+    await_healed(r, &unnoticed);
+    kill_others(r);
+    check(small_ring_select(r, VICTIM, CL_ONE, "SELECT k FROM ks.t") == ROWS);
 }
+
+static void co_fn set_factor(small_ring *r, unsigned factor)
+{
+    char text[120];
+    snprintf(text, sizeof text,
+             "ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', "
+             "'replication_factor': %u}",
+             factor);
+    run(r, 0, CL_ONE, text);
+    check(sim_cluster_await_replication(r->members[0].cluster, PATIENCE_MS * 1000LL));
+}
+
+/* The node that has missed the change meets the corrupt block when it fetches its ranges. */
+static void co_fn corrupt_the_source_of_owed_ranges(small_ring *r)
+{
+    set_factor(r, 2);
+    run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
+    sim_member_crash(&r->members[1], SIM_KILL);
+    small_ring_sleep_ms(r, QUIET_MS);
+    set_factor(r, 3);
+    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t", false));
+    sim_member_stop(&r->members[VICTIM]); /* which empties its cache */
+    flip(r, &f, IN_A_BLOCK);
+    small_ring_start(r, VICTIM);
+    small_ring_start(r, 1);
+    await_healed(r, &f);
+    AWAIT(r, !owes(r, 1));
+    check(small_ring_select(r, 1, CL_ALL, "SELECT k FROM ks.t") == ROWS);
+}
+
+static void co_fn corrupt_the_source_of_a_replacement(small_ring *r)
+{
+    sim_member *m = &r->members[1];
+    sim_disk *empty = sim_node_copy_disk(r->members[3].host);
+    run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
+    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t", false));
+    flip(r, &f, IN_A_BLOCK);
+    sim_member_crash(m, SIM_KILL);
+    small_ring_sleep_ms(r, QUIET_MS);
+    sim_node_restore_disk(m->host, empty);
+    sim_disk_free(empty);
+    m->config->replace_address_first_boot = m->address;
+    m->config->is_seed = false;
+    m->config->seeds.n = 1;
+    check(sim_member_start(m, PATIENCE_MS * 1000LL) == 0);
+    await_healed(r, &f);
+    check(small_ring_select(r, 1, CL_ALL, "SELECT k FROM ks.t") == ROWS);
+}
+
+/* ---- without another replica ---- */
 
 static void co_fn corrupt_the_only_replica(small_ring *r)
 {
@@ -346,7 +412,10 @@ TEST(healing_waits_for_the_replicas_and_keeps_young_writes, "", heal_after_a_rea
 TEST(a_file_that_cannot_be_opened_heals, "", heal_at_the_start)
 TEST(without_auto_heal_a_scrub_is_as_safe, "auto_heal: false\n", scrub_by_hand)
 TEST(no_crash_during_healing_brings_a_row_back, "", crash_at_each_step)
-TEST(two_corrupt_replicas_stay_as_they_are, "", corrupt_two_replicas)
+TEST(replicas_that_are_all_corrupt_stay_as_they_are, "", corrupt_all_replicas)
+TEST(two_corrupt_replicas_heal_from_the_third, "", corrupt_two_replicas)
+TEST(healing_does_not_wait_for_a_node_that_owes, "", corrupt_the_source_of_owed_ranges)
+TEST(healing_does_not_wait_for_a_replacement, "", corrupt_the_source_of_a_replacement)
 TEST(the_only_replica_stays_as_it_is, "", corrupt_the_only_replica)
 TEST(a_failing_disk_is_not_healed_forever, "", corrupt_again_and_again)
 TEST(indexes_views_counters_and_paxos_state_heal, "", corrupt_other_tables)
@@ -358,7 +427,10 @@ TEST_MAIN()
         cmocka_unit_test(a_file_that_cannot_be_opened_heals),
         cmocka_unit_test(without_auto_heal_a_scrub_is_as_safe),
         cmocka_unit_test(no_crash_during_healing_brings_a_row_back),
-        cmocka_unit_test(two_corrupt_replicas_stay_as_they_are),
+        cmocka_unit_test(replicas_that_are_all_corrupt_stay_as_they_are),
+        cmocka_unit_test(two_corrupt_replicas_heal_from_the_third),
+        cmocka_unit_test(healing_does_not_wait_for_a_node_that_owes),
+        cmocka_unit_test(healing_does_not_wait_for_a_replacement),
         cmocka_unit_test(the_only_replica_stays_as_it_is),
         cmocka_unit_test(a_failing_disk_is_not_healed_forever),
         cmocka_unit_test(indexes_views_counters_and_paxos_state_heal)};

@@ -1,7 +1,8 @@
 /* Replicas that do not have all their rows yet: after an outage, a lost disk or a ring change. */
 #include <stdio.h>
 
-#include "coordinator/maintenance/cleanup.h"
+#include "coordinator/holdings/holdings.h"
+#include "coordinator/recovery/cleanup.h"
 #include "coordinator/stream/stream.h"
 #include "server/membership/leaving.h"
 #include "tests/unit/coordinator/small_ring.h"
@@ -33,7 +34,7 @@ static void co_fn replay_a_batch_after_an_outage(small_ring *r)
 static int withhold(coordinator *c, request *rq, const table *t, const void *on)
 {
     (void)rq, (void)t;
-    coordinator_withhold(c, *(const bool *)on);
+    holdings_withhold(c, WITHHOLD_REPLACING, *(const bool *)on);
     return 0;
 }
 
@@ -105,7 +106,7 @@ static int ranges_move(coordinator *c, request *rq, const table *t, const void *
 static int co_fn clean_up(coordinator *c, request *rq, const table *t, const void *arg)
 {
     (void)arg;
-    return cleanup_table(c, rq, &t->id, &(cleanup_doubt){0});
+    return cleanup_table(c, rq, &t->id);
 }
 
 static void co_fn await_moving(small_ring *r, bool moving)

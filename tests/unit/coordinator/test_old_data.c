@@ -1,13 +1,10 @@
 /* Rows that a node has from an earlier ownership or a failed change, and rows that only it has. */
-#include "coordinator/maintenance/cleanup.h"
+#include "coordinator/recovery/cleanup.h"
+#include "coordinator/recovery/recovery.h"
 #include "coordinator/stream/rebuild_scope.h"
 #include "coordinator/stream/stream.h"
 #include "server/core/state.h"
-#include "server/membership/bootstrap.h"
-#include "server/membership/cluster_internal.h"
 #include "server/membership/leaving.h"
-#include "server/membership/ledger.h"
-#include "server/membership/old_data.h"
 #include "tests/unit/coordinator/moving_rows.h"
 #include "tests/unit/test_main.h"
 
@@ -21,6 +18,16 @@ static int co_fn decommission(node *n, err_info *err)
 static void co_fn decommission_main(void *n)
 {
     decommission(n, &(err_info){0});
+}
+
+static int co_fn clean_up(node *n, err_info *err)
+{
+    arena a;
+    arena_init(&a, 4096);
+    const uuid id = moving_table_id(n);
+    int r = cleanup_table(n->coordinator, REQUEST(n->home, &a, err), &id);
+    arena_done(&a);
+    return r;
 }
 
 static void co_fn delete_half(small_ring *r)
@@ -89,7 +96,7 @@ static void co_fn delete_during_a_join(small_ring *r)
 
 /* ---- earlier ownership ---- */
 
-static void co_fn miss_a_join(small_ring *r)
+static void co_fn join_without_a_member(small_ring *r)
 {
     moving_create(r, 3);
     moving_insert(r, CL_ALL);
@@ -97,6 +104,11 @@ static void co_fn miss_a_join(small_ring *r)
     small_ring_sleep_ms(r, OUTAGE_MS);
     sim_member_start(&r->members[3], 5 * OUTAGE_MS * INT64_C(1000));
     check(sim_member_serves(&r->members[3]));
+}
+
+static void co_fn miss_a_join(small_ring *r)
+{
+    join_without_a_member(r);
     small_ring_start(r, 2);
 }
 
@@ -104,8 +116,21 @@ static void co_fn clean_up_after_an_absence(small_ring *r)
 {
     miss_a_join(r);
     small_ring_sleep_ms(r, 2 * CLEANUP_MS);
-    check(sum(r, 4, moving_stored) == 3 * ROWS);
-    check(moving_snapshots(r, 2) == 1 && sum(r, 4, moving_snapshots) == 1);
+    check(sum(r, 4, moving_stored) == 3 * ROWS && sum(r, 4, moving_snapshots) == 0);
+}
+
+/* The owners lack rows that this node has, and may have purged their tombstones. */
+static void co_fn keep_rows_that_are_too_old(small_ring *r)
+{
+    join_without_a_member(r);
+    moving_each(r, CL_QUORUM, "DELETE FROM m.t WHERE k = %u", 0, 1);
+    moving_compact(r);
+    small_ring_start(r, 2);
+    small_ring_sleep_ms(r, 2 * CLEANUP_MS);
+    check(moving_stored(r, 2) == ROWS && moving_snapshots(r, 2) == 0);
+    check(moving_call(r, 2, clean_up) == 0);
+    check(moving_stored(r, 2) < ROWS && moving_snapshots(r, 2) == 1);
+    check(sum(r, 4, moving_stored) == moving_stored(r, 2));
 }
 
 static void co_fn regain_after_an_absence(small_ring *r)
@@ -114,12 +139,14 @@ static void co_fn regain_after_an_absence(small_ring *r)
     small_ring_sleep_ms(r, 5000);
     delete_half(r);
     check(moving_call(r, 3, decommission) == 0);
-    check(moving_stored(r, 2) == ROWS / 2 && moving_snapshots(r, 2) == 1);
+    check(moving_stored(r, 2) == ROWS / 2 && moving_snapshots(r, 2) == 0);
 }
 
+/* Leaves only a malformed ledger of release 0.5.0. */
 static int co_fn damage_ledger(node *n, err_info *err)
 {
-    return state_put(n, "ledger", BYTES_LIT("\1\1\1\1m\0\0\0\0\0\0\0\0\0\7"), err);
+    const int r = state_put(n, "holdings", BYTES_NULL, err);
+    return r < 0 ? r : state_put(n, "ledger", BYTES_LIT("\1\1\1\1m\0\0\0\0\0\0\0\0\0\7"), err);
 }
 
 /* As after an upgrade, the node does not know where its foreign rows are from. */
@@ -128,6 +155,7 @@ static void co_fn regain_without_a_ledger(small_ring *r)
     moving_create(r, 1);
     moving_insert(r, CL_ONE);
     small_ring_start(r, 3);
+    small_ring_sleep_ms(r, 5000);
     for (unsigned i = 0; i < 3; i++) {
         check(moving_call(r, i, damage_ledger) == 0);
         sim_member_crash(&r->members[i], SIM_KILL);
@@ -143,22 +171,7 @@ static void co_fn regain_without_a_ledger(small_ring *r)
 
 static int co_fn rebuild(node *n, err_info *err)
 {
-    int r = stream_rebuild(n->coordinator, &(rebuild_scope){0}, err);
-    return r != 0 ? r : bootstrap_rebuilt(n, err);
-}
-
-static int co_fn clean_up(node *n, err_info *err)
-{
-    arena a;
-    arena_init(&a, 4096);
-    schema *s = coordinator_schema(n->coordinator, n->home);
-    const cleanup_doubt doubt = {bootstrap_unstreamed_peer(n, &a),
-                                 ledger_copied_ranges(cluster_ledger(n), "m", &a)};
-    int r = cleanup_table(n->coordinator, REQUEST(n->home, &a, err), &schema_table(s, "m", "t")->id,
-                          &doubt);
-    schema_unref(s);
-    arena_done(&a);
-    return r;
+    return stream_rebuild(n->coordinator, &(rebuild_scope){0}, err);
 }
 
 static void co_fn join_without_streaming(small_ring *r)
@@ -186,7 +199,7 @@ static void co_fn rebuild_the_only_replica(small_ring *r)
 
 static int co_fn check_leaving(node *n, err_info *err)
 {
-    return old_data_check_leaving(n->cluster->old_data, err);
+    return recovery_check_leaving(n->coordinator, err);
 }
 
 static int co_fn decommission_if_safe(node *n, err_info *err)
@@ -228,7 +241,8 @@ static void co_fn rebuild_beside_a_stale_replica(small_ring *r)
 RING_TEST(a_failed_decommission_revives_no_row, NO_CLEANUP, decommission_twice)
 RING_TEST(the_rows_of_a_failed_change_are_cleaned_up, NO_HINTS, clean_up_a_failed_decommission)
 RING_TEST(a_joining_node_purges_no_tombstone, NO_HINTS, delete_during_a_join)
-RING_TEST(a_node_that_was_away_cleans_up_after_a_snapshot, NO_HINTS, clean_up_after_an_absence)
+RING_TEST(a_node_that_was_away_cleans_up_after_a_comparison, NO_HINTS, clean_up_after_an_absence)
+RING_TEST(only_a_command_gives_up_rows_that_are_too_old, NO_HINTS, keep_rows_that_are_too_old)
 RING_TEST(a_node_that_was_away_revives_no_row, NO_CLEANUP, regain_after_an_absence)
 RING_TEST(rows_of_unknown_origin_go_to_a_snapshot, NO_CLEANUP, regain_without_a_ledger)
 RING_TEST(a_rebuild_asks_the_former_owners, NO_HINTS, rebuild_the_only_replica)
@@ -241,7 +255,8 @@ TEST_MAIN()
         cmocka_unit_test(a_failed_decommission_revives_no_row),
         cmocka_unit_test(the_rows_of_a_failed_change_are_cleaned_up),
         cmocka_unit_test(a_joining_node_purges_no_tombstone),
-        cmocka_unit_test(a_node_that_was_away_cleans_up_after_a_snapshot),
+        cmocka_unit_test(a_node_that_was_away_cleans_up_after_a_comparison),
+        cmocka_unit_test(only_a_command_gives_up_rows_that_are_too_old),
         cmocka_unit_test(a_node_that_was_away_revives_no_row),
         cmocka_unit_test(rows_of_unknown_origin_go_to_a_snapshot),
         cmocka_unit_test(a_rebuild_asks_the_former_owners),

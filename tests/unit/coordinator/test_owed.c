@@ -1,8 +1,8 @@
 /* Owed ranges: after a missed removal, a forced one, and a replacement without its sources. */
 #include <stdio.h>
 
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/replicas/acceptor.h"
-#include "coordinator/stream/debts.h"
 #include "coordinator/stream/stream.h"
 #include "model/paxos.h"
 #include "server/membership/leaving.h"
@@ -34,7 +34,7 @@ static void co_fn insert_rows(small_ring *r, consistency cl)
 
 static bool owes(const small_ring *r, unsigned member)
 {
-    return owed_any(r->members[member].node->coordinator);
+    return holdings_refuse_any(r->members[member].node->coordinator);
 }
 
 static const ring *ring_at(const small_ring *r, unsigned member)
@@ -64,23 +64,31 @@ static void co_fn check_alone(small_ring *r, unsigned member)
 
 /* ---- reads ---- */
 
+static int co_fn owe(coordinator *c, request *rq, const holding *x)
+{
+    record_add(&c->holdings->record, holdings_of(c, "ks"), x);
+    holdings_changed(c);
+    return holdings_save(c, rq->err);
+}
+
 static int co_fn owe_keyspace(coordinator *c, request *rq, const table *t, const void *arg)
 {
-    (void)arg;
-    debts_add_keyspace(c, t->in, (key_ranges){&KEY_RANGE_ALL, 1}, CAUSE_SOURCES_DOWN);
-    return debts_save(c, rq->err);
+    (void)t, (void)arg;
+    return owe(
+        c, rq,
+        &(holding){RANGE_INCOMPLETE, .causes = CAUSE_SOURCES_DOWN, .ranges = KEY_RANGES_ALL});
 }
 
 static int co_fn names_peer(coordinator *c, request *rq, const table *t, const void *address)
 {
     (void)t;
-    const char *text = debts_describe(c, rq->arena);
+    const char *text = holdings_describe_owed(c, rq->arena);
     return text && strstr(text, address);
 }
 
 static int co_fn send_all(coordinator *c, request *rq, const table *t, const void *peer)
 {
-    return debts_check_sending(c, rq, peer, &t->id, (key_ranges){&KEY_RANGE_ALL, 1});
+    return stream_check_sending(c, rq, peer, &t->id, (key_ranges){&KEY_RANGE_ALL, 1});
 }
 
 static void co_fn read_around_a_debt(small_ring *r)
@@ -127,8 +135,9 @@ static void co_fn read_around_a_debt(small_ring *r)
 static int co_fn owe_rows(coordinator *c, request *rq, const table *t, const void *arg)
 {
     (void)arg;
-    debts_add(c, &(debt){DEBT_ROWS, t->id, CAUSE_CORRUPTION, &KEY_RANGE_ALL, 1});
-    return debts_save(c, rq->err);
+    return owe(
+        c, rq,
+        &(holding){RANGE_INCOMPLETE, PART_ROWS, t->id, CAUSE_CORRUPTION, .ranges = KEY_RANGES_ALL});
 }
 
 /* The condition needs a quorum's rows, so it fails, but it must not take the missing row for

@@ -5,6 +5,7 @@
 #include "tests/unit/test_main.h"
 
 enum { SLOW_DISK = 100, STALL_MS = 60000, STOP_US = 30000000 };
+enum { CLOCKS_MS = 20 }; /* a repair reads the replicas' clocks before its timed work begins */
 
 /* The stall counts as work, so the pause after it lasts nine minutes. */
 static void co_fn stop_after_a_stall(small_ring *r)
@@ -13,6 +14,7 @@ static void co_fn stop_after_a_stall(small_ring *r)
     sim_node_slow(m->host, 1, SLOW_DISK);
     while (!repair_automatic_table(m->node->coordinator))
         small_ring_sleep_ms(r, 1);
+    small_ring_sleep_ms(r, CLOCKS_MS);
     sim_node_pause(m->host, true);
     small_ring_sleep_ms(r, STALL_MS);
     sim_node_slow(m->host, 1, 1);

@@ -11,15 +11,6 @@ static int co_fn await_in_force(node *n, err_info *err)
     return membership_await_replication(cluster_membership(n), "m", err);
 }
 
-static int factor_in_force(node *n, err_info *err)
-{
-    (void)err;
-    schema *s = coordinator_schema(n->coordinator, n->home);
-    const int factor = ring_replication(n->ring, schema_keyspace(s, "m"))->factor;
-    schema_unref(s);
-    return factor;
-}
-
 static bool is_replication_change(const lease *l, void *arg)
 {
     (void)arg;
@@ -35,7 +26,7 @@ static int is_listed(node *n, err_info *err)
 static void co_fn check_in_force(small_ring *r, unsigned member, int factor)
 {
     check(moving_call(r, member, await_in_force) == 0);
-    check(moving_call(r, member, factor_in_force) == factor);
+    check(moving_call(r, member, moving_factor) == factor);
 }
 
 static void co_fn check_sum(small_ring *r, unsigned rows)
@@ -51,10 +42,10 @@ static void co_fn raise_the_factor(small_ring *r)
     moving_insert(r, CL_ONE);
     moving_limit_streams(r, 256);
     moving_alter(r, 0, 3);
-    for (unsigned i = 0; moving_call(r, 0, factor_in_force) == 1; i++) {
+    for (unsigned i = 0; moving_call(r, 0, moving_factor) == 1; i++) {
         check(moving_count(r, i % 3, CL_ONE) == ROWS);
         small_ring_sleep_ms(r, 300);
-        check(moving_call(r, 2, is_listed) || moving_call(r, 2, factor_in_force) == 3);
+        check(moving_call(r, 2, is_listed) || moving_call(r, 2, moving_factor) == 3);
         if (i % 16 == 0)
             moving_each(r, CL_QUORUM, "INSERT INTO m.t (k, v) VALUES (%u, 0x00) IF NOT EXISTS",
                         i % 7, 7);
@@ -133,7 +124,7 @@ static void co_fn raise_without_a_node(small_ring *r)
     check_in_force(r, 0, 4);
     small_ring_start(r, 2);
     small_ring_sleep_ms(r, OUTAGE_MS);
-    check(moving_call(r, 2, factor_in_force) == 4 && moving_stored(r, 2) == ROWS);
+    check(moving_call(r, 2, moving_factor) == 4 && moving_stored(r, 2) == ROWS);
 }
 
 static void co_fn wait_for_the_only_replica(small_ring *r)
@@ -144,7 +135,7 @@ static void co_fn wait_for_the_only_replica(small_ring *r)
     moving_alter(r, 0, 3);
     small_ring_sleep_ms(r, 2 * OUTAGE_MS);
     check(moving_call(r, 1, await_in_force) == ERR_UNAVAILABLE);
-    check(moving_call(r, 1, factor_in_force) == 1 && moving_call(r, 1, is_listed));
+    check(moving_call(r, 1, moving_factor) == 1 && moving_call(r, 1, is_listed));
     small_ring_start(r, 2);
     small_ring_sleep_ms(r, 5000);
     check_in_force(r, 1, 3);
@@ -235,6 +226,7 @@ static void co_fn decommission_at_once(small_ring *r)
 static void co_fn create_it_again(small_ring *r)
 {
     moving_create(r, 1);
+    moving_insert(r, CL_ONE);
     moving_alter(r, 0, 3);
     moving_await_step(r, 0, STEP_STREAMING);
     check(small_ring_query(r, 0, CL_ONE, "TRUNCATE m.t") == 0);
@@ -251,7 +243,7 @@ static void co_fn alter_at_once(small_ring *r)
     moving_insert(r, CL_ONE);
     const uint64_t epoch = r->members[0].node->ring->change.epoch;
     moving_alter(r, 0, 3);
-    check(moving_call(r, 2, factor_in_force) == 3);
+    check(moving_call(r, 2, moving_factor) == 3);
     small_ring_sleep_ms(r, CLEANUP_MS);
     moving_alter(r, 0, 1);
     small_ring_sleep_ms(r, CLEANUP_MS);

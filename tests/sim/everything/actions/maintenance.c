@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
-#include "coordinator/replicas/owed.h"
+#include "coordinator/holdings/holdings.h"
 #include "tests/sim/everything/actions/actions.h"
 #include "tests/sim/everything/nodetool.h"
 
@@ -231,7 +231,7 @@ static void co_fn corrupt(step *s)
             world_sleep(w, 3 * SECOND);
     }
     step_say(s, "%s repairs what it owes", h->name);
-    AWAIT(w, host_serves(h) && !owed_any(h->member->node->coordinator));
+    AWAIT(w, host_serves(h) && !holdings_refuse_any(h->member->node->coordinator));
     w->lost_us = world_now(w);
     w->losing_data = h->reserved = false;
 }

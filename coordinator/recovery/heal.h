@@ -1,19 +1,19 @@
 /* heal.h: replaces what a corrupt SSTable has lost by the rows of the other replicas.
  *
  *   1. It reads the file, to find the damaged ranges (storage/maintenance/excise.h).
- *   2. It checks that the other replicas can read these ranges, and have every acknowledged write.
- *      Otherwise it changes nothing, and tries again later.
- *   3. It durably owes the ranges (replicas/owed.h), which makes repair pull them.
+ *   2. It checks that the other replicas can read these ranges, and that none is down that alone
+ * may have an acknowledged write. Otherwise it changes nothing, and tries again later.
+ *   3. It durably makes the ranges incomplete (holdings.h), so that fetch.c pulls them.
  *   4. In one step, it sets the file aside and discards the rows that a lost tombstone may have
  *      deleted. Until then, every read that would see those rows fails on the corrupt block. That
- *      also keeps the debt from being paid after a crash, so the healing then starts again.
+ *      also keeps the ranges incomplete after a crash, so the healing then starts again.
  *
  * A corrupt SSTable of an index is set aside, and the index is built again from the table's rows.
  *
  * Thread: worker 0. Suspend: functions marked co_fn.
  */
 #pragma once
-#include "coordinator/replicas/owed.h"
+#include "coordinator/holdings/holdings.h"
 #include "storage/maintenance/maintenance.h"
 
 /* automatic: heal_start looks for corrupt files. */
@@ -25,8 +25,10 @@ void heal_start(coordinator *c);
  * cannot be opened for another reason. Does nothing if the table has no other replicas.
  * ERR_UNAVAILABLE: they are not sound, and nothing was changed. */
 int co_fn heal_table(coordinator *c, request *rq, const uuid *table, storage_scrubbed *ret);
+/* The same for the indexes of a table. It returns when they are built again. */
+int co_fn heal_indexes(coordinator *c, request *rq, const table *t, storage_scrubbed *ret);
 /* At startup: fails with the error of an SSTable that could not be opened, unless other nodes may
  * have its rows, or disk_failure_policy allows a start without it. */
 int heal_check_start(coordinator *c, bool has_peers, err_info *err);
-/* Whether a debt must not be paid yet, because its rows are still to be discarded. */
-bool heal_holds_debt(const coordinator *c, const debt *d);
+/* Whether ranges must not be fetched yet, because their rows are still to be discarded. */
+bool heal_holds(const coordinator *c, const holding *x);

@@ -12,6 +12,7 @@ typedef struct key_ranges {
 
 /* The whole ring. */
 #define KEY_RANGE_ALL ((key_range){BYTES_EMPTY, BYTES_NULL})
+#define KEY_RANGES_ALL ((key_ranges){&KEY_RANGE_ALL, 1})
 
 /* Appends k, which must follow all ranges of r. Merges it with the last one if they are
  * adjacent. */
@@ -21,9 +22,20 @@ key_ranges key_ranges_subtract(key_ranges r, key_ranges removed, arena *a);
 key_ranges key_ranges_complement(key_ranges r, arena *a);
 key_ranges key_ranges_union(key_ranges x, key_ranges y, arena *a);
 key_ranges key_ranges_common(key_ranges x, key_ranges y, arena *a);
-bool key_ranges_are_all(key_ranges r); /* the whole ring */
+bool key_ranges_are_all(key_ranges r);              /* the whole ring */
+key_ranges key_ranges_copy(key_ranges r, arena *a); /* with its keys */
+/* The first range that overlaps k, or NULL. Here, a null start is the start of the ring too. */
+const key_range *key_ranges_find(key_ranges r, key_range k);
+bool key_ranges_contain(key_ranges r, key_range k);
+
 void key_ranges_encode(key_ranges r, buf *out);
 /* Copies the keys. Sets in->bad unless the ranges ascend. */
 key_ranges key_ranges_decode(reader *in, arena *a);
+/* Reads the number of an earlier list, or 0 and a new list, which it adds to `seen`. */
+typedef struct range_lists {
+    key_ranges *p;
+    unsigned n;
+} range_lists;
+key_ranges key_ranges_decode_shared(reader *in, range_lists *seen, arena *a);
 /* A key that splits the ranges into two halves of about equal width; null if there is none. */
 bytes key_ranges_middle(key_ranges r, arena *a);

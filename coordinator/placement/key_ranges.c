@@ -1,4 +1,4 @@
-#include "coordinator/stream/key_ranges.h"
+#include "coordinator/placement/key_ranges.h"
 
 void key_ranges_add(key_ranges *r, key_range k, arena *a)
 {
@@ -77,6 +77,36 @@ bool key_ranges_are_all(key_ranges r)
     return r.n == 1 && r.p[0].from.n == 0 && !r.p[0].to.p;
 }
 
+key_ranges key_ranges_copy(key_ranges r, arena *a)
+{
+    key_ranges copy = {r.n ? arena_array(a, key_range, r.n) : NULL, r.n};
+    for (unsigned i = 0; i < r.n; i++)
+        copy.p[i] = (key_range){r.p[i].from.n ? arena_copy(a, r.p[i].from) : BYTES_EMPTY,
+                                arena_copy(a, r.p[i].to)};
+    return copy;
+}
+
+const key_range *key_ranges_find(key_ranges r, key_range k)
+{
+    unsigned low = 0;
+    for (unsigned high = r.n;
+         low < high && k.from.n;) { /* finds the first that ends after k.from */
+        const unsigned middle = (low + high) / 2;
+        if (is_before(k.from, r.p[middle].to))
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return low < r.n && is_before(r.p[low].from, k.to) ? &r.p[low] : NULL;
+}
+
+bool key_ranges_contain(key_ranges r, key_range k)
+{
+    const key_range *x = key_ranges_find(r, k);
+    return x && (!x->from.n || (k.from.n && bytes_cmp(x->from, k.from) <= 0)) &&
+           (!x->to.p || (k.to.p && bytes_cmp(k.to, x->to) <= 0));
+}
+
 /* ---- encoding ---- */
 
 void key_ranges_encode(key_ranges r, buf *out)
@@ -101,6 +131,16 @@ key_ranges key_ranges_decode(reader *in, arena *a)
             key_ranges_add(&r, k, a);
     }
     return r;
+}
+
+key_ranges key_ranges_decode_shared(reader *in, range_lists *seen, arena *a)
+{
+    const uint64_t number = rd_vint(in);
+    in->bad |= number > seen->n;
+    if (number)
+        return in->bad ? (key_ranges){0} : seen->p[number - 1];
+    seen->p = arena_grow(a, seen->p, seen->n, sizeof *seen->p);
+    return seen->p[seen->n++] = key_ranges_decode(in, a);
 }
 
 /* ---- splitting, by the first 8 bytes of the token or key ---- */

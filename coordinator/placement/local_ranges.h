@@ -1,6 +1,6 @@
 /* local_ranges.h: the keys of which this node is a replica. A pure function of a ring. */
 #pragma once
-#include "coordinator/stream/key_ranges.h"
+#include "coordinator/placement/key_ranges.h"
 #include "gossip/ring.h"
 
 /* In the arena. During a topology change, pass ring_before or ring_after to choose a placement. */
@@ -10,3 +10,14 @@ key_ranges ring_ranges_of(const ring *r, const replication *rep, const bool *end
 /* The range that ends at the n-th token. n_tokens: the keys after the last one, which belong to the
  * first. */
 key_range ring_range(const ring *r, unsigned token, arena *a);
+
+/* Whether every quorum of so many replicas includes one of these sources. */
+static inline bool meets_every_quorum(unsigned sources, unsigned all)
+{
+    return sources >= all - all / 2;
+}
+
+/* Whether so many of the replicas have joined without streaming that acknowledged writes may be on
+ * former owners alone; and the ranges for which that holds. */
+bool replicas_mostly_unstreamed(const ring *r, const uint16_t *list, unsigned n);
+key_ranges ring_unstreamed_ranges(const ring *r, const replication *rep, arena *a);

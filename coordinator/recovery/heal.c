@@ -1,10 +1,10 @@
-#include "coordinator/repair/heal.h"
+#include "coordinator/recovery/heal.h"
 
 #include "base/log_history.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/proposals/paxos_table.h"
 #include "coordinator/replicas/gather.h"
-#include "coordinator/stream/debts.h"
 #include "coordinator/stream/sources.h"
 #include "model/read/merkle.h"
 #include "runtime/rare_path.h"
@@ -12,6 +12,7 @@
 
 enum {
     POLL_US = 2000000,
+    INDEX_POLL_US = 100000,
     RETRY_MAX_US = 300000000,
     PROBE_TIMEOUT_US = 600000000, /* a replica that dies is detected sooner */
     HEALINGS_MAX = 5,             /* of one table in a day; more mean that the disk is failing */
@@ -30,8 +31,8 @@ typedef struct heal_history {
 
 typedef struct healer {
     bool automatic;
-    co_mutex lock;    /* one healing at a time */
-    const debt *held; /* its debt, until the rows are discarded */
+    co_mutex lock;              /* one healing at a time */
+    const struct healing *held; /* while its ranges are incomplete, and its rows not discarded */
     vec(heal_history) histories;
 } healer;
 
@@ -41,7 +42,8 @@ typedef struct healing {
     schema *schema;
     uuid id;            /* of the table in storage */
     const table *table; /* for an index, its base table */
-    debt_kind owes;
+    holding_part owes;  /* PART_ALL: it is system.paxos */
+    bool has_quorum;    /* the sound replicas have every acknowledged write */
     table_damage damage;
 } healing;
 
@@ -54,10 +56,10 @@ static bool find_subject(healing *h, bool has_peers)
     if (!is_index)
         h->table = schema_table_by_id(h->schema, &h->id);
     bool is_paxos = uuid_eq(h->id, *paxos_table_id(h->c));
-    h->owes = is_index ? DEBT_INDEXES : is_paxos ? DEBT_EVERYTHING : DEBT_ROWS;
+    h->owes = is_index ? PART_INDEXES : is_paxos ? PART_ALL : PART_ROWS;
     const replication *rep =
         h->table ? ring_replication(current_ring(h->c, h->c->home), h->table->in) : NULL;
-    return has_peers && (is_paxos || (rep && (is_index || replication_total(rep) > 1)));
+    return is_index || (has_peers && (is_paxos || (rep && replication_total(rep) > 1)));
 }
 
 int heal_check_start(coordinator *c, bool has_peers, err_info *err)
@@ -78,9 +80,11 @@ int heal_check_start(coordinator *c, bool has_peers, err_info *err)
 
 /* ---- whether the other replicas are sound ---- */
 
-/* Has the other replicas read a piece, by asking for its digest. Those that fail become missing.
- * The leaf claims many entries, because a replica stops reading once it has found more. */
-static void co_fn probe_piece(const healing *h, ring *r, const ring_piece *p, source_state *states)
+/* Has the other replicas read a piece, by asking for its digest. One that is corrupt there too
+ * becomes partial, and any other that fails becomes missing. Returns how many can read it. The leaf
+ * claims many entries, because a replica stops reading once it has found more. */
+static unsigned co_fn probe_piece(const healing *h, ring *r, const ring_piece *p,
+                                  source_state *states)
 {
     uint16_t others[RING_NODES_MAX];
     buf body = {0};
@@ -95,56 +99,62 @@ static void co_fn probe_piece(const healing *h, ring *r, const ring_piece *p, so
     for (unsigned i = 0, n = sources_list(r, p, states, others); i < n; i++)
         gather_ask(g, others[i], VERB_REPAIR_DIGEST, question);
     gather_wait_all(g);
-    for (unsigned i = 0; i < g->n; i++)
-        if (g->replies[i]->state != REPLY_ANSWERED)
-            states[g->replies[i]->endpoint] = SOURCE_MISSING;
+    for (unsigned i = 0; i < g->n; i++) {
+        const gather_reply *x = g->replies[i];
+        if (x->state != REPLY_ANSWERED)
+            states[x->endpoint] = x->state == REPLY_FAILED && x->code == ERR_CORRUPT
+                                      ? SOURCE_PARTIAL
+                                      : SOURCE_MISSING;
+    }
+    const unsigned readable = g->answered;
     gather_leave(g);
+    return readable;
 }
 
-/* ERR_UNAVAILABLE: they do not suffice. ERR_NOT_FOUND: there is no other replica. */
-static int check_sources(const healing *h, const ring *r, const ring_piece *p,
-                         const source_state *states)
+static int wait_for(const healing *h, const endpoint *e)
+{
+    return err_set(h->rq->err, ERR_UNAVAILABLE, "the replica /%s %s", e->address,
+                   e->alive ? "cannot read the damaged range either" : "is down");
+}
+
+/* The sources suffice as for any incomplete range (stream/sources.h). So a replica that lacks rows
+ * itself is not waited for, because it may be waiting for this one. ERR_UNAVAILABLE: they do not.
+ * ERR_NOT_FOUND: there is no other replica. */
+static int co_fn check_piece(healing *h, ring *r, const ring_piece *p)
 {
     uint16_t others[RING_NODES_MAX];
-    const endpoint *e = sources_find_missing(r, p, states);
-    if (!e && sources_list(r, p, states, others))
-        return 0;
-    if (!e)
+    source_state *states = sources_of(r, h->rq->arena);
+    const endpoint *missing = sources_find_missing(r, p, states);
+    if (missing)
+        return wait_for(h, missing);
+    if (!sources_list(r, p, states, others))
         return err_set(h->rq->err, ERR_NOT_FOUND, "the damaged rows have no other replica");
-    return err_set(h->rq->err, ERR_UNAVAILABLE, "the replica /%s %s", e->address,
-                   !e->alive                     ? "is down"
-                   : e->is_owed || e->unstreamed ? "lacks data itself"
-                                                 : "cannot read the damaged range either");
+    const unsigned readable = probe_piece(h, r, p, states);
+    missing = readable ? sources_find_missing(r, p, states) : &r->endpoints[others[0]];
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        states[i] = states[i] == SOURCE_SOUND ? SOURCE_SOUND : SOURCE_MISSING;
+    h->has_quorum &= !sources_find_missing(r, p, states);
+    return missing ? wait_for(h, missing) : 0;
 }
 
-/* Rows are about to be discarded, so a source that may lack writes does not count at all. */
-static int co_fn check_keyspace(const healing *h, ring *r, const keyspace *ks)
+static int co_fn check_keyspace(healing *h, ring *r, const keyspace *ks)
 {
-    arena *a = h->rq->arena;
-    ring_pieces all = sources_cut(r, ks, (key_ranges){h->damage.ranges, h->damage.n_ranges}, a);
+    const key_ranges damaged = {h->damage.ranges, h->damage.n_ranges};
+    const ring_pieces all = sources_cut(r, ks, damaged, h->rq->arena);
     int code = 0;
-    for (const ring_piece *p = all.p; p < all.p + all.n && code == 0; p++) {
-        if (!p->is_replica[r->local] && !p->is_pending)
-            continue;
-        source_state *states = sources_of(r, a);
-        for (unsigned i = 0; i < r->n_endpoints; i++)
-            states[i] = states[i] == SOURCE_SOUND ? SOURCE_SOUND : SOURCE_MISSING;
-        code = check_sources(h, r, p, states);
-        if (code == 0) {
-            probe_piece(h, r, p, states);
-            code = check_sources(h, r, p, states);
-        }
-    }
+    for (const ring_piece *p = all.p; p < all.p + all.n && code == 0; p++)
+        if (p->is_replica[r->local] || p->is_pending)
+            code = check_piece(h, r, p);
     return code;
 }
 
 /* system.paxos has the state of all keyspaces. */
-static int co_fn check_replicas(const healing *h)
+static int co_fn check_replicas(healing *h)
 {
     coordinator *c = h->c;
     ring *r = coordinator_ring(c, c->home);
-    int code = h->owes == DEBT_ROWS ? check_keyspace(h, r, h->table->in) : 0;
-    for (unsigned i = 0; h->owes == DEBT_EVERYTHING && i < h->schema->n_keyspaces && !code; i++) {
+    int code = h->owes == PART_ROWS ? check_keyspace(h, r, h->table->in) : 0;
+    for (unsigned i = 0; h->owes == PART_ALL && i < h->schema->n_keyspaces && !code; i++) {
         const keyspace *ks = h->schema->keyspaces[i];
         if (keyspace_is_replicated(ks) && !keyspace_is_system(ks->name))
             code = check_keyspace(h, r, ks);
@@ -161,35 +171,51 @@ static int co_fn check_replicas(const healing *h)
  *
  * Nothing is known of a file that cannot be opened. But the other replicas still have the
  * tombstones of rows that are much younger than gc_grace_seconds. A view's row can be hidden by a
- * marker that is older than its cells. A stale index entry does no harm. */
+ * marker that is older than its cells. A stale index entry does no harm.
+ *
+ * Without a quorum of sound replicas, young rows may be the last copy, so they stay. */
 static int64_t choose_discarded_us(const healing *h)
 {
     const table_damage *d = &h->damage;
     int64_t now_us = env_now_us(h->c->home), grace_s = h->table->options.gc_grace_s;
-    if (h->owes == DEBT_INDEXES)
+    if (h->owes == PART_INDEXES)
         return NO_TIMESTAMP;
     if (h->table->view || (d->n_unopened && d->newest_us > now_us + DAY_US / 24))
         return INT64_MAX;
     int64_t young_us = grace_s < DAY_S ? now_us : now_us - grace_s * 500000;
+    if (!h->has_quorum && grace_s >= DAY_S && young_us < d->discarded_us)
+        return young_us;
     return d->n_unopened && young_us > d->discarded_us ? young_us : d->discarded_us;
 }
 
-bool heal_holds_debt(const coordinator *c, const debt *d)
+bool heal_holds(const coordinator *c, const holding *x)
 {
-    const debt *held = c->healer->held;
-    return held && (held->kind == DEBT_EVERYTHING || uuid_eq(held->id, d->id));
+    const healing *held = c->healer->held;
+    return held && (held->owes == PART_ALL || uuid_eq(held->table->id, x->table));
+}
+
+static void make_incomplete(const healing *h)
+{
+    holdings_record *record = &h->c->holdings->record;
+    const key_ranges damaged = {h->damage.ranges, h->damage.n_ranges};
+    if (h->owes == PART_ALL) {
+        holdings_lack_all(h->c, CAUSE_CORRUPTION, damaged);
+        return;
+    }
+    record_add(
+        record, record_open(record, h->table->keyspace),
+        &(holding){RANGE_INCOMPLETE, h->owes, h->table->id, CAUSE_CORRUPTION, .ranges = damaged});
+    holdings_changed(h->c);
 }
 
 static int co_fn owe_and_excise(healing *h, storage_scrubbed *ret)
 {
     coordinator *c = h->c;
-    debt d = {h->owes, .causes = CAUSE_CORRUPTION, h->damage.ranges, h->damage.n_ranges};
-    if (h->owes != DEBT_EVERYTHING)
-        d.id = h->table->id;
     h->damage.discarded_us = choose_discarded_us(h);
-    c->healer->held = &d;
-    debts_add(c, &d);
-    int r = debts_save(c, h->rq->err);
+    c->healer->held = h;
+    if (h->damage.n_ranges)
+        make_incomplete(h);
+    int r = holdings_save(c, h->rq->err);
     if (r == 0)
         r = storage_excise(c->storage, &h->id, &h->damage, ret, h->rq->err);
     /* A write that was discarded here may still be on its way to the other replicas. */
@@ -209,6 +235,7 @@ static int co_fn heal(healing *h, bool all_files, storage_scrubbed *ret)
 {
     coordinator *c = h->c;
     h->damage = (table_damage){.stop = &c->tasks.stopping};
+    h->has_quorum = true;
     co_lock(c->home, &c->healer->lock);
     int r = storage_find_damage(c->storage, h->rq, &h->id, all_files, &h->damage);
     if (r == 0 && h->damage.n_ranges)
@@ -231,6 +258,24 @@ int co_fn heal_table(coordinator *c, request *rq, const uuid *table, storage_scr
     int r = find_subject(&h, has_peers(c)) ? heal(&h, true, ret) : 0;
     schema_unref(h.schema);
     return r < 0 && r != ERR_NOT_FOUND ? r : 0;
+}
+
+int co_fn heal_indexes(coordinator *c, request *rq, const table *t, storage_scrubbed *ret)
+{
+    const holding_filter owed = {RANGE_INCOMPLETE, PART_INDEXES, t->id, CAUSE_CORRUPTION};
+    int r = 0;
+    *ret = (storage_scrubbed){0};
+    for (unsigned i = 0; i < t->n_indexes && r == 0; i++) {
+        storage_scrubbed one;
+        r = heal_table(c, rq, &t->indexes[i].id, &one);
+        ret->put_aside += one.put_aside;
+        ret->holes += one.holes;
+    }
+    while (r == 0 && ret->put_aside + ret->holes && !c->holdings->obstacle.code &&
+           record_overlaps(holdings_of(c, t->keyspace), &owed, KEY_RANGE_ALL))
+        if (!background_sleep_us(&c->tasks, INDEX_POLL_US))
+            return err_set(rq->err, ERR_CANCELLED, "This node is stopping");
+    return r;
 }
 
 /* ---- automatic healing ---- */
@@ -294,7 +339,8 @@ static void co_fn heal_if_due(coordinator *c, const uuid *table)
     arena_init(&a, 4096);
     healing h = {c, REQUEST(c->home, &a, &why), coordinator_schema(c, c->home), *table};
     heal_history *x = history_of(c->healer, table);
-    int r = find_subject(&h, true) && is_due(c, x) ? heal(&h, false, &(storage_scrubbed){0}) : 0;
+    int r = find_subject(&h, has_peers(c)) && is_due(c, x) ? heal(&h, false, &(storage_scrubbed){0})
+                                                           : 0;
     if (r > 0)
         record_healing(&h, x);
     if (r < 0)
@@ -309,7 +355,7 @@ static void co_fn heal_damaged_tables(void *arg)
     arena a;
     uuid *ids;
     arena_init(&a, 256);
-    unsigned n = has_peers(c) ? storage_list_damaged(c->storage, &a, &ids) : 0;
+    unsigned n = storage_list_damaged(c->storage, &a, &ids);
     for (unsigned i = 0; i < n && !background_is_stopping(&c->tasks); i++)
         heal_if_due(c, &ids[i]);
     arena_done(&a);

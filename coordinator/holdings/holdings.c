@@ -1,0 +1,421 @@
+#include "coordinator/holdings/holdings.h"
+
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/must.h"
+#include "coordinator/cluster/local_state.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/placement/local_ranges.h"
+#include "coordinator/proposals/paxos_table.h"
+#include "storage/maintenance/maintenance.h"
+
+#define KEY BYTES_LIT("holdings")
+
+enum {
+    NAMES_LISTED = 3,
+    CLOCK_SLACK_S = 300, /* for skew, and for the time until a node notices that it is cut off */
+};
+
+/* ---- checks ---- */
+
+/* The lock is held. A missed change may have given the node any range that it did not own. After
+ * several, it may also have been without one that it owned before and owns again. */
+static bool is_lacking(const holdings *h, const char *keyspace, const holding_filter *f,
+                       key_range range)
+{
+    const keyspace_holdings *k = record_find(&h->record, keyspace);
+    const bool is_known = k && k->replication.n;
+    if (h->expected & MISSED_SEVERAL || record_overlaps(k, f, range))
+        return true;
+    if (!is_known)
+        return h->expected || h->record.view.new_causes & CAUSES_REFUSING;
+    for (size_t i = 0; i < k->all.n && h->expected; i++)
+        if (k->all.p[i].state == RANGE_OWNED && key_ranges_contain(k->all.p[i].ranges, range))
+            return false;
+    return h->expected;
+}
+
+static bool lacks(const coordinator *c, const keyspace *ks, holding_part part, uuid table,
+                  key_range range)
+{
+    holdings *h = c->holdings;
+    if (!keyspace_is_replicated(ks))
+        return false;
+    pthread_mutex_lock(&h->record.lock);
+    const holding_filter f = {RANGE_INCOMPLETE, part, table, CAUSES_REFUSING};
+    const bool found = is_lacking(h, ks->name, &f, range);
+    pthread_mutex_unlock(&h->record.lock);
+    return found;
+}
+
+bool holdings_lack_rows(const coordinator *c, const env *e, const uuid *id, key_range k)
+{
+    const table *t = schema_table_by_id(current_schema(c, e), id);
+    return t ? lacks(c, t->in, PART_ROWS, *id, k) : holdings_refuse_any(c);
+}
+
+bool holdings_lack_paxos(const coordinator *c, const keyspace *ks, key_range k)
+{
+    return lacks(c, ks, PART_PAXOS, (uuid){0}, k);
+}
+
+static key_range range_of_partition(const coordinator *c, bytes key, arena *a)
+{
+    bytes prefix = key_partition_prefix(c->info->partitioner, key, a);
+    return (key_range){prefix, arena_join(a, prefix, BYTES_LIT("\xff"))};
+}
+
+/* A read by an index deletes the entries that do not match their rows, so it needs all rows. */
+static bool lacks_index(const coordinator *c, const env *e, const uuid *id)
+{
+    const table *t = schema_table_by_id(current_schema(c, e), id);
+    return t && (lacks(c, t->in, PART_ROWS, *id, KEY_RANGE_ALL) ||
+                 lacks(c, t->in, PART_INDEXES, *id, KEY_RANGE_ALL));
+}
+
+int holdings_refuse_read(const coordinator *c, request *rq, const read_command *cmd)
+{
+    key_range k =
+        cmd->key.p ? range_of_partition(c, cmd->key, rq->arena) : (key_range){cmd->from, cmd->to};
+    bool refuses = cmd->index.value.p ? lacks_index(c, rq->env, &cmd->table)
+                                      : holdings_lack_rows(c, rq->env, &cmd->table, k);
+    return refuses ? err_set(rq->err, ERR_BOOTSTRAPPING,
+                             "this node has yet to fetch these rows from the other replicas")
+                   : 0;
+}
+
+int holdings_refuse_vote(const coordinator *c, request *rq, const keyspace *ks, bytes key)
+{
+    return holdings_lack_paxos(c, ks, range_of_partition(c, key, rq->arena))
+               ? err_set(rq->err, ERR_BOOTSTRAPPING,
+                         "this node has yet to fetch the Paxos state from the other replicas")
+               : 0;
+}
+
+int holdings_check_source(const coordinator *c, request *rq, const uuid *id, key_range k)
+{
+    const table *t = schema_table_by_id(current_schema(c, rq->env), id);
+    pthread_mutex_lock(&c->holdings->record.lock);
+    const bool is_stale = t && record_overlaps(holdings_of(c, t->keyspace), STATES(RANGE_STALE), k);
+    pthread_mutex_unlock(&c->holdings->record.lock);
+    return is_stale ? err_set(rq->err, ERR_BOOTSTRAPPING,
+                              "this node has yet to delete its old rows of these ranges")
+                    : 0;
+}
+
+void holdings_withhold(coordinator *c, withhold_reason why, bool on)
+{
+    if (on)
+        atomic_fetch_or(&c->holdings->withheld, why);
+    else
+        atomic_fetch_and(&c->holdings->withheld, ~(unsigned)why);
+}
+
+/* ---- leftovers ---- */
+
+ring *holdings_ring(const coordinator *c)
+{
+    return c->holdings->ring ? c->holdings->ring : current_ring(c, c->home);
+}
+
+/* A quarter of gc_grace_seconds remains for the rows to reach the owners. A time in the future
+ * shows a wrong clock, and counts as unknown. Owners that have joined without streaming purge no
+ * tombstones, so any age will do for them. */
+key_ranges holdings_usable(const coordinator *c, const table *t, unsigned states, arena *a)
+{
+    const keyspace_holdings *k = holdings_of(c, t->keyspace);
+    const ring *r = ring_before(holdings_ring(c));
+    const int64_t now_s = env_now_us(c->home) / 1000000, grace_s = t->options.gc_grace_s;
+    const int64_t after_s = now_s + CLOCK_SLACK_S - grace_s / 4 * 3;
+    const holding_filter recent = {states, .after_s = after_s > 0 ? after_s : 0,
+                                   .until_s = now_s + CLOCK_SLACK_S / 2};
+    const key_ranges unfetched =
+        key_ranges_common(record_ranges(k, STATES(RANGES_DOUBTFUL), a),
+                          ring_unstreamed_ranges(r, ring_replication(r, t->in), a), a);
+    const key_ranges orphaned = record_ranges(k, STATES(RANGE_ORPHANED), a);
+    return key_ranges_union(key_ranges_union(orphaned, unfetched, a), record_ranges(k, &recent, a),
+                            a);
+}
+
+/* ---- describing ---- */
+
+const char *holdings_causes_text(const coordinator *c, arena *a)
+{
+    static const char *const names[] = {"a missed ring change", "a stream without enough replicas",
+                                        "a corrupt SSTable", "a loss of writes on its disk",
+                                        "an unreadable end of its commit log"};
+    const char *text = "";
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++)
+        if (c->holdings->causes & 1u << i)
+            text = arena_printf(a, "%s%s%s", text, *text ? " and " : "", names[i]);
+    return text;
+}
+
+/* NULL: it is only Paxos state. */
+static const char *name_holding(const coordinator *c, const keyspace_holdings *k, const holding *x,
+                                arena *a)
+{
+    const table *t = schema_table_by_id(current_schema(c, c->home), &x->table);
+    return x->part == PART_ALL ? arena_printf(a, "keyspace %s", k->name)
+           : t ? arena_printf(a, "%s%s.%s", x->part == PART_INDEXES ? "the indexes of " : "",
+                              t->keyspace, t->name)
+               : NULL;
+}
+
+static const char *owed_tables_text(const coordinator *c, arena *a)
+{
+    const holdings_record *r = &c->holdings->record;
+    const keyspace_holdings *k;
+    const char *text = "";
+    unsigned n = 0;
+    for (size_t at = 0; (k = record_walk(r, &at));)
+        for (const holding *x = k->all.p; x < k->all.p + k->all.n; x++) {
+            const bool is_owed = x->state == RANGE_INCOMPLETE && x->causes & CAUSES_OWED;
+            const char *name = is_owed ? name_holding(c, k, x, a) : NULL;
+            if (name && n++ < NAMES_LISTED)
+                text = arena_printf(a, "%s%s%s", text, *text ? ", " : "", name);
+        }
+    return r->view.new_causes & CAUSES_OWED && (!n || n > NAMES_LISTED) ? "all tables"
+           : n > NAMES_LISTED ? arena_printf(a, "%s and %u more tables", text, n - NAMES_LISTED)
+           : n                ? text
+                              : "system.paxos";
+}
+
+const char *holdings_describe_owed(const coordinator *c, arena *a)
+{
+    const holdings *h = c->holdings;
+    if (!(h->causes & CAUSES_OWED))
+        return NULL;
+    return arena_printf(
+        a, "After %s, this node %s of some ranges of %s until it has repaired them%s%s",
+        holdings_causes_text(c, a),
+        h->causes & CAUSES_REFUSING ? "serves no reads" : "may lack rows", owed_tables_text(c, a),
+        h->obstacle.code ? ": " : "", h->obstacle.code ? h->obstacle.text : "");
+}
+
+/* ---- effects ---- */
+
+static void hold_table(coordinator *c, const uuid *table)
+{
+    storage_hold_purges(c->storage, table);
+    vec_push(&c->holdings->held_tables, *table);
+}
+
+/* A tombstone must stay while older rows may still arrive. In a change of replication, they may
+ * also come to a replica that stays. No repair is expected for the system keyspaces. */
+static void hold_keyspace(coordinator *c, const schema *s, const keyspace_holdings *k, arena *a)
+{
+    const keyspace *ks = schema_keyspace(s, k->name);
+    const ring *r = c->holdings->ring;
+    const unsigned causes = CAUSES_OWED | (keyspace_is_system(k->name) ? 0 : CAUSES_MANUAL);
+    bool holds_all = ks && r && r->change.step == STEP_STREAMING &&
+                     ring_replication(r, ks) != ring_replication(ring_after(r), ks);
+    for (const holding *x = k->all.p; x < k->all.p + k->all.n; x++) {
+        const bool is_incomplete = x->state == RANGE_INCOMPLETE && x->causes & causes;
+        holds_all |= x->state == RANGE_PENDING || (is_incomplete && x->part == PART_ALL);
+        if (is_incomplete && x->part <= PART_PAXOS && x->causes & CAUSES_OWED)
+            hold_table(c, paxos_table_id(c));
+        if (is_incomplete && x->part == PART_ROWS)
+            hold_table(c, &x->table);
+    }
+    const table_list tables = ks && holds_all ? keyspace_stored_tables(s, ks, a) : (table_list){0};
+    for (unsigned i = 0; i < tables.n; i++)
+        hold_table(c, &tables.p[i]->id);
+}
+
+/* Takes the new holds before it releases the old ones. */
+static void hold_purges(coordinator *c)
+{
+    holdings *h = c->holdings;
+    schema *s = coordinator_newest_schema(c);
+    const size_t old = h->held_tables.n;
+    const keyspace_holdings *k;
+    arena a;
+    arena_init_shared(&a, 4096);
+    for (size_t at = 0; (k = record_walk(&h->record, &at));)
+        hold_keyspace(c, s, k, &a);
+    arena_done(&a);
+    schema_unref(s);
+    for (size_t i = 0; i < h->held_tables.n; i++) {
+        if (i < old)
+            storage_release_purges(c->storage, &h->held_tables.p[i]);
+        else
+            h->held_tables.p[i - old] = h->held_tables.p[i];
+    }
+    h->held_tables.n -= old;
+    if (h->holds_all && h->ring)
+        storage_release_purges(c->storage, NULL);
+    h->holds_all &= !h->ring;
+}
+
+void holdings_changed(coordinator *c)
+{
+    holdings *h = c->holdings;
+    const unsigned before = h->causes;
+    const keyspace_holdings *k;
+    must(env_here() == c->home);
+    h->causes = (unsigned)h->record.view.new_causes;
+    for (size_t at = 0; (k = record_walk(&h->record, &at));)
+        for (size_t i = 0; i < k->all.n; i++)
+            h->causes |= k->all.p[i].state == RANGE_INCOMPLETE ? k->all.p[i].causes : 0;
+    c->refuses_reads = h->expected || h->causes & CAUSES_REFUSING;
+    hold_purges(c);
+    if (h->announce && h->causes != before)
+        h->announce(h->announce_arg);
+    h->changes++;
+    co_signal(c->home, &h->changed);
+}
+
+void holdings_announce_with(coordinator *c, void (*fn)(void *arg), void *arg)
+{
+    c->holdings->announce = fn;
+    c->holdings->announce_arg = arg;
+}
+
+/* ---- events ---- */
+
+void holdings_lack_all(coordinator *c, range_cause cause, key_ranges ranges)
+{
+    holdings_record *r = &c->holdings->record;
+    keyspace_holdings *k;
+    pthread_mutex_lock(&r->lock);
+    r->view.new_causes |= cause;
+    pthread_mutex_unlock(&r->lock);
+    for (size_t at = 0; (k = record_walk(r, &at));)
+        record_add(r, k, &(holding){RANGE_INCOMPLETE, .causes = cause, .ranges = ranges});
+    holdings_changed(c);
+}
+
+void holdings_know_all_keyspaces(coordinator *c)
+{
+    holdings_record *r = &c->holdings->record;
+    pthread_mutex_lock(&r->lock);
+    r->view.new_causes = r->view.expects_altered = 0;
+    pthread_mutex_unlock(&r->lock);
+    holdings_changed(c);
+}
+
+/* A repair leaves the Paxos state alone, so a range that waits for one has no such part. */
+void holdings_itemize(coordinator *c, const keyspace *ks, table_list tables, unsigned causes)
+{
+    holdings_record *record = &c->holdings->record;
+    keyspace_holdings *k = holdings_of(c, ks->name);
+    arena a;
+    arena_init_shared(&a, 4096);
+    for (size_t i = 0; k && i < k->all.n;) {
+        holding x = k->all.p[i++];
+        if (x.state != RANGE_INCOMPLETE || x.part != PART_ALL || !(x.causes & causes))
+            continue;
+        x.ranges = key_ranges_copy(x.ranges, &a);
+        record_remove_exactly(record, k, &x);
+        x.part = PART_PAXOS;
+        if (x.causes & CAUSES_OWED)
+            record_add(record, k, &x);
+        x.part = PART_ROWS;
+        for (unsigned t = 0; t < tables.n; t++) {
+            x.table = tables.p[t]->id;
+            record_add(record, k, &x);
+        }
+        i = 0; /* the list has changed */
+    }
+    arena_done(&a);
+}
+
+void holdings_complete(coordinator *c, const keyspace *ks, const table *t, unsigned causes,
+                       key_ranges ranges)
+{
+    const uuid id = t ? t->id : (uuid){0};
+    const holding_filter f = {RANGE_INCOMPLETE, t ? PART_ROWS : PART_ALL, id, causes};
+    if (!(c->holdings->causes & causes))
+        return;
+    record_remove(&c->holdings->record, holdings_of(c, ks->name), &f, ranges);
+    holdings_changed(c);
+}
+
+/* ---- the stored row ---- */
+
+/* A node that has always been alone needs no row, unless it must rebuild an index. */
+static bool is_worth_storing(const holdings *h)
+{
+    return h->saved.n || h->causes || h->record.view.missed ||
+           (h->ring && h->ring->n_endpoints > 1);
+}
+
+/* The first sync follows the encoding, so it covers the rows of every range that has become
+ * complete. The row's timestamp rises also if the clock was set back. */
+int co_fn holdings_save(coordinator *c, err_info *err)
+{
+    holdings *h = c->holdings;
+    buf now = {0};
+    arena a;
+    int r = 0;
+    arena_init_shared(&a, 4096);
+    co_lock(c->home, &h->saving);
+    if (is_worth_storing(h))
+        record_encode(&h->record, &now);
+    if (!bytes_eq(buf_view(&now), buf_view(&h->saved))) {
+        const int64_t now_us = env_now_us(c->home);
+        h->saved_us = now_us > h->saved_us ? now_us : h->saved_us + 1;
+        const mutation m =
+            local_state_mutation(current_schema(c, c->home), KEY, buf_view(&now), h->saved_us, &a);
+        r = storage_sync(c->storage, err);
+        if (r == 0)
+            r = storage_apply(c->storage, REQUEST(c->home, &a, err), &(const mutation *){&m}, 1,
+                              WRITE_SYNCED);
+        h->saved.n = 0; /* after a failure, either row may be on the disk */
+        buf_bytes(&h->saved, r == 0 ? buf_view(&now) : BYTES_LIT("?"));
+    }
+    co_unlock(c->home, &h->saving);
+    buf_done(&now);
+    arena_done(&a);
+    return r;
+}
+
+int co_fn holdings_load(coordinator *c, err_info *err)
+{
+    holdings *h = c->holdings;
+    const local_state from = {c->storage, current_schema(c, c->home), c->info->partitioner};
+    const cell *found;
+    arena a;
+    arena_init_shared(&a, 4096);
+    request *rq = REQUEST(c->home, &a, err);
+    int r = local_state_find(&from, rq, KEY, &found);
+    h->had_row = found;
+    if (found) {
+        h->saved_us = found->timestamp;
+        buf_bytes(&h->saved, found->value);
+        if (!record_decode(&h->record, found->value))
+            r = err_set(err, ERR_CORRUPT, "the row 'holdings' of system.ilion_state is malformed");
+    } else if (r == 0) {
+        r = holdings_load_legacy(c, rq);
+    }
+    arena_done(&a);
+    h->expected = (unsigned)h->record.view.missed;
+    holdings_changed(c);
+    return r;
+}
+
+/* ---- life cycle ---- */
+
+holdings *holdings_new(coordinator *c)
+{
+    holdings *h = xzalloc(sizeof *h);
+    pthread_mutex_init(&h->record.lock, NULL);
+    co_event_init(&h->changed);
+    co_mutex_init(&h->saving);
+    h->holds_all = true;
+    storage_hold_purges(c->storage, NULL);
+    return h;
+}
+
+holdings *holdings_free(holdings *h)
+{
+    record_done(&h->record);
+    pthread_mutex_destroy(&h->record.lock);
+    ring_unref(h->ring);
+    vec_done(&h->held_tables);
+    buf_done(&h->saved);
+    free(h);
+    return NULL;
+}

@@ -1,0 +1,149 @@
+/* holdings.h: what this node holds of each table and token range. Reads, purges, streams, cleanup,
+ * restarts, the health check and backups ask this module. docs/internals/life-of-a-range.md has its
+ * rules.
+ *
+ *   record.h    the states of a range, and their encoding
+ *   follow.c    derives the states from the ring and the schema
+ *   holdings.c  the answers, and the stored row
+ *   proofs.h    up to when a range was compared with all of its replicas
+ *   legacy.c    reads the rows of earlier releases
+ *
+ * The states are derived from the difference between the record and the present ring. So a record
+ * that is older than the data only makes the node fetch or hand over a range again.
+ * coordinator/recovery/ does the work that the states ask for.
+ *
+ * Thread: the checks on any worker, the rest on worker 0. Suspend: functions marked co_fn.
+ */
+#pragma once
+#include "coordinator/holdings/record.h"
+
+typedef struct holdings {
+    holdings_record record;
+    unsigned causes;   /* of all incomplete ranges, and of the keyspaces that are not known yet */
+    unsigned expected; /* MISSED_*, of a ring that the record does not follow yet */
+    err_info obstacle; /* why owed ranges could not be fetched; set by recovery/fetch.c */
+    co_event changed;  /* after each holdings_changed */
+    uint64_t changes;  /* counts those */
+    int64_t ring_change_us; /* when the ring or a replication last changed, by env_mono_us */
+    /* Private. */
+    atomic_uint withheld;
+    ring *ring; /* of the last update; a reference */
+    bool is_current, had_row, holds_all;
+    uint64_t ring_inputs, inputs; /* hashes of what the last update has depended on */
+    int64_t started_s, last_up_s;
+    vec(uuid) held_tables; /* whose purges it holds */
+    co_mutex saving;
+    buf saved;
+    int64_t saved_us; /* the stored row's timestamp */
+    void (*announce)(void *arg);
+    void *announce_arg;
+} holdings;
+
+/* It holds all purges until the first update. */
+holdings *holdings_new(coordinator *c);
+holdings *holdings_free(holdings *h); /* returns NULL */
+/* After the schema was loaded. ERR_CORRUPT. */
+int co_fn holdings_load(coordinator *c, err_info *err);
+/* Makes the record durable, after the rows that were written to the commit log before the call. */
+int co_fn holdings_save(coordinator *c, err_info *err);
+/* Applies changes of the record to reads and purges, and wakes the background work. */
+void holdings_changed(coordinator *c);
+/* Calls fn whenever `causes` changes, possibly while a ring is being published. */
+void holdings_announce_with(coordinator *c, void (*fn)(void *arg), void *arg);
+
+static inline keyspace_holdings *holdings_of(const coordinator *c, const char *keyspace)
+{
+    return record_find(&c->holdings->record, keyspace);
+}
+
+/* The ring that the record describes, borrowed. Worker 0 gets a new ring a little later. */
+ring *holdings_ring(const coordinator *c);
+
+/* ---- following the ring (follow.c) ---- */
+
+/* Lets the updates begin. last_up_us: when the previous run is last known to have run, or 0. */
+void holdings_start(coordinator *c, int64_t last_up_us);
+/* Updates the record, before the workers get this ring. The node must have learned its change. */
+void holdings_follow(coordinator *c, ring *r);
+/* The same for a ring whose change the node has yet to learn. Until the next update, it refuses the
+ * reads for which the `missed` changes may have left it without rows. */
+void holdings_expect(coordinator *c, const ring *r, unsigned missed);
+/* Updates the record by the newest schema. */
+void holdings_follow_schema(coordinator *c);
+/* Before the node acknowledges changes that it has missed: stores MISSED_* for the update by the
+ * ring of this epoch. */
+int co_fn holdings_note_missed(coordinator *c, unsigned missed, uint64_t epoch, err_info *err);
+/* Changes whenever what was concluded about a keyspace may no longer hold. 0: the record does not
+ * follow the present ring, so nothing may be concluded. */
+uint64_t holdings_version(const coordinator *c, const char *keyspace);
+
+/* ---- other events ---- */
+
+/* Makes ranges of all keyspaces incomplete, also of those that the node does not know yet. */
+void holdings_lack_all(coordinator *c, range_cause cause, key_ranges ranges);
+/* The node has caught up with the ring's schema, so further keyspaces are new, and complete. */
+void holdings_know_all_keyspaces(coordinator *c);
+/* Replaces the incomplete ranges of a whole keyspace, of these causes, by those of each part, which
+ * can become complete by itself. The node must know the keyspace's tables. */
+void holdings_itemize(coordinator *c, const keyspace *ks, table_list tables, unsigned causes);
+/* A repair or a rebuild has made ranges complete. t NULL: all tables of the keyspace. */
+void holdings_complete(coordinator *c, const keyspace *ks, const table *t, unsigned causes,
+                       key_ranges ranges);
+/* Rows of a table arrive as files, which no other replica gets. Call it before and after that. */
+void co_fn holdings_note_import(coordinator *c, const uuid *table);
+
+/* A node that has no data of its own refuses all requests of its peers that need rows. */
+typedef enum withhold_reason {
+    WITHHOLD_REPLACING = 1, /* it streams its data back */
+    WITHHOLD_NEW = 2,       /* peers may mistake it for the host that had its address */
+    WITHHOLD_REFUSED = 4    /* it is about to exit (server/membership/safeguards.h) */
+} withhold_reason;
+void holdings_withhold(coordinator *c, withhold_reason why, bool on);
+static inline bool holdings_are_withheld(const coordinator *c)
+{
+    return atomic_load(&c->holdings->withheld);
+}
+
+/* ---- answers ---- */
+
+/* The leftovers of a table that may join the owners' rows: the orphaned ones, and those of the
+ * given states that are too recent to have missed a deletion whose tombstone is purged. */
+key_ranges holdings_usable(const coordinator *c, const table *t, unsigned states, arena *a);
+/* A few words on the causes that are owed; "": none are. */
+const char *holdings_causes_text(const coordinator *c, arena *a);
+/* A sentence for the operator: what is owed, why, and what the node waits for. NULL: nothing is. */
+const char *holdings_describe_owed(const coordinator *c, arena *a);
+
+/* ---- checks ---- */
+
+static inline bool holdings_refuse_any(const coordinator *c)
+{
+    return __builtin_expect(atomic_load_explicit(&c->refuses_reads, memory_order_acquire), 0);
+}
+
+/* Whether the node refuses to read a range of a table, or of a keyspace's Paxos state. A null start
+ * is the start of the ring. */
+bool holdings_lack_rows(const coordinator *c, const env *e, const uuid *table, key_range k);
+bool holdings_lack_paxos(const coordinator *c, const keyspace *ks, key_range k);
+/* ERR_BOOTSTRAPPING: the range has leftovers that must reach no other replica. */
+int holdings_check_source(const coordinator *c, request *rq, const uuid *table, key_range k);
+
+int holdings_refuse_read(const coordinator *c, request *rq, const read_command *cmd);
+int holdings_refuse_vote(const coordinator *c, request *rq, const keyspace *ks, bytes key);
+
+/* ERR_BOOTSTRAPPING: the read needs an incomplete range, so the coordinator must ask another
+ * replica. Repair still reads it, so two nodes that owe a range do not wait for each other. */
+static inline int holdings_check_read(const coordinator *c, request *rq, const read_command *cmd)
+{
+    return holdings_refuse_any(c) ? holdings_refuse_read(c, rq, cmd) : 0;
+}
+
+/* ERR_BOOTSTRAPPING: the partition's Paxos state is incomplete. */
+static inline int holdings_check_vote(const coordinator *c, request *rq, const keyspace *ks,
+                                      bytes key)
+{
+    return holdings_refuse_any(c) ? holdings_refuse_vote(c, rq, ks, key) : 0;
+}
+
+/* legacy.c: fills an empty record from the rows of releases 0.4.0 and 0.5.0. */
+int co_fn holdings_load_legacy(coordinator *c, request *rq);

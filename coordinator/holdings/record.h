@@ -1,0 +1,135 @@
+/* record.h: the record of what this node holds. It has a list of holdings for each keyspace, and
+ * what the node knew of the ring when it last updated them. holdings.h has the rules.
+ *
+ * A change takes effect at once. Call holdings_changed after a series of them.
+ *
+ * Thread: worker 0. Other workers read the record under its lock.
+ * Format: docs/internals/formats.md, "holdings".
+ */
+#pragma once
+#include "base/map.h"
+#include "base/vec.h"
+#include "coordinator/internal.h"
+#include "coordinator/placement/key_ranges.h"
+
+/* The numbers of these enums are stored. Each value is one bit, so that a filter can name several.
+ */
+typedef enum range_state {
+    RANGE_OWNED = 1,      /* this node is a replica. It is complete, unless it is also: */
+    RANGE_INCOMPLETE = 2, /* acknowledged writes may be missing */
+    RANGE_PENDING = 4,    /* it becomes a replica in the change that is streaming */
+    RANGE_STALE = 8,      /* it has gained the range, and must still discard the leftovers */
+    /* Leftovers: rows from an earlier ownership, a failed change or an import. */
+    RANGE_COPIED = 16,   /* the owners have them */
+    RANGE_UNSHARED = 32, /* the owners may lack some */
+    RANGE_ORPHANED = 64, /* they may be the last copy */
+    RANGE_STRAY = 128,   /* as UNSHARED, but they stay until nodetool cleanup */
+    RANGES_DOUBTFUL = RANGE_UNSHARED | RANGE_STRAY,
+    RANGES_LEFT_OVER = RANGE_COPIED | RANGE_ORPHANED | RANGES_DOUBTFUL
+} range_state;
+
+/* Why a range is incomplete. */
+typedef enum range_cause {
+    CAUSE_RING_CHANGE = 1, /* it was gained without its stream */
+    CAUSE_SOURCES_DOWN = 2,
+    CAUSE_CORRUPTION = 4,
+    CAUSE_LOST_WRITES = 8, /* a commit log segment is gone, or the data directory was rolled back */
+    CAUSE_TORN_LOG = 16,   /* the commit log has ended with an unreadable record */
+    CAUSE_UNSTREAMED = 32, /* the node has joined without streaming */
+    CAUSE_UNMOVED = 64,    /* the replication was altered with auto_replication_change off */
+    CAUSE_OLD_COPY = 128,  /* the node was started with allow_stale_data */
+    /* The node refuses reads of the range. */
+    CAUSES_REFUSING = CAUSE_RING_CHANGE | CAUSE_SOURCES_DOWN | CAUSE_CORRUPTION | CAUSE_LOST_WRITES,
+    /* It fetches the range by itself: it owes it. The others wait for a repair or a rebuild. */
+    CAUSES_OWED = CAUSES_REFUSING | CAUSE_TORN_LOG,
+    CAUSES_MANUAL = CAUSE_UNSTREAMED | CAUSE_UNMOVED | CAUSE_OLD_COPY
+} range_cause;
+
+/* The parts of a keyspace, in the order in which they are fetched. */
+typedef enum holding_part {
+    PART_ALL,     /* the next two, also of tables that this node does not know yet */
+    PART_PAXOS,   /* the Paxos state */
+    PART_ROWS,    /* the rows of one table */
+    PART_INDEXES, /* the entries of that table's indexes, which its own rows restore */
+    PARTS
+} holding_part;
+
+typedef struct holding {
+    range_state state;
+    holding_part part; /* PART_ALL, unless it is incomplete */
+    uuid table;        /* zeros, unless the part has one */
+    unsigned causes;
+    int64_t since_s;   /* of leftovers: they have missed writes since then; 0: unknown */
+    key_ranges ranges; /* of whole partitions */
+    struct shared_ranges *shared;
+} holding;
+
+typedef struct keyspace_holdings {
+    char *name;
+    buf replication;   /* that is in force, encoded; empty until the first update */
+    int64_t placed_us; /* of that replication */
+    vec(holding) all;
+    uint64_t additions; /* not stored */
+} keyspace_holdings;
+
+/* The ring changes that a node has missed and has gained ranges by. */
+enum { MISSED_ALTER = 1, MISSED_REMOVAL = 2, MISSED_SEVERAL = 4 };
+
+/* What the node knew at the last update. Changes are named by their first_epoch; 0: none. */
+typedef struct ring_view {
+    uint64_t epoch;
+    uint64_t streaming;       /* the change that was streaming */
+    uint64_t removes;         /* 1: that is a removal, which can be forced to end */
+    uint64_t discarded;       /* the last change before whose stream rows were discarded */
+    uint64_t received;        /* the last change whose stream has ended here */
+    uint64_t members;         /* that own tokens; 0 unless this node is one of them */
+    uint64_t replaced;        /* the greatest endpoint.replaced */
+    uint64_t missed;          /* MISSED_*, since then */
+    uint64_t missed_until;    /* the epoch of the record that has said so */
+    uint64_t new_causes;      /* for the keyspaces that the node does not know yet */
+    uint64_t expects_altered; /* 1: it owes such a keyspace if a change has placed it */
+} ring_view;
+
+typedef struct holdings_record {
+    pthread_mutex_t lock;
+    ring_view view;
+    map keyspaces; /* keyspace_holdings by name */
+    map lists;     /* shared_ranges by their encoding */
+} holdings_record;
+
+/* Selects holdings. A member that is zero selects all. */
+typedef struct holding_filter {
+    unsigned states;
+    holding_part part; /* record_ranges also selects PART_ALL, which includes the others */
+    uuid table;
+    unsigned causes;
+    int64_t after_s, until_s; /* limits of since_s */
+} holding_filter;
+#define STATES(x) (&(holding_filter){x})
+
+bool holding_matches(const holding *x, const holding_filter *f);
+
+keyspace_holdings *record_find(const holdings_record *r, const char *keyspace); /* or NULL */
+keyspace_holdings *record_open(holdings_record *r, const char *keyspace); /* adds it if needed */
+void record_drop(holdings_record *r, keyspace_holdings *k);
+/* Walks all keyspaces: `for (size_t i = 0; (k = record_walk(r, &i));)`. */
+keyspace_holdings *record_walk(const holdings_record *r, size_t *at);
+
+/* These accept NULL for a keyspace without holdings. */
+/* The union of the selected ranges, copied to the arena. */
+key_ranges record_ranges(const keyspace_holdings *k, const holding_filter *f, arena *a);
+/* Whether a selected range overlaps this one. */
+bool record_overlaps(const keyspace_holdings *k, const holding_filter *f, key_range range);
+void record_remove(holdings_record *r, keyspace_holdings *k, const holding_filter *f,
+                   key_ranges ranges);
+
+void record_add(holdings_record *r, keyspace_holdings *k, const holding *x);
+/* Removes the holding that differs from x in nothing but its ranges. */
+void record_remove_exactly(holdings_record *r, keyspace_holdings *k, const holding *x);
+/* Gives the selected holdings another state within the ranges. */
+void record_move(holdings_record *r, keyspace_holdings *k, const holding_filter *f,
+                 key_ranges ranges, range_state to);
+
+void record_encode(const holdings_record *r, buf *out);
+bool record_decode(holdings_record *r, bytes in); /* false: it is malformed */
+void record_done(holdings_record *r);

@@ -1,0 +1,50 @@
+#include "coordinator/placement/local_ranges.h"
+
+key_range ring_range(const ring *r, unsigned token, arena *a)
+{
+    return (key_range){token ? ring_bound(r, token - 1, a) : BYTES_EMPTY, ring_bound(r, token, a)};
+}
+
+key_ranges ring_ranges_of(const ring *r, const replication *rep, const bool *endpoints, arena *a)
+{
+    uint16_t replicas[RING_NODES_MAX];
+    key_ranges found = {0};
+    for (unsigned i = 0; r->n_tokens && i <= r->n_tokens; i++) {
+        unsigned n = ring_replicas(r, rep, r->tokens[i % r->n_tokens].token, replicas);
+        while (n && !endpoints[replicas[n - 1]])
+            n--;
+        if (n)
+            key_ranges_add(&found, ring_range(r, i, a), a);
+    }
+    return found;
+}
+
+key_ranges ring_local_ranges(const ring *r, const replication *rep, arena *a)
+{
+    bool only_local[RING_NODES_MAX] = {0};
+    only_local[r->local] = true;
+    return ring_ranges_of(r, rep, only_local, a);
+}
+
+bool replicas_mostly_unstreamed(const ring *r, const uint16_t *list, unsigned n)
+{
+    unsigned streamed = 0;
+    for (unsigned i = 0; i < n; i++)
+        streamed += !r->endpoints[list[i]].unstreamed;
+    return !meets_every_quorum(streamed, n);
+}
+
+key_ranges ring_unstreamed_ranges(const ring *r, const replication *rep, arena *a)
+{
+    uint16_t replicas[RING_NODES_MAX];
+    key_ranges found = {0};
+    bool any = false;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        any |= r->endpoints[i].unstreamed;
+    for (unsigned i = 0; any && r->n_tokens && i <= r->n_tokens; i++) {
+        unsigned n = ring_replicas(r, rep, r->tokens[i % r->n_tokens].token, replicas);
+        if (replicas_mostly_unstreamed(r, replicas, n))
+            key_ranges_add(&found, ring_range(r, i, a), a);
+    }
+    return found;
+}

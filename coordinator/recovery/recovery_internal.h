@@ -1,0 +1,48 @@
+/* recovery_internal.h: what the files behind recovery.h share. */
+#pragma once
+#include "coordinator/cluster/versions.h"
+#include "coordinator/recovery/recovery.h"
+
+typedef struct recovery {
+    bool auto_cleanup;
+    co_mutex discarding;
+    bool is_cleaning;
+    err_info obstacle; /* of the last hand-over */
+} recovery;
+
+/* The work on one keyspace's leftovers, by the ring and the schema as they were at its start. */
+typedef struct keyspace_work {
+    coordinator *c;
+    request *rq;
+    ring *ring;
+    const keyspace *ks;
+    table_list tables;
+    uint64_t version; /* holdings_version */
+} keyspace_work;
+
+/* ---- recovery.c ---- */
+typedef int co_fn keyspace_step(const keyspace_work *w, void *arg);
+/* Runs the step for each keyspace that has a range in one of the states, also after a failure.
+ * Returns the most serious result. ERR_CANCELLED: the ring has changed, or the node stops. */
+int co_fn recovery_each_keyspace(coordinator *c, unsigned states, keyspace_step *step, void *arg,
+                                 err_info *err);
+key_ranges work_ranges(const keyspace_work *w, unsigned states);
+/* ERR_CANCELLED unless what the work has concluded still holds. */
+int work_check(const keyspace_work *w);
+/* Returns 1 if the table's SSTables have a key in the ranges. With `flushes`, also its memtables.
+ */
+int co_fn work_find_rows(const keyspace_work *w, const table *t, key_ranges r, bool flushes);
+/* Takes a snapshot if its SSTables have one, whatever auto_snapshot says, and logs it. */
+int co_fn work_keep_copy(const keyspace_work *w, const table *t, key_ranges r);
+/* The address of another member that has joined without streaming, or NULL. */
+const char *recovery_unstreamed_peer(const ring *r);
+
+/* ---- the steps and loops of the other files ---- */
+void co_fn fetch_loop(void *arg);
+int co_fn discard_stale(coordinator *c, err_info *err);
+/* Writes a table's rows of the ranges to the owners that lack them, and syncs them there. */
+int co_fn hand_over_table(const keyspace_work *w, const table *t, key_ranges r);
+/* The states that are handed over without a command, by the present ring. */
+unsigned hand_over_states(const ring *r);
+int co_fn hand_over_keyspace(const keyspace_work *w, void *arg);
+void co_fn cleanup_loop(void *arg);

@@ -1,0 +1,26 @@
+/* losses.h: signs that this node has lost acknowledged writes while it was stopped.
+ *
+ * The manifest has an edition, which rises with each edit. A layer above logs it from time to time.
+ * If the commit log later has a higher one than the manifest, the data directory was rolled back.
+ *
+ * Thread: worker 0. Format: docs/internals/formats.md, "manifest" and "commit log".
+ */
+#pragma once
+#include "runtime/env.h"
+#include "storage/core/options.h"
+
+typedef struct storage_losses {
+    bool had_damaged_log; /* it stopped an earlier start, so a segment may have been moved away */
+    bool has_torn_log;    /* a segment ends with bytes that are no record */
+} storage_losses;
+
+storage_losses storage_get_losses(const storage *s);
+/* About the time of the last edit, in milliseconds; 0: there is none. */
+uint64_t storage_edition(const storage *s);
+/* The caller has durably recorded the losses. Until then the edition stays as it is, so that the
+ * next start finds them again. */
+void storage_accept_losses(storage *s);
+
+/* ---- within storage/ ---- */
+/* Takes the result of reading the commit log, and returns it. */
+int losses_note_log(storage *s, int result);

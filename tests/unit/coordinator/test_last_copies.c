@@ -1,0 +1,499 @@
+/* Ring changes, repair and cleanup together: no row that was acknowledged is lost, none that was
+ * deleted returns, and nothing waits for an operator. */
+#include <stdio.h>
+
+#include "coordinator/derived/queue/build_queue.h"
+#include "coordinator/holdings/holdings.h"
+#include "coordinator/repair/repair.h"
+#include "server/membership/cluster.h"
+#include "server/membership/leaving.h"
+#include "server/membership/membership.h"
+#include "storage/maintenance/import.h"
+#include "storage/maintenance/maintenance.h"
+#include "storage/snapshot/snapshot.h"
+#include "tests/unit/coordinator/moving_rows.h"
+#include "tests/unit/test_main.h"
+
+#define DELETE "DELETE FROM m.t WHERE k = %u"
+#define LONG_GRACE "ALTER TABLE m.t WITH gc_grace_seconds = 864000"
+#define REPAIR_MODE                                                                                \
+    "ALTER TABLE m.t WITH tombstone_gc = {'mode': 'repair', 'propagation_delay_in_seconds': 0}"
+#define OFTEN                                                                                      \
+    "hinted_handoff_enabled: false\nauto_repair: {enabled: true, initial_scheduler_delay: 1s, "    \
+    "repair_check_interval: 2s, max_repair_interval: 8s}\n"
+#define BY_HAND NO_HINTS "auto_replication_change: false\n"
+#define DAY_US (86400 * INT64_C(1000000))
+
+static void co_fn run(small_ring *r, unsigned member, const char *text)
+{
+    check(small_ring_query(r, member, CL_ONE, text) == 0);
+}
+
+static void co_fn take_down(small_ring *r, unsigned member)
+{
+    sim_member_crash(&r->members[member], SIM_KILL);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+}
+
+static void co_fn bring_up(small_ring *r, unsigned member)
+{
+    small_ring_start(r, member);
+    small_ring_sleep_ms(r, 5000);
+}
+
+static void isolate(small_ring *r, unsigned member, bool cut)
+{
+    for (unsigned i = 0; i < 3; i++)
+        if (i != member)
+            sim_cut(r->members[i].host, r->members[member].host, cut);
+}
+
+static char dead_host[UUID_TEXT];
+static const char *dead_address;
+
+static void co_fn lose(small_ring *r, unsigned member)
+{
+    uuid_format(r->members[member].node->host_id, dead_host);
+    dead_address = r->members[member].address;
+    take_down(r, member);
+}
+
+static int co_fn remove_dead(node *n, err_info *err)
+{
+    return leaving_remove(n, dead_host, err);
+}
+
+static int co_fn assassinate(node *n, err_info *err)
+{
+    return leaving_assassinate(n, dead_address, err);
+}
+
+static int co_fn await_in_force(node *n, err_info *err)
+{
+    return membership_await_replication(cluster_membership(n), NULL, err);
+}
+
+static int co_fn repair(node *n, err_info *err)
+{
+    unsigned number;
+    repair_status status = {0};
+    int r = repair_begin(n->coordinator, &(repair_request){"m"}, &number, err);
+    while (r == 0 && number && (r = repair_find(n->coordinator, number, &status, err)) == 0 &&
+           status.state == REPAIR_RUNNING)
+        env_sleep_us(n->home, 10000);
+    return r < 0 ? r : status.state == REPAIR_FAILED;
+}
+
+/* ---- the last copy ---- */
+
+/* All three nodes acknowledge the rows, of which only one is an owner. */
+static void co_fn write_during_a_raise(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    moving_limit_streams(r, 8);
+    moving_alter(r, 0, 3);
+    moving_await_step(r, 2, STEP_STREAMING);
+    small_ring_sleep_ms(r, 1000);
+    moving_insert(r, CL_ALL);
+    check(moving_stored(r, 0) == ROWS && moving_stored(r, 1) == ROWS);
+    lose(r, 2);
+    moving_limit_streams(r, 0);
+}
+
+static void co_fn remove_the_only_owner(small_ring *r)
+{
+    write_during_a_raise(r);
+    check(moving_call(r, 0, remove_dead) == 0);
+    check(moving_count(r, 1, CL_ONE) == ROWS);
+    small_ring_sleep_ms(r, 2 * CLEANUP_MS);
+    check(moving_call(r, 0, await_in_force) == 0);
+    check(moving_stored(r, 0) == ROWS && moving_stored(r, 1) == ROWS);
+}
+
+static void co_fn assassinate_the_only_owner(small_ring *r)
+{
+    write_during_a_raise(r);
+    moving_alter(r, 0, 1);
+    check(moving_call(r, 0, assassinate) == 0);
+    small_ring_sleep_ms(r, 2 * CLEANUP_MS);
+    check(moving_count(r, 1, CL_ONE) == ROWS);
+    check(moving_stored(r, 0) + moving_stored(r, 1) == ROWS);
+}
+
+static void co_fn replace_the_only_owner(small_ring *r)
+{
+    sim_member *m = &r->members[2];
+    sim_disk *empty = sim_node_copy_disk(r->members[3].host);
+    write_during_a_raise(r);
+    moving_alter(r, 0, 1);
+    sim_node_restore_disk(m->host, empty);
+    sim_disk_free(empty);
+    m->config->replace_address_first_boot = m->address;
+    small_ring_start(r, 2);
+    small_ring_sleep_ms(r, 2 * CLEANUP_MS);
+    check(moving_count(r, 1, CL_ONE) == ROWS);
+    check(moving_stored(r, 0) + moving_stored(r, 1) + moving_stored(r, 2) == ROWS);
+}
+
+/* Only the node that is away during the join has the rows. */
+static void co_fn miss_a_join_with_rows(small_ring *r)
+{
+    moving_create(r, 3);
+    run(r, 0, LONG_GRACE);
+    sim_member_crash(&r->members[1], SIM_KILL);
+    take_down(r, 2);
+    moving_insert(r, CL_ONE);
+    sim_member_crash(&r->members[0], SIM_KILL);
+    small_ring_start(r, 1);
+    bring_up(r, 2);
+    r->members[3].config->seeds =
+        (config_list){.n = 1, .p = (const char *[]){r->members[1].address}};
+    sim_member_start(&r->members[3], 5 * OUTAGE_MS * INT64_C(1000));
+    check(sim_member_serves(&r->members[3]));
+    small_ring_start(r, 0);
+    small_ring_sleep_ms(r, 2 * CLEANUP_MS);
+    check(moving_stored(r, 0) < ROWS && moving_snapshots(r, 0) == 0);
+    check(moving_count(r, 1, CL_ALL) == ROWS);
+}
+
+static char snapshot_directory[300];
+
+static int co_fn take_snapshot(node *n, err_info *err)
+{
+    arena a;
+    const uuid id = moving_table_id(n);
+    arena_init(&a, 256);
+    int r = snapshot_take(n->storage, &id, "kept", true, err);
+    snprintf(snapshot_directory, sizeof snapshot_directory, "%s/snapshots/kept",
+             storage_directory(n->storage, &id, &a));
+    arena_done(&a);
+    return r;
+}
+
+static int co_fn import_snapshot(node *n, err_info *err)
+{
+    arena a;
+    imported done;
+    const uuid id = moving_table_id(n);
+    arena_init(&a, 4096);
+    int r =
+        storage_import(n->storage, REQUEST(n->home, &a, err), &id,
+                       &(import_options){snapshot_directory, .quick = true, .copy = true}, &done);
+    arena_done(&a);
+    return r;
+}
+
+/* The stream has passed the table when the rows arrive. */
+static void co_fn import_during_a_join(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    for (unsigned i = 0; i < 3; i++) {
+        check(moving_call(r, i, moving_flush) == 0);
+        check(moving_call(r, i, take_snapshot) == 0);
+    }
+    run(r, 0, "TRUNCATE m.t");
+    for (unsigned k = 0; k < ROWS; k++) {
+        char text[80];
+        snprintf(text, sizeof text, "INSERT INTO ks.t (k, c, v) VALUES (%u, 0, 0)", k);
+        run(r, 0, text);
+    }
+    moving_limit_streams(r, 16);
+    check(sim_member_start(&r->members[3], 0) == ERR_TIMEOUT); /* it goes on joining */
+    moving_await_step(r, 0, STEP_STREAMING);
+    small_ring_sleep_ms(r, 20000);
+    for (unsigned i = 0; i < 3; i++)
+        check(moving_call(r, i, import_snapshot) == 0);
+    check(r->members[0].node->ring->change.step == STEP_STREAMING);
+    moving_limit_streams(r, 0);
+    moving_await_step(r, 0, STEP_DONE);
+    small_ring_sleep_ms(r, 2 * CLEANUP_MS);
+    check(moving_count(r, 0, CL_ONE) == ROWS);
+}
+
+static void co_fn create_on_both_sides(small_ring *r, unsigned first, unsigned second)
+{
+    isolate(r, 0, true);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+    moving_create(r, first);
+    char text[160];
+    unsigned written = 0;
+    for (unsigned k = 0; k < ROWS; k++) {
+        snprintf(text, sizeof text, "INSERT INTO m.t (k, v) VALUES (%u, 0x00)", k);
+        written += small_ring_query(r, 0, CL_ONE, text) == 0;
+    }
+    snprintf(text, sizeof text,
+             "CREATE KEYSPACE m WITH replication = {'class': 'SimpleStrategy', "
+             "'replication_factor': %u}",
+             second);
+    run(r, 1, text);
+    isolate(r, 0, false);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+    check(written > 0);
+    check(moving_stored(r, 0) + moving_stored(r, 1) + moving_stored(r, 2) == second * written);
+    check(moving_count(r, 1, CL_ONE) == written);
+}
+
+static void co_fn merge_into_a_higher_factor(small_ring *r)
+{
+    create_on_both_sides(r, 1, 3);
+}
+
+static void co_fn merge_into_a_lower_factor(small_ring *r)
+{
+    create_on_both_sides(r, 3, 1);
+}
+
+/* ---- complete ranges ---- */
+
+/* Whichever of the two survivors the new node streams from, the other has rows that it lacks. */
+static void co_fn join_after_a_removal(small_ring *r)
+{
+    moving_create(r, 3);
+    for (unsigned i = 0; i < 2; i++) {
+        char text[80];
+        take_down(r, i);
+        for (unsigned k = i; k < ROWS; k += 2) {
+            snprintf(text, sizeof text, "INSERT INTO m.t (k, v) VALUES (%u, 0x00)", k);
+            check(small_ring_query(r, 2, CL_QUORUM, text) == 0);
+        }
+        bring_up(r, i);
+    }
+    lose(r, 2);
+    check(moving_call(r, 0, remove_dead) == 0);
+    bring_up(r, 3);
+    check(moving_stored(r, 3) == ROWS);
+}
+
+static void co_fn assassinate_a_replica(small_ring *r)
+{
+    bring_up(r, 3);
+    moving_create(r, 2);
+    moving_insert(r, CL_ALL);
+    lose(r, 3);
+    check(moving_call(r, 0, assassinate) == 0);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check(moving_stored(r, 0) + moving_stored(r, 1) + moving_stored(r, 2) == 2 * ROWS);
+}
+
+static void co_fn repair_right_after_a_raise(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    moving_alter(r, 0, 3);
+    check(r->members[1].node->coordinator->holdings->causes == CAUSE_UNMOVED);
+    check(moving_call(r, 0, repair) == 0);
+    small_ring_sleep_ms(r, 5000);
+    for (unsigned i = 0; i < 3; i++)
+        check(!r->members[i].node->coordinator->holdings->causes && moving_stored(r, i) == ROWS);
+}
+
+/* ---- proofs ---- */
+
+static void co_fn miss_the_deletions(small_ring *r)
+{
+    moving_insert(r, CL_ALL);
+    take_down(r, 2);
+    moving_each(r, CL_QUORUM, DELETE, 0, 2);
+    r->members[2].config->allow_stale_data = true;
+    bring_up(r, 2);
+}
+
+static void co_fn repair_during_a_join(small_ring *r)
+{
+    moving_create(r, 3);
+    run(r, 0, REPAIR_MODE);
+    miss_the_deletions(r);
+    moving_limit_streams(r, 8);
+    check(sim_member_start(&r->members[3], 0) == ERR_TIMEOUT);
+    moving_await_step(r, 0, STEP_STREAMING);
+    small_ring_sleep_ms(r, 7000); /* the senders have read the rows */
+    r->members[3].node = r->members[3].process;
+    moving_limit_streams(r, 0);
+    check(moving_call(r, 0, repair) == 0);
+    check(r->members[0].node->ring->change.step == STEP_STREAMING);
+    check(moving_call(r, 0, moving_repair_age_s) < 0);
+    moving_compact(r);
+    moving_await_step(r, 0, STEP_DONE);
+    check(moving_count(r, 0, CL_ALL) == ROWS / 2);
+}
+
+static void co_fn set_a_clock_ahead(small_ring *r)
+{
+    moving_create(r, 3);
+    run(r, 0, REPAIR_MODE);
+    small_ring_sleep_ms(r, 20000);
+    sim_node_skew(r->members[0].host, DAY_US);
+    small_ring_sleep_ms(r, 7000);
+    sim_node_skew(r->members[0].host, 0);
+    miss_the_deletions(r);
+    small_ring_sleep_ms(r, 20000);
+    for (unsigned i = 0; i < 3; i++) {
+        const int age_s = moving_call(r, i, moving_repair_age_s);
+        check(age_s >= 0 && age_s < 20 && moving_stored(r, i) == ROWS / 2);
+    }
+}
+
+static int count_sstables(node *n, err_info *err)
+{
+    storage_table_stats stats;
+    const uuid id = moving_table_id(n);
+    (void)err;
+    storage_stats(n->storage, &id, &stats);
+    return (int)stats.sstables;
+}
+
+static void co_fn purge_without_other_replicas(small_ring *r)
+{
+    moving_create(r, 3);
+    run(r, 0, REPAIR_MODE);
+    for (unsigned i = 2; i > 0; i--) {
+        lose(r, i);
+        check(moving_call(r, 0, assassinate) == 0);
+    }
+    r->members[3].config->dc = "other";
+    run(r, 0,
+        "ALTER KEYSPACE m WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': "
+        "3}");
+    bring_up(r, 3);
+    moving_each(r, CL_ONE, DELETE, 0, 1);
+    small_ring_sleep_ms(r, 10000);
+    moving_compact(r);
+    check(moving_call(r, 0, count_sstables) == 0);
+}
+
+/* ---- views ---- */
+
+/* The builder waits for the first entry of its queue, which names nothing. */
+static int hold_builds(coordinator *c, request *rq, const table *t, const void *on)
+{
+    static const uuid nothing = {{1}};
+    (void)rq, (void)t;
+    if (*(const bool *)on)
+        build_queue_add(c, &nothing, false);
+    else
+        build_queue_remove(c, &nothing);
+    return 0;
+}
+
+/* The new replicas have ended their builds before they get the table's rows. */
+static void co_fn build_a_view_after_a_raise(small_ring *r)
+{
+    moving_create(r, 1);
+    run(r, 0, LONG_GRACE);
+    moving_insert(r, CL_ONE);
+    small_ring_call(r, 0, hold_builds, &(bool){true});
+    run(r, 0,
+        "CREATE MATERIALIZED VIEW m.by_v AS SELECT * FROM m.t WHERE v IS NOT NULL AND k IS NOT "
+        "NULL "
+        "PRIMARY KEY (v, k)");
+    small_ring_sleep_ms(r, 5000);
+    moving_alter(r, 0, 3);
+    check(moving_call(r, 0, await_in_force) == 0);
+    small_ring_sleep_ms(r, 5000);
+    small_ring_call(r, 0, hold_builds, &(bool){false});
+    small_ring_sleep_ms(r, 5000);
+    sim_member_crash(&r->members[0], SIM_KILL);
+    sim_member_crash(&r->members[1], SIM_KILL);
+    check(small_ring_select(r, 2, CL_ONE, "SELECT k FROM m.by_v") == ROWS);
+}
+
+/* ---- availability ---- */
+
+static void co_fn miss_an_alter(small_ring *r)
+{
+    moving_create(r, 2);
+    moving_insert(r, CL_ALL);
+    run(r, 0, "INSERT INTO ks.t (k, c) VALUES (1, 1)");
+    take_down(r, 2);
+    moving_alter(r, 0, 3);
+    check(moving_call(r, 0, await_in_force) == 0);
+    take_down(r, 1);
+    bring_up(r, 2);
+    check(small_ring_query(r, 0, CL_QUORUM, "SELECT k FROM ks.t") == 0 && r->last.rows.n_rows == 1);
+    check(small_ring_query(r, 0, CL_QUORUM, "SELECT k FROM m.t") < 0 ||
+          r->last.rows.n_rows == ROWS);
+    bring_up(r, 1);
+    check(moving_stored(r, 2) == ROWS);
+}
+
+static void co_fn raise_an_empty_keyspace(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_alter(r, 0, 3);
+    moving_insert(r, CL_THREE);
+    for (unsigned i = 0; i < 3; i++)
+        check(small_ring_query(r, i, CL_THREE, "SELECT k FROM m.t") == 0 &&
+              r->last.rows.n_rows == ROWS);
+}
+
+static void co_fn revoke_one_of_two(small_ring *r)
+{
+    static const char *const lower =
+        "ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}";
+    moving_create(r, 3);
+    moving_insert(r, CL_ALL);
+    run(r, 0, "INSERT INTO ks.t (k, c) VALUES (1, 1)");
+    run(r, 0, lower);
+    moving_alter(r, 0, 1);
+    small_ring_sleep_ms(r, 2000);
+    const transition *t = &r->members[0].node->ring->change;
+    altered_keyspace k;
+    size_t at = 0;
+    check(t->step == STEP_STREAMING && transition_next_altered(t, &at, &k) &&
+          transition_next_altered(t, &at, &k));
+    moving_alter(r, 0, 3);
+    for (unsigned i = 0; i < 300; i++) {
+        check(moving_call(r, 0, moving_factor) == 3);
+        small_ring_sleep_ms(r, 100);
+    }
+    check(moving_call(r, 0, await_in_force) == 0);
+}
+
+/* Two of the three replicas of some ranges are lost. */
+static void co_fn remove_two_dead_nodes(small_ring *r)
+{
+    char second[UUID_TEXT];
+    bring_up(r, 3);
+    moving_create(r, 3);
+    moving_insert(r, CL_ALL);
+    uuid_format(r->members[2].node->host_id, second);
+    sim_member_crash(&r->members[2], SIM_KILL);
+    lose(r, 3);
+    check(moving_call(r, 0, remove_dead) == 0);
+    memcpy(dead_host, second, sizeof second);
+    check(moving_call(r, 0, remove_dead) == 0);
+    small_ring_sleep_ms(r, 5000);
+    check(moving_stored(r, 0) == ROWS && moving_count(r, 1, CL_TWO) == ROWS);
+}
+
+#define TESTS(X)                                                                                   \
+    X(pending_replicas_keep_the_rows_of_a_removed_owner, NO_HINTS, remove_the_only_owner)          \
+    X(they_hand_over_the_rows_of_an_assassinated_owner, NO_HINTS, assassinate_the_only_owner)      \
+    X(they_hand_over_the_rows_of_a_replaced_owner, NO_HINTS, replace_the_only_owner)               \
+    X(a_node_that_missed_a_join_hands_its_rows_over, NO_HINTS, miss_a_join_with_rows)              \
+    X(rows_imported_during_a_join_reach_the_new_node, NO_HINTS, import_during_a_join)              \
+    X(a_conflicting_create_that_raises_moves_the_rows, NO_HINTS, merge_into_a_higher_factor)       \
+    X(a_conflicting_create_that_lowers_moves_the_rows, NO_HINTS, merge_into_a_lower_factor)        \
+    X(an_additional_replica_gets_the_rows_of_all, NO_HINTS, join_after_a_removal)                  \
+    X(an_assassination_needs_no_repair, NO_HINTS, assassinate_a_replica)                           \
+    X(a_repair_completes_unmoved_ranges_at_once, BY_HAND, repair_right_after_a_raise)              \
+    X(a_repair_during_a_join_proves_nothing, NO_HINTS, repair_during_a_join)                       \
+    X(a_clock_that_was_ahead_does_not_stop_repairs, OFTEN, set_a_clock_ahead)                      \
+    X(the_only_node_of_a_data_center_purges, OFTEN, purge_without_other_replicas)                  \
+    X(a_build_that_outlasts_a_change_reaches_all_replicas, NO_HINTS, build_a_view_after_a_raise)   \
+    X(a_missed_alter_costs_no_other_keyspace, NO_HINTS, miss_an_alter)                             \
+    X(an_empty_keyspace_changes_at_once, NO_HINTS, raise_an_empty_keyspace)                        \
+    X(a_revoked_factor_never_comes_into_force, NO_HINTS, revoke_one_of_two)                        \
+    X(dead_nodes_that_share_ranges_are_removed_in_turn, NO_HINTS, remove_two_dead_nodes)
+
+TESTS(RING_TEST)
+
+TEST_MAIN()
+{
+#define X(name, ...) cmocka_unit_test(name),
+    const struct CMUnitTest tests[] = {TESTS(X)};
+#undef X
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
