@@ -22,8 +22,8 @@ subdir('backup')
 server_needs = [base, config, process, native, thrift_columns, cql2_parse, proto_detect, cql, gossip, zlib,
   jansson, nettle]
 server_lib = static_library('server', backup_sources,
-  'core/client_errors.c', 'core/encryption.c', 'core/key_text.c', 'core/lifecycle.c', 'core/state.c',
-  'core/workers.c',
+  'core/client_errors.c', 'core/corruption_advice.c', 'core/encryption.c', 'core/key_text.c',
+  'core/lifecycle.c', 'core/state.c', 'core/workers.c',
   'observe/compaction_history.c', 'observe/slow_queries.c', 'observe/statement_stats.c',
   'observe/storage_guards.c', 'observe/tracing.c',
   'observe/audit/archiver.c', 'observe/audit/audit.c', 'observe/audit/entry.c', 'observe/audit/files.c',

@@ -16,6 +16,7 @@
 #include "server/clients/guardrails.h"
 #include "server/clients/logins.h"
 #include "server/clients/tasks.h"
+#include "server/core/corruption_advice.h"
 #include "server/core/encryption.h"
 #include "server/core/state.h"
 #include "server/core/version.h"
@@ -334,6 +335,11 @@ static void log_resources(const node *n)
              (long long)c->request_memory_budget_bytes >> 20);
 }
 
+static int explain_failure(const node *n, int r, err_info *err)
+{
+    return r == ERR_CORRUPT ? corruption_advise(n->config->data_file_directories.p[0], err) : r;
+}
+
 int co_fn node_start(node *n, err_info *err)
 {
     must_be(n, NODE_MAGIC);
@@ -357,7 +363,7 @@ int co_fn node_start(node *n, err_info *err)
     if (r == 0)
         r = kept_settings_load(n, err);
     if (r < 0)
-        return r;
+        return explain_failure(n, r, err);
     operations_start(n->operations);
     backups_start(n->backups);
     return 0;
@@ -384,7 +390,7 @@ int co_fn node_join(node *n, err_info *err)
     if (r == 0 && n->config->start_rpc)
         r = node_listen_thrift(n, err);
     if (r < 0)
-        return r;
+        return explain_failure(n, r, err);
     storage_allow_new_format(n->storage); /* only now: a start that fails can be rolled back */
     if (!n->config->join_ring)
         log_info(log, "Not joining ring as requested. Use nodetool join to initiate ring joining");
