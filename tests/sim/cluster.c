@@ -98,7 +98,8 @@ sim_cluster *sim_cluster_new(sim *s, const sim_cluster_options *o)
     for (unsigned i = 0; i < o->n; i++) {
         sim_member *m = &c->members[i];
         char *name autofree = xprintf("n%u", i + 1);
-        snprintf(m->address, sizeof m->address, "10.%u.0.%u", region_of(o, i), i + 1);
+        snprintf(m->address, sizeof m->address, "10.%u.%u.%u", region_of(o, i),
+                 o->rack_of ? o->rack_of[i] : 0, i + 1);
         m->cluster = c;
         m->index = i;
         m->host = sim_node_add(s, name, m->address);

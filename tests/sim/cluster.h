@@ -40,6 +40,7 @@ typedef struct sim_cluster_options {
     bool ring;          /* one cluster: all know the first as seed */
     unsigned regions; /* data centres "0", "1", ...: the second number of addresses; 0: only one */
     const unsigned *region_of; /* each member's data center, in place of `regions` */
+    const unsigned *rack_of;   /* the third number of each member's address; NULL: 0 */
     unsigned workers;          /* 0: two */
     bool management;           /* members open the management port */
     bool no_reserve; /* file systems that cannot set space aside: a full disk is felt at once */

@@ -14,6 +14,7 @@ typedef struct sim_report {
     /* What known-failures.txt matches: one word for the failure, and words for what preceded it. */
     char symptom[32], circumstances[400];
     uint64_t operations, acknowledged, faults;
+    uint64_t checks, excused; /* of those workloads that count them; the latter were skipped */
 } sim_report;
 
 typedef struct workload {

@@ -150,11 +150,16 @@ static query_outcome co_fn judge_error(world *w, const sim_query *q, const char 
     int code = q->error.code;
     bool disk_has_failed = report_has_circumstance(w->report, "disk-error") ||
                            report_has_circumstance(w->report, "corruption");
-    /* A node that skips the bootstrap serves before it has the schema. */
-    bool may_lack_schema = !q->via->member->config->auto_bootstrap && w->losing_data;
+    /* A node that has lost its data or skips the bootstrap waits only ring_delay for the schema. */
+    bool may_lack_schema =
+        (!q->via->member->config->auto_bootstrap || q->via->reserved) && w->losing_data;
     if (code == ERR_PROTOCOL || code == ERR_SYNTAX || (code == ERR_SERVER && !disk_has_failed) ||
         (is_refusal(code) && !q->may_be_invalid && !may_lack_schema))
         world_fail(w, "bad-answer", "%s answers \"%s\" to %s", q->via->name, q->error.text, text);
+    if (q->must_be_served && q->via->role == HOST_MEMBER && w->clients_run &&
+        availability_is_promised(w, q->begin_us))
+        world_fail(w, "needless-refusal", "without a fault, %s answers \"%s\" to %.200s",
+                   q->via->name, q->error.text, text);
     return is_refusal(code) || code == ERR_UNAVAILABLE || code == ERR_REFUSED ||
                    strstr(q->error.text, "was not applied")
                ? QUERY_NOT_APPLIED
@@ -191,9 +196,14 @@ static int co_fn fetch_page(sim_query *q, const char *text)
 static bool co_fn run_text(world *w, sim_query *q, const char *text)
 {
     query_done(q);
-    *q =
-        (sim_query){q->cl,         q->via ? q->via : any_host(w), q->page_size,   q->may_be_invalid,
-                    q->timeout_us, .begin_us = world_now(w),      .has_run = true};
+    *q = (sim_query){q->cl,
+                     q->via ? q->via : any_host(w),
+                     q->page_size,
+                     q->may_be_invalid,
+                     q->timeout_us,
+                     q->must_be_served,
+                     .begin_us = world_now(w),
+                     .has_run = true};
     q->ring_epoch = host_ring(q->via) ? host_ring(q->via)->change.epoch : 0;
     arena_init(&q->arena, 4096);
     int r;

@@ -94,7 +94,7 @@ static void co_fn settle(ending *e)
 static void co_fn inspect_all(world *w, consistency cl, host *via, bool is_repaired)
 {
     for (const used_feature *u = w->features; u < w->features + w->n_features; u++)
-        if (u->feature->inspect && space_promises(u->space, world_now(w) + 1))
+        if (u->feature->inspect && world_checks(w, space_promises(u->space, world_now(w) + 1)))
             u->feature->inspect(w, u->space, &(inspection){u->space->name, cl, via, is_repaired});
 }
 

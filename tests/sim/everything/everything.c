@@ -108,7 +108,7 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report, bool has_small_
     w = (world){s, sim_env(s), report, .has_small_disks = has_small_disks};
     plan_draw(&w, seed, &p);
     found_cluster(&w, &p);
-    if (p.has_surprises) {
+    if (w.has_surprises) {
         sim_say(s, "surprises are on");
         surprises_start(seed);
     }
@@ -119,6 +119,7 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report, bool has_small_
         if (w.features[i].feature->request)
             env_spawn(w.env, clients_main, &w.features[i]);
     env_spawn(w.env, watch_ring, &w);
+    env_spawn(w.env, availability_watch, &w);
     world_sleep(&w, 3 * SECOND);
     run_steps(&w);
     ending_run(&w);

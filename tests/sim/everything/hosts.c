@@ -1,4 +1,5 @@
 /* hosts.c: each host's service manager, and what an operator does when a node refuses to start. */
+#include "base/alloc.h"
 #include "base/must.h"
 #include "storage/storage.h"
 #include "tests/sim/everything/world.h"
@@ -32,6 +33,14 @@ static void name_seeds(host *h)
             c->seeds.p[c->seeds.n++] = other->member->address;
 }
 
+static void remove_named_file(host *h, const char *message)
+{
+    const char *start = strstr(message, "/var/");
+    must(start);
+    char *path autofree = xprintf("%.*s", (int)strcspn(start, ":"), start);
+    env_unlink(sim_node_env(h->member->host), path, NULL); /* a disk fault may fail it */
+}
+
 /* Follows the manual. The overrides are for one start. */
 static void handle_refusal(host *h)
 {
@@ -40,6 +49,10 @@ static void handle_refusal(host *h)
     sim_say(h->world->sim, "%s exits: %s", h->name, why->text);
     if (strstr(why->text, "down for longer than gc_grace_seconds"))
         c->allow_stale_data = true;
+    else if (strstr(why->text, "is an older copy") && h->reserved && h->world->losing_data)
+        h->is_refused = true;
+    else if (strstr(why->text, "move it away and restart") && h->world->losing_data)
+        remove_named_file(h, why->text);
     else if (why->code == ERR_CORRUPT && h->world->losing_data)
         c->disk_failure_policy = POLICY_IGNORE;
     else if (strstr(why->text, "will not rejoin the ring") && h->role == HOST_LEAVING)
@@ -106,5 +119,5 @@ void host_wipe(host *h)
     c->auto_bootstrap = true;
     c->replace_address_first_boot = NULL;
     h->role = HOST_SPARE;
-    h->has_left = false;
+    h->has_left = h->is_refused = false;
 }

@@ -1,8 +1,8 @@
 everything_sim = files(
-  'driver.c', 'ending.c', 'everything.c', 'hosts.c', 'nodetool.c', 'plan.c', 'small_disks.c',
+  'availability.c', 'driver.c', 'ending.c', 'everything.c', 'hosts.c', 'nodetool.c', 'plan.c', 'small_disks.c',
   'spaces.c', 'world.c',
-  'actions/actions.c', 'actions/faults.c', 'actions/maintenance.c', 'actions/replication.c',
-  'actions/topology.c',
+  'actions/actions.c', 'actions/disks.c', 'actions/faults.c', 'actions/maintenance.c',
+  'actions/replication.c', 'actions/topology.c',
   'features/cdc/cdc.c', 'features/cdc/clients.c', 'features/cdc/consumer.c', 'features/cdc/delivery.c',
   'features/cdc/log.c',
   'features/backups/backups.c', 'features/backups/inventory.c', 'features/backups/commands.c',
@@ -17,4 +17,5 @@ everything_sim = files(
   'features/schema/contents.c', 'features/schema/descriptions.c', 'features/schema/schema.c',
   'features/schema/statements.c', 'features/schema/types.c',
   'features/transfers.c',
+  'features/twins.c',
 )

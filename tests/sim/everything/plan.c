@@ -46,6 +46,8 @@ static const theme themes[] = {{70, 70, 20, 20, 70}, {35, 35, 10, 10, 35}, {70, 
                                {20, 20, 0, 0, 20},   {70, 0, 0, 0, 20},    {10, 60, 100, 0, 10},
                                {10, 60, 100, 0, 10}, {15, 10, 0, 90, 10},  {15, 10, 0, 90, 10}};
 
+static const theme single_replica_theme = {10, 35, 200, 0, 10};
+
 /* ---- the cluster ---- */
 
 static void draw_hosts(world *w, const theme *t, random_state *dice)
@@ -54,9 +56,11 @@ static void draw_hosts(world *w, const theme *t, random_state *dice)
     bool adds_dc = dice_below(dice, 100) < t->dcs;
     w->n_dcs = dice_one_in(dice, 4) || adds_dc ? 2 : 1;
     bool founds_both = !dice_one_in(dice, 4) && w->n_dcs == 2 && !adds_dc;
+    const unsigned racks = ONE_OF(dice, 1, 1, 2, 3);
     for (unsigned i = 0; i < HOSTS; i++) {
         bool is_second = i < founders ? founds_both && i % 2 : w->n_dcs == 2 && i % 4;
-        w->hosts[i] = (host){w, .dc = is_second, .role = i < founders ? HOST_MEMBER : HOST_SPARE};
+        w->hosts[i] = (host){w, .dc = is_second, .rack = (unsigned)dice_below(dice, racks),
+                             .role = i < founders ? HOST_MEMBER : HOST_SPARE};
     }
 }
 
@@ -83,7 +87,7 @@ static void draw_spaces(world *w, const theme *t, random_state *dice)
 
 static void draw_config(world *w, random_state *dice, buf *yaml)
 {
-    w->auto_repairs = dice_one_in(dice, w->has_small_disks ? 2 : 6);
+    w->auto_repairs = !dice_one_in(dice, 3);
     w->moves_replicas = !dice_one_in(dice, 8);
     buf_printf(yaml, "auto_replication_change: %s\n", w->moves_replicas ? "true" : "false");
     buf_str(yaml, "endpoint_snitch: RackInferringSnitch\n");
@@ -101,8 +105,10 @@ static void draw_config(world *w, random_state *dice, buf *yaml)
     buf_printf(yaml, "auto_cleanup: %s\n", dice_one_in(dice, 6) ? "false" : "true");
     buf_printf(yaml, "dynamic_snitch: %s\n", dice_one_in(dice, 4) ? "false" : "true");
     buf_printf(yaml, "internode_compression: %s\n", dice_one_in(dice, 3) ? "all" : "dc");
+    /* With the flushes of automatic repair, the smallest shards make thousands of SSTables. */
+    const unsigned smallest = w->auto_repairs ? 2048 : 512;
     if (dice_one_in(dice, 2) || w->has_small_disks)
-        buf_printf(yaml, "compaction_shard_size: %uB\n", ONE_OF(dice, 512, 2048, 8192));
+        buf_printf(yaml, "compaction_shard_size: %uB\n", ONE_OF(dice, smallest, 2048, 8192));
     buf_printf(yaml, "max_open_sstables: %u\n", ONE_OF(dice, 4, 2048));
 }
 
@@ -119,14 +125,17 @@ static void draw_distances(world *w, random_state *dice)
 
 static void make_cluster(world *w, random_state *dice, const char *yaml)
 {
-    static unsigned regions[HOSTS];
-    for (unsigned i = 0; i < HOSTS; i++)
+    static unsigned regions[HOSTS], racks[HOSTS];
+    for (unsigned i = 0; i < HOSTS; i++) {
         regions[i] = w->hosts[i].dc;
+        racks[i] = w->hosts[i].rack;
+    }
     sim_cluster_options o = {.n = HOSTS,
                              .memtable_mib = 1,
                              .config = yaml,
                              .ring = true,
                              .region_of = regions,
+                             .rack_of = racks,
                              .management = true};
     o.sync =
         (int)ONE_OF(dice, COMMITLOG_PERIODIC, COMMITLOG_BATCH, COMMITLOG_GROUP, COMMITLOG_GROUP);
@@ -173,8 +182,10 @@ static void draw_features(world *w, uint64_t seed, plan *p, buf *yaml, actions *
     for (unsigned i = 0; i < ARRAY_LEN(features); i++) {
         const feature *f = features[i];
         random_state dice = dice_for(seed, PART_FEATURES + i);
-        bool is_needed = w->has_small_disks && (f == &feature_purges || f == &feature_rows);
-        if (dice_below(&dice, w->has_small_disks ? 300 : 100) >= f->percent && !is_needed)
+        bool is_needed =
+            (w->has_small_disks || w->hazard) && (f == &feature_purges || f == &feature_rows);
+        if ((dice_below(&dice, w->has_small_disks ? 300 : 100) >= f->percent && !is_needed) ||
+            (w->hazard && !(f->hazards & w->hazard)))
             continue;
         draw_actions(&dice, f->actions, 85, to);
         if (!takes_part(w, PART_FEATURES + i))
@@ -203,6 +214,8 @@ static void draw_steps(world *w, uint64_t seed, const theme *t, actions *from)
     draw_actions(&dice, factor_actions, t->factors, from);
     draw_actions(&dice, dc_actions, t->dcs, from);
     draw_actions(&dice, maintenance_actions, t->maintenance, from);
+    draw_actions(&dice, disk_actions, t->maintenance, from);
+    draw_actions(&dice, clock_actions, w->hazard == HAZARD_CLOCK_JUMPS ? 100 : 0, from);
     draw_actions(&dice, small_disk_actions, w->has_small_disks ? 100 : 0, from);
     dice = dice_for(seed, DICE_STEPS);
     unsigned n = ONE_OF(&dice, 6, 10, 14, 20, STEPS_MAX),
@@ -223,8 +236,12 @@ void plan_draw(world *w, uint64_t seed, plan *ret)
     static buf yaml;
     actions enabled = {0};
     random_state cluster = dice_for(seed, DICE_CLUSTER), settings = dice_for(seed, DICE_CONFIG);
-    ret->has_surprises = !dice_one_in(&cluster, 4) && takes_part(w, PART_SURPRISES);
-    const theme *t = &themes[dice_below(&cluster, ARRAY_LEN(themes))];
+    w->has_surprises = !dice_one_in(&cluster, 4) && takes_part(w, PART_SURPRISES);
+    const unsigned odds = (unsigned)dice_below(&cluster, 12);
+    w->hazard = odds == 0 ? HAZARD_CLOCK_JUMPS : odds == 1 ? HAZARD_SOLE_LOSS : 0;
+    const theme *t = w->hazard == HAZARD_SOLE_LOSS
+                         ? &single_replica_theme
+                         : &themes[dice_below(&cluster, ARRAY_LEN(themes))];
     draw_hosts(w, t, &cluster);
     draw_spaces(w, t, &cluster);
     draw_config(w, &settings, &yaml);

@@ -7,7 +7,6 @@
 #include "tests/sim/everything/world.h"
 
 typedef struct plan {
-    bool has_surprises;
     random_state table_dice[FEATURES_MAX]; /* of the features in use */
 } plan;
 

@@ -25,6 +25,13 @@ void world_note(world *w, const char *word)
     report_circumstance(w->report, word);
 }
 
+bool world_checks(world *w, bool applies)
+{
+    w->report->checks++;
+    w->report->excused += !applies;
+    return applies;
+}
+
 _Noreturn void co_fn world_fail(world *w, const char *symptom, const char *fmt, ...)
 {
     va_list ap;

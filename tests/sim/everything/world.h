@@ -28,11 +28,12 @@ typedef struct host {
     world *world;
     sim_member *member;
     const char *name;
-    unsigned dc;
+    unsigned dc, rack;
     host_role role;
     bool enabled;          /* its service manager restarts it */
     int64_t down_until_us; /* but not before this */
     bool has_left;         /* it has refused to start, because it is out of the ring */
+    bool is_refused;       /* it has refused to start, because its data is an older copy */
     bool reserved;         /* an operator's procedure is about it */
     bool attacked;         /* a fault is going on */
     struct session *session;
@@ -60,6 +61,7 @@ typedef struct space {
     const char *name;
     bool by_dc; /* NetworkTopologyStrategy; otherwise only factors[0] counts */
     unsigned factors[DCS];
+    bool was_altered;
     bool is_being_altered; /* an earlier replication may still be in force */
     bool was_single;       /* and that may have one replica */
     /* A replica lacks data until the operator repairs the keyspace. */
@@ -126,6 +128,12 @@ typedef struct inspection {
     int64_t from_us, to_us;
 } inspection;
 
+/* What a few runs do beyond the manual's promises. They use only the features that can judge it. */
+typedef enum hazard {
+    HAZARD_CLOCK_JUMPS = 1, /* of up to two days */
+    HAZARD_SOLE_LOSS = 2    /* a node dies although it is the only replica of some rows */
+} hazard;
+
 typedef struct feature {
     const char *name;
     unsigned percent; /* of the seeds that use it */
@@ -135,6 +143,7 @@ typedef struct feature {
     /* One client's request. They start gap_us apart on average, and overlap. */
     void co_fn (*request)(world *w, space *k);
     int64_t gap_us;
+    unsigned hazards;
     bool uses_paxos;     /* its requests count as transactions of the keyspace */
     bool changes_tables; /* otherwise it has at most one table, which bears its name */
     /* Compares its tables with its model. */
@@ -165,6 +174,8 @@ struct world {
     step steps[STEPS_MAX];
     unsigned n_features, n_steps, n_dcs;
 
+    hazard hazard; /* 0: none */
+    bool has_surprises;
     bool has_small_disks; /* `everything-small-disks`, also with tiny shards and power failures */
     bool syncs_writes;    /* a power failure or a disk error loses no acknowledged write */
     bool auto_repairs;    /* so a repair can run at any time */
@@ -173,10 +184,12 @@ struct world {
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus;     /* of the last step */
     unsigned cuts[HOSTS][HOSTS];
-    bool losing_data;  /* one replica's data is gone, and not replaced yet */
-    int64_t lost_us;   /* the last such loss; earlier writes below QUORUM may be gone */
-    int64_t power_us;  /* the last loss of unsynced data */
-    unsigned cleanups; /* that are running */
+    bool losing_data;    /* one replica's data is gone, and not replaced yet */
+    int64_t lost_us;     /* the last such loss; earlier writes below QUORUM may be gone */
+    int64_t power_us;    /* the last loss of unsynced data */
+    int64_t log_lost_us; /* of a segment, whose tombstones the others may have purged */
+    int64_t troubled_us; /* when a fault last excused refusals */
+    unsigned cleanups;   /* that are running */
     /* How many run now, and when the last one ended. */
     struct activity {
         unsigned running;
@@ -196,6 +209,8 @@ void co_fn world_sleep(const world *w, int64_t us);
 unsigned world_choose(const world *w, unsigned n);
 /* Notes a circumstance that known-failures.txt may name. */
 void world_note(world *w, const char *word);
+/* Counts a check, as excused unless it `applies`. Returns `applies`. */
+bool world_checks(world *w, bool applies);
 /* Ends the run. The symptom is one word. */
 _Noreturn void co_fn world_fail(world *w, const char *symptom, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
@@ -216,5 +231,10 @@ bool world_replication_is_in_force(world *w);
 bool world_schema_agrees(world *w);
 /* Whether each member serves, and has exactly the members in its ring, all up and normal. */
 bool world_members_are_up(world *w);
+
+/* Runs beside the clients (availability.c). Its argument is the world. */
+void co_fn availability_watch(void *arg);
+/* Whether no fault can explain the refusal of a request that began then. */
+bool availability_is_promised(world *w, int64_t begin_us);
 
 void co_fn ending_run(world *w);

@@ -22,7 +22,7 @@ typedef struct progress {
     time_t began, printed;
     uint64_t started;
     unsigned held, failed, known;
-    uint64_t operations, acknowledged, faults, most_turns;
+    uint64_t operations, acknowledged, faults, checks, excused, most_turns;
     double virtual_s;
     vec(failure) to_shrink;
 } progress;
@@ -74,6 +74,8 @@ static void count(progress *p, const trial *t, const outcome *o)
     p->operations += o->report.operations;
     p->acknowledged += o->report.acknowledged;
     p->faults += o->report.faults;
+    p->checks += o->report.checks;
+    p->excused += o->report.excused;
     p->virtual_s += (double)o->virtual_us / 1e6;
     p->most_turns = o->stats.turns > p->most_turns ? o->stats.turns : p->most_turns;
     if (!o->report.failure[0]) {
@@ -171,6 +173,8 @@ bool search_run(search *s)
     if (s->seconds && !s->goal)
         print_unreached();
     print_known(s);
+    if (p.checks)
+        printf("%" PRIu64 " of %" PRIu64 " checks were excused\n", p.excused, p.checks);
     printf("%s: %u seeds hold, %u failed, %u met a known failure; %" PRIu64 " operations (%" PRIu64
            " acknowledged), %" PRIu64 " faults, %.0f virtual seconds, at most %" PRIu64
            " turns, %.0f CPU seconds\n",

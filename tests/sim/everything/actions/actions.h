@@ -6,7 +6,7 @@
 #include "tests/sim/everything/world.h"
 
 extern const action fault_actions[], topology_actions[], factor_actions[], dc_actions[],
-    maintenance_actions[], small_disk_actions[];
+    maintenance_actions[], disk_actions[], small_disk_actions[], clock_actions[];
 
 /* A node misses some writes, and gets no hints. Many runs begin with it. */
 extern const action action_lapse;
@@ -23,6 +23,14 @@ void co_fn step_await_moment(step *s);
 void co_fn world_await_stream(world *w, int64_t most_us);
 /* Adds this spare host to the ring. False: the operator has given up. */
 bool co_fn topology_join(step *s, host *h);
+/* Whether enough members would remain for every keyspace. */
+bool topology_may_leave(const host *h);
+/* These kill the host for good, and return when the ring is whole again. */
+void co_fn topology_remove(step *s, host *h);
+void co_fn topology_replace(step *s, host *dead);
+/* Cuts the links between two sets of hosts in one direction (`by` 1), or mends them (-1). Cuts may
+ * overlap. Clients reach all nodes. */
+void faults_change_cuts(world *w, unsigned from_hosts, unsigned to_hosts, int by);
 /* Repeats a rebuild until it succeeds. */
 void co_fn maintenance_rebuild(step *s, host *h, const char *parameters);
 /* Runs a command on each member that serves, one after the other. */

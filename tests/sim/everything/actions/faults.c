@@ -98,8 +98,7 @@ static void co_fn stutter(step *s, host *h, int64_t us)
 
 /* ---- the network ---- */
 
-/* Cuts may overlap. Clients reach all nodes. */
-static void change_cuts(world *w, unsigned from_hosts, unsigned to_hosts, int by)
+void faults_change_cuts(world *w, unsigned from_hosts, unsigned to_hosts, int by)
 {
     for (unsigned a = 0; a < HOSTS; a++)
         for (unsigned b = 0; b < HOSTS; b++)
@@ -134,8 +133,8 @@ static void co_fn cut_links(step *s, host *h, int64_t us)
              name_hosts(w, far, &far_names));
     world_note(w, "cut");
     for (int by = 1; by >= -1; by -= 2) {
-        change_cuts(w, direction == 1 ? 0 : near, far, by);
-        change_cuts(w, direction == 0 ? 0 : far, near, by);
+        faults_change_cuts(w, direction == 1 ? 0 : near, far, by);
+        faults_change_cuts(w, direction == 0 ? 0 : far, near, by);
         world_sleep(w, by > 0 ? us : 0);
     }
     buf_done(&near_names);
@@ -190,8 +189,8 @@ static void co_fn terminate(step *s)
     w->report->faults++;
     if (lost)
         world_note(w, "cut");
-    change_cuts(w, self, lost, 1);
-    change_cuts(w, lost, self, 1);
+    faults_change_cuts(w, self, lost, 1);
+    faults_change_cuts(w, lost, self, 1);
     world_sleep(w, lost ? dice_duration(&s->dice, SECOND / 16, 4 * SECOND) : 0);
     int64_t until_us = world_now(w) + STOP_US;
     if (is_running(&t))
@@ -199,8 +198,8 @@ static void co_fn terminate(step *s)
     AWAIT(w, !is_running(&t) || world_now(w) > until_us);
     if (is_running(&t))
         world_fail(w, "slow-stop", "%s still runs %.0f s after SIGTERM", h->name, seconds(STOP_US));
-    change_cuts(w, self, lost, -1);
-    change_cuts(w, lost, self, -1);
+    faults_change_cuts(w, self, lost, -1);
+    faults_change_cuts(w, lost, self, -1);
     h->attacked = false;
 }
 
@@ -220,6 +219,18 @@ static void co_fn skew_clock(step *s, host *h, int64_t us)
              seconds(us));
     world_note(s->world, "skew");
     sim_node_skew(h->member->host, skew_us);
+    world_sleep(s->world, us);
+    sim_node_skew(h->member->host, 0);
+}
+
+/* A clock that is behind dates deletions too early, which no replica can detect. */
+static void co_fn jump_clock(step *s, host *h, int64_t us)
+{
+    int64_t jump_us = dice_duration(&s->dice, 128 * SECOND, 48 * 3600 * SECOND);
+    step_say(s, "the clock of %s is ahead by %.0f s for %.1f s", h->name, seconds(jump_us),
+             seconds(us));
+    world_note(s->world, "jump");
+    sim_node_skew(h->member->host, jump_us);
     world_sleep(s->world, us);
     sim_node_skew(h->member->host, 0);
 }
@@ -295,6 +306,7 @@ ATTACK(stutter)
 ATTACK(cut_links)
 ATTACK(degrade)
 ATTACK(skew_clock)
+ATTACK(jump_clock)
 ATTACK(fill_disk)
 ATTACK(fail_disk)
 ATTACK(cut_power)
@@ -313,3 +325,6 @@ const action fault_actions[] = {{"crash", 6, run_kill_host, true},
 
 /* Each run of `everything-small-disks` has these, beside those that its seed chooses. */
 const action small_disk_actions[] = {{"power", 4, run_cut_power, true}, {0}};
+
+/* Of the runs with HAZARD_CLOCK_JUMPS. */
+const action clock_actions[] = {{"jump", 10, run_jump_clock, true}, {0}};

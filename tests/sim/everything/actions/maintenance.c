@@ -1,10 +1,5 @@
-/* maintenance.c: the commands that an operator may run at any time, and corrupt files. */
-#include <stdio.h>
-#include <stdlib.h>
-
-#include "base/alloc.h"
+/* maintenance.c: the commands that an operator may run at any time. */
 #include "base/must.h"
-#include "coordinator/holdings/holdings.h"
 #include "tests/sim/everything/actions/actions.h"
 #include "tests/sim/everything/nodetool.h"
 
@@ -153,90 +148,7 @@ static void co_fn lapse(step *s)
 
 const action action_lapse = {"lapse", .run = lapse};
 
-/* ---- corruption ---- */
-
-typedef struct finder {
-    env *env;
-    const char *folder;
-    vec(char *) files;
-} finder;
-
-static void find_sstables(void *arg, const char *name)
-{
-    finder *f = arg;
-    const char *folder = f->folder;
-    char *path autofree = xprintf("%s/%s", folder, name);
-    if (strstr(name, "-Data.ldb")) {
-        vec_push(&f->files, xstrdup(path));
-    } else if (strchr(name, '-')) {
-        f->folder = path;
-        env_list(f->env, path, find_sstables, f, NULL);
-        f->folder = folder;
-    }
-}
-
-/* Returns the path of the file, which the caller frees; NULL: there is none. */
-static char *flip_bit(step *s, host *h, const space *k)
-{
-    char *folder autofree = xprintf("/var/ilion/data/%s", k->name);
-    finder found = {sim_node_env(h->member->host), folder};
-    env_list(found.env, folder, find_sstables, &found, NULL);
-    const char *path = found.files.n ? found.files.p[dice_below(&s->dice, found.files.n)] : NULL;
-    file *f;
-    uint64_t size = 0;
-    if (path && env_open(found.env, path, FILE_READ, &f, NULL) == 0) {
-        file_size(f, &size, NULL);
-        file_close(f);
-    }
-    if (!size)
-        return NULL;
-    uint64_t offset = dice_below(&s->dice, size);
-    step_say(s, "a bit flips on %s, at %u of %u bytes of %s", h->name, (unsigned)offset,
-             (unsigned)size, path);
-    return sim_node_corrupt(h->member->host, path, offset, offset % 8) == 0 ? xstrdup(path) : NULL;
-}
-
-/* Verifies until the node has set the file aside. False: that has not happened for minutes. */
-static bool co_fn await_healing(world *w, host *h, const space *k, const char *path)
-{
-    env *disk = sim_node_env(h->member->host);
-    for (unsigned i = 0; i < 16 && env_exists(disk, path); i++) {
-        AWAIT(w, host_serves(h));
-        nodetool_run(h, "verify?keyspace=%s%s", k->name, i % 2 ? "&quick=true" : "");
-        world_sleep(w, 10 * SECOND);
-    }
-    return !env_exists(disk, path);
-}
-
-/* Other replicas answer meanwhile. The node heals by itself, unless the operator scrubs first. */
-static void co_fn corrupt(step *s)
-{
-    world *w = s->world;
-    space *k = &w->spaces[dice_one_in(&s->dice, 4)];
-    host *h = step_pick_host(s, host_is_free_member);
-    if (!h || !nodetool_run(h, "flush") || !host_is_free_member(h) || h->attacked ||
-        !world_tolerates_loss(w))
-        return;
-    char *path autofree = flip_bit(s, h, k);
-    if (!path)
-        return;
-    w->report->faults++;
-    world_note(w, "corruption");
-    w->losing_data = h->reserved = true;
-    w->lost_us = NEVER;
-    world_sleep(w, dice_duration(&s->dice, 8 * SECOND, 64 * SECOND));
-    if (dice_one_in(&s->dice, 4) || !await_healing(w, h, k, path)) {
-        step_say(s, "scrub of %s on %s", k->name, h->name);
-        while (!host_serves(h) || !nodetool_run(h, "scrub?keyspace=%s", k->name))
-            world_sleep(w, 3 * SECOND);
-    }
-    step_say(s, "%s repairs what it owes", h->name);
-    AWAIT(w, host_serves(h) && !holdings_refuse_any(h->member->node->coordinator));
-    w->lost_us = world_now(w);
-    w->losing_data = h->reserved = false;
-}
-
-const action maintenance_actions[] = {
-    {"compact", 4, compact_all}, {"command", 4, run_command}, {"cleanup", 2, cleanup},
-    {"rebuild", 1, rebuild},     {"repair", 3, repair},       {"toggle", 2, toggle},
-    {"restart", 3, restart},     {"corrupt", 2, corrupt},     {0}};
+const action maintenance_actions[] = {{"compact", 4, compact_all}, {"command", 4, run_command},
+                                      {"cleanup", 2, cleanup},     {"rebuild", 1, rebuild},
+                                      {"repair", 3, repair},       {"toggle", 2, toggle},
+                                      {"restart", 3, restart},     {0}};

@@ -23,7 +23,7 @@ static host *co_fn alter(step *s, space *k, unsigned dc, unsigned factor, host *
     char text[100];
     QUERY(q, CL_ONE, via, .may_be_invalid = true); /* a node may not know the new data center yet */
     world_note(w, factor < k->factors[dc] ? "lowered" : "raised");
-    k->is_being_altered = true;
+    k->is_being_altered = k->was_altered = true;
     k->was_single |= space_replicas(k) < 2;
     k->factors[dc] = factor;
     k->was_single |= space_replicas(k) < 2;

@@ -114,7 +114,7 @@ static void co_fn join_without_streaming(step *s)
 
 /* ---- leaving ---- */
 
-static bool may_leave(const host *h)
+bool topology_may_leave(const host *h)
 {
     world *w = h->world;
     EACH_SPACE (w, k)
@@ -189,7 +189,7 @@ static void co_fn decommission_host(step *s, host *h)
 /* An operator who has given up often tries again later. */
 static void co_fn decommission(step *s)
 {
-    host *h = step_pick_host(s, may_leave);
+    host *h = step_pick_host(s, topology_may_leave);
     if (!h)
         return;
     decommission_host(s, h);
@@ -197,7 +197,7 @@ static void co_fn decommission(step *s)
         return;
     s->gives_up = false;
     world_sleep(s->world, dice_duration(&s->dice, 8 * SECOND, 64 * SECOND));
-    if (may_leave(h))
+    if (topology_may_leave(h))
         decommission_host(s, h);
 }
 
@@ -242,13 +242,10 @@ static bool is_serving_member(const host *h)
     return h->role == HOST_MEMBER && host_serves(h);
 }
 
-static void co_fn remove_dead(step *s)
+void co_fn topology_remove(step *s, host *h)
 {
     world *w = s->world;
     char id[UUID_TEXT];
-    host *h = step_pick_host(s, may_leave);
-    if (!h || !world_tolerates_loss(w))
-        return;
     uuid_format(h->member->node->host_id, id);
     lose_host(s, h, "removed");
     for (bool removed = false; !removed;) {
@@ -262,6 +259,13 @@ static void co_fn remove_dead(step *s)
     end_change(h);
 }
 
+static void co_fn remove_dead(step *s)
+{
+    host *h = step_pick_host(s, topology_may_leave);
+    if (h && world_tolerates_loss(s->world))
+        topology_remove(s, h);
+}
+
 static host *find_spare_in(world *w, unsigned dc)
 {
     EACH_HOST (w, h)
@@ -270,12 +274,9 @@ static host *find_spare_in(world *w, unsigned dc)
     return NULL;
 }
 
-static void co_fn replace_dead(step *s)
+void co_fn topology_replace(step *s, host *dead)
 {
     world *w = s->world;
-    host *dead = step_pick_host(s, host_is_free_member);
-    if (!dead || dead->attacked || !world_tolerates_loss(w))
-        return;
     host *spare = find_spare_in(w, dead->dc), *h = spare && dice_one_in(&s->dice, 2) ? spare : dead;
     lose_host(s, dead, "replaced");
     h->reserved = true;
@@ -291,6 +292,13 @@ static void co_fn replace_dead(step *s)
     if (h != dead)
         retire_host(s, dead);
     end_change(dead);
+}
+
+static void co_fn replace_dead(step *s)
+{
+    host *dead = step_pick_host(s, host_is_free_member);
+    if (dead && !dead->attacked && world_tolerates_loss(s->world))
+        topology_replace(s, dead);
 }
 
 const action topology_actions[] = {{"join", 8, join},

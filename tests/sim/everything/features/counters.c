@@ -63,7 +63,7 @@ static void co_fn send_request(world *w, space *k)
     if (world_choose(w, 4) == 0) {
         key = world_choose(w, 2) ? key : world_choose(w, (unsigned)key + 1);
         if (query_run(w, &q, "SELECT k, n FROM %s.counters WHERE k = %zu", k->name, key) &&
-            space_promises(k, q.begin_us))
+            world_checks(w, space_promises(k, q.begin_us)))
             check_counter(w, &q, NULL, key);
         return;
     }

@@ -209,7 +209,7 @@ static void co_fn query_index(world *w, const space *k)
     } else {
         query_run(w, &q, SELECTION " FROM %s.derived WHERE %s", k->name, c.text);
     }
-    if (q.outcome == QUERY_DONE && space_promises(k, q.begin_us))
+    if (q.outcome == QUERY_DONE && world_checks(w, space_promises(k, q.begin_us)))
         check_answer(w, &q, NULL, &c);
 }
 

@@ -234,8 +234,9 @@ static void co_fn read_rows(world *w, const space *k)
     } else {
         snprintf(where, sizeof where, "WHERE k = %u%s", p, shape == 2 ? " ORDER BY c DESC" : "");
     }
+    q.must_be_served = q.cl != CL_LOCAL_QUORUM && q.cl != CL_EACH_QUORUM;
     if (query_run(w, &q, "SELECT k, c, v FROM %s.rows %s", k->name, where) &&
-        space_promises(k, q.begin_us))
+        world_checks(w, space_promises(k, q.begin_us)))
         check(w, &q, NULL, partitions);
 }
 
@@ -296,4 +297,5 @@ const feature feature_rows = {"rows",
                               .create = create,
                               .request = send_request,
                               .gap_us = SECOND / 10,
+                              .hazards = HAZARD_CLOCK_JUMPS,
                               .inspect = inspect};

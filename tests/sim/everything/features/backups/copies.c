@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "coordinator/cluster/versions.h"
 #include "tests/sim/everything/features/backups/backups.h"
 
 copy copy_new(const world *w)
@@ -41,13 +42,31 @@ static bool can_inspect(const used_feature *u, const copy *c, const source *from
            !(u->feature->changes_tables && c->is_reused);
 }
 
-/* The operator neither repairs a copy nor adapts its replication, so it promises nothing once a
- * node has left. */
+/* The operator neither repairs a copy nor adapts its replication. So after a node has left, it must
+ * have had another replica, and enough nodes must remain. */
+static bool outlasts_shrinking(world *w, const copy *c)
+{
+    const keyspace *ks = NULL;
+    EACH_HOST (w, h)
+        if (!ks && host_serves(h))
+            ks = schema_keyspace(
+                current_schema(h->member->node->coordinator, h->member->node->home), c->keyspace);
+    if (!ks || w->losing_data || report_has_circumstance(w->report, "unstreamed"))
+        return false;
+    const replication *rep = ks->wanted;
+    const unsigned total = (unsigned)replication_total(rep);
+    bool fits = total >= 2 && total <= world_count_members(w, DCS);
+    for (unsigned i = 0; i < rep->n_dcs; i++)
+        fits &= (unsigned)rep->dcs[i].factor <= world_count_members(w, rep->dcs[i].dc[0] == '1');
+    return fits;
+}
+
 static void co_fn inspect(step *s, const copy *c, const source *from)
 {
     world *w = s->world;
     AWAIT(w, !w->inspects_copy);
-    if (c->content.is_excused || past_had(w, PAST_SHRINKING, c->begin_us, world_now(w)))
+    const bool has_shrunk = past_had(w, PAST_SHRINKING, c->begin_us, world_now(w));
+    if (!world_checks(w, !c->content.is_excused && (!has_shrunk || outlasts_shrinking(w, c))))
         return;
     step_say(s, "%s is compared with %s between %.3f and %.3f s", c->keyspace, from->space->name,
              (double)c->content.from_us / SECOND, (double)c->content.to_us / SECOND);

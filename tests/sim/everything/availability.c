@@ -1,0 +1,49 @@
+/* availability.c: judges the refusals of nodes while the clients run. */
+#include "coordinator/holdings/holdings.h"
+#include "tests/sim/everything/world.h"
+
+/* Longer than the timeouts, the pauses between reconnections, and a cached failure. */
+#define CALM_US (30 * SECOND)
+
+static bool refuses_reads(const host *h, const space *k)
+{
+    return record_overlaps(holdings_of(h->member->node->coordinator, k->name),
+                           &(holding_filter){RANGE_INCOMPLETE, .causes = CAUSES_REFUSING},
+                           KEY_RANGE_ALL);
+}
+
+/* Whether anything has happened by which a replica may lack rows of the keyspace. */
+static bool may_lack_rows(const world *w, const space *k)
+{
+    return k->was_altered || activity_ran_since(&w->ring_changes, 1) || w->lost_us ||
+           w->losing_data || report_has_circumstance(w->report, "disk-error");
+}
+
+static bool is_troubled(world *w)
+{
+    bool found = w->faults.running || w->losing_data || w->has_surprises || w->has_small_disks;
+    EACH_HOST (w, h) {
+        const ring *r = host_serves(h) ? host_ring(h) : NULL;
+        found |= h->role == HOST_MEMBER ? !r : h->role != HOST_SPARE && !host_is_alive(h);
+        for (unsigned i = 0; r && i < r->n_endpoints; i++)
+            found |= !r->endpoints[i].alive || r->endpoints[i].is_owed;
+    }
+    return found;
+}
+
+void co_fn availability_watch(void *arg)
+{
+    for (world *w = arg;; world_sleep(w, SECOND / 5)) {
+        w->troubled_us = is_troubled(w) ? world_now(w) : w->troubled_us;
+        EACH_HOST (w, h)
+            EACH_SPACE (w, k)
+                if (host_serves(h) && !may_lack_rows(w, k) && refuses_reads(h, k))
+                    world_fail(w, "needless-refusal", "%s owes ranges of %s without a cause",
+                               h->name, k->name);
+    }
+}
+
+bool availability_is_promised(world *w, int64_t begin_us)
+{
+    return !is_troubled(w) && (!w->troubled_us || w->troubled_us + CALM_US < begin_us);
+}
