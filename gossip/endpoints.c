@@ -184,6 +184,7 @@ static bool endpoint_of(const gossip *g, member *m, arena *a, endpoint *ret)
         .serves = member_serves(m),
         .served = m->served,
         .unstreamed = bytes_eq_str(member_value(m, STATE_UNSTREAMED), "true"),
+        .is_unrepaired = member_value(m, STATE_UNREPAIRED).n > 0,
         .is_owed = member_value(m, STATE_OWED).n > 0,
         .is_replacing = strstr(text_of(m, STATE_REPLACED, "", a), ",streaming"),
         .replaced = (int32_t)(strtoul(text_of(m, STATE_REPLACED, "0", a), NULL, 10) & INT32_MAX),

@@ -60,7 +60,8 @@
     X(STATE_INTENT, 41, "INTENT")                                                                  \
     X(STATE_OWED, 42, "OWED")                                                                      \
     X(STATE_KEPT_SETTINGS, 48, "KEPT_SETTINGS")                                                    \
-    X(STATE_REPLACED, 49, "REPLACED")
+    X(STATE_REPLACED, 49, "REPLACED")                                                              \
+    X(STATE_UNREPAIRED, 50, "UNREPAIRED")
 
 typedef enum application_state {
 #define X(name, number, text) name = number,

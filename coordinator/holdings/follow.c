@@ -472,26 +472,52 @@ uint64_t holdings_version(const coordinator *c, const char *keyspace)
                                         : 0;
 }
 
+/* Whether the keyspace has SSTables with foreign rows that the record does not know, such as the
+ * counters that automatic cleanup leaves. */
+static bool co_fn has_unrecorded_rows(coordinator *c, const uuid *id, arena *a)
+{
+    schema *s = coordinator_schema(c, c->home);
+    const table *t = schema_table_by_id(s, id);
+    const table_list tables = t ? keyspace_stored_tables(s, t->in, a) : (table_list){0};
+    const key_ranges known =
+        record_ranges(t ? holdings_of(c, t->keyspace) : NULL,
+                      STATES(RANGE_OWNED | RANGE_PENDING | RANGES_LEFT_OVER), a);
+    bool found = false;
+    for (unsigned i = 0; i < tables.n && !found && known.n && !key_ranges_are_all(known); i++)
+        found = storage_has_keys_outside(c->storage, &tables.p[i]->id, known.p, known.n,
+                                         &(err_info){0}) != 0;
+    schema_unref(s);
+    return found || !known.n;
+}
+
 /* A stream may have passed the imported rows, so during a ring change they are handed over. Those
- * of other nodes' ranges wait for nodetool cleanup. */
+ * of other nodes' ranges wait for nodetool cleanup. They must not make older rows look recent. */
+static void note_import(const step *x, bool has_old_rows)
+{
+    const update *u = x->u;
+    const bool moves = holdings_ring(u->c)->other || !u->c->holdings->is_current;
+    const key_ranges held = key_ranges_subtract(ranges_in(x, RANGE_OWNED | RANGE_PENDING),
+                                                ranges_in(x, RANGE_STALE), x->a);
+    record_move(u->record, x->k, STATES(RANGE_COPIED), KEY_RANGES_ALL, RANGE_UNSHARED);
+    if (moves)
+        add_leftovers(x, (holding){RANGE_ORPHANED, .causes = CAUSE_RING_CHANGE, u->since_s, held});
+    add_leftovers(x, (holding){RANGE_STRAY, .ranges = ranges_in(x, RANGE_STALE)});
+    add_leftovers(x, (holding){RANGE_STRAY, .since_s = has_old_rows ? 0 : u->since_s,
+                               .ranges = key_ranges_complement(held, x->a)});
+    x->k->additions++;
+}
+
 void co_fn holdings_note_import(coordinator *c, const uuid *id)
 {
-    const table *t = schema_table_by_id(current_schema(c, c->home), id);
-    if (!t || !keyspace_is_replicated(t->in) || !holdings_of(c, t->keyspace))
-        return;
     arena a;
     arena_init_shared(&a, 4096);
-    update u = {c, &c->holdings->record, .since_s = env_now_us(c->home) / 1000000};
-    const step x = {&u, t->in, holdings_of(c, t->keyspace), .a = &a};
-    const bool moves = holdings_ring(c)->other || !c->holdings->is_current;
-    const key_ranges held = ranges_in(&x, RANGE_OWNED | RANGE_PENDING);
-    record_move(u.record, x.k, STATES(RANGE_COPIED), KEY_RANGES_ALL, RANGE_UNSHARED);
-    if (moves)
-        add_leftovers(&x, (holding){RANGE_ORPHANED, .causes = CAUSE_RING_CHANGE, u.since_s, held});
-    add_leftovers(&x, (holding){RANGE_STRAY, .since_s = u.since_s,
-                                .ranges = key_ranges_complement(held, &a)});
-    x.k->additions++;
+    const bool has_old_rows = has_unrecorded_rows(c, id, &a);
+    const table *t = schema_table_by_id(current_schema(c, c->home), id);
+    if (t && keyspace_is_replicated(t->in) && holdings_of(c, t->keyspace)) {
+        update u = {c, &c->holdings->record, .since_s = env_now_us(c->home) / 1000000};
+        note_import(&(step){&u, t->in, holdings_of(c, t->keyspace), .a = &a}, has_old_rows);
+        holdings_changed(c);
+        holdings_save(c, &(err_info){0}); /* a failure is retried in the background */
+    }
     arena_done(&a);
-    holdings_changed(c);
-    holdings_save(c, &(err_info){0}); /* a failure is retried in the background */
 }

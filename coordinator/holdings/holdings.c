@@ -357,11 +357,15 @@ int co_fn holdings_save(coordinator *c, err_info *err)
     if (!bytes_eq(buf_view(&now), buf_view(&h->saved))) {
         const int64_t now_us = env_now_us(c->home);
         h->saved_us = now_us > h->saved_us ? now_us : h->saved_us + 1;
-        const mutation m =
-            local_state_mutation(current_schema(c, c->home), KEY, buf_view(&now), h->saved_us, &a);
+        mutation rows[1 + LEGACY_ROWS] = {
+            local_state_mutation(current_schema(c, c->home), KEY, buf_view(&now), h->saved_us, &a)};
+        const mutation *list[ARRAY_LEN(rows)];
+        holdings_encode_legacy(c, &a, rows + 1);
+        for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+            list[i] = &rows[i];
         r = storage_sync(c->storage, err);
         if (r == 0)
-            r = storage_apply(c->storage, REQUEST(c->home, &a, err), &(const mutation *){&m}, 1,
+            r = storage_apply(c->storage, REQUEST(c->home, &a, err), list, ARRAY_LEN(list),
                               WRITE_SYNCED);
         h->saved.n = 0; /* after a failure, either row may be on the disk */
         buf_bytes(&h->saved, r == 0 ? buf_view(&now) : BYTES_LIT("?"));
@@ -387,9 +391,9 @@ int co_fn holdings_load(coordinator *c, err_info *err)
         buf_bytes(&h->saved, found->value);
         if (!record_decode(&h->record, found->value))
             r = err_set(err, ERR_CORRUPT, "the row 'holdings' of system.ilion_state is malformed");
-    } else if (r == 0) {
-        r = holdings_load_legacy(c, rq);
     }
+    if (r == 0)
+        r = holdings_load_legacy(c, rq);
     arena_done(&a);
     h->expected = (unsigned)h->record.view.missed;
     holdings_changed(c);

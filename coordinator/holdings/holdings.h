@@ -6,7 +6,7 @@
  *   follow.c    derives the states from the ring and the schema
  *   holdings.c  the answers, and the stored row
  *   proofs.h    up to when a range was compared with all of its replicas
- *   legacy.c    reads the rows of earlier releases
+ *   legacy.c    reads and updates the rows of earlier releases
  *
  * The states are derived from the difference between the record and the present ring. So a record
  * that is older than the data only makes the node fetch or hand over a range again.
@@ -145,5 +145,10 @@ static inline int holdings_check_vote(const coordinator *c, request *rq, const k
     return holdings_refuse_any(c) ? holdings_refuse_vote(c, rq, ks, key) : 0;
 }
 
-/* legacy.c: fills an empty record from the rows of releases 0.4.0 and 0.5.0. */
+/* ---- legacy.c ---- */
+
+/* Adds what release 0.4.0 or 0.5.0 has stored since the record was last saved. */
 int co_fn holdings_load_legacy(coordinator *c, request *rq);
+/* The writes that bring those releases' rows up to the record. */
+enum { LEGACY_ROWS = 4 };
+void holdings_encode_legacy(const coordinator *c, arena *a, mutation ret[LEGACY_ROWS]);

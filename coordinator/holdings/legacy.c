@@ -1,5 +1,5 @@
-/* Reads the rows of system.ilion_state in which releases 0.4.0 and 0.5.0 recorded their ranges. The
- * rows stay, so that a start that fails can be rolled back. None says how old its leftovers are. */
+/* The rows of system.ilion_state in which releases 0.4.0 and 0.5.0 record their ranges. None says
+ * how old its leftovers are. Two of them are kept current, so that a node can return to 0.5.0. */
 #include "base/must.h"
 #include "coordinator/cluster/local_state.h"
 #include "coordinator/cluster/versions.h"
@@ -87,13 +87,13 @@ static void read_cleanup(coordinator *c, reader *in, arena *a)
     in->bad = false;
 }
 
-/* Returns 1 if there is such a row. */
+/* Returns 1 if there is such a row, and it is newer than the record. */
 static int co_fn load_row(coordinator *c, request *rq, const char *key, row_reader *read)
 {
     const local_state from = {c->storage, current_schema(c, c->home), c->info->partitioner};
     const cell *found;
     int r = local_state_find(&from, rq, bytes_str(key), &found);
-    if (!found)
+    if (!found || found->timestamp <= c->holdings->saved_us)
         return r;
     reader in = reader_of(found->value);
     read(c, &in, rq->arena);
@@ -107,7 +107,44 @@ int co_fn holdings_load_legacy(coordinator *c, request *rq)
     int r = load_row(c, rq, "owed", read_owed);
     if (r >= 0)
         r = load_row(c, rq, "unstreamed", read_unstreamed);
-    if (r >= 0 && (r = load_row(c, rq, "ledger", read_ledger)) == 0)
+    if (r >= 0 && !c->holdings->had_row && (r = load_row(c, rq, "ledger", read_ledger)) == 0)
         r = load_row(c, rq, "cleanup", read_cleanup);
     return r < 0 ? r : 0;
+}
+
+/* ---- writing ---- */
+
+/* Release 0.5.0 knows only the first three causes. */
+static void put_owed(const char *keyspace, const holding *x, buf *out)
+{
+    const unsigned causes = x->causes & CAUSES_REFUSING;
+    const uuid id = x->part == PART_PAXOS ? uuid_name(bytes_str(keyspace)) : x->table;
+    if (x->state != RANGE_INCOMPLETE || !causes)
+        return;
+    buf_u8(out, (uint8_t)x->part);
+    buf_u8(out, (uint8_t)(causes & CAUSE_LOST_WRITES ? CAUSE_CORRUPTION : causes));
+    buf_bytes(out, uuid_bytes(&id));
+    key_ranges_encode(x->ranges, out);
+}
+
+void holdings_encode_legacy(const coordinator *c, arena *a, mutation ret[LEGACY_ROWS])
+{
+    const holdings *h = c->holdings;
+    const schema *s = current_schema(c, c->home);
+    const keyspace_holdings *k;
+    buf owed = {0};
+    put_owed("",
+             &(holding){RANGE_INCOMPLETE, .causes = (unsigned)h->record.view.new_causes,
+                        .ranges = KEY_RANGES_ALL},
+             &owed);
+    for (size_t at = 0; (k = record_walk(&h->record, &at));)
+        for (size_t i = 0; i < k->all.n; i++)
+            put_owed(k->name, &k->all.p[i], &owed);
+    const char *const keys[LEGACY_ROWS] = {"owed", "unstreamed", "ledger", "cleanup"};
+    const bytes values[LEGACY_ROWS] = {owed.n ? arena_copy(a, buf_view(&owed)) : BYTES_NULL,
+                                       h->causes & CAUSE_UNSTREAMED ? BYTES_LIT("true")
+                                                                    : BYTES_NULL};
+    for (size_t i = 0; i < LEGACY_ROWS; i++)
+        ret[i] = local_state_mutation(s, bytes_str(keys[i]), values[i], h->saved_us, a);
+    buf_done(&owed);
 }

@@ -173,18 +173,16 @@ static int co_fn check_replicas(healing *h)
  * tombstones of rows that are much younger than gc_grace_seconds. A view's row can be hidden by a
  * marker that is older than its cells. A stale index entry does no harm.
  *
- * Without a quorum of sound replicas, young rows may be the last copy, so they stay. */
+ * Without a quorum of sound replicas, any row may be the last copy, so all stay. */
 static int64_t choose_discarded_us(const healing *h)
 {
     const table_damage *d = &h->damage;
     int64_t now_us = env_now_us(h->c->home), grace_s = h->table->options.gc_grace_s;
-    if (h->owes == PART_INDEXES)
+    if (h->owes == PART_INDEXES || !h->has_quorum)
         return NO_TIMESTAMP;
     if (h->table->view || (d->n_unopened && d->newest_us > now_us + DAY_US / 24))
         return INT64_MAX;
     int64_t young_us = grace_s < DAY_S ? now_us : now_us - grace_s * 500000;
-    if (!h->has_quorum && grace_s >= DAY_S && young_us < d->discarded_us)
-        return young_us;
     return d->n_unopened && young_us > d->discarded_us ? young_us : d->discarded_us;
 }
 
@@ -211,6 +209,11 @@ static void make_incomplete(const healing *h)
 static int co_fn owe_and_excise(healing *h, storage_scrubbed *ret)
 {
     coordinator *c = h->c;
+    if (!h->has_quorum && (h->damage.discarded_us != NO_TIMESTAMP || h->damage.n_unopened))
+        log_warn(c->home->log,
+                 "Healing keeps all readable rows of %s.%s, because other replicas may lack them. "
+                 "Rows that were deleted more than gc_grace_seconds ago can return",
+                 h->table->keyspace, h->table->name);
     h->damage.discarded_us = choose_discarded_us(h);
     c->healer->held = h;
     if (h->damage.n_ranges)

@@ -84,9 +84,11 @@ source_state *sources_of(const ring *r, arena *a)
     source_state *states = arena_array(a, source_state, r->n_endpoints);
     for (unsigned i = 0; i < r->n_endpoints; i++) {
         const endpoint *e = &r->endpoints[i];
-        states[i] = sources_is_missing(r, e)                             ? SOURCE_MISSING
-                    : has_lost_data(r, e) || e->is_owed || e->unstreamed ? SOURCE_PARTIAL
-                                                                         : SOURCE_SOUND;
+        const bool is_partial =
+            has_lost_data(r, e) || e->is_owed || e->unstreamed || e->is_unrepaired;
+        states[i] = sources_is_missing(r, e) ? SOURCE_MISSING
+                    : is_partial             ? SOURCE_PARTIAL
+                                             : SOURCE_SOUND;
     }
     return states;
 }

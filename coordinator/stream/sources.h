@@ -27,8 +27,8 @@ typedef enum source_state {
     SOURCE_SOUND
 } source_state;
 
-/* By endpoint. A node that owes ranges is partial, and so is a dead one that is being removed or
- * replaced. */
+/* By endpoint. A node with incomplete ranges is partial, and so is a dead one that is being removed
+ * or replaced. */
 source_state *sources_of(const ring *r, arena *a);
 bool sources_is_missing(const ring *r, const endpoint *e);
 /* Returns NULL if the sources suffice, and otherwise a replica to wait for. They suffice if every

@@ -535,13 +535,31 @@ int co_fn stream_lost_ranges(coordinator *c, err_info *err)
     return run_resumable(&(stream_session){.c = c, .env = c->home, .goal = STREAM_LOST}, err);
 }
 
-static void complete_rebuilt(coordinator *c, const rebuild_scope *scope)
+/* Whether a rebuild has asked the replicas that have the rows which an ALTER has not moved: all
+ * other nodes, or whole other data centers that are complete. */
+static bool had_sound_senders(const ring *r, const rebuild_scope *scope)
+{
+    bool asks_all = true, asks_only_sound = !scope->n_sources;
+    for (uint16_t i = 0; i < r->n_endpoints; i++) {
+        const endpoint *e = &r->endpoints[i];
+        if (i == r->local || !e->placed)
+            continue;
+        const bool is_allowed = rebuild_allows_sender(scope, r, i);
+        asks_all &= is_allowed && e->alive;
+        asks_only_sound &= !is_allowed || (e->alive && !e->is_unrepaired && !e->is_owed &&
+                                           strcmp(e->dc, r->endpoints[r->local].dc) != 0);
+    }
+    const bool names_own_dc = scope->dc && !strcmp(scope->dc, r->endpoints[r->local].dc);
+    return asks_all || (asks_only_sound && !names_own_dc);
+}
+
+static void complete_rebuilt(coordinator *c, const rebuild_scope *scope, unsigned causes)
 {
     const schema *s = current_schema(c, c->home);
     const key_ranges ranges = scope->ranges.n ? scope->ranges : KEY_RANGES_ALL;
     for (unsigned i = 0; i < s->n_keyspaces; i++)
         if (!scope->keyspace || !strcmp(scope->keyspace, s->keyspaces[i]->name))
-            holdings_complete(c, s->keyspaces[i], NULL, CAUSES_MANUAL, ranges);
+            holdings_complete(c, s->keyspaces[i], NULL, causes, ranges);
 }
 
 int co_fn stream_rebuild(coordinator *c, const rebuild_scope *scope, err_info *err)
@@ -553,13 +571,15 @@ int co_fn stream_rebuild(coordinator *c, const rebuild_scope *scope, err_info *e
     if (c->streams->rebuilding)
         return err_set(err, ERR_INVALID, "Node is still rebuilding. Check nodetool netstats.");
     c->streams->rebuilding = true;
+    const bool was_sound = had_sound_senders(current_ring(c, c->home), scope);
     stream_session x = {
         .c = c, .env = c->home, .goal = STREAM_REBUILD, .scope = scope, .received = &received};
     r = run_session(&x, err);
     received_done(&received);
     c->streams->rebuilding = false;
     if (r == 0 && !x.is_partial) {
-        complete_rebuilt(c, scope);
+        const bool is_sound = was_sound && had_sound_senders(current_ring(c, c->home), scope);
+        complete_rebuilt(c, scope, is_sound ? CAUSES_MANUAL : CAUSE_UNSTREAMED);
         r = holdings_save(c, err);
     }
     return r < 0 ? r : x.is_partial;

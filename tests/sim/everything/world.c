@@ -122,7 +122,7 @@ bool world_tolerates_loss(world *w)
             return false;
     EACH_HOST (w, h) /* a replica that owes ranges is the one loss */
         for (unsigned i = 0; host_serves(h) && i < host_ring(h)->n_endpoints; i++)
-            if (host_ring(h)->endpoints[i].is_owed)
+            if (host_ring(h)->endpoints[i].is_owed || host_ring(h)->endpoints[i].is_unrepaired)
                 return false;
     /* A running change needs a majority to end. */
     return !w->losing_data && !w->inspects_copy &&

@@ -290,6 +290,31 @@ static void co_fn corrupt_two_replicas(small_ring *r)
     check(small_ring_select(r, VICTIM, CL_ONE, "SELECT k FROM ks.t") == ROWS);
 }
 
+/* Only the two corrupt replicas have the rows, in files that are sound. */
+static void co_fn corrupt_both_copies(small_ring *r)
+{
+    const uuid id = table_id(r, "ks", "t", false);
+    char text[80];
+    run(r, 0, CL_ONE, "ALTER TABLE ks.t WITH gc_grace_seconds = 3600");
+    sim_member_stop(&r->members[0]);
+    for (unsigned k = 0; k < ROWS; k++) {
+        snprintf(text, sizeof text, "UPDATE ks.t SET v = 1 WHERE c = 0 AND k = %u", k);
+        run(r, 1, CL_QUORUM, text);
+    }
+    flush(r, 1, id);
+    flush(r, VICTIM, id);
+    small_ring_start(r, 0);
+    small_ring_sleep_ms(r, 5000);
+    run_for_keys(r, "DELETE FROM ks.t WHERE c = 1 AND", ROWS);
+    victim_file unnoticed = flush(r, 1, id), f = flush(r, VICTIM, id);
+    flip(r, &unnoticed, IN_A_BLOCK);
+    flip(r, &f, IN_A_BLOCK);
+    check(small_ring_call(r, 1, verify, &id) == 1 && small_ring_call(r, VICTIM, verify, &id) == 1);
+    await_healed(r, &f);
+    await_healed(r, &unnoticed);
+    check(small_ring_select(r, 0, CL_ALL, "SELECT k FROM ks.t") == ROWS);
+}
+
 static void co_fn set_factor(small_ring *r, unsigned factor)
 {
     char text[120];
@@ -414,6 +439,7 @@ TEST(without_auto_heal_a_scrub_is_as_safe, "auto_heal: false\n", scrub_by_hand)
 TEST(no_crash_during_healing_brings_a_row_back, "", crash_at_each_step)
 TEST(replicas_that_are_all_corrupt_stay_as_they_are, "", corrupt_all_replicas)
 TEST(two_corrupt_replicas_heal_from_the_third, "", corrupt_two_replicas)
+TEST(without_a_sound_quorum_no_row_is_discarded, "", corrupt_both_copies)
 TEST(healing_does_not_wait_for_a_node_that_owes, "", corrupt_the_source_of_owed_ranges)
 TEST(healing_does_not_wait_for_a_replacement, "", corrupt_the_source_of_a_replacement)
 TEST(the_only_replica_stays_as_it_is, "", corrupt_the_only_replica)
@@ -429,6 +455,7 @@ TEST_MAIN()
         cmocka_unit_test(no_crash_during_healing_brings_a_row_back),
         cmocka_unit_test(replicas_that_are_all_corrupt_stay_as_they_are),
         cmocka_unit_test(two_corrupt_replicas_heal_from_the_third),
+        cmocka_unit_test(without_a_sound_quorum_no_row_is_discarded),
         cmocka_unit_test(healing_does_not_wait_for_a_node_that_owes),
         cmocka_unit_test(healing_does_not_wait_for_a_replacement),
         cmocka_unit_test(the_only_replica_stays_as_it_is),

@@ -5,6 +5,8 @@
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/holdings/holdings.h"
 #include "coordinator/repair/repair.h"
+#include "coordinator/stream/rebuild_scope.h"
+#include "coordinator/stream/stream.h"
 #include "server/membership/cluster.h"
 #include "server/membership/leaving.h"
 #include "server/membership/membership.h"
@@ -289,6 +291,25 @@ static void co_fn repair_right_after_a_raise(small_ring *r)
         check(!r->members[i].node->coordinator->holdings->causes && moving_stored(r, i) == ROWS);
 }
 
+static int co_fn rebuild(node *n, err_info *err)
+{
+    return stream_rebuild(n->coordinator, &(rebuild_scope){.keyspace = "m"}, err);
+}
+
+static void co_fn rebuild_without_an_old_owner(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    moving_alter(r, 0, 3);
+    take_down(r, 2);
+    check(r->members[0].node->ring->endpoints[1].is_unrepaired);
+    check(moving_call(r, 0, rebuild) >= 0);
+    check(r->members[0].node->coordinator->holdings->causes == CAUSE_UNMOVED);
+    bring_up(r, 2);
+    check(moving_call(r, 0, rebuild) == 0);
+    check(!r->members[0].node->coordinator->holdings->causes && moving_stored(r, 0) == ROWS);
+}
+
 /* ---- proofs ---- */
 
 static void co_fn miss_the_deletions(small_ring *r)
@@ -479,6 +500,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(an_additional_replica_gets_the_rows_of_all, NO_HINTS, join_after_a_removal)                  \
     X(an_assassination_needs_no_repair, NO_HINTS, assassinate_a_replica)                           \
     X(a_repair_completes_unmoved_ranges_at_once, BY_HAND, repair_right_after_a_raise)              \
+    X(a_rebuild_completes_nothing_from_empty_replicas, BY_HAND, rebuild_without_an_old_owner)      \
     X(a_repair_during_a_join_proves_nothing, NO_HINTS, repair_during_a_join)                       \
     X(a_clock_that_was_ahead_does_not_stop_repairs, OFTEN, set_a_clock_ahead)                      \
     X(the_only_node_of_a_data_center_purges, OFTEN, purge_without_other_replicas)                  \
