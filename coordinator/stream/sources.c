@@ -122,6 +122,14 @@ const endpoint *sources_find_missing(const ring *r, const ring_piece *p, const s
     return missing ? missing : find_missing_in(r, p, states, NULL);
 }
 
+bool sources_have_quorum(const ring *r, const ring_piece *p, const source_state *states)
+{
+    unsigned sound = 0;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        sound += p->is_replica[i] && i != r->local && states[i] == SOURCE_SOUND;
+    return meets_every_quorum(sound, (unsigned)replication_total(p->replication));
+}
+
 unsigned sources_list(const ring *r, const ring_piece *p, const source_state *states, uint16_t *out)
 {
     unsigned n = 0;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "coordinator/recovery/heal.h"
+#include "server/membership/leaving.h"
 #include "storage/storage.h"
 #include "tests/unit/coordinator/small_ring.h"
 #include "tests/unit/test_main.h"
@@ -290,10 +291,9 @@ static void co_fn corrupt_two_replicas(small_ring *r)
     check(small_ring_select(r, VICTIM, CL_ONE, "SELECT k FROM ks.t") == ROWS);
 }
 
-/* Only the two corrupt replicas have the rows, in files that are sound. */
-static void co_fn corrupt_both_copies(small_ring *r)
+/* Member 0 misses the rows. The others have them in a file that stays sound. */
+static void co_fn write_to_a_quorum(small_ring *r, uuid id)
 {
-    const uuid id = table_id(r, "ks", "t", false);
     char text[80];
     run(r, 0, CL_ONE, "ALTER TABLE ks.t WITH gc_grace_seconds = 3600");
     sim_member_stop(&r->members[0]);
@@ -306,6 +306,12 @@ static void co_fn corrupt_both_copies(small_ring *r)
     small_ring_start(r, 0);
     small_ring_sleep_ms(r, 5000);
     run_for_keys(r, "DELETE FROM ks.t WHERE c = 1 AND", ROWS);
+}
+
+static void co_fn corrupt_both_copies(small_ring *r)
+{
+    const uuid id = table_id(r, "ks", "t", false);
+    write_to_a_quorum(r, id);
     victim_file unnoticed = flush(r, 1, id), f = flush(r, VICTIM, id);
     flip(r, &unnoticed, IN_A_BLOCK);
     flip(r, &f, IN_A_BLOCK);
@@ -313,6 +319,29 @@ static void co_fn corrupt_both_copies(small_ring *r)
     await_healed(r, &f);
     await_healed(r, &unnoticed);
     check(small_ring_select(r, 0, CL_ALL, "SELECT k FROM ks.t") == ROWS);
+}
+
+static int co_fn assassinate_the_second(coordinator *c, request *rq, const table *t,
+                                        const void *arg)
+{
+    const small_ring *r = arg;
+    (void)c, (void)t;
+    return leaving_assassinate(r->members[0].node, r->members[1].address, rq->err);
+}
+
+/* Two nodes remain for a factor of 3, so none is missing. */
+static void co_fn corrupt_the_last_copy(small_ring *r)
+{
+    const uuid id = table_id(r, "ks", "t", false);
+    write_to_a_quorum(r, id);
+    sim_member_crash(&r->members[1], SIM_KILL);
+    small_ring_sleep_ms(r, QUIET_MS);
+    check(small_ring_call(r, 0, assassinate_the_second, r) == 0);
+    small_ring_sleep_ms(r, QUIET_MS);
+    victim_file f = flush(r, VICTIM, id);
+    corrupt(r, &f);
+    await_healed(r, &f);
+    check(small_ring_select(r, 0, CL_QUORUM, "SELECT k FROM ks.t") == ROWS);
 }
 
 static void co_fn set_factor(small_ring *r, unsigned factor)
@@ -440,6 +469,7 @@ TEST(no_crash_during_healing_brings_a_row_back, "", crash_at_each_step)
 TEST(replicas_that_are_all_corrupt_stay_as_they_are, "", corrupt_all_replicas)
 TEST(two_corrupt_replicas_heal_from_the_third, "", corrupt_two_replicas)
 TEST(without_a_sound_quorum_no_row_is_discarded, "", corrupt_both_copies)
+TEST(nor_where_the_factor_exceeds_the_nodes, "", corrupt_the_last_copy)
 TEST(healing_does_not_wait_for_a_node_that_owes, "", corrupt_the_source_of_owed_ranges)
 TEST(healing_does_not_wait_for_a_replacement, "", corrupt_the_source_of_a_replacement)
 TEST(the_only_replica_stays_as_it_is, "", corrupt_the_only_replica)
@@ -456,6 +486,7 @@ TEST_MAIN()
         cmocka_unit_test(replicas_that_are_all_corrupt_stay_as_they_are),
         cmocka_unit_test(two_corrupt_replicas_heal_from_the_third),
         cmocka_unit_test(without_a_sound_quorum_no_row_is_discarded),
+        cmocka_unit_test(nor_where_the_factor_exceeds_the_nodes),
         cmocka_unit_test(healing_does_not_wait_for_a_node_that_owes),
         cmocka_unit_test(healing_does_not_wait_for_a_replacement),
         cmocka_unit_test(the_only_replica_stays_as_it_is),
