@@ -295,7 +295,7 @@ static int open_parts(storage *s, err_info *err)
 {
     env *e = s->env;
     manifest_identity own = {s->o.cluster_name, s->o.partitioner};
-    int r = losses_note_log(s, commitlog_check_headers(e, s->o.commitlog_dir, err));
+    int r = commitlog_check_headers(e, s->o.commitlog_dir, err);
     if (r == 0)
         r = directory_make(e, s->o.data_dir, err);
     if (r == 0)

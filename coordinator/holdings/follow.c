@@ -38,6 +38,7 @@ typedef struct step {
     key_ranges was_owned, was_pending;
     bool is_altered, is_lowered; /* its replication */
     bool is_at_once;             /* it was altered without a ring change */
+    placed_by how;
     arena *a;
 } step;
 
@@ -88,6 +89,11 @@ static void note_replication(step *x)
         !replication_equal(&old, x->now.in_force) || (by_change && placed_us > k->placed_us);
     x->is_lowered = drops_replicas(&old, x->now.in_force);
     x->is_at_once = x->is_altered && !by_change;
+    /* No other CREATE can have conflicted with a system keyspace. Its first ALTER moves no rows if
+     * the coordinator's schema is older than the stored rows of the system keyspaces. */
+    const bool is_unmoved =
+        keyspace_is_system(x->ks->name) && x->ks->placed_by == PLACED_BY_STATEMENT;
+    x->how = is_unmoved ? PLACED_UNMOVED : x->ks->placed_by;
     k->placed_us = placed_us;
     k->additions += x->is_altered;
     pthread_mutex_lock(&x->u->record->lock);
@@ -144,8 +150,8 @@ static void note_losses(const step *x)
     holding h = {RANGE_UNSHARED, .causes = CAUSE_RING_CHANGE, u->since_s, lost};
     if (x->is_at_once) {
         h.state = RANGE_ORPHANED;
-        h.causes = x->ks->placed_by == PLACED_EMPTY ? 0 : CAUSE_RING_CHANGE;
-        h.ranges = x->ks->placed_by == PLACED_UNMOVED ? lost : x->was_owned;
+        h.causes = x->how == PLACED_EMPTY ? 0 : CAUSE_RING_CHANGE;
+        h.ranges = x->how == PLACED_UNMOVED ? lost : x->was_owned;
     } else if (u->switches && t->step == STEP_SWITCHED && !transition_removes_dead_node(t) &&
                !transition_find_absent(t, &u->ring->endpoints[u->ring->local].host_id)) {
         h.state = RANGE_COPIED;
@@ -211,7 +217,7 @@ static key_ranges find_stale(const step *x, key_ranges gained)
 
 static void note_gains(const step *x)
 {
-    const placed_by how = x->is_at_once && !x->u->last.missed ? x->ks->placed_by : PLACED_BY_CHANGE;
+    const placed_by how = x->is_at_once && !x->u->last.missed ? x->how : PLACED_BY_CHANGE;
     key_ranges gained = key_ranges_subtract(x->now.owned, x->was_owned, x->a);
     gained = key_ranges_subtract(gained, find_streamed(x), x->a);
     if (how == PLACED_UNMOVED) {
