@@ -64,8 +64,12 @@ def lose_disk(node):
 
 
 def check(ring, keys=range(ROWS + 100)):
-    """Every row is still readable after the former owners have run cleanup."""
     wait_for_line(ring.nodes[2], 'can now run nodetool cleanup')
+    check_after_cleanup(ring, keys)
+
+
+def check_after_cleanup(ring, keys):
+    """Every row is still readable after the former owners have run cleanup."""
     for node in ring.nodes[:2]:
         ring.nodetool(node, 'cleanup')
     for node in ring.nodes:

@@ -9,7 +9,7 @@ from rings import PATIENCE_S, SOON_SURE, Ring
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
-from joining import ROWS, check, configure, growing, lose_disk, refusal, wait_for_line  # noqa: E402, F401
+from joining import ROWS, check, check_after_cleanup, configure, growing, lose_disk, refusal, wait_for_line  # noqa: E402, F401
 
 
 def limit_streams(ring, megabits):
@@ -61,7 +61,9 @@ def test_a_node_that_ends_while_it_joins_goes_on(growing, end, after):  # noqa: 
         assert 'one.t' in before and taken_over(new) == {'one.t', 'one.wide'} - before
     growing.wait_states({'UN': 3})
     wait_for_rows(growing, new, set(range(ROWS + 100)), 'one.t')  # it gets the writes at ANY as hints
-    check(growing)
+    for node in growing.nodes[:2]:  # a node that restarts as a member logs nothing about its bootstrap
+        wait_for_line(node, f'/{new.host} joins: is done')
+    check_after_cleanup(growing, range(ROWS + 100))
 
 
 def test_a_node_that_was_wiped_during_its_bootstrap_joins(growing):  # noqa: F811
