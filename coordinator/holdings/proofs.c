@@ -79,8 +79,9 @@ int64_t proofs_since(const proofs *all, const token_range *range)
 /* ---- writing ---- */
 
 static void put_proof(row_builder *row, proof_kind kind, partitioner p, token_range range,
-                      bytes value, arena *a)
+                      bytes value)
 {
+    arena *a = row->arena;
     const bytes ends[] = {bytes_str(token_to_text(p, range.left, a)),
                           bytes_str(token_to_text(p, range.right, a))};
     row_builder_row(row, ends);
@@ -115,11 +116,10 @@ int co_fn proofs_write(coordinator *c, request *rq, proof_kind kind, const repai
     row.ttl_s = PROOF_TTL_S;
     row.now_s = (int32_t)(now_us / 1000000);
     for (size_t i = 0; i < b->n_ranges; i++)
-        put_proof(&row, kind, p, (token_range){b->tokens[2 * i], b->tokens[2 * i + 1]}, value,
-                  rq->arena);
+        put_proof(&row, kind, p, (token_range){b->tokens[2 * i], b->tokens[2 * i + 1]}, value);
     for (unsigned i = 0; i < old.n; i++)
         if (is_from_future(&old.p[i], rq) && !names_range(b, &old.p[i].range))
-            put_proof(&row, kind, p, old.p[i].range, arena_be(rq->arena, 0, 8), rq->arena);
+            put_proof(&row, kind, p, old.p[i].range, arena_be(rq->arena, 0, 8));
     r = storage_apply(c->storage, rq, &(const mutation *){&m}, 1, WRITE_LOGGED);
     schema_unref(s);
     return r;
