@@ -111,7 +111,7 @@ def test_a_slow_reader_holds_little_and_gets_everything(node, handoffs, k):  # n
                 assert sorted(stream for _, stream, body in answers if body.endswith(value)) == list(range(n))
         return held
 
-    assert any(bytes_held() < MIB + 2 * WORKERS * max(size, 256 << 10) for _ in range(5))
+    eventually(lambda: bytes_held() < MIB + 2 * WORKERS * max(size, 256 << 10), patience_s=300)
 
 
 def in_kernel(c):

@@ -11,6 +11,7 @@ import itertools
 import os
 import struct
 import subprocess
+import time
 
 import pytest
 
@@ -89,10 +90,16 @@ def take_report(node):
         return [(int(moves), writer) for moves, writer in map(str.split, report)]
 
 
-def shared_lines(node):
+def shared_lines(report, idle_moves=0):
     """Function: the moves for each request of its line that moves most."""
-    lines = sorted(take_report(node))
-    return {function_at(writer): round(moves / REQUESTS, 2) for moves, writer in lines if moves / REQUESTS > MOVES_PER_REQUEST_MAX}
+    rates = [((moves - idle_moves) / REQUESTS, writer) for moves, writer in sorted(report)]
+    return {function_at(writer): round(rate, 2) for rate, writer in rates if rate > MOVES_PER_REQUEST_MAX}
+
+
+def count_idle_moves(nodes, seconds):
+    """Periodic work moves lines too, and the more the longer a busy machine takes for the requests."""
+    time.sleep(seconds)
+    return [max(take_report(node), default=(0,))[0] for node in nodes]
 
 
 @pytest.fixture(scope='module', params=[1, 3], ids=['one node', 'ring'])
@@ -120,8 +127,11 @@ def test_requests_share_no_line(cluster, name):
     run(connections, load, range(REQUESTS, REQUESTS + 4 * WORKERS))  # each worker's first request sets up its caches
     for node in nodes:
         take_report(node)
+    began = time.monotonic()
     run(connections, load, range(REQUESTS))
-    coordinator, *replicas = [shared_lines(node) for node in nodes]
-    print(name, coordinator, *replicas, sep='\n    ')
-    assert coordinator.pop(CONTROL) > 0.9
-    assert [lines for lines in (coordinator, *replicas) if lines.keys() - SAMPLES - SHARED.get(name, set())] == []
+    reports = [take_report(node) for node in nodes]
+    idle_moves = count_idle_moves(nodes, time.monotonic() - began)
+    found = list(map(shared_lines, reports, idle_moves))
+    print(name, idle_moves, *found, sep='\n    ')
+    assert shared_lines(reports[0])[CONTROL] > 0.9
+    assert [lines for lines in found if lines.keys() - {CONTROL} - SAMPLES - SHARED.get(name, set())] == []
