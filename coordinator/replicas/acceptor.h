@@ -8,7 +8,7 @@
 #include "gossip/messaging.h"
 
 /* The handler of PAXOS_PREPARE and PAXOS_PROPOSE. ERR_REFUSED: this node is not a replica.
- * ERR_BOOTSTRAPPING: it owes the Paxos state (owed.h). */
+ * ERR_BOOTSTRAPPING: it owes the Paxos state (holdings.h). */
 int co_fn paxos_handle(void *arg, request *rq, const message *q, buf *reply);
 /* Before a table is truncated: its earlier commits are no longer repeated. */
 void co_fn paxos_note_truncation(coordinator *c, request *rq, const table *t, int64_t time_us);

@@ -26,7 +26,7 @@ void co_fn replica_wait_for_writes(coordinator *c);
 int co_fn replica_read(coordinator *c, request *rq, const read_command *cmd, read_result **ret);
 /* For a client's read at cl: first waits for the accepted proposals that it must see
  * (uncommitted.h). ERR_TIMEOUT: one of them is still undecided. ERR_BOOTSTRAPPING: the rows are
- * owed (owed.h). */
+ * owed (holdings.h). */
 int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *cmd, consistency cl,
                                read_result **ret);
 /* Handles an encoded read that this node sends to itself. It returns the rows, also if a digest was
