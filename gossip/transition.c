@@ -5,7 +5,7 @@
 #include "base/must.h"
 
 /* Flags of the encoding: in the kind, and of an absent host. */
-enum { HAS_COMPANIONS = 0x80, MUST_STREAM = 1, HAS_JOINED = 2 };
+enum { HAS_COMPANIONS = 0x80, MUST_STREAM = 1, HAS_JOINED = 2, ONLY_ALTERED = 4 };
 
 const uuid *transition_host(const transition *t, unsigned i)
 {
@@ -176,7 +176,8 @@ static void put_transition(buf *out, const transition *t)
     buf_vint(out, t->n_absent);
     for (unsigned i = 0; i < t->n_absent; i++) {
         put_uuid(out, &t->absent[i].host);
-        buf_u8(out, t->absent[i].must_stream * MUST_STREAM | t->absent[i].has_joined * HAS_JOINED);
+        buf_u8(out, t->absent[i].must_stream * MUST_STREAM | t->absent[i].has_joined * HAS_JOINED |
+                        t->absent[i].only_altered * ONLY_ALTERED);
     }
     if (t->n_companions)
         buf_vint(out, t->n_companions);
@@ -229,6 +230,7 @@ static transition read_transition(reader *r)
         uint8_t flags = rd_u8(r);
         t.absent[t.n_absent].must_stream = flags & MUST_STREAM;
         t.absent[t.n_absent].has_joined = flags & HAS_JOINED;
+        t.absent[t.n_absent].only_altered = flags & ONLY_ALTERED;
     }
     if (kind & HAS_COMPANIONS)
         read_companions(r, &t);

@@ -66,8 +66,9 @@ typedef struct transition_token {
 
 typedef struct transition_absent {
     uuid host;
-    bool must_stream; /* it gained ranges and has not streamed them yet */
-    bool has_joined;  /* it joined in a change of several nodes, and may not know that */
+    bool must_stream;  /* it gained ranges and has not streamed them yet */
+    bool has_joined;   /* it joined in a change of several nodes, and may not know that */
+    bool only_altered; /* no removal gave it any of those ranges; release 0.5.0 clears this */
 } transition_absent;
 
 typedef struct transition {
@@ -101,6 +102,10 @@ static inline bool transition_is_active(const transition *t)
 static inline bool transition_removes_dead_node(const transition *t)
 {
     return t->kind == TRANSITION_REMOVE || t->kind == TRANSITION_REPLACE;
+}
+static inline bool transition_is_removing(const transition *t)
+{
+    return transition_is_active(t) && transition_removes_dead_node(t);
 }
 static inline bool transition_moves(const transition *t, const uuid *host)
 {

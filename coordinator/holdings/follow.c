@@ -89,8 +89,8 @@ static void note_replication(step *x)
         !replication_equal(&old, x->now.in_force) || (by_change && placed_us > k->placed_us);
     x->is_lowered = drops_replicas(&old, x->now.in_force);
     x->is_at_once = x->is_altered && !by_change;
-    /* No other CREATE can have conflicted with a system keyspace. Its first ALTER moves no rows if
-     * the coordinator's schema is older than the stored rows of the system keyspaces. */
+    /* No other CREATE can have conflicted with a system keyspace. A node of release 0.5.0 that
+     * has never been restarted alters one at once. */
     const bool is_unmoved =
         keyspace_is_system(x->ks->name) && x->ks->placed_by == PLACED_BY_STATEMENT;
     x->how = is_unmoved ? PLACED_UNMOVED : x->ks->placed_by;
@@ -295,9 +295,18 @@ static void settle_keyspace(const step *x)
     record_remove(x->u->record, x->k, STATES(RANGE_COPIED | RANGE_STRAY), sound);
 }
 
+/* A node that has missed a DROP and a CREATE has the record of another keyspace by this name. */
+static keyspace_holdings *open_keyspace(holdings_record *record, const keyspace *ks)
+{
+    keyspace_holdings *k = record_find(record, ks->name);
+    if (k && k->replication.n && k->placed_us < ks->dropped_us)
+        record_drop(record, k);
+    return record_open(record, ks->name);
+}
+
 static void follow_keyspace(update *u, const keyspace *ks, arena *a)
 {
-    step x = {u, ks, record_open(u->record, ks->name), find_placement(u, ks), .a = a};
+    step x = {u, ks, open_keyspace(u->record, ks), find_placement(u, ks), .a = a};
     const bool enters = !u->last.members && !u->last.streaming && x.now.owned.n;
     const bool is_new = !x.k->replication.n || enters;
     x.was_owned = ranges_in(&x, RANGE_OWNED);

@@ -60,12 +60,6 @@ bool holdings_lack_paxos(const coordinator *c, const keyspace *ks, key_range k)
     return lacks(c, ks, PART_PAXOS, (uuid){0}, k);
 }
 
-static key_range range_of_partition(const coordinator *c, bytes key, arena *a)
-{
-    bytes prefix = key_partition_prefix(c->info->partitioner, key, a);
-    return (key_range){prefix, arena_join(a, prefix, BYTES_LIT("\xff"))};
-}
-
 /* A read by an index deletes the entries that do not match their rows, so it needs all rows. */
 static bool lacks_index(const coordinator *c, const env *e, const uuid *id)
 {
@@ -76,8 +70,8 @@ static bool lacks_index(const coordinator *c, const env *e, const uuid *id)
 
 int holdings_refuse_read(const coordinator *c, request *rq, const read_command *cmd)
 {
-    key_range k =
-        cmd->key.p ? range_of_partition(c, cmd->key, rq->arena) : (key_range){cmd->from, cmd->to};
+    key_range k = cmd->key.p ? key_range_of_partition(c->info->partitioner, cmd->key, rq->arena)
+                             : (key_range){cmd->from, cmd->to};
     bool refuses = cmd->index.value.p ? lacks_index(c, rq->env, &cmd->table)
                                       : holdings_lack_rows(c, rq->env, &cmd->table, k);
     return refuses ? err_set(rq->err, ERR_BOOTSTRAPPING,
@@ -87,7 +81,7 @@ int holdings_refuse_read(const coordinator *c, request *rq, const read_command *
 
 int holdings_refuse_vote(const coordinator *c, request *rq, const keyspace *ks, bytes key)
 {
-    return holdings_lack_paxos(c, ks, range_of_partition(c, key, rq->arena))
+    return holdings_lack_paxos(c, ks, key_range_of_partition(c->info->partitioner, key, rq->arena))
                ? err_set(rq->err, ERR_BOOTSTRAPPING,
                          "this node has yet to fetch the Paxos state from the other replicas")
                : 0;
@@ -142,13 +136,19 @@ key_ranges holdings_usable(const coordinator *c, const table *t, unsigned states
 
 const char *holdings_causes_text(const coordinator *c, arena *a)
 {
-    static const char *const names[] = {"a missed ring change", "a stream without enough replicas",
-                                        "a corrupt SSTable", "a loss of writes on its disk",
-                                        "an unreadable end of its commit log"};
+    static const struct {
+        range_cause cause;
+        const char *text;
+    } names[] = {{CAUSE_RING_CHANGE, "a missed ring change"},
+                 {CAUSE_SOURCES_DOWN, "a stream without enough replicas"},
+                 {CAUSE_CORRUPTION, "a corrupt SSTable"},
+                 {CAUSE_LOST_WRITES, "a loss of writes on its disk"},
+                 {CAUSE_TORN_LOG, "an unreadable end of its commit log"},
+                 {CAUSE_SKIPPED, "a scrub that skipped corrupt rows"}};
     const char *text = "";
     for (unsigned i = 0; i < ARRAY_LEN(names); i++)
-        if (c->holdings->causes & 1u << i)
-            text = arena_printf(a, "%s%s%s", text, *text ? " and " : "", names[i]);
+        if (c->holdings->causes & names[i].cause)
+            text = arena_printf(a, "%s%s%s", text, *text ? " and " : "", names[i].text);
     return text;
 }
 

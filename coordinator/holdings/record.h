@@ -38,10 +38,11 @@ typedef enum range_cause {
     CAUSE_UNSTREAMED = 32, /* the node has joined without streaming */
     CAUSE_UNMOVED = 64,    /* the replication was altered with auto_replication_change off */
     CAUSE_OLD_COPY = 128,  /* the node was started with allow_stale_data */
+    CAUSE_SKIPPED = 256,   /* a scrub has given up corrupt rows that it could not restore */
     /* The node refuses reads of the range. */
     CAUSES_REFUSING = CAUSE_RING_CHANGE | CAUSE_SOURCES_DOWN | CAUSE_CORRUPTION | CAUSE_LOST_WRITES,
     /* It fetches the range by itself: it owes it. The others wait for a repair or a rebuild. */
-    CAUSES_OWED = CAUSES_REFUSING | CAUSE_TORN_LOG,
+    CAUSES_OWED = CAUSES_REFUSING | CAUSE_TORN_LOG | CAUSE_SKIPPED,
     CAUSES_MANUAL = CAUSE_UNSTREAMED | CAUSE_UNMOVED | CAUSE_OLD_COPY
 } range_cause;
 

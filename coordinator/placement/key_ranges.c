@@ -1,5 +1,11 @@
 #include "coordinator/placement/key_ranges.h"
 
+key_range key_range_of_partition(partitioner p, bytes key, arena *a)
+{
+    const bytes prefix = key_partition_prefix(p, key, a);
+    return (key_range){prefix, arena_join(a, prefix, BYTES_LIT("\xff"))};
+}
+
 void key_ranges_add(key_ranges *r, key_range k, arena *a)
 {
     key_range *last = r->n ? &r->p[r->n - 1] : NULL;

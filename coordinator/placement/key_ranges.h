@@ -14,6 +14,9 @@ typedef struct key_ranges {
 #define KEY_RANGE_ALL ((key_range){BYTES_EMPTY, BYTES_NULL})
 #define KEY_RANGES_ALL ((key_ranges){&KEY_RANGE_ALL, 1})
 
+/* The storage keys of one partition. */
+key_range key_range_of_partition(partitioner p, bytes key, arena *a);
+
 /* Appends k, which must follow all ranges of r. Merges it with the last one if they are
  * adjacent. */
 void key_ranges_add(key_ranges *r, key_range k, arena *a);

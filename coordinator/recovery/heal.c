@@ -44,6 +44,7 @@ typedef struct healing {
     const table *table; /* for an index, its base table */
     holding_part owes;  /* PART_ALL: it is system.paxos */
     bool has_quorum;    /* the sound replicas have every acknowledged write */
+    range_cause cause;
     table_damage damage;
 } healing;
 
@@ -80,11 +81,41 @@ int heal_check_start(coordinator *c, bool has_peers, err_info *err)
 
 /* ---- whether the other replicas are sound ---- */
 
+int heal_handle_corrupt_times(void *arg, request *rq, const message *q, buf *reply)
+{
+    const coordinator *c = arg;
+    reader in = reader_of(q->body);
+    const uuid id = rd_uuid(&in);
+    if (in.bad)
+        return err_set(rq->err, ERR_PROTOCOL, "malformed table id");
+    const time_span span = storage_corrupt_times(c->storage, &id);
+    buf_be64(reply, (uint64_t)span.first_us);
+    buf_be64(reply, (uint64_t)span.last_us);
+    return 0;
+}
+
+/* Whether the corrupt files of another replica have lost other writes than this node's. */
+static bool co_fn has_lost_other_writes(const healing *h, ring *r, uint16_t other)
+{
+    if (r->endpoints[other].release < RELEASE_0_6)
+        return false;
+    gather *g = gather_new(h->c, h->rq, r, env_mono_us(h->rq->env) + h->c->timeouts.read_us);
+    buf body = {0};
+    buf_bytes(&body, uuid_bytes(&h->id));
+    gather_ask(g, other, VERB_CORRUPT_TIMES, gather_keep(g, &body));
+    gather_wait_all(g);
+    reader in = reader_of(g->answered ? g->replies[0]->body : BYTES_EMPTY);
+    const int64_t first_us = (int64_t)rd_be64(&in), last_us = (int64_t)rd_be64(&in);
+    gather_leave(g);
+    const time_span own = storage_corrupt_times(h->c->storage, &h->id);
+    return !in.bad && (last_us < own.first_us || own.last_us < first_us);
+}
+
 /* Has the other replicas read a piece, by asking for its digest. One that is corrupt there too
- * becomes partial, and any other that fails becomes missing. Returns how many can read it. The leaf
- * claims many entries, because a replica stops reading once it has found more. */
-static unsigned co_fn probe_piece(const healing *h, ring *r, const ring_piece *p,
-                                  source_state *states)
+ * becomes partial, and any other that fails becomes missing. Returns whether one of them can read
+ * what this node has lost. The leaf claims many entries, because a replica stops reading once it
+ * has found more. */
+static bool co_fn probe_piece(const healing *h, ring *r, const ring_piece *p, source_state *states)
 {
     uint16_t others[RING_NODES_MAX];
     buf body = {0};
@@ -106,9 +137,11 @@ static unsigned co_fn probe_piece(const healing *h, ring *r, const ring_piece *p
                                       ? SOURCE_PARTIAL
                                       : SOURCE_MISSING;
     }
-    const unsigned readable = g->answered;
+    bool has_copy = g->answered;
     gather_leave(g);
-    return readable;
+    for (unsigned i = 0, n = sources_list(r, p, states, others); i < n && !has_copy; i++)
+        has_copy = has_lost_other_writes(h, r, others[i]);
+    return has_copy;
 }
 
 static int wait_for(const healing *h, const endpoint *e)
@@ -129,8 +162,8 @@ static int co_fn check_piece(healing *h, ring *r, const ring_piece *p)
         return wait_for(h, missing);
     if (!sources_list(r, p, states, others))
         return err_set(h->rq->err, ERR_NOT_FOUND, "the damaged rows have no other replica");
-    const unsigned readable = probe_piece(h, r, p, states);
-    missing = readable ? sources_find_missing(r, p, states) : &r->endpoints[others[0]];
+    missing = probe_piece(h, r, p, states) ? sources_find_missing(r, p, states)
+                                           : &r->endpoints[others[0]];
     for (unsigned i = 0; i < r->n_endpoints; i++)
         states[i] = states[i] == SOURCE_SOUND ? SOURCE_SOUND : SOURCE_MISSING;
     h->has_quorum &= !sources_find_missing(r, p, states) && sources_have_quorum(r, p, states);
@@ -197,12 +230,11 @@ static void make_incomplete(const healing *h)
     holdings_record *record = &h->c->holdings->record;
     const key_ranges damaged = {h->damage.ranges, h->damage.n_ranges};
     if (h->owes == PART_ALL) {
-        holdings_lack_all(h->c, CAUSE_CORRUPTION, damaged);
+        holdings_lack_all(h->c, h->cause, damaged);
         return;
     }
-    record_add(
-        record, record_open(record, h->table->keyspace),
-        &(holding){RANGE_INCOMPLETE, h->owes, h->table->id, CAUSE_CORRUPTION, .ranges = damaged});
+    record_add(record, record_open(record, h->table->keyspace),
+               &(holding){RANGE_INCOMPLETE, h->owes, h->table->id, h->cause, .ranges = damaged});
     holdings_changed(h->c);
 }
 
@@ -234,15 +266,21 @@ static bool is_damaged(const table_damage *d)
 }
 
 /* Returns 1 if it has set files aside. */
-static int co_fn heal(healing *h, bool all_files, storage_scrubbed *ret)
+static int co_fn heal(healing *h, heal_mode mode, storage_scrubbed *ret)
 {
     coordinator *c = h->c;
     h->damage = (table_damage){.stop = &c->tasks.stopping};
     h->has_quorum = true;
+    h->cause = CAUSE_CORRUPTION;
     co_lock(c->home, &c->healer->lock);
-    int r = storage_find_damage(c->storage, h->rq, &h->id, all_files, &h->damage);
+    int r = storage_find_damage(c->storage, h->rq, &h->id, mode != HEAL_SUSPECTS, &h->damage);
     if (r == 0 && h->damage.n_ranges)
         r = check_replicas(h);
+    if (r == ERR_UNAVAILABLE && mode == HEAL_OR_SKIP) {
+        h->has_quorum = false;
+        h->cause = CAUSE_SKIPPED;
+        r = 0;
+    }
     if (r == 0 && is_damaged(&h->damage))
         r = owe_and_excise(h, ret);
     co_unlock(c->home, &c->healer->lock);
@@ -254,11 +292,12 @@ static bool has_peers(const coordinator *c)
     return current_ring(c, c->home)->n_endpoints > 1;
 }
 
-int co_fn heal_table(coordinator *c, request *rq, const uuid *table, storage_scrubbed *ret)
+int co_fn heal_table(coordinator *c, request *rq, const uuid *table, heal_mode mode,
+                     storage_scrubbed *ret)
 {
     healing h = {c, rq, coordinator_schema(c, c->home), *table};
     *ret = (storage_scrubbed){0};
-    int r = find_subject(&h, has_peers(c)) ? heal(&h, true, ret) : 0;
+    int r = find_subject(&h, has_peers(c)) ? heal(&h, mode, ret) : 0;
     schema_unref(h.schema);
     return r < 0 && r != ERR_NOT_FOUND ? r : 0;
 }
@@ -270,7 +309,7 @@ int co_fn heal_indexes(coordinator *c, request *rq, const table *t, storage_scru
     *ret = (storage_scrubbed){0};
     for (unsigned i = 0; i < t->n_indexes && r == 0; i++) {
         storage_scrubbed one;
-        r = heal_table(c, rq, &t->indexes[i].id, &one);
+        r = heal_table(c, rq, &t->indexes[i].id, HEAL_ALL, &one);
         ret->put_aside += one.put_aside;
         ret->holes += one.holes;
     }
@@ -342,8 +381,9 @@ static void co_fn heal_if_due(coordinator *c, const uuid *table)
     arena_init(&a, 4096);
     healing h = {c, REQUEST(c->home, &a, &why), coordinator_schema(c, c->home), *table};
     heal_history *x = history_of(c->healer, table);
-    int r = find_subject(&h, has_peers(c)) && is_due(c, x) ? heal(&h, false, &(storage_scrubbed){0})
-                                                           : 0;
+    int r = find_subject(&h, has_peers(c)) && is_due(c, x)
+                ? heal(&h, HEAL_SUSPECTS, &(storage_scrubbed){0})
+                : 0;
     if (r > 0)
         record_healing(&h, x);
     if (r < 0)

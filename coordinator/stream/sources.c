@@ -70,8 +70,7 @@ ring_pieces sources_cut(const ring *r, const keyspace *ks, key_ranges ranges, ar
 static bool has_lost_data(const ring *r, const endpoint *e)
 {
     return e->is_replacing ||
-           (transition_is_active(&r->change) && transition_removes_dead_node(&r->change) &&
-            uuid_eq(e->host_id, r->change.old_host));
+           (transition_is_removing(&r->change) && uuid_eq(e->host_id, r->change.old_host));
 }
 
 bool sources_is_missing(const ring *r, const endpoint *e)

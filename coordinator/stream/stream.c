@@ -361,8 +361,7 @@ static int co_fn run_round(stream_session *x, err_info *err)
 /* A new replica that takes the place of a live one needs only that one. */
 static key_ranges find_unsourced(const ring *r, const keyspace *ks, bool is_lost, arena *a)
 {
-    const bool removes =
-        transition_is_active(&r->change) && transition_removes_dead_node(&r->change);
+    const bool removes = transition_is_removing(&r->change);
     const source_state *states = sources_of(r, a);
     const ring_pieces all = sources_cut(r, ks, KEY_RANGES_ALL, a);
     key_ranges found = {0};

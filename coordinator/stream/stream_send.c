@@ -88,7 +88,7 @@ static bool restores_dead_node(const ring *r, const char *peer)
     for (const endpoint *e = r->endpoints; peer && e < r->endpoints + r->n_endpoints; e++)
         if (e->placed && !e->alive && !strcmp(e->address, peer))
             return true;
-    return transition_is_active(&r->change) && transition_removes_dead_node(&r->change);
+    return transition_is_removing(&r->change);
 }
 
 /* An order for system.paxos does not name its keyspace. */

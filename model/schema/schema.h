@@ -389,6 +389,7 @@ typedef struct keyspace {
     const struct replication *placed;
     int64_t wanted_us, placed_us; /* the timestamps of the statements that set them */
     placed_by placed_by;
+    int64_t dropped_us; /* of the DROP of an earlier keyspace with this name, or 0 */
     unsigned n_types;
     const type *const *types; /* UDTs by name */
     unsigned n_functions, n_aggregates;

@@ -83,6 +83,7 @@ static int read_keyspace(void *arg, schema_row *r, err_info *e)
     k->ks->replication = row_get_options(r, "replication", k->ks->replication);
     k->ks->virtual_ = false;
     k->ks->annotations = row_get_annotations(r);
+    k->ks->dropped_us = r->dropped_us;
     read_placed(r, k->ks);
     if (counts_for_version(k->ks))
         rows_sum_add(&b->d->rows, r);
@@ -99,6 +100,7 @@ static void add_static_keyspaces(build *b)
         keyspace_build *k = add_keyspace(b, static_keyspaces[i].name);
         k->is_static = true;
         k->ks->replication = static_keyspaces[i].replication;
+        k->ks->wanted_us = k->ks->placed_us = SYSTEM_ROWS_US;
     }
 }
 

@@ -65,6 +65,7 @@ typedef struct schema_row {
     arena *arena;
     const row *row;
     const char *keyspace;
+    int64_t dropped_us; /* the timestamp of the keyspace's last DROP, or 0 */
     bytes clustering[3];
     const char *bad;
 } schema_row;
@@ -89,6 +90,11 @@ typedef struct row_reader {
 int schema_rows_each(const schema_rows *rows, const char *table, arena *a, const row_reader *to);
 /* Values only: the same definitions give the same sum, whenever they were made. */
 void rows_sum_add(rows_sum *sum, const schema_row *r);
+
+/* The timestamp of the system keyspaces' own rows. Raise it by 2 when static or virtual tables
+ * change, so that the rows of an older version go. It is low, so that an ALTER of system_auth wins.
+ */
+enum { SYSTEM_ROWS_US = 3 };
 
 /* The cell of system_schema.keyspaces that schema_put_placed writes. No column has this id. */
 #define PLACED_COLUMN column_id_of(BYTES_LIT("placed_replication"))

@@ -122,6 +122,7 @@ static int each_of_partition(schema_row *r, const partition *p, const row_reader
 {
     int err = 0;
     r->keyspace = arena_str(r->arena, p->key);
+    r->dropped_us = deletion_is_none(p->deletion) ? 0 : p->deletion.timestamp;
     for (uint32_t i = 0; i < p->n_rows && err == 0; i++) {
         r->row = p->rows[i];
         r->bad = NULL;

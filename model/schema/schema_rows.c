@@ -369,9 +369,6 @@ void schema_drop_type(const schema *s, const char *keyspace, const char *name, i
 }
 
 /* ---- the system keyspaces' own rows ---- */
-/* Raised when the definitions of static or virtual tables change, so that rows of an older version
- * go. Low, so that what users change (the replication of system_auth) wins. */
-#define SYSTEM_GENERATION 1
 
 /* Of the mutations from `first` on, which have only rows of one key: leaves one for each table. */
 static void join_by_table(mutations *ms, unsigned first, arena *a)
@@ -394,11 +391,11 @@ static void join_by_table(mutations *ms, unsigned first, arena *a)
 
 void schema_put_system(const schema *s, arena *a, mutations *ret)
 {
-    change c = {s, a, ret, 2 * SYSTEM_GENERATION + 1, 0};
+    change c = {s, a, ret, SYSTEM_ROWS_US, 0};
     for (unsigned i = 0; i < STATIC_KEYSPACES; i++) {
         const static_keyspace *sk = &static_keyspaces[i];
         const keyspace *ks = schema_keyspace(s, sk->name);
-        schema_drop_keyspace(s, sk->name, 2 * SYSTEM_GENERATION, 0, a, ret);
+        schema_drop_keyspace(s, sk->name, SYSTEM_ROWS_US - 1, 0, a, ret);
         put_keyspace(&c, &(keyspace_draft){sk->name, true, sk->replication});
         table_list tables = keyspace_tables(s, ks);
         unsigned first = ret->n;

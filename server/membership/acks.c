@@ -203,8 +203,11 @@ void acks_mark_missed_ranges(membership *m, const uuid *host)
 {
     REACHED("a removal goes on without a node that gains ranges");
     transition_absent *a = add_absent(m, host);
-    if (a)
-        a->must_stream = true;
+    if (!a)
+        return;
+    a->only_altered =
+        (a->only_altered || !a->must_stream) && m->acceptor.known.kind == TRANSITION_REPLICATION;
+    a->must_stream = true;
 }
 
 bool acks_have_new_absent(const membership *m)
@@ -239,8 +242,9 @@ static void update_absent(membership *m, const ack_round *x)
         const transition_absent *was = find_absent(m, host);
         bool joins = t->n_companions && t->step >= STEP_SWITCHED && transition_adds(t, host);
         if (x->missing[i] || (was && was->must_stream))
-            now[n++] = (transition_absent){*host, was && was->must_stream,
-                                           joins || (was && was->has_joined)};
+            now[n++] =
+                (transition_absent){*host, was && was->must_stream,
+                                    joins || (was && was->has_joined), was && was->only_altered};
     }
     m->n_absent = n;
     memcpy(m->absent, now, n * sizeof *now);

@@ -16,15 +16,6 @@ static uint64_t last_missed(const membership *m, const transition *t)
     return a && a->must_stream ? t->first_epoch - (t->step == STEP_STREAMING) : 0;
 }
 
-/* Gossip keeps the status of a removed node for days. */
-static bool knows_removed_node(const gossip *g)
-{
-    for (size_t i = 0; i < gossip_size(g); i++)
-        if (member_is(gossip_member(g, i), "removed") || member_is(gossip_member(g, i), "removing"))
-            return true;
-    return false;
-}
-
 /* MISSED_*, for a record that this node has yet to learn. */
 static unsigned find_missed(const membership *m, const transition *t)
 {
@@ -36,9 +27,8 @@ static unsigned find_missed(const membership *m, const transition *t)
         missed == t->first_epoch && (missed == known->first_epoch || missed == known->epoch + 1);
     if (is_next)
         return t->kind == TRANSITION_REPLICATION ? MISSED_ALTER : MISSED_REMOVAL;
-    const bool removes =
-        transition_removes_dead_node(t) || knows_removed_node(gossiper_state(m->node->gossiper));
-    return MISSED_SEVERAL | (removes ? MISSED_REMOVAL : MISSED_ALTER);
+    const bool only_altered = transition_find_absent(t, &m->node->host_id)->only_altered;
+    return MISSED_SEVERAL | (only_altered ? MISSED_ALTER : MISSED_REMOVAL);
 }
 
 bool missed_ranges_see_ring(membership *m, ring *r)

@@ -32,6 +32,23 @@ unsigned storage_list_damaged(storage *s, arena *a, uuid **ret)
     return n;
 }
 
+time_span storage_corrupt_times(storage *s, const uuid *table)
+{
+    must_be_home(s);
+    const storage_table *t = table_find(s, table);
+    if (!t || unopened_are_corrupt(t) || !has_suspect_file(t))
+        return (time_span){INT64_MIN, INT64_MAX};
+    time_span span = {INT64_MAX, INT64_MIN};
+    for (unsigned i = 0; i < t->version->n_sstables; i++) {
+        const sstable_stats *st = sstable_get_stats(t->version->sstables[i]);
+        if (!sstable_is_suspect(t->version->sstables[i]))
+            continue;
+        span.first_us = st->min_timestamp < span.first_us ? st->min_timestamp : span.first_us;
+        span.last_us = st->max_timestamp > span.last_us ? st->max_timestamp : span.last_us;
+    }
+    return span;
+}
+
 int storage_check_opened(storage *s, const uuid *table, err_info *err)
 {
     storage_table *t = table_find(s, table);

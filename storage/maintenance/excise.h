@@ -29,6 +29,12 @@ typedef struct table_damage {
 
 /* The tables with a file that was found to be corrupt, except those being verified or scrubbed. */
 unsigned storage_list_damaged(storage *s, arena *a, uuid **ret);
+/* The least and the greatest timestamp of what those files of a table may have lost. It is the
+ * widest span if a file cannot be opened, or if none is known to be corrupt. */
+typedef struct time_span {
+    int64_t first_us, last_us;
+} time_span;
+time_span storage_corrupt_times(storage *s, const uuid *table);
 /* Fails with the error of a file of the table that could not be opened, unless disk_failure_policy
  * lets a node start without it. */
 int storage_check_opened(storage *s, const uuid *table, err_info *err);

@@ -371,9 +371,8 @@ int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const m
             view_derive(&(view_source){t, view, m->key, now_s}, NULL, &m->rows[k], rq->arena,
                         &changes);
         }
-        const bytes prefix = key_partition_prefix(x.ring->partitioner, m->key, rq->arena);
         x.is_unpaired = key_ranges_find(
-            unpaired, (key_range){prefix, arena_join(rq->arena, prefix, BYTES_LIT("\xff"))});
+            unpaired, key_range_of_partition(x.ring->partitioner, m->key, rq->arena));
         route_changes(&x, t, m->key, &changes);
     }
     int r = write_local(&x, NULL, 0, &entry);

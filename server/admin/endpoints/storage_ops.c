@@ -111,16 +111,15 @@ static int co_fn snapshot_before_scrub(admin_request *q, const table *t)
 static int co_fn heal_before_scrub(admin_request *q, const table *t, storage_scrubbed *ret)
 {
     err_info why = {0};
-    int r = heal_table(q->node->coordinator, REQUEST(q->node->home, &q->arena, &why), &t->id, ret);
+    int r = heal_table(q->node->coordinator, REQUEST(q->node->home, &q->arena, &why), &t->id,
+                       request_flag(q, "skip_corrupted") ? HEAL_OR_SKIP : HEAL_ALL, ret);
     if (r != ERR_UNAVAILABLE)
         return r < 0 ? err_set(&q->err, r, "%s", why.text) : 0;
-    return request_flag(q, "skip_corrupted")
-               ? 0
-               : err_set(&q->err, r,
-                         "The corrupt rows of %s.%s cannot be restored, because %s. Retry later, "
-                         "or give them up with --skip-corrupted and repair the table; deleted rows "
-                         "may then return",
-                         t->keyspace, t->name, why.text);
+    return err_set(&q->err, r,
+                   "The corrupt rows of %s.%s cannot be restored, because %s. Retry later, "
+                   "or give them up with --skip-corrupted; deleted rows "
+                   "may then return",
+                   t->keyspace, t->name, why.text);
 }
 
 /* A counter with a part of its shards would count wrong for ever: only when it is asked for. */

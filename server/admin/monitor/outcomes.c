@@ -88,8 +88,7 @@ static void put_corrupt(const group *g)
             "rows from the other replicas, so start those that are down. If the table has no "
             "sound replica, run nodetool scrub on that node, which keeps what is readable, and "
             "then restore the rest from a backup with --merge. Do not delete the files: the rows "
-            "that "
-            "they have deleted would return."});
+            "that they have deleted would return."});
 }
 
 static void put_lacking(const group *g)

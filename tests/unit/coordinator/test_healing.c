@@ -91,8 +91,7 @@ static int co_fn verify(coordinator *c, request *rq, const table *t, const void 
 
 static int co_fn scrub(coordinator *c, request *rq, const table *t, const void *arg)
 {
-    (void)arg;
-    return heal_table(c, rq, &t->id, &(storage_scrubbed){0});
+    return heal_table(c, rq, &t->id, *(const heal_mode *)arg, &(storage_scrubbed){0});
 }
 
 static env *disk_of(small_ring *r, const victim_file *f)
@@ -213,10 +212,11 @@ static void co_fn scrub_by_hand(small_ring *r)
     corrupt(r, &f);
     check_untouched(r, &f);
     kill_others(r);
-    check(small_ring_call(r, VICTIM, scrub, NULL) == ERR_UNAVAILABLE && is_in_use(r, &f));
+    check(small_ring_call(r, VICTIM, scrub, &(heal_mode){HEAL_ALL}) == ERR_UNAVAILABLE &&
+          is_in_use(r, &f));
     start_others(r);
     small_ring_sleep_ms(r, 5000);
-    check(small_ring_call(r, VICTIM, scrub, NULL) == 0);
+    check(small_ring_call(r, VICTIM, scrub, &(heal_mode){HEAL_ALL}) == 0);
     await_healed(r, &f);
     check_rows(r, CL_ALL, ROWS - DELETED);
 }
@@ -274,6 +274,46 @@ static void co_fn corrupt_all_replicas(small_ring *r)
     corrupt(r, &files[VICTIM]);
     for (size_t i = 0; i < ARRAY_LEN(files); i++)
         check_untouched(r, &files[i]);
+}
+
+/* The node serves what it has left, and gets the rest when the others return. */
+static void co_fn skip_corrupt_rows(small_ring *r)
+{
+    run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
+    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t", false));
+    kill_others(r);
+    corrupt(r, &f);
+    check(small_ring_call(r, VICTIM, scrub, &(heal_mode){HEAL_OR_SKIP}) == 0);
+    check(small_ring_select(r, VICTIM, CL_ONE, "SELECT k FROM ks.t") < ROWS);
+    const holdings *h = r->members[VICTIM].node->coordinator->holdings;
+    check(h->causes == CAUSE_SKIPPED);
+    start_others(r);
+    AWAIT(r, !h->causes);
+    kill_others(r);
+    check(small_ring_select(r, VICTIM, CL_ONE, "SELECT k FROM ks.t") == ROWS);
+}
+
+/* Each replica loses another flush of the same keys, so none can read the damaged range. */
+static void co_fn corrupt_different_files(small_ring *r)
+{
+    static const char *const writes[] = {"UPDATE ks.t SET v = 1 WHERE c = 0 AND",
+                                         "UPDATE ks.t SET v = 1 WHERE c = 1 AND",
+                                         "UPDATE ks.t SET v = 1 WHERE c = 2 AND"};
+    const uuid id = table_id(r, "ks", "t", false);
+    victim_file files[ARRAY_LEN(writes)];
+    for (unsigned i = 0; i < ARRAY_LEN(files); i++) {
+        run_for_keys(r, writes[i], ROWS);
+        files[i] = flush(r, i, id);
+        flush(r, (i + 1) % 3, id);
+        flush(r, (i + 2) % 3, id);
+    }
+    for (unsigned i = 0; i < ARRAY_LEN(files); i++)
+        flip(r, &files[i], IN_A_BLOCK);
+    check(small_ring_call(r, VICTIM, verify, &id) == 1);
+    for (unsigned i = 0; i < ARRAY_LEN(files); i++)
+        await_healed(r, &files[i]);
+    kill_others(r);
+    check(small_ring_select(r, VICTIM, CL_ONE, "SELECT k FROM ks.t") == ARRAY_LEN(writes) * ROWS);
 }
 
 /* ---- beside replicas that lack rows themselves ---- */
@@ -353,6 +393,22 @@ static void co_fn set_factor(small_ring *r, unsigned factor)
              factor);
     run(r, 0, CL_ONE, text);
     check(sim_cluster_await_replication(r->members[0].cluster, PATIENCE_MS * 1000LL));
+}
+
+/* The other replicas were added without their rows. One file of the only copy is corrupt. */
+static void co_fn corrupt_beside_unrepaired_replicas(small_ring *r)
+{
+    const uuid id = table_id(r, "ks", "t", false);
+    set_factor(r, 1);
+    run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
+    flush(r, VICTIM, id);
+    set_factor(r, 3);
+    run_for_keys(r, "DELETE FROM ks.t WHERE c = 1 AND", ROWS);
+    victim_file f = flush(r, VICTIM, id);
+    small_ring_sleep_ms(r, 5000);
+    corrupt(r, &f);
+    await_healed(r, &f);
+    check(small_ring_select(r, 0, CL_ALL, "SELECT k FROM ks.t") == ROWS);
 }
 
 /* The node that has missed the change meets the corrupt block when it fetches its ranges. */
@@ -467,6 +523,10 @@ TEST(a_file_that_cannot_be_opened_heals, "", heal_at_the_start)
 TEST(without_auto_heal_a_scrub_is_as_safe, "auto_heal: false\n", scrub_by_hand)
 TEST(no_crash_during_healing_brings_a_row_back, "", crash_at_each_step)
 TEST(replicas_that_are_all_corrupt_stay_as_they_are, "", corrupt_all_replicas)
+TEST(a_scrub_that_skips_rows_owes_them, "", skip_corrupt_rows)
+TEST(replicas_that_have_lost_different_writes_heal, "", corrupt_different_files)
+TEST(unrepaired_replicas_allow_no_discarding, "auto_replication_change: false\n",
+     corrupt_beside_unrepaired_replicas)
 TEST(two_corrupt_replicas_heal_from_the_third, "", corrupt_two_replicas)
 TEST(without_a_sound_quorum_no_row_is_discarded, "", corrupt_both_copies)
 TEST(nor_where_the_factor_exceeds_the_nodes, "", corrupt_the_last_copy)
@@ -484,6 +544,9 @@ TEST_MAIN()
         cmocka_unit_test(without_auto_heal_a_scrub_is_as_safe),
         cmocka_unit_test(no_crash_during_healing_brings_a_row_back),
         cmocka_unit_test(replicas_that_are_all_corrupt_stay_as_they_are),
+        cmocka_unit_test(a_scrub_that_skips_rows_owes_them),
+        cmocka_unit_test(replicas_that_have_lost_different_writes_heal),
+        cmocka_unit_test(unrepaired_replicas_allow_no_discarding),
         cmocka_unit_test(two_corrupt_replicas_heal_from_the_third),
         cmocka_unit_test(without_a_sound_quorum_no_row_is_discarded),
         cmocka_unit_test(nor_where_the_factor_exceeds_the_nodes),

@@ -4,6 +4,7 @@
 
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/holdings/holdings.h"
+#include "coordinator/recovery/cleanup.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/rebuild_scope.h"
 #include "coordinator/stream/stream.h"
@@ -212,6 +213,47 @@ static void co_fn import_during_a_join(small_ring *r)
     moving_await_step(r, 0, STEP_DONE);
     small_ring_sleep_ms(r, 2 * CLEANUP_MS);
     check(moving_count(r, 0, CL_ONE) == ROWS);
+}
+
+static int co_fn clean_counters(node *n, err_info *err)
+{
+    arena a;
+    arena_init_shared(&a, 4096);
+    schema *s = coordinator_newest_schema(n->coordinator);
+    int r =
+        cleanup_table(n->coordinator, REQUEST(n->home, &a, err), &schema_table(s, "m", "n")->id);
+    schema_unref(s);
+    arena_done(&a);
+    return r;
+}
+
+static int co_fn compact_counters(node *n, err_info *err)
+{
+    schema *s = coordinator_newest_schema(n->coordinator);
+    const uuid id = schema_table(s, "m", "n")->id;
+    schema_unref(s);
+    return storage_flush(n->storage, &id, err) < 0 ? err->code
+                                                   : storage_compact(n->storage, &id, err);
+}
+
+/* Automatic cleanup leaves the counters, whose owner then purges their tombstones. */
+static void co_fn import_beside_old_counters(small_ring *r)
+{
+    moving_create(r, 1);
+    run(r, 0, "CREATE TABLE m.n (k int PRIMARY KEY, n counter) WITH gc_grace_seconds = 0");
+    moving_each(r, CL_ONE, "UPDATE m.n SET n = n + 1 WHERE k = %u", 0, 1);
+    moving_insert(r, CL_ONE);
+    bring_up(r, 3);
+    small_ring_sleep_ms(r, 2 * CLEANUP_MS);
+    moving_each(r, CL_ONE, "DELETE FROM m.n WHERE k = %u", 0, 1);
+    small_ring_sleep_ms(r, 2000);
+    check(moving_call(r, 3, compact_counters) == 0);
+    run(r, 0, "ALTER TABLE m.n WITH gc_grace_seconds = 864000");
+    for (unsigned i = 0; i < 3; i++) {
+        check(moving_call(r, i, take_snapshot) == 0 && moving_call(r, i, import_snapshot) == 0);
+        check(moving_call(r, i, clean_counters) == 0);
+    }
+    check(small_ring_select(r, 0, CL_ONE, "SELECT k FROM m.n") == 0);
 }
 
 static void co_fn create_on_both_sides(small_ring *r, unsigned first, unsigned second)
@@ -439,6 +481,57 @@ static void co_fn miss_an_alter(small_ring *r)
     check(moving_stored(r, 2) == ROWS);
 }
 
+/* Gossip still has the status of the removed node. */
+static void co_fn miss_two_alters_after_a_removal(small_ring *r)
+{
+    bring_up(r, 3);
+    lose(r, 3);
+    check(moving_call(r, 0, remove_dead) == 0);
+    moving_create(r, 1);
+    moving_insert(r, CL_ALL);
+    run(r, 0, "INSERT INTO ks.t (k, c) VALUES (1, 1)");
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    moving_alter(r, 0, 2);
+    check(moving_call(r, 0, await_in_force) == 0);
+    take_down(r, 2);
+    for (unsigned factor = 3; factor <= 4; factor++) {
+        moving_alter(r, 0, factor);
+        check(moving_call(r, 0, await_in_force) == 0);
+    }
+    take_down(r, 1);
+    bring_up(r, 2);
+    check(small_ring_query(r, 0, CL_QUORUM, "SELECT k FROM ks.t") == 0 && r->last.rows.n_rows == 1);
+}
+
+static void co_fn miss_a_drop_and_a_create(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ALL);
+    take_down(r, 2);
+    run(r, 0, "DROP KEYSPACE m");
+    moving_create(r, 3);
+    moving_insert(r, CL_QUORUM);
+    take_down(r, 1);
+    bring_up(r, 2);
+    check(small_ring_query(r, 0, CL_QUORUM, "SELECT k FROM m.t") == 0 &&
+          r->last.rows.n_rows == ROWS);
+}
+
+static void co_fn raise_a_system_keyspace(small_ring *r)
+{
+    moving_each(
+        r, CL_ONE,
+        "INSERT INTO system_traces.sessions (session_id) VALUES (00000000-0000-4000-8000-%012u)", 0,
+        1);
+    run(r, 0,
+        "ALTER KEYSPACE system_traces WITH replication = {'class': 'SimpleStrategy', "
+        "'replication_factor': 3}");
+    check(moving_call(r, 0, await_in_force) == 0);
+    sim_member_crash(&r->members[0], SIM_KILL);
+    sim_member_crash(&r->members[1], SIM_KILL);
+    check(small_ring_select(r, 2, CL_ONE, "SELECT session_id FROM system_traces.sessions") == ROWS);
+}
+
 static void co_fn raise_an_empty_keyspace(small_ring *r)
 {
     moving_create(r, 1);
@@ -495,6 +588,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(they_hand_over_the_rows_of_a_replaced_owner, NO_HINTS, replace_the_only_owner)               \
     X(a_node_that_missed_a_join_hands_its_rows_over, NO_HINTS, miss_a_join_with_rows)              \
     X(rows_imported_during_a_join_reach_the_new_node, NO_HINTS, import_during_a_join)              \
+    X(an_import_does_not_make_old_counters_recent, NO_HINTS, import_beside_old_counters)           \
     X(a_conflicting_create_that_raises_moves_the_rows, NO_HINTS, merge_into_a_higher_factor)       \
     X(a_conflicting_create_that_lowers_moves_the_rows, NO_HINTS, merge_into_a_lower_factor)        \
     X(an_additional_replica_gets_the_rows_of_all, NO_HINTS, join_after_a_removal)                  \
@@ -506,6 +600,9 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(the_only_node_of_a_data_center_purges, OFTEN, purge_without_other_replicas)                  \
     X(a_build_that_outlasts_a_change_reaches_all_replicas, NO_HINTS, build_a_view_after_a_raise)   \
     X(a_missed_alter_costs_no_other_keyspace, NO_HINTS, miss_an_alter)                             \
+    X(nor_do_two_after_a_removal, NO_HINTS, miss_two_alters_after_a_removal)                       \
+    X(a_keyspace_that_was_created_again_is_new, NO_HINTS, miss_a_drop_and_a_create)                \
+    X(the_first_alter_of_a_system_keyspace_moves_rows, NO_HINTS, raise_a_system_keyspace)          \
     X(an_empty_keyspace_changes_at_once, NO_HINTS, raise_an_empty_keyspace)                        \
     X(a_revoked_factor_never_comes_into_force, NO_HINTS, revoke_one_of_two)                        \
     X(dead_nodes_that_share_ranges_are_removed_in_turn, NO_HINTS, remove_two_dead_nodes)
