@@ -154,10 +154,8 @@ static int co_fn tend_leftovers(coordinator *c, uint64_t *inspected, err_info *e
     if ((versions == *inspected && !has_any(c, states, false)) || !c->holdings->is_current ||
         r->other || !r->endpoints[r->local].placed)
         return 0;
-    if (env_mono_us(c->home) < c->holdings->ring_change_us + c->timeouts.write_us) {
-        recovery_hand_over(c, RANGE_ORPHANED, &(err_info){0}); /* reads miss these until then */
+    if (env_mono_us(c->home) < c->holdings->ring_change_us + c->timeouts.write_us)
         return 1;
-    }
     int code = 0;
     if (versions != *inspected)
         code =

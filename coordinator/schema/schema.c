@@ -393,6 +393,8 @@ static void co_fn change_at_home(void *arg)
     if (x->result == 0 && change.rows.n) /* unlocked: the others may fetch this node's schema */
         schema_round_push(&round, &change);
     schema_round_end(&round);
+    if (x->result == 0 && change.rows.n)
+        schema_place_late_rows(c, &x->rq, change.timestamp_us);
     arena_done(&a);
 }
 

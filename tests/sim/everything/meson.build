@@ -16,6 +16,6 @@ everything_sim = files(
   'features/rows.c',
   'features/schema/contents.c', 'features/schema/descriptions.c', 'features/schema/schema.c',
   'features/schema/statements.c', 'features/schema/types.c',
+  'features/side_doors.c',
   'features/transfers.c',
-  'features/twins.c',
 )
