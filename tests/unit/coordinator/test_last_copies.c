@@ -8,6 +8,7 @@
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/rebuild_scope.h"
 #include "coordinator/stream/stream.h"
+#include "server/core/state.h"
 #include "server/membership/cluster.h"
 #include "server/membership/leaving.h"
 #include "server/membership/membership.h"
@@ -25,6 +26,7 @@
     "hinted_handoff_enabled: false\nauto_repair: {enabled: true, initial_scheduler_delay: 1s, "    \
     "repair_check_interval: 2s, max_repair_interval: 8s}\n"
 #define BY_HAND NO_HINTS "auto_replication_change: false\n"
+#define SLOW_LINK_MS 300
 #define DAY_US (86400 * INT64_C(1000000))
 
 static void co_fn run(small_ring *r, unsigned member, const char *text)
@@ -481,6 +483,48 @@ static void co_fn miss_an_alter(small_ring *r)
     check(moving_stored(r, 2) == ROWS);
 }
 
+/* Returns the size of the row in which release 0.5.0 keeps its owed ranges. */
+static int co_fn measure_owed_row(node *n, err_info *err)
+{
+    arena a;
+    bytes row;
+    arena_init(&a, 4096);
+    const int r = state_get(n, "owed", &a, &row, err);
+    arena_done(&a);
+    return r < 0 ? r : (int)row.n;
+}
+
+/* As that release does after a missed change: part 0, cause 1, no id, and the whole ring. */
+static int co_fn owe_everything(node *n, err_info *err)
+{
+    buf row = {0};
+    buf_bytes(&row, BYTES_LIT("\0\1"));
+    buf_bytes(&row, uuid_bytes(&(uuid){0}));
+    key_ranges_encode(KEY_RANGES_ALL, &row);
+    const int r = state_put(n, "owed", buf_view(&row), err);
+    buf_done(&row);
+    return r;
+}
+
+static void co_fn downgrade_and_upgrade(small_ring *r)
+{
+    moving_create(r, 2);
+    moving_insert(r, CL_ALL);
+    take_down(r, 2);
+    moving_alter(r, 0, 3);
+    check(moving_call(r, 0, await_in_force) == 0);
+    take_down(r, 1);
+    bring_up(r, 2);
+    check(moving_call(r, 2, measure_owed_row) > 0);
+    bring_up(r, 1);
+    check(moving_call(r, 2, measure_owed_row) == 0);
+    take_down(r, 1);
+    check(moving_call(r, 2, owe_everything) == 0);
+    take_down(r, 2);
+    bring_up(r, 2);
+    check(r->members[2].node->coordinator->holdings->causes == CAUSE_RING_CHANGE);
+}
+
 /* Gossip still has the status of the removed node. */
 static void co_fn miss_two_alters_after_a_removal(small_ring *r)
 {
@@ -540,6 +584,29 @@ static void co_fn raise_an_empty_keyspace(small_ring *r)
     for (unsigned i = 0; i < 3; i++)
         check(small_ring_query(r, i, CL_THREE, "SELECT k FROM m.t") == 0 &&
               r->last.rows.n_rows == ROWS);
+}
+
+static void co_fn insert_soon(void *arg)
+{
+    small_ring *r = arg;
+    small_ring_sleep_ms(r, 2 * SLOW_LINK_MS + SLOW_LINK_MS / 2);
+    for (unsigned k = 0; k < ROWS; k++) {
+        char text[80];
+        snprintf(text, sizeof text, "INSERT INTO m.t (k, v) VALUES (%u, 0x00)", k);
+        check(small_ring_query(r, 1, CL_ALL, text) == 0);
+    }
+}
+
+/* The rows arrive after the nodes have said that they have none. */
+static void co_fn write_beside_a_raise(small_ring *r)
+{
+    small_ring writer = {r->sim, r->members};
+    moving_create(r, 1);
+    sim_link_get(r->members[2].host, r->members[0].host)->delay_us = SLOW_LINK_MS * 1000;
+    env_spawn(sim_env(r->sim), insert_soon, &writer);
+    moving_alter(r, 0, 3);
+    for (unsigned i = 0; i < 3; i++)
+        check(moving_call(r, i, moving_factor) == 3 && moving_stored(r, i) == ROWS);
 }
 
 static void co_fn revoke_one_of_two(small_ring *r)
@@ -604,6 +671,8 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(a_keyspace_that_was_created_again_is_new, NO_HINTS, miss_a_drop_and_a_create)                \
     X(the_first_alter_of_a_system_keyspace_moves_rows, NO_HINTS, raise_a_system_keyspace)          \
     X(an_empty_keyspace_changes_at_once, NO_HINTS, raise_an_empty_keyspace)                        \
+    X(rows_written_meanwhile_move_at_once, NO_HINTS, write_beside_a_raise)                         \
+    X(release_0_5_finds_what_is_owed_and_adds_to_it, NO_HINTS, downgrade_and_upgrade)              \
     X(a_revoked_factor_never_comes_into_force, NO_HINTS, revoke_one_of_two)                        \
     X(dead_nodes_that_share_ranges_are_removed_in_turn, NO_HINTS, remove_two_dead_nodes)
 
