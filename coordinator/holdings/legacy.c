@@ -34,7 +34,7 @@ static void read_owed(coordinator *c, reader *in, arena *a)
         in->bad |= x.part >= PARTS || !x.causes;
         const char *keyspace = find_keyspace(current_schema(c, c->home), x.part, id);
         if (!in->bad && x.part == PART_ALL)
-            c->holdings->record.view.new_causes |= x.causes;
+            holdings_lack_all(c, x.causes, x.ranges);
         else if (!in->bad && keyspace)
             add(c, keyspace, &x);
     }
@@ -44,7 +44,7 @@ static void read_unstreamed(coordinator *c, reader *in, arena *a)
 {
     (void)a;
     if (bytes_eq_str(rd_take(in, rd_left(in)), "true"))
-        c->holdings->record.view.new_causes |= CAUSE_UNSTREAMED;
+        holdings_lack_all(c, CAUSE_UNSTREAMED, KEY_RANGES_ALL);
 }
 
 /* Its lists are: held, pending, stale, clean, copied, doubtful and orphaned. The first update finds
