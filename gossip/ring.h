@@ -56,6 +56,11 @@ typedef struct endpoint {
     token_list *list;    /* that they are in; else they are copied */
 } endpoint;
 
+static inline bool endpoint_may_lack_rows(const endpoint *e)
+{
+    return e->is_owed || e->unstreamed || e->is_unrepaired;
+}
+
 /* A data centre. */
 typedef struct ring_dc {
     const char *name;

@@ -169,18 +169,36 @@ static bool keeps_its_data(const update *u, const endpoint *was)
 }
 
 /* Leftovers may now have rows that no owner has. Where all owners are lost, they are the last copy.
- */
+ * Where two owners and a quorum remain, copies are only compared, by forgetting their age. The
+ * owners may have purged tombstones early. */
 static void doubt_leftovers(const step *x)
 {
     const update *u = x->u;
     const ring *r = ring_before(u->previous);
+    const replication *rep = ring_replication(r, x->ks);
     bool survives[RING_NODES_MAX];
     for (unsigned i = 0; i < r->n_endpoints; i++)
         survives[i] = keeps_its_data(u, &r->endpoints[i]);
-    const key_ranges kept = ring_ranges_of(r, ring_replication(r, x->ks), survives, x->a);
+    const key_ranges kept = ring_ranges_of(r, rep, survives, x->a);
+    const key_ranges safe =
+        replication_total(rep) > 2 ? ring_quorum_ranges(r, rep, survives, x->a) : (key_ranges){0};
+    const key_ranges redundant = key_ranges_common(ranges_in(x, RANGE_COPIED), safe, x->a);
+    record_remove(u->record, x->k, STATES(RANGE_COPIED), redundant);
+    record_add(u->record, x->k, &(holding){RANGE_UNSHARED, .ranges = redundant});
     record_move(u->record, x->k, STATES(RANGE_COPIED), KEY_RANGES_ALL, RANGE_UNSHARED);
     record_move(u->record, x->k, STATES(RANGES_DOUBTFUL), key_ranges_complement(kept, x->a),
                 RANGE_ORPHANED);
+}
+
+/* The rebuild of a node that has joined without streaming asks whoever owns its ranges without such
+ * nodes. If others have joined in that way before it, only this node may have the rows. */
+static void note_rebuilds(const step *x)
+{
+    const ring *before = ring_before(x->u->previous), *now = ring_before(x->u->ring);
+    const key_ranges rebuilt =
+        key_ranges_subtract(ring_unstreamed_ranges(before, ring_replication(before, x->ks), x->a),
+                            ring_unstreamed_ranges(now, ring_replication(now, x->ks), x->a), x->a);
+    record_move(x->u->record, x->k, STATES(RANGE_UNSHARED), rebuilt, RANGE_ORPHANED);
 }
 
 /* ---- gains ---- */
@@ -319,6 +337,7 @@ static void follow_keyspace(update *u, const keyspace *ks, arena *a)
         note_losses(&x);
         note_gains(&x);
         note_pending(&x);
+        note_rebuilds(&x);
         if (u->has_lost_owner)
             doubt_leftovers(&x);
         if (key_ranges_subtract(x.now.owned, x.was_owned, a).n)

@@ -296,7 +296,8 @@ void holdings_know_all_keyspaces(coordinator *c)
     holdings_changed(c);
 }
 
-/* A repair leaves the Paxos state alone, so a range that waits for one has no such part. */
+/* A repair leaves the Paxos state alone, so a range that waits for one has no such part. A
+ * loss on the disk may have taken the index entries of rows that are still there. */
 void holdings_itemize(coordinator *c, const keyspace *ks, table_list tables, unsigned causes)
 {
     holdings_record *record = &c->holdings->record;
@@ -312,10 +313,13 @@ void holdings_itemize(coordinator *c, const keyspace *ks, table_list tables, uns
         x.part = PART_PAXOS;
         if (x.causes & CAUSES_OWED)
             record_add(record, k, &x);
-        x.part = PART_ROWS;
         for (unsigned t = 0; t < tables.n; t++) {
             x.table = tables.p[t]->id;
+            x.part = PART_ROWS;
             record_add(record, k, &x);
+            x.part = PART_INDEXES;
+            if (x.causes & CAUSE_LOST_WRITES && tables.p[t]->n_indexes)
+                record_add(record, k, &x);
         }
         i = 0; /* the list has changed */
     }

@@ -19,6 +19,22 @@ key_ranges ring_ranges_of(const ring *r, const replication *rep, const bool *end
     return found;
 }
 
+key_ranges ring_quorum_ranges(const ring *r, const replication *rep, const bool *endpoints,
+                              arena *a)
+{
+    uint16_t replicas[RING_NODES_MAX];
+    key_ranges found = {0};
+    for (unsigned i = 0; r->n_tokens && i <= r->n_tokens; i++) {
+        const unsigned n = ring_replicas(r, rep, r->tokens[i % r->n_tokens].token, replicas);
+        unsigned chosen = 0;
+        for (unsigned k = 0; k < n; k++)
+            chosen += endpoints[replicas[k]];
+        if (meets_every_quorum(chosen, n))
+            key_ranges_add(&found, ring_range(r, i, a), a);
+    }
+    return found;
+}
+
 key_ranges ring_local_ranges(const ring *r, const replication *rep, arena *a)
 {
     bool only_local[RING_NODES_MAX] = {0};

@@ -21,3 +21,6 @@ static inline bool meets_every_quorum(unsigned sources, unsigned all)
  * former owners alone; and the ranges for which that holds. */
 bool replicas_mostly_unstreamed(const ring *r, const uint16_t *list, unsigned n);
 key_ranges ring_unstreamed_ranges(const ring *r, const replication *rep, arena *a);
+/* The ranges in which every quorum includes one of the chosen endpoints. */
+key_ranges ring_quorum_ranges(const ring *r, const replication *rep, const bool *endpoints,
+                              arena *a);

@@ -15,18 +15,30 @@ static int refuse_to_write(void *arg, request *rq, mutation *m)
     return err_set(rq->err, ERR_EXISTS, "an owner lacks a row");
 }
 
-/* Each owner is compared alone, so that it gets only this node's rows. */
+typedef enum push_mode {
+    PUSH_NOTHING, /* ERR_EXISTS: an owner lacks a row */
+    PUSH_TO_ALL,  /* ERR_UNAVAILABLE, after the other pieces: an owner is down */
+    PUSH_TO_LIVE
+} push_mode;
+
+static int check_owners(const keyspace_work *w, const ring_piece *p, const table *t)
+{
+    const ring *r = w->ring;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (p->is_replica[i] && !r->endpoints[i].alive)
+            return err_set(w->rq->err, ERR_UNAVAILABLE, "/%s, an owner of rows of %s%s%s, is down",
+                           r->endpoints[i].address, w->ks->name, t ? "." : "", t ? t->name : "");
+    return 0;
+}
+
+/* Each owner that is up is compared alone, so that it gets only this node's rows. */
 static int co_fn push_piece(repair_part part, const keyspace_work *w, const ring_piece *p,
                             repair_sums *sums, bool *ret_asked)
 {
     const ring *r = w->ring;
     int code = 0;
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (p->is_replica[i] && !r->endpoints[i].alive)
-            return err_set(w->rq->err, ERR_UNAVAILABLE, "/%s, an owner of rows of %s.%s, is down",
-                           r->endpoints[i].address, w->ks->name, part.table->name);
     for (uint16_t i = 0; i < r->n_endpoints && code == 0; i++) {
-        if (!p->is_replica[i] || i == r->local)
+        if (!p->is_replica[i] || i == r->local || !r->endpoints[i].alive)
             continue;
         part.others = &i;
         part.from = p->range.from;
@@ -37,8 +49,7 @@ static int co_fn push_piece(repair_part part, const keyspace_work *w, const ring
     return code;
 }
 
-/* Goes on after a piece whose owner is down. Without `writes`, ERR_EXISTS: an owner lacks a row. */
-static int co_fn push(const keyspace_work *w, const table *t, key_ranges ranges, bool writes)
+static int co_fn push(const keyspace_work *w, const table *t, key_ranges ranges, push_mode mode)
 {
     const ring *r = w->ring;
     const repair_part part = {t,
@@ -46,7 +57,7 @@ static int co_fn push(const keyspace_work *w, const table *t, key_ranges ranges,
                               .n_others = 1,
                               .push = true,
                               .stop = &w->c->tasks.stopping,
-                              .filter = writes ? NULL : refuse_to_write};
+                              .filter = mode == PUSH_NOTHING ? refuse_to_write : NULL};
     bool *asked = arena_array(w->rq->arena, bool, r->n_endpoints);
     repair_sums sums = {0};
     int code = work_find_rows(w, t, ranges, true), waits = 0;
@@ -56,7 +67,8 @@ static int co_fn push(const keyspace_work *w, const table *t, key_ranges ranges,
     for (const ring_piece *p = all.p; p < all.p + all.n && code >= 0; p++) {
         code = work_check(w);
         if (code == 0 &&
-            (code = work_find_rows(w, t, (key_ranges){(key_range *)&p->range, 1}, false)) > 0)
+            (code = work_find_rows(w, t, (key_ranges){(key_range *)&p->range, 1}, false)) > 0 &&
+            (mode == PUSH_TO_LIVE || (code = check_owners(w, p, t)) == 0))
             code = push_piece(part, w, p, &sums, asked);
         waits = code == ERR_UNAVAILABLE ? code : waits;
         code = code == ERR_UNAVAILABLE ? 0 : code;
@@ -74,7 +86,8 @@ static int co_fn push(const keyspace_work *w, const table *t, key_ranges ranges,
 
 int co_fn hand_over_table(const keyspace_work *w, const table *t, key_ranges r)
 {
-    return push(w, t, key_ranges_subtract(r, work_ranges(w, RANGE_STALE), w->rq->arena), true);
+    return push(w, t, key_ranges_subtract(r, work_ranges(w, RANGE_STALE), w->rq->arena),
+                PUSH_TO_ALL);
 }
 
 /* ---- automatic hand-over ---- */
@@ -95,7 +108,7 @@ static int co_fn hand_over_or_compare(const keyspace_work *w, const table *t, ke
         key_ranges_subtract(key_ranges_subtract(due, usable, a), work_ranges(w, RANGE_OWNED), a);
     int r = hand_over_table(w, t, usable);
     if (r == 0)
-        r = push(w, t, old, false);
+        r = push(w, t, old, PUSH_NOTHING);
     if (r != ERR_EXISTS)
         return r;
     REACHED("leftovers that differ from their owners' rows are too old to be handed over");
@@ -108,16 +121,25 @@ static int co_fn hand_over_or_compare(const keyspace_work *w, const table *t, ke
     return 1;
 }
 
-static int check_owners(const keyspace_work *w, key_ranges due)
+/* Orphaned rows do not wait for an owner that is down, because the others may purge the tombstones
+ * of those rows meanwhile. For that owner, they then count as any other leftovers. */
+static int co_fn share_orphans(const keyspace_work *w)
 {
     const ring *r = w->ring;
-    const ring_pieces all = sources_cut(r, w->ks, due, w->rq->arena);
-    for (unsigned p = 0; p < all.n; p++)
-        for (unsigned i = 0; i < r->n_endpoints; i++)
-            if (all.p[p].is_replica[i] && !r->endpoints[i].alive)
-                return err_set(w->rq->err, ERR_UNAVAILABLE, "/%s, an owner of rows of %s, is down",
-                               r->endpoints[i].address, w->ks->name);
-    return 0;
+    arena *a = w->rq->arena;
+    bool is_up[RING_NODES_MAX];
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        is_up[i] = r->endpoints[i].alive;
+    const key_ranges due =
+        key_ranges_common(work_ranges(w, RANGE_ORPHANED),
+                          ring_quorum_ranges(r, ring_replication(r, w->ks), is_up, a), a);
+    int code = 0;
+    for (unsigned i = 0; i < w->tables.n && code == 0; i++)
+        code = push(w, w->tables.p[i], due, PUSH_TO_LIVE);
+    if (code == 0 && (code = work_check(w)) == 0)
+        record_move(&w->c->holdings->record, holdings_of(w->c, w->ks->name), STATES(RANGE_ORPHANED),
+                    due, RANGE_UNSHARED);
+    return code;
 }
 
 /* The system keyspaces of a node that has started alone have rows that the ring must not get. */
@@ -127,10 +149,14 @@ int co_fn hand_over_keyspace(const keyspace_work *w, void *arg)
     holdings_record *record = &w->c->holdings->record;
     const unsigned states = hand_over_states(w->ring);
     const key_ranges due = work_ranges(w, states);
+    const ring_pieces all = sources_cut(w->ring, w->ks, due, w->rq->arena);
     int r = 0, differs = 0;
     if (keyspace_is_system(w->ks->name))
         return 0;
-    r = check_owners(w, due);
+    for (unsigned i = 0; i < all.n && r == 0; i++)
+        r = check_owners(w, &all.p[i], NULL);
+    if (r < 0)
+        return share_orphans(w) < 0 ? w->rq->err->code : r;
     for (unsigned i = 0; i < w->tables.n && r >= 0; i++)
         differs |= r = hand_over_or_compare(w, w->tables.p[i], due);
     if (r < 0 || (r = work_check(w)) < 0)

@@ -164,9 +164,7 @@ static int co_fn check_piece(healing *h, ring *r, const ring_piece *p)
         return err_set(h->rq->err, ERR_NOT_FOUND, "the damaged rows have no other replica");
     missing = probe_piece(h, r, p, states) ? sources_find_missing(r, p, states)
                                            : &r->endpoints[others[0]];
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        states[i] = states[i] == SOURCE_SOUND ? SOURCE_SOUND : SOURCE_MISSING;
-    h->has_quorum &= !sources_find_missing(r, p, states) && sources_have_quorum(r, p, states);
+    h->has_quorum &= sources_have_quorum(r, p, states);
     return missing ? wait_for(h, missing) : 0;
 }
 

@@ -83,8 +83,7 @@ source_state *sources_of(const ring *r, arena *a)
     source_state *states = arena_array(a, source_state, r->n_endpoints);
     for (unsigned i = 0; i < r->n_endpoints; i++) {
         const endpoint *e = &r->endpoints[i];
-        const bool is_partial =
-            has_lost_data(r, e) || e->is_owed || e->unstreamed || e->is_unrepaired;
+        const bool is_partial = has_lost_data(r, e) || endpoint_may_lack_rows(e);
         states[i] = sources_is_missing(r, e) ? SOURCE_MISSING
                     : is_partial             ? SOURCE_PARTIAL
                                              : SOURCE_SOUND;
@@ -92,10 +91,15 @@ source_state *sources_of(const ring *r, arena *a)
     return states;
 }
 
-/* The same as sources_find_missing, for one data center or for all (NULL). Where a factor exceeds
- * the nodes, a quorum may have included nodes that are removed by now. */
-static const endpoint *find_missing_in(const ring *r, const ring_piece *p,
-                                       const source_state *states, const char *dc)
+typedef struct tally {
+    bool has_quorum;
+    const endpoint *missing;
+} tally;
+
+/* Counts the other replicas of one data center, or of all (NULL). Where a factor exceeds the nodes,
+ * a quorum may have included nodes that are removed by now. */
+static tally count_sources(const ring *r, const ring_piece *p, const source_state *states,
+                           const char *dc)
 {
     const replication *rep = p->replication;
     const unsigned factor =
@@ -112,21 +116,20 @@ static const endpoint *find_missing_in(const ring *r, const ring_piece *p,
         if (i != r->local && states[i] == SOURCE_MISSING)
             missing = &r->endpoints[i];
     }
-    return meets_every_quorum(sound, n > factor ? n : factor) ? NULL : missing;
+    return (tally){meets_every_quorum(sound, n > factor ? n : factor), missing};
 }
 
 const endpoint *sources_find_missing(const ring *r, const ring_piece *p, const source_state *states)
 {
-    const endpoint *missing = find_missing_in(r, p, states, r->endpoints[r->local].dc);
-    return missing ? missing : find_missing_in(r, p, states, NULL);
+    const tally near = count_sources(r, p, states, r->endpoints[r->local].dc),
+                all = count_sources(r, p, states, NULL);
+    return !near.has_quorum && near.missing ? near.missing : all.has_quorum ? NULL : all.missing;
 }
 
 bool sources_have_quorum(const ring *r, const ring_piece *p, const source_state *states)
 {
-    unsigned sound = 0;
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        sound += p->is_replica[i] && i != r->local && states[i] == SOURCE_SOUND;
-    return meets_every_quorum(sound, (unsigned)replication_total(p->replication));
+    return count_sources(r, p, states, r->endpoints[r->local].dc).has_quorum &&
+           count_sources(r, p, states, NULL).has_quorum;
 }
 
 unsigned sources_list(const ring *r, const ring_piece *p, const source_state *states, uint16_t *out)

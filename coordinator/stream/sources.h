@@ -35,8 +35,8 @@ bool sources_is_missing(const ring *r, const endpoint *e);
  * quorum has a sound source or no replica is missing, both in the ring and in this data center. */
 const endpoint *sources_find_missing(const ring *r, const ring_piece *p,
                                      const source_state *states);
-/* Whether the other sound replicas have every write at QUORUM. They need not, even if none is
- * missing, where the factor exceeds the nodes. */
+/* Whether the other sound replicas have every write at QUORUM, and at LOCAL_QUORUM in this data
+ * center. They need not, even if none is missing. */
 bool sources_have_quorum(const ring *r, const ring_piece *p, const source_state *states);
 /* Lists the other replicas that are up and not missing, and returns their number. */
 unsigned sources_list(const ring *r, const ring_piece *p, const source_state *states,

@@ -86,7 +86,7 @@ static void compare_with_live(planner *x, const replicas *all, key_range k)
 static unsigned distance(const ring *r, uint16_t i)
 {
     const endpoint *e = &r->endpoints[i], *self = &r->endpoints[r->local];
-    return 4 * !e->alive + 2 * (e->unstreamed || e->is_owed) + (strcmp(e->dc, self->dc) != 0);
+    return 4 * !e->alive + 2 * endpoint_may_lack_rows(e) + (strcmp(e->dc, self->dc) != 0);
 }
 
 static uint16_t closest(const ring *r, const replicas *list)
@@ -208,13 +208,18 @@ static replicas difference(const planner *x, const replicas *list, const replica
 
 /* The n-th replica that gains the range streams from the n-th replica that loses it, so a write
  * keeps its number of replicas. If more lose it than gain it, none has a predecessor of its own. If
- * fewer do, the range gets more replicas, and the new one needs the writes of all. */
+ * fewer do, the range gets more replicas, and the new one needs the writes of all. So do those that
+ * stay if it gets fewer. */
 static void assign_predecessor(planner *x, const replicas *current, const replicas *future,
                                key_range k)
 {
     const ring *r = x->q->ring;
     const replicas losing = difference(x, current, future),
                    gaining = difference(x, future, current);
+    if (future->n < current->n && has(future, (uint16_t)r->local) && !x->q->optional) {
+        compare_with_live(x, current, k);
+        x->plan.must_compare = true;
+    }
     unsigned position = 0;
     while (position < gaining.n && gaining.list[position] != r->local)
         position++;
@@ -229,7 +234,7 @@ static void assign_predecessor(planner *x, const replicas *current, const replic
     if (current->n > 1)
         compare_with_live(x, current, k);
     x->plan.must_compare |=
-        r->endpoints[sender].unstreamed || (position >= losing.n && current->n > 1);
+        endpoint_may_lack_rows(&r->endpoints[sender]) || (position >= losing.n && current->n > 1);
 }
 
 bool stream_has_altered_sources(const ring *r, const uint16_t *old, unsigned n, uint16_t receiver,

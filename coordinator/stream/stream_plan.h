@@ -7,8 +7,8 @@
  * node that is replaced or removed does not return, so the remaining replicas must suffice.
  *
  * In a change of replication, no replica takes the place of another. A new replica streams from one
- * of the old ones, and then compares with all of them. If a range loses a replica, those that stay
- * compare too. A rebuild does the same.
+ * of the old ones, and then compares with all of them. A rebuild does the same. If a range loses a
+ * replica without a successor, in any change, those that stay compare too.
  *
  * Owner: the arena.
  */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/recovery/recovery.h"
 #include "coordinator/stream/stream.h"
 #include "coordinator/stream/stream_plan.h"
@@ -323,8 +324,10 @@ int transfers_handle(void *arg, request *rq, const message *q, buf *reply)
 typedef struct receivers {
     membership *m;
     ring *ring;
-    arena arena; /* of gains */
-    bool *gains; /* by endpoint of the ring */
+    arena arena;   /* of gains */
+    bool *gains;   /* by endpoint of the ring */
+    bool asks_all; /* the other live members have work too, but are not waited for if they are down
+                    */
     uint64_t change;
     const endpoint *busy, *down, *failed;
     err_info why; /* the error of `failed` */
@@ -356,8 +359,8 @@ static void co_fn poll_receiver(void *arg, unsigned i)
     buf here = {0};
     bytes answer = BYTES_NULL;
     err_info err = {0};
-    const bool hands_over = transition_removes_dead_node(&x->ring->change) && e->placed && e->alive;
-    if (!(x->gains[i] || hands_over) || acks_has_missed_ranges(x->m, &e->host_id))
+    if (!(x->gains[i] || (x->asks_all && e->placed && e->alive)) ||
+        acks_has_missed_ranges(x->m, &e->host_id))
         return;
     put_be64(body, x->change);
     arena_init(&a, 256);
@@ -385,6 +388,22 @@ static void co_fn poll_receiver(void *arg, unsigned i)
     arena_done(&a);
 }
 
+/* Whether too few nodes remain for the factor of a user's keyspace. */
+static bool loses_replicas(const node *n, const ring *r)
+{
+    uint16_t list[RING_NODES_MAX];
+    const ring *before = ring_before(r), *after = ring_after(r);
+    const schema *s = current_schema(n->coordinator, n->home);
+    for (unsigned i = 0; i < s->n_keyspaces && after->n_tokens; i++) {
+        const replication *rep = ring_replication(before, s->keyspaces[i]);
+        const bytes token = after->tokens[0].token;
+        if (rep && !keyspace_is_system(s->keyspaces[i]->name) &&
+            ring_replicas(after, rep, token, list) < ring_replicas(before, rep, token, list))
+            return true;
+    }
+    return false;
+}
+
 /* Recomputes the receivers only when the ring has changed. */
 static void find_receivers(receivers *x)
 {
@@ -396,6 +415,8 @@ static void find_receivers(receivers *x)
     arena_reset(&x->arena);
     x->gains = arena_array(&x->arena, bool, now->n_endpoints);
     visit_moving(x->m->node, now, note_gains, x->gains);
+    x->asks_all = transition_removes_dead_node(&now->change) ||
+                  (now->change.kind == TRANSITION_LEAVE && loses_replicas(x->m->node, now));
 }
 
 typedef enum receivers_state { RECEIVERS_DONE, RECEIVERS_BUSY, RECEIVERS_DOWN } receivers_state;

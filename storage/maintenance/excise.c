@@ -141,11 +141,17 @@ static void merge_ranges(table_damage *d)
     d->n_ranges = n;
 }
 
-/* Expiring cells count, because they become tombstones. Format 1 does not record either. */
-static bool may_have_tombstones(const sstable_stats *st)
+/* Whether the file may have tombstones that other replicas purge before this node has fetched them.
+ * The grace period of an expiring cell begins with its write. Format 1 records neither. */
+static bool may_have_old_tombstones(const storage *s, const storage_table *t,
+                                    const sstable_stats *st)
 {
-    return !st->created_s || st->tombstones || st->max_ttl_s != NO_TTL ||
-           st->min_local_deletion_s != NO_DELETION_TIME;
+    enum { CLOCK_SLACK_S = 300 };
+    const int64_t limit_s =
+        env_now_us(s->env) / 1000000 + CLOCK_SLACK_S - t->options.gc_grace_s / 4 * 3;
+    const int64_t ttl_s = st->max_ttl_s == NO_TTL ? 0 : st->max_ttl_s;
+    return !st->created_s || (st->min_local_deletion_s != NO_DELETION_TIME &&
+                              st->min_local_deletion_s - ttl_s < limit_s);
 }
 
 static int co_fn assess_file(storage *s, request *rq, storage_table *t, sstable *file,
@@ -158,7 +164,7 @@ static int co_fn assess_file(storage *s, request *rq, storage_table *t, sstable 
     int r = salvage_run(s, t, &x, rq->err);
     for (size_t i = 0; i < x.scrub.gaps.n; i++)
         add_range(d, range_of(s->o.partitioner, x.scrub.gaps.p[i], rq->arena), rq->arena);
-    if (x.scrub.gaps.n && may_have_tombstones(st) && st->max_timestamp > d->discarded_us)
+    if (x.scrub.gaps.n && may_have_old_tombstones(s, t, st) && st->max_timestamp > d->discarded_us)
         d->discarded_us = st->max_timestamp;
     if (sstable_is_suspect(file)) {
         d->generations = arena_grow(rq->arena, d->generations, d->n_files, sizeof(uint64_t));

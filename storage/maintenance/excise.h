@@ -21,8 +21,8 @@ typedef struct table_damage {
     unsigned n_files, n_unopened;
     key_range *ranges; /* where they have lost entries: whole tokens, sorted and disjoint */
     unsigned n_ranges;
-    /* No tombstone that the open files have lost is newer; NO_TIMESTAMP: they had none. Live data
-     * of the ranges is discarded up to this timestamp, which the caller may change. */
+    /* No purgeable tombstone that the open files have lost is newer; NO_TIMESTAMP: they had none.
+     * Live data of the ranges is discarded up to this timestamp, which the caller may change. */
     int64_t discarded_us;
     int64_t newest_us; /* the greatest timestamp in the table's open files */
 } table_damage;

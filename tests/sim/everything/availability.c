@@ -21,7 +21,8 @@ static bool may_lack_rows(const world *w, const space *k)
 
 static bool is_troubled(world *w)
 {
-    bool found = w->faults.running || w->losing_data || w->has_surprises || w->has_small_disks;
+    bool found = w->faults.running || w->losing_data || w->lacks_nodes || w->has_surprises ||
+                 w->has_small_disks;
     EACH_HOST (w, h) {
         const ring *r = host_serves(h) ? host_ring(h) : NULL;
         found |= h->role == HOST_MEMBER ? !r : h->role != HOST_SPARE && !host_is_alive(h);

@@ -125,7 +125,7 @@ bool world_tolerates_loss(world *w)
             if (host_ring(h)->endpoints[i].is_owed || host_ring(h)->endpoints[i].is_unrepaired)
                 return false;
     /* A running change needs a majority to end. */
-    return !w->losing_data && !w->inspects_copy &&
+    return !w->losing_data && !w->lacks_nodes && !w->inspects_copy &&
            (world_count_members(w, DCS) > 2 || !w->ring_changes.running);
 }
 

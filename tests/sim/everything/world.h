@@ -185,6 +185,7 @@ struct world {
     host *in_focus;     /* of the last step */
     unsigned cuts[HOSTS][HOSTS];
     bool losing_data;    /* one replica's data is gone, and not replaced yet */
+    bool lacks_nodes;    /* a removal has left fewer members than a keyspace has replicas */
     int64_t lost_us;     /* the last such loss; earlier writes below QUORUM may be gone */
     int64_t power_us;    /* the last loss of unsynced data */
     int64_t log_lost_us; /* of a segment, whose tombstones the others may have purged */

@@ -335,7 +335,7 @@ static void co_fn corrupt_two_replicas(small_ring *r)
 static void co_fn write_to_a_quorum(small_ring *r, uuid id)
 {
     char text[80];
-    run(r, 0, CL_ONE, "ALTER TABLE ks.t WITH gc_grace_seconds = 3600");
+    run(r, 0, CL_ONE, "ALTER TABLE ks.t WITH gc_grace_seconds = 300");
     sim_member_stop(&r->members[0]);
     for (unsigned k = 0; k < ROWS; k++) {
         snprintf(text, sizeof text, "UPDATE ks.t SET v = 1 WHERE c = 0 AND k = %u", k);
@@ -395,10 +395,56 @@ static void co_fn set_factor(small_ring *r, unsigned factor)
     check(sim_cluster_await_replication(r->members[0].cluster, PATIENCE_MS * 1000LL));
 }
 
+/* The others still have the tombstones of the corrupt file, so no sound file is touched. */
+static void co_fn corrupt_young_tombstones(small_ring *r)
+{
+    const uuid id = table_id(r, "ks", "t", false);
+    run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
+    const victim_file sound = flush(r, VICTIM, id);
+    run_for_keys(r, "DELETE FROM ks.t WHERE", DELETED);
+    victim_file f = flush(r, VICTIM, id);
+    corrupt(r, &f);
+    await_healed(r, &f);
+    check(is_in_use(r, &sound));
+    kill_others(r);
+    check(small_ring_select(r, VICTIM, CL_ONE, "SELECT k FROM ks.t") == ROWS - DELETED);
+}
+
+/* The other data center has a quorum of all replicas, but has missed the local writes. */
+static void co_fn corrupt_the_only_local_replica(small_ring *r)
+{
+    enum { FAR = 3 };
+    r->members[FAR].config->dc = "far";
+    small_ring_start(r, FAR);
+    small_ring_sleep_ms(r, QUIET_MS);
+    run(r, 0, CL_ONE,
+        "ALTER KEYSPACE ks WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': "
+        "1, 'far': 1}");
+    check(sim_cluster_await_replication(r->members[0].cluster, PATIENCE_MS * 1000LL));
+    run(r, 0, CL_ONE, "ALTER TABLE ks.t WITH gc_grace_seconds = 1");
+    const uuid id = table_id(r, "ks", "t", false);
+    sim_member_stop(&r->members[FAR]);
+    for (unsigned k = 0; k < ROWS; k++) {
+        char text[80];
+        snprintf(text, sizeof text, "UPDATE ks.t SET v = 1 WHERE c = 0 AND k = %u", k);
+        run(r, 0, CL_LOCAL_QUORUM, text);
+    }
+    flush(r, VICTIM, id);
+    r->members[FAR].config->allow_stale_data = true;
+    small_ring_start(r, FAR);
+    small_ring_sleep_ms(r, 5000);
+    run_for_keys(r, "DELETE FROM ks.t WHERE c = 1 AND", ROWS);
+    victim_file f = flush(r, VICTIM, id);
+    corrupt(r, &f);
+    await_healed(r, &f);
+    check(small_ring_select(r, 0, CL_LOCAL_QUORUM, "SELECT k FROM ks.t") == ROWS);
+}
+
 /* The other replicas were added without their rows. One file of the only copy is corrupt. */
 static void co_fn corrupt_beside_unrepaired_replicas(small_ring *r)
 {
     const uuid id = table_id(r, "ks", "t", false);
+    run(r, 0, CL_ONE, "ALTER TABLE ks.t WITH gc_grace_seconds = 1");
     set_factor(r, 1);
     run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
     flush(r, VICTIM, id);
@@ -527,6 +573,8 @@ TEST(a_scrub_that_skips_rows_owes_them, "", skip_corrupt_rows)
 TEST(replicas_that_have_lost_different_writes_heal, "", corrupt_different_files)
 TEST(unrepaired_replicas_allow_no_discarding, "auto_replication_change: false\n",
      corrupt_beside_unrepaired_replicas)
+TEST(young_tombstones_cost_no_sound_row, "", corrupt_young_tombstones)
+TEST(nor_does_a_quorum_in_another_data_center, "", corrupt_the_only_local_replica)
 TEST(two_corrupt_replicas_heal_from_the_third, "", corrupt_two_replicas)
 TEST(without_a_sound_quorum_no_row_is_discarded, "", corrupt_both_copies)
 TEST(nor_where_the_factor_exceeds_the_nodes, "", corrupt_the_last_copy)
@@ -547,6 +595,8 @@ TEST_MAIN()
         cmocka_unit_test(a_scrub_that_skips_rows_owes_them),
         cmocka_unit_test(replicas_that_have_lost_different_writes_heal),
         cmocka_unit_test(unrepaired_replicas_allow_no_discarding),
+        cmocka_unit_test(young_tombstones_cost_no_sound_row),
+        cmocka_unit_test(nor_does_a_quorum_in_another_data_center),
         cmocka_unit_test(two_corrupt_replicas_heal_from_the_third),
         cmocka_unit_test(without_a_sound_quorum_no_row_is_discarded),
         cmocka_unit_test(nor_where_the_factor_exceeds_the_nodes),

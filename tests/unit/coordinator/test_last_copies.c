@@ -312,6 +312,51 @@ static void co_fn join_after_a_removal(small_ring *r)
     check(moving_stored(r, 3) == ROWS);
 }
 
+static int co_fn decommission(node *n, err_info *err)
+{
+    return leaving_decommission(n, true, err);
+}
+
+static void co_fn miss_the_rows(small_ring *r)
+{
+    moving_create(r, 3);
+    take_down(r, 1);
+    moving_insert(r, CL_QUORUM);
+    bring_up(r, 1);
+}
+
+static void co_fn remove_without_a_successor(small_ring *r)
+{
+    miss_the_rows(r);
+    lose(r, 2);
+    check(moving_call(r, 0, remove_dead) == 0 && moving_stored(r, 1) == ROWS);
+}
+
+static void co_fn leave_without_a_successor(small_ring *r)
+{
+    miss_the_rows(r);
+    check(moving_call(r, 2, decommission) == 0 && moving_stored(r, 1) == ROWS);
+}
+
+static int mark_as_old_copy(node *n, err_info *err)
+{
+    (void)err;
+    holdings_lack_all(n->coordinator, CAUSE_OLD_COPY, KEY_RANGES_ALL);
+    return 0;
+}
+
+/* The new node gets all rows of its ranges, also where it succeeds the replica that has none. */
+static void co_fn succeed_an_unrepaired_replica(small_ring *r)
+{
+    miss_the_rows(r);
+    moving_call(r, 1, mark_as_old_copy);
+    small_ring_sleep_ms(r, 5000);
+    bring_up(r, 3);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    const unsigned streamed = moving_stored(r, 3);
+    check(moving_call(r, 3, repair) == 0 && moving_stored(r, 3) == streamed);
+}
+
 static void co_fn assassinate_a_replica(small_ring *r)
 {
     bring_up(r, 3);
@@ -340,6 +385,11 @@ static int co_fn rebuild(node *n, err_info *err)
     return stream_rebuild(n->coordinator, &(rebuild_scope){.keyspace = "m"}, err);
 }
 
+static int co_fn rebuild_all(node *n, err_info *err)
+{
+    return stream_rebuild(n->coordinator, &(rebuild_scope){0}, err);
+}
+
 static void co_fn rebuild_without_an_old_owner(small_ring *r)
 {
     moving_create(r, 1);
@@ -352,6 +402,68 @@ static void co_fn rebuild_without_an_old_owner(small_ring *r)
     bring_up(r, 2);
     check(moving_call(r, 0, rebuild) == 0);
     check(!r->members[0].node->coordinator->holdings->causes && moving_stored(r, 0) == ROWS);
+}
+
+/* The last rebuild asks the node that was rebuilt before, which never had those ranges. */
+static void co_fn rebuild_two_unstreamed_nodes(small_ring *r)
+{
+    sim_member *again = &r->members[2];
+    sim_disk *empty = sim_node_copy_disk(r->members[3].host);
+    check(moving_call(r, 2, decommission) == 0);
+    sim_member_stop(again);
+    sim_node_restore_disk(again->host, empty);
+    sim_disk_free(empty);
+    small_ring_sleep_ms(r, 2 * OUTAGE_MS);
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    for (unsigned i = 2; i < 4; i++) {
+        r->members[i].config->auto_bootstrap = false;
+        bring_up(r, i);
+    }
+    for (unsigned i = 2; i < 4; i++) {
+        check(moving_call(r, i, rebuild_all) == 0);
+        small_ring_sleep_ms(r, CLEANUP_MS);
+    }
+    check(moving_count(r, 0, CL_ONE) == ROWS);
+}
+
+/* ---- deleted rows ---- */
+
+static void co_fn purge_early_and_remove(small_ring *r)
+{
+    moving_create(r, 3);
+    moving_insert(r, CL_ALL);
+    bring_up(r, 3);
+    moving_each(r, CL_ALL, DELETE, 0, 1);
+    small_ring_sleep_ms(r, 2000);
+    moving_compact(r);
+    run(r, 0, LONG_GRACE);
+    lose(r, 2);
+    check(moving_call(r, 0, remove_dead) == 0);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check(moving_count(r, 0, CL_ALL) == 0);
+}
+
+/* The rows of the lowered factor are orphaned while one of their owners is down. */
+static void co_fn delete_beside_orphans(small_ring *r)
+{
+    bring_up(r, 3);
+    moving_create(r, 3);
+    moving_insert(r, CL_ALL);
+    lose(r, 3);
+    moving_alter(r, 0, 2);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    unsigned deleted = 0;
+    for (unsigned k = 0; k < ROWS; k++) {
+        char text[80];
+        snprintf(text, sizeof text, DELETE, k);
+        deleted += small_ring_query(r, 0, CL_ALL, text) == 0;
+    }
+    small_ring_sleep_ms(r, 2000);
+    moving_compact(r);
+    check(deleted && moving_call(r, 0, remove_dead) == 0);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check(moving_count(r, 0, CL_ALL) == ROWS - deleted);
 }
 
 /* ---- proofs ---- */
@@ -659,6 +771,13 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(a_conflicting_create_that_raises_moves_the_rows, NO_HINTS, merge_into_a_higher_factor)       \
     X(a_conflicting_create_that_lowers_moves_the_rows, NO_HINTS, merge_into_a_lower_factor)        \
     X(an_additional_replica_gets_the_rows_of_all, NO_HINTS, join_after_a_removal)                  \
+    X(survivors_of_a_removal_compare, NO_HINTS, remove_without_a_successor)                        \
+    X(so_do_those_of_a_forced_decommission, NO_HINTS, leave_without_a_successor)                   \
+    X(the_successor_of_an_old_copy_compares, NO_HINTS, succeed_an_unrepaired_replica)              \
+    X(rebuilds_in_turn_lose_no_row, NO_HINTS, rebuild_two_unstreamed_nodes)                        \
+    X(copies_stay_put_while_a_quorum_survives, NO_HINTS "auto_cleanup: false\n",                   \
+      purge_early_and_remove)                                                                      \
+    X(orphans_do_not_wait_for_a_dead_owner, BY_HAND, delete_beside_orphans)                        \
     X(an_assassination_needs_no_repair, NO_HINTS, assassinate_a_replica)                           \
     X(a_repair_completes_unmoved_ranges_at_once, BY_HAND, repair_right_after_a_raise)              \
     X(a_rebuild_completes_nothing_from_empty_replicas, BY_HAND, rebuild_without_an_old_owner)      \

@@ -46,6 +46,43 @@ static void co_fn roll_back_over_a_truncation(small_ring *r)
     check(strstr(r->members[2].failure.text, "older copy"));
 }
 
+static void co_fn roll_back_before_the_next_checkpoint(small_ring *r)
+{
+    sim_member *m = &r->members[2];
+    create(r);
+    moving_insert(r, CL_ALL);
+    check(moving_call(r, 2, moving_flush) == 0);
+    sim_copy_directory(m->host, DATA, COPY);
+    moving_insert(r, CL_ALL);
+    check(moving_call(r, 2, moving_flush) == 0);
+    small_ring_sleep_ms(r, 2 * OUTAGE_MS);
+    check(small_ring_query(r, 0, CL_ALL, "INSERT INTO ks.t (k, c) VALUES (1, 1)") == 0);
+    small_ring_sleep_ms(r, 1500); /* the checkpoint that this write causes */
+    check(small_ring_query(r, 0, CL_ALL, "TRUNCATE m.t") == 0);
+    sim_member_crash(m, SIM_KILL);
+    sim_copy_directory(m->host, COPY, DATA);
+    check(sim_member_start(m, 60000000) == ERR_INVALID && strstr(m->failure.text, "older copy"));
+}
+
+/* The copy has the rows, and the commit log says that their index is built. */
+static void co_fn roll_back_over_an_index_build(small_ring *r)
+{
+    sim_member *m = &r->members[2];
+    create(r);
+    moving_each(r, CL_ALL, "INSERT INTO m.t (k, v) VALUES (%u, 0x01)", 0, 1);
+    check(moving_call(r, 2, moving_flush) == 0);
+    sim_copy_directory(m->host, DATA, COPY);
+    check(small_ring_query(r, 0, CL_ONE, "CREATE INDEX ON m.t (v)") == 0);
+    small_ring_sleep_ms(r, 2 * OUTAGE_MS);
+    sim_member_crash(m, SIM_KILL);
+    sim_copy_directory(m->host, COPY, DATA);
+    small_ring_start(r, 2);
+    small_ring_sleep_ms(r, 20000);
+    sim_member_crash(&r->members[0], SIM_KILL);
+    sim_member_crash(&r->members[1], SIM_KILL);
+    check(small_ring_select(r, 2, CL_ONE, "SELECT k FROM m.t WHERE v = 0x01") == ROWS);
+}
+
 /* Flips a bit wherever the commit log's files have this text. */
 static void damage_record(sim_node *n, bytes text)
 {
@@ -100,6 +137,8 @@ static void co_fn lose_the_schema_with_the_log(small_ring *r)
 
 RING_TEST(a_rolled_back_node_serves_no_deleted_row, NO_HINTS, roll_back_over_deletions)
 RING_TEST(a_copy_from_before_a_truncation_is_refused, NO_HINTS, roll_back_over_a_truncation)
+RING_TEST(also_right_after_the_truncation, NO_HINTS, roll_back_before_the_next_checkpoint)
+RING_TEST(a_rolled_back_node_builds_its_indexes_again, NO_HINTS, roll_back_over_an_index_build)
 RING_TEST(a_damaged_last_record_is_fetched, NO_HINTS, damage_the_last_record)
 RING_TEST(a_node_that_has_lost_its_log_waits_for_the_schema, NO_HINTS, lose_the_schema_with_the_log)
 
@@ -108,6 +147,8 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_rolled_back_node_serves_no_deleted_row),
         cmocka_unit_test(a_copy_from_before_a_truncation_is_refused),
+        cmocka_unit_test(also_right_after_the_truncation),
+        cmocka_unit_test(a_rolled_back_node_builds_its_indexes_again),
         cmocka_unit_test(a_damaged_last_record_is_fetched),
         cmocka_unit_test(a_node_that_has_lost_its_log_waits_for_the_schema),
     };

@@ -28,6 +28,8 @@ bool topology_may_leave(const host *h);
 /* These kill the host for good, and return when the ring is whole again. */
 void co_fn topology_remove(step *s, host *h);
 void co_fn topology_replace(step *s, host *dead);
+/* Kills a host for so long that a ring change can end without it. Returns at once. */
+void faults_start_outage(step *s);
 /* Cuts the links between two sets of hosts in one direction (`by` 1), or restores them (-1). Cuts
  * may overlap. Clients reach all nodes. */
 void faults_change_cuts(world *w, unsigned from_hosts, unsigned to_hosts, int by);

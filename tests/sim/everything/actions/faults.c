@@ -60,6 +60,28 @@ static void co_fn kill_host(step *s, host *h, int64_t us)
     world_sleep(s->world, us);
 }
 
+static void co_fn end_outage(void *arg)
+{
+    host *h = arg;
+    world_sleep(h->world, h->down_until_us - world_now(h->world));
+    h->attacked = false;
+    activity_end(h->world, &h->world->faults);
+}
+
+void faults_start_outage(step *s)
+{
+    world *w = s->world;
+    host *h = step_pick_host(s, is_open_to_attack);
+    if (!h || !w->clients_run)
+        return;
+    step_say(s, "%s is killed, and is down for a minute", h->name);
+    h->attacked = true;
+    w->report->faults++;
+    w->faults.running++;
+    crash(h, SIM_KILL, 60 * SECOND);
+    env_spawn(w->env, end_outage, h);
+}
+
 static void co_fn crash_all(step *s)
 {
     world *w = s->world;

@@ -102,9 +102,12 @@ static void co_fn change_factor(step *s)
     space *k = pick_space(s);
     unsigned dc = k->by_dc ? (unsigned)dice_below(&s->dice, w->n_dcs) : 0;
     unsigned factor = 1 + (unsigned)dice_below(&s->dice, 3);
-    if (may_alter(w, k) && k->factors[dc] && factor != k->factors[dc] &&
-        factor <= world_count_members(w, k->by_dc ? dc : DCS))
-        change_replication(s, k, dc, factor);
+    if (!may_alter(w, k) || !k->factors[dc] || factor == k->factors[dc] ||
+        factor > world_count_members(w, k->by_dc ? dc : DCS))
+        return;
+    if (w->moves_replicas && dice_one_in(&s->dice, 3))
+        faults_start_outage(s);
+    change_replication(s, k, dc, factor);
 }
 
 static bool is_spare_in_second_dc(const host *h)

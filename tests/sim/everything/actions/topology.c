@@ -266,6 +266,21 @@ static void co_fn remove_dead(step *s)
         topology_remove(s, h);
 }
 
+/* In place of a replacement, also where no other member can take the ranges over. */
+static void co_fn remove_and_join(step *s)
+{
+    world *w = s->world;
+    host *h = step_pick_host(s, host_is_free_member);
+    if (!h || !world_tolerates_loss(w) || w->n_dcs > 1 || world_count_members(w, DCS) < 3 ||
+        w->ring_changes.running)
+        return;
+    w->lacks_nodes = true;
+    s->gives_up = false;
+    topology_remove(s, h);
+    topology_join(s, h);
+    w->lacks_nodes = false;
+}
+
 static host *find_spare_in(world *w, unsigned dc)
 {
     EACH_HOST (w, h)
@@ -306,5 +321,6 @@ const action topology_actions[] = {{"join", 8, join},
                                    {"decommission", 6, decommission},
                                    {"move", 3, move},
                                    {"removenode", 5, remove_dead},
+                                   {"remove-and-join", 3, remove_and_join},
                                    {"replace", 4, replace_dead},
                                    {0}};
