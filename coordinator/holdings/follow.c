@@ -223,14 +223,18 @@ static bool lacks_kept_ranges(const step *x)
 }
 
 /* Gossip can show a wrong ring for a moment, so without a ring change only proven copies are
- * discarded. The only replica keeps what it has. */
+ * discarded. So are the counters that automatic cleanup has left, which the record does not know.
+ * The only replica keeps what it has. */
 static key_ranges find_stale(const step *x, key_ranges gained)
 {
     const bool has_changed = x->u->change->epoch != x->u->last.epoch;
     if (replication_total(x->now.in_force) < 2 || x->u->ring->n_endpoints < 2)
         return (key_ranges){0};
-    return key_ranges_common(gained, ranges_in(x, has_changed ? RANGES_LEFT_OVER : RANGE_COPIED),
-                             x->a);
+    if (x->is_at_once)
+        gained = key_ranges_common(gained, ranges_in(x, RANGES_LEFT_OVER), x->a);
+    return has_changed
+               ? gained
+               : key_ranges_subtract(gained, ranges_in(x, RANGES_DOUBTFUL | RANGE_ORPHANED), x->a);
 }
 
 static void note_gains(const step *x)
@@ -447,7 +451,8 @@ static void follow(coordinator *c, ring *r, const schema *s, bool has_new_tables
 void holdings_start(coordinator *c, int64_t last_up_us)
 {
     c->holdings->started_s = env_now_us(c->home) / 1000000;
-    c->holdings->last_up_s = last_up_us / 1000000;
+    if (!c->holdings->last_up_s) /* or an earlier release has run since the record was saved */
+        c->holdings->last_up_s = last_up_us / 1000000;
 }
 
 void holdings_follow(coordinator *c, ring *r)

@@ -75,6 +75,13 @@ static void read_ledger(coordinator *c, reader *in, arena *a)
     in->bad = false; /* the rows that it does not explain are stray */
 }
 
+/* Release 0.5.0 has run after a downgrade, so ranges may have been lost at any time since then. */
+static void note_downgrade(coordinator *c, reader *in, arena *a)
+{
+    (void)in, (void)a;
+    c->holdings->last_up_s = c->holdings->saved_us / 1000000;
+}
+
 /* Release 0.4.0 stored only the ranges that were due for automatic cleanup. */
 static void read_cleanup(coordinator *c, reader *in, arena *a)
 {
@@ -107,7 +114,9 @@ int co_fn holdings_load_legacy(coordinator *c, request *rq)
     int r = load_row(c, rq, "owed", read_owed);
     if (r >= 0)
         r = load_row(c, rq, "unstreamed", read_unstreamed);
-    if (r >= 0 && !c->holdings->had_row && (r = load_row(c, rq, "ledger", read_ledger)) == 0)
+    if (r >= 0)
+        r = load_row(c, rq, "ledger", c->holdings->had_row ? note_downgrade : read_ledger);
+    if (r == 0 && !c->holdings->had_row)
         r = load_row(c, rq, "cleanup", read_cleanup);
     return r < 0 ? r : 0;
 }

@@ -21,12 +21,17 @@ static key_ranges find_irreplaceable(const keyspace_work *w)
 }
 
 /* An owned range has taken writes that no other replica may have, so recent copies stay there too.
- */
+ * Without recorded leftovers, only a table of counters can have old rows there. */
 static key_ranges find_unusable(const keyspace_work *w, const table *t)
 {
     arena *a = w->rq->arena;
     key_ranges old = key_ranges_subtract(work_ranges(w, RANGE_STALE), find_irreplaceable(w), a);
     old = key_ranges_subtract(old, holdings_usable(w->c, t, RANGES_DOUBTFUL, a), a);
+    if (!table_is_counter(t))
+        old = key_ranges_subtract(
+            old,
+            key_ranges_subtract(work_ranges(w, RANGE_OWNED), work_ranges(w, RANGES_LEFT_OVER), a),
+            a);
     return key_ranges_subtract(old,
                                key_ranges_common(holdings_usable(w->c, t, RANGE_COPIED, a),
                                                  work_ranges(w, RANGE_OWNED), a),

@@ -204,8 +204,8 @@ static int co_fn check_data(safeguards *s, arena *a, err_info *err)
 /* ---- writes that are lost on the disk ---- */
 
 /* A table whose rows in an older data directory may have been truncated since, or deleted by
- * tombstones that are purged. NULL: there is none. A truncation after the last checkpoint has
- * logged its ballot floor. */
+ * tombstones that no other replica has. NULL: there is none. A truncation after the last checkpoint
+ * has logged its ballot floor. */
 static const table *find_unsafe_table(const safeguards *s, const schema *tables)
 {
     const node *n = s->node;
@@ -215,7 +215,8 @@ static const table *find_unsafe_table(const safeguards *s, const schema *tables)
         const table *t = tables->tables[i];
         if (keyspace_is_replicated(t->in) && !keyspace_is_system(t->keyspace) &&
             !table_is_cdc_log(t) && storage_has_rows(n->storage, &t->id) &&
-            (age_s >= t->options.gc_grace_s || s->truncated_us > copied_us ||
+            (age_s >= t->options.gc_grace_s || replication_total(t->in->placed) < 2 ||
+             s->truncated_us > copied_us ||
              truncations_ballot_floor(n->coordinator, &t->id) > copied_us))
             return t;
     }

@@ -239,17 +239,32 @@ static int co_fn compact_counters(node *n, err_info *err)
 }
 
 /* Automatic cleanup leaves the counters, whose owner then purges their tombstones. */
-static void co_fn import_beside_old_counters(small_ring *r)
+static void co_fn leave_old_counters(small_ring *r, unsigned factor)
 {
-    moving_create(r, 1);
+    moving_create(r, factor);
     run(r, 0, "CREATE TABLE m.n (k int PRIMARY KEY, n counter) WITH gc_grace_seconds = 0");
     moving_each(r, CL_ONE, "UPDATE m.n SET n = n + 1 WHERE k = %u", 0, 1);
     moving_insert(r, CL_ONE);
     bring_up(r, 3);
     small_ring_sleep_ms(r, 2 * CLEANUP_MS);
-    moving_each(r, CL_ONE, "DELETE FROM m.n WHERE k = %u", 0, 1);
+    moving_each(r, CL_ALL, "DELETE FROM m.n WHERE k = %u", 0, 1);
     small_ring_sleep_ms(r, 2000);
-    check(moving_call(r, 3, compact_counters) == 0);
+    for (unsigned i = 0; i < 4; i++)
+        check(moving_call(r, i, compact_counters) == 0);
+}
+
+static void co_fn regain_old_counters(small_ring *r)
+{
+    leave_old_counters(r, 3);
+    lose(r, 3);
+    check(moving_call(r, 0, assassinate) == 0);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check(small_ring_select(r, 0, CL_ALL, "SELECT k FROM m.n") == 0);
+}
+
+static void co_fn import_beside_old_counters(small_ring *r)
+{
+    leave_old_counters(r, 1);
     run(r, 0, "ALTER TABLE m.n WITH gc_grace_seconds = 864000");
     for (unsigned i = 0; i < 3; i++) {
         check(moving_call(r, i, take_snapshot) == 0 && moving_call(r, i, import_snapshot) == 0);
@@ -768,6 +783,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(a_node_that_missed_a_join_hands_its_rows_over, NO_HINTS, miss_a_join_with_rows)              \
     X(rows_imported_during_a_join_reach_the_new_node, NO_HINTS, import_during_a_join)              \
     X(an_import_does_not_make_old_counters_recent, NO_HINTS, import_beside_old_counters)           \
+    X(nor_does_an_assassination_revive_them, NO_HINTS, regain_old_counters)                        \
     X(a_conflicting_create_that_raises_moves_the_rows, NO_HINTS, merge_into_a_higher_factor)       \
     X(a_conflicting_create_that_lowers_moves_the_rows, NO_HINTS, merge_into_a_lower_factor)        \
     X(an_additional_replica_gets_the_rows_of_all, NO_HINTS, join_after_a_removal)                  \

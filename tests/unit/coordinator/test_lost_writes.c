@@ -46,6 +46,22 @@ static void co_fn roll_back_over_a_truncation(small_ring *r)
     check(strstr(r->members[2].failure.text, "older copy"));
 }
 
+static void co_fn roll_back_the_only_replica(small_ring *r)
+{
+    sim_member *m = &r->members[2];
+    create(r);
+    moving_alter(r, 0, 1);
+    moving_insert(r, CL_ALL);
+    check(moving_call(r, 2, moving_flush) == 0);
+    sim_copy_directory(m->host, DATA, COPY);
+    moving_each(r, CL_ALL, "DELETE FROM m.t WHERE k = %u", 0, 2);
+    check(moving_call(r, 2, moving_flush) == 0);
+    small_ring_sleep_ms(r, 2 * OUTAGE_MS);
+    sim_member_crash(m, SIM_KILL);
+    sim_copy_directory(m->host, COPY, DATA);
+    check(sim_member_start(m, 60000000) == ERR_INVALID && strstr(m->failure.text, "older copy"));
+}
+
 static void co_fn roll_back_before_the_next_checkpoint(small_ring *r)
 {
     sim_member *m = &r->members[2];
@@ -139,6 +155,7 @@ RING_TEST(a_rolled_back_node_serves_no_deleted_row, NO_HINTS, roll_back_over_del
 RING_TEST(a_copy_from_before_a_truncation_is_refused, NO_HINTS, roll_back_over_a_truncation)
 RING_TEST(also_right_after_the_truncation, NO_HINTS, roll_back_before_the_next_checkpoint)
 RING_TEST(a_rolled_back_node_builds_its_indexes_again, NO_HINTS, roll_back_over_an_index_build)
+RING_TEST(so_is_one_of_the_only_replica, NO_HINTS, roll_back_the_only_replica)
 RING_TEST(a_damaged_last_record_is_fetched, NO_HINTS, damage_the_last_record)
 RING_TEST(a_node_that_has_lost_its_log_waits_for_the_schema, NO_HINTS, lose_the_schema_with_the_log)
 
@@ -149,6 +166,7 @@ TEST_MAIN()
         cmocka_unit_test(a_copy_from_before_a_truncation_is_refused),
         cmocka_unit_test(also_right_after_the_truncation),
         cmocka_unit_test(a_rolled_back_node_builds_its_indexes_again),
+        cmocka_unit_test(so_is_one_of_the_only_replica),
         cmocka_unit_test(a_damaged_last_record_is_fetched),
         cmocka_unit_test(a_node_that_has_lost_its_log_waits_for_the_schema),
     };

@@ -240,6 +240,8 @@ static void co_fn skew_clock(step *s, host *h, int64_t us)
     step_say(s, "the clock of %s is off by %.1f s for %.1f s", h->name, seconds(skew_us),
              seconds(us));
     world_note(s->world, "skew");
+    if (us < 2 * SECOND)
+        world_note(s->world, "brief-skew");
     sim_node_skew(h->member->host, skew_us);
     world_sleep(s->world, us);
     sim_node_skew(h->member->host, 0);

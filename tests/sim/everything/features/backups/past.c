@@ -97,8 +97,11 @@ int64_t past_clock_error_us(const world *w)
     return 1000 + (report_has_circumstance(w->report, "skew") ? SKEW_US : 0);
 }
 
-/* A clock that differs by more than clock_skew_warn_threshold is not used. */
+/* A clock that differs by more than clock_skew_warn_threshold is not used, unless it is right again
+ * before the node has looked at it. */
 int64_t past_moment_error_us(const world *w)
 {
+    if (report_has_circumstance(w->report, "brief-skew"))
+        return past_clock_error_us(w);
     return 1000 + (report_has_circumstance(w->report, "skew") ? 2 * SECOND : 0);
 }
