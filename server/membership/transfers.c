@@ -349,6 +349,18 @@ static void take_answer(receivers *x, const endpoint *e, bytes answer)
     }
 }
 
+/* The removal of a dead node and a change of replication go on if a receiver is down, because that
+ * one may never return. If it does, it fetches those ranges before it answers reads. In any other
+ * change, the sender may have the only copy, which no fetch would find later. */
+static bool skip_receiver(const receivers *x, const endpoint *e)
+{
+    const transition *t = &x->ring->change;
+    if (!transition_removes_dead_node(t) && t->kind != TRANSITION_REPLICATION)
+        return false;
+    acks_mark_missed_ranges(x->m, &e->host_id);
+    return acks_has_missed_ranges(x->m, &e->host_id);
+}
+
 static void co_fn poll_receiver(void *arg, unsigned i)
 {
     receivers *x = arg;
@@ -359,8 +371,9 @@ static void co_fn poll_receiver(void *arg, unsigned i)
     buf here = {0};
     bytes answer = BYTES_NULL;
     err_info err = {0};
-    if (!(x->gains[i] || (x->asks_all && e->placed && e->alive)) ||
-        acks_has_missed_ranges(x->m, &e->host_id))
+    if (!(x->gains[i] || (x->asks_all && e->placed && e->alive)))
+        return;
+    if (acks_has_missed_ranges(x->m, &e->host_id) && (!x->gains[i] || skip_receiver(x, e)))
         return;
     put_be64(body, x->change);
     arena_init(&a, 256);
@@ -439,17 +452,6 @@ static int co_fn poll_receivers(receivers *x, err_info *err)
     return x->down ? RECEIVERS_DOWN : x->busy ? RECEIVERS_BUSY : RECEIVERS_DONE;
 }
 
-/* The removal of a dead node and a change of replication go on if a receiver is down, because that
- * one may never return. If it does, it fetches those ranges before it answers reads. */
-static bool skip_down_receiver(const receivers *x)
-{
-    const transition *t = &x->ring->change;
-    if (!transition_removes_dead_node(t) && t->kind != TRANSITION_REPLICATION)
-        return false;
-    acks_mark_missed_ranges(x->m, &x->down->host_id);
-    return acks_has_missed_ranges(x->m, &x->down->host_id);
-}
-
 /* A change of replication does not wait twice for a node that has missed its first step. */
 static bool has_waited_for(const receivers *x, int64_t all_up_us)
 {
@@ -501,7 +503,8 @@ static int co_fn wait_for_receivers(receivers *x, uint64_t epoch, err_info *err)
         membership_log_progress(m, &next_log_us);
         if (r != RECEIVERS_DOWN)
             all_up_us = env_mono_us(n->home);
-        if (r == RECEIVERS_DOWN && !waits && has_waited_for(x, all_up_us) && !skip_down_receiver(x))
+        if (r == RECEIVERS_DOWN && !waits && has_waited_for(x, all_up_us) &&
+            !skip_receiver(x, x->down))
             return err_set(err, ERR_UNAVAILABLE, "/%s, which must stream new ranges, is down",
                            x->down->address);
         env_sleep_us(n->home, RETRY_US);

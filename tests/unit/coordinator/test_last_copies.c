@@ -353,6 +353,30 @@ static void co_fn leave_without_a_successor(small_ring *r)
     check(moving_call(r, 2, decommission) == 0 && moving_stored(r, 1) == ROWS);
 }
 
+/* The successor of the only replica is down, and has already missed the change of another keyspace.
+ */
+static void co_fn leave_to_an_absent_node(small_ring *r)
+{
+    static const char *const alter = "ALTER KEYSPACE ks WITH replication = {'class': "
+                                     "'SimpleStrategy', 'replication_factor': %u}";
+    char text[120];
+    bring_up(r, 3);
+    snprintf(text, sizeof text, alter, 2);
+    run(r, 0, text);
+    run(r, 0, "INSERT INTO ks.t (k, c) VALUES (1, 1)");
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    const uuid absent = r->members[2].node->host_id;
+    take_down(r, 2);
+    snprintf(text, sizeof text, alter, 3);
+    run(r, 0, text);
+    check(moving_call(r, 0, await_in_force) == 0);
+    check(transition_find_absent(&r->members[0].node->ring->change, &absent)->must_stream);
+    check(moving_call(r, 1, decommission) == ERR_UNAVAILABLE);
+    bring_up(r, 2);
+    check(moving_count(r, 0, CL_ONE) == ROWS);
+}
+
 static int mark_as_old_copy(node *n, err_info *err)
 {
     (void)err;
@@ -789,6 +813,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(an_additional_replica_gets_the_rows_of_all, NO_HINTS, join_after_a_removal)                  \
     X(survivors_of_a_removal_compare, NO_HINTS, remove_without_a_successor)                        \
     X(so_do_those_of_a_forced_decommission, NO_HINTS, leave_without_a_successor)                   \
+    X(a_decommission_waits_for_a_node_that_missed_an_alter, NO_HINTS, leave_to_an_absent_node)     \
     X(the_successor_of_an_old_copy_compares, NO_HINTS, succeed_an_unrepaired_replica)              \
     X(rebuilds_in_turn_lose_no_row, NO_HINTS, rebuild_two_unstreamed_nodes)                        \
     X(copies_stay_put_while_a_quorum_survives, NO_HINTS "auto_cleanup: false\n",                   \
