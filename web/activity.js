@@ -28,7 +28,7 @@ function operationsView(page, refresh) {
   const operations = table([
     { title: 'Started', value: (row) => row.started_ms, show: format.time },
     { title: 'Operation', value: (row) => row.title }, { title: 'Leader', value: (row) => row.leader },
-    { title: 'Progress', show: (row) => row.total > 0 && meter(row.done / row.total) },
+    { title: 'Progress', show: (row) => row.total > 0 && meter(Math.floor(100 * row.done / row.total) / 100) },
     { title: 'Status', show: (row) => h('div.message', row.status) },
     { title: '', numeric: true, show: (row) => row.cancellable && button('Cancel', () => cancel(row), { class: 'small', disabled: Boolean(refused), title: refused }) },
   ], { none: 'No backup, restore, restart or ring change is running.' });

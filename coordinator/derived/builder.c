@@ -277,6 +277,8 @@ static int co_fn build_queued(coordinator *c, const uuid *id, err_info *err)
     arena a;
     bytes saved;
     arena_init(&a, 1024);
+    if (SURPRISE("a build is slow"))
+        background_sleep_us(&c->tasks, (int64_t)(env_random(c->home) % 40000000));
     build_queue_take_again(c, id);
     int r = build_state_get(c, &a, id, &saved, err);
     if (r == 0) {

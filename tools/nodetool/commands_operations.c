@@ -20,7 +20,7 @@ static void format_operations(buf *out, const json_t *all)
         double done = field_real(op, "done"), total = field_real(op, "total");
         const char *row[COLUMNS] = {
             field_str(op, "id"), field_str(op, "title"), field_str(op, "leader"),
-            total > 0 ? arena_printf(&a, "%.0f%%", 100 * done / total) : "-",
+            total > 0 ? arena_printf(&a, "%d%%", (int)(100 * done / total)) : "-",
             field_str(op, "status")};
         memcpy(cells + (i + 1) * COLUMNS, row, sizeof row);
     }

@@ -12,7 +12,8 @@ from cassandra import ConsistencyLevel as CL, InvalidRequest, ReadFailure
 from conftest import TOOLS
 from hinted_rings import OWN_READS, own_rows, wait_owed, write
 from joining import configure
-from rings import LONG_TIMEOUT, Ring, change_config, execute
+from restart_runs import post, starts
+from rings import LONG_TIMEOUT, Ring, a_ring, change_config, execute
 from waiting import eventually
 
 CONFIG = OWN_READS + 'row_cache_size: 1MiB\nrow_cache_save_period: 1s\nhints_flush_period: 100ms\n'
@@ -216,3 +217,22 @@ def test_in_a_ring(ring, kind, place):
     eventually(lambda: 'serves no reads' not in ring.nodetool(node, 'netstats'))
     assert own_rows(ring, node, 'ks.t') == FLUSHED | LOGGED
     eventually(lambda: answers_queries(ring, node), node.log)
+
+
+@pytest.mark.rings
+def test_no_node_restarts_while_another_owes_rows():
+    """All replicas have lost the same rows, and only the first gives them up."""
+    with a_ring(CONFIG + 'auto_heal: false\n') as three:
+        first, second, _ = three.nodes
+        create_schema(three)
+        insert(three, FLUSHED)
+        for node in three.nodes:
+            three.nodetool(node, 'flush')
+            node.stop()
+            damage(node, 'table', 'start')
+            node.start()
+            three.wait_states({'UN': 3})
+        three.nodetool(first, 'scrub', '-s', 'ks', 't')
+        for path in 'restart', 'cluster/restart':
+            eventually(lambda path=path: f'Node {first.host} is fetching rows' in post(second, path).text)
+        assert starts(second) == 2

@@ -44,7 +44,8 @@ typedef struct theme {
 static const theme themes[] = {{70, 70, 20, 20, 70}, {35, 35, 10, 10, 35}, {70, 20, 0, 0, 35},
                                {35, 70, 0, 0, 20},   {35, 35, 0, 0, 20},   {20, 35, 0, 0, 70},
                                {20, 20, 0, 0, 20},   {70, 0, 0, 0, 20},    {10, 60, 100, 0, 10},
-                               {10, 60, 100, 0, 10}, {15, 10, 0, 90, 10},  {15, 10, 0, 90, 10}};
+                               {10, 60, 100, 0, 10}, {15, 10, 0, 90, 10},  {15, 10, 0, 90, 10},
+                               {10, 0, 100, 0, 40}};
 
 static const theme single_replica_theme = {10, 35, 200, 0, 10};
 
@@ -78,7 +79,7 @@ static void draw_spaces(world *w, const theme *t, random_state *dice)
         *k = (space){names[i], w->n_dcs == 2 ? !dice_one_in(dice, 5) : dice_one_in(dice, 3)};
         k->factors[0] = draw_factor(dice, world_count_members(w, k->by_dc ? 0 : DCS));
         k->factors[1] = k->by_dc ? draw_factor(dice, world_count_members(w, 1)) : 0;
-        if (dice_below(dice, 200) < t->factors) /* there is room to raise it */
+        if (dice_below(dice, 200) < t->factors && t->topology) /* there is room to raise it */
             k->factors[0] = 1;
         if (i && !dice_one_in(dice, 3))
             *k = (space){names[i], k[-1].by_dc, {k[-1].factors[0], k[-1].factors[1]}};

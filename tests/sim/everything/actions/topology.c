@@ -270,6 +270,7 @@ static void co_fn remove_dead(step *s)
 static void co_fn remove_and_join(step *s)
 {
     world *w = s->world;
+    w->in_focus = NULL; /* a node that has just missed writes should often stay */
     host *h = step_pick_host(s, host_is_free_member);
     if (!h || !world_tolerates_loss(w) || w->n_dcs > 1 || world_count_members(w, DCS) < 3 ||
         w->ring_changes.running)

@@ -392,13 +392,15 @@ static void co_fn inspect_index(world *w, const inspection *i, const picture *ta
 }
 
 /* Without a repair, a view only has to catch up if all replicas have kept their ranges and their
- * data. A read at ALL makes the table's replicas equal. */
+ * data. A read at ALL makes the table's replicas equal. A failed write that has reached only the
+ * pending replicas of a cancelled change stays in the view. */
 static void co_fn inspect_view(world *w, const space *k, const inspection *i)
 {
     condition all = {.values = view_is_by_number ? ~1u : ~0u};
     if (i->is_repaired)
         await_equality(w, i, "derived_view", &all, "wrong-view");
-    else if (!w->ring_changes.ended_us && !w->rebuilds.ended_us && !k->disturbed_us)
+    else if (!w->ring_changes.ended_us && !w->rebuilds.ended_us && !k->disturbed_us &&
+             !report_has_circumstance(w->report, "cancelled-change"))
         await_equality(w, &(inspection){i->keyspace, CL_ALL}, "derived_view", &all, "wrong-view");
 }
 
