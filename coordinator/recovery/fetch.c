@@ -237,20 +237,24 @@ static int co_fn itemize(const keyspace_work *w, void *arg)
     return 0;
 }
 
-/* Whether this node knows the tables that were created while it was away: most nodes are up, and
- * those have its schema. */
+/* Whether this node knows the tables that were created while it was away: most nodes are up, of the
+ * ring or of a data center with others, and all that are up have its schema. */
 static bool knows_all_tables(const coordinator *c)
 {
     const ring *r = holdings_ring(c);
-    int up = 0;
+    const endpoint *self = &r->endpoints[r->local];
+    int up = 0, up_here = 0, peers_here = 0;
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++) {
-        if (e != &r->endpoints[r->local] && e->placed && e->alive &&
+        if (e != self && e->placed && e->alive &&
             !uuid_eq(e->schema_version, current_schema(c, c->home)->version))
             return false;
-        if (e->placed)
-            up += sources_is_missing(r, e) ? -1 : 1;
+        const int vote = !e->placed ? 0 : sources_is_missing(r, e) ? -1 : 1;
+        const bool is_here = strcmp(e->dc, self->dc) == 0;
+        up += vote;
+        up_here += is_here ? vote : 0;
+        peers_here += is_here && e != self && e->placed && e->alive;
     }
-    return up > 0 && c->holdings->is_current && r->endpoints[r->local].placed;
+    return (up > 0 || (up_here > 0 && peers_here)) && c->holdings->is_current && self->placed;
 }
 
 static bool awaits_tables(const coordinator *c)

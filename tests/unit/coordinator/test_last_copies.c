@@ -712,6 +712,36 @@ static void co_fn miss_a_drop_and_a_create(small_ring *r)
           r->last.rows.n_rows == ROWS);
 }
 
+static int lose_writes(node *n, err_info *err)
+{
+    (void)err;
+    holdings_lack_all(n->coordinator, CAUSE_LOST_WRITES, KEY_RANGES_ALL);
+    return 0;
+}
+
+/* Half of the ring is down. The ranges that member 2 shares with member 0 have a sound source. */
+static void co_fn fetch_with_a_local_majority(small_ring *r)
+{
+    r->members[3].config->dc = "other";
+    bring_up(r, 3);
+    moving_create(r, 1);
+    run(r, 0,
+        "ALTER KEYSPACE m WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': "
+        "2}");
+    moving_insert(r, CL_ALL);
+    sim_member_crash(&r->members[3], SIM_KILL);
+    take_down(r, 1);
+    moving_call(r, 2, lose_writes);
+    small_ring_sleep_ms(r, 5000);
+    unsigned served = 0;
+    for (unsigned k = 0; k < ROWS; k++) {
+        char text[80];
+        snprintf(text, sizeof text, "SELECT k FROM m.t WHERE k = %u", k);
+        served += small_ring_query(r, 0, CL_LOCAL_QUORUM, text) == 0;
+    }
+    check(served > 0);
+}
+
 static void co_fn raise_a_system_keyspace(small_ring *r)
 {
     moving_each(
@@ -830,6 +860,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(nor_do_two_after_a_removal, NO_HINTS, miss_two_alters_after_a_removal)                       \
     X(a_keyspace_that_was_created_again_is_new, NO_HINTS, miss_a_drop_and_a_create)                \
     X(the_first_alter_of_a_system_keyspace_moves_rows, NO_HINTS, raise_a_system_keyspace)          \
+    X(a_data_center_fetches_without_the_others, NO_HINTS, fetch_with_a_local_majority)             \
     X(an_empty_keyspace_changes_at_once, NO_HINTS, raise_an_empty_keyspace)                        \
     X(rows_written_meanwhile_move_at_once, NO_HINTS, write_beside_a_raise)                         \
     X(release_0_5_finds_what_is_owed_and_adds_to_it, NO_HINTS, downgrade_and_upgrade)              \

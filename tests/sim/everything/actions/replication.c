@@ -101,11 +101,15 @@ static void co_fn change_factor(step *s)
     world *w = s->world;
     space *k = pick_space(s);
     unsigned dc = k->by_dc ? (unsigned)dice_below(&s->dice, w->n_dcs) : 0;
-    unsigned factor = 1 + (unsigned)dice_below(&s->dice, 3);
+    /* Only a change between 2 and 3 can end while a replica is down. */
+    const bool has_outage = w->moves_replicas && dice_one_in(&s->dice, 3);
+    const unsigned factor = has_outage && k->factors[dc] > 1
+                                ? 5 - k->factors[dc]
+                                : 1 + (unsigned)dice_below(&s->dice, 3);
     if (!may_alter(w, k) || !k->factors[dc] || factor == k->factors[dc] ||
         factor > world_count_members(w, k->by_dc ? dc : DCS))
         return;
-    if (w->moves_replicas && dice_one_in(&s->dice, 3))
+    if (has_outage)
         faults_start_outage(s);
     change_replication(s, k, dc, factor);
 }
