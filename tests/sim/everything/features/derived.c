@@ -396,12 +396,22 @@ static void co_fn inspect_index(world *w, const inspection *i, const picture *ta
  * pending replicas of a cancelled change stays in the view. */
 static void co_fn inspect_view(world *w, const space *k, const inspection *i)
 {
-    condition all = {.values = view_is_by_number ? ~1u : ~0u};
-    if (i->is_repaired)
+    const inspection whole = {i->keyspace, CL_ALL};
+    const condition all = {.values = view_is_by_number ? ~1u : ~0u};
+    picture table;
+    if (i->is_repaired) {
         await_equality(w, i, "derived_view", &all, "wrong-view");
-    else if (!w->ring_changes.ended_us && !w->rebuilds.ended_us && !k->disturbed_us &&
-             !report_has_circumstance(w->report, "cancelled-change"))
-        await_equality(w, &(inspection){i->keyspace, CL_ALL}, "derived_view", &all, "wrong-view");
+        return;
+    }
+    if (w->ring_changes.ended_us || w->rebuilds.ended_us || k->disturbed_us ||
+        report_has_circumstance(w->report, "cancelled-change"))
+        return;
+    read_table(w, &whole, &table);
+    EACH_HOST (w, h) /* before a read at ALL repairs the view */
+        if (h->role == HOST_MEMBER && !w->lost_us)
+            await_equality(w, &(inspection){i->keyspace, CL_ONE, h}, "derived_view", &all,
+                           "wrong-view");
+    await_equality(w, &whole, "derived_view", &all, "wrong-view");
 }
 
 /* The view of a copy may differ from its table until a repair. */
