@@ -190,15 +190,21 @@ static void doubt_leftovers(const step *x)
                 RANGE_ORPHANED);
 }
 
-/* The rebuild of a node that has joined without streaming asks whoever owns its ranges without such
- * nodes. If others have joined in that way before it, only this node may have the rows. */
-static void note_rebuilds(const step *x)
+/* A node that has joined without streaming rebuilds from the owners in a ring without such nodes.
+ * Once one of several has rebuilt, it takes this node's place there, without its leftovers. So
+ * those are handed over now, while their owners still purge no tombstones. */
+static void orphan_unreachable(const step *x)
 {
-    const ring *before = ring_before(x->u->previous), *now = ring_before(x->u->ring);
-    const key_ranges rebuilt =
-        key_ranges_subtract(ring_unstreamed_ranges(before, ring_replication(before, x->ks), x->a),
-                            ring_unstreamed_ranges(now, ring_replication(now, x->ks), x->a), x->a);
-    record_move(x->u->record, x->k, STATES(RANGE_UNSHARED), rebuilt, RANGE_ORPHANED);
+    const ring *r = ring_before(x->u->ring);
+    const replication *rep = ring_replication(r, x->ks);
+    const key_ranges awaited = ring_unstreamed_ranges(r, rep, x->a);
+    if (!awaited.n || r->endpoints[r->local].unstreamed)
+        return;
+    ring *former = ring_without_unstreamed(r, x->a);
+    record_move(x->u->record, x->k, STATES(RANGE_UNSHARED),
+                key_ranges_subtract(awaited, ring_local_ranges(former, rep, x->a), x->a),
+                RANGE_ORPHANED);
+    ring_unref(former);
 }
 
 /* ---- gains ---- */
@@ -341,7 +347,7 @@ static void follow_keyspace(update *u, const keyspace *ks, arena *a)
         note_losses(&x);
         note_gains(&x);
         note_pending(&x);
-        note_rebuilds(&x);
+        orphan_unreachable(&x);
         if (u->has_lost_owner)
             doubt_leftovers(&x);
         if (key_ranges_subtract(x.now.owned, x.was_owned, a).n)

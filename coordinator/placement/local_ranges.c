@@ -64,3 +64,13 @@ key_ranges ring_unstreamed_ranges(const ring *r, const replication *rep, arena *
     }
     return found;
 }
+
+ring *ring_without_unstreamed(const ring *r, arena *a)
+{
+    endpoint *all = arena_array(a, endpoint, r->n_endpoints);
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        all[i] = r->endpoints[i];
+        all[i].status = all[i].placed && !all[i].unstreamed ? ENDPOINT_NORMAL : ENDPOINT_JOINING;
+    }
+    return ring_new(r->partitioner, all, r->n_endpoints, r->local, NULL);
+}

@@ -24,3 +24,6 @@ key_ranges ring_unstreamed_ranges(const ring *r, const replication *rep, arena *
 /* The ranges in which every quorum includes one of the chosen endpoints. */
 key_ranges ring_quorum_ranges(const ring *r, const replication *rep, const bool *endpoints,
                               arena *a);
+/* The placement from which a node that has joined without streaming rebuilds. The caller releases
+ * it. */
+ring *ring_without_unstreamed(const ring *r, arena *a);

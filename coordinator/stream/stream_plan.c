@@ -138,16 +138,6 @@ static void assign_rebuilt(planner *x, const replicas *all, key_range k)
     }
 }
 
-static ring *place_without_unstreamed(const ring *r, arena *a)
-{
-    endpoint *all = arena_array(a, endpoint, r->n_endpoints);
-    for (unsigned i = 0; i < r->n_endpoints; i++) {
-        all[i] = r->endpoints[i];
-        all[i].status = all[i].placed && !all[i].unstreamed ? ENDPOINT_NORMAL : ENDPOINT_JOINING;
-    }
-    return ring_new(r->partitioner, all, r->n_endpoints, r->local, NULL);
-}
-
 /* ---- ring changes ---- */
 
 bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n, const char *dc,
@@ -295,7 +285,7 @@ stream_plan stream_plan_make(const stream_plan_input *q, arena *a)
     for (unsigned i = 0; i < q->ring->n_endpoints; i++)
         x.missing[i] = !q->ring->endpoints[i].alive || i == q->ring->local;
     if (q->goal == STREAM_REBUILD && q->ring->endpoints[q->ring->local].unstreamed)
-        x.former = place_without_unstreamed(q->ring, a);
+        x.former = ring_without_unstreamed(q->ring, a);
     ring_token *tokens;
     unsigned n = all_tokens(q->ring, q->goal == STREAM_GAINED ? q->ring->other : NULL, a, &tokens);
     bytes from = BYTES_EMPTY;

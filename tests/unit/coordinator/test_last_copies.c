@@ -468,6 +468,20 @@ static void co_fn rebuild_two_unstreamed_nodes(small_ring *r)
 
 /* ---- deleted rows ---- */
 
+static void co_fn purge_after_a_rebuild(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    r->members[3].config->auto_bootstrap = false;
+    bring_up(r, 3);
+    moving_each(r, CL_ONE, DELETE, 0, 1);
+    small_ring_sleep_ms(r, 5000);
+    check(moving_call(r, 3, rebuild_all) == 0);
+    moving_compact(r);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check(moving_count(r, 0, CL_ONE) == 0);
+}
+
 static void co_fn purge_early_and_remove(small_ring *r)
 {
     moving_create(r, 3);
@@ -846,6 +860,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(a_decommission_waits_for_a_node_that_missed_an_alter, NO_HINTS, leave_to_an_absent_node)     \
     X(the_successor_of_an_old_copy_compares, NO_HINTS, succeed_an_unrepaired_replica)              \
     X(rebuilds_in_turn_lose_no_row, NO_HINTS, rebuild_two_unstreamed_nodes)                        \
+    X(nothing_is_handed_over_after_a_rebuild, NO_HINTS, purge_after_a_rebuild)                     \
     X(copies_stay_put_while_a_quorum_survives, NO_HINTS "auto_cleanup: false\n",                   \
       purge_early_and_remove)                                                                      \
     X(orphans_do_not_wait_for_a_dead_owner, BY_HAND, delete_beside_orphans)                        \
