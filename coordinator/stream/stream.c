@@ -148,7 +148,8 @@ static uuid id_for_comparing(uuid id)
 static void plan_comparisons(stream_session *x, const table *t, const stream_plan *p)
 {
     const uuid id = id_for_comparing(t->id);
-    if (!p->must_compare && !table_is_counter(t) && !(x->gained && x->gained->starts_over))
+    if (!p->must_compare && !x->doubts_senders && !table_is_counter(t) &&
+        !(x->gained && x->gained->starts_over))
         return;
     for (unsigned i = 0; i < p->n_compared; i++) {
         const stream_source *s = &p->compared[i];
@@ -259,6 +260,8 @@ static void begin_round(stream_session *x)
     arena_init_shared(&x->arena, ARENA_BYTES);
     x->ring = coordinator_ring(x->c, x->env);
     x->schema = coordinator_schema(x->c, x->env);
+    for (unsigned i = 0; i < x->ring->n_endpoints; i++)
+        x->doubts_senders |= i != x->ring->local && endpoint_may_lack_rows(&x->ring->endpoints[i]);
     x->result = 0;
 }
 
@@ -358,9 +361,11 @@ static int co_fn run_round(stream_session *x, err_info *err)
     return r < 0 ? r : has_jobs || waiting;
 }
 
-/* A new replica that takes the place of a live one needs only that one. */
-static key_ranges find_unsourced(const ring *r, const keyspace *ks, bool is_lost, arena *a)
+/* A new replica that takes the place of a sound one needs only that one. */
+static key_ranges find_unsourced(const stream_session *x, const ring *r, const keyspace *ks,
+                                 arena *a)
 {
+    const bool is_lost = x->goal == STREAM_LOST;
     const bool removes = transition_is_removing(&r->change);
     const source_state *states = sources_of(r, a);
     const ring_pieces all = sources_cut(r, ks, KEY_RANGES_ALL, a);
@@ -369,7 +374,8 @@ static key_ranges find_unsourced(const ring *r, const keyspace *ks, bool is_lost
         int n = 0;
         for (unsigned i = 0; i < r->n_endpoints; i++)
             n += p->is_replica[i];
-        const bool needs_all = is_lost || removes || n < replication_total(p->replication);
+        const bool needs_all =
+            is_lost || removes || x->doubts_senders || n < replication_total(p->replication);
         if (needs_all && (is_lost ? p->is_replica[r->local] : p->is_pending) &&
             sources_find_missing(r, p, states))
             key_ranges_add(&found, p->range, a);
@@ -394,7 +400,7 @@ static int co_fn record_arrival(const stream_session *x, err_info *err)
             continue;
         arena a;
         arena_init(&a, 4096);
-        const key_ranges unsourced = find_unsourced(r, ks, x->goal == STREAM_LOST, &a);
+        const key_ranges unsourced = find_unsourced(x, r, ks, &a);
         if (unsourced.n)
             REACHED("a stream ends without enough sources");
         record_add(record, record_open(record, ks->name),

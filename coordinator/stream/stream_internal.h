@@ -81,6 +81,7 @@ typedef struct stream_session {
     uint64_t change;            /* STREAM_GAINED: the transition's first_epoch */
     received *received;
     bool wait_for_down;        /* see stream_plan_input */
+    bool doubts_senders;       /* one was incomplete in some round, so all replicas are compared */
     gained_stream *gained;     /* STREAM_GAINED */
     bool is_partial;           /* see stream_plan */
     uint64_t compared_rows;    /* of this node */

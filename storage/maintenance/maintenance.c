@@ -373,6 +373,16 @@ static void scrub_end(storage *s, scrub *x, bool taken)
 }
 
 /* Of what is set up for one file; adds what it told. */
+/* For a file whose index has become corrupt while it was open. */
+static int keep_unreadable(void *arg, err_info *err)
+{
+    scrub *x = arg;
+    const sstable_stats *st = sstable_get_stats(x->file);
+    x->told = (storage_scrubbed){
+        .put_aside = 1, .lost_rows = st->rows, .lost_partitions = st->partitions};
+    return unopened_keep_damaged(x->storage, sstable_path(x->file), err);
+}
+
 static int co_fn scrub_file(storage *s, storage_table *t, scrub *x, storage_scrubbed *sum,
                             err_info *err)
 {
@@ -384,6 +394,8 @@ static int co_fn scrub_file(storage *s, storage_table *t, scrub *x, storage_scru
                    .total_bytes = sstable_get_stats(x->file)->data_bytes};
     file_work_begin(s, &w);
     int r = file_work_run(&w, step_of_scrub, x, err);
+    if (r == ERR_CORRUPT && !x->it && !x->strict)
+        r = env_offload_job(s->env, POOL_IO, keep_unreadable, x, err);
     bool tried = r == 0; /* when publishing fails the outputs may be part of the table */
     if (r == 0)
         r = publish_scrubbed(s, t, x, err);

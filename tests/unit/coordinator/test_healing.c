@@ -511,6 +511,23 @@ static void co_fn corrupt_the_only_replica(small_ring *r)
     check(sim_member_start(&r->members[VICTIM], PATIENCE_MS * 1000LL) == ERR_CORRUPT);
 }
 
+static int co_fn scrub_alone(coordinator *c, request *rq, const table *t, const void *id)
+{
+    storage_scrubbed found;
+    (void)t;
+    const int r = storage_scrub(c->storage, id, false, &found, rq->err);
+    return r < 0 ? r : (int)found.put_aside;
+}
+
+static void co_fn corrupt_the_footer_of_an_open_file(small_ring *r)
+{
+    run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
+    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t", false));
+    flip(r, &f, IN_THE_FOOTER);
+    check(small_ring_call(r, VICTIM, scrub_alone, &f.table) == 1);
+    await_healed(r, &f);
+}
+
 static void co_fn corrupt_again_and_again(small_ring *r)
 {
     enum { HEALINGS = 5 };
@@ -581,6 +598,7 @@ TEST(nor_where_the_factor_exceeds_the_nodes, "", corrupt_the_last_copy)
 TEST(healing_does_not_wait_for_a_node_that_owes, "", corrupt_the_source_of_owed_ranges)
 TEST(healing_does_not_wait_for_a_replacement, "", corrupt_the_source_of_a_replacement)
 TEST(the_only_replica_stays_as_it_is, "", corrupt_the_only_replica)
+TEST(a_scrub_sets_aside_what_no_longer_opens, "", corrupt_the_footer_of_an_open_file)
 TEST(a_failing_disk_is_not_healed_forever, "", corrupt_again_and_again)
 TEST(indexes_views_counters_and_paxos_state_heal, "", corrupt_other_tables)
 
@@ -603,6 +621,7 @@ TEST_MAIN()
         cmocka_unit_test(healing_does_not_wait_for_a_node_that_owes),
         cmocka_unit_test(healing_does_not_wait_for_a_replacement),
         cmocka_unit_test(the_only_replica_stays_as_it_is),
+        cmocka_unit_test(a_scrub_sets_aside_what_no_longer_opens),
         cmocka_unit_test(a_failing_disk_is_not_healed_forever),
         cmocka_unit_test(indexes_views_counters_and_paxos_state_heal)};
     return cmocka_run_group_tests(tests, NULL, NULL);

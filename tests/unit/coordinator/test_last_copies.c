@@ -396,6 +396,25 @@ static void co_fn succeed_an_unrepaired_replica(small_ring *r)
     check(moving_call(r, 3, repair) == 0 && moving_stored(r, 3) == streamed);
 }
 
+/* Member 1 has lost its copy of the rows, and the other holder is down during the join. */
+static void co_fn join_beside_an_old_copy(small_ring *r)
+{
+    moving_create(r, 3);
+    sim_member_crash(&r->members[0], SIM_KILL);
+    take_down(r, 1);
+    for (unsigned k = 0; k < ROWS; k++) {
+        char text[80];
+        snprintf(text, sizeof text, "INSERT INTO m.t (k, v) VALUES (%u, 0x00)", k);
+        check(small_ring_query(r, 2, CL_ONE, text) == 0);
+    }
+    small_ring_start(r, 0);
+    bring_up(r, 1);
+    moving_call(r, 1, mark_as_old_copy);
+    take_down(r, 2);
+    check(sim_member_start(&r->members[3], 5 * OUTAGE_MS * INT64_C(1000)) == 0);
+    check(r->members[3].node->coordinator->holdings->causes == CAUSE_SOURCES_DOWN);
+}
+
 static void co_fn assassinate_a_replica(small_ring *r)
 {
     bring_up(r, 3);
@@ -859,6 +878,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(so_do_those_of_a_forced_decommission, NO_HINTS, leave_without_a_successor)                   \
     X(a_decommission_waits_for_a_node_that_missed_an_alter, NO_HINTS, leave_to_an_absent_node)     \
     X(the_successor_of_an_old_copy_compares, NO_HINTS, succeed_an_unrepaired_replica)              \
+    X(it_owes_the_range_if_the_other_holder_is_down, NO_HINTS, join_beside_an_old_copy)            \
     X(rebuilds_in_turn_lose_no_row, NO_HINTS, rebuild_two_unstreamed_nodes)                        \
     X(nothing_is_handed_over_after_a_rebuild, NO_HINTS, purge_after_a_rebuild)                     \
     X(copies_stay_put_while_a_quorum_survives, NO_HINTS "auto_cleanup: false\n",                   \

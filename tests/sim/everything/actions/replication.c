@@ -30,6 +30,7 @@ static host *co_fn alter(step *s, space *k, unsigned dc, unsigned factor, host *
     step_say(s, "ALTER KEYSPACE %s WITH replication = %s", k->name,
              space_replication(k, text, sizeof text));
     while (!query_run(w, &q, "ALTER KEYSPACE %s WITH replication = %s", k->name, text)) {
+        AWAIT(w, !q.via || !q.via->attacked); /* a paused node would run it after later ones */
         q.via = NULL;
         world_sleep(w, SECOND);
         AWAIT(w, !via || world_schema_agrees(w));
