@@ -15,6 +15,7 @@ enum {
     FEW_ENTRIES = 64, /* a leaf this small is read without subdividing it */
     PAUSE_MIN_WORK_US = 2000,
     PAUSE_STEP_US = 100000,
+    PAUSE_MAX_US = 45000000, /* a stall of the process counts as work */
 };
 
 /* The tree's resolution in the first pass, and within a leaf that differs. */
@@ -45,7 +46,9 @@ int repair_check_stopped(const repair_context *x, err_info *err)
 
 void co_fn repair_pause(const repair_part *p, env *e, int64_t worked_us)
 {
-    for (int64_t us = worked_us * p->pause_factor; us > 0 && !*p->stop; us -= PAUSE_STEP_US)
+    const int64_t due_us = worked_us * p->pause_factor;
+    for (int64_t us = due_us < PAUSE_MAX_US ? due_us : PAUSE_MAX_US; us > 0 && !*p->stop;
+         us -= PAUSE_STEP_US)
         env_sleep_us(e, us < PAUSE_STEP_US ? us : PAUSE_STEP_US);
 }
 

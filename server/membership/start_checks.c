@@ -203,9 +203,19 @@ static int co_fn check_data(safeguards *s, arena *a, err_info *err)
 
 /* ---- writes that are lost on the disk ---- */
 
-/* A table whose rows in an older data directory may have been truncated since, or deleted by
- * tombstones that no other replica has. NULL: there is none. A truncation after the last checkpoint
- * has logged its ballot floor. */
+/* Whether no other replica has the later writes of a table. Of the system keyspaces, only roles and
+ * permissions matter, and only if they are in use. */
+static bool is_only_replica(const node *n, const table *t)
+{
+    const bool matters = !keyspace_is_system(t->keyspace) ||
+                         (strcmp(t->keyspace, "system_auth") == 0 &&
+                          strcmp(n->config->authenticator, "AllowAllAuthenticator") != 0);
+    return matters && replication_total(t->in->placed) == 1;
+}
+
+/* A table that a fetch cannot bring up to date in an older data directory: it has no other replica,
+ * or its rows may have been truncated since, or deleted by tombstones that are purged. NULL: there
+ * is none. A truncation after the last checkpoint has logged its ballot floor. */
 static const table *find_unsafe_table(const safeguards *s, const schema *tables)
 {
     const node *n = s->node;
@@ -213,11 +223,12 @@ static const table *find_unsafe_table(const safeguards *s, const schema *tables)
     const int64_t age_s = (env_now_us(n->home) - copied_us) / 1000000;
     for (unsigned i = 0; i < tables->n_tables; i++) {
         const table *t = tables->tables[i];
-        if (keyspace_is_replicated(t->in) && !keyspace_is_system(t->keyspace) &&
-            !table_is_cdc_log(t) && storage_has_rows(n->storage, &t->id) &&
-            (age_s >= t->options.gc_grace_s || replication_total(t->in->placed) < 2 ||
-             s->truncated_us > copied_us ||
-             truncations_ballot_floor(n->coordinator, &t->id) > copied_us))
+        if (!keyspace_is_replicated(t->in) || table_is_cdc_log(t))
+            continue;
+        const bool may_revive = age_s >= t->options.gc_grace_s || s->truncated_us > copied_us ||
+                                truncations_ballot_floor(n->coordinator, &t->id) > copied_us;
+        if (is_only_replica(n, t) || (may_revive && !keyspace_is_system(t->keyspace) &&
+                                      storage_has_rows(n->storage, &t->id)))
             return t;
     }
     return NULL;

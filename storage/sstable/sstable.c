@@ -164,7 +164,8 @@ int sstable_failure(sstable *t, uint64_t offset, const err_info *why, err_info *
     return err_set(
         err, ERR_CORRUPT,
         "%s is corrupt in the block at offset %" PRIu64
-        ": %s; restore the file from a snapshot, or run sstablescrub and repair the table",
+        ": %s; restore the file from a snapshot, or run sstablescrub and repair the table "
+        "if the node does not heal it by itself",
         t->path, offset, why->text);
 }
 
@@ -174,7 +175,8 @@ static int bad_meta(const sstable *t, const sstable_index *x, const char *what, 
 {
     return err_set(err, ERR_CORRUPT,
                    "%s: its %s cannot be read (at offset %" PRIu64
-                   "); restore the file from a snapshot, or run sstablescrub and repair the table",
+                   "); restore the file from a snapshot, or run sstablescrub and repair the table "
+                   "if the node does not heal it by itself",
                    t->path, what, x->content.opening_at);
 }
 

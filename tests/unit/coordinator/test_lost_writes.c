@@ -51,10 +51,8 @@ static void co_fn roll_back_the_only_replica(small_ring *r)
     sim_member *m = &r->members[2];
     create(r);
     moving_alter(r, 0, 1);
+    sim_copy_directory(m->host, DATA, COPY); /* which has no rows of the table */
     moving_insert(r, CL_ALL);
-    check(moving_call(r, 2, moving_flush) == 0);
-    sim_copy_directory(m->host, DATA, COPY);
-    moving_each(r, CL_ALL, "DELETE FROM m.t WHERE k = %u", 0, 2);
     check(moving_call(r, 2, moving_flush) == 0);
     small_ring_sleep_ms(r, 2 * OUTAGE_MS);
     sim_member_crash(m, SIM_KILL);

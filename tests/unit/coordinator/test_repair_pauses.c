@@ -7,8 +7,8 @@
 enum { SLOW_DISK = 100, STALL_MS = 60000, STOP_US = 30000000 };
 enum { CLOCKS_MS = 20 }; /* a repair reads the replicas' clocks before its timed work begins */
 
-/* The stall counts as work, so the pause after it lasts nine minutes. */
-static void co_fn stop_after_a_stall(small_ring *r)
+/* The stall counts as work, so the longest pause follows. */
+static void co_fn stall(small_ring *r)
 {
     sim_member *m = &r->members[0];
     sim_node_slow(m->host, 1, SLOW_DISK);
@@ -21,7 +21,19 @@ static void co_fn stop_after_a_stall(small_ring *r)
     sim_node_pause(m->host, false);
     small_ring_sleep_ms(r, 5000);
     check(repair_automatic_table(m->node->coordinator));
+}
 
+static void co_fn wait_after_a_stall(small_ring *r)
+{
+    stall(r);
+    small_ring_sleep_ms(r, STALL_MS);
+    check(!repair_automatic_table(r->members[0].node->coordinator));
+}
+
+static void co_fn stop_after_a_stall(small_ring *r)
+{
+    sim_member *m = &r->members[0];
+    stall(r);
     int64_t began_us = env_mono_us(sim_env(r->sim));
     sim_member_stop(m);
     check(env_mono_us(sim_env(r->sim)) - began_us < STOP_US);
@@ -34,8 +46,16 @@ static void a_stop_ends_the_pause(void **state)
                    stop_after_a_stall);
 }
 
+static void a_stall_delays_the_schedule_only_briefly(void **state)
+{
+    (void)state;
+    small_ring_run("auto_repair:\n  enabled: true\n  initial_scheduler_delay: 60s\n",
+                   wait_after_a_stall);
+}
+
 TEST_MAIN()
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_stop_ends_the_pause)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_stop_ends_the_pause),
+                                       cmocka_unit_test(a_stall_delays_the_schedule_only_briefly)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

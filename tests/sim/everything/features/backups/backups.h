@@ -34,6 +34,7 @@ enum { BACKUP_NAME = 32 };
 
 typedef struct command {
     bool has_answer;
+    bool warns_of_gaps;       /* the backup has too few complete replicas of some ranges */
     char backup[BACKUP_NAME]; /* that the job has used */
     char error[600];
 } command;

@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/alloc.h"
 #include "tests/sim/everything/actions/actions.h"
 #include "tests/sim/everything/features/backups/backups.h"
 #include "tests/sim/everything/nodetool.h"
@@ -45,7 +46,9 @@ static bool co_fn lead(host *h, const char *path, command *ret)
     json_auto_t *job = nodetool_post(h, "backups/%s", path);
     while (!job && sim_node_lives(h->member->host) == life && may_lead_job(h))
         world_sleep(h->world, SECOND);
+    char *text autofree = job ? json_dumps(job, 0) : NULL;
     ret->has_answer = job != NULL;
+    ret->warns_of_gaps = text && strstr(text, "too few complete replicas");
     snprintf(ret->backup, sizeof ret->backup, "%s", json_text_of(job, "name"));
     snprintf(ret->error, sizeof ret->error, "%s", job ? json_text_of(job, "error") : "no result");
     return strcmp(json_text_of(job, "state"), "succeeded") == 0;

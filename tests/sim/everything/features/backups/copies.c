@@ -120,6 +120,8 @@ bool co_fn copy_restore(step *s, command *ret, copy *c, const source *from, cons
         add_source(s->world, &c->content, from, base);
     else /* the node has chosen a backup that the last listing did not have */
         c->content.is_excused = true;
+    /* A replica that still owes its lost rows and one that is down leave a gap. */
+    c->content.is_excused |= ret->warns_of_gaps && (s->world->lost_us || s->world->losing_data);
     inspect(s, c, from);
     return true;
 }
