@@ -173,6 +173,9 @@ int co_fn coordinator_rebuild_index(coordinator *c, request *rq, const uuid *tab
 /* Call it before and after (done) SSTables are imported into a table. Its indexes and views are
  * rebuilt, and stay usable meanwhile. Worker 0. */
 void co_fn coordinator_index_import(coordinator *c, const uuid *table, bool done);
+/* After the rebuild of a node that has joined without streaming. A view that was created meanwhile
+ * was built without this node's rows. keyspace NULL: all. */
+void co_fn coordinator_build_views_again(coordinator *c, const char *keyspace);
 /* Is it built on this node? */
 bool coordinator_has_built(coordinator *c, const index_def *ix);
 bool coordinator_has_built_view(coordinator *c, const table *view);

@@ -30,6 +30,20 @@ void coordinator_index_import(coordinator *c, const uuid *id, bool done)
     builder_wake(c);
 }
 
+void co_fn coordinator_build_views_again(coordinator *c, const char *keyspace)
+{
+    schema *s = coordinator_schema(c, c->home);
+    for (unsigned i = 0; i < s->n_views; i++) {
+        const table *view = s->views[i];
+        if (keyspace && strcmp(keyspace, view->keyspace) != 0)
+            continue;
+        build_state_invalidate(c, &view->id, view->name);
+        build_queue_add(c, &view->id, true);
+    }
+    schema_unref(s);
+    builder_wake(c);
+}
+
 /* ---- schema changes ---- */
 
 /* A joining node streams its rows from other nodes, which have already updated the views. */

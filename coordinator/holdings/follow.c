@@ -37,6 +37,7 @@ typedef struct step {
     placement now;
     key_ranges was_owned, was_pending;
     bool is_altered, is_lowered; /* its replication */
+    bool is_only_lowered;        /* no node has become a replica */
     bool is_at_once;             /* it was altered without a ring change */
     placed_by how;
     arena *a;
@@ -88,6 +89,7 @@ static void note_replication(step *x)
     x->is_altered =
         !replication_equal(&old, x->now.in_force) || (by_change && placed_us > k->placed_us);
     x->is_lowered = drops_replicas(&old, x->now.in_force);
+    x->is_only_lowered = x->is_lowered && !drops_replicas(x->now.in_force, &old);
     x->is_at_once = x->is_altered && !by_change;
     /* No other CREATE can have conflicted with a system keyspace. A node of release 0.5.0 that
      * has never been restarted alters one at once. */
@@ -141,7 +143,8 @@ static void note_ended_stream(const step *x)
 }
 
 /* After a replication has changed at once, any of the old replicas may be the only one with a row.
- * So those that stay hand their rows over too, unless the operator wants nothing moved. */
+ * So those that stay hand their rows over too, unless the operator wants nothing moved. If that one
+ * has only lowered a factor, the owners are complete, and go on purging tombstones. */
 static void note_losses(const step *x)
 {
     const update *u = x->u;
@@ -149,7 +152,7 @@ static void note_losses(const step *x)
     const key_ranges lost = key_ranges_subtract(x->was_owned, x->now.owned, x->a);
     holding h = {RANGE_UNSHARED, .causes = CAUSE_RING_CHANGE, u->since_s, lost};
     if (x->is_at_once) {
-        h.state = RANGE_ORPHANED;
+        h.state = x->how == PLACED_UNMOVED && x->is_only_lowered ? RANGE_UNSHARED : RANGE_ORPHANED;
         h.causes = x->how == PLACED_EMPTY ? 0 : CAUSE_RING_CHANGE;
         h.ranges = x->how == PLACED_UNMOVED ? lost : x->was_owned;
     } else if (u->switches && t->step == STEP_SWITCHED && !transition_removes_dead_node(t) &&
@@ -197,7 +200,7 @@ static void orphan_unreachable(const step *x)
 {
     const ring *r = ring_before(x->u->ring);
     const replication *rep = ring_replication(r, x->ks);
-    const key_ranges awaited = ring_unstreamed_ranges(r, rep, x->a);
+    const key_ranges awaited = ring_wholly_unstreamed_ranges(r, rep, x->a);
     if (!awaited.n || r->endpoints[r->local].unstreamed)
         return;
     ring *former = ring_without_unstreamed(r, x->a);
@@ -229,14 +232,15 @@ static bool lacks_kept_ranges(const step *x)
 }
 
 /* Gossip can show a wrong ring for a moment, so without a ring change only proven copies are
- * discarded. So are the counters that automatic cleanup has left, which the record does not know.
- * The only replica keeps what it has. */
+ * discarded. The counters that automatic cleanup has left are not in the record. They go only if
+ * the node certainly has not streamed, because a record can be older than the data. The only
+ * replica keeps what it has. */
 static key_ranges find_stale(const step *x, key_ranges gained)
 {
     const bool has_changed = x->u->change->epoch != x->u->last.epoch;
     if (replication_total(x->now.in_force) < 2 || x->u->ring->n_endpoints < 2)
         return (key_ranges){0};
-    if (x->is_at_once)
+    if (x->is_at_once || (has_changed && !x->u->last.missed))
         gained = key_ranges_common(gained, ranges_in(x, RANGES_LEFT_OVER), x->a);
     return has_changed
                ? gained
@@ -457,8 +461,7 @@ static void follow(coordinator *c, ring *r, const schema *s, bool has_new_tables
 void holdings_start(coordinator *c, int64_t last_up_us)
 {
     c->holdings->started_s = env_now_us(c->home) / 1000000;
-    if (!c->holdings->last_up_s) /* or an earlier release has run since the record was saved */
-        c->holdings->last_up_s = last_up_us / 1000000;
+    c->holdings->last_up_s = last_up_us / 1000000;
 }
 
 void holdings_follow(coordinator *c, ring *r)

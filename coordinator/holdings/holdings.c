@@ -115,7 +115,7 @@ ring *holdings_ring(const coordinator *c)
 
 /* A quarter of gc_grace_seconds remains for the rows to reach the owners. A time in the future
  * shows a wrong clock, and counts as unknown. Owners that have joined without streaming purge no
- * tombstones, so any age will do for them. */
+ * tombstones, so any age will do if all have. */
 key_ranges holdings_usable(const coordinator *c, const table *t, unsigned states, arena *a)
 {
     const keyspace_holdings *k = holdings_of(c, t->keyspace);
@@ -126,7 +126,7 @@ key_ranges holdings_usable(const coordinator *c, const table *t, unsigned states
                                    .until_s = now_s + CLOCK_SLACK_S / 2};
     const key_ranges unfetched =
         key_ranges_common(record_ranges(k, STATES(RANGES_DOUBTFUL), a),
-                          ring_unstreamed_ranges(r, ring_replication(r, t->in), a), a);
+                          ring_wholly_unstreamed_ranges(r, ring_replication(r, t->in), a), a);
     const key_ranges orphaned = record_ranges(k, STATES(RANGE_ORPHANED), a);
     return key_ranges_union(key_ranges_union(orphaned, unfetched, a), record_ranges(k, &recent, a),
                             a);

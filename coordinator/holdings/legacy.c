@@ -47,6 +47,18 @@ static void read_unstreamed(coordinator *c, reader *in, arena *a)
         holdings_lack_all(c, CAUSE_UNSTREAMED, KEY_RANGES_ALL);
 }
 
+/* After a downgrade, the record has not followed the ring. What it says is missing still is. */
+static void forget_placements(holdings *h)
+{
+    keyspace_holdings *k;
+    for (size_t at = 0; (k = record_walk(&h->record, &at));) {
+        record_remove(&h->record, k, STATES(~(unsigned)RANGE_INCOMPLETE), KEY_RANGES_ALL);
+        k->replication.n = 0;
+    }
+    h->record.view = (ring_view){.new_causes = h->record.view.new_causes};
+    h->had_row = false;
+}
+
 /* Its lists are: held, pending, stale, clean, copied, doubtful and orphaned. The first update finds
  * what the others say. It does not know the ring of the ledger, so it may miss the loss of an
  * owner.
@@ -56,6 +68,7 @@ static void read_ledger(coordinator *c, reader *in, arena *a)
     static const range_state states[] = {
         0, 0, RANGE_STALE, 0, RANGE_COPIED, RANGE_UNSHARED, RANGE_UNSHARED};
     range_lists seen = {0};
+    forget_placements(c->holdings);
     for (int i = 0; i < 3; i++)
         rd_vint(in);
     while (rd_left(in) && !in->bad) {
@@ -73,13 +86,6 @@ static void read_ledger(coordinator *c, reader *in, arena *a)
         }
     }
     in->bad = false; /* the rows that it does not explain are stray */
-}
-
-/* Release 0.5.0 has run after a downgrade, so ranges may have been lost at any time since then. */
-static void note_downgrade(coordinator *c, reader *in, arena *a)
-{
-    (void)in, (void)a;
-    c->holdings->last_up_s = c->holdings->saved_us / 1000000;
 }
 
 /* Release 0.4.0 stored only the ranges that were due for automatic cleanup. */
@@ -115,7 +121,7 @@ int co_fn holdings_load_legacy(coordinator *c, request *rq)
     if (r >= 0)
         r = load_row(c, rq, "unstreamed", read_unstreamed);
     if (r >= 0)
-        r = load_row(c, rq, "ledger", c->holdings->had_row ? note_downgrade : read_ledger);
+        r = load_row(c, rq, "ledger", read_ledger);
     if (r == 0 && !c->holdings->had_row)
         r = load_row(c, rq, "cleanup", read_cleanup);
     return r < 0 ? r : 0;

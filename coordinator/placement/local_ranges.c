@@ -74,3 +74,13 @@ ring *ring_without_unstreamed(const ring *r, arena *a)
     }
     return ring_new(r->partitioner, all, r->n_endpoints, r->local, NULL);
 }
+
+key_ranges ring_wholly_unstreamed_ranges(const ring *r, const replication *rep, arena *a)
+{
+    bool has_streamed[RING_NODES_MAX];
+    const key_ranges mostly = ring_unstreamed_ranges(r, rep, a);
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        has_streamed[i] = !r->endpoints[i].unstreamed;
+    return mostly.n ? key_ranges_subtract(mostly, ring_ranges_of(r, rep, has_streamed, a), a)
+                    : mostly;
+}

@@ -27,3 +27,5 @@ key_ranges ring_quorum_ranges(const ring *r, const replication *rep, const bool 
 /* The placement from which a node that has joined without streaming rebuilds. The caller releases
  * it. */
 ring *ring_without_unstreamed(const ring *r, arena *a);
+/* The ranges whose replicas have all joined without streaming. */
+key_ranges ring_wholly_unstreamed_ranges(const ring *r, const replication *rep, arena *a);

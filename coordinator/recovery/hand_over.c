@@ -203,13 +203,11 @@ static int co_fn check_leaving(const keyspace_work *w, void *arg)
     arena *a = w->rq->arena;
     const ring *r = w->ring;
     const char *unstreamed = recovery_unstreamed_peer(r);
-    bool has_streamed[RING_NODES_MAX];
     if (!unstreamed || keyspace_is_system(w->ks->name))
         return 0;
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        has_streamed[i] = !r->endpoints[i].unstreamed;
-    const key_ranges safe = ring_ranges_of(r, ring_replication(r, w->ks), has_streamed, a);
-    const key_ranges sole = key_ranges_subtract(work_ranges(w, RANGES_DOUBTFUL), safe, a);
+    const key_ranges sole =
+        key_ranges_common(work_ranges(w, RANGES_DOUBTFUL),
+                          ring_wholly_unstreamed_ranges(r, ring_replication(r, w->ks), a), a);
     int found = 0;
     for (unsigned i = 0; i < w->tables.n && found == 0; i++)
         found = work_find_rows(w, w->tables.p[i], sole, true);

@@ -3,6 +3,7 @@
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/coordinator.h"
 #include "coordinator/holdings/holdings.h"
 #include "coordinator/hooks.h"
 #include "coordinator/stream/sources.h"
@@ -558,13 +559,24 @@ static bool had_sound_senders(const ring *r, const rebuild_scope *scope)
     return asks_all || (asks_only_sound && !names_own_dc);
 }
 
-static void complete_rebuilt(coordinator *c, const rebuild_scope *scope, unsigned causes)
+/* A data center that has no replica of a keyspace has sent none of its rows. */
+static bool has_asked_replicas(const rebuild_scope *scope, const replication *rep)
+{
+    return !scope->dc ||
+           (rep && rep->strategy == STRATEGY_NETWORK_TOPOLOGY && replication_in_dc(rep, scope->dc));
+}
+
+static void complete_rebuilt(coordinator *c, const rebuild_scope *scope, bool is_sound)
 {
     const schema *s = current_schema(c, c->home);
     const key_ranges ranges = scope->ranges.n ? scope->ranges : KEY_RANGES_ALL;
     for (unsigned i = 0; i < s->n_keyspaces; i++)
         if (!scope->keyspace || !strcmp(scope->keyspace, s->keyspaces[i]->name))
-            holdings_complete(c, s->keyspaces[i], NULL, causes, ranges);
+            holdings_complete(c, s->keyspaces[i], NULL,
+                              is_sound && has_asked_replicas(scope, s->keyspaces[i]->placed)
+                                  ? CAUSES_MANUAL
+                                  : CAUSE_UNSTREAMED,
+                              ranges);
 }
 
 int co_fn stream_rebuild(coordinator *c, const rebuild_scope *scope, err_info *err)
@@ -582,9 +594,10 @@ int co_fn stream_rebuild(coordinator *c, const rebuild_scope *scope, err_info *e
     r = run_session(&x, err);
     received_done(&received);
     c->streams->rebuilding = false;
+    if (r == 0 && c->holdings->causes & CAUSE_UNSTREAMED)
+        coordinator_build_views_again(c, scope->keyspace);
     if (r == 0 && !x.is_partial) {
-        const bool is_sound = was_sound && had_sound_senders(current_ring(c, c->home), scope);
-        complete_rebuilt(c, scope, is_sound ? CAUSES_MANUAL : CAUSE_UNSTREAMED);
+        complete_rebuilt(c, scope, was_sound && had_sound_senders(current_ring(c, c->home), scope));
         r = holdings_save(c, err);
     }
     return r < 0 ? r : x.is_partial;

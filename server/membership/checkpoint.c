@@ -4,6 +4,9 @@
  *
  * A checkpoint also records for how long this node has run without each peer that is down. Time in
  * which this node was down itself does not count, so a cluster may be switched off for any time. */
+#include <sys/param.h>
+
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/truncations.h"
 #include "server/core/state.h"
 #include "server/membership/safeguards_internal.h"
@@ -27,7 +30,7 @@ static int decode(safeguards *s, bytes stored, err_info *err)
             vec_push(&s->absences, x);
     }
     s->logged_edition = rd_left(&in) ? rd_vint(&in) : 0;
-    s->truncated_us = rd_left(&in) ? rd_svint(&in) : 0;
+    s->oldest_safe_us = rd_left(&in) ? rd_svint(&in) : 0;
     return in.bad ? err_set(err, ERR_CORRUPT, "system.ilion_state: the checkpoint is malformed")
                   : 0;
 }
@@ -69,6 +72,23 @@ static bool is_absent(const member *m)
     return !m->alive && m->has_tokens;
 }
 
+/* A copy of the data directory from before the returned time may have rows that were truncated, or
+ * whose tombstones were purged. That stays so when gc_grace_seconds is raised again. */
+static int64_t find_oldest_safe_us(const safeguards *s)
+{
+    const node *n = s->node;
+    const schema *all = current_schema(n->coordinator, n->home);
+    int64_t us = MAX(s->oldest_safe_us, truncations_latest(n->coordinator));
+    for (unsigned i = 0; i < all->n_tables; i++) {
+        const table *t = all->tables[i];
+        const int64_t purged_us = env_now_us(n->home) - t->options.gc_grace_s * INT64_C(1000000);
+        if (purged_us > us && keyspace_is_replicated(t->in) && !keyspace_is_system(t->keyspace) &&
+            !table_is_cdc_log(t) && storage_has_rows(n->storage, &t->id))
+            us = purged_us;
+    }
+    return us;
+}
+
 static void encode(const safeguards *s, buf *out)
 {
     const gossip *g = gossiper_state(s->node->gossiper);
@@ -88,8 +108,7 @@ static void encode(const safeguards *s, buf *out)
         buf_vint(out, (uint64_t)checkpoint_absence_s(s, m));
     }
     buf_vint(out, storage_edition(s->node->storage));
-    const int64_t latest_us = truncations_latest(s->node->coordinator);
-    buf_svint(out, latest_us > s->truncated_us ? latest_us : s->truncated_us);
+    buf_svint(out, s->oldest_safe_us);
 }
 
 static uint64_t commitlog_size(const safeguards *s)
@@ -121,6 +140,7 @@ void co_fn checkpoint_write(safeguards *s, bool last)
         return;
     co_lock(n->home, &s->checkpoint.lock);
     s->checkpoint.number++;
+    s->oldest_safe_us = find_oldest_safe_us(s);
     encode(s, &out);
     int r = is_generation_saved(n) ? 0 : state_save_generation(n, &err);
     if (r == 0)

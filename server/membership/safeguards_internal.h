@@ -37,7 +37,7 @@ struct safeguards {
     int64_t last_up_us;      /* the last time at which the node is known to have run */
     vec(absence) absences;   /* counted by earlier runs */
     uint64_t logged_edition; /* of the manifest, by the last checkpoint */
-    int64_t truncated_us;    /* the last truncation of any table, likewise */
+    int64_t oldest_safe_us;  /* an older copy may have truncated or deleted rows; likewise */
     int32_t generation;
     bool knows_loss;  /* it has lost writes on its disk, so its peers may know later checkpoints */
     bool is_restored; /* an operator has put a backup in place */

@@ -225,7 +225,7 @@ static const table *find_unsafe_table(const safeguards *s, const schema *tables)
         const table *t = tables->tables[i];
         if (!keyspace_is_replicated(t->in) || table_is_cdc_log(t))
             continue;
-        const bool may_revive = age_s >= t->options.gc_grace_s || s->truncated_us > copied_us ||
+        const bool may_revive = age_s >= t->options.gc_grace_s || s->oldest_safe_us > copied_us ||
                                 truncations_ballot_floor(n->coordinator, &t->id) > copied_us;
         if (is_only_replica(n, t) || (may_revive && !keyspace_is_system(t->keyspace) &&
                                       storage_has_rows(n->storage, &t->id)))

@@ -4,6 +4,8 @@
 
 /* Longer than the timeouts, the pauses between reconnections, and a cached failure. */
 #define CALM_US (30 * SECOND)
+/* TCP backs off during a cut, so a connection can stall for as long again. */
+#define CUT_US (64 * SECOND)
 
 static bool refuses_reads(const host *h, const space *k)
 {
@@ -46,5 +48,6 @@ void co_fn availability_watch(void *arg)
 
 bool availability_is_promised(world *w, int64_t begin_us)
 {
-    return !is_troubled(w) && (!w->troubled_us || w->troubled_us + CALM_US < begin_us);
+    const int64_t calm_us = CALM_US + (report_has_circumstance(w->report, "cut") ? CUT_US : 0);
+    return !is_troubled(w) && (!w->troubled_us || w->troubled_us + calm_us < begin_us);
 }

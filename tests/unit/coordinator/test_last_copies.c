@@ -448,6 +448,29 @@ static int co_fn rebuild_all(node *n, err_info *err)
     return stream_rebuild(n->coordinator, &(rebuild_scope){0}, err);
 }
 
+static int co_fn rebuild_from_other(node *n, err_info *err)
+{
+    return stream_rebuild(n->coordinator, &(rebuild_scope){.dc = "other"}, err);
+}
+
+static void co_fn rebuild_from_a_data_center_without_replicas(small_ring *r)
+{
+    static const char *const alter = "ALTER KEYSPACE m WITH replication = {'class': "
+                                     "'NetworkTopologyStrategy', 'datacenter1': %u}";
+    char text[120];
+    r->members[3].config->dc = "other";
+    bring_up(r, 3);
+    moving_create(r, 1);
+    for (unsigned factor = 1; factor <= 3; factor += 2) {
+        snprintf(text, sizeof text, alter, factor);
+        run(r, 0, text);
+        moving_insert(r, CL_ONE);
+    }
+    small_ring_sleep_ms(r, 5000);
+    check(moving_call(r, 0, rebuild_from_other) >= 0);
+    check(r->members[0].node->coordinator->holdings->causes == CAUSE_UNMOVED);
+}
+
 static void co_fn rebuild_without_an_old_owner(small_ring *r)
 {
     moving_create(r, 1);
@@ -499,6 +522,26 @@ static void co_fn purge_after_a_rebuild(small_ring *r)
     moving_compact(r);
     small_ring_sleep_ms(r, CLEANUP_MS);
     check(moving_count(r, 0, CL_ONE) == 0);
+}
+
+static void co_fn lower_by_hand_without_a_node(small_ring *r)
+{
+    moving_create(r, 3);
+    moving_insert(r, CL_ALL);
+    take_down(r, 2);
+    moving_alter(r, 0, 1);
+    unsigned deleted = 0;
+    for (unsigned k = 0; k < ROWS; k++) {
+        char text[80];
+        snprintf(text, sizeof text, DELETE, k);
+        deleted += small_ring_query(r, 0, CL_ONE, text) == 0;
+    }
+    small_ring_sleep_ms(r, 2000);
+    moving_compact(r);
+    r->members[2].config->allow_stale_data = true;
+    bring_up(r, 2);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check(deleted && moving_count(r, 0, CL_ONE) == ROWS - deleted);
 }
 
 static void co_fn purge_early_and_remove(small_ring *r)
@@ -648,6 +691,22 @@ static void co_fn build_a_view_after_a_raise(small_ring *r)
     check(small_ring_select(r, 2, CL_ONE, "SELECT k FROM m.by_v") == ROWS);
 }
 
+static void co_fn build_a_view_before_a_rebuild(small_ring *r)
+{
+    moving_create(r, 1);
+    run(r, 0, LONG_GRACE);
+    moving_insert(r, CL_ONE);
+    r->members[3].config->auto_bootstrap = false;
+    bring_up(r, 3);
+    run(r, 0,
+        "CREATE MATERIALIZED VIEW m.by_key AS SELECT * FROM m.t WHERE k IS NOT NULL PRIMARY KEY "
+        "(k)");
+    small_ring_sleep_ms(r, 5000);
+    check(moving_call(r, 3, rebuild_all) == 0);
+    small_ring_sleep_ms(r, 5000);
+    check(small_ring_select(r, 0, CL_ONE, "SELECT k FROM m.by_key") == ROWS);
+}
+
 /* ---- availability ---- */
 
 static void co_fn miss_an_alter(small_ring *r)
@@ -707,6 +766,32 @@ static void co_fn downgrade_and_upgrade(small_ring *r)
     take_down(r, 2);
     bring_up(r, 2);
     check(r->members[2].node->coordinator->holdings->causes == CAUSE_RING_CHANGE);
+}
+
+/* The ledger says that release 0.5.0 has followed the ring since the record was saved. */
+static int co_fn pretend_a_downgrade(node *n, err_info *err)
+{
+    holdings *h = n->coordinator->holdings;
+    record_remove(&h->record, holdings_of(n->coordinator, "m"), STATES(RANGE_OWNED),
+                  KEY_RANGES_ALL);
+    const int r = holdings_save(n->coordinator, err);
+    env_sleep_us(n->home, 1000);
+    return r < 0 ? r : state_put(n, "ledger", BYTES_LIT("\0\0\0"), err);
+}
+
+static void co_fn upgrade_all_nodes_again(small_ring *r)
+{
+    moving_create(r, 3);
+    run(r, 0, "CREATE TABLE m.n (k int PRIMARY KEY, n counter)");
+    moving_each(r, CL_ALL, "UPDATE m.n SET n = n + 1 WHERE k = %u", 0, 1);
+    for (unsigned i = 0; i < 3; i++) {
+        check(moving_call(r, i, compact_counters) == 0 &&
+              moving_call(r, i, pretend_a_downgrade) == 0);
+        sim_member_crash(&r->members[i], SIM_KILL);
+    }
+    for (unsigned i = 0; i < 3; i++)
+        bring_up(r, i);
+    check(small_ring_select(r, 0, CL_ALL, "SELECT k FROM m.n") == ROWS);
 }
 
 /* Gossip still has the status of the removed node. */
@@ -881,16 +966,19 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(it_owes_the_range_if_the_other_holder_is_down, NO_HINTS, join_beside_an_old_copy)            \
     X(rebuilds_in_turn_lose_no_row, NO_HINTS, rebuild_two_unstreamed_nodes)                        \
     X(nothing_is_handed_over_after_a_rebuild, NO_HINTS, purge_after_a_rebuild)                     \
+    X(a_factor_lowered_by_hand_orphans_nothing, BY_HAND, lower_by_hand_without_a_node)             \
     X(copies_stay_put_while_a_quorum_survives, NO_HINTS "auto_cleanup: false\n",                   \
       purge_early_and_remove)                                                                      \
     X(orphans_do_not_wait_for_a_dead_owner, BY_HAND, delete_beside_orphans)                        \
     X(an_assassination_needs_no_repair, NO_HINTS, assassinate_a_replica)                           \
     X(a_repair_completes_unmoved_ranges_at_once, BY_HAND, repair_right_after_a_raise)              \
     X(a_rebuild_completes_nothing_from_empty_replicas, BY_HAND, rebuild_without_an_old_owner)      \
+    X(nor_from_a_data_center_without_them, BY_HAND, rebuild_from_a_data_center_without_replicas)   \
     X(a_repair_during_a_join_proves_nothing, NO_HINTS, repair_during_a_join)                       \
     X(a_clock_that_was_ahead_does_not_stop_repairs, OFTEN, set_a_clock_ahead)                      \
     X(the_only_node_of_a_data_center_purges, OFTEN, purge_without_other_replicas)                  \
     X(a_build_that_outlasts_a_change_reaches_all_replicas, NO_HINTS, build_a_view_after_a_raise)   \
+    X(a_rebuild_completes_the_views, NO_HINTS, build_a_view_before_a_rebuild)                      \
     X(a_missed_alter_costs_no_other_keyspace, NO_HINTS, miss_an_alter)                             \
     X(nor_do_two_after_a_removal, NO_HINTS, miss_two_alters_after_a_removal)                       \
     X(a_keyspace_that_was_created_again_is_new, NO_HINTS, miss_a_drop_and_a_create)                \
@@ -899,6 +987,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(an_empty_keyspace_changes_at_once, NO_HINTS, raise_an_empty_keyspace)                        \
     X(rows_written_meanwhile_move_at_once, NO_HINTS, write_beside_a_raise)                         \
     X(release_0_5_finds_what_is_owed_and_adds_to_it, NO_HINTS, downgrade_and_upgrade)              \
+    X(a_record_from_before_a_downgrade_deletes_nothing, NO_HINTS, upgrade_all_nodes_again)         \
     X(a_revoked_factor_never_comes_into_force, NO_HINTS, revoke_one_of_two)                        \
     X(dead_nodes_that_share_ranges_are_removed_in_turn, NO_HINTS, remove_two_dead_nodes)
 
