@@ -164,11 +164,14 @@ static void note_losses(const step *x)
     add_leftovers(x, h);
 }
 
+/* A node that has gone in a change which this one has missed may have been decommissioned. */
 static bool keeps_its_data(const update *u, const endpoint *was)
 {
+    const transition *t = u->change;
     const endpoint *e = ring_host(u->ring, &was->host_id);
-    return e && (uint64_t)e->replaced <= u->last.replaced &&
-           !(transition_removes_dead_node(u->change) && uuid_eq(e->host_id, u->change->old_host));
+    if (transition_drops(t, &was->host_id))
+        return !transition_removes_dead_node(t);
+    return e ? (uint64_t)e->replaced <= u->last.replaced : t->first_epoch > u->last.epoch + 1;
 }
 
 /* Leftovers may now have rows that no owner has. Where all owners are lost, they are the last copy.
@@ -397,17 +400,26 @@ static int64_t writes_end_s(const coordinator *c)
                                                                               : now_s;
 }
 
+static bool has_missed_assassination(const update *u, const ring_view *now)
+{
+    const holdings *h = u->c->holdings;
+    return (!h->ring || u->since_s == h->last_up_s) && now->epoch == u->last.epoch &&
+           now->members && now->members < u->last.members;
+}
+
 static void update_record(coordinator *c, const ring *r, const schema *s)
 {
     holdings *h = c->holdings;
     const transition *t = &r->change;
-    const ring_view now = view_ring(r, h->record.view);
+    ring_view now = view_ring(r, h->record.view);
     arena a, scratch;
     arena_init_shared(&a, 16 << 10);
     arena_init_shared(&scratch, 16 << 10);
     update u = {c, &h->record, r, h->ring ? h->ring : r, t, s, h->record.view, &a, writes_end_s(c)};
     u.switches = t->first_epoch == u.last.streaming && t->step >= STEP_SWITCHED;
     u.has_lost_owner = may_have_lost_owner(t, &u.last, &now);
+    if (has_missed_assassination(&u, &now)) /* it may have gained ranges of unknown keyspaces */
+        now.new_causes = u.last.new_causes |= CAUSE_RING_CHANGE;
     for (unsigned i = 0; i < s->n_keyspaces; i++, arena_reset(&scratch))
         if (keyspace_is_replicated(s->keyspaces[i]))
             follow_keyspace(&u, s->keyspaces[i], &scratch);

@@ -225,7 +225,7 @@ static const table *find_unsafe_table(const safeguards *s, const schema *tables)
         const table *t = tables->tables[i];
         if (!keyspace_is_replicated(t->in) || table_is_cdc_log(t))
             continue;
-        const bool may_revive = age_s >= t->options.gc_grace_s || s->oldest_safe_us > copied_us ||
+        const bool may_revive = age_s >= t->options.gc_grace_s ||
                                 truncations_ballot_floor(n->coordinator, &t->id) > copied_us;
         if (is_only_replica(n, t) || (may_revive && !keyspace_is_system(t->keyspace) &&
                                       storage_has_rows(n->storage, &t->id)))
@@ -234,16 +234,19 @@ static const table *find_unsafe_table(const safeguards *s, const schema *tables)
     return NULL;
 }
 
+/* The checkpoint also covers the tables that the copy has files of, but no definition. */
 static int check_rolled_back(const safeguards *s, err_info *err)
 {
     const node *n = s->node;
     schema *tables = coordinator_schema(n->coordinator, n->home);
     const table *t = find_unsafe_table(s, tables);
-    int r = t ? refusal_set(s, REFUSAL_STALE, err,
-                            "The data directory is an older copy than the commit log. Deleted or "
-                            "truncated rows of %s.%s could return",
-                            t->keyspace, t->name)
-              : 0;
+    const bool refuses = t || s->oldest_safe_us > (int64_t)storage_edition(n->storage) * 1000;
+    int r = refuses
+                ? refusal_set(s, REFUSAL_STALE, err,
+                              "The data directory is an older copy than the commit log. Deleted or "
+                              "truncated rows%s%s%s%s could return",
+                              t ? " of " : "", t ? t->keyspace : "", t ? "." : "", t ? t->name : "")
+                : 0;
     schema_unref(tables);
     return r;
 }

@@ -426,6 +426,21 @@ static void co_fn assassinate_a_replica(small_ring *r)
     check(moving_stored(r, 0) + moving_stored(r, 1) + moving_stored(r, 2) == 2 * ROWS);
 }
 
+static void co_fn miss_a_keyspace_and_an_assassination(small_ring *r)
+{
+    bring_up(r, 3);
+    take_down(r, 2);
+    moving_create(r, 2);
+    moving_insert(r, CL_ONE);
+    lose(r, 3);
+    check(moving_call(r, 0, assassinate) == 0);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    bring_up(r, 2);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    const unsigned fetched = moving_stored(r, 2);
+    check(fetched && moving_call(r, 2, repair) == 0 && moving_stored(r, 2) == fetched);
+}
+
 static void co_fn repair_right_after_a_raise(small_ring *r)
 {
     moving_create(r, 1);
@@ -971,6 +986,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
       purge_early_and_remove)                                                                      \
     X(orphans_do_not_wait_for_a_dead_owner, BY_HAND, delete_beside_orphans)                        \
     X(an_assassination_needs_no_repair, NO_HINTS, assassinate_a_replica)                           \
+    X(also_for_a_node_that_was_down, NO_HINTS, miss_a_keyspace_and_an_assassination)               \
     X(a_repair_completes_unmoved_ranges_at_once, BY_HAND, repair_right_after_a_raise)              \
     X(a_rebuild_completes_nothing_from_empty_replicas, BY_HAND, rebuild_without_an_old_owner)      \
     X(nor_from_a_data_center_without_them, BY_HAND, rebuild_from_a_data_center_without_replicas)   \

@@ -46,6 +46,12 @@ static void co_fn roll_back_over_a_truncation(small_ring *r)
     check(strstr(r->members[2].failure.text, "older copy"));
 }
 
+static void co_fn roll_back_over_a_short_grace(small_ring *r)
+{
+    roll_back(r, "ALTER TABLE m.t WITH gc_grace_seconds = 1");
+    check(sim_member_start(&r->members[2], 60000000) == ERR_INVALID);
+}
+
 static void co_fn roll_back_the_only_replica(small_ring *r)
 {
     sim_member *m = &r->members[2];
@@ -154,6 +160,7 @@ RING_TEST(a_copy_from_before_a_truncation_is_refused, NO_HINTS, roll_back_over_a
 RING_TEST(also_right_after_the_truncation, NO_HINTS, roll_back_before_the_next_checkpoint)
 RING_TEST(a_rolled_back_node_builds_its_indexes_again, NO_HINTS, roll_back_over_an_index_build)
 RING_TEST(so_is_one_of_the_only_replica, NO_HINTS, roll_back_the_only_replica)
+RING_TEST(and_one_whose_tombstones_may_be_purged, NO_HINTS, roll_back_over_a_short_grace)
 RING_TEST(a_damaged_last_record_is_fetched, NO_HINTS, damage_the_last_record)
 RING_TEST(a_node_that_has_lost_its_log_waits_for_the_schema, NO_HINTS, lose_the_schema_with_the_log)
 
@@ -165,6 +172,7 @@ TEST_MAIN()
         cmocka_unit_test(also_right_after_the_truncation),
         cmocka_unit_test(a_rolled_back_node_builds_its_indexes_again),
         cmocka_unit_test(so_is_one_of_the_only_replica),
+        cmocka_unit_test(and_one_whose_tombstones_may_be_purged),
         cmocka_unit_test(a_damaged_last_record_is_fetched),
         cmocka_unit_test(a_node_that_has_lost_its_log_waits_for_the_schema),
     };
