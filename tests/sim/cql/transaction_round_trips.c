@@ -1,7 +1,7 @@
 /* Counts the round trips of transactions between two data centers, each with three replicas. */
 #include "tests/sim/story.h"
 
-enum { NODES = 6, ROUND_TRIP_US = 70000, REST_US = 1000000, WARM_UPS = 8 };
+enum { NODES = 6, ROUND_TRIP_US = 70000, REST_US = 1000000, HAND_OVER_US = 5000000, WARM_UPS = 8 };
 
 static void co_fn expect(story *x, unsigned round_trips, const char *text)
 {
@@ -31,6 +31,8 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
                 "CREATE TABLE ks.t (k int PRIMARY KEY, v int) WITH transactional_mode = 'full'");
     story_alter(&x, "ALTER KEYSPACE ks WITH replication = "
                     "{'class': 'NetworkTopologyStrategy', '0': 3, '1': 3}");
+    /* The old replicas look for late writes once more, which would contend with a transaction. */
+    env_sleep_us(sim_env(s), HAND_OVER_US);
     story_await(&x, 0, CL_ALL, "UPDATE ks.t SET v = 100 WHERE k IN (1, 2, 3)", 0);
     for (unsigned i = 0; i < NODES; i++)
         for (unsigned k = 0; k < NODES; k++)
