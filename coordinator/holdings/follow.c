@@ -143,8 +143,8 @@ static void note_ended_stream(const step *x)
 }
 
 /* After a replication has changed at once, any of the old replicas may be the only one with a row.
- * So those that stay hand their rows over too, unless the operator wants nothing moved. If that one
- * has only lowered a factor, the owners are complete, and go on purging tombstones. */
+ * So those that stay hand their rows over too, unless the operator wants nothing moved. If such a
+ * statement only lowers a factor, the owners are complete, and go on purging tombstones. */
 static void note_losses(const step *x)
 {
     const update *u = x->u;
@@ -169,9 +169,12 @@ static bool keeps_its_data(const update *u, const endpoint *was)
 {
     const transition *t = u->change;
     const endpoint *e = ring_host(u->ring, &was->host_id);
-    if (transition_drops(t, &was->host_id))
-        return !transition_removes_dead_node(t);
-    return e ? (uint64_t)e->replaced <= u->last.replaced : t->first_epoch > u->last.epoch + 1;
+    const bool is_dropped = transition_drops(t, &was->host_id);
+    if (is_dropped && transition_removes_dead_node(t))
+        return false;
+    if (e)
+        return (uint64_t)e->replaced <= u->last.replaced;
+    return (is_dropped && t->step >= STEP_SWITCHED) || t->first_epoch > u->last.epoch + 1;
 }
 
 /* Leftovers may now have rows that no owner has. Where all owners are lost, they are the last copy.
