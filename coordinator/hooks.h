@@ -16,6 +16,8 @@ typedef struct coordinator_hooks {
     int co_fn (*finish_proposal)(coordinator *c, request *rq, const struct open_proposal *p);
     /* Runs the comparisons of a round of streaming (repair/repair_compare.h). */
     void co_fn (*compare_streamed)(struct stream_session *x);
+    /* Pushes leftovers to their owners (recovery/recovery.h). */
+    int co_fn (*hand_over)(coordinator *c, unsigned states, err_info *err);
 
     /* Derived tables (derived/index/indexes.h, derived/view/views.h). Not called unless the schema
      * has an index or a materialized view, or the command names an index. */

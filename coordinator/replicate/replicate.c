@@ -304,10 +304,9 @@ static int co_fn write_logged(outgoing *x)
     int r = batchlog_store(x->c, x->rq, x->w, &kept);
     if (r < 0)
         return r;
-    /* A replay may write it from now on, so the client must not be told that nothing was written.
-     */
+    /* A replay may have written it during a pause, in which the ring has changed. */
     r = plan_again(x) < 0 ? write_overdue(x) : send_and_wait(x, false);
-    batchlog_release(x->c, x->rq, &kept, r == 0);
+    batchlog_release(x->c, x->rq, &kept, r == 0 || r == ERR_UNAVAILABLE);
     return r;
 }
 

@@ -1,6 +1,7 @@
 /* Whether a keyspace has rows on any node. If not, its replication can change at once. */
 #include "coordinator/cluster/versions.h"
-#include "coordinator/recovery/recovery.h"
+#include "coordinator/holdings/record.h"
+#include "coordinator/hooks.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/schema/schema_manager.h"
 
@@ -16,7 +17,7 @@ static bool co_fn has_rows_here(coordinator *c, const char *name, arena *a)
     for (unsigned i = 0; i < tables.n && !has_rows; i++)
         has_rows = storage_has_rows(c->storage, &tables.p[i]->id);
     if (has_rows && ks->placed_by == PLACED_EMPTY)
-        recovery_hand_over(c, RANGE_ORPHANED, &(err_info){0});
+        c->hooks->hand_over(c, RANGE_ORPHANED, &(err_info){0});
     return has_rows;
 }
 
