@@ -372,7 +372,6 @@ static void scrub_end(storage *s, scrub *x, bool taken)
     env_offload(s->env, POOL_LONG, do_end, &(scrub_ended){x, taken});
 }
 
-/* Of what is set up for one file; adds what it told. */
 /* For a file whose index has become corrupt while it was open. */
 static int keep_unreadable(void *arg, err_info *err)
 {
@@ -383,6 +382,7 @@ static int keep_unreadable(void *arg, err_info *err)
     return unopened_keep_damaged(x->storage, sstable_path(x->file), err);
 }
 
+/* Runs a prepared scrub, replaces its file by the outputs, and adds its counts to *sum. */
 static int co_fn scrub_file(storage *s, storage_table *t, scrub *x, storage_scrubbed *sum,
                             err_info *err)
 {
