@@ -154,8 +154,6 @@ static void co_fn start(void *arg)
         daemon_notify("STATUS=Joining the ring; nodetool netstats shows the progress");
     if (r == 0)
         r = node_join(d->node, &err);
-    if (r == 0 && !d->stopping)
-        old_peers_note_start(d->node);
     d->starting = false;
     if (d->stopping) /* before the node had joined: stop() does the rest */
         return;

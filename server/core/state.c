@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/must.h"
 #include "coordinator/cluster/local_state.h"
+#include "gossip/releases.h"
 
 /* The newest, in the arena; NULL: there was never one. */
 static int co_fn state_find(node *n, const char *key, arena *a, const cell **ret, err_info *err)
@@ -76,11 +77,20 @@ static int co_fn host_id(node *n, arena *a, err_info *err)
     return state_put(n, "host_id", uuid_bytes(&n->host_id), err);
 }
 
+/* Every release writes "gossip_generation". "release" repeats it with the version of the writer,
+ * and is written first, so that it is behind only if an earlier release has run since. */
 int co_fn state_save_generation(node *n, err_info *err)
 {
-    uint8_t out[4];
+    uint8_t out[5] = {[4] = (uint8_t)release_net_version(RELEASE_CURRENT)};
     put_be32(out, (uint32_t)n->generation);
-    return state_put(n, "gossip_generation", bytes_of(out, 4), err);
+    int r = state_write(n, "release", bytes_of(out, 5), WRITE_LOGGED, err);
+    return r < 0 ? r : state_put(n, "gossip_generation", bytes_of(out, 4), err);
+}
+
+bool state_is_of_this_release(bytes generation, bytes release)
+{
+    return generation.n == 4 && release.n == 5 && get_be32(release.p) >= get_be32(generation.p) &&
+           release.p[4] == release_net_version(RELEASE_CURRENT);
 }
 
 int co_fn state_set_generation(node *n, int32_t generation, err_info *err)

@@ -24,6 +24,9 @@ void co_fn state_secure_identity(node *n);
 int co_fn state_set_generation(node *n, int32_t generation, err_info *err);
 /* Stores the current generation again, after a full disk prevented that. */
 int co_fn state_save_generation(node *n, err_info *err);
+/* Whether this release stored the last generation, given the values of the keys "gossip_generation"
+ * and "release". */
+bool state_is_of_this_release(bytes generation, bytes release);
 /* Writes the system keyspaces' own rows into system_schema, for clients that list them; only when
  * they differ from what was written before. */
 int co_fn state_system_schema(node *n, err_info *err);

@@ -7,7 +7,7 @@
 #include "server/core/state.h"
 #include "storage/offline/peek.h"
 
-enum { PARALLEL_PROBES = 64, START_RECORD_BYTES = 5 };
+enum { PARALLEL_PROBES = 64 };
 
 /* ---- asking the peers ---- */
 
@@ -124,21 +124,6 @@ typedef struct saved_state {
     bool is_current; /* this release ran the last generation */
 } saved_state;
 
-/* The generation shows whether an earlier release has run the node since. */
-static bytes start_record(uint32_t generation, uint8_t ret[START_RECORD_BYTES])
-{
-    put_be32(ret, generation);
-    ret[4] = (uint8_t)release_net_version(RELEASE_CURRENT);
-    return bytes_of(ret, START_RECORD_BYTES);
-}
-
-void co_fn old_peers_note_start(node *n)
-{
-    uint8_t record[START_RECORD_BYTES];
-    /* After a failure, as on a full disk, the next start asks the peers again. */
-    state_put(n, "release", start_record((uint32_t)n->generation, record), &(err_info){0});
-}
-
 static bytes co_fn peek_value(survey *s, storage *from, const char *key)
 {
     node *n = s->node;
@@ -155,15 +140,12 @@ static saved_state co_fn peek_state(survey *s, const char *commitlog_dir)
     node *n = s->node;
     const peek_options o = {n->config->data_file_directories.p[0], commitlog_dir,
                             &local_state_table(n->fixed)->id, 1};
-    uint8_t record[START_RECORD_BYTES];
     storage *from;
     if (peek_open(n->home, &o, &from, &(err_info){0}) < 0)
         return (saved_state){0};
     saved_state state = {.peers = peek_value(s, from, "peers")};
-    bytes generation = peek_value(s, from, "gossip_generation");
-    bytes last_start = peek_value(s, from, "release");
-    state.is_current =
-        generation.n == 4 && bytes_eq(last_start, start_record(get_be32(generation.p), record));
+    const bytes generation = peek_value(s, from, "gossip_generation");
+    state.is_current = state_is_of_this_release(generation, peek_value(s, from, "release"));
     peek_close(from);
     return state;
 }

@@ -16,5 +16,3 @@ int co_fn old_peers_check_saved(node *n, err_info *err);
 /* After the seeds were asked: asks all known nodes, if gossip names one as too old. This finds
  * coordinators, which are not saved, and peers that were slow to answer before. */
 int co_fn old_peers_check_members(node *n, err_info *err);
-/* Records that this release has run the node's present generation. */
-void co_fn old_peers_note_start(node *n);

@@ -90,6 +90,10 @@ def test_an_old_node_returns_to_upgraded_ones(ring):
     for end in two.kill, two.stop:  # the old node does not keep an upgraded one from starting
         end()
         two.start()
+    for command in 'disablegossip', 'enablegossip':  # nor after a new generation
+        ring.nodetool(two, command)
+    two.stop()
+    two.start()
     ring.wait_states({'UN': 2, 'DN': 1}, [one, two])
     ring.wait_states({'UN': 1, 'DN': 2}, [old])
     assert f'{old.host} last ran Ilion {REFUSED}' in nodetool(one, 'diagnose').stdout
