@@ -81,6 +81,8 @@ def two():
             eventually(lambda: login(node, 'cassandra', 'cassandra') is None)
         with RoleClient(nodes[0], 'cassandra', 'cassandra') as east, RoleClient(nodes[1], 'cassandra', 'cassandra') as west:
             place_roles(east, east=1)
+            for node in nodes:  # until then, the west reads some roles from its own copy
+                eventually(lambda: node.log_lines('keyspace system_auth changes its replication: is done'))
             yield *nodes, east, west
 
 
