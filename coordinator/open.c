@@ -102,6 +102,7 @@ void coordinator_serve(coordinator *c, messaging *m)
     c->messaging = m;
     schema_manager_serve(c, m);
     messaging_handle_at_home(m, VERB_SCHEMA_HAS_ROWS, schema_handle_has_rows, c);
+    messaging_handle_at_home(m, VERB_SCHEMA_PLACE_ROWS, schema_handle_place_rows, c);
     messaging_handle_at_home(m, VERB_CORRUPT_TIMES, heal_handle_corrupt_times, c);
     messaging_guard(m, replica_admit, c);
     for (unsigned i = 0; i < sizeof handlers / sizeof *handlers; i++)

@@ -1,4 +1,5 @@
-/* Whether a keyspace has rows on any node. If not, its replication can change at once. */
+/* A keyspace without rows on any node changes its replication at once. Rows that were written
+ * beside the change are then handed over to their new replicas. */
 #include "coordinator/cluster/versions.h"
 #include "coordinator/holdings/record.h"
 #include "coordinator/hooks.h"
@@ -7,18 +8,22 @@
 
 enum { ASK_US = 2000000 };
 
-/* Rows that were written beside such a change are handed over first. Recovery repeats that. */
-static bool co_fn has_rows_here(coordinator *c, const char *name, arena *a)
+static bool has_rows_here(coordinator *c, const char *name, arena *a)
 {
     const schema *s = current_schema(c, c->home);
     const keyspace *ks = schema_keyspace(s, name);
     const table_list tables = ks ? keyspace_stored_tables(s, ks, a) : (table_list){0};
-    bool has_rows = false;
-    for (unsigned i = 0; i < tables.n && !has_rows; i++)
-        has_rows = storage_has_rows(c->storage, &tables.p[i]->id);
-    if (has_rows && ks->placed_by == PLACED_EMPTY)
+    for (unsigned i = 0; i < tables.n; i++)
+        if (storage_has_rows(c->storage, &tables.p[i]->id))
+            return true;
+    return false;
+}
+
+/* Recovery repeats a hand-over that fails. */
+static void co_fn place_rows_here(coordinator *c, const char *name, arena *a)
+{
+    if (has_rows_here(c, name, a))
         c->hooks->hand_over(c, RANGE_ORPHANED, &(err_info){0});
-    return has_rows;
 }
 
 int co_fn schema_handle_has_rows(void *arg, request *rq, const message *q, buf *reply)
@@ -27,18 +32,33 @@ int co_fn schema_handle_has_rows(void *arg, request *rq, const message *q, buf *
     return 0;
 }
 
-bool co_fn coordinator_keyspace_is_empty(coordinator *c, request *rq, const char *name)
+int co_fn schema_handle_place_rows(void *arg, request *rq, const message *q, buf *reply)
 {
-    bool is_empty = !has_rows_here(c, name, rq->arena);
+    (void)reply;
+    place_rows_here(arg, arena_str(rq->arena, q->body), rq->arena);
+    return 0;
+}
+
+/* Sends the name of a keyspace to all other nodes, and waits for their replies. */
+static gather *co_fn ask_others(coordinator *c, request *rq, verb question, const char *name)
+{
     ring *r = current_ring(c, c->home);
-    if (ring_find_earlier(r, RELEASE_0_6))
-        return false;
     gather *g = gather_new(c, rq, r, env_mono_us(c->home) + ASK_US);
-    const bytes question = arena_copy(&g->memory, bytes_str(name));
+    const bytes body = arena_copy(&g->memory, bytes_str(name));
     for (unsigned i = 0; i < r->n_endpoints; i++)
         if (i != r->local)
-            gather_ask(g, (uint16_t)i, VERB_SCHEMA_HAS_ROWS, question);
+            gather_ask(g, (uint16_t)i, question, body);
     gather_wait_all(g);
+    return g;
+}
+
+bool co_fn coordinator_keyspace_is_empty(coordinator *c, request *rq, const char *name)
+{
+    if (has_rows_here(c, name, rq->arena) ||
+        ring_find_earlier(current_ring(c, c->home), RELEASE_0_6))
+        return false;
+    bool is_empty = true;
+    gather *g = ask_others(c, rq, VERB_SCHEMA_HAS_ROWS, name);
     for (unsigned i = 0; i < g->n; i++)
         is_empty &= g->replies[i]->state == REPLY_ANSWERED &&
                     bytes_eq(g->replies[i]->body, BYTES_LIT("\0"));
@@ -49,8 +69,13 @@ bool co_fn coordinator_keyspace_is_empty(coordinator *c, request *rq, const char
 void co_fn schema_place_late_rows(coordinator *c, request *rq, int64_t change_us)
 {
     schema *s = coordinator_newest_schema(c);
-    for (unsigned i = 0; i < s->n_keyspaces; i++)
-        if (s->keyspaces[i]->placed_by == PLACED_EMPTY && s->keyspaces[i]->placed_us == change_us)
-            coordinator_keyspace_is_empty(c, rq, s->keyspaces[i]->name);
+    for (unsigned i = 0; i < s->n_keyspaces; i++) {
+        const keyspace *ks = s->keyspaces[i];
+        if (ks->placed_by != PLACED_EMPTY || ks->placed_us != change_us)
+            continue;
+        place_rows_here(c, ks->name, rq->arena);
+        if (!ring_find_earlier(current_ring(c, c->home), RELEASE_0_6))
+            gather_leave(ask_others(c, rq, VERB_SCHEMA_PLACE_ROWS, ks->name));
+    }
     schema_unref(s);
 }
