@@ -8,14 +8,12 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/placement/local_ranges.h"
 #include "coordinator/proposals/paxos_table.h"
+#include "model/row/settled.h"
 #include "storage/maintenance/maintenance.h"
 
 #define KEY BYTES_LIT("holdings")
 
-enum {
-    NAMES_LISTED = 3,
-    CLOCK_SLACK_S = 300, /* for skew, and for the time until a node notices that it is cut off */
-};
+enum { NAMES_LISTED = 3 };
 
 /* ---- checks ---- */
 
@@ -120,8 +118,8 @@ key_ranges holdings_usable(const coordinator *c, const table *t, unsigned states
 {
     const keyspace_holdings *k = holdings_of(c, t->keyspace);
     const ring *r = ring_before(holdings_ring(c));
-    const int64_t now_s = env_now_us(c->home) / 1000000, grace_s = t->options.gc_grace_s;
-    const int64_t after_s = now_s + CLOCK_SLACK_S - grace_s / 4 * 3;
+    const int64_t now_s = env_now_us(c->home) / 1000000;
+    const int64_t after_s = tombstones_kept_after_s(now_s, t->options.gc_grace_s);
     const holding_filter recent = {states, .after_s = after_s > 0 ? after_s : 0,
                                    .until_s = now_s + CLOCK_SLACK_S / 2};
     const key_ranges unfetched =

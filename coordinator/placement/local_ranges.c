@@ -5,22 +5,9 @@ key_range ring_range(const ring *r, unsigned token, arena *a)
     return (key_range){token ? ring_bound(r, token - 1, a) : BYTES_EMPTY, ring_bound(r, token, a)};
 }
 
-key_ranges ring_ranges_of(const ring *r, const replication *rep, const bool *endpoints, arena *a)
-{
-    uint16_t replicas[RING_NODES_MAX];
-    key_ranges found = {0};
-    for (unsigned i = 0; r->n_tokens && i <= r->n_tokens; i++) {
-        unsigned n = ring_replicas(r, rep, r->tokens[i % r->n_tokens].token, replicas);
-        while (n && !endpoints[replicas[n - 1]])
-            n--;
-        if (n)
-            key_ranges_add(&found, ring_range(r, i, a), a);
-    }
-    return found;
-}
-
-key_ranges ring_quorum_ranges(const ring *r, const replication *rep, const bool *endpoints,
-                              arena *a)
+/* The ranges for which `test` accepts the number of replicas among `endpoints`, and of all. */
+static key_ranges ranges_where(const ring *r, const replication *rep, const bool *endpoints,
+                               bool (*test)(unsigned chosen, unsigned n), arena *a)
 {
     uint16_t replicas[RING_NODES_MAX];
     key_ranges found = {0};
@@ -29,10 +16,32 @@ key_ranges ring_quorum_ranges(const ring *r, const replication *rep, const bool 
         unsigned chosen = 0;
         for (unsigned k = 0; k < n; k++)
             chosen += endpoints[replicas[k]];
-        if (meets_every_quorum(chosen, n))
+        if (test(chosen, n))
             key_ranges_add(&found, ring_range(r, i, a), a);
     }
     return found;
+}
+
+static bool is_any(unsigned chosen, unsigned n)
+{
+    (void)n;
+    return chosen > 0;
+}
+
+static bool misses_a_quorum(unsigned chosen, unsigned n)
+{
+    return !meets_every_quorum(chosen, n);
+}
+
+key_ranges ring_ranges_of(const ring *r, const replication *rep, const bool *endpoints, arena *a)
+{
+    return ranges_where(r, rep, endpoints, is_any, a);
+}
+
+key_ranges ring_quorum_ranges(const ring *r, const replication *rep, const bool *endpoints,
+                              arena *a)
+{
+    return ranges_where(r, rep, endpoints, meets_every_quorum, a);
 }
 
 key_ranges ring_local_ranges(const ring *r, const replication *rep, arena *a)
@@ -50,19 +59,22 @@ bool replicas_mostly_unstreamed(const ring *r, const uint16_t *list, unsigned n)
     return !meets_every_quorum(streamed, n);
 }
 
+/* Marks the endpoints that have streamed their ranges. Returns false if all have. */
+static bool find_streamed(const ring *r, bool *ret)
+{
+    bool any_unstreamed = false;
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        ret[i] = !r->endpoints[i].unstreamed;
+        any_unstreamed |= !ret[i];
+    }
+    return any_unstreamed;
+}
+
 key_ranges ring_unstreamed_ranges(const ring *r, const replication *rep, arena *a)
 {
-    uint16_t replicas[RING_NODES_MAX];
-    key_ranges found = {0};
-    bool any = false;
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        any |= r->endpoints[i].unstreamed;
-    for (unsigned i = 0; any && r->n_tokens && i <= r->n_tokens; i++) {
-        unsigned n = ring_replicas(r, rep, r->tokens[i % r->n_tokens].token, replicas);
-        if (replicas_mostly_unstreamed(r, replicas, n))
-            key_ranges_add(&found, ring_range(r, i, a), a);
-    }
-    return found;
+    bool has_streamed[RING_NODES_MAX];
+    return find_streamed(r, has_streamed) ? ranges_where(r, rep, has_streamed, misses_a_quorum, a)
+                                          : (key_ranges){0};
 }
 
 ring *ring_without_unstreamed(const ring *r, arena *a)
@@ -79,8 +91,7 @@ key_ranges ring_wholly_unstreamed_ranges(const ring *r, const replication *rep, 
 {
     bool has_streamed[RING_NODES_MAX];
     const key_ranges mostly = ring_unstreamed_ranges(r, rep, a);
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        has_streamed[i] = !r->endpoints[i].unstreamed;
+    find_streamed(r, has_streamed);
     return mostly.n ? key_ranges_subtract(mostly, ring_ranges_of(r, rep, has_streamed, a), a)
                     : mostly;
 }

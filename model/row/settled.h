@@ -30,3 +30,13 @@ typedef struct settle_room {
 } settle_room;
 int row_settle_encoded(bytes encoded, deletion d, const purge_time *t, const settle_room *room,
                        bytes *ret, err_info *err);
+
+/* For skew, and for the time until a node notices that it is cut off. */
+enum { CLOCK_SLACK_S = 300 };
+
+/* Every replica keeps the tombstones made after this time for a quarter of the grace period more,
+ * which is the time allowed for a transfer. */
+static inline int64_t tombstones_kept_after_s(int64_t now_s, int64_t gc_grace_s)
+{
+    return now_s + CLOCK_SLACK_S - gc_grace_s / 4 * 3;
+}

@@ -1,5 +1,6 @@
 #include "storage/maintenance/excise.h"
 
+#include "model/row/settled.h"
 #include "storage/compaction/compaction.h"
 #include "storage/core/failure.h"
 #include "storage/files/unopened.h"
@@ -146,9 +147,8 @@ static void merge_ranges(table_damage *d)
 static bool may_have_old_tombstones(const storage *s, const storage_table *t,
                                     const sstable_stats *st)
 {
-    enum { CLOCK_SLACK_S = 300 };
     const int64_t limit_s =
-        env_now_us(s->env) / 1000000 + CLOCK_SLACK_S - t->options.gc_grace_s / 4 * 3;
+        tombstones_kept_after_s(env_now_us(s->env) / 1000000, t->options.gc_grace_s);
     const int64_t ttl_s = st->max_ttl_s == NO_TTL ? 0 : st->max_ttl_s;
     return !st->created_s || (st->min_local_deletion_s != NO_DELETION_TIME &&
                               st->min_local_deletion_s - ttl_s < limit_s);
