@@ -214,6 +214,8 @@ static void co_fn do_bad_links(nemesis *n, sim_member *m)
 {
     sim_node *o = other_end(n, m);
     sim_link *to = sim_link_get(m->host, o), *from = sim_link_get(o, m->host), good = *to;
+    if (to->reset_ppm) /* another fault has made it bad, and would be restored for good */
+        return;
     int64_t us = length(n);
     sim_member_excuse(m, us);
     to->delay_us = from->delay_us = choose(n, 5000);

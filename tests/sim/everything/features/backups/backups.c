@@ -295,6 +295,15 @@ static void co_fn check_listed(step *s)
         check_backup(s, kept[i]);
 }
 
+/* A node whose data directory was rolled back may refuse to write, and then advises this. */
+static void co_fn take_over_after_rollback(step *s)
+{
+    command c;
+    while (report_has_circumstance(s->world->report, "rolled-back") && !inventory_take_over(s, &c))
+        if (!may_still_be_cut(s->world))
+            world_fail(s->world, "failed-backup", "without any fault: %s", c.error);
+}
+
 /* After a failure, a node waits up to a minute until it uploads again. */
 static void co_fn await_uploads(world *w)
 {
@@ -313,6 +322,7 @@ static void co_fn finish(world *w, space *k)
     step s = {w};
     random_seed(&s.dice, world_choose(w, UINT32_MAX));
     world_sleep(w, past_clock_error_us(w));
+    take_over_after_rollback(&s);
     await_uploads(w);
     check_moments(&s);
     check_listed(&s);

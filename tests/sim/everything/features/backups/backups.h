@@ -65,6 +65,8 @@ size_t inventory_count(void);
 backup *inventory_find(const char *name); /* NULL: it was never seen */
 /* With `repeats`, it tries the same name once more after a failure. */
 bool co_fn inventory_take(step *s, command *ret, bool repeats);
+/* A backup with --take-over. */
+bool co_fn inventory_take_over(step *s, command *ret);
 bool co_fn inventory_delete(step *s, command *ret, backup *b);
 
 /* ---- restored copies (copies.c) ---- */

@@ -139,11 +139,12 @@ bool co_fn inventory_list(step *s)
 /* ---- changes ---- */
 
 /* The destination may report an error for a manifest that it has stored. */
-static bool co_fn try_backup(step *s, command *ret, const char *name)
+static bool co_fn try_backup(step *s, command *ret, const char *name, bool takes_over)
 {
     world *w = s->world;
     backup *b = begin_backup(name, world_now(w));
-    bool succeeded = command_run(s, ret, "create?name=%s", name);
+    bool succeeded =
+        command_run(s, ret, "create?name=%s%s", name, takes_over ? "&take_over=true" : "");
     b->to_us = b->is_dated ? b->to_us : world_now(w);
     if (succeeded && b->complete_us == NEVER)
         b->complete_us = world_now(w);
@@ -152,15 +153,23 @@ static bool co_fn try_backup(step *s, command *ret, const char *name)
     return succeeded;
 }
 
+bool co_fn inventory_take_over(step *s, command *ret)
+{
+    char name[BACKUP_NAME];
+    snprintf(name, sizeof name, "manual%zu", known.n);
+    return try_backup(s, ret, name, true);
+}
+
 bool co_fn inventory_take(step *s, command *ret, bool repeats)
 {
     char name[BACKUP_NAME];
     snprintf(name, sizeof name, "manual%zu", known.n);
-    bool succeeded = try_backup(s, ret, name);
+    bool succeeded = try_backup(s, ret, name, false);
     if (succeeded || !repeats)
         return succeeded;
     world_sleep(s->world, dice_duration(&s->dice, SECOND / 4, 32 * SECOND));
-    return inventory_list(s) && inventory_find(name)->gone_us != NEVER && try_backup(s, ret, name);
+    return inventory_list(s) && inventory_find(name)->gone_us != NEVER &&
+           try_backup(s, ret, name, false);
 }
 
 bool co_fn inventory_delete(step *s, command *ret, backup *b)
