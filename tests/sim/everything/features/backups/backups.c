@@ -212,14 +212,17 @@ static void co_fn list_or_fail(step *s)
         world_fail(s->world, "wrong-backup-list", "without any fault, the listing fails");
 }
 
-/* The manual refuses a point in time if the logs of too many nodes have lost their ends, or if too
- * many clocks were wrong then. The error must name a cause that the run had. */
+/* The manual refuses a point in time if the logs of too many nodes have lost their ends, if too
+ * many clocks were wrong then, or if the backup has gaps. The error must name a cause that the run
+ * had. */
 static bool may_refuse_time(world *w, const command *c, const backup *base)
 {
     bool has_lost_node = past_had(w, PAST_SHRINKING, base->from_us, world_now(w));
     if (strstr(c->error, "its clock was set back") ||
         strstr(c->error, "the clock of a node was wrong"))
         return report_has_circumstance(w->report, "skew");
+    if (strstr(c->error, "too few intact replicas"))
+        return w->lost_us && !base->seemed_whole;
     if (strstr(c->error, "it discarded segments"))
         return report_has_circumstance(w->report, "full-disk");
     return has_lost_node &&

@@ -53,6 +53,7 @@ typedef struct backup {
     int64_t gone_us;        /* since when it is known not to */
     bool is_dated;          /* a listing has shown its times */
     bool may_be_deleted;
+    bool seemed_whole; /* its command has ended without a warning of gaps */
 } backup;
 
 /* Neither is set if all backups are kept. */

@@ -146,6 +146,7 @@ static bool co_fn try_backup(step *s, command *ret, const char *name, bool takes
     bool succeeded =
         command_run(s, ret, "create?name=%s%s", name, takes_over ? "&take_over=true" : "");
     b->to_us = b->is_dated ? b->to_us : world_now(w);
+    b->seemed_whole = succeeded && !ret->warns_of_gaps;
     if (succeeded && b->complete_us == NEVER)
         b->complete_us = world_now(w);
     if (!succeeded && ret->has_answer && !report_has_circumstance(w->report, "destination-error"))
