@@ -165,8 +165,10 @@ void co_fn log_history_load(log_history *h, node *n)
     state_get(n, STATE_KEY, &a, &saved, &(err_info){0});
     reader in = reader_of(saved.p ? saved : BYTES_EMPTY);
     h->replaced_ms = rd_time_ms(&in);
-    if (log_status_decode(rd_vbytes(&in), &a, &s))
+    if (log_status_decode(rd_vbytes(&in), &a, &s)) {
         adopt(h, &s);
+        h->status.until_ms = s.until_ms;
+    }
     h->is_saved = true;
     arena_done(&a);
 }

@@ -185,7 +185,9 @@ static uint64_t backlog_limit(const shipper *s)
     return MIN(limit, free_bytes);
 }
 
-/* The gap is stored first, so that no later status claims the discarded records. */
+/* The gap is stored first, so that no later status claims the discarded records. After a start, the
+ * node may not have read its last status yet. The gap then begins at the time that it has stored.
+ */
 bool co_fn backups_give_up_segment(void *arg, uint64_t waiting_bytes)
 {
     node *n = arg;
@@ -198,8 +200,10 @@ bool co_fn backups_give_up_segment(void *arg, uint64_t waiting_bytes)
                   "Discarding commit log segments that could not be uploaded, because they exceed "
                   "backup_continuous_max_backlog or the disk's free space. Fix backup_destination, "
                   "and then take a backup, so that later points in time can be restored");
+    int64_t *stored_ms = &s->history.status.until_ms;
+    *stored_ms = s->until_ms ? s->until_ms : MIN(*stored_ms, n->info.started_us / 1000);
     log_history_add_gap(&s->history,
-                        (log_gap){GAP_DISCARDED, s->until_ms, env_now_us(n->home) / 1000 + 1});
+                        (log_gap){GAP_DISCARDED, *stored_ms, env_now_us(n->home) / 1000 + 1});
     return log_history_save(&s->history, &(err_info){0}) == 0;
 }
 

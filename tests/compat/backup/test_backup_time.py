@@ -92,6 +92,13 @@ def test_the_lost_end_of_a_removed_nodes_log(tmp_path):
         assert '127.0.0.2: its log ends at' in cluster.refusal('restore', '--at', at, '--replace')
 
 
+def fill_backlog(cluster):
+    cluster.execute('SELECT k FROM ks.t LIMIT 1')
+    for k in range(200):
+        cluster.session.execute(quorum('INSERT INTO ks.t (k, v) VALUES (%s, %s)'), (k, bytes(100000)))
+    eventually(lambda: sum(segment_sizes(cluster.nodes[0])) < 8 << 20)
+
+
 def test_the_backlog_is_limited(tmp_path):
     directory, away = tmp_path / 'backups', tmp_path / 'away'
     directory.mkdir()
@@ -101,10 +108,11 @@ def test_the_backlog_is_limited(tmp_path):
         cluster.tool('backup')
         before = cluster.uploaded_moment(0)
         directory.rename(away)
-        for k in range(200):
-            cluster.session.execute(quorum('INSERT INTO ks.t (k, v) VALUES (%s, %s)'), (k, bytes(100000)))
-        eventually(lambda: sum(segment_sizes(cluster.nodes[0])) < 8 << 20)
+        fill_backlog(cluster)
         assert cluster.nodes[0].log_lines('Discarding commit log segments')
+        cluster.nodes[0].kill()
+        cluster.restart(0)
+        fill_backlog(cluster)  # before it could read from the destination how far its log reaches
         cluster.nodes[0].kill()
         away.rename(directory)
         cluster.restart(0)
