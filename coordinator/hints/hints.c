@@ -6,6 +6,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints_internal.h"
 #include "coordinator/replicas/gather.h"
+#include "runtime/rare_path.h"
 
 enum { MEMORY_BYTES = 32 << 20 };
 
@@ -103,6 +104,34 @@ void hints_add_missed(gather *g)
     for (unsigned i = 0; i < g->n; i++)
         if (g->replies[i]->state == REPLY_MISSED || g->replies[i]->state == REPLY_FAILED)
             hints_add(g->replies[i]);
+}
+
+/* ---- reading ---- */
+
+/* The hints of a CDC log last as long as those of its base table. */
+static bool is_obsolete(const hints *h, const schema *s, const hint *one, const mutation *m)
+{
+    const table *t = schema_table_by_id(s, &m->table);
+    int64_t age = env_now_us(h->home) - one->begun_us;
+    return !t || age > (int64_t)schema_cdc_base(s, t)->options.gc_grace_s * 1000000 ||
+           one->begun_us <= hint_store_truncated_us(h->store, &t->id);
+}
+
+size_t hints_decode_current(const hints *h, request *rq, const schema *s, const hint *one,
+                            const mutation *const **ret)
+{
+    const mutation *const *all;
+    size_t n = 0, kept = 0;
+    if (mutations_decode(one->mutations, rq->arena, &all, &n, rq->err) < 0)
+        log_error(rq->env->log, "Dropping a hint that cannot be decoded");
+    const mutation **current = arena_array(rq->arena, const mutation *, n);
+    for (size_t i = 0; i < n; i++)
+        if (is_obsolete(h, s, one, all[i]))
+            REACHED("an obsolete hint is dropped");
+        else
+            current[kept++] = all[i];
+    *ret = current;
+    return kept;
 }
 
 /* ---- flushing ---- */

@@ -56,5 +56,9 @@ static inline bool hints_is_permanent_error(int code)
 /* All on worker 0. */
 /* For how long hints are still stored for a node that is down; 0: none are. */
 int64_t hints_window_left_ms(hints *h, const endpoint *e);
+/* The mutations of a hint that may still be applied, in the request's arena. Every hint that leaves
+ * this node passes here, because a node that joined later does not know of a truncation. */
+size_t hints_decode_current(const hints *h, request *rq, const schema *s, const hint *one,
+                            const mutation *const **ret);
 void hints_update_down_nodes(hints *h);
 int co_fn hints_flush_here(hints *h, err_info *err);

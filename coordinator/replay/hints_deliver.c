@@ -60,21 +60,9 @@ static bool is_replica(const delivery *d, const ring *r, const keyspace *ks, byt
     return false;
 }
 
-/* The hints of a CDC log last as long as those of its base table. */
-static bool is_obsolete(const delivery *d, const table *t, const hint *h)
-{
-    int64_t age = env_now_us(d->hints->home) - h->begun_us;
-    return !t || age > (int64_t)schema_cdc_base(d->schema, t)->options.gc_grace_s * 1000000 ||
-           h->begun_us <= hint_store_truncated_us(d->hints->store, &t->id);
-}
-
-static void route_mutation(delivery *d, arena *a, const hint *h, const mutation *m)
+static void route_mutation(delivery *d, arena *a, const mutation *m)
 {
     const table *t = schema_table_by_id(d->schema, &m->table);
-    if (is_obsolete(d, t, h)) {
-        REACHED("an obsolete hint is dropped");
-        return;
-    }
     /* During a ring change, a write to the current replicas also goes to those of the other
      * placement. A target among these must answer first, or that write stores the hint again. */
     bool is_current = is_replica(d, d->ring, t->in, m->key);
@@ -100,11 +88,9 @@ static void route_block(delivery *d, request *rq, bytes content)
     d->others = (write_request){.cl = CL_ANY, .kind = WRITE_UNLOGGED_BATCH};
     for (hint h; hint_next(&r, &h); d->n++) {
         const mutation *const *list;
-        size_t n = 0;
-        if (mutations_decode(h.mutations, rq->arena, &list, &n, rq->err) < 0)
-            log_error(rq->env->log, "Dropping a hint that cannot be decoded");
+        size_t n = hints_decode_current(d->hints, rq, d->schema, &h, &list);
         for (size_t i = 0; i < n; i++)
-            route_mutation(d, rq->arena, &h, list[i]);
+            route_mutation(d, rq->arena, list[i]);
     }
     if (d->own.n)
         qsort(d->own.p, d->own.n, sizeof *d->own.p, by_table);

@@ -1,5 +1,6 @@
 /* A node that leaves the ring moves its hints to one that stays. Each block is removed once it is
  * on the other node's disk. */
+#include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints_internal.h"
 #include "coordinator/replicas/replica.h"
 
@@ -19,6 +20,22 @@ static const char *find_target(const ring *r)
     return best ? best->address : NULL;
 }
 
+/* Appends the hints of a block without their obsolete mutations. */
+static void put_current(const hints *h, request *rq, bytes content, buf *out)
+{
+    const schema *s = current_schema(h->c, rq->env);
+    reader in = reader_of(content);
+    buf encoded = {0};
+    for (hint one; hint_next(&in, &one); encoded.n = 0) {
+        const mutation *const *list;
+        size_t n = hints_decode_current(h, rq, s, &one, &list);
+        mutations_encode(list, n, &encoded);
+        if (n)
+            hint_put(out, &(hint){one.begun_us, buf_view(&encoded)});
+    }
+    buf_done(&encoded);
+}
+
 static int co_fn send_block(hints *h, request *rq, const uuid *host, bytes content)
 {
     buf body = {0};
@@ -26,7 +43,7 @@ static int co_fn send_block(hints *h, request *rq, const uuid *host, bytes conte
     ring *r = coordinator_ring(h->c, rq->env);
     message q = {find_target(r), VERB_HINTS_TAKE, BYTES_NULL};
     buf_bytes(&body, uuid_bytes(host));
-    buf_bytes(&body, content);
+    put_current(h, rq, content, &body);
     q.body = buf_view(&body);
     int code = q.peer ? messaging_ask(h->c->messaging, rq, &q, &reply)
                       : err_set(rq->err, ERR_UNAVAILABLE, "no other node is up");

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "coordinator/derived/queue/build_queue.h"
+#include "coordinator/hints/hints.h"
 #include "coordinator/holdings/holdings.h"
 #include "coordinator/recovery/cleanup.h"
 #include "coordinator/repair/repair.h"
@@ -351,6 +352,32 @@ static void co_fn leave_without_a_successor(small_ring *r)
 {
     miss_the_rows(r);
     check(moving_call(r, 2, decommission) == 0 && moving_stored(r, 1) == ROWS);
+}
+
+static int pause_hints(node *n, err_info *err)
+{
+    (void)err;
+    hints *h = coordinator_hints(n->coordinator);
+    hints_settings settings = hints_get(h);
+    settings.paused = true;
+    hints_set(h, &settings);
+    return hints_get_stats(h).owed;
+}
+
+/* The node that takes the hints has joined after the truncation, and does not know of it. */
+static void co_fn leave_with_hints_of_truncated_rows(small_ring *r)
+{
+    moving_create(r, 3);
+    run(r, 0, "ALTER TABLE m.t WITH gc_grace_seconds = 86400");
+    lose(r, 2);
+    moving_insert(r, CL_QUORUM);
+    small_ring_sleep_ms(r, 20000);
+    check(moving_call(r, 0, pause_hints) == 1 && moving_call(r, 0, remove_dead) == 0);
+    run(r, 0, "TRUNCATE m.t");
+    bring_up(r, 3);
+    check(moving_call(r, 1, decommission) == 0 && moving_call(r, 0, decommission) == 0);
+    small_ring_sleep_ms(r, 2 * OUTAGE_MS);
+    check(moving_stored(r, 3) == 0);
 }
 
 /* The successor of the only replica is down, and has already missed the change of another keyspace.
@@ -976,6 +1003,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(an_additional_replica_gets_the_rows_of_all, NO_HINTS, join_after_a_removal)                  \
     X(survivors_of_a_removal_compare, NO_HINTS, remove_without_a_successor)                        \
     X(so_do_those_of_a_forced_decommission, NO_HINTS, leave_without_a_successor)                   \
+    X(a_decommission_passes_on_no_obsolete_hints, NULL, leave_with_hints_of_truncated_rows)        \
     X(a_decommission_waits_for_a_node_that_missed_an_alter, NO_HINTS, leave_to_an_absent_node)     \
     X(the_successor_of_an_old_copy_compares, NO_HINTS, succeed_an_unrepaired_replica)              \
     X(it_owes_the_range_if_the_other_holder_is_down, NO_HINTS, join_beside_an_old_copy)            \
