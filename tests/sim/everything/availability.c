@@ -27,6 +27,7 @@ static bool is_troubled(world *w)
                  w->has_small_disks;
     EACH_HOST (w, h) {
         const ring *r = host_serves(h) ? host_ring(h) : NULL;
+        found |= r && node_get_state(h->member->node) >= NODE_DRAIN_CLIENTS;
         found |= h->role == HOST_MEMBER ? !r : h->role != HOST_SPARE && !host_is_alive(h);
         for (unsigned i = 0; r && i < r->n_endpoints; i++)
             found |= !r->endpoints[i].alive || r->endpoints[i].is_owed;
