@@ -479,10 +479,20 @@ void holdings_start(coordinator *c, int64_t last_up_us)
     c->holdings->last_up_s = last_up_us / 1000000;
 }
 
+static bool has_members(const ring *r)
+{
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (r->endpoints[i].placed)
+            return true;
+    return false;
+}
+
+/* A joining node's ring has no members until it hears of one. That does not mean they are lost. */
 void holdings_follow(coordinator *c, ring *r)
 {
     must(env_here() == c->home);
-    if (!c->holdings->started_s || r->change.epoch < c->holdings->record.view.missed_until)
+    if (!c->holdings->started_s || !has_members(r) ||
+        r->change.epoch < c->holdings->record.view.missed_until)
         return;
     schema *s = coordinator_newest_schema(c);
     follow(c, r, s, false);

@@ -55,6 +55,11 @@ int64_t safeguards_last_up_us(const safeguards *s)
     return s->is_member ? s->last_up_us : 0;
 }
 
+int64_t safeguards_last_run_us(const safeguards *s)
+{
+    return s->last_up_us;
+}
+
 int64_t checkpoint_absence_s(const safeguards *s, const member *m)
 {
     uuid host = member_host(m);

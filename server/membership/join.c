@@ -134,7 +134,7 @@ static int announce(node *n, err_info *err)
     if (!node_advance(n, NODE_STARTING, NODE_ANNOUNCED))
         return cancelled(err);
     schema_sync_start(n->cluster->schema_sync);
-    holdings_start(n->coordinator, join_last_up_us(n));
+    holdings_start(n->coordinator, safeguards_last_run_us(n->cluster->safeguards));
     gossiper_start(n->gossiper);
     topology_file_watch(n);
     safeguards_start(n->cluster->safeguards);

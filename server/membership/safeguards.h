@@ -25,6 +25,8 @@ int co_fn safeguards_load(safeguards *s, err_info *err);
 int co_fn safeguards_admit(safeguards *s, err_info *err);
 /* After that: when the node is last known to have run, or 0 if it was no member with data. */
 int64_t safeguards_last_up_us(const safeguards *s);
+/* The same also for a node whose join has failed; 0 if it has never run on this disk. */
+int64_t safeguards_last_run_us(const safeguards *s);
 /* Checks a joining node's tokens against the current ring. */
 int co_fn safeguards_check_tokens(safeguards *s, err_info *err);
 /* Writes the refusal of a node whose address belongs to another host. Returns ERR_EXISTS. */

@@ -354,6 +354,47 @@ static void co_fn leave_without_a_successor(small_ring *r)
     check(moving_call(r, 2, decommission) == 0 && moving_stored(r, 1) == ROWS);
 }
 
+/* A node takes writes during a join that fails, and misses their deletion and two ring changes.
+ * When it starts again, the others are starting too, so its first ring has no member. */
+static void co_fn join_again_with_old_rows(small_ring *r, unsigned factor)
+{
+    moving_create(r, factor);
+    run(r, 0, "ALTER TABLE m.t WITH gc_grace_seconds = 1200");
+    moving_insert(r, CL_ALL);
+    moving_limit_streams(r, 8);
+    check(sim_member_start(&r->members[3], 0) == ERR_TIMEOUT);
+    moving_await_step(r, 0, STEP_STREAMING);
+    small_ring_sleep_ms(r, 20000);
+    moving_insert(r, CL_ALL);
+    take_down(r, 3);
+    moving_limit_streams(r, 0);
+    moving_each(r, CL_ALL, "DELETE FROM m.t WHERE k = %u", 0, 1);
+    run(r, 0, "INSERT INTO ks.t (k, c) VALUES (1, 1)");
+    run(r, 0,
+        "ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', "
+        "'replication_factor': 2}");
+    small_ring_sleep_ms(r, 1500000);
+    moving_compact(r);
+    for (unsigned i = 0; i < 3; i++)
+        sim_member_crash(&r->members[i], SIM_KILL);
+    for (unsigned i = 0; i < 4; i++) {
+        check(sim_member_start(&r->members[(i + 3) % 4], 0) == ERR_TIMEOUT);
+        small_ring_sleep_ms(r, i == 1 ? 2000 : 0);
+    }
+    small_ring_sleep_ms(r, 2 * OUTAGE_MS);
+    check(sim_member_serves(&r->members[3]) && moving_count(r, 3, CL_ALL) == 0);
+}
+
+static void co_fn join_again_at_factor_2(small_ring *r)
+{
+    join_again_with_old_rows(r, 2);
+}
+
+static void co_fn join_again_at_factor_3(small_ring *r)
+{
+    join_again_with_old_rows(r, 3);
+}
+
 static int pause_hints(node *n, err_info *err)
 {
     (void)err;
@@ -1004,6 +1045,8 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(survivors_of_a_removal_compare, NO_HINTS, remove_without_a_successor)                        \
     X(so_do_those_of_a_forced_decommission, NO_HINTS, leave_without_a_successor)                   \
     X(a_decommission_passes_on_no_obsolete_hints, NULL, leave_with_hints_of_truncated_rows)        \
+    X(a_second_join_revives_no_rows_of_the_first, NO_HINTS, join_again_at_factor_3)                \
+    X(nor_does_it_take_them_for_recent, NO_HINTS, join_again_at_factor_2)                          \
     X(a_decommission_waits_for_a_node_that_missed_an_alter, NO_HINTS, leave_to_an_absent_node)     \
     X(the_successor_of_an_old_copy_compares, NO_HINTS, succeed_an_unrepaired_replica)              \
     X(it_owes_the_range_if_the_other_holder_is_down, NO_HINTS, join_beside_an_old_copy)            \
