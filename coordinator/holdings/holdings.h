@@ -92,11 +92,12 @@ void holdings_complete(coordinator *c, const keyspace *ks, const table *t, unsig
 /* Rows of a table arrive as files, which no other replica gets. Call it before and after that. */
 void co_fn holdings_note_import(coordinator *c, const uuid *table);
 
-/* A node that has no data of its own refuses all requests of its peers that need rows. */
+/* A node whose data cannot be trusted refuses all requests of its peers that need rows. */
 typedef enum withhold_reason {
     WITHHOLD_REPLACING = 1, /* it streams its data back */
     WITHHOLD_NEW = 2,       /* peers may mistake it for the host that had its address */
-    WITHHOLD_REFUSED = 4    /* it is about to exit (server/membership/safeguards.h) */
+    WITHHOLD_REFUSED = 4,   /* it is about to exit (server/membership/safeguards.h) */
+    WITHHOLD_LOSS = 8       /* it has lost writes, and its record does not say so yet */
 } withhold_reason;
 void holdings_withhold(coordinator *c, withhold_reason why, bool on);
 static inline bool holdings_are_withheld(const coordinator *c)

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "coordinator/cluster/versions.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/replicas/truncations.h"
 #include "server/core/state.h"
 #include "server/membership/safeguards_internal.h"
@@ -35,6 +36,12 @@ static int decode(safeguards *s, bytes stored, err_info *err)
                   : 0;
 }
 
+bool checkpoint_shows_rollback(const safeguards *s)
+{
+    return s->logged_edition > storage_edition(s->node->storage);
+}
+
+/* Peers may send reads while the node still waits for its seeds, before safeguards_admit. */
 int co_fn safeguards_load(safeguards *s, err_info *err)
 {
     arena a;
@@ -46,6 +53,9 @@ int co_fn safeguards_load(safeguards *s, err_info *err)
         r = state_get(s->node, "checkpoint", &a, &stored, err);
     if (r == 0 && stored.n)
         r = decode(s, stored, err);
+    holdings_withhold(s->node->coordinator, WITHHOLD_LOSS,
+                      checkpoint_shows_rollback(s) ||
+                          storage_get_losses(s->node->storage).had_damaged_log);
     arena_done(&a);
     return r;
 }

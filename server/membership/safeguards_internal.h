@@ -62,6 +62,8 @@ struct safeguards {
 bool checkpoint_is_due(const safeguards *s);
 /* A checkpoint that cannot be written is not announced. */
 void co_fn checkpoint_write(safeguards *s, bool last);
+/* Whether the data directory is an older copy than the commit log. Valid at startup. */
+bool checkpoint_shows_rollback(const safeguards *s);
 /* How long this node has run without a heartbeat from a peer, in this run and in earlier ones. */
 int64_t checkpoint_absence_s(const safeguards *s, const member *m);
 

@@ -256,7 +256,7 @@ static int co_fn check_losses(safeguards *s, range_cause *ret_cause, err_info *e
 {
     const node *n = s->node;
     const storage_losses losses = storage_get_losses(n->storage);
-    const bool is_rolled_back = s->logged_edition > storage_edition(n->storage);
+    const bool is_rolled_back = checkpoint_shows_rollback(s);
     *ret_cause = losses.has_torn_log ? CAUSE_TORN_LOG : 0;
     if (s->is_restored || !(is_rolled_back || losses.had_damaged_log))
         return 0;
@@ -320,8 +320,10 @@ int co_fn safeguards_admit(safeguards *s, err_info *err)
         r = check_member(s, stored_address, &a, err);
     if (r == 0)
         r = safeguards_check_tokens(s, err);
-    if (r == 0)
+    if (r == 0) {
         storage_accept_losses(n->storage);
+        holdings_withhold(n->coordinator, WITHHOLD_LOSS, false);
+    }
     if (r == 0 && !bytes_eq(stored_address, address)) /* a full disk must not prevent a start */
         state_put(n, "address", address, &(err_info){0});
     arena_done(&a);

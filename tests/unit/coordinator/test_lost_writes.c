@@ -1,4 +1,6 @@
 /* A node that has lost acknowledged writes on its disk notices that, and fetches them. */
+#include <stdio.h>
+
 #include "coordinator/holdings/holdings.h"
 #include "tests/sim/disk_files.h"
 #include "tests/unit/coordinator/moving_rows.h"
@@ -136,8 +138,7 @@ static void co_fn damage_the_last_record(small_ring *r)
     check(moving_stored(r, 2) == ROWS + 1 && !m->node->coordinator->holdings->causes);
 }
 
-/* A node that serves at once would refuse valid statements. */
-static void co_fn lose_the_schema_with_the_log(small_ring *r)
+static void co_fn lose_the_log(small_ring *r)
 {
     sim_member *m = &r->members[2];
     create(r);
@@ -151,11 +152,35 @@ static void co_fn lose_the_schema_with_the_log(small_ring *r)
     for (size_t i = 0; i < segments.n; i++)
         env_unlink(sim_node_env(m->host), segments.p[i], NULL); /* the start deletes empty ones */
     sim_paths_done(&segments);
-    check(sim_member_start(m, 60000000) == 0);
+}
+
+/* A node that serves at once would refuse valid statements. */
+static void co_fn lose_the_schema_with_the_log(small_ring *r)
+{
+    lose_the_log(r);
+    check(sim_member_start(&r->members[2], 60000000) == 0);
     check(small_ring_query(r, 2, CL_ONE, "SELECT k FROM m.t") == 0 && r->last.rows.n_rows == ROWS);
 }
 
+/* The node waits for its seeds, while another coordinator still takes it to be up. */
+static void co_fn read_while_it_starts(small_ring *r)
+{
+    small_ring_start(r, 3);
+    lose_the_log(r);
+    sim_member_crash(&r->members[0], SIM_KILL);
+    sim_member_crash(&r->members[1], SIM_KILL);
+    check(sim_member_start(&r->members[2], 0) == ERR_TIMEOUT);
+    small_ring_sleep_ms(r, 200);
+    for (unsigned k = 0; k < ROWS; k++) {
+        char text[80];
+        snprintf(text, sizeof text, "SELECT k FROM m.t WHERE k = %u USING TIMEOUT 50ms", k);
+        check(small_ring_query(r, 3, CL_ONE, text) < 0 || r->last.rows.n_rows == 1);
+    }
+}
+
 RING_TEST(a_rolled_back_node_serves_no_deleted_row, NO_HINTS, roll_back_over_deletions)
+RING_TEST(a_node_that_has_lost_writes_serves_no_peer_while_it_starts, NO_HINTS,
+          read_while_it_starts)
 RING_TEST(a_copy_from_before_a_truncation_is_refused, NO_HINTS, roll_back_over_a_truncation)
 RING_TEST(also_right_after_the_truncation, NO_HINTS, roll_back_before_the_next_checkpoint)
 RING_TEST(a_rolled_back_node_builds_its_indexes_again, NO_HINTS, roll_back_over_an_index_build)
@@ -168,6 +193,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_rolled_back_node_serves_no_deleted_row),
+        cmocka_unit_test(a_node_that_has_lost_writes_serves_no_peer_while_it_starts),
         cmocka_unit_test(a_copy_from_before_a_truncation_is_refused),
         cmocka_unit_test(also_right_after_the_truncation),
         cmocka_unit_test(a_rolled_back_node_builds_its_indexes_again),
