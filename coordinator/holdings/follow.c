@@ -201,7 +201,8 @@ static void doubt_leftovers(const step *x)
 
 /* A node that has joined without streaming rebuilds from the owners in a ring without such nodes.
  * Once one of several has rebuilt, it takes this node's place there, without its leftovers. So
- * those are handed over now, while their owners still purge no tombstones. */
+ * those are handed over now, while their owners still purge no tombstones. So are the leftovers of
+ * a range that gets another owner, which streams it from nodes without the rows. */
 static void orphan_unreachable(const step *x)
 {
     const ring *r = ring_before(x->u->ring);
@@ -210,9 +211,12 @@ static void orphan_unreachable(const step *x)
     if (!awaited.n || r->endpoints[r->local].unstreamed)
         return;
     ring *former = ring_without_unstreamed(r, x->a);
+    const ring *after = ring_after(x->u->ring);
+    const key_ranges reachable = key_ranges_common(
+        ring_local_ranges(former, rep, x->a),
+        ring_wholly_unstreamed_ranges(after, ring_replication(after, x->ks), x->a), x->a);
     record_move(x->u->record, x->k, STATES(RANGE_UNSHARED),
-                key_ranges_subtract(awaited, ring_local_ranges(former, rep, x->a), x->a),
-                RANGE_ORPHANED);
+                key_ranges_subtract(awaited, reachable, x->a), RANGE_ORPHANED);
     ring_unref(former);
 }
 

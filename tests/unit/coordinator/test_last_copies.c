@@ -568,8 +568,8 @@ static void co_fn rebuild_without_an_old_owner(small_ring *r)
     check(!r->members[0].node->coordinator->holdings->causes && moving_stored(r, 0) == ROWS);
 }
 
-/* The last rebuild asks the node that was rebuilt before, which never had those ranges. */
-static void co_fn rebuild_two_unstreamed_nodes(small_ring *r)
+/* Leaves two nodes with the rows at factor 1, and two that can join. */
+static void co_fn fill_two_nodes(small_ring *r)
 {
     sim_member *again = &r->members[2];
     sim_disk *empty = sim_node_copy_disk(r->members[3].host);
@@ -580,6 +580,24 @@ static void co_fn rebuild_two_unstreamed_nodes(small_ring *r)
     small_ring_sleep_ms(r, 2 * OUTAGE_MS);
     moving_create(r, 1);
     moving_insert(r, CL_ONE);
+}
+
+/* The second node streams some of its ranges from the first, which does not have their rows. */
+static void co_fn join_beside_an_unstreamed_node(small_ring *r)
+{
+    fill_two_nodes(r);
+    r->members[2].config->auto_bootstrap = false;
+    bring_up(r, 2);
+    bring_up(r, 3);
+    check(moving_call(r, 2, rebuild_all) == 0);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check(moving_count(r, 0, CL_ONE) == ROWS);
+}
+
+/* The last rebuild asks the node that was rebuilt before, which never had those ranges. */
+static void co_fn rebuild_two_unstreamed_nodes(small_ring *r)
+{
+    fill_two_nodes(r);
     for (unsigned i = 2; i < 4; i++) {
         r->members[i].config->auto_bootstrap = false;
         bring_up(r, i);
@@ -1050,6 +1068,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(a_decommission_waits_for_a_node_that_missed_an_alter, NO_HINTS, leave_to_an_absent_node)     \
     X(the_successor_of_an_old_copy_compares, NO_HINTS, succeed_an_unrepaired_replica)              \
     X(it_owes_the_range_if_the_other_holder_is_down, NO_HINTS, join_beside_an_old_copy)            \
+    X(a_join_beside_an_unstreamed_node_loses_no_row, NO_HINTS, join_beside_an_unstreamed_node)     \
     X(rebuilds_in_turn_lose_no_row, NO_HINTS, rebuild_two_unstreamed_nodes)                        \
     X(nothing_is_handed_over_after_a_rebuild, NO_HINTS, purge_after_a_rebuild)                     \
     X(a_factor_lowered_by_hand_orphans_nothing, BY_HAND, lower_by_hand_without_a_node)             \
