@@ -2,6 +2,7 @@
 
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/hints/hints_internal.h"
+#include "storage/attached/attached.h"
 
 static uint64_t hint_bytes_for(hints *h, const uuid *target)
 {
@@ -34,7 +35,15 @@ batch_backlog backlog_get_batches(const coordinator *c)
     return (batch_backlog){c->unreplayed.n, c->unreplayed.oldest_us};
 }
 
-bool backlog_find_build(coordinator *c, uuid *ret_id)
+bool backlog_find_build(coordinator *c, build_backlog *ret)
 {
-    return build_queue_first(c, ret_id);
+    attached_progress index;
+    view_progress view;
+    if (attached_find_build(c->storage, &index)) {
+        *ret = (build_backlog){index.table, index.index, index.done_bytes};
+        return true;
+    }
+    coordinator_get_view_progress(c, &view);
+    *ret = (build_backlog){.done_bytes = view.done};
+    return build_queue_first(c, &ret->table);
 }

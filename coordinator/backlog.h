@@ -21,5 +21,10 @@ typedef struct batch_backlog {
 } batch_backlog;
 batch_backlog backlog_get_batches(const coordinator *c);
 
-/* The index or materialized view whose build is running or next. False: all are built. */
-bool backlog_find_build(coordinator *c, uuid *ret_id);
+typedef struct build_backlog {
+    uuid table;        /* of the index, or the view itself */
+    const char *index; /* NULL: a view. Valid until the caller suspends */
+    uint64_t done_bytes;
+} build_backlog;
+/* An index or materialized view whose build is running or next. False: all are built. */
+bool backlog_find_build(coordinator *c, build_backlog *ret);

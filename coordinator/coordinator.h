@@ -158,28 +158,26 @@ uint64_t coordinator_transactions(const coordinator *c, transaction_event event)
 uint64_t coordinator_speculative_retries(coordinator *c, const uuid *table);
 int co_fn coordinate_truncate(coordinator *c, request *rq, const table *t);
 
-/* The running build of an index or a materialized view. An empty keyspace means that there is none.
- */
-typedef struct index_progress {
+/* The running build of a materialized view. An empty keyspace means that there is none. */
+typedef struct view_progress {
     uuid id;
-    char keyspace[64], table[64], index[256];
-    bool is_view;         /* `index` names a materialized view */
+    char keyspace[64], table[64], view[256];
     uint64_t done, total; /* bytes of rows */
-} index_progress;
-void coordinator_get_index_progress(coordinator *c, index_progress *ret);
+} view_progress;
+void coordinator_get_view_progress(coordinator *c, view_progress *ret);
 /* Rebuilds an index from this node's rows; name NULL: all indexes of the table. Worker 0. */
 int co_fn coordinator_rebuild_index(coordinator *c, request *rq, const uuid *table,
                                     const char *name);
-/* Call it before and after (done) SSTables are imported into a table. Its indexes and views are
- * rebuilt, and stay usable meanwhile. Worker 0. */
-void co_fn coordinator_index_import(coordinator *c, const uuid *table, bool done);
+/* Call it before and after (done) SSTables are imported into a table. Its views are rebuilt, and
+ * stay usable meanwhile. Worker 0. */
+void co_fn coordinator_import_into_views(coordinator *c, const uuid *table, bool done);
 /* After the rebuild of a node that has joined without streaming. A view that was created meanwhile
  * was built without this node's rows. keyspace NULL: all. */
 void co_fn coordinator_build_views_again(coordinator *c, const char *keyspace);
 /* Is it built on this node? */
-bool coordinator_has_built(coordinator *c, const index_def *ix);
+bool coordinator_has_built(coordinator *c, const table *t, const index_def *ix);
 bool coordinator_has_built_view(coordinator *c, const table *view);
-/* The index whose entries are in that table; NULL: there is none. */
+/* The index with this id; NULL: there is none. */
 const index_def *coordinator_find_index(const schema *s, const uuid *id, const table **ret_table);
 
 /* Are enough replicas alive for a write of the key? For statements that must report Unavailable

@@ -20,9 +20,7 @@ typedef struct coordinator_hooks {
     int co_fn (*hand_over)(coordinator *c, unsigned states, err_info *err);
 
     /* Derived tables (derived/index/indexes.h, derived/view/views.h). Not called unless the schema
-     * has an index or a materialized view, or the command names an index. */
-    int (*add_index_entries)(coordinator *c, const request *rq, const mutation *const **ms,
-                             size_t *n);
+     * has a materialized view, or the command names an index. */
     int co_fn (*write_with_views)(coordinator *c, request *rq, const mutation *const *ms, size_t n);
     int co_fn (*read_by_index)(coordinator *c, request *rq, const read_command *cmd,
                                read_result **ret);

@@ -61,7 +61,6 @@ static const coordinator_hooks hooks = {
     .finish_proposal = paxos_finish,
     .compare_streamed = repair_compare_streamed,
     .hand_over = recovery_hand_over,
-    .add_index_entries = indexes_add_entries,
     .write_with_views = views_write,
     .read_by_index = indexes_read,
     .reconcile_index_read = indexes_reconcile,

@@ -29,8 +29,8 @@ typedef struct mutation {
     uint32_t n_rows, n_ranges;
     row *rows;
     range_tombstone *ranges;
-    /* Of a list that storage is to write: it comes of the mutation before it, and is in the log if
-     * that is. Not encoded. */
+    /* In a list that storage is to write: it is derived from a mutation before it, and is skipped
+     * if its table was dropped. Not encoded. */
     bool joined;
 } mutation;
 

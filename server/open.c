@@ -54,10 +54,9 @@ static bool name_of(void *arg, const uuid *id, arena *a, const char **ret_keyspa
         return false;
     schema *s = coordinator_newest_schema(n->coordinator);
     const table *t = schema_table_by_id(s, id);
-    const index_def *ix = t ? NULL : coordinator_find_index(s, id, &t);
     if (t) {
         *ret_keyspace = arena_strdup(a, t->keyspace);
-        *ret_table = ix ? arena_printf(a, "%s.%s", t->name, ix->name) : arena_strdup(a, t->name);
+        *ret_table = arena_strdup(a, t->name);
     }
     schema_unref(s);
     return t != NULL;
@@ -80,7 +79,7 @@ static void co_fn on_import(void *arg, const uuid *table, bool done)
     node *n = arg;
     backups_note_import(n->backups, table);
     holdings_note_import(n->coordinator, table);
-    coordinator_index_import(n->coordinator, table, done);
+    coordinator_import_into_views(n->coordinator, table, done);
 }
 
 /* Any thread; called again with every request that fails. */

@@ -1,13 +1,13 @@
 /* figures.c: what a table's files and counters add up to. */
 #include "storage/figures.h"
 
+#include "storage/attached/attached.h"
 #include "storage/files/unopened.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
 #include "storage/log/archive.h"
 #include "storage/log/commitlog.h"
 #include "storage/storage.h"
-#include "storage/vector/graphs.h"
 #include "storage/write.h"
 
 static void add_sstable(sstable *x, storage_table_stats *ret)
@@ -16,6 +16,7 @@ static void add_sstable(sstable *x, storage_table_stats *ret)
     ret->corrupt_blocks += sstable_damages(x, NULL, NULL);
     ret->unreadable_sstables += sstable_is_unreadable(x);
     ret->live_bytes += sstable_size(x);
+    ret->attached_bytes += attached_count_bytes(x);
     ret->bloom_bytes += sstable_bloom_bytes(x);
     ret->index_bytes += sstable_index_bytes(x);
     ret->partitions_estimate += st->partitions;
@@ -57,6 +58,8 @@ static void add_counters(const table_counters *c, storage_table_stats *ret)
     ret->bloom_false_positives += c->false_positives;
     ret->sstables_read += c->files_read;
     ret->tombstones_read += c->tombstones_read;
+    ret->entries_examined += c->entries_examined;
+    ret->bytes_examined += c->bytes_examined;
 }
 
 void storage_stats(storage *s, const uuid *table, storage_table_stats *ret)
@@ -73,7 +76,7 @@ void storage_stats(storage *s, const uuid *table, storage_table_stats *ret)
         ret->memtable_rows += memtable_rows(v->memtables[i]);
     }
     table_version_unref(v);
-    ret->live_bytes += graphs_count_bytes(t);
+    ret->live_bytes += ret->attached_bytes;
     ret->total_bytes = ret->live_bytes;
     ret->memtable_switches = t->switches;
     ret->purged_s = t->purged_s;
@@ -148,9 +151,8 @@ uint64_t storage_load_bytes(storage *s)
     for (storage_table *t = NULL; (t = table_next(s, t));) {
         table_version *v = table_version_ref(t);
         for (unsigned i = 0; i < v->n_sstables; i++)
-            n += sstable_size(v->sstables[i]);
+            n += sstable_size(v->sstables[i]) + attached_count_bytes(v->sstables[i]);
         table_version_unref(v);
-        n += graphs_count_bytes(t);
     }
     return n;
 }

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "storage/attached/attached.h"
 #include "storage/cache/places.h"
 #include "storage/compaction/compaction.h"
 #include "storage/core/directory.h"
@@ -29,7 +30,6 @@
 #include "storage/snapshot/snapshot.h"
 #include "storage/storage.h"
 #include "storage/sweep.h"
-#include "storage/vector/graphs.h"
 #include "storage/write.h"
 
 /* ---- the parts ---- */
@@ -55,16 +55,16 @@ static void table_made(storage *s, storage_table *t)
 static void table_freed(storage_table *t)
 {
     unopened_free(t);
-    graphs_free_table(t);
+    attached_free_table(t);
     t->flushing = flush_table_free(t->flushing);
     t->compaction = compactor_table_free(t->compaction);
 }
 
 storage *open_new(env *e, const storage_options *o)
 {
-    static const flush_hooks flushes = {.written = snapshot_back_up, .flushed = compactor_kick};
+    static const flush_hooks flushes = {snapshot_back_up, attached_prepare_flush, compactor_kick};
     static const table_hooks tables = {.made = table_made, .freed = table_freed};
-    static const compactor_hooks compactions = {graphs_update, graphs_publish_files};
+    static const compactor_hooks compactions = {attached_update, attached_prepare_compaction};
     storage *s = xzalloc(sizeof *s);
     s->magic = STORAGE_MAGIC;
     s->env = e;
@@ -80,7 +80,7 @@ storage *open_new(env *e, const storage_options *o)
     s->keeper = caches_new(s);
     s->snapshots = snapshots_new(o->incremental_backups);
     s->compactor = compactor_new(&compactions);
-    s->graphs = graphs_new();
+    s->attached = attached_new();
     s->writers = writers_new(e);
     return s;
 }
@@ -106,7 +106,7 @@ void open_free(storage *s)
     s->restore = restore_free(s->restore);
     s->tables = tables_free(s->tables); /* before what their files and memtables are counted in */
     s->compactor = compactor_free(s->compactor);
-    free(s->graphs);
+    s->attached = attached_free(s->attached);
     s->snapshots = snapshots_free(s->snapshots);
     s->keeper = caches_free(s);
     s->flushing = flushing_free(s->flushing);
@@ -309,6 +309,7 @@ static int open_parts(storage *s, err_info *err)
         r = open_tables(s, err);
     if (r < 0)
         return r;
+    attached_adopt_files(s);
     flusher_start(s);
     commitlog_replay_result replayed = {0};
     r = losses_note_log(s, replay_log(s, &replayed, err));
@@ -340,7 +341,7 @@ static void co_fn end_tasks(storage *s)
     background_cancel(&s->tasks);
     compactor_pause(s, NULL);
     flusher_wake(s);
-    graphs_update(s); /* wakes its task */
+    attached_update(s); /* wakes its task */
     archive_stop(s);
     join_tasks(s);
     s->log = commitlog_close(s->log, s->env);

@@ -94,6 +94,8 @@ typedef struct storage_table_stats {
     uint64_t index_bytes;                    /* their indexes, in memory: of those that are read */
     uint64_t read_us, write_us;              /* summed latencies */
     uint64_t sstables_read, tombstones_read; /* by all reads */
+    uint64_t entries_examined, bytes_examined; /* by scans and index queries */
+    uint64_t attached_bytes;                   /* of index files and graphs; part of live_bytes */
     uint64_t level_sstables[LEVELS_MAX];
     uint64_t corrupt_blocks, unreadable_sstables; /* found so far; also what could not be opened */
     double compression_ratio; /* of the compressed SSTables; -1: there are none */

@@ -4,6 +4,7 @@
 #include "storage/files/files.h"
 #include "storage/files/folder.h"
 #include "storage/files/manifest.h"
+#include "storage/index/terms_file.h"
 #include "storage/maintenance/import.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/vector/graphs.h"
@@ -35,17 +36,18 @@ static bool is_of_dropped(storage *s, const char *directory)
     return false;
 }
 
-static void sweep_graph(const sweep *x, const char *path, const char *own, bool unnamed)
+/* Notes a file of this kind if it is complete and its SSTable exists, and else removes it. */
+static void sweep_attached(const sweep *x, found_file f, const char *own, bool unnamed)
 {
-    uint64_t generation;
-    column_id column;
-    if (!graph_file_parse_name(own, &generation, &column))
+    if (!attached_parse_name(f.kind, own, &f.generation, &f.number))
         return;
-    const manifest_table *t = manifest_names(x->storage, x->relative, generation);
-    if (t && !unnamed)
-        graphs_note_file(x->storage, &t->id, generation, column);
-    else
-        env_unlink(x->storage->env, path, NULL);
+    const manifest_table *t = manifest_names(x->storage, x->relative, f.generation);
+    if (!t || unnamed) {
+        env_unlink(x->storage->env, f.path, NULL);
+        return;
+    }
+    f.table = t->id;
+    attached_note_file(x->storage, &f);
 }
 
 static void sweep_file(const sweep *x, const char *path, const char *name)
@@ -55,7 +57,8 @@ static void sweep_file(const sweep *x, const char *path, const char *name)
     size_t n = strlen(name), tail = strlen(SSTABLE_UNNAMED);
     bool unnamed = n > tail && strcmp(name + n - tail, SSTABLE_UNNAMED) == 0;
     autofree char *own = xprintf("%.*s", (int)(unnamed ? n - tail : n), name);
-    sweep_graph(x, path, own, unnamed);
+    sweep_attached(x, (found_file){.kind = &graph_kind, .path = path}, own, unnamed);
+    sweep_attached(x, (found_file){.kind = &terms_kind, .path = path}, own, unnamed);
     if (sstable_name_is_foreign(name))
         log_warn(s->env->log, "Ignoring %s: load SSTables of Apache Cassandra with sstableloader",
                  path);

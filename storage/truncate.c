@@ -2,6 +2,7 @@
  * is forgotten with them; then they go. */
 #include "storage/truncate.h"
 
+#include "storage/attached/attached.h"
 #include "storage/compaction/compaction.h"
 #include "storage/core/failure.h"
 #include "storage/files/publish.h"
@@ -11,7 +12,6 @@
 #include "storage/flush/pressure.h"
 #include "storage/read/caches.h"
 #include "storage/restore/restore.h"
-#include "storage/vector/graphs.h"
 
 static void truncate_put_edits(storage *s, const storage_table *t, const table_version *v,
                                bool drop, buf *edits)
@@ -46,7 +46,7 @@ static void truncate_let_go(storage *s, storage_table *t, const table_version *v
     unopened_remove(s, t);
     table_set_version(t, &(version_parts){.memtables = v->memtables, .n_memtables = 1});
     caches_forget(s, &t->id);
-    graphs_update(s);
+    attached_update(s);
     flush_forgive(t);
 }
 

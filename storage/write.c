@@ -9,7 +9,7 @@
 #include "storage/storage.h"
 #include "storage/table/table.h"
 
-enum { FEW = 4 }; /* mutations at one time: a row and its entries in indexes */
+enum { FEW = 4 }; /* mutations at one time: a row and those of its views or its CDC log */
 
 typedef struct writer {
     memtable_scratch scratch;

@@ -6,7 +6,6 @@
 #include "coordinator/admit/rate_limiter.h"
 #include "coordinator/admit/row_checks.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/hooks.h"
 #include "model/index/vector_options.h"
 
 enum {
@@ -143,34 +142,7 @@ static int refuse_proposal(request *rq, size_t size, size_t max, const char *lim
                    size, max, limit);
 }
 
-static bool has_indexes(const schema *s, const mutation *const *ms, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        const table *t = schema_table_by_id(s, &ms[i]->table);
-        if (t && t->n_indexes)
-            return true;
-    }
-    return false;
-}
-
-/* Checks what the request holds for itself, with the index entries that replicas will derive from
- * the commit, against the usual limit. An earlier attempt may have extended it. */
-static int check_memory(coordinator *c, const request *rq, const mutation *const *ms, size_t n)
-{
-    arena entries;
-    request own = *rq;
-    arena_init(&entries, 1024);
-    own.arena = &entries;
-    int r = has_indexes(current_schema(c, rq->env), ms, n)
-                ? c->hooks->add_index_entries(c, &own, &ms, &n)
-                : 0;
-    if (r == 0)
-        r = request_check_size(&own, account_own(rq->account));
-    arena_done(&entries);
-    return r;
-}
-
-int co_fn admit_proposal(coordinator *c, request *rq, const write_request *w, size_t size)
+int co_fn admit_proposal(coordinator *c, request *rq, size_t size)
 {
     size_t log_max = storage_mutation_max(c->storage) + LOG_MARGIN_BYTES;
     if (size > log_max)
@@ -180,7 +152,8 @@ int co_fn admit_proposal(coordinator *c, request *rq, const write_request *w, si
     size_t memory_max = rq->account->budget->request_max / MEMORY_PARTS;
     if (size > memory_max)
         return refuse_proposal(rq, size, memory_max, "a third of max_request_memory");
-    int r = check_memory(c, rq, w->mutations, w->n);
+    /* Against the usual limit, because an earlier attempt may have extended it. */
+    int r = request_check_size(rq, account_own(rq->account));
     if (r < 0)
         return r;
     account_extend(rq->account);

@@ -26,9 +26,9 @@ int co_fn admit_conditional(coordinator *c, request *rq, const mutation *m);
 int co_fn admit_transaction(coordinator *c, request *rq, const mutations *ms);
 /* The size alone. It reserves the memory to encode the mutations. */
 int co_fn admit_size(const coordinator *c, request *rq, const mutation *const *ms, size_t n);
-/* A Paxos proposal of `size` bytes, which holds the mutations of w.
+/* A Paxos proposal of `size` bytes.
  *
  * Once a replica has accepted a proposal, nothing else can be decided for its partition until it is
  * committed. So all limits are checked before it is sent, and the later steps have none, or an
  * extended one (base/memory_budget.h). */
-int co_fn admit_proposal(coordinator *c, request *rq, const write_request *w, size_t size);
+int co_fn admit_proposal(coordinator *c, request *rq, size_t size);

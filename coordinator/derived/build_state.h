@@ -1,5 +1,5 @@
-/* build_state.h: how far each index and materialized view is built, saved in system.ilion_state
- * under the key "index <id>".
+/* build_state.h: how far each materialized view is built, saved in system.ilion_state under the key
+ * "index <id>". Earlier releases have such a row for each index too.
  *
  * A state is null (the build has not begun), empty (it is complete) or the builder's position.
  *
@@ -12,5 +12,3 @@ int co_fn build_state_put(coordinator *c, const uuid *id, bytes state, err_info 
 int co_fn build_state_get(coordinator *c, arena *a, const uuid *id, bytes *ret, err_info *err);
 /* Before rows arrive as files: the next start rebuilds it. Logs a failure. */
 void co_fn build_state_invalidate(coordinator *c, const uuid *id, const char *name);
-/* Resets the state of an index whose entries have an earlier format; returns whether it did. */
-bool co_fn build_state_reset_outdated(coordinator *c, const table *t, const index_def *ix);

@@ -5,10 +5,8 @@
 
 #include "base/alloc.h"
 #include "base/log_history.h"
-#include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/build_state.h"
-#include "coordinator/derived/index/indexes.h"
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/derived/view/views.h"
 #include "coordinator/holdings/holdings.h"
@@ -28,37 +26,25 @@ enum {
 typedef struct builder {
     co_event wake;
     uint64_t epoch;       /* of the ring, when the queue was last empty */
-    vec(uuid) receiving;  /* a table for each builder_begin_range that has not ended */
     pthread_mutex_t lock; /* guards the progress, which any thread reads */
-    index_progress progress;
+    view_progress progress;
     uint64_t failures; /* in a row */
     err_info failure;  /* the last of them */
 } builder;
 
 /* ---- one build ---- */
 
-/* The index or the materialized view to build; only one is set. */
-typedef struct derived {
-    const index_def *index;
-    const table *view;
-} derived;
-
-/* Returns the base table; NULL if there is nothing to build. */
-static const table *find_derived(const schema *s, const uuid *id, derived *ret)
+/* NULL: the schema has no such view. */
+static const table *find_view(const schema *s, const uuid *id)
 {
-    const table *t;
-    *ret = (derived){.index = coordinator_find_index(s, id, &t)};
-    if (ret->index)
-        return ret->index->column && index_kind_of(ret->index)->derive ? t : NULL;
-    ret->view = schema_table_by_id(s, id);
-    return ret->view && ret->view->view ? schema_table_by_id(s, &ret->view->view->base_id) : NULL;
+    const table *view = schema_table_by_id(s, id);
+    return view && view->view ? view : NULL;
 }
 
 typedef struct building {
     coordinator *c;
     uuid id;
-    key_range range;  /* of the ring; zero: all */
-    page_position at; /* after the last row that was indexed */
+    page_position at; /* after the last row that was added */
     bool is_resumed;  /* so the ring may have changed since it began */
     unsigned pages;
     uint64_t done;
@@ -84,45 +70,28 @@ static void position_decode(page_position *at, bytes saved)
     at->inside = at->begun && inside;
 }
 
-static void report_progress(building *b, const table *t, const derived *d, uint64_t bytes)
+static void report_progress(building *b, const table *t, const table *view, uint64_t bytes)
 {
     storage_table_stats st;
-    index_progress *p = &b->c->builder->progress;
+    view_progress *p = &b->c->builder->progress;
     storage_stats(b->c->storage, &t->id, &st);
     b->done += bytes;
     uint64_t total = st.live_bytes + st.memtable_bytes;
     pthread_mutex_lock(&b->c->builder->lock);
     p->id = b->id;
-    p->is_view = d->view;
     snprintf(p->keyspace, sizeof p->keyspace, "%s", t->keyspace);
     snprintf(p->table, sizeof p->table, "%s", t->name);
-    snprintf(p->index, sizeof p->index, "%s", d->view ? d->view->name : d->index->name);
+    snprintf(p->view, sizeof p->view, "%s", view->name);
     p->done = b->done;
     p->total = total > b->done ? total : b->done;
     pthread_mutex_unlock(&b->c->builder->lock);
 }
 
-void coordinator_get_index_progress(coordinator *c, index_progress *ret)
+void coordinator_get_view_progress(coordinator *c, view_progress *ret)
 {
     pthread_mutex_lock(&c->builder->lock);
     *ret = c->builder->progress;
     pthread_mutex_unlock(&c->builder->lock);
-}
-
-static int co_fn put_entries(building *b, request *rq, const table *t, const index_def *ix,
-                             const mutations *rows)
-{
-    mutations entries = {0};
-    for (unsigned i = 0; i < rows->n; i++) {
-        const mutation *m = &rows->p[i];
-        bytes prefix = key_partition_prefix(b->c->info->partitioner, m->key, rq->arena);
-        if (!index_kind_of(ix)->derive(ix, &(index_source){t, prefix, m}, rq->arena, &entries))
-            return request_refuse_too_large(rq);
-    }
-    if (!entries.n)
-        return 0;
-    return storage_apply(b->c->storage, rq, mutations_list(&entries, rq->arena), entries.n,
-                         WRITE_VOLATILE);
 }
 
 /* A ring change gives a view other replicas and other pairs, and the nodes that have streamed the
@@ -137,7 +106,7 @@ static key_ranges find_unpaired(const building *b, const table *t, arena *a)
                             holdings_usable(c, t, RANGE_COPIED | RANGE_UNSHARED, a), a);
 }
 
-static int co_fn build_rows(building *b, request *rq, const table *t, const derived *d,
+static int co_fn build_rows(building *b, request *rq, const table *t, const table *view,
                             bool *ret_more)
 {
     static const read_result nothing;
@@ -145,19 +114,15 @@ static int co_fn build_rows(building *b, request *rq, const table *t, const deri
     mutations rows = {0};
     size_t before = rq->arena->used;
     read_command cmd = read_command_for(b->c, rq, &t->id, BYTES_NULL);
-    cmd.from = b->range.from.n ? b->range.from : BYTES_NULL;
-    cmd.to = b->range.to;
     cmd.with_static = true;
-    cmd.max_bytes =
-        SURPRISE("an index or a view is built from a small page") ? SURPRISE_BYTES : PAGE_BYTES;
+    cmd.max_bytes = SURPRISE("a view is built from a small page") ? SURPRISE_BYTES : PAGE_BYTES;
     page_position_resume(&b->at, &cmd);
     int r = storage_read(b->c->storage, rq, &cmd, &page);
     if (r < 0)
         return r;
-    report_progress(b, t, d, rq->arena->used - before);
+    report_progress(b, t, view, rq->arena->used - before);
     read_result_diff(&cmd, page, &nothing, rq->arena, &rows);
-    r = d->view ? views_add_rows(b->c, rq, d->view, &rows, find_unpaired(b, t, rq->arena))
-                : put_entries(b, rq, t, d->index, &rows);
+    r = views_add_rows(b->c, rq, view, &rows, find_unpaired(b, t, rq->arena));
     if (r == 0)
         r = page_position_advance(&b->at, page, rq->err);
     *ret_more = r > 0;
@@ -167,16 +132,16 @@ static int co_fn build_rows(building *b, request *rq, const table *t, const deri
 static int co_fn build_page(building *b, bool *ret_more, err_info *err)
 {
     coordinator *c = b->c;
-    derived d;
     arena a;
     int r = 0;
     arena_init(&a, 64 << 10);
     schema *s = coordinator_schema(c, c->home);
-    const table *t = find_derived(s, &b->id, &d);
+    const table *view = find_view(s, &b->id);
+    const table *t = view ? schema_table_by_id(s, &view->view->base_id) : NULL;
     *ret_more = false;
     if (t)
-        r = build_rows(b, REQUEST(c->home, &a, err), t, &d, ret_more);
-    if (r == 0 && *ret_more && !b->range.from.p && ++b->pages % CHECKPOINT_PAGES == 0) {
+        r = build_rows(b, REQUEST(c->home, &a, err), t, view, ret_more);
+    if (r == 0 && *ret_more && ++b->pages % CHECKPOINT_PAGES == 0) {
         r = storage_flush(c->storage, &b->id, err);
         if (r == 0)
             r = build_state_put(c, &b->id, position_encode(&b->at, &a), err);
@@ -200,30 +165,9 @@ static int co_fn build_all(building *b, err_info *err)
     if (r == 0)
         r = storage_flush(c->storage, &b->id, err);
     pthread_mutex_lock(&c->builder->lock);
-    c->builder->progress = (index_progress){0};
+    c->builder->progress = (view_progress){0};
     pthread_mutex_unlock(&c->builder->lock);
     return r;
-}
-
-/* Indexes this node's rows of a range; zeros: all. */
-static int co_fn index_build_range(coordinator *c, const uuid *id, key_range range, err_info *err)
-{
-    building b = {.c = c, .id = *id, .range = range};
-    int r = build_all(&b, err);
-    page_position_done(&b.at);
-    return r;
-}
-
-/* A build is queued before its schema is published (derived_before_publish), so it may have to
- * wait. The build of something that was dropped is removed from the queue. */
-static bool is_published(coordinator *c, const uuid *id, bool *ret_view)
-{
-    derived d;
-    schema *s = coordinator_schema(c, c->home);
-    find_derived(s, id, &d);
-    schema_unref(s);
-    *ret_view = d.view;
-    return d.index || d.view;
 }
 
 /* Waits for running writes twice. First, until all writers know the view and therefore take its
@@ -301,24 +245,24 @@ static void co_fn build_loop(void *arg)
     while (!background_is_stopping(&c->tasks)) {
         err_info err = {0};
         uuid id;
-        bool view;
         if (!build_queue_first(c, &id)) {
             c->builder->failures = 0;
             background_wait_for(&c->tasks, &c->builder->wake, NO_DEADLINE);
             c->builder->epoch = current_ring(c, c->home)->change.epoch;
             continue;
         }
-        /* Until the ring is known, a view's rows would wait in the batch log. */
-        if (!is_published(c, &id, &view) || (view && !current_ring_is_known(c, c->home))) {
+        /* A build is queued before its schema is published. Until the ring is known, the view's
+         * rows would wait in the batch log. */
+        if (!find_view(current_schema(c, c->home), &id) || !current_ring_is_known(c, c->home)) {
             background_wait_for(&c->tasks, &c->builder->wake, env_mono_us(c->home) + POLL_US);
             continue;
         }
-        int r = view ? enable_view_writes(c, &id, &err) : 0;
-        if (r == 0 && view)
+        int r = enable_view_writes(c, &id, &err);
+        if (r == 0) {
             report_status(c, &id, "STARTED");
-        if (r == 0)
             r = build_queued(c, &id, &err);
-        if (r == 0 && view)
+        }
+        if (r == 0)
             report_status(c, &id, "SUCCESS");
         c->builder->failure = err;
         c->builder->failures = r < 0 ? c->builder->failures + 1 : 0;
@@ -336,74 +280,6 @@ const err_info *builder_failure(const coordinator *c, uint64_t *ret_failures)
     return &c->builder->failure;
 }
 
-int coordinator_rebuild_index(coordinator *c, request *rq, const uuid *id, const char *name)
-{
-    bool found = !name;
-    int r = 0;
-    schema *s = coordinator_schema(c, c->home);
-    const table *t = schema_table_by_id(s, id);
-    for (unsigned i = 0; t && i < t->n_indexes && r == 0; i++) {
-        const index_def *ix = &t->indexes[i];
-        if (!ix->column || (name && strcmp(ix->name, name) != 0))
-            continue;
-        const index_kind *kind = index_kind_of(ix);
-        r = kind->derive ? index_build_range(c, &ix->id, (key_range){0}, rq->err)
-                         : kind->rebuild(c, t, ix, rq->err);
-        found = true;
-    }
-    schema_unref(s);
-    return found ? r : err_set(rq->err, ERR_INVALID, "There is no index %s", name);
-}
-
-/* ---- streamed ranges ---- */
-
-static unsigned ranges_open(const coordinator *c, const uuid *table)
-{
-    unsigned n = 0;
-    for (size_t i = 0; i < c->builder->receiving.n; i++)
-        n += uuid_eq(c->builder->receiving.p[i], *table);
-    return n;
-}
-
-void builder_begin_range(coordinator *c, const uuid *id)
-{
-    schema *s = coordinator_schema(c, c->home);
-    const table *t = schema_table_by_id(s, id);
-    for (unsigned i = 0; t && i < t->n_indexes && !ranges_open(c, id); i++)
-        if (t->indexes[i].column)
-            build_state_invalidate(c, &t->indexes[i].id, t->indexes[i].name);
-    vec_push(&c->builder->receiving, *id);
-    schema_unref(s);
-}
-
-static void co_fn mark_built(coordinator *c, const table *t)
-{
-    err_info ignored; /* at worst the index is built again */
-    for (unsigned i = 0; i < t->n_indexes; i++)
-        if (coordinator_has_built(c, &t->indexes[i]))
-            build_state_put(c, &t->indexes[i].id, BYTES_EMPTY, &ignored);
-}
-
-int builder_end_range(coordinator *c, const uuid *id, key_range k, err_info *err)
-{
-    err_info why;
-    int r = 0;
-    schema *s = coordinator_schema(c, c->home);
-    const table *t = schema_table_by_id(s, id);
-    for (unsigned i = 0; t && i < t->n_indexes && r == 0; i++)
-        if (t->indexes[i].column)
-            r = index_build_range(c, &t->indexes[i].id, k, err ? err : &why);
-    must(ranges_open(c, id));
-    size_t at = 0;
-    while (!uuid_eq(c->builder->receiving.p[at], *id))
-        at++;
-    c->builder->receiving.p[at] = c->builder->receiving.p[--c->builder->receiving.n];
-    if (r == 0 && t && !ranges_open(c, id))
-        mark_built(c, t);
-    schema_unref(s);
-    return r;
-}
-
 /* ---- life cycle ---- */
 
 builder *builder_new(void)
@@ -416,7 +292,6 @@ builder *builder_new(void)
 
 builder *builder_free(builder *b)
 {
-    vec_done(&b->receiving);
     pthread_mutex_destroy(&b->lock);
     free(b);
     return NULL;

@@ -1,7 +1,7 @@
-/* builder.h: builds indexes and materialized views from the rows that this node has.
+/* builder.h: builds materialized views from the rows that this node has.
  *
- * It takes one derived table at a time from build_queue.h, and reads its base table page by page.
- * Concurrent writes update the derived table themselves, so their order does not matter. Progress
+ * It takes one view at a time from build_queue.h, and reads its base table page by page.
+ * Concurrent writes update the view themselves, so their order does not matter. Progress
  * is saved (build_state.h), and a restart resumes from there.
  *
  * Thread: worker 0.
@@ -17,9 +17,3 @@ void builder_wake(coordinator *c);
 /* How often in a row a build has failed, and the last error. It is repeated every second, and the
  * other builds wait for it. */
 const err_info *builder_failure(const coordinator *c, uint64_t *ret_failures);
-
-/* These two enclose the publication of streamed SSTables; the second indexes their range, also for
- * an index that is newer than the stream. A node that crashes in between rebuilds the table's
- * indexes. err may be NULL. */
-void co_fn builder_begin_range(coordinator *c, const uuid *table);
-int co_fn builder_end_range(coordinator *c, const uuid *table, key_range k, err_info *err);

@@ -1,16 +1,17 @@
-/* derived.h: derived tables, whose rows are computed from those of a base table: secondary indexes
- * (index/) and materialized views (view/).
+/* derived.h: data that is computed from the rows of a base table: secondary indexes (index/) and
+ * materialized views (view/).
  *
- * The replica updates them with every write (hooks.h). One builder (builder.h) adds the rows that
- * did not arrive as writes. These functions notify it of schema changes.
+ * Storage maintains the indexes. The replica updates the views with every write (hooks.h), and one
+ * builder (builder.h) adds the rows that did not arrive as writes. These functions notify it of
+ * schema changes.
  *
  * Thread: worker 0.
  */
 #pragma once
 #include "coordinator/internal.h"
 
-/* Before a schema is published: queues the builds of new indexes and views, so that none is used
- * before it is complete. old: NULL at startup. */
+/* Before a schema is published: queues the builds of new views, so that none is used before it is
+ * complete, and removes the index tables of earlier releases. old: NULL at startup. */
 void co_fn derived_before_publish(coordinator *c, const schema *old, const schema *new);
 /* Afterwards: starts those builds, and removes what was dropped. */
 void co_fn derived_after_publish(coordinator *c, const schema *old, const schema *new);

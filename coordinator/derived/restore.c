@@ -1,6 +1,6 @@
 /* restore.c: see restore.h.
  *
- * A build only adds rows. An index or a view from after the backup has rows that the table lacks,
+ * A build only adds rows. A view from after the backup has rows that the table lacks,
  * and tombstones that would hide the older rows that come back, so it is emptied first. */
 #include "coordinator/restore.h"
 
@@ -20,15 +20,6 @@ static int co_fn rebuild(coordinator *c, const uuid *id, bool empty, err_info *e
         build_queue_enable_writes(c, id);
     }
     return r;
-}
-
-static int co_fn restore_index(coordinator *c, const table *t, const index_def *ix, err_info *err)
-{
-    if (!ix->column ||
-        !(storage_restored(c->storage, &t->id) || storage_restored(c->storage, &ix->id)))
-        return 0;
-    log_info(c->home->log, "Rebuilding index %s.%s after the restore", t->keyspace, ix->name);
-    return rebuild(c, &ix->id, true, err);
 }
 
 /* In a cluster, most of a view's local rows come from other nodes' rows of the table, so a view
@@ -51,13 +42,8 @@ int coordinator_rebuild_restored(coordinator *c, bool alone, err_info *err)
 {
     schema *s = coordinator_schema(c, c->home);
     int r = 0;
-    for (unsigned i = 0; i < s->n_tables && r == 0; i++) {
-        const table *t = s->tables[i];
-        for (unsigned k = 0; k < t->n_indexes && r == 0; k++)
-            r = restore_index(c, t, &t->indexes[k], err);
-        if (r == 0 && t->view)
-            r = restore_view(c, t, alone, err);
-    }
+    for (unsigned i = 0; i < s->n_views && r == 0; i++)
+        r = restore_view(c, s->views[i], alone, err);
     schema_unref(s);
     return r == 0 ? storage_sync(c->storage, err) : r;
 }
@@ -66,8 +52,6 @@ bool coordinator_is_building(coordinator *c, const schema *s, const table *t)
 {
     table_list views = schema_views(s, &t->id);
     bool building = false;
-    for (unsigned i = 0; i < t->n_indexes; i++)
-        building |= build_queue_has(c, &t->indexes[i].id);
     for (unsigned i = 0; i < views.n; i++)
         building |= build_queue_has(c, &views.p[i]->id);
     return building;

@@ -58,23 +58,22 @@ bool holdings_lack_paxos(const coordinator *c, const keyspace *ks, key_range k)
     return lacks(c, ks, PART_PAXOS, (uuid){0}, k);
 }
 
-/* A read by an index deletes the entries that do not match their rows, so it needs all rows. */
-static bool lacks_index(const coordinator *c, const env *e, const uuid *id)
+static bool lacks_rows_of_read(const coordinator *c, const request *rq, const read_command *cmd)
 {
-    const table *t = schema_table_by_id(current_schema(c, e), id);
-    return t && (lacks(c, t->in, PART_ROWS, *id, KEY_RANGE_ALL) ||
-                 lacks(c, t->in, PART_INDEXES, *id, KEY_RANGE_ALL));
+    for (uint32_t i = 0; cmd->only && i < cmd->only->n; i++)
+        if (holdings_lack_rows(c, rq->env, &cmd->table, cmd->only->p[i]))
+            return true;
+    key_range k = cmd->key.p ? key_range_of_partition(c->info->partitioner, cmd->key, rq->arena)
+                             : (key_range){cmd->from, cmd->to};
+    return !cmd->only && holdings_lack_rows(c, rq->env, &cmd->table, k);
 }
 
 int holdings_refuse_read(const coordinator *c, request *rq, const read_command *cmd)
 {
-    key_range k = cmd->key.p ? key_range_of_partition(c->info->partitioner, cmd->key, rq->arena)
-                             : (key_range){cmd->from, cmd->to};
-    bool refuses = cmd->index.value.p ? lacks_index(c, rq->env, &cmd->table)
-                                      : holdings_lack_rows(c, rq->env, &cmd->table, k);
-    return refuses ? err_set(rq->err, ERR_BOOTSTRAPPING,
-                             "this node has yet to fetch these rows from the other replicas")
-                   : 0;
+    return lacks_rows_of_read(c, rq, cmd)
+               ? err_set(rq->err, ERR_BOOTSTRAPPING,
+                         "this node has yet to fetch these rows from the other replicas")
+               : 0;
 }
 
 int holdings_refuse_vote(const coordinator *c, request *rq, const keyspace *ks, bytes key)
@@ -156,9 +155,8 @@ static const char *name_holding(const coordinator *c, const keyspace_holdings *k
 {
     const table *t = schema_table_by_id(current_schema(c, c->home), &x->table);
     return x->part == PART_ALL ? arena_printf(a, "keyspace %s", k->name)
-           : t ? arena_printf(a, "%s%s.%s", x->part == PART_INDEXES ? "the indexes of " : "",
-                              t->keyspace, t->name)
-               : NULL;
+           : t                 ? arena_printf(a, "%s.%s", t->keyspace, t->name)
+                               : NULL;
 }
 
 static const char *owed_tables_text(const coordinator *c, arena *a)
@@ -294,8 +292,7 @@ void holdings_know_all_keyspaces(coordinator *c)
     holdings_changed(c);
 }
 
-/* A repair leaves the Paxos state alone, so a range that waits for one has no such part. A
- * loss on the disk may have taken the index entries of rows that are still there. */
+/* A repair leaves the Paxos state alone, so a range that waits for one has no such part. */
 void holdings_itemize(coordinator *c, const keyspace *ks, table_list tables, unsigned causes)
 {
     holdings_record *record = &c->holdings->record;
@@ -315,9 +312,6 @@ void holdings_itemize(coordinator *c, const keyspace *ks, table_list tables, uns
             x.table = tables.p[t]->id;
             x.part = PART_ROWS;
             record_add(record, k, &x);
-            x.part = PART_INDEXES;
-            if (x.causes & CAUSE_LOST_WRITES && tables.p[t]->n_indexes)
-                record_add(record, k, &x);
         }
         i = 0; /* the list has changed */
     }

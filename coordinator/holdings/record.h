@@ -48,10 +48,9 @@ typedef enum range_cause {
 
 /* The parts of a keyspace, in the order in which they are fetched. */
 typedef enum holding_part {
-    PART_ALL,     /* the next two, also of tables that this node does not know yet */
-    PART_PAXOS,   /* the Paxos state */
-    PART_ROWS,    /* the rows of one table */
-    PART_INDEXES, /* the entries of that table's indexes, which its own rows restore */
+    PART_ALL,   /* the next two, also of tables that this node does not know yet */
+    PART_PAXOS, /* the Paxos state */
+    PART_ROWS,  /* the rows of one table */
     PARTS
 } holding_part;
 

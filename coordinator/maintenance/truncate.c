@@ -22,19 +22,6 @@ typedef struct truncation {
     int result;
 } truncation;
 
-/* First: an entry without a row is harmless. */
-static int co_fn truncate_indexes(truncation *x)
-{
-    coordinator *c = x->c;
-    schema *s = coordinator_schema(c, c->home);
-    const table *t = schema_table_by_id(s, &x->table);
-    int r = 0;
-    for (unsigned i = 0; t && i < t->n_indexes && r == 0; i++)
-        r = storage_truncate(c->storage, &t->indexes[i].id, x->err);
-    schema_unref(s);
-    return r;
-}
-
 /* From truncations_begin on, earlier writes are refused. Those that were accepted before may still
  * wait for memory or a lock, and must be in the table when it is emptied. */
 static void co_fn truncate_at_home(void *arg)
@@ -57,10 +44,8 @@ static void co_fn truncate_at_home(void *arg)
     if (x->result == 0) {
         truncations_begin(c, c->home, &x->table, x->time_us);
         replica_wait_for_writes(c);
-        x->result = truncate_indexes(x);
-    }
-    if (x->result == 0)
         x->result = storage_truncate(c->storage, &x->table, x->err);
+    }
     if (x->result == 0)
         truncations_end(c, &x->table, x->time_us);
     streams_release(c);

@@ -35,5 +35,5 @@ int co_fn proposal_build(const proposer *x, write_request *w, proposal_role role
         ret->others = paxos_encode_mutations(all.mutations + n_own, all.n - n_own, a);
         size += ret->others.n + ret->home_key.n;
     }
-    return admit_proposal(x->c, x->rq, &all, size);
+    return admit_proposal(x->c, x->rq, size);
 }

@@ -173,15 +173,6 @@ static void co_fn fetch_ranges(fetcher *x, const holding *h, const table *t, are
     }
 }
 
-static void co_fn rebuild_indexes(fetcher *x, const holding *h, const table *t, arena *a)
-{
-    err_info why = {0};
-    if (coordinator_rebuild_index(x->c, REQUEST(x->c->home, a, &why), &t->id, NULL) < 0)
-        note_failure(x, t, &why);
-    else
-        complete(x, h, KEY_RANGE_ALL);
-}
-
 static void co_fn fetch_holding(fetcher *x, const holding *h)
 {
     coordinator *c = x->c;
@@ -191,8 +182,6 @@ static void co_fn fetch_holding(fetcher *x, const holding *h)
     arena_init(&a, 16 << 10);
     if (!t)
         complete(x, h, KEY_RANGE_ALL);
-    else if (h->part == PART_INDEXES)
-        rebuild_indexes(x, h, t, &a);
     else
         fetch_ranges(x, h, t, &a);
     arena_done(&a);

@@ -12,7 +12,6 @@
 
 enum {
     POLL_US = 2000000,
-    INDEX_POLL_US = 100000,
     RETRY_MAX_US = 300000000,
     PROBE_TIMEOUT_US = 600000000, /* a replica that dies is detected sooner */
     HEALINGS_MAX = 5,             /* of one table in a day; more mean that the disk is failing */
@@ -40,27 +39,25 @@ typedef struct healing {
     coordinator *c;
     request *rq;
     schema *schema;
-    uuid id;            /* of the table in storage */
-    const table *table; /* for an index, its base table */
-    holding_part owes;  /* PART_ALL: it is system.paxos */
-    bool has_quorum;    /* the sound replicas have every acknowledged write */
+    uuid id; /* of the table in storage */
+    const table *table;
+    holding_part owes; /* PART_ALL: it is system.paxos */
+    bool has_quorum;   /* the sound replicas have every acknowledged write */
     range_cause cause;
     table_damage damage;
 } healing;
 
 /* ---- what can be healed ---- */
 
-/* Sets h->table and h->owes. False: neither other nodes nor a base table have its rows. */
+/* Sets h->table and h->owes. False: no other node has its rows. */
 static bool find_subject(healing *h, bool has_peers)
 {
-    bool is_index = coordinator_find_index(h->schema, &h->id, &h->table);
-    if (!is_index)
-        h->table = schema_table_by_id(h->schema, &h->id);
+    h->table = schema_table_by_id(h->schema, &h->id);
     bool is_paxos = uuid_eq(h->id, *paxos_table_id(h->c));
-    h->owes = is_index ? PART_INDEXES : is_paxos ? PART_ALL : PART_ROWS;
+    h->owes = is_paxos ? PART_ALL : PART_ROWS;
     const replication *rep =
         h->table ? ring_replication(current_ring(h->c, h->c->home), h->table->in) : NULL;
-    return is_index || (has_peers && (is_paxos || (rep && replication_total(rep) > 1)));
+    return has_peers && (is_paxos || (rep && replication_total(rep) > 1));
 }
 
 int heal_check_start(coordinator *c, bool has_peers, err_info *err)
@@ -202,14 +199,14 @@ static int co_fn check_replicas(healing *h)
  *
  * Nothing is known of a file that cannot be opened. But the other replicas still have the
  * tombstones of rows that are much younger than gc_grace_seconds. A view's row can be hidden by a
- * marker that is older than its cells. A stale index entry does no harm.
+ * marker that is older than its cells.
  *
  * Without a quorum of sound replicas, any row may be the last copy, so all stay. */
 static int64_t choose_discarded_us(const healing *h)
 {
     const table_damage *d = &h->damage;
     int64_t now_us = env_now_us(h->c->home), grace_s = h->table->options.gc_grace_s;
-    if (h->owes == PART_INDEXES || !h->has_quorum)
+    if (!h->has_quorum)
         return NO_TIMESTAMP;
     if (h->table->view || (d->n_unopened && d->newest_us > now_us + DAY_US / 24))
         return INT64_MAX;
@@ -298,24 +295,6 @@ int co_fn heal_table(coordinator *c, request *rq, const uuid *table, heal_mode m
     int r = find_subject(&h, has_peers(c)) ? heal(&h, mode, ret) : 0;
     schema_unref(h.schema);
     return r < 0 && r != ERR_NOT_FOUND ? r : 0;
-}
-
-int co_fn heal_indexes(coordinator *c, request *rq, const table *t, storage_scrubbed *ret)
-{
-    const holding_filter owed = {RANGE_INCOMPLETE, PART_INDEXES, t->id, CAUSE_CORRUPTION};
-    int r = 0;
-    *ret = (storage_scrubbed){0};
-    for (unsigned i = 0; i < t->n_indexes && r == 0; i++) {
-        storage_scrubbed one;
-        r = heal_table(c, rq, &t->indexes[i].id, HEAL_ALL, &one);
-        ret->put_aside += one.put_aside;
-        ret->holes += one.holes;
-    }
-    while (r == 0 && ret->put_aside + ret->holes && !c->holdings->obstacle.code &&
-           record_overlaps(holdings_of(c, t->keyspace), &owed, KEY_RANGE_ALL))
-        if (!background_sleep_us(&c->tasks, INDEX_POLL_US))
-            return err_set(rq->err, ERR_CANCELLED, "This node is stopping");
-    return r;
 }
 
 /* ---- automatic healing ---- */

@@ -8,8 +8,6 @@
  *      deleted. Until then, every read that would see those rows fails on the corrupt block. That
  *      also keeps the ranges incomplete after a crash, so the healing then starts again.
  *
- * A corrupt SSTable of an index is set aside, and the index is built again from the table's rows.
- *
  * Thread: worker 0. Suspend: functions marked co_fn.
  */
 #pragma once
@@ -33,8 +31,6 @@ typedef enum heal_mode {
  * not sound, and nothing was changed. */
 int co_fn heal_table(coordinator *c, request *rq, const uuid *table, heal_mode mode,
                      storage_scrubbed *ret);
-/* The same for the indexes of a table. It returns when they are built again. */
-int co_fn heal_indexes(coordinator *c, request *rq, const table *t, storage_scrubbed *ret);
 /* At startup: fails with the error of an SSTable that could not be opened, unless other nodes may
  * have its rows, or disk_failure_policy allows a start without it. */
 int heal_check_start(coordinator *c, bool has_peers, err_info *err);

@@ -19,8 +19,7 @@ typedef struct replica_worker {
     bool all_logged; /* every write is accepted, and is WRITE_LOGGED */
     bool syncs;      /* the writes of some table are WRITE_SYNCED */
     bool skips_log;  /* those of some keyspace are WRITE_VOLATILE */
-    bool has_indexes, has_views;
-    unsigned schemas_seen;
+    bool has_views;
     /* For replica_wait_for_writes. */
     unsigned epoch;     /* of the writes that begin now: 0 or 1 */
     unsigned writes[2]; /* running, by epoch */
@@ -63,7 +62,7 @@ static int co_fn apply_parted(coordinator *c, request *rq, const mutation *const
     size_t n_logged = 0, n_others = 0;
     for (size_t i = 0; i < n; i++) {
         const keyspace *own = keyspace_of(s, ms[i]);
-        if (own || !ms[i]->joined) /* an index's entry goes with the mutation before it */
+        if (own || !ms[i]->joined) /* a dropped view's row goes with the mutation before it */
             ks = own;
         if (!ks || ks->durable_writes)
             logged[n_logged++] = ms[i];
@@ -101,28 +100,21 @@ static int co_fn write_without_dropped_logs(coordinator *c, request *rq, const m
     return n_kept == n ? ERR_INVALID : n_kept ? replica_write(c, rq, kept, n_kept) : 0;
 }
 
-/* An index that is new since the write began may have been built without it: so, once more. */
 int co_fn replica_write(coordinator *c, request *rq, const mutation *const *ms, size_t n)
 {
     const replica_worker *w = &c->replica->workers[rq->env->worker];
-    unsigned schemas = w->schemas_seen;
     for (size_t i = 0; i < n; i++) {
         uint64_t weight = traffic_sample(c, rq);
         if (weight)
             traffic_add_write(c, rq, weight, ms[i]);
     }
-    const mutation *const *all = ms;
-    size_t n_all = n;
-    int r = w->has_indexes ? c->hooks->add_index_entries(c, rq, &all, &n_all) : 0;
-    if (r < 0)
-        return r;
-    r = w->all_logged ? storage_apply(c->storage, rq, all, n_all, WRITE_LOGGED)
-                      : apply_by_table(c, rq, all, n_all);
+    int r = w->all_logged ? storage_apply(c->storage, rq, ms, n, WRITE_LOGGED)
+                          : apply_by_table(c, rq, ms, n);
     if (r == ERR_INVALID)
         return write_without_dropped_logs(c, rq, ms, n);
     if (r == 0 && uncommitted_may_exist(c))
         commits_note(c, rq, ms, n);
-    return r == 0 && w->has_indexes && w->schemas_seen != schemas ? replica_write(c, rq, ms, n) : r;
+    return r;
 }
 
 int co_fn replica_apply(coordinator *c, request *rq, const mutation *const *ms, size_t n)
@@ -237,7 +229,7 @@ int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf
     if (r < 0 || n == 0)
         return r;
     const replica_worker *w = &c->replica->workers[rq->env->worker];
-    if ((w->has_indexes || w->has_views) && commits_origin_of(c, rq, list, n) != ORIGIN_PLAIN)
+    if (w->has_views && commits_origin_of(c, rq, list, n) != ORIGIN_PLAIN)
         account_extend(rq->account); /* a decided write must not fail for what it derives */
     for (size_t i = 0; i < n; i++)
         if ((r = truncations_check_rows(c, rq, q, &list[i]->table)) <= 0)
@@ -319,16 +311,13 @@ int replica_admit(void *arg, request *rq, const message *q)
 
 static void inspect_schema(const replica *r, replica_worker *w, const schema *s)
 {
-    w->syncs = w->skips_log = w->has_indexes = false;
-    for (unsigned i = 0; i < s->n_tables; i++) {
+    w->syncs = w->skips_log = false;
+    for (unsigned i = 0; i < s->n_tables; i++)
         w->syncs |= r->sync_transactions && table_is_transactional(s->tables[i]);
-        w->has_indexes |= s->tables[i]->n_indexes != 0;
-    }
     for (unsigned i = 0; i < s->n_keyspaces; i++)
         w->skips_log |= !s->keyspaces[i]->durable_writes;
     w->all_logged = !r->fail_writes_keyspace && !w->syncs && !w->skips_log;
     w->has_views = s->n_views != 0;
-    w->schemas_seen++;
 }
 
 void replica_schema_changed(coordinator *c, const env *e)

@@ -14,7 +14,7 @@ struct replica *replica_new(const env *home, const schema *first, const coordina
 /* After a schema change, on each worker. */
 void replica_schema_changed(coordinator *c, const env *e);
 
-/* Writes atomically, with the updates of indexes and materialized views. Keyspaces with
+/* Writes atomically, with the updates of materialized views. Keyspaces with
  * durable_writes = false bypass the commit log. The writes of transactions are logged and synced in
  * any case, unless commitlog_sync_transactions is off. */
 int co_fn replica_apply(coordinator *c, request *rq, const mutation *const *ms, size_t n);

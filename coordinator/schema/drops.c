@@ -53,11 +53,8 @@ void drops_expect(coordinator *c, const schema *old, const table_records *news)
     vec(uuid) going = {0};
     for (size_t i = 0; i < news->n; i++) {
         const table *t = schema_table_by_id(old, &news->p[i].id);
-        if (!t || !table_record_is_dropped(news->p[i]))
-            continue;
-        vec_push(&going, t->id);
-        for (unsigned k = 0; k < t->n_indexes; k++)
-            vec_push(&going, t->indexes[k].id);
+        if (t && table_record_is_dropped(news->p[i]))
+            vec_push(&going, t->id);
     }
     storage_drop_soon(c->storage, going.p, going.n, NULL); /* drops_begin tries again */
     vec_done(&going);
@@ -114,12 +111,13 @@ void drops_unknown(coordinator *c, const uuid *id)
 
 /* ---- ids that come back ---- */
 
-static void co_fn revive(coordinator *c, const table *t, const uuid *id)
+static void co_fn revive(coordinator *c, const table *t)
 {
+    const uuid *id = &t->id;
     err_info why = {0};
     if (!storage_was_dropped(c->storage, id))
         return;
-    log_info(c->home->log, "%s.%s uses the id of a dropped table or index again; it starts empty",
+    log_info(c->home->log, "%s.%s uses the id of a dropped table again; it starts empty",
              t->keyspace, t->name);
     if (c->hints) /* they are of the table that was dropped */
         hints_note_truncated(c->hints, id);
@@ -128,24 +126,10 @@ static void co_fn revive(coordinator *c, const table *t, const uuid *id)
                   t->keyspace, t->name, why.text);
 }
 
-/* An index that cannot take entries would miss the table's new rows. */
-static bool has_dropped_index(coordinator *c, const table *t)
-{
-    for (unsigned i = 0; i < t->n_indexes; i++)
-        if (storage_was_dropped(c->storage, &t->indexes[i].id))
-            return true;
-    return false;
-}
-
 void drops_revive(coordinator *c, const schema *new)
 {
-    for (unsigned i = 0; i < new->n_tables; i++) {
-        const table *t = new->tables[i];
-        for (unsigned k = 0; k < t->n_indexes; k++)
-            revive(c, t, &t->indexes[k].id);
-        if (!has_dropped_index(c, t))
-            revive(c, t, &t->id);
-    }
+    for (unsigned i = 0; i < new->n_tables; i++)
+        revive(c, new->tables[i]);
 }
 
 /* ---- at the start ---- */
@@ -168,15 +152,13 @@ void coordinator_finish_drops(coordinator *c)
 {
     drops d = {.coordinator = c};
     const leaving_table *all;
-    const table *t;
     err_info why = {0};
     arena a;
     arena_init(&a, 1024);
     schema *s = coordinator_schema(c, c->home);
     unsigned n = storage_leaving(c->storage, &a, &all);
     for (unsigned i = 0; i < n; i++)
-        if (!schema_table_by_id(s, &all[i].id) && !schema_sets_aside(s, &all[i].id) &&
-            !coordinator_find_index(s, &all[i].id, &t))
+        if (!schema_table_by_id(s, &all[i].id) && !schema_sets_aside(s, &all[i].id))
             keep_leaving(&d, &all[i], &a);
     schema_unref(s);
     if (drops_end(&d, &why) < 0)

@@ -5,7 +5,7 @@
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/derived.h"
-#include "coordinator/derived/index/index_kind.h"
+#include "coordinator/derived/index/indexes.h"
 #include "coordinator/schema/budget.h"
 #include "coordinator/schema/drops.h"
 #include "coordinator/schema/schema_internal.h"
@@ -108,21 +108,8 @@ static storage_table_options storage_options_of(const table_options *t)
     return o;
 }
 
-/* Their tombstones tell no other node anything. Most of an entry is a token and a timestamp: only
- * long keys make it worth compressing. */
-static void set_indexes(coordinator *c, const table *t)
-{
-    storage_table_options o = storage_table_defaults();
-    o.gc_grace_s = 0;
-    o.skip_backups = t->options.incremental_backups == SWITCH_OFF;
-    o.compression.min_ratio = 1.5;
-    for (unsigned i = 0; i < t->n_indexes; i++)
-        storage_set_table(c->storage, &t->indexes[i].id, &o);
-    graph_indexes_declare(c, t);
-}
-
-/* Gives storage the options of the tables that are new or altered. old may be NULL. */
-static void set_tables(coordinator *c, const schema *old, const schema *new)
+/* Gives storage the options and indexes of the tables that are new or altered. old may be NULL. */
+static void co_fn set_tables(coordinator *c, const schema *old, const schema *new)
 {
     for (unsigned i = 0; i < new->n_tables; i++) {
         const table *t = new->tables[i];
@@ -130,7 +117,7 @@ static void set_tables(coordinator *c, const schema *old, const schema *new)
             continue;
         storage_table_options o = storage_options_of(&t->options);
         storage_set_table(c->storage, &t->id, &o);
-        set_indexes(c, t);
+        indexes_declare(c, new, t);
     }
 }
 

@@ -8,7 +8,6 @@
 #include <stdio.h>
 
 #include "base/must.h"
-#include "coordinator/derived/builder.h"
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/stream/stream_internal.h"
 #include "runtime/rare_path.h"
@@ -203,15 +202,12 @@ static int co_fn publish_received(stream_session *x, stream_job *j, intake *in, 
     int r = 0;
     key_range k = {buf_view(&j->published_to), j->finished ? j->to : buf_view(&j->received_to)};
     must(bytes_cmp(buf_view(&j->published_to), buf_view(&j->received_to)) <= 0); /* by check_page */
-    builder_begin_range(x->c, &t->table->id);
     co_lock(x->env, &x->c->streams->publishing);
     if (!t->truncated)
         r = intake_publish(in, err);
     if (r == 0 && !t->truncated && (!k.to.p || bytes_cmp(k.from, k.to) < 0))
         received_add(x->received, &t->received_as, j->whole ? "" : j->sender->address, j->list, k);
     co_unlock(x->env, &x->c->streams->publishing);
-    int indexed = builder_end_range(x->c, &t->table->id, k, r == 0 ? err : NULL);
-    r = r < 0 ? r : indexed;
     if (r == 0)
         put(&j->published_to, buf_view(&j->received_to));
     stream_save_progress(x, false);

@@ -245,7 +245,7 @@ static void provide_index_info(virtual_rows *v)
     for (unsigned i = 0; i < v->schema->n_tables; i++) {
         const table *t = v->schema->tables[i];
         for (unsigned k = 0; k < t->n_indexes; k++)
-            if (coordinator_has_built(v->x->q->c, &t->indexes[k]))
+            if (coordinator_has_built(v->x->q->c, t, &t->indexes[k]))
                 virtual_row_text(v, t->keyspace, t->indexes[k].name, NULL);
     }
 }
@@ -264,12 +264,12 @@ static void provide_built_views(virtual_rows *v)
 /* One at a time, along the whole ring. */
 static void provide_view_builds(virtual_rows *v)
 {
-    index_progress p;
-    coordinator_get_index_progress(v->x->q->c, &p);
-    if (!p.is_view)
+    view_progress p;
+    coordinator_get_view_progress(v->x->q->c, &p);
+    if (!*p.keyspace)
         return;
     bytes key = arena_copy(v->a, bytes_str(p.keyspace));
-    const bytes clustering[] = {arena_copy(v->a, bytes_str(p.index)), BYTES_EMPTY, BYTES_EMPTY};
+    const bytes clustering[] = {arena_copy(v->a, bytes_str(p.view)), BYTES_EMPTY, BYTES_EMPTY};
     virtual_row(v, &key, clustering);
 }
 

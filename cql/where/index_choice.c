@@ -1,6 +1,6 @@
 #include "cql/where/index_choice.h"
 
-#include "coordinator/derived/index/ordered_index.h"
+#include "coordinator/derived/index/indexes.h"
 #include "cql/where/row_values.h"
 #include "model/index/entries.h"
 #include "runtime/trace.h"
@@ -61,14 +61,14 @@ static int co_fn try_alternatives(const restrictions *w, exec *x, read_command *
                                   bool *ret_nothing)
 {
     const index_def *chosen = w->index;
-    index_sample best = ordered_index_sample(x->q->c, &x->rq, chosen, cmd);
+    index_sample best = indexes_sample(x->q->c, &x->rq, cmd);
     for (unsigned i = 0; i < w->n_alternatives && !(best.complete && best.n <= FEW_ENTRIES); i++) {
         const index_condition *by = &w->alternatives[i];
         read_command other = *cmd;
         int r = bind_clause(by, x, &other.index, ret_nothing);
         if (r < 0)
             return r;
-        index_sample sample = ordered_index_sample(x->q->c, &x->rq, by->index, &other);
+        index_sample sample = indexes_sample(x->q->c, &x->rq, &other);
         if (is_more_selective(sample, best)) {
             best = sample;
             chosen = by->index;

@@ -1,7 +1,7 @@
 /* analyzer.h: turns text into the terms that a SASI or SAI index stores and searches for.
  *
- * The stored entries of an index depend on these functions. A change to their results needs a new
- * STATE_PREFIX in coordinator/derived/build_state.c, which makes nodes rebuild their indexes.
+ * The stored terms of an index depend on these functions. A change to their results needs a new
+ * TERMS_VERSION in coordinator/derived/index/indexer.c, which makes nodes rebuild their indexes.
  *
  * Thread: pure functions. Results are in the arena or point into the argument.
  */

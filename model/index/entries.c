@@ -3,8 +3,6 @@
 #include "base/hash.h"
 #include "base/must.h"
 
-enum { PATH_SIZE = 8 };
-
 /* ---- values ---- */
 
 static void add_value(index_values *all, arena *a, index_value v)
@@ -37,10 +35,8 @@ static index_value member_of_cell(const index_def *ix, const cell *c, arena *a)
         v.form = c->path;
     else if (ix->target == INDEX_ENTRIES)
         v.form = arena_join(a, c->path, type_key_form(t->args[1], c->value, a));
-    else {
+    else
         v.form = type_key_form(t->args[t->kind == TYPE_MAP], c->value, a);
-        v.path = c->path;
-    }
     return v;
 }
 
@@ -259,7 +255,7 @@ static bool term_matches(const index_search *s, bytes term, bytes value)
     return is_like(s->match, value, term);
 }
 
-bool index_entry_matches(const index_def *ix, const index_search *s, bytes form, arena *a)
+bool index_form_matches(const index_def *ix, const index_search *s, bytes form, arena *a)
 {
     return term_matches(s, s->terms[0], compared(ix, s, form, a));
 }
@@ -314,7 +310,7 @@ bytes index_form(const index_def *ix, bytes key, bytes value, arena *a)
     }
 }
 
-bytes index_key(bytes form, arena *a)
+bytes index_term(bytes form, arena *a)
 {
     uint64_t hash[2];
     if (form.n <= INDEX_FORM_MAX)
@@ -325,135 +321,4 @@ bytes index_key(bytes form, arena *a)
     put_be64(p + INDEX_FORM_MAX, hash[0]);
     put_be64(p + INDEX_FORM_MAX + 8, hash[1]);
     return bytes_of(p, INDEX_LONG_SIZE);
-}
-
-static bool may_be_long(const type *t)
-{
-    return type_is_text(t) || t->kind == TYPE_BLOB || t->kind == TYPE_VARINT ||
-           t->kind == TYPE_DECIMAL || t->kind >= TYPE_LIST;
-}
-
-bool index_has_long_forms(const index_def *ix)
-{
-    return ix->ordered && (may_be_long(index_term_type(ix)) ||
-                           (ix->target == INDEX_ENTRIES && may_be_long(ix->column->type->args[1])));
-}
-
-/* ---- positions ---- */
-
-/* The row's key in storage; of an index on the partition key what all of the partition's keys begin
- * with. Then, where the cell has a path, 8 bytes that tell it from others. */
-static bytes position_of(const index_def *ix, bytes prefix, const row *r, const index_value *v,
-                         arena *a)
-{
-    bool whole = ix->column->kind == COLUMN_PARTITION, fixed = ix->column->kind == COLUMN_STATIC;
-    bytes clustering = whole || fixed ? BYTES_EMPTY : r->clustering;
-    size_t n = prefix.n;
-    uint8_t *p = arena_alloc(a, n + 1 + clustering.n + PATH_SIZE);
-    put_bytes(p, prefix);
-    if (!whole)
-        p[n++] = fixed ? PART_STATIC : PART_ROW;
-    put_bytes(p + n, clustering);
-    n += clustering.n;
-    if (v->path.p) {
-        uint64_t hash[2];
-        hash_murmur3(v->path, hash);
-        put_be64(p + n, hash[0]);
-        n += PATH_SIZE;
-    }
-    return bytes_of(p, n);
-}
-
-/* Can several cells of a row have the same value? */
-static bool has_path(const index_def *ix)
-{
-    const type *t = ix->column->type;
-    return ix->target == INDEX_VALUES && t->kind != TYPE_SET && type_is_multicell(t);
-}
-
-bool index_position_decode(const index_def *ix, partitioner p, bytes position, arena *a,
-                           index_position *ret)
-{
-    size_t n = key_partition_length(p, position), tail = has_path(ix) ? PATH_SIZE : 0;
-    bool whole = ix->column->kind == COLUMN_PARTITION || ix->column->kind == COLUMN_STATIC;
-    if (n == 0 || position.n < n + (whole ? 0 : 1) + tail)
-        return false;
-    ret->key = key_decode_partition(p, position, a);
-    ret->clustering = whole ? BYTES_NULL : bytes_of(position.p + n + 1, position.n - n - 1 - tail);
-    return true;
-}
-
-bool index_split(const index_def *ix, bytes clustering, arena *a, bytes *ret_form,
-                 bytes *ret_position)
-{
-    reader r = reader_of(clustering);
-    type_key_decode(index_term_type(ix), &r, false, a);
-    if (ix->target == INDEX_ENTRIES)
-        type_key_decode(ix->column->type->args[1], &r, false, a);
-    size_t n = clustering.n - rd_left(&r);
-    *ret_form = bytes_of(clustering.p, n);
-    *ret_position = bytes_of(clustering.p + n, clustering.n - n);
-    return !r.bad;
-}
-
-/* ---- entries ---- */
-
-typedef struct deriving {
-    const index_def *ix;
-    const index_source *from;
-    arena *arena;
-    mutations *out;
-} deriving;
-
-static void order_entry(mutation *m, const index_value *v, arena *a)
-{
-    m->rows->clustering = arena_join(a, m->key, m->rows->clustering);
-    m->key = v->form.n > INDEX_FORM_MAX ? INDEX_LONG_KEY : INDEX_ORDERED_KEY;
-}
-
-/* 'Red' and 'red' in one set share an entry, which must outlive both. */
-static liveness entry_liveness(const index_def *ix, const index_value *v)
-{
-    bool shared = ix->analyzer && type_is_multicell(ix->column->type) && !has_path(ix);
-    return shared ? (liveness){v->live.timestamp, NO_TTL, NO_DELETION_TIME} : v->live;
-}
-
-static void add_entry(const deriving *d, const row *r, const index_value *v)
-{
-    mutation *m = mutations_add(d->out, d->arena);
-    row *entry = arena_new(d->arena, row);
-    *entry = (row){.clustering = position_of(d->ix, d->from->prefix, r, v, d->arena),
-                   .live = entry_liveness(d->ix, v),
-                   .deletion = DELETION_NONE};
-    *m = (mutation){.table = d->ix->id,
-                    .key = index_key(v->form, d->arena),
-                    .deletion = DELETION_NONE,
-                    .joined = true,
-                    .n_rows = 1,
-                    .rows = entry};
-    if (d->ix->ordered)
-        order_entry(m, v, d->arena);
-}
-
-static bool derive_row(const deriving *d, const row *r)
-{
-    index_values all = index_values_of(d->from->table, d->ix, d->from->mutation->key, r, d->arena);
-    for (uint32_t i = 0; i < all.n; i++) {
-        if (arena_is_over_limit(d->arena))
-            return false;
-        add_entry(d, r, &all.p[i]);
-    }
-    return true;
-}
-
-bool index_derive(const index_def *ix, const index_source *from, arena *a, mutations *ret)
-{
-    const mutation *m = from->mutation;
-    deriving d = {ix, from, a, ret};
-    if (!ix->column)
-        return true;
-    bool whole = !m->static_row || derive_row(&d, m->static_row);
-    for (uint32_t i = 0; i < m->n_rows && whole; i++)
-        whole = derive_row(&d, &m->rows[i]);
-    return whole;
 }

@@ -60,7 +60,22 @@ bool read_command_selects(const read_command *c, bytes clustering)
 }
 
 /* ---- commands ---- */
-enum { COMMAND_REVERSED = 1, COMMAND_STATIC_ONLY = 2, COMMAND_WITH_STATIC = 4, COMMAND_FLAGS = 7 };
+enum {
+    COMMAND_REVERSED = 1,
+    COMMAND_STATIC_ONLY = 2,
+    COMMAND_WITH_STATIC = 4,
+    COMMAND_RANGES = 8,
+    COMMAND_FLAGS = 15
+};
+
+static void put_range_set(buf *out, const range_set *only)
+{
+    buf_vint(out, only->n);
+    for (uint32_t i = 0; i < only->n; i++) {
+        buf_nullable(out, only->p[i].from);
+        buf_nullable(out, only->p[i].to);
+    }
+}
 
 void read_command_encode(const read_command *c, buf *out)
 {
@@ -68,7 +83,7 @@ void read_command_encode(const read_command *c, buf *out)
     buf_bytes(out, uuid_bytes(&c->table));
     buf_u8(out, (uint8_t)c->partitioner);
     buf_u8(out, (c->reversed ? COMMAND_REVERSED : 0) | (c->static_only ? COMMAND_STATIC_ONLY : 0) |
-                    (c->with_static ? COMMAND_WITH_STATIC : 0));
+                    (c->with_static ? COMMAND_WITH_STATIC : 0) | (c->only ? COMMAND_RANGES : 0));
     buf_nullable(out, c->key);
     buf_nullable(out, c->from);
     buf_nullable(out, c->to);
@@ -90,6 +105,8 @@ void read_command_encode(const read_command *c, buf *out)
         buf_vbytes(out, c->index.value);
         buf_nullable(out, c->index.to);
     }
+    if (c->only)
+        put_range_set(out, c->only);
 }
 
 static void take_index(reader *r, read_command *c)
@@ -116,6 +133,22 @@ static void take_slices(reader *r, arena *a, read_command *c)
     }
     c->n_slices = (uint32_t)n;
     c->slices = slices;
+}
+
+static void take_range_set(reader *r, arena *a, read_command *c)
+{
+    uint64_t n = take_count(r, 2);
+    key_range *all = arena_array(a, key_range, n);
+    for (uint64_t i = 0; i < n && !r->bad; i++) {
+        all[i].from = rd_nullable(r);
+        all[i].to = rd_nullable(r);
+        r->bad |= all[i].to.p && bytes_cmp(all[i].from, all[i].to) > 0;
+        r->bad |= i && (!all[i - 1].to.p || bytes_cmp(all[i - 1].to, all[i].from) > 0);
+    }
+    r->bad |= !n || c->key.p || !bytes_eq(all[n - 1].to, c->to) || !all[n - 1].to.p != !c->to.p;
+    range_set *only = arena_new(a, range_set);
+    *only = (range_set){(uint32_t)n, all};
+    c->only = only;
 }
 
 int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e)
@@ -145,6 +178,8 @@ int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e)
     c.resume_partition_rows = take_u32(&r);
     if (version == READ_VERSION_INDEX)
         take_index(&r, &c);
+    if (flags & COMMAND_RANGES)
+        take_range_set(&r, a, &c);
     r.bad |= (flags & ~COMMAND_FLAGS) || (unsigned)c.partitioner > PARTITIONER_BYTE_ORDERED ||
              c.key.n > PARTITION_KEY_MAX || c.resume_key.n > PARTITION_KEY_MAX;
     if (r.bad || rd_left(&r))

@@ -41,6 +41,13 @@ typedef struct index_clause {
     bytes to;          /* INDEX_RANGE: exclusive; null: there is no end */
 } index_clause;
 
+/* At least one range. They ascend without overlap, the last ends where the command does, and their
+ * bounds are those of tokens. Only the first may have a null start. */
+typedef struct range_set {
+    uint32_t n;
+    const key_range *p;
+} range_set;
+
 /* Every read copies one. The order of the members keeps it within 256 bytes, which memcpy copies
  * without a loop. */
 typedef struct read_command {
@@ -73,11 +80,24 @@ typedef struct read_command {
     /* Not sent: how far partition_limit exceeds the need, in place of rows of dropped columns. */
     uint32_t spare_rows;
     index_clause index; /* not reversed then */
+    /* The parts of the range that are read; NULL: all of it. */
+    const range_set *only;
     /* Not sent: a range read may skip the SSTables that have only older timestamps. 0: none. */
     int64_t written_since_us;
 } read_command;
 /* Sets the slices to what the ranges cover together. They may overlap, and be in any order. */
 void read_command_set_slices(read_command *c, const clustering_slice *ranges, uint32_t n, arena *a);
+/* For ascending storage keys before the command's end: null if the command reads this key, and else
+ * the start of its next range. *range begins at 0, and follows the keys. */
+static inline bytes read_command_skip(const read_command *c, bytes key, uint32_t *range)
+{
+    if (!c->only)
+        return BYTES_NULL;
+    while (*range + 1 < c->only->n && bytes_cmp(c->only->p[*range].to, key) <= 0)
+        ++*range;
+    bytes start = c->only->p[*range].from;
+    return bytes_cmp(key, start) < 0 ? start : BYTES_NULL;
+}
 /* Is the row within the slices? */
 bool read_command_selects(const read_command *c, bytes clustering);
 

@@ -97,11 +97,11 @@ typedef struct index_def {
     options options;
     int64_t created_us; /* 0: now */
     /* Filled in by the snapshot: */
-    uuid id;              /* of the local table with its entries: of this creation */
-    uuid shared_id;       /* what nodes call it: they may know of different times */
-    index_target target;  /* of options: 'target' */
-    const column *column; /* NULL: this node cannot serve it */
-    bool ordered;         /* SASI, SAI: entries lie by value, so that ranges and LIKE find them */
+    uuid id;                         /* of this creation; it names the files */
+    uuid shared_id;                  /* what nodes call it: they may know of different times */
+    index_target target;             /* of options: 'target' */
+    const column *column;            /* NULL: this node cannot serve it */
+    bool ordered;                    /* SASI, SAI: it serves ranges and LIKE too */
     const struct analyzer *analyzer; /* of text, by the options; NULL: values stay as they are */
 } index_def;
 /* SASI or SAI, by full or short names. */
@@ -428,6 +428,9 @@ static inline bool schema_may_capture(const schema *s, const uuid *table)
 
 schema *schema_ref(schema *s);
 schema *schema_unref(schema *s); /* returns NULL */
+/* Keeps the definitions of a snapshot alive, without its lists. */
+struct schema_memory *schema_memory_ref(struct schema_memory *d);
+struct schema_memory *schema_memory_unref(struct schema_memory *d); /* returns NULL */
 /* The same snapshot with a reference count of its own, for one worker's requests. */
 schema *schema_alias(schema *s);
 /* The same for a snapshot and its aliases. */

@@ -24,8 +24,6 @@ typedef struct schema_memory {
     bool incomplete;                  /* rows were passed over */
     vec(uuid) aside;                  /* tables among them */
 } schema_memory;
-schema_memory *schema_memory_ref(schema_memory *d);
-schema_memory *schema_memory_unref(schema_memory *d); /* returns NULL */
 /* A snapshot of these tables, in any order. */
 schema *schema_new(schema_memory *d, const table *const *tables, size_t n);
 

@@ -178,7 +178,8 @@ static bool all_built(node *n)
         const table *t = s->tables[i];
         built = !t->view || coordinator_has_built_view(n->coordinator, t);
         for (unsigned k = 0; k < t->n_indexes && built; k++)
-            built = !t->indexes[k].column || coordinator_has_built(n->coordinator, &t->indexes[k]);
+            built =
+                !t->indexes[k].column || coordinator_has_built(n->coordinator, t, &t->indexes[k]);
     }
     schema_unref(s);
     return built;

@@ -120,8 +120,9 @@ static int compaction_rewrite(compaction *c, err_info *err)
                           .n_fresh = (unsigned)w->outputs.n,
                           .merges = !p->keep_only && !p->n_without_grace};
     mark_outputs(p, w);
+    s->compactor->hooks.prepare(s, c->work.table, &change);
     c->published = true; /* if it fails: perhaps */
-    return s->compactor->hooks.publish(s, c->work.table, &change, err);
+    return publish_files(s, c->work.table, &change, err);
 }
 
 /* Nothing is read or written but the manifest. */

@@ -34,8 +34,8 @@ int co_fn compaction_keep_snapshot(storage *s, storage_table *t, compaction_kind
 /* Calls into the layer above. */
 typedef struct compactor_hooks {
     void (*changed)(storage *s); /* soon after compactor_kick, and after each compaction */
-    /* In place of publish_files; may suspend. */
-    int (*publish)(storage *s, storage_table *t, const file_change *c, err_info *err);
+    /* The outputs are about to be published. May suspend. */
+    void (*prepare)(storage *s, storage_table *t, const file_change *c);
 } compactor_hooks;
 
 struct compactor *compactor_new(const compactor_hooks *h);

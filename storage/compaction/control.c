@@ -146,7 +146,8 @@ unsigned storage_list_compactions(storage *s, arena *a, const compaction_status 
                                        .kind = w->kind,
                                        .done_bytes = atomic_load(w->done_bytes),
                                        .total_bytes = w->total_bytes,
-                                       .sstables = w->n_inputs};
+                                       .sstables = w->n_inputs,
+                                       .index = w->index ? arena_strdup(a, w->index) : NULL};
         for (unsigned i = 0; i < w->n_inputs; i++)
             all[n - 1].disk_bytes += sstable_size(w->inputs[i]);
     }

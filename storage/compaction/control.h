@@ -63,6 +63,7 @@ typedef struct compaction_status {
     uint64_t done_bytes, total_bytes; /* of keys and values read */
     unsigned sstables;                /* that it rewrites */
     uint64_t disk_bytes;              /* their size */
+    const char *index;                /* that it builds; or NULL */
 } compaction_status;
 /* Those that run; in the arena. */
 unsigned storage_list_compactions(storage *s, arena *a, const compaction_status **ret);

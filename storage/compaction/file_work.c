@@ -73,6 +73,16 @@ bool file_work_runs(const storage *s, const storage_table *t, compaction_kind ki
     return false;
 }
 
+uint64_t file_work_done_bytes(const storage *s, compaction_kind kind)
+{
+    uint64_t sum = 0;
+    for (const list *l = s->compactor->works.next; l != &s->compactor->works; l = l->next) {
+        const file_work *w = container_of(l, file_work, link);
+        sum += w->kind == kind ? atomic_load(w->done_bytes) : 0;
+    }
+    return sum;
+}
+
 unsigned file_work_stop(storage *s, const storage_table *t, compaction_kind kind)
 {
     must_be(s, STORAGE_MAGIC);
@@ -97,7 +107,7 @@ static void keep_to_limit(file_work *w, uint64_t bytes)
     storage *s = w->storage;
     struct compactor *c = s->compactor;
     int64_t now = env_mono_us(s->env);
-    if (c->bytes_per_s == 0)
+    if (c->bytes_per_s == 0 || w->is_unthrottled)
         return;
     if (c->free_us < now)
         c->free_us = now;

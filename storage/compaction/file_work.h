@@ -24,7 +24,8 @@ typedef struct file_work {
     const atomic_uint_fast64_t *done_bytes; /* counted by the steps */
     uint64_t total_bytes;
     uint64_t reserved; /* on the disk: what all of it may write */
-    bool stop;
+    const char *index; /* the name of the index that it builds; or NULL */
+    bool stop, is_unthrottled;
     /* A merge in parts (merge.h) is not listed, since its parts are. They count as pending. */
     bool has_parts;
     unsigned waiting_parts;
@@ -47,3 +48,5 @@ int co_fn file_work_run(file_work *w, file_work_step *step, void *arg, err_info 
  * returns how many. */
 unsigned file_work_stop(storage *s, const storage_table *t, compaction_kind kind);
 bool file_work_runs(const storage *s, const storage_table *t, compaction_kind kind);
+/* The progress of those of a kind, together. */
+uint64_t file_work_done_bytes(const storage *s, compaction_kind kind);

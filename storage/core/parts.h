@@ -33,7 +33,7 @@ struct storage {
     struct flushing *flushing;
     struct snapshots *snapshots;
     struct compactor *compactor;
-    struct graphs *graphs;
+    struct attached *attached;
     struct strays *strays;   /* maintenance/import.c */
     struct restore *restore; /* NULL for files at rest */
     struct writers *writers;

@@ -8,6 +8,7 @@ enum { PAGES_MIN_BYTES = 4 << 20 }; /* index pages get this even without a block
 struct files {
     co_mutex lock;
     _Atomic uint64_t generation; /* of the next file */
+    _Atomic uint64_t derived;    /* files that were opened so far */
     lru_cache *blocks;
     uint64_t cache_bytes;
     _Atomic uint64_t lent_bytes; /* of them */
@@ -40,6 +41,15 @@ int files_open(storage *s, const char *path, uint64_t generation, sstable **ret,
 {
     sstable_source from = {path, generation, s->files->blocks, s->files->pages,
                            &s->files->descriptors};
+    return sstable_open(s->env, &from, ret, err);
+}
+
+/* Its number in the block cache is one that no generation reaches. */
+int files_open_derived(storage *s, const char *path, sstable **ret, err_info *err)
+{
+    struct files *f = s->files;
+    sstable_source from = {path,     UINT64_MAX - f->derived++, f->blocks,
+                           f->pages, &f->descriptors,           true};
     return sstable_open(s->env, &from, ret, err);
 }
 

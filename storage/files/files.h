@@ -14,6 +14,8 @@ struct files *files_free(struct files *f); /* when no SSTable is open any more; 
 /* sstable_open with the node's caches. */
 int co_fn files_open(storage *s, const char *path, uint64_t generation, sstable **ret,
                      err_info *err);
+/* The same for a derived file in the format of an SSTable. */
+int co_fn files_open_derived(storage *s, const char *path, sstable **ret, err_info *err);
 /* The block cache lends up to half of its capacity. False: not that much. */
 bool files_borrow_memory(struct files *f, size_t n);
 void files_return_memory(struct files *f, size_t n);

@@ -59,11 +59,11 @@ shard_rule shards_choose_rule(const storage *s, const storage_table *t, run_esti
         return rule;
     uint64_t least = MIN(MAX(run.disk.data / SHARDS_OF_DATA, TIGHT_MIN_BYTES), MAX_BYTES);
     rule.max_bytes =
-        MAX(least, run.disk.free / (t->graphs ? SHARDS_OF_FREE_WITH_GRAPHS : SHARDS_OF_FREE));
+        MAX(least, run.disk.free / (t->has_graphs ? SHARDS_OF_FREE_WITH_GRAPHS : SHARDS_OF_FREE));
     if (p->shards.base_count) /* a node's ranges may lie in few of the equal shards */
         rule.max_bytes =
             MIN(rule.max_bytes, MAX(2 * run.bytes / rule.count, p->shards.target_bytes));
-    else if (p->strategy == STRATEGY_SIZE_TIERED && !run.is_flush && !t->graphs &&
+    else if (p->strategy == STRATEGY_SIZE_TIERED && !run.is_flush && !t->has_graphs &&
              run.bytes > WHOLE_MAX_BYTES)
         rule.max_bytes = MIN(rule.max_bytes, MAX(least, ROOMY_MIN_BYTES));
     return rule;

@@ -134,6 +134,7 @@ void flush_switch(storage *s, storage_table *t)
     memtable *old = t->version->memtables[0]; /* only worker 0 changes versions */
     must(f->lock.held);
     f->since = env_mono_us(s->env);
+    f->is_wanted = false;
     if (is_untouched(t) && !(s->log && f->of_replay))
         return;
     uint64_t *positions = NULL;
@@ -197,8 +198,10 @@ static int co_fn retire_memtable(storage *s, storage_table *t, memtable *m, err_
     flush_write w = {s, m, t->options};
     int r = memtable_is_empty(m) ? 0 : write_memtable(s, t, &w, err);
     file_change c = {.flushed = m, .fresh = w.fresh.p, .n_fresh = (unsigned)w.fresh.n};
-    if (r == 0)
+    if (r == 0) {
+        s->flushing->hooks.prepare(s, t, &c);
         r = publish_files(s, t, &c, err);
+    }
     if (r < 0) {
         memtable_set_written(m, 0);
         forget_directory_unless_saved(t);

@@ -9,11 +9,15 @@
 #pragma once
 #include "storage/table/table.h"
 
+struct file_change;
+
 /* What stands above is told by these. */
 typedef struct flush_hooks {
     /* The file is complete, and not yet part of its table; not with skip_backups. On a plain
      * stack. */
     void (*written)(storage *s, const sstable *x);
+    /* The files are about to be published. May suspend. */
+    void (*prepare)(storage *s, storage_table *t, const struct file_change *c);
     /* The table consists of other files. */
     void (*flushed)(storage *s, storage_table *t);
 } flush_hooks;
@@ -26,6 +30,8 @@ struct table_flushing *flush_table_free(struct table_flushing *f); /* returns NU
 
 /* Writes all that is in the table's memtables now. */
 int co_fn flush_table(storage *s, storage_table *t, err_info *err);
+/* Has a flusher do that, and does not wait. e: of the calling worker, which may be any. */
+void flush_soon(storage *s, storage_table *t, env *e);
 /* Deletes what no memtable needs of the log any more. */
 void co_fn flush_discard_log(storage *s);
 

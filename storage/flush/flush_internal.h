@@ -55,6 +55,7 @@ struct table_flushing {
     /* A memtable of the replay was switched, and no position noted: until one is, the log that was
      * replayed would bring back what TRUNCATE or cleanup take away. */
     bool of_replay;
+    atomic_bool is_wanted; /* flush_soon; any worker */
 };
 
 enum { FLUSHING_MAGIC = 0x464c5553 };

@@ -63,10 +63,12 @@ static storage_table *left_behind(storage *s)
 static int64_t period_end(const storage_table *t)
 {
     int32_t period_ms = t->options.flush_period_ms;
+    if (t->flushing->is_wanted)
+        return 0;
     return period_ms > 0 ? t->flushing->since + (int64_t)period_ms * 1000 : NO_DEADLINE;
 }
 
-/* A table with memtable_flush_period_in_ms whose time has come. */
+/* A table whose memtable_flush_period_in_ms has passed, or whose flush was requested. */
 static storage_table *overdue(storage *s)
 {
     storage_table *t = NULL;
@@ -198,6 +200,12 @@ void flusher_request(storage *s, env *e)
     flusher *f = &s->flushing->flusher;
     if (!atomic_load_explicit(&f->requested, memory_order_relaxed) &&
         !atomic_exchange(&f->requested, true))
+        env_post(e->peers[0], wake_flushers, s);
+}
+
+void flush_soon(storage *s, storage_table *t, env *e)
+{
+    if (!atomic_exchange(&t->flushing->is_wanted, true))
         env_post(e->peers[0], wake_flushers, s);
 }
 

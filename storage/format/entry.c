@@ -46,6 +46,13 @@ static int merge_ranges(bytes a, bytes b, buf *out, err_info *e)
     return 0;
 }
 
+int entry_decode_row(bytes key, bytes value, arena *a, row *ret, err_info *err)
+{
+    int r = row_decode(value, a, ret, err);
+    ret->clustering = key.p[0] == PART_ROW ? bytes_from(key, 1) : BYTES_NULL;
+    return r;
+}
+
 int entry_merge(uint8_t part, bytes a, bytes b, const merge_room *r)
 {
     buf *out = r->out;

@@ -23,6 +23,9 @@ static inline uint8_t entry_part_in(bytes prefix, bytes key)
     return key.n > prefix.n && memcmp(key.p, prefix.p, prefix.n) == 0 ? key.p[prefix.n] : 0;
 }
 
+/* Decodes a row or a static row with its clustering. key: from the part on. */
+int entry_decode_row(bytes key, bytes value, arena *a, row *ret, err_info *err);
+
 /* Merges values a and b of a part. The result lies in r->out (which is emptied first). */
 typedef struct merge_room {
     arena *arena; /* scratch */

@@ -1,6 +1,7 @@
 #include "storage/maintenance/excise.h"
 
 #include "model/row/settled.h"
+#include "storage/attached/attached.h"
 #include "storage/compaction/compaction.h"
 #include "storage/core/failure.h"
 #include "storage/files/unopened.h"
@@ -304,6 +305,7 @@ static int co_fn publish_outputs(excision *x, err_info *err)
     }
     file_change change = {
         .gone = gone.p, .n_gone = (unsigned)gone.n, .fresh = fresh.p, .n_fresh = (unsigned)fresh.n};
+    attached_prepare(x->storage, x->table, &change);
     x->published = true;
     int r = publish_files(x->storage, x->table, &change, err);
     vec_done(&gone);

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "storage/attached/attached.h"
 #include "storage/compaction/compaction.h"
 #include "storage/files/files.h"
 #include "storage/files/folder.h"
@@ -286,6 +287,7 @@ static int import_publish(load_job *x, err_info *err)
     storage *s = x->storage;
     storage_table *t = x->table;
     file_change c = {.fresh = x->fresh, .n_fresh = x->n_fresh};
+    attached_prepare(s, t, &c);
     flush_lock(s, t);
     x->named = !t->dropped;
     publish_name_directory(s, t); /* a flush that failed meanwhile may have forgotten it */

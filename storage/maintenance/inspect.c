@@ -1,4 +1,5 @@
 /* inspect.c: SSTables of a table looked into: checked, searched, sampled. See maintenance.h. */
+#include "storage/attached/attached.h"
 #include "storage/compaction/compaction.h"
 #include "storage/core/failure.h"
 #include "storage/files/publish.h"
@@ -102,6 +103,8 @@ int storage_verify_with(storage *s, request *rq, const uuid *table, const verify
     for (; i < files.n && r != ERR_CANCELLED; i++) {
         err_info why = {0};
         r = check_file(s, t, files.p[i], o, &why);
+        if (r == 0 && !o->quick)
+            r = attached_verify(s, files.p[i], &why);
         file_list_release(s, &files.p[i], 1);
         ret->files++;
         if (r == ERR_CANCELLED)

@@ -2,6 +2,7 @@
 #include "storage/maintenance/intake.h"
 
 #include "base/vec.h"
+#include "storage/attached/attached.h"
 #include "storage/compaction/compaction.h"
 #include "storage/compaction/overlap.h"
 #include "storage/core/failure.h"
@@ -290,6 +291,7 @@ static int co_fn publish_fresh(intake *x, err_info *err)
     storage *s = x->storage;
     storage_table *t = x->table;
     file_change c = {.fresh = x->fresh.p, .n_fresh = (unsigned)x->fresh.n};
+    attached_prepare(s, t, &c);
     flush_lock(s, t);
     publish_name_directory(s, t); /* a flush that failed meanwhile may have forgotten it */
     choose_levels(x);

@@ -2,6 +2,7 @@
  * compactor.c, what only looks in inspect.c. */
 #include "storage/maintenance/maintenance.h"
 
+#include "storage/attached/attached.h"
 #include "storage/compaction/compaction.h"
 #include "storage/core/failure.h"
 #include "storage/files/files.h"
@@ -352,6 +353,7 @@ static int publish_scrubbed(storage *s, storage_table *t, const scrub *x, err_in
 {
     file_change change = {
         .gone = &x->file, .n_gone = 1, .fresh = x->outputs.p, .n_fresh = (unsigned)x->outputs.n};
+    attached_prepare(s, t, &change);
     return publish_files(s, t, &change, err);
 }
 

@@ -42,6 +42,7 @@ memtable *memtable_unref(memtable *m)
         pthread_mutex_destroy(&m->stripes[i].lock);
     for (unsigned i = 0; i < m->n_streams; i++)
         arena_done(&m->streams[i].arena);
+    memtable_free_indexes(m);
     memtable_set_written(m, 0);
     if (m->sealed)
         atomic_fetch_sub(&m->budget->sealed, m->bytes);
@@ -175,6 +176,8 @@ int memtable_put(memtable *m, const entry_list *l, memtable_scratch *x, err_info
     atomic_store_explicit(puts, atomic_load_explicit(puts, memory_order_relaxed) + 1,
                           memory_order_relaxed);
     int r = put_entries(s, memory, l, &(merge_room){&x->arena, &x->merged, err});
+    if (__builtin_expect(s->is_indexed, 0))
+        memtable_put_terms(m, s, l, x);
     size_t grown = memory->used - before;
     if (grown) { /* within the lock: whoever finds this there finds it counted */
         atomic_fetch_add_explicit(&m->bytes, grown, memory_order_release);

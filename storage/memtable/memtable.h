@@ -18,6 +18,7 @@
 #include <stdatomic.h>
 
 #include "base/short_mutex.h"
+#include "storage/core/index.h"
 #include "storage/format/entry.h"
 #include "storage/memtable/fragments.h"
 #include "storage/sstable/top_partitions.h"
@@ -37,7 +38,8 @@ typedef struct memtable_stripe {
     pthread_mutex_t lock;
     size_t entries;
     btree partitions;
-    bool was_there; /* the partition that was written last */
+    bool was_there;  /* the partition that was written last */
+    bool is_indexed; /* it has entries in memtable.indexes */
     _Alignas(64) _Atomic uint32_t puts[MEMTABLE_COUNTERS];
 } __attribute__((aligned(64))) memtable_stripe;
 
@@ -67,6 +69,7 @@ typedef struct memtable {
     uint64_t *positions;
     top_partitions top; /* as the last survey found them; worker 0 */
     int64_t top_until_us;
+    struct stripe_indexes *indexes; /* [stripe]; NULL: it has never had one */
     memtable_stripe stripes[];
 } memtable;
 
@@ -172,6 +175,35 @@ typedef struct ranges_from {
 } ranges_from;
 unsigned memtable_ranges(memtable *m, const ranges_from *from, range_tombstone *ret, unsigned max);
 
+/* ---- indexes: memtable_terms.c ----
+ * For each index, a stripe has a tree of entries whose key is a term followed by the storage key of
+ * a row, and whose value_size is the length of the term. Writes only add entries. */
+
+/* Replaces the list; each indexer gets a reference. A stripe that has rows already cannot gain an
+ * index. One thread at a time. */
+void memtable_set_indexers(memtable *m, indexer *const *by, unsigned n);
+bool memtable_is_indexed_by(memtable *m, const storage_index *index); /* in all stripes */
+
+typedef struct term_batch {
+    unsigned stripe;
+    bytes from;
+    bool is_after; /* an entry equal to `from` is left out */
+    size_t wanted;
+    btree_entry **entries; /* the caller's array for so many; filled in order */
+    size_t n;
+    uint64_t removals; /* of entries from this tree so far */
+} term_batch;
+/* False: the stripe has rows that are not indexed. */
+bool memtable_list_terms(memtable *m, const storage_index *index, term_batch *b);
+
+typedef struct partition_moment {
+    bytes prefix;
+    uint32_t moment; /* memtable_moment */
+} partition_moment;
+/* Removes a stale entry, unless its partition was written since the check began. */
+void memtable_forget_term(memtable *m, const storage_index *index, const btree_entry *e,
+                          partition_moment checked);
+
 /* ---- walks either way from a key: memtable_iter.c ----
  * Takes entries in batches, holding no lock in between. */
 enum { MEMTABLE_BATCH = 32 };
@@ -219,6 +251,14 @@ static inline memtable_stripe *memtable_stripe_of(memtable *m, bytes key)
 {
     return &m->stripes[key.n ? (unsigned)key.p[0] * m->n_stripes >> 8 : 0];
 }
+/* The first byte of the least key that a stripe can have. */
+static inline uint8_t memtable_stripe_start(const memtable *m, unsigned stripe)
+{
+    return (uint8_t)(((stripe << 8) + m->n_stripes - 1) / m->n_stripes);
+}
+/* Under the stripe's lock, after the entries were put. */
+void memtable_put_terms(memtable *m, memtable_stripe *s, const entry_list *l, memtable_scratch *x);
+void memtable_free_indexes(memtable *m);
 typedef struct memtable_place {
     memtable_stripe *stripe;
     btree *partition;

@@ -17,6 +17,8 @@
  * A single row by its full key asks the memtables and SSTables one by one, without a scan.
  */
 #include "runtime/trace.h"
+#include <sys/param.h>
+
 #include "storage/files/unopened.h"
 #include "storage/read/read_ranges.h"
 
@@ -485,35 +487,58 @@ static int read_isolated(reading *r, const uint32_t **moments, bytes prefix)
     return read_by_key(r, key, prefix);
 }
 
-static int read_partitions(reading *r)
+/* Where a range read begins or resumes. */
+static bytes start_of_range(reading *r)
 {
     const read_command *c = r->command;
     bytes from = c->from.p ? c->from : BYTES_EMPTY;
-    if (c->resume_key.p) {
-        bytes prefix = key_partition_prefix(c->partitioner, c->resume_key, r->arena);
-        bytes at = c->resume_clustering.p ? prefix : read_key_behind(r, prefix);
-        if (bytes_cmp(at, from) > 0)
-            from = at;
-    }
+    if (!c->resume_key.p)
+        return from;
+    bytes prefix = key_partition_prefix(c->partitioner, c->resume_key, r->arena);
+    bytes at = c->resume_clustering.p ? prefix : read_key_behind(r, prefix);
+    return bytes_cmp(at, from) > 0 ? at : from;
+}
+
+/* Reads the partition at the scan, and moves on to the next. */
+static int read_next_partition(reading *r, const uint32_t **moments)
+{
+    size_t n = key_partition_length(r->command->partitioner, r->scan.key);
+    if (n == 0 || n >= r->scan.key.n)
+        return read_corrupt_entry(r, "key");
+    bytes prefix = arena_copy(r->arena, bytes_of(r->scan.key.p, n));
+    int result = read_isolated(r, moments, prefix);
+    yield_if_due(r);
+    if (result < 0 || r->result->more)
+        return result;
+    bool is_inside = r->scan.backward || (r->scan.valid && starts_with(r->scan.key, prefix));
+    return is_inside ? scan_seek(&r->scan, read_key_behind(r, prefix), false, r->err) : 0;
+}
+
+/* Each of the command's ranges has the tombstone thresholds to itself. */
+static int read_partitions(reading *r)
+{
+    const read_command *c = r->command;
+    bytes from = start_of_range(r);
+    uint32_t range = 0, tombstones = 0;
     const uint32_t **moments = add_memtables(r);
     add_files_of_range(r, from, c->to);
     int result = scan_seek(&r->scan, from, false, r->err);
-    while (result == 0 && r->scan.valid && (!c->to.p || bytes_cmp(r->scan.key, c->to) < 0)) {
-        if (page_is_full(r)) {
-            r->result->more = true;
-            break;
+    while (result == 0 && !r->result->more && r->scan.valid &&
+           (!c->to.p || bytes_cmp(r->scan.key, c->to) < 0)) {
+        uint32_t before = range;
+        bytes next = read_command_skip(c, r->scan.key, &range);
+        if (range != before) {
+            tombstones = MAX(tombstones, r->result->tombstones);
+            r->result->tombstones = 0;
         }
-        size_t n = key_partition_length(c->partitioner, r->scan.key);
-        if (n == 0 || n >= r->scan.key.n)
-            return read_corrupt_entry(r, "key");
-        bytes prefix = arena_copy(r->arena, bytes_of(r->scan.key.p, n));
-        result = read_isolated(r, moments, prefix);
-        yield_if_due(r);
-        if (result < 0 || r->result->more)
-            break;
-        if (r->scan.backward || (r->scan.valid && starts_with(r->scan.key, prefix)))
-            result = scan_seek(&r->scan, read_key_behind(r, prefix), false, r->err);
+        if (next.p)
+            result = scan_seek(&r->scan, next, false, r->err);
+        else if (page_is_full(r))
+            r->result->more = true;
+        else
+            result = read_next_partition(r, moments);
     }
+    r->result->tombstones = MAX(tombstones, r->result->tombstones);
     return result;
 }
 
@@ -531,6 +556,7 @@ static int read_once(reading *r)
         result = c->key.p ? read_one(r) : read_partitions(r);
         scan_done(&r->scan);
         r->files += r->scan.files;
+        counters_add_examined(r->counters, r->scan.entries, r->scan.bytes);
     }
     head_unref(r->head);
     places_unref(r->places);

@@ -74,10 +74,14 @@ static bool source_settle(scan_source *x)
 /* Until the scan moves. */
 static int source_value(scan *s, const scan_source *x, bytes *ret, err_info *err)
 {
+    int r = 0;
     if (x->mem)
-        return memtable_iter_value(x->mem, &s->room, ret, err);
-    *ret = x->head ? head_value(x->head, x->head_at) : sstable_iter_value(x->it);
-    return 0;
+        r = memtable_iter_value(x->mem, &s->room, ret, err);
+    else
+        *ret = x->head ? head_value(x->head, x->head_at) : sstable_iter_value(x->it);
+    s->entries++;
+    s->bytes += ret->n;
+    return r;
 }
 
 /* Many files share what few have for themselves. */

@@ -33,10 +33,11 @@ typedef struct scan {
     scan_source **heap;    /* least first (backward: greatest) */
     scan_source **current; /* those that stand on `key` */
     bool backward, valid;
-    bool sequential;   /* whole files once, past the block cache; set before the first seek */
-    bool keeps_blocks; /* sstable_iter_keep_blocks; likewise */
-    unsigned weight;   /* how many reads of each SSTable it counts as; 1 at first */
-    unsigned files;    /* SSTables that were asked */
+    bool sequential;         /* whole files once, past the block cache; set before the first seek */
+    bool keeps_blocks;       /* sstable_iter_keep_blocks; likewise */
+    unsigned weight;         /* how many reads of each SSTable it counts as; 1 at first */
+    unsigned files;          /* SSTables that were asked */
+    uint64_t entries, bytes; /* that it has taken from its sources */
     bytes key, value;
     bytes partition; /* the prefix, after scan_seek_partition; else null */
     bytes sought;    /* the key of the last seek */

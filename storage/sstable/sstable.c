@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/cache/huge_heap.h"
+#include "base/hash.h"
 #include "base/must.h"
 #include "model/key.h"
 
@@ -156,6 +157,9 @@ int sstable_failure(sstable *t, uint64_t offset, const err_info *why, err_info *
 {
     if (why->code == ERR_NO_SPACE) /* no descriptor is left; the disk is sound */
         return err_set(err, why->code, "%s: %s", t->path, why->text);
+    if (t->is_derived)
+        return err_set(err, why->code == ERR_CORRUPT ? ERR_CORRUPT : ERR_IO, "%s: %s", t->path,
+                       why->text);
     if (why->code != ERR_CORRUPT) {
         if (!atomic_exchange(&t->unreadable, true))
             log_error(t->env->log, "%s cannot be read: %s", t->path, why->text);
@@ -376,6 +380,7 @@ int sstable_open(env *e, const sstable_source *from, sstable **ret, err_info *er
     t->env = e;
     t->path = xstrdup(from->path);
     t->generation = from->generation;
+    t->is_derived = from->is_derived;
     t->cache = from->cache;
     t->own_pages = from->pages ? NULL : page_cache_new(OWN_PAGES_BYTES, NULL);
     t->pages = from->pages ? from->pages : t->own_pages;
@@ -404,6 +409,9 @@ sstable *sstable_unref(sstable *t)
     if (!t || atomic_fetch_sub_explicit(&t->refs, 1, memory_order_acq_rel) != 1)
         return NULL;
     must_be(t, MAGIC);
+    sstable_attached *attached = t->attached;
+    if (attached)
+        attached->release(attached, t->obsolete);
     index_free(t->index);
     page_cache_free(t->own_pages);
     sstable_close_file(t);
@@ -437,6 +445,36 @@ void sstable_mark_obsolete(sstable *t)
 {
     must_be(t, MAGIC);
     t->obsolete = true;
+}
+
+bool sstable_is_obsolete(const sstable *t)
+{
+    return t->obsolete;
+}
+
+void sstable_set_attached(sstable *t, sstable_attached *x)
+{
+    must(!t->attached);
+    t->attached = x;
+}
+
+sstable_attached *sstable_get_attached(const sstable *t)
+{
+    return t->attached;
+}
+
+uint64_t sstable_fingerprint(const sstable *t)
+{
+    const sstable_stats *st = &t->stats;
+    uint64_t facts[] = {t->size,
+                        st->entries,
+                        (uint64_t)st->created_s,
+                        (uint64_t)st->min_timestamp,
+                        (uint64_t)st->max_timestamp,
+                        hash_crc32c(hash_crc32c(0, st->min_key), st->max_key)};
+    uint8_t hash[16];
+    hash_xxh128(bytes_of(facts, sizeof facts), hash);
+    return get_be64(hash);
 }
 
 void sstable_set_suspect(sstable *t, bool suspect)

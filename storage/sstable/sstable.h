@@ -25,6 +25,7 @@ typedef struct sstable_write_options {
     const char *name; /* that the watcher is told; outlives the writer */
     bytes columns;    /* model/schema/column_types.h; copied. Empty: unknown */
     bool legacy;      /* write format 1 */
+    bool is_derived;  /* its values are not rows, so its statistics only count its entries */
 } sstable_write_options;
 /* Makes the file; it must not exist. */
 int sstable_writer_open(env *e, const char *path, const sstable_write_options *o,
@@ -77,12 +78,22 @@ typedef struct sstable_source {
     /* How many more SSTables may keep a descriptor; the others open their file for each read. NULL:
      * this one keeps it. */
     atomic_int *descriptors;
+    bool is_derived; /* its owner reports its damage, and builds it again */
 } sstable_source;
 /* The statistics and what stays in memory are read and checked. */
 int co_fn sstable_open(env *e, const sstable_source *from, sstable **ret, err_info *err);
 sstable *sstable_ref(sstable *t);
 sstable *sstable_unref(sstable *t); /* NULL is fine; returns NULL */
 void sstable_mark_obsolete(sstable *t);
+bool sstable_is_obsolete(const sstable *t);
+/* What a higher layer keeps with the file. It is released with the file's last reference. */
+typedef struct sstable_attached {
+    void (*release)(struct sstable_attached *x, bool is_obsolete);
+} sstable_attached;
+void sstable_set_attached(sstable *t, sstable_attached *x); /* once */
+sstable_attached *sstable_get_attached(const sstable *t);   /* NULL: none */
+/* Tells this file from others of the same name. */
+uint64_t sstable_fingerprint(const sstable *t);
 /* Gives the file a further name. Blocks on the disk. */
 int sstable_link(const sstable *t, const char *to, err_info *err);
 /* The file's bytes as they are stored. */
@@ -167,6 +178,13 @@ int co_fn sstable_iter_seek_share(sstable_iter *it, double share, err_info *err)
 int co_fn sstable_iter_next(sstable_iter *it, err_info *err);
 /* After a seek or step forward failed on a block that cannot be read: on behind it. */
 int co_fn sstable_iter_skip(sstable_iter *it, err_info *err);
+/* A place names an entry of one file: its block's number, and 32 bits for its offset in the block.
+ * Places ascend as keys do. */
+uint64_t sstable_iter_place(const sstable_iter *it);
+/* Forward from that entry on. ERR_NOT_FOUND: no entry has this place. */
+int co_fn sstable_iter_seek_place(sstable_iter *it, uint64_t place, err_info *err);
+/* The first place of the block that would hold the key. It reads no block, and does not move. */
+int co_fn sstable_iter_find_place(sstable_iter *it, bytes key, uint64_t *ret, err_info *err);
 bool sstable_iter_valid(const sstable_iter *it);
 bytes sstable_iter_key(const sstable_iter *it);   /* valid until the iterator moves */
 bytes sstable_iter_value(const sstable_iter *it); /* likewise */

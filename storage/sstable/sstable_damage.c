@@ -66,7 +66,7 @@ static sstable_damage co_fn damage_around(const sstable_content *content, uint32
 int sstable_damage_met(sstable *t, const sstable_content *c, uint32_t number, const err_info *why,
                        err_info *err)
 {
-    if (why->code != ERR_CORRUPT)
+    if (why->code != ERR_CORRUPT || t->is_derived)
         return sstable_failure(t, 0, why, err);
     arena a;
     arena_init(&a, 1024);

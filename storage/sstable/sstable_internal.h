@@ -49,7 +49,8 @@ struct sstable {
     atomic_int *descriptors; /* see sstable_source; `file` counts */
     lru_cache *cache;
     page_cache *pages, *own_pages;
-    bool legacy;
+    bool legacy, is_derived;
+    _Atomic(sstable_attached *) attached;
     _Atomic(sstable_index *) index; /* NULL: not yet needed */
     pthread_mutex_t index_lock;     /* held by who reads it */
     err_info *corrupt;              /* why it cannot be had, ever; or NULL */

@@ -163,6 +163,41 @@ int sstable_iter_seek_share(sstable_iter *it, double share, err_info *err)
     return iter_settle(it, table_cursor_seek_share(&it->cursor, share, &why), &why, err);
 }
 
+uint64_t sstable_iter_place(const sstable_iter *it)
+{
+    return (uint64_t)it->cursor.number << 32 | it->cursor.entry.at;
+}
+
+int sstable_iter_seek_place(sstable_iter *it, uint64_t place, err_info *err)
+{
+    int r = it->content ? 0 : iter_begin(it, err);
+    if (r < 0)
+        return r;
+    err_info why;
+    it->backward = false;
+    r = table_cursor_seek_offset(&it->cursor, (uint32_t)(place >> 32), (uint32_t)place, &why);
+    r = iter_settle(it, r, &why, err);
+    if (r == 0 && (!it->key.p || sstable_iter_place(it) != place))
+        return err_set(err, ERR_NOT_FOUND, "%s has no row at a place that its index names",
+                       it->table->path);
+    return r;
+}
+
+int sstable_iter_find_place(sstable_iter *it, bytes key, uint64_t *ret, err_info *err)
+{
+    int r = it->content ? 0 : iter_begin(it, err);
+    if (r < 0)
+        return r;
+    err_info why;
+    buf room = {0};
+    uint32_t number;
+    r = table_find_block(it->cursor.table, &it->cursor.page,
+                         sstable_table_key(it->table, key, &room), &number, &why);
+    buf_done(&room);
+    *ret = (uint64_t)number << 32;
+    return r == 0 ? 0 : sstable_damage_met(it->table, it->content, number, &why, err);
+}
+
 int sstable_iter_next(sstable_iter *it, err_info *err)
 {
     err_info why;

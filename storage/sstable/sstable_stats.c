@@ -375,7 +375,7 @@ int stats_builder_add(stats_builder *b, const sstable_entry *e, bool *ret_first,
     *ret_first = !bytes_eq(bytes_of(b->last_key.p, b->partition_size), partition);
     if (*ret_first)
         stats_end_partition(b);
-    int r = note_value(b, e, err);
+    int r = b->is_derived ? 0 : note_value(b, e, err);
     if (r < 0)
         return r;
     if (s->entries++ == 0)

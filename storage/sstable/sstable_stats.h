@@ -78,6 +78,7 @@ typedef struct stats_builder {
     buf min_key, last_key, min_clustering, max_clustering;
     buf range_end;         /* of the last range tombstone of the partition; empty: there was none */
     size_t partition_size; /* of the prefix in last_key */
+    bool is_derived;       /* the values are not rows */
     bool in_rows;          /* last_key is a row's */
     uint64_t bytes, cells; /* of the partition in the making */
     uint64_t tombstones;   /* of that partition, as Cassandra's guardrail counts them */

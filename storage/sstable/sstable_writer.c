@@ -94,6 +94,7 @@ int sstable_writer_open(env *e, const char *path, const sstable_write_options *o
     else
         paged_builder_init(&w->paged, &layout, &w->output);
     stats_builder_init(&w->stats, env_now_us(e) / 1000000);
+    w->stats.is_derived = o->is_derived;
     w->stats.watch = o->watch;
     w->stats.path = o->name;
     w->stats.stats.compression = (uint8_t)o->compression.kind;

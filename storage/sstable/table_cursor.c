@@ -346,6 +346,30 @@ int table_cursor_seek_share(table_cursor *c, double share, err_info *err)
     return r < 0 || !c->block ? r : table_cursor_last(c, number, err);
 }
 
+/* The last entry with a whole key that does not begin after the offset. */
+static uint32_t whole_before(const block *b, uint32_t offset)
+{
+    uint32_t lo = 0, hi = b->wholes;
+    while (hi - lo > 1) {
+        uint32_t mid = lo + (hi - lo) / 2;
+        *(block_whole(b, mid) <= offset ? &lo : &hi) = mid;
+    }
+    return lo;
+}
+
+int table_cursor_seek_offset(table_cursor *c, uint32_t number, uint32_t offset, err_info *err)
+{
+    int r = enter_found(c, 0, number, err);
+    if (r < 0 || !c->block)
+        return r;
+    uint32_t i = whole_before(c->block, offset);
+    if (!c->valid || c->entry.at > offset || c->entry.at < block_whole(c->block, i))
+        r = step_to_whole(c, i, err);
+    while (r == 0 && c->entry.at < offset && !is_at_end(c))
+        r = step(c, err);
+    return arrive(c, r);
+}
+
 int table_cursor_next(table_cursor *c, err_info *err)
 {
     return is_at_end(c) ? table_cursor_first(c, c->number + 1, err) : arrive(c, step(c, err));

@@ -42,6 +42,9 @@ int co_fn table_cursor_seek(table_cursor *c, bytes key, err_info *err);
 int co_fn table_cursor_seek_before(table_cursor *c, bytes key, err_info *err);
 /* To the last entry of the block at this share (0 to 1) of the content. */
 int co_fn table_cursor_seek_share(table_cursor *c, double share, err_info *err);
+/* To the first entry of a block that does not begin before an offset, or else to its last. */
+int co_fn table_cursor_seek_offset(table_cursor *c, uint32_t number, uint32_t offset,
+                                   err_info *err);
 /* To the first entry of a block (of the number table_blocks: behind all), to the last. */
 int co_fn table_cursor_first(table_cursor *c, uint32_t number, err_info *err);
 int co_fn table_cursor_last(table_cursor *c, uint32_t number, err_info *err);

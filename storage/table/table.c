@@ -36,10 +36,18 @@ struct tables *tables_new(const table_hooks *h, memtable_budget *budget)
     return all;
 }
 
+static void release_indexers(storage_table *t)
+{
+    for (size_t i = 0; i < t->indexers.n; i++)
+        storage_index_unref(&t->indexers.p[i]->base);
+    vec_done(&t->indexers);
+}
+
 static void table_free(const struct tables *all, storage_table *t)
 {
     must_be(t, TABLE_MAGIC);
     all->hooks.freed(t);
+    release_indexers(t);
     table_users_done(t);
     table_version_unref(t->version);
     free(t->directory);
@@ -179,6 +187,7 @@ void table_push_memtable(storage *s, storage_table *t)
     const table_version *v = t->version; /* only worker 0 changes it */
     memtable **mems = xmalloc((v->n_memtables + 1) * sizeof *mems);
     mems[0] = new_memtable(s);
+    memtable_set_indexers(mems[0], t->indexers.p, (unsigned)t->indexers.n);
     memcpy(mems + 1, v->memtables, v->n_memtables * sizeof *mems);
     table_set_version(t, &(version_parts){mems, v->sstables, v->n_memtables + 1, v->n_sstables});
     memtable_unref(mems[0]);
@@ -186,6 +195,17 @@ void table_push_memtable(storage *s, storage_table *t)
 }
 
 /* ---- what is known of a table ---- */
+
+void table_set_indexers(storage_table *t, indexer *const *all, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++)
+        storage_index_ref(&all[i]->base);
+    release_indexers(t);
+    for (unsigned i = 0; i < n; i++)
+        vec_push(&t->indexers, all[i]);
+    t->has_declared_indexers = true;
+    memtable_set_indexers(t->version->memtables[0], all, n);
+}
 
 void table_set_options(storage_table *t, const storage_table_options *o)
 {

@@ -56,7 +56,9 @@ typedef struct storage_table {
     struct unopened_files *unopened;
     struct table_flushing *flushing;
     struct table_compaction *compaction;
-    struct table_graphs *_Atomic graphs; /* NULL: it has never had a vector index */
+    struct table_attached *_Atomic attached; /* NULL: it has never had an index */
+    vec(indexer *) indexers;                 /* references, for new memtables; worker 0 */
+    bool has_declared_indexers, has_graphs;  /* worker 0 */
 } storage_table;
 
 /* What higher parts keep of each table is made with it, on any worker, and freed with it. */
@@ -129,6 +131,8 @@ void table_push_memtable(storage *s, storage_table *t);
 
 /* ---- what is known of it ---- */
 void table_set_options(storage_table *t, const storage_table_options *o);
+/* Worker 0: the indexes that its memtables keep from now on. */
+void table_set_indexers(storage_table *t, indexer *const *all, unsigned n);
 /* Sets whether the table with this id refuses writes. The table need not be in memory. */
 void table_set_dropped(storage *s, const uuid *id, bool dropped);
 bool table_is_dropped(storage *s, const uuid *id); /* any thread */

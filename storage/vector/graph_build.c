@@ -217,7 +217,7 @@ graph_build *graph_build_new(const graph_build_options *o)
 {
     graph_build *b = xzalloc(sizeof *b);
     uint32_t dimension = o->index.dimension;
-    graph_source source = graph_source_of(o->sstable, &o->index);
+    graph_source source = {o->index, sstable_fingerprint(o->sstable)};
     b->o = *o;
     b->action = begin_file;
     b->unnamed = xprintf("%s" SSTABLE_UNNAMED, o->path);

@@ -1,47 +1,13 @@
 /* graph_file.c: see graph_file.h. */
 #include "storage/vector/graph_file.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "base/hash.h"
-
-#define NAME_FORMAT "%" PRIu64 "-%08" PRIx32 "-Graph.vec"
 
 enum { GRAPH_MAGIC = 0x47524150, FOOTER_BYTES_MAX = 64 << 20 };
 
 typedef struct trailer {
     uint32_t footer_bytes, checksum, magic;
 } trailer;
-
-graph_source graph_source_of(const sstable *x, const vector_index *index)
-{
-    const sstable_stats *st = sstable_get_stats(x);
-    uint64_t facts[] = {sstable_size(x),
-                        st->entries,
-                        (uint64_t)st->created_s,
-                        (uint64_t)st->min_timestamp,
-                        (uint64_t)st->max_timestamp,
-                        hash_crc32c(hash_crc32c(0, st->min_key), st->max_key)};
-    uint8_t hash[16];
-    hash_xxh128(bytes_of(facts, sizeof facts), hash);
-    return (graph_source){*index, get_be64(hash)};
-}
-
-char *graph_file_path(const storage *s, const char *directory, uint64_t generation,
-                      column_id column)
-{
-    return xprintf("%s/%s/" NAME_FORMAT, s->o.data_dir, directory, generation, column);
-}
-
-bool graph_file_parse_name(const char *name, uint64_t *ret_generation, column_id *ret_column)
-{
-    char *end;
-    *ret_generation = strtoull(name, &end, 10);
-    *ret_column = *end ? (column_id)strtoul(end + 1, NULL, 16) : 0;
-    autofree char *expected = xprintf(NAME_FORMAT, *ret_generation, *ret_column);
-    return strcmp(name, expected) == 0;
-}
 
 /* ---- writing ---- */
 
@@ -81,17 +47,17 @@ static int corrupt(const file *f, const char *why, err_info *err)
 static int read_footer(graph_file *g, bytes *ret, err_info *err)
 {
     trailer t = {0};
-    int r = file_size(g->file, &g->size, err);
-    if (r == 0 && g->size >= sizeof t)
-        r = file_pread(g->file, &t, sizeof t, g->size - sizeof t, err);
+    int r = file_size(g->file, &g->base.size, err);
+    if (r == 0 && g->base.size >= sizeof t)
+        r = file_pread(g->file, &t, sizeof t, g->base.size - sizeof t, err);
     if (r < 0)
         return r;
-    if (t.magic != GRAPH_MAGIC || t.footer_bytes > g->size - sizeof t ||
+    if (t.magic != GRAPH_MAGIC || t.footer_bytes > g->base.size - sizeof t ||
         t.footer_bytes > FOOTER_BYTES_MAX)
         return corrupt(g->file, "has no footer", err);
     g->footer = xmalloc(t.footer_bytes + 1);
     *ret = bytes_of(g->footer, t.footer_bytes);
-    r = file_pread(g->file, g->footer, ret->n, g->size - sizeof t - ret->n, err);
+    r = file_pread(g->file, g->footer, ret->n, g->base.size - sizeof t - ret->n, err);
     if (r == 0 && hash_crc32c(0, *ret) != t.checksum)
         return corrupt(g->file, "has a damaged footer", err);
     return r;
@@ -109,7 +75,7 @@ static bool add_segment(graph_file *g, reader *footer, struct files *lender, uin
     x.last_key = rd_vbytes(footer);
     uint64_t keys_offset = *offset + (uint64_t)nodes * x.format.size;
     uint64_t end = keys_offset + (uint64_t)chunks * sizeof(key_chunk);
-    if (footer->bad || !x.width || !x.vectors || x.vectors >= nodes || end > g->size ||
+    if (footer->bad || !x.width || !x.vectors || x.vectors >= nodes || end > g->base.size ||
         (has_codes && x.format.dimension >= CODES_MAX))
         return false;
     records_init(&x.nodes, x.format.size);
@@ -141,7 +107,6 @@ int graph_file_open(const storage *s, const char *path, const graph_source *sour
 {
     graph_file *g = xzalloc(sizeof *g);
     bytes footer = BYTES_NULL;
-    g->refs = 1;
     g->source = *source;
     int r = env_open(s->env, path, FILE_READ, &g->file, err);
     if (r == 0)
@@ -151,20 +116,12 @@ int graph_file_open(const storage *s, const char *path, const graph_source *sour
     if (r == 0)
         *ret = g;
     else
-        graph_file_unref(g);
+        graph_file_close(g);
     return r;
 }
 
-graph_file *graph_file_ref(graph_file *g)
+void graph_file_close(graph_file *g)
 {
-    g->refs++;
-    return g;
-}
-
-graph_file *graph_file_unref(graph_file *g)
-{
-    if (!g || --g->refs > 0)
-        return NULL;
     for (size_t i = 0; i < g->segments.n; i++) {
         records_done(&g->segments.p[i].nodes);
         records_done(&g->segments.p[i].keys);
@@ -173,7 +130,6 @@ graph_file *graph_file_unref(graph_file *g)
     file_close(g->file);
     free(g->footer);
     free(g);
-    return NULL;
 }
 
 void graph_file_free_pages(graph_file *g)

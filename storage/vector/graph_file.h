@@ -3,13 +3,14 @@
  * It is derived data in this machine's byte order. One that is damaged, has another version, or
  * belongs to another SSTable or index does not open, and is built again.
  *
- * Owner:   an open file is refcounted.
+ * Owner:   an open file is reference counted (attached_file_unref).
  * Thread:  any.
  * Errors:  ERR_CORRUPT, ERR_EOF, ERR_IO, ERR_NOT_FOUND, ERR_NO_SPACE.
  * Suspend: functions marked co_fn; the others block on the disk.
  * Format:  docs/internals/formats.md, "Vector graph".
  */
 #pragma once
+#include "storage/attached/attached.h"
 #include "storage/vector/walk.h"
 
 enum { GRAPH_FILE_VERSION = 1 };
@@ -25,11 +26,6 @@ typedef struct graph_source {
     vector_index index;
     uint64_t fingerprint; /* of the SSTable */
 } graph_source;
-graph_source graph_source_of(const sstable *x, const vector_index *index);
-
-char *graph_file_path(const storage *s, const char *directory, uint64_t generation,
-                      column_id column); /* malloc */
-bool graph_file_parse_name(const char *name, uint64_t *ret_generation, column_id *ret_column);
 
 /* ---- writing: the nodes and the keys of each segment, then the footer ---- */
 void graph_footer_begin(buf *footer, const graph_source *source);
@@ -38,21 +34,18 @@ void graph_footer_end(buf *footer);
 
 /* ---- reading ---- */
 typedef struct graph_file {
-    atomic_int refs;
+    attached_file base;
     file *file;
-    uint64_t size;
     graph_source source;
     vec(graph_segment) segments;
     uint8_t *footer;
-    atomic_bool damaged;         /* a search could not read it */
     _Atomic int64_t searched_us; /* last */
 } graph_file;
 
 /* Reads and checks the footer. */
 int graph_file_open(const storage *s, const char *path, const graph_source *source,
                     graph_file **ret, err_info *err);
-graph_file *graph_file_ref(graph_file *g);
-graph_file *graph_file_unref(graph_file *g); /* NULL is fine; returns NULL */
+void graph_file_close(graph_file *g);
 /* The caller has the only reference. */
 void graph_file_free_pages(graph_file *g);
 /* Replaces the content of ret with the storage key of a node of w's segment. */

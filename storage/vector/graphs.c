@@ -1,418 +1,175 @@
 /* graphs.c: see graphs.h. */
 #include "storage/vector/graphs.h"
 
-#include <inttypes.h>
-
-#include "base/log_history.h"
-#include "storage/compaction/compaction.h"
+#include "storage/files/files.h"
 #include "storage/vector/graph_build.h"
-#include "storage/vector/graphs_internal.h"
 
-enum { SEGMENT_BYTES_MAX = 256 << 20 };
 enum { DIMENSION_MAX = 1 << 28 }; /* no mutation can hold such a vector, and no node */
-enum { RETRY_STOPPED_US = 10000000, RETRY_FAILED_US = 60000000, IDLE_US = 60000000 };
+enum { IDLE_US = 60000000 };
 
-struct graphs {
-    bool used; /* a table has had a vector index or a graph file */
-    bool building;
-    co_event changed;
-};
+typedef struct graph_index {
+    storage_index base;
+    vector_index vector;
+} graph_index;
 
-struct graphs *graphs_new(void)
+static storage_index identify(const vector_index *index)
 {
-    struct graphs *all = xzalloc(sizeof *all);
-    co_event_init(&all->changed);
-    return all;
+    return (storage_index){.number = index->column,
+                           .definition = (uint64_t)index->dimension << 8 | index->similarity};
 }
 
-static struct table_graphs *graphs_of(storage_table *t)
+graph_file *graphs_find(const sstable *of, const vector_index *index)
 {
-    if (!t->graphs) {
-        struct table_graphs *g = xzalloc(sizeof *g);
-        pthread_mutex_init(&g->lock, NULL);
-        t->graphs = g;
-    }
-    return t->graphs;
+    storage_index identity = identify(index);
+    return (graph_file *)attached_find(of, &graph_kind, &identity);
 }
 
-void graphs_free_table(storage_table *t)
+/* ---- the kind ---- */
+
+static graph_build_options options_of(const attached_source *from)
 {
-    struct table_graphs *g = t->graphs;
-    const map_slot *at;
-    if (!g)
-        return;
-    for (size_t i = 0; (at = map_next(&g->slots, &i));) {
-        graph_file_unref(((slot *)at->value)->file);
-        free(at->value);
-    }
-    map_done(&g->slots);
-    vec_done(&g->indexes);
-    pthread_mutex_destroy(&g->lock);
-    free(g);
+    return (graph_build_options){from->storage->env, from->storage->o.partitioner,
+                                 from->sstable,      ((const graph_index *)from->index)->vector,
+                                 from->path,         from->memory_bytes,
+                                 from->hurried,      from->done_bytes};
 }
 
-/* ---- slots ---- */
-
-static slot *find_slot(const struct table_graphs *g, uint64_t generation, column_id column)
+static uint64_t estimate_size(const attached_source *from)
 {
-    return map_get(&g->slots, bytes_of(&(slot_key){generation, column}, sizeof(slot_key)));
+    graph_build_options o = options_of(from);
+    return graph_build_estimate_size(&o);
 }
 
-static slot *get_slot(struct table_graphs *g, uint64_t generation, column_id column)
+static void *build_new(const attached_source *from)
 {
-    slot *x = find_slot(g, generation, column);
-    if (x)
-        return x;
-    x = xzalloc(sizeof *x);
-    x->key = (slot_key){generation, column};
-    pthread_mutex_lock(&g->lock);
-    map_put(&g->slots, bytes_of(&x->key, sizeof x->key), x);
-    pthread_mutex_unlock(&g->lock);
-    return x;
+    graph_build_options o = options_of(from);
+    return graph_build_new(&o);
 }
 
-static bool is_for_index(const graph_file *f, const vector_index *index)
+static int build_step(void *build, uint64_t budget_bytes, err_info *err)
 {
-    return f->source.index.dimension == index->dimension &&
-           f->source.index.similarity == index->similarity;
-}
-
-graph_file *graphs_find_file(const struct table_graphs *g, const sstable *of,
-                             const vector_index *index)
-{
-    const slot *x = find_slot(g, sstable_generation(of), index->column);
-    return x && x->file && !x->file->damaged && is_for_index(x->file, index) ? x->file : NULL;
-}
-
-void graphs_note_file(storage *s, const uuid *table, uint64_t generation, column_id column)
-{
-    s->graphs->used = true;
-    get_slot(graphs_of(table_get(s, table)), generation, column)->unopened = true;
-}
-
-/* ---- opening and building one ---- */
-
-typedef struct job {
-    graph_build_options o;
-    const storage *storage;
-    bool open_only;
-    graph_build *build;
-    graph_file *file;
-} job;
-
-static int open_file(job *j, err_info *err)
-{
-    graph_source source = graph_source_of(j->o.sstable, &j->o.index);
-    return graph_file_open(j->storage, j->o.path, &source, &j->file, err);
-}
-
-static int job_step(void *arg, uint64_t budget_bytes, err_info *err)
-{
-    job *j = arg;
     (void)budget_bytes;
-    if (j->open_only)
-        return open_file(j, err);
-    if (!j->build)
-        j->build = graph_build_new(&j->o);
-    int r = graph_build_step(j->build, err);
-    return r == 0 ? open_file(j, err) : r;
+    return graph_build_step(build, err);
 }
 
-/* On another thread: removing large files takes long. */
-static void job_done(void *arg)
+static void build_free(void *build)
 {
-    job *j = arg;
-    if (j->build)
-        graph_build_free(j->build);
-    sstable_unref(j->o.sstable);
+    graph_build_free(build);
 }
 
-/* Each compaction and the background task may build at the same time. */
-static uint64_t segment_bytes(const storage *s)
+static int open_file(const attached_source *from, attached_file **ret, err_info *err)
 {
-    uint64_t share = s->o.compaction_bytes / (storage_concurrent_compactions(s) + 1);
-    return share && share < SEGMENT_BYTES_MAX ? share : SEGMENT_BYTES_MAX;
-}
-
-typedef struct closing {
-    storage *storage;
-    graph_file *file;
-} closing;
-
-static void unref_file(void *file)
-{
-    graph_file_unref(file);
-}
-
-/* On another thread: closing a large file that was removed takes long. */
-static void co_fn close_file(void *arg)
-{
-    closing c = *(closing *)arg;
-    env_offload(c.storage->env, POOL_LONG, unref_file, c.file);
-}
-
-static void set_file(storage *s, struct table_graphs *g, slot *x, graph_file *f)
-{
-    graph_file *old = x->file;
-    pthread_mutex_lock(&g->lock);
-    x->file = f;
-    pthread_mutex_unlock(&g->lock);
-    if (old)
-        background_spawn(&s->tasks, close_file, &(closing){s, old});
-}
-
-static int co_fn run_job(job *j, file_work *work, err_info *err)
-{
-    int r = j->open_only ? 0 : file_work_reserve(work, graph_build_estimate_size(&j->o), err);
+    graph_source source = {((const graph_index *)from->index)->vector,
+                           sstable_fingerprint(from->sstable)};
+    graph_file *f;
+    int r = graph_file_open(from->storage, from->path, &source, &f, err);
     if (r == 0)
-        r = file_work_run(work, job_step, j, err);
-    env_offload(j->o.env, POOL_LONG, job_done, j);
+        *ret = &f->base;
     return r;
 }
 
-static void note_outcome(const job *j, slot *x, int result, const err_info *why)
+static void close_file(attached_file *f)
 {
-    env *e = j->o.env;
-    if (result == ERR_CANCELLED) {
-        x->retry_at = env_mono_us(e) + RETRY_STOPPED_US;
-    } else if (result < 0 && j->open_only) {
-        log_warn(e->log, "Rebuilding a vector graph: %s", why->text);
-    } else if (result < 0) {
-        x->retry_at = env_mono_us(e) + RETRY_FAILED_US;
-        log_task(e->log, "compaction", LOG_ERROR,
-                 "Failed to build %s; searches scan the SSTable until a retry succeeds: %s",
-                 j->o.path, why->text);
-    } else if (!j->open_only) {
-        log_task(e->log, "compaction", LOG_INFO, "Built %s: %" PRIu64 " bytes", j->o.path,
-                 j->file->size);
-    }
-    x->unopened = j->open_only && result == ERR_CANCELLED && !j->file;
-}
-
-/* Opens the file that the slot was found with, or else builds one. */
-static int co_fn fill_slot(storage *s, storage_table *t, sstable *of, vector_index index,
-                           err_info *err)
-{
-    struct table_graphs *g = t->graphs;
-    slot *x = get_slot(g, sstable_generation(of), index.column);
-    autofree char *path = graph_file_path(s, t->directory, x->key.generation, index.column);
-    tally done_bytes = 0;
-    job j = {.o = {s->env, s->o.partitioner, sstable_ref(of), index, path, segment_bytes(s),
-                   &g->hurried, &done_bytes},
-             .storage = s,
-             .open_only = x->unopened};
-    file_work work = {.table = t,
-                      .kind = COMPACTION_INDEX_BUILD,
-                      .done_bytes = &done_bytes,
-                      .total_bytes = sstable_get_stats(of)->data_bytes};
-    x->work = &work;
-    file_work_begin(s, &work);
-    int r = run_job(&j, &work, err);
-    note_outcome(&j, x, r, err);
-    if (j.file)
-        set_file(s, g, x, j.file);
-    x->work = NULL;
-    file_work_end(&work);
-    return r;
-}
-
-/* ---- the background task ---- */
-
-typedef struct choice {
-    storage_table *table; /* NULL: nothing can begin now */
-    sstable *sstable;
-    vector_index index;
-    uint64_t cost;
-    int64_t retry_at; /* the earliest of those that must wait */
-} choice;
-
-static void choose_in_table(storage *s, storage_table *t, choice *best)
-{
-    struct table_graphs *g = t->graphs;
-    bool complete = true;
-    for (size_t i = 0; i < t->version->n_sstables * g->indexes.n; i++) {
-        sstable *of = t->version->sstables[i / g->indexes.n];
-        const vector_index *index = &g->indexes.p[i % g->indexes.n];
-        const slot *x = get_slot(g, sstable_generation(of), index->column);
-        uint64_t cost = x->unopened ? 0 : sstable_size(of);
-        complete &= x->file != NULL;
-        /* The input of a compaction needs a graph only if it is being searched. */
-        if (x->file || x->work || (cost && !g->hurried && sstable_is_used(of, USE_REWRITE)))
-            continue;
-        if (x->retry_at > env_mono_us(s->env))
-            best->retry_at = x->retry_at < best->retry_at ? x->retry_at : best->retry_at;
-        else if (cost < best->cost)
-            *best = (choice){t, of, *index, cost, best->retry_at};
-    }
-    if (complete)
-        g->hurried = false;
-}
-
-static choice choose(storage *s)
-{
-    choice best = {.cost = UINT64_MAX, .retry_at = NO_DEADLINE};
-    for (storage_table *t = NULL; (t = table_next(s, t));)
-        if (t->graphs && !t->dropped)
-            choose_in_table(s, t, &best);
-    return best;
-}
-
-static void co_fn build_missing(void *arg)
-{
-    storage *s = arg;
-    while (!background_is_stopping(&s->tasks)) {
-        choice c = choose(s);
-        TABLE_HOLD(c.table, s->env);
-        if (c.table)
-            fill_slot(s, c.table, c.sstable, c.index, &(err_info){0});
-        else if (c.retry_at != NO_DEADLINE)
-            co_wait(s->env, &s->graphs->changed, c.retry_at);
-        else
-            break;
-        graphs_update(s);
-    }
-    s->graphs->building = false;
-}
-
-/* ---- following the table ---- */
-
-static void remove_slot(storage *s, storage_table *t, slot *x)
-{
-    struct table_graphs *g = t->graphs;
-    pthread_mutex_lock(&g->lock);
-    map_del(&g->slots, bytes_of(&x->key, sizeof x->key));
-    pthread_mutex_unlock(&g->lock);
-    if (t->directory) {
-        autofree char *path =
-            graph_file_path(s, t->directory, x->key.generation, (column_id)x->key.column);
-        env_unlink(s->env, path, NULL);
-    }
-    set_file(s, g, x, NULL);
-    free(x);
+    graph_file_close((graph_file *)f);
 }
 
 /* When graphs compete for memory, one that is not searched any more gives its pages back. */
-static void free_pages_if_idle(storage *s, struct table_graphs *g, graph_file *f)
+static void free_pages_if_idle(storage *s, attached_file *base)
 {
-    if (!files_is_lending_most(s->files) || env_mono_us(s->env) - f->searched_us < IDLE_US)
-        return;
-    pthread_mutex_lock(&g->lock);
-    if (f->refs == 1)
+    graph_file *f = (graph_file *)base;
+    if (files_is_lending_most(s->files) && env_mono_us(s->env) - f->searched_us >= IDLE_US)
         graph_file_free_pages(f);
-    pthread_mutex_unlock(&g->lock);
 }
 
-static void update_table(storage *s, storage_table *t)
+const attached_kind graph_kind = {.noun = "a vector graph",
+                                  .ending = "-Graph.vec",
+                                  .digits = 8,
+                                  .estimate_size = estimate_size,
+                                  .build_new = build_new,
+                                  .build_step = build_step,
+                                  .build_free = build_free,
+                                  .open = open_file,
+                                  .close = close_file,
+                                  .trim = free_pages_if_idle};
+
+/* ---- the indexes of a table ---- */
+
+static void free_index(storage_index *x)
 {
-    struct table_graphs *g = t->graphs;
-    const map_slot *at;
-    for (size_t i = 0; i < t->version->n_sstables * g->indexes.n; i++) {
-        const sstable *of = t->version->sstables[i / g->indexes.n];
-        const vector_index *index = &g->indexes.p[i % g->indexes.n];
-        slot *x = get_slot(g, sstable_generation(of), index->column);
-        x->needed = !x->file || graphs_find_file(g, of, index);
-    }
-    for (size_t i = 0; (at = map_next(&g->slots, &i));) {
-        slot *x = at->value;
-        bool keep = x->needed || x->unpublished;
-        x->needed = false;
-        if (keep && x->file)
-            free_pages_if_idle(s, g, x->file);
-        else if (!keep && x->work)
-            x->work->stop = true;
-        else if (!keep)
-            remove_slot(s, t, x);
-    }
+    free(x);
 }
 
-void graphs_update(storage *s)
+static storage_index *new_index(const vector_index *vector)
 {
-    bool any = false;
-    if (!s->graphs->used)
-        return;
-    for (storage_table *t = NULL; (t = table_next(s, t));) {
-        struct table_graphs *g = t->graphs;
-        if (g && (g->configured || t->dropped))
-            update_table(s, t);
-        any |= g && g->indexes.n;
-    }
-    co_signal(s->env, &s->graphs->changed);
-    if (any && !s->graphs->building) {
-        s->graphs->building = true;
-        background_spawn(&s->tasks, build_missing, s);
-    }
+    graph_index *x = xmalloc(sizeof *x);
+    *x = (graph_index){identify(vector), *vector};
+    x->base.refs = 1;
+    x->base.free = free_index;
+    return &x->base;
 }
 
-void storage_set_vector_indexes(storage *s, const uuid *table, const vector_index *indexes,
-                                unsigned n)
+void co_fn storage_set_vector_indexes(storage *s, const uuid *table, const vector_index *indexes,
+                                      unsigned n)
 {
-    must_be_home(s);
     storage_table *t = table_get(s, table);
-    if (!n && !t->graphs)
-        return;
-    struct table_graphs *g = graphs_of(t);
-    pthread_mutex_lock(&g->lock);
-    g->indexes.n = 0;
+    vec(storage_index *) all = {0};
     for (unsigned i = 0; i < n; i++)
         if (indexes[i].dimension < DIMENSION_MAX)
-            vec_push(&g->indexes, indexes[i]);
-    pthread_mutex_unlock(&g->lock);
-    g->configured = s->graphs->used = true;
-    compactor_kick(s, t);
+            vec_push(&all, new_index(&indexes[i]));
+    t->has_graphs = all.n > 0;
+    attached_declare(s, t, &(index_declaration){&graph_kind, all.p, (unsigned)all.n});
+    for (size_t i = 0; i < all.n; i++)
+        storage_index_unref(all.p[i]);
+    vec_done(&all);
 }
 
-static int co_fn rebuild_graph(storage *s, storage_table *t, sstable *of, column_id column,
-                               err_info *err)
+int co_fn storage_rebuild_vector_graphs(storage *s, const uuid *table, column_id column,
+                                        err_info *err)
 {
-    struct table_graphs *g = t->graphs;
-    slot *x;
-    int r = 0;
-    graphs_update(s);
-    while ((x = find_slot(g, sstable_generation(of), column)) && x->work)
-        co_wait(s->env, &s->graphs->changed, NO_DEADLINE);
-    for (size_t i = 0; x && i < g->indexes.n; i++)
-        if (g->indexes.p[i].column == column) {
-            x->unopened = false;
-            r = fill_slot(s, t, of, g->indexes.p[i], err);
-            break;
-        }
-    graphs_update(s);
-    return find_slot(g, sstable_generation(of), column) ? r : 0; /* else it was compacted */
+    return attached_rebuild(s, table, &graph_kind, column, err);
 }
 
-int storage_rebuild_vector_graphs(storage *s, const uuid *table, column_id column, err_info *err)
+/* ---- listing ---- */
+
+static void describe_file(const graph_file *f, arena *a, vector_graph_info *ret)
 {
-    must_be_home(s);
+    vector_segment_info *all = arena_array(a, vector_segment_info, f->segments.n);
+    for (size_t i = 0; i < f->segments.n; i++) {
+        const graph_segment *x = &f->segments.p[i];
+        all[i] = (vector_segment_info){ret->vectors, x->vectors,
+                                       (uint64_t)x->nodes.n * x->nodes.size +
+                                           (uint64_t)x->keys.n * x->keys.size,
+                                       arena_copy(a, x->first_key), arena_copy(a, x->last_key)};
+        ret->vectors += x->vectors;
+    }
+    ret->built = true;
+    ret->version = GRAPH_FILE_VERSION;
+    ret->bytes = f->base.size;
+    ret->n_segments = (unsigned)f->segments.n;
+    ret->segments = all;
+}
+
+unsigned storage_list_vector_graphs(storage *s, const uuid *table, arena *a,
+                                    const vector_graph_info **ret)
+{
     storage_table *t = table_find(s, table);
-    TABLE_HOLD(t, s->env);
-    if (!t || !t->graphs)
+    storage_index *indexes;
+    unsigned n_indexes = attached_list_indexes(t, &graph_kind, a, &indexes);
+    if (!n_indexes)
         return 0;
-    table_version *v = table_files_ref(t);
-    int r = 0;
-    for (unsigned i = 0; r == 0 && i < v->n_sstables; i++)
-        r = rebuild_graph(s, t, v->sstables[i], column, err);
-    table_version_release(s, v);
-    return r;
-}
-
-int graphs_publish_files(storage *s, storage_table *t, const file_change *c, err_info *err)
-{
-    struct table_graphs *g = t->graphs;
-    vec(slot *) built = {0};
-    int r = 0;
-    for (unsigned i = 0; g && i < c->n_fresh; i++)
-        for (size_t k = 0; r == 0 && k < g->indexes.n; k++) {
-            slot *x = get_slot(g, sstable_generation(c->fresh[i]), g->indexes.p[k].column);
-            if (x->unpublished) /* the list of indexes has changed meanwhile */
-                continue;
-            x->unpublished = true;
-            vec_push(&built, x);
-            r = fill_slot(s, t, c->fresh[i], g->indexes.p[k], &(err_info){0});
-        }
-    r = publish_files(s, t, c, err); /* the background task builds what has failed */
-    for (size_t i = 0; i < built.n; i++)
-        built.p[i]->unpublished = false;
-    vec_done(&built);
-    graphs_update(s);
-    return r;
+    table_version *v = table_version_ref(t);
+    unsigned n = v->n_sstables * n_indexes;
+    vector_graph_info *all = arena_array(a, vector_graph_info, n);
+    for (unsigned i = 0; i < n; i++) {
+        const sstable *of = v->sstables[i / n_indexes];
+        const storage_index *index = &indexes[i % n_indexes];
+        attached_file *f = attached_find(of, &graph_kind, index);
+        all[i] = (vector_graph_info){(column_id)index->number, arena_strdup(a, sstable_path(of))};
+        if (f)
+            describe_file((graph_file *)f, a, &all[i]);
+        attached_file_unref(f);
+    }
+    table_version_leave(s, v);
+    *ret = all;
+    return n;
 }

@@ -35,7 +35,7 @@ typedef struct search {
     storage *storage;
     const request *rq;
     const vector_query *q;
-    graph_set version;
+    table_version *version;
     vec(source) sources;
     arena arena;
     graph_node *query[2]; /* [has_codes] */
@@ -86,7 +86,7 @@ static int co_fn scan_range(search *x, source *from, vector_scan *v, const key_r
 {
     int r = vector_scan_seek(v, range->from.p ? range->from : BYTES_EMPTY, x->rq->err);
     while (r == 0 && v->scan.valid && is_before_end(v->scan.key, range)) {
-        x->scanned += from->memtable == x->version.version->memtables[0];
+        x->scanned += from->memtable == x->version->memtables[0];
         if (v->has_vector)
             offer_entry(x, from, v);
         r = walk_pace(&x->walk);
@@ -234,8 +234,7 @@ static int replace_if_damaged(search *x, const source *from, int result)
     sstable *of = from->sstable;
     if (!f || (result != ERR_CORRUPT && result != ERR_IO && result != ERR_EOF))
         return result;
-    if (!atomic_exchange(&f->damaged, true))
-        log_warn(x->rq->env->log, "Rebuilding a vector graph: %s", x->rq->err->text);
+    attached_report_damage(x->storage, &f->base, x->rq->err);
     *x->rq->err = (err_info){0};
     for (source *other = x->sources.p; other < x->sources.p + x->sources.n; other++)
         if (other->file == f) {
@@ -323,15 +322,22 @@ int storage_find_nearest(storage *s, const request *rq, const vector_query *q)
     TABLE_HOLD(t, rq->env);
     if (!t)
         return 0;
-    search x = {s, rq, q, graphs_begin_search(t, rq, &q->index), .walk = {rq, node_rank}};
-    const table_version *v = x.version.version;
+    search x = {s, rq, q, table_version_ref(t), .walk = {rq, node_rank}};
+    table_version *v = x.version;
+    graph_file **files = arena_array(rq->arena, graph_file *, v->n_sstables);
     arena_init(&x.arena, 8192);
     x.offered.arena = &x.arena;
     for (unsigned i = 0; i < v->n_memtables; i++)
         if (!memtable_is_empty(v->memtables[i]))
             vec_push(&x.sources, (source){.memtable = v->memtables[i]});
-    for (unsigned i = 0; i < v->n_sstables; i++)
-        add_sstable(&x, v->sstables[i], x.version.files[i]);
+    for (unsigned i = 0; i < v->n_sstables; i++) {
+        files[i] = graphs_find(v->sstables[i], &q->index);
+        if (files[i])
+            files[i]->searched_us = env_mono_us(rq->env);
+        else
+            attached_report_missing(s, t);
+        add_sstable(&x, v->sstables[i], files[i]);
+    }
     int r = 0;
     for (source *from; r == 0 && (from = choose_source(&x));) {
         r = from->taken < from->candidates.n ? take_candidate(&x, from) : widen(&x, from);
@@ -339,6 +345,9 @@ int storage_find_nearest(storage *s, const request *rq, const vector_query *q)
             r = walk_pace(&x.walk);
     }
     search_done(&x);
-    graphs_end_search(s, t, &x.version, x.scanned);
+    for (unsigned i = 0; i < v->n_sstables; i++)
+        attached_file_unref((attached_file *)files[i]);
+    table_version_leave(s, v);
+    attached_report_scan(s, t, rq->env, x.scanned);
     return r;
 }

@@ -23,8 +23,8 @@ typedef struct vector_index {
 } vector_index;
 
 /* Replaces the table's list (copied). Missing graphs are built, and others are deleted. */
-void storage_set_vector_indexes(storage *s, const uuid *table, const vector_index *indexes,
-                                unsigned n);
+void co_fn storage_set_vector_indexes(storage *s, const uuid *table, const vector_index *indexes,
+                                      unsigned n);
 
 /* Builds the column's graphs again and waits. Searches use the old ones meanwhile. */
 int co_fn storage_rebuild_vector_graphs(storage *s, const uuid *table, column_id column,

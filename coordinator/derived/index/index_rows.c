@@ -1,13 +1,12 @@
-/* The rows that entries name are scattered over the table, and each read may wait for the disk. So
- * several are read at once, on all workers. */
+/* The rows that an index names are scattered over the table, and each read may wait for the disk.
+ * So several are read at once, on all workers. */
 #include <stdatomic.h>
 
 #include "coordinator/derived/index/index_rows.h"
 
 enum {
-    LANES = 16,  /* concurrent reads */
-    SHARE = 4,   /* rows that justify another lane */
-    LISTED = 64, /* rows that index_list_rows reads at a time */
+    LANES = 16, /* concurrent reads */
+    SHARE = 4,  /* rows that justify another lane */
 };
 
 typedef struct lane {
@@ -109,48 +108,4 @@ int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, 
         lane_read(&(lane_call){&x, x.lanes, rq->env});
     rows->read += x.next < left ? x.next : left;
     return lanes_end(&x);
-}
-
-/* ---- without entries ---- */
-
-static void list_partition(const partition *p, bool by_rows, arena *a, index_rows *ret)
-{
-    bytes key = arena_copy(a, p->key);
-    for (uint32_t i = 0; i < (by_rows ? p->n_rows : 1); i++) {
-        ret->p = arena_grow(a, ret->p, ret->n, sizeof *ret->p);
-        ret->p[ret->n++] =
-            (index_row){.at = {key, by_rows ? arena_copy(a, p->rows[i]->clustering) : BYTES_NULL}};
-    }
-}
-
-int co_fn index_list_rows(const index_query *q, index_position after, index_rows *ret,
-                          bool *ret_more)
-{
-    request *rq = q->rq;
-    bool by_rows = index_names_rows(q->index);
-    read_command cmd = index_base_command(q->cmd);
-    cmd.from = q->cmd->from;
-    cmd.to = q->cmd->to;
-    cmd.static_only = false;
-    cmd.with_static = !by_rows;
-    cmd.limit = LISTED;
-    cmd.partition_limit = by_rows ? UINT32_MAX : 1;
-    cmd.max_bytes = cmd.resume_partition_rows = 0;
-    if (!by_rows) /* a static value counts without rows */
-        cmd.n_slices = 0;
-    if (after.key.p) {
-        cmd.resume_key = after.key;
-        cmd.resume_clustering = after.clustering;
-    }
-    arena page;
-    read_result *found;
-    request own = *rq;
-    arena_init(&page, 64 << 10);
-    own.arena = &page;
-    int r = storage_read(q->c->storage, &own, &cmd, &found);
-    for (uint32_t i = 0; r == 0 && i < found->n_partitions; i++)
-        list_partition(&found->partitions[i], by_rows, rq->arena, ret);
-    *ret_more = r == 0 && found->more;
-    arena_done(&page);
-    return r;
 }

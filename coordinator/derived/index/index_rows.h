@@ -7,7 +7,6 @@
 
 typedef struct index_row {
     index_position at;
-    int64_t timestamp;  /* of the entry */
     read_result *found; /* once it is read */
 } index_row;
 
@@ -22,6 +21,7 @@ static inline read_command index_base_command(const read_command *cmd)
     read_command own = *cmd;
     own.index = (index_clause){.value = BYTES_NULL};
     own.from = own.to = BYTES_NULL;
+    own.only = NULL;
     own.max_tombstones = 0;
     return own;
 }
@@ -29,7 +29,3 @@ static inline read_command index_base_command(const read_command *cmd)
 /* Reads at least one more row, and stops when the rows take `room` bytes. */
 int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, index_rows *rows,
                           size_t room);
-/* Without entries: the next rows or partitions that the command's key, range and slices select.
- * after: a null key starts where the command does. */
-int co_fn index_list_rows(const index_query *q, index_position after, index_rows *ret,
-                          bool *ret_more);

@@ -1,12 +1,13 @@
 #include "coordinator/derived/index/index_scan.h"
 
+#include <sys/param.h>
+
+#include "coordinator/derived/index/candidates.h"
 #include "coordinator/derived/index/index_rows.h"
 
 enum {
-    ENTRIES_MIN = 16,
-    ENTRIES_MAX = 256, /* read at a time */
-    SUFFIX_BYTES = 9,
-    ENTRY_BYTES = 32,       /* what an entry counts for, besides its position and its row */
+    LISTED_MAX = 256,       /* candidates at a time */
+    ENTRY_BYTES = 32,       /* what a candidate counts for, besides its key and its row */
     CELL_BYTES = 16,        /* what a cell counts for, besides its path and value */
     RESULT_BYTES = 8 << 20, /* for a command without max_bytes */
     AHEAD_BYTES = 2 << 20,  /* memory for the rows that are read ahead */
@@ -16,75 +17,18 @@ typedef struct index_scan {
     index_query q;  /* its request has the arena of the current step */
     arena *lasting; /* the caller's arena: the result, and what outlives a step */
     arena ahead;    /* the base rows that were read last */
-    const entry_source *source;
-    index_search search;
-    bool by_table; /* the entries cannot answer: every row is a candidate */
-    /* The positions still to scan are [at, end). Null: no bound. */
-    bytes at, end;
+    candidates candidates;
     read_result *out;
-    /* The entries that were checked, and their size with their rows, matching or not. Rows that are
-     * only read ahead do not count, nor does memory, so equal replicas end at the same row. */
+    /* The candidates that were checked, and their size with their rows, matching or not. Rows that
+     * are only read ahead do not count, nor does memory, so equal replicas end at the same row. */
     size_t checked, bytes;
-    index_position seen; /* of the last entry read; null key: none */
-    index_position last; /* of the last entry checked; null key: none */
-    mutations stale;     /* deletions of this step's entries whose value was overwritten */
+    index_position seen; /* the last candidate that was listed; null key: none */
+    index_position last; /* the last one that was checked; null key: none */
 } index_scan;
-
-/* ---- positions ---- */
-
-static bytes position_in(index_scan *x, bytes key, int part, bytes rest)
-{
-    buf b = {0};
-    key_encode_partition(x->q.cmd->partitioner, key, &b);
-    buf_u8(&b, (uint8_t)part);
-    buf_bytes(&b, rest);
-    return buf_finish(&b, x->q.rq->arena);
-}
-
-/* A position after all entries of a row. They begin with the row's position, and the rest of each
- * is shorter than SUFFIX_BYTES. */
-static bytes position_after(index_scan *x, bytes key, bytes clustering)
-{
-    static const uint8_t high[SUFFIX_BYTES] = {255, 255, 255, 255, 255, 255, 255, 255, 255};
-    if (!clustering.p)
-        return position_in(x, key, 0xff, BYTES_EMPTY);
-    uint8_t *p = arena_alloc(x->q.rq->arena, clustering.n + SUFFIX_BYTES);
-    memcpy(p, clustering.p, clustering.n);
-    memcpy(p + clustering.n, high, SUFFIX_BYTES);
-    return position_in(x, key, PART_ROW, bytes_of(p, clustering.n + SUFFIX_BYTES));
-}
-
-/* A position before all entries of a partition, including those that have only its key. */
-static bytes position_before(index_scan *x, bytes key)
-{
-    bytes at = position_in(x, key, 0, BYTES_EMPTY);
-    return bytes_of(at.p, at.n - 2); /* also without the key's last byte; it ends with 00 01 */
-}
 
 static bool names_rows(const index_scan *x)
 {
     return index_names_rows(x->q.index);
-}
-
-static void scan_bounds(index_scan *x)
-{
-    const read_command *c = x->q.cmd;
-    x->at = c->key.p ? position_before(x, c->key) : c->from;
-    x->end = c->key.p ? position_in(x, c->key, 0xff, BYTES_EMPTY) : c->to;
-    if (c->key.p && names_rows(x) && c->n_slices) {
-        x->at = position_in(x, c->key, PART_ROW, c->slices[0].start);
-        bytes end = c->slices[c->n_slices - 1].end;
-        /* A one-row slice: its entries continue with a path's hash. */
-        end.n -= end.n && !end.p[end.n - 1];
-        x->end = position_after(x, c->key, end);
-    }
-    if (!c->resume_key.p)
-        return;
-    bytes from = !names_rows(x) && c->resume_clustering.p
-                     ? position_before(x, c->resume_key)
-                     : position_after(x, c->resume_key, c->resume_clustering);
-    if (!x->at.p || bytes_cmp(from, x->at) > 0)
-        x->at = from;
 }
 
 /* ---- the result ---- */
@@ -96,8 +40,8 @@ static size_t bytes_left(const index_scan *x)
     return most > x->bytes ? most - x->bytes : 0;
 }
 
-/* Size never ends a page before its first entry, because the next page resumes after the last entry
- * that was checked. */
+/* Size never ends a page before its first candidate, because the next page resumes after the last
+ * one that was checked. */
 static bool scan_is_full(const index_scan *x)
 {
     return x->out->live_rows >= x->q.cmd->limit || (!bytes_left(x) && x->last.key.p);
@@ -175,58 +119,15 @@ static bool partition_is_full(const index_scan *x, bytes key)
     return rows_before(x, key) + here >= x->q.cmd->partition_limit;
 }
 
-/* ---- stale entries ---- */
-
-/* Whether the cell or a tombstone is at least as new as the entry, so that the value cannot return
- * with that timestamp. A row that is merely absent proves nothing: it may still arrive. */
-static bool is_overwritten(const index_scan *x, const partition *p, const index_row *entry)
-{
-    const row *r = p->n_rows ? p->rows[0] : NULL;
-    const cell *c = r ? row_find(r, x->q.index->column->id) : NULL;
-    deletion d = partition_deletion_at(p, entry->at.clustering);
-    return deletion_covers(d, entry->timestamp) || (c && c->timestamp >= entry->timestamp);
-}
-
-static void note_stale(index_scan *x, const partition *p, const index_row *entry)
-{
-    arena *a = x->q.rq->arena;
-    if (!x->source->partition_key || x->q.index->target != INDEX_VALUE ||
-        x->q.index->column->kind != COLUMN_REGULAR || !is_overwritten(x, p, entry))
-        return;
-    mutation *m = mutations_add(&x->stale, a);
-    row *gone = arena_new(a, row);
-    *gone = (row){.clustering = position_in(x, p->key, PART_ROW, entry->at.clustering),
-                  .live = LIVENESS_NONE,
-                  .deletion = {entry->timestamp, (int32_t)x->q.cmd->now_s}};
-    *m = (mutation){.table = x->q.index->id,
-                    .key = x->source->partition_key(&x->q),
-                    .deletion = DELETION_NONE,
-                    .n_rows = 1,
-                    .rows = gone};
-}
-
-/* Deletes the stale entries of this step. Errors are ignored, because a later scan finds the same
- * entries. */
-static void co_fn drop_stale(index_scan *x)
-{
-    err_info ignored;
-    request own = *x->q.rq;
-    own.err = &ignored;
-    if (x->stale.n)
-        storage_apply(x->q.c->storage, &own, mutations_list(&x->stale, own.arena), x->stale.n,
-                      WRITE_VOLATILE);
-    x->stale = (mutations){0};
-}
-
 /* ---- base rows ---- */
 
 static bool scan_matches(const index_scan *x, const partition *p, const row *r)
 {
-    return index_search_matches(x->q.table, x->q.index, &x->search, p->key, r, x->q.cmd->now_s,
-                                x->q.rq->arena);
+    return index_search_matches(x->q.table, x->q.index, &x->candidates.search, p->key, r,
+                                x->q.cmd->now_s, x->q.rq->arena);
 }
 
-/* Takes the row that an entry names if it still matches. */
+/* Takes the row that a candidate names if it still matches. */
 static void take_named_row(index_scan *x, const index_row *row)
 {
     const read_result *found = row->found;
@@ -237,8 +138,6 @@ static void take_named_row(index_scan *x, const index_row *row)
     x->bytes += p->n_rows ? row_bytes(p->rows[0]) : 0;
     if (p->n_rows && row_is_live(p->rows[0], x->q.cmd->now_s) && scan_matches(x, p, p->rows[0]))
         take_row(x, p, p->rows[0]);
-    else
-        note_stale(x, p, row);
 }
 
 /* Frees the base rows that were read before, and returns the request for reading the next ones. */
@@ -291,38 +190,37 @@ static int co_fn take_named_partition(index_scan *x, bytes key)
     return 0;
 }
 
-/* ---- entries ---- */
+/* ---- candidates ---- */
 
-static int co_fn read_entries(index_scan *x, index_entries *ret)
+/* How many more candidates the result is likely to need. Each costs a block of its SSTable, so at
+ * first none is taken to be stale, and later as many as so far. */
+static uint32_t candidates_wanted(const index_scan *x)
 {
-    uint32_t left = x->q.cmd->limit - x->out->live_rows;
-    left = left > ENTRIES_MIN ? left : ENTRIES_MIN; /* some entries will be stale */
-    entry_range range = {&x->search, {x->at, x->end}, left < ENTRIES_MAX ? left : ENTRIES_MAX};
-    *ret = (index_entries){0};
-    if (x->end.p && bytes_cmp(x->at.p ? x->at : BYTES_EMPTY, x->end) >= 0)
-        return 0;
-    return x->source->read(&x->q, &range, ret);
+    const read_command *c = x->q.cmd;
+    size_t rows = MIN(c->limit - x->out->live_rows, c->partition_limit);
+    size_t stale = x->checked - MIN(x->checked, x->out->live_rows);
+    return names_rows(x) ? (uint32_t)MIN(rows + stale, LISTED_MAX) : 1;
 }
 
-/* Lists the rows that a page of entries names, without duplicates and rows outside the slices. */
-static int choose_rows(index_scan *x, const index_entries *found, index_rows *ret)
+/* Lists the next candidates, without rows outside the slices. Returns 1 if there may be more. */
+static int co_fn list_candidates(index_scan *x, index_rows *ret)
 {
-    *ret = (index_rows){.p = arena_array(x->q.rq->arena, index_row, found->n)};
-    for (uint32_t i = 0; i < found->n; i++) {
-        index_row *row = &ret->p[ret->n];
-        if (x->at.p && bytes_cmp(found->p[i].position, x->at) < 0)
+    arena *a = x->q.rq->arena;
+    int r = 1;
+    for (uint32_t i = 0, wanted = candidates_wanted(x); i < wanted && r == 1; i++) {
+        index_position at;
+        r = candidates_next(&x->candidates, a, &at);
+        if (r <= 0)
+            break;
+        x->seen = at;
+        if (names_rows(x) && !read_command_selects(x->q.cmd, at.clustering)) {
+            x->bytes += ENTRY_BYTES;
             continue;
-        if (!index_position_decode(x->q.index, x->q.cmd->partitioner, found->p[i].position,
-                                   x->q.rq->arena, &row->at))
-            return err_set(x->q.rq->err, ERR_CORRUPT, "an entry of index %s is malformed",
-                           x->q.index->name);
-        row->timestamp = found->p[i].timestamp;
-        x->at = position_after(x, row->at.key, row->at.clustering);
-        x->seen = row->at;
-        ret->n += !names_rows(x) || read_command_selects(x->q.cmd, row->at.clustering);
+        }
+        ret->p = arena_grow(a, ret->p, ret->n, sizeof *ret->p);
+        ret->p[ret->n++] = (index_row){at};
     }
-    x->bytes += (size_t)(found->n - ret->n) * ENTRY_BYTES;
-    return 0;
+    return r;
 }
 
 /* How many more rows the result is likely to take. The first row is read alone, because the size of
@@ -348,7 +246,7 @@ static int co_fn read_ahead(index_scan *x, index_rows *rows, uint32_t i)
     return r;
 }
 
-/* Checks entry i, and adds what it names to the result. */
+/* Checks candidate i, and adds what it names to the result. */
 static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
 {
     const index_row *row = &rows->p[i];
@@ -357,8 +255,7 @@ static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
     if (!names_rows(x))
         return take_named_partition(x, row->at.key);
     if (partition_is_full(x, row->at.key)) {
-        bytes after = position_after(x, row->at.key, BYTES_NULL);
-        x->at = bytes_cmp(after, x->at) > 0 ? after : x->at;
+        candidates_skip_partition(&x->candidates, row->at.key);
         return 0;
     }
     int r = i < rows->read ? 0 : read_ahead(x, rows, i);
@@ -368,43 +265,29 @@ static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
     return r;
 }
 
-static int co_fn next_candidates(index_scan *x, index_rows *ret, bool *ret_more)
+/* Copies a position into an arena. */
+static index_position keep_position(index_position at, arena *a)
 {
-    index_entries found;
-    if (x->by_table) {
-        int r = index_list_rows(&x->q, x->seen, ret, ret_more);
-        if (ret->n)
-            x->seen = ret->p[ret->n - 1].at;
-        return r;
-    }
-    int r = read_entries(x, &found);
-    *ret_more = found.more;
-    return r < 0 ? r : choose_rows(x, &found, ret);
+    return (index_position){arena_copy(a, at.key), arena_copy(a, at.clustering)};
 }
 
-/* Copies a position out of the arena of a step. */
-static index_position keep_position(index_scan *x, index_position at)
+/* Frees the candidates of a step, and keeps the position from which the next page would resume. */
+static void end_step(index_scan *x)
 {
-    return (index_position){arena_copy(x->lasting, at.key), arena_copy(x->lasting, at.clustering)};
-}
-
-/* Frees the entries of a step, and keeps the positions from which the scan continues. */
-static void co_fn end_step(index_scan *x)
-{
-    drop_stale(x);
-    x->at = arena_copy(x->lasting, x->at);
-    x->seen = keep_position(x, x->seen);
-    x->last = keep_position(x, x->last);
+    arena kept;
+    arena_init(&kept, 256);
+    x->last = keep_position(x->last, &kept);
     arena_reset(x->q.rq->arena);
+    x->seen = x->last = keep_position(x->last, x->q.rq->arena);
+    arena_done(&kept);
 }
 
-/* Processes one page of entries. Sets *ret_finished if it was the last. */
+/* Lists some candidates and checks them. Sets *ret_finished if they were the last. */
 static int co_fn scan_step(index_scan *x, bool *ret_finished)
 {
     index_rows rows = {0};
     uint32_t i = 0;
-    bool more;
-    int r = next_candidates(x, &rows, &more);
+    int more = list_candidates(x, &rows), r = more < 0 ? more : 0;
     for (; i < rows.n && r == 0 && !x->out->more && !scan_is_full(x); i++)
         r = take_named(x, &rows, i);
     if (i == rows.n)
@@ -429,15 +312,11 @@ static void end_early(index_scan *x)
     append_row(x, own, &end);
 }
 
-/* Takes steps until the entries end or the result is full. */
+/* Takes steps until the candidates end or the result is full. */
 static int co_fn scan_all(index_scan *x)
 {
     bool finished = false;
     int r = 0;
-    x->search = index_search_of(x->q.index, &x->q.cmd->index, x->lasting);
-    x->by_table = x->source->can_answer && !x->source->can_answer(&x->q, &x->search);
-    scan_bounds(x);
-    x->end = arena_copy(x->lasting, x->end);
     while (r == 0 && !finished && !x->out->more) {
         if (scan_is_full(x)) {
             end_early(x);
@@ -445,22 +324,25 @@ static int co_fn scan_all(index_scan *x)
         }
         r = scan_step(x, &finished);
         if (!finished)
-            env_yield(x->q.rq->env);
+            env_yield_if_due(x->q.rq->env);
     }
     return r;
 }
 
-int co_fn index_scan_run(const index_query *q, const entry_source *source, read_result **ret)
+int co_fn index_scan_run(const index_query *q, read_result **ret)
 {
     arena step;
     request own = *q->rq;
-    index_scan x = {.q = *q, .lasting = q->rq->arena, .source = source};
+    index_scan x = {.q = *q, .lasting = q->rq->arena};
     arena_init(&step, 4 << 10);
     arena_init(&x.ahead, 4 << 10);
     own.arena = &step;
     x.q.rq = &own;
     x.out = *ret = arena_new(x.lasting, read_result);
-    int r = q->cmd->limit ? scan_all(&x) : 0;
+    int r = candidates_open(&x.candidates, q);
+    if (r == 0 && q->cmd->limit)
+        r = scan_all(&x);
+    candidates_close(&x.candidates);
     arena_done(&x.ahead);
     arena_done(&step);
     return r;

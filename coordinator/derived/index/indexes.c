@@ -1,12 +1,11 @@
 #include "coordinator/derived/index/indexes.h"
 
 #include "coordinator/cluster/versions.h"
+#include "coordinator/derived/index/candidates.h"
 #include "model/index/vector_options.h"
+#include "storage/vector/vector.h"
 
-const index_kind *index_kind_of(const index_def *ix)
-{
-    return index_is_vector(ix) ? &graph_index : ix->ordered ? &ordered_index : &equality_index;
-}
+enum { SAMPLE = 32 };
 
 const index_def *coordinator_find_index(const schema *s, const uuid *id, const table **ret_table)
 {
@@ -20,44 +19,50 @@ const index_def *coordinator_find_index(const schema *s, const uuid *id, const t
     return NULL;
 }
 
-/* ---- writes ---- */
+/* ---- files ---- */
 
-/* Appends the entries of a mutation for all indexes of its table. */
-static int derive_all(coordinator *c, const request *rq, const mutation *m, mutations *ret)
+void co_fn indexes_declare(coordinator *c, const schema *s, const table *t)
 {
-    const table *t = schema_table_by_id(current_schema(c, rq->env), &m->table);
-    if (!t || !t->n_indexes)
-        return 0;
-    bytes prefix = key_partition_prefix(c->info->partitioner, m->key, rq->arena);
-    for (unsigned i = 0; i < t->n_indexes; i++) {
-        const index_def *ix = &t->indexes[i];
-        const index_kind *kind = index_kind_of(ix);
-        if (ix->column && kind->derive &&
-            !kind->derive(ix, &(index_source){t, prefix, m}, rq->arena, ret))
-            return request_refuse_too_large(rq);
-    }
-    return 0;
+    vec(indexer *) indexers = {0};
+    vec(vector_index) vectors = {0};
+    for (const index_def *ix = t->indexes; ix < t->indexes + t->n_indexes; ix++)
+        if (index_has_terms(ix))
+            vec_push(&indexers, table_indexer_new(c->info->partitioner, s, t, ix));
+        else if (index_is_vector(ix))
+            vec_push(&vectors, ((vector_index){ix->column->id, ix->column->type->dimension,
+                                               vector_index_similarity(ix)}));
+    storage_set_indexers(c->storage, &t->id, indexers.p, (unsigned)indexers.n);
+    storage_set_vector_indexes(c->storage, &t->id, vectors.p, (unsigned)vectors.n);
+    for (size_t i = 0; i < indexers.n; i++)
+        storage_index_unref(&indexers.p[i]->base);
+    vec_done(&indexers);
+    vec_done(&vectors);
 }
 
-int indexes_add_entries(coordinator *c, const request *rq, const mutation *const **ms, size_t *n)
+/* A vector index counts as built at once, because its graphs only make searches faster. */
+bool coordinator_has_built(coordinator *c, const table *t, const index_def *ix)
 {
-    mutations entries = {0};
-    unsigned *ends = arena_array(rq->arena, unsigned, *n); /* where each mutation's entries end */
-    for (size_t i = 0; i < *n; i++) {
-        int r = derive_all(c, rq, (*ms)[i], &entries);
-        if (r < 0)
-            return r;
-        ends[i] = entries.n;
+    return index_has_terms(ix) ? storage_has_built_index(c->storage, &t->id, index_number(ix))
+                               : ix->column != NULL;
+}
+
+int co_fn coordinator_rebuild_index(coordinator *c, request *rq, const uuid *id, const char *name)
+{
+    bool found = !name;
+    int r = 0;
+    schema *s = coordinator_schema(c, c->home);
+    const table *t = schema_table_by_id(s, id);
+    for (unsigned i = 0; t && i < t->n_indexes && r == 0; i++) {
+        const index_def *ix = &t->indexes[i];
+        if (!ix->column || (name && strcmp(ix->name, name) != 0))
+            continue;
+        r = index_has_terms(ix)
+                ? storage_rebuild_index(c->storage, id, index_number(ix), rq->err)
+                : storage_rebuild_vector_graphs(c->storage, id, ix->column->id, rq->err);
+        found = true;
     }
-    if (!entries.n)
-        return 0;
-    const mutation **all = arena_array(rq->arena, const mutation *, *n + entries.n), **to = all;
-    for (unsigned i = 0, k = 0; i < *n; i++)
-        for (*to++ = (*ms)[i]; k < ends[i]; k++)
-            *to++ = &entries.p[k];
-    *ms = all;
-    *n += entries.n;
-    return 0;
+    schema_unref(s);
+    return found ? r : err_set(rq->err, ERR_INVALID, "There is no index %s", name);
 }
 
 /* ---- reads ---- */
@@ -81,8 +86,9 @@ int co_fn indexes_read(coordinator *c, request *rq, const read_command *cmd, rea
 {
     schema *s = coordinator_schema(c, rq->env);
     index_query q = query_of(c, rq, s, cmd);
-    int r = q.index ? index_kind_of(q.index)->read(&q, ret)
-                    : err_set(rq->err, ERR_IO, "The secondary index is not known to this node");
+    int r = !q.index ? err_set(rq->err, ERR_IO, "The secondary index is not known to this node")
+            : index_is_vector(q.index) ? err_set(rq->err, ERR_INVALID, VECTOR_INDEX_ONLY_ANN)
+                                       : index_scan_run(&q, ret);
     schema_unref(s);
     return r;
 }
@@ -91,8 +97,43 @@ int co_fn indexes_reconcile(coordinator *c, request *rq, const read_request *q, 
 {
     schema *s = coordinator_schema(c, rq->env);
     index_query query = query_of(c, rq, s, q->command);
-    int r = query.index ? index_kind_of(query.index)->reconcile(&query, q, *ret)
+    int r = query.index ? index_reconcile_by_key(&query, q, *ret)
                         : err_set(rq->err, ERR_INVALID, "The secondary index has been dropped");
     schema_unref(s);
     return r;
+}
+
+/* ---- samples ---- */
+
+static index_sample co_fn take_sample(const index_query *q)
+{
+    candidates all;
+    index_position ignored;
+    index_sample sample = {0};
+    int r = candidates_open(&all, q);
+    if (r == 0 && all.is_scan)
+        r = ERR_NOT_SUPPORTED;
+    while (r == 0 && sample.n < SAMPLE && !sample.complete) {
+        r = candidates_next(&all, q->rq->arena, &ignored);
+        sample.complete = r == 0;
+        sample.n += r > 0;
+        r = r < 0 ? r : 0;
+    }
+    sample.reach = arena_copy(q->rq->arena, buf_view(&all.at));
+    candidates_close(&all);
+    return r == 0 ? sample : (index_sample){0};
+}
+
+index_sample co_fn indexes_sample(coordinator *c, const request *rq, const read_command *cmd)
+{
+    err_info ignored;
+    request own = *rq;
+    own.err = &ignored;
+    schema *s = coordinator_schema(c, rq->env);
+    index_query q = query_of(c, &own, s, cmd);
+    bool is_usable =
+        q.index && index_has_terms(q.index) && coordinator_has_built(c, q.table, q.index);
+    index_sample sample = is_usable ? take_sample(&q) : (index_sample){0};
+    schema_unref(s);
+    return sample;
 }

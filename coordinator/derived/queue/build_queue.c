@@ -6,7 +6,6 @@
 
 typedef struct queued_build {
     uuid id;
-    bool serves;
     bool again; /* rows were imported since its build began */
     bool writes_enabled;
 } queued_build;
@@ -42,17 +41,6 @@ static queued_build *lock_and_find(build_queue *q, const uuid *id)
     return NULL;
 }
 
-bool coordinator_has_built(coordinator *c, const index_def *ix)
-{
-    build_queue *q = c->build_queue;
-    if (!atomic_load(&q->n))
-        return ix->column;
-    const queued_build *b = lock_and_find(q, &ix->id);
-    bool built = ix->column && (!b || b->serves);
-    pthread_mutex_unlock(&q->lock);
-    return built;
-}
-
 bool build_queue_has(coordinator *c, const uuid *id)
 {
     bool queued = lock_and_find(c->build_queue, id);
@@ -65,14 +53,14 @@ bool coordinator_has_built_view(coordinator *c, const table *view)
     return !build_queue_has(c, &view->id);
 }
 
-void build_queue_add(coordinator *c, const uuid *id, bool serves)
+void build_queue_add(coordinator *c, const uuid *id, bool is_rebuild)
 {
     build_queue *q = c->build_queue;
     queued_build *b = lock_and_find(q, id);
     if (b)
         b->again = true;
     else
-        vec_push(&q->builds, (queued_build){*id, .serves = serves, .writes_enabled = serves});
+        vec_push(&q->builds, (queued_build){*id, .writes_enabled = is_rebuild});
     atomic_store(&q->n, (unsigned)q->builds.n);
     pthread_mutex_unlock(&q->lock);
 }

@@ -1,4 +1,4 @@
-/* build_queue.h: the indexes and materialized views that this node has yet to build, by id.
+/* build_queue.h: the materialized views that this node has yet to build, by id.
  *
  * Thread: any. Nothing here suspends.
  */
@@ -8,9 +8,9 @@
 struct build_queue *build_queue_new(void);
 struct build_queue *build_queue_free(struct build_queue *q); /* returns NULL */
 
-/* serves: it may be used during the build. If it is already queued, it is marked to be built
+/* is_rebuild: writes update the view already. If it is already queued, it is marked to be built
  * again. */
-void build_queue_add(coordinator *c, const uuid *id, bool serves);
+void build_queue_add(coordinator *c, const uuid *id, bool is_rebuild);
 void build_queue_remove(coordinator *c, const uuid *id);
 bool build_queue_has(coordinator *c, const uuid *id);
 /* False: the queue is empty. */

@@ -9,16 +9,6 @@
 
 /* ---- flush ---- */
 
-void co_fn admin_flush_indexes(node *n, const uuid *id)
-{
-    err_info ignored;
-    schema *s = coordinator_schema(n->coordinator, n->home);
-    const table *t = schema_table_by_id(s, id);
-    for (unsigned i = 0; t && i < t->n_indexes; i++)
-        storage_flush(n->storage, &t->indexes[i].id, &ignored);
-    schema_unref(s);
-}
-
 int co_fn admin_flush(admin_request *q)
 {
     node *node = q->node;
@@ -26,10 +16,8 @@ int co_fn admin_flush(admin_request *q)
     if (q->n_params == 0)
         return storage_flush(node->storage, NULL, &q->err);
     int r = request_tables(q, &tables);
-    for (unsigned i = 0; i < tables.n && r == 0; i++) {
+    for (unsigned i = 0; i < tables.n && r == 0; i++)
         r = storage_flush(node->storage, &tables.p[i]->id, &q->err);
-        admin_flush_indexes(node, &tables.p[i]->id);
-    }
     return r;
 }
 

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "coordinator/recovery/heal.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/admin/endpoints/settings.h"
 #include "server/observe/compaction_history.h"
@@ -17,29 +16,28 @@ static json_t *status_json(admin_request *q, const schema *s, const compaction_s
 {
     char id[UUID_TEXT];
     const table *t = schema_table_by_id(s, &c->table);
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:I, s:I, s:i, s:I, s:o*}", "id",
-                     uuid_format(c->id, id), "keyspace", t ? t->keyspace : "", "table",
-                     t ? t->name : "", "type", compaction_kind_name(c->kind), "text",
-                     compaction_kind_text(c->kind), "done_bytes", (json_int_t)c->done_bytes,
-                     "total_bytes", (json_int_t)c->total_bytes, "sstables", (int)c->sstables,
-                     "disk_bytes", (json_int_t)c->disk_bytes, "target_directory",
-                     json_string(storage_directory(q->node->storage, &c->table, &q->arena)));
+    return json_pack(
+        "{s:s, s:s, s:s, s:s, s:s, s:I, s:I, s:i, s:I, s:o*, s:s*}", "id", uuid_format(c->id, id),
+        "keyspace", t ? t->keyspace : "", "table", t ? t->name : "", "type",
+        compaction_kind_name(c->kind), "text", compaction_kind_text(c->kind), "done_bytes",
+        (json_int_t)c->done_bytes, "total_bytes", (json_int_t)c->total_bytes, "sstables",
+        (int)c->sstables, "disk_bytes", (json_int_t)c->disk_bytes, "target_directory",
+        json_string(storage_directory(q->node->storage, &c->table, &q->arena)), "index", c->index);
 }
 
-/* The build of a secondary index or a materialized view stands among them. */
-static void put_index_build(node *n, json_t *active)
+/* The build of a materialized view is listed among them. */
+static void put_view_build(node *n, json_t *active)
 {
     char id[UUID_TEXT];
-    index_progress p;
-    coordinator_get_index_progress(n->coordinator, &p);
+    view_progress p;
+    coordinator_get_view_progress(n->coordinator, &p);
     if (*p.keyspace)
-        json_array_append_new(active, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:I}", "id",
-                                                uuid_format(p.id, id), "keyspace", p.keyspace,
-                                                "table", p.table, "index", p.index, "type",
-                                                p.is_view ? "VIEW_BUILD" : "INDEX_BUILD", "text",
-                                                p.is_view ? "View build" : "Secondary index build",
-                                                "done_bytes", (json_int_t)p.done, "total_bytes",
-                                                (json_int_t)p.total));
+        json_array_append_new(active,
+                              json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:I}", "id",
+                                        uuid_format(p.id, id), "keyspace", p.keyspace, "table",
+                                        p.table, "index", p.view, "type", "VIEW_BUILD", "text",
+                                        "View build", "done_bytes", (json_int_t)p.done,
+                                        "total_bytes", (json_int_t)p.total));
 }
 
 int co_fn admin_compactionstats(admin_request *q)
@@ -51,7 +49,7 @@ int co_fn admin_compactionstats(admin_request *q)
     json_t *active = json_array();
     for (unsigned i = 0; i < count; i++)
         json_array_append_new(active, status_json(q, s, &running[i]));
-    put_index_build(n, active);
+    put_view_build(n, active);
     q->json = json_pack(
         "{s:i, s:o, s:i, s:I}", "pending", (int)storage_pending_compactions(n->storage, NULL),
         "active", active, "concurrent", (int)storage_concurrent_compactions(n->storage),
@@ -166,8 +164,6 @@ int co_fn admin_rebuild_index(admin_request *q)
     const char *const *names;
     unsigned n = request_values(q, "index", &names);
     int r = request_one_table(q, &t);
-    if (r == 0)
-        r = heal_indexes(q->node->coordinator, rq, t, &(storage_scrubbed){0});
     for (unsigned i = 0; i < n && r == 0; i++)
         r = coordinator_rebuild_index(q->node->coordinator, rq, &t->id, names[i]);
     return r < 0 || n ? r : coordinator_rebuild_index(q->node->coordinator, rq, &t->id, NULL);

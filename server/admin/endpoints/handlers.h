@@ -8,9 +8,6 @@
 #include "server/admin/endpoints/endpoints.def"
 #undef ENDPOINT
 
-/* Flushes the entries of a table's indexes. A failure is ignored: they are in the commit log. */
-void co_fn admin_flush_indexes(node *n, const uuid *id);
-
 /* overview.c: the resident size of the process and the machine's memory; zeros when unknown. */
 void memory_usage(uint64_t *ret_resident, uint64_t *ret_total);
 /* ring.c: a partition key as text: one value, or several joined by ':'. The last value may contain

@@ -73,12 +73,9 @@ int co_fn admin_snapshot(admin_request *q)
     bool flush = !request_flag(q, "skip_flush");
     if (r == 0 && flush)
         flush_definitions(q->node);
-    for (unsigned i = 0; i < tables.n && r == 0; i++) {
+    for (unsigned i = 0; i < tables.n && r == 0; i++)
         r = snapshot_take_with(s, &tables.p[i]->id, &(snapshot_options){tag, flush, expires_ms},
                                &q->err);
-        if (r == 0 && flush)
-            admin_flush_indexes(q->node, &tables.p[i]->id);
-    }
     return r;
 }
 

@@ -73,13 +73,6 @@ static int co_fn verify_one(admin_request *q, const table *t, json_t **ret)
     schema_check_end(&f);
     json_t *faults = json_array();
     add_faults(faults, &v);
-    o.check = NULL;
-    o.n_foreign = 0;
-    for (unsigned i = 0; i < t->n_indexes && r >= 0; i++) {
-        storage_verified index = {0};
-        r = storage_verify_with(n->storage, rq, &t->indexes[i].id, &o, &index);
-        add_faults(faults, &index);
-    }
     *ret = json_pack("{s:i, s:o}", "files", (int)v.files, "faults", faults);
     if (f.n_unfit)
         json_object_set_new(*ret, "unfit", json_integer(f.n_unfit));
@@ -132,11 +125,8 @@ static int co_fn scrub_one(admin_request *q, const table *t, json_t **ret)
         r = heal_before_scrub(q, t, &healed);
     if (r == 0)
         r = storage_scrub(q->node->storage, &t->id, strict, &x, &q->err);
-    if (r == 0) {
+    if (r == 0)
         storage_add_losses(&x, &healed);
-        r = heal_indexes(q->node->coordinator, REQUEST(q->node->home, &q->arena, &q->err), t,
-                         &healed);
-    }
     if (r == 0)
         *ret = json_pack("{s:i, s:i, s:I, s:I, s:I, s:I, s:I, s:I}", "files", (int)x.files,
                          "put_aside", (int)x.put_aside, "kept", (json_int_t)x.kept, "holes",
@@ -212,13 +202,7 @@ static int co_fn upgrade_one(admin_request *q, const table *t, json_t **ret)
     if (r < 0)
         return r;
     int64_t until_s = until_ms < 1000 ? 1 : until_ms / 1000;
-    schema *s = coordinator_schema(n->coordinator, n->home);
-    const table *base = schema_table_by_id(s, &t->id);
-    r = storage_upgrade_until(n->storage, &t->id, all, until_s, &q->err);
-    for (unsigned i = 0; base && i < base->n_indexes && r == 0; i++)
-        r = storage_upgrade_until(n->storage, &base->indexes[i].id, all, until_s, &q->err);
-    schema_unref(s);
-    return r;
+    return storage_upgrade_until(n->storage, &t->id, all, until_s, &q->err);
 }
 
 int co_fn admin_upgrade(admin_request *q)

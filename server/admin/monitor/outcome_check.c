@@ -117,7 +117,6 @@ static void add_damage(storage *st, const uuid *id, symptom *s)
     s->corrupt.unreadable += x.unreadable_sstables;
 }
 
-/* The files of an index count for its table. */
 static void co_fn check_files(admin_request *q, buf *out)
 {
     const schema *all = request_schema(q);
@@ -125,8 +124,6 @@ static void co_fn check_files(admin_request *q, buf *out)
         const table *t = all->tables[i];
         symptom s = {SYMPTOM_CORRUPT, .table = t->id};
         add_damage(q->node->storage, &t->id, &s);
-        for (unsigned k = 0; k < t->n_indexes; k++)
-            add_damage(q->node->storage, &t->indexes[k].id, &s);
         if (s.corrupt.blocks || s.corrupt.unreadable) {
             symptom_encode(&s, out);
             sent++;
@@ -195,14 +192,14 @@ static uint64_t state_of(admin_request *q, const lease *l)
 {
     node *n = q->node;
     const stream_progress *streams;
-    index_progress build;
+    view_progress build;
     if (lease_is_ring_change(l)
             ? coordinator_list_streams(n->coordinator, &q->arena, &streams) > 0 ||
                   recovery_is_discarding(n->coordinator)
             : !l->granted && leases_check(n->coordinator, n->home, l->kind, lease_operation(l),
                                           &q->err) == LEASE_WAITS)
         return (uint64_t)env_mono_us(n->home);
-    coordinator_get_index_progress(n->coordinator, &build);
+    coordinator_get_view_progress(n->coordinator, &build);
     const uint64_t counts[] = {l->done, l->total, build.done, n->ring->change.epoch};
     return fold(fold(0, bytes_of(counts, sizeof counts)), bytes_str(l->status));
 }
@@ -279,22 +276,17 @@ static void check_batches(const node *n, buf *out)
 /* A build that fails begins again, so only a new maximum of its bytes is progress. */
 static void check_build(outcome_watch *w, admin_request *q, buf *out)
 {
-    node *n = q->node;
-    index_progress p;
-    uuid id;
-    if (!backlog_find_build(n->coordinator, &id)) {
+    build_backlog b;
+    if (!backlog_find_build(q->node->coordinator, &b)) {
         w->build = (progress_mark){0};
         return;
     }
-    coordinator_get_index_progress(n->coordinator, &p);
-    uint64_t name = fold(0, uuid_bytes(&id)), most = w->build.id == name ? w->build.state : 0;
-    uint64_t idle = idle_s(&w->build, n, name, p.done > most ? p.done : most);
-    const table *t = NULL;
-    const index_def *ix = coordinator_find_index(request_schema(q), &id, &t);
+    uint64_t name = fold(fold(0, uuid_bytes(&b.table)), bytes_str(b.index ? b.index : ""));
+    uint64_t most = w->build.id == name ? w->build.state : 0;
+    uint64_t idle = idle_s(&w->build, q->node, name, b.done_bytes > most ? b.done_bytes : most);
     if (idle >= BUILD_IDLE_S)
-        symptom_encode(&(symptom){SYMPTOM_BUILD, .table = ix ? t->id : id,
-                                  .text = ix ? ix->name : NULL, .build = {idle}},
-                       out);
+        symptom_encode(
+            &(symptom){SYMPTOM_BUILD, .table = b.table, .text = b.index, .build = {idle}}, out);
 }
 
 /* A node that has left the cluster owes nothing, and its view of the ring is outdated. */

@@ -196,8 +196,8 @@ int co_fn step_build(backup_task *t, reader *args, buf *answer)
     int r = restore_order_read(t, args, &o);
     for (unsigned i = 0; r == 0 && i < o.n; i++)
         if (o.targets[i].had_rows && has_views(t, &o.targets[i].id)) {
-            coordinator_index_import(t->node->coordinator, &o.targets[i].id, false);
-            coordinator_index_import(t->node->coordinator, &o.targets[i].id, true);
+            coordinator_import_into_views(t->node->coordinator, &o.targets[i].id, false);
+            coordinator_import_into_views(t->node->coordinator, &o.targets[i].id, true);
         }
     for (unsigned i = 0; r == 0 && i < o.n; i++)
         r = await_builds(t, &o.targets[i]);

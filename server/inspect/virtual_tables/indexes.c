@@ -1,10 +1,9 @@
-/* Virtual tables of SAI indexes. A vector index has a graph beside each SSTable of its table; any
- * other index has SSTables of its own. */
+/* Virtual tables of SAI indexes, each of which has a terms file or a graph for each SSTable. */
+#include "coordinator/derived/index/indexer.h"
 #include "cql/auth/access.h"
 #include "model/index/index_options.h"
 #include "model/index/vector_options.h"
 #include "server/inspect/virtual_tables/virtual_tables.h"
-#include "storage/figures.h"
 #include "storage/vector/vector.h"
 
 typedef void index_fn(virtual_rows *v, const table *t, const index_def *ix);
@@ -34,7 +33,7 @@ static void begin_row(virtual_rows *v, const table *t, const index_def *ix, cons
 
 static void put_index(virtual_rows *v, const table *t, const index_def *ix)
 {
-    bool built = coordinator_has_built(node_of(v)->coordinator, ix);
+    bool built = coordinator_has_built(node_of(v)->coordinator, t, ix);
     begin_row(v, t, ix, "", 0);
     virtual_text(v, "analyzer", ix->analyzer ? "NonTokenizingAnalyzer" : "NoOpAnalyzer");
     virtual_flag(v, "is_building", !built);
@@ -97,15 +96,18 @@ static void put_segments(virtual_rows *v, const table *t, const index_def *ix,
 static void put_files(virtual_rows *v, const table *t, const index_def *ix, bool by_segment)
 {
     storage *s = node_of(v)->storage;
-    const sstable_figures *files;
+    const table_indexer by = table_indexer_of(v->ring->partitioner, t, ix);
+    const terms_file_info *files;
     const vector_graph_info *graphs;
-    unsigned n = storage_list_sstables(s, &ix->id, v->a, &files);
+    unsigned n = storage_list_terms_files(s, &t->id, &by.base.base, v->a, &files);
     for (unsigned i = 0; i < n; i++) {
-        if (by_segment) { /* such a file is one segment */
-            begin_row(v, t, ix, files[i].path, 0);
-            virtual_int(v, "cell_count", (int64_t)files[i].rows);
+        if (!files[i].postings)
+            continue;
+        if (by_segment) { /* such a file is listed as one segment */
+            begin_row(v, t, ix, files[i].sstable_path, 0);
+            virtual_int(v, "cell_count", (int64_t)files[i].postings);
         } else {
-            put_file(v, t, ix, files[i].path, files[i].rows, files[i].bytes);
+            put_file(v, t, ix, files[i].sstable_path, files[i].postings, files[i].bytes);
         }
     }
     n = index_is_vector(ix) ? storage_list_vector_graphs(s, &t->id, v->a, &graphs) : 0;

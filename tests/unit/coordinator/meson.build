@@ -12,7 +12,6 @@ unit_programs += {'coordinator': {
     'held-writes': ['test_held_writes.c'],
     'hints': ['test_hints.c'],
     'incomplete-replicas': ['test_incomplete_replicas.c'],
-    'index-imports': ['test_index_imports.c'],
     'last-copies': ['test_last_copies.c'],
     'lost-writes': ['test_lost_writes.c'],
     'old-data': ['test_old_data.c'],

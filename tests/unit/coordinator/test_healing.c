@@ -39,11 +39,11 @@ static void co_fn run_for_keys(small_ring *r, const char *start, unsigned n)
 
 /* ---- files ---- */
 
-static uuid table_id(small_ring *r, const char *keyspace, const char *name, bool of_index)
+static uuid table_id(small_ring *r, const char *keyspace, const char *name)
 {
     schema *s = coordinator_newest_schema(r->members[0].node->coordinator);
     const table *t = schema_table(s, keyspace, name);
-    uuid id = of_index ? t->indexes[0].id : t->id;
+    uuid id = t->id;
     schema_unref(s);
     return id;
 }
@@ -157,7 +157,7 @@ static void co_fn start_others(small_ring *r)
 /* The other replicas have purged the tombstones of the returned file. An older one has the rows. */
 static victim_file co_fn write_last_tombstones(small_ring *r)
 {
-    uuid id = table_id(r, "ks", "t", false);
+    uuid id = table_id(r, "ks", "t");
     run(r, 0, CL_ONE, "ALTER TABLE ks.t WITH gc_grace_seconds = 1");
     run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
     flush(r, VICTIM, id);
@@ -266,7 +266,7 @@ static void co_fn crash_at_each_step(small_ring *r)
 
 static void co_fn corrupt_all_replicas(small_ring *r)
 {
-    uuid id = table_id(r, "ks", "t", false);
+    uuid id = table_id(r, "ks", "t");
     run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
     victim_file files[] = {flush(r, 0, id), flush(r, 1, id), flush(r, VICTIM, id)};
     flip(r, &files[0], IN_A_BLOCK);
@@ -280,7 +280,7 @@ static void co_fn corrupt_all_replicas(small_ring *r)
 static void co_fn skip_corrupt_rows(small_ring *r)
 {
     run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
-    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t", false));
+    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t"));
     kill_others(r);
     corrupt(r, &f);
     check(small_ring_call(r, VICTIM, scrub, &(heal_mode){HEAL_OR_SKIP}) == 0);
@@ -299,7 +299,7 @@ static void co_fn corrupt_different_files(small_ring *r)
     static const char *const writes[] = {"UPDATE ks.t SET v = 1 WHERE c = 0 AND",
                                          "UPDATE ks.t SET v = 1 WHERE c = 1 AND",
                                          "UPDATE ks.t SET v = 1 WHERE c = 2 AND"};
-    const uuid id = table_id(r, "ks", "t", false);
+    const uuid id = table_id(r, "ks", "t");
     victim_file files[ARRAY_LEN(writes)];
     for (unsigned i = 0; i < ARRAY_LEN(files); i++) {
         run_for_keys(r, writes[i], ROWS);
@@ -320,7 +320,7 @@ static void co_fn corrupt_different_files(small_ring *r)
 
 static void co_fn corrupt_two_replicas(small_ring *r)
 {
-    uuid id = table_id(r, "ks", "t", false);
+    uuid id = table_id(r, "ks", "t");
     run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
     victim_file unnoticed = flush(r, 1, id), f = flush(r, VICTIM, id);
     flip(r, &unnoticed, IN_A_BLOCK);
@@ -350,7 +350,7 @@ static void co_fn write_to_a_quorum(small_ring *r, uuid id)
 
 static void co_fn corrupt_both_copies(small_ring *r)
 {
-    const uuid id = table_id(r, "ks", "t", false);
+    const uuid id = table_id(r, "ks", "t");
     write_to_a_quorum(r, id);
     victim_file unnoticed = flush(r, 1, id), f = flush(r, VICTIM, id);
     flip(r, &unnoticed, IN_A_BLOCK);
@@ -372,7 +372,7 @@ static int co_fn assassinate_the_second(coordinator *c, request *rq, const table
 /* Two nodes remain for a factor of 3, so none is missing. */
 static void co_fn corrupt_the_last_copy(small_ring *r)
 {
-    const uuid id = table_id(r, "ks", "t", false);
+    const uuid id = table_id(r, "ks", "t");
     write_to_a_quorum(r, id);
     sim_member_crash(&r->members[1], SIM_KILL);
     small_ring_sleep_ms(r, QUIET_MS);
@@ -398,7 +398,7 @@ static void co_fn set_factor(small_ring *r, unsigned factor)
 /* The others still have the tombstones of the corrupt file, so no sound file is touched. */
 static void co_fn corrupt_young_tombstones(small_ring *r)
 {
-    const uuid id = table_id(r, "ks", "t", false);
+    const uuid id = table_id(r, "ks", "t");
     run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
     const victim_file sound = flush(r, VICTIM, id);
     run_for_keys(r, "DELETE FROM ks.t WHERE", DELETED);
@@ -422,7 +422,7 @@ static void co_fn corrupt_the_only_local_replica(small_ring *r)
         "1, 'far': 1}");
     check(sim_cluster_await_replication(r->members[0].cluster, PATIENCE_MS * 1000LL));
     run(r, 0, CL_ONE, "ALTER TABLE ks.t WITH gc_grace_seconds = 1");
-    const uuid id = table_id(r, "ks", "t", false);
+    const uuid id = table_id(r, "ks", "t");
     sim_member_stop(&r->members[FAR]);
     for (unsigned k = 0; k < ROWS; k++) {
         char text[80];
@@ -443,7 +443,7 @@ static void co_fn corrupt_the_only_local_replica(small_ring *r)
 /* The other replicas were added without their rows. One file of the only copy is corrupt. */
 static void co_fn corrupt_beside_unrepaired_replicas(small_ring *r)
 {
-    const uuid id = table_id(r, "ks", "t", false);
+    const uuid id = table_id(r, "ks", "t");
     run(r, 0, CL_ONE, "ALTER TABLE ks.t WITH gc_grace_seconds = 1");
     set_factor(r, 1);
     run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
@@ -465,7 +465,7 @@ static void co_fn corrupt_the_source_of_owed_ranges(small_ring *r)
     sim_member_crash(&r->members[1], SIM_KILL);
     small_ring_sleep_ms(r, QUIET_MS);
     set_factor(r, 3);
-    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t", false));
+    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t"));
     sim_member_stop(&r->members[VICTIM]); /* which empties its cache */
     flip(r, &f, IN_A_BLOCK);
     small_ring_start(r, VICTIM);
@@ -480,7 +480,7 @@ static void co_fn corrupt_the_source_of_a_replacement(small_ring *r)
     sim_member *m = &r->members[1];
     sim_disk *empty = sim_node_copy_disk(r->members[3].host);
     run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
-    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t", false));
+    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t"));
     flip(r, &f, IN_A_BLOCK);
     sim_member_crash(m, SIM_KILL);
     small_ring_sleep_ms(r, QUIET_MS);
@@ -503,7 +503,7 @@ static void co_fn corrupt_the_only_replica(small_ring *r)
         "1}");
     run(r, 0, CL_ONE, "CREATE TABLE one.t (k int PRIMARY KEY, v int)");
     run_for_keys(r, "UPDATE one.t SET v = 1 WHERE", ROWS);
-    victim_file f = flush(r, VICTIM, table_id(r, "one", "t", false));
+    victim_file f = flush(r, VICTIM, table_id(r, "one", "t"));
     corrupt(r, &f);
     check_untouched(r, &f);
     sim_member_stop(&r->members[VICTIM]);
@@ -522,7 +522,7 @@ static int co_fn scrub_alone(coordinator *c, request *rq, const table *t, const 
 static void co_fn corrupt_the_footer_of_an_open_file(small_ring *r)
 {
     run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", ROWS);
-    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t", false));
+    victim_file f = flush(r, VICTIM, table_id(r, "ks", "t"));
     flip(r, &f, IN_THE_FOOTER);
     check(small_ring_call(r, VICTIM, scrub_alone, &f.table) == 1);
     await_healed(r, &f);
@@ -533,7 +533,7 @@ static void co_fn corrupt_again_and_again(small_ring *r)
     enum { HEALINGS = 5 };
     for (unsigned i = 0; i <= HEALINGS; i++) {
         run_for_keys(r, "UPDATE ks.t SET v = 1 WHERE c = 0 AND", 2);
-        victim_file f = flush(r, VICTIM, table_id(r, "ks", "t", false));
+        victim_file f = flush(r, VICTIM, table_id(r, "ks", "t"));
         corrupt(r, &f);
         (i < HEALINGS ? await_healed : check_untouched)(r, &f);
     }
@@ -541,9 +541,9 @@ static void co_fn corrupt_again_and_again(small_ring *r)
 
 /* ---- other kinds of tables ---- */
 
-static void co_fn heal_table_of(small_ring *r, const char *keyspace, const char *name, bool index)
+static void co_fn heal_table_of(small_ring *r, const char *keyspace, const char *name)
 {
-    victim_file f = flush(r, VICTIM, table_id(r, keyspace, name, index));
+    victim_file f = flush(r, VICTIM, table_id(r, keyspace, name));
     corrupt(r, &f);
     await_healed(r, &f);
 }
@@ -560,11 +560,10 @@ static void co_fn corrupt_other_tables(small_ring *r)
     run(r, 0, CL_ALL, "UPDATE ks.t SET v = 2 WHERE k = 1 AND c = 0 IF v = 1");
     run(r, VICTIM, CL_ALL, "UPDATE ks.n SET n = n + 5 WHERE k = 1");
     small_ring_sleep_ms(r, 1000);
-    heal_table_of(r, "ks", "t", true);
-    heal_table_of(r, "ks", "by_v", false);
-    heal_table_of(r, "ks", "n", false);
-    heal_table_of(r, "system", "paxos", false);
-    heal_table_of(r, "ks", "t", false);
+    heal_table_of(r, "ks", "by_v");
+    heal_table_of(r, "ks", "n");
+    heal_table_of(r, "system", "paxos");
+    heal_table_of(r, "ks", "t");
     kill_others(r);
     run(r, VICTIM, CL_ONE, "UPDATE ks.n SET n = n + 1 WHERE k = 1");
     check(small_ring_select(r, VICTIM, CL_ONE, "SELECT CAST(n AS int) FROM ks.n") == 1);

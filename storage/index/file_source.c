@@ -1,0 +1,150 @@
+/* file_source.c: the candidates of one SSTable. It follows the postings of the terms file, and
+ * scans the rows where that file is missing or damaged, or where scanning is cheaper. */
+#include <sys/param.h>
+
+#include "storage/index/postings.h"
+
+enum { FEW_BLOCKS = 8 }; /* scanning them costs less than uniting the lists of a range of terms */
+
+struct file_source {
+    lookup *x;
+    sstable *of;
+    terms_file *file; /* NULL: all rows are scanned */
+    postings postings;
+    sstable_iter *rows;
+    bool has_begun;
+    uint64_t next, last; /* places: none before `next` is a candidate, and none after `last` */
+};
+
+/* Scans the rows from a key up to a place. Returns 1 at a candidate. */
+static int co_fn scan_rows(file_source *s, bytes from, uint64_t last)
+{
+    lookup *x = s->x;
+    int r = 0;
+    if (!sstable_iter_valid(s->rows) || bytes_cmp(sstable_iter_key(s->rows), from) < 0)
+        r = sstable_iter_seek(s->rows, from, false, x->rq->err);
+    while (r == 0 && sstable_iter_valid(s->rows) && sstable_iter_place(s->rows) <= last) {
+        bytes key = sstable_iter_key(s->rows), value = sstable_iter_value(s->rows);
+        if (lookup_is_past_key(x, key))
+            break;
+        r = lookup_step(x, key.n + value.n);
+        if (r == 0)
+            r = lookup_matches(x, key, value, DELETION_NONE);
+        if (r == 0)
+            r = sstable_iter_next(s->rows, x->rq->err);
+    }
+    return r;
+}
+
+static void release_file(file_source *s)
+{
+    if (!s->file)
+        return;
+    postings_done(&s->postings);
+    attached_file_unref(&s->file->base);
+    s->file = NULL;
+}
+
+/* After an error of the terms file, the rows are scanned. Other errors are returned. */
+static int give_up_file(file_source *s, int result)
+{
+    err_info *err = s->x->rq->err;
+    if (result != ERR_CORRUPT && result != ERR_IO && result != ERR_NOT_FOUND)
+        return result;
+    attached_report_damage(s->x->storage, &s->file->base, err);
+    *err = (err_info){0};
+    release_file(s);
+    s->rows = sstable_iter_free(s->rows); /* a false posting may have moved it too far */
+    s->rows = sstable_iter_new_for(s->of, s->x->rq->arena);
+    return 0;
+}
+
+/* Narrows the places to the blocks that can have the keys from `from` on. */
+static int co_fn narrow_places(file_source *s, bytes from)
+{
+    const index_lookup *q = &s->x->q;
+    const sstable_stats *st = sstable_get_stats(s->of);
+    uint64_t first = 0;
+    int r = 0;
+    if (bytes_cmp(from, st->min_key) > 0)
+        r = sstable_iter_find_place(s->rows, from, &first, s->x->rq->err);
+    s->next = MAX(s->next, first);
+    if (r < 0 || s->has_begun || !q->end.p)
+        return r;
+    s->has_begun = true;
+    r = sstable_iter_find_place(s->rows, q->end, &s->last, s->x->rq->err);
+    s->last |= UINT32_MAX;
+    if (r == 0 && q->terms.match == TERM_RANGE && (s->last - first) >> 32 < FEW_BLOCKS)
+        release_file(s);
+    return r;
+}
+
+/* Moves the rows' iterator to a posting. Returns 1 if its key is not before `from`. */
+static int co_fn visit_posting(file_source *s, uint64_t posting, bytes from)
+{
+    int r = sstable_iter_seek_place(s->rows, posting, s->x->rq->err);
+    if (r == ERR_NOT_FOUND)
+        return give_up_file(s, r);
+    if (r == 0)
+        r = lookup_step(s->x, sstable_iter_key(s->rows).n);
+    return r < 0 ? r : bytes_cmp(sstable_iter_key(s->rows), from) >= 0;
+}
+
+/* Returns 1 at a candidate. It returns 0 if there is none, or if it has released the file. */
+static int co_fn follow_postings(file_source *s, bytes from)
+{
+    int r = narrow_places(s, from);
+    while (r == 0 && s->file) {
+        uint64_t posting;
+        r = postings_seek(&s->postings, s->next, &posting);
+        if (r < 0)
+            return give_up_file(s, r);
+        if (posting == NO_POSTING || (!s->postings.overflows && posting > s->last))
+            return 0;
+        r = s->postings.overflows ? scan_rows(s, from, posting) : visit_posting(s, posting, from);
+        s->next = (r > 0 ? sstable_iter_place(s->rows) : posting) + 1;
+    }
+    return r;
+}
+
+int co_fn file_source_seek(file_source *s, bytes from, bytes *ret_key)
+{
+    int r = s->file ? follow_postings(s, from) : 0;
+    if (r == 0 && !s->file)
+        r = scan_rows(s, from, UINT64_MAX);
+    bool is_found = r > 0 && !lookup_is_past_key(s->x, sstable_iter_key(s->rows));
+    *ret_key = is_found ? sstable_iter_key(s->rows) : BYTES_NULL;
+    return r < 0 ? r : 0;
+}
+
+file_source *co_fn file_source_new(lookup *x, sstable *of)
+{
+    const term_search *terms = &x->q.terms;
+    if (x->q.partition.p && !sstable_may_contain(of, x->q.partition))
+        return NULL;
+    attached_file *f =
+        terms->match == TERM_ANY ? NULL : attached_find(of, &terms_kind, &terms->index->base);
+    if (!f && terms->match != TERM_ANY)
+        attached_report_missing(x->storage, x->table);
+    if (f && !postings_may_exist(x, (terms_file *)f)) {
+        attached_file_unref(f);
+        return NULL;
+    }
+    file_source *s = xmalloc(sizeof *s);
+    *s = (file_source){x, of, (terms_file *)f, .rows = sstable_iter_new_for(of, x->rq->arena),
+                       .last = UINT64_MAX};
+    if (f) {
+        postings_init(&s->postings, x, s->file);
+        sstable_iter_keep_blocks(s->rows); /* the caller reads these rows next */
+    }
+    return s;
+}
+
+void file_source_free(file_source *s)
+{
+    if (!s)
+        return;
+    release_file(s);
+    sstable_iter_free(s->rows);
+    free(s);
+}

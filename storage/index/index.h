@@ -1,0 +1,63 @@
+/* index.h: finds the rows that may have a term, in the order of their keys.
+ *
+ * Each SSTable has a terms file for each index (attached.h), and each memtable a tree. One that
+ * lacks it is scanned. A candidate may have been overwritten or deleted elsewhere, so the caller
+ * reads its row.
+ *
+ * Thread:  a cursor belongs to one worker; the rest runs on worker 0 where nothing else is said.
+ * Errors:  those of storage_read and request_checkpoint.
+ * Format:  docs/internals/formats.md, "Terms file".
+ */
+#pragma once
+#include "model/key.h"
+#include "runtime/request.h"
+#include "storage/core/index.h"
+#include "storage/core/options.h"
+
+/* Replaces the table's list. Missing files are built, and others are deleted. A memtable that has
+ * rows without the terms of an index is flushed. */
+void co_fn storage_set_indexers(storage *s, const uuid *table, indexer *const *all, unsigned n);
+/* Builds the index's files again and waits. Queries use the old ones meanwhile. */
+int co_fn storage_rebuild_index(storage *s, const uuid *table, uint64_t number, err_info *err);
+/* Whether the rows from before the index's declaration are indexed. Any worker. */
+bool storage_has_built_index(storage *s, const uuid *table, uint64_t number);
+
+typedef struct terms_file_info {
+    const char *sstable_path;
+    uint64_t postings, bytes;
+} terms_file_info;
+/* The index's files that exist, in the arena. Any worker. */
+unsigned storage_list_terms_files(storage *s, const uuid *table, const storage_index *index,
+                                  arena *a, const terms_file_info **ret);
+
+/* ---- queries ---- */
+
+typedef enum term_match {
+    TERM_EQUAL, /* the term is `from` */
+    TERM_RANGE, /* it lies between `from` and `to`, and `accepts` takes it */
+    TERM_ANY    /* every row is a candidate, with or without terms */
+} term_match;
+
+typedef struct term_search {
+    const indexer *index;
+    term_match match;
+    bytes from, to; /* `to` is exclusive; null: there is no end */
+    bool (*accepts)(const void *arg, bytes term, arena *scratch); /* NULL: all */
+    const void *arg;
+} term_search;
+
+typedef struct index_lookup {
+    uuid table;
+    term_search terms;
+    bytes end;       /* a storage key, exclusive; null: there is none */
+    bytes partition; /* the prefix of the only partition that is asked for; or null */
+} index_lookup;
+
+/* It sees the rows that were written before it was opened. The request and what the lookup points
+ * to must outlive it. */
+typedef struct index_cursor index_cursor;
+int index_cursor_open(storage *s, const request *rq, const index_lookup *q, index_cursor **ret);
+/* The storage key of the first candidate at or after `from`, a row or a static row; null: there is
+ * none. It is valid until the next call. `from` must not decrease from call to call. */
+int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key);
+void index_cursor_close(index_cursor *c); /* NULL is fine */

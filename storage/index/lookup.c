@@ -1,0 +1,40 @@
+/* lookup.c: see lookup.h. */
+#include "storage/index/lookup.h"
+
+enum { CHECK_ENTRIES = 256, CHECK_BYTES = 64 << 10 };
+
+int co_fn lookup_step(lookup *x, size_t size)
+{
+    if (x->scratch.used)
+        arena_reset(&x->scratch);
+    x->bytes += size;
+    return ++x->entries % CHECK_ENTRIES == 0 || size >= CHECK_BYTES ? request_checkpoint(x->rq) : 0;
+}
+
+bool lookup_accepts(lookup *x, bytes term)
+{
+    const term_search *s = &x->q.terms;
+    return !lookup_is_past_term(x, term) && (!s->accepts || s->accepts(s->arg, term, &x->scratch));
+}
+
+int co_fn lookup_matches(lookup *x, bytes key, bytes value, deletion covering)
+{
+    const term_search *s = &x->q.terms;
+    bytes prefix, rest;
+    row r;
+    uint8_t part = entry_part(x->storage->o.partitioner, key, &prefix, &rest);
+    if (part != PART_ROW && part != PART_STATIC)
+        return 0;
+    if (s->match == TERM_ANY)
+        return 1;
+    int result = entry_decode_row(bytes_from(key, prefix.n), value, &x->scratch, &r, x->rq->err);
+    if (result < 0)
+        return result;
+    if (!deletion_is_none(covering))
+        row_apply_deletion(&r, covering);
+    term_list terms = s->index->terms(s->index, prefix, &r, &x->scratch);
+    for (uint32_t i = 0; i < terms.n; i++)
+        if (bytes_cmp(terms.p[i], s->from) >= 0 && lookup_accepts(x, terms.p[i]))
+            return 1;
+    return 0;
+}

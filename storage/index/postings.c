@@ -1,0 +1,315 @@
+/* postings.c: see postings.h. */
+#include "storage/index/postings.h"
+
+#include <sys/param.h>
+
+enum { LISTS_MAX = 4096, STEPS_BEFORE_SEEK = 4 };
+
+typedef struct posting_list {
+    uint64_t at; /* the current posting; NO_POSTING: none is left */
+    reader chunk;
+    bytes name; /* its keys without their endings; null: this chunk is the last */
+} posting_list;
+
+/* ---- segments ---- */
+
+static bytes cut_to_bound(bytes term)
+{
+    return bytes_of(term.p, MIN(term.n, TERMS_BOUND_BYTES));
+}
+
+static bool co_fn segment_may_match(lookup *x, const terms_file *f, uint32_t number, buf *key)
+{
+    const term_search *s = &x->q.terms;
+    const terms_segment *g = &f->segments.p[number];
+    bytes last = s->match == TERM_EQUAL ? s->from : s->to;
+    if (bytes_cmp(cut_to_bound(s->from), g->greatest) > 0 ||
+        (last.p && bytes_cmp(last, g->least) < 0))
+        return false;
+    if (s->match != TERM_EQUAL)
+        return true;
+    terms_key_begin(key, number, 0, s->from);
+    return sstable_may_contain(f->table, buf_view(key));
+}
+
+bool co_fn postings_may_exist(lookup *x, const terms_file *f)
+{
+    uint32_t i = 0;
+    while (i < f->segments.n && !segment_may_match(x, f, i, &x->probed))
+        i++;
+    return i < f->segments.n;
+}
+
+/* ---- one list ---- */
+
+static int malformed(const postings *p)
+{
+    return err_set(p->x->rq->err, ERR_CORRUPT, "%s has a malformed list",
+                   sstable_path(p->file->table));
+}
+
+/* Moves the iterator forward to the first entry that is not less than the key. */
+static int co_fn advance_to_key(postings *p)
+{
+    bytes key = buf_view(&p->key);
+    int r = 0;
+    for (unsigned i = 0; r == 0 && sstable_iter_valid(p->it); i++) {
+        if (bytes_cmp(sstable_iter_key(p->it), key) >= 0)
+            return 0;
+        if (i == STEPS_BEFORE_SEEK)
+            return sstable_iter_seek(p->it, key, false, p->x->rq->err);
+        r = sstable_iter_next(p->it, p->x->rq->err);
+    }
+    return r;
+}
+
+static void set_key(postings *p, bytes name, uint64_t posting)
+{
+    p->key.n = 0;
+    buf_bytes(&p->key, name);
+    terms_key_end(&p->key, posting);
+}
+
+/* Takes the chunk at the iterator, which must belong to the list of this name. */
+static int co_fn take_chunk(postings *p, posting_list *l, bytes name)
+{
+    bool is_last;
+    if (!sstable_iter_valid(p->it) ||
+        !bytes_eq(terms_key_list(sstable_iter_key(p->it), &is_last), name))
+        return malformed(p);
+    bytes chunk = arena_copy(&p->arena, sstable_iter_value(p->it));
+    *l = (posting_list){0, reader_of(chunk), is_last ? BYTES_NULL : name};
+    l->at = posting_decode(&l->chunk, 0);
+    return l->chunk.bad ? malformed(p) : lookup_step(p->x, name.n + chunk.n);
+}
+
+static void skip_in_chunk(posting_list *l, uint64_t from)
+{
+    while (l->at < from && !l->chunk.bad && rd_left(&l->chunk))
+        l->at = posting_decode(&l->chunk, l->at);
+}
+
+/* A chunk that a seek finds has a posting at or after the one sought, unless it is the last. */
+static int settle_list(postings *p, posting_list *l, uint64_t from)
+{
+    skip_in_chunk(l, from);
+    if (l->chunk.bad || (l->at < from && l->name.p))
+        return malformed(p);
+    l->at = l->at < from ? NO_POSTING : l->at;
+    return 0;
+}
+
+static int co_fn advance_list(postings *p, posting_list *l, uint64_t from)
+{
+    int r = 0;
+    skip_in_chunk(l, from);
+    if (l->at < from && l->name.p) {
+        set_key(p, l->name, from);
+        r = sstable_iter_seek(p->it, buf_view(&p->key), false, p->x->rq->err);
+        if (r == 0)
+            r = take_chunk(p, l, l->name);
+    }
+    return r < 0 ? r : settle_list(p, l, from);
+}
+
+/* ---- the heap of lists ---- */
+
+static void sift_down(postings *p, size_t i)
+{
+    posting_list **all = p->heap.p, *moved = all[i];
+    for (size_t child; (child = 2 * i + 1) < p->heap.n; i = child) {
+        child += child + 1 < p->heap.n && all[child + 1]->at < all[child]->at;
+        if (moved->at <= all[child]->at)
+            break;
+        all[i] = all[child];
+    }
+    all[i] = moved;
+}
+
+/* The iterator stands on the list's first chunk. */
+static int co_fn add_list(postings *p, bytes name, uint64_t from)
+{
+    posting_list l;
+    set_key(p, name, from);
+    int r = advance_to_key(p);
+    if (r == 0)
+        r = take_chunk(p, &l, name);
+    if (r == 0)
+        r = settle_list(p, &l, from);
+    if (r < 0 || l.at == NO_POSTING)
+        return r;
+    l.name = arena_copy(&p->arena, l.name);
+    vec_push(&p->heap, memcpy(arena_alloc(&p->arena, sizeof l), &l, sizeof l));
+    p->overflows = p->heap.n > LISTS_MAX;
+    return 0;
+}
+
+/* ---- covering a range of terms with lists ---- */
+
+typedef struct term_span {
+    unsigned level;
+    bytes from, to;
+    bool begins_group; /* no group of this level has terms on both sides of `from` */
+} term_span;
+
+typedef struct covering {
+    postings *p;
+    uint64_t from; /* the first posting of interest */
+    vec(term_span) left;
+    buf name; /* of the list at the iterator */
+} covering;
+
+/* Moves the iterator to the first list of the span, or to the one after c->name. Returns 1 and its
+ * term, or 0 at the end of the level. */
+static int co_fn next_list(covering *c, const term_span *span, bytes *ret_term)
+{
+    postings *p = c->p;
+    bool is_last;
+    int r;
+    if (c->name.n) {
+        set_key(p, buf_view(&c->name), NO_POSTING);
+        buf_u8(&p->key, 0);
+        r = advance_to_key(p);
+    } else {
+        terms_key_begin(&p->key, p->segment, span->level, span->from);
+        r = sstable_iter_seek(p->it, buf_view(&p->key), false, p->x->rq->err);
+    }
+    if (r < 0 || !sstable_iter_valid(p->it))
+        return r;
+    bytes name = terms_key_list(sstable_iter_key(p->it), &is_last);
+    if (!name.p)
+        return malformed(p);
+    if (memcmp(name.p, p->key.p, TERMS_HEAD_BYTES) != 0)
+        return 0;
+    c->name.n = 0;
+    buf_bytes(&c->name, name);
+    *ret_term = bytes_from(buf_view(&c->name), TERMS_HEAD_BYTES);
+    r = lookup_step(p->x, name.n);
+    return r < 0 ? r : 1;
+}
+
+/* Takes the group at the iterator if it lies within the span, and leaves it to a lower level
+ * otherwise. The span then begins after it. */
+static int co_fn take_group(covering *c, term_span *span, bytes last_term)
+{
+    postings *p = c->p;
+    term_span part = {span->level - 1, span->from,
+                      arena_join(&p->arena, last_term, BYTES_LIT("\0")), span->begins_group};
+    bool has_list = sstable_iter_value(p->it).n > 0;
+    span->from = part.to;
+    span->begins_group = true;
+    if (has_list && part.begins_group)
+        return add_list(p, buf_view(&c->name), c->from);
+    part.level = has_list ? part.level : 0;
+    vec_push(&c->left, part);
+    return 0;
+}
+
+static int co_fn cover_span(covering *c, term_span span)
+{
+    lookup *x = c->p->x;
+    bytes term = BYTES_EMPTY;
+    int r = 0;
+    c->name.n = 0;
+    while (r == 0 && !c->p->overflows && (r = next_list(c, &span, &term)) > 0) {
+        r = 0;
+        if (span.to.p && bytes_cmp(term, span.to) >= 0) {
+            if (span.level-- > 0)
+                vec_push(&c->left, span);
+            break;
+        }
+        if (bytes_cmp(term, span.from) < 0) /* `from` is this term followed by further bytes */
+            continue;
+        if (span.level)
+            r = take_group(c, &span, term);
+        else if (lookup_accepts(x, term))
+            r = add_list(c->p, buf_view(&c->name), c->from);
+    }
+    return r;
+}
+
+static int co_fn open_range(postings *p, uint64_t from)
+{
+    const term_search *s = &p->x->q.terms;
+    const terms_segment *g = &p->file->segments.p[p->segment];
+    covering c = {p, from};
+    int r = 0;
+    vec_push(&c.left, (term_span){s->accepts ? 0 : g->levels, s->from, s->to,
+                                  bytes_cmp(s->from, g->least) <= 0});
+    while (r == 0 && c.left.n)
+        r = cover_span(&c, c.left.p[--c.left.n]);
+    vec_done(&c.left);
+    buf_done(&c.name);
+    return r;
+}
+
+static int co_fn open_term(postings *p, uint64_t from)
+{
+    bool is_last;
+    terms_key_begin(&p->key, p->segment, 0, p->x->q.terms.from);
+    bytes name = arena_copy(&p->arena, buf_view(&p->key));
+    terms_key_end(&p->key, from);
+    int r = sstable_iter_seek(p->it, buf_view(&p->key), false, p->x->rq->err);
+    if (r < 0 || !sstable_iter_valid(p->it) ||
+        !bytes_eq(terms_key_list(sstable_iter_key(p->it), &is_last), name))
+        return r;
+    return add_list(p, name, from);
+}
+
+static int co_fn open_segment(postings *p, uint64_t from)
+{
+    p->is_open = true;
+    if (!segment_may_match(p->x, p->file, p->segment, &p->key))
+        return 0;
+    int r = p->x->q.terms.match == TERM_EQUAL ? open_term(p, from) : open_range(p, from);
+    for (size_t i = p->heap.n / 2; i-- > 0;)
+        sift_down(p, i);
+    return r;
+}
+
+/* ---- the union ---- */
+
+static int co_fn seek_in_segment(postings *p, uint64_t from, uint64_t *ret)
+{
+    int r = p->is_open ? 0 : open_segment(p, from);
+    if (r < 0 || p->overflows) {
+        *ret = p->file->segments.p[p->segment].last_posting;
+        return r;
+    }
+    while (r == 0 && p->heap.n && p->heap.p[0]->at < from) {
+        r = advance_list(p, p->heap.p[0], from);
+        sift_down(p, 0);
+    }
+    *ret = p->heap.n ? p->heap.p[0]->at : NO_POSTING;
+    return r;
+}
+
+int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret)
+{
+    *ret = NO_POSTING;
+    for (; p->segment < p->file->segments.n; p->segment++) {
+        bool is_passed = p->file->segments.p[p->segment].last_posting < from;
+        int r = is_passed ? 0 : seek_in_segment(p, from, ret);
+        if (r < 0 || *ret != NO_POSTING)
+            return r;
+        p->is_open = p->overflows = false;
+        p->heap.n = 0;
+        arena_reset(&p->arena);
+    }
+    return 0;
+}
+
+void postings_init(postings *p, lookup *x, const terms_file *f)
+{
+    *p = (postings){x, f, .it = sstable_iter_new(f->table)};
+    sstable_iter_keep_blocks(p->it);
+    arena_init(&p->arena, 1024);
+}
+
+void postings_done(postings *p)
+{
+    sstable_iter_free(p->it);
+    buf_done(&p->key);
+    arena_done(&p->arena);
+    vec_done(&p->heap);
+}

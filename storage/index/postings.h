@@ -1,0 +1,31 @@
+/* postings.h: the postings of a terms file that match a search, in ascending order.
+ *
+ * It unites lists of one segment at a time: those of the largest groups that lie within the range
+ * of terms, and at its ends those of smaller groups and single terms.
+ *
+ * Owner:  embeds; postings_done. The file is borrowed.
+ * Errors: those of lookup_step; ERR_CORRUPT and ERR_IO of the terms file.
+ */
+#pragma once
+#include "storage/index/lookup.h"
+#include "storage/index/terms_file.h"
+
+typedef struct postings {
+    lookup *x;
+    const terms_file *file;
+    uint32_t segment;
+    bool is_open;   /* the segment's lists are in the heap */
+    bool overflows; /* the segment has too many; its rows are better scanned */
+    sstable_iter *it;
+    buf key;
+    arena arena; /* of the segment */
+    vec(struct posting_list *) heap;
+} postings;
+
+/* False: the file's filter and bounds show that no term matches. */
+bool co_fn postings_may_exist(lookup *x, const terms_file *f);
+void postings_init(postings *p, lookup *x, const terms_file *f);
+/* The first posting that is not less than `from`, which must not decrease; or NO_POSTING. If it
+ * sets `overflows`, the result is the segment's last posting instead, which may not match. */
+int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret);
+void postings_done(postings *p);
