@@ -1,17 +1,35 @@
-/* Reads over a range of the ring: it is cut where the replicas change, as far as the answer needs;
- * neighbours are read as one as long as enough live replicas hold them all. Pieces that are likely
- * to be needed are read side by side. */
+/* Reads over a range of the ring. It is cut into pieces where the replicas change, as far as the
+ * answer needs. Neighbors are one piece as long as enough live replicas hold them all.
+ *
+ * The pieces that are likely to be needed are read at the same time. If they are many, those with
+ * the same replicas form a group, which is one read. So the number of requests depends on the
+ * number of nodes, not on their tokens. */
+#include <sys/param.h>
+
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/read/read.h"
+#include "gossip/releases.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
+
+enum {
+    GROUPED_MIN = 5,     /* fewer pieces are read one by one */
+    GROUPED_GROWTH = 64, /* of the number of pieces, from one round to the next */
+    GROUPS_MAX = 1024,
+    GROUPS_OF_FULL_SIZE = 8, /* more share the bytes of so many */
+    GROUP_BYTES_MIN = 64 << 10,
+    GROUP_ROWS_MIN = 16
+};
 
 typedef struct piece {
     bytes from, to; /* storage keys; null: the ring's end */
     read_command command;
     replicated_read read;
     read_result *result;
+    /* Of a group: its pieces. */
+    range_set only;
+    key_range *ranges;
 } piece;
 
 typedef struct range_read {
@@ -30,6 +48,8 @@ typedef struct range_read {
     read_result *out;
     uint32_t cap;
     size_t used_before; /* of the arena */
+    unsigned read;      /* pieces so far */
+    bool may_group;
 } range_read;
 
 /* ---- where to begin ---- */
@@ -199,14 +219,13 @@ static bool range_is_large(const range_read *x)
             SURPRISE("a scan returns before it has read all token ranges"));
 }
 
-/* As many as the rows found so far let expect to be needed; at first one, then a few. */
-static unsigned how_many(const range_read *x, unsigned read)
+/* As many as the rows found so far let expect to be needed. At first it is one, and it grows by at
+ * most this factor. */
+static unsigned pieces_wanted(const range_read *x, unsigned growth)
 {
-    unsigned most = 2 * read + 1, rows = x->out->live_rows;
+    uint64_t most = (uint64_t)growth * x->read + 1, rows = x->out->live_rows;
     uint64_t left = x->q->command->limit - rows;
-    uint64_t needed = rows ? left * read / rows + 1 : most;
-    most = most < READS_AT_ONCE ? most : READS_AT_ONCE;
-    return needed < most ? (unsigned)needed : most;
+    return (unsigned)MIN(rows ? left * x->read / rows + 1 : most, most);
 }
 
 /* The answer ends with the last row taken. There may be others behind it also where the replicas
@@ -256,17 +275,126 @@ static int co_fn range_read_some(range_read *x, unsigned n)
         env_each(x->rq->env, x->n_pieces, READS_AT_ONCE, piece_read, x);
     for (unsigned i = 0; i < x->n_pieces && r == 0 && !range_is_full(x); i++)
         r = piece_take(x, i);
+    x->read += x->n_pieces;
     return r;
 }
+
+/* ---- groups ---- */
+
+/* Adds a piece to the first group with which it shares enough replicas, or to a new one. False:
+ * there are too many groups. */
+static bool join_group(range_read *x, const piece *p)
+{
+    arena *a = x->rq->arena;
+    piece *g = x->pieces;
+    while (g < x->pieces + x->n_pieces && !hold_both(&g->read.plan, &p->read.plan, a))
+        g++;
+    if (g == x->pieces + x->n_pieces) {
+        if (x->n_pieces == GROUPS_MAX)
+            return false;
+        x->pieces = arena_grow(a, x->pieces, x->n_pieces, sizeof *g);
+        g = &x->pieces[x->n_pieces++];
+        *g = *p;
+    }
+    g->ranges = arena_grow(a, g->ranges, g->only.n, sizeof *g->ranges);
+    g->ranges[g->only.n++] = (key_range){p->command.from, p->command.to};
+    g->command.to = p->command.to;
+    return true;
+}
+
+/* Cuts up to n pieces, and returns how many. It stops before one that is unavailable. */
+static unsigned co_fn cut_groups(range_read *x, unsigned n)
+{
+    unsigned cut = 0;
+    x->pieces = NULL;
+    x->n_pieces = 0;
+    for (; cut < n && !range_is_over(x); cut++) {
+        unsigned next = x->next;
+        piece p = {.read.request = x->q};
+        if (piece_next(x, &p) < 0)
+            break;
+        piece_narrow(x, &p);
+        if (!join_group(x, &p)) {
+            x->next = next;
+            x->at = p.from;
+            break;
+        }
+        if (cut % READS_AT_ONCE == 0)
+            env_yield_if_due(x->rq->env);
+    }
+    return cut;
+}
+
+/* The groups' pieces alternate, so each gets twice its share of the rows. One that has more than
+ * that ends the answer early, and the caller resumes. */
+static void limit_group(const range_read *x, piece *g)
+{
+    read_command *c = &g->command;
+    uint64_t share = c->max_bytes / x->n_pieces * GROUPS_OF_FULL_SIZE;
+    if (c->limit != UINT32_MAX)
+        c->limit = (uint32_t)MIN(c->limit, 2 * (uint64_t)c->limit / x->n_pieces + GROUP_ROWS_MIN);
+    if (c->max_bytes > GROUP_BYTES_MIN && x->n_pieces > GROUPS_OF_FULL_SIZE)
+        c->max_bytes = MAX(share, GROUP_BYTES_MIN) | (c->max_bytes & READ_END_TOLD);
+    g->only.p = g->ranges;
+    c->only = &g->only;
+    g->read.command = c;
+}
+
+/* NULL: a group has failed, or has passed a tombstone threshold. That may have happened in a piece
+ * that the answer does not need. */
+static read_result *merge_groups(const range_read *x)
+{
+    const read_result **all = arena_array(x->rq->arena, const read_result *, x->n_pieces);
+    read_command whole = *x->q->command;
+    bool differed = false;
+    if (x->n_pieces == 0 || x->failed_at < x->n_pieces)
+        return NULL;
+    for (unsigned i = 0; i < x->n_pieces; i++) {
+        all[i] = x->pieces[i].result;
+        differed |= all[i]->differed;
+    }
+    whole.limit -= whole.limit == UINT32_MAX ? 0 : x->out->live_rows;
+    read_result *merged = read_result_merge(&whole, all, x->n_pieces, x->rq->arena);
+    merged->differed = differed;
+    return merged->tombstones && merged->tombstones >= x->c->tombstones_warn ? NULL : merged;
+}
+
+/* Reads up to n pieces in groups. If that fails, it leaves them to be read one by one. */
+static int co_fn range_read_groups(range_read *x, unsigned n)
+{
+    range_read groups = *x;
+    unsigned cut = cut_groups(&groups, n);
+    for (unsigned i = 0; i < groups.n_pieces; i++)
+        limit_group(&groups, &groups.pieces[i]);
+    groups.failed_at = groups.n_pieces;
+    env_each(x->rq->env, groups.n_pieces, READS_AT_ONCE, piece_read, &groups);
+    if (groups.failed_at < groups.n_pieces && groups.failed == ERR_READ_TIMEOUT)
+        return groups.failed;
+    *x->rq->err = (err_info){0};
+    const read_result *merged = merge_groups(&groups);
+    x->may_group = merged;
+    if (!merged) {
+        REACHED("grouped token ranges are read again one by one");
+        return 0;
+    }
+    x->next = groups.next;
+    x->at = groups.at;
+    x->read += cut;
+    range_append(x, merged);
+    return 0;
+}
+
+/* ---- the whole range ---- */
 
 static int co_fn range_read_all(range_read *x)
 {
     int r = 0;
-    unsigned read = 0;
     range_begin(x);
     while (r == 0 && !range_is_over(x) && !range_is_full(x) && !range_is_large(x)) {
-        r = range_read_some(x, how_many(x, read));
-        read += x->n_pieces;
+        unsigned n = pieces_wanted(x, GROUPED_GROWTH);
+        r = x->may_group && n >= GROUPED_MIN
+                ? range_read_groups(x, n)
+                : range_read_some(x, MIN(pieces_wanted(x, 2), READS_AT_ONCE));
     }
     if (r == 0 && (range_is_full(x) || !range_is_over(x)))
         range_end(x);
@@ -277,6 +405,7 @@ int co_fn read_ring_range(coordinator *c, request *rq, const read_request *q, re
 {
     must(!q->command->key.p);
     range_read x = {.c = c, .rq = rq, .q = q, .ring = coordinator_ring(c, rq->env)};
+    x.may_group = !ring_find_earlier(x.ring, RELEASE_0_6);
     x.used_before = rq->arena->used;
     x.pieces = arena_array(rq->arena, piece, READS_AT_ONCE);
     x.out = *ret = arena_new(rq->arena, read_result);
