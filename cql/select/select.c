@@ -1,5 +1,7 @@
 /* SELECT, executed: reads partition after partition or along the ring, page by page, filters,
  * projects or aggregates, and says where to go on. */
+#include <sys/param.h>
+
 #include "cql/select/ann.h"
 #include "cql/select/select_row.h"
 #include "cql/select/selection.h"
@@ -10,13 +12,14 @@
 #include "cql/where/pivot.h"
 #include "runtime/rare_path.h"
 
-#define INTERNAL_PAGE_ROWS 5000 /* aggregates and filters read this much at a time */
+#define INTERNAL_PAGE_ROWS 5000 /* aggregates and filters read at most this much at a time */
 #define SCRIPT_PAGE_ROWS 500    /* the same where users' functions are called */
 #define MANY_COLUMNS 16
 #define INTERNAL_PAGE_BYTES (4u << 20)
 #define PAGE_MAX_BYTES (64u << 20) /* whatever the page size, a page ends early after this */
 
 enum { SPARE_GROWTH = 8, SPARE_MAX = 4096 }; /* of selection.spare */
+enum { BATCH_MIN = 16 };
 
 /* ---- reading ---- */
 
@@ -33,6 +36,26 @@ static uint32_t with_spare(const selection *s, uint32_t limit)
     return limit < UINT32_MAX - s->spare ? limit + s->spare : UINT32_MAX;
 }
 
+/* How many rows a statement that filters or groups reads next. It begins with twice the rows that
+ * it can return, and adapt_batch goes on from there. */
+static uint32_t batch_rows(selection *s, uint32_t wanted, uint32_t page)
+{
+    uint64_t first = 2 * (uint64_t)MIN(wanted, s->at.partition_limit);
+    s->batch = (uint32_t)MIN(MAX(s->batch ? s->batch : first, BATCH_MIN), page);
+    return s->batch;
+}
+
+/* After a read that a limit has ended. A larger one would be wasted on the rest of a partition that
+ * has reached PER PARTITION LIMIT. */
+static void adapt_batch(selection *s, const read_result *res)
+{
+    uint32_t last = res->n_partitions ? res->partitions[res->n_partitions - 1].n_rows : 0;
+    if (!res->partition_finished && cursor_partition_is_full(&s->at) && last > res->live_rows / 2)
+        s->batch /= 2;
+    else
+        s->batch *= s->n_rows ? 2 : 4;
+}
+
 /* Sets the limits of the next read. */
 static void next_limits(selection *s)
 {
@@ -41,7 +64,7 @@ static void next_limits(selection *s)
     uint32_t most = s->at.page_left < s->at.limit_left ? s->at.page_left : s->at.limit_left;
     uint32_t page = s->x->s->n_functions ? SCRIPT_PAGE_ROWS : INTERNAL_PAGE_ROWS;
     bool internal = filtered || s->p->aggregate || (s->x->s->n_functions && most > page);
-    c->limit = internal ? page : with_spare(s, most);
+    c->limit = filtered ? batch_rows(s, most, page) : internal ? page : with_spare(s, most);
     if (internal || s->tombstones.narrowed)
         c->limit = thresholds_read_limit(s, c->limit);
     bool whole = counts_itself(s) || s->spare == SPARE_MAX;
@@ -200,6 +223,8 @@ static int select_take_answer(selection *s, const read_result *res, arena *a)
             return r;
         pass_partition(s, &res->partitions[i], unfinished);
     }
+    if (s->batch && res->more)
+        adapt_batch(s, res);
     thresholds_advance(s, cursor_advance(&s->at, res));
     s->at.stopped = cursor_is_full(&s->at) && !s->at.finished;
     return 0;

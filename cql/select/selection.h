@@ -22,6 +22,7 @@ typedef struct selection {
     read_ahead ahead;
     unsigned counted; /* the cursor's keys before this one have passed the rate limit */
     uint32_t spare;   /* rows to read beyond the limits, in place of rows of dropped columns */
+    uint32_t batch;   /* rows of the next read, if they are filtered or grouped; else 0 */
     unsigned n_filters;
     filter *filters;
     bool scratch; /* rows are read into memory that does not last: what stays is copied */
