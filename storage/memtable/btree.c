@@ -2,8 +2,8 @@
  *
  * A node below an inner one holds the keys from its `least` on, which was its first entry when it
  * was split off; the first node of each level holds all that is lower, too. So the key of an inner
- * node's first slot is never looked at. Removing only takes the entry out of its leaf, which may
- * become empty and stays in its place.
+ * node's first slot is never looked at. Nodes are never merged. A leaf that becomes empty leaves
+ * its keys to its left neighbour, unless it is the first child of its parent.
  */
 #include "storage/memtable/btree.h"
 
@@ -314,6 +314,25 @@ btree_entry *btree_insert(btree *t, arena *a, bytes key)
     return insert_into_leaf(t, a, key);
 }
 
+static void node_take(btree_node *x, unsigned at)
+{
+    memmove(x->slots + at, x->slots + at + 1, (--x->n - at) * sizeof *x->slots);
+}
+
+/* Unlinks the empty leaf in which `key` belongs, so that a walk does not have to pass it. */
+static void unlink_leaf(btree *t, btree_node *leaf, bytes key)
+{
+    btree_node *parent = node_for(t, key, 1);
+    btree_place p = search_node(parent, key);
+    unsigned at = p.at + p.found - 1;
+    if (at == 0)
+        return;
+    node_take(parent, at);
+    leaf->prev->next = leaf->next;
+    if (leaf->next)
+        leaf->next->prev = leaf->prev;
+}
+
 void btree_remove(btree *t, bytes key)
 {
     if (!btree_find(t, key))
@@ -323,8 +342,9 @@ void btree_remove(btree *t, bytes key)
         return;
     }
     btree_node *x = node_for(t, key, 0);
-    unsigned at = search_node(x, key).at;
-    memmove(x->slots + at, x->slots + at + 1, (--x->n - at) * sizeof *x->slots);
+    node_take(x, search_node(x, key).at);
+    if (x->n == 0 && x != t->root)
+        unlink_leaf(t, x, key);
 }
 
 /* ---- reading ---- */
