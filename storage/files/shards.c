@@ -47,7 +47,7 @@ unsigned shards_count_unified(const shard_params *p, uint64_t run_bytes)
 }
 
 /* Only the large merges of the default strategy are divided ahead of need. Flushes and time windows
- * stay whole while there is space, and so do tables with vector graphs, whose searches visit each
+ * stay whole while there is space, and so do tables with indexes, whose queries visit each
  * file. Leveled compaction bounds its files by itself. */
 shard_rule shards_choose_rule(const storage *s, const storage_table *t, run_estimate run)
 {
@@ -57,13 +57,14 @@ shard_rule shards_choose_rule(const storage *s, const storage_table *t, run_esti
     shard_rule rule = {shards_count_unified(&p->shards, run.bytes), s->o.shard_bytes};
     if (rule.max_bytes)
         return rule;
+    bool is_indexed = t->has_graphs || t->indexers.n;
     uint64_t least = MIN(MAX(run.disk.data / SHARDS_OF_DATA, TIGHT_MIN_BYTES), MAX_BYTES);
     rule.max_bytes =
         MAX(least, run.disk.free / (t->has_graphs ? SHARDS_OF_FREE_WITH_GRAPHS : SHARDS_OF_FREE));
     if (p->shards.base_count) /* a node's ranges may lie in few of the equal shards */
         rule.max_bytes =
             MIN(rule.max_bytes, MAX(2 * run.bytes / rule.count, p->shards.target_bytes));
-    else if (p->strategy == STRATEGY_SIZE_TIERED && !run.is_flush && !t->has_graphs &&
+    else if (p->strategy == STRATEGY_SIZE_TIERED && !run.is_flush && !is_indexed &&
              run.bytes > WHOLE_MAX_BYTES)
         rule.max_bytes = MIN(rule.max_bytes, MAX(least, ROOMY_MIN_BYTES));
     return rule;
