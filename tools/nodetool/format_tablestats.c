@@ -10,7 +10,18 @@
 
 /* ---- what is told of a table, in order ---- */
 
-typedef enum kind { COUNT, TROUBLE, SIZE, REAL, MEAN, MEAN_MS, SHARE, LEVELS, TOLD } kind;
+typedef enum kind {
+    COUNT,
+    TROUBLE,
+    SIZE,
+    SIZE_IF_ANY,
+    REAL,
+    MEAN,
+    MEAN_MS,
+    SHARE,
+    LEVELS,
+    TOLD
+} kind;
 
 static const struct {
     const char *title, *key, *field;
@@ -23,6 +34,7 @@ static const struct {
     {"SSTables in each level", "sstables_in_each_level", "level_sstables", LEVELS, NULL},
     {"Space used (live)", "space_used_live", "live_bytes", SIZE, NULL},
     {"Space used (total)", "space_used_total", "total_bytes", SIZE, NULL},
+    {"Space used by indexes", "space_used_by_indexes", "index_file_bytes", SIZE_IF_ANY, NULL},
     {"Space used by snapshots (total)", "space_used_by_snapshots_total", "snapshot_bytes", SIZE,
      NULL},
     {"SSTable Compression Ratio", "sstable_compression_ratio", "compression_ratio", REAL, NULL},
@@ -103,6 +115,8 @@ static json_t *value_of(const json_t *t, unsigned i, bool human)
         return v > 0 ? json_integer(field_int(t, lines[i].field)) : NULL;
     case SIZE:
         return size_of(v, human);
+    case SIZE_IF_ANY:
+        return v > 0 ? size_of(v, human) : NULL;
     case REAL: /* -1: not compressed */
         return json_real(v > 0 ? v : 0);
     case MEAN:

@@ -38,6 +38,7 @@ static json_t *table_json(admin_request *q, const table *t)
         {"unreadable_sstables", x.unreadable_sstables},
         {"live_bytes", x.live_bytes},
         {"total_bytes", x.total_bytes},
+        {"index_file_bytes", x.attached_bytes},
         {"snapshot_bytes", snapshot_space_bytes(s, &t->id)},
         {"partitions_estimate", x.partitions_estimate},
         {"memtable_rows", x.memtable_rows},
