@@ -1,188 +1,248 @@
 #!/usr/bin/env python3
-"""Queries by an index that find 100 rows, beside Apache Cassandra with the same ones, which comes from Maven; and what
-a write to a table with two indexes costs a node."""
+"""Queries by storage-attached indexes, and the cost of keeping them, beside a warm Apache Cassandra 5.0 from Maven."""
 
 import argparse
 import contextlib
+import itertools
 import os
 import pathlib
 import random
-import statistics
 import struct
 import subprocess
 import sys
-import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
-import real_cassandra
+import cassandra5
+import parts
 import report
-from connection import CONNECTIONS, Connection, Recording
+from connection import CONNECTIONS, Connection, Recording, bind, number
 from growth import NODETOOL
-from parts import ratio_of, tell
-from servers import Ilion, Process, free_port, stopped
+from parts import Row, tell
+from servers import Ilion, Process, cpu_s, free_port, stopped
 
-EACH = 100  # rows of one value
-WARM_UP = 2000  # queries until what runs on the JVM is compiled
-TURNS, ROUNDS = 20, 5  # each round of writes has new nodes
-QUERIES = 20  # one server's before the other one goes on
-# Requests in flight on each connection, and the rows of a round.
-DEPTHS = {1: 20_000, 32: 1_000_000, 512: 1_000_000}
-TABLE_ID = "0b1d6e70-9c1f-4c7e-8a52-6f3c2a90de11"  # names a table's directory
-SECOND_INDEX = "CREATE INDEX ON bench_indexes.indexed (w)"
-SOURCE = pathlib.Path(__file__).parent / "programs" / "IndexedRows.java"
+GOAL, TURNS, TURN_S = 5, 5, 1.0
+VERSIONS = 4  # each row is written, and overwritten three times
+PARTITION_ROWS, CITIES, PRICES = 1000, 20, 1_000_000
+JOBS, OPEN_JOBS = 30_000, 10
+RING_ROWS = 100_000
+PAGE_ROWS = 5000
+DRAWS = 4096  # different requests of a load
+SCHEMA = ("CREATE KEYSPACE b WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+          "CREATE TABLE b.items (p int, c int, email text, city int, price int, payload text, PRIMARY KEY (p, c))",
+          *(f"CREATE INDEX ON b.items ({column}) USING 'sai'" for column in ("email", "city", "price")),
+          "CREATE TABLE b.jobs (id int PRIMARY KEY, status text)", "CREATE INDEX ON b.jobs (status) USING 'sai'")
+
+
+def email(row: int, version: int) -> bytes:
+    return b"user%d.%d@example.org" % (row, version)
 
 
 class Server:
-    """One of the two, with the table `indexed`."""
+    """The processes of one system, and a connection to its first node."""
 
-    ROW = struct.Struct(">HiiiiiiI100s")
+    def __init__(self, name: str, endpoint: tuple[str, int], processes: Sequence[Process],
+                 flush: Callable[[], object]) -> None:
+        self.name, self.processes, self.flush = name, processes, flush
+        self.address, self.native = endpoint
+        self.connection = Connection(*endpoint)
+        self.rows = 0
+        for statement in SCHEMA:
+            self.connection.ask(statement)
+            time.sleep(len(processes) - 1)  # for the other nodes to get it
 
-    def __init__(self, name: str, host: str, port: int, values: int, process: Process | None = None) -> None:
-        self.name, self.connection, self.values, self.process = name, Connection(host, port), values, process
-        self.make("DROP KEYSPACE IF EXISTS bench_indexes",
-                  "CREATE KEYSPACE bench_indexes WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
-        self.make_table("indexed", f" WITH id = {TABLE_ID}")
-        self.make("CREATE INDEX ON bench_indexes.indexed (v)")
-        self.query = self.connection.prepare("SELECT k, x FROM bench_indexes.indexed WHERE v = ?")
+    def cpu_s(self) -> float:
+        return sum(map(cpu_s, self.processes))
 
-    def make(self, *texts: str) -> None:
-        for text in texts:
-            self.connection.ask(text)
+    def record(self, text: str, values: Iterable[Sequence[bytes]]) -> Recording:
+        prepared = self.connection.prepare(text)
+        return Recording(prepared + bind(*v) for v in values)
 
-    def make_table(self, name: str, options: str = "") -> None:
-        self.make(f"CREATE TABLE bench_indexes.{name} (k int PRIMARY KEY, v int, w int, x text){options}")
+    def rate(self, load: Recording, seconds: float = 0, in_flight: int = 1) -> float:
+        """Requests per CPU-second."""
+        done = load.play(self, seconds, in_flight)
+        assert not done["failed"], f"{self.name}: {done['failed']:.0f} requests failed"
+        return done["answers"] / done["cpu_s"]
 
-    def inserts(self, table: str, keys: range) -> Iterator[bytes]:
-        insert = self.connection.prepare(f"INSERT INTO bench_indexes.{table} (k, v, w, x) VALUES (?, ?, ?, ?)")
-        return (insert + self.ROW.pack(4, 4, k, 4, k % self.values, 4, k % 1000, 100, b"x" * 100) for k in keys)
+    def write(self, rows: int, version: int) -> float:
+        """Gives each row new values. Returns rows per CPU-second, with the flushes and compactions."""
+        dice = random.Random(version)
+        load = self.record("INSERT INTO b.items (p, c, email, city, price, payload) VALUES (?, ?, ?, ?, ?, ?)", (
+            (*map(number, divmod(i, PARTITION_ROWS)), email(i, version), number(dice.randrange(CITIES)),
+             number(dice.randrange(PRICES)), b"%050x" % dice.getrandbits(200)) for i in range(rows)))
+        self.rows, begun_s = rows, self.cpu_s()
+        self.rate(load, in_flight=16)
+        self.flush()
+        return rows / (self.cpu_s() - begun_s)
 
-    def write(self, table: str, keys: range) -> None:
-        self.connection.execute_all(self.inserts(table, keys))
-
-    def find(self, value: int) -> float:
-        """Seconds for the rows of a value."""
-        begun = time.monotonic()
-        answer = self.connection.call(Connection.EXECUTE, self.query + struct.pack(">Hii", 1, 4, value))
-        found, = struct.unpack_from(">i", answer, 12)
-        assert found == EACH, f"{self.name} found {found} rows"
-        return time.monotonic() - begun
-
-    def wait(self) -> None:
-        """Until the index is built."""
-        while True:
-            try:
-                self.find(0)
-                return
-            except AssertionError:
-                time.sleep(1)
-
-
-class Written:
-    """A node of its own for one of the two tables: its flushes and compactions are that table's."""
-
-    def __init__(self, table: str, values: int) -> None:
-        self.admin = free_port()
-        self.node = Ilion(pinned=False, more={"worker_threads": os.cpu_count(), "admin_port": self.admin}).wait()
-        self.table, self.server = table, Server("Ilion", "127.0.0.1", self.node.native, values)
-        self.server.make_table("bare")
-        self.server.make(SECOND_INDEX)
-        self.begun_s = self.node.cpu_s()
-
-    def write(self, keys: range, in_flight: int) -> None:
-        Recording(self.server.inserts(self.table, keys)).play(self.node, in_flight=in_flight)
-
-    def close(self) -> float:
-        """The processor time that it took until all was in files, and it came to rest."""
-        subprocess.run([NODETOOL, "-p", str(self.admin), "flush", "bench_indexes"], check=True)
-        taken = 0.0
-        while self.node.cpu_s() > taken + 0.002:
-            taken = self.node.cpu_s()
-            time.sleep(0.2)
-        self.node.close()
-        return taken - self.begun_s
+    def all_pages(self, seconds: float) -> float:
+        """Reads all rows of one city after another. Returns cities per CPU-second."""
+        statement = self.connection.prepare("SELECT p, c, payload FROM b.items WHERE city = ?")
+        page_size, paging_state, has_more_pages = 4, 8, 2
+        until, begun_s, done = time.monotonic() + seconds, self.cpu_s(), 0
+        while not done or time.monotonic() < until:
+            state, city, found = b"", number(random.randrange(CITIES)), 0
+            while not found or state:
+                flags = statement[-1] | page_size | (paging_state if state else 0)
+                page = self.connection.call(Connection.EXECUTE,
+                                            statement[:-1] + bytes([flags]) + bind(city) + number(PAGE_ROWS) + state)
+                has_more = struct.unpack_from(">i", page, 4)[0] & has_more_pages
+                state = page[12:16 + struct.unpack_from(">i", page, 12)[0]] if has_more else b""
+                found += struct.unpack_from(">i", page, 12 + len(state))[0]
+            assert abs(found * CITIES / self.rows - 1) < 0.2, f"{self.name} found {found} rows"
+            done += 1
+        return done / (self.cpu_s() - begun_s)
 
 
-def write_both(values: int, in_flight: int) -> tuple[float, float]:
-    indexed, bare = Written("indexed", values), Written("bare", values)
-    each = DEPTHS[in_flight] // TURNS
-    for turn in range(TURNS):
-        for table in indexed, bare:
-            table.write(range(turn * each, (turn + 1) * each), in_flight)
-    return indexed.close(), bare.close()
+Load = Callable[[float], float]  # runs for so many seconds, and returns its rate per CPU-second
 
 
-def cost_of_indexes(values: int, in_flight: int) -> tuple[str, str, str, bool]:
-    name = f"processor time of a write with two indexes, over a bare one, {in_flight} in flight"
-    ratio, text = ratio_of([write_both(values, in_flight) for _ in range(ROUNDS)])
-    tell(f"{name}: {text}")
-    return name, text, "2 x", ratio <= 2
+def query(server: Server, where: str, draw: Callable[[random.Random], Sequence[bytes]]) -> Load:
+    dice = random.Random(1)
+    load = server.record(f"SELECT p, c, payload FROM b.items WHERE {where}", (draw(dice) for _ in range(DRAWS)))
+    return lambda seconds: server.rate(load, seconds)
+
+
+def unique_value(server: Server, version: int) -> Load:
+    return query(server, "email = ?", lambda dice: [email(dice.randrange(server.rows), version)])
+
+
+def prices(dice: random.Random, share: float) -> list[bytes]:
+    low = dice.randrange(int(PRICES * (1 - share)))
+    return [number(low), number(low + int(PRICES * share))]
+
+
+def changing_status(server: Server) -> Load:
+    """Each request opens a job, finishes an earlier one, or asks for the open ones."""
+    update = server.connection.prepare("UPDATE b.jobs SET status = ? WHERE id = ?")
+    find = server.connection.prepare(f"SELECT id FROM b.jobs WHERE status = 'new' LIMIT {OPEN_JOBS}") + bind()
+    for status in b"new", b"done":
+        server.connection.execute_all(update + bind(status, number(i)) for i in range(JOBS))
+    jobs = itertools.count(JOBS)
+
+    def step(job: int) -> list[bytes]:
+        return [update + bind(b"new", number(job)), update + bind(b"done", number(job - OPEN_JOBS)), find]
+
+    def run(seconds: float) -> float:
+        until, begun_s, done = time.monotonic() + seconds, server.cpu_s(), 0
+        while time.monotonic() < until:
+            for request in step(next(jobs)):
+                server.connection.call(Connection.EXECUTE, request)
+            done += 1
+        return done / (server.cpu_s() - begun_s)
+    return run
+
+
+def loads_of_node(server: Server) -> dict[str, Load]:
+    between = "price >= ? AND price < ?"
+    return {
+        "unique value": unique_value(server, VERSIONS - 1),
+        "common value with LIMIT 10": query(server, "city = ? LIMIT 10", lambda dice: [number(dice.randrange(CITIES))]),
+        f"all pages of {server.rows // CITIES:,} matches": server.all_pages,
+        "range of 10 % with LIMIT 10": query(server, f"{between} LIMIT 10", lambda dice: prices(dice, 0.1)),
+        "range of 0.1 % with LIMIT 10": query(server, f"{between} LIMIT 10", lambda dice: prices(dice, 0.001)),
+        "range of 1 % in one partition": query(server, f"p = ? AND {between}", lambda dice: [
+            number(dice.randrange(server.rows // PARTITION_ROWS)), *prices(dice, 0.01)]),
+        "two conditions (5 % and 10 %) with LIMIT 10": query(server, f"city = ? AND {between} LIMIT 10", lambda dice: [
+            number(dice.randrange(CITIES)), *prices(dice, 0.1)]),
+        "a status that keeps changing": changing_status(server),
+    }
+
+
+def alone(server: Server, other: Server, work: Callable[..., float], *arguments: float) -> float:
+    with stopped(other.processes):
+        return work(*arguments)
+
+
+def compare(ours: Server, theirs: Server, loads_of: Callable[[Server], dict[str, Load]]) -> Iterator[Row]:
+    """Warms Cassandra with all loads in turn, and then measures each."""
+    our_loads, their_loads = loads_of(ours), loads_of(theirs)
+
+    def warming_round() -> float:
+        rates = [load(10 / len(their_loads)) for load in their_loads.values()]
+        return len(rates) / sum(1 / rate for rate in rates)
+    with stopped(ours.processes):
+        cassandra5.warm_up(theirs.name, warming_round, theirs.processes[0])
+    for name, load in our_loads.items():
+        yield parts.row(name, [(alone(ours, theirs, load, TURN_S), alone(theirs, ours, their_loads[name], TURN_S))
+                               for _ in range(TURNS)], GOAL, 1)
 
 
 @contextlib.contextmanager
-def cassandra(address: str | None, rows: int) -> Iterator[Server]:
-    """One that runs, which gets the rows as statements; or one from Maven that finds them as files."""
-    if address:
-        server = Server("Cassandra", address, real_cassandra.PORT, rows // EACH)
-        server.write("indexed", range(rows))
-        yield server
-        return
-    with tempfile.TemporaryDirectory(prefix="ilion-bench-") as data:
-        files = pathlib.Path(data, "data", "bench_indexes", "indexed-" + TABLE_ID.replace("-", ""))
-        files.mkdir(parents=True)
-        real_cassandra.run_source(SOURCE, files, "bench_indexes.indexed", rows, rows // EACH)
-        with real_cassandra.serving(data=files.parent.parent, options=()) as process:
-            server = Server("Cassandra", real_cassandra.ADDRESS, real_cassandra.PORT, rows // EACH, process)
-            server.wait()
-            yield server
+def ilion(nodes: int = 1, tokens: int = 16, more: dict[str, object] | None = None) -> Iterator[tuple[Server, pathlib.Path]]:
+    """The server, and the data directory of its first node."""
+    ports, admins = (free_port(), free_port(), free_port()), [free_port() for _ in range(nodes)]
+    settings = {"num_tokens": tokens, "worker_threads": os.cpu_count(), **(more or {})}
+
+    def flush() -> None:
+        for admin in admins:
+            nodetool = [NODETOOL, "-p", str(admin)]
+            subprocess.run([*nodetool, "flush"], check=True)
+            while subprocess.check_output([*nodetool, "compactionstats"], text=True).split() != ["pending", "tasks:", "0"]:
+                time.sleep(0.2)
+    with contextlib.ExitStack() as ends:
+        running = [ends.enter_context(contextlib.closing(
+            Ilion(f"127.0.0.{i + 1}", ports, pinned=False, more={**settings, "admin_port": admin}).wait()))
+            for i, admin in enumerate(admins)]
+        yield Server("Ilion", ("127.0.0.1", ports[0]), [n.process for n in running], flush), pathlib.Path(running[0].dir)
 
 
-def compare(servers: list[Server], queries: int) -> list[float]:
-    """Each one's median seconds of a query, in turns: who waits for its own is stopped, if it runs here."""
-    times: list[list[float]] = [[] for _ in servers]
-    for _ in range(0, queries, QUERIES):
-        for server, found in zip(servers, times):
-            with stopped([s.process for s in servers if s.process and s is not server]):
-                found += [server.find(random.randrange(server.values)) for _ in range(QUERIES)]
-    return [statistics.median(t) for t in times]
+@contextlib.contextmanager
+def cassandra(nodes: int = 1, tokens: int = 16) -> Iterator[tuple[Server, pathlib.Path]]:
+    options = ("-Dcassandra.auto_bootstrap=false", "-Dcassandra.ring_delay_ms=10000") if nodes > 1 else ()
+    addresses = [f"127.0.13.{i + 1}" for i in range(nodes)]
+    with contextlib.ExitStack() as ends:
+        running = [ends.enter_context(cassandra5.serving(a, addresses[0], options, settings=f"num_tokens: {tokens}\n"))
+                   for a in addresses]
+        yield Server("Cassandra", (addresses[0], cassandra5.PORT), [c.process for c in running],
+                     lambda: [c.settle() for c in running]), running[0].home
+
+
+def index_bytes(home: pathlib.Path, pattern: str) -> int:
+    return sum(path.stat().st_size for path in home.glob(f"**/b/items-*/{pattern}"))
+
+
+def measure_node(rows: int) -> Iterator[Row]:
+    with ilion() as (ours, our_home), cassandra() as (theirs, their_home):
+        rates = []
+        for version in range(VERSIONS):
+            tell(f"writing {rows:,} rows")
+            rates.append((alone(ours, theirs, ours.write, rows, version), alone(theirs, ours, theirs.write, rows, version)))
+        sizes = index_bytes(our_home, "*-Terms.idx"), index_bytes(their_home, "*-SAI+*")
+        yield from compare(ours, theirs, loads_of_node)
+        rates += [(alone(ours, theirs, ours.write, rows, version), alone(theirs, ours, theirs.write, rows, version))
+                  for version in (VERSIONS, VERSIONS + 1)]
+        yield parts.row("INSERT with three indexes, compaction included", rates[VERSIONS:], GOAL, 1)
+        yield ("bytes of the indexes on disk", *(f"{size / 1e6:.0f} MB" for size in sizes),
+               f"{sizes[0] / sizes[1]:.2f} x", "at most 1 x", sizes[0] <= sizes[1])
+
+
+def measure_ring(tokens: int) -> Iterator[Row]:
+    with ilion(3, tokens) as (ours, _), cassandra(3, tokens) as (theirs, _):
+        alone(ours, theirs, ours.write, RING_ROWS, 0)
+        alone(theirs, ours, theirs.write, RING_ROWS, 0)
+        yield from compare(ours, theirs, lambda s: {f"unique value, ring of three with {tokens} tokens": unique_value(s, 0)})
 
 
 def main() -> int:
-    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--rows", type=int, default=10_000_000)
-    p.add_argument("--queries", type=int, default=1000)
-    p.add_argument("--beside", metavar="ADDRESS", help="of a Cassandra that runs already, port 9042")
+    measures: dict[str, Callable[[], Iterator[Row]]] = {
+        "node": lambda: measure_node(args.rows), "ring-16": lambda: measure_ring(16), "ring-256": lambda: measure_ring(256)}
+    p = argparse.ArgumentParser(description=__doc__)
+    p.add_argument("--rows", type=int, default=1_000_000)
+    p.add_argument("--only", choices=measures, action="append", help="each part takes 20 minutes or more")
     p.add_argument("--write", metavar="FILE", help="also put the result into this file")
     args = p.parse_args()
-    tell("writes with indexes and without")
-    writes = [cost_of_indexes(args.rows // EACH, in_flight) for in_flight in DEPTHS]
-    node = Ilion(pinned=False, more={"worker_threads": os.cpu_count()}).wait()
-    try:
-        own = Server("Ilion", "127.0.0.1", node.native, args.rows // EACH, node.process)
-        own.make(SECOND_INDEX)
-        tell(f"{args.rows:,} rows")
-        own.write("indexed", range(args.rows))
-        tell("the same rows in Cassandra, and its index")
-        with cassandra(args.beside, args.rows) as other:
-            tell(f"{WARM_UP:,} queries that do not count")
-            compare([own, other], WARM_UP)
-            tell(f"{ROUNDS} times {args.queries:,} that do")
-            conditions = report.Conditions([s.process for s in (own, other) if s.process])
-            found = [compare([own, other], args.queries) for _ in range(ROUNDS)]
-            about = conditions.text()
-    finally:
-        node.close()
-    ours, theirs = (statistics.median(times[k] for times in found) for k in (0, 1))
-    _, faster = ratio_of([(b, a) for a, b in found], 1)
-    tell(f"Cassandra {real_cassandra.VERSION} takes {theirs * 1000:.2f} ms, {faster}. Not for publication: "
-         "its JVM is not warm and has a small heap.")
-    text = (f"Measured by `bench/run indexes` {about}. {args.rows:,} rows, {EACH} of each value; a query takes "
-            f"{ours * 1000:.2f} ms (median of {ROUNDS} rounds of {args.queries:,}, one at a time, in turns of {QUERIES}). "
-            f"Writes: {CONNECTIONS} connections, a node for each table, flushes and compactions included; medians of "
-            f"{ROUNDS} rounds of {TURNS} turns.\n\n"
-            + report.table(("what", "measured", "goal"), writes))
+    conditions = report.Conditions()
+    found = [row for name in args.only or measures for row in measures[name]()]
+    text = (f"Measured by `bench/run indexes` {conditions.text()}, beside a warm Cassandra {cassandra5.VERSION}. Rates are "
+            f"per CPU-second of the server: medians of {TURNS} turns, with one request in flight on each of {CONNECTIONS} "
+            f"connections, or on one for pages and the status. {args.rows:,} rows in partitions of {PARTITION_ROWS:,} have "
+            f"three SAI indexes, and were overwritten {VERSIONS - 1} times with new values; the compactions are those that "
+            f"each server chooses. The status is two updates and a query for {OPEN_JOBS} open jobs among {JOBS:,} or more "
+            f"finished ones. The rings have {RING_ROWS:,} rows and one replica.\n\n"
+            + report.table(("work", "Ilion", "Cassandra", "ratio", "goal"), found))
     report.publish("Secondary indexes", text, args.write)
-    return 0 if all(r[-1] for r in writes) else 1
+    return 0 if all(row[-1] for row in found) else 1
 
 
 if __name__ == "__main__":

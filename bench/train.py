@@ -16,7 +16,6 @@ import repair
 import shapes
 import storage
 import vectors
-from connection import Recording
 from parts import tell
 from servers import BUILD, DAEMON, ROOT, Ilion, free_port, new_ring
 
@@ -86,14 +85,11 @@ def many_rows() -> None:
 
 def indexed_rows() -> None:
     """In several files, which do not fit into the cache; read by two workers."""
-    rows = 10 * ROWS
-    node = Ilion(pinned=False, more={"worker_threads": 2, "file_cache_size": "64MiB"}).wait()
-    server = indexes.Server("", node.address, node.native, rows // indexes.EACH)
-    server.make(indexes.SECOND_INDEX)
-    Recording(server.inserts("indexed", range(rows))).play(node)
-    for value in range(server.values):
-        server.find(value)
-    node.close()
+    with indexes.ilion(more={"worker_threads": 2, "file_cache_size": "64MiB"}) as (server, _):
+        for version in range(indexes.VERSIONS):
+            server.write(2 * ROWS, version)
+        for load in indexes.loads_of_node(server).values():
+            load(SECONDS / 4)
 
 
 def ring() -> None:

@@ -7,8 +7,9 @@ import struct
 import subprocess
 import tempfile
 from collections.abc import Iterable, Iterator, Sequence
+from typing import Protocol
 
-from servers import BUILD, Figures, Ilion
+from servers import BUILD, Figures
 
 REPLAY = os.path.join(BUILD, "bench/replay")
 CONNECTIONS = 16  # the kernel deals them to the workers
@@ -73,6 +74,15 @@ class Connection:
             self.receive()
 
 
+class Target(Protocol):
+    """What a recording is sent to."""
+
+    address: str
+    native: int
+
+    def cpu_s(self) -> float: ...
+
+
 class Recording:
     """Executions of prepared statements, to be sent as often as one likes by a client that costs next to nothing."""
 
@@ -82,7 +92,7 @@ class Recording:
         self.file.write(b"".join(header.pack(4, 0, k % 32768, Connection.EXECUTE, len(b)) + b for k, b in enumerate(bodies)))
         self.file.flush()
 
-    def play(self, node: Ilion, seconds: float = 0, in_flight: int = 512, command: Sequence[str] = ()) -> Figures:
+    def play(self, node: Target, seconds: float = 0, in_flight: int = 512, command: Sequence[str] = ()) -> Figures:
         """For so long, or once, with so many in flight on each connection: answers, seconds, client_cpu_s; and the
         processor time of the node."""
         before = node.cpu_s()
