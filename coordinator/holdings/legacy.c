@@ -23,14 +23,18 @@ static const char *find_keyspace(const schema *s, holding_part part, uuid id)
     return t ? t->keyspace : NULL;
 }
 
+/* Release 0.5.0 may also owe the entries of a table's indexes, which the conversion builds anew. */
 static void read_owed(coordinator *c, reader *in, arena *a)
 {
+    enum { OWED_INDEXES = 3 };
     while (rd_left(in) && !in->bad) {
         holding x = {RANGE_INCOMPLETE, rd_u8(in)};
         x.causes = rd_u8(in) & CAUSES_REFUSING;
         const uuid id = rd_uuid(in);
         x.table = x.part >= PART_ROWS ? id : (uuid){0};
         x.ranges = key_ranges_decode(in, a);
+        if ((int)x.part == OWED_INDEXES)
+            continue;
         in->bad |= x.part >= PARTS || !x.causes;
         const char *keyspace = find_keyspace(current_schema(c, c->home), x.part, id);
         if (!in->bad && x.part == PART_ALL)

@@ -838,13 +838,17 @@ static int co_fn measure_owed_row(node *n, err_info *err)
     return r < 0 ? r : (int)row.n;
 }
 
-/* As that release does after a missed change: part 0, cause 1, no id, and the whole ring. */
+/* As that release does: the indexes of a table (part 3), and everything (part 0) after a missed
+ * change (cause 1), each for the whole ring. */
 static int co_fn owe_everything(node *n, err_info *err)
 {
     buf row = {0};
-    buf_bytes(&row, BYTES_LIT("\0\1"));
-    buf_bytes(&row, uuid_bytes(&(uuid){0}));
-    key_ranges_encode(KEY_RANGES_ALL, &row);
+    for (int part = 3; part >= 0; part -= 3) {
+        buf_u8(&row, (uint8_t)part);
+        buf_u8(&row, 1);
+        buf_bytes(&row, uuid_bytes(&(uuid){0}));
+        key_ranges_encode(KEY_RANGES_ALL, &row);
+    }
     const int r = state_put(n, "owed", buf_view(&row), err);
     buf_done(&row);
     return r;
