@@ -94,7 +94,7 @@ static int co_fn visit_posting(file_source *s, uint64_t posting, bytes from)
 static int co_fn follow_postings(file_source *s, bytes from)
 {
     int r = narrow_places(s, from);
-    while (r == 0 && s->file) {
+    while (r == 0 && s->file && s->next <= s->last) {
         uint64_t posting;
         r = postings_seek(&s->postings, s->next, &posting);
         if (r < 0)

@@ -3,7 +3,12 @@
 
 #include <sys/param.h>
 
-enum { LISTS_MAX = 4096, STEPS_BEFORE_SEEK = 4 };
+enum {
+    LISTS_MAX = 4096,
+    STEPS_BEFORE_SEEK = 4,
+    FIRST_TURN_BLOCKS = 8,
+    TERMS_PER_BLOCK = 128 /* walking them costs about as much as scanning a block of rows */
+};
 
 typedef struct posting_list {
     uint64_t at; /* the current posting; NO_POSTING: none is left */
@@ -140,7 +145,7 @@ static int co_fn add_list(postings *p, bytes name, uint64_t from)
         return r;
     l.name = arena_copy(&p->arena, l.name);
     vec_push(&p->heap, memcpy(arena_alloc(&p->arena, sizeof l), &l, sizeof l));
-    p->overflows = p->heap.n > LISTS_MAX;
+    p->overflows = p->heap.n > LISTS_MAX; /* the rest of the segment is scanned */
     return 0;
 }
 
@@ -156,7 +161,8 @@ typedef struct covering {
     postings *p;
     uint64_t from; /* the first posting of interest */
     vec(term_span) left;
-    buf name; /* of the list at the iterator */
+    buf name;        /* of the list at the iterator */
+    uint64_t walked; /* terms */
 } covering;
 
 /* Moves the iterator to the first list of the span, or to the one after c->name. Returns 1 and its
@@ -205,13 +211,25 @@ static int co_fn take_group(covering *c, term_span *span, bytes last_term)
     return 0;
 }
 
+/* Counts a term. Once the walk has had its turn, it gives the next one to the scan. */
+static bool is_turn_over(covering *c)
+{
+    postings *p = c->p;
+    if (++c->walked <= (uint64_t)p->turn_blocks * TERMS_PER_BLOCK)
+        return false;
+    p->overflows = true;
+    p->scan_until = MIN(p->scan_until, c->from + ((uint64_t)p->turn_blocks << 32));
+    p->turn_blocks *= 2;
+    return true;
+}
+
 static int co_fn cover_span(covering *c, term_span span)
 {
     lookup *x = c->p->x;
     bytes term = BYTES_EMPTY;
     int r = 0;
     c->name.n = 0;
-    while (r == 0 && !c->p->overflows && (r = next_list(c, &span, &term)) > 0) {
+    while (r == 0 && !c->p->overflows && !is_turn_over(c) && (r = next_list(c, &span, &term)) > 0) {
         r = 0;
         if (span.to.p && bytes_cmp(term, span.to) >= 0) {
             if (span.level-- > 0)
@@ -259,6 +277,7 @@ static int co_fn open_term(postings *p, uint64_t from)
 static int co_fn open_segment(postings *p, uint64_t from)
 {
     p->is_open = true;
+    p->scan_until = p->file->segments.p[p->segment].last_posting;
     if (!segment_may_match(p->x, p->file, p->segment, &p->key))
         return 0;
     int r = p->x->q.terms.match == TERM_EQUAL ? open_term(p, from) : open_range(p, from);
@@ -269,11 +288,20 @@ static int co_fn open_segment(postings *p, uint64_t from)
 
 /* ---- the union ---- */
 
+static void close_segment(postings *p)
+{
+    p->is_open = p->overflows = false;
+    p->heap.n = 0;
+    arena_reset(&p->arena);
+}
+
 static int co_fn seek_in_segment(postings *p, uint64_t from, uint64_t *ret)
 {
+    if (p->overflows && from > p->scan_until)
+        close_segment(p);
     int r = p->is_open ? 0 : open_segment(p, from);
     if (r < 0 || p->overflows) {
-        *ret = p->file->segments.p[p->segment].last_posting;
+        *ret = p->scan_until;
         return r;
     }
     while (r == 0 && p->heap.n && p->heap.p[0]->at < from) {
@@ -292,16 +320,14 @@ int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret)
         int r = is_passed ? 0 : seek_in_segment(p, from, ret);
         if (r < 0 || *ret != NO_POSTING)
             return r;
-        p->is_open = p->overflows = false;
-        p->heap.n = 0;
-        arena_reset(&p->arena);
+        close_segment(p);
     }
     return 0;
 }
 
 void postings_init(postings *p, lookup *x, const terms_file *f)
 {
-    *p = (postings){x, f, .it = sstable_iter_new(f->table)};
+    *p = (postings){x, f, .turn_blocks = FIRST_TURN_BLOCKS, .it = sstable_iter_new(f->table)};
     sstable_iter_keep_blocks(p->it);
     arena_init(&p->arena, 1024);
 }

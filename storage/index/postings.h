@@ -1,7 +1,9 @@
 /* postings.h: the postings of a terms file that match a search, in ascending order.
  *
  * It unites lists of one segment at a time: those of the largest groups that lie within the range
- * of terms, and at its ends those of smaller groups and single terms.
+ * of terms, and at its ends those of smaller groups and single terms. A search that tests each term
+ * may walk many of them, where a scan of a few rows would fill the page. So the walk and the scan
+ * take turns, and each turn is twice as long as the last.
  *
  * Owner:  embeds; postings_done. The file is borrowed.
  * Errors: those of lookup_step; ERR_CORRUPT and ERR_IO of the terms file.
@@ -15,7 +17,9 @@ typedef struct postings {
     const terms_file *file;
     uint32_t segment;
     bool is_open;   /* the segment's lists are in the heap */
-    bool overflows; /* the segment has too many; its rows are better scanned */
+    bool overflows; /* the rows up to `scan_until` are better scanned */
+    uint64_t scan_until;
+    uint32_t turn_blocks; /* of rows in the scan's next turn */
     sstable_iter *it;
     buf key;
     arena arena; /* of the segment */
@@ -26,6 +30,6 @@ typedef struct postings {
 bool co_fn postings_may_exist(lookup *x, const terms_file *f);
 void postings_init(postings *p, lookup *x, const terms_file *f);
 /* The first posting that is not less than `from`, which must not decrease; or NO_POSTING. If it
- * sets `overflows`, the result is the segment's last posting instead, which may not match. */
+ * sets `overflows`, the result is the last place to scan instead. */
 int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret);
 void postings_done(postings *p);
