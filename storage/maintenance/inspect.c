@@ -103,7 +103,7 @@ int storage_verify_with(storage *s, request *rq, const uuid *table, const verify
     for (; i < files.n && r != ERR_CANCELLED; i++) {
         err_info why = {0};
         r = check_file(s, t, files.p[i], o, &why);
-        if (r == 0 && !o->quick)
+        if (r >= 0 && !o->quick)
             r = attached_verify(s, files.p[i], &why);
         file_list_release(s, &files.p[i], 1);
         ret->files++;

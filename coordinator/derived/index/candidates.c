@@ -27,6 +27,11 @@ void candidates_skip_partition(candidates *x, bytes key)
     advance_in(x, key, PART_END, BYTES_EMPTY);
 }
 
+void candidates_skip_to(candidates *x, index_position row)
+{
+    advance_in(x, row.key, PART_ROW, row.clustering);
+}
+
 /* A partition in which the command resumes is named again, if the index names partitions. */
 static void seek_start(candidates *x)
 {

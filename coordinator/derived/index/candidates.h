@@ -24,4 +24,6 @@ int candidates_open(candidates *x, const index_query *q);
 int co_fn candidates_next(candidates *x, arena *a, index_position *ret);
 /* Leaves out the remaining rows of a partition. */
 void candidates_skip_partition(candidates *x, bytes key);
+/* Leaves out the rows before this one. */
+void candidates_skip_to(candidates *x, index_position row);
 void candidates_close(candidates *x);

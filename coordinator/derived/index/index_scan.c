@@ -24,6 +24,8 @@ typedef struct index_scan {
     size_t checked, bytes;
     index_position seen; /* the last candidate that was listed; null key: none */
     index_position last; /* the last one that was checked; null key: none */
+    /* In this step, the rows of this partition are deleted up to this one; null clustering: all. */
+    index_position deleted_until;
 } index_scan;
 
 static bool names_rows(const index_scan *x)
@@ -246,6 +248,35 @@ static int co_fn read_ahead(index_scan *x, index_rows *rows, uint32_t i)
     return r;
 }
 
+static bool is_known_deleted(const index_scan *x, index_position at)
+{
+    index_position end = x->deleted_until;
+    return end.key.p && bytes_eq(end.key, at.key) &&
+           (!end.clustering.p || bytes_cmp(at.clustering, end.clustering) < 0);
+}
+
+/* A partition or range deletion that hides one candidate may hide many. If it is all that was
+ * found of this one, the scan goes on at the next row that the partition has. */
+static int co_fn pass_deleted_rows(index_scan *x, const index_row *row)
+{
+    const partition *p = row->found->n_partitions ? row->found->partitions : NULL;
+    if (!p || p->n_rows || !row->at.clustering.n ||
+        deletion_is_none(partition_deletion_at(p, row->at.clustering)))
+        return 0;
+    read_result *next;
+    int r = index_peek_rows(&x->q, row->at, 1, &next);
+    if (r < 0)
+        return r;
+    if (next->n_partitions && next->partitions->n_rows) {
+        x->deleted_until = (index_position){row->at.key, next->partitions->rows[0]->clustering};
+        candidates_skip_to(&x->candidates, x->deleted_until);
+    } else if (!next->more) {
+        x->deleted_until = (index_position){row->at.key};
+        candidates_skip_partition(&x->candidates, row->at.key);
+    }
+    return 0;
+}
+
 /* Checks candidate i, and adds what it names to the result. */
 static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
 {
@@ -258,11 +289,14 @@ static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
         candidates_skip_partition(&x->candidates, row->at.key);
         return 0;
     }
+    if (is_known_deleted(x, row->at))
+        return 0;
     int r = i < rows->read ? 0 : read_ahead(x, rows, i);
-    if (r == 0)
-        take_named_row(x, row);
+    if (r < 0)
+        return r;
+    take_named_row(x, row);
     x->checked++;
-    return r;
+    return pass_deleted_rows(x, row);
 }
 
 /* Copies a position into an arena. */
@@ -277,6 +311,7 @@ static void end_step(index_scan *x)
     arena kept;
     arena_init(&kept, 256);
     x->last = keep_position(x->last, &kept);
+    x->deleted_until = (index_position){0};
     arena_reset(x->q.rq->arena);
     x->seen = x->last = keep_position(x->last, x->q.rq->arena);
     arena_done(&kept);

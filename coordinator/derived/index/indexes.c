@@ -1,7 +1,10 @@
 #include "coordinator/derived/index/indexes.h"
 
+#include <sys/param.h>
+
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/index/candidates.h"
+#include "coordinator/derived/index/index_rows.h"
 #include "model/index/vector_options.h"
 #include "storage/vector/vector.h"
 
@@ -105,23 +108,52 @@ int co_fn indexes_reconcile(coordinator *c, request *rq, const read_request *q, 
 
 /* ---- samples ---- */
 
+/* A candidate that is a whole partition counts as many as it has rows. If they fill the sample,
+ * it reaches only to the last of them. Returns 0 if they do not. */
+static int co_fn count_rows(const index_query *q, bytes key, index_sample *sample)
+{
+    read_result *found;
+    int r = index_peek_rows(q, (index_position){key}, SAMPLE - sample->n, &found);
+    if (r < 0)
+        return r;
+    sample->n += MAX(found->live_rows, 1);
+    if (!found->more || !found->n_partitions || !found->partitions->n_rows)
+        return 0;
+    const partition *p = found->partitions;
+    arena *a = q->rq->arena;
+    sample->reach = arena_join(
+        a, key_partition_prefix(q->cmd->partitioner, key, a),
+        arena_join(a, bytes_of(&(uint8_t){PART_ROW}, 1), p->rows[p->n_rows - 1]->clustering));
+    return 1;
+}
+
+static int co_fn fill_sample(candidates *all, index_sample *sample)
+{
+    const index_query *q = all->q;
+    while (sample->n < SAMPLE) {
+        index_position at;
+        int r = candidates_next(all, q->rq->arena, &at);
+        sample->complete = r == 0;
+        if (r <= 0)
+            return r;
+        if (at.clustering.p)
+            sample->n++;
+        else if ((r = count_rows(q, at.key, sample)) != 0)
+            return r;
+    }
+    sample->reach = arena_copy(q->rq->arena, buf_view(&all->at));
+    return 0;
+}
+
 static index_sample co_fn take_sample(const index_query *q)
 {
     candidates all;
-    index_position ignored;
     index_sample sample = {0};
     int r = candidates_open(&all, q);
-    if (r == 0 && all.is_scan)
-        r = ERR_NOT_SUPPORTED;
-    while (r == 0 && sample.n < SAMPLE && !sample.complete) {
-        r = candidates_next(&all, q->rq->arena, &ignored);
-        sample.complete = r == 0;
-        sample.n += r > 0;
-        r = r < 0 ? r : 0;
-    }
-    sample.reach = arena_copy(q->rq->arena, buf_view(&all.at));
+    if (r == 0 && !all.is_scan)
+        r = fill_sample(&all, &sample);
     candidates_close(&all);
-    return r == 0 ? sample : (index_sample){0};
+    return r < 0 ? (index_sample){0} : sample;
 }
 
 index_sample co_fn indexes_sample(coordinator *c, const request *rq, const read_command *cmd)

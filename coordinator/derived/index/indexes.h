@@ -14,7 +14,7 @@ void co_fn indexes_declare(coordinator *c, const schema *s, const table *t);
 int co_fn indexes_read(coordinator *c, request *rq, const read_command *cmd, read_result **ret);
 int co_fn indexes_reconcile(coordinator *c, request *rq, const read_request *q, read_result **ret);
 
-/* How selective a clause is, judged by this node's first candidates. */
+/* How selective a clause is, judged by the first rows that this node's index names. */
 typedef struct index_sample {
     bool complete; /* the clause has no further candidates */
     uint32_t n;

@@ -230,7 +230,9 @@ def test_a_corrupt_sstable_is_left_out_and_healed(ring, at, compression):
 
 def test_the_only_replica_is_corrupt(tmp_path):
     with started(1, tmp_path.as_uri(), 'disk_failure_policy: ignore\n') as cluster:
-        cluster.execute(f"{KEYSPACE.format('ks', 1)}; {TABLE.format('ks.t')}; CREATE INDEX ON ks.t (v)")
+        cluster.execute(f"{KEYSPACE.format('ks', 1)}; {TABLE.format('ks.t')}; CREATE INDEX ON ks.t (v); "
+                        'CREATE MATERIALIZED VIEW ks.by_v AS SELECT * FROM ks.t '
+                        'WHERE v IS NOT NULL AND k IS NOT NULL PRIMARY KEY (v, k)')
         fill(cluster, 'ks.t')
         cluster.tool('backup', '--name', 'sound')
         fill(cluster, 'ks.t', range(200, 400))

@@ -80,8 +80,9 @@ def test_generated_index_name_stays_inside(own, thrift):
     thrift.system_add_column_family(t.CfDef('ks', 'inside', column_metadata=[t.ColumnDef(column, 'UTF8Type', 0)]))
     thrift.insert(b'k', t.ColumnParent('inside'), t.Column(column, b'v', 1), ONE)
     own.verify()
-    found = [p.relative_to(own.dir).parts[:-1] for p in pathlib.Path(own.dir).rglob('*outside*')]
-    assert found == [('data', 'ks')]
+    home = pathlib.Path(own.dir)
+    assert not [*home.rglob('*outside*'), *home.parent.glob('*outside*')]
+    assert list(home.glob('data/ks/inside-*/*-Terms.idx'))
 
 
 # ---- texts ----

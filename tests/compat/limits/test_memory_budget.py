@@ -11,6 +11,7 @@ from conftest import Node, require_program
 from handoffs import metric
 from memory_load import (INVALID, MIB, PROTOCOL_ERROR, BulkConnection, bounded, compressed, create_schema, fill_wide, noise,
                          peak_mib, query, reset_peak, second_client_is_served, startup)
+from restart_runs import post
 from thrift_client import connected, generated
 from waiting import eventually
 from wire import CheckedConnection, Connection, frame
@@ -152,13 +153,16 @@ def test_types_that_are_large_when_written_out(node):
         c.ask('DROP KEYSPACE deep')
 
 
-def test_index_entries_that_repeat_a_long_key(node):
+def test_many_indexed_values_under_a_long_key(node):
     with Connection(node) as c:
         c.ask('CREATE TABLE m.tagged (k blob PRIMARY KEY, tags set<int>)')
         c.ask('CREATE INDEX ON m.tagged (tags)')
         insert = 'INSERT INTO m.tagged (k, tags) VALUES (?, {%s})' % listed(5000, '{}')
-        assert TOO_MUCH in refused(node, query(insert, [noise(60_000)]))
-        assert c.ask('SELECT k FROM m.tagged').endswith(bytes(4))  # no rows
+        c.send(query(insert, [noise(60_000)]))
+        assert c.answer()[0] == wire.RESULT
+        for _ in 'memtable', 'SSTable':
+            assert c.ask('SELECT count(*) FROM m.tagged WHERE tags CONTAINS 4999').endswith(struct.pack('>q', 1))
+            post(node, 'flush')
 
 
 def test_one_value_written_to_many_rows(node):

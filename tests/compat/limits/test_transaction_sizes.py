@@ -185,16 +185,16 @@ def test_what_is_too_large_is_refused_and_not_applied(small):
         assert c.number('SELECT n FROM k.refused WHERE p = 0 AND c = 0') == 1
 
 
-def test_index_entries_count_before_the_proposal(small):
-    """Each entry repeats the long partition key."""
+def test_many_indexed_values_under_a_long_key(small):
+    """With the key repeated for each value, the write would exceed the memory budget."""
     where = f"WHERE p = '{'p' * 60000}'"
     with Client(small.nodes[0]) as c:
         c.run(f'CREATE TABLE k.indexed (p text PRIMARY KEY, n int, s set<int>) WITH {FULL}')
         c.run('CREATE INDEX ON k.indexed (s)')
         c.run(f'UPDATE k.indexed SET n = 1 {where}')
-        for condition in '', 'IF n = 1':
-            assert 'max_request_memory' in c.refusal(f'UPDATE k.indexed SET n = 2, s = {set(range(2000))} {where} {condition}')
-        assert c.number(f'SELECT n FROM k.indexed {where}') == 1
+        for n, condition in (2, ''), (3, 'IF n = 2'):
+            c.run(f'UPDATE k.indexed SET n = {n}, s = {set(range(n, 2000 * n, n))} {where} {condition}')
+            assert c.number(f'SELECT n FROM k.indexed WHERE s CONTAINS {1999 * n}') == n
 
 
 def test_keys_count_against_the_commit_log_segment():

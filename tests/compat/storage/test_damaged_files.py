@@ -25,7 +25,7 @@ KINDS = {
     'buffer': ('commitlog/Buffer-*.map', set()),
     'manifest': ('data/MANIFEST', set()),
     'table': ('data/ks/t-*/*-Data.ldb', FLUSHED),
-    'index': ('data/ks/t.by_v-*/*-Data.ldb', set()),
+    'index': ('data/ks/t-*/*-Terms.idx', set()),
     'view': ('data/ks/by_value-*/*-Data.ldb', set()),
     'graph': ('data/ks/t-*/*-Graph.vec', set()),
     'schema': ('data/system_schema/*/*-Data.ldb', LOGGED),
@@ -39,7 +39,7 @@ KINDS = {
 }
 WITHOUT_DATA = 'conf/*', 'output', '*.log', 'data/SPARE', '*/snapshots/*', '*/damaged/*', 'aside/*'
 CASES = [(kind, place) for kind, (files, _) in KINDS.items() for place in ('start', 'end')
-         if place == 'start' or files.endswith('.ldb')]
+         if place == 'start' or files.endswith(('.ldb', '.idx'))]
 
 
 def create_schema(ring):
