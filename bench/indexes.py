@@ -172,7 +172,7 @@ def compare(ours: Server, theirs: Server, loads_of: Callable[[Server], dict[str,
 def ilion(nodes: int = 1, tokens: int = 16, more: dict[str, object] | None = None) -> Iterator[tuple[Server, pathlib.Path]]:
     """The server, and the data directory of its first node."""
     ports, admins = (free_port(), free_port(), free_port()), [free_port() for _ in range(nodes)]
-    settings = {"num_tokens": tokens, "worker_threads": os.cpu_count(), **(more or {})}
+    settings = {"num_tokens": tokens, "worker_threads": os.cpu_count(), "write_request_timeout": "120s", **(more or {})}
 
     def flush() -> None:
         for admin in admins:
@@ -191,9 +191,9 @@ def ilion(nodes: int = 1, tokens: int = 16, more: dict[str, object] | None = Non
 def cassandra(nodes: int = 1, tokens: int = 16) -> Iterator[tuple[Server, pathlib.Path]]:
     options = ("-Dcassandra.auto_bootstrap=false", "-Dcassandra.ring_delay_ms=10000") if nodes > 1 else ()
     addresses = [f"127.0.13.{i + 1}" for i in range(nodes)]
+    settings = f"num_tokens: {tokens}\n" + "".join(f"{kind}_request_timeout: 120s\n" for kind in ("write", "read", "range"))
     with contextlib.ExitStack() as ends:
-        running = [ends.enter_context(cassandra5.serving(a, addresses[0], options, settings=f"num_tokens: {tokens}\n"))
-                   for a in addresses]
+        running = [ends.enter_context(cassandra5.serving(a, addresses[0], options, settings=settings)) for a in addresses]
         yield Server("Cassandra", (addresses[0], cassandra5.PORT), [c.process for c in running],
                      lambda: [c.settle() for c in running]), running[0].home
 
