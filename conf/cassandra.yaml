@@ -382,8 +382,8 @@ commitlog_sync: periodic
 # The size above which flushes and merges divide their output into shards
 # (docs/operate/compaction.md). Default: chosen by the node's data and free space.
 # compaction_shard_size:
-# The SSTables that keep a file descriptor, and at most half of `ulimit -n`. Each uncached read of
-# the others opens its file.
+# The SSTables and index files that keep a file descriptor, and at most half of `ulimit -n`. Each
+# uncached read of the others opens its file.
 # max_open_sstables: 2048
 
 # ---- Timeouts ------------------------------------------------------------------------------

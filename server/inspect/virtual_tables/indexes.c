@@ -37,7 +37,7 @@ static void put_index(virtual_rows *v, const table *t, const index_def *ix)
     begin_row(v, t, ix, "", 0);
     virtual_text(v, "analyzer", ix->analyzer ? "NonTokenizingAnalyzer" : "NoOpAnalyzer");
     virtual_flag(v, "is_building", !built);
-    virtual_flag(v, "is_queryable", built);
+    virtual_flag(v, "is_queryable", built); /* as in Cassandra; queries scan until then */
     virtual_flag(v, "is_string", type_is_text(index_term_type(ix)));
 }
 
