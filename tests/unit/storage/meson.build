@@ -31,6 +31,7 @@ unit_programs += {'storage': {
     'storage-hazards': ['test_hazards.c'],
     'storage-hints': ['test_hints.c'],
     'storage-import': ['maintenance/test_import.c'],
+    'storage-index': ['test_index.c'],
     'storage-large': ['test_large.c'],
     'storage-large-long': ['test_large.c', 'long'],
     'storage-malformed': ['sweeps/test_malformed.c'],

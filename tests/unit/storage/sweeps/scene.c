@@ -100,6 +100,25 @@ void scene_sync_disk(scene *x)
     sync_tree(&(tree_walk){x->n.e, ""}, "n");
 }
 
+typedef struct file_count {
+    const char *text;
+    unsigned n;
+} file_count;
+
+static void count_file(void *arg, const char *name)
+{
+    file_count *count = arg;
+    count->n += strstr(name, count->text) != NULL;
+}
+
+unsigned scene_count_files(scene *x, const char *text)
+{
+    file_count count = {text};
+    int r = env_list(x->n.e, TABLE_PATH, count_file, &count, NULL);
+    check(r == 0 || r == ERR_NOT_FOUND);
+    return count.n;
+}
+
 void scene_write(scene *x, const uuid *table, uint64_t sequence, unsigned n)
 {
     static kept_table unused; /* only counters depend on what was written before */

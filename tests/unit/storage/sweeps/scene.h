@@ -35,6 +35,8 @@ void scene_start(scene *x);
 void scene_stop(scene *x); /* a stopped one stays so */
 /* Makes the names of all files durable. */
 void scene_sync_disk(scene *x);
+/* How many files of TABLE have this text in their names. */
+unsigned scene_count_files(scene *x, const char *text);
 /* Starts, and fills TABLE: the three files above, and a memtable. */
 void scene_fill(scene *x);
 /* Writes the first n changes of a random sequence. */
