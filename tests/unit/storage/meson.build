@@ -8,7 +8,7 @@ endforeach
 unit_programs += {'storage': {
   'dependencies': [storage, runtime_sim, runtime_uv, leveldb, lz4, deflate, declare_dependency(link_with: twins)],
   'support': files('compaction/dense_node.c', 'compaction/strategy_sim.c', 'formats/leveldb.cc', 'sweeps/changes.c',
-    'sweeps/logs.c', 'sweeps/queries.c', 'sweeps/scene.c'),
+    'sweeps/indexes.c', 'sweeps/logs.c', 'sweeps/queries.c', 'sweeps/scene.c'),
   'tests': {
     'btree': ['test_btree.c'],
     'chunk-file': ['formats/test_chunk_file.c'],

@@ -53,6 +53,7 @@ typedef struct operation {
     /* Fails with x->n.err. It must succeed when it is repeated after a failure. */
     int (*run)(scene *x);
     void (*prepare)(scene *x); /* after scene_fill; may be NULL */
+    void (*inspect)(scene *x); /* at the end of each run, on a disk that works; may be NULL */
     bool offline;              /* the storage is stopped, and may be unable to start before it */
     bool omits;                /* leaves what it cannot read out of its answer, by design */
     bool trusts_reads;         /* a bit that is read wrong may change its outcome, by design */
@@ -61,4 +62,4 @@ typedef struct operation {
 } operation;
 
 /* Each list ends with an operation that has no name. */
-extern const operation queries[], changes[], log_operations[];
+extern const operation queries[], changes[], log_operations[], index_operations[];

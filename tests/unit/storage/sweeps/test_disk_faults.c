@@ -107,6 +107,8 @@ static void repeat_and_check(void *arg)
     if (!x->n.s)
         scene_start(x);
     expect(w, scene_rows(x) == w->rows_after, "the rows are wrong");
+    if (w->op->inspect)
+        w->op->inspect(x);
     scene_stop(x);
 }
 
@@ -191,5 +193,6 @@ static int sweep_all(const operation *all, const char *only)
 TEST_MAIN()
 {
     const char *only = argc > 1 ? argv[1] : NULL;
-    return sweep_all(queries, only) + sweep_all(changes, only) + sweep_all(log_operations, only);
+    return sweep_all(queries, only) + sweep_all(changes, only) + sweep_all(log_operations, only) +
+           sweep_all(index_operations, only);
 }
