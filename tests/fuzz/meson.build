@@ -58,9 +58,12 @@ foreach name, deps : {'execute': [heap_meter], 'execute_thrift': [], 'login': []
   endif
 endforeach
 
-test('fuzz-graph', executable('fuzz_graph', 'graph.c', dependencies: [replay, storage, runtime_sim]),
-  args: [meson.current_source_dir() / 'corpus' / 'graph', '500'], suite: 'fuzz', timeout: 300)
-if cc.get_id() == 'clang'
-  executable('libfuzzer_graph', 'graph.c', dependencies: [storage, runtime_sim],
-    link_args: '-fsanitize=fuzzer', build_by_default: false)
-endif
+# Files that are attached to an SSTable. Each input starts a storage.
+foreach name : ['graph', 'terms']
+  test('fuzz-' + name, executable('fuzz_' + name, name + '.c', dependencies: [replay, storage, runtime_sim]),
+    args: [meson.current_source_dir() / 'corpus' / name, '500'], suite: 'fuzz', timeout: 300)
+  if cc.get_id() == 'clang'
+    executable('libfuzzer_' + name, name + '.c', dependencies: [storage, runtime_sim],
+      link_args: '-fsanitize=fuzzer', build_by_default: false)
+  endif
+endforeach
