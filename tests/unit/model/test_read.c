@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/must.h"
 #include "gen.h"
 #include "model/read/read.h"
 #include "model/read/repair.h"
@@ -535,6 +536,76 @@ static void test_command_codec(void **state)
     buf_done(&again);
 }
 
+/* Encodes a read of these ranges, and decodes it again. */
+static int recode_ranges(read_command c, const key_range *all, uint32_t n, read_command *ret)
+{
+    buf b = {0};
+    c.only = &(range_set){n, all};
+    read_command_encode(&c, &b);
+    bytes encoded = arena_copy(&A, buf_view(&b));
+    buf_done(&b);
+    for (size_t size = 0; size < encoded.n; size++)
+        assert_int_equal(read_command_decode(bytes_of(encoded.p, size), &A, ret, NULL),
+                         ERR_CORRUPT);
+    return read_command_decode(encoded, &A, ret, NULL);
+}
+
+static bool is_same_bound(bytes a, bytes b)
+{
+    return !a.p == !b.p && bytes_eq(a, b);
+}
+
+/* Each run of these ranges, with and without an index clause, which precedes them. */
+static void test_command_ranges_codec(void **state)
+{
+    (void)state;
+    const key_range all[] = {{BYTES_NULL, BYTES_LIT("b")},
+                             {BYTES_LIT("b"), BYTES_LIT("c")},
+                             {BYTES_LIT("e"), BYTES_LIT("e")},
+                             {BYTES_LIT("g"), BYTES_NULL}};
+    read_command back;
+    for (uint32_t first = 0; first < ARRAY_LEN(all); first++)
+        for (uint32_t n = 1; first + n <= ARRAY_LEN(all); n++) {
+            read_command c = {.from = all[first].from, .to = all[first + n - 1].to, .limit = 5};
+            c.index.value = n % 2 ? BYTES_LIT("value") : BYTES_NULL;
+            assert_int_equal(recode_ranges(c, all + first, n, &back), 0);
+            assert_true(is_same_bound(back.index.value, c.index.value) && back.limit == 5);
+            assert_non_null(back.only);
+            assert_int_equal(back.only->n, n);
+            for (uint32_t i = 0; i < n; i++)
+                assert_true(is_same_bound(back.only->p[i].from, all[first + i].from) &&
+                            is_same_bound(back.only->p[i].to, all[first + i].to));
+        }
+}
+
+static void test_malformed_command_ranges(void **state)
+{
+    (void)state;
+    const bytes a = BYTES_LIT("a"), b = BYTES_LIT("b"), c = BYTES_LIT("c"), d = BYTES_LIT("d");
+    const struct {
+        const char *fault;
+        read_command command;
+        uint32_t n;
+        key_range ranges[2];
+    } all[] = {
+        {"no range", {.to = d}, 0},
+        {"a reversed range", {.to = d}, 2, {{b, a}, {c, d}}},
+        {"overlapping ranges", {.to = d}, 2, {{a, c}, {b, d}}},
+        {"descending ranges", {.to = b}, 2, {{c, d}, {a, b}}},
+        {"a range after the ring's end", {.to = d}, 2, {{a, BYTES_NULL}, {c, d}}},
+        {"a second range without a start", {.to = d}, 2, {{a, b}, {BYTES_NULL, d}}},
+        {"an end before the command's", {.to = d}, 1, {{a, c}}},
+        {"an end after the command's", {.to = c}, 1, {{a, d}}},
+        {"no end, unlike the command", {.to = BYTES_EMPTY}, 1, {{a, BYTES_NULL}}},
+        {"an end, unlike the command", {.to = BYTES_NULL}, 1, {{BYTES_NULL, BYTES_EMPTY}}},
+        {"ranges in a read of one partition", {.key = a, .to = d}, 1, {{a, d}}},
+    };
+    read_command back;
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        if (recode_ranges(all[i].command, all[i].ranges, all[i].n, &back) != ERR_CORRUPT)
+            fail_msg("accepted %s", all[i].fault);
+}
+
 /* Against asking every range at every point. */
 static void test_ranges(void **state)
 {
@@ -569,10 +640,15 @@ static void test_ranges(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ranges),        cmocka_unit_test(test_merge_equals_all),
-        cmocka_unit_test(test_digest),        cmocka_unit_test(test_digest_of_ranges),
-        cmocka_unit_test(test_diff_repairs),  cmocka_unit_test(test_result_codec),
+        cmocka_unit_test(test_ranges),
+        cmocka_unit_test(test_merge_equals_all),
+        cmocka_unit_test(test_digest),
+        cmocka_unit_test(test_digest_of_ranges),
+        cmocka_unit_test(test_diff_repairs),
+        cmocka_unit_test(test_result_codec),
         cmocka_unit_test(test_command_codec),
+        cmocka_unit_test(test_command_ranges_codec),
+        cmocka_unit_test(test_malformed_command_ranges),
     };
     arena_init(&A, 65536);
     int r = cmocka_run_group_tests(tests, NULL, NULL);
