@@ -404,6 +404,7 @@ static int scan_one(reading *r, bytes prefix)
 static int read_behind_head(reading *r, bytes prefix)
 {
     scan_done(&r->scan);
+    counters_add_examined(r->counters, r->scan.entries, r->scan.bytes);
     begin_scan(r);
     head_unref(r->head);
     r->head = NULL;

@@ -17,6 +17,7 @@ void scan_init(scan *s, partitioner p, arena *a)
     s->backward = s->valid = s->sequential = s->keeps_blocks = false;
     s->weight = 1;
     s->files = 0;
+    s->entries = s->bytes = 0;
     s->failed = NULL;
     s->partition = BYTES_NULL;
     s->merged[0] = s->merged[1] = (buf){0};
