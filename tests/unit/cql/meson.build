@@ -8,9 +8,10 @@ endforeach
 
 unit_programs += {'cql': {
   'dependencies': [cql_node, cql_parse],
-  'support': files('dump.c'),
+  'support': files('cost_query.c', 'cost_table.c', 'dump.c'),
   'tests': {
     'cql-bodies': ['test_bodies.c', files('bodies.txt')],
+    'cql-costs': ['test_costs.c'],
     'cql-cursor': ['test_cursor.c'],
     'cql-execute': ['test_execute.c'],
     'cql-index-kinds': ['test_index_kinds.c'],
