@@ -1,5 +1,6 @@
 /* attached_build.c: builds or opens one attached file. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/log_history.h"
 #include "storage/attached/attached_internal.h"
@@ -99,6 +100,14 @@ static int build_whole(void *arg, err_info *err)
 
 /* ---- on worker 0 ---- */
 
+/* An index of long values is as large as its SSTable. Queries work without a missing file, so its
+ * build must not take the last free space. */
+static uint64_t space_needed(const job *j, const build_order *o)
+{
+    uint64_t estimate = j->kind->estimate_size(&j->source);
+    return o->reason == BUILD_MISSING ? MAX(estimate, sstable_size(o->sstable)) : estimate;
+}
+
 /* As work that is listed and can be stopped. A cheap build that is part of other work is not
  * throttled, because that work has paid for these bytes. */
 static int co_fn build_as_work(job *j, const build_order *o, err_info *err)
@@ -112,7 +121,7 @@ static int co_fn build_as_work(job *j, const build_order *o, err_info *err)
                       .is_unthrottled = o->reason != BUILD_MISSING && j->kind->is_cheap};
     j->slot->work = &work;
     file_work_begin(s, &work);
-    int r = file_work_reserve(&work, j->kind->estimate_size(&j->source), err);
+    int r = file_work_reserve(&work, space_needed(j, o), err);
     if (r == 0)
         r = file_work_run(&work, build_step, j, err);
     env_offload(s->env, POOL_LONG, free_build, j);

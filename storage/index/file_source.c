@@ -4,7 +4,10 @@
 
 #include "storage/index/postings.h"
 
-enum { FEW_BLOCKS = 8 }; /* scanning them costs less than uniting the lists of a range of terms */
+enum {
+    FEW_BLOCKS = 8, /* scanning them costs less than uniting the lists of a range of terms */
+    LARGE_ROW_BYTES = 64 << 10
+};
 
 struct file_source {
     lookup *x;
@@ -12,6 +15,7 @@ struct file_source {
     terms_file *file; /* NULL: all rows are scanned */
     postings postings;
     sstable_iter *rows;
+    buf key; /* of a large candidate */
     bool has_begun;
     uint64_t next, last; /* places: none before `next` is a candidate, and none after `last` */
 };
@@ -45,6 +49,14 @@ static void release_file(file_source *s)
     s->file = NULL;
 }
 
+static void reset_rows(file_source *s)
+{
+    sstable_iter_free(s->rows);
+    s->rows = sstable_iter_new_for(s->of, s->x->rq->arena);
+    if (s->file)
+        sstable_iter_keep_blocks(s->rows); /* the caller reads these rows next */
+}
+
 /* After an error of the terms file, the rows are scanned. Other errors are returned. */
 static int give_up_file(file_source *s, int result)
 {
@@ -54,8 +66,7 @@ static int give_up_file(file_source *s, int result)
     attached_report_damage(s->x->storage, &s->file->base, err);
     *err = (err_info){0};
     release_file(s);
-    s->rows = sstable_iter_free(s->rows); /* a false posting may have moved it too far */
-    s->rows = sstable_iter_new_for(s->of, s->x->rq->arena);
+    reset_rows(s); /* a false posting may have moved them too far */
     return 0;
 }
 
@@ -107,13 +118,24 @@ static int co_fn follow_postings(file_source *s, bytes from)
     return r;
 }
 
+/* A query has a candidate in each SSTable, so it must not hold the blocks of large ones. */
+static bytes take_candidate(file_source *s)
+{
+    if (sstable_iter_value(s->rows).n < LARGE_ROW_BYTES)
+        return sstable_iter_key(s->rows);
+    s->key.n = 0;
+    buf_bytes(&s->key, sstable_iter_key(s->rows));
+    reset_rows(s);
+    return buf_view(&s->key);
+}
+
 int co_fn file_source_seek(file_source *s, bytes from, bytes *ret_key)
 {
     int r = s->file ? follow_postings(s, from) : 0;
     if (r == 0 && !s->file)
         r = scan_rows(s, from, UINT64_MAX);
     bool is_found = r > 0 && !lookup_is_past_key(s->x, sstable_iter_key(s->rows));
-    *ret_key = is_found ? sstable_iter_key(s->rows) : BYTES_NULL;
+    *ret_key = is_found ? take_candidate(s) : BYTES_NULL;
     return r < 0 ? r : 0;
 }
 
@@ -131,12 +153,10 @@ file_source *co_fn file_source_new(lookup *x, sstable *of)
         return NULL;
     }
     file_source *s = xmalloc(sizeof *s);
-    *s = (file_source){x, of, (terms_file *)f, .rows = sstable_iter_new_for(of, x->rq->arena),
-                       .last = UINT64_MAX};
-    if (f) {
+    *s = (file_source){x, of, (terms_file *)f, .last = UINT64_MAX};
+    reset_rows(s);
+    if (f)
         postings_init(&s->postings, x, s->file);
-        sstable_iter_keep_blocks(s->rows); /* the caller reads these rows next */
-    }
     return s;
 }
 
@@ -146,5 +166,6 @@ void file_source_free(file_source *s)
         return;
     release_file(s);
     sstable_iter_free(s->rows);
+    buf_done(&s->key);
     free(s);
 }

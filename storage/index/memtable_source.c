@@ -24,6 +24,9 @@ struct memtable_source {
     uint64_t removals;       /* when it began */
     vec(const btree_entry *) found;
     size_t taken;
+    /* The last row that did not match, and when that was seen. It may have many entries. */
+    bytes stale_key;
+    partition_moment stale_at;
 };
 
 static bytes term_of(const btree_entry *e)
@@ -68,6 +71,10 @@ static int co_fn check_entry(memtable_source *s, const btree_entry *e)
 {
     lookup *x = s->x;
     bytes key = key_of(e), value;
+    if (bytes_eq(key, s->stale_key)) {
+        memtable_forget_term(s->m, &x->q.terms.index->base, e, s->stale_at);
+        return lookup_step(x, key.n);
+    }
     bytes prefix = bytes_of(key.p, key_partition_length(x->storage->o.partitioner, key));
     bytes rest = bytes_from(key, prefix.n);
     uint8_t parts;
@@ -79,8 +86,11 @@ static int co_fn check_entry(memtable_source *s, const btree_entry *e)
         r = find_covering(s, prefix, rest, parts, &covering);
     if (r == 0 && value.p)
         r = lookup_matches(x, key, value, covering);
-    if (r == 0)
+    if (r == 0) {
         memtable_forget_term(s->m, &x->q.terms.index->base, e, checked);
+        s->stale_key = key;
+        s->stale_at = checked;
+    }
     int paced = r < 0 ? r : lookup_step(x, key.n + value.n);
     return paced < 0 ? paced : r;
 }

@@ -35,9 +35,16 @@ typedef struct lane_call {
     env *env;
 } lane_call;
 
+static bool follows_in_partition(const rows_read *x, const index_row *row)
+{
+    return row > x->rows && bytes_eq(row[-1].at.key, row->at.key);
+}
+
+/* The static row may be large, so only the first row of a partition is read with it. */
 static int co_fn read_one(const rows_read *x, request *rq, index_row *row)
 {
     read_command own = index_base_command(x->cmd);
+    own.with_static = own.with_static && !follows_in_partition(x, row);
     clustering_slice one = slice_of_row(row->at.clustering, rq->arena);
     own.key = row->at.key;
     own.slices = &one;
@@ -93,6 +100,19 @@ static int lanes_end(rows_read *x)
     return r;
 }
 
+/* Gives the other rows of each partition the static row that was read with its first. */
+static void share_static_rows(const rows_read *x, uint32_t n)
+{
+    row *shared = NULL;
+    for (const index_row *at = x->rows; at < x->rows + n; at++) {
+        partition *p = at->found->n_partitions ? at->found->partitions : NULL;
+        if (!follows_in_partition(x, at))
+            shared = p ? p->static_row : NULL;
+        else if (p)
+            p->static_row = shared;
+    }
+}
+
 int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, index_rows *rows,
                           size_t room)
 {
@@ -107,8 +127,12 @@ int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, 
         env_each(rq->env, x.n_lanes, x.n_lanes, lane_run, &x);
     else
         lane_read(&(lane_call){&x, x.lanes, rq->env});
-    rows->read += x.next < left ? x.next : left;
-    return lanes_end(&x);
+    uint32_t n = x.next < left ? x.next : left;
+    rows->read += n;
+    int r = lanes_end(&x);
+    if (r == 0 && cmd->with_static)
+        share_static_rows(&x, n);
+    return r;
 }
 
 int co_fn index_peek_rows(const index_query *q, index_position after, uint32_t limit,

@@ -6,7 +6,7 @@ import pytest
 
 from backup_clusters import BackupCluster
 from conftest import require_program
-from memory_load import bounded, peak_mib, reset_peak
+from memory_load import bounded, noise, peak_mib, reset_peak
 from read_cost import cluster_with_keyspace, local_reads, pages, write_all
 from releases import with_release
 from waiting import eventually
@@ -174,3 +174,26 @@ def test_index_tables_convert_while_queries_stay_right(earlier):
     finally:
         ring.disconnect()
         ring.remove()
+
+
+def test_rows_of_one_partition_share_its_static_row(single):
+    single.execute(f"CREATE TABLE shared (k int, c int, s int static, sai text, PRIMARY KEY (k, c)); {KINDS['sai'].format('shared')}")
+    write_all(single, [f"INSERT INTO shared (k, c, sai) VALUES ({k}, {c}, 'a')" for k in range(9) for c in range(40)] +
+              [f'UPDATE shared SET s = {k} WHERE k = {k}' for k in range(0, 9, 2)])
+    single.tool('flush')
+    write_all(single, [f'DELETE FROM shared WHERE k = {k} AND c = 0' for k in range(9)])
+    for size in 7, 5000:
+        rows = sum(pages(single, "SELECT k, c, s FROM shared WHERE sai = 'a'", size), [])
+        assert sorted(rows) == [(k, c, None if k % 2 else k) for k in range(9) for c in range(1, 40)]
+
+
+def test_large_rows_in_many_sstables_fit_a_small_budget():
+    with cluster_with_keyspace(1, 'request_memory_budget: 32MiB\nworker_threads: 1\n') as cluster:
+        cluster.execute("CREATE TABLE t (k int, c int, sai text, v blob, PRIMARY KEY (k, c)) WITH compaction = "
+                        f"{{'class': 'SizeTieredCompactionStrategy', 'enabled': 'false'}}; {KINDS['sai'].format('t')}")
+        insert = cluster.session.prepare("INSERT INTO t (k, c, sai, v) VALUES (1, ?, ?, ?)")
+        for c in range(1, 50):
+            cluster.session.execute(insert, (-c, 'other', b''))
+            cluster.session.execute(insert, (c, 'a', noise(1 << 20, c)))
+            cluster.tool('flush', 'ks')
+        assert cluster.rows("SELECT c FROM t WHERE sai = 'a' LIMIT 1") == [(1,)]
