@@ -27,6 +27,8 @@ static bool has_other_member(const gossip *g)
 
 bool bootstrap_is_seed(const node *n)
 {
+    if (!n->config->may_found_cluster)
+        return false;
     if (n->config->is_seed || !n->gossiper)
         return n->config->is_seed;
     seed_role role = seeds_role(gossiper_seeds(n->gossiper), n->config->broadcast_address);

@@ -45,11 +45,13 @@ bool join_is_waiting(const node *n)
 
 /* A node that was in the ring before, or is a seed, may start alone: its seeds may come later. A
  * new one must not found a second cluster, so of the seeds whose peers do not resolve only the
- * first may, after a wait. */
+ * first may, after a wait, and none if may_found_cluster is off. */
 static bool may_start_alone(const node *n, int seed_error, int64_t waited_us)
 {
     if (cluster_is_member(n))
         return true;
+    if (!n->config->may_found_cluster)
+        return false;
     if (seed_error == ERR_NOT_FOUND)
         return seeds_role(gossiper_seeds(n->gossiper), n->config->broadcast_address).first &&
                waited_us >= n->config->ring_delay_ms * 1000;
@@ -84,9 +86,20 @@ static int co_fn wait_for_seeds(node *n, err_info *err)
     }
 }
 
+static bool has_other_seeds(const node *n)
+{
+    char *const *addresses;
+    return gossip_seeds(gossiper_state(n->gossiper), &addresses) > 0;
+}
+
+/* Learns the members from the seeds, and refuses a start that would harm their ring. */
 static int co_fn ask_seeds(node *n, err_info *err)
 {
     int r = wait_for_seeds(n, err);
+    if (r == 0 && !n->config->may_found_cluster && !cluster_is_member(n) && !has_other_seeds(n))
+        return err_set(err, ERR_CONFIG,
+                       "This node has no data, and is its own only seed. Add a member of its "
+                       "cluster to the seeds, or set may_found_cluster: true to start a new one");
     if (r == 0 && gossip_displaces_member(gossiper_state(n->gossiper)))
         return err_set(err, ERR_CONFIG,
                        "The address /%s belonged to another node of the ring, which has not "
