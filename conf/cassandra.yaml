@@ -47,6 +47,9 @@ seed_provider:
 # Whether a new node streams its ranges from their replicas before it serves. Seeds never do. With
 # false, the node is empty until you run nodetool rebuild.
 # auto_bootstrap: true
+# Whether a seed without data starts a new cluster if no other seed answers. With false, it waits
+# for a member and bootstraps like any other node. Set it to false once the cluster exists.
+# may_found_cluster: true
 # The rate limit for streaming to other nodes. With 0 there is none. Streaming yields to client
 # requests in any case.
 # stream_throughput_outbound: 0MiB/s
@@ -180,6 +183,13 @@ rpc_port: 9160
 # commitlog_directory: /var/lib/ilion/commitlog
 # hints_directory: /var/lib/ilion/hints
 # saved_caches_directory: /var/lib/ilion/saved_caches
+
+# Whether the node writes system.log. With false, it logs only to standard output, and must run in
+# the foreground.
+# log_to_file: true
+# The form of the log's lines: text, or json for one object on each line, with the fields time (UTC),
+# level, thread, file, line and message.
+# log_format: text
 
 # Whether other users of the machine may read data, commit log, hints, caches and logs, as far as
 # the umask allows. With false, only the node's user and group can.

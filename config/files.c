@@ -234,7 +234,7 @@ static int read_logging(config *c, const config_source *s, err_info *e)
     if (!file || !*file)
         file = arena_printf(&c->mem, "%s/system.log",
                             c->logdir ? c->logdir : arena_printf(&c->mem, "%s/logs", c->home));
-    c->log_file = file;
+    c->log_file = c->log_to_file ? file : NULL;
     return 0;
 }
 

@@ -5,7 +5,9 @@ set -euo pipefail
 
 conf=${CASSANDRA_CONF:-/etc/cassandra}
 data=${ILION_DATA_DIR:-/var/lib/cassandra}
-image_rackdc=/opt/ilion/share/cassandra-rackdc.properties # exists only in the image
+logs=${CASSANDRA_LOG_DIR:-/var/log/cassandra}
+# The unchanged configuration, which exists only in the image.
+image_yaml=/opt/ilion/share/cassandra.yaml image_rackdc=/opt/ilion/share/cassandra-rackdc.properties
 yaml_keys=(broadcast_address broadcast_rpc_address cluster_name endpoint_snitch listen_address
     num_tokens rpc_address start_rpc)
 
@@ -96,21 +98,40 @@ keep_earlier_names() {
     fi
 }
 
+# Continues with a directory in the volume: copies of the two files that this script changes, and
+# links to the others.
+copy_configuration() {
+    local copy=$data/.configuration file
+    rm -rf "$copy"
+    mkdir -m 700 "$copy"
+    for file in "$conf"/*; do
+        case ${file##*/} in
+        cassandra.yaml | cassandra-rackdc.properties) cat "$file" >"$copy/${file##*/}" ;;
+        *) ln -s "$file" "$copy" ;;
+        esac
+    done
+    export CASSANDRA_CONF=$copy
+    conf=$copy
+}
+
+# A read-only cassandra.yaml of the user's own is used as it is, unless a variable must change it.
 configure() {
     local key name given=
     for key in "${yaml_keys[@]}" seeds dc rack; do
         name=CASSANDRA_${key^^}
         [[ ${!name:-} != *[[:cntrl:]]* ]] || fail "$name contains a line break or another control character"
-        given=${!name:+$name}${given:+ $given}
+        given+=${!name:-}
     done
     [[ -f $conf/cassandra.yaml ]] || fail "$conf/cassandra.yaml does not exist"
-    if [[ -w $conf/cassandra.yaml ]]; then
-        set_defaults
-        write_yaml
-        write_rackdc
-    elif [[ $given ]]; then
-        fail "$conf/cassandra.yaml is read-only. Mount it writable, or unset" $given
+    if [[ ! -w $conf/cassandra.yaml ]] && { [[ $given ]] || cmp -s "$conf/cassandra.yaml" "$image_yaml"; }; then
+        [[ -w $data ]] || fail "neither $conf/cassandra.yaml nor $data is writable. Mount a volume at $data"
+        copy_configuration
     fi
+    keep_earlier_names
+    [[ -w $conf/cassandra.yaml ]] || return 0
+    set_defaults
+    write_yaml
+    write_rackdc
 }
 
 if (($# == 0)) || [[ $1 == -* ]]; then set -- cassandra -f "$@"; fi
@@ -122,10 +143,15 @@ if [[ $data == /var/lib/cassandra ]] && grep -q '^[^ ]* /var/lib/ilion[ /]' /pro
     data=/var/lib/ilion
     export ILION_DATA_DIR=$data
 fi
-keep_earlier_names
 configure
+owned=("$data" /var/log/cassandra)
+if [[ -d $logs && ! -w $logs ]]; then
+    owned=("$data")
+    set -- "$1" -Dcassandra.settings.log_to_file=false "${@:2}"
+fi
 if ((EUID == 0)) && [[ -f $image_rackdc ]]; then
     # A new volume belongs to root. The launcher then runs the node as the data's owner.
-    find "$data" /var/log/cassandra ! -user 999 -exec chown -h 999:999 {} +
+    find "${owned[@]}" ! -user 999 -exec chown -h 999:999 {} + ||
+        fail "cannot give $data to user 999. Without capabilities, run the container with --user 999"
 fi
 exec "$@"

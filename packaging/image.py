@@ -43,6 +43,7 @@ def make_root(home: pathlib.Path, root: pathlib.Path) -> None:
     (root / 'opt/ilion/conf').rename(root / 'etc/cassandra')
     for name in 'etc/cassandra', 'opt/ilion/share':  # the entry point compares the two
         shutil.copy(ROOT / 'containers/cassandra-rackdc.properties', root / name)
+    shutil.copy(root / 'etc/cassandra/cassandra.yaml', root / 'opt/ilion/share')
     shutil.copy(ROOT / 'containers/docker-entrypoint.sh', root / 'usr/local/bin')
     add_shell(root, Bundle(root / 'opt/ilion', System()))
     for name, text in FILES.items():

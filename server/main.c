@@ -215,12 +215,18 @@ static void apply_file_limit(config *c, logger *log)
                  (unsigned long long)files.rlim_cur);
 }
 
+static bool logs_to_stdout(const daemon_process *d)
+{
+    return d->options.foreground && !d->options.temporary;
+}
+
 static int run(daemon_process *d, err_info *err)
 {
     const config *c = d->config;
     file_modes_restrict_new(c);
-    bool to_stdout = d->options.foreground && !d->options.temporary;
-    int r = log_file_open(c->log_file, (log_level)c->log_level, to_stdout, &d->log, err);
+    const log_options logging = {c->log_file, (log_level)c->log_level, logs_to_stdout(d),
+                                 (log_style)c->log_format};
+    int r = log_file_open(&logging, &d->log, err);
     if (r < 0)
         return r;
     logger *log = log_file_logger(d->log);
@@ -304,6 +310,10 @@ static int prepare(daemon_process *d, err_info *err)
     int r = read_config(d, err);
     if (r < 0)
         return r;
+    if (!d->config->log_file && !logs_to_stdout(d))
+        return err_set(err, ERR_CONFIG,
+                       "log_to_file: false leaves only standard output for the log, so start the "
+                       "node in the foreground with -f");
     bool stays = daemon_take_restart_mark() || o->foreground || o->temporary;
     return stays ? daemon_foreground(o->pid_file, &d->link, err)
                  : daemonize(o->pid_file, &d->link, err);

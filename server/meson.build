@@ -4,7 +4,7 @@ jansson = dependency('jansson')
 process_lib = static_library('process',
   'process/daemon.c', 'process/file_modes.c', 'process/log_file.c', 'process/options.c', 'process/temporary.c',
   include_directories: inc, dependencies: [base, config, jansson])
-process = declare_dependency(link_with: process_lib, dependencies: [base, config, dependency('threads')],
+process = declare_dependency(link_with: process_lib, dependencies: [base, config, jansson, dependency('threads')],
   include_directories: inc)
 
 # Thrift's schema and columns are pure functions.

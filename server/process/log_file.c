@@ -2,17 +2,20 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <jansson.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log_history.h"
 #include "base/must.h"
+#include "base/unicode.h"
 
 enum { ROLL_BYTES = 20 * 1000 * 1000, ROLL_FILES = 10, LINE_MAX_BYTES = 2560 };
 
@@ -82,32 +85,60 @@ static void write_all(int fd, const char *p, int n)
     }
 }
 
-static void write_line(logger *base, log_level level, const char *file, int line, const char *text)
+static void put_line(log_file *l, const char *line, int n)
 {
-    log_file *l = container_of(base, log_file, base);
-    char out[LINE_MAX_BYTES], name[32];
-    int n = log_format(out, sizeof out, level, thread_name(name, sizeof name), clock_wall_us(),
-                       file, line, text);
     pthread_mutex_lock(&l->lock);
     if (l->fd >= 0) {
-        write_all(l->fd, out, n);
+        write_all(l->fd, line, n);
         l->size += n;
         if (l->size >= l->limit)
             roll(l);
     }
     if (l->to_stdout)
-        write_all(STDOUT_FILENO, out, n);
+        write_all(STDOUT_FILENO, line, n);
     pthread_mutex_unlock(&l->lock);
 }
 
-int log_file_open(const char *path, log_level level, bool to_stdout, log_file **ret, err_info *e)
+static void write_text(logger *base, log_level level, const char *file, int line, const char *text)
 {
+    char out[LINE_MAX_BYTES], name[32];
+    int n = log_format(out, sizeof out, level, thread_name(name, sizeof name), clock_wall_us(),
+                       file, line, text);
+    put_line(container_of(base, log_file, base), out, n);
+}
+
+/* The message keeps its line breaks. Invalid bytes and other control characters become escapes, as
+ * they do in a line of text. */
+static void write_json(logger *base, log_level level, const char *file, int line, const char *text)
+{
+    static const char *const levels[] = {"DEBUG", "INFO", "WARN", "ERROR"};
+    const int64_t now_us = clock_wall_us();
+    char name[32], date[32];
+    struct tm utc;
+    buf message = {0};
+    strftime(date, sizeof date, "%FT%T", gmtime_r(&(time_t){now_us / 1000000}, &utc));
+    unicode_put_printable(&message, bytes_str(text), "\t\r\n");
+    buf_u8(&message, 0);
+    json_t *entry = json_pack("{s:o, s:s, s:s, s:s, s:i, s:s}", "time",
+                              json_sprintf("%s.%03dZ", date, (int)(now_us / 1000 % 1000)), "level",
+                              levels[level], "thread", thread_name(name, sizeof name), "file", file,
+                              "line", line, "message", (const char *)message.p);
+    char *object autofree = json_dumps(entry, JSON_COMPACT);
+    char *out autofree = xprintf("%s\n", object);
+    put_line(container_of(base, log_file, base), out, (int)strlen(out));
+    json_decref(entry);
+    buf_done(&message);
+}
+
+int log_file_open(const log_options *o, log_file **ret, err_info *e)
+{
+    const char *path = o->path;
     log_file *l = xzalloc(sizeof *l);
-    *l = (log_file){.base = {level, write_line, &l->history},
+    *l = (log_file){.base = {o->level, o->style == LOG_JSON ? write_json : write_text, &l->history},
                     .path = path ? xstrdup(path) : NULL,
                     .fd = -1,
                     .limit = ROLL_BYTES,
-                    .to_stdout = to_stdout};
+                    .to_stdout = o->to_stdout};
     pthread_mutex_init(&l->lock, NULL);
     for (log_list i = 0; i < LOG_LISTS; i++)
         recent_init(&l->history.lists[i]);

@@ -1,7 +1,7 @@
 /* log_file.h: the node's log, system.log.
  *
- * Lines have the classic form of base/log.h; each leaves in one write. A file over 20 MB becomes
- * system.log.1, that one system.log.2, and so on; the tenth is forgotten.
+ * Lines have the classic form of base/log.h, or are JSON; each leaves in one write. A file over
+ * 20 MB becomes system.log.1, that one system.log.2, and so on; the tenth is forgotten.
  *
  * Owner:  main; log_file_close after all threads are gone.
  * Thread: any. Lines carry the thread's name (pthread_setname_np), "main" on the first thread.
@@ -15,8 +15,18 @@
 
 typedef struct log_file log_file;
 
-/* Makes the directory, appends to the file. path NULL: no file, stdout only. */
-int log_file_open(const char *path, log_level level, bool to_stdout, log_file **ret, err_info *e);
+/* In the order of the choices of the setting log_format. */
+typedef enum log_style { LOG_TEXT, LOG_JSON } log_style;
+
+typedef struct log_options {
+    const char *path; /* NULL: no file */
+    log_level level;
+    bool to_stdout;
+    log_style style;
+} log_options;
+
+/* Makes the directory, and appends to the file. */
+int log_file_open(const log_options *o, log_file **ret, err_info *e);
 logger *log_file_logger(log_file *l);
 /* Opens the path anew (after HUP: somebody has moved the file). */
 void log_file_reopen(log_file *l);

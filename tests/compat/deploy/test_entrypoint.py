@@ -21,10 +21,10 @@ def run(tmp_path):
         (tmp_path / name).write_text(f'#!/bin/sh\n{script}\n')
         (tmp_path / name).chmod(0o755)
 
-    def run(*args, **variables):
+    def run(*args, wrapper=(), **variables):
         environment = {f'CASSANDRA_{k}': v for k, v in variables.items()}
         environment |= {'PATH': f'{tmp_path}:{os.defpath}', 'CASSANDRA_CONF': str(tmp_path / 'conf')}
-        done = subprocess.run([ENTRYPOINT, *args], env=environment, capture_output=True, text=True, timeout=60)
+        done = subprocess.run([*wrapper, ENTRYPOINT, *args], env=environment, capture_output=True, text=True, timeout=60)
         done.conf = yaml.safe_load((tmp_path / 'conf' / 'cassandra.yaml').read_text())
         done.seeds = done.conf['seed_provider'][0]['parameters'][0]['seeds']
         return done
@@ -58,6 +58,35 @@ def test_what_cannot_be_applied_is_reported(run):
     assert done.returncode == 1 and 'CASSANDRA_CLUSTER_NAME contains a line break' in done.stderr
     assert 'CASSANDRA_DC has no effect' in run(DC='east').stderr
     assert run(DC='east', ENDPOINT_SNITCH='GossipingPropertyFileSnitch').stderr == ''
+
+
+@pytest.mark.parametrize('is_own, variables, rpc_address', [
+    (False, {}, '0.0.0.0'), (True, {'CLUSTER_NAME': 'x'}, '0.0.0.0'), (True, {}, None)])
+def test_a_read_only_root(run, tmp_path, is_own, variables, rpc_address):
+    """The configuration and the logs are mounted read-only, and /opt has the image's configuration."""
+    if subprocess.run(['unshare', '-rm', 'true']).returncode:
+        pytest.skip('this user may not make a mount namespace')
+    for name in 'logs', 'data', 'opt/ilion/share':
+        (tmp_path / name).mkdir(parents=True)
+    original = tmp_path / 'conf' / 'cassandra.yaml'
+    shutil.copy(original, tmp_path / 'opt/ilion/share')
+    text = original.read_text() + '# changed\n' * is_own
+    original.write_text(text)
+    (tmp_path / 'cassandra').write_text('#!/bin/sh\necho "$CASSANDRA_CONF" "$@"\n')
+    mounts = ('cd "$0" && mount --bind opt /opt && mount -o bind,ro conf conf && mount -o bind,ro logs logs && '
+              'ILION_DATA_DIR=$0/data exec ./entrypoint')
+    shutil.copy(ENTRYPOINT, tmp_path / 'entrypoint')  # the source tree may be in /opt
+    wrapper = ['unshare', '-rm', 'sh', '-c', mounts, tmp_path]
+    for _ in 'start', 'restart':
+        done = run(wrapper=wrapper, LOG_DIR=str(tmp_path / 'logs'), **variables)
+        assert done.returncode == 0, done.stderr
+        used, *arguments = done.stdout.split()
+        assert arguments == ['-Dcassandra.settings.log_to_file=false', '-f'] and original.read_text() == text
+        assert sorted(os.listdir(used)) == sorted(os.listdir(original.parent))
+        with open(f'{used}/cassandra.yaml') as file:
+            conf = yaml.safe_load(file)
+        assert conf['rpc_address'] == (rpc_address or done.conf['rpc_address'])
+        assert conf['cluster_name'] == variables.get('CLUSTER_NAME', 'Test Cluster')
 
 
 def test_other_commands_run_unchanged(run):

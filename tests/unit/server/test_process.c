@@ -256,7 +256,7 @@ static void lines_and_reopen(void **state)
     err_info e = {0};
     pthread_t t;
     (void)state;
-    assert_int_equal(log_file_open(in_dir("logs/a.log"), LOG_INFO, false, &l, &e), 0);
+    assert_int_equal(log_file_open(&(log_options){in_dir("logs/a.log"), LOG_INFO}, &l, &e), 0);
     logger *log = log_file_logger(l);
     log_debug(log, "not seen");
     log_info(log, "two\nlines are %s", "one");
@@ -290,12 +290,27 @@ static void lines_and_reopen(void **state)
     log_file_close(l);
 }
 
+static void json_lines_keep_any_text(void **state)
+{
+    log_file *l;
+    err_info e = {0};
+    (void)state;
+    const log_options o = {in_dir("logs/a.log"), LOG_INFO, .style = LOG_JSON};
+    assert_int_equal(log_file_open(&o, &l, &e), 0);
+    log_warn(log_file_logger(l), "%s", "a \"b\"\n\x1b \xff ü");
+    log_file_close(l);
+    const char *line = slurp(in_dir("logs/a.log"));
+    assert_non_null(strstr(line, "Z\",\"level\":\"WARN\",\"thread\":\"main\","));
+    assert_string_equal(strstr(line, "\"message\""),
+                        "\"message\":\"a \\\"b\\\"\\n\\\\x1b \\\\xff ü\"}\n");
+}
+
 static void unwritable_log(void **state)
 {
     log_file *l;
     err_info e = {0};
     (void)state;
-    assert_true(log_file_open("/proc/nowhere/a.log", LOG_INFO, false, &l, &e) < 0);
+    assert_true(log_file_open(&(log_options){"/proc/nowhere/a.log", LOG_INFO}, &l, &e) < 0);
     assert_non_null(strstr(e.text, "cannot write the log /proc/nowhere/a.log"));
 }
 
@@ -308,6 +323,7 @@ TEST_MAIN()
         cmocka_unit_test_setup_teardown(parent_says_that_it_waits, make_dir, remove_dir),
         cmocka_unit_test(unwritable_pid_file),
         cmocka_unit_test_setup_teardown(lines_and_reopen, make_dir, remove_dir),
+        cmocka_unit_test_setup_teardown(json_lines_keep_any_text, make_dir, remove_dir),
         cmocka_unit_test(unwritable_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
