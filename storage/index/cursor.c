@@ -8,7 +8,7 @@
 #include "storage/index/terms_file.h"
 
 typedef struct source {
-    bytes key;      /* its candidate; before its first seek, a lower bound */
+    bytes key;      /* its candidate, or a lower bound of it */
     bool is_sought; /* `key` is a candidate */
     sstable *sstable;
     file_source *file;
@@ -35,6 +35,12 @@ static void sift_down(index_cursor *c, size_t i)
     c->heap[i] = moved;
 }
 
+static void make_heap(index_cursor *c)
+{
+    for (size_t i = c->n / 2; i-- > 0;)
+        sift_down(c, i);
+}
+
 static void source_done(const source *s)
 {
     file_source_free(s->file);
@@ -58,9 +64,10 @@ static int co_fn seek_source(lookup *x, source *s, bytes from)
     if (!s->file)
         s->file = file_source_new(x, s->sstable);
     int r = s->file ? file_source_seek(s->file, from, &s->key) : lookup_step(x, 0);
+    s->is_sought = r != SOURCE_PAUSED;
     if (r < 0)
         failure_note(x->storage, r, x->rq->err);
-    return r == ERR_IO && is_left_out(x, s->sstable) ? 0 : r;
+    return r > 0 || (r == ERR_IO && is_left_out(x, s->sstable)) ? 0 : r;
 }
 
 int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key)
@@ -79,6 +86,24 @@ int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key)
     return 0;
 }
 
+int co_fn index_cursor_pass_older(index_cursor *c, bytes until, int64_t timestamp)
+{
+    int r = 0;
+    for (size_t i = c->n; i-- > 0 && r == 0;) {
+        source *s = &c->heap[i];
+        if (!s->sstable || sstable_get_stats(s->sstable)->max_timestamp > timestamp ||
+            bytes_cmp(s->key, until) >= 0)
+            continue;
+        r = seek_source(&c->x, s, until);
+        if (!s->key.p) {
+            source_done(s);
+            *s = c->heap[--c->n];
+        }
+    }
+    make_heap(c);
+    return r;
+}
+
 static void add_sources(index_cursor *c, const table_version *v)
 {
     c->heap = xmalloc((v->n_memtables + v->n_sstables) * sizeof *c->heap);
@@ -91,8 +116,7 @@ static void add_sources(index_cursor *c, const table_version *v)
         if (!lookup_is_past_key(&c->x, first))
             c->heap[c->n++] = (source){first, .sstable = v->sstables[i]};
     }
-    for (size_t i = c->n / 2; i-- > 0;)
-        sift_down(c, i);
+    make_heap(c);
 }
 
 int index_cursor_open(storage *s, const request *rq, const index_lookup *q, index_cursor **ret)

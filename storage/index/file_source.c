@@ -6,7 +6,8 @@
 
 enum {
     FEW_BLOCKS = 8, /* scanning them costs less than uniting the lists of a range of terms */
-    LARGE_ROW_BYTES = 64 << 10
+    LARGE_ROW_BYTES = 64 << 10,
+    PAUSE_ROWS = 64
 };
 
 struct file_source {
@@ -20,17 +21,25 @@ struct file_source {
     uint64_t next, last; /* places: none before `next` is a candidate, and none after `last` */
 };
 
-/* Scans the rows from a key up to a place. Returns 1 at a candidate. */
+static bool is_at_large_row(const file_source *s)
+{
+    return sstable_iter_value(s->rows).n >= LARGE_ROW_BYTES;
+}
+
+/* Scans the rows from a key up to a place. Returns 1 at a candidate, or SOURCE_PAUSED at a row that
+ * it has not yet tested. */
 static int co_fn scan_rows(file_source *s, bytes from, uint64_t last)
 {
     lookup *x = s->x;
     int r = 0;
     if (!sstable_iter_valid(s->rows) || bytes_cmp(sstable_iter_key(s->rows), from) < 0)
         r = sstable_iter_seek(s->rows, from, false, x->rq->err);
-    while (r == 0 && sstable_iter_valid(s->rows) && sstable_iter_place(s->rows) <= last) {
+    for (size_t n = 0; r == 0 && sstable_iter_valid(s->rows); n++) {
         bytes key = sstable_iter_key(s->rows), value = sstable_iter_value(s->rows);
-        if (lookup_is_past_key(x, key))
+        if (sstable_iter_place(s->rows) > last || lookup_is_past_key(x, key))
             break;
+        if (n >= PAUSE_ROWS && !is_at_large_row(s))
+            return SOURCE_PAUSED;
         r = lookup_step(x, key.n + value.n);
         if (r == 0)
             r = lookup_matches(x, key, value, DELETION_NONE);
@@ -101,7 +110,8 @@ static int co_fn visit_posting(file_source *s, uint64_t posting, bytes from)
     return r < 0 ? r : bytes_cmp(sstable_iter_key(s->rows), from) >= 0;
 }
 
-/* Returns 1 at a candidate. It returns 0 if there is none, or if it has released the file. */
+/* Returns as scan_rows does. It returns 0 if there is no candidate, or if it has released the file.
+ */
 static int co_fn follow_postings(file_source *s, bytes from)
 {
     int r = narrow_places(s, from);
@@ -113,7 +123,7 @@ static int co_fn follow_postings(file_source *s, bytes from)
         if (posting == NO_POSTING || (!s->postings.overflows && posting > s->last))
             return 0;
         r = s->postings.overflows ? scan_rows(s, from, posting) : visit_posting(s, posting, from);
-        s->next = (r > 0 ? sstable_iter_place(s->rows) : posting) + 1;
+        s->next = (r > 0 ? sstable_iter_place(s->rows) : posting) + (r != SOURCE_PAUSED);
     }
     return r;
 }
@@ -121,7 +131,7 @@ static int co_fn follow_postings(file_source *s, bytes from)
 /* A query has a candidate in each SSTable, so it must not hold the blocks of large ones. */
 static bytes take_candidate(file_source *s)
 {
-    if (sstable_iter_value(s->rows).n < LARGE_ROW_BYTES)
+    if (!is_at_large_row(s))
         return sstable_iter_key(s->rows);
     s->key.n = 0;
     buf_bytes(&s->key, sstable_iter_key(s->rows));
@@ -136,7 +146,7 @@ int co_fn file_source_seek(file_source *s, bytes from, bytes *ret_key)
         r = scan_rows(s, from, UINT64_MAX);
     bool is_found = r > 0 && !lookup_is_past_key(s->x, sstable_iter_key(s->rows));
     *ret_key = is_found ? take_candidate(s) : BYTES_NULL;
-    return r < 0 ? r : 0;
+    return r == 1 ? 0 : r;
 }
 
 file_source *co_fn file_source_new(lookup *x, sstable *of)

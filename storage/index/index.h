@@ -60,4 +60,7 @@ int index_cursor_open(storage *s, const request *rq, const index_lookup *q, inde
 /* The storage key of the first candidate at or after `from`, a row or a static row; null: there is
  * none. It is valid until the next call. `from` must not decrease from call to call. */
 int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key);
+/* Leaves out the candidates before `until` of the SSTables that have no timestamp above this one.
+ */
+int co_fn index_cursor_pass_older(index_cursor *c, bytes until, int64_t timestamp);
 void index_cursor_close(index_cursor *c); /* NULL is fine */

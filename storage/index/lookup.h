@@ -46,5 +46,8 @@ void memtable_source_free(memtable_source *s); /* NULL is fine */
 typedef struct file_source file_source;
 /* NULL: its filters show that the SSTable has no candidate. */
 file_source *co_fn file_source_new(lookup *x, sstable *of);
+/* A scan returns SOURCE_PAUSED now and then, with a lower bound of its candidate, because the other
+ * sources may fill the page before it. The next seek continues from there at the earliest. */
+enum { SOURCE_PAUSED = 2 };
 int co_fn file_source_seek(file_source *s, bytes from, bytes *ret_key);
 void file_source_free(file_source *s); /* NULL is fine */

@@ -11,7 +11,8 @@ enum {
     GROUP_POSTINGS = 256, /* at level 1, at least */
     LEVEL_FACTOR = 16,
     FEW_TERMS = 4, /* a group with no more has no list */
-    GIVE_WAY_BYTES = 16 << 10
+    GIVE_WAY_BYTES = 16 << 10,
+    RANGES_BYTES_MAX = 1 << 20
 };
 #define FALSE_POSITIVES 0.01
 
@@ -30,6 +31,10 @@ typedef struct terms_build {
     arena scratch;
     buf partition;
     deletion deletion; /* of that partition */
+    /* Its first range tombstones that end after the current row. */
+    arena of_ranges;
+    range_tombstone *ranges;
+    uint32_t n_ranges;
     /* The current segment. */
     vec(occurrence) found;
     vec(uint64_t) postings;
@@ -199,17 +204,43 @@ static void add_terms(terms_build *b, term_list terms)
         vec_push(&b->postings, sstable_iter_place(b->rows));
 }
 
-/* A flush keeps rows that their partition's deletion covers. They get no terms. */
+/* Keeps a partition or range deletion for the rows that follow. */
+static void take_deletion(terms_build *b, bytes prefix, bytes rest, uint8_t part, bytes value)
+{
+    if (!bytes_eq(prefix, buf_view(&b->partition))) {
+        b->partition.n = b->n_ranges = 0;
+        buf_bytes(&b->partition, prefix);
+        b->deletion = DELETION_NONE;
+        b->ranges = NULL;
+        arena_reset(&b->of_ranges);
+    }
+    if (part == PART_DELETION && deletion_decode(value, &b->deletion) < 0)
+        b->deletion = DELETION_NONE;
+    if (part == PART_RANGE && b->of_ranges.used < RANGES_BYTES_MAX)
+        entry_collect_range(rest, value, &b->of_ranges, &b->ranges, &b->n_ranges);
+}
+
+/* A deletion of the current partition that covers the row, though not always the newest. */
+static deletion find_covering(terms_build *b, uint8_t part, bytes clustering)
+{
+    if (part == PART_STATIC)
+        return b->deletion;
+    for (; b->n_ranges && bytes_cmp(b->ranges->end, clustering) <= 0; b->n_ranges--)
+        b->ranges++;
+    return b->n_ranges && bytes_cmp(b->ranges->start, clustering) <= 0
+               ? deletion_max(b->deletion, b->ranges->deletion)
+               : b->deletion;
+}
+
+/* A flush keeps rows that a partition or range deletion covers. They get no terms. */
 static int take_entry(terms_build *b, bytes key, bytes value, err_info *err)
 {
     const indexer *by = (const indexer *)b->from.index;
     bytes prefix, rest;
     row r;
     uint8_t part = entry_part(b->from.storage->o.partitioner, key, &prefix, &rest);
-    if (part == PART_DELETION && deletion_decode(value, &b->deletion) == 0) {
-        b->partition.n = 0;
-        buf_bytes(&b->partition, prefix);
-    }
+    if (part == PART_DELETION || part == PART_RANGE)
+        take_deletion(b, prefix, rest, part, value);
     if (part != PART_ROW && part != PART_STATIC)
         return 0;
     arena_reset(&b->scratch);
@@ -217,7 +248,7 @@ static int take_entry(terms_build *b, bytes key, bytes value, err_info *err)
     if (result < 0)
         return result;
     if (bytes_eq(prefix, buf_view(&b->partition)))
-        row_apply_deletion(&r, b->deletion);
+        row_apply_deletion(&r, find_covering(b, part, r.clustering));
     add_terms(b, by->terms(by, prefix, &r, &b->scratch));
     return 0;
 }
@@ -283,6 +314,7 @@ void *terms_build_new(const attached_source *from)
     b->from = *from;
     b->unnamed = xprintf("%s" SSTABLE_UNNAMED, from->path);
     arena_init_shared(&b->scratch, 4096);
+    arena_init_shared(&b->of_ranges, 4096);
     terms_directory_begin(&b->directory, from);
     return b;
 }
@@ -308,6 +340,7 @@ void terms_build_free(void *build)
     sstable_writer_free(b->writer);
     env_unlink(b->from.storage->env, b->unnamed, NULL);
     arena_done(&b->scratch);
+    arena_done(&b->of_ranges);
     vec_done(&b->found);
     vec_done(&b->postings);
     free(b->unnamed);

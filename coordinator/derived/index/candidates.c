@@ -27,9 +27,17 @@ void candidates_skip_partition(candidates *x, bytes key)
     advance_in(x, key, PART_END, BYTES_EMPTY);
 }
 
-void candidates_skip_to(candidates *x, index_position row)
+int co_fn candidates_pass_deleted(candidates *x, index_position end, deletion by)
 {
-    advance_in(x, row.key, PART_ROW, row.clustering);
+    buf key = {0};
+    key_encode_partition(x->q->cmd->partitioner, end.key, &key);
+    buf_u8(&key, end.clustering.p ? PART_ROW : PART_END);
+    buf_bytes(&key, end.clustering);
+    int r = bytes_cmp(buf_view(&x->at), buf_view(&key)) < 0
+                ? index_cursor_pass_older(x->cursor, buf_view(&key), by.timestamp)
+                : 0;
+    buf_done(&key);
+    return r;
 }
 
 /* A partition in which the command resumes is named again, if the index names partitions. */
@@ -73,7 +81,7 @@ int candidates_open(candidates *x, const index_query *q)
         lookup.partition = key_partition_prefix(c->partitioner, c->key, a);
         lookup.end = end_of_partition(x, lookup.partition);
     }
-    x->is_scan = lookup.terms.match == TERM_ANY;
+    x->is_scan = lookup.terms.match == TERM_ANY || lookup.terms.accepts;
     seek_start(x);
     return index_cursor_open(q->c->storage, q->rq, &lookup, &x->cursor);
 }

@@ -12,7 +12,7 @@ typedef struct candidates {
     index_search search;
     table_indexer indexer;
     index_cursor *cursor;
-    bool is_scan;   /* the index cannot narrow the search, so every row is a candidate */
+    bool is_scan;   /* the index cannot narrow the search, so every row or term is tested */
     buf at;         /* the least storage key that is still of interest */
     uint32_t range; /* the first of the command's ranges that has not been passed */
 } candidates;
@@ -24,6 +24,7 @@ int candidates_open(candidates *x, const index_query *q);
 int co_fn candidates_next(candidates *x, arena *a, index_position *ret);
 /* Leaves out the remaining rows of a partition. */
 void candidates_skip_partition(candidates *x, bytes key);
-/* Leaves out the rows before this one. */
-void candidates_skip_to(candidates *x, index_position row);
+/* Leaves out rows that a deletion hides. It covers the last candidate, and ends before `end`, or
+ * with the partition if that has no clustering. */
+int co_fn candidates_pass_deleted(candidates *x, index_position end, deletion by);
 void candidates_close(candidates *x);

@@ -7,7 +7,6 @@
 enum {
     LANES = 16, /* concurrent reads */
     SHARE = 4,  /* rows that justify another lane */
-    PEEK_BYTES = 16 << 10,
 };
 
 typedef struct lane {
@@ -133,18 +132,4 @@ int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, 
     if (r == 0 && cmd->with_static)
         share_static_rows(&x, n);
     return r;
-}
-
-int co_fn index_peek_rows(const index_query *q, index_position after, uint32_t limit,
-                          read_result **ret)
-{
-    read_command own = index_base_command(q->cmd);
-    own.key = after.key;
-    own.limit = limit;
-    own.partition_limit = UINT32_MAX;
-    own.max_bytes = PEEK_BYTES;
-    own.resume_key = after.clustering.p ? after.key : BYTES_NULL;
-    own.resume_clustering = after.clustering;
-    own.resume_partition_rows = 0;
-    return storage_read(q->c->storage, q->rq, &own, ret);
 }

@@ -26,11 +26,6 @@ static inline read_command index_base_command(const read_command *cmd)
     return own;
 }
 
-/* Reads the first rows of a partition that follow a position and that the command selects: up to
- * `limit` live ones, and few bytes. */
-int co_fn index_peek_rows(const index_query *q, index_position after, uint32_t limit,
-                          read_result **ret);
-
 /* Reads at least one more row, and stops when the rows take `room` bytes. */
 int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, index_rows *rows,
                           size_t room);

@@ -24,8 +24,6 @@ typedef struct index_scan {
     size_t checked, bytes;
     index_position seen; /* the last candidate that was listed; null key: none */
     index_position last; /* the last one that was checked; null key: none */
-    /* In this step, the rows of this partition are deleted up to this one; null clustering: all. */
-    index_position deleted_until;
 } index_scan;
 
 static bool names_rows(const index_scan *x)
@@ -230,9 +228,9 @@ static int co_fn list_candidates(index_scan *x, index_rows *ret)
 static size_t rows_wanted(const index_scan *x)
 {
     const read_command *c = x->q.cmd;
-    if (!x->checked || c->partition_limit < UINT32_MAX)
+    if (!x->checked)
         return 1;
-    size_t by_count = c->limit - x->out->live_rows;
+    size_t by_count = MIN(c->limit - x->out->live_rows, c->partition_limit);
     size_t by_size = bytes_left(x) / (x->bytes / x->checked) + 1;
     return by_count < by_size ? by_count : by_size;
 }
@@ -248,33 +246,21 @@ static int co_fn read_ahead(index_scan *x, index_rows *rows, uint32_t i)
     return r;
 }
 
-static bool is_known_deleted(const index_scan *x, index_position at)
+/* A partition or range deletion that hides one candidate may hide many. */
+static int co_fn pass_deletions(index_scan *x, const index_row *row)
 {
-    index_position end = x->deleted_until;
-    return end.key.p && bytes_eq(end.key, at.key) &&
-           (!end.clustering.p || bytes_cmp(at.clustering, end.clustering) < 0);
-}
-
-/* A partition or range deletion that hides one candidate may hide many. If it is all that was
- * found of this one, the scan goes on at the next row that the partition has. */
-static int co_fn pass_deleted_rows(index_scan *x, const index_row *row)
-{
-    const partition *p = row->found->n_partitions ? row->found->partitions : NULL;
-    if (!p || p->n_rows || !row->at.clustering.n ||
-        deletion_is_none(partition_deletion_at(p, row->at.clustering)))
-        return 0;
-    read_result *next;
-    int r = index_peek_rows(&x->q, row->at, 1, &next);
-    if (r < 0)
-        return r;
-    if (next->n_partitions && next->partitions->n_rows) {
-        x->deleted_until = (index_position){row->at.key, next->partitions->rows[0]->clustering};
-        candidates_skip_to(&x->candidates, x->deleted_until);
-    } else if (!next->more) {
-        x->deleted_until = (index_position){row->at.key};
-        candidates_skip_partition(&x->candidates, row->at.key);
+    const partition *p = row->found && row->found->n_partitions ? row->found->partitions : NULL;
+    bytes at = row->at.clustering;
+    int r = 0;
+    if (p && !deletion_is_none(p->deletion))
+        r = candidates_pass_deleted(&x->candidates, (index_position){p->key}, p->deletion);
+    for (uint32_t i = 0; p && i < p->n_ranges && r == 0; i++) {
+        const range_tombstone *t = &p->ranges[i];
+        if (bytes_cmp(t->start, at) <= 0 && bytes_cmp(at, t->end) < 0)
+            r = candidates_pass_deleted(&x->candidates, (index_position){p->key, t->end},
+                                        t->deletion);
     }
-    return 0;
+    return r;
 }
 
 /* Checks candidate i, and adds what it names to the result. */
@@ -289,14 +275,12 @@ static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
         candidates_skip_partition(&x->candidates, row->at.key);
         return 0;
     }
-    if (is_known_deleted(x, row->at))
-        return 0;
     int r = i < rows->read ? 0 : read_ahead(x, rows, i);
     if (r < 0)
         return r;
     take_named_row(x, row);
     x->checked++;
-    return pass_deleted_rows(x, row);
+    return i + 1 == rows->n && !scan_is_full(x) ? pass_deletions(x, row) : 0;
 }
 
 /* Copies a position into an arena. */
@@ -311,7 +295,6 @@ static void end_step(index_scan *x)
     arena kept;
     arena_init(&kept, 256);
     x->last = keep_position(x->last, &kept);
-    x->deleted_until = (index_position){0};
     arena_reset(x->q.rq->arena);
     x->seen = x->last = keep_position(x->last, x->q.rq->arena);
     arena_done(&kept);

@@ -8,7 +8,7 @@
 #include "model/index/vector_options.h"
 #include "storage/vector/vector.h"
 
-enum { SAMPLE = 32 };
+enum { SAMPLE = 32, SAMPLE_PARTITION_BYTES = 16 << 10 };
 
 const index_def *coordinator_find_index(const schema *s, const uuid *id, const table **ret_table)
 {
@@ -113,7 +113,13 @@ int co_fn indexes_reconcile(coordinator *c, request *rq, const read_request *q, 
 static int co_fn count_rows(const index_query *q, bytes key, index_sample *sample)
 {
     read_result *found;
-    int r = index_peek_rows(q, (index_position){key}, SAMPLE - sample->n, &found);
+    read_command first = index_base_command(q->cmd);
+    first.key = key;
+    first.limit = SAMPLE - sample->n;
+    first.partition_limit = UINT32_MAX;
+    first.max_bytes = SAMPLE_PARTITION_BYTES;
+    first.resume_key = first.resume_clustering = BYTES_NULL;
+    int r = storage_read(q->c->storage, q->rq, &first, &found);
     if (r < 0)
         return r;
     sample->n += MAX(found->live_rows, 1);

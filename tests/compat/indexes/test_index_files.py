@@ -91,13 +91,15 @@ def test_a_damaged_file_is_built_again(single, finder):
     assert found(single, table, 'v0') == [[(0,)]] * 3
 
 
+@pytest.mark.parametrize('is_flushed', [False, True])
 @pytest.mark.parametrize('deleted, left', [('', []), ('AND c < 2990', range(2990, 3000)),
                                            ('AND c > 4 AND c < 2995', [*range(5), *range(2995, 3000)])])
-def test_deleted_ranges_are_not_read_row_by_row(single, deleted, left):
-    table = f'ranges{len(deleted)}'
+def test_deleted_ranges_are_not_read_row_by_row(single, deleted, left, is_flushed):
+    table = f'ranges{len(deleted)}_{is_flushed:d}'
     single.execute(f"CREATE TABLE {table} (k int, c int, sai text, PRIMARY KEY (k, c)); {KINDS['sai'].format(table)}")
     write_all(single, [f"INSERT INTO {table} (k, c, sai) VALUES (1, {c}, 'new')" for c in range(3000)])
-    single.tool('flush')
+    if is_flushed:
+        single.tool('flush')
     single.execute(f"DELETE FROM {table} WHERE k = 1 {deleted}; INSERT INTO {table} (k, c, sai) VALUES (1, 1500, 'new')")
     for _ in 'in the memtable', 'in an SSTable':
         before = local_reads(single, table)
