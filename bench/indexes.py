@@ -169,10 +169,11 @@ def compare(ours: Server, theirs: Server, loads_of: Callable[[Server], dict[str,
 
 
 @contextlib.contextmanager
-def ilion(nodes: int = 1, tokens: int = 16, more: dict[str, object] | None = None) -> Iterator[tuple[Server, pathlib.Path]]:
+def ilion(nodes: int = 1, tokens: int = 16, more: dict[str, str | int] | None = None) -> Iterator[tuple[Server, pathlib.Path]]:
     """The server, and the data directory of its first node."""
     ports, admins = (free_port(), free_port(), free_port()), [free_port() for _ in range(nodes)]
-    settings = {"num_tokens": tokens, "worker_threads": os.cpu_count(), "write_request_timeout": "120s", **(more or {})}
+    settings: dict[str, str | int] = {"num_tokens": tokens, "worker_threads": os.cpu_count() or 1,
+                                      "write_request_timeout": "120s", **(more or {})}
 
     def flush() -> None:
         for admin in admins:
@@ -213,7 +214,7 @@ def measure_node(rows: int) -> Iterator[Row]:
         rates += [(alone(ours, theirs, ours.write, rows, version), alone(theirs, ours, theirs.write, rows, version))
                   for version in (VERSIONS, VERSIONS + 1)]
         yield parts.row("INSERT with three indexes, compaction included", rates[VERSIONS:], GOAL, 1)
-        yield ("bytes of the indexes on disk", *(f"{size / 1e6:.0f} MB" for size in sizes),
+        yield ("bytes of the indexes on disk", f"{sizes[0] / 1e6:.0f} MB", f"{sizes[1] / 1e6:.0f} MB",
                f"{sizes[0] / sizes[1]:.2f} x", "at most 1 x", sizes[0] <= sizes[1])
 
 

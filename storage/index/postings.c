@@ -189,7 +189,7 @@ static int co_fn next_list(covering *c, const term_span *span, bytes *ret_term)
         return 0;
     c->name.n = 0;
     buf_bytes(&c->name, name);
-    *ret_term = bytes_from(buf_view(&c->name), TERMS_HEAD_BYTES);
+    *ret_term = bytes_of(c->name.p + TERMS_HEAD_BYTES, name.n - TERMS_HEAD_BYTES);
     r = lookup_step(p->x, name.n);
     return r < 0 ? r : 1;
 }

@@ -179,7 +179,8 @@ def test_index_tables_convert_while_queries_stay_right(earlier):
 
 
 def test_rows_of_one_partition_share_its_static_row(single):
-    single.execute(f"CREATE TABLE shared (k int, c int, s int static, sai text, PRIMARY KEY (k, c)); {KINDS['sai'].format('shared')}")
+    single.execute('CREATE TABLE shared (k int, c int, s int static, sai text, PRIMARY KEY (k, c))')
+    single.execute(KINDS['sai'].format('shared'))
     write_all(single, [f"INSERT INTO shared (k, c, sai) VALUES ({k}, {c}, 'a')" for k in range(9) for c in range(40)] +
               [f'UPDATE shared SET s = {k} WHERE k = {k}' for k in range(0, 9, 2)])
     single.tool('flush')
