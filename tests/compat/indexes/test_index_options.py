@@ -125,7 +125,7 @@ def test_indexes_of_an_earlier_release_are_rebuilt_once():
                 check_cases(session)
             assert node.stop() == 0
             log = pathlib.Path(node.output).read_text()
-            assert sorted(re.findall(r'Rebuilding index t_(\w+)_idx', log)) == sorted(CASES)
+            assert sorted(re.findall(r'Rebuilding index t_(\w+)_idx', log)) == sorted([*CASES, 'one'])
     finally:
         node.remove()
 

@@ -372,7 +372,7 @@ def test_damaged_block(loaded):
     """A read that meets it fails and says so; the others go on."""
     node, truth = loaded(flush=True)
     path = files_of(node, 'data/ks/t-*/*-Data.ldb')[-1]
-    flip(path, path.stat().st_size // 2)
+    flip(path, 100)  # the middle may be an index page, which serves many blocks
     node.start()
     with wire.Connection(node, timeout_s=60) as c:
         c.send(wire.query('SELECT k, v FROM ks.t'))

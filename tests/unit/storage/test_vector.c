@@ -478,8 +478,8 @@ static void compact(world *w)
     for (census c; c = take_census(w), c.built + c.missing > 1;)
         env_sleep_us(w->n.e, 10);
     check(take_census(w).built == 1); /* the output is published with its graph */
-    env_sleep_us(w->n.e, 1000000);    /* until the compaction has released its input */
-    check(!env_exists(w->n.e, FIRST_GRAPH));
+    /* A search may still hold the input, whose graph is deleted with it. */
+    check(!env_exists(w->n.e, FIRST_GRAPH) || env_exists(w->n.e, DIRECTORY "/1-Data.ldb"));
 }
 
 static void truncate_rows(world *w)
