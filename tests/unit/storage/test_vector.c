@@ -4,6 +4,7 @@
 
 #include "runtime/random.h"
 #include "storage/compaction/control.h"
+#include "storage/sstable/sstable.h"
 #include "storage/vector/vector.h"
 #include "tests/unit/storage/small_node.h"
 #include "tests/unit/test_main.h"
@@ -467,6 +468,12 @@ static void segments_restart_and_drop(void **state)
     run_small(1, 600, segments_main);
 }
 
+/* A search or a build may still use a removed SSTable. Its graph is deleted with it. */
+static bool is_first_sstable_held(world *w)
+{
+    return env_exists(w->n.e, DIRECTORY "/1-Data.ldb" SSTABLE_UNNAMED);
+}
+
 static void compact(world *w)
 {
     storage_table_options o = storage_table_defaults();
@@ -478,18 +485,19 @@ static void compact(world *w)
     for (census c; c = take_census(w), c.built + c.missing > 1;)
         env_sleep_us(w->n.e, 10);
     check(take_census(w).built == 1); /* the output is published with its graph */
-    /* A search may still hold the input, whose graph is deleted with it. */
-    check(!env_exists(w->n.e, FIRST_GRAPH) || env_exists(w->n.e, DIRECTORY "/1-Data.ldb"));
+    check(!env_exists(w->n.e, FIRST_GRAPH) || is_first_sstable_held(w));
 }
 
 static void truncate_rows(world *w)
 {
-    check(storage_truncate(w->n.s, &TABLE, &w->n.err) == 0 && take_census(w).files == 0);
+    check(storage_truncate(w->n.s, &TABLE, &w->n.err) == 0);
+    check(take_census(w).files == 0 || is_first_sstable_held(w));
 }
 
 static void drop_table(world *w)
 {
-    check(storage_drop(w->n.s, &TABLE, &w->n.err) == 0 && take_census(w).files == 0);
+    check(storage_drop(w->n.s, &TABLE, &w->n.err) == 0);
+    check(take_census(w).files == 0 || is_first_sstable_held(w));
 }
 
 static void drop_index(world *w)
