@@ -108,7 +108,9 @@ static bool put_terms(term_writer *w, stripe_index *to, const row *r, bytes rest
         if (key->n + ENTRY_OVERHEAD > w->allowed)
             return false;
         w->allowed -= key->n + ENTRY_OVERHEAD;
-        btree_insert(&to->entries, w->memory, buf_view(key))->value_size = (uint32_t)terms.p[i].n;
+        btree_entry *e = btree_insert(&to->entries, w->memory, buf_view(key));
+        if (e->value_size != terms.p[i].n) /* queries read an existing entry without the lock */
+            e->value_size = (uint32_t)terms.p[i].n;
     }
     return true;
 }
