@@ -257,9 +257,10 @@ void table_set_directory(storage_table *t, char *path, bool saved)
 {
     must_be(t, TABLE_MAGIC);
     must(path || !saved);
-    if (path != t->directory)
+    if (path != t->directory) { /* a stream reads the name on another thread */
         free(t->directory);
-    t->directory = path;
+        t->directory = path;
+    }
     t->directory_saved = saved;
 }
 
