@@ -23,7 +23,7 @@ static const char *find_keyspace(const schema *s, holding_part part, uuid id)
     return t ? t->keyspace : NULL;
 }
 
-/* Release 0.5.0 may also owe the entries of a table's indexes, which the conversion builds anew. */
+/* Skips the pending index rebuilds of release 0.5.0, because the upgrade rebuilds all indexes. */
 static void read_owed(coordinator *c, reader *in, arena *a)
 {
     enum { OWED_INDEXES = 3 };

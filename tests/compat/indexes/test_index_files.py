@@ -1,4 +1,4 @@
-"""The index files beside SSTables: they hold only what the table holds, and mend themselves."""
+"""The index files beside SSTables: they contain only the table's values, and are rebuilt after corruption."""
 import pathlib
 import random
 
