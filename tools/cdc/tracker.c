@@ -149,12 +149,19 @@ static bool may_be_deleted(const tracker *t, const tracked_row *partition, const
     return true;
 }
 
+/* For a row whose recent changes no longer tell what the table has. The post-images that may have
+ * missed one of them can then not be checked, and are in doubt. */
+static void distrust_cells(const tracker *t, tracked_row *x)
+{
+    x->is_uncertain |= is_in_doubt(x);
+    raise_to(&x->doubt_until_us, x->time_us + t->span_us);
+}
+
 /* Forgets the cells of other columns, and those whose values it does not know. */
 static void begin_change(const tracker *t, tracked_row *x, const layout *l)
 {
     if (x->layout != l->hash) {
-        x->is_uncertain |= is_in_doubt(x);
-        raise_to(&x->doubt_until_us, x->time_us + t->span_us);
+        distrust_cells(t, x);
         free(x->cells);
         x->cells = xzalloc(l->n * sizeof *x->cells);
     }
@@ -185,7 +192,7 @@ static tracked_row *enter_row(tracker *t, const page_row *r, unsigned n, bool ad
         return x;
     begin_change(t, x, r->layout);
     if (may_be_deleted(t, partition, x, r)) {
-        x->is_uncertain |= is_in_doubt(x);
+        distrust_cells(t, x);
         delete_cells(x, r->layout);
     }
     x->layout = r->layout->hash;
