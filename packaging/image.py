@@ -15,7 +15,8 @@ from archive import ROOT, VERSION, neutral
 from system import Bundle, System, loader_of, output_of
 
 USER_ID = 999  # as in Cassandra's image
-SHELL_PROGRAMS = ['bash', 'busybox', 'hostname']  # BusyBox provides the other commands
+# BusyBox provides the other commands. The Helm chart's job needs curl and jq.
+SHELL_PROGRAMS = ['bash', 'busybox', 'curl', 'hostname', 'jq']
 FILES = {'etc/passwd': 'root:x:0:0:root:/root:/bin/bash\n' + ''.join(
              f'{name}:x:{USER_ID}:{USER_ID}::/var/lib/cassandra:/bin/bash\n' for name in ('cassandra', 'ilion')),
          'etc/group': f'root:x:0:\ncassandra:x:{USER_ID}:\nilion:x:{USER_ID}:\n'}
@@ -36,6 +37,14 @@ def add_shell(root: pathlib.Path, bundle: Bundle) -> None:
         (root / 'usr/bin' / name).symlink_to('busybox')
 
 
+def add_authorities(root: pathlib.Path, bundle: Bundle) -> None:
+    """For backups over HTTPS. This machine's own list may have private additions, so use the package's."""
+    certificates = sorted(pathlib.Path('/usr/share/ca-certificates/mozilla').glob('*.crt'))
+    (root / 'etc/ssl/certs').mkdir(parents=True)
+    (root / 'etc/ssl/certs/ca-certificates.crt').write_text('\n'.join(path.read_text() for path in certificates))
+    bundle.add_license('ca-certificates')
+
+
 def make_root(home: pathlib.Path, root: pathlib.Path) -> None:
     shutil.copytree(home, root / 'opt/ilion', symlinks=True, ignore=shutil.ignore_patterns('docs', 'monitoring'))
     for name in 'etc', 'root', 'usr/lib', 'usr/local/bin', 'var/log':
@@ -45,7 +54,9 @@ def make_root(home: pathlib.Path, root: pathlib.Path) -> None:
         shutil.copy(ROOT / 'containers/cassandra-rackdc.properties', root / name)
     shutil.copy(root / 'etc/cassandra/cassandra.yaml', root / 'opt/ilion/share')
     shutil.copy(ROOT / 'containers/docker-entrypoint.sh', root / 'usr/local/bin')
-    add_shell(root, Bundle(root / 'opt/ilion', System()))
+    bundle = Bundle(root / 'opt/ilion', System())
+    add_shell(root, bundle)
+    add_authorities(root, bundle)
     for name, text in FILES.items():
         (root / name).write_text(text)
     for name, target in LINKS.items():

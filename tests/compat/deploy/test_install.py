@@ -66,7 +66,8 @@ def test_build_dependencies_agree():
         return set(re.findall(r'[a-z][\w.+-]+', ' '.join(re.findall(pattern, (ROOT / file).read_text(), re.S))))
     setup = names('scripts/setup', r'\n(?:build|package)=\((.*?)\)')
     assert setup ^ names('debian/control', r'Build-Depends:(.*?)\n\n') == {
-        'build-essential', 'ccache', 'debhelper', 'debhelper-compat', 'busybox', 'python3-wheel'}  # for the image and wheel
+        'build-essential', 'ccache', 'debhelper', 'debhelper-compat',
+        'busybox', 'ca-certificates', 'curl', 'jq', 'python3-wheel'}  # for the image and wheel
 
 
 @pytest.mark.parametrize('abstract', [False, True])

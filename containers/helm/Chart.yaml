@@ -1,0 +1,6 @@
+apiVersion: v2
+name: ilion
+description: A cluster of Ilion, a Cassandra-compatible database
+type: application
+version: 0.6.0
+kubeVersion: ">=1.28.0-0"

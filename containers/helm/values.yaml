@@ -1,0 +1,94 @@
+# See docs/start/kubernetes.md.
+
+image:
+  # Required: where you pushed the image.
+  repository: ""
+  # The default is the chart's version.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# The number of nodes in all zones together.
+replicaCount: 3
+# Each zone is a rack with its own StatefulSet. Without zones there is one rack, rack1.
+zones: []
+# The label of a machine that names its zone. If it is empty, a rack's pods may run anywhere.
+zoneLabel: topology.kubernetes.io/zone
+# The time between the restarts of two nodes, in which clients reconnect.
+restartPauseSeconds: 10
+
+cluster:
+  name: Ilion
+  datacenter: dc1
+
+# The password of the superuser `cassandra`. The default is a random one.
+dbUser:
+  password: ""
+  # A Secret with the key cassandra-password.
+  existingSecret: ""
+
+# CQL scripts by file name, such as schema.cql. The other two name a ConfigMap and a Secret with more.
+initDB: {}
+initDBConfigMap: ""
+initDBSecret: ""
+
+tls:
+  clientEncryption: false
+  # none, all, dc or rack
+  internodeEncryption: none
+  # A Secret with the keys tls.crt, tls.key and ca.crt.
+  certificatesSecret: ""
+
+backup:
+  destination: ""
+  schedule: ""
+  retention: ""
+  continuous: false
+  # A Secret with the key `credentials`, in the format of ~/.aws/credentials.
+  credentialsSecret: ""
+  # A Secret with the key `key`, which encrypts the backups.
+  keySecret: ""
+
+metrics:
+  # Adds the prometheus.io annotations to the pods.
+  enabled: false
+  # For the Prometheus operator.
+  serviceMonitor:
+    enabled: false
+    interval: 15s
+    labels: {}
+
+# Other keys of cassandra.yaml.
+config: {}
+
+resources:
+  requests: {cpu: "1", memory: 2Gi}
+  limits: {cpu: "2", memory: 2Gi}
+
+persistence:
+  size: 10Gi
+  # The default is the cluster's default class.
+  storageClass: ""
+
+# Only the release's own pods may reach the internode port, which passwords do not protect.
+networkPolicy:
+  enabled: true
+
+# `hard` never puts two nodes on one machine, and `soft` avoids it.
+podAntiAffinityPreset: soft
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+extraEnvVars: []
+extraVolumes: []
+extraVolumeMounts: []
+clusterDomain: cluster.local
