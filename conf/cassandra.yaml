@@ -50,6 +50,13 @@ seed_provider:
 # Whether a seed without data starts a new cluster if no other seed answers. With false, it waits
 # for a member and bootstraps like any other node. Set it to false once the cluster exists.
 # may_found_cluster: true
+# A name that this node keeps when its address changes or its disk is lost, such as that of its
+# machine or pod. It must be unique in the cluster. A node without data does not join while a member
+# has its name.
+# node_name: db-1
+# Whether a node without data replaces the dead member that has its node_name. It refuses if that
+# member is alive, or if too few replicas remain (docs/operate/topology.md).
+# auto_replace: false
 # The rate limit for streaming to other nodes. With 0 there is none. Streaming yields to client
 # requests in any case.
 # stream_throughput_outbound: 0MiB/s

@@ -247,6 +247,19 @@ static int check_release_version(config *c, err_info *e)
                        c->release_version);
 }
 
+static int check_node_name(config *c, err_info *e)
+{
+    enum { NAME_BYTES_MAX = 253 }; /* that of a host name */
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:";
+    const char *name = c->node_name;
+    config_where at = config_origin(c, name ? (void *)&c->node_name : &c->auto_replace);
+    if (name && (!*name || name[strspn(name, allowed)] || strlen(name) > NAME_BYTES_MAX))
+        return config_fail(
+            e, &at, "must have 1 to %d letters, digits and characters of .-_:", NAME_BYTES_MAX);
+    return c->auto_replace && !name ? config_fail(e, &at, "requires node_name") : 0;
+}
+
 int config_check(config *c, err_info *e)
 {
     static int (*const checks[])(config *, err_info *) = {
@@ -254,7 +267,7 @@ int config_check(config *c, err_info *e)
         check_ports,         check_interfaces,       config_check_levels,
         check_authorizer,    check_logins,           config_check_encryption,
         check_certificates,  check_admin_host_names, check_release_version,
-        config_check_backup, check_admin_login};
+        config_check_backup, check_admin_login,      check_node_name};
     int r = 0;
     for (size_t i = 0; i < sizeof checks / sizeof *checks && r == 0; i++)
         r = checks[i](c, e);

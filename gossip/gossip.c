@@ -33,7 +33,7 @@ static bytes encoded(gossip_output *out, const gossip_body *b)
 
 static bytes digests_of_all(const gossip *g, gossip_output *out)
 {
-    gossip_body b = {.n_digests = (uint32_t)g->members.n};
+    gossip_body b = {(uint32_t)g->members.n, .ring = identity_of_own_ring(g, &out->arena)};
     b.digests = arena_array(&out->arena, gossip_digest, g->members.n);
     for (size_t i = 0; i < g->members.n; i++) {
         const member *m = g->members.p[i];
@@ -43,9 +43,16 @@ static bytes digests_of_all(const gossip *g, gossip_output *out)
 }
 
 /* A SYN without digests asks for everything and announces nothing. */
-static bytes no_digests(gossip_output *out)
+static bytes no_digests(const gossip *g, gossip_output *out)
 {
-    return encoded(out, &(gossip_body){0});
+    return encoded(out, &(gossip_body){.ring = identity_of_own_ring(g, &out->arena)});
+}
+
+static void ask_all_seeds(const gossip *g, gossip_output *out)
+{
+    bytes syn = no_digests(g, out);
+    for (size_t i = 0; i < g->n_seeds; i++)
+        out_send(out, g->seeds[i], VERB_GOSSIP_SYN, syn);
 }
 
 void gossip_ask_about_self(const gossip *g, const char *peer, gossip_output *out)
@@ -104,7 +111,8 @@ static member *choose(gossip *g, bool alive, size_t *ret_n)
     member *chosen = NULL;
     for (size_t i = 0; i < g->members.n; i++) {
         member *m = g->members.p[i];
-        if (m != g->self && m->alive == alive && !member_is_dead(m) && chance(g) % ++n == 0)
+        if (m != g->self && m->alive == alive && !member_is_dead(m) &&
+            !address_is_placeholder(m->address) && chance(g) % ++n == 0)
             chosen = m;
     }
     *ret_n = n;
@@ -136,8 +144,6 @@ static void leave_shadow(gossip *g, int64_t now_us, gossip_output *out)
     for (size_t i = 0; i < g->members.n; i++) {
         member *m = g->members.p[i];
         m->updated_us = now_us;
-        if (m->departed)
-            m->departed->updated_us = now_us;
         if (m != g->self)
             member_try(m, out);
     }
@@ -158,13 +164,15 @@ void gossip_tick(gossip *g, int64_t now_us, gossip_output *out)
     if (g->shadowing)
         leave_shadow(g, now_us, out);
     member_beat(g->self, ++g->version);
-    bytes syn = is_unconfirmed(g) ? no_digests(out) : digests_of_all(g, out);
+    bytes syn = digests_of_all(g, out);
     const member *live = choose(g, true, &n_live), *dead = choose(g, false, &n_dead);
     if (live)
         out_send(out, live->address, VERB_GOSSIP_SYN, syn);
     if (dead && chance_part(g) < (double)n_dead / (double)(n_live + 1))
         out_send(out, dead->address, VERB_GOSSIP_SYN, syn);
-    if (!live || !is_seed(g, live->address) || n_live < g->n_seeds)
+    if (is_unconfirmed(g)) /* seeds that start together must meet before either has a history */
+        ask_all_seeds(g, out);
+    else if (!live || !is_seed(g, live->address) || n_live < g->n_seeds)
         tell_a_seed(g, syn, n_live, n_dead, out);
     push_if_left(g, out);
     check_members(g, now_us, out);
@@ -202,10 +210,8 @@ void gossip_leave(gossip *g, gossip_output *out)
 
 void gossip_shadow(gossip *g, gossip_output *out)
 {
-    bytes syn = no_digests(out);
     g->shadowing = true;
-    for (size_t i = 0; i < g->n_seeds; i++)
-        out_send(out, g->seeds[i], VERB_GOSSIP_SYN, syn);
+    ask_all_seeds(g, out);
 }
 
 bool gossip_shadow_done(const gossip *g)
@@ -221,7 +227,9 @@ static bool is_shadow_of(const gossip *g, uuid host_id)
 
 const char *gossip_shadow_status(const gossip *g)
 {
-    return is_shadow_of(g, member_uuid(g->self, STATE_HOST_ID)) ? g->shadow_status : "";
+    const bool was_here =
+        is_shadow_of(g, g->self->host) && g->shadow_generation >= g->other_generation;
+    return was_here ? g->shadow_status : g->other_status;
 }
 
 int32_t gossip_shadow_generation(const gossip *g)
@@ -259,15 +267,7 @@ uuid gossip_shadow_host(const gossip *g, bytes *ret_tokens)
 static bool is_address_taken(const gossip *g, uuid host_id)
 {
     return g->shadow_generation && !is_shadow_of(g, host_id) && !shadow_has_left(g) &&
-           !shadow_never_joined(g) && !g->reuse_address;
-}
-
-bool gossip_displaces_member(const gossip *g)
-{
-    bool displaces = !uuid_eq(g->displaced, (uuid){0}) && !shadow_has_left(g) && !g->reuse_address;
-    for (size_t i = 0; i < g->members.n && displaces; i++)
-        displaces = !uuid_eq(member_host(g->members.p[i]), g->displaced);
-    return displaces;
+           !shadow_never_joined(g) && !g->reuse_address && !gossip_find_host(g, g->shadow_host_id);
 }
 
 int gossip_shadow_check(const gossip *g, uuid host_id, int32_t *ret_generation, err_info *err)
@@ -323,14 +323,21 @@ static void add_unheard(const gossip *g, const gossip_body *syn, gossip_body *an
     map_done(&heard);
 }
 
+/* An answer states this node's ring only if the question has stated its own. */
+static gossip_body begin_answer(const gossip *g, const gossip_body *question, arena *a)
+{
+    return (gossip_body){.ring = question->ring.is_stated ? identity_of_own_ring(g, a)
+                                                          : (ring_identity){0}};
+}
+
 static void receive_syn(gossip *g, const char *from, const gossip_body *syn, gossip_output *out)
 {
     if (is_unconfirmed(g) && syn->n_digests) {
-        out_send(out, from, VERB_GOSSIP_SYN, no_digests(out));
+        out_send(out, from, VERB_GOSSIP_SYN, no_digests(g, out));
         return;
     }
-    gossip_body answer = {0};
     arena *a = &out->arena;
+    gossip_body answer = begin_answer(g, syn, a);
     size_t known = 0;
     answer.digests = arena_array(a, gossip_digest, syn->n_digests);
     answer.nodes = arena_array(a, gossip_node, syn->n_digests + g->members.n);
@@ -339,7 +346,7 @@ static void receive_syn(gossip *g, const char *from, const gossip_body *syn, gos
         const char *address = arena_str(a, d->address);
         member *m = members_find(g, address);
         known += m != NULL;
-        if (m || !members_quarantined(g, address))
+        if (m || !members_quarantined(g, address, d->generation))
             compare(d, m, &answer, a);
     }
     if (!g->shadowing && known < g->members.n)
@@ -353,19 +360,36 @@ static void receive_nodes(gossip *g, const gossip_body *b, int64_t now_us, gossi
         gossip_believe(g, &b->nodes[i], now_us, out);
 }
 
-/* The first ACK of a node that knows no peer. Once it is accepted, the node announces itself. */
+static void report_peer(gossip_change_kind kind, const char *peer, gossip_output *out)
+{
+    vec_push(&out->changes, (gossip_change){kind, arena_strdup(&out->arena, peer)});
+}
+
+static void remember_own_address(gossip *g, const gossip_body *table, arena *a)
+{
+    for (uint32_t i = 0; i < table->n_nodes; i++)
+        if (members_find(g, arena_str(a, table->nodes[i].address)) == g->self)
+            gossip_remember_self(g, &table->nodes[i]);
+}
+
+/* The ACK that a node without peers gets is a whole table. Returns false if that has another token
+ * owner at this node's address. */
+static bool check_first_ack(gossip *g, const char *from, gossip_body *ack, gossip_output *out)
+{
+    if (!ack->ring.is_stated)
+        ack->ring = identity_of_table(g, ack, &out->arena);
+    if (!g->shadowing || !member_value(g->self, STATE_NAME).n) /* else it may have to restart */
+        remember_own_address(g, ack, &out->arena);
+    g->address_taken = !g->shadowing && is_address_taken(g, g->self->host);
+    if (g->address_taken)
+        report_peer(CHANGE_ADDRESS_TAKEN, from, out);
+    return !g->address_taken;
+}
+
+/* Once a node without peers has learned some, it announces itself. */
 static void receive_first_ack(gossip *g, const char *from, const gossip_body *ack, int64_t now_us,
                               gossip_output *out)
 {
-    for (uint32_t i = 0; i < ack->n_nodes; i++)
-        if (members_find(g, arena_str(&out->arena, ack->nodes[i].address)) == g->self)
-            gossip_remember_self(g, &ack->nodes[i]);
-    g->address_taken = is_address_taken(g, member_host(g->self));
-    if (g->address_taken) {
-        vec_push(&out->changes, (gossip_change){.kind = CHANGE_ADDRESS_TAKEN,
-                                                .address = arena_strdup(&out->arena, from)});
-        return;
-    }
     receive_nodes(g, ack, now_us, out);
     if (g->members.n > 1)
         out_send(out, from, VERB_GOSSIP_SYN, digests_of_all(g, out));
@@ -374,8 +398,10 @@ static void receive_first_ack(gossip *g, const char *from, const gossip_body *ac
 static void receive_ack(gossip *g, const char *from, const gossip_body *ack, int64_t now_us,
                         gossip_output *out)
 {
-    gossip_body answer = {.nodes = arena_array(&out->arena, gossip_node, ack->n_digests)};
-    g->shadow_done = true;
+    gossip_body answer = begin_answer(g, ack, &out->arena);
+    answer.nodes = arena_array(&out->arena, gossip_node, ack->n_digests);
+    /* A member that is starting sends no table. A new node waits for one. */
+    g->shadow_done |= ack->n_nodes || !ack->ring.owners.n || identity_has_owners(g);
     if (g->shadowing && ack->n_nodes == 1 && gossip_contradicts(g, ack->nodes, &out->arena))
         return; /* a wiped seed, which learns of its mistake from this node's first round */
     receive_nodes(g, ack, now_us, out);
@@ -387,6 +413,19 @@ static void receive_ack(gossip *g, const char *from, const gossip_body *ack, int
     }
     if (answer.n_nodes)
         out_send(out, from, VERB_GOSSIP_ACK2, encoded(out, &answer));
+}
+
+/* A SYN gets the whole table, from which the sender can tell what it has met. */
+static void receive_from_other_ring(gossip *g, const gossip_message *m, const gossip_body *b,
+                                    gossip_output *out)
+{
+    /* A node without peers first asks whether that ring has a member at its address. */
+    const bool asks_back = is_unconfirmed(g) && m->verb == VERB_GOSSIP_SYN && b->n_digests;
+    g->shadow_done |= m->verb == VERB_GOSSIP_ACK;
+    if (m->verb == VERB_GOSSIP_SYN)
+        receive_syn(g, m->from, asks_back ? b : &(gossip_body){.ring = b->ring}, out);
+    if (b->ring.has_history && !asks_back)
+        report_peer(CHANGE_OTHER_RING, m->from, out);
 }
 
 int gossip_receive(gossip *g, const gossip_message *m, int64_t now_us, gossip_output *out,
@@ -405,7 +444,11 @@ int gossip_receive(gossip *g, const gossip_message *m, int64_t now_us, gossip_ou
     int r = gossip_body_decode(m->body, &out->arena, &b, err);
     if (r < 0)
         return r;
-    if (m->verb == VERB_GOSSIP_SYN)
+    if (m->verb == VERB_GOSSIP_ACK && g->members.n == 1 && !check_first_ack(g, m->from, &b, out))
+        return 0;
+    if (!identity_compare(g, &b.ring))
+        receive_from_other_ring(g, m, &b, out);
+    else if (m->verb == VERB_GOSSIP_SYN)
         receive_syn(g, m->from, &b, out);
     else if (m->verb == VERB_GOSSIP_ACK && is_unconfirmed(g))
         receive_first_ack(g, m->from, &b, now_us, out);

@@ -11,7 +11,13 @@
  * may be restarting.
  *
  * A host, by its id, has one place in the ring: when it comes back under another address, the old
- * one is forgotten.
+ * one is forgotten. If another member takes its address first, it is displaced: it keeps its place,
+ * is down, and has a placeholder address (ring.h) until it returns. So is a host that has left,
+ * because a peer that has missed the departure would otherwise bring it back.
+ *
+ * Messages name the token owners that their sender knows. If the receiver knows none of them, the
+ * two are in separately founded rings. It then believes nothing of the message, unless neither ring
+ * has a history: a schema change, a ring change, or a changed role.
  *
  * A node that knows no peer may be a wiped member. So it asks a peer what that peer knows of its
  * address before it announces itself.
@@ -61,7 +67,8 @@
     X(STATE_OWED, 42, "OWED")                                                                      \
     X(STATE_KEPT_SETTINGS, 48, "KEPT_SETTINGS")                                                    \
     X(STATE_REPLACED, 49, "REPLACED")                                                              \
-    X(STATE_UNREPAIRED, 50, "UNREPAIRED")
+    X(STATE_UNREPAIRED, 50, "UNREPAIRED")                                                          \
+    X(STATE_NAME, 51, "NAME")
 
 typedef enum application_state {
 #define X(name, number, text) name = number,
@@ -92,6 +99,7 @@ typedef struct data_position {
 typedef struct member {
     char address[INTERNODE_ADDRESS_MAX + 1];
     uint8_t order[17]; /* family and address: members are sorted by it */
+    uuid host;         /* its HOST_ID; zeros: not told yet */
     int32_t generation, heartbeat;
     state_value states[GOSSIP_STATES_MAX];
     token_list *tokens; /* TOKENS, once a ring has been made with them */
@@ -106,8 +114,6 @@ typedef struct member {
     int64_t updated_us; /* the last news of it */
     arrival_window arrivals;
     data_position previous; /* where this host's previous generation ended */
-    /* The host that left the ring from this address before this one came; NULL: none. */
-    struct member *departed;
 } member;
 
 /* ---- output ---- */
@@ -128,6 +134,7 @@ typedef enum gossip_change_kind {
     CHANGE_ADDRESS_TAKEN, /* the peer at `address` knows another host at this node's address */
     CHANGE_SUPERSEDED,    /* a node with this node's host id has started later, at `address` */
     CHANGE_OUTDATED,      /* a peer has `generation` from an earlier run at this node's address */
+    CHANGE_OTHER_RING,    /* the node at `address` is in another ring, which has a history */
     CHANGE_COLLISION      /* another node claims an address in use (text says which); said once */
 } gossip_change_kind;
 
@@ -162,6 +169,10 @@ typedef struct gossip_options {
     int64_t ring_delay_us;        /* 0: 30 s; fat clients, quarantine */
     bool reuse_address;           /* the address may belong to another host of the ring */
     uint64_t seed;                /* of chance */
+    bool adopts_address; /* this node replaces the host that had its address, under that host id */
+    bool was_member;     /* it owned tokens before this start */
+    bool merges_rings;   /* it believes other rings too */
+    uuid empty_schema;   /* the version of a schema that was never changed */
 } gossip_options;
 
 typedef struct gossip gossip;
@@ -200,6 +211,8 @@ int gossip_receive(gossip *g, const gossip_message *m, int64_t now_us, gossip_ou
                    err_info *err);
 /* The outcome of an ECHO: a peer that has answered is up, unless its release is too old. */
 void gossip_echoed(gossip *g, const char *peer, bool answered, int64_t now_us, gossip_output *out);
+/* A connection to the peer's address has reached another host, so that member is down. */
+void gossip_found_other_host(gossip *g, const char *peer, gossip_output *out);
 /* Sends this node's states to all live nodes, without a round trip. */
 void gossip_push(gossip *g, gossip_output *out);
 /* SHUTDOWN to all live nodes. */
@@ -220,9 +233,13 @@ int gossip_shadow_check(const gossip *g, uuid host_id, int32_t *ret_generation, 
 void gossip_save(const gossip *g, buf *out);
 int gossip_recall(gossip *g, bytes saved, err_info *err);
 
-/* Whether the recalled member at this node's own address is still known at no other. The ring would
- * lack that member. */
+/* Whether this node displaces a member in a ring with the previous release, whose nodes would
+ * forget that member. */
 bool gossip_displaces_member(const gossip *g);
+
+/* Whether this node's ring has a history, as far as gossip shows or the node has noted. */
+bool gossip_has_history(const gossip *g);
+void gossip_note_history(gossip *g);
 
 /* Who had this node's address, as the shadow round told; TOKENS in *ret_tokens, empty: nobody. */
 uuid gossip_shadow_host(const gossip *g, bytes *ret_tokens);

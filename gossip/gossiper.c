@@ -108,6 +108,8 @@ static void note_change(gossiper *g, const gossip_change *c)
 {
     logger *log = g->env->log;
     const member *m = gossip_find(g->gossip, c->address);
+    if (c->kind == CHANGE_NEW || c->kind == CHANGE_RESTARTED || c->kind == CHANGE_REMOVED)
+        messaging_expect_host(g->messaging, c->address, m ? m->host : (uuid){0});
     switch (c->kind) {
     case CHANGE_NEW:
         log_info(log, "Node /%s:%u is now part of the cluster", c->address, g->storage_port);
@@ -139,6 +141,7 @@ static void note_change(gossiper *g, const gossip_change *c)
     case CHANGE_ADDRESS_TAKEN:
     case CHANGE_SUPERSEDED:
     case CHANGE_OUTDATED:
+    case CHANGE_OTHER_RING:
         break; /* the node logs what it does */
     }
 }
@@ -193,6 +196,8 @@ static void take_arrival(void *arg)
         return;
     }
     gossip_output_init(&out);
+    if (messaging_finds_other_host(g->messaging, a->from))
+        gossip_found_other_host(g->gossip, a->from, &out);
     if (gossip_receive(g->gossip, &m, env_mono_us(g->env), &out, &err) < 0)
         log_warn(g->env->log, "Ignored %s from /%s: %s", verb_name(a->verb), a->from, err.text);
     carry_out(g, &out);
@@ -267,12 +272,27 @@ static void co_fn rounds_main(void *arg)
     } while (background_sleep(&g->tasks, next));
 }
 
-void gossiper_adopt(gossiper *g, uuid host)
+void co_fn gossiper_adopt(gossiper *g, uuid host)
 {
     char text[UUID_TEXT];
     must(!g->running);
     g->host_id = host;
     gossiper_set(g, STATE_HOST_ID, bytes_str(uuid_format(host, text)));
+    messaging_adopt_host(g->messaging, host);
+}
+
+void gossiper_note_history(gossiper *g)
+{
+    gossip_note_history(g->gossip);
+}
+
+void gossiper_push(gossiper *g)
+{
+    gossip_output out;
+    gossip_output_init(&out);
+    if (g->running)
+        gossip_push(g->gossip, &out);
+    carry_out(g, &out);
 }
 
 void gossiper_set_generation(gossiper *g, int32_t generation)
@@ -294,6 +314,11 @@ void gossiper_start(gossiper *g)
     g->shadowing = false;
     set_running(g, true);
     log_info(g->env->log, "Starting up server gossip");
+    for (size_t i = 0; i < gossip_size(g->gossip); i++) {
+        const member *m = gossip_member(g->gossip, i);
+        if (m != gossip_self(g->gossip))
+            messaging_expect_host(g->messaging, m->address, m->host);
+    }
     publish(g);
     background_resume(&g->tasks);
     background_spawn(&g->tasks, rounds_main, g);
@@ -582,6 +607,10 @@ int gossiper_new(env *home, const gossiper_options *o, gossiper **ret, err_info 
         .ring_delay_us = o->ring_delay_us,
         .reuse_address = o->reuse_address,
         .seed = env_random(home),
+        .adopts_address = o->adopts_address,
+        .was_member = o->was_member,
+        .merges_rings = o->merges_rings,
+        .empty_schema = o->empty_schema,
     };
     int r = gossip_new(&go, &state, err);
     if (r < 0)

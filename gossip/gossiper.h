@@ -25,7 +25,8 @@ typedef struct gossiper_options {
     double phi_convict_threshold; /* 0: 8 */
     int64_t ring_delay_us;        /* 0: 30 s */
     int64_t first_arrival_us;     /* cassandra.fd_initial_value_ms; 0: 2 s */
-    bool reuse_address;           /* see gossip_options */
+    bool reuse_address, adopts_address, was_member, merges_rings; /* see gossip_options */
+    uuid empty_schema;
     /* A new snapshot; takes over the reference. First called by gossiper_start, with this node
      * alone or all that the shadow round told. */
     void (*on_ring)(void *arg, ring *r);
@@ -53,7 +54,11 @@ int co_fn gossiper_shadow(gossiper *g, int64_t deadline, err_info *err);
  * does not count such an answer. */
 void gossiper_need_member(gossiper *g, bool needs);
 /* Before gossiper_start: this node is who had its address before, a host that is dead. */
-void gossiper_adopt(gossiper *g, uuid host);
+void co_fn gossiper_adopt(gossiper *g, uuid host);
+/* Records that this node's ring has a history (gossip.h). */
+void gossiper_note_history(gossiper *g);
+/* Sends this node's states to all live nodes now. */
+void gossiper_push(gossiper *g);
 /* Continues with this higher generation. Peers take that for a restart. */
 void gossiper_set_generation(gossiper *g, int32_t generation);
 /* The others take this node for down, though it hears of all. */

@@ -30,10 +30,12 @@ typedef struct peer_link {
     const char *address;
     internode_purpose purpose;
     link_state state;
-    bool dropped;       /* the peer went down while connecting */
-    channel channel;    /* has a stream from the handshake on */
-    int32_t generation; /* of the peer, from the handshake */
-    buf queue;          /* frames, while connecting */
+    bool dropped;             /* the peer went down while connecting */
+    channel channel;          /* has a stream from the handshake on */
+    int32_t generation;       /* of the peer, from the handshake */
+    uuid host, expected_host; /* from the handshake, and from gossip; zeros: unknown */
+    bool is_other_host;       /* the link is up, and the two differ */
+    buf queue;                /* frames, while connecting */
     unsigned n_queued[MESSAGE_CLASSES];
     link_counts counts;
     vec(wait_slot) slots; /* by the low bits of the id */
@@ -57,6 +59,7 @@ typedef struct said {
 struct lane {
     messaging *m;
     env *env;
+    uuid host; /* this node's */
     map links;
     peer_link *recent[RECENT_LINKS]; /* by where the caller had the address; saves hashing it */
     list incoming;                   /* of struct incoming */
@@ -136,6 +139,7 @@ void link_drop(peer_link *p);
 void link_drop_peer(lane *l, const char *peer); /* and what it connected to us */
 /* Drops the stream connection to a run of the peer before this generation. */
 void link_drop_stale(lane *l, const char *peer, int32_t generation);
+void link_expect_host(lane *l, const char *peer, uuid host);
 /* The peer was heard of: no need to wait before connecting again. */
 void link_forgive(lane *l, const char *peer);
 void lanes_forgive(lane *here, const char *peer); /* on every worker; here at once */

@@ -4,6 +4,7 @@
 
 #include "base/must.h"
 #include "gossip/lanes.h"
+#include "gossip/ring.h"
 
 enum {
     SLOT_BITS = 20,
@@ -179,6 +180,7 @@ static int co_fn handshake(peer_link *p, int64_t deadline, err_info *err)
     if (r < 0)
         return r;
     p->generation = answer.generation;
+    p->host = answer.host;
     return judge_answer(p, &answer, err);
 }
 
@@ -203,6 +205,8 @@ static int co_fn open_link(peer_link *p, err_info *err)
     lane *l = p->lane;
     const char *at = l->m->find ? l->m->find(l->m->arg, l->env, p->address) : p->address;
     int64_t deadline = env_mono_us(l->env) + l->m->connect_timeout_us;
+    if (address_is_placeholder(p->address))
+        return err_set(err, ERR_REFUSED, "/%s stands for a node without an address", p->address);
     int r = env_connect(l->env, at, l->m->storage_port, deadline, &p->channel.stream, err);
     if (r == 0)
         r = secure(p, deadline, err);
@@ -279,10 +283,37 @@ static void drop_queue(peer_link *p)
     p->queue.n = 0;
 }
 
+static void compare_hosts(peer_link *p)
+{
+    static const uuid unknown;
+    p->is_other_host = p->state == LINK_UP && !uuid_eq(p->host, unknown) &&
+                       !uuid_eq(p->expected_host, unknown) && !uuid_eq(p->host, p->expected_host);
+}
+
+static int refuse_other_host(const peer_link *p, err_info *err)
+{
+    return err_set(err, ERR_REFUSED, "another node has taken the address /%s", p->address);
+}
+
+/* Sends what has waited for the connection, unless it was meant for another host. */
+static void begin_sending(peer_link *p)
+{
+    err_info err = {0};
+    compare_hosts(p);
+    if (!p->is_other_host) {
+        send_queue(p);
+        return;
+    }
+    refuse_other_host(p, &err);
+    drop_queue(p);
+    fail_waits(p, &err);
+}
+
 static void link_ended(peer_link *p, const err_info *err)
 {
     bool was_up = p->state == LINK_UP;
     p->state = LINK_IDLE;
+    p->is_other_host = false;
     channel_done(&p->channel);
     p->why = *err;
     drop_queue(p);
@@ -309,7 +340,7 @@ static void co_fn link_main(void *arg)
         p->state = LINK_UP;
         p->backoff_us = 0;
         stat_add(&l->stats.connections, 1);
-        send_queue(p);
+        begin_sending(p);
         r = read_replies(p, &err);
     }
     if (!err.code)
@@ -363,11 +394,19 @@ static int put_frame(peer_link *p, const internode_frame *f, err_info *err)
     return 0;
 }
 
+/* Whether the message is for whichever node has the address. */
+static bool is_for_any_host(const internode_frame *f)
+{
+    return f->verb < VERB_ECHO || f->verb == VERB_TOKENS_CLAIM || f->verb == VERB_PEER_REPORT ||
+           f->verb == VERB_MANAGEMENT;
+}
+
 int link_send(peer_link *p, const internode_frame *f, err_info *err)
 {
     if (background_is_stopping(&p->lane->tasks))
         return err_set(err, ERR_CLOSED, "this node is stopping");
-    int r = start_connecting(p, err);
+    int r = p->is_other_host && !is_for_any_host(f) ? refuse_other_host(p, err)
+                                                    : start_connecting(p, err);
     if (r == 0)
         r = put_frame(p, f, err);
     stat_add(&p->lane->stats.requests[class_of(f)].dropped, r < 0);
@@ -470,6 +509,15 @@ static peer_link *find_or_add(lane *l, const char *peer, internode_purpose purpo
     p->address = p->name + 1;
     map_put(&l->links, bytes_str(p->name), p);
     return p;
+}
+
+void link_expect_host(lane *l, const char *peer, uuid host)
+{
+    for (internode_purpose i = PURPOSE_MESSAGES; i <= PURPOSE_STREAM; i++) {
+        peer_link *p = find_or_add(l, peer, i);
+        p->expected_host = host;
+        compare_hosts(p);
+    }
 }
 
 /* NULL: the address is too long. */

@@ -57,21 +57,15 @@ member *members_find(const gossip *g, const char *address)
     return there ? g->members.p[at] : NULL;
 }
 
-static void insert(gossip *g, member *m)
+static void insert(gossip *g, member *m, const char *address)
 {
+    strcpy(m->address, address);
+    address_order(address, m->order);
     size_t at = position(g, m->order);
     vec_push(&g->members, m);
     memmove(g->members.p + at + 1, g->members.p + at, (g->members.n - 1 - at) * sizeof m);
     g->members.p[at] = m;
     map_put(&g->by_text, bytes_str(m->address), m);
-}
-
-static member *member_new(const char *address, const uint8_t order[17])
-{
-    member *m = xzalloc(sizeof *m);
-    strcpy(m->address, address);
-    memcpy(m->order, order, sizeof m->order);
-    return m;
 }
 
 member *members_add(gossip *g, const char *address)
@@ -80,40 +74,39 @@ member *members_add(gossip *g, const char *address)
     if (g->members.n == GOSSIP_NODES_MAX || strlen(address) > INTERNODE_ADDRESS_MAX ||
         !address_order(address, order))
         return NULL;
-    member *m = member_new(address, order);
-    insert(g, m);
+    member *m = xzalloc(sizeof *m);
+    insert(g, m, address);
     return m;
 }
 
 static void member_free(member *m)
 {
-    for (member *next; m; m = next) {
-        next = m->departed;
-        member_clear(m);
-        arrival_window_done(&m->arrivals);
-        free(m);
-    }
+    member_clear(m);
+    arrival_window_done(&m->arrivals);
+    free(m);
 }
 
-member *member_new_departed(member *m)
-{
-    member_free(m->departed);
-    return m->departed = member_new(m->address, m->order);
-}
-
-void members_remove(gossip *g, member *m)
+static void take_out(gossip *g, const member *m)
 {
     size_t at = position(g, m->order);
     must(g->members.p[at] == m && m != g->self);
     memmove(g->members.p + at, g->members.p + at + 1, (--g->members.n - at) * sizeof m);
     map_del(&g->by_text, bytes_str(m->address));
-    /* The departed host may have joined again at another address. */
-    if (m->departed && !m->has_tokens && !m->left &&
-        !gossip_find_host(g, member_host(m->departed))) {
-        insert(g, m->departed);
-        m->departed = NULL;
-    }
+}
+
+void members_remove(gossip *g, member *m)
+{
+    take_out(g, m);
     member_free(m);
+}
+
+void members_readdress(gossip *g, member *m, const char *address)
+{
+    take_out(g, m);
+    member *there = members_find(g, address);
+    if (there)
+        members_remove(g, there);
+    insert(g, m, address);
 }
 
 void member_clear(member *m)
@@ -122,6 +115,7 @@ void member_clear(member *m)
         free((void *)m->states[i].value.p);
     memset(m->states, 0, sizeof m->states);
     m->tokens = token_list_unref(m->tokens);
+    m->host = (uuid){0};
     m->newest = m->newest_state = m->heartbeat = 0;
     m->has_tokens = m->left = m->dead = false;
 }
@@ -159,6 +153,8 @@ void member_set(member *m, unsigned state, int32_t version, bytes value)
         m->tokens = token_list_unref(m->tokens);
     if (state == STATE_STATUS)
         note_status(m);
+    if (state == STATE_HOST_ID)
+        m->host = member_uuid(m, STATE_HOST_ID);
     m->served |= member_serves(m);
 }
 
@@ -196,7 +192,7 @@ bool member_is_dead(const member *m)
 
 uuid member_host(const member *m)
 {
-    return member_uuid(m, STATE_HOST_ID);
+    return m->host;
 }
 
 data_position member_position(const member *m)
@@ -271,7 +267,7 @@ void gossip_set_seeds(gossip *g, const char *const *addresses, size_t n)
 int gossip_new(const gossip_options *o, gossip **ret, err_info *err)
 {
     uint8_t order[17];
-    if (!address_order(o->address, order))
+    if (!address_order(o->address, order) || address_is_placeholder(o->address))
         return err_set(err, ERR_CONFIG, "broadcast_address %s is not an IP address", o->address);
     for (size_t i = 0; i < o->n_seeds; i++)
         if (!address_order(o->seeds[i], order))
@@ -284,6 +280,10 @@ int gossip_new(const gossip_options *o, gossip **ret, err_info *err)
     g->first_arrival_us = o->first_arrival_us ? o->first_arrival_us : 2 * g->interval_us;
     g->ring_delay_us = o->ring_delay_us ? o->ring_delay_us : 30000000;
     g->reuse_address = o->reuse_address;
+    g->adopts_address = o->adopts_address;
+    g->was_member = o->was_member;
+    g->merges_rings = o->merges_rings || o->reuse_address;
+    g->empty_schema = o->empty_schema;
     g->random = o->seed;
     g->self = members_add(g, o->address);
     g->self->generation = o->generation;
@@ -332,10 +332,8 @@ const member *gossip_find(const gossip *g, const char *address)
 
 const member *gossip_find_host(const gossip *g, uuid host)
 {
-    char text[UUID_TEXT];
-    uuid_format(host, text);
-    for (size_t i = 0; i < g->members.n; i++)
-        if (bytes_eq_str(member_value(g->members.p[i], STATE_HOST_ID), text))
+    for (size_t i = 0; i < g->members.n && !uuid_eq(host, (uuid){0}); i++)
+        if (uuid_eq(g->members.p[i]->host, host))
             return g->members.p[i];
     return NULL;
 }

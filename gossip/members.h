@@ -8,12 +8,13 @@ enum { GOSSIP_MAGIC = 0x474f5353, STATUS_MAX = 256 };
 #define DEAD_STAYS_US (259200LL * 1000000) /* three days, as in Cassandra */
 #define PAUSE_US 5000000 /* after a longer pause, this node does not know who is up */
 
-/* A forgotten address. All news of it is ignored until until_us, and old news for DEAD_STAYS_US. */
+/* A forgotten run of a host. All news of it is ignored until until_us, and old news for
+ * DEAD_STAYS_US. */
 typedef struct quarantined {
     char address[INTERNODE_ADDRESS_MAX + 1];
     int64_t until_us;
     bool has_ended;             /* until_us has passed */
-    int32_t generation, newest; /* its last known version; generation 0: it owned tokens */
+    int32_t generation, newest; /* its last known version */
 } quarantined;
 
 struct gossip {
@@ -36,10 +37,15 @@ struct gossip {
     uuid shadow_host_id;
     buf shadow_tokens; /* TOKENS */
     char shadow_status[STATUS_MAX];
-    bool reuse_address, address_taken;
-    uuid displaced; /* the host that was recalled at this node's address; zeros: none */
-    char other_address[INTERNODE_ADDRESS_MAX + 1]; /* of this node's host id; "": none */
+    bool reuse_address, adopts_address, was_member, merges_rings; /* see gossip_options */
+    uuid empty_schema;
+    bool has_history, address_taken;
+    bool has_recalled; /* this node has started with saved peers */
+    uuid displaced;    /* the host that had this node's address; zeros: none */
+    /* The latest run of this node's host id at another address; generation 0: none. */
+    char other_address[INTERNODE_ADDRESS_MAX + 1]; /* "": it owned no tokens there */
     int32_t other_generation;
+    char other_status[STATUS_MAX];
     int32_t saved_generation; /* the latest of this host that peers know it to have stored */
     uint64_t rings;
     ring *last; /* a reference */
@@ -50,14 +56,9 @@ bool address_order(const char *address, uint8_t ret[17]);
 /* NULL: not an IP, or the table is full. */
 member *members_add(gossip *g, const char *address);
 member *members_find(const gossip *g, const char *address);
-/* If it never owned tokens, the host that left from its address before it takes its place again.
- * Otherwise a peer that has missed that departure would bring the host back. */
 void members_remove(gossip *g, member *m);
-/* Returns an empty m->departed, in place of any earlier one. */
-member *member_new_departed(member *m);
-bool told_host_id(const gossip_node *n, uuid *ret);
-bool told_has_left(const gossip_node *n);
-release_number told_release(const gossip_node *n);
+/* Moves a member to another address, in place of any member there. */
+void members_readdress(gossip *g, member *m, const char *address);
 void member_beat(member *m, int32_t heartbeat);
 void member_set(member *m, unsigned state, int32_t version, bytes value);
 void member_clear(member *m);
@@ -75,16 +76,50 @@ void out_send(gossip_output *out, const char *to, verb v, bytes body);
 /* Asks a peer for all that it knows of this node's address. */
 void gossip_ask_about_self(const gossip *g, const char *peer, gossip_output *out);
 
-/* news.c */
+/* ---- news.c ---- */
+bytes told_value(const gossip_node *n, application_state state); /* null: not told */
+bool told_host_id(const gossip_node *n, uuid *ret);
+bool told_other_host(const member *m, const gossip_node *n);
+bool told_status_is(const gossip_node *n, const char *word);
+bool told_has_left(const gossip_node *n);
+bool told_has_tokens(const gossip_node *n);
+/* Whether the host that is told at this address started later than the member, which has its id. */
+bool told_is_newer(const gossip_node *n, const char *address, const member *m);
+release_number told_release(const gossip_node *n);
 void member_try(member *m, gossip_output *out); /* it shows life: up, once it answers */
 void member_down(member *m, gossip_output *out);
 void member_collides(member *m, gossip_output *out, const char *text);
 /* Out of the table, and into quarantine. why: static, or in out's arena. */
 void members_forget(gossip *g, member *m, const char *why, int64_t now_us, gossip_output *out);
-bool members_quarantined(const gossip *g, const char *address);
+bool members_quarantined(const gossip *g, const char *address, int32_t generation);
 void members_end_quarantines(gossip *g, int64_t now_us);
-/* Notes what a peer knows of this node's address, for gossip_shadow_check. */
-void gossip_remember_self(gossip *g, const gossip_node *n);
 /* Whether it claims the address of a token owner for another host. */
 bool gossip_contradicts(const gossip *g, const gossip_node *n, arena *a);
 void gossip_believe(gossip *g, const gossip_node *n, int64_t now_us, gossip_output *out);
+
+/* ---- own_news.c ---- */
+/* Notes what a peer knows of this node's address, for gossip_shadow_check. */
+void gossip_remember_self(gossip *g, const gossip_node *n);
+void own_news_of_address(gossip *g, const gossip_node *n, gossip_output *out);
+/* News of this node's host id at another address, which is in out's arena. */
+void own_news_of_host(gossip *g, const gossip_node *n, const char *address, gossip_output *out);
+
+/* ---- displaced.c ---- */
+void placeholder_format(uuid host, char ret[INTERNODE_ADDRESS_MAX + 1]);
+/* Marks the member as down, and moves it to its placeholder. */
+void members_displace(gossip *g, member *m, gossip_output *out);
+/* Whether the holder of an address stays in the table when another host is told there. newcomer:
+ * that host at its earlier address, or NULL. */
+bool members_must_keep(const gossip *g, const member *holder, const member *newcomer,
+                       const gossip_node *n);
+/* Whether peers will keep the holder of this node's address, by the same rule. */
+bool members_may_displace(const gossip *g, const gossip_node *holder);
+
+/* ---- other_rings.c ---- */
+ring_identity identity_of_own_ring(const gossip *g, arena *a);
+/* Derives it from a whole table, for a sender that states none. */
+ring_identity identity_of_table(const gossip *g, const gossip_body *table, arena *a);
+bool identity_has_owners(const gossip *g);
+/* Whether a sender of that ring is to be believed. If the ring is this node's, notes its history.
+ */
+bool identity_compare(gossip *g, const ring_identity *theirs);

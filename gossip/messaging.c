@@ -211,6 +211,7 @@ typedef struct round {
     lane *lane;
     int result;
     err_info *err;
+    uuid host; /* for adopt_on_lane */
 } round;
 
 static void co_fn round_visit(void *arg)
@@ -220,12 +221,11 @@ static void co_fn round_visit(void *arg)
 }
 
 /* One worker after the other, on that worker's thread. */
-static int co_fn on_all_lanes(messaging *m, void (*fn)(round *r, lane *l), err_info *err)
+static int co_fn on_all_lanes(round r)
 {
-    round r = {.m = m, .fn = fn, .err = err};
-    for (unsigned i = 0; i < m->n_lanes && r.result == 0; i++) {
-        r.lane = &m->lanes[i];
-        env_call(m->home, r.lane->env, round_visit, &r);
+    for (unsigned i = 0; i < r.m->n_lanes && r.result == 0; i++) {
+        r.lane = &r.m->lanes[i];
+        env_call(r.m->home, r.lane->env, round_visit, &r);
     }
     return r.result;
 }
@@ -264,7 +264,7 @@ int co_fn messaging_start(messaging *m, err_info *err)
 {
     must_be(m, MESSAGING_MAGIC);
     m->started = true;
-    int r = on_all_lanes(m, start_lane, err);
+    int r = on_all_lanes((round){m, start_lane, .err = err});
     if (r < 0)
         messaging_stop(m);
     else
@@ -277,14 +277,59 @@ void co_fn messaging_stop(messaging *m)
     if (!m->started)
         return;
     m->started = false;
-    on_all_lanes(m, stop_lane, NULL); /* all first: a handler may wait for another worker */
-    on_all_lanes(m, join_lane, NULL);
-    on_all_lanes(m, pass_by, NULL); /* what they posted to each other has run now */
+    on_all_lanes((round){m, stop_lane}); /* all first: a handler may wait for another worker */
+    on_all_lanes((round){m, join_lane});
+    on_all_lanes((round){m, pass_by}); /* what they posted to each other has run now */
 }
 
 bool messaging_is_stopped(messaging *m, env *e)
 {
     return m && background_is_stopping(&lane_of(m, e)->tasks);
+}
+
+/* ---- which host has an address ---- */
+
+typedef struct expectation {
+    lane *lane;
+    uuid host;
+    char peer[INTERNODE_ADDRESS_MAX + 1];
+} expectation;
+
+static void take_expectation(void *arg)
+{
+    expectation *x = arg;
+    link_expect_host(x->lane, x->peer, x->host);
+    free(x);
+}
+
+void messaging_expect_host(messaging *m, const char *peer, uuid host)
+{
+    if (!m->started)
+        return;
+    link_expect_host(&m->lanes[0], peer, host);
+    for (unsigned i = 1; i < m->n_lanes; i++) {
+        expectation *x = xmalloc(sizeof *x);
+        *x = (expectation){&m->lanes[i], host};
+        strncpy(x->peer, peer, sizeof x->peer - 1);
+        env_post(x->lane->env, take_expectation, x);
+    }
+}
+
+bool messaging_finds_other_host(messaging *m, const char *peer)
+{
+    const peer_link *p = link_get(&m->lanes[0], peer, verb_purpose(VERB_GOSSIP_SYN));
+    return p && p->is_other_host;
+}
+
+static void adopt_on_lane(round *r, lane *l)
+{
+    l->host = r->host;
+    incoming_shut(l, NULL);
+}
+
+void co_fn messaging_adopt_host(messaging *m, uuid host)
+{
+    on_all_lanes((round){m, adopt_on_lane, .host = host});
 }
 
 /* ---- peers up and down ---- */
@@ -415,6 +460,7 @@ messaging *messaging_new(env *home, const messaging_options *o)
     for (unsigned i = 0; i < m->n_lanes; i++) {
         lane *l = &m->lanes[i];
         l->m = m;
+        l->host = o->host;
         l->env = home->peers[i];
         background_init(&l->tasks, l->env);
         list_init(&l->incoming);

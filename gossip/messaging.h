@@ -61,6 +61,7 @@ typedef struct messaging_options {
      */
     internode_compression compression;
     const char *dc; /* this node's data center; NULL: it has none */
+    uuid host;      /* this node's host id */
 } messaging_options;
 
 /* Copies the strings. */
@@ -133,6 +134,16 @@ bool messaging_is_connected(messaging *m, env *e, const char *peer);
 /* Why the last handshake of this worker with a peer failed, if the peer is up and the two are
  * configured differently (cluster name, partitioner, TLS); else NULL. Valid until a suspension. */
 const char *messaging_rejection(messaging *m, env *e, const char *peer);
+
+/* ---- which host has an address ---- (worker 0) */
+/* From now on, messages to this address are meant for this host; zeros: for any. If another host
+ * answers there, only gossip and other messages to an address are sent. The rest fails with
+ * ERR_REFUSED. */
+void messaging_expect_host(messaging *m, const char *peer, uuid host);
+/* Whether this worker is connected to another host than the expected one. */
+bool messaging_finds_other_host(messaging *m, const char *peer);
+/* Changes this node's host id, and makes its peers connect again. */
+void co_fn messaging_adopt_host(messaging *m, uuid host);
 
 /* ---- what the failure detector knows ---- */
 /* Worker 0. Up: the next message connects at once. Down: connections are dropped, what waits for

@@ -1,14 +1,66 @@
 /* What to believe of what others tell; who is up, down, forgotten. */
 #include "gossip/members.h"
 
-enum { GENERATION_MAX = INT32_MAX - (1 << 20) }; /* leaves room for later starts */
+/* ---- reading what is told ---- */
+
+bytes told_value(const gossip_node *n, application_state state)
+{
+    for (uint32_t i = 0; i < n->n_values; i++)
+        if (n->values[i].state == state)
+            return n->values[i].value;
+    return BYTES_NULL;
+}
+
+release_number told_release(const gossip_node *n)
+{
+    return release_of_net_version(told_value(n, STATE_NET_VERSION));
+}
+
+bool told_host_id(const gossip_node *n, uuid *ret)
+{
+    bytes text = told_value(n, STATE_HOST_ID);
+    return text.n && uuid_parse(text, ret) == 0;
+}
+
+bool told_other_host(const member *m, const gossip_node *n)
+{
+    uuid told;
+    return told_host_id(n, &told) && !uuid_eq(m->host, told);
+}
+
+bool told_status_is(const gossip_node *n, const char *word)
+{
+    bytes status = told_value(n, STATE_STATUS);
+    return status.n >= strlen(word) && !memcmp(status.p, word, strlen(word));
+}
+
+bool told_has_left(const gossip_node *n)
+{
+    return told_status_is(n, "removed") || told_status_is(n, "LEFT");
+}
+
+bool told_has_tokens(const gossip_node *n)
+{
+    return told_status_is(n, "NORMAL") || told_status_is(n, "LEAVING") ||
+           told_status_is(n, "MOVING") || told_status_is(n, "removing");
+}
+
+/* Generations are start times. Copies that have started in the same second go by their addresses.
+ */
+bool told_is_newer(const gossip_node *n, const char *address, const member *m)
+{
+    uint8_t order[17];
+    address_order(address, order);
+    return n->generation != m->generation ? n->generation > m->generation
+                                          : memcmp(order, m->order, sizeof order) > 0;
+}
 
 /* ---- up and down ---- */
 
 /* It shows life; it counts as up once it answers us. */
 void member_try(member *m, gossip_output *out)
 {
-    if (m->alive || m->echoing || member_is_dead(m))
+    if (m->alive || m->echoing || member_is_dead(m) || address_is_placeholder(m->address))
         return;
     m->echoing = true;
     out_send(out, m->address, VERB_ECHO, BYTES_EMPTY);
@@ -38,24 +90,38 @@ void member_down(member *m, gossip_output *out)
     out_change(out, CHANGE_DOWN, m);
 }
 
-void members_forget(gossip *g, member *m, const char *why, int64_t now_us, gossip_output *out)
+void gossip_found_other_host(gossip *g, const char *peer, gossip_output *out)
 {
-    quarantined q = {.until_us = now_us + 2 * g->ring_delay_us};
-    strcpy(q.address, m->address);
-    q.generation = member_has_tokens(m) ? 0 : m->generation;
-    q.newest = m->newest;
-    vec_push(&g->removed, q);
+    member *m = members_find(g, peer);
+    if (m && m != g->self)
+        member_down(m, out);
+}
+
+static void remove_member(gossip *g, member *m, const char *why, gossip_output *out)
+{
     member_down(m, out);
     out_change(out, CHANGE_REMOVED, m);
     out->changes.p[out->changes.n - 1].text = why;
     members_remove(g, m);
 }
 
-bool members_quarantined(const gossip *g, const char *address)
+void members_forget(gossip *g, member *m, const char *why, int64_t now_us, gossip_output *out)
 {
-    for (size_t i = 0; i < g->removed.n; i++)
-        if (!g->removed.p[i].has_ended && !strcmp(g->removed.p[i].address, address))
+    quarantined q = {.until_us = now_us + 2 * g->ring_delay_us};
+    strcpy(q.address, m->address);
+    q.generation = m->generation;
+    q.newest = m->newest;
+    vec_push(&g->removed, q);
+    remove_member(g, m, why, out);
+}
+
+bool members_quarantined(const gossip *g, const char *address, int32_t generation)
+{
+    for (size_t i = 0; i < g->removed.n; i++) {
+        const quarantined *q = &g->removed.p[i];
+        if (!q->has_ended && q->generation == generation && !strcmp(q->address, address))
             return true;
+    }
     return false;
 }
 
@@ -120,31 +186,6 @@ static void put_values(member *m, const gossip_node *n, gossip_output *out)
     }
 }
 
-static bytes told_value(const gossip_node *n, application_state state)
-{
-    for (uint32_t i = 0; i < n->n_values; i++)
-        if (n->values[i].state == state)
-            return n->values[i].value;
-    return BYTES_NULL;
-}
-
-release_number told_release(const gossip_node *n)
-{
-    return release_of_net_version(told_value(n, STATE_NET_VERSION));
-}
-
-bool told_host_id(const gossip_node *n, uuid *ret)
-{
-    bytes text = told_value(n, STATE_HOST_ID);
-    return text.n && uuid_parse(text, ret) == 0;
-}
-
-static bool is_other_host(const member *m, const gossip_node *n)
-{
-    uuid told;
-    return told_host_id(n, &told) && !uuid_eq(member_uuid(m, STATE_HOST_ID), told);
-}
-
 /* After a pause of this node, a member counts as up although it may have left long ago, and the
  * first heartbeats may have waited in the sockets. */
 static bool is_surely_alive(const gossip *g, const member *m, int64_t now_us)
@@ -154,40 +195,23 @@ static bool is_surely_alive(const gossip *g, const member *m, int64_t now_us)
            (!g->paused_us || m->updated_us >= g->paused_us + PAUSE_US);
 }
 
-/* A newer generation of a live token owner with another host id is another machine that was given
- * the same address by mistake, not a restart. A node without tokens may have been wiped. */
-static bool is_impostor(const gossip *g, const member *m, const gossip_node *n, int64_t now_us)
+/* Another host at the address of a live token owner is a machine that was given it by mistake. A
+ * node without tokens may have been wiped. */
+static bool holds_its_address(const gossip *g, const member *m, int64_t now_us)
 {
-    return is_surely_alive(g, m, now_us) && member_has_tokens(m) && is_other_host(m, n);
+    return is_surely_alive(g, m, now_us) && member_has_tokens(m);
 }
 
 bool gossip_contradicts(const gossip *g, const gossip_node *n, arena *a)
 {
     const member *m = members_find(g, arena_str(a, n->address));
-    return m && m != g->self && member_has_tokens(m) && is_other_host(m, n);
-}
-
-static void keep_departure(member *m)
-{
-    member *departed = member_new_departed(m);
-    departed->generation = m->generation;
-    departed->updated_us = m->updated_us;
-    member_beat(departed, m->heartbeat);
-    for (unsigned i = 0; i < GOSSIP_STATES_MAX; i++)
-        if (m->states[i].value.p)
-            member_set(departed, i, m->states[i].version, m->states[i].value);
+    return m && m != g->self && member_has_tokens(m) && told_other_host(m, n);
 }
 
 static void restarted(gossip *g, member *m, const gossip_node *n, int64_t now_us,
                       gossip_output *out)
 {
-    if (is_impostor(g, m, n, now_us)) {
-        member_collides(m, out, "a node with a different host id uses the address of a live node");
-        return;
-    }
-    m->previous = is_other_host(m, n) ? (data_position){0} : member_position(m);
-    if (member_has_left(m) && is_other_host(m, n))
-        keep_departure(m);
+    m->previous = told_other_host(m, n) ? (data_position){0} : member_position(m);
     member_clear(m);
     if (!m->alive)
         arrival_window_clear(&m->arrivals);
@@ -209,138 +233,6 @@ static member *appeared(gossip *g, const char *address, const gossip_node *n, in
     out_change(out, CHANGE_NEW, m);
     put_values(m, n, out);
     return m;
-}
-
-static bool tells(const gossip_node *n, application_state state)
-{
-    return told_value(n, state).p;
-}
-
-static void note_saved_generation(gossip *g, int32_t generation)
-{
-    if (generation > g->saved_generation)
-        g->saved_generation = generation;
-}
-
-static void note_other_address(gossip *g, const member *m, bool newer, gossip_output *out)
-{
-    note_saved_generation(g, member_position(m).generation);
-    if (m->generation >= g->other_generation) {
-        strcpy(g->other_address, m->address);
-        g->other_generation = m->generation;
-    }
-    if (newer && !g->shadowing)
-        out_change(out, CHANGE_SUPERSEDED, m);
-}
-
-/* A host that has moved is where it was started last (generations are start times): there its
- * tokens are, and its old address is forgotten. This node is where it is. */
-static void settle_host(gossip *g, member *m, int64_t now_us, gossip_output *out)
-{
-    uuid id = member_uuid(m, STATE_HOST_ID);
-    for (size_t i = g->members.n; i-- > 0;) {
-        member *other = g->members.p[i];
-        if (other == m || !uuid_eq(member_uuid(other, STATE_HOST_ID), id))
-            continue;
-        bool newer = m->generation > other->generation ||
-                     (m->generation == other->generation && memcmp(m->order, other->order, 17) > 0);
-        if (other == g->self)
-            note_other_address(g, m, newer, out);
-        member *there = newer && other != g->self ? m : other, *old = there == m ? other : m;
-        char text[UUID_TEXT];
-        const char *why = arena_printf(&out->arena, "its host id %s is now at /%s",
-                                       uuid_format(id, text), there->address);
-        members_forget(g, old, why, now_us, out);
-        if (old == m)
-            return;
-    }
-}
-
-static void remember_status(gossip *g, bytes status)
-{
-    size_t n = status.n < STATUS_MAX ? status.n : 0;
-    if (n)
-        memcpy(g->shadow_status, status.p, n);
-    g->shadow_status[n] = 0;
-}
-
-static bool told_status_is(const gossip_node *n, const char *word)
-{
-    bytes status = told_value(n, STATE_STATUS);
-    return status.n >= strlen(word) && !memcmp(status.p, word, strlen(word));
-}
-
-bool told_has_left(const gossip_node *n)
-{
-    return told_status_is(n, "removed") || told_status_is(n, "LEFT");
-}
-
-static bool is_expelled(const gossip *g, const gossip_node *n)
-{
-    return told_has_left(n) && !member_is_dead(g->self);
-}
-
-static bool is_own_host(const gossip *g, const gossip_node *n)
-{
-    return tells(n, STATE_HOST_ID) && !is_other_host(g->self, n);
-}
-
-static void note_earlier_run(gossip *g, const gossip_node *n)
-{
-    if (is_own_host(g, n) && !bytes_eq_str(told_value(n, STATE_CHECKPOINT), CHECKPOINT_UNSAVED))
-        note_saved_generation(g, n->generation);
-}
-
-void gossip_remember_self(gossip *g, const gossip_node *n)
-{
-    note_earlier_run(g, n);
-    if (n->generation >= g->shadow_generation)
-        remember_status(g, told_value(n, STATE_STATUS));
-    if (n->generation > g->shadow_generation)
-        g->shadow_generation = n->generation;
-    if (told_host_id(n, &g->shadow_host_id) && !g->shadow_tokens.n)
-        buf_bytes(&g->shadow_tokens, told_value(n, STATE_TOKENS));
-}
-
-/* Whether it has something that this process has never announced, although the generation is the
- * same. Other nodes may set the status of this one, and its remover. */
-static bool is_from_other_run(const member *self, const gossip_node *n)
-{
-    bool differs = n->heartbeat > self->heartbeat || is_other_host(self, n);
-    for (const gossip_value *v = n->values; v < n->values + n->n_values; v++) {
-        if (v->state >= GOSSIP_STATES_MAX || v->state == STATE_STATUS ||
-            v->state == STATE_REMOVAL_COORDINATOR)
-            continue;
-        const state_value *own = &self->states[v->state];
-        differs |= v->version > own->version ||
-                   (v->version == own->version && !bytes_eq(v->value, own->value));
-    }
-    return differs;
-}
-
-/* Whether this node may supersede a higher generation. It must not displace another token owner. */
-static bool may_supersede(const gossip *g, const gossip_node *n)
-{
-    return is_own_host(g, n) || g->reuse_address || told_has_left(n) || told_status_is(n, "BOOT") ||
-           told_status_is(n, STATUS_COORDINATOR);
-}
-
-/* Handles what a peer knows of this node's own address. */
-static void told_of_self(gossip *g, const gossip_node *n, gossip_output *out)
-{
-    const bool is_same = n->generation == g->self->generation;
-    const bool is_higher = n->generation > g->self->generation;
-    if (g->shadowing) {
-        gossip_remember_self(g, n);
-    } else if (is_higher && (n->generation > GENERATION_MAX || !may_supersede(g, n))) {
-        member_collides(g->self, out, "another node with a newer generation uses this address");
-    } else if (is_higher || (is_same && is_from_other_run(g->self, n))) {
-        note_earlier_run(g, n);
-        out_change(out, CHANGE_OUTDATED, g->self);
-        out->changes.p[out->changes.n - 1].generation = n->generation;
-    } else if (is_same && is_expelled(g, n)) {
-        out_change(out, CHANGE_EXPELLED, g->self);
-    }
 }
 
 static int32_t told_newest(const gossip_node *n)
@@ -369,35 +261,111 @@ static bool was_forgotten(const gossip *g, const char *address, const gossip_nod
     return !transition_awaits(&t, &host);
 }
 
+/* News of the run that the member is in. Changes come in bursts, and heartbeats regularly. */
+static member *take_progress(gossip *g, member *m, const gossip_node *n, int64_t now_us,
+                             gossip_output *out)
+{
+    if (n->heartbeat > m->heartbeat)
+        report_alive(g, m, signs_of(g, m, n->heartbeat, now_us), now_us);
+    put_values(m, n, out);
+    return m;
+}
+
+/* A host has one place in the table, where it was started last. */
+static void settle_move(gossip *g, member *old, member *now, gossip_output *out)
+{
+    char id[UUID_TEXT];
+    now->previous = member_position(old);
+    remove_member(g, old,
+                  arena_printf(&out->arena, "its host id %s is now at /%s",
+                               uuid_format(now->host, id), now->address),
+                  out);
+}
+
+/* News of a run that the table lacks. `known` is that host's entry, or NULL. Returns NULL if the
+ * news is not believed. */
+static member *take_new_run(gossip *g, member *known, const char *address, const gossip_node *n,
+                            int64_t now_us, gossip_output *out)
+{
+    member *m = members_find(g, address);
+    if ((m && n->generation <= m->generation) || was_forgotten(g, address, n))
+        return NULL;
+    if (m && m != known && holds_its_address(g, m, now_us)) {
+        member_collides(m, out, "a node with a different host id uses the address of a live node");
+        return NULL;
+    }
+    if (m && m != known && !address_is_placeholder(address) && members_must_keep(g, m, known, n)) {
+        members_displace(g, m, out);
+        m = NULL;
+    }
+    if (m)
+        restarted(g, m, n, now_us, out);
+    else
+        m = appeared(g, address, n, now_us, out);
+    if (m && known && known != m)
+        settle_move(g, known, m, out);
+    return m;
+}
+
+/* News with all states of another host. One run may be told under its address and under its
+ * placeholder, because nodes learn of a displacement at different times. */
+static member *take_host(gossip *g, uuid host, const char *address, const gossip_node *n,
+                         int64_t now_us, gossip_output *out)
+{
+    member *known = (member *)gossip_find_host(g, host);
+    if (!known || n->generation > known->generation)
+        return take_new_run(g, known, address, n, now_us, out);
+    if (n->generation < known->generation)
+        return NULL;
+    if (address_is_placeholder(address) && !address_is_placeholder(known->address)) {
+        if (holds_its_address(g, known, now_us))
+            return NULL;
+        members_displace(g, known, out);
+    }
+    if (address_is_placeholder(known->address) || known == members_find(g, address))
+        return take_progress(g, known, n, now_us, out);
+    return told_is_newer(n, address, known) ? take_new_run(g, known, address, n, now_us, out)
+                                            : NULL;
+}
+
+/* The member that had this node's address stays in the ring, if peers will keep it too. */
+static void take_former_holder(gossip *g, uuid host, const gossip_node *n, int64_t now_us,
+                               gossip_output *out)
+{
+    char placeholder[INTERNODE_ADDRESS_MAX + 1];
+    const bool is_kept = g->shadowing && told_has_tokens(n) && members_may_displace(g, n);
+    if (!is_kept && !gossip_find_host(g, host))
+        return;
+    if (is_kept)
+        g->displaced = host;
+    placeholder_format(host, placeholder);
+    take_host(g, host, placeholder, n, now_us, out);
+}
+
+/* The first news of a run must have all states, because the rest would never be asked for. */
 void gossip_believe(gossip *g, const gossip_node *n, int64_t now_us, gossip_output *out)
 {
     const char *address = arena_str(&out->arena, n->address);
     member *m = members_find(g, address);
+    uuid host;
+    const bool is_whole = told_host_id(n, &host);
+    const bool is_own_host = is_whole && uuid_eq(host, g->self->host);
     if (m == g->self) {
-        told_of_self(g, n, out);
+        own_news_of_address(g, n, out);
+        if (is_whole && !is_own_host)
+            take_former_holder(g, host, n, now_us, out);
         return;
     }
-    bool is_new = !m || n->generation > m->generation;
-    if (members_quarantined(g, address) || (is_new && was_forgotten(g, address, n)))
+    if (is_own_host) {
+        own_news_of_host(g, n, address, out);
         return;
-    /* A first word must be whole: what is left out here would never be asked for again. */
-    if (is_new && !told_host_id(n, &(uuid){0}))
+    }
+    if (members_quarantined(g, address, n->generation))
         return;
-    if (!m) {
-        m = appeared(g, address, n, now_us, out);
-    } else if (n->generation > m->generation) {
-        restarted(g, m, n, now_us, out);
-    } else if (n->generation == m->generation) {
-        if (n->heartbeat > m->heartbeat) /* changes come in bursts, heartbeats regularly */
-            report_alive(g, m, signs_of(g, m, n->heartbeat, now_us), now_us);
-        put_values(m, n, out);
-    } else {
-        return; /* an earlier life */
-    }
-    if (m && member_has_tokens(m) && (tells(n, STATE_HOST_ID) || tells(n, STATE_STATUS))) {
-        settle_host(g, m, now_us, out);
-        m = members_find(g, address);
-    }
+    if (is_whole)
+        m = take_host(g, host, address, n, now_us, out);
+    else
+        m = m && n->generation == m->generation ? take_progress(g, m, n, now_us, out) : NULL;
     if (m && member_is_dead(m))
         member_down(m, out);
     else if (m && !g->shadowing)

@@ -18,6 +18,14 @@
 #include "model/schema/options/replication.h"
 #include "model/token.h"
 
+/* A member that has lost its address to another host is listed under a placeholder (gossip.h). That
+ * is in IPv6's discard prefix, and no node connects to it. */
+#define PLACEHOLDER_PREFIX "100::"
+static inline bool address_is_placeholder(const char *address)
+{
+    return strncmp(address, PLACEHOLDER_PREFIX, strlen(PLACEHOLDER_PREFIX)) == 0;
+}
+
 typedef enum endpoint_status {
     ENDPOINT_NORMAL,
     ENDPOINT_JOINING,

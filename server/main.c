@@ -12,6 +12,7 @@
 #include "server/admin/restart/preflight.h"
 #include "server/core/version.h"
 #include "server/membership/cluster.h"
+#include "server/membership/founding.h"
 #include "server/membership/join.h"
 #include "server/membership/old_peers.h"
 #include "server/open.h"
@@ -102,18 +103,22 @@ static void co_fn stop(void *arg)
     if (d->stopping)
         return;
     d->stopping = true;
-    d->restarts = admin_wants_restart(d->admin) && !d->failed && !d->signalled;
+    d->restarts = (admin_wants_restart(d->admin) || founding_is_mistaken(d->node)) && !d->failed &&
+                  !d->signalled;
     /* After STOPPING, systemd would wait for the process to end. */
     daemon_notify(d->restarts ? "RELOADING=1\nSTATUS=Restarting" : "STOPPING=1\nSTATUS=Draining");
     shut_down(d);
 }
 
-/* The node has learned after its start that it must not be in the ring. */
+/* The node has learned after its start that it must not be in its ring. A temporary node cannot
+ * restart to join another. */
 static void co_fn on_refusal(void *arg, const err_info *why)
 {
     daemon_process *d = arg;
-    daemon_failed(&d->link, why->text);
-    d->failed = true;
+    if (!founding_is_mistaken(d->node) || d->options.temporary) {
+        daemon_failed(&d->link, why->text);
+        d->failed = true;
+    }
     while (!d->started && !d->stopping && !join_is_waiting(d->node))
         env_sleep_us(d->node->home, POLL_US);
     stop(d);

@@ -23,6 +23,7 @@
 #include "server/inspect/virtual_tables/virtual_tables.h"
 #include "server/listen/listen.h"
 #include "server/membership/cluster.h"
+#include "server/membership/founding.h"
 #include "server/membership/join.h"
 #include "server/membership/membership.h"
 #include "server/native/connection.h"
@@ -479,6 +480,8 @@ void co_fn node_shut_down(node *n, admin **port, watchdog *dog)
     node_interrupt(n);
     bool ended = end_requests(n, *port, dog);
     watchdog_enter(dog, STOP_DRAIN);
+    if (ended)
+        founding_undo(n);
     if (n->storage && storage_drain(n->storage, &err) < 0)
         log_error(n->home->log, "%s", err.text);
     watchdog_enter(dog, STOP_LOGS);

@@ -66,6 +66,24 @@ static void take_node(reader *r, arena *a, gossip_node *ret)
         take_value(r, &ret->values[i]);
 }
 
+/* The ring identity travels as a last node with this address, which release 0.5.0 ignores. */
+#define IDENTITY_ADDRESS "ring"
+
+static void put_identity(buf *out, const ring_identity *ring)
+{
+    gossip_value owners = {.value = ring->owners};
+    put_node(out, &(gossip_node){BYTES_LIT(IDENTITY_ADDRESS), ring->has_history, 0, 1, &owners});
+}
+
+static void take_identity(gossip_body *b)
+{
+    const gossip_node *last = b->n_nodes ? &b->nodes[b->n_nodes - 1] : NULL;
+    if (!last || last->n_values != 1 || !bytes_eq_str(last->address, IDENTITY_ADDRESS))
+        return;
+    b->ring = (ring_identity){true, last->generation & 1, last->values[0].value};
+    b->n_nodes--;
+}
+
 void gossip_body_encode(const gossip_body *b, buf *out)
 {
     buf_vint(out, b->n_digests);
@@ -74,9 +92,11 @@ void gossip_body_encode(const gossip_body *b, buf *out)
         buf_be32(out, (uint32_t)b->digests[i].generation);
         buf_svint(out, b->digests[i].version);
     }
-    buf_vint(out, b->n_nodes);
+    buf_vint(out, b->n_nodes + b->ring.is_stated);
     for (uint32_t i = 0; i < b->n_nodes; i++)
         put_node(out, &b->nodes[i]);
+    if (b->ring.is_stated)
+        put_identity(out, &b->ring);
 }
 
 int gossip_body_decode(bytes in, arena *a, gossip_body *ret, err_info *e)
@@ -89,11 +109,14 @@ int gossip_body_decode(bytes in, arena *a, gossip_body *ret, err_info *e)
         b.digests[i].generation = (int32_t)rd_be32(&r);
         b.digests[i].version = take_version(&r);
     }
-    b.n_nodes = take_count(&r, 8, GOSSIP_NODES_MAX);
+    b.n_nodes = take_count(&r, 8, GOSSIP_NODES_MAX + 1);
     b.nodes = arena_array(a, gossip_node, b.n_nodes);
     for (uint32_t i = 0; i < b.n_nodes && !r.bad; i++)
         take_node(&r, a, &b.nodes[i]);
-    if (r.bad || rd_left(&r))
+    if (!r.bad)
+        take_identity(&b);
+    if (r.bad || rd_left(&r) || b.n_nodes > GOSSIP_NODES_MAX ||
+        b.ring.owners.n > GOSSIP_NODES_MAX * sizeof(uuid))
         return malformed(e, "gossip");
     *ret = b;
     return 0;

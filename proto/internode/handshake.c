@@ -115,8 +115,11 @@ void internode_put_answer(buf *out, const internode_answer *a)
     buf_vbytes(out, a->address);
     buf_be32(out, (uint32_t)a->generation);
     buf_vbytes(out, a->reason);
-    if (a->is_compressed)
-        buf_u8(out, CODEC_LZ4);
+    const bool has_host = !uuid_eq(a->host, (uuid){0});
+    if (a->is_compressed || has_host)
+        buf_u8(out, a->is_compressed ? CODEC_LZ4 : 0);
+    if (has_host)
+        buf_bytes(out, uuid_bytes(&a->host));
     greeting_end(out, at);
 }
 
@@ -132,6 +135,8 @@ int internode_read_answer(bytes in, internode_answer *ret, size_t *ret_size, err
     a.generation = (int32_t)rd_be32(&rd);
     a.reason = rd_vbytes(&rd);
     a.is_compressed = rd_left(&rd) && rd_u8(&rd) == CODEC_LZ4;
+    if (rd_left(&rd) >= sizeof a.host)
+        a.host = rd_uuid(&rd);
     if (rd.bad || !is_address(a.address))
         return err_set(e, ERR_PROTOCOL, "a malformed handshake response");
     *ret = a;

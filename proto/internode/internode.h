@@ -172,6 +172,7 @@ typedef struct internode_answer {
     int32_t generation;
     bytes reason;       /* a sentence, of a refusal */
     bool is_compressed; /* what follows, in both directions; only if the hello asked for it */
+    uuid host;          /* of the answering node; zeros: release 0.5.0 does not send it */
 } internode_answer;
 
 void internode_put_hello(buf *out, const internode_hello *h);
@@ -234,10 +235,18 @@ typedef struct gossip_node {
     gossip_value *values;
 } gossip_node;
 
+/* The ring of a gossip message's sender. */
+typedef struct ring_identity {
+    bool is_stated; /* release 0.5.0 does not send it */
+    bool has_history;
+    bytes owners; /* the host ids of the token owners that the sender knows, 16 bytes each */
+} ring_identity;
+
 typedef struct gossip_body {
     uint32_t n_digests, n_nodes;
     gossip_digest *digests;
     gossip_node *nodes;
+    ring_identity ring;
 } gossip_body;
 
 enum {

@@ -400,6 +400,13 @@ void sim_node_add_address(sim_node *n, const char *address)
     vec_push(&n->addresses, xstrdup(address));
 }
 
+void sim_nodes_exchange_addresses(sim_node *a, sim_node *b)
+{
+    const __typeof__(a->addresses) first = a->addresses;
+    a->addresses = b->addresses;
+    b->addresses = first;
+}
+
 void world_forget(sim_node *n)
 {
     net_forget(n);

@@ -69,6 +69,8 @@ uint64_t sim_choose(sim *s, uint64_t n);
 /* name: for logs. address: an IP; 127.0.0.1 is every node's own besides. Home has 127.0.0.1. */
 sim_node *sim_node_add(sim *s, const char *name, const char *address);
 void sim_node_add_address(sim_node *n, const char *address);
+/* Each gets all addresses of the other. */
+void sim_nodes_exchange_addresses(sim_node *a, sim_node *b);
 /* Worker threads, one at first; before it runs. Who runs next is drawn as it is among nodes. */
 void sim_node_set_workers(sim_node *n, unsigned workers);
 sim_node *sim_home(sim *s);

@@ -7,6 +7,7 @@
 #include "coordinator/stream/stream.h"
 #include "server/core/state.h"
 #include "server/membership/cluster_internal.h"
+#include "server/membership/founding.h"
 #include "server/membership/initial_tokens.h"
 #include "server/membership/membership.h"
 #include "server/membership/safeguards.h"
@@ -27,7 +28,7 @@ static bool has_other_member(const gossip *g)
 
 bool bootstrap_is_seed(const node *n)
 {
-    if (!n->config->may_found_cluster)
+    if (!founding_is_allowed(n) || n->cluster->replaces_by_name)
         return false;
     if (n->config->is_seed || !n->gossiper)
         return n->config->is_seed;

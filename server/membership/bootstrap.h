@@ -18,8 +18,8 @@ bool bootstrap_is_needed(node *n);
 int co_fn bootstrap_run(node *n, err_info *err);
 
 /* After the shadow round. One of several addresses of a name is a seed only until a ring exists:
- * such a name often lists every node, and seeds do not bootstrap. Without may_found_cluster, no
- * node takes itself for a seed. */
+ * such a name often lists every node, and seeds do not bootstrap. A node that may not found a ring
+ * (founding.h), or replaces a member by its name, does not take itself for a seed. */
 bool bootstrap_is_seed(const node *n);
 
 /* A node that enters a ring with tables and does not stream announces that by gossip until it is

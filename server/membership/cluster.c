@@ -11,6 +11,7 @@
 #include "server/listen/listen.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/cluster_internal.h"
+#include "server/membership/founding.h"
 #include "server/membership/initial_tokens.h"
 #include "server/membership/membership.h"
 #include "server/membership/peer_list.h"
@@ -169,6 +170,7 @@ static void open_messaging(node *n)
         .storage_port = (uint16_t)c->storage_port,
         .compression = compressions[c->internode_compression],
         .dc = c->dc,
+        .host = n->host_id,
         .generation = n->generation,
         .connect_timeout_us = c->internode_tcp_connect_timeout_ms * 1000,
         .find = c->prefer_local ? find_peer : NULL,
@@ -185,29 +187,45 @@ static void open_messaging(node *n)
 static int open_gossip(node *n, const endpoint *self, err_info *err)
 {
     const config *c = n->config;
+    const bool adopts_address = initial_tokens_replaces_own_address(n);
+    vec(const char *) seeds = {0};
+    for (size_t i = 0; i < c->seeds.n; i++)
+        vec_push(&seeds, c->seeds.p[i]);
+    if (*n->cluster->founding.seed)
+        vec_push(&seeds, n->cluster->founding.seed);
     gossiper_options go = {
         .messaging = n->messaging,
         .partitioner = n->info.partitioner,
         .self = self,
-        .seeds = c->seeds.p,
-        .n_seeds = c->seeds.n,
+        .seeds = seeds.p,
+        .n_seeds = seeds.n,
         .phi_convict_threshold = c->phi_convict_threshold,
         .ring_delay_us = c->ring_delay_ms * 1000,
         .first_arrival_us = c->fd_initial_value_ms * 1000,
-        .reuse_address = c->allow_address_reuse && !initial_tokens_replaces_own_address(n),
+        .reuse_address = c->allow_address_reuse && !adopts_address,
+        .adopts_address = adopts_address,
+        .was_member = cluster_is_member(n),
+        .merges_rings = c->allow_ring_merge,
+        .empty_schema = n->fixed->version,
         .on_ring = take_ring,
         .on_change = take_change,
         .load_bytes = load_bytes,
         .disk = measure_disk,
         .arg = n,
     };
-    return gossiper_new(n->home, &go, &n->gossiper, err);
+    int r = gossiper_new(n->home, &go, &n->gossiper, err);
+    if (r == 0 && c->node_name)
+        gossiper_set(n->gossiper, STATE_NAME, bytes_str(c->node_name));
+    vec_done(&seeds);
+    return r;
 }
 
 int co_fn cluster_open(node *n, const endpoint *identity, err_info *err)
 {
     must_be(n, NODE_MAGIC);
     int r = load_standing(n, err);
+    if (r == 0)
+        r = founding_load(n, err);
     if (r < 0)
         return r;
     endpoint self = *identity;

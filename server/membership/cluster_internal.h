@@ -9,9 +9,19 @@ typedef enum standing {
     STANDING_LEFT    /* was decommissioned */
 } standing;
 
+/* founding.h */
+typedef struct founding {
+    char seed[INTERNODE_ADDRESS_MAX + 1]; /* of the ring that this node must join; "": none */
+    char met[INTERNODE_ADDRESS_MAX + 1];  /* the last node of another ring; "": none */
+    int64_t met_us, next_log_us;
+    bool is_mistaken;
+} founding;
+
 struct cluster {
     standing standing;
+    founding founding;
     uuid replaces; /* the dead host that this node replaces at another address; zeros: none */
+    bool replaces_by_name;     /* auto_replace has found that host */
     bool same_address_replace; /* it has a dead node's address, ID and tokens, but no rows */
 
     struct membership *membership;

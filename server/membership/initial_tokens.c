@@ -4,6 +4,7 @@
 #include "server/core/state.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/cluster_internal.h"
+#include "server/membership/predecessor.h"
 #include "server/membership/token_claims.h"
 
 enum { LIVENESS_WAIT_US = 3000000, POLL_US = 50000 };
@@ -69,21 +70,40 @@ static int co_fn set_tokens(node *n, const bytes *tokens, unsigned count, err_in
     return state_put(n, STATE_TOKENS_PROVISIONAL, BYTES_EMPTY, err);
 }
 
-static int co_fn replace(node *n, const ring *r, err_info *err)
+static int co_fn replace(node *n, const endpoint *old, err_info *err)
 {
-    const endpoint *found = NULL;
-    int code = check_options(n, err);
-    if (code < 0)
+    int r = check_options(n, err);
+    if (r == 0)
+        r = check_replaced(n, old, err);
+    if (r < 0)
+        return r;
+    n->cluster->replaces = old->host_id;
+    log_info(n->home->log, "This node will replace /%s and take over its tokens", old->address);
+    return set_tokens(n, old->tokens, old->n_tokens, err);
+}
+
+static const endpoint *find_by_address(const ring *r, const char *address)
+{
+    for (unsigned i = 0; i < r->n_endpoints && address; i++)
+        if (i != r->local && !strcmp(r->endpoints[i].address, address))
+            return &r->endpoints[i];
+    return NULL;
+}
+
+/* Returns 1 if this node replaces a member, whose address is given or which has its name. */
+static int co_fn take_replaced_tokens(node *n, const ring *r, err_info *err)
+{
+    const config *c = n->config;
+    const endpoint *old = find_by_address(r, replaced_address(c));
+    const bool is_given = replaced_address(c) || c->replace_token || c->replace_node;
+    int code = is_given ? 0 : predecessor_find(n, r, &old, err);
+    if (code < 0 || (!is_given && !old))
         return code;
-    for (unsigned i = 0; i < r->n_endpoints && !found; i++)
-        if (i != r->local && !strcmp(r->endpoints[i].address, replaced_address(n->config)))
-            found = &r->endpoints[i];
-    code = check_replaced(n, found, err);
-    if (code < 0)
-        return code;
-    n->cluster->replaces = found->host_id;
-    log_info(n->home->log, "This node will replace /%s and take over its tokens", found->address);
-    return set_tokens(n, found->tokens, found->n_tokens, err);
+    n->cluster->replaces_by_name = !is_given;
+    if (!is_given) /* a seed has begun as NORMAL */
+        gossiper_set_status(n->gossiper, n->host_id, "BOOT");
+    code = replace(n, old, err);
+    return code < 0 ? code : 1;
 }
 
 bool initial_tokens_replaces_own_address(const node *n)
@@ -209,12 +229,11 @@ int co_fn initial_tokens_choose(node *n, err_info *err)
                        "Cannot replace address with a node that is already bootstrapped");
     if (cluster_is_member(n))
         return 0;
-    if (replaced_address(c) || c->replace_token || c->replace_node) {
-        ring *r = gossiper_ring(n->gossiper);
-        int code = replace(n, r, err);
-        ring_unref(r);
-        return code;
-    }
+    ring *r = gossiper_ring(n->gossiper);
+    int replaces = take_replaced_tokens(n, r, err);
+    ring_unref(r);
+    if (replaces != 0)
+        return replaces < 0 ? replaces : 0;
     return c->join_ring ? initial_tokens_allocate(n, err) : 0;
 }
 
@@ -222,6 +241,8 @@ int co_fn initial_tokens_confirm(node *n, err_info *err)
 {
     static const uuid no_host;
     const config *c = n->config;
+    if (n->cluster->replaces_by_name)
+        return predecessor_check(n, n->cluster->replaces, err);
     if (!uuid_eq(n->cluster->replaces, no_host))
         return check_dead(n, err);
     if (n->cluster->same_address_replace)

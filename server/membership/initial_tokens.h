@@ -1,6 +1,6 @@
 /* initial_tokens.h: the tokens of a new node. They are allocated to balance ownership
  * (token_claims.h), configured or random (state.h), or those of a dead node that it replaces
- * (cassandra.replace_address).
+ * (cassandra.replace_address, or predecessor.h).
  *
  * Thread: worker 0. Suspend: functions marked co_fn.
  */

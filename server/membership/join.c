@@ -5,6 +5,7 @@
 #include "server/core/state.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/cluster_internal.h"
+#include "server/membership/founding.h"
 #include "server/membership/initial_tokens.h"
 #include "server/membership/leaving.h"
 #include "server/membership/membership.h"
@@ -50,12 +51,20 @@ static bool may_start_alone(const node *n, int seed_error, int64_t waited_us)
 {
     if (cluster_is_member(n))
         return true;
-    if (!n->config->may_found_cluster)
+    if (!founding_is_allowed(n))
         return false;
     if (seed_error == ERR_NOT_FOUND)
         return seeds_role(gossiper_seeds(n->gossiper), n->config->broadcast_address).first &&
                waited_us >= n->config->ring_delay_ms * 1000;
     return seed_error == ERR_TIMEOUT && bootstrap_is_seed(n);
+}
+
+/* A bootstrap can wait for a member later. A node that does not bootstrap would found a second
+ * ring, and one with a name must first know whether a member has that. */
+static bool needs_members_now(const node *n)
+{
+    return !cluster_is_member(n) && !bootstrap_is_seed(n) &&
+           (!n->config->auto_bootstrap || n->config->node_name);
 }
 
 /* Whether this node is a seed may become known only when a name resolves. */
@@ -67,9 +76,7 @@ static int co_fn wait_for_seeds(node *n, err_info *err)
             ? delay_us
             : MEMBER_WAITS_US;
     for (int64_t resolved_us = began_us;;) {
-        /* A bootstrap waits for a member later. Without one, the node would found a second ring. */
-        gossiper_need_member(n->gossiper, !cluster_is_member(n) && !n->config->auto_bootstrap &&
-                                              !bootstrap_is_seed(n));
+        gossiper_need_member(n->gossiper, needs_members_now(n));
         int r = gossiper_shadow(n->gossiper, env_mono_us(n->home) + step_us, err);
         int64_t now_us = env_mono_us(n->home);
         if (r != ERR_TIMEOUT && r != ERR_NOT_FOUND && r != ERR_REFUSED)
@@ -96,15 +103,16 @@ static bool has_other_seeds(const node *n)
 static int co_fn ask_seeds(node *n, err_info *err)
 {
     int r = wait_for_seeds(n, err);
-    if (r == 0 && !n->config->may_found_cluster && !cluster_is_member(n) && !has_other_seeds(n))
+    if (r == 0 && !founding_is_allowed(n) && !cluster_is_member(n) && !has_other_seeds(n))
         return err_set(err, ERR_CONFIG,
                        "This node has no data, and is its own only seed. Add a member of its "
                        "cluster to the seeds, or set may_found_cluster: true to start a new one");
     if (r == 0 && gossip_displaces_member(gossiper_state(n->gossiper)))
         return err_set(err, ERR_CONFIG,
                        "The address /%s belonged to another node of the ring, which has not "
-                       "appeared at a new one. Start that node first, or give this node another "
-                       "address. To start anyway, use -Dcassandra.allow_address_reuse=true",
+                       "appeared at a new one, and some nodes run an earlier release. Start that "
+                       "node first, or give this node another address. To start anyway, use "
+                       "-Dcassandra.allow_address_reuse=true",
                        n->config->broadcast_address);
     if (r == ERR_EXISTS && initial_tokens_replaces_own_address(n)) {
         r = initial_tokens_adopt_host(n, err);
@@ -221,6 +229,8 @@ int co_fn join_prepare(node *n, err_info *err)
     if (r == 0)
         r = safeguards_load(n->cluster->safeguards, err);
     if (r == 0)
+        r = founding_check_history(n, err);
+    if (r == 0)
         r = messaging_start(n->messaging, err);
     n->cluster->management.reachable = r == 0;
     if (r == 0)
@@ -254,8 +264,10 @@ int co_fn cluster_join(node *n, err_info *err)
     if (r < 0)
         return r;
     coordinator_start(n->coordinator);
-    if (n->config->join_ring)
+    if (n->config->join_ring) {
         wait_for_peers(n);
+        safeguards_await_visibility(n->cluster->safeguards);
+    }
     /* Its seed may not have known that the others have completed its decommission. */
     return cluster_has_left(n) ? leaving_refuse_rejoin("decommissioned", err) : 0;
 }

@@ -73,6 +73,7 @@ int peer_report_handle(void *arg, request *rq, const message *q, buf *reply)
     uuid host = rd_uuid(&in);
     int32_t generation = (int32_t)rd_be32(&in); /* with which the asker started */
     bool starting = rd_u8(&in);
+    bool asks_if_up = !starting && rd_left(&in) && rd_u8(&in); /* release 0.5.0 does not */
     if (in.bad)
         return err_set(rq->err, ERR_CORRUPT, "a malformed body: peer report");
     const gossip *g = gossiper_state(n->gossiper);
@@ -89,6 +90,9 @@ int peer_report_handle(void *arg, request *rq, const message *q, buf *reply)
     buf_vint(reply, (uint64_t)absence_s);
     if (absence_s)
         put_overdue_tables(n, m, absence_s, reply);
+    const endpoint *asker = ring_host(n->ring, &host);
+    if (asks_if_up)
+        buf_u8(reply, asker && asker->alive && asker->generation >= generation);
     return 0;
 }
 
@@ -116,6 +120,7 @@ static int decode(const report_round *x, bytes body, peer_report *p)
     p->position.generation = (int32_t)rd_be32(&in);
     p->position.checkpoint = rd_vint(&in);
     p->absence_s = (uint32_t)rd_vint(&in);
+    p->sees_asker_up = rd_left(&in) != 1 || rd_u8(&in); /* release 0.5.0 does not say */
     p->tables = arena_array(x->arena, overdue_table, rd_left(&in) / TABLE_BYTES_MIN + 1);
     while (rd_left(&in) && !in.bad) {
         overdue_table *t = &p->tables[p->n_tables++];
@@ -156,6 +161,7 @@ void co_fn peer_reports_ask(safeguards *s, peer_report *reports, unsigned n, are
     buf_bytes(&body, uuid_bytes(&s->node->host_id));
     buf_be32(&body, (uint32_t)s->generation);
     buf_u8(&body, !s->running);
+    buf_u8(&body, true); /* whether the peer sees this node as up */
     for (unsigned i = 0; i < n; i++) {
         const message q = {reports[i].address, VERB_PEER_REPORT, buf_view(&body)};
         waits[i] = (report_wait){.wait.done = on_reply, .report_round = &x, .report = &reports[i]};

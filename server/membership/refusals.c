@@ -83,7 +83,8 @@ int safeguards_refuse_address(const safeguards *s, err_info *err)
 int co_fn refusal_store(safeguards *s, err_info *err)
 {
     node *n = s->node;
-    if (s->refusal == REFUSAL_HOST_ID) /* every start asks the other node itself */
+    /* Every start asks the other node itself, and a mistaken founder forgets all its state. */
+    if (s->refusal == REFUSAL_HOST_ID || s->refusal == REFUSAL_FOUNDED)
         return 0;
     buf out = {0};
     buf_u8(&out, (uint8_t)s->refusal);

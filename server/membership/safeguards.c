@@ -3,6 +3,7 @@
 #include "coordinator/holdings/holdings.h"
 
 #include "server/core/state.h"
+#include "server/membership/founding.h"
 #include "server/membership/safeguards_internal.h"
 
 enum { ROUND_US = 1000000, POLL_US = 10000, PARALLEL_REQUESTS = 32 };
@@ -11,7 +12,10 @@ enum { ROUND_US = 1000000, POLL_US = 10000, PARALLEL_REQUESTS = 32 };
 static void refuse(safeguards *s, refusal_kind kind)
 {
     s->refusal = kind;
-    log_error(s->node->home->log, "%s", s->why.text);
+    if (kind == REFUSAL_FOUNDED)
+        log_warn(s->node->home->log, "%s", s->why.text);
+    else
+        log_error(s->node->home->log, "%s", s->why.text);
     holdings_withhold(s->node->coordinator, WITHHOLD_REFUSED, true);
     co_signal(s->node->home, &s->wake);
 }
@@ -38,7 +42,12 @@ void safeguards_see_change(safeguards *s, const gossip_change *c)
     char id[UUID_TEXT];
     if (s->refusal)
         return;
-    if (c->kind == CHANGE_ADDRESS_TAKEN) {
+    /* The next start of a node with a name can tell whose address it has. */
+    const bool meets_ring = (c->kind == CHANGE_OTHER_RING && s->running) ||
+                            (c->kind == CHANGE_ADDRESS_TAKEN && s->node->config->node_name);
+    if (meets_ring && founding_meet(s->node, c->address, &s->why)) {
+        refuse(s, REFUSAL_FOUNDED);
+    } else if (c->kind == CHANGE_ADDRESS_TAKEN) {
         safeguards_refuse_address(s, &s->why);
         refuse(s, REFUSAL_ADDRESS);
     } else if (c->kind == CHANGE_SUPERSEDED) {
@@ -179,6 +188,10 @@ static void co_fn watch(void *arg)
             raise_generation(s);
         if (!s->refusal && n->ring->n_endpoints > 1)
             ask_peers(s);
+        if (!s->refusal && *s->unaware_peer && !node_is_starting(n))
+            visibility_check(s);
+        if (node_is_in_cluster(n))
+            founding_check_history(n, &(err_info){0}); /* founding_undo checks again */
         if (node_is_in_cluster(n) && checkpoint_is_due(s))
             checkpoint_write(s, false);
     }

@@ -34,6 +34,10 @@ int safeguards_refuse_address(const safeguards *s, err_info *err);
 
 /* Starts the background task that writes checkpoints and measures clock skew. */
 void safeguards_start(safeguards *s);
+/* Waits briefly until all live members see this node as up. The background task goes on asking. */
+void co_fn safeguards_await_visibility(safeguards *s);
+/* False from then on, until they all have. */
+bool safeguards_is_visible(const node *n);
 void safeguards_see_ring(safeguards *s, const ring *now, const ring *before);
 void safeguards_see_change(safeguards *s, const gossip_change *c);
 /* Writes and announces the last checkpoint, before gossip stops. NULL is fine. */

@@ -11,7 +11,8 @@ typedef enum refusal_kind {
     REFUSAL_ADDRESS = 1,
     REFUSAL_HOST_ID = 2,
     REFUSAL_TOKENS = 3,
-    REFUSAL_STALE = 4
+    REFUSAL_STALE = 4,
+    REFUSAL_FOUNDED = 5 /* the node restarts, to join another ring (founding.h) */
 } refusal_kind;
 
 /* How long this node has run without a heartbeat from one generation of a host. */
@@ -53,6 +54,7 @@ struct safeguards {
     bool running;
     co_event wake;
     bool warned_of_tokens;
+    char unaware_peer[INTERNODE_ADDRESS_MAX + 1]; /* it has not yet seen this node up; "": none */
     int32_t rival_generation; /* of an earlier run, which this one must exceed; 0: none */
     refusal_kind refusal;     /* found after the start */
     err_info why;
@@ -82,6 +84,7 @@ typedef struct peer_report {
     int64_t clock_offset_us, round_trip_us;
     data_position position; /* of this node's previous run */
     int64_t absence_s;      /* only before this node has announced itself, like the tables */
+    bool sees_asker_up;     /* only after that */
     unsigned n_tables;
     overdue_table *tables;
 } peer_report;
@@ -89,6 +92,10 @@ typedef struct peer_report {
 /* Asks all peers at once. Waits for one second at most, and briefly once one peer has answered. */
 void co_fn peer_reports_ask(safeguards *s, peer_report *reports, unsigned n, arena *a);
 int peer_report_handle(void *arg, request *rq, const message *q, buf *reply);
+
+/* ---- visibility.c ---- */
+/* Asks the live members whether they see this node as up, and sets unaware_peer. */
+void co_fn visibility_check(safeguards *s);
 
 /* ---- clock_skew.c ---- */
 /* Chooses the live peers to measure next; returns how many. */

@@ -205,6 +205,22 @@ void sim_member_move(sim_member *m, const char *address)
     m->config = configure(&m->cluster->options, m);
 }
 
+static void set_address(sim_member *m, const char *address)
+{
+    config *c = m->config;
+    snprintf(m->address, sizeof m->address, "%s", address);
+    c->listen_address = c->broadcast_address = c->rpc_address = c->broadcast_rpc_address =
+        arena_strdup(&c->mem, address);
+}
+
+void sim_members_exchange_addresses(sim_member *a, sim_member *b)
+{
+    const char *first = a->config->broadcast_address;
+    set_address(a, b->config->broadcast_address);
+    set_address(b, first);
+    sim_nodes_exchange_addresses(a->host, b->host);
+}
+
 void sim_member_heal(sim_member *m)
 {
     sim_node_heal(m->host);

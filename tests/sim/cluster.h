@@ -66,6 +66,8 @@ void sim_member_heal(sim_member *m);
 void co_fn sim_member_stop(sim_member *m);
 /* Its next life is at another address. It must not run. */
 void sim_member_move(sim_member *m, const char *address);
+/* Of two members that are down. They keep their other settings. */
+void sim_members_exchange_addresses(sim_member *a, sim_member *b);
 bool sim_member_serves(const sim_member *m);
 /* Whether a serving member knows of a new replication that is not yet in force everywhere. */
 bool sim_member_awaits_replication(const sim_member *m);

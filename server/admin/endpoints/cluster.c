@@ -78,7 +78,7 @@ static json_t *states_of(const member *m, json_t *versions)
         STATE_STATUS,     STATE_LOAD,        STATE_RPC_ADDRESS,
         STATE_SEVERITY,   STATE_DISK_USAGE,  STATE_REMOVAL_COORDINATOR,
         STATE_UNSTREAMED, STATE_INTENT,      STATE_OWED,
-        STATE_REPLACED};
+        STATE_REPLACED,   STATE_NAME};
     json_t *states = json_object();
     for (size_t i = 0; i < ARRAY_LEN(shown); i++) {
         bytes v = member_value(m, shown[i]);

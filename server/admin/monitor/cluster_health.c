@@ -5,6 +5,7 @@
 #include "server/admin/monitor/findings.h"
 #include "server/admin/monitor/monitor.h"
 #include "server/backup/backup.h"
+#include "server/membership/founding.h"
 
 enum { DISK_WARNING_PERCENT = 80, DISK_CRITICAL_PERCENT = 95 };
 enum { EVIDENCE_NODES = 3 };
@@ -386,6 +387,19 @@ static void co_fn check_quorums(cluster_health *v, const schema *s)
     }
 }
 
+/* ---- other rings ---- */
+
+static void check_other_ring(cluster_health *v)
+{
+    const char *peer = founding_other_ring(v->q->node);
+    if (peer)
+        add_reason(v, LEVEL_CRITICAL, "other_ring",
+                   arena_printf(
+                       &v->q->arena,
+                       "Node %s is in a separately founded ring with the same cluster name", peer),
+                   "Both rings have a history, so they stay apart. " FOUNDING_ADVICE);
+}
+
 /* ---- backups ---- */
 
 static void check_backups(cluster_health *v)
@@ -453,6 +467,7 @@ static json_t *co_fn judge(admin_request *q, bool only_own, bool is_stored)
     v.symptoms = collect_symptoms(q, only_own);
     check_outcomes(&v);
     check_quorums(&v, s);
+    check_other_ring(&v);
     for (size_t i = 0; i < ARRAY_LEN(checks); i++)
         check_nodes(&v, &checks[i]);
     causes_find(&v.findings, &v.symptoms);

@@ -4,6 +4,7 @@
 
 #include "coordinator/repair/repair.h"
 #include "server/listen/listen.h"
+#include "server/membership/safeguards.h"
 #include "storage/maintenance/maintenance.h"
 
 static void add_worker(const worker_stats *s, node_figures *ret)
@@ -114,5 +115,7 @@ const char *node_why_not_serving(const node *n)
         return by_state[state];
     if (!listeners_are_open(n, PORTS_ALL))
         return "The node is not listening for clients";
+    if (!safeguards_is_visible(n))
+        return "Some live nodes do not yet see this node as up";
     return NULL;
 }

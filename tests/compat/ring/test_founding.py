@@ -1,9 +1,13 @@
-"""With may_found_cluster: false, a node without data never starts a cluster."""
+"""Which nodes found a cluster, and what happens when separately founded rings meet."""
 import pytest
 from cassandra import ConsistencyLevel as CL
+from cassandra.auth import PlainTextAuthProvider
 
 from hinted_rings import own_rows, write
-from rings import SOON_SURE, Ring, change_config, execute
+from identity import QUICK_CHANGES, host_id, make_rows, read_rows, set_seeds
+from nodetool_runs import get
+from rings import SOON_SURE, Ring, change_config, execute, wait_log
+from waiting import eventually
 
 ROWS = set(range(20))
 NEVER = '-Dcassandra.settings.may_found_cluster=false'
@@ -12,7 +16,7 @@ pytestmark = pytest.mark.rings
 
 @pytest.fixture
 def ring():
-    r = Ring(2, SOON_SURE)
+    r = Ring(2, QUICK_CHANGES)
     yield r
     r.remove()
 
@@ -41,3 +45,93 @@ def test_a_seed_bootstraps_and_a_member_starts_alone(ring):
     first.stop()
     second.restart()
     assert own_rows(ring, second, 'ks.t') == ROWS
+
+
+def start_alone(ring, node):
+    """The node is a seed, and no other seed answers."""
+    set_seeds(node, *(n.host for n in ring.nodes))
+    node.start()
+    assert ring.states(node) == [('UN', node.host)]
+
+
+def has_finding(node, kind):
+    return kind in {reason['kind'] for reason in get(node, 'overview')['verdict']['reasons']}
+
+
+@pytest.mark.parametrize('only_seed', [False, True])
+def test_an_empty_founder_bootstraps_into_its_cluster(ring, only_seed):
+    first, second = ring.nodes
+    first.start()
+    make_rows(ring, first, factor=1, rows=ROWS)
+    first.stop()
+    set_seeds(first, first.host, second.host)
+    set_seeds(second, *([] if only_seed else [first.host]), second.host)
+    second.start()
+    pid, mistaken_id = second.process.pid, host_id(second)
+    first.start()
+    wait_log(second, 'Bootstrap completed')
+    ring.wait_states({'UN': 2})
+    eventually(lambda: second.answers(second.native_port))
+    assert second.log_lines('founded a cluster by mistake') and second.running and second.process.pid == pid
+    assert mistaken_id not in ring.nodetool(first, 'status')
+    assert read_rows(ring, second, level=CL.ONE) == ROWS
+
+
+def test_rings_with_a_history_stay_apart(ring):
+    first, second = ring.nodes
+    start_alone(ring, first)
+    make_rows(ring, first, factor=1, rows=ROWS)
+    first.stop()
+    start_alone(ring, second)
+    make_rows(ring, second, factor=1, rows={0, 1000})
+    first.start()
+    for node, rows in (first, ROWS), (second, {0, 1000}):
+        wait_log(node, 'separately founded ring', 'stay apart')
+        eventually(lambda node=node: has_finding(node, 'other_ring'))
+        assert ring.states(node) == [('UN', node.host)]
+        assert read_rows(ring, node, level=CL.ONE) == rows
+    second.properties.append('-Dcassandra.allow_ring_merge=true')
+    second.restart()
+    ring.wait_states({'UN': 2})
+
+
+def test_seeds_that_start_together_form_one_ring():
+    ring = Ring(4, SOON_SURE)
+    try:
+        for node in ring.nodes:
+            set_seeds(node, *(n.host for n in ring.nodes))
+            node.launch()
+        eventually(lambda: all(node.answers(node.native_port) for node in ring.nodes))
+        ring.wait_states({'UN': 4})
+        assert not any(node.log_lines('by mistake') for node in ring.nodes)
+    finally:
+        ring.remove()
+
+
+@pytest.mark.parametrize('changes_roles', [False, True])
+def test_the_default_role_of_a_founder_does_not_return(changes_roles):
+    """A changed role is a history too."""
+    ring = Ring(2, QUICK_CHANGES + 'authenticator: PasswordAuthenticator\n')
+    first, second = ring.nodes
+
+    def run(node, user, statement):
+        with ring.cluster(node, auth_provider=PlainTextAuthProvider(user, user)) as cluster:
+            return list(cluster.connect().execute(statement))
+    try:
+        start_alone(ring, first)
+        run(first, 'cassandra', "CREATE ROLE boss WITH SUPERUSER = true AND LOGIN = true AND PASSWORD = 'boss'")
+        run(first, 'boss', 'DROP ROLE cassandra')
+        first.stop()
+        start_alone(ring, second)
+        if changes_roles:
+            run(second, 'cassandra', 'CREATE ROLE other')
+            second.restart()
+        first.start()
+        if changes_roles:
+            wait_log(second, 'stay apart')
+        else:
+            wait_log(second, 'Bootstrap completed')
+            eventually(lambda: second.answers(second.native_port))
+        assert [row.role for row in run(first, 'boss', 'SELECT role FROM system_auth.roles')] == ['boss']
+    finally:
+        ring.remove()

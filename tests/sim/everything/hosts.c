@@ -13,7 +13,7 @@ bool host_serves(const host *h)
 {
     const sim_member *m = h->member;
     return sim_member_serves(m) && !m->failed && node_is_in_cluster(m->node) &&
-           !node_is_retired(m->node);
+           !node_is_retired(m->node) && !(h->is_founder && m->node->ring->n_endpoints == 1);
 }
 
 const ring *host_ring(const host *h)
@@ -86,11 +86,20 @@ static void co_fn manage_service(void *arg)
     }
 }
 
+static void give_new_name(host *h)
+{
+    static unsigned count;
+    config *c = h->member->config;
+    c->node_name = h->world->has_names ? arena_printf(&c->mem, "node-%u", ++count) : NULL;
+}
+
 void hosts_start(world *w)
 {
+    w->has_names = world_choose(w, 2);
     w->empty_disk = sim_node_copy_disk(w->hosts[0].member->host);
     EACH_HOST (w, h) {
         h->enabled = h->member->config->is_seed = h->role == HOST_MEMBER;
+        give_new_name(h);
         co_event_init(&h->request_sent);
         env_spawn(w->env, manage_service, h);
     }
@@ -115,9 +124,10 @@ void host_wipe(host *h)
     config *c = h->member->config;
     host_kill(h);
     sim_node_restore_disk(h->member->host, h->world->empty_disk);
-    c->is_seed = false;
+    give_new_name(h);
+    c->is_seed = c->auto_replace = false;
     c->auto_bootstrap = true;
     c->replace_address_first_boot = NULL;
     h->role = HOST_SPARE;
-    h->has_left = h->is_refused = false;
+    h->has_left = h->is_refused = h->is_founder = false;
 }

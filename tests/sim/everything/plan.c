@@ -218,6 +218,7 @@ static void draw_steps(world *w, uint64_t seed, const theme *t, actions *from)
     draw_actions(&dice, disk_actions, t->maintenance, from);
     draw_actions(&dice, clock_actions, w->hazard == HAZARD_CLOCK_JUMPS ? 100 : 0, from);
     draw_actions(&dice, small_disk_actions, w->has_small_disks ? 100 : 0, from);
+    draw_actions(&dice, identity_actions, t->topology, from);
     dice = dice_for(seed, DICE_STEPS);
     unsigned n = ONE_OF(&dice, 6, 10, 14, 20, STEPS_MAX),
              give_up_one_in = ONE_OF(&dice, 2, 4, 1000);

@@ -34,6 +34,7 @@ typedef struct host {
     int64_t down_until_us; /* but not before this */
     bool has_left;         /* it has refused to start, because it is out of the ring */
     bool is_refused;       /* it has refused to start, because its data is an older copy */
+    bool is_founder;       /* while it is alone in its ring, clients and operators stay away */
     bool reserved;         /* an operator's procedure is about it */
     bool attacked;         /* a fault is going on */
     struct session *session;
@@ -176,6 +177,7 @@ struct world {
 
     hazard hazard; /* 0: none */
     bool has_surprises;
+    bool has_names;       /* each node has a node_name */
     bool has_small_disks; /* `everything-small-disks`, also with tiny shards and power failures */
     bool syncs_writes;    /* a power failure or a disk error loses no acknowledged write */
     bool auto_repairs;    /* so a repair can run at any time */

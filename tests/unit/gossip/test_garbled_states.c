@@ -200,7 +200,8 @@ static void saved_peer_lists(void **state)
     }
     /* The data directory of node 0 starts at the address of node 1. */
     gossip *g = recall_at(&w, 1, buf_view(&saved), 0);
-    check(gossip_size(g) == MEMBERS - 1 && gossip_displaces_member(g));
+    const member *displaced = gossip_find_host(g, uuid_random(1, 1));
+    check(gossip_size(g) == MEMBERS && address_is_placeholder(displaced->address));
     gossip_free(g);
     buf_done(&saved);
     net_done(&w);

@@ -6,7 +6,8 @@
 #include "tests/sim/everything/world.h"
 
 extern const action fault_actions[], topology_actions[], factor_actions[], dc_actions[],
-    maintenance_actions[], disk_actions[], small_disk_actions[], clock_actions[];
+    maintenance_actions[], disk_actions[], small_disk_actions[], clock_actions[],
+    identity_actions[];
 
 /* A node misses some writes, and gets no hints. Many runs begin with it. */
 extern const action action_lapse;
@@ -25,6 +26,9 @@ void co_fn world_await_stream(world *w, int64_t most_us);
 bool co_fn topology_join(step *s, host *h);
 /* Whether enough members would remain for every keyspace. */
 bool topology_may_leave(const host *h);
+/* Kills a member for good, and begins the change that remedies that. The remedy is one word. */
+void topology_lose_host(step *s, host *h, const char *remedy);
+void topology_end_change(host *h);
 /* These kill the host for good, and return when the ring is whole again. */
 void co_fn topology_remove(step *s, host *h);
 void co_fn topology_replace(step *s, host *dead);

@@ -11,7 +11,7 @@ static void begin_change(host *h)
     h->world->ring_changes.running++;
 }
 
-static void end_change(host *h)
+void topology_end_change(host *h)
 {
     h->reserved = false;
     activity_end(h->world, &h->world->ring_changes);
@@ -72,7 +72,7 @@ bool co_fn topology_join(step *s, host *h)
     AWAIT(s->world, !joins || host_serves(h));
     h->role = joins ? HOST_MEMBER : HOST_SPARE;
     step_say(s, "%s has %s", h->name, joins ? "joined" : "not joined");
-    end_change(h);
+    topology_end_change(h);
     return joins;
 }
 
@@ -183,7 +183,7 @@ static void co_fn decommission_host(step *s, host *h)
     } else {
         retire_host(s, h);
     }
-    end_change(h);
+    topology_end_change(h);
 }
 
 /* An operator who has given up often tries again later. */
@@ -220,12 +220,12 @@ static void co_fn move(step *s)
             break;
     }
     step_say(s, "the move of %s is over", h->name);
-    end_change(h);
+    topology_end_change(h);
 }
 
 /* ---- dead nodes ---- */
 
-static void lose_host(step *s, host *h, const char *remedy)
+void topology_lose_host(step *s, host *h, const char *remedy)
 {
     world *w = s->world;
     step_say(s, "%s dies for good, and is %s", h->name, remedy);
@@ -247,7 +247,7 @@ void co_fn topology_remove(step *s, host *h)
     world *w = s->world;
     char id[UUID_TEXT];
     uuid_format(h->member->node->host_id, id);
-    lose_host(s, h, "removed");
+    topology_lose_host(s, h, "removed");
     for (bool removed = false; !removed;) {
         world_sleep(w, 3 * SECOND);
         host *via = step_pick_host(s, is_serving_member);
@@ -256,7 +256,7 @@ void co_fn topology_remove(step *s, host *h)
     }
     w->losing_data = false;
     retire_host(s, h);
-    end_change(h);
+    topology_end_change(h);
 }
 
 static void co_fn remove_dead(step *s)
@@ -294,7 +294,7 @@ void co_fn topology_replace(step *s, host *dead)
 {
     world *w = s->world;
     host *spare = find_spare_in(w, dead->dc), *h = spare && dice_one_in(&s->dice, 2) ? spare : dead;
-    lose_host(s, dead, "replaced");
+    topology_lose_host(s, dead, "replaced");
     h->reserved = true;
     world_sleep(w, dice_duration(&s->dice, SECOND / 4, 32 * SECOND));
     step_say(s, "%s starts with an empty disk to replace %s", h->name, dead->name);
@@ -307,7 +307,7 @@ void co_fn topology_replace(step *s, host *dead)
     h->reserved = w->losing_data = false;
     if (h != dead)
         retire_host(s, dead);
-    end_change(dead);
+    topology_end_change(dead);
 }
 
 static void co_fn replace_dead(step *s)

@@ -1,0 +1,84 @@
+/* Tells this node's ring from others of the same cluster name. Two nodes are in one ring if they
+ * know a common token owner. Rings without one merge only while neither has a history. */
+#include "gossip/members.h"
+
+/* A new seed announces NORMAL from the start, but owns nothing during its shadow round. */
+static bool is_owner(const gossip *g, const member *m)
+{
+    return m->has_tokens && (m != g->self || g->was_member || !g->shadowing);
+}
+
+static bool shows_history(const gossip *g, bytes schema_version, bytes last_change)
+{
+    uuid version = {0};
+    if (schema_version.n)
+        uuid_parse(schema_version, &version);
+    return last_change.n || (!uuid_eq(version, (uuid){0}) && !uuid_eq(version, g->empty_schema));
+}
+
+void gossip_note_history(gossip *g)
+{
+    g->has_history = true;
+}
+
+bool gossip_has_history(const gossip *g)
+{
+    bool found = g->has_history;
+    for (size_t i = 0; i < g->members.n && !found; i++) {
+        const member *m = g->members.p[i];
+        found = shows_history(g, member_value(m, STATE_SCHEMA), member_value(m, STATE_TRANSITION));
+    }
+    return found;
+}
+
+ring_identity identity_of_own_ring(const gossip *g, arena *a)
+{
+    uuid *owners = arena_array(a, uuid, g->members.n);
+    size_t n = 0;
+    for (size_t i = 0; i < g->members.n; i++)
+        if (is_owner(g, g->members.p[i]))
+            owners[n++] = g->members.p[i]->host;
+    return (ring_identity){true, gossip_has_history(g), bytes_of(owners, n * sizeof *owners)};
+}
+
+ring_identity identity_of_table(const gossip *g, const gossip_body *table, arena *a)
+{
+    uuid *owners = arena_array(a, uuid, table->n_nodes);
+    ring_identity found = {0};
+    size_t n = 0;
+    for (const gossip_node *x = table->nodes; x < table->nodes + table->n_nodes; x++) {
+        n += told_has_tokens(x) && told_host_id(x, &owners[n]);
+        found.has_history |=
+            shows_history(g, told_value(x, STATE_SCHEMA), told_value(x, STATE_TRANSITION));
+    }
+    found.owners = bytes_of(owners, n * sizeof *owners);
+    return found;
+}
+
+bool identity_has_owners(const gossip *g)
+{
+    bool found = false;
+    for (size_t i = 0; i < g->members.n && !found; i++)
+        found = is_owner(g, g->members.p[i]);
+    return found;
+}
+
+static bool has_common_owner(const gossip *g, bytes owners)
+{
+    for (reader in = reader_of(owners); rd_left(&in) >= sizeof(uuid);) {
+        const member *m = gossip_find_host(g, rd_uuid(&in));
+        if (m && is_owner(g, m))
+            return true;
+    }
+    return false;
+}
+
+bool identity_compare(gossip *g, const ring_identity *theirs)
+{
+    if (has_common_owner(g, theirs->owners)) {
+        g->has_history |= theirs->has_history;
+        return true;
+    }
+    return !theirs->owners.n || !identity_has_owners(g) || g->merges_rings ||
+           !(theirs->has_history || gossip_has_history(g));
+}

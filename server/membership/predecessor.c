@@ -1,0 +1,147 @@
+#include "server/membership/predecessor.h"
+
+#include "coordinator/stream/stream_plan.h"
+#include "server/membership/cluster_internal.h"
+
+enum {
+    SPREAD_US = 3000000, /* for the last heartbeats of a node that has just died to arrive */
+    WATCH_US = 4000000,
+    POLL_US = 100000
+};
+
+/* ---- finding it ---- */
+
+static bool has_own_name(const node *n, const endpoint *e)
+{
+    const member *m = gossip_find_host(gossiper_state(n->gossiper), e->host_id);
+    return m && m->has_tokens && bytes_eq_str(member_value(m, STATE_NAME), n->config->node_name);
+}
+
+static int check_found(const node *n, const endpoint *e, err_info *err)
+{
+    const config *c = n->config;
+    char id[UUID_TEXT];
+    if (!c->auto_replace)
+        return err_set(err, ERR_INVALID,
+                       "This node has no data, but the member with host id %s has its node_name, "
+                       "%s. If that member has lost its disk, set auto_replace: true. Otherwise "
+                       "mount its data directory, or choose another name",
+                       uuid_format(e->host_id, id), c->node_name);
+    if (strcmp(e->dc, c->dc) != 0 || strcmp(e->rack, c->rack) != 0)
+        return err_set(err, ERR_INVALID,
+                       "Cannot replace the member named %s, which is in data center %s and rack "
+                       "%s. Configure this node with the same ones",
+                       c->node_name, e->dc, e->rack);
+    return 0;
+}
+
+int predecessor_find(const node *n, const ring *r, const endpoint **ret, err_info *err)
+{
+    *ret = NULL;
+    for (unsigned i = 0; i < r->n_endpoints && n->config->node_name; i++) {
+        if (i == r->local || !has_own_name(n, &r->endpoints[i]))
+            continue;
+        if (*ret)
+            return err_set(err, ERR_INVALID,
+                           "Both /%s and /%s have the node_name %s. Name the one to replace with "
+                           "-Dcassandra.replace_address_first_boot",
+                           (*ret)->address, r->endpoints[i].address, n->config->node_name);
+        *ret = &r->endpoints[i];
+    }
+    return *ret ? check_found(n, *ret, err) : 0;
+}
+
+/* ---- whether it is dead ---- */
+
+/* It rises while the member runs, even if only other nodes can reach it. */
+static int64_t last_sign_of_life(const member *m)
+{
+    return m ? (int64_t)m->generation << 32 | m->heartbeat : 0;
+}
+
+static int co_fn check_silent(node *n, uuid host, err_info *err)
+{
+    const gossip *g = gossiper_state(n->gossiper);
+    const int64_t began_us = env_mono_us(n->home);
+    int64_t last = 0;
+    for (int64_t us = 0; us < SPREAD_US + WATCH_US; us = env_mono_us(n->home) - began_us) {
+        const member *m = gossip_find_host(g, host);
+        if (!node_is_in_cluster(n))
+            return err_set(err, ERR_CANCELLED, "This node is stopping");
+        if (m && (m->alive || (us >= SPREAD_US && last && last_sign_of_life(m) > last)))
+            return err_set(err, ERR_INVALID,
+                           "Cannot replace a live node: /%s is up, and has this node's node_name, "
+                           "%s. Give each node a name of its own",
+                           m->address, n->config->node_name);
+        last = last_sign_of_life(m);
+        env_sleep_us(n->home, POLL_US);
+    }
+    return 0;
+}
+
+/* ---- whether the survivors have its rows ---- */
+
+/* Of the system keyspaces, only roles matter, and only if they are in use. */
+static bool must_survive(const node *n, const keyspace *ks)
+{
+    return !ks->virtual_ && (!keyspace_is_system(ks->name) ||
+                             (!strcmp(ks->name, "system_auth") && node_requires_login(n)));
+}
+
+/* Whether each quorum that the old member was part of, of all replicas or of those in its data
+ * center, includes a node that is not missing. */
+static bool quorums_survive(const ring *r, const replication *rep, const endpoint *old,
+                            const bool *missing)
+{
+    uint16_t replicas[RING_NODES_MAX];
+    for (unsigned i = 0; i < r->n_tokens; i++) {
+        const unsigned n = ring_replicas(r, rep, r->tokens[i].token, replicas);
+        if (replicas_contain(replicas, n, (uint16_t)(old - r->endpoints)) &&
+            !(stream_quorums_have_source(r, replicas, n, NULL, missing) &&
+              stream_quorums_have_source(r, replicas, n, old->dc, missing)))
+            return false;
+    }
+    return true;
+}
+
+static int check_keyspace(const node *n, const ring *r, const keyspace *ks, const endpoint *old,
+                          err_info *err)
+{
+    const replication *rep = ring_replication(r, ks);
+    bool missing[RING_NODES_MAX] = {0};
+    missing[old - r->endpoints] = true;
+    if (rep && !quorums_survive(r, rep, old, missing))
+        return err_set(err, ERR_INVALID,
+                       "Cannot replace the member named %s: too few replicas remain, because it "
+                       "had the only one of rows of keyspace %s in its data center. Mount its data "
+                       "directory. If that is lost, accept the loss of these rows with "
+                       "-Dcassandra.replace_address_first_boot=%s",
+                       n->config->node_name, ks->name, old->address);
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        missing[i] |= !r->endpoints[i].alive || r->endpoints[i].unstreamed;
+    if (rep && !quorums_survive(r, rep, old, missing))
+        return err_set(err, ERR_INVALID,
+                       "Cannot replace the member named %s now: too few replicas of keyspace %s "
+                       "are up with their data. Start the other nodes, and then this one again",
+                       n->config->node_name, ks->name);
+    return 0;
+}
+
+static int check_survivors(const node *n, uuid host, err_info *err)
+{
+    const ring *r = ring_before(n->ring);
+    const endpoint *old = ring_host(r, &host);
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    int code = 0;
+    for (unsigned i = 0; old && i < s->n_keyspaces && code == 0; i++)
+        if (must_survive(n, s->keyspaces[i]))
+            code = check_keyspace(n, r, s->keyspaces[i], old, err);
+    schema_unref(s);
+    return code;
+}
+
+int co_fn predecessor_check(node *n, uuid host, err_info *err)
+{
+    int r = check_silent(n, host, err);
+    return r < 0 ? r : check_survivors(n, host, err);
+}
