@@ -264,10 +264,12 @@ uuid gossip_shadow_host(const gossip *g, bytes *ret_tokens)
     return g->shadow_host_id;
 }
 
+/* A holder that this node's table has at another address is not lost. */
 static bool is_address_taken(const gossip *g, uuid host_id)
 {
+    const member *holder = gossip_find_host(g, g->shadow_host_id);
     return g->shadow_generation && !is_shadow_of(g, host_id) && !shadow_has_left(g) &&
-           !shadow_never_joined(g) && !g->reuse_address && !gossip_find_host(g, g->shadow_host_id);
+           !shadow_never_joined(g) && !g->reuse_address && (!holder || holder == g->self);
 }
 
 int gossip_shadow_check(const gossip *g, uuid host_id, int32_t *ret_generation, err_info *err)

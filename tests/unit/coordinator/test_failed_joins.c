@@ -8,7 +8,7 @@
 enum {
     JOINER = 3,
     FORGETTING_MS = 35000, /* longer than ring_delay */
-    QUARANTINE_MS = 65000  /* of a forgotten node's address */
+    QUARANTINE_MS = 65000  /* of a forgotten node */
 };
 
 static const ring *ring_of(const small_ring *r, unsigned member)
@@ -38,16 +38,19 @@ static void co_fn await_step(small_ring *r, unsigned member, transition_step ste
     }
 }
 
-/* Only the first node has seen the failed join, so only it ignores the second one for a while. */
+/* Only the first node has forgotten the silent joiner, so only it ignores that for a while. */
 static void co_fn truncate_beside_an_unknown_joiner(small_ring *r)
 {
     char insert[64];
     for (unsigned i = 1; i < JOINER; i++)
         sim_member_crash(&r->members[i], SIM_KILL);
-    fail_join(r, JOINER);
+    begin_join(r, JOINER);
+    small_ring_sleep_ms(r, 1500);
+    sim_node_pause(r->members[JOINER].host, true);
+    small_ring_sleep_ms(r, FORGETTING_MS);
     for (unsigned i = 1; i < JOINER; i++)
         small_ring_start(r, i);
-    begin_join(r, JOINER);
+    sim_node_pause(r->members[JOINER].host, false);
     await_step(r, 1, STEP_STREAMING);
     small_ring_sleep_ms(r, 3000);
     for (unsigned k = 0; k < 20; k++) {

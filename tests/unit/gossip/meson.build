@@ -6,6 +6,7 @@ unit_programs += {'gossip': {
     'garbled-states': ['test_garbled_states.c'],
     'gossip': ['test_gossip.c'],
     'gossiper_sim': ['test_gossiper_sim.c'],
+    'identity': ['test_identity.c'],
     'releases': ['test_releases.c'],
     'ring': ['test_ring.c'],
     'seed-names': ['test_seed_names.c'],

@@ -48,7 +48,8 @@ void net_options(const net *w, unsigned i, gossip_options *o)
                           .address = net_address(i),
                           .seeds = seeds,
                           .n_seeds = 2,
-                          .seed = w->random + i};
+                          .seed = w->random + i,
+                          .was_member = w->were_members};
 }
 
 void net_start(net *w, unsigned i, int32_t generation, endpoint_status status)
@@ -117,6 +118,8 @@ void net_apply(net *w, unsigned i, gossip_output *out)
     for (size_t k = 0; k < out->sends.n; k++)
         put(w, i, node_of(out->sends.p[k].to), out->sends.p[k].verb, out->sends.p[k].body);
     for (size_t k = 0; k < out->changes.n; k++) {
+        if (address_is_placeholder(out->changes.p[k].address))
+            continue;
         unsigned who = node_of(out->changes.p[k].address);
         gossip_change_kind kind = out->changes.p[k].kind;
         w->ups[who] += kind == CHANGE_UP;
@@ -125,10 +128,19 @@ void net_apply(net *w, unsigned i, gossip_output *out)
         w->removed[who] += kind == CHANGE_REMOVED;
         w->collisions += kind == CHANGE_COLLISION;
         w->expelled[who] |= kind == CHANGE_EXPELLED;
+        w->has_met_other_ring[i] |= kind == CHANGE_OTHER_RING;
+        w->is_superseded[i] |= kind == CHANGE_SUPERSEDED;
         int32_t rival = out->changes.p[k].generation;
         if (kind == CHANGE_OUTDATED && rival >= gossip_self(w->nodes[i])->generation)
             gossip_restart(w->nodes[i], rival + 1); /* as the node does */
     }
+}
+
+/* What the handshake of a connection tells a node. */
+static bool finds_other_host(const net *w, unsigned viewer, unsigned i)
+{
+    const member *m = w->nodes[viewer] ? gossip_find(w->nodes[viewer], net_address(i)) : NULL;
+    return m && w->nodes[i] && !uuid_eq(m->host, gossip_self(w->nodes[i])->host);
 }
 
 static void deliver(net *w, packet *k)
@@ -136,7 +148,7 @@ static void deliver(net *w, packet *k)
     gossip *g = w->nodes[k->to];
     gossip_output out;
     if (k->verb == VERB_ECHO) {
-        if (g && w->lives[k->from] == k->life)
+        if (g && w->lives[k->from] == k->life && !finds_other_host(w, k->from, k->to))
             put(w, k->to, k->from, ECHO_REPLY, BYTES_EMPTY);
         else if (w->lives[k->from] == k->life)
             vec_push(&w->packets,
@@ -146,6 +158,8 @@ static void deliver(net *w, packet *k)
     if (!g || ((k->verb == ECHO_REPLY || k->verb == ECHO_LOST) && k->life != w->lives[k->to]))
         return;
     gossip_output_init(&out);
+    if (finds_other_host(w, k->to, k->from))
+        gossip_found_other_host(g, net_address(k->from), &out);
     if (k->verb == ECHO_REPLY || k->verb == ECHO_LOST)
         gossip_echoed(g, net_address(k->from), k->verb == ECHO_REPLY, w->now_us, &out);
     else

@@ -28,7 +28,8 @@ typedef struct net {
     vec(packet) packets;
     unsigned ups[NET_MAX], downs[NET_MAX], restarts[NET_MAX], removed[NET_MAX]; /* seen, of all */
     unsigned collisions;
-    bool expelled[NET_MAX];
+    bool expelled[NET_MAX], is_superseded[NET_MAX], has_met_other_ring[NET_MAX];
+    bool were_members; /* the nodes that start from now on */
 } net;
 
 void net_init(net *w, unsigned n, uint64_t seed);

@@ -142,6 +142,8 @@ static void senseless_messages(void **state)
     /* A peer cannot make the node remember more than a message can hold. */
     for (unsigned i = 0; i < GOSSIP_NODES_MAX; i++) {
         autofree char *address = xprintf("10.1.%u.%u", i / 256, i % 256);
+        char host[UUID_TEXT];
+        id.value = bytes_str(uuid_format(uuid_random(i, 2), host));
         tell(&w, (gossip_node){bytes_str(address), 1, 1, 1, &id});
     }
     check(check_ring(&w) == MEMBERS && gossip_size(w.nodes[0]) == GOSSIP_NODES_MAX);

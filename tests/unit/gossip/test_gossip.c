@@ -124,6 +124,7 @@ static void a_silent_one_that_joins_is_forgotten_only_when_that_is_cancelled(voi
     net w;
     buf kept = {0};
     start_all(&w, 3, 29);
+    net_run(&w, S(5));
     net_start(&w, w.n++, 1000, ENDPOINT_JOINING);
     tell_step(&w, 1, STEP_STREAMING);
     net_run(&w, S(5));
@@ -566,6 +567,7 @@ static void a_wiped_joiner_has_lost_data_only_after_its_change_settled(void **st
         int32_t generation;
         err_info e;
         start_all(&w, 3, 29);
+        net_run(&w, S(5));
         net_start(&w, w.n++, 1000, ENDPOINT_JOINING);
         tell_step(&w, 1, step);
         net_run(&w, S(5));
@@ -587,6 +589,7 @@ static void a_coordinator_that_misses_a_change_is_barred(void **state)
     gossip_output_init(&out);
     gossip_set_text(w.nodes[3], STATE_STATUS, STATUS_COORDINATOR, &out);
     gossip_output_done(&out);
+    net_run(&w, S(5));
     tell_step(&w, 1, STEP_CANCELLED);
     for (unsigned down = 0; down < 2; down++) {
         net_run(&w, S(25));
@@ -744,7 +747,7 @@ static void a_host_that_moves_leaves_its_old_address(void **state)
             assert_placed(w.nodes[i], 4, 4);
             assert_int_equal(holders(&w, i, 2), 1);
         }
-        assert_true(w.removed[2] >= 3 && !w.removed[4] == !alive);
+        assert_true(w.removed[2] >= 3 && w.is_superseded[2] == alive);
         net_kill(&w, 0); /* whose memory has the old address */
         net_start(&w, 0, 2000, ENDPOINT_NORMAL);
         assert_int_equal(gossip_recall(w.nodes[0], buf_view(&kept), NULL), 0);
