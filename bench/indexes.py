@@ -27,6 +27,7 @@ PARTITION_ROWS, CITIES, PRICES = 1000, 20, 1_000_000
 JOBS, OPEN_JOBS = 30_000, 10
 RING_ROWS = 100_000
 PAGE_ROWS = 5000
+IDLE_POLLS, COLD_ROUNDS = 15, 20
 DRAWS = 4096  # different requests of a load
 SCHEMA = ("CREATE KEYSPACE b WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
           "CREATE TABLE b.items (p int, c int, email text, city int, price int, payload text, PRIMARY KEY (p, c))",
@@ -162,6 +163,10 @@ def compare(ours: Server, theirs: Server, loads_of: Callable[[Server], dict[str,
         rates = [load(10 / len(their_loads)) for load in their_loads.values()]
         return len(rates) / sum(1 / rate for rate in rates)
     with stopped(ours.processes):
+        for _ in range(COLD_ROUNDS):  # a cold ring of JVMs on one machine fails some requests
+            with contextlib.suppress(subprocess.CalledProcessError):
+                warming_round()
+                break
         cassandra5.warm_up(theirs.name, warming_round, theirs.processes[0])
     for name, load in our_loads.items():
         yield parts.row(name, [(alone(ours, theirs, load, TURN_S), alone(theirs, ours, their_loads[name], TURN_S))
@@ -179,8 +184,11 @@ def ilion(nodes: int = 1, tokens: int = 16, more: dict[str, str | int] | None = 
         for admin in admins:
             nodetool = [NODETOOL, "-p", str(admin)]
             subprocess.run([*nodetool, "flush"], check=True)
-            while subprocess.check_output([*nodetool, "compactionstats"], text=True).split() != ["pending", "tasks:", "0"]:
+            idle_polls = 0
+            while idle_polls < IDLE_POLLS:  # a compaction begins a moment after the flush, or after the one before
                 time.sleep(0.2)
+                is_idle = subprocess.check_output([*nodetool, "compactionstats"], text=True).split() == ["pending", "tasks:", "0"]
+                idle_polls = idle_polls + 1 if is_idle else 0
     with contextlib.ExitStack() as ends:
         running = [ends.enter_context(contextlib.closing(
             Ilion(f"127.0.0.{i + 1}", ports, pinned=False, more={**settings, "admin_port": admin}).wait()))
@@ -210,6 +218,8 @@ def measure_node(rows: int) -> Iterator[Row]:
             tell(f"writing {rows:,} rows")
             rates.append((alone(ours, theirs, ours.write, rows, version), alone(theirs, ours, theirs.write, rows, version)))
         sizes = index_bytes(our_home, "*-Terms.idx"), index_bytes(their_home, "*-SAI+*")
+        tell(f"SSTables: {len(list(our_home.glob('**/b/items-*/*-Data.ldb')))} of Ilion, "
+             f"{len(list(their_home.glob('**/b/items-*/*-Data.db')))} of Cassandra")
         yield from compare(ours, theirs, loads_of_node)
         rates += [(alone(ours, theirs, ours.write, rows, version), alone(theirs, ours, theirs.write, rows, version))
                   for version in (VERSIONS, VERSIONS + 1)]

@@ -84,6 +84,8 @@ typedef struct read_command {
     const range_set *only;
     /* Not sent: a range read may skip the SSTables that have only older timestamps. 0: none. */
     int64_t written_since_us;
+    /* Not sent: shared by a series of single rows (storage/read/row_cursors.h); or NULL. */
+    struct row_cursors *cursors;
 } read_command;
 /* Sets the slices to what the ranges cover together. They may overlap, and be in any order. */
 void read_command_set_slices(read_command *c, const clustering_slice *ranges, uint32_t n, arena *a);

@@ -79,6 +79,13 @@ static int give_up_file(file_source *s, int result)
     return 0;
 }
 
+/* Whether it is the least key after the current row, whose place is known. */
+static bool follows_current_row(const file_source *s, bytes from)
+{
+    return sstable_iter_valid(s->rows) && from.n && !from.p[from.n - 1] &&
+           bytes_eq(sstable_iter_key(s->rows), bytes_of(from.p, from.n - 1));
+}
+
 /* Narrows the places to the blocks that can have the keys from `from` on. */
 static int co_fn narrow_places(file_source *s, bytes from)
 {
@@ -86,7 +93,7 @@ static int co_fn narrow_places(file_source *s, bytes from)
     const sstable_stats *st = sstable_get_stats(s->of);
     uint64_t first = 0;
     int r = 0;
-    if (bytes_cmp(from, st->min_key) > 0)
+    if (bytes_cmp(from, st->min_key) > 0 && !follows_current_row(s, from))
         r = sstable_iter_find_place(s->rows, from, &first, s->x->rq->err);
     s->next = MAX(s->next, first);
     if (r < 0 || s->has_begun || !q->end.p)

@@ -9,6 +9,7 @@
 #include "base/cache/fifo_cache.h"
 #include "base/hash.h"
 #include "storage/read/read_internal.h"
+#include "storage/read/row_cursors.h"
 
 enum { SMALL_ROW_BYTES = 512, KNOWN_CELLS_MAX = 4096 };
 
@@ -222,7 +223,9 @@ static int ask_sstable(single *x, unsigned i)
 {
     reading *r = x->reading;
     sstable *t = r->version->sstables[i];
-    sstable_iter *it = sstable_iter_new_for(t, r->arena);
+    row_cursors *cursors = r->command->cursors;
+    sstable_iter *it =
+        cursors ? row_cursors_take(cursors, t, r->arena) : sstable_iter_new_for(t, r->arena);
     int result = 0;
     sstable_count_reads(t, read_weight(r));
     r->files++;
@@ -245,7 +248,10 @@ static int ask_sstable(single *x, unsigned i)
                 places_rule_out(r->places, i);
         }
     }
-    sstable_iter_free(it);
+    if (cursors)
+        row_cursors_give_back(cursors, t, it, result);
+    else
+        sstable_iter_free(it);
     return result;
 }
 
@@ -307,7 +313,7 @@ static int ask_hot_rows_or_sstables(single *x)
 {
     reading *r = x->reading;
     fifo_cache *c = r->storage->hot_rows;
-    if (!c || !r->version->n_sstables || x->value.p || found_prelude(x))
+    if (!c || r->command->cursors || !r->version->n_sstables || x->value.p || found_prelude(x))
         return ask_sstables(x);
     fifo_key key = hot_key(x);
     x->value = fifo_cache_get(c, key, r->arena);

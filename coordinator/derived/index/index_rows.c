@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 
 #include "coordinator/derived/index/index_rows.h"
+#include "storage/read/row_cursors.h"
 
 enum {
     LANES = 16, /* concurrent reads */
@@ -40,9 +41,10 @@ static bool follows_in_partition(const rows_read *x, const index_row *row)
 }
 
 /* The static row may be large, so only the first row of a partition is read with it. */
-static int co_fn read_one(const rows_read *x, request *rq, index_row *row)
+static int co_fn read_one(const rows_read *x, request *rq, row_cursors *cursors, index_row *row)
 {
     read_command own = index_base_command(x->cmd);
+    own.cursors = cursors;
     own.with_static = own.with_static && !follows_in_partition(x, row);
     clustering_slice one = slice_of_row(row->at.clustering, rq->arena);
     own.key = row->at.key;
@@ -63,14 +65,16 @@ static void co_fn lane_read(void *arg)
     own.env = call->env;
     own.arena = &l->arena;
     own.err = &l->err;
+    row_cursors cursors = {0};
     while (l->code == 0 && atomic_load(&x->used) < x->room) {
         uint32_t i = atomic_fetch_add(&x->next, 1);
         if (i >= x->n)
             break;
         size_t before = l->arena.used;
-        l->code = read_one(x, &own, &x->rows[i]);
+        l->code = read_one(x, &own, &cursors, &x->rows[i]);
         atomic_fetch_add(&x->used, l->arena.used - before);
     }
+    row_cursors_done(&cursors);
 }
 
 /* The caller's worker gets its lane last, because that lane runs without yielding through all reads

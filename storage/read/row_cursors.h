@@ -1,0 +1,25 @@
+/* row_cursors.h: keeps SSTable iterators open between reads of single rows in ascending order
+ * (read_command.cursors). Neighboring rows share blocks and index pages, which are then looked up
+ * once. Such reads bypass the cache of hot rows, which they would only turn over.
+ *
+ * Owner:  embeds; begins zeroed; row_cursors_done(). It holds references to its SSTables.
+ * Thread: one worker.
+ */
+#pragma once
+#include "base/arena.h"
+
+enum { ROW_CURSORS_MAX = 8 };
+
+typedef struct row_cursors {
+    struct {
+        struct sstable *of;
+        struct sstable_iter *it;
+    } open[ROW_CURSORS_MAX];
+    unsigned next; /* the one to replace */
+} row_cursors;
+
+/* An iterator of the SSTable, to be given back. */
+struct sstable_iter *row_cursors_take(row_cursors *c, struct sstable *of, const arena *a);
+/* Frees the iterator unless it is worth keeping. result: of its last move. */
+void row_cursors_give_back(row_cursors *c, struct sstable *of, struct sstable_iter *it, int result);
+void row_cursors_done(row_cursors *c);
