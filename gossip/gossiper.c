@@ -108,8 +108,8 @@ static void note_change(gossiper *g, const gossip_change *c)
 {
     logger *log = g->env->log;
     const member *m = gossip_find(g->gossip, c->address);
-    if (c->kind == CHANGE_NEW || c->kind == CHANGE_RESTARTED || c->kind == CHANGE_REMOVED)
-        messaging_expect_host(g->messaging, c->address, m ? m->host : (uuid){0});
+    if (m && (c->kind == CHANGE_NEW || c->kind == CHANGE_RESTARTED))
+        messaging_expect_host(g->messaging, c->address, m->host);
     switch (c->kind) {
     case CHANGE_NEW:
         log_info(log, "Node /%s:%u is now part of the cluster", c->address, g->storage_port);

@@ -355,12 +355,14 @@ static trace *trace_of(const task *t)
     return trace_new(l->m->tracer, l->env, session);
 }
 
-/* Somebody far away asks a node near here; if it cannot be reached, he may try himself. */
+/* Forwards a request from another data center. If that fails, its sender may try directly. */
 static int co_fn pass_on(task *t, request *rq)
 {
     bytes reply;
     message q = {t->to, (verb)t->frame.verb, t->frame.body, t->frame.since_us, t->frame.cl};
-    int r = messaging_ask(t->from->lane->m, rq, &q, &reply);
+    int r = link_check_forwarding(t->from->lane, t->to, rq->err);
+    if (r == 0)
+        r = messaging_ask(t->from->lane->m, rq, &q, &reply);
     if (r == 0)
         buf_bytes(&t->reply, reply);
     return r == ERR_OVERLOADED

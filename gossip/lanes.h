@@ -30,12 +30,13 @@ typedef struct peer_link {
     const char *address;
     internode_purpose purpose;
     link_state state;
-    bool dropped;             /* the peer went down while connecting */
-    channel channel;          /* has a stream from the handshake on */
-    int32_t generation;       /* of the peer, from the handshake */
-    uuid host, expected_host; /* from the handshake, and from gossip; zeros: unknown */
-    bool is_other_host;       /* the link is up, and the two differ */
-    buf queue;                /* frames, while connecting */
+    bool dropped;              /* the peer went down while connecting */
+    channel channel;           /* has a stream from the handshake on */
+    int32_t generation;        /* of the peer, from the handshake */
+    uuid host, expected_host;  /* from the handshake, and from gossip; zeros: unknown */
+    bool is_other_host;        /* the link is up, and the two differ */
+    int64_t new_host_until_us; /* senders with an older ring may still mean the previous host */
+    buf queue;                 /* frames, while connecting */
     unsigned n_queued[MESSAGE_CLASSES];
     link_counts counts;
     vec(wait_slot) slots; /* by the low bits of the id */
@@ -140,6 +141,10 @@ void link_drop_peer(lane *l, const char *peer); /* and what it connected to us *
 /* Drops the stream connection to a run of the peer before this generation. */
 void link_drop_stale(lane *l, const char *peer, int32_t generation);
 void link_expect_host(lane *l, const char *peer, uuid host);
+/* ERR_REFUSED: gossip has another host at the link's address. */
+int link_check_host(const peer_link *p, const uuid *host, err_info *err);
+/* ERR_REFUSED: the address has changed its host so recently that another node may not know it. */
+int link_check_forwarding(lane *l, const char *peer, err_info *err);
 /* The peer was heard of: no need to wait before connecting again. */
 void link_forgive(lane *l, const char *peer);
 void lanes_forgive(lane *here, const char *peer); /* on every worker; here at once */

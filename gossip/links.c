@@ -8,6 +8,7 @@
 
 enum {
     SLOT_BITS = 20,
+    NEW_HOST_US = 60000000, /* by then, all nodes see the previous host as down */
     BACKOFF_FIRST_US = 50000,
     BACKOFF_MAX_US = 1000000,
     BACKOFF_REFUSED_US = 30000000, /* another cluster does not become ours soon */
@@ -515,9 +516,27 @@ void link_expect_host(lane *l, const char *peer, uuid host)
 {
     for (internode_purpose i = PURPOSE_MESSAGES; i <= PURPOSE_STREAM; i++) {
         peer_link *p = find_or_add(l, peer, i);
+        const bool changes = link_check_host(p, &host, NULL) < 0;
+        if (changes)
+            p->new_host_until_us = env_mono_us(l->env) + NEW_HOST_US;
+        if (changes && p->state == LINK_CONNECTING) /* its queue is for the previous host */
+            link_drop(p);
         p->expected_host = host;
         compare_hosts(p);
     }
+}
+
+int link_check_host(const peer_link *p, const uuid *host, err_info *err)
+{
+    return uuid_eq(*host, p->expected_host) || uuid_eq(p->expected_host, (uuid){0})
+               ? 0
+               : refuse_other_host(p, err);
+}
+
+int link_check_forwarding(lane *l, const char *peer, err_info *err)
+{
+    const peer_link *p = link_get(l, peer, PURPOSE_MESSAGES);
+    return p && env_mono_us(l->env) < p->new_host_until_us ? refuse_other_host(p, err) : 0;
 }
 
 /* NULL: the address is too long. */

@@ -25,7 +25,9 @@ static int find_link(messaging *m, request *rq, const message *q, peer_link **re
     if (!strcmp(q->peer, m->broadcast_address))
         return err_set(rq->err, ERR_INVALID, "/%s is this node itself", q->peer);
     *ret = link_get(lane_of(m, rq->env), q->peer, verb_purpose(q->verb));
-    return *ret ? 0 : err_set(rq->err, ERR_INVALID, "%s is not an IP address", q->peer);
+    if (!*ret)
+        return err_set(rq->err, ERR_INVALID, "%s is not an IP address", q->peer);
+    return q->host ? link_check_host(*ret, q->host, rq->err) : 0;
 }
 
 static internode_frame frame_of(const request *rq, const message *q)
@@ -145,11 +147,13 @@ static int send_forward(peer_link *p, request *rq, const message *q, const messa
 int messaging_request_through(messaging *m, request *rq, const message *q, const message_copy *to,
                               unsigned n)
 {
-    peer_link *p;
+    peer_link *p = NULL;
     unsigned waiting = 0;
     for (unsigned i = 0; i < n; i++)
         to[i].wait->peer = NULL;
-    int r = find_link(m, rq, &(message){to[0].peer, q->verb, q->body}, &p);
+    int r = 0;
+    for (unsigned i = n; r == 0 && i-- > 0;) /* it ends with the link to the first */
+        r = find_link(m, rq, &(message){to[i].peer, q->verb, q->body, .host = to[i].host}, &p);
     while (r == 0 && waiting < n)
         r = begin_wait(p, rq, q->verb, to[waiting++].wait);
     if (r == 0)

@@ -74,6 +74,9 @@ typedef struct message {
     bytes body;
     int64_t since_us; /* see internode_frame, also of the next one */
     consistency cl;
+    /* The host that the sender's ring has at that address. If another has taken the address since,
+     * the message is refused. NULL: the host that gossip has there now. */
+    const uuid *host;
 } message;
 
 /* ---- what others ask ---- */
@@ -126,6 +129,7 @@ void messaging_cancel(message_wait *w); /* after done: does nothing */
 typedef struct message_copy {
     const char *peer;
     message_wait *wait;
+    const uuid *host; /* as in a message */
 } message_copy;
 int messaging_request_through(messaging *m, request *rq, const message *q, const message_copy *to,
                               unsigned n);
@@ -136,9 +140,8 @@ bool messaging_is_connected(messaging *m, env *e, const char *peer);
 const char *messaging_rejection(messaging *m, env *e, const char *peer);
 
 /* ---- which host has an address ---- (worker 0) */
-/* From now on, messages to this address are meant for this host; zeros: for any. If another host
- * answers there, only gossip and other messages to an address are sent. The rest fails with
- * ERR_REFUSED. */
+/* From now on, messages to this address are meant for this host. If another one answers there, only
+ * gossip and other messages to an address are sent. The rest fails with ERR_REFUSED. */
 void messaging_expect_host(messaging *m, const char *peer, uuid host);
 /* Whether this worker is connected to another host than the expected one. */
 bool messaging_finds_other_host(messaging *m, const char *peer);

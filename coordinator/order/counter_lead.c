@@ -87,8 +87,8 @@ static int co_fn ask_leaders(lead *x, bytes body)
     int code = ERR_REFUSED;
     while (nothing_done(code) && env_mono_us(x->rq->env) < x->rq->deadline) {
         for (unsigned i = 0; i < x->n_order && nothing_done(code); i++) {
-            const char *leader = x->plan.ring->endpoints[x->order[i]].address;
-            message q = {leader, VERB_COUNTER_MUTATION, body};
+            const endpoint *leader = &x->plan.ring->endpoints[x->order[i]];
+            message q = {leader->address, VERB_COUNTER_MUTATION, body, .host = &leader->host_id};
             code = x->order[i] == x->plan.ring->local
                        ? counter_add_here(x->c, x->rq, x->w)
                        : messaging_ask(x->c->messaging, x->rq, &q, &reply);

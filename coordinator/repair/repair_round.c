@@ -195,8 +195,9 @@ int co_fn repair_sync_replica(coordinator *c, request *rq, const endpoint *e, co
     own.deadline = env_mono_us(rq->env) + BEGIN_TIMEOUT_US;
     repair_mark_encode(&(repair_mark){0}, &body);
     repaired_body_encode(&(repaired_body){*table}, &body);
-    int r = messaging_ask(c->messaging, &own,
-                          &(message){e->address, VERB_REPAIR_MARK, buf_view(&body)}, &ignored);
+    int r = messaging_ask(
+        c->messaging, &own,
+        &(message){e->address, VERB_REPAIR_MARK, buf_view(&body), .host = &e->host_id}, &ignored);
     buf_done(&body);
     return r;
 }

@@ -29,7 +29,8 @@ static int co_fn ask_ready(stream_session *x, const stream_comparison *job, err_
                                         .n_ranges = job->list->ranges.n,
                                         .ranges = job->list->ranges.p},
                         &body);
-    message q = {x->ring->endpoints[job->replica].address, VERB_STREAM_SIZE, buf_view(&body)};
+    const endpoint *e = &x->ring->endpoints[job->replica];
+    message q = {e->address, VERB_STREAM_SIZE, buf_view(&body), .host = &e->host_id};
     int r = messaging_ask(x->c->messaging, &rq, &q, &ignored);
     buf_done(&body);
     arena_done(&a);

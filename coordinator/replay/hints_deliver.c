@@ -110,8 +110,9 @@ static int co_fn delivery_send(delivery *d, request *rq, const mutation *const *
     buf body = {0};
     bytes reply;
     mutations_encode(ms, n, &body);
-    message q = {d->ring->endpoints[d->endpoint].address, VERB_MUTATION, buf_view(&body),
-                 truncations_since(h->c, table)};
+    const endpoint *to = &d->ring->endpoints[d->endpoint];
+    message q = {to->address, VERB_MUTATION, buf_view(&body), truncations_since(h->c, table),
+                 .host = &to->host_id};
     request timed = *rq;
     timed.deadline = coordinator_deadline(rq, h->c->timeouts.write_us);
     int r = messaging_ask(h->c->messaging, &timed, &q, &reply);

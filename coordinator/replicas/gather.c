@@ -315,7 +315,8 @@ static void reply_send(gather_reply *r)
         return;
     }
     request rq = {g->env, &g->memory, &err, g->deadline, g->client, g->trace};
-    message q = {address_of(g, r->endpoint), r->verb, r->question, since_of(r), g->cl};
+    const endpoint *to = &g->ring->endpoints[r->endpoint];
+    message q = {to->address, r->verb, r->question, since_of(r), g->cl, &to->host_id};
     int code = messaging_request(g->c->messaging, &rq, &q, &r->wait);
     if (code < 0) /* also what waits to be sent to it may be too much, for now */
         reply_settle(r, state_after(g, code == ERR_OVERLOADED ? ERR_REFUSED : code));
@@ -373,7 +374,8 @@ static void send_through(gather *g, gather_reply **r, unsigned n)
     message q = {NULL, r[0]->verb, r[0]->question, since_of(r[0])};
     message_copy *to = arena_array(&g->memory, message_copy, n);
     for (unsigned i = 0; i < n; i++) {
-        to[i] = (message_copy){address_of(g, r[i]->endpoint), &r[i]->wait};
+        const endpoint *e = &g->ring->endpoints[r[i]->endpoint];
+        to[i] = (message_copy){e->address, &r[i]->wait, &e->host_id};
         r[i]->state = REPLY_PENDING;
         r[i]->asked_us = env_mono_us(g->env);
         r[i]->through = i ? r[0] : NULL;

@@ -149,7 +149,8 @@ static int co_fn ask_sender(stream_session *x, stream_job *j, request *rq, verb 
         window_order_encode(&(window_order){j->window, o}, &body);
     else
         stream_order_encode(&o, &body);
-    message q = {j->sender->address, v, buf_view(&body), truncations_enforced(x->c, x->env, table)};
+    message q = {j->sender->address, v, buf_view(&body), truncations_enforced(x->c, x->env, table),
+                 .host = &j->sender->host_id};
     int r = messaging_ask(x->c->messaging, rq, &q, ret);
     buf_done(&body);
     return r;

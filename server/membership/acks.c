@@ -82,8 +82,9 @@ static bool is_declared_dead(const ack_round *x, const endpoint *e)
            (transition_removes_dead_node(t) && uuid_eq(e->host_id, t->old_host));
 }
 
-/* Sends the newest record to a node, or to this one if the address is NULL. */
-static int co_fn send_record(ack_round *x, const char *address, err_info *err)
+/* Sends the newest record to a node, or to this one if the address is NULL. host: as in a message.
+ */
+static int co_fn send_record(ack_round *x, const char *address, const uuid *host, err_info *err)
 {
     const node *n = x->m->node;
     arena a;
@@ -91,7 +92,7 @@ static int co_fn send_record(ack_round *x, const char *address, err_info *err)
     arena_init(&a, 256);
     request rq = {.env = n->home, .arena = &a, .err = err};
     rq.deadline = env_mono_us(n->home) + REQUEST_TIMEOUT_US;
-    message q = {address, VERB_CHANGE_TELL, buf_view(&x->body)};
+    message q = {address, VERB_CHANGE_TELL, buf_view(&x->body), .host = host};
     int r =
         address ? messaging_ask(n->messaging, &rq, &q, &answer) : acks_handle(x->m, &rq, &q, NULL);
     arena_done(&a);
@@ -106,7 +107,7 @@ static void co_fn request_ack(void *arg, unsigned i)
     bool local = i == x->ring->local;
     int r = is_declared_dead(x, e) || !(local || e->alive)
                 ? ERR_REFUSED
-                : send_record(x, local ? NULL : e->address, &err);
+                : send_record(x, local ? NULL : e->address, &e->host_id, &err);
     if (r == ERR_REFUSED || r == ERR_TIMEOUT || r == ERR_CLOSED) {
         note_missing(x, i);
     } else if (r < 0) {
@@ -120,7 +121,7 @@ static void co_fn request_ack(void *arg, unsigned i)
 static void co_fn request_coordinator_acks(ack_round *x)
 {
     for (unsigned i = 0; i < x->ring->n_coordinators && !x->lagging; i++)
-        if (send_record(x, x->ring->coordinators[i], &x->why) < 0)
+        if (send_record(x, x->ring->coordinators[i], NULL, &x->why) < 0)
             x->lagging = x->ring->coordinators[i];
 }
 

@@ -379,7 +379,7 @@ static void co_fn poll_receiver(void *arg, unsigned i)
     arena_init(&a, 256);
     request rq = {.env = home, .arena = &a, .err = &err};
     rq.deadline = env_mono_us(home) + REQUEST_TIMEOUT_US;
-    message q = {e->address, VERB_CHANGE_TAKE, bytes_of(body, sizeof body)};
+    message q = {e->address, VERB_CHANGE_TAKE, bytes_of(body, sizeof body), .host = &e->host_id};
     int r = ERR_REFUSED;
     if (i == x->ring->local) {
         r = transfers_handle(x->m, &rq, &q, &here);

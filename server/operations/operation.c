@@ -87,8 +87,10 @@ static int co_fn call_once(operation *op, const participant *p, bytes call, requ
     node *n = op->node;
     buf reply = {0};
     if (p != op->self)
-        return messaging_ask(n->messaging, rq,
-                             &(message){p->endpoint->address, VERB_OPERATION, call}, ret);
+        return messaging_ask(
+            n->messaging, rq,
+            &(message){p->endpoint->address, VERB_OPERATION, call, .host = &p->endpoint->host_id},
+            ret);
     int r = member_answer(n->operations->member, NULL, call, &reply, rq->err);
     *ret = buf_finish(&reply, rq->arena);
     return r;
