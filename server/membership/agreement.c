@@ -87,8 +87,9 @@ static int co_fn apply_record(node *n, const transition *t, err_info *err)
     const transition_absent *absent = transition_find_absent(t, &n->host_id);
     if (t->step >= STEP_SWITCHED && transition_adds(t, &n->host_id))
         return enter_ring(n, bytes_of(t->to.b, t->to.n), err);
+    /* With override_decommission, a node learns of its removal when it is already a new one. */
     if (t->step == STEP_DONE && transition_drops(t, &n->host_id))
-        return agreement_leave_ring(n, err);
+        return n->cluster->standing == STANDING_NEW ? 0 : agreement_leave_ring(n, err);
     bool joined_unaware = absent && absent->has_joined && n->cluster->standing == STANDING_NEW;
     return joined_unaware ? enter_ring(n, BYTES_EMPTY, err) : 0;
 }
@@ -220,7 +221,7 @@ static int co_fn ask_voter(poll *p, const endpoint *e, arena *a, bytes *ret)
     request rq = {.env = n->home, .arena = a, .err = &err};
     rq.deadline = env_mono_us(rq.env) + REQUEST_TIMEOUT_US;
     transition_vote_encode(&p->vote, &body);
-    message q = {e->address, VERB_CHANGE_VOTE, buf_view(&body)};
+    message q = {e->address, VERB_CHANGE_VOTE, buf_view(&body), .host = &e->host_id};
     buf answer = {0};
     int r;
     if (e == &p->ring->endpoints[p->ring->local]) {

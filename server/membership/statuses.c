@@ -16,7 +16,9 @@ void statuses_begin(const membership *m, transition_kind kind, const uuid *host)
 /* The status that this node must gossip for an endpoint; NULL: none. */
 static const char *status_after_step(const membership *m, const transition *t, const endpoint *e)
 {
-    bool added = transition_adds(t, &e->host_id), dropped = transition_drops(t, &e->host_id);
+    bool added = transition_adds(t, &e->host_id);
+    /* With override_decommission, a dropped host may already be joining again. */
+    bool dropped = transition_drops(t, &e->host_id) && e->status != ENDPOINT_JOINING;
     bool local = uuid_eq(e->host_id, m->node->host_id);
     if (t->step == STEP_CANCELLED && dropped)
         return (local ? cluster_is_member(m->node) : !e->alive) ? "NORMAL" : NULL;

@@ -110,7 +110,8 @@ const char *node_why_not_serving(const node *n)
     };
     node_state state = node_get_state(n);
     if (node_is_retired(n))
-        return "The node stopped serving clients after a disk failure";
+        return "The node stopped serving clients after a disk failure, or was removed from the "
+               "ring";
     if (by_state[state])
         return by_state[state];
     if (!listeners_are_open(n, PORTS_ALL))

@@ -65,3 +65,19 @@ def test_a_removed_node_does_not_return_at_another_address(ring):
     removed.launch()
     assert 'removed from the ring' in exit_message(removed)
     ring.wait_states({'UN': 2}, [first, second])
+
+
+@pytest.mark.parametrize('command', ['decommission', 'removenode'])
+def test_an_override_lets_it_rejoin_there(ring, command):
+    first, second, node, spare = ring.nodes
+    its_id = host_id(node)
+    if command == 'decommission':
+        ring.nodetool(node, 'decommission', '--force')
+    node.stop()
+    if command == 'removenode':
+        ring.nodetool(first, 'removenode', its_id)
+    set_address(node, spare.host)
+    node.properties.append('-Dcassandra.override_decommission=true')
+    node.start()
+    ring.wait_states({'UN': 3}, [first, second, node])
+    assert is_ready(node) and read_rows(ring, node, level=CL.ALL) == ROWS
