@@ -18,7 +18,7 @@ CHECK = '''trap 'rm -f "$1/$2"' EXIT; CASSANDRA_INCLUDE= CASSANDRA_CONF=$1 cassa
 FIXED = {
     'it is part of what a node has stored': 'cluster_name partitioner num_tokens initial_token',
     'the data would stay behind': 'data_file_directories commitlog_directory hints_directory',
-    'each node has its own': 'listen_address listen_interface broadcast_address broadcast_rpc_address',
+    'each node has its own': 'node_name listen_address listen_interface broadcast_address broadcast_rpc_address',
     'the nodes would lose each other': 'storage_port',
     'the tool would lose the nodes': 'admin_port admin_address',
 }
@@ -73,13 +73,18 @@ def edit(text: str, settings: Settings) -> str:
     return cluster_config.set_keys(text, cluster_config.overlay({key: present.get(key) for key in with_options}, settings))
 
 
+def edit_for(node: Node, text: str, settings: Settings) -> str:
+    """A node of a cluster that an earlier release has created gets its name when it needs one."""
+    return edit(text, settings | ({'node_name': node.name} if settings.get('auto_replace') else {}))
+
+
 def check(cluster: Cluster, settings: Settings) -> None:
     """Every node's own program reads the file that the node would get."""
     warnings: dict[str, None] = {}
     errors: dict[str, str] = {}  # each once, with the first node that had it
 
     def check_node(node: Node) -> None:
-        cluster.write_conf(node, {CANDIDATE: edit(cluster.read_yaml(node), settings)})
+        cluster.write_conf(node, {CANDIDATE: edit_for(node, cluster.read_yaml(node), settings)})
         try:
             output = cluster.run(node, ['sh', '-c', CHECK, 'sh', str(cluster.conf(node)), CANDIDATE])
         except Failure as e:
@@ -105,13 +110,14 @@ class Change(Restart):
 
     def reason_to_skip(self, node: Node) -> str:
         text, layout = self.cluster.read_yaml(node), self.cluster.layout
-        return 'has these settings already' if node.name not in layout.earlier_yaml and text == edit(text, layout.changing) else ''
+        is_done = node.name not in layout.earlier_yaml and text == edit_for(node, text, layout.changing)
+        return 'has these settings already' if is_done else ''
 
     def stop(self, node: Node) -> None:
         text, layout = self.cluster.read_yaml(node), self.cluster.layout
         layout.earlier_yaml.setdefault(node.name, text)
         self.cluster.save()
-        self.cluster.write_conf(node, {'cassandra.yaml': edit(text, layout.changing)})
+        self.cluster.write_conf(node, {'cassandra.yaml': edit_for(node, text, layout.changing)})
         super().stop(node)
 
 

@@ -2,6 +2,7 @@
 
 Scripts for the hosts are constants. Names, paths and addresses reach them as arguments, and secrets as input.
 """
+import contextlib
 import dataclasses
 import hashlib
 import importlib
@@ -15,6 +16,7 @@ import urllib.parse
 from typing import Any
 
 import cluster_backup
+import cluster_config
 import cluster_file
 from cluster_env import PROGRAM, Failure
 from cluster_layout import Layout, Node
@@ -57,6 +59,10 @@ done
 rm "$claim"'''
 SSH_HINTS = {'Host key verification failed': 'Check the host key and add it to known_hosts, for example by running: ssh {}',
              'Permission denied': 'ssh {} must log in without a prompt: use a key, and an agent for its passphrase.'}
+
+
+class NoClaim(Failure):
+    """A host does not belong to the cluster."""
 
 
 def directories(settings: Any) -> list[str]:
@@ -154,7 +160,7 @@ class RemoteCluster(Cluster):
 
     def prepare(self, node: Node) -> None:
         started = time.monotonic()
-        self.script(node, f'mkdir -p {DATA}; {WRITE}', CLAIM, 'root', data=f'{self.layout.identity}\n'.encode())
+        self.write_claim(node)
         if not self.has_process(node):  # the package's scripts would restart it
             self.script(node, self.kind.fetch, data=self.package.read_bytes())
             version = self.script(node, self.kind.install)
@@ -189,9 +195,22 @@ class RemoteCluster(Cluster):
     def has_process(self, node: Node) -> bool:
         return self.service_state(node) in ('active', 'reloading', 'activating', 'deactivating')
 
+    def write_claim(self, node: Node) -> None:
+        self.script(node, f'mkdir -p {DATA}; {WRITE}', CLAIM, 'root', data=f'{self.layout.identity}\n'.encode())
+
+    def replaces_itself(self, node: Node) -> bool:
+        """Whether the host is configured as this node, with auto_replace."""
+        text = self.read_yaml(node)
+        own = {'cluster_name': self.name, 'listen_address': node.address, 'node_name': node.name, 'auto_replace': True}
+        return text == cluster_config.set_keys(text, own)
+
     def require_claim(self, node: Node) -> None:
-        if self.claim(node) != self.layout.identity:
-            raise Failure(f"{node.name} ({node.machine}) has no data of '{self.name}'. "
+        """The claim is lost with the data disk. A node that replaces itself gets it back."""
+        claim = self.claim(node)
+        if not claim and self.replaces_itself(node):
+            self.write_claim(node)
+        elif claim != self.layout.identity:
+            raise NoClaim(f"{node.name} ({node.machine}) has no data of '{self.name}'. "
                           f'If the machine is new or was wiped: {PROGRAM} replace {self.name} {node.name}')
 
     def launch(self, node: Node, timeout_s: float = float('inf')) -> None:
@@ -225,7 +244,8 @@ class RemoteCluster(Cluster):
 
     def erase(self, node: Node) -> None:
         """Leaves a host alone that does not belong to the cluster."""
-        if self.claim(node) == self.layout.identity:
+        with contextlib.suppress(NoClaim):
+            self.require_claim(node)
             self.script(node, ERASE, CLAIM, *directories(self.layout.settings))
 
     # ---- All of them ----

@@ -32,6 +32,7 @@ Options:
   --vnodes N                      create: the number of tokens of each node (default: 16)
   --hosts HOST,...                create: the machines, as ssh names them
   --secure                        create: set up passwords, and TLS with a certificate authority of the cluster's own
+  --auto-replace                  create: a node that has lost its disk replaces itself when it starts
   --backup-destination URL        create: where backups go, a directory or s3://BUCKET/PATH?endpoint=URL&region=NAME
   --backup-schedule WHEN          create: hourly, daily, weekly, an interval such as 6h, or a crontab line
   --backup-retention N|AGE        create: keep so many scheduled backups, or those up to an age such as 30d (default: all)
@@ -175,6 +176,10 @@ def plan(name: str, options: Options) -> Layout:
     cluster_file.check_layout(layout)
     layout.vnodes = number(options, '--vnodes', layout.vnodes, 1, 1536)
     layout.secure |= '--secure' in options
+    if '--auto-replace' in options:
+        layout.settings['auto_replace'] = True
+    if 'node_name' in layout.settings:
+        raise Failure('each node has a node_name of its own, which the tool sets; remove it from the file')
     cluster_backup.plan(layout, options)
     if layout.secure and (keys := layout.settings.keys() & {'authenticator', 'initial_superuser_password'}):
         raise Failure(f'a secured cluster sets {min(keys)} itself; remove it from the file')
@@ -376,7 +381,7 @@ def destroy(cluster: Cluster, names: list[str], options: Options) -> None:
 
 # The function, the least and the most arguments after NAME, and the options.
 COMMANDS: dict[str, tuple[Command | None, int, int, list[str]]] = {
-    'create': (None, 0, 0, ['file=', 'nodes=', 'vnodes=', 'hosts=', 'secure', 'package=', *cluster_backup.OPTIONS]),
+    'create': (None, 0, 0, ['file=', 'nodes=', 'vnodes=', 'hosts=', 'secure', 'auto-replace', 'package=', *cluster_backup.OPTIONS]),
     'status': (status, 0, 0, []),
     'start': (start, 0, ANY, []),
     'stop': (stop, 0, ANY, []),

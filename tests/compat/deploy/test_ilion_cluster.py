@@ -6,7 +6,9 @@ import http.server
 import json
 import os
 import pathlib
+import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -344,3 +346,19 @@ def test_backups_need_only_options(tool, tmp_path):
     assert tool('destroy', 'Two')[0] == 0
     manifests = list(tmp_path.glob('my backups/backups/*/manifest'))
     assert manifests and not any(b'127.1.0.1' in manifest.read_bytes() for manifest in manifests)
+
+
+def test_a_wiped_seed_founds_nothing_and_replaces_itself(tool, tmp_path):
+    require_program()
+    ports = dict(zip(('storage_port', 'admin_port', 'native_transport_port', 'rpc_port'), free_ports(4)))
+    settings = ports | {'write_request_timeout': '500ms', 'counter_write_request_timeout': '500ms'}
+    (tmp_path / 'cassandgo.yaml').write_text(json.dumps({'Two': [{'region': 'eu', 'nodes': 2, 'nb_seeds_per_dc': 2}],
+                                                         'cassandra.yaml': settings}))
+    assert tool('create', 'Two', '--vnodes', '4', '--auto-replace')[0] == 0
+    assert 'may_found_cluster: false' in (tool.clusters / 'Two/node1/conf/cassandra.yaml').read_text()
+    assert tool('stop', 'Two', '1')[0] == 0
+    shutil.rmtree(tool.clusters / 'Two/node1/data')
+    status, output = tool('start', 'Two', '1')
+    assert status == 0, output
+    assert 'will replace' in (tool.clusters / 'Two/node1/logs/system.log').read_text()
+    eventually(lambda: re.findall(r'(?m)^[UD][NJ] ', tool('status', 'Two')[1]) == ['UN '] * 2)
