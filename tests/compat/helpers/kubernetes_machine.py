@@ -225,7 +225,7 @@ class Kubernetes:
 
     def stop(self):
         """The kernel ends all processes of the namespace with its first one."""
-        if self.init:
+        if self.init and self.processes[0].poll() is None:
             os.kill(self.init, signal.SIGKILL)
         for process in reversed(self.processes):
             process.wait(120)

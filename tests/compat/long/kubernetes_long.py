@@ -29,6 +29,7 @@ SCHEMA = """CREATE KEYSPACE IF NOT EXISTS shop WITH replication = {'class': 'Net
 SCRIPT = SCHEMA + """CREATE TABLE shop.once (key int PRIMARY KEY);
                      CREATE ROLE shop WITH PASSWORD = 'shop secret' AND LOGIN = true;
                      GRANT SELECT, MODIFY ON KEYSPACE shop TO shop;"""
+TLS = {'clientEncryption': True, 'internodeEncryption': 'all', 'certificatesSecret': 'certificates'}
 SMALL = {'image': {'repository': 'ilion'},
          'resources': {'requests': {'cpu': '20m', 'memory': '512Mi'}, 'limits': {'memory': '512Mi'}}}
 
@@ -193,11 +194,10 @@ class TestThreeZones:
                      'spec': {'accessModes': ['ReadWriteOnce'], 'resources': {'requests': {'storage': '1Gi'}}}})
         cluster.upgrade(
             '--wait', **SMALL, zones=['a', 'b', 'c'], zoneLabel='', cluster={'name': AWKWARD}, dbUser={'password': AWKWARD},
-            tls={'clientEncryption': True, 'internodeEncryption': 'all', 'certificatesSecret': 'certificates'},
             backup={'destination': 'file:///backups', 'keySecret': 'backup-key', 'retention': 14, 'schedule': '30 2 1 1 *'},
             extraVolumes=[{'name': 'backups', 'persistentVolumeClaim': {'claimName': 'backups'}}],
             extraVolumeMounts=[{'name': 'backups', 'mountPath': '/backups'}],
-            metrics={'enabled': True}, initDB={'shop.cql': SCRIPT})
+            tls=TLS, metrics={'enabled': True}, initDB={'shop.cql': SCRIPT})
         cluster.start_load(host='ilion.zones.svc.cluster.local', user='shop', password='shop secret',
                            authority=str(kube.dir / 'ca.crt'))
         yield cluster
@@ -226,7 +226,7 @@ class TestThreeZones:
 
     def test_refusals(self, cluster):
         assert 'cannot remove a rack' in cluster.failed_upgrade(zones=['a', 'b'])
-        assert 'three upgrades' in cluster.failed_upgrade(tls=cluster.values['tls'] | {'internodeEncryption': 'none'})
+        assert 'three upgrades' in cluster.failed_upgrade(tls=TLS | {'internodeEncryption': 'none'})
         cluster.failed_upgrade(initDB={'wrong.cql': 'SELECT nothing;'})
         assert 'wrong.cql failed' in cluster.job_log()
         cluster.failed_upgrade(dbUser={'password': 'another'})
@@ -241,10 +241,13 @@ class TestThreeZones:
         assert [pod['spec']['containers'][0]['image'] for pod in cluster.get('pods').values()] == [f'ilion:{VERSION}-next'] * 3
         assert cluster.host_ids() == hosts
 
-    def test_a_broken_upgrade_stops_at_one_pod(self, cluster):
+    @pytest.mark.parametrize('config', [
+        pytest.param({'no_such_key': 1}, id='exits'),
+        pytest.param({'server_encryption_options': {'truststore': '/etc/ssl/certs/ca-certificates.crt'}}, id='isolated')])
+    def test_a_broken_upgrade_stops_at_one_pod(self, cluster, config):
         before = cluster.uids('pods')
         with cluster.scenario('Broken upgrade and rollback'):
-            cluster.failed_upgrade(timeout_s=90, config={'no_such_key': 1})
+            cluster.failed_upgrade(timeout_s=70, config=config)
             assert len(cluster.uids('pods').items() & before.items()) == 2
             assert cluster.helm('rollback', 'ilion', f'--timeout={PATIENCE_S}s').returncode == 0, cluster.job_log()
         assert len(cluster.uids('pods').items() & before.items()) == 2
@@ -282,7 +285,7 @@ class TestThreeZones:
             cluster.upgrade(replicaCount=3)
         assert 'Decommissioning ilion-a-1' in cluster.job_log() and len(cluster.ring()) == 3
 
-    def test_a_pod_that_cannot_be_scheduled_is_taken_back(self, cluster):
+    def test_growth_beyond_a_quota_can_be_undone(self, cluster):
         cluster.kube.run('kubectl', 'create', 'quota', 'claims', '-n', cluster.name, '--hard=persistentvolumeclaims=4')
         cluster.failed_upgrade(timeout_s=20, replicaCount=4)
         cluster.upgrade(replicaCount=3)
@@ -303,10 +306,12 @@ class TestThreeZones:
         container = cluster.get('pods')['ilion-b-0']['status']['containerStatuses'][0]['containerID'].split('/')[-1]
         task = next(line.split()[1] for line in cluster.kube.run('ctr', '-n', 'k8s.io', 'tasks', 'ls').splitlines()
                     if line.startswith(container))
+        hosts = cluster.host_ids()
         with cluster.scenario('Killed node with a wiped disk'):
             cluster.kube.run('sh', '-c', 'kill -STOP $0; find "$1" -mindepth 1 -delete; kill -KILL $0', task, volume)
             wait_for(lambda: not ready_since(cluster.get('pods')['ilion-b-0']), 'the pod stays ready')
             cluster.await_nodes(3)
+        assert len(cluster.host_ids() & hosts) == 2
 
     def test_all_pods_deleted(self, cluster):
         hosts = cluster.host_ids()
@@ -342,12 +347,12 @@ def test_one_rack_with_a_random_password(kube):
     cluster.kubectl('create', 'configmap', 'scripts', f'--from-literal=shop.cql={SCRIPT}')
     cluster.upgrade(replicaCount=3, initDBConfigMap='scripts')
     cluster.start_load(host='ilion.plain.svc.cluster.local', user='cassandra', password=password)
-    with cluster.scenario('One rack: refused shrink, and a rolling restart'):
-        cluster.failed_upgrade(replicaCount=2)
-        assert 'cannot leave' in cluster.job_log()
-        add_certificates(cluster)
-        cluster.upgrade(tls={'clientEncryption': True, 'certificatesSecret': 'certificates'},
-                        config={'client_encryption_options': {'optional': True}})
+    cluster.failed_upgrade(replicaCount=2)
+    assert 'cannot leave' in cluster.job_log()
+    add_certificates(cluster)
+    with cluster.scenario('Turning TLS on'):
+        for options in {'internode_encryption': 'none', 'optional': True}, {'optional': True}, {}:
+            cluster.upgrade(tls=TLS, config={'server_encryption_options': options, 'client_encryption_options': {'optional': True}})
     add_certificates(cluster)
     renewed = (kube.dir / 'tls.crt').read_text()
     wait_for(lambda: renewed in cluster.inside('cat', '/tmp/conf/node.pem'), 'the keystore is not renewed')
