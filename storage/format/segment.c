@@ -38,8 +38,8 @@ void record_frame(uint8_t *h, uint64_t segment, uint64_t offset, uint32_t body_s
     put_be32(h + 12, hash_crc32(crc, bytes_of(h + RECORD_HEADER, body_size)));
 }
 
-/* Whether `b` begins with the record (or end mark) that belongs at this offset of the segment. */
-static bool begins_with_record(bytes b, uint64_t segment, uint64_t at, uint32_t *ret_size)
+/* Whether `b` begins with a record header that was written at this offset of the segment. */
+static bool begins_with_header(bytes b, uint64_t segment, uint64_t at, uint32_t *ret_size)
 {
     if (b.n < RECORD_HEADER)
         return false;
@@ -48,10 +48,16 @@ static bool begins_with_record(bytes b, uint64_t segment, uint64_t at, uint32_t 
     if (size > b.n - RECORD_HEADER || (size > 0 && size < RECORD_BODY_MIN) ||
         synced < SEGMENT_HEADER || synced > at) /* few places of old content need the CRC */
         return false;
-    uint32_t crc = header_crc(segment, at, size, synced);
     *ret_size = size;
-    return get_be32(b.p + 8) == crc &&
-           get_be32(b.p + 12) == hash_crc32(crc, bytes_of(b.p + RECORD_HEADER, size));
+    return get_be32(b.p + 8) == header_crc(segment, at, size, synced);
+}
+
+/* Whether `b` begins with the record (or end mark) that belongs at this offset of the segment. */
+static bool begins_with_record(bytes b, uint64_t segment, uint64_t at, uint32_t *ret_size)
+{
+    return begins_with_header(b, segment, at, ret_size) &&
+           get_be32(b.p + 12) ==
+               hash_crc32(get_be32(b.p + 8), bytes_of(b.p + RECORD_HEADER, *ret_size));
 }
 
 /* Whether the file has a valid record (or end mark) at this offset. */
@@ -75,12 +81,15 @@ static uint64_t segment_find_record(const segment_reader *s, uint64_t at)
     return 0;
 }
 
-/* The zeros at the end of a file were never written over, or lost: nothing lies there. What a
- * reused one ends with may be the rest of an unfinished write, or old: nothing is said of it. */
+/* Zeros at the end of a file were never written over. A reused file ends with old content, so only
+ * a valid header shows that a damaged record of this segment follows. */
 static uint64_t content_end(const segment_reader *s)
 {
+    uint32_t size;
     if (s->reused)
-        return s->at;
+        return begins_with_header(bytes_from(s->file, s->at), s->id, s->at, &size)
+                   ? s->at + RECORD_HEADER + size
+                   : s->at;
     uint64_t end = s->file.n;
     while (end > s->at && s->file.p[end - 1] == 0)
         end--;

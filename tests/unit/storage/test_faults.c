@@ -442,7 +442,9 @@ static void reused_segment(void **state)
         check(segment_open(&s, buf_view(&b), 9, &e) == 0);
         while (segment_next(&s, &r, &e) == 1)
             end = r.end;
-        check(s.finished && s.cut == 0 && s.end == end && end <= n);
+        check(s.finished && s.end == end && end <= n);
+        /* A record is known to be damaged once its header's checksum has been written. */
+        check(n >= end + 12 ? s.cut > 0 : n > end + 8 || s.cut == 0);
         check(n < new.n || end == n);
     }
     buf_done(&old);
