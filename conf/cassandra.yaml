@@ -53,7 +53,7 @@ seed_provider:
 # A name that this node keeps when its address changes or its disk is lost, such as that of its
 # machine or pod. It must be unique in the cluster. A node without data does not join while a member
 # has its name.
-# node_name: db-1
+# node_name:
 # Whether a node without data replaces the dead member that has its node_name. It refuses if that
 # member is alive, or if too few replicas remain (docs/operate/topology.md).
 # auto_replace: false

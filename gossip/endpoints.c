@@ -194,8 +194,8 @@ static bool endpoint_of(const gossip *g, member *m, arena *a, endpoint *ret)
         .generation = m->generation,
         .heartbeat = m->heartbeat,
     };
-    if (address_is_placeholder(m->address)) { /* its other addresses are another node's too */
-        ret->listen_address = ret->rpc_address = m->address;
+    if (address_is_placeholder(m->address)) { /* clients would reach another node */
+        ret->rpc_address = m->address;
         ret->serves = ret->served = false;
     }
     if (!member_has_place(m) || !tokens_of(g, m, a))

@@ -59,7 +59,9 @@ void gossip_ask_about_self(const gossip *g, const char *peer, gossip_output *out
 {
     gossip_digest self = {bytes_str(g->self->address), g->self->generation, 0};
     out_send(out, peer, VERB_GOSSIP_ACK,
-             encoded(out, &(gossip_body){.n_digests = 1, .digests = &self}));
+             encoded(out, &(gossip_body){.n_digests = 1,
+                                         .digests = &self,
+                                         .ring = identity_of_own_ring(g, &out->arena)}));
 }
 
 /* No peer has confirmed that this node may use its address. */
@@ -195,7 +197,9 @@ void gossip_spread(gossip *g, gossip_output *out)
 void gossip_push(gossip *g, gossip_output *out)
 {
     gossip_node self = member_since(g->self, 0, &out->arena);
-    bytes body = encoded(out, &(gossip_body){.n_nodes = 1, .nodes = &self});
+    bytes body = encoded(
+        out,
+        &(gossip_body){.n_nodes = 1, .nodes = &self, .ring = identity_of_own_ring(g, &out->arena)});
     for (size_t i = 0; i < g->members.n; i++)
         if (g->members.p[i] != g->self && g->members.p[i]->alive)
             out_send(out, g->members.p[i]->address, VERB_GOSSIP_ACK2, body);
@@ -325,7 +329,7 @@ static void add_unheard(const gossip *g, const gossip_body *syn, gossip_body *an
     map_done(&heard);
 }
 
-/* An answer states this node's ring only if the question has stated its own. */
+/* Release 0.5.0 counts the nodes of an answer, so it gets none with a ring identity. */
 static gossip_body begin_answer(const gossip *g, const gossip_body *question, arena *a)
 {
     return (gossip_body){.ring = question->ring.is_stated ? identity_of_own_ring(g, a)

@@ -82,12 +82,20 @@ static int co_fn replace(node *n, const endpoint *old, err_info *err)
     return set_tokens(n, old->tokens, old->n_tokens, err);
 }
 
+/* A member that has lost its address is also found by that, unless another member has it now. */
 static const endpoint *find_by_address(const ring *r, const char *address)
 {
-    for (unsigned i = 0; i < r->n_endpoints && address; i++)
-        if (i != r->local && !strcmp(r->endpoints[i].address, address))
-            return &r->endpoints[i];
-    return NULL;
+    const endpoint *found = NULL;
+    for (const endpoint *e = r->endpoints; address && e < r->endpoints + r->n_endpoints; e++) {
+        const bool had_it =
+            address_is_placeholder(e->address) && !strcmp(e->listen_address, address);
+        const bool has_it = e != &r->endpoints[r->local] && !strcmp(e->address, address);
+        if (has_it && e->placed)
+            return e;
+        if (had_it || (has_it && !found))
+            found = e;
+    }
+    return found;
 }
 
 /* Returns 1 if this node replaces a member, whose address is given or which has its name. */

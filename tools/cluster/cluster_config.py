@@ -33,6 +33,8 @@ def seed_settings(layout: Layout, node: Node) -> dict[str, Any]:
     seeds = layout.seeds
     if node.name in layout.replacing:  # a seed cannot replace a node
         seeds = [other.address for other in layout.nodes if other != node]
+    elif seeds == [node.address] and not layout.creating:  # after the loss of its disk, it needs a member to ask
+        seeds = seeds + [other.address for other in layout.nodes if other != node and other.name not in layout.joining][:1]
     provider = [{'class_name': 'org.apache.cassandra.locator.SimpleSeedProvider',
                  'parameters': [{'seeds': ','.join(seeds)}]}]
     return {'seed_provider': layout.settings.get('seed_provider', provider)}

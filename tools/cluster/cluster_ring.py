@@ -272,10 +272,11 @@ class Cluster(abc.ABC):
         return self.nodetool(self.first_running(self.layout.nodes), 'status')
 
     def members_seen_by(self, node: Node, login: Login | None = None) -> dict[str, Member]:
-        """By address."""
-        return {str(ipaddress.ip_address(entry['address'])):
+        """By address. A member that a failed replacement has displaced counts at its last one."""
+        entries = sorted(self.ask(node, 'GET status', login=login)['nodes'], key=lambda entry: 'last_address' in entry)
+        return {str(ipaddress.ip_address(entry.get('last_address', entry['address']))):
                 Member(entry['status'][0] + entry['state'][0], entry['host_id'], entry['datacenter'])
-                for entry in self.ask(node, 'GET status', login=login)['nodes']}
+                for entry in entries}
 
     def members(self, nodes: list[Node]) -> dict[str, Member]:
         """As the first of these nodes that runs sees them."""
@@ -332,7 +333,9 @@ class Cluster(abc.ABC):
 
     def forbid_founding(self, node: Node) -> None:
         """Once the cluster exists, a seed that has lost its disk must not found another."""
-        settings = cluster_config.identity_settings(dataclasses.replace(self.layout, creating=False), node, self.read_yaml(node))
+        created = dataclasses.replace(self.layout, creating=False)
+        settings = cluster_config.identity_settings(created, node, self.read_yaml(node))
+        settings |= cluster_config.seed_settings(created, node)
         self.configure(node, {key: value for key, value in settings.items() if key not in self.layout.settings}, {})
 
     # ---- Roles ----

@@ -95,6 +95,8 @@ static json_t *node_json(admin_request *q, const view *v, unsigned i, double own
     clock_skew skew;
     if (clock_skew_of(q->node, e, &skew))
         json_object_set_new(json, "clock_skew", clock_skew_json(e, &skew));
+    if (address_is_placeholder(e->address))
+        json_object_set_new(json, "last_address", json_string(e->listen_address));
     if (e->is_owed)
         json_object_set_new(json, "owes_ranges", json_true());
     return json;

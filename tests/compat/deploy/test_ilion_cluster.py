@@ -352,7 +352,7 @@ def test_a_wiped_seed_founds_nothing_and_replaces_itself(tool, tmp_path):
     require_program()
     ports = dict(zip(('storage_port', 'admin_port', 'native_transport_port', 'rpc_port'), free_ports(4)))
     settings = ports | {'write_request_timeout': '500ms', 'counter_write_request_timeout': '500ms'}
-    (tmp_path / 'cassandgo.yaml').write_text(json.dumps({'Two': [{'region': 'eu', 'nodes': 2, 'nb_seeds_per_dc': 2}],
+    (tmp_path / 'cassandgo.yaml').write_text(json.dumps({'Two': [{'region': 'eu', 'nodes': 2, 'nb_seeds_per_dc': 1}],
                                                          'cassandra.yaml': settings}))
     assert tool('create', 'Two', '--vnodes', '4', '--auto-replace')[0] == 0
     assert 'may_found_cluster: false' in (tool.clusters / 'Two/node1/conf/cassandra.yaml').read_text()

@@ -90,3 +90,15 @@ def test_a_wrongly_mounted_volume_destroys_nothing(ring, reason, tmp_path):
         second.start()
     ring.wait_states({'UN': 3}, [first, second, node])
     assert read_rows(ring, first, 'one', CL.ALL) == ROWS
+
+
+def test_the_operator_can_accept_a_loss_that_was_refused(ring):
+    first, second, node, _ = ring.nodes
+    make_rows(ring, first, 'one', factor=1)
+    lose_disk(node)
+    node.launch()
+    assert 'too few replicas remain' in exit_message(node)
+    node.properties.append(f'-Dcassandra.replace_address_first_boot={node.host}')
+    node.start()
+    ring.wait_states({'UN': 3}, [first, second, node])
+    assert read_alone(ring, node) == ROWS

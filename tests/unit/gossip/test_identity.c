@@ -130,10 +130,37 @@ static void rings_merge_only_without_a_history(void **state)
     }
 }
 
+/* Node 0 still takes the address of node 2 for that of a live member, when another ring has it. */
+static void a_push_does_not_reach_another_ring(void **state)
+{
+    (void)state;
+    net w;
+    gossip_output out;
+    net_init(&w, 3, 1);
+    net_start(&w, 0, 1000, ENDPOINT_NORMAL);
+    net_start(&w, 2, 1000, ENDPOINT_NORMAL);
+    net_run(&w, S(5));
+    net_kill(&w, 2);
+    w.hosts[2] = 7;
+    net_start(&w, 2, 2000, ENDPOINT_NORMAL);
+    w.next_tick_us[0] = w.next_tick_us[2] = INT64_MAX;
+    gossip_note_history(w.nodes[0]);
+    gossip_note_history(w.nodes[2]);
+    gossip_output_init(&out);
+    gossip_push(w.nodes[0], &out);
+    assert_int_equal(out.sends.n, 1);
+    net_apply(&w, 0, &out);
+    gossip_output_done(&out);
+    net_run(&w, S(1));
+    assert_int_equal(gossip_size(w.nodes[2]), 1);
+    net_done(&w);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_node_loses_a_member_while_addresses_change),
+        cmocka_unit_test(a_push_does_not_reach_another_ring),
         cmocka_unit_test(rings_merge_only_without_a_history)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
