@@ -421,16 +421,23 @@ static void receive_ack(gossip *g, const char *from, const gossip_body *ack, int
         out_send(out, from, VERB_GOSSIP_ACK2, encoded(out, &answer));
 }
 
-/* A SYN gets the whole table, from which the sender can tell what it has met. */
+/* A SYN gets the whole table, from which the sender can tell what it has met. This node asks for
+ * the other table first if it has no peers, because that ring may have a member at its address, and
+ * if it may merge. */
 static void receive_from_other_ring(gossip *g, const gossip_message *m, const gossip_body *b,
-                                    gossip_output *out)
+                                    int64_t now_us, gossip_output *out)
 {
-    /* A node without peers first asks whether that ring has a member at its address. */
-    const bool asks_back = is_unconfirmed(g) && m->verb == VERB_GOSSIP_SYN && b->n_digests;
+    const bool merges = identity_is_overridden(g);
     g->shadow_done |= m->verb == VERB_GOSSIP_ACK;
+    if (m->verb == VERB_GOSSIP_SYN && b->n_digests && (merges || is_unconfirmed(g))) {
+        out_send(out, m->from, VERB_GOSSIP_SYN, no_digests(g, out));
+        return;
+    }
     if (m->verb == VERB_GOSSIP_SYN)
-        receive_syn(g, m->from, asks_back ? b : &(gossip_body){.ring = b->ring}, out);
-    if (b->ring.has_history && !asks_back)
+        receive_syn(g, m->from, &(gossip_body){.ring = b->ring}, out);
+    else if (merges)
+        receive_nodes(g, b, now_us, out);
+    if (b->ring.has_history && !merges)
         report_peer(CHANGE_OTHER_RING, m->from, out);
 }
 
@@ -453,7 +460,7 @@ int gossip_receive(gossip *g, const gossip_message *m, int64_t now_us, gossip_ou
     if (m->verb == VERB_GOSSIP_ACK && g->members.n == 1 && !check_first_ack(g, m->from, &b, out))
         return 0;
     if (!identity_compare(g, &b.ring))
-        receive_from_other_ring(g, m, &b, out);
+        receive_from_other_ring(g, m, &b, now_us, out);
     else if (m->verb == VERB_GOSSIP_SYN)
         receive_syn(g, m->from, &b, out);
     else if (m->verb == VERB_GOSSIP_ACK && is_unconfirmed(g))

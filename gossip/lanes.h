@@ -44,7 +44,8 @@ typedef struct peer_link {
     uint64_t serial;
     int64_t retry_us; /* not before */
     int64_t backoff_us;
-    err_info why; /* the last failure */
+    err_info why;        /* the last failure */
+    bool port_is_closed; /* the peer's machine has refused the last connection */
     bool refusal_said;
     char *rejection; /* see messaging_rejection */
     bool needs_tls;  /* the peer has refused a plain connection */

@@ -209,6 +209,7 @@ static int co_fn open_link(peer_link *p, err_info *err)
     if (address_is_placeholder(p->address))
         return err_set(err, ERR_REFUSED, "/%s stands for a node without an address", p->address);
     int r = env_connect(l->env, at, l->m->storage_port, deadline, &p->channel.stream, err);
+    p->port_is_closed = r == ERR_REFUSED;
     if (r == 0)
         r = secure(p, deadline, err);
     if (r == 0)

@@ -282,7 +282,7 @@ int gossip_new(const gossip_options *o, gossip **ret, err_info *err)
     g->reuse_address = o->reuse_address;
     g->adopts_address = o->adopts_address;
     g->was_member = o->was_member;
-    g->merges_rings = o->merges_rings || o->reuse_address;
+    g->merges_rings = o->merges_rings;
     g->empty_schema = o->empty_schema;
     g->random = o->seed;
     g->self = members_add(g, o->address);

@@ -123,3 +123,5 @@ bool identity_has_owners(const gossip *g);
 /* Whether a sender of that ring is to be believed. If the ring is this node's, notes its history.
  */
 bool identity_compare(gossip *g, const ring_identity *theirs);
+/* Whether the operator lets this node merge with another ring. */
+bool identity_is_overridden(const gossip *g);

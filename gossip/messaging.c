@@ -325,6 +325,12 @@ bool messaging_finds_other_host(messaging *m, const char *peer)
     return p && p->is_other_host;
 }
 
+bool messaging_finds_port_closed(messaging *m, const char *peer)
+{
+    const peer_link *p = link_get(&m->lanes[0], peer, verb_purpose(VERB_GOSSIP_SYN));
+    return p && p->port_is_closed;
+}
+
 static void adopt_on_lane(round *r, lane *l)
 {
     l->host = r->host;

@@ -145,6 +145,8 @@ const char *messaging_rejection(messaging *m, env *e, const char *peer);
 void messaging_expect_host(messaging *m, const char *peer, uuid host);
 /* Whether this worker is connected to another host than the expected one. */
 bool messaging_finds_other_host(messaging *m, const char *peer);
+/* Whether the machine at that address has refused this worker's last connection. */
+bool messaging_finds_port_closed(messaging *m, const char *peer);
 /* Changes this node's host id, and makes its peers connect again. */
 void co_fn messaging_adopt_host(messaging *m, uuid host);
 

@@ -79,6 +79,11 @@ bool identity_compare(gossip *g, const ring_identity *theirs)
         g->has_history |= theirs->has_history;
         return true;
     }
-    return !theirs->owners.n || !identity_has_owners(g) || g->merges_rings ||
+    return !theirs->owners.n || !identity_has_owners(g) ||
            !(theirs->has_history || gossip_has_history(g));
+}
+
+bool identity_is_overridden(const gossip *g)
+{
+    return g->merges_rings || (g->reuse_address && !gossip_has_history(g));
 }

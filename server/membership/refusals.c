@@ -26,10 +26,21 @@ static const char *how_to_replace(const safeguards *s, arena *a)
                         known_at ? known_at : c->broadcast_address);
 }
 
+static bool has_own_history(const safeguards *s)
+{
+    const gossip *g = gossiper_state(s->node->gossiper);
+    return gossip_size(g) == 1 && cluster_is_member(s->node) && gossip_has_history(g);
+}
+
 static const char *advice(const safeguards *s, refusal_kind kind, arena *a)
 {
     switch (kind) {
     case REFUSAL_ADDRESS:
+        if (has_own_history(s))
+            return arena_printf(a,
+                                "This node has founded another ring, which clients have changed. "
+                                "Start it at a free address to copy its rows. Then %s",
+                                how_to_replace(s, a));
         return arena_printf(a,
                             "To stream the lost data from the other replicas, %s. To take the "
                             "address without that data, start with "

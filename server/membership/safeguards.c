@@ -44,7 +44,8 @@ void safeguards_see_change(safeguards *s, const gossip_change *c)
         return;
     /* The next start of a node with a name can tell whose address it has. */
     const bool meets_ring = (c->kind == CHANGE_OTHER_RING && s->running) ||
-                            (c->kind == CHANGE_ADDRESS_TAKEN && s->node->config->node_name);
+                            (c->kind == CHANGE_ADDRESS_TAKEN && s->node->config->node_name &&
+                             !gossip_has_history(gossiper_state(s->node->gossiper)));
     if (meets_ring && founding_meet(s->node, c->address, &s->why)) {
         refuse(s, REFUSAL_FOUNDED);
     } else if (c->kind == CHANGE_ADDRESS_TAKEN) {
@@ -188,7 +189,7 @@ static void co_fn watch(void *arg)
             raise_generation(s);
         if (!s->refusal && n->ring->n_endpoints > 1)
             ask_peers(s);
-        if (!s->refusal && *s->unaware_peer && !node_is_starting(n))
+        if (!s->refusal && s->visibility.is_pending && !node_is_starting(n))
             visibility_check(s);
         if (node_is_in_cluster(n))
             founding_check_history(n, &(err_info){0}); /* founding_undo checks again */

@@ -54,7 +54,10 @@ struct safeguards {
     bool running;
     co_event wake;
     bool warned_of_tokens;
-    char unaware_peer[INTERNODE_ADDRESS_MAX + 1]; /* it has not yet seen this node up; "": none */
+    struct {
+        bool is_pending; /* some members may not yet see this node as up */
+        int64_t since_us;
+    } visibility;
     int32_t rival_generation; /* of an earlier run, which this one must exceed; 0: none */
     refusal_kind refusal;     /* found after the start */
     err_info why;
@@ -94,8 +97,8 @@ void co_fn peer_reports_ask(safeguards *s, peer_report *reports, unsigned n, are
 int peer_report_handle(void *arg, request *rq, const message *q, buf *reply);
 
 /* ---- visibility.c ---- */
-/* Asks the live members whether they see this node as up, and sets unaware_peer. */
-void co_fn visibility_check(safeguards *s);
+/* Asks the live members whether they see this node as up. Returns whether there are any. */
+bool co_fn visibility_check(safeguards *s);
 
 /* ---- clock_skew.c ---- */
 /* Chooses the live peers to measure next; returns how many. */

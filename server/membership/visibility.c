@@ -1,12 +1,25 @@
 /* A node that has started is ready only once its live peers see it as up. Otherwise a rolling
  * restart would stop the next node while the others still do without this one. */
-#include <stdio.h>
-
 #include "server/membership/safeguards_internal.h"
 
 enum { WAIT_US = 3000000, FIRST_POLL_US = 5000 };
 
-void co_fn visibility_check(safeguards *s)
+/* For a node that sees no member up. Its own network may be late, unless the peers' addresses have
+ * answered. After ring_delay it serves anyway, because the peers may wait for it to be ready. */
+static bool is_surely_alone(const safeguards *s, const ring *r)
+{
+    const node *n = s->node;
+    bool all_are_gone = true;
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
+        all_are_gone &= e == &r->endpoints[r->local] || !e->placed ||
+                        address_is_placeholder(e->address) ||
+                        messaging_finds_port_closed(n->messaging, e->address) ||
+                        messaging_finds_other_host(n->messaging, e->address);
+    return all_are_gone ||
+           env_mono_us(n->home) - s->visibility.since_us >= n->config->ring_delay_ms * 1000;
+}
+
+bool co_fn visibility_check(safeguards *s)
 {
     node *n = s->node;
     ring *r = ring_ref(n->ring);
@@ -20,29 +33,26 @@ void co_fn visibility_check(safeguards *s)
     if (count)
         gossiper_push(n->gossiper);
     peer_reports_ask(s, reports, count, &a);
-    const char *unaware = "";
+    bool is_seen = count || is_surely_alone(s, r);
     for (unsigned i = 0; i < count; i++)
-        if (reports[i].result < 0 || !reports[i].sees_asker_up)
-            unaware = reports[i].address;
-    snprintf(s->unaware_peer, sizeof s->unaware_peer, "%s", unaware);
+        is_seen &= reports[i].result == 0 && reports[i].sees_asker_up;
+    s->visibility.is_pending = !is_seen;
     arena_done(&a);
     ring_unref(r);
+    return count > 0;
 }
 
 void co_fn safeguards_await_visibility(safeguards *s)
 {
     node *n = s->node;
-    const int64_t until_us = env_mono_us(n->home) + WAIT_US;
-    visibility_check(s);
-    for (int64_t us = FIRST_POLL_US;
-         *s->unaware_peer && node_is_in_cluster(n) && env_mono_us(n->home) + us < until_us;
-         us += us / 2) {
+    const int64_t until_us = (s->visibility.since_us = env_mono_us(n->home)) + WAIT_US;
+    for (int64_t us = FIRST_POLL_US; visibility_check(s) && s->visibility.is_pending &&
+                                     node_is_in_cluster(n) && env_mono_us(n->home) + us < until_us;
+         us += us / 2)
         env_sleep_us(n->home, us);
-        visibility_check(s);
-    }
 }
 
 bool safeguards_is_visible(const node *n)
 {
-    return !n->cluster->safeguards || !*n->cluster->safeguards->unaware_peer;
+    return !n->cluster->safeguards || !n->cluster->safeguards->visibility.is_pending;
 }

@@ -15,7 +15,7 @@ REJECTED_LOGINS_MAX=15
 
 declare -A wanted # pods by StatefulSet
 for entry in $SETS; do wanted[${entry%=*}]=${entry#*=}; done
-founder=${SETS%%=*}-0 rejected_logins=0 last_line='' restart_at=0
+founder=${SETS%%=*}-0 rejected_logins=0 last_line='' restart_at=$PAUSE_S
 
 say() {
     [[ $* == "$last_line" ]] || echo "$(date +%T) $*"

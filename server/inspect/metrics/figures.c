@@ -117,6 +117,6 @@ const char *node_why_not_serving(const node *n)
     if (!listeners_are_open(n, PORTS_ALL))
         return "The node is not listening for clients";
     if (!safeguards_is_visible(n))
-        return "Some live nodes do not yet see this node as up";
+        return "Other nodes do not yet see this node as up";
     return NULL;
 }

@@ -127,6 +127,7 @@ class Namespace:
         if self.client:
             self.kube.run('sh', '-c', 'kill $(cat "$0")', f'{self.name}.pid')
         self.kube.run('kubectl', 'delete', 'namespace', self.name)
+        self.ledger.unlink(missing_ok=True)
 
     @contextlib.contextmanager
     def scenario(self, title, outage=False):
@@ -141,7 +142,8 @@ class Namespace:
         failed = [entry for entry in requests if 'error' in entry]
         with_quorum = [entry for entry in failed if entry['at'] >= strict_from]
         wrong = [entry for entry in requests if 'wrong' in entry]
-        lost = json.loads(self.kube.run(*self.ledger_words('audit')))
+        # DNS may still list only the old pods of a headless Service.
+        lost = json.loads(wait_for(lambda: self.kube.attempt(*self.ledger_words('audit')).stdout, 'the audit fails'))
         print(f'\n{title}: {time.time() - began:.0f} s, {len(requests)} requests, '
               f'{sum(entry["kind"] == "resent" for entry in entries)} resent, {len(with_quorum)} failed with a quorum, '
               f'{len(failed) - len(with_quorum)} without, {len(wrong)} wrong reads, {len(lost)} lost writes', flush=True)
@@ -158,6 +160,13 @@ def kube(tmp_path_factory):
         yield kube
     finally:
         kube.stop()
+
+
+@pytest.fixture
+def namespace(kube):
+    namespace = Namespace(kube, 'plain')
+    yield namespace
+    namespace.remove()
 
 
 def add_certificates(namespace):
@@ -339,8 +348,8 @@ class TestThreeZones:
         assert len(cluster.ring()) == 3
 
 
-def test_one_rack_with_a_random_password(kube):
-    cluster = Namespace(kube, 'plain')
+def test_one_rack_with_a_random_password(kube, namespace):
+    cluster = namespace
     cluster.failed_upgrade(timeout_s=20, image={'repository': 'missing', 'pullPolicy': 'Never'}, resources=SMALL['resources'])
     cluster.upgrade(**SMALL, replicaCount=1)
     password = base64.b64decode(cluster.get('secrets')['ilion']['data']['cassandra-password']).decode()
@@ -356,18 +365,16 @@ def test_one_rack_with_a_random_password(kube):
     add_certificates(cluster)
     renewed = (kube.dir / 'tls.crt').read_text()
     wait_for(lambda: renewed in cluster.inside('cat', '/tmp/conf/node.pem'), 'the keystore is not renewed')
-    cluster.remove()
 
 
-def test_the_plain_manifest(kube):
-    cluster = Namespace(kube, 'manifest')
+def test_the_plain_manifest(namespace):
+    cluster = namespace
     manifest = (ROOT / 'containers/kubernetes.yaml').read_text()
     cluster.kubectl('apply', '-f', '-', stdin=manifest.replace('registry.example/ilion:latest', f'ilion:{VERSION}'))
     cluster.await_nodes(3)
     cluster.inside('cqlsh', '-e', SCHEMA)
-    cluster.start_load(host='ilion-cql.manifest.svc.cluster.local')
+    cluster.start_load(host='ilion-cql.plain.svc.cluster.local')
     with cluster.scenario('kubernetes.yaml: rolling restart'):
         cluster.kubectl('rollout', 'restart', 'statefulset/ilion')
         cluster.kubectl('rollout', 'status', 'statefulset/ilion', f'--timeout={PATIENCE_S}s')
         cluster.await_nodes(3)
-    cluster.remove()

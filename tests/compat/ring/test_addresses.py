@@ -1,10 +1,13 @@
 """A node is its host id: members take each other's addresses, and the ring stays whole."""
+import signal
+import urllib.error
 import urllib.request
 
 import pytest
 from cassandra import ConsistencyLevel as CL
 
 from identity import ROWS, exit_message, host_id, read_rows, ring_with_rows, set_address
+from waiting import eventually
 
 pytestmark = pytest.mark.rings
 
@@ -16,8 +19,11 @@ def ring():
 
 
 def is_ready(node):
-    with urllib.request.urlopen(f'http://{node.host}:{node.admin_port}/health') as answer:
-        return answer.status == 200
+    try:
+        urllib.request.urlopen(f'http://{node.host}:{node.admin_port}/health').close()
+    except urllib.error.HTTPError:
+        return False
+    return True
 
 
 def test_each_node_takes_the_address_that_the_last_one_left(ring):
@@ -81,3 +87,19 @@ def test_an_override_lets_it_rejoin_there(ring, command):
     node.start()
     ring.wait_states({'UN': 3}, [first, second, node])
     assert is_ready(node) and read_rows(ring, node, level=CL.ALL) == ROWS
+
+
+def test_a_node_whose_peers_are_silent_is_not_ready(ring):
+    node, *peers = ring.nodes[:3]
+    node.stop()
+    for peer in peers:
+        peer.signal(signal.SIGSTOP)
+    node.start()
+    assert not is_ready(node)
+    for peer in peers:
+        peer.signal(signal.SIGCONT)
+    eventually(lambda: is_ready(node))
+    for other in ring.nodes[:3]:
+        other.stop()
+    node.start()
+    assert is_ready(node)

@@ -99,9 +99,11 @@ def test_a_node_comes_back_at_the_address_of_a_stopped_one(ring, hosts):
     first.stop()
     copy_directories(second.dir, third.dir)
     copy_directories(first.dir, second.dir)
-    second.launch()
-    assert second.process.wait(PATIENCE_S) == 1
-    assert second.log_lines('iliond: ', f'The address /{second.host} belonged to another node')
+    second.start()
+    ring.wait_states({'UN': 1, 'DN': 1}, [second])
+    change_config(third, 'seeds: "', f'seeds: "{second.host},')
+    third.start()
+    ring.wait_states({'UN': 2}, [second, third])
 
 
 @pytest.mark.parametrize('value', ['', 'test-host'])
