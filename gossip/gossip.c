@@ -233,7 +233,7 @@ const char *gossip_shadow_status(const gossip *g)
 {
     const bool was_here =
         is_shadow_of(g, g->self->host) && g->shadow_generation >= g->other_generation;
-    return was_here ? g->shadow_status : g->other_status;
+    return *g->departure ? g->departure : was_here ? g->shadow_status : g->other_status;
 }
 
 int32_t gossip_shadow_generation(const gossip *g)
@@ -303,12 +303,14 @@ void gossip_restart(gossip *g, int32_t generation)
 static void compare(const gossip_digest *d, const member *m, gossip_body *answer, arena *a)
 {
     int32_t version = m ? m->newest : 0;
-    if (!m || d->generation > m->generation)
+    const bool is_new_run = !m || d->generation > m->generation;
+    if (is_new_run)
         answer->digests[answer->n_digests++] = (gossip_digest){d->address, d->generation, 0};
-    else if (d->generation < m->generation)
+    /* A host that has left may not know that others have said so, even in a later run. */
+    if (m && (d->generation < m->generation || member_has_left(m)))
         answer->nodes[answer->n_nodes++] = member_since(m, 0, a);
-    else if (member_has_left(m)) /* it may not know that others have said so */
-        answer->nodes[answer->n_nodes++] = member_since(m, 0, a);
+    else if (is_new_run)
+        return;
     else if (d->version > version)
         answer->digests[answer->n_digests++] = (gossip_digest){d->address, d->generation, version};
     else if (d->version < version)

@@ -15,6 +15,9 @@
  * is down, and has a placeholder address (ring.h) until it returns. So is a host that has left,
  * because a peer that has missed the departure would otherwise bring it back.
  *
+ * A departure also outranks later runs of its host, unless those have joined again: each host
+ * announces the generation in which it was admitted.
+ *
  * Messages name the token owners that their sender knows. If the receiver knows none of them, the
  * two are in separately founded rings. It then believes nothing of the message, unless neither ring
  * has a history: a schema change, a ring change, or a changed role.
@@ -68,7 +71,8 @@
     X(STATE_KEPT_SETTINGS, 48, "KEPT_SETTINGS")                                                    \
     X(STATE_REPLACED, 49, "REPLACED")                                                              \
     X(STATE_UNREPAIRED, 50, "UNREPAIRED")                                                          \
-    X(STATE_NAME, 51, "NAME")
+    X(STATE_NAME, 51, "NAME")                                                                      \
+    X(STATE_ADMITTED, 52, "ADMITTED")
 
 typedef enum application_state {
 #define X(name, number, text) name = number,

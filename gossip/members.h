@@ -46,7 +46,8 @@ struct gossip {
     char other_address[INTERNODE_ADDRESS_MAX + 1]; /* "": it owned no tokens there */
     int32_t other_generation;
     char other_status[STATUS_MAX];
-    int32_t saved_generation; /* the latest of this host that peers know it to have stored */
+    char departure[STATUS_MAX]; /* a status by which this host has left since it was admitted */
+    int32_t saved_generation;   /* the latest of this host that peers know it to have stored */
     uint64_t rings;
     ring *last; /* a reference */
 };
@@ -83,6 +84,8 @@ bool told_other_host(const member *m, const gossip_node *n);
 bool told_status_is(const gossip_node *n, const char *word);
 bool told_has_left(const gossip_node *n);
 bool told_has_tokens(const gossip_node *n);
+/* Whether a departure in this generation applies to a run with that value of ADMITTED. */
+bool departure_outranks(int32_t generation, bytes admitted);
 /* Whether the host that is told at this address started later than the member, which has its id. */
 bool told_is_newer(const gossip_node *n, const char *address, const member *m);
 release_number told_release(const gossip_node *n);
@@ -100,6 +103,8 @@ void gossip_believe(gossip *g, const gossip_node *n, int64_t now_us, gossip_outp
 /* ---- own_news.c ---- */
 /* Notes what a peer knows of this node's address, for gossip_shadow_check. */
 void gossip_remember_self(gossip *g, const gossip_node *n);
+/* For news of this node's host id. Returns true if that is a departure, and needs no more. */
+bool own_news_of_departure(gossip *g, const gossip_node *n, gossip_output *out);
 void own_news_of_address(gossip *g, const gossip_node *n, gossip_output *out);
 /* News of this node's host id at another address, which is in out's arena. */
 void own_news_of_host(gossip *g, const gossip_node *n, const char *address, gossip_output *out);

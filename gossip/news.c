@@ -1,4 +1,6 @@
 /* What to believe of what others tell; who is up, down, forgotten. */
+#include <stdlib.h>
+
 #include "gossip/members.h"
 
 /* ---- reading what is told ---- */
@@ -43,6 +45,13 @@ bool told_has_tokens(const gossip_node *n)
 {
     return told_status_is(n, "NORMAL") || told_status_is(n, "LEAVING") ||
            told_status_is(n, "MOVING") || told_status_is(n, "removing");
+}
+
+bool departure_outranks(int32_t generation, bytes admitted)
+{
+    char text[16] = "";
+    put_bytes((uint8_t *)text, bytes_of(admitted.p, admitted.n < sizeof text ? admitted.n : 0));
+    return *text && strtol(text, NULL, 10) <= generation;
 }
 
 /* Generations are start times. Copies that have started in the same second go by their addresses.
@@ -307,16 +316,32 @@ static member *take_new_run(gossip *g, member *known, const char *address, const
     return m;
 }
 
+/* News of an earlier run matters only if the host has left in it, and has restarted unaware. */
+static member *take_missed_departure(gossip *g, member *known, const gossip_node *n, int64_t now_us,
+                                     gossip_output *out)
+{
+    char placeholder[INTERNODE_ADDRESS_MAX + 1];
+    if (known->left || !told_has_left(n) ||
+        !departure_outranks(n->generation, member_value(known, STATE_ADMITTED)))
+        return NULL;
+    placeholder_format(known->host, placeholder);
+    remove_member(g, known, "it had left the ring before it restarted", out);
+    return take_new_run(g, NULL, placeholder, n, now_us, out);
+}
+
 /* News with all states of another host. One run may be told under its address and under its
  * placeholder, because nodes learn of a displacement at different times. */
 static member *take_host(gossip *g, uuid host, const char *address, const gossip_node *n,
                          int64_t now_us, gossip_output *out)
 {
     member *known = (member *)gossip_find_host(g, host);
+    if (known && known->left && !told_has_left(n) && n->generation > known->generation &&
+        departure_outranks(known->generation, told_value(n, STATE_ADMITTED)))
+        return NULL;
     if (!known || n->generation > known->generation)
         return take_new_run(g, known, address, n, now_us, out);
     if (n->generation < known->generation)
-        return NULL;
+        return take_missed_departure(g, known, n, now_us, out);
     if (address_is_placeholder(address) && !address_is_placeholder(known->address)) {
         if (holds_its_address(g, known, now_us))
             return NULL;
@@ -350,6 +375,8 @@ void gossip_believe(gossip *g, const gossip_node *n, int64_t now_us, gossip_outp
     uuid host;
     const bool is_whole = told_host_id(n, &host);
     const bool is_own_host = is_whole && uuid_eq(host, g->self->host);
+    if (is_own_host && own_news_of_departure(g, n, out))
+        return;
     if (m == g->self) {
         own_news_of_address(g, n, out);
         if (is_whole && !is_own_host)

@@ -87,6 +87,21 @@ void own_news_of_address(gossip *g, const gossip_node *n, gossip_output *out)
 
 /* ---- this host id ---- */
 
+/* A node that has no ADMITTED yet goes by the status of its latest run. */
+bool own_news_of_departure(gossip *g, const gossip_node *n, gossip_output *out)
+{
+    const bytes admitted = member_value(g->self, STATE_ADMITTED);
+    if (!told_has_left(n) || !admitted.n)
+        return false;
+    if (!departure_outranks(n->generation, admitted))
+        return true;
+    if (g->shadowing)
+        copy_status(g->departure, n);
+    else if (is_expelled(g, n) && n->generation < g->self->generation)
+        out_change(out, CHANGE_EXPELLED, g->self);
+    return false;
+}
+
 static void remember_elsewhere(gossip *g, const gossip_node *n, const char *address)
 {
     note_earlier_run(g, n);

@@ -107,7 +107,10 @@ static int co_fn ask_seeds(node *n, err_info *err)
         return err_set(err, ERR_CONFIG,
                        "This node has no data, and is its own only seed. Add a member of its "
                        "cluster to the seeds, or set may_found_cluster: true to start a new one");
-    if (r == 0 && gossip_displaces_member(gossiper_state(n->gossiper)))
+    const bool displaces = r == 0 && gossip_displaces_member(gossiper_state(n->gossiper));
+    if (displaces && !cluster_is_member(n))
+        r = ERR_EXISTS;
+    else if (displaces)
         return err_set(err, ERR_CONFIG,
                        "The address /%s belonged to another node of the ring, which has not "
                        "appeared at a new one, and some nodes run an earlier release. Start that "
@@ -228,6 +231,8 @@ int co_fn join_prepare(node *n, err_info *err)
         r = bootstrap_load(n, err);
     if (r == 0)
         r = safeguards_load(n->cluster->safeguards, err);
+    if (r == 0)
+        r = leaving_load_admission(n, err);
     if (r == 0)
         r = founding_check_history(n, err);
     if (r == 0)

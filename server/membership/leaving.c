@@ -1,5 +1,7 @@
 #include "server/membership/leaving.h"
 
+#include <stdio.h>
+
 #include "coordinator/hints/hints.h"
 #include "coordinator/recovery/recovery.h"
 #include "coordinator/replicate/batchlog.h"
@@ -13,8 +15,32 @@ enum { RETRY_US = 200000, FIRST_LOG_US = 2000000, LOG_EVERY_US = 30000000 };
 
 /* ---- at the start ---- */
 
+/* Announces the generation in which this host was admitted (gossip.h). */
+int co_fn leaving_load_admission(node *n, err_info *err)
+{
+    arena a;
+    bytes stored;
+    arena_init(&a, 64);
+    int r = state_get(n, "admitted", &a, &stored, err);
+    if (r == 0 && stored.n)
+        gossiper_set(n->gossiper, STATE_ADMITTED, stored);
+    arena_done(&a);
+    return r;
+}
+
+static int co_fn admit(node *n, err_info *err)
+{
+    char text[16];
+    snprintf(text, sizeof text, "%d", n->generation);
+    gossiper_set(n->gossiper, STATE_ADMITTED, bytes_str(text));
+    return state_put(n, "admitted", bytes_str(text), err);
+}
+
 static int co_fn reset_to_new(node *n, err_info *err)
 {
+    int r = admit(n, err);
+    if (r < 0)
+        return r;
     if (!bootstrap_is_seed(n) && n->config->auto_bootstrap)
         gossiper_set_status(n->gossiper, n->host_id, "BOOT");
     return cluster_set_standing(n, STANDING_NEW, err);
@@ -38,6 +64,9 @@ int co_fn leaving_check_rejoin(node *n, err_info *err)
 {
     const char *status = gossip_shadow_status(gossiper_state(n->gossiper));
     bool removed = begins_with(status, "removed") || begins_with(status, "LEFT");
+    const member *self = gossip_self(gossiper_state(n->gossiper));
+    if (!cluster_has_left(n) && !removed && !member_value(self, STATE_ADMITTED).n)
+        admit(n, &(err_info){0}); /* a full disk must not prevent a start */
     if (!cluster_has_left(n) && !removed && !cluster_is_member(n) &&
         begins_with(status, "NORMAL")) {
         /* Other nodes have completed its join while it was down. */

@@ -9,6 +9,8 @@
 #pragma once
 #include "server/core/node.h"
 
+/* Call it before the shadow round. */
+int co_fn leaving_load_admission(node *n, err_info *err);
 /* Checks, after the shadow round, that this node may be in the ring. ERR_INVALID: it was
  * decommissioned or removed, and cassandra.override_decommission is not set. */
 int co_fn leaving_check_rejoin(node *n, err_info *err);

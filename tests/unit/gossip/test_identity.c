@@ -182,12 +182,59 @@ static void no_member_is_displaced_beside_the_previous_release(void **state)
     }
 }
 
+static void start_admitted(net *w, unsigned i, int32_t generation, const char *admitted)
+{
+    gossip_output out;
+    net_start(w, i, generation, ENDPOINT_NORMAL);
+    gossip_output_init(&out);
+    gossip_set_text(w->nodes[i], STATE_ADMITTED, admitted, &out);
+    gossip_output_done(&out);
+}
+
+/* Host 3 is removed while node 2 is cut off. It then restarts, and may meet node 2 first. */
+static void a_removed_host_returns_only_if_it_was_admitted_again(void **state)
+{
+    (void)state;
+    for (unsigned variant = 0; variant < 8; variant++) {
+        const bool is_admitted = variant & 1, meets_unaware = variant & 2;
+        const unsigned at = variant & 4 ? 4 : 3;
+        const uuid host = uuid_random(3, 1);
+        net w;
+        gossip_output out;
+        buf saved = {0};
+        net_init(&w, 5, variant);
+        for (unsigned i = 0; i < 4; i++)
+            start_admitted(&w, i, 1000, "1000");
+        net_run(&w, S(5));
+        gossip_save(w.nodes[3], &saved);
+        net_kill(&w, 3);
+        for (unsigned i = 0; i < 2 && meets_unaware; i++)
+            w.cut[i][2] = w.cut[2][i] = w.cut[i][at] = w.cut[at][i] = true;
+        gossip_output_init(&out);
+        gossip_set_status(w.nodes[0], host, "removed", 0, &out);
+        gossip_output_done(&out);
+        net_run(&w, S(10));
+        w.hosts[at] = 3;
+        start_admitted(&w, at, 2000, is_admitted ? "2000" : "1000");
+        assert_int_equal(gossip_recall(w.nodes[at], buf_view(&saved), NULL), 0);
+        net_run(&w, S(10));
+        memset(w.cut, 0, sizeof w.cut);
+        net_run(&w, S(20));
+        for (unsigned i = 0; i < 3; i++)
+            assert_int_equal(gossip_find_host(w.nodes[i], host)->has_tokens, is_admitted);
+        assert_int_equal(w.expelled[at], !is_admitted);
+        buf_done(&saved);
+        net_done(&w);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_node_loses_a_member_while_addresses_change),
         cmocka_unit_test(a_push_does_not_reach_another_ring),
         cmocka_unit_test(no_member_is_displaced_beside_the_previous_release),
+        cmocka_unit_test(a_removed_host_returns_only_if_it_was_admitted_again),
         cmocka_unit_test(rings_merge_only_without_a_history)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
