@@ -247,17 +247,26 @@ static void co_fn wait_for_others(node *n)
         env_sleep_us(n->home, RETRY_US);
 }
 
-/* Retries while another change is in progress, or too few nodes are up for the ring to change. */
-static int co_fn retry_topology_change(node *n, err_info *err)
+static int co_fn try_topology_change(node *n, err_info *err)
 {
+    membership *m = n->cluster->membership;
+    int r = initial_tokens_follow_name(n, err);
+    if (r < 0)
+        return r;
     const transition t = {.kind = replaces(n) ? TRANSITION_REPLACE : TRANSITION_JOIN,
                           .new_host = n->host_id,
                           .old_host = n->cluster->replaces};
+    membership_set_intent(m, replaces(n) ? INTENT_NONE : INTENT_JOIN);
+    r = replaces(n) ? 0 : safeguards_check_tokens(n->cluster->safeguards, err);
+    return r < 0 ? r : membership_change(m, &t, err);
+}
+
+/* Retries while another change is in progress, or too few nodes are up for the ring to change. */
+static int co_fn retry_topology_change(node *n, err_info *err)
+{
     int64_t next_log_us = env_mono_us(n->home);
     for (;;) {
-        int r = safeguards_check_tokens(n->cluster->safeguards, err);
-        if (r == 0)
-            r = membership_change(n->cluster->membership, &t, err);
+        int r = try_topology_change(n, err);
         bool waits = r == ERR_EXISTS || r == ERR_UNAVAILABLE || r == ERR_CANCELLED;
         if (!waits || !node_is_in_cluster(n))
             return r;
@@ -271,8 +280,6 @@ static int co_fn retry_topology_change(node *n, err_info *err)
 
 static int co_fn run_topology_change(node *n, err_info *err)
 {
-    if (!replaces(n))
-        membership_set_intent(n->cluster->membership, INTENT_JOIN);
     int r = retry_topology_change(n, err);
     membership_set_intent(n->cluster->membership, INTENT_NONE);
     return r;

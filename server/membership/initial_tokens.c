@@ -4,6 +4,7 @@
 #include "server/core/state.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/cluster_internal.h"
+#include "server/membership/membership.h"
 #include "server/membership/predecessor.h"
 #include "server/membership/token_claims.h"
 
@@ -98,20 +99,37 @@ static const endpoint *find_by_address(const ring *r, const char *address)
     return found;
 }
 
-/* Returns 1 if this node replaces a member, whose address is given or which has its name. */
-static int co_fn take_replaced_tokens(node *n, const ring *r, err_info *err)
+/* Returns 1 if a member has this node's name, and this node now replaces it. */
+static int co_fn replace_predecessor(node *n, err_info *err)
 {
-    const config *c = n->config;
-    const endpoint *old = find_by_address(r, replaced_address(c));
-    const bool is_given = replaced_address(c) || c->replace_token || c->replace_node;
-    int code = is_given ? 0 : predecessor_find(n, r, &old, err);
-    if (code < 0 || (!is_given && !old))
-        return code;
-    n->cluster->replaces_by_name = !is_given;
-    if (!is_given) /* a seed has begun as NORMAL */
-        gossiper_set_status(n->gossiper, n->host_id, "BOOT");
-    code = replace(n, old, err);
-    return code < 0 ? code : 1;
+    const endpoint *old;
+    ring *r = gossiper_ring(n->gossiper);
+    int code = predecessor_find(n, r, &old, err);
+    if (code == 0 && old) {
+        n->cluster->replaces_by_name = true;
+        membership_set_intent(n->cluster->membership, INTENT_NONE);
+        gossiper_set_status(n->gossiper, n->host_id, "BOOT"); /* a seed has begun as NORMAL */
+        code = replace(n, old, err);
+    }
+    ring_unref(r);
+    return code < 0 ? code : old != NULL;
+}
+
+/* After a refusal, the node may start again under another name, and then needs its own tokens. */
+static int co_fn confirm_predecessor(node *n, err_info *err)
+{
+    int r = predecessor_check(n, n->cluster->replaces, err);
+    if (r < 0)
+        state_put(n, "tokens", BYTES_EMPTY, &(err_info){0});
+    return r;
+}
+
+int co_fn initial_tokens_follow_name(node *n, err_info *err)
+{
+    if (!uuid_eq(n->cluster->replaces, (uuid){0}) || cluster_is_member(n))
+        return 0;
+    int r = replace_predecessor(n, err);
+    return r <= 0 ? r : confirm_predecessor(n, err);
 }
 
 bool initial_tokens_replaces_own_address(const node *n)
@@ -237,9 +255,13 @@ int co_fn initial_tokens_choose(node *n, err_info *err)
                        "Cannot replace address with a node that is already bootstrapped");
     if (cluster_is_member(n))
         return 0;
-    ring *r = gossiper_ring(n->gossiper);
-    int replaces = take_replaced_tokens(n, r, err);
-    ring_unref(r);
+    if (replaced_address(c) || c->replace_token || c->replace_node) {
+        ring *r = gossiper_ring(n->gossiper);
+        int code = replace(n, find_by_address(r, replaced_address(c)), err);
+        ring_unref(r);
+        return code;
+    }
+    const int replaces = replace_predecessor(n, err);
     if (replaces != 0)
         return replaces < 0 ? replaces : 0;
     return c->join_ring ? initial_tokens_allocate(n, err) : 0;
@@ -250,7 +272,7 @@ int co_fn initial_tokens_confirm(node *n, err_info *err)
     static const uuid no_host;
     const config *c = n->config;
     if (n->cluster->replaces_by_name)
-        return predecessor_check(n, n->cluster->replaces, err);
+        return confirm_predecessor(n, err);
     if (!uuid_eq(n->cluster->replaces, no_host))
         return check_dead(n, err);
     if (n->cluster->same_address_replace)

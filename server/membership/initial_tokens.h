@@ -23,3 +23,6 @@ int co_fn initial_tokens_allocate(node *n, err_info *err);
 /* Makes the tokens final. Call it once the node has its peers and their schema, before it streams.
  * ERR_CONFIG; ERR_INVALID: the node to be replaced is up. */
 int co_fn initial_tokens_confirm(node *n, err_info *err);
+/* For a node that waits to join. The seed that it has asked may not have known a member with its
+ * name. If gossip shows one now, the node replaces that. Errors as in predecessor.h. */
+int co_fn initial_tokens_follow_name(node *n, err_info *err);

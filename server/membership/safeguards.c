@@ -77,7 +77,8 @@ static void watch_tokens(safeguards *s, const ring *r)
     arena a;
     arena_init(&a, 256);
     const endpoint *owner = self->placed ? token_conflict(r, &a, &token) : NULL;
-    if (owner && s->is_new && started_later(self, owner) &&
+    const bool replaces = s->node->cluster->replaces_by_name; /* it may have found that late */
+    if (owner && s->is_new && !replaces && started_later(self, owner) &&
         !refusal_is_overridden(s, REFUSAL_TOKENS)) {
         refusal_set(s, REFUSAL_TOKENS, &s->why,
                     "Token %s also belongs to /%s. If nodetool status on that node lists this "

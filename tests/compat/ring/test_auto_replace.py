@@ -70,7 +70,30 @@ def test_a_live_member_is_not_replaced(ring):
     spare.properties.append('-Dcassandra.settings.auto_replace=false')
     spare.launch()
     assert 'set auto_replace: true' in exit_message(spare)
+    spare.properties.append('-Dcassandra.settings.node_name=db-3')
+    spare.start()
+    ring.wait_states({'UN': 4})
     assert read_rows(ring, members[0], level=CL.ALL) == ROWS
+
+
+def test_a_predecessor_that_the_first_seed_has_missed_is_replaced(ring):
+    outdated, *others, node = ring.nodes
+    outdated.stop()
+    node.properties.append('-Dcassandra.ring_delay_ms=2000')
+    node.start()
+    old_id = host_id(node)
+    lose_disk(node)
+    for other in others:
+        other.stop()
+    outdated.start()
+    node.launch()
+    wait_log(node, 'JOINING: waiting:')
+    for other in others:
+        other.start()
+    wait_log(node, 'will replace')
+    eventually(lambda: node.answers(node.native_port))
+    ring.wait_states({'UN': 4})
+    assert old_id not in ring.nodetool(outdated, 'status')
 
 
 @pytest.mark.parametrize('reason', ['the only one of rows of keyspace one', 'too few replicas of keyspace'])
