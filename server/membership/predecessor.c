@@ -118,12 +118,26 @@ static int check_keyspace(const node *n, const ring *r, const keyspace *ks, cons
                        "-Dcassandra.replace_address_first_boot=%s",
                        n->config->node_name, ks->name, old->address);
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        missing[i] |= !r->endpoints[i].alive || r->endpoints[i].unstreamed;
+        missing[i] |= !r->endpoints[i].alive;
     if (rep && !quorums_survive(r, rep, old, missing))
         return err_set(err, ERR_INVALID,
                        "Cannot replace the member named %s now: too few replicas of keyspace %s "
-                       "are up with their data. Start the other nodes, and then this one again",
+                       "are up. Start the other nodes, and then this one again",
                        n->config->node_name, ks->name);
+    return 0;
+}
+
+/* The rows that a member lacks may be on the old disk alone, even outside its own ranges. */
+static int check_complete(const node *n, const ring *r, const endpoint *old, err_info *err)
+{
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
+        if (e != old && e->placed && (e->is_owed || e->is_unrepaired || e->unstreamed))
+            return err_set(err, ERR_INVALID,
+                           "Cannot replace the member named %s now: too few replicas remain, "
+                           "because /%s lacks rows that it may have had. Mount its data directory, "
+                           "or start this node again when the verdict no longer reports that. To "
+                           "accept their loss, use -Dcassandra.replace_address_first_boot=%s",
+                           n->config->node_name, e->address, old->address);
     return 0;
 }
 
@@ -132,7 +146,7 @@ static int check_survivors(const node *n, uuid host, err_info *err)
     const ring *r = ring_before(n->ring);
     const endpoint *old = ring_host(r, &host);
     schema *s = coordinator_schema(n->coordinator, n->home);
-    int code = 0;
+    int code = old ? check_complete(n, r, old, err) : 0;
     for (unsigned i = 0; old && i < s->n_keyspaces && code == 0; i++)
         if (must_survive(n, s->keyspaces[i]))
             code = check_keyspace(n, r, s->keyspaces[i], old, err);

@@ -239,15 +239,21 @@ class Cluster(abc.ABC):
     # ---- The ring ----
 
     def start(self, nodes: list[Node]) -> None:
-        """Seeds first, which the others ask. One seed that runs is enough for them."""
-        seeds, errors = [node for node in nodes if node.address in self.layout.seeds], []
-        for group in seeds, [node for node in nodes if node not in seeds]:
+        """Seeds first, which the others ask. A seed that replaces itself needs the others instead, so it gets a second try."""
+        seeds = [node for node in nodes if node.address in self.layout.seeds]
+        others = [node for node in nodes if node not in seeds]
+
+        def try_start(group: list[Node]) -> list[str]:
             try:
                 self.start_together(group)
             except Failure as e:
-                errors.append(str(e))
-                if not any(map(self.is_running, seeds)):
-                    break
+                return [str(e)]
+            return []
+        errors = try_start(seeds)
+        if not errors or any(map(self.is_running, seeds)):
+            errors += try_start(others)
+        elif others and self.layout.settings.get('auto_replace') and not self.layout.creating:
+            errors = try_start(others) + try_start(seeds)
         if errors:
             errors += filter(None, [self.advice_for_departed()])
             raise Failure('\n'.join(errors))

@@ -5,7 +5,7 @@ from cassandra import ConsistencyLevel as CL
 from hinted_rings import write
 from identity import ROWS, exit_message, host_id, make_rows, read_rows, ring_with_rows, set_address
 from joining import lose_disk
-from rings import copy_directories, wait_log
+from rings import copy_directories, execute, wait_log
 from waiting import eventually
 
 pytestmark = pytest.mark.rings
@@ -125,3 +125,15 @@ def test_the_operator_can_accept_a_loss_that_was_refused(ring):
     node.start()
     ring.wait_states({'UN': 3}, [first, second, node])
     assert read_alone(ring, node) == ROWS
+
+
+def test_replicas_that_lack_rows_are_no_survivors(ring):
+    first, _, node, _ = ring.nodes
+    for member in ring.nodes[:3]:
+        member.properties.append('-Dcassandra.settings.auto_replication_change=false')
+        member.restart()
+    make_rows(ring, first, 'one', factor=1)
+    execute(ring, first, "ALTER KEYSPACE one WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+    lose_disk(node)
+    node.launch()
+    assert 'lacks rows that it may have had' in exit_message(node)
