@@ -107,7 +107,7 @@ node() { # POD PATH [CURL_OPTION...]
     : >/tmp/answer
     status=$(curl -sS --connect-timeout 5 -m 30 -o /tmp/answer -w '%{http_code}' -H @/tmp/login -H 'Content-Type: application/json' \
         --connect-to "::${address[$1]}:" "${@:3}" "$scheme://$CLIENT_HOST:7199/api/v1/$2" 2>/tmp/error) && [[ $status == 200 ]] && return
-    error=$(cat /tmp/error /tmp/answer)
+    error=$(cat /tmp/error /tmp/answer | tr -s ' \n' ' ')
     return 1
 }
 
@@ -126,9 +126,14 @@ observe_ring() {
     expected=$(for pod in "${ready[@]}"; do echo "${address[$pod]} Up Normal"; done | sort)
     for pod in "${ready[@]}"; do
         if ! node "$pod" status; then
+            unsettled="$pod does not answer: $error"
+            if [[ $error == *"Unable to perform authentication"* ]]; then # it cannot read system_auth
+                isolated+=("$pod")
+                continue
+            fi
             [[ $status != 401 ]] || ((++rejected_logins < REJECTED_LOGINS_MAX)) ||
                 fail "$pod rejects the password of the role cassandra. The Secret must have that role's current password"
-            unsettled="$pod does not answer: $error"
+            isolated=()
             return
         fi
         seen=$(jq -r '.nodes[] | "\(.address) \(.status) \(.state)"' /tmp/answer | sort)
