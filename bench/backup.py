@@ -62,7 +62,7 @@ class Site:
         self.nodetool("backup", "--name", "bench")
 
     def delete_backup(self) -> None:
-        self.nodetool("deletebackup", "bench")
+        self.nodetool("deletebackup", "bench", "--now")
 
     def restore(self) -> None:
         self.nodetool("restore", "bench", "--keyspace", "stress", "--as", "restored")

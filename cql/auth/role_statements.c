@@ -336,7 +336,7 @@ static int co_fn drop_role(exec *x, const ast_drop *ast)
         return r;
     if (!held.n)
         return missing(x, name);
-    if (roles_have_superuser(&held) && !user_is_superuser(&x->rq))
+    if (roles_have_superuser(&held) && !user_is_superuser(&x->rq) && !auth_is_restoring(x))
         return err_set(x->rq.err, ERR_UNAUTHORIZED,
                        "Only superusers can drop a role with superuser status");
     if (is_own_name(x, name))

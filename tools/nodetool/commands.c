@@ -250,8 +250,8 @@ static const command commands[] = {
      "Stream this node's data to the other nodes and leave the ring; -f: even below the "
      "replication factor",
      0, 0, .run = run_decommission},
-    {"deletebackup", NULL, "<name>", "Delete a backup from backup_destination", 0, 1,
-     .run = run_delete_backup},
+    {"deletebackup", NULL, "<name> [--now | --undo]", "Delete a backup from backup_destination", 0,
+     1, .run = run_delete_backup},
     {"describecluster", NULL, "",
      "Print the name, snitch, partitioner and schema versions of the "
      "cluster",

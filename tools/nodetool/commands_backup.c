@@ -117,13 +117,6 @@ static int begin_query(const session *s, const char *path, buf *query, err_info 
     return 0;
 }
 
-static int run_named(session *s, const char *path, const char *kind, err_info *err)
-{
-    buf query = {0};
-    int r = begin_query(s, path, &query, err);
-    return r < 0 ? r : run_job(s, kind, &query, err);
-}
-
 int run_backup(session *s, err_info *err)
 {
     buf query = {0};
@@ -136,12 +129,20 @@ int run_backup(session *s, err_info *err)
 
 int run_verify_backup(session *s, err_info *err)
 {
-    return run_named(s, "verify", "verify", err);
+    buf query = {0};
+    int r = begin_query(s, "verify", &query, err);
+    return r < 0 ? r : run_job(s, "verify", &query, err);
 }
 
 int run_delete_backup(session *s, err_info *err)
 {
-    return run_named(s, "delete", "delete", err);
+    buf query = {0};
+    int r = begin_query(s, "delete", &query, err);
+    if (r < 0)
+        return r;
+    query_add(&query, "now", s->options->now ? "true" : NULL);
+    query_add(&query, "undo", s->options->undo ? "true" : NULL);
+    return run_job(s, "delete", &query, err);
 }
 
 int run_restore(session *s, err_info *err)

@@ -74,6 +74,8 @@
       "restore what is left of a damaged or incomplete backup")                                    \
     X(take_over, "take-over", "take-over", false, "backup",                                        \
       "make this cluster the writer of backup_destination")                                        \
+    X(now, "now", "now", false, "deletebackup", "free the space at once, which cannot be undone")  \
+    X(undo, "undo", "undo", false, "deletebackup", "get the deleted backup back")                  \
     X(table_list, "kt", "kt-list", true, "snapshot", "only these tables: ks.table,ks.table")       \
     X(table_list_old, "kc", "kc.list", true, "snapshot", "alias of the option above")              \
     X(ttl, "ttl", "ttl", true, "snapshot", "remove it after this time: 90m, 12h, 7d")              \

@@ -1,4 +1,6 @@
 /* backups.c: backups of the whole cluster, and restores. */
+#include "cql/auth/auth.h"
+#include "cql/auth/login.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/admin/request/audit.h"
 #include "server/backup/backup.h"
@@ -52,11 +54,19 @@ int co_fn admin_backups(admin_request *q)
 
 /* ---- jobs ---- */
 
-static json_t *job_json(const job *j)
+/* The lines of a restore can name roles and their grants. */
+static bool may_see_lines(admin_request *q, const job *j)
+{
+    return j->order.kind != OPERATION_RESTORE || !q->rq.user ||
+           (j->requester && strcmp(j->requester, user_name(q->rq.user)) == 0) ||
+           user_is_superuser(&q->rq);
+}
+
+static json_t *job_json(admin_request *q, const job *j)
 {
     lease l = operation_describe(&j->op);
     json_t *lines = json_array();
-    for (size_t i = 0; i < j->lines.n; i++)
+    for (size_t i = 0; may_see_lines(q, j) && i < j->lines.n; i++)
         json_array_append_new(lines, json_string(j->lines.p[i]));
     return json_pack("{s:I, s:s, s:s?, s:s, s:s?, s:I, s:I, s:I, s:o}", "number",
                      (json_int_t)j->number, "kind", operation_rules[l.kind].name, "name", j->name,
@@ -75,7 +85,7 @@ int co_fn admin_backup_status(admin_request *q)
     json_t *jobs = json_array();
     const job *j;
     for (size_t i = 0; (j = backups_job_at(q->node->backups, i)); i++)
-        json_array_append_new(jobs, job_json(j));
+        json_array_append_new(jobs, job_json(q, j));
     q->json = json_pack(
         "{s:s?, s:s?, s:s?, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:b, s:o, s:o}", "destination",
         c->backup_destination, "schedule", c->backup_schedule, "retention", c->backup_retention,
@@ -99,7 +109,7 @@ static int co_fn run_job(admin_request *q, const job_order *order)
         err_set(&q->err, ERR_SERVER, "%s", j->error);
         admin_audit_failure(q, ERR_SERVER);
     }
-    q->json = job_json(j);
+    q->json = job_json(q, j);
     job_unref(j);
     return 0;
 }
@@ -118,9 +128,14 @@ int co_fn admin_verify_backup(admin_request *q)
 
 int co_fn admin_delete_backup(admin_request *q)
 {
-    const char *name = request_param(q, "name");
-    return name ? run_job(q, &(job_order){OPERATION_DELETE, name})
-                : err_set(&q->err, ERR_INVALID, "parameter \"name\" is missing");
+    job_order order = {OPERATION_DELETE, request_param(q, "name")};
+    int r = request_boolean(q, "now", &order.skips_grace);
+    if (r < 0 || (r = request_boolean(q, "undo", &order.undoes)) < 0)
+        return r;
+    if (order.skips_grace && order.undoes)
+        return err_set(&q->err, ERR_INVALID, "\"now\" and \"undo\" exclude each other");
+    return order.name ? run_job(q, &order)
+                      : err_set(&q->err, ERR_INVALID, "parameter \"name\" is missing");
 }
 
 int co_fn admin_restore_backup(admin_request *q)

@@ -4,6 +4,12 @@
 
 #include "base/map.h"
 
+int catalog_list_backup(backup_task *t, const char *name, object_listing *ret)
+{
+    return object_list(t->destination, arena_printf(&t->arena, "backups/%s/", name), &t->arena, ret,
+                       &t->err);
+}
+
 int catalog_get(backup_task *t, const char *object, bytes *ret)
 {
     buf content = {0};
@@ -132,16 +138,30 @@ static void find_clusters(backup_task *t, catalog *c)
     }
 }
 
+static bool has_all_records(const catalog *c, const backup_manifest *m, arena *a)
+{
+    for (const backup_host *h = m->hosts; h < m->hosts + m->n_hosts; h++)
+        if (h->present && !object_find(&c->objects, part_object(&m->id, &h->id, a)))
+            return false;
+    return object_find(&c->objects, schema_object(&m->id, a));
+}
+
+/* Sets what the names of the other records say about each backup. */
 static void find_marks(backup_task *t, catalog *c)
 {
-    for (catalog_entry *e = c->entries; e < c->entries + c->n; e++)
+    for (catalog_entry *e = c->entries; e < c->entries + c->n; e++) {
         e->has_expired_logs = object_find(&c->objects, expiry_object(&e->manifest.id, &t->arena));
+        e->is_exact = !e->unreadable && !manifest_lacks_keyspace(&e->manifest, NULL) &&
+                      has_all_records(c, &e->manifest, &t->arena);
+    }
     for (unsigned i = 0; i < c->objects.n; i++) {
         record_name x = record_name_parse(c->objects.p[i].name, &t->arena);
-        catalog_entry *e =
-            x.kind == RECORD_PIN ? (catalog_entry *)catalog_find(c, x.id.name) : NULL;
+        bool is_mark = x.kind == RECORD_PIN || x.kind == RECORD_DAMAGE;
+        catalog_entry *e = is_mark ? (catalog_entry *)catalog_find(c, x.id.name) : NULL;
         if (e && x.pinned_until_ms > e->pinned_until_ms)
             e->pinned_until_ms = x.pinned_until_ms;
+        if (e && x.kind == RECORD_DAMAGE)
+            e->is_exact = false;
     }
 }
 

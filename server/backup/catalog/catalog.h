@@ -13,8 +13,9 @@ typedef struct catalog_entry {
     /* Backups of one cluster have the same number. They share the cluster's id, or nodes. */
     unsigned cluster;
     bool is_own;             /* this cluster has taken it */
+    bool is_exact;           /* it was when it was taken, and no damage or loss is known since */
     bool has_expired_logs;   /* no point in time starts from it any more */
-    int64_t pinned_until_ms; /* for another cluster's restore */
+    int64_t pinned_until_ms; /* for a restore */
     int64_t log_end_ms; /* of the points in time that start from it; see catalog_find_windows */
 } catalog_entry;
 
@@ -29,6 +30,7 @@ int catalog_read(backup_task *t, void *arg);
 const catalog_entry *catalog_find(const catalog *c, const char *name); /* NULL: absent */
 const catalog_entry *catalog_newest_own(const catalog *c);             /* NULL: none */
 
+int catalog_list_backup(backup_task *t, const char *name, object_listing *ret);
 int catalog_get(backup_task *t, const char *object, bytes *ret);
 int catalog_put(backup_task *t, const char *object, buf *content); /* frees the content */
 /* The error for an object whose checksums are right, but whose content cannot be decoded. */

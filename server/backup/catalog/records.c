@@ -50,11 +50,14 @@ const char *expiry_object(const backup_id *id, arena *a)
     return object_of(id, "expired", a);
 }
 
-const char *pin_object(const char *name, int64_t until_ms, const uuid *host, arena *a)
+const char *deletion_object(const backup_id *id, arena *a)
 {
-    char text[UUID_TEXT];
-    return arena_printf(a, FOLDER "%s/" PIN "%" PRId64 "-%s", name, until_ms,
-                        uuid_format(*host, text));
+    return object_of(id, "deleted", a);
+}
+
+const char *pin_object(const char *name, int64_t until_ms, uint64_t restore, arena *a)
+{
+    return arena_printf(a, FOLDER "%s/" PIN "%" PRId64 "-%016" PRIx64, name, until_ms, restore);
 }
 
 const char *data_prefix(const uuid *host, arena *a)
@@ -75,6 +78,9 @@ static record_kind parse_file_name(const char *file, record_name *x)
     char *rest;
     if (strcmp(file, "manifest") == 0)
         return RECORD_MANIFEST;
+    if (strncmp(file, DAMAGE_MARK, strlen(DAMAGE_MARK)) == 0)
+        return strchr(file, '/') || !strcmp(strrchr(file, '.'), ".tmp") ? RECORD_OTHER
+                                                                        : RECORD_DAMAGE;
     if (strncmp(file, PIN, strlen(PIN)) == 0) {
         x->pinned_until_ms = strtoll(file + strlen(PIN), NULL, 10);
         return RECORD_PIN;
@@ -90,6 +96,8 @@ static record_kind parse_file_name(const char *file, record_name *x)
         return RECORD_SCHEMA;
     if (strcmp(rest, "expired") == 0)
         return RECORD_EXPIRY;
+    if (strcmp(rest, "deleted") == 0)
+        return RECORD_DELETION;
     return uuid_parse(bytes_str(rest), &x->host) == 0 ? RECORD_PART : RECORD_OTHER;
 }
 

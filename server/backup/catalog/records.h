@@ -4,7 +4,8 @@
  *   backups/<name>/<id>.schema       the schema and the roles
  *   backups/<name>/<id>.<host id>    a part: the SSTables of one node; written before them
  *   backups/<name>/<id>.expired      backup_retention has released its commit logs
- *   backups/<name>/pin-<until>-<host id>   another cluster is restoring it
+ *   backups/<name>/<id>.deleted      the manifest of a deleted backup
+ *   backups/<name>/pin-<until>-<restore>   a restore needs it
  *   data/<host id>/<file>            an SSTable, shared by all backups that have it
  *
  * Thread: pure; results are in the arena. Decoding returns false for malformed input.
@@ -15,6 +16,7 @@
 #include "coordinator/placement/key_ranges.h"
 
 enum { RECORD_MAX_BYTES = 256 << 20 };
+#define DAMAGE_MARK "damaged."         /* begins the name of one (jobs/damage.h) */
 #define TIME_MAX_MS (INT64_MAX / 2000) /* still a time in microseconds */
 
 /* One attempt at a backup. A name can be used again after a failure or a deletion. */
@@ -47,9 +49,10 @@ typedef struct backup_manifest {
     bool is_scheduled;
     unsigned tolerance; /* the least replication_tolerance of its keyspaces */
     unsigned n_incomplete;
-    const char **incomplete; /* the keyspaces of which too few replicas took part */
+    const char **incomplete; /* the keyspaces that may lack writes at QUORUM */
 } backup_manifest;
-/* Whether that keyspace is incomplete; NULL: whether any is. */
+/* Whether that keyspace is incomplete; NULL: whether any is. This alone decides whether the backup
+ * was exact when it was taken. */
 bool manifest_lacks_keyspace(const backup_manifest *m, const char *keyspace);
 const backup_host *manifest_host(const backup_manifest *m, const uuid *host); /* NULL: none */
 
@@ -81,7 +84,8 @@ const char *manifest_object(const char *name, arena *a);
 const char *schema_object(const backup_id *id, arena *a);
 const char *part_object(const backup_id *id, const uuid *host, arena *a);
 const char *expiry_object(const backup_id *id, arena *a);
-const char *pin_object(const char *name, int64_t until_ms, const uuid *host, arena *a);
+const char *deletion_object(const backup_id *id, arena *a);
+const char *pin_object(const char *name, int64_t until_ms, uint64_t restore, arena *a);
 const char *data_prefix(const uuid *host, arena *a);
 const char *data_object(const uuid *host, const uuid *table, const part_file *f, arena *a);
 
@@ -91,11 +95,13 @@ typedef enum record_kind {
     RECORD_SCHEMA,
     RECORD_PART,
     RECORD_EXPIRY,
+    RECORD_DELETION,
+    RECORD_DAMAGE,
     RECORD_PIN
 } record_kind;
 typedef struct record_name {
     record_kind kind;
-    backup_id id; /* of a manifest or a pin, only the name */
+    backup_id id; /* of a manifest, a pin or a mark of damage, only the name */
     int64_t pinned_until_ms;
     uuid host;
 } record_name;

@@ -42,12 +42,15 @@ typedef struct offloaded {
     int result;
 } offloaded;
 
+/* A task may last as long as the node, so each function gets the present keys. */
 static void run_offloaded(void *arg)
 {
     offloaded *o = arg;
     backup_task *t = o->task;
     o->result = task_check_stop(t);
-    if (o->result == 0 && !t->destination)
+    if (o->result == 0 && t->destination)
+        o->result = destination_read_keys(t->destination, &t->err);
+    else if (o->result == 0)
         o->result = destination_open(t->node->home, t->node->config, &t->effort->stop,
                                      &t->destination, &t->err);
     if (o->result == 0)

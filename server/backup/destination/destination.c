@@ -10,20 +10,26 @@
 enum { KEY_FILE_MAX = 64 << 10, READ_ATTEMPTS = 4 };
 
 struct destination {
+    env *env;
+    const char *key_file; /* NULL: none */
     driver *driver;
     seal_keys keys;
 };
 
-static int read_keys(env *e, const char *path, seal_keys *ret, err_info *err)
+int destination_read_keys(destination *d, err_info *err)
 {
+    const char *path = d->key_file;
     arena a;
     bytes text;
     err_info why = {0};
+    explicit_bzero(&d->keys, sizeof d->keys);
+    if (!path)
+        return 0;
     arena_init_shared(&a, 1024);
-    int r = env_read_file(e, path, KEY_FILE_MAX, &a, &text, &why);
+    int r = env_read_file(d->env, path, KEY_FILE_MAX, &a, &text, &why);
     if (r < 0)
         r = err_set(err, ERR_CONFIG, "Cannot read backup_key_file: %s", why.text);
-    else if (seal_keys_parse(text, &a, ret, &why) < 0)
+    else if (seal_keys_parse(text, &a, &d->keys, &why) < 0)
         r = err_set(err, ERR_CONFIG, "backup_key_file %s %s", path, why.text);
     arena_done(&a);
     return r;
@@ -34,7 +40,8 @@ int destination_open(env *e, const config *c, const atomic_bool *stop, destinati
 {
     const driver base = {.env = e, .location = &c->backup->location, .stop = stop};
     destination *d = xzalloc(sizeof *d);
-    int r = c->backup_key_file ? read_keys(e, c->backup_key_file, &d->keys, err) : 0;
+    *d = (destination){e, c->backup_key_file};
+    int r = destination_read_keys(d, err);
     if (r == 0 && base.location->directory)
         d->driver = directory_driver_new(&base);
     else if (r == 0)

@@ -18,6 +18,8 @@ typedef struct destination destination;
 int destination_open(env *e, const config *c, const atomic_bool *stop, destination **ret,
                      err_info *err);
 destination *destination_close(destination *d); /* NULL is fine; returns NULL */
+/* Reads the key file again. After a failure, no object may be read or written. */
+int destination_read_keys(destination *d, err_info *err);
 /* A hash for an object's name, which depends on the current key. */
 uint64_t destination_fingerprint(const destination *d, bytes content);
 

@@ -238,7 +238,8 @@ static bool is_passing(const s3_client *c, long status, const char *code)
            (status == 307 && !c->endpoint);
 }
 
-/* The completion of a multipart upload can report an error with the status 200. */
+/* The outcome of an attempt. The completion of a multipart upload can report an error with the
+ * status 200, and a gateway can answer 404 for an object that exists. */
 static int judge(attempt *t, arena *a, bool *ret_retry)
 {
     s3_client *c = t->client;
@@ -252,7 +253,8 @@ static int judge(attempt *t, arena *a, bool *ret_retry)
         return *x->error ? err_set(t->err, ERR_IO, "%s: %s", c->bucket_url, x->error) : 0;
     const char *code = s3_xml_text(xml, "Code", a);
     bool is_full = x->status == 507 || strstr(code, "Quota") || strstr(code, "StorageFull");
-    bool is_missing = x->status == 404 && strcmp(code, "NoSuchBucket") != 0;
+    bool is_missing =
+        x->status == 404 && (!strcmp(code, "NoSuchKey") || !strcmp(code, "NoSuchUpload"));
     *ret_retry = !is_full && is_passing(c, x->status, code);
     return err_set(t->err,
                    is_full      ? ERR_NO_SPACE

@@ -166,6 +166,7 @@ static void assess_table(backup_contents *c, const table *t, arena *a)
     table_coverage x = coverage_compute(c, &t->id, (unsigned)replication_total(t->in->placed), a);
     if (!x.lost.n && !x.doubtful.n)
         return;
+    x.keyspace = arena_strdup(a, t->keyspace);
     x.name = arena_printf(a, "%s.%s", t->keyspace, t->name);
     c->gaps = arena_grow(a, c->gaps, c->n_gaps, sizeof x);
     c->gaps[c->n_gaps++] = x;
@@ -268,8 +269,11 @@ const char *coverage_summary(const backup_contents *c, bool with_doubtful, arena
 {
     const char *named = "";
     unsigned n = 0;
+    bool has_doubtful = false;
     for (const table_coverage *x = c->gaps; x < c->gaps + c->n_gaps; x++) {
-        key_ranges r = with_doubtful ? key_ranges_union(x->lost, x->doubtful, a) : x->lost;
+        bool counts_doubt = with_doubtful || manifest_lacks_keyspace(c->manifest, x->keyspace);
+        key_ranges r = counts_doubt ? key_ranges_union(x->lost, x->doubtful, a) : x->lost;
+        has_doubtful |= counts_doubt && x->doubtful.n;
         if (r.n && n++ < TABLES_NAMED)
             named = arena_add_to_message(a, named,
                                          arena_printf(a, "%s %s", x->name,
@@ -277,7 +281,8 @@ const char *coverage_summary(const backup_contents *c, bool with_doubtful, arena
                                                                   n > 1 ? 1 : RANGES_NAMED, a)));
     }
     return n ? arena_printf(a, "the backup has %s of %.450s%s",
-                            with_doubtful ? "too few intact replicas" : "no intact replica", named,
-                            n > TABLES_NAMED ? ", and of other tables" : "")
+                            with_doubtful || has_doubtful ? "too few intact replicas"
+                                                          : "no intact replica",
+                            named, n > TABLES_NAMED ? ", and of other tables" : "")
              : NULL;
 }

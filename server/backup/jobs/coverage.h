@@ -11,6 +11,7 @@
 
 typedef struct table_coverage {
     uuid id;
+    const char *keyspace;
     const char *name;    /* keyspace.table */
     key_ranges lost;     /* every replica is damaged or missing */
     key_ranges doubtful; /* some are not, but too few to have every write at QUORUM */
@@ -46,5 +47,6 @@ key_ranges part_file_span(const part_file *f, partitioner p, arena *a);
 
 /* Lists the lost objects, and the ranges of each gap. */
 void coverage_report(job *j, const backup_contents *c);
-/* One sentence on the lost ranges, and the doubtful ones if asked; NULL: there are none. */
+/* One sentence on the lost ranges; NULL: there are none. Doubtful ones count in the keyspaces that
+ * the manifest calls incomplete, and everywhere if asked. */
 const char *coverage_summary(const backup_contents *c, bool with_doubtful, arena *a);

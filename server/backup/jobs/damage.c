@@ -6,7 +6,6 @@
 #include "storage/sstable/checked_file.h"
 
 enum { FREE_SPACE_KEPT = 64 << 20, MARKS_MAX = 1000 };
-#define MARK "damaged."
 
 void lost_objects_add(lost_objects *l, lost_object x, arena *a)
 {
@@ -110,12 +109,11 @@ static char *replace(char *text, char from, char to)
 
 const char *damage_marked_object(const char *name, const char **ret_backup, arena *a)
 {
-    const char *file = strrchr(name, '/');
-    if (!file || strncmp(++file, MARK, strlen(MARK)) != 0 ||
-        strcmp(strrchr(file, '.'), ".tmp") == 0)
-        return NULL;
-    *ret_backup = record_name_parse(name, a).id.name;
-    return *ret_backup ? replace(arena_strdup(a, file + strlen(MARK)), '=', '/') : NULL;
+    record_name x = record_name_parse(name, a);
+    *ret_backup = x.id.name;
+    return x.kind == RECORD_DAMAGE
+               ? replace(arena_strdup(a, strrchr(name, '/') + 1 + strlen(DAMAGE_MARK)), '=', '/')
+               : NULL;
 }
 
 int damage_mark(backup_task *t, const char *backup, const lost_objects *lost, bool is_all)
@@ -123,10 +121,10 @@ int damage_mark(backup_task *t, const char *backup, const lost_objects *lost, bo
     arena *a = &t->arena;
     object_listing stored;
     map marks = {.arena = a};
-    const char *folder = arena_printf(a, "backups/%s/", backup), *owner;
-    int r = object_list(t->destination, folder, a, &stored, &t->err);
+    const char *owner;
+    int r = catalog_list_backup(t, backup, &stored);
     for (unsigned i = 0; r == 0 && i < lost->n && i < MARKS_MAX; i++) {
-        const char *mark = arena_printf(a, "%s" MARK "%s", folder,
+        const char *mark = arena_printf(a, "backups/%s/" DAMAGE_MARK "%s", backup,
                                         replace(arena_strdup(a, lost->p[i].name), '/', '='));
         map_put(&marks, bytes_str(mark), &marks);
         if (!object_find(&stored, mark))

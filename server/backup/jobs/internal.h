@@ -75,6 +75,9 @@ void co_fn held_files_release(node *n);
  * deleted: the name of a backup whose manifest the job has deleted, or NULL. */
 int co_fn purge(job *j, const char *deleted);
 
+/* delete.c: moves the manifest aside. It blocks. */
+int delete_reversibly(backup_task *t, const backup_manifest *m);
+
 /* shipper.c */
 /* The key of a row in system.ilion_state that is written around an import; the table id follows. */
 #define IMPORT_KEY "import "

@@ -99,7 +99,7 @@ job *job_start(node *n, uint64_t number, const job_order *order, job_fn *fn)
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         *texts[i] = *texts[i] ? arena_strdup(&j->texts, *texts[i]) : NULL;
     if (order->user)
-        user_ref(order->user);
+        j->requester = arena_strdup(&j->texts, user_name(user_ref(order->user)));
     co_event_init(&j->ended);
     operation_begin(&j->op, n, order->kind);
     job_set_name(j, order->name);

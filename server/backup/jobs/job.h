@@ -16,6 +16,8 @@ typedef struct job_order {
     const char *name; /* of the backup; NULL: chosen by the job */
     bool scheduled;
     bool takes_over; /* a backup makes this cluster the destination's writer */
+    /* Of a deletion: it ignores backup_purge_grace, or it gets a deleted backup back. */
+    bool skips_grace, undoes;
     /* Of a restore. NULL: all keyspaces, all tables, the same name. */
     const char *keyspace, *table, *as_keyspace, *as_table;
     int64_t at_ms; /* the point in time; 0: none */
@@ -56,7 +58,8 @@ struct job {
     uint64_t number;
     job_order order;
     job_fn *fn;
-    const char *name; /* of the backup; NULL: not chosen yet */
+    const char *name;      /* of the backup; NULL: not chosen yet */
+    const char *requester; /* the name of the order's user; NULL: it has none */
     bool running;
     const char *error;     /* NULL: it has not failed */
     const char *aftermath; /* what a failure leaves; NULL: nothing to say */

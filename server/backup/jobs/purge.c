@@ -1,9 +1,10 @@
-/* purge.c: deletes backups, and the objects that no backup needs.
+/* purge.c: applies the retention, and finds the objects that no backup needs (sweep.h).
  *
- * A manifest goes first, then its parts, then the SSTables that no remaining part names. Each node
- * deletes its own SSTables, under the claim that also guards its uploads. The leader stands in only
- * for nodes that have left the ring. A part without a manifest stays while its backup may be
- * running, and a manifest that cannot be read keeps all that has its name.
+ * Each node sweeps its own SSTables, under the claim that also guards its uploads. The leader
+ * sweeps the records and the commit logs, and stands in for nodes that have left the ring. A part
+ * without a manifest stays while its backup may be running, and a manifest that cannot be read
+ * keeps all that has its name. No other job deletes meanwhile, so a listed record that turns out to
+ * be missing stops the purge.
  */
 #include <limits.h>
 #include <sys/param.h>
@@ -13,6 +14,7 @@
 #include "runtime/rare_path.h"
 #include "server/backup/catalog/log_coverage.h"
 #include "server/backup/jobs/internal.h"
+#include "server/backup/jobs/sweep.h"
 
 /* An unfinished backup counts as abandoned at this age, even if its leader cannot be asked. */
 #define ABANDONED_MS (7 * 86400000LL)
@@ -38,7 +40,7 @@ static int read_needed(backup_task *t, const record_name *x, map *needed)
     if (r == 0)
         add_objects(&part, &scratch.arena, needed);
     arena_done(&scratch.arena);
-    if (r == 0 || r == ERR_NOT_FOUND)
+    if (r == 0)
         return 0;
     return err_set(&t->err, r, "no SSTables are deleted while backup %s cannot be read. %s",
                    x->id.name, scratch.err.text);
@@ -46,8 +48,9 @@ static int read_needed(backup_task *t, const record_name *x, map *needed)
 
 /* The SSTables are listed before the parts, because a node writes them in the opposite order.
  * dead: names of parts that do not count. */
-static int collect(backup_task *t, const uuid *host, const map *dead)
+static int collect(sweep *s, const uuid *host, const map *dead)
 {
+    backup_task *t = s->task;
     object_listing files, records;
     map needed = {.arena = &t->arena};
     const char *prefix = data_prefix(host, &t->arena);
@@ -62,21 +65,37 @@ static int collect(backup_task *t, const uuid *host, const map *dead)
     }
     for (unsigned i = 0; r == 0 && i < files.n; i++)
         if (!map_get(&needed, bytes_str(files.p[i].name)))
-            r = object_remove(t->destination, files.p[i].name, &t->err);
+            r = sweep_unused(s, files.p[i].name);
     return r;
 }
 
-static int collect_own(backup_task *t, void *arg)
+/* The arguments of STEP_PURGE. A leader of release 0.5.0 sends none. */
+typedef struct purge_order {
+    bool skips_grace;
+    map dead; /* names of records that are unused, but may still exist */
+} purge_order;
+
+static int collect_own(sweep *s, void *arg)
 {
-    (void)arg;
-    object_abort_uploads(t->destination, data_prefix(&t->node->host_id, &t->arena));
-    return collect(t, &t->node->host_id, &(map){0});
+    return collect(s, &s->task->node->host_id, &((purge_order *)arg)->dead);
+}
+
+static int purge_own(backup_task *t, void *arg)
+{
+    const uuid *host = &t->node->host_id;
+    object_abort_uploads(t->destination, data_prefix(host, &t->arena));
+    return sweep_run(t, sweep_list_of_node(host, &t->arena), ((purge_order *)arg)->skips_grace,
+                     collect_own, arg);
 }
 
 int co_fn step_purge(backup_task *t, reader *args, buf *answer)
 {
-    (void)args, (void)answer;
-    return task_run(t, collect_own, NULL);
+    purge_order o = {rd_left(args) && rd_u8(args), {.arena = &t->arena}};
+    (void)answer;
+    while (!args->bad && rd_left(args))
+        map_put(&o.dead, rd_vbytes(args), &o);
+    int r = step_check_args(t, args);
+    return r < 0 ? r : task_run(t, purge_own, &o);
 }
 
 /* ---- the leader ---- */
@@ -84,7 +103,10 @@ int co_fn step_purge(backup_task *t, reader *args, buf *answer)
 typedef struct purging {
     const job *job;
     catalog catalog;
-    map deleted; /* names of backups */
+    map deleted; /* names of the backups that this job has deleted */
+    unsigned n_expired;
+    const char **expired; /* those of them that were beyond the retention */
+    map dead;             /* names of unused records, to their record_name */
 } purging;
 
 /* ---- retention ---- */
@@ -104,31 +126,34 @@ static int expire(backup_task *t, purging *p, catalog_entry *e, bool counts)
     if (!counts && (e->has_expired_logs || !t->node->config->backup_continuous))
         return 0;
     REACHED("a backup expires");
-    int r = counts ? object_remove(t->destination, manifest_object(id->name, &t->arena), &t->err)
+    int r = counts ? delete_reversibly(t, &e->manifest)
                    : object_put_bytes(t->destination, expiry_object(id, &t->arena), BYTES_EMPTY,
                                       &t->err);
     e->has_expired_logs = r == 0;
-    if (r == 0 && counts)
-        map_put(&p->deleted, bytes_str(id->name), p);
-    return r;
+    if (r < 0 || !counts)
+        return r;
+    map_put(&p->deleted, bytes_str(id->name), p);
+    p->expired = arena_grow(&t->arena, p->expired, p->n_expired, sizeof *p->expired);
+    p->expired[p->n_expired++] = id->name;
+    return 0;
 }
 
-/* An incomplete backup takes the place only of other incomplete ones. */
+/* Only an exact backup takes the place of one that was exact. */
 static int apply_retention(backup_task *t, purging *p)
 {
     int r = 0;
-    int64_t newer = 0, newer_complete = 0;
+    int64_t newer = 0, newer_exact = 0;
     for (unsigned i = p->catalog.n; r == 0 && i-- > 0;) {
         catalog_entry *e = &p->catalog.entries[i];
         const backup_manifest *m = &e->manifest;
         bool counts = m->is_scheduled || t->node->config->backup_retention_includes_manual;
         if (!e->is_own)
             continue;
-        if (has_expired(t, m, m->n_incomplete ? newer : newer_complete) &&
+        if (has_expired(t, m, manifest_lacks_keyspace(m, NULL) ? newer : newer_exact) &&
             e->pinned_until_ms < task_now_ms(t) && strcmp(m->id.name, p->job->name) != 0)
             r = expire(t, p, e, counts);
         newer += counts;
-        newer_complete += counts && !m->n_incomplete;
+        newer_exact += counts && e->is_exact;
     }
     return r;
 }
@@ -152,7 +177,8 @@ static bool may_be_running(const backup_task *t, const job *j, const backup_id *
     return !uuid_eq(id->leader, t->node->host_id) && task_now_ms(t) - id->started_ms < ABANDONED_MS;
 }
 
-static bool is_dead(const backup_task *t, const purging *p, const record_name *x)
+/* Whether no backup needs the record, and none can come to need it. */
+static bool is_dead(backup_task *t, const purging *p, const record_name *x)
 {
     if (!x->id.name || x->kind == RECORD_MANIFEST)
         return false;
@@ -163,23 +189,20 @@ static bool is_dead(const backup_task *t, const purging *p, const record_name *x
     const catalog_entry *e = catalog_find(&p->catalog, x->id.name);
     if (!x->id.started_ms || (e && (e->unreadable || is_in_manifest(x, &e->manifest))))
         return false;
-    return !may_be_running(t, p->job, &x->id);
+    return object_find(&p->catalog.objects, deletion_object(&x->id, &t->arena)) ||
+           !may_be_running(t, p->job, &x->id);
 }
 
 /* Whether the record belongs to a backup that is still listed. */
 static bool is_listed(const purging *p, const record_name *x)
 {
     const catalog_entry *e = catalog_find(&p->catalog, x->id.name);
-    return e && !map_get(&p->deleted, bytes_str(x->id.name)) &&
-           (e->unreadable || is_in_manifest(x, &e->manifest));
+    return e && (e->unreadable || is_in_manifest(x, &e->manifest));
 }
 
-/* A departed node's parts go last, so that an interrupted purge finds the node again. */
-static int delete_records(backup_task *t, const purging *p)
+static void find_dead_records(backup_task *t, purging *p)
 {
     const object_listing *all = &p->catalog.objects;
-    map dead = {.arena = &t->arena}, departed = {.arena = &t->arena};
-    int r = 0;
     for (unsigned i = 0; i < all->n; i++) {
         record_name *x = arena_new(&t->arena, record_name);
         *x = record_name_parse(all->p[i].name, &t->arena);
@@ -188,19 +211,33 @@ static int delete_records(backup_task *t, const purging *p)
         must(x->kind != RECORD_MANIFEST && (x->kind == RECORD_PIN || !is_listed(p, x)));
         if (!map_get(&p->deleted, bytes_str(x->id.name)))
             REACHED("a purge deletes a record of an unfinished backup");
-        map_put(&dead, bytes_str(all->p[i].name), x);
+        map_put(&p->dead, bytes_str(all->p[i].name), x);
     }
+}
+
+/* A departed node's parts go last, so that an interrupted purge finds the node again. Pins and
+ * marks hold no data, and need no grace period. */
+static int delete_records(sweep *s, const purging *p)
+{
+    backup_task *t = s->task;
+    const object_listing *all = &p->catalog.objects;
+    map departed = {.arena = &t->arena};
+    int r = 0;
     for (unsigned i = 0; r == 0 && i < all->n; i++) {
-        record_name *x = map_get(&dead, bytes_str(all->p[i].name));
+        record_name *x = map_get(&p->dead, bytes_str(all->p[i].name));
         if (!x || x->kind != RECORD_PART || ring_host(p->job->op.ring, &x->host) ||
             map_put(&departed, uuid_bytes(&x->host), x))
             continue;
         REACHED("a purge deletes the SSTables of a departed node");
-        r = collect(t, &x->host, &dead);
+        if ((r = collect(s, &x->host, &p->dead)) == 0)
+            r = object_remove(t->destination, sweep_list_of_node(&x->host, &t->arena), &t->err);
     }
-    for (unsigned i = 0; r == 0 && i < all->n; i++)
-        if (map_get(&dead, bytes_str(all->p[i].name)))
-            r = object_remove(t->destination, all->p[i].name, &t->err);
+    for (unsigned i = 0; r == 0 && i < all->n; i++) {
+        const record_name *x = map_get(&p->dead, bytes_str(all->p[i].name));
+        if (x)
+            r = x->id.started_ms ? sweep_unused(s, all->p[i].name)
+                                 : object_remove(t->destination, all->p[i].name, &t->err);
+    }
     return r;
 }
 
@@ -242,21 +279,20 @@ static unsigned *find_needed(backup_task *t, const purging *p, const cluster_log
 }
 
 /* The last segment before the needed ones stays, and shows that no needed one is missing. */
-static int delete_log(backup_task *t, const host_log *l, unsigned first)
+static int delete_log(sweep *s, const host_log *l, unsigned first)
 {
+    backup_task *t = s->task;
     bool is_kept = first != NEEDED_BY_NONE || may_be_member(t, l);
     unsigned end = !is_kept ? l->n : MAX(MIN(first, l->n), 1) - 1;
     int r = 0;
     for (unsigned i = 0; i < end && r == 0; i++)
-        r = object_remove(t->destination, log_object_name(&l->host, &l->objects[i], &t->arena),
-                          &t->err);
-    return r < 0 || is_kept
-               ? r
-               : object_remove(t->destination, log_status_name(&l->host, &t->arena), &t->err);
+        r = sweep_unused(s, log_object_name(&l->host, &l->objects[i], &t->arena));
+    return r < 0 || is_kept ? r : sweep_unused(s, log_status_name(&l->host, &t->arena));
 }
 
-static int delete_logs(backup_task *t, const purging *p)
+static int delete_logs(sweep *s, const purging *p)
 {
+    backup_task *t = s->task;
     cluster_log all;
     for (unsigned i = 0; i < p->catalog.n; i++)
         if (p->catalog.entries[i].unreadable)
@@ -264,21 +300,56 @@ static int delete_logs(backup_task *t, const purging *p)
     int r = cluster_log_read_all(t, &all);
     const unsigned *first = r == 0 ? find_needed(t, p, &all) : NULL;
     for (unsigned i = 0; r == 0 && i < all.n; i++)
-        r = delete_log(t, &all.hosts[i], first[i]);
+        r = delete_log(s, &all.hosts[i], first[i]);
     return r;
 }
 
 /* ---- the job ---- */
 
+/* Fails if the listing of the manifests contradicts what was read or deleted. */
+static int read_catalog(backup_task *t, purging *p)
+{
+    const catalog *c = &p->catalog;
+    int r = catalog_read(t, &p->catalog);
+    for (unsigned i = 0; r == 0 && i < c->objects.n; i++) {
+        record_name x = record_name_parse(c->objects.p[i].name, &t->arena);
+        if (x.kind == RECORD_MANIFEST &&
+            (!catalog_find(c, x.id.name) || map_get(&p->deleted, bytes_str(x.id.name))))
+            r = err_set(&t->err, ERR_IO,
+                        "nothing is purged, because the destination lists %s but has reported it "
+                        "as missing or deleted",
+                        c->objects.p[i].name);
+    }
+    return r;
+}
+
+static int sweep_as_leader(sweep *s, void *arg)
+{
+    find_dead_records(s->task, arg);
+    int r = delete_records(s, arg);
+    return r < 0 ? r : delete_logs(s, arg);
+}
+
 static int purge_as_leader(backup_task *t, void *arg)
 {
     purging *p = arg;
-    int r = catalog_read(t, &p->catalog);
-    if (r == 0)
+    int r = read_catalog(t, p);
+    /* A deletion by hand deletes no other backup, and may find the destination full. */
+    if (r == 0 && p->job->order.kind == OPERATION_BACKUP)
         r = apply_retention(t, p);
-    if (r == 0)
-        r = delete_records(t, p);
-    return r < 0 ? r : delete_logs(t, p);
+    if (r < 0 || (p->n_expired && (r = read_catalog(t, p)) < 0))
+        return r;
+    return sweep_run(t, SWEEP_LIST_OF_CLUSTER, p->job->order.skips_grace, sweep_as_leader, p);
+}
+
+static int co_fn purge_nodes(job *j, const purging *p)
+{
+    buf args = {0};
+    buf_u8(&args, j->order.skips_grace);
+    for (unsigned i = 0; i < p->catalog.objects.n; i++)
+        if (map_get(&p->dead, bytes_str(p->catalog.objects.p[i].name)))
+            buf_vbytes(&args, bytes_str(p->catalog.objects.p[i].name));
+    return job_run_step(j, STEP_PURGE, &args);
 }
 
 int co_fn purge(job *j, const char *deleted)
@@ -286,37 +357,13 @@ int co_fn purge(job *j, const char *deleted)
     must(j->op.ring);
     for (unsigned i = 0; i < j->op.n; i++)
         must(j->op.nodes[i].claimed || j->op.nodes[i].lost); /* may_be_running relies on it */
-    purging p = {j, .deleted.arena = &j->task.arena};
+    purging p = {j, .deleted.arena = &j->task.arena, .dead.arena = &j->task.arena};
     if (deleted)
         map_put(&p.deleted, bytes_str(deleted), &p);
     int r = task_run(&j->task, purge_as_leader, &p);
-    for (unsigned i = 0; i < p.catalog.n; i++) {
-        const char *name = p.catalog.entries[i].manifest.id.name;
-        if (!map_get(&p.deleted, bytes_str(name)))
-            continue;
-        job_say(j, "Deleted backup %s, which is beyond backup_retention", name);
-        job_audit(j, "backup_retention: delete", name);
+    for (unsigned i = 0; i < p.n_expired; i++) {
+        job_say(j, "Deleted backup %s, which is beyond backup_retention", p.expired[i]);
+        job_audit(j, "backup_retention: delete", p.expired[i]);
     }
-    return r < 0 ? r : job_run_step(j, STEP_PURGE, &(buf){0});
-}
-
-static int delete_manifest(backup_task *t, void *arg)
-{
-    backup_manifest m;
-    int r = catalog_read_manifest(t, arg, &m);
-    if (r < 0 && r != ERR_CORRUPT && r != ERR_CONFIG)
-        return r;
-    return object_remove(t->destination, manifest_object(arg, &t->arena), &t->err);
-}
-
-int co_fn lead_delete(job *j)
-{
-    int r = job_claim(j);
-    if (r < 0 || (r = job_check_writer(j)) < 0 ||
-        (r = task_run(&j->task, delete_manifest, (void *)j->name)) < 0)
-        return r;
-    job_say(j, "Deleted backup %s", j->name);
-    if (purge(j, j->name) < 0)
-        job_say(j, "Its SSTables remain until a later purge: %s", j->task.err.text);
-    return 0;
+    return r < 0 ? r : purge_nodes(j, &p);
 }

@@ -55,10 +55,13 @@ static const char *default_name(backup_task *t, const catalog *c)
 int co_fn job_check_writer(job *j)
 {
     backup_task *t = &j->task;
-    int r = j->order.takes_over ? writer_take_over(t) : writer_check(t);
+    int co_fn (*check)(backup_task *) = j->order.takes_over                 ? writer_take_over
+                                        : j->order.kind == OPERATION_DELETE ? writer_check_deletion
+                                                                            : writer_check;
+    int r = check(t);
     if (r == ERR_TIMEOUT)
         job_say(j, "Waiting, because %s", t->err.text);
-    for (; r == ERR_TIMEOUT; r = writer_check(t))
+    for (; r == ERR_TIMEOUT; r = check(t))
         env_sleep_us(t->node->home, WRITER_PAUSE_US);
     return r;
 }
@@ -247,11 +250,10 @@ static int check_host(backup_task *lane, void *arg, size_t i)
                    h->address, arena_strdup(&lane->arena, lane->err.text));
 }
 
-static void add_incomplete(taking *x, const char *table_name)
+static void add_incomplete(taking *x, const char *name)
 {
     backup_manifest *m = &x->manifest;
     arena *a = &x->job->task.arena;
-    const char *name = arena_str(a, bytes_of(table_name, strcspn(table_name, ".")));
     if (manifest_lacks_keyspace(m, name))
         return;
     const char **all = arena_array(a, const char *, m->n_incomplete + 1);
@@ -261,7 +263,8 @@ static void add_incomplete(taking *x, const char *table_name)
     m->incomplete = all;
 }
 
-/* The parts say where the nodes that took part had corrupt SSTables, or lacked rows. */
+/* The parts say where the nodes that took part had corrupt SSTables, or lacked rows. A keyspace is
+ * incomplete if any of its ranges may lack a write at QUORUM. */
 static int co_fn check_completeness(taking *x)
 {
     backup_task *t = &x->job->task;
@@ -270,8 +273,7 @@ static int co_fn check_completeness(taking *x)
     if (r < 0 || (r = task_run(t, contents_assess, &contents)) < 0)
         return r;
     for (unsigned i = 0; i < contents.n_gaps; i++)
-        if (contents.gaps[i].lost.n)
-            add_incomplete(x, contents.gaps[i].name);
+        add_incomplete(x, contents.gaps[i].keyspace);
     if (x->shortfall.n)
         return 0;
     x->shortfall.text = coverage_summary(&contents, false, &t->arena);

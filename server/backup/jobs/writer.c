@@ -131,7 +131,13 @@ void co_fn writer_load(writer *w)
 
 /* ---- one check ---- */
 
-typedef enum intent { INTENT_RENEW, INTENT_CLAIM, INTENT_TAKE_OVER, INTENT_FOLLOW } intent;
+typedef enum intent {
+    INTENT_RENEW,
+    INTENT_CLAIM,
+    INTENT_DELETE,
+    INTENT_TAKE_OVER,
+    INTENT_FOLLOW
+} intent;
 
 typedef struct check {
     intent intent;
@@ -322,6 +328,8 @@ static void co_fn note_rival(writer *w, int64_t seen_ms)
         save_state(w, &s, &(err_info){0});
 }
 
+/* Judges the destination, and renews the record of this node. Returns 1 if another claim has won.
+ */
 static int co_fn check_once(writer *w, backup_task *t, intent i, const uuid *cluster)
 {
     node *n = w->node;
@@ -340,8 +348,8 @@ static int co_fn check_once(writer *w, backup_task *t, intent i, const uuid *clu
         return r;
     if (x.displaces || x.is_replacement)
         r = shipper_note_replacement(n->backups->shipper, &t->err);
-    if (r == 0 && x.renews)
-        r = task_run(t, announce, &x);
+    if (r == 0 && x.renews && (r = task_run(t, announce, &x)) == ERR_NO_SPACE && i == INTENT_DELETE)
+        return 0;
     x.state.confirmed = x.state.token;
     return r != 0 ? r : save_state(w, &x.state, &t->err);
 }
@@ -368,6 +376,11 @@ static int co_fn run_check(backup_task *t, intent i, const uuid *cluster)
 int co_fn writer_check(backup_task *t)
 {
     return run_check(t, INTENT_CLAIM, NULL);
+}
+
+int co_fn writer_check_deletion(backup_task *t)
+{
+    return run_check(t, INTENT_DELETE, NULL);
 }
 
 int co_fn writer_take_over(backup_task *t)

@@ -18,6 +18,8 @@ void writer_start(writer *w, background *tasks);
 
 /* Claims a destination that has no owner. */
 int co_fn writer_check(backup_task *t);
+/* The same, but it passes if the destination has no room for the record of this node. */
+int co_fn writer_check_deletion(backup_task *t);
 /* Also claims one that has another owner, and a host id that another data directory has used. */
 int co_fn writer_take_over(backup_task *t);
 /* For a node in the ring of a leader that has passed its check as a writer of this cluster. */

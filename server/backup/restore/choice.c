@@ -5,7 +5,7 @@
 #include "server/backup/jobs/placement.h"
 #include "server/core/state.h"
 
-enum { PIN_MS = 24 * 3600 * 1000 };
+enum { PIN_MS = 7 * 24 * 3600 * 1000 };
 
 typedef struct choice {
     restore_plan *plan;
@@ -102,6 +102,7 @@ static int choose(backup_task *t, void *arg)
         return r;
     e = catalog_find(&c, m->id.name);
     x->is_own = e && e->is_own;
+    x->plan->was_pinned = e && e->pinned_until_ms;
     if (o->at_ms && o->at_ms < m->frozen_ms)
         return err_set(&t->err, ERR_INVALID,
                        "the backup has writes up to %s, which is after the point in time. Name an "
@@ -125,14 +126,31 @@ static int co_fn describe_cluster(backup_task *t, choice *x)
     return state_get(n, RESTORED_KEY, &t->arena, &x->restored_leader, &t->err);
 }
 
-static int put_pin(backup_task *t, void *arg)
+/* The ring tells clusters apart that run the same command. */
+static const char *pin_of(const restore_plan *p, int64_t until_ms, arena *a)
 {
-    return object_put_bytes(t->destination, arg, BYTES_EMPTY, &t->err);
+    return pin_object(p->manifest.id.name, until_ms, p->order.id ^ ring_version(p->job->op.ring),
+                      a);
 }
 
-static int remove_pin(backup_task *t, void *arg)
+static int put_pin(backup_task *t, void *arg)
 {
-    return object_remove(t->destination, arg, &t->err);
+    return object_put_bytes(t->destination, pin_of(arg, task_now_ms(t) + PIN_MS, &t->arena),
+                            BYTES_EMPTY, &t->err);
+}
+
+/* Also those of interrupted runs. */
+static int remove_pins(backup_task *t, void *arg)
+{
+    const restore_plan *p = arg;
+    object_listing all;
+    int r = catalog_list_backup(t, p->manifest.id.name, &all);
+    for (unsigned i = 0; r == 0 && i < all.n; i++) {
+        record_name x = record_name_parse(all.p[i].name, &t->arena);
+        if (strcmp(all.p[i].name, pin_of(p, x.pinned_until_ms, &t->arena)) == 0)
+            r = object_remove(t->destination, all.p[i].name, &t->err);
+    }
+    return r;
 }
 
 int co_fn restore_choose_backup(restore_plan *p)
@@ -147,14 +165,10 @@ int co_fn restore_choose_backup(restore_plan *p)
     p->order.id = identify(&j->order, &p->manifest.id);
     if (!x.is_own)
         job_say(j, "Backup %s is of another cluster, '%.100s'", j->name, p->manifest.cluster_name);
-    if (x.is_own || j->order.is_dry_run)
-        return 0;
-    const char *pin = pin_object(j->name, task_now_ms(t) + PIN_MS, &t->node->host_id, &t->arena);
-    if (task_run(t, put_pin, (void *)pin) == 0)
-        p->pin = pin;
-    else
-        job_say(j, "That cluster's backup_retention may delete it during the download: %s",
-                t->err.text);
+    p->is_pinned = !j->order.is_dry_run && task_run(t, put_pin, p) == 0;
+    if (!p->is_pinned && !j->order.is_dry_run)
+        job_say(j, "%s backup_retention may delete it during the download: %s",
+                x.is_own ? "This cluster's" : "That cluster's", t->err.text);
     return 0;
 }
 
@@ -162,8 +176,7 @@ void co_fn restore_unpin(restore_plan *p)
 {
     backup_task *t = &p->job->task;
     err_info failure = t->err;
-    if (p->pin)
-        task_run(t, remove_pin, (void *)p->pin);
-    p->pin = NULL;
+    if (p->is_pinned)
+        task_run(t, remove_pins, p);
     t->err = failure;
 }

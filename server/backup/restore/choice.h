@@ -5,8 +5,8 @@
 #pragma once
 #include "server/backup/restore/plan.h"
 
-/* Sets the plan's manifest and the id of its order. Another cluster's backup gets a pin, which
- * keeps that cluster's retention from deleting it. */
+/* Sets the plan's manifest and the id of its order. The backup gets a pin, which keeps the
+ * retention from deleting it. */
 int co_fn restore_choose_backup(restore_plan *p);
-/* Removes the pin, if there is one. It lapses by itself if that fails. */
+/* For a restore that has nothing to resume. The pin lapses by itself if this fails. */
 void co_fn restore_unpin(restore_plan *p);

@@ -40,7 +40,8 @@ static bool is_restored(const planner *p, const char *name)
     const saved_role *here = role_set_role(&p->current, name);
     return is_whole(p) && saved &&
            (!here || p->plan->order.mode == RESTORE_REPLACE || !strcmp(here->hash, UNFINISHED) ||
-            (here->is_default && strcmp(here->hash, saved->hash) != 0));
+            (here->is_default &&
+             (strcmp(here->hash, saved->hash) != 0 || !saved->login || !saved->superuser)));
 }
 
 static bool will_exist(const planner *p, const char *role)
@@ -327,6 +328,43 @@ static void plan_replication(planner *p, const schema *after)
                    text);
 }
 
+static bool will_be_superuser(const planner *p, const char *name)
+{
+    const saved_role *r = role_set_role(is_restored(p, name) ? &p->saved : &p->current, name);
+    return r && r->superuser;
+}
+
+/* A new cluster's default role must not outlive the restore of a cluster that had dropped it. */
+static void drop_default_role(planner *p)
+{
+    const saved_role *here = role_set_role(&p->current, "cassandra");
+    bool has_other_superuser = false;
+    if (!here || !here->is_default || !p->saved.n_roles || role_set_role(&p->saved, here->name))
+        return;
+    for (unsigned i = 0; i < p->saved.n_roles; i++)
+        has_other_superuser |= will_be_superuser(p, p->saved.roles[i]->name);
+    if (has_other_superuser)
+        script_add(p->script, SCRIPT_ROLE_CHANGE, "DROP ROLE IF EXISTS cassandra;");
+    script_add(p->script, SCRIPT_NOTE, "%s",
+               has_other_superuser
+                   ? "The default role cassandra is dropped, because the backup lacks it"
+                   : "Warning: the backup lacks the role cassandra, which keeps its default "
+                     "password here. It is the only superuser, so change that password");
+}
+
+/* Access to all data centers would be more than the role had, so that is left to the operator. */
+static void warn_of_data_centers(planner *p, const saved_role *r)
+{
+    const ring *now = p->plan->job->op.ring;
+    for (unsigned i = 0; i < now->n_dcs; i++)
+        if (!*r->datacenters || strstr(r->datacenters, script_string(p->script, now->dcs[i].name)))
+            return;
+    script_add(p->script, SCRIPT_NOTE,
+               "Warning: role %s has access only to the data centers %s, which this cluster lacks. "
+               "Change that with ALTER ROLE ... WITH ACCESS TO DATACENTERS",
+               r->name, r->datacenters);
+}
+
 unsigned grants_plan_roles(planner *p, const schema *after)
 {
     plan_replication(p, after);
@@ -335,9 +373,12 @@ unsigned grants_plan_roles(planner *p, const schema *after)
     add_facts(p, after);
     for (unsigned turn = 0; turn < TURNS; turn++)
         for (unsigned i = 0; i < p->saved.n_roles; i++)
-            if (is_restored(p, p->saved.roles[i]->name) && turn_of(p, p->saved.roles[i]) == turn)
+            if (is_restored(p, p->saved.roles[i]->name) && turn_of(p, p->saved.roles[i]) == turn) {
                 alter_role(p, p->saved.roles[i]);
+                warn_of_data_centers(p, p->saved.roles[i]);
+            }
     remove_facts(p, after, true);
+    drop_default_role(p);
     return restored;
 }
 

@@ -47,6 +47,7 @@ static int co_fn inspect_targets(restore_plan *p)
     if (r < 0 || (r = run_step(p, STEP_INSPECT)) < 0)
         return r;
     p->resumes = false;
+    p->is_inspected = true;
     for (unsigned i = 0; i < j->op.n; i++) {
         reader answer = reader_of(j->op.nodes[i].answer);
         p->resumes |= rd_u8(&answer);
@@ -77,6 +78,9 @@ static int co_fn prepare(restore_plan *p, restore_scripts *ret)
     int r = job_claim(j);
     if (r < 0 || (r = restore_plan_make(p)) < 0 || (r = check_targets(p, ret)) < 0)
         return r;
+    if (!j->order.keyspace && !p->saved.roles.n && node_requires_login(j->task.node))
+        job_say(j, "Warning: backup %s has no roles and permissions, so none are restored",
+                j->name);
     if (j->order.is_dry_run)
         return restore_download(p);
     job_say(j, "%s the restore of backup %s: downloading and checking %u table%s",
@@ -132,6 +136,7 @@ static int co_fn apply(restore_plan *p, const restore_scripts *all)
     return run_step(p, STEP_CLEAN);
 }
 
+/* The backup stays pinned if this run, or an earlier one, may have to be resumed. */
 int co_fn lead_restore(job *j)
 {
     backup_task *t = &j->task;
@@ -139,7 +144,6 @@ int co_fn lead_restore(job *j)
     restore_scripts scripts = {0};
     bool is_dry = j->order.is_dry_run;
     int r = prepare(&p, &scripts);
-    restore_unpin(&p);
     if (p.resumes)
         REACHED("an interrupted restore is resumed");
     bool changed = !is_dry && (p.resumes || r == 0);
@@ -147,6 +151,8 @@ int co_fn lead_restore(job *j)
         print_plan(&p, &scripts);
     else if (r == 0)
         r = apply(&p, &scripts);
+    if (r == 0 || (!changed && (p.is_inspected || !p.was_pinned)))
+        restore_unpin(&p);
     schema_unref(p.source);
     j->aftermath = changed ? "Run the same command again to resume" : "Nothing was changed";
     if (r < 0 || is_dry)

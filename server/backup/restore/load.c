@@ -35,6 +35,23 @@ static int read_mark(backup_task *t, void *arg)
     return 0;
 }
 
+typedef struct other_marks {
+    backup_task *task;
+    const char *kept;
+    int result;
+} other_marks;
+
+static void remove_other_mark(void *arg, const char *name)
+{
+    other_marks *x = arg;
+    backup_task *t = x->task;
+    const char *path = arena_printf(&t->arena, "%s/%s", staging_path(t, "begun"), name);
+    if (x->result == 0 && strcmp(path, x->kept) != 0)
+        x->result = env_unlink(t->node->home, path, &t->err);
+}
+
+/* Only the last restore that has begun can be resumed. The tables of an earlier one may have been
+ * restored again since, and be in use. */
 static int write_mark(backup_task *t, void *arg)
 {
     const restore_order *o = arg;
@@ -44,9 +61,13 @@ static int write_mark(backup_task *t, void *arg)
         r = env_sync_dir(e, staging_path(t, ""), &t->err);
     if (r == 0)
         r = env_sync_dir(e, staging_path(t, ".."), &t->err);
-    return r < 0
-               ? r
-               : env_write_file(e, mark_path(t, o->id), bytes_of(&(uint8_t){o->mode}, 1), &t->err);
+    other_marks others = {t, mark_path(t, o->id)};
+    if (r < 0 ||
+        (r = env_list(e, staging_path(t, "begun"), remove_other_mark, &others, &t->err)) < 0)
+        return r;
+    return others.result < 0
+               ? others.result
+               : env_write_file(e, others.kept, bytes_of(&(uint8_t){o->mode}, 1), &t->err);
 }
 
 static int remove_all(backup_task *t, void *arg)

@@ -21,8 +21,9 @@ typedef struct restore_plan {
     unsigned n_keyspaces;
     planned_keyspace *keyspaces;
     restore_order order;
-    const char *pin; /* see choice.h */
-    bool resumes;    /* the same command was interrupted after it had begun to change the cluster */
+    bool is_pinned, was_pinned; /* by this run, and before it; see choice.h */
+    bool is_inspected;          /* `resumes` is known */
+    bool resumes; /* the same command was interrupted after it had begun to change the cluster */
 } restore_plan;
 
 /* lead.c */

@@ -31,14 +31,17 @@ static int waive(job *j, int result)
 
 /* ---- the logs ---- */
 
-/* The replication may have changed since the backup. */
-static unsigned find_tolerance(const restore_plan *p, const schema *at_backup)
+/* The least of every replication that the keyspaces have had since the backup. */
+static unsigned find_tolerance(const restore_plan *p, const log_survey *s, const schema *at_backup)
 {
     unsigned least = UINT_MAX;
     for (const restore_target *x = p->order.targets; x < p->order.targets + p->order.n; x++) {
         const keyspace *ks = schema_table_by_id(p->source, &x->source)->in;
         const keyspace *before = schema_keyspace(at_backup, ks->name);
+        const keyspace_history *h = map_get(&s->keyspaces, bytes_str(ks->name));
         least = MIN(least, replication_tolerance(ks->placed));
+        if (h)
+            least = MIN(least, h->least_tolerance);
         if (before && before->placed)
             least = MIN(least, replication_tolerance(before->placed));
     }
@@ -101,11 +104,11 @@ static int check_durability(restore_plan *p, const log_survey *s, const keyspace
                             const schema *at_backup)
 {
     const keyspace *before = schema_keyspace(at_backup, ks->name);
-    const unsigned *changes = map_get(&s->durability_changes, bytes_str(ks->name));
-    unsigned settings = changes ? *changes : 0;
+    const keyspace_history *logged = map_get(&s->keyspaces, bytes_str(ks->name));
+    keyspace_history h = logged ? *logged : (keyspace_history){0};
     if (before)
-        settings |= before->durable_writes ? SET_DURABLE : SET_NOT_DURABLE;
-    if (settings == (SET_DURABLE | SET_NOT_DURABLE))
+        *(before->durable_writes ? &h.was_durable : &h.was_not_durable) = true;
+    if (h.was_durable && h.was_not_durable)
         return err_set(&p->job->task.err, ERR_INVALID,
                        "keyspace %s had durable_writes = false for a part of the time since the "
                        "backup, and the commit logs lack those writes. Choose an earlier time, a "
@@ -156,7 +159,7 @@ static void drop_later_segments(replay_plan *p)
 int co_fn point_in_time_plan(restore_plan *p, log_survey *s, const schema *at_backup)
 {
     job *j = p->job;
-    int r = waive(j, check_logs(p, s, find_tolerance(p, at_backup)));
+    int r = waive(j, check_logs(p, s, find_tolerance(p, s, at_backup)));
     for (unsigned i = 0; i < p->n_keyspaces && r == 0; i++)
         r = waive(j, check_durability(p, s, p->keyspaces[i].source, at_backup));
     for (unsigned i = 0; i < p->order.n && r == 0; i++)

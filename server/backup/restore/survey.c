@@ -1,11 +1,13 @@
 #include "server/backup/restore/survey.h"
 
+#include <limits.h>
 #include <sys/param.h>
 
 #include "coordinator/cluster/local_state.h"
 #include "coordinator/proposals/checkpoint.h"
 #include "server/backup/jobs/damage.h"
 #include "server/backup/jobs/internal.h"
+#include "server/backup/jobs/placement.h"
 #include "storage/restore/restore.h"
 
 /* The logs of this period after the point in time tell what became of its open proposals. */
@@ -67,16 +69,51 @@ static void note_state(backup_task *t, reading *x, const mutation *m, int64_t ti
     }
 }
 
-static void note_durability(backup_task *t, reading *x, const mutation *m)
+static const column *keyspace_column(const reading *x, const char *name)
 {
-    const column *durable = table_column(x->keyspaces_table, BYTES_LIT("durable_writes"));
-    const cell *set = m->n_rows ? row_find(m->rows, durable->id) : NULL;
-    unsigned *changes = map_get(&x->survey->durability_changes, m->key);
-    if (!set || set->value.n != 1)
-        return;
-    if (!changes)
-        map_put(&x->survey->durability_changes, m->key, changes = arena_new(&t->arena, unsigned));
-    *changes |= set->value.p[0] ? SET_DURABLE : SET_NOT_DURABLE;
+    return table_column(x->keyspaces_table, bytes_str(name));
+}
+
+/* The value that a mutation gives to a column; empty if it gives none. */
+static bytes value_set(const mutation *m, const column *c)
+{
+    const cell *set = m->n_rows ? row_find(m->rows, c->id) : NULL;
+    return set ? set->value : BYTES_EMPTY;
+}
+
+/* A replication that cannot be read tolerates nothing. */
+static unsigned tolerance_of(const column *c, bytes value, arena *a)
+{
+    option *p = NULL;
+    unsigned n = 0;
+    elements it;
+    replication parsed;
+    if (elements_open(c->type, value, &it, NULL) < 0)
+        return 0;
+    for (bytes name, text; elements_next(&it, &name) && elements_next(&it, &text);) {
+        p = arena_grow(a, p, n, sizeof *p);
+        p[n++] = (option){arena_str(a, name), arena_str(a, text)};
+    }
+    return !it.bad && replication_parse(&(options){n, p}, &parsed, NULL) == 0
+               ? replication_tolerance(&parsed)
+               : 0;
+}
+
+static void note_keyspace(backup_task *t, reading *x, const mutation *m)
+{
+    const column *replication_column = keyspace_column(x, "replication");
+    bytes durable = value_set(m, keyspace_column(x, "durable_writes"));
+    bytes wanted = value_set(m, replication_column);
+    keyspace_history *h = map_get(&x->survey->keyspaces, m->key);
+    if (!h) {
+        map_put(&x->survey->keyspaces, m->key, h = arena_new(&t->arena, keyspace_history));
+        h->least_tolerance = UINT_MAX;
+    }
+    if (durable.n)
+        *(durable.p[0] ? &h->was_durable : &h->was_not_durable) = true;
+    if (wanted.n)
+        h->least_tolerance =
+            MIN(h->least_tolerance, tolerance_of(replication_column, wanted, &x->scratch));
 }
 
 static int note_schema_change(backup_task *t, reading *x, const logged_mutation *logged)
@@ -87,7 +124,7 @@ static int note_schema_change(backup_task *t, reading *x, const logged_mutation 
         return r;
     *mutations_add(x->survey->schema_rows, &t->arena) = m;
     if (uuid_eq(m.table, x->keyspaces_table->id) && logged->time_ms >= x->start_ms)
-        note_durability(t, x, &m);
+        note_keyspace(t, x, &m);
     return 0;
 }
 
@@ -184,7 +221,7 @@ int survey_logs(backup_task *t, void *arg)
     s->holes = log_holes_find(&s->logs, s->backup, s->plan->at_ms, &t->arena);
     s->hosts = arena_array(&t->arena, surveyed_host, s->logs.n);
     s->skew_ms = 2 * t->node->config->clock_skew_warn_threshold_ms + SKEW_MARGIN_MS;
-    s->durability_changes = (map){.arena = &t->arena};
+    s->keyspaces = (map){.arena = &t->arena};
     arena_init_shared(&x.scratch, 4096);
     for (unsigned i = 0; i < s->logs.n && r == 0; i++) {
         x.host = &s->hosts[i];

@@ -23,6 +23,12 @@ typedef struct surveyed_host {
     int64_t checkpoint_ms, checkpoint_ballot_us;
 } surveyed_host;
 
+/* All settings that a keyspace was given. */
+typedef struct keyspace_history {
+    bool was_durable, was_not_durable;
+    unsigned least_tolerance; /* replication_tolerance; UINT_MAX: its replication was not set */
+} keyspace_history;
+
 typedef struct log_survey {
     const backup_manifest *backup;
     replay_plan *plan;      /* has at_ms; gets the events, and all segments that were read */
@@ -33,10 +39,8 @@ typedef struct log_survey {
     int64_t skew_ms;            /* the times of two trusted nodes differ by less */
     surveyed_host *hosts;       /* one for each log */
     segment_summary *summaries; /* one for each segment */
-    map durability_changes; /* names of keyspaces whose durable_writes was set after the backup */
+    map keyspaces; /* names to their keyspace_history, if they were altered after the backup */
 } log_survey;
-
-enum { SET_DURABLE = 1, SET_NOT_DURABLE = 2 }; /* the bits of an unsigned in durability_changes */
 
 /* A task_fn; arg is the survey. */
 int survey_logs(backup_task *t, void *arg);

@@ -223,6 +223,23 @@ void co_fn tables_plan_drop(planner *p, const restore_target *x)
     script_change_schema(p->script, (planned_statement){text, additions});
 }
 
+/* A replaced table keeps its grants, so it also keeps the masks that the backup's lacks. */
+static void keep_masks(planner *p, table *t, const table *old)
+{
+    column *all = arena_array(p->arena, column, t->n_columns);
+    for (unsigned i = 0; i < t->n_columns; i++) {
+        const column *here = table_column(old, t->columns[i].name_bytes);
+        all[i] = t->columns[i];
+        if (all[i].mask.call || !here || !here->mask.call)
+            continue;
+        all[i].mask = (column_mask){arena_strdup(p->arena, here->mask.call), here->mask.version};
+        script_add(p->script, SCRIPT_NOTE,
+                   "Column %s of %s.%s keeps its mask, which the backup lacks", all[i].name,
+                   t->keyspace, t->name);
+    }
+    t->columns = all;
+}
+
 /* A copy under another name gives its creator no permissions that the backup did not. */
 static void co_fn plan_creation(planner *p, const restore_target *x, const table *t, bool is_new)
 {
@@ -242,6 +259,8 @@ void co_fn tables_plan(planner *p, const restore_target *x)
     bool is_new = old ? is_unfinished(p, x, old) : !(p->plan->resumes && grants_exist(p, on));
     table *t = renamed(p, source, x->keyspace, x->name);
     name_indexes(p, t);
+    if (creates && old)
+        keep_masks(p, t, old);
     if (creates)
         plan_creation(p, x, t, is_new);
     if (p->script->result < 0 || (p->script->result = check_fit(p, x)) < 0)

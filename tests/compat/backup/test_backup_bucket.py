@@ -81,7 +81,7 @@ def test_more_objects_than_one_listing_holds(bucket):
         cluster.execute('DROP KEYSPACE ks')
         cluster.tool('deletebackup', 'many')
         cluster.tool('verifybackup', 'same')
-        cluster.tool('deletebackup', 'same')
+        cluster.tool('deletebackup', 'same', '--now')
         assert {key.split('/')[0] for key in bucket.keys()} == {'cluster'}
 
 
@@ -259,7 +259,7 @@ def run_with_kill(cluster, proxy, step, victim, *command):
 
 @pytest.mark.parametrize('victim', [0, 2], ids=['leader', 'other'])
 def test_a_kill_at_each_step_of_a_backup(bucket, victim):
-    with on(bucket.url, 3, 'backup_retention: 2\nbackup_retention_includes_manual: true\n') as cluster:
+    with on(bucket.url, 3, 'backup_retention: 2\nbackup_retention_includes_manual: true\nbackup_purge_grace: 0s\n') as cluster:
         cluster.fill_shop()
         expected = {}
         for i, step in enumerate(['GET .*backups%2F', r'PUT .*\.schema', r'PUT .*/backups/.*\.[0-9a-f-]{36}', 'PUT .*/data/',

@@ -21,7 +21,7 @@ def test_a_purge_keeps_the_sstables_of_a_part_that_it_cannot_read(tmp_path):
         cluster.tool('backup', '--name', 'deleted')
         part, = objects(tmp_path, 'backups/kept/*-*.*-*')
         with flipped(part):
-            output = cluster.tool('deletebackup', 'deleted')
+            output = cluster.tool('deletebackup', 'deleted', '--now')
         cluster.tool('restore', 'kept', '--keyspace', 'ks', '--as', 'restored')
         assert cluster.rows('SELECT * FROM restored.t') == [(1,)]
         assert 'no SSTables are deleted while backup kept cannot be read' in output

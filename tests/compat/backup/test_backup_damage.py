@@ -254,7 +254,9 @@ def test_a_node_that_joined_without_its_rows_is_incomplete(tmp_path):
         cluster.execute(f"{KEYSPACE.format('ks', 1)}; {TABLE.format('ks.t')}; INSERT INTO ks.t (k) VALUES (1)")
         cluster.nodes[1].start()
         cluster.wait_states({'UN': 2})
-        assert 'ks.t may lack writes' in cluster.tool('backup')
+        assert 'ks.t may lack writes' in cluster.refusal('backup', '--name', 'b')
+        assert cluster.backups()['b']['incomplete_keyspaces'] == ['ks']
+        assert '--allow-missing' in cluster.refusal('restore', 'b', '--keyspace', 'ks', '--as', 'copy')
     finally:
         cluster.disconnect()
         cluster.remove()

@@ -24,7 +24,7 @@ TABLE = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 're
 
 
 def test_the_cluster_follows_its_schedule(tmp_path):
-    with started(2, tmp_path.as_uri(), 'backup_schedule: 1s\nbackup_retention: 2\n' + ENABLED) as cluster:
+    with started(2, tmp_path.as_uri(), 'backup_schedule: 1s\nbackup_retention: 2\nbackup_purge_grace: 1s\n' + ENABLED) as cluster:
         cluster.execute(f'{TABLE}; INSERT INTO ks.t (k) VALUES (1)')
         truncated = eventually(lambda: objects(tmp_path, 'data/*/*'))
         cluster.execute('TRUNCATE ks.t; INSERT INTO ks.t (k) VALUES (2)')
@@ -49,7 +49,7 @@ def test_the_cluster_follows_its_schedule(tmp_path):
 
 
 def test_retention_by_age_spares_the_newest_and_a_backup_that_is_being_restored():
-    settings = 'backup_retention: 1s\nbackup_retention_includes_manual: true\n'
+    settings = 'backup_retention: 1s\nbackup_retention_includes_manual: true\nbackup_purge_grace: 0s\n'
     keys, resume = {'AWS_ACCESS_KEY_ID': 'id', 'AWS_SECRET_ACCESS_KEY': 'secret'}, threading.Event()
     with (mock_bucket() as bucket, started(1, bucket.url, settings, environment=keys) as cluster,
           started(1, bucket.url, environment=keys) as other, ThreadPoolExecutor() as pool):
@@ -72,7 +72,7 @@ def test_retention_by_age_spares_the_newest_and_a_backup_that_is_being_restored(
 
 
 def test_retention_spares_backups_taken_by_hand(tmp_path):
-    with started(1, tmp_path.as_uri(), CONTINUOUS + 'backup_schedule: 1s\nbackup_retention: 1\n') as cluster:
+    with started(1, tmp_path.as_uri(), CONTINUOUS + 'backup_schedule: 1s\nbackup_retention: 1\nbackup_purge_grace: 1s\n') as cluster:
         cluster.execute(TABLE.replace('2', '1') + '; INSERT INTO ks.t (k) VALUES (1)')
         cluster.tool('backup', '--name', 'kept')
         at = cluster.uploaded_moment(0)

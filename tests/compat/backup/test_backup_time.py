@@ -66,6 +66,7 @@ def test_other_replicas_stand_in_for_a_segment(tmp_path):
     with started(3, tmp_path.as_uri(), CONTINUOUS) as cluster:
         cluster.execute(TABLE % 3)
         cluster.tool('backup', '--name', 'b')
+        cluster.execute(KEYSPACE.replace('CREATE', 'ALTER') % 3)
         cluster.uploaded_moment(0, 1, 2)
         cluster.execute("INSERT INTO ks.t (k, v) VALUES (1, textAsBlob('a needle'))")
         at = cluster.uploaded_moment(0, 1, 2)
@@ -77,6 +78,39 @@ def test_other_replicas_stand_in_for_a_segment(tmp_path):
                 assert cluster.rows('SELECT k FROM ks.again') == [(1,)]
                 with flipped(second):
                     assert name in cluster.refusal('restore', '--at', at, '--replace')
+
+
+def test_no_replica_stands_in_for_the_time_of_a_lower_factor(tmp_path):
+    with started(3, tmp_path.as_uri(), CONTINUOUS + 'auto_replication_change: false\n') as cluster:
+        cluster.execute(TABLE % 3)
+        cluster.tool('backup')
+        cluster.execute(KEYSPACE.replace('CREATE', 'ALTER') % 1)
+        cluster.uploaded_moment(0, 1, 2)
+        cluster.execute("INSERT INTO ks.t (k, v) VALUES (1, textAsBlob('a needle'))")
+        cluster.uploaded_moment(0, 1, 2)
+        cluster.execute(KEYSPACE.replace('CREATE', 'ALTER') % 3)
+        at = cluster.uploaded_moment(0, 1, 2)
+        assert restored(cluster, at) == [1]
+        only, = [path for path in objects(tmp_path, 'log/*/0*[0-9]') if b'a needle' in path.read_bytes()]
+        with changed(only, None):
+            assert only.name[:13] in cluster.refusal('restore', '--at', at, '--replace')
+
+
+def test_logs_use_a_new_key_without_a_restart(tmp_path):
+    key, old, new = tmp_path / 'key', 'a' * 64, 'b' * 64
+    key.write_text(old)
+    with started(1, (tmp_path / 'backups').as_uri(), CONTINUOUS + f'backup_key_file: {key}\n') as cluster:
+        cluster.execute(TABLE % 1)
+        cluster.tool('backup', '--name', 'old')
+        cluster.uploaded_moment(0)
+        for k, keys in enumerate([f'{new}\n{old}', new]):
+            (tmp_path / 'next').write_text(keys)
+            (tmp_path / 'next').replace(key)
+            if old in keys:
+                cluster.tool('backup', '--name', 'new')
+                cluster.tool('deletebackup', 'old', '--now')
+            cluster.execute(f'INSERT INTO ks.t (k) VALUES ({k})')
+        assert restored(cluster, cluster.uploaded_moment(0)) == [0, 1]
 
 
 def test_the_lost_end_of_a_removed_nodes_log(tmp_path):

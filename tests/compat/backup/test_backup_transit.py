@@ -73,7 +73,7 @@ def test_a_bit_that_flips_in_transit_is_sent_again(ring, at):
     assert cluster.rows('SELECT * FROM ks.copy') == ring.rows
     bucket.reset()
     cluster.tool('verifybackup', 'flipped')
-    cluster.tool('deletebackup', 'flipped')
+    cluster.tool('deletebackup', 'flipped', '--now')
 
 
 @pytest.mark.parametrize('is_flipped', [False, True])
@@ -123,7 +123,7 @@ def test_a_conflict_is_retried(ring):
     seen = set()
     ring.bucket.fault = lambda x: x.method != 'GET' and x[:2] not in seen and (seen.add(x[:2]), error(409, 'OperationAborted'))[1]
     ring.cluster.tool('backup', '--name', 'conflict')
-    ring.cluster.tool('deletebackup', 'conflict')
+    ring.cluster.tool('deletebackup', 'conflict', '--now')
     assert not any('conflict' in key for key in list(ring.bucket.objects))
 
 

@@ -16,7 +16,7 @@ from waiting import eventually
 pytestmark = pytest.mark.backups
 TABLE = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
     CREATE TABLE ks.t (k int PRIMARY KEY); INSERT INTO ks.t (k) VALUES (%d)'''
-KEEP_ONE = 'backup_retention: 1\nbackup_retention_includes_manual: true\n'
+KEEP_ONE = 'backup_retention: 1\nbackup_retention_includes_manual: true\nbackup_purge_grace: 0s\n'
 
 
 def contents(directory):

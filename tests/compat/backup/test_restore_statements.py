@@ -258,6 +258,18 @@ def test_a_resumed_restore_completes_its_tables(cluster):
     assert grants(cluster, 'app') == {('<table shop.u>', 'MODIFY')}
 
 
+def test_a_later_restore_ends_an_interrupted_one(cluster):
+    cluster.execute(TABLE)
+    backup(cluster)
+    cluster.execute('DROP KEYSPACE shop')
+    with failing_load(cluster, 'shop'):
+        assert 'again to resume' in restore(cluster, 'keyspace=shop', ROOT_LOGIN)
+    assert 'is complete' in restore(cluster, 'table=shop.u&mode=replace', ROOT_LOGIN)
+    cluster.execute('TRUNCATE shop.u; INSERT INTO shop.u (k, c) VALUES (7, 7)')
+    assert 'existing data would be changed' in restore(cluster, 'keyspace=shop', ROOT_LOGIN)
+    assert cluster.execute('SELECT k FROM shop.u') == [(7,)]
+
+
 def test_merge_leaves_a_role_alone_and_replace_makes_it_the_backups(cluster):
     cluster.session.execute(HIDE.format('shop', 'text', 'x'))
     cluster.execute('''CREATE ROLE "it's"; CREATE ROLE later; GRANT "it's" TO op; GRANT app TO op; GRANT "it's" TO app;

@@ -43,7 +43,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class MockBucket(http.server.ThreadingHTTPServer):
-    """The bucket `b`. fault(request) may return an error(); in_transit(request, content) may change a body that is not empty."""
+    """The bucket `b`. fault(request) may return an error(); in_transit(request, content) may change a body that is not empty;
+    lists(key) may hide an object from listings."""
 
     def __init__(self):
         super().__init__(('127.0.0.1', free_ports(1)[0]), Handler)
@@ -52,6 +53,7 @@ class MockBucket(http.server.ThreadingHTTPServer):
 
     def reset(self):
         self.requests, self.fault, self.change = [], lambda request: None, lambda request, content: content
+        self.lists = lambda key: True
 
     def in_transit(self, request, content):
         return self.change(request, content) if content else content
@@ -62,7 +64,7 @@ class MockBucket(http.server.ThreadingHTTPServer):
     def answer(self, request, query, body):
         if 'uploads' in query or not request.key:
             listed = [f'<Contents><Key>{key}</Key><Size>{len(content)}</Size></Contents>'
-                      for key, content in sorted(self.objects.items()) if key.startswith(query.get('prefix', [''])[0])]
+                      for key, content in sorted(self.objects.items()) if key.startswith(query.get('prefix', [''])[0]) and self.lists(key)]
             return 200, {}, f'<ListBucketResult><IsTruncated>false</IsTruncated>{"".join(listed)}</ListBucketResult>'.encode()
         if request.method == 'PUT':  # as with Object Lock
             if request.headers['Content-MD5'] != base64.b64encode(hashlib.md5(body).digest()).decode():

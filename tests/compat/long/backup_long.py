@@ -134,7 +134,7 @@ def check_backup(target, model, backup):
 
 def test_every_listed_backup_restores_to_the_model(tmp_path):
     cluster = BackupCluster(4, tmp_path.as_uri(), CONTINUOUS + 'backup_retention: 8\nbackup_schedule: 3s\n'
-                            'backup_retention_includes_manual: true\n')
+                            'backup_retention_includes_manual: true\nbackup_purge_grace: 2s\n')
     model, checked = Model(), {}
     try:
         for node in cluster.nodes[:3]:

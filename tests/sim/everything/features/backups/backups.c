@@ -23,6 +23,7 @@ static void configure(world *w, random_state *dice, buf *yaml)
     if (is_continuous)
         buf_printf(yaml, "backup_continuous: true\nbackup_continuous_interval: %us\n",
                    dice_one_in(dice, 4) ? 5 : 30);
+    buf_printf(yaml, "backup_purge_grace: %us\n", retention % 2 ? 0 : 30);
     if (schedule)
         buf_printf(yaml, "backup_schedule: '%s'\n", schedule);
     if (retention < 4)

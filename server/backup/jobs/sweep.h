@@ -1,0 +1,31 @@
+/* sweep.h: the only way in which a purge deletes an object that may hold data.
+ *
+ *   unused/cluster/list      the leader's: records, commit logs, and the SSTables of departed nodes
+ *   unused/nodes/<host id>   a node's SSTables
+ *
+ * A list says since when each purge has found an object unused. The object is deleted once that is
+ * backup_purge_grace ago, so one wrong listing deletes nothing.
+ *
+ * Owner:  the task's arena. Thread: these block; call them in a task_fn.
+ * Format: docs/internals/formats.md, "backup".
+ */
+#pragma once
+#include "base/map.h"
+#include "server/backup/catalog/catalog.h"
+
+typedef struct sweep {
+    backup_task *task;
+    const char *list;
+    int64_t now_ms, grace_ms;
+    map earlier; /* names to the int64_t since when they are unused */
+    buf waiting; /* the next list */
+} sweep;
+
+const char *sweep_list_of_node(const uuid *host, arena *a);
+#define SWEEP_LIST_OF_CLUSTER "unused/cluster/list"
+
+/* Calls fn, which reports all unused objects, and then replaces the list. */
+typedef int sweep_fn(sweep *s, void *arg);
+int sweep_run(backup_task *t, const char *list, bool skips_grace, sweep_fn *fn, void *arg);
+/* Deletes the object, or keeps it in the list. */
+int sweep_unused(sweep *s, const char *object);

@@ -1,0 +1,167 @@
+"""No deletion, retention or failed request destroys a good backup."""
+import contextlib
+import itertools
+import threading
+import time
+
+import pytest
+
+from admin_client import ask
+from backup_clusters import flipped, objects, started
+from buckets import VARIABLES
+from mock_bucket import error, mock_bucket
+
+TABLE = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
+    CREATE TABLE ks.t (k int PRIMARY KEY)'''
+KEEP_ONE = 'backup_retention: 1\nbackup_retention_includes_manual: true\n'
+NO_GRACE = 'backup_purge_grace: 0s\n'
+
+
+def succeeds(cluster, request):
+    return ask(cluster.nodes[0], f'POST /api/v1/backups/{request}').json['state'] == 'succeeded'
+
+
+def back_up(cluster, name, key):
+    """A backup with one row, in an SSTable of its own."""
+    cluster.execute(f'TRUNCATE ks.t; INSERT INTO ks.t (k) VALUES ({key})')
+    return succeeds(cluster, f'create?name={name}')
+
+
+def restored(cluster, name):
+    assert succeeds(cluster, f'restore?name={name}&table=ks.t&as=copy&mode=replace')
+    return cluster.rows('SELECT * FROM ks.copy')
+
+
+def kinds(bucket):
+    return {key.split('/')[0] for key in list(bucket.objects)}
+
+
+@pytest.fixture
+def make():
+    """A node on a new bucket, with the backup `kept`."""
+    def make_cluster(config=''):
+        bucket = stack.enter_context(mock_bucket())
+        cluster = stack.enter_context(started(1, bucket.url, 'auto_snapshot: false\n' + config, environment=VARIABLES))
+        cluster.execute(TABLE)
+        assert back_up(cluster, 'kept', 1)
+        return cluster, bucket
+    with contextlib.ExitStack() as stack:
+        yield make_cluster
+
+
+def test_a_deletion_can_be_undone_until_it_is_made_final(make):
+    cluster, bucket = make(KEEP_ONE)
+    assert back_up(cluster, 'next', 2) and list(cluster.backups()) == ['next']
+    assert '--undo' in cluster.tool('deletebackup', 'next') and not cluster.backups()
+    for name, key in ('kept', 1), ('next', 2):
+        cluster.tool('deletebackup', name, '--undo')
+        assert restored(cluster, name) == [(key,)]
+    assert list(cluster.backups()) == ['kept', 'next'] and 'unused' not in kinds(bucket)
+    assert 'exists' in cluster.refusal('deletebackup', 'kept', '--undo')
+    cluster.tool('deletebackup', 'kept')
+    cluster.tool('deletebackup', 'kept', '--now')
+    assert 'no deleted backup' in cluster.refusal('deletebackup', 'kept', '--undo')
+    cluster.tool('deletebackup', 'next', '--now')
+    assert kinds(bucket) == {'cluster'}
+
+
+def test_unused_objects_go_after_the_grace_period(make):
+    cluster, bucket = make('backup_purge_grace: 1s\n')
+    stored = {key for key in bucket.objects if not key.startswith('cluster/') and not key.endswith('/manifest')}
+    cluster.tool('deletebackup', 'kept')
+    assert stored <= set(bucket.objects)
+    time.sleep(1.1)
+    assert back_up(cluster, 'next', 2) and not stored & set(bucket.objects) and 'unused' not in kinds(bucket)
+
+
+@pytest.mark.parametrize('hidden', ['backups/kept/manifest', 'backups/kept/1', 'backups/kept/'])
+def test_an_incomplete_listing_deletes_nothing(make, hidden):
+    cluster, bucket = make('backup_purge_grace: 1s\n')
+    for key in 2, 3:
+        bucket.lists = lambda key: not key.startswith(hidden)
+        assert back_up(cluster, f'blind{key}', key)
+        bucket.reset()
+        time.sleep(1.1)
+        assert back_up(cluster, f'seeing{key}', key)
+    assert restored(cluster, 'kept') == [(1,)]
+
+
+FAULTS = {'gateway': (404, {}, b'Not Found'), 'absent': error(404, 'NoSuchKey'), 'denied': error(403, 'InvalidObjectState'),
+          'full': error(507, 'StorageFull')}
+
+
+@pytest.mark.backups
+@pytest.mark.parametrize('command', ['create?name=swept', 'delete?name=other', 'verify?name=kept',
+                                     'restore?name=kept&table=ks.t&as=copy&mode=replace'])
+@pytest.mark.parametrize('fault', FAULTS)
+def test_each_request_fails_in_turn(make, fault, command):
+    """Without a grace period, so that the first wrong conclusion shows."""
+    cluster, bucket = make(NO_GRACE)
+    for failing in itertools.count():
+        assert back_up(cluster, 'other', 2)
+        cluster.execute('TRUNCATE ks.t; INSERT INTO ks.t (k) VALUES (3)')
+        numbers = itertools.count()
+        bucket.fault = lambda request: next(numbers) == failing and FAULTS[fault]
+        succeeded = succeeds(cluster, command)
+        bucket.reset()
+        listed = set(cluster.backups())
+        assert 'kept' in listed and ('swept' in listed or not (succeeded and 'swept' in command))
+        for name in listed:
+            assert restored(cluster, name) == [({'kept': 1, 'other': 2, 'swept': 3}[name],)], (failing, name)
+        assert all(succeeds(cluster, f'delete?name={name}') for name in listed - {'kept'})
+        if next(numbers) <= failing:
+            assert succeeded and failing > 3
+            break
+
+
+@pytest.mark.parametrize('fault', ['gateway', 'absent'])
+@pytest.mark.parametrize('record', ['backups/kept/manifest', 'backups/kept/1'])
+def test_a_listed_record_that_is_not_returned_stops_the_purge(make, fault, record):
+    cluster, bucket = make(NO_GRACE)
+    assert back_up(cluster, 'other', 2)
+    bucket.fault = lambda request: request.key.startswith(record) and FAULTS[fault]
+    assert 'remain until a later purge' in cluster.tool('deletebackup', 'other')
+    bucket.reset()
+    assert restored(cluster, 'kept') == [(1,)]
+
+
+def test_a_full_destination_can_be_emptied(make):
+    """After a restart, the node first tries to renew its record."""
+    cluster, bucket = make()
+    bucket.fault = lambda request: request.method == 'PUT' and FAULTS['full']
+    cluster.restart(0)
+    assert '--undo' not in cluster.tool('deletebackup', 'kept')
+    assert kinds(bucket) == {'cluster'}
+
+
+def test_a_backup_fails_if_a_reused_object_is_archived(make):
+    cluster, bucket = make()
+    bucket.fault = lambda request: request.method == 'GET' and request.key.startswith('data/') and FAULTS['denied']
+    assert 'InvalidObjectState' in cluster.refusal('backup')
+
+
+def test_retention_keeps_the_backup_of_an_interrupted_restore(make):
+    cluster, bucket = make(KEEP_ONE + NO_GRACE)
+    waiting, ended = threading.Event(), threading.Event()
+    bucket.fault = lambda request: request.key.startswith('data/') and (waiting.set(), ended.wait(60), None)[2]
+    ask(cluster.nodes[0], 'POST /api/v1/backups/restore?name=kept&table=ks.t&as=copy&mode=replace&wait=false')
+    assert waiting.wait(60)
+    cluster.nodes[0].kill()
+    ended.set()
+    bucket.reset()
+    cluster.restart(0)
+    assert back_up(cluster, 'next', 2) and restored(cluster, 'kept') == [(1,)]
+    assert back_up(cluster, 'last', 3) and list(cluster.backups()) == ['last']
+
+
+def test_a_damaged_backup_displaces_no_exact_one(tmp_path):
+    with started(1, tmp_path.as_uri(), KEEP_ONE.replace('1', '2') + NO_GRACE) as cluster:
+        cluster.execute(TABLE)
+        assert back_up(cluster, 'exact', 1)
+        before = set(objects(tmp_path, 'data/*/*'))
+        assert back_up(cluster, 'damaged', 2)
+        path, = set(objects(tmp_path, 'data/*/*')) - before
+        with flipped(path):
+            cluster.refusal('verifybackup', 'damaged')
+            assert back_up(cluster, 'last', 3)
+        assert list(cluster.backups()) == ['exact', 'damaged', 'last']
