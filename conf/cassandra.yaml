@@ -57,6 +57,9 @@ seed_provider:
 # Whether a node without data replaces the dead member that has its node_name. It refuses if that
 # member is alive, or if too few replicas remain (docs/operate/topology.md).
 # auto_replace: false
+# Whether a node that was decommissioned joins the ring again at its next start. One that was removed
+# or replaced does not, because it has kept rows that may have been deleted since.
+# auto_rejoin: false
 # The rate limit for streaming to other nodes. With 0 there is none. Streaming yields to client
 # requests in any case.
 # stream_throughput_outbound: 0MiB/s
@@ -224,6 +227,10 @@ rpc_port: 9160
 
 # Whether backup_retention also counts and deletes the backups that nodetool backup has taken.
 # backup_retention_includes_manual: false
+
+# How long an object in backup_destination must have been unused before it is deleted. Until then,
+# nodetool deletebackup --undo gets a deleted backup back.
+# backup_purge_grace: 12h
 
 # How often one node reads and checks all backups of the cluster, such as 7d, or never. The default
 # is seven intervals of backup_schedule, at most a week; without a schedule it is never.

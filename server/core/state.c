@@ -49,12 +49,13 @@ int co_fn state_put(node *n, const char *key, bytes value, err_info *err)
     return r < 0 ? r : storage_sync(n->storage, err);
 }
 
+/* A node that has left a ring founded by mistake has an SSTable, but a new host id. */
 void co_fn state_secure_identity(node *n)
 {
     const uuid *id = &local_state_table(n->fixed)->id;
     storage_table_stats stats;
     storage_stats(n->storage, id, &stats);
-    if (!stats.sstables)
+    if (!stats.sstables || n->first_start_us >= n->info.started_us)
         storage_flush(n->storage, id, &(err_info){0});
 }
 

@@ -25,6 +25,21 @@ int co_fn founding_load(node *n, err_info *err)
     return r;
 }
 
+int co_fn founding_note_members(node *n, err_info *err)
+{
+    if (n->cluster->standing != STANDING_NEW)
+        return 0;
+    ring *r = gossiper_ring(n->gossiper);
+    const char *address = NULL;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (i != r->local && r->endpoints[i].placed &&
+            !address_is_placeholder(r->endpoints[i].address))
+            address = r->endpoints[i].address;
+    int result = address ? state_put(n, JOINS_KEY, bytes_str(address), err) : 0;
+    ring_unref(r);
+    return result;
+}
+
 bool founding_is_allowed(const node *n)
 {
     return n->config->may_found_cluster && !*n->cluster->founding.seed;

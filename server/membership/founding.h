@@ -8,9 +8,11 @@
 #pragma once
 #include "server/core/node.h"
 
-/* Loads the address of the ring that a mistaken founder must join. Call it before gossip opens. */
+/* Loads the address of the ring that an earlier start has met. Call it before gossip opens. */
 int co_fn founding_load(node *n, err_info *err);
-/* False if may_found_cluster is off, or the node has already founded a ring by mistake. */
+/* For a new node that has asked its seeds. If they know a member, no later start founds a ring. */
+int co_fn founding_note_members(node *n, err_info *err);
+/* False if may_found_cluster is off, or an earlier start has met the node's cluster. */
 bool founding_is_allowed(const node *n);
 /* Tells gossip if this node's schema or roles have a history. A failed read is an error. */
 int co_fn founding_check_history(node *n, err_info *err);

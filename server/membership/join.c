@@ -103,6 +103,9 @@ static bool has_other_seeds(const node *n)
 static int co_fn ask_seeds(node *n, err_info *err)
 {
     int r = wait_for_seeds(n, err);
+    const int noted = founding_note_members(n, err);
+    if (noted < 0)
+        return noted;
     if (r == 0 && !founding_is_allowed(n) && !cluster_is_member(n) && !has_other_seeds(n))
         return err_set(err, ERR_CONFIG,
                        "This node has no data, and is its own only seed. Add a member of its "
@@ -221,8 +224,12 @@ int co_fn join_prepare(node *n, err_info *err)
 {
     must_be(n, NODE_MAGIC);
     coordinator_serve(n->coordinator, n->messaging);
-    /* The list of a node that never joined may name members that have left long ago. */
-    int r = n->cluster->standing == STANDING_NEW ? 0 : peer_list_load(n->cluster->peer_list, err);
+    /* The list of a node that is to join may name members that have left long ago. */
+    const bool rejoins =
+        cluster_has_left(n) && (n->config->override_decommission || n->config->auto_rejoin);
+    int r = n->cluster->standing == STANDING_NEW || rejoins
+                ? 0
+                : peer_list_load(n->cluster->peer_list, err);
     if (r == 0)
         r = membership_load(n->cluster->membership, err);
     if (r == 0)

@@ -75,10 +75,11 @@ int co_fn leaving_check_rejoin(node *n, err_info *err)
     }
     if (!cluster_has_left(n) && !removed)
         return 0;
-    if (n->config->override_decommission)
+    /* A removed node still counts its rows as its own, also those that were truncated since. */
+    const bool has_stale_rows = begins_with(status, "removed");
+    if (n->config->override_decommission || (n->config->auto_rejoin && !has_stale_rows))
         return reset_to_new(n, err);
-    return leaving_refuse_rejoin(
-        begins_with(status, "removed") ? "removed from the ring" : "decommissioned", err);
+    return leaving_refuse_rejoin(has_stale_rows ? "removed from the ring" : "decommissioned", err);
 }
 
 /* ---- shared by all operations ---- */

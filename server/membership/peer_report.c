@@ -92,7 +92,9 @@ int peer_report_handle(void *arg, request *rq, const message *q, buf *reply)
         put_overdue_tables(n, m, absence_s, reply);
     const endpoint *asker = ring_host(n->ring, &host);
     if (asks_if_up)
-        buf_u8(reply, asker && asker->alive && asker->generation >= generation);
+        buf_u8(reply, asker && asker->alive && asker->generation >= generation
+                          ? visibility_count_up(n->ring)
+                          : 0);
     return 0;
 }
 
@@ -120,7 +122,7 @@ static int decode(const report_round *x, bytes body, peer_report *p)
     p->position.generation = (int32_t)rd_be32(&in);
     p->position.checkpoint = rd_vint(&in);
     p->absence_s = (uint32_t)rd_vint(&in);
-    p->sees_asker_up = rd_left(&in) != 1 || rd_u8(&in); /* release 0.5.0 does not say */
+    p->n_up = rd_left(&in) == 1 ? rd_u8(&in) : 1; /* release 0.5.0 does not say */
     p->tables = arena_array(x->arena, overdue_table, rd_left(&in) / TABLE_BYTES_MIN + 1);
     while (rd_left(&in) && !in.bad) {
         overdue_table *t = &p->tables[p->n_tables++];

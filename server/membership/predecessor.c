@@ -132,12 +132,13 @@ static int check_complete(const node *n, const ring *r, const endpoint *old, err
 {
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
         if (e != old && e->placed && (e->is_owed || e->is_unrepaired || e->unstreamed))
-            return err_set(err, ERR_INVALID,
-                           "Cannot replace the member named %s now: too few replicas remain, "
-                           "because /%s lacks rows that it may have had. Mount its data directory, "
-                           "or start this node again when the verdict no longer reports that. To "
-                           "accept their loss, use -Dcassandra.replace_address_first_boot=%s",
-                           n->config->node_name, e->address, old->address);
+            return err_set(
+                err, ERR_INVALID,
+                "Cannot replace the member named %s now: too few replicas remain, "
+                "because /%s lacks rows that it may have had. Mount its data directory, "
+                "or retry after a repair. If the verdict says that /%s waits for this "
+                "member, accept their loss with -Dcassandra.replace_address_first_boot=%s",
+                n->config->node_name, e->address, e->address, old->address);
     return 0;
 }
 

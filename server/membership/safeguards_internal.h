@@ -87,7 +87,7 @@ typedef struct peer_report {
     int64_t clock_offset_us, round_trip_us;
     data_position position; /* of this node's previous run */
     int64_t absence_s;      /* only before this node has announced itself, like the tables */
-    bool sees_asker_up;     /* only after that */
+    uint8_t n_up;           /* only after that: its visibility_count_up; 0: the asker is down */
     unsigned n_tables;
     overdue_table *tables;
 } peer_report;
@@ -99,6 +99,8 @@ int peer_report_handle(void *arg, request *rq, const message *q, buf *reply);
 /* ---- visibility.c ---- */
 /* Asks the live members whether they see this node as up. Returns whether there are any. */
 bool co_fn visibility_check(safeguards *s);
+/* The members that this node sees as up, with itself; at most 255. */
+uint8_t visibility_count_up(const ring *r);
 
 /* ---- clock_skew.c ---- */
 /* Chooses the live peers to measure next; returns how many. */

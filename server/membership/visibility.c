@@ -4,6 +4,20 @@
 
 enum { WAIT_US = 3000000, FIRST_POLL_US = 5000 };
 
+static bool has_waited_enough(const safeguards *s)
+{
+    const node *n = s->node;
+    return env_mono_us(n->home) - s->visibility.since_us >= n->config->ring_delay_ms * 1000;
+}
+
+uint8_t visibility_count_up(const ring *r)
+{
+    unsigned count = 1;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        count += i != r->local && r->endpoints[i].alive && r->endpoints[i].placed;
+    return (uint8_t)(count < UINT8_MAX ? count : UINT8_MAX);
+}
+
 /* For a node that sees no member up. Its own network may be late, unless the peers' addresses have
  * answered. After ring_delay it serves anyway, because the peers may wait for it to be ready. */
 static bool is_surely_alone(const safeguards *s, const ring *r)
@@ -15,10 +29,10 @@ static bool is_surely_alone(const safeguards *s, const ring *r)
                         address_is_placeholder(e->address) ||
                         messaging_finds_port_closed(n->messaging, e->address) ||
                         messaging_finds_other_host(n->messaging, e->address);
-    return all_are_gone ||
-           env_mono_us(n->home) - s->visibility.since_us >= n->config->ring_delay_ms * 1000;
+    return all_are_gone || has_waited_enough(s);
 }
 
+/* A peer that sees more members up shows that this node has yet to reach a live one. */
 bool co_fn visibility_check(safeguards *s)
 {
     node *n = s->node;
@@ -35,7 +49,8 @@ bool co_fn visibility_check(safeguards *s)
     peer_reports_ask(s, reports, count, &a);
     bool is_seen = count || is_surely_alone(s, r);
     for (unsigned i = 0; i < count; i++)
-        is_seen &= reports[i].result == 0 && reports[i].sees_asker_up;
+        is_seen &= reports[i].result == 0 && reports[i].n_up &&
+                   (reports[i].n_up <= visibility_count_up(r) || has_waited_enough(s));
     s->visibility.is_pending = !is_seen;
     arena_done(&a);
     ring_unref(r);

@@ -61,6 +61,5 @@ wait_until "a ready node, because this pod's volume is empty" can_start
 founds=false
 if is_founder; then founds=true; fi
 export CASSANDRA_CONF=$conf CASSANDRA_BROADCAST_RPC_ADDRESS
-# With override_decommission, the volume of a node that has left the ring joins it again.
 exec docker-entrypoint.sh cassandra -f "-Dcassandra.settings.node_name=$POD" \
-    "-Dcassandra.settings.may_found_cluster=$founds" -Dcassandra.override_decommission=true
+    "-Dcassandra.settings.may_found_cluster=$founds" -Dcassandra.settings.auto_rejoin=true

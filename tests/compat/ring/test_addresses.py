@@ -89,6 +89,20 @@ def test_an_override_lets_it_rejoin_there(ring, command):
     assert is_ready(node) and read_rows(ring, node, level=CL.ALL) == ROWS
 
 
+def test_auto_rejoin_admits_only_a_decommissioned_node(ring):
+    first, second, node = ring.nodes[:3]
+    its_id = host_id(node)
+    ring.nodetool(node, 'decommission', '--force')
+    node.stop()
+    node.properties.append('-Dcassandra.settings.auto_rejoin=true')
+    node.start()
+    ring.wait_states({'UN': 3}, [first, second, node])
+    node.stop()
+    ring.nodetool(first, 'removenode', its_id)
+    node.launch()
+    assert 'removed from the ring' in exit_message(node)
+
+
 def test_a_node_whose_peers_are_silent_is_not_ready(ring):
     node, *peers = ring.nodes[:3]
     node.stop()

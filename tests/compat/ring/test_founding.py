@@ -47,6 +47,19 @@ def test_a_seed_bootstraps_and_a_member_starts_alone(ring):
     assert own_rows(ring, second, 'ks.t') == ROWS
 
 
+def test_a_seed_that_has_met_its_cluster_founds_none(ring):
+    first, second = ring.nodes
+    first.properties.append('-Dcassandra.settings.node_name=twin')
+    first.start()
+    set_seeds(second, second.host, first.host)
+    second.properties += ['-Dcassandra.settings.node_name=twin', '-Dcassandra.ring_delay_ms=3000']
+    with pytest.raises(RuntimeError, match='twin'):
+        second.start()
+    first.stop()
+    with pytest.raises(RuntimeError, match='no answer from'):
+        second.start()
+
+
 def start_alone(ring, node):
     """The node is a seed, and no other seed answers."""
     set_seeds(node, *(n.host for n in ring.nodes))
