@@ -293,9 +293,10 @@ static void settle_move(gossip *g, member *old, member *now, gossip_output *out)
 
 /* News of a run that the table lacks. `known` is that host's entry, or NULL. Returns NULL if the
  * news is not believed. */
-static member *take_new_run(gossip *g, member *known, const char *address, const gossip_node *n,
-                            int64_t now_us, gossip_output *out)
+static member *take_new_run(gossip *g, member *known, const gossip_node *n, int64_t now_us,
+                            gossip_output *out)
 {
+    const char *address = arena_str(&out->arena, n->address);
     member *m = members_find(g, address);
     if ((m && n->generation <= m->generation) || was_forgotten(g, address, n))
         return NULL;
@@ -316,30 +317,41 @@ static member *take_new_run(gossip *g, member *known, const char *address, const
     return m;
 }
 
+/* The same news, told under the placeholder address of its host. */
+static const gossip_node *under_placeholder(const gossip_node *n, uuid host, arena *a)
+{
+    char *placeholder = arena_alloc(a, INTERNODE_ADDRESS_MAX + 1);
+    gossip_node *copy = arena_new(a, gossip_node);
+    placeholder_format(host, placeholder);
+    *copy = *n;
+    copy->address = bytes_str(placeholder);
+    return copy;
+}
+
 /* News of an earlier run matters only if the host has left in it, and has restarted unaware. */
 static member *take_missed_departure(gossip *g, member *known, const gossip_node *n, int64_t now_us,
                                      gossip_output *out)
 {
-    char placeholder[INTERNODE_ADDRESS_MAX + 1];
     if (known->left || !told_has_left(n) ||
         !departure_outranks(n->generation, member_value(known, STATE_ADMITTED)))
         return NULL;
-    placeholder_format(known->host, placeholder);
+    n = under_placeholder(n, known->host, &out->arena);
     remove_member(g, known, "it had left the ring before it restarted", out);
-    return take_new_run(g, NULL, placeholder, n, now_us, out);
+    return take_new_run(g, NULL, n, now_us, out);
 }
 
 /* News with all states of another host. One run may be told under its address and under its
  * placeholder, because nodes learn of a displacement at different times. */
-static member *take_host(gossip *g, uuid host, const char *address, const gossip_node *n,
-                         int64_t now_us, gossip_output *out)
+static member *take_host(gossip *g, uuid host, const gossip_node *n, int64_t now_us,
+                         gossip_output *out)
 {
+    const char *address = arena_str(&out->arena, n->address);
     member *known = (member *)gossip_find_host(g, host);
     if (known && known->left && !told_has_left(n) && n->generation > known->generation &&
         departure_outranks(known->generation, told_value(n, STATE_ADMITTED)))
         return NULL;
     if (!known || n->generation > known->generation)
-        return take_new_run(g, known, address, n, now_us, out);
+        return take_new_run(g, known, n, now_us, out);
     if (n->generation < known->generation)
         return take_missed_departure(g, known, n, now_us, out);
     if (address_is_placeholder(address) && !address_is_placeholder(known->address)) {
@@ -349,22 +361,19 @@ static member *take_host(gossip *g, uuid host, const char *address, const gossip
     }
     if (address_is_placeholder(known->address) || known == members_find(g, address))
         return take_progress(g, known, n, now_us, out);
-    return told_is_newer(n, address, known) ? take_new_run(g, known, address, n, now_us, out)
-                                            : NULL;
+    return told_is_newer(n, address, known) ? take_new_run(g, known, n, now_us, out) : NULL;
 }
 
 /* The member that had this node's address stays in the ring, if peers will keep it too. */
 static void take_former_holder(gossip *g, uuid host, const gossip_node *n, int64_t now_us,
                                gossip_output *out)
 {
-    char placeholder[INTERNODE_ADDRESS_MAX + 1];
     const bool is_kept = g->shadowing && told_has_tokens(n) && members_may_displace(g, n);
     if (!is_kept && !gossip_find_host(g, host))
         return;
     if (is_kept)
         g->displaced = host;
-    placeholder_format(host, placeholder);
-    take_host(g, host, placeholder, n, now_us, out);
+    take_host(g, host, under_placeholder(n, host, &out->arena), now_us, out);
 }
 
 /* The first news of a run must have all states, because the rest would never be asked for. */
@@ -390,7 +399,7 @@ void gossip_believe(gossip *g, const gossip_node *n, int64_t now_us, gossip_outp
     if (members_quarantined(g, address, n->generation))
         return;
     if (is_whole)
-        m = take_host(g, host, address, n, now_us, out);
+        m = take_host(g, host, n, now_us, out);
     else
         m = m && n->generation == m->generation ? take_progress(g, m, n, now_us, out) : NULL;
     if (m && member_is_dead(m))
