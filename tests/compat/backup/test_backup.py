@@ -19,7 +19,8 @@ SIMPLE = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': %
 def source(tmp_path_factory):
     """Three nodes in the data center `east`, and their backup `first`."""
     directory = tmp_path_factory.mktemp('backups')
-    with started(3, directory.as_uri(), CONTINUOUS + 'hinted_handoff_enabled: false\nbackup_purge_grace: 0s\n', datacenter='east') as cluster:
+    settings = CONTINUOUS + 'hinted_handoff_enabled: false\nbackup_purge_grace: 0s\n'
+    with started(3, directory.as_uri(), settings, datacenter='east') as cluster:
         cluster.fill_shop()
         output = cluster.tool('backup', '--name', 'first', node=1)
         yield types.SimpleNamespace(cluster=cluster, directory=directory, shop=cluster.shop(), output=output)

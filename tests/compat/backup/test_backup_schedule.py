@@ -72,7 +72,8 @@ def test_retention_by_age_spares_the_newest_and_a_backup_that_is_being_restored(
 
 
 def test_retention_spares_backups_taken_by_hand(tmp_path):
-    with started(1, tmp_path.as_uri(), CONTINUOUS + 'backup_schedule: 1s\nbackup_retention: 1\nbackup_purge_grace: 1s\n') as cluster:
+    settings = CONTINUOUS + 'backup_schedule: 1s\nbackup_retention: 1\nbackup_purge_grace: 1s\n'
+    with started(1, tmp_path.as_uri(), settings) as cluster:
         cluster.execute(TABLE.replace('2', '1') + '; INSERT INTO ks.t (k) VALUES (1)')
         cluster.tool('backup', '--name', 'kept')
         at = cluster.uploaded_moment(0)

@@ -64,7 +64,8 @@ class MockBucket(http.server.ThreadingHTTPServer):
     def answer(self, request, query, body):
         if 'uploads' in query or not request.key:
             listed = [f'<Contents><Key>{key}</Key><Size>{len(content)}</Size></Contents>'
-                      for key, content in sorted(self.objects.items()) if key.startswith(query.get('prefix', [''])[0]) and self.lists(key)]
+                      for key, content in sorted(self.objects.items())
+                      if key.startswith(query.get('prefix', [''])[0]) and self.lists(key)]
             return 200, {}, f'<ListBucketResult><IsTruncated>false</IsTruncated>{"".join(listed)}</ListBucketResult>'.encode()
         if request.method == 'PUT':  # as with Object Lock
             if request.headers['Content-MD5'] != base64.b64encode(hashlib.md5(body).digest()).decode():
