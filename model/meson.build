@@ -2,7 +2,7 @@
 text_analysis = [cc.find_library('unistring'), cc.find_library('stemmer', static: true),
   dependency('libpcre2-8')]
 model_lib = static_library('model',
-  'consistency.c', 'key.c', 'mutation.c', 'paxos.c', 'token.c',
+  'consistency.c', 'password_format.c', 'key.c', 'mutation.c', 'paxos.c', 'token.c',
   'cdc/before.c', 'cdc/cdc_options.c', 'cdc/changes.c', 'cdc/deltas.c', 'cdc/generation.c', 'cdc/log_row.c',
   'cdc/log_table.c', 'cdc/short_ttl.c', 'cdc/streams.c',
   'index/analyzer.c', 'index/entries.c', 'index/index_options.c', 'index/vector_options.c',

@@ -1,7 +1,6 @@
 #include "cql/auth/password.h"
 
 #include <crypt.h>
-#include <ctype.h>
 #include <nettle/hmac.h>
 #include <nettle/memops.h>
 #include <stdio.h>
@@ -9,21 +8,7 @@
 
 #include "base/alloc.h"
 
-enum { PASSWORD_BYTES_USED = 72, SALT_BYTES = 16, COST_MIN = 4, COST_MAX = 31 };
-enum { PREFIX_CHARS = sizeof "$2a$10$" - 1 };
-
-unsigned password_hash_cost(bytes text)
-{
-    const uint8_t *p = text.p;
-    if (text.n != PASSWORD_HASH_CHARS || memcmp(p, "$2", 2) != 0 || !memchr("abxy", p[2], 4) ||
-        p[3] != '$' || !isdigit(p[4]) || !isdigit(p[5]) || p[6] != '$')
-        return 0;
-    for (size_t i = PREFIX_CHARS; i < text.n; i++)
-        if (p[i] > 'z' || !(isalnum(p[i]) || p[i] == '.' || p[i] == '/'))
-            return 0;
-    const unsigned cost = (p[4] - '0') * 10u + (p[5] - '0');
-    return cost >= COST_MIN && cost <= COST_MAX ? cost : 0;
-}
+enum { BCRYPT_BYTES_USED = 72, SALT_BYTES = 16 };
 
 /* ---- bcrypt ---- */
 
@@ -33,11 +18,15 @@ typedef struct hashing {
     password_hash hash;  /* "": libcrypt failed */
 } hashing;
 
+/* A password that libcrypt has no room for matches no SHA-512 hash. */
 static void run_bcrypt(void *arg)
 {
     hashing *h = arg;
+    const bool is_cut = h->setting[1] == '2' && h->password.n > BCRYPT_BYTES_USED;
+    const size_t n = is_cut ? BCRYPT_BYTES_USED : h->password.n;
+    if (n >= CRYPT_MAX_PASSPHRASE_SIZE)
+        return;
     struct crypt_data *data = xzalloc(sizeof *data);
-    const size_t n = h->password.n < PASSWORD_BYTES_USED ? h->password.n : PASSWORD_BYTES_USED;
     if (n)
         memcpy(data->input, h->password.p, n);
     const char *hash = crypt_rn(data->input, h->setting, data, sizeof *data);
@@ -78,7 +67,7 @@ int co_fn password_make_hash(const request *rq, bytes password, unsigned cost, p
 bool co_fn password_matches(env *e, const password_hash *hash, bytes password, unsigned cost)
 {
     const password_hash given = bcrypt(e, password, *hash->text ? hash->text : NULL, cost);
-    return *hash->text && memeql_sec(given.text, hash->text, PASSWORD_HASH_CHARS) &&
+    return *hash->text && memeql_sec(given.text, hash->text, strlen(hash->text) + 1) &&
            !has_zero_byte(password);
 }
 

@@ -1,21 +1,20 @@
 /* password.h: bcrypt hashes of passwords ("$2a$10$...", as Cassandra stores them).
  *
- * Like Cassandra, bcrypt uses the first 72 bytes of a password.
+ * Like Cassandra, bcrypt uses the first 72 bytes of a password. SHA-512 hashes are only verified.
  *
  * Thread: any worker. The co_fn functions run bcrypt on POOL_LOGINS, and their caller must hold a
  *         turn of the hash queue.
  */
 #pragma once
+#include "model/password_format.h"
 #include "runtime/request.h"
 
-enum { PASSWORD_HASH_CHARS = 60, PASSWORD_DIGEST = 32 };
+enum { PASSWORD_DIGEST = 32 };
 
 typedef struct password_hash {
-    char text[PASSWORD_HASH_CHARS + 1]; /* "": none */
+    char text[PASSWORD_HASH_CHARS_MAX + 1]; /* "": none */
 } password_hash;
 
-/* The log2 of its rounds; 0: the text is not a bcrypt hash. */
-unsigned password_hash_cost(bytes text);
 /* ERR_INVALID: the password contains a zero byte. ERR_SERVER: libcrypt failed. */
 int co_fn password_make_hash(const request *rq, bytes password, unsigned cost, password_hash *ret);
 /* Without a hash it is false, after as much work as a hash of `cost` takes. */

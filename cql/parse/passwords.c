@@ -60,12 +60,12 @@ static bool names_password(bytes word)
            bytes_eq_str_nocase(word, "pwd") || is_mistyped_password(word);
 }
 
-static bool has_bcrypt_hash(bytes text)
+static bool has_password_hash(bytes text)
 {
     for (bytes at = text; (at = find_word(at, "$2")).n >= 4; at = bytes_from(at, 2))
         if (isalpha(at.p[2]) && at.p[3] == '$')
             return true;
-    return false;
+    return find_word(text, "$6$").p;
 }
 
 /* The first test, which nearly all statements fail. It does not rely on quotes being balanced. */
@@ -80,7 +80,7 @@ static bool mentions_password(bytes text)
             (bytes_eq_str_nocase(before, "roles") && bytes_eq_str_nocase(word, "json")))
             return true;
     }
-    return has_bcrypt_hash(text);
+    return has_password_hash(text);
 }
 
 /* A string or quoted name with a password inside: JSON, or a statement within a statement. */
@@ -92,7 +92,7 @@ static bool encloses_password(bytes token)
     for (size_t i = 0; i < rest.n; i++)
         if (strchr("=:'\"$", rest.p[i]))
             return true;
-    return has_bcrypt_hash(token);
+    return has_password_hash(token);
 }
 
 /* ---- tokens ---- */
