@@ -167,7 +167,7 @@ static int check_keyspace(migration *m, const char *keyspace, err_info *e)
 }
 
 /* Reports row-level permissions, and a table that the target already has, and into which copy would
- * refuse to write. */
+ * refuse to write, or that differs in what copy leaves alone. */
 static int check_table(migration *m, const source_table *t, err_info *e)
 {
     cursor c;
@@ -189,8 +189,9 @@ static int check_table(migration *m, const source_table *t, err_info *e)
         if (layout_init(&l, m, t, &why) < 0)
             migrate_problem(m, "Cannot copy %s: %s", l.name, why.text);
         layout_done(&l);
+        r = existing_table_compare(m, t, e);
     }
-    return cursor_close(&c, e);
+    return cursor_close(&c, e) < 0 ? e->code : r;
 }
 
 int check_run(migration *m, err_info *e)

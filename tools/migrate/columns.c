@@ -128,8 +128,11 @@ static int compare_column(layout *l, const column_spec *c, unsigned position, er
     const layout_column *here = find_column(l, c->name);
     if (!here || (position < l->n_key && here != &l->columns[position]))
         return err_set(e, ERR_INVALID, "column %s %s", c->name, differs);
+    /* A further field would change the bytes of a partition key, and so its token. */
+    bool keeps_token = position >= l->n_partition || !type_mentions(c->type, TYPE_UDT) ||
+                       type_holds_values(here->type, c->type, &l->arena);
     if (type_holds_values(c->type, here->type, &l->arena) &&
-        !type_moves_fields(c->type, here->type))
+        !type_moves_fields(c->type, here->type) && keeps_token)
         return 0;
     type_contrast types = type_contrast_of(c->type, here->type, &l->arena);
     return err_set(e, ERR_INVALID, "column %s %s: it is %s on the source, but %s on the target%s",

@@ -16,6 +16,12 @@ static inline bool part_has(row_part part, const layout_column *c)
     return part & (c->is_static ? ROW_STATICS : ROW_REGULARS);
 }
 
+/* The number of key columns that identify the part. */
+static inline unsigned key_length(const layout *l, row_part part)
+{
+    return part == ROW_STATICS ? l->n_partition : l->n_key;
+}
+
 /* The first difference in a part of two rows, as verify prints it, or NULL. Either row may be NULL,
  * and then has null static columns. */
 const char *difference_of_row(const layout *l, row_part part, const bytes *source,

@@ -47,6 +47,7 @@ static int has_row(layout *l, int which, const char *query, const char *flag, er
     cursor c;
     bool found = false;
     cursor_open_system(&c, &l->m->sides[which], query, NULL, NULL, &l->arena);
+    c.may_be_void = true; /* as Cassandra answers an empty LIST */
     while (!found && cursor_next(&c))
         found = !flag || cursor_flag(&c, flag);
     int r = cursor_close(&c, e);
@@ -73,30 +74,58 @@ static int require_all_rows(layout *l, const source_table *t, err_info *e)
     return r < 0 ? r : 0;
 }
 
-int layout_require_unmask(layout *l, int which, const source_table *t, err_info *e)
+/* LIST shows the stored grants, but SELECT goes by the node's cache of them. So does the right to
+ * filter by a masked column, which is checked before the null value is refused. */
+static bool is_still_masked(layout *l, int which, const char *column)
 {
+    side *s = &l->m->sides[which];
     arena *a = &l->arena;
+    const char *name = text_quote(a, column, '"');
+    const char *text = arena_printf(a, "SELECT %s FROM %s WHERE %s = ? LIMIT 1 ALLOW FILTERING",
+                                    name, l->quoted, name);
+    const native_params params = {.cl = s->cl,
+                                  .serial_cl = CL_SERIAL,
+                                  .n_values = 1,
+                                  .values = (bytes[]){BYTES_NULL},
+                                  .timestamp_us = NO_TIMESTAMP};
+    return side_send(s, text, &params, a, &(native_response){0}, &(err_info){0}) ==
+           ERR_UNAUTHORIZED;
+}
+
+static int require_grant(layout *l, int which, err_info *e)
+{
     const char *user = l->m->options.sides[which].user;
-    if (!user)
-        return 0;
-    const char *role = text_quote(a, user, '\'');
-    int r = has_row(
-        l, which,
-        arena_printf(
-            a,
-            "SELECT * FROM system_schema.column_masks WHERE keyspace_name = %s AND table_name = %s",
-            text_quote(a, t->keyspace, '\''), text_quote(a, t->name, '\'')),
-        NULL, e);
-    if (r <= 0)
-        return r == ERR_INVALID ? 0 : r; /* before Cassandra 5.0 */
-    r = is_superuser(l, which, e);
-    if (r == 0)
-        r = has_row(l, which, arena_printf(a, "LIST UNMASK ON TABLE %s OF %s", l->quoted, role),
-                    NULL, e);
-    if (r == 0)
+    const char *query = arena_printf(&l->arena, "LIST UNMASK ON TABLE %s OF %s", l->quoted,
+                                     text_quote(&l->arena, user, '\''));
+    int r = is_superuser(l, which, e);
+    if (r == 0 && (r = has_row(l, which, query, NULL, e)) == 0)
         return err_set(e, ERR_INVALID, "it has masked columns; grant UNMASK on it to %s on the %s",
                        user, l->m->sides[which].name);
     return r < 0 && !strstr(e->text, "AllowAllAuthorizer") ? r : 0;
+}
+
+int layout_require_unmask(layout *l, int which, const source_table *t, err_info *e)
+{
+    cursor c;
+    int r = 0;
+    if (!l->m->options.sides[which].user)
+        return 0;
+    cursor_open_system(&c, &l->m->sides[which],
+                       "SELECT * FROM system_schema.column_masks "
+                       "WHERE keyspace_name = ? AND table_name = ?",
+                       t->keyspace, t->name, &l->arena);
+    for (bool is_first = true; r == 0 && cursor_next(&c); is_first = false) {
+        r = is_first ? require_grant(l, which, e) : 0;
+        if (r == 0 && is_still_masked(l, which, cursor_text(&c, "column_name", &l->arena)))
+            r = err_set(e, ERR_INVALID,
+                        "the %s still masks its columns for %s. Wait for permissions_validity, "
+                        "or run nodetool invalidatepermissionscache there",
+                        l->m->sides[which].name, l->m->options.sides[which].user);
+    }
+    err_info why;
+    if (cursor_close(&c, &why) < 0 && why.code != ERR_INVALID) /* that is: before Cassandra 5.0 */
+        return err_set(e, why.code, "%s", why.text);
+    return r;
 }
 
 static const char *select_of(layout *l, int which)
@@ -124,7 +153,7 @@ static const char *select_of(layout *l, int which)
 
 int layout_init(layout *l, migration *m, const source_table *t, err_info *e)
 {
-    *l = (layout){.m = m, .started_s = clock_mono_s(), .printed_s = clock_mono_s()};
+    *l = (layout){.m = m, .table = *t, .started_s = clock_mono_s(), .printed_s = clock_mono_s()};
     arena_init(&l->arena, 4096);
     l->name = arena_printf(&l->arena, "%s.%s", t->keyspace, t->name);
     l->quoted = qualified(&l->arena, t->keyspace, t->name);

@@ -21,8 +21,11 @@ typedef struct layout_column {
     unsigned at[SIDES]; /* of its value in a row */
 } layout_column;
 
+enum { SEEN_CLOCK = 1, SEEN_OTHER = 2 }; /* timestamps in microseconds, and any others */
+
 typedef struct layout {
     migration *m;
+    source_table table;
     arena arena;
     const char *name, *quoted, *id; /* with the keyspace; the target's id */
     layout_column *columns;         /* the key first */
@@ -34,6 +37,7 @@ typedef struct layout {
     unsigned width[SIDES]; /* values in a row */
     uint64_t rows;         /* read so far */
     uint64_t refused;      /* rows, and static columns of partitions */
+    unsigned seen_times;
     double started_s, printed_s;
 } layout;
 
@@ -54,9 +58,16 @@ static inline bytes layout_value(const layout_column *c, int which, const bytes 
     return row ? row[c->at[which]] : BYTES_NULL;
 }
 
+/* Whether TTLs count, and unless --no-write-times is given, write times. */
 static inline bool layout_compares_times(const layout *l)
 {
     return !l->m->options.values_only && !l->has_counters;
+}
+
+/* Whether all timestamps that a repair has met in the table are microseconds. */
+static inline bool layout_has_clock_times(const layout *l)
+{
+    return l->seen_times == SEEN_CLOCK;
 }
 
 /* Lists that are not frozen. */

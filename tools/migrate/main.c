@@ -1,4 +1,5 @@
 /* main.c: ilion-migrate. Connects to both clusters, selects the tables and runs a command. */
+#include "base/hash.h"
 #include "base/text.h"
 #include "base/unicode.h"
 #include "base/version.h"
@@ -60,6 +61,19 @@ static int refuse_peer(migration *m, bytes source_id, err_info *e)
     return found ? err_set(e, ERR_INVALID, "the source and the target are the same cluster") : r;
 }
 
+/* Names and table ids do not tell a cluster from one that was restored from it. */
+static int identify_source(migration *m, bytes least, err_info *e)
+{
+    cursor c;
+    cursor_open_system(&c, &m->sides[SOURCE], "SELECT host_id FROM system.peers", NULL, NULL,
+                       &m->arena);
+    while (cursor_next(&c))
+        if (c.row[0].n && bytes_cmp(c.row[0], least) < 0)
+            least = arena_copy(&m->arena, c.row[0]);
+    m->source_id = arena_printf(&m->arena, "%016llx", (unsigned long long)hash_seeded(least, 0));
+    return cursor_close(&c, e);
+}
+
 /* A role may lack the permission to read the setting. The target then judges each write. */
 static int64_t read_max_expiry(migration *m)
 {
@@ -78,10 +92,13 @@ static int connect_sides(migration *m, err_info *e)
     int r = 0;
     for (int i = 0; r == 0 && i < SIDES; i++)
         r = connect_side(m, i, &ids[i], e);
-    if (r == 0 && bytes_eq(ids[SOURCE], ids[TARGET]))
-        return err_set(e, ERR_INVALID, "the source and the target are the same node");
     if (r == 0)
         m->max_expiry_s = read_max_expiry(m);
+    if (r < 0 || m->options.command == MIGRATE_UNDO)
+        return r;
+    if (bytes_eq(ids[SOURCE], ids[TARGET]))
+        return err_set(e, ERR_INVALID, "the source and the target are the same node");
+    r = identify_source(m, ids[SOURCE], e);
     return r < 0 ? r : refuse_peer(m, ids[SOURCE], e);
 }
 
@@ -161,6 +178,8 @@ static int select_tables(migration *m, err_info *e)
 static int copy_run(migration *m, err_info *e)
 {
     int r = 0;
+    if (!m->keyspaces.n && m->options.no_roles)
+        return err_set(e, ERR_INVALID, "the source has no keyspace to copy; check --source");
     for (size_t i = 0; r == 0 && !m->options.no_schema && i < m->keyspaces.n; i++)
         r = schema_create(m, m->keyspaces.p[i], m->keyspaces.p[i], e);
     if (r == 0 && !m->options.no_schema)
@@ -170,29 +189,68 @@ static int copy_run(migration *m, err_info *e)
     return r < 0 || m->options.no_rows ? r : rows_copy(m, e);
 }
 
-static void print_verdict(const migration *m, const char *success)
+/* ---- the last line: what was done, and what was left out ---- */
+
+static void print_checked(const migration *m)
+{
+    printf("Checked %zu keyspaces with %zu tables, without their rows.", m->keyspaces.n,
+           m->tables.n);
+}
+
+static void print_copied(const migration *m)
+{
+    const migrate_options *o = &m->options;
+    printf("Copied %llu rows of %llu tables in %zu keyspaces, without %s%s%s.",
+           (unsigned long long)m->done.rows, (unsigned long long)m->done.tables, m->keyspaces.n,
+           o->no_schema ? "the schema, " : "", o->no_roles ? "roles, " : "",
+           o->no_rows ? "rows" : "tombstones");
+    if (m->done.earlier_tables)
+        printf(" An earlier run copied rows of %llu tables.",
+               (unsigned long long)m->done.earlier_tables);
+}
+
+static void print_compared(const migration *m)
+{
+    if (m->uncompared)
+        printf("%llu rows could not be compared in full. ", (unsigned long long)m->uncompared);
+    printf("Compared %llu rows of %llu tables, without %sviews and indexes.",
+           (unsigned long long)m->done.rows, (unsigned long long)m->done.tables,
+           m->options.values_only      ? "write times, TTLs, "
+           : m->options.no_write_times ? "write times, "
+                                       : "");
+}
+
+static void print_put_back(const migration *m)
+{
+    printf("%llu rows of %llu tables have their saved values, with later write times.",
+           (unsigned long long)m->done.rows, (unsigned long long)m->done.tables);
+}
+
+static const struct command {
+    int (*run)(migration *m, err_info *e);
+    const char *success;
+    void (*print_extent)(const migration *m);
+} commands[] = {{check_run, "Found nothing that Ilion does not support.", print_checked},
+                {copy_run, "The copy is complete.", print_copied},
+                {verify_run, "No differences.", print_compared},
+                {undo_run, "The repair is undone.", print_put_back}};
+
+static void print_verdict(const migration *m, const struct command *c)
 {
     if (m->warnings.n)
         printf("Warnings: %zu.\n", m->warnings.n);
     if (m->repaired)
         printf("Repaired rows: %llu.\n", (unsigned long long)m->repaired);
     if (m->problems)
-        printf("Problems: %llu.\n", (unsigned long long)m->problems);
-    else if (m->uncompared)
-        printf("%s %llu rows could not be compared in full.\n", success,
-               (unsigned long long)m->uncompared);
+        printf("Problems: %llu. ", (unsigned long long)m->problems);
     else
-        puts(success);
+        printf("%s ", c->success);
+    c->print_extent(m);
+    putchar('\n');
 }
 
 int main(int argc, char **argv)
 {
-    static const struct {
-        int (*run)(migration *m, err_info *e);
-        const char *success;
-    } commands[] = {{check_run, "Found nothing that Ilion does not support."},
-                    {copy_run, "The copy is complete."},
-                    {verify_run, "No differences."}};
     static migration m = {.repairs.fd = -1};
     err_info e;
     version_exit_if_asked("ilion-migrate", argc, argv);
@@ -201,20 +259,24 @@ int main(int argc, char **argv)
     arena_init(&m.arena, 4096);
     m.warnings.arena = &m.arena;
     options_parse(&m.options, argc, argv, &m.arena);
-    side_init(&m.sides[SOURCE], "source", &m.options.sides[SOURCE], m.options.cl);
+    m.undo.path = m.options.undo_file;
+    const bool undoes = m.options.command == MIGRATE_UNDO;
+    side_init(&m.sides[SOURCE], undoes ? "target" : "source", &m.options.sides[SOURCE],
+              m.options.cl);
     side_init(&m.sides[TARGET], "target", &m.options.sides[TARGET], m.options.cl);
     int r = refused_file_open(&m.refused, m.options.refused_file, &e);
     if (r == 0)
         r = connect_sides(&m, &e);
-    if (r == 0)
+    if (r == 0 && !undoes)
         r = select_tables(&m, &e);
     if (r == 0)
         r = commands[m.options.command].run(&m, &e);
     if (r < 0)
         unicode_fprintf(stderr, "ilion-migrate: %s\n", e.text);
     else
-        print_verdict(&m, commands[m.options.command].success);
+        print_verdict(&m, &commands[m.options.command]);
     refused_file_close(&m.refused);
+    undo_file_close(&m.undo);
     for (int i = 0; i < SIDES; i++)
         client_done(&m.sides[i].client);
     return r < 0 || m.problems;

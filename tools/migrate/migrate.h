@@ -11,6 +11,7 @@
 #include "tools/migrate/product.h"
 #include "tools/migrate/repair_log.h"
 #include "tools/migrate/side.h"
+#include "tools/migrate/undo_file.h"
 
 typedef struct source_table {
     const char *keyspace, *name;
@@ -25,6 +26,12 @@ typedef struct migration {
     vec(source_table) tables;
     refused_file refused;
     repair_log repairs;
+    undo_file undo;
+    const char *source_id; /* the least host id of the source */
+    struct {
+        uint64_t tables, rows;
+        uint64_t earlier_tables; /* that an earlier run has copied, wholly or in part */
+    } done;
     int64_t max_expiry_s; /* that the target takes; INT64_MAX: no limit is known */
     map warnings;         /* those printed */
     uint64_t problems, repaired;
@@ -43,10 +50,14 @@ void migrate_warning(migration *m, const char *text);
 /* Reports the user types that the target has with other fields than the source (user_types.c). */
 int user_types_compare(migration *m, const char *keyspace, err_info *e);
 
+/* Reports how a table that the target has differs, besides its columns (existing.c). */
+int existing_table_compare(migration *m, const source_table *t, err_info *e);
+
 extern volatile sig_atomic_t check_interrupted; /* the signal that has arrived during a trial */
 int check_run(migration *m, err_info *e);
 /* Warns of what roles_copy() cannot carry over. */
 void roles_check(migration *m);
 int roles_copy(migration *m, err_info *e);
 int rows_copy(migration *m, err_info *e);
+int undo_run(migration *m, err_info *e);
 int verify_run(migration *m, err_info *e);

@@ -2,17 +2,19 @@
 
 #include <getopt.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/text.h"
 #include "base/unicode.h"
 #include "tools/client/arguments.h"
 
-enum { SETTLE_MS = 2000, SETTLE_MAX_MS = 3600 * 1000 };
+enum { SETTLE_MS = 2000, SETTLE_MAX_MS = 3600 * 1000, MAX_CHANGES_PERCENT = 10 };
 
 static const char usage[] =
     "usage: ilion-migrate check|copy|verify --source HOST --target HOST [OPTION]... "
     "[KEYSPACE[.TABLE]]...\n"
+    "       ilion-migrate undo --undo-file FILE --target HOST [OPTION]...\n"
     "\n"
     "Moves a live Cassandra, ScyllaDB or DSE cluster to Ilion over CQL, or back to Cassandra.\n"
     "Without names, it works on all keyspaces of users. Names are case-sensitive. The exit status\n"
@@ -22,6 +24,7 @@ static const char usage[] =
     "  check   list what Ilion does not support; uses a temporary keyspace on the target\n"
     "  copy    copy the schema, the roles and the rows; run it again to resume\n"
     "  verify  compare the rows of both clusters and print the keys that differ\n"
+    "  undo    put back the rows that verify --repair has replaced\n"
     "\n"
     "Options:\n"
     "  --source HOST[:PORT]         a node of the cluster to read; the default port is 9042\n"
@@ -45,10 +48,13 @@ static const char usage[] =
     "  --state FILE                 copy: the progress file (default ilion-migrate.state)\n"
     "  --refused-rows FILE          copy: go on after a refused row, and append it to FILE\n"
     "  --values-only                verify: do not compare write times and TTLs\n"
+    "  --no-write-times             verify: do not compare write times\n"
     "  --max-differences N          verify: leave a table after N differences (default 100)\n"
     "  --repair                     verify: make the target equal to the source; also deletes\n"
     "  --settle MILLISECONDS        verify: repair what differs for this long (default 2000)\n"
     "  --repair-log FILE            verify: repaired write times (default ilion-migrate.repairs)\n"
+    "  --max-changes PERCENT        verify: replace at most this share of a table (default 10)\n"
+    "  --undo-file FILE             verify: a new file for the replaced rows; undo: read them\n"
     "  --help                       print this text\n"
     "  --version                    print the version\n";
 
@@ -74,16 +80,22 @@ static const struct option long_options[] = {{"source", 1, 0, 'a'},
                                              {"state", 1, 0, 'f'},
                                              {"refused-rows", 1, 0, 'e'},
                                              {"values-only", 0, 0, 'v'},
+                                             {"no-write-times", 0, 0, 'y'},
                                              {"max-differences", 1, 0, 'm'},
                                              {"repair", 0, 0, 'x'},
                                              {"settle", 1, 0, 'd'},
                                              {"repair-log", 1, 0, 'g'},
+                                             {"max-changes", 1, 0, 'b'},
+                                             {"undo-file", 1, 0, 'i'},
                                              {"help", 0, 0, 'h'},
                                              {0}};
 
 static const struct {
     const char *name, *refused; /* letters of options */
-} commands[] = {{"check", "nrsowfevmxdg"}, {"copy", "vmxdg"}, {"verify", "sowfe"}};
+} commands[] = {{"check", "nrsowfevymxdgbi"},
+                {"copy", "vymxdgbi"},
+                {"verify", "sowfe"},
+                {"undo", "auptcknsowfevymxdgb"}};
 
 __attribute__((noreturn, format(printf, 1, 2))) static void refuse(const char *fmt, ...)
 {
@@ -157,7 +169,10 @@ static void set_option(migrate_options *o, int letter, arena *a)
         o->refused_file = optarg;
         break;
     case 'v':
-        o->values_only = true;
+        o->values_only = o->no_write_times = true;
+        break;
+    case 'y':
+        o->no_write_times = true;
         break;
     case 'x':
         o->repair = true;
@@ -167,6 +182,12 @@ static void set_option(migrate_options *o, int letter, arena *a)
         break;
     case 'g':
         o->repair_log = optarg;
+        break;
+    case 'b':
+        o->max_changes_percent = number("--max-changes", optarg, 100);
+        break;
+    case 'i':
+        o->undo_file = optarg;
         break;
     default:
         o->max_differences = number("--max-differences", optarg, INT32_MAX);
@@ -193,22 +214,42 @@ static void complete_side(client_options *c, const char *side, arena *a)
 
 static migrate_command command_of(const char *word)
 {
-    for (migrate_command c = MIGRATE_CHECK; word && c <= MIGRATE_VERIFY; c++)
+    for (migrate_command c = MIGRATE_CHECK; word && c <= MIGRATE_UNDO; c++)
         if (!strcmp(word, commands[c].name))
             return c;
-    refuse("the command must be check, copy or verify");
+    refuse("the command must be check, copy, verify or undo");
 }
 
 /* A read below a quorum can miss a row, which the repair would then delete from the target. */
-static void complete_repair(migrate_options *o)
+static void complete_repair(migrate_options *o, arena *a)
 {
-    if (o->settle_ms && !o->repair)
-        refuse("--settle needs --repair");
-    if (o->repair && o->cl != CL_LOCAL_QUORUM && o->cl != CL_QUORUM && o->cl != CL_EACH_QUORUM &&
+    const bool writes = o->repair || o->command == MIGRATE_UNDO;
+    if (!writes && (o->settle_ms || o->max_changes_percent || o->undo_file))
+        refuse("--%s needs --repair", o->settle_ms   ? "settle"
+                                      : o->undo_file ? "undo-file"
+                                                     : "max-changes");
+    if (writes && o->cl != CL_LOCAL_QUORUM && o->cl != CL_QUORUM && o->cl != CL_EACH_QUORUM &&
         o->cl != CL_ALL)
-        refuse("--repair needs a quorum or ALL as --consistency, not %s", consistency_name(o->cl));
+        refuse("%s needs a quorum or ALL as --consistency, not %s", o->repair ? "--repair" : "undo",
+               consistency_name(o->cl));
     if (!o->settle_ms)
         o->settle_ms = SETTLE_MS;
+    if (!o->max_changes_percent)
+        o->max_changes_percent = MAX_CHANGES_PERCENT;
+    if (o->repair && !o->undo_file)
+        o->undo_file =
+            arena_printf(a, "ilion-migrate.%lld-%d.undo", (long long)time(NULL), getpid());
+}
+
+/* The target is also read as the source, whose place the saved rows take (undo.c). */
+static void complete_undo(migrate_options *o)
+{
+    if (!o->undo_file)
+        refuse("--undo-file is required");
+    if (o->n_names)
+        refuse("undo takes no names");
+    o->sides[SOURCE] = o->sides[TARGET];
+    o->no_write_times = true;
 }
 
 void options_parse(migrate_options *o, int argc, char **argv, arena *a)
@@ -238,11 +279,14 @@ void options_parse(migrate_options *o, int argc, char **argv, arena *a)
             refuse("--%s does not apply to %s", long_options[i].name, argv[optind]);
     if (o->refused_file && o->no_rows)
         refuse("--refused-rows does not apply with --no-rows");
-    complete_repair(o);
+    complete_repair(o, a);
     o->names = argv + optind + 1;
     o->n_names = argc - optind - 1;
-    complete_side(&o->sides[SOURCE], "source", a);
+    if (o->command != MIGRATE_UNDO)
+        complete_side(&o->sides[SOURCE], "source", a);
     complete_side(&o->sides[TARGET], "target", a);
+    if (o->command == MIGRATE_UNDO)
+        complete_undo(o);
 }
 
 bool options_name_covers(const char *name, const char *keyspace, const char *table)

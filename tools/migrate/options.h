@@ -8,15 +8,21 @@ enum { SOURCE, TARGET, SIDES };
 /* Token ranges begin and end at multiples of 1/RING_PARTS of the ring. */
 enum { RING_PARTS = 1 << 16 };
 
-typedef enum migrate_command { MIGRATE_CHECK, MIGRATE_COPY, MIGRATE_VERIFY } migrate_command;
+typedef enum migrate_command {
+    MIGRATE_CHECK,
+    MIGRATE_COPY,
+    MIGRATE_VERIFY,
+    MIGRATE_UNDO
+} migrate_command;
 
 typedef struct migrate_options {
     migrate_command command;
     client_options sides[SIDES];
     consistency cl;
-    int ranges, rate, max_differences, settle_ms;
-    bool no_schema, no_roles, no_rows, values_only, repair;
-    const char *state_file, *refused_file, *repair_log;
+    int ranges, rate, max_differences, max_changes_percent, settle_ms;
+    bool no_schema, no_roles, no_rows, repair;
+    bool no_write_times, values_only; /* the latter implies the former, and also leaves out TTLs */
+    const char *state_file, *refused_file, *repair_log, *undo_file;
     char **names; /* KEYSPACE or KEYSPACE.TABLE */
     int n_names;
 } migrate_options;

@@ -4,8 +4,7 @@
 #include "base/map.h"
 #include "base/text.h"
 
-/* Write times before the year 2001 are version numbers of the application, not times. */
-#define CLOCK_MIN_US 1000000000000000LL
+enum { SINGLE_STEPS = 32 };
 
 /* A whole column, an element of a collection, or a field of a user type. */
 typedef struct piece {
@@ -29,26 +28,33 @@ static int64_t after(int64_t timestamp)
     return timestamp + (timestamp < INT64_MAX);
 }
 
-/* The floor counts too, because a round may have nothing that it can write. */
+/* The horizon in seconds, milliseconds or microseconds: the first of them after the timestamp. */
+static int64_t next_horizon(const overwrite *o, int64_t timestamp)
+{
+    int64_t horizon = o->horizon_us / 1000000;
+    if (horizon <= timestamp)
+        horizon = o->horizon_us / 1000;
+    return horizon <= timestamp ? o->horizon_us : horizon;
+}
+
+/* A write that has had no effect shows that the target already hides all up to its timestamp. The
+ * next one must hide little more, whether the application counts versions or a unit of time. The
+ * floor counts too, because a round may have nothing that it can write. */
 bool overwrite_raise(overwrite *o)
 {
-    if (o->error.code || o->latest_us == INT64_MIN ||
-        later(o->latest_us, o->floor_us) >= o->horizon_us)
+    const int64_t tried = later(later(o->latest_us, o->floor_us), UNKNOWN_TIMESTAMP);
+    if (o->error.code || o->latest_us == INT64_MIN || tried >= o->horizon_us)
         return false;
-    /* The next version of the application must still win, so versions rise in small steps. */
-    bool is_version = o->latest_us < CLOCK_MIN_US && o->latest_us != UNKNOWN_TIMESTAMP;
-    o->step_us = o->step_us ? 2 * o->step_us : 1;
-    o->floor_us = is_version ? later(o->latest_us, 1) + o->step_us : o->horizon_us;
-    o->floor_us = o->floor_us < o->horizon_us ? o->floor_us : o->horizon_us;
+    const bool is_clock =
+        tried >= CLOCK_MIN_US || (tried == UNKNOWN_TIMESTAMP && layout_has_clock_times(o->table));
+    const int64_t next = tried + (1LL << later(o->raises++ - SINGLE_STEPS, 0));
+    const int64_t limit = is_clock ? o->horizon_us : next_horizon(o, tried);
+    o->floor_us = is_clock || next > limit ? limit : next;
+    o->table->seen_times |= o->floor_us == o->horizon_us ? SEEN_CLOCK : 0;
     return true;
 }
 
 /* ---- statements ---- */
-
-static unsigned key_length(const overwrite *o)
-{
-    return o->part == ROW_STATICS ? o->table->n_partition : o->table->n_key;
-}
 
 static void send_statement(overwrite *o, const char *text, const bytes *values, unsigned n,
                            int64_t timestamp)
@@ -71,7 +77,7 @@ static void send_for_key(overwrite *o, const char *head, const bytes *values, un
 {
     buf text = {0};
     buf_str(&text, head);
-    unsigned n_key = layout_put_where(o->table, o->key, key_length(o), &text);
+    unsigned n_key = layout_put_where(o->table, o->key, key_length(o->table, o->part), &text);
     bytes *all = arena_array(o->scratch, bytes, n + n_key);
     for (unsigned i = 0; i < n + n_key; i++)
         all[i] = i < n ? values[i] : o->key[i - n];
@@ -129,13 +135,14 @@ static void put_cell(overwrite *o, const layout_column *c, bytes path, bytes val
 /* ---- cells ---- */
 
 /* Times that the source hides are those that copy would give. Times that the target hides may be as
- * late as the horizon allows. */
+ * late as the horizon allows, if the table has microseconds. Otherwise they are found by trial. */
 static stamp whole_stamp(const overwrite *o, const layout_column *c, int which)
 {
     if (c->times[which] != TIMES_NONE)
         return stamps_summarize(c, which, o->rows[which]).whole;
-    return which == SOURCE ? stamps_of_row(o->table, o->rows[SOURCE], c->is_static)
-                           : (stamp){o->horizon_us - 1, 0};
+    if (which == SOURCE)
+        return stamps_of_row(o->table, o->rows[SOURCE], c->is_static);
+    return (stamp){layout_has_clock_times(o->table) ? o->horizon_us - 1 : UNKNOWN_TIMESTAMP, 0};
 }
 
 /* Reads the next element or field. A field that is not set has a null value. */
@@ -187,7 +194,8 @@ static void replace_cell(overwrite *o, const layout_column *c, const piece *want
     const layout *l = o->table;
     bool timed = c->times[SOURCE] != TIMES_NONE && c->times[TARGET] != TIMES_NONE;
     bool equal = have && values_equal(cell_type(c, want), want->value, have->value);
-    if (equal && !(timed && layout_compares_times(l)))
+    if (equal && (!timed || !layout_compares_times(l) ||
+                  (l->m->options.no_write_times && ttls_match(want->stamp, have->stamp))))
         return;
     stamp s = want->stamp;
     /* Another write would only make a cell that is too new newer still. */
@@ -195,7 +203,7 @@ static void replace_cell(overwrite *o, const layout_column *c, const piece *want
     s.timestamp = stays ? have->stamp.timestamp : later(s.timestamp, o->floor_us);
     if (have && !stays)
         s.timestamp = later(s.timestamp, after(have->stamp.timestamp));
-    if (timed && s.timestamp != want->stamp.timestamp && !o->error.code)
+    if (timed && s.timestamp != want->stamp.timestamp && !o->error.code && l->m->options.repair)
         stamps_log_repair(l, c, o->rows[SOURCE], want->stamp.timestamp, s.timestamp, &o->error);
     if (!stays)
         put_cell(o, c, want->path, want->value, s);

@@ -21,7 +21,7 @@ typedef struct overwrite {
     double read_s;
     int64_t horizon_us;
     int64_t floor_us, latest_us; /* no write is earlier; of the latest one. Initially INT64_MIN */
-    int64_t step_us;
+    int raises;
     err_info error;
 } overwrite;
 

@@ -4,10 +4,12 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/unicode.h"
-#include "tools/migrate/overwrite.h"
 #include "tools/migrate/refusal.h"
+#include "tools/migrate/undo.h"
 
 enum { QUEUE_ROWS = 4096, QUEUE_BYTES = 16 << 20, ROUNDS = 6 };
+/* So many rows of a table may be deleted, and be replaced at all, whatever its size. */
+enum { FEW_DELETIONS = 20, FEW_CHANGES = 100 };
 
 /* A row that has differed. */
 typedef struct suspect {
@@ -19,7 +21,8 @@ typedef struct suspect {
     int64_t began_us; /* by the wall clock */
     double ended_s;
     const char *difference;
-    const char *cause; /* why it is not repaired yet */
+    const char *cause;  /* why it is not repaired yet */
+    bool exists[SIDES]; /* at the last read */
     bool written, future, done;
 } suspect;
 
@@ -38,6 +41,8 @@ struct repairer {
     const bytes *partition; /* the key of the last static columns in the queue */
     bool *settled;          /* for each digest of the current row: it is to be repaired */
     repair_counts counts;
+    uint64_t scanned[SIDES];     /* rows */
+    uint64_t deletions, changes; /* of rows that the target has; a deletion is also a change */
 };
 
 repairer *repairer_new(layout *l)
@@ -67,11 +72,6 @@ repair_counts repairer_counts(const repairer *p)
 }
 
 /* ---- reads ---- */
-
-static unsigned key_length(const layout *l, row_part part)
-{
-    return part == ROW_STATICS ? l->n_partition : l->n_key;
-}
 
 static void reading_close(reading *x)
 {
@@ -141,6 +141,8 @@ static void remember(repairer *p, suspect *s, const reading *x)
 {
     for (unsigned i = 0; i <= p->table->n_columns; i++)
         s->digests[i] = digest_of(p->table, x, s->part, i);
+    for (int which = 0; which < SIDES; which++)
+        s->exists[which] = x->sides[which].row;
     s->began_us = x->began_us;
     s->ended_s = clock_mono_s();
 }
@@ -301,6 +303,8 @@ static int repair_row(repairer *p, suspect *s, const reading *x, err_info *e)
                    .horizon_us = s->began_us,
                    .floor_us = INT64_MIN,
                    .latest_us = INT64_MIN};
+    if (!s->written && undo_save(&o, x->began_us, e) < 0)
+        return ERR_CANCELLED;
     s->written = true;
     return p->table->has_counters ? repair_counters(p, s, x, &o, quiet, e)
                                   : repair_cells(p, s, x, &o, e);
@@ -332,18 +336,51 @@ static int visit(repairer *p, suspect *s, err_info *e)
 
 /* ---- the queue ---- */
 
-int repairer_flush(repairer *p, err_info *e)
+/* Runs after the first reads of a queue, which write nothing. The scans go by token, so the rows so
+ * far are a fair sample of the table. */
+static int check_share(repairer *p, err_info *e)
+{
+    const int percent = p->table->m->options.max_changes_percent;
+    const uint64_t share = p->scanned[TARGET] * (unsigned)percent / 100;
+    for (const suspect *s = p->queue.p; s < p->queue.p + p->queue.n; s++) {
+        p->changes += !s->done && s->exists[TARGET];
+        p->deletions += !s->done && s->exists[TARGET] && !s->exists[SOURCE];
+    }
+    const bool is_few = p->changes <= FEW_CHANGES && p->deletions <= FEW_DELETIONS &&
+                        (p->scanned[SOURCE] || !p->deletions);
+    if (percent == 100 || p->changes <= share || is_few)
+        return 0;
+    return err_set(e, ERR_CANCELLED,
+                   "the repair would delete %llu and overwrite %llu of the %llu rows that it has "
+                   "read on the target, which is more than %d %%. Check that --source and --target "
+                   "are not exchanged. To allow it, raise --max-changes, up to 100",
+                   (unsigned long long)p->deletions,
+                   (unsigned long long)(p->changes - p->deletions),
+                   (unsigned long long)p->scanned[TARGET], percent);
+}
+
+static int visit_all(repairer *p, bool is_last, err_info *e)
 {
     int r = 0;
-    for (int round = 1; round <= ROUNDS; round++)
-        for (size_t i = 0; r == 0 && i < p->queue.n; i++) {
-            suspect *s = &p->queue.p[i];
-            r = s->done ? 0 : visit(p, s, e);
-            if (r == 0 && !s->done && round == ROUNDS)
-                fail(p, s, s->cause);
-            if (r == 0 && p->counts.failed >= (uint64_t)p->table->m->options.max_differences)
-                r = err_set(e, ERR_INVALID, "stopped at --max-differences");
-        }
+    for (suspect *s = p->queue.p; r == 0 && s < p->queue.p + p->queue.n; s++) {
+        r = s->done ? 0 : visit(p, s, e);
+        if (r == 0 && !s->done && is_last)
+            fail(p, s, s->cause);
+        if (r == 0 && p->counts.failed >= (uint64_t)p->table->m->options.max_differences)
+            r = err_set(e, ERR_INVALID, "stopped at --max-differences");
+    }
+    return r;
+}
+
+int repairer_flush(repairer *p, err_info *e)
+{
+    if (!p->queue.n)
+        return 0;
+    int r = visit_all(p, false, e);
+    if (r == 0)
+        r = check_share(p, e);
+    for (int round = 2; r == 0 && round <= ROUNDS; round++)
+        r = visit_all(p, round == ROUNDS, e);
     p->queue.n = p->queued_bytes = 0;
     p->partition = NULL;
     arena_reset(&p->arena);
@@ -371,6 +408,14 @@ static bool has_partition(const repairer *p, const bytes *row)
         if (!p->partition || !bytes_eq(p->partition[i], row[i]))
             return false;
     return true;
+}
+
+void repairer_observe(repairer *p, const bytes *source, const bytes *target)
+{
+    p->scanned[SOURCE] += source != NULL;
+    p->scanned[TARGET] += target != NULL;
+    stamps_observe(p->table, SOURCE, source);
+    stamps_observe(p->table, TARGET, target);
 }
 
 int repairer_add(repairer *p, const bytes *source, const bytes *target, err_info *e)

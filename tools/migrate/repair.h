@@ -10,7 +10,8 @@
  *
  * Owner:  repairer_free().
  * Errors: a row that stays different is reported with migrate_problem(). A call fails if a read
- *         does, or after --max-differences such rows.
+ *         does, or after --max-differences such rows. ERR_CANCELLED: no table may be repaired,
+ *         because this one exceeds --max-changes, or its rows cannot be saved (undo.h).
  */
 #pragma once
 #include "tools/migrate/difference.h"
@@ -19,6 +20,8 @@ typedef struct repairer repairer;
 
 repairer *repairer_new(layout *l);
 repairer *repairer_free(repairer *p); /* NULL is fine; returns NULL */
+/* Takes note of each step of the scans; one row may be NULL. */
+void repairer_observe(repairer *p, const bytes *source, const bytes *target);
 /* Queues rows of the scans that differ; one may be NULL. Flushes a full queue. */
 int repairer_add(repairer *p, const bytes *source, const bytes *target, err_info *e);
 int repairer_flush(repairer *p, err_info *e);

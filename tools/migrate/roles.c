@@ -2,6 +2,7 @@
 #include "base/must.h"
 #include "base/text.h"
 #include "base/unicode.h"
+#include "model/password_format.h"
 #include "tools/migrate/migrate.h"
 
 /* Whether the query finds a row on the target. */
@@ -44,8 +45,8 @@ static int put_datacenters(migration *m, const char *role, buf *out, err_info *e
 /* Why the target cannot take a password's hash, or NULL. */
 static const char *password_obstacle(const migration *m, const char *hash)
 {
-    if (*hash && strncmp(hash, "$2", 2) != 0)
-        return "its hash is not bcrypt";
+    if (*hash && strncmp(hash, "$2", 2) != 0 && !password_hash_cost(bytes_str(hash)))
+        return "its hash is neither bcrypt nor SHA-512 crypt";
     return *hash && side_version(&m->sides[TARGET]) < 401
                ? "Cassandra accepts password hashes from 4.1 on"
                : NULL;

@@ -1,8 +1,9 @@
 /* rows.c: copies the tables range by range, and keeps the progress file.
  *
- * A line of that file is the id of a target table and the part of the ring up to which it is
- * copied. Lines are appended, and the last complete one of a table counts. The position does not
- * pass a refused row, so that a resumed copy reports that row again.
+ * A line of that file is the id of a target table, the part of the ring up to which it is copied,
+ * and the source (migration.source_id), which release 0.5.0 did not write. Lines are appended, and
+ * the last complete one of a table counts. The position does not pass a refused row, so that a
+ * resumed copy reports that row again.
  */
 #include <errno.h>
 #include <sys/file.h>
@@ -12,7 +13,7 @@
 #include "base/unicode.h"
 #include "tools/migrate/writer.h"
 
-static uint32_t saved_position(FILE *state, const char *id)
+static uint32_t saved_position(FILE *state, const char *id, const char *source)
 {
     char line[128], *end;
     uint32_t position = 0;
@@ -21,8 +22,9 @@ static uint32_t saved_position(FILE *state, const char *id)
         if (strncmp(line, id, n) != 0)
             continue;
         unsigned long part = strtoul(line + n, &end, 10);
-        if (*end == '\n' && part <= RING_PARTS)
-            position = (uint32_t)part;
+        bool is_of_source = *end == '\n' || strncmp(end + 1, source, strlen(source)) == 0;
+        if (strchr(end, '\n') && part <= RING_PARTS)
+            position = is_of_source ? (uint32_t)part : 0;
     }
     return position;
 }
@@ -66,7 +68,8 @@ static void print_notes(const layout *l, writer_guesses guesses)
 
 static int copy_table(layout *l, FILE *state, err_info *e)
 {
-    uint32_t from = saved_position(state, l->id);
+    uint32_t from = saved_position(state, l->id, l->m->source_id);
+    l->m->done.earlier_tables += from > 0;
     if (from == RING_PARTS) {
         unicode_fprintf(stdout, "%s: copied by an earlier run.\n", l->name);
         return 0;
@@ -80,7 +83,7 @@ static int copy_table(layout *l, FILE *state, err_info *e)
         to = layout_range_end(l, from);
         r = copy_range(l, w, from, to, e);
         if (r == 0 && !l->refused &&
-            (fprintf(state, "%s %u\n", l->id, to) < 0 || fflush(state) != 0))
+            (fprintf(state, "%s %u %s\n", l->id, to, l->m->source_id) < 0 || fflush(state) != 0))
             r = err_set_errno(e, errno, "cannot write %s", l->m->options.state_file);
     }
     if (r == 0 && l->refused)
@@ -130,6 +133,8 @@ int rows_copy(migration *m, err_info *e)
             migrate_problem(m, "Cannot copy %s: %s", l.name, e->text);
             complete = false;
         }
+        m->done.tables++;
+        m->done.rows += l.rows - l.refused;
         layout_done(&l);
     }
     if (complete)

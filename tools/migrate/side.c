@@ -139,7 +139,9 @@ static int read_page(cursor *c, err_info *e)
     arena_init(&page, 4096);
     c->read_s = clock_mono_s();
     r = exchange(c->side, c->text, &c->params, &page, &response, &page_bytes, e);
-    if (r == 0 && (response.kind != RESULT_KIND_ROWS || !response.rows.columns))
+    if (r == 0 && c->may_be_void && response.kind == RESULT_KIND_VOID)
+        response.rows = (native_rows){0};
+    else if (r == 0 && (response.kind != RESULT_KIND_ROWS || !response.rows.columns))
         r = err_set(e, ERR_PROTOCOL, "the response to a query has no rows");
     else if (r == 0 && c->n_columns && response.rows.n_columns != c->n_columns)
         r = err_set(e, ERR_PROTOCOL, "the response to a query has other columns");

@@ -31,6 +31,7 @@ typedef struct cursor {
     native_rows rows;
     size_t next;
     bool started;
+    bool may_be_void; /* the caller may set it: a result that is not rows counts as no rows */
     const bytes *row; /* NULL at the end */
     double read_s;    /* when the page was requested */
     err_info error;

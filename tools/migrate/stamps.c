@@ -18,7 +18,7 @@ static stamp stamp_of(bytes timestamp, bytes ttl)
     return (stamp){number_of(timestamp, UNKNOWN_TIMESTAMP), ttl.p && ttl_s < 1 ? 1 : ttl_s};
 }
 
-static bytes next_item(reader *r)
+bytes stamps_next_item(reader *r)
 {
     int32_t n = (int32_t)rd_be32(r);
     return n < 0 || r->bad ? BYTES_NULL : rd_take(r, (size_t)n);
@@ -28,8 +28,8 @@ static bytes next_item(reader *r)
 static bool has_next(stamps *it)
 {
     while (rd_left(&it->timestamps) >= 4 && (int32_t)get_be32(it->timestamps.p) < 0) {
-        next_item(&it->timestamps);
-        next_item(&it->ttls);
+        stamps_next_item(&it->timestamps);
+        stamps_next_item(&it->ttls);
     }
     return !it->timestamps.bad && rd_left(&it->timestamps);
 }
@@ -53,7 +53,7 @@ stamps stamps_open(const layout_column *c, int which, const bytes *row)
 stamp stamps_next(stamps *it)
 {
     if (has_next(it))
-        it->last = stamp_of(next_item(&it->timestamps), next_item(&it->ttls));
+        it->last = stamp_of(stamps_next_item(&it->timestamps), stamps_next_item(&it->ttls));
     return it->last;
 }
 
@@ -92,6 +92,17 @@ stamp stamps_of_row(const layout *l, const bytes *source, bool statics)
         known = true;
     }
     return oldest;
+}
+
+void stamps_observe(layout *l, int which, const bytes *row)
+{
+    for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++) {
+        if (c->times[which] == TIMES_NONE || !layout_value(c, which, row).p)
+            continue;
+        int64_t timestamp = stamps_summarize(c, which, row).whole.timestamp;
+        if (timestamp != UNKNOWN_TIMESTAMP)
+            l->seen_times |= timestamp >= CLOCK_MIN_US ? SEEN_CLOCK : SEEN_OTHER;
+    }
 }
 
 /* ---- comparison ---- */
@@ -139,6 +150,8 @@ stamps_verdict stamps_compare(const layout *l, const layout_column *c, const byt
                         stamps_summarize(c, SOURCE, source).whole};
     do {
         stamp a = stamps_next(&from), b = stamps_next(&to);
+        if (l->m->options.no_write_times)
+            a.timestamp = b.timestamp;
         if (layout_is_list(c) && a.timestamp < b.timestamp)
             verdict = STAMPS_UNKNOWN;
         else if (a.timestamp != b.timestamp && !is_logged(l, c, source, a.timestamp, b.timestamp))

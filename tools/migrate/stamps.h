@@ -7,6 +7,8 @@
 
 /* Older than any write of an application, so that its deletions win. */
 enum { UNKNOWN_TIMESTAMP = 1 };
+/* Write times before the year 2001 are not microseconds. */
+#define CLOCK_MIN_US 1000000000000000LL
 /* Reads take time and clocks differ, so TTLs this close are the same. */
 enum { TTL_TOLERANCE_S = 60 };
 
@@ -40,6 +42,9 @@ typedef struct stamps {
 stamps stamps_open(const layout_column *c, int which, const bytes *row);
 stamp stamps_next(stamps *it);
 
+/* The next value of a list from WRITETIME or TTL, after its count. It may be null. */
+bytes stamps_next_item(reader *r);
+
 typedef struct stamp_summary {
     stamp whole;                             /* the newest write time and the longest life */
     int64_t oldest_timestamp, longest_ttl_s; /* the latter among those that expire */
@@ -50,6 +55,9 @@ stamp_summary stamps_summarize(const layout_column *c, int which, const bytes *r
 /* For the marker of the source's row, and its static or other columns without a stamp of their
  * own: the oldest write time and the longest TTL among those columns. */
 stamp stamps_of_row(const layout *l, const bytes *source, bool statics);
+
+/* Notes in layout.seen_times which kinds of timestamps the row has. It may be NULL. */
+void stamps_observe(layout *l, int which, const bytes *row);
 
 typedef enum stamps_verdict {
     STAMPS_EQUAL,

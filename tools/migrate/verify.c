@@ -16,6 +16,7 @@ typedef struct verifier {
     int differences;    /* without --repair */
     /* Rows without a difference that could not be compared in full: */
     uint64_t uncompared, unknown_times, unknown_expiry;
+    uint64_t other_ttls; /* rows whose difference --values-only hides */
 } verifier;
 
 static int compare_values(const type *t, bytes a, bytes b)
@@ -41,13 +42,23 @@ static int compare_keys(const layout *l, const cursor *source, const bytes *targ
     return order;
 }
 
+static bool has_other_ttl(const layout *l, const bytes *source, const bytes *target)
+{
+    for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++)
+        if (source[c->at[SOURCE]].p && stamps_compare(l, c, source, target) == STAMPS_OTHER_TTL)
+            return true;
+    return false;
+}
+
 /* Counts a row that shows no difference but may have one. CQL does not reveal when a row marker
  * expires, which matters unless a cell keeps the row alive for ever. */
 static void count_unknown(verifier *v, const bytes *source, const bytes *target)
 {
     const layout *l = &v->table;
-    if (!layout_compares_times(l))
+    if (!layout_compares_times(l)) {
+        v->other_ttls += has_other_ttl(l, source, target);
         return;
+    }
     bool has_marker = (!l->has_static || source[l->n_partition].p) &&
                       (!l->is_compact || l->n_columns == l->n_key);
     bool times = false, expiry = has_marker;
@@ -108,6 +119,8 @@ static int confirm(verifier *v, const bytes *key, bool counts, err_info *e)
 static int verify_row(verifier *v, const bytes *source, const bytes *target, err_info *e)
 {
     arena_reset(&v->scratch);
+    if (v->repairer)
+        repairer_observe(v->repairer, source, target);
     if (!row_difference(v, source, target)) {
         count_unknown(v, source, target);
         return 0;
@@ -157,6 +170,11 @@ static void print_verdict(const verifier *v)
                         "Note: %s: %llu repaired rows have a write time in the future on the "
                         "target. Until then, writes to those cells have no effect there.\n",
                         name, (unsigned long long)done.future);
+    if (v->other_ttls)
+        unicode_fprintf(stdout,
+                        "Note: %s: in %llu rows a TTL differs, which --values-only ignores. Use "
+                        "--no-write-times in its place.\n",
+                        name, (unsigned long long)v->other_ttls);
     if (v->unknown_expiry)
         unicode_fprintf(stdout,
                         "Note: %s: %llu rows have no cell that is known to last, and CQL does not "
@@ -169,7 +187,8 @@ static void print_verdict(const verifier *v)
                         name, (unsigned long long)v->unknown_times);
 }
 
-static void verify_table(migration *m, const source_table *t)
+/* Returns whether the other tables may follow. */
+static bool verify_table(migration *m, const source_table *t)
 {
     verifier v = {0};
     err_info e;
@@ -190,9 +209,12 @@ static void verify_table(migration *m, const source_table *t)
     else
         print_verdict(&v);
     m->uncompared += v.uncompared;
+    m->done.tables += r == 0;
+    m->done.rows += r == 0 ? v.table.rows : 0;
     repairer_free(v.repairer);
     layout_done(&v.table);
     arena_done(&v.scratch);
+    return r != ERR_CANCELLED;
 }
 
 int verify_run(migration *m, err_info *e)
@@ -202,8 +224,17 @@ int verify_run(migration *m, err_info *e)
                        "verify needs the same partitioner on both sides, not %s and %s",
                        m->partitioners[SOURCE], m->partitioners[TARGET]);
     int r = repair_log_open(&m->repairs, m->options.repair_log, m->options.repair, e);
+    if (r == 0 && !m->tables.n)
+        r = err_set(e, ERR_INVALID, "the source has no table to compare; check --source");
     for (size_t i = 0; r == 0 && i < m->tables.n; i++)
-        verify_table(m, &m->tables.p[i]);
+        if (!verify_table(m, &m->tables.p[i]) && i + 1 < m->tables.n)
+            r = err_set(e, ERR_CANCELLED, "the other %zu tables were not compared",
+                        m->tables.n - i - 1);
     repair_log_close(&m->repairs);
+    if (m->undo.stream)
+        unicode_fprintf(stdout,
+                        "Note: to put the replaced rows back, run ilion-migrate undo --undo-file "
+                        "%s with the same target.\n",
+                        m->undo.path);
     return r;
 }

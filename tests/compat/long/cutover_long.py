@@ -82,7 +82,7 @@ def test_copy_to_cassandra(servers, tmp_path):
     assert 'accepts 10 of 10' in pair.run('check')
     for _ in range(2):
         pair.run('copy')
-    assert pair.run('verify').endswith('No differences.\n')
+    assert 'No differences. Compared' in pair.run('verify')
     query = 'SELECT writetime(v), l, writetime(l), writetime(m), writetime(u) FROM @.t'
     assert pair.target(query) == [(10, [1, 2], [10, 20], [10, 20], [10, 20])]
     assert pair.target('SELECT v, k FROM @.by_v') == [(2, 1)] and pair.target('SELECT n FROM @.n') == [(7,)]
@@ -263,7 +263,7 @@ def make_equal(pair, **sides):
     output = ''
     for options, tables in ((), ('orders', 'events', 'hits')), (('--values-only',), ('locks',)):
         for _ in range(10):
-            latest = pair.run('verify', '--repair', '--settle', '1000', *options, status=None,
+            latest = pair.run('verify', '--repair', '--settle', '1000', '--max-changes', '100', *options, status=None,
                               names=[f'shop.{table}' for table in tables], **sides)
             output += latest
             if 'No differences' in latest:

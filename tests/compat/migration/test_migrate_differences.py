@@ -116,7 +116,7 @@ def test_parts_keep_their_own_times(pair):  # noqa: F811
         assert pair.target('SELECT l, writetime(l), writetime(u) FROM @.t') == [([0, 1, 2, 3], [30, 20, 20, 10], [20, 10])]
     for ttls, expiring in zip(pair.target('SELECT toJson(ttl(l)), toJson(ttl(u)) FROM @.t')[0], ([0, 0, 0, 1], [0, 1])):
         assert [ttl is not None for ttl in json.loads(ttls)] == expiring
-    assert pair.run('verify').endswith('1 rows, 0 differ.\nNo differences.\n')
+    assert '1 rows, 0 differ.\nNo differences. Compared 1 rows of 1 tables, without views' in pair.run('verify')
 
 
 def test_verify_looks_inside_values(pair):  # noqa: F811
@@ -147,5 +147,5 @@ def test_the_verdict_counts_rows_whose_expiry_is_hidden(pair):  # noqa: F811
                 'INSERT INTO @.t (k) VALUES (2)', 'UPDATE @.t USING TTL 9000 SET v = 1 WHERE k = 2',
                 'INSERT INTO @.t (k, v) VALUES (3, 1)')
     assert 'in 1 rows all cells expire' in pair.copy()
-    assert pair.run('verify').endswith('No differences. 2 rows could not be compared in full.\n')
-    assert pair.run('verify', '--values-only').endswith('0 differ.\nNo differences.\n')
+    assert 'No differences. 2 rows could not be compared in full. Compared' in pair.run('verify')
+    assert '0 differ.\nNo differences. Compared' in pair.run('verify', '--values-only')

@@ -61,7 +61,7 @@ def test_check_prints_warnings(pair):
                                  ('index', 'i', "CREATE CUSTOM INDEX i ON @.t(e) USING 'sai';"))
     output = run(pair, answers, 'check')
     assert f'Warning: index {pair.keyspace}.i: SAI ANN' in output and 'ilion_migrate_check' not in output
-    assert output.endswith('Warnings: 1.\nFound nothing that Ilion does not support.\n')
+    assert 'Warnings: 1.\nFound nothing that Ilion does not support. Checked 1 keyspaces' in output
 
 
 def test_check_leaves_nothing_behind(pair):

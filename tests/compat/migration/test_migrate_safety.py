@@ -1,0 +1,167 @@
+"""ilion-migrate damages no good data, and reports no more than it has checked."""
+import subprocess
+import time
+
+import pytest
+
+import conftest
+import mock_source
+from migration_drift import DRIFTS, FILL, REPAIR, SCHEMA, TABLES
+from migration_pairs import AUTH, REPLICATION, login, nodes, pair  # noqa: F401: fixtures
+
+# flake8: noqa: F811
+
+
+def undo(pair, path, status=0):
+    command = pair.command('undo')
+    command['args'] = [command['args'][0], 'undo', '--undo-file', path, '--target', f'{pair.new.host}:{pair.new.native_port}',
+                       '--target-username', 'cassandra', '--target-password-file', 'password']
+    done = subprocess.run(**command, timeout=300)
+    assert done.returncode == status, done.stdout
+    return done.stdout
+
+
+@pytest.mark.parametrize('rows, on_source', [(300, 0), (5, 0), (30, 1), (300, 300)], ids=['300', '5', '30', 'all'])
+def test_sides_exchanged(pair, rows, on_source):
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)')
+    pair.copy()
+    for side, n, v in (pair.target, rows, 1), (pair.source, on_source, 2):
+        side('SELECT * FROM @.t', *(f'INSERT INTO @.t (k, v) VALUES ({k}, {v})' for k in range(n)))
+    before = pair.target('SELECT * FROM @.t')
+    assert '--max-changes' in pair.run(*REPAIR, status=1) and pair.target('SELECT * FROM @.t') == before
+    assert f'Repaired rows: {rows}.' in pair.run(*REPAIR, '--max-changes', '100', '--undo-file', 'saved')
+    assert pair.target('SELECT * FROM @.t') == pair.source('SELECT * FROM @.t')
+    assert f'{rows} rows of 1 tables' in undo(pair, 'saved') and pair.target('SELECT * FROM @.t') == before
+
+
+def test_every_drift_can_be_undone(pair, tmp_path):
+    """But for a new static counter, which cannot be deleted."""
+    cases = list(enumerate([(side, drift) for side in (pair.source, pair.target) for drift in DRIFTS
+                            if side is pair.target or 's = s + 2' not in drift], 1))
+    pair.source(*SCHEMA, *(fill.replace('#', str(k)) for k, _ in cases for fill in FILL))
+    pair.copy()
+    for k, (side, drift) in cases:
+        side(drift.replace('#', str(k)))
+    before = [pair.target(query) for query in TABLES]
+    output = pair.run(*REPAIR)
+    path, = tmp_path.glob('*.undo')
+    assert path.name in output and path.stat().st_mode & 0o077 == 0
+    for _ in range(2):
+        undo(pair, path)
+        assert [pair.target(query) for query in TABLES] == before
+
+
+def test_undo_keeps_later_writes_and_refuses_other_files(pair, tmp_path):
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)', *(f'INSERT INTO @.t (k, v) VALUES ({k}, 1)' for k in (1, 2)))
+    pair.copy()
+    pair.target('UPDATE @.t USING TTL 9000 SET v = 2 WHERE k IN (1, 2)')
+    assert 'File exists' in pair.run(*REPAIR, '--undo-file', 'password', status=1)
+    pair.run(*REPAIR, '--undo-file', 'saved')
+    pair.target('UPDATE @.t SET v = 3 WHERE k = 2')
+    assert 'k = 2: it was written after the repair' in undo(pair, 'saved', 1)
+    assert [(v, bool(ttl)) for v, ttl in pair.target('SELECT v, ttl(v) FROM @.t')] == [(2, True), (3, False)]
+    content = (tmp_path / 'saved').read_bytes()
+    for changed, message in (content[:-1] + bytes([content[-1] ^ 1]), 'is damaged'), (b'\0' * 99, 'not an undo file'):
+        (tmp_path / 'changed').write_bytes(changed)
+        assert message in undo(pair, 'changed', 1)
+    pair.target('DROP TABLE @.t', 'CREATE TABLE @.t (k int PRIMARY KEY, v int)')
+    assert 'not the table that was repaired' in undo(pair, 'saved', 1)
+
+
+@pytest.mark.parametrize('unit', ['version', 's', 'ms', 'us'])
+def test_later_writes_win(pair, unit):
+    def now(version):
+        return version if unit == 'version' else time.time_ns() // {'s': 10 ** 9, 'ms': 10 ** 6, 'us': 1000}[unit] - 1 + version // 9
+
+    pair.source('CREATE TABLE @.bare (k int PRIMARY KEY)', 'CREATE TABLE @.t (k int PRIMARY KEY, v int)',
+                'INSERT INTO @.t (k, v) VALUES (1, 1) USING TIMESTAMP 1',
+                *(f'INSERT INTO @.bare (k) VALUES ({k}) USING TIMESTAMP 1' for k in (1, 2)))
+    pair.copy()
+    pair.target(*(f'DELETE FROM @.{table} USING TIMESTAMP {now(6)} WHERE k = 1' for table in ('t', 'bare')),
+                f'INSERT INTO @.bare (k) VALUES (3) USING TIMESTAMP {now(6)}')
+    assert 'Repaired rows: 3.' in pair.run(*REPAIR)
+    later = f'USING TIMESTAMP {now(18)}'
+    pair.target(f'DELETE FROM @.bare {later} WHERE k = 1', f'INSERT INTO @.bare (k) VALUES (3) {later}',
+                f'UPDATE @.t {later} SET v = 0 WHERE k = 1')
+    assert pair.target('SELECT v FROM @.t') == [(0,)] and sorted(pair.target('SELECT * FROM @.bare')) == [(2,), (3,)]
+
+
+def test_ttls_without_write_times(pair):
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)')
+    pair.copy()
+    pair.source('INSERT INTO @.t (k, v) VALUES (1, 1) USING TTL 9000')
+    pair.target('INSERT INTO @.t (k, v) VALUES (1, 1)')
+    assert 'in 1 rows a TTL differs' in pair.run('verify', '--values-only')
+    assert 'the TTL of v differs' in pair.run(*REPAIR, '--no-write-times')
+    assert pair.target('SELECT ttl(v) FROM @.t')[0][0] > 8000
+
+
+def test_masks_that_a_cache_still_applies(pair):
+    """The mock lists a grant that SELECT does not know."""
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v text MASKED WITH DEFAULT)', "INSERT INTO @.t (k, v) VALUES (1, 'true')",
+                "CREATE ROLE early WITH LOGIN = true AND PASSWORD = 'cassandra'", 'GRANT SELECT ON KEYSPACE @ TO early')
+    pair.copy()
+    with mock_source.serving(pair.old, {'LIST UNMASK': [{'permission': 'UNMASK'}]}) as source:
+        command = pair.command(*REPAIR, sides=(source, pair.new))
+        command['args'] += ['--source-username', 'early']
+        assert 'still masks its columns' in subprocess.run(**command).stdout
+        pair.source('GRANT UNMASK ON KEYSPACE @ TO early')
+        assert 'No differences' in subprocess.run(**command).stdout
+    assert pair.target('SELECT v FROM @.t') == [('true',)]
+
+
+def test_a_further_field_in_the_partition_key(pair):
+    table = 'CREATE TABLE @.t (k frozen<u> PRIMARY KEY)'
+    pair.source('CREATE TYPE @.u (a int)', table)
+    pair.target(f'CREATE KEYSPACE @ {REPLICATION}', 'CREATE TYPE @.u (a int, b int)', table)
+    assert 'column k' in pair.copy(status=1)
+
+
+def test_check_compares_an_existing_table(pair):
+    view = ('CREATE MATERIALIZED VIEW @.w AS SELECT * FROM @.t WHERE k IS NOT NULL AND {0} IS NOT NULL PRIMARY KEY ({0}, k)')
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, a int, b int, s text MASKED WITH DEFAULT)', 'CREATE INDEX i ON @.t (a)',
+                view.format('a'), 'CREATE TABLE @.u (k int PRIMARY KEY)')
+    pair.target(f'CREATE KEYSPACE @ {REPLICATION}', 'CREATE TABLE @.t (k int PRIMARY KEY, a int, b int, s text)',
+                'CREATE INDEX i ON @.t (b)', view.format('b'), 'CREATE TABLE @.u (k int PRIMARY KEY) WITH default_time_to_live = 3600')
+    output = pair.run('check', status=1)
+    for expected in ('mask of column s is mask_default on the source, but missing', 'index i is a on the source, but b',
+                     'default_time_to_live is 0 on the source, but 3600', '.w differs: column a is partition_key'):
+        assert expected in output
+
+
+def test_progress_belongs_to_its_source(pair, tmp_path):
+    pair.source('CREATE TABLE @.a (k int PRIMARY KEY)', 'INSERT INTO @.a (k) VALUES (1)', 'CREATE TABLE @.b (k int PRIMARY KEY)')
+    pair.target(f'CREATE KEYSPACE @ {REPLICATION}', 'CREATE TABLE @.b (k text PRIMARY KEY)')
+    pair.copy(status=1)
+    assert 'An earlier run copied rows of 1 tables' in pair.copy(status=1)
+    other = conftest.Node(conftest.require_program(), config=AUTH)
+    try:
+        other.start()
+        with login(other) as session:
+            for statement in (f'CREATE KEYSPACE @ {REPLICATION}', 'CREATE TABLE @.a (k int PRIMARY KEY)', 'INSERT INTO @.a (k) VALUES (2)'):
+                session.execute(statement.replace('@', pair.keyspace))
+        assert 'The copy is complete. Copied 1 rows of 1 tables' in pair.copy(sides=(other, pair.new))
+    finally:
+        other.remove()
+    assert pair.target('SELECT * FROM @.a') == [(1,), (2,)]
+
+
+def test_nothing_to_compare(pair):
+    assert 'no table to compare' in pair.run('verify', status=1)
+
+
+def test_sha512_passwords(pair):
+    long = 'x' * 100
+    hashes = {name: subprocess.check_output(['openssl', 'passwd', '-6', '-salt', salt, password], text=True).strip()
+              for name, salt, password in [('plain', 'abcdefghijklmnop', long), ('rounds', 'rounds=2000$ab', 'secret')]}
+    pair.source(*(f"CREATE ROLE {name} WITH LOGIN = true AND HASHED PASSWORD = '{text}'" for name, text in hashes.items()))
+    pair.run('copy')
+    for name, password in ('plain', long), ('rounds', 'secret'):
+        with login(pair.new, name, password):
+            pass
+        for wrong in password[:-1], password * 10:
+            with pytest.raises(Exception, match='password are incorrect'), login(pair.new, name, wrong):
+                pass
+    for text, message in (hashes['rounds'].replace('=2000', '=999999999'), 'above the limit'), (hashes['plain'][:-1], 'Invalid hashed'):
+        with pytest.raises(Exception, match=message):
+            pair.target(f"CREATE ROLE costly WITH HASHED PASSWORD = '{text}'")

@@ -1,0 +1,109 @@
+/* existing.c: compares what copy leaves as it is in a table that the target already has: masks, the
+ * default TTL, and the indexes and views that have the source's names. */
+#include "tools/migrate/migrate.h"
+
+typedef struct property {
+    const char *name, *value;
+} property;
+typedef vec(property) properties;
+
+/* The value of one key in a map of texts, or "". */
+static const char *option_of(const cursor *c, const char *column, const char *key, arena *a)
+{
+    for (const char **x = cursor_texts(c, column, a); x[0] && x[1]; x += 2)
+        if (!strcmp(x[0], key))
+            return x[1];
+    return "";
+}
+
+static property mask_of(const cursor *c, arena *a)
+{
+    return (property){arena_printf(a, "the mask of column %s", cursor_text(c, "column_name", a)),
+                      cursor_text(c, "function_name", a)};
+}
+
+static property ttl_of(const cursor *c, arena *a)
+{
+    bytes seconds = cursor_value(c, "default_time_to_live", NULL);
+    return (property){"default_time_to_live",
+                      arena_printf(a, "%u", seconds.n == 4 ? get_be32(seconds.p) : 0)};
+}
+
+static property index_of(const cursor *c, arena *a)
+{
+    return (property){arena_printf(a, "the target of index %s", cursor_text(c, "index_name", a)),
+                      option_of(c, "options", "target", a)};
+}
+
+static property key_part_of(const cursor *c, arena *a)
+{
+    return (property){arena_printf(a, "column %s", cursor_text(c, "column_name", a)),
+                      cursor_text(c, "kind", a)};
+}
+
+typedef struct comparison {
+    const char *system_table;
+    property (*read)(const cursor *c, arena *a);
+    const char *absent; /* the value if the target lacks it; NULL: copy creates it */
+} comparison;
+
+/* A side that lacks the system table has no such properties. */
+static int read_properties(migration *m, int which, const comparison *x, const source_table *t,
+                           properties *ret, err_info *e)
+{
+    arena *a = &m->arena;
+    const char *query =
+        arena_printf(a, "SELECT * FROM system_schema.%s WHERE keyspace_name = ? AND table_name = ?",
+                     x->system_table);
+    cursor c;
+    for (cursor_open_system(&c, &m->sides[which], query, t->keyspace, t->name, a); cursor_next(&c);)
+        vec_push(ret, x->read(&c, a));
+    int r = cursor_close(&c, e);
+    return r == ERR_INVALID ? 0 : r;
+}
+
+static int compare(migration *m, const comparison *x, const source_table *t, err_info *e)
+{
+    properties all[SIDES] = {0};
+    int r = read_properties(m, SOURCE, x, t, &all[SOURCE], e);
+    if (r == 0)
+        r = read_properties(m, TARGET, x, t, &all[TARGET], e);
+    for (size_t i = 0; r == 0 && i < all[SOURCE].n; i++) {
+        const property *p = &all[SOURCE].p[i];
+        const char *here = x->absent;
+        for (size_t k = 0; k < all[TARGET].n; k++)
+            here = strcmp(all[TARGET].p[k].name, p->name) ? here : all[TARGET].p[k].value;
+        if (here && strcmp(here, p->value) != 0)
+            migrate_problem(m, "%s.%s differs: %s is %s on the source, but %s on the target",
+                            t->keyspace, t->name, p->name, p->value, here);
+    }
+    vec_done(&all[SOURCE]);
+    vec_done(&all[TARGET]);
+    return r;
+}
+
+static int compare_views(migration *m, const source_table *t, err_info *e)
+{
+    arena *a = &m->arena;
+    cursor c;
+    int r = 0;
+    cursor_open_system(&c, &m->sides[SOURCE],
+                       "SELECT view_name, base_table_name FROM system_schema.views "
+                       "WHERE keyspace_name = ?",
+                       t->keyspace, NULL, a);
+    while (r == 0 && cursor_next(&c))
+        if (!strcmp(cursor_text(&c, "base_table_name", a), t->name))
+            r = compare(m, &(comparison){"columns", key_part_of},
+                        &(source_table){t->keyspace, cursor_text(&c, "view_name", a)}, e);
+    return cursor_close(&c, e) < 0 ? e->code : r;
+}
+
+int existing_table_compare(migration *m, const source_table *t, err_info *e)
+{
+    static const comparison all[] = {
+        {"column_masks", mask_of, "missing"}, {"tables", ttl_of}, {"indexes", index_of}};
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < sizeof all / sizeof *all; i++)
+        r = compare(m, &all[i], t, e);
+    return r < 0 ? r : compare_views(m, t, e);
+}
