@@ -10,15 +10,22 @@ get a row of their own, whose clustering columns are null. The copy does not exp
 ranges correctly if the clustering columns are numbers, texts, times or UUIDs.
 """
 import argparse
+import ctypes
+import errno
 import json
 import os
 import re
+import signal
+import socket
 import sqlite3
+import stat
 import sys
 from collections.abc import Iterator
 from typing import Any
 
 Columns = dict[str, Any]
+BATCH_BYTES = 1 << 20
+LIBC = ctypes.CDLL(None, use_errno=True)
 TIME_UUID = re.compile(r'([0-9a-f]{8})-([0-9a-f]{4})-(1[0-9a-f]{3})-([0-9a-f-]{17})')
 
 
@@ -104,12 +111,33 @@ class Copy:
             self.write(change, change['columns'])
 
 
+def peek() -> bytes:
+    """The next bytes of the standard input. Those of a pipe or a socket stay unread."""
+    mode = os.fstat(0).st_mode
+    if stat.S_ISSOCK(mode):
+        with socket.socket(fileno=os.dup(0)) as source:
+            return source.recv(BATCH_BYTES, socket.MSG_PEEK)
+    if not stat.S_ISFIFO(mode):
+        return os.read(0, BATCH_BYTES)
+    readable, writable = os.pipe()
+    with open(readable, 'rb') as copy:
+        while LIBC.tee(0, writable, ctypes.c_size_t(BATCH_BYTES), 0) < 0:
+            if ctypes.get_errno() != errno.EINTR:
+                raise OSError(ctypes.get_errno(), 'cannot read the standard input')
+        os.close(writable)
+        return copy.read()
+
+
 def batches() -> Iterator[list[bytes]]:
-    """The whole lines of each read."""
-    rest = b''
-    while data := os.read(sys.stdin.fileno(), 1 << 20):
+    """Whole lines. ilion-cdc saves its checkpoint for what has been read, so the lines are read only
+    after the caller has committed them, and asks for more."""
+    mode, rest = os.fstat(0).st_mode, b''
+    while data := peek():
         *lines, rest = (rest + data).split(b'\n')
         yield lines
+        unread = len(data) if stat.S_ISFIFO(mode) or stat.S_ISSOCK(mode) else 0
+        while unread:
+            unread -= len(os.read(0, unread))
 
 
 def main() -> None:
@@ -120,8 +148,10 @@ def main() -> None:
     options = parser.parse_args()
     db = sqlite3.connect(options.database)
     copy = Copy(db, options.table, options.descending)
+    # After Ctrl-C, ilion-cdc ends by itself, and waits for its last lines to be committed.
+    signal.signal(signal.SIGINT, lambda *_: signal.signal(signal.SIGINT, signal.SIG_DFL))
     for lines in batches():
-        with db:  # commits before it takes more from the pipe
+        with db:
             for line in lines:
                 copy.apply(json.loads(line))
 

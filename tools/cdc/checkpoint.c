@@ -41,6 +41,8 @@ static bool parse_line(const char *name, char **rest, checkpoint *to)
         return parse_item(rest, to->ahead, KEY_GROUPS, INT64_MAX);
     if (!strcmp(name, "rows"))
         return parse_item(rest, to->rows, CDC_STREAMS, INT64_MAX / 2);
+    if (!strcmp(name, "columns"))
+        return (to->columns = next_number(rest, INT64_MAX)) >= 0;
     if (!strcmp(name, "unsettled"))
         return (to->unsettled_ms = next_number(rest, to->position_ms)) >= 0;
     return (to->owes_snapshot = !strcmp(name, "snapshot"));
@@ -95,8 +97,8 @@ int checkpoint_save(const char *path, const checkpoint *at, err_info *e)
     FILE *f = fopen(temporary, "we");
     if (!f)
         return err_set_errno(e, errno, "cannot create %s", temporary);
-    fprintf(f, "ilion-cdc 1 %s %" PRId64 " %d\n", uuid_format(at->log_id, id), at->position_ms,
-            at->ttl_s);
+    fprintf(f, "ilion-cdc 1 %s %" PRId64 " %d columns %" PRId64 "\n", uuid_format(at->log_id, id),
+            at->position_ms, at->ttl_s, at->columns);
     fputs(at->owes_snapshot ? "snapshot\n" : "", f);
     if (at->unsettled_ms)
         fprintf(f, "unsettled %" PRId64 "\n", at->unsettled_ms);

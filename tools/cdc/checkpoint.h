@@ -1,9 +1,9 @@
 /* checkpoint.h: how much of the log ilion-cdc has delivered.
  *
  * Errors: ERR_IO and others of errno; ERR_CORRUPT.
- * Format: the line "ilion-cdc 1 LOG_ID POSITION_MS TTL_S". The lines "snapshot", "unsettled MS",
- *         "ahead GROUP TIMESTAMP" and "rows STREAM COUNT" follow for those fields that are not
- * zero.
+ * Format: the line "ilion-cdc 1 LOG_ID POSITION_MS TTL_S columns HASH", whose last two words
+ *         release 0.5.0 did not write. The lines "snapshot", "unsettled MS", "ahead GROUP
+ * TIMESTAMP" and "rows STREAM COUNT" follow for those fields that are not zero.
  */
 #pragma once
 #include "base/errors.h"
@@ -17,6 +17,7 @@ typedef struct checkpoint {
     int64_t position_ms; /* the changes before it are delivered */
     int32_t ttl_s;       /* of the log at that time */
     bool owes_snapshot;  /* the table's rows are not all delivered yet */
+    int64_t columns;     /* layout_read_history of the delivered rows; 0: release 0.5.0 wrote it */
     /* The greatest delivered timestamp of each group of partitions, unless it is before the
      * position. */
     int64_t ahead[KEY_GROUPS];

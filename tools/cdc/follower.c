@@ -2,6 +2,7 @@
 #include "tools/cdc/follower.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/must.h"
 #include "model/type/calendar.h"
@@ -86,9 +87,21 @@ static int check_continuity(follower *f, err_info *e)
     return f->is_continuous && has_expired(f) ? report_lost(f, "has expired past", e) : 0;
 }
 
+static void warn_of_missing_values(follower *f)
+{
+    const cdc_options *o = &f->reader.status.options;
+    const bool lacked_values = f->lacks_values;
+    f->lacks_values = o->keys_only && !o->postimage;
+    if (f->lacks_values && !lacked_values)
+        fputs("ilion-cdc: the log has 'delta': 'keys' and no post-images, so the lines lack the "
+              "written values, and a copy that applies them gets stale\n",
+              stderr);
+}
+
 static int update_status(follower *f, err_info *e)
 {
     int r = status_read(f->reader.source, &f->reader.status, e);
+    warn_of_missing_values(f);
     return r < 0 ? r : check_continuity(f, e);
 }
 
@@ -147,6 +160,8 @@ static int begin(follower *f, const checkpoint *resumed, err_info *e)
     if (r < 0)
         return r;
     f->at = resumed ? *resumed : first_checkpoint(f);
+    if (!f->at.columns && (r = layout_read_history(s, &f->at.columns, e)) < 0)
+        return r;
     f->is_continuous = true;
     f->awaits_start = !resumed && f->plan.start == START_TIME;
     s->asks_all = s->cl == CL_QUORUM && !f->at.unsettled_ms;
@@ -218,15 +233,24 @@ static int settle(follower *f, err_info *e)
 
 /* ---- resets ---- */
 
-static void print_truncation(follower *f, const window_resets *x)
+static void print_truncation(follower *f, int64_t time_ms, const char *cause)
 {
     buf *out = &f->reader.sink->lines;
-    print_start(out, "truncate", x->first_ms);
+    print_start(out, "truncate", time_ms);
     buf_printf(out, ", \"timestamp\": %" PRId64 ", \"key\": {}, \"cause\": \"%s\"}\n",
-               x->first_ms * 1000,
-               x->cause == CDC_IMPORTED   ? "import"
-               : x->cause == CDC_RESTORED ? "restore"
-                                          : "truncate");
+               time_ms * 1000, cause);
+}
+
+/* The log has no record of a dropped or renamed column, and the copy must begin again after one. */
+static int follow_schema(follower *f, int64_t time_ms, err_info *e)
+{
+    int64_t columns;
+    int r = layout_read_history(f->reader.source, &columns, e);
+    if (r < 0 || columns == f->at.columns)
+        return r;
+    print_truncation(f, time_ms, "schema");
+    f->at.columns = columns;
+    return window_print_snapshot(&f->reader, e);
 }
 
 /* The copy begins again with the table's present rows, whatever the reset has left of them. Only
@@ -235,7 +259,10 @@ static int print_reset(follower *f, const window_resets *x, err_info *e)
 {
     bool is_last = !x->next_ms || x->next_ms >= f->last_ms;
     if (is_last || x->cause == CDC_TRUNCATED)
-        print_truncation(f, x);
+        print_truncation(f, x->first_ms,
+                         x->cause == CDC_IMPORTED   ? "import"
+                         : x->cause == CDC_RESTORED ? "restore"
+                                                    : "truncate");
     return is_last ? window_print_snapshot(&f->reader, e) : 0;
 }
 
@@ -260,7 +287,8 @@ static int read_window(follower *f, window *w, err_info *e)
     window_resets resets;
     int r = find_reset(f, w, &resets, e);
     if (r < 0 || (r = window_print(&f->reader, w, e)) < 0 || (r = check_continuity(f, e)) < 0 ||
-        (resets.first_ms && (r = print_reset(f, &resets, e)) < 0))
+        (resets.first_ms && (r = print_reset(f, &resets, e)) < 0) ||
+        (r = follow_schema(f, w->to_ms, e)) < 0)
         return r;
     bool caught_up = w->to_ms >= status->now_ms - f->plan.delay_ms;
     note_unsettled(f, w);

@@ -20,6 +20,7 @@ typedef struct follower {
     checkpoint at;
     bool is_continuous;  /* no change from `at` on may be missed */
     bool awaits_start;   /* START_TIME is in the future */
+    bool lacks_values;   /* the log has only keys, and the user was told */
     bool has_lost;       /* the error says that changes may be lost */
     int64_t last_ms;     /* it ends at this position */
     int64_t settling_ms; /* the monotonic time of the next attempt to read from all replicas */

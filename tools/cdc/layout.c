@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/hash.h"
 #include "base/hex.h"
 #include "model/cdc/log_table.h"
@@ -198,6 +199,38 @@ int layout_read(source *s, const log_status *status, arena *a, layout *ret, err_
                        s->keyspace, s->table);
     *ret = arrange(&to, status);
     return 0;
+}
+
+/* ---- the history ---- */
+
+enum { HISTORY_COLUMNS = 2 }; /* a name, and its kind or the time of its drop */
+
+static int take_history(void *arg, const native_rows *page, err_info *e)
+{
+    uint32_t *sum = arg;
+    (void)e;
+    for (size_t i = 0; i < page->n_rows; i++) {
+        const bytes *v = page->values + i * HISTORY_COLUMNS;
+        if (!bytes_eq_str(v[1], "regular") && !bytes_eq_str(v[1], "static"))
+            *sum = hash_crc32(hash_crc32(*sum, v[0]), v[1]);
+    }
+    return 0;
+}
+
+int layout_read_history(source *s, int64_t *ret, err_info *e)
+{
+    static const char *const parts[] = {"kind FROM system_schema.columns",
+                                        "dropped_time FROM system_schema.dropped_columns"};
+    uint32_t sum = 0;
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < sizeof parts / sizeof *parts; i++) {
+        autofree char *text =
+            xprintf("SELECT column_name, %s WHERE keyspace_name = '%s' AND table_name = '%s'",
+                    parts[i], s->keyspace, s->table);
+        r = source_read(s, &(paged_query){text, HISTORY_COLUMNS, FROM_NODE, take_history, &sum}, e);
+    }
+    *ret = 1 + (int64_t)sum;
+    return r;
 }
 
 /* ---- rows ---- */

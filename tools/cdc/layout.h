@@ -42,6 +42,10 @@ typedef struct layout {
 /* ERR_NOT_FOUND: the node does not know the log. */
 int layout_read(source *s, const log_status *status, arena *a, layout *ret, err_info *e);
 
+/* A hash of the names of the table's key columns, and of the columns that it has dropped. It is
+ * positive, and changes when the rows that were printed before no longer fit the table. */
+int layout_read_history(source *s, int64_t *ret, err_info *e);
+
 /* A row of a page of either query. */
 typedef struct page_row {
     const layout *layout;

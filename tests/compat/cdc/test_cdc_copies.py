@@ -335,3 +335,47 @@ def test_a_write_that_only_an_absent_replica_has(ring, tmp_path):
     ring.wait_states({'UN': 3})
     assert [line['columns'] for line in pipeline.compare('k, v')] == [{'v': 'a'}]
     assert len((tmp_path / 'at').read_text().splitlines()) == 1
+
+
+# ---- the consumer and the schema ----
+
+def test_a_consumer_that_cannot_commit_loses_nothing(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE locked (k int PRIMARY KEY, v text) {ON}')
+    pipeline = Pipeline(node, session.execute, 'more.locked', tmp_path)
+    session.execute("INSERT INTO locked (k, v) VALUES (0, '')")
+    pipeline.compare('k, v')
+    time.sleep(0.5)
+    session.execute("INSERT INTO locked (k, v) VALUES (1, 'short')")
+
+    def run_piped():
+        words = command(node, '--checkpoint', tmp_path / 'at', '--once', '--delay', '0', pipeline.table)
+        with subprocess.Popen(words, stdout=subprocess.PIPE) as tool:
+            consumer = subprocess.Popen([sys.executable, ROOT / 'examples/sqlite-copy.py', tmp_path / 'db', 't'], stdin=tool.stdout)
+            tool.stdout.close()
+            return consumer.wait()
+    with contextlib.closing(sqlite3.connect(tmp_path / 'db')) as db:
+        db.execute('BEGIN IMMEDIATE')
+        assert run_piped() == 1
+    session.execute('INSERT INTO locked (k, v) VALUES (2, %s)', ['longer than a pipe' * 10000])
+    assert run_piped() == 0 and pipeline.copy('k, v') == pipeline.original('k, v')
+
+
+def test_dropped_and_renamed_columns(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE altered (k int, c int, v int, PRIMARY KEY (k, c)) {ON}')
+    pipeline = Pipeline(node, session.execute, 'more.altered', tmp_path)
+    for statements, columns, causes in [
+            ([f'INSERT INTO altered (k, c, v) VALUES (1, {c}, 1)' for c in range(3)], 'k, c, v', []),
+            (['ALTER TABLE altered ADD w int'], 'k, c, v', []),
+            (['ALTER TABLE altered DROP v', 'ALTER TABLE altered ADD v int'], 'k, c, v', ['schema']),
+            (['ALTER TABLE altered DROP v', 'ALTER TABLE altered ADD v int'], 'k, c, v', ['schema']),
+            (['ALTER TABLE altered RENAME c TO d', 'DELETE FROM altered WHERE k = 1 AND d = 1'], 'k, d, v', ['schema']),
+            (['DELETE FROM altered WHERE k = 1 AND d = 2'], 'k, d, v', [])]:
+        time.sleep(0.5)
+        for statement in statements:
+            session.execute(statement)
+        assert [line['cause'] for line in pipeline.compare(columns) if 'cause' in line] == causes
+
+
+def test_a_log_of_keys_gets_a_warning(node, session):  # noqa: F811
+    session.execute("CREATE TABLE bare (k int PRIMARY KEY, v int) WITH cdc = {'enabled': true, 'delta': 'keys'}")
+    assert run_once(node, 'more.bare').stderr.count('lack the written values') == 1
