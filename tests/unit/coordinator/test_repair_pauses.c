@@ -5,7 +5,7 @@
 #include "tests/unit/test_main.h"
 
 enum { SLOW_DISK = 100, STALL_MS = 60000, STOP_US = 30000000 };
-enum { CLOCKS_MS = 20 }; /* a repair reads the replicas' clocks before its timed work begins */
+enum { CLOCKS_MS = 200 }; /* a repair reads the replicas' clocks, and waits for the slow disk */
 
 /* The stall counts as work, so the longest pause follows. */
 static void co_fn stall(small_ring *r)

@@ -103,6 +103,7 @@ static void co_fn wrong_replacements(testbed *t)
     c->auto_bootstrap = true;
     c->join_ring = false;
     host_expect_refusal(h, "Cannot set both join_ring=false");
+    host_wipe(h); /* a seed that has met its cluster does bootstrap */
     c->join_ring = c->is_seed = true;
     host_expect_refusal(h, "A seed does not bootstrap");
     c->is_seed = false;
