@@ -57,8 +57,8 @@ seed_provider:
 # Whether a node without data replaces the dead member that has its node_name. It refuses if that
 # member is alive, or if too few replicas remain (docs/operate/topology.md).
 # auto_replace: false
-# Whether a node that was decommissioned joins the ring again at its next start. One that was removed
-# or replaced does not, because it has kept rows that may have been deleted since.
+# Whether a node that was decommissioned joins the ring again at its next start. One that was removed,
+# assassinated or replaced does not, because it has kept rows that may have been deleted since.
 # auto_rejoin: false
 # The rate limit for streaming to other nodes. With 0 there is none. Streaming yields to client
 # requests in any case.

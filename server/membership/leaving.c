@@ -60,6 +60,25 @@ int leaving_refuse_rejoin(const char *how, err_info *err)
                    how);
 }
 
+/* Other nodes may have completed its decommission while it was down. A node that was removed or
+ * assassinated still counts its rows as its own, also those that were truncated since. */
+static bool has_left_by_itself(const node *n)
+{
+    const transition *last = membership_newest(n->cluster->membership);
+    return cluster_has_left(n) ||
+           (last->kind == TRANSITION_LEAVE && transition_drops(last, &n->host_id));
+}
+
+/* An assassination is no ring change, so the record of the node's join may still give it tokens. */
+static bool is_placed_by_newest_change(const node *n)
+{
+    transition newest;
+    gossip_transition(gossiper_state(n->gossiper), &newest);
+    return !cluster_has_left(n) && newest.step != STEP_CANCELLED &&
+           transition_adds(&newest, &n->host_id);
+}
+
+/* Refuses the start of a node that is no longer in the ring, or makes it a new one. */
 int co_fn leaving_check_rejoin(node *n, err_info *err)
 {
     const char *status = gossip_shadow_status(gossiper_state(n->gossiper));
@@ -75,11 +94,15 @@ int co_fn leaving_check_rejoin(node *n, err_info *err)
     }
     if (!cluster_has_left(n) && !removed)
         return 0;
-    /* A removed node still counts its rows as its own, also those that were truncated since. */
-    const bool has_stale_rows = begins_with(status, "removed");
-    if (n->config->override_decommission || (n->config->auto_rejoin && !has_stale_rows))
+    if (is_placed_by_newest_change(n))
+        return err_set(err, ERR_INVALID,
+                       "This node was removed from the ring and will not rejoin the ring unless "
+                       "all existing data is removed and the node is bootstrapped again");
+    const bool was_decommissioned = !begins_with(status, "removed") && has_left_by_itself(n);
+    if (n->config->override_decommission || (n->config->auto_rejoin && was_decommissioned))
         return reset_to_new(n, err);
-    return leaving_refuse_rejoin(has_stale_rows ? "removed from the ring" : "decommissioned", err);
+    return leaving_refuse_rejoin(was_decommissioned ? "decommissioned" : "removed from the ring",
+                                 err);
 }
 
 /* ---- shared by all operations ---- */

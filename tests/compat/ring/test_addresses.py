@@ -89,7 +89,8 @@ def test_an_override_lets_it_rejoin_there(ring, command):
     assert is_ready(node) and read_rows(ring, node, level=CL.ALL) == ROWS
 
 
-def test_auto_rejoin_admits_only_a_decommissioned_node(ring):
+@pytest.mark.parametrize('command', ['removenode', 'assassinate'])
+def test_auto_rejoin_admits_only_a_decommissioned_node(ring, command):
     first, second, node = ring.nodes[:3]
     its_id = host_id(node)
     ring.nodetool(node, 'decommission', '--force')
@@ -98,9 +99,12 @@ def test_auto_rejoin_admits_only_a_decommissioned_node(ring):
     node.start()
     ring.wait_states({'UN': 3}, [first, second, node])
     node.stop()
-    ring.nodetool(first, 'removenode', its_id)
-    node.launch()
-    assert 'removed from the ring' in exit_message(node)
+    ring.wait_states({'UN': 2, 'DN': 1}, [first, second])
+    ring.nodetool(first, command, its_id if command == 'removenode' else node.host)
+    for overrides in 'false', str(command == 'assassinate').lower():  # the record of its join is still the newest
+        node.properties.append(f'-Dcassandra.override_decommission={overrides}')
+        node.launch()
+        assert 'removed from the ring' in exit_message(node)
 
 
 def test_a_node_whose_peers_are_silent_is_not_ready(ring):
