@@ -1347,6 +1347,15 @@ opt_service_options ::= WITH service_options.
 service_options ::= ident EQ literal.
 service_options ::= service_options AND ident EQ literal.
 
+/* A new keyspace needs its replication all the same. */
+statement ::= CREATE KEYSPACE if_not_exists(E) ident(N). {
+    ast_keyspace *s = NEW(ast_keyspace);
+    *s = (ast_keyspace){.name = N, .if_not_exists = E};
+    if (!E)
+        parser_fail(p, BYTES_NULL, "mismatched input '<EOF>' expecting K_WITH");
+    parser_done(p, AST_CREATE_KEYSPACE, s);
+}
+
 /* Some releases of ScyllaDB omit the WITH of a view that they describe WITH INTERNALS. */
 view_options(A) ::= options_without_with(A).
 %type options_without_with {parser_options *}
@@ -1488,6 +1497,8 @@ static void report_syntax_error(yyParser *yypParser, int token, bytes text)
     else
         parser_fail(p, text, "mismatched input '%s' expecting %s%s", found, name,
                     parser_snippet(p, text));
+    if (token && !p->stopped)
+        parser_add_advice(p, text);
 }
 
 void parser_run(parser *p)

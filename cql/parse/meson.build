@@ -13,7 +13,7 @@ cql_generated = static_library('cql_generated', cql_grammar, link_with: cql_lexe
   include_directories: inc, dependencies: [base], c_args: parser_args)
 
 cql_parse_lib = static_library('cql_parse',
-  'build.c', 'normalize.c', 'parse.c', 'passwords.c', 'print.c', cql_grammar[1],
+  'advice.c', 'build.c', 'normalize.c', 'parse.c', 'passwords.c', 'print.c', cql_grammar[1],
   include_directories: inc, dependencies: [base])
 cql_parse = declare_dependency(link_with: [cql_parse_lib, cql_generated],
   include_directories: inc, dependencies: [base])

@@ -156,6 +156,8 @@ void parser_fail(parser *p, bytes at, const char *fmt, ...) __attribute__((forma
 void parser_no_alternative(parser *p, bytes at, bool at_end);
 /* Ends the parse with ERR_NOT_SUPPORTED. */
 void parser_refuse(parser *p, const char *reason);
+/* Extends the message of a syntax error at this word, if it knows the construct (advice.c). */
+void parser_add_advice(parser *p, bytes word);
 /* Adds a static text to ast_statement.ignored. */
 void parser_ignore(parser *p, const char *warning);
 /* Whether a name is this word, in lower case. Otherwise the parse fails there. */

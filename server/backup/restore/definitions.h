@@ -58,6 +58,8 @@ bool table_is_restored_from(const restore_plan *p, const restore_target *x, cons
 /* grants.c */
 /* Reads `saved` and `current`, if the restore needs them, and checks who may restore roles. */
 int co_fn grants_begin(planner *p);
+/* ERR_UNAUTHORIZED: the requester may read a table of that name, but not the backup's. */
+int co_fn grants_check_source(planner *p, const table *source);
 /* Whether this cluster has granted anything on exactly this resource. */
 bool grants_exist(const planner *p, resource on);
 /* The backup's grants on a resource that the restore creates under its old name. */

@@ -5,6 +5,7 @@
  * grants. Until then, any restore of the whole backup treats it as missing.
  */
 #include "cql/auth/access.h"
+#include "cql/auth/auth.h"
 #include "cql/auth/login.h"
 #include "cql/schema/schema_text.h"
 #include "server/backup/restore/definitions.h"
@@ -120,6 +121,58 @@ static void leave_out(planner *p, const role_fact *f, const resource *on, const 
 {
     script_add(p->script, SCRIPT_NOTE, "Left out: %s on %s for role %s, because %s",
                permission_names(f->mask, p->arena), resource_text(on, p->arena), f->role, why);
+}
+
+/* ---- the right to read a table of the backup ---- */
+
+/* What the requester's roles had on the table when the backup was taken. */
+static unsigned saved_rights(const planner *p, const request *rq, const resource *on)
+{
+    const resource_chain chain = resource_chain_of(on, p->arena);
+    unsigned mask = 0;
+    for (unsigned i = 0; i < p->saved.n_facts; i++) {
+        const role_fact *f = p->saved.facts[i];
+        if (f->kind == FACT_PERMISSIONS && user_has_role(rq, f->role) &&
+            resource_chain_has(&chain, f->object))
+            mask |= f->mask;
+    }
+    return mask;
+}
+
+/* The narrowest resource that is still the backup's. Anyone who creates a table or a keyspace gets
+ * all rights on it, so those on one that only has the same name do not count. */
+static resource lasting_resource(const planner *p, const request *rq, const table *source)
+{
+    const resource all = {ON_DATA};
+    const table_list siblings = keyspace_tables(p->plan->source, source->in);
+    bool keeps_keyspace = !access_has(p->plan->job->task.node->cql, rq, MAY_CREATE, &all);
+    if (schema_table_by_id(p->before, &source->id))
+        return (resource){ON_DATA, source->keyspace, source->name};
+    for (unsigned i = 0; i < siblings.n; i++)
+        keeps_keyspace |= schema_table_by_id(p->before, &siblings.p[i]->id) != NULL;
+    return keeps_keyspace ? (resource){ON_DATA, source->keyspace, ALL_TABLES} : all;
+}
+
+/* A restore that is resumed has passed this check before it replaced the table. */
+int co_fn grants_check_source(planner *p, const table *source)
+{
+    backup_task *t = &p->plan->job->task;
+    request rq = script_request(p->plan->job, p->arena, &t->err);
+    int r = access_check(t->node->cql, &rq, &(need){NEED_LOGIN}, 1);
+    if (r < 0 || p->plan->resumes || !access_is_restricted(t->node->cql, &rq))
+        return r;
+    const resource lasting = lasting_resource(p, &rq, source);
+    const unsigned saved =
+        saved_rights(p, &rq, &(resource){ON_DATA, source->keyspace, source->name});
+    const permission needed[] = {MAY_SELECT, MAY_UNMASK};
+    for (size_t i = 0; i < ARRAY_LEN(needed); i++)
+        if (!(saved & needed[i]) && !access_has(t->node->cql, &rq, needed[i], &lasting))
+            return err_set(&t->err, ERR_UNAUTHORIZED,
+                           "table %s.%s of the backup was dropped or replaced, and the role had no "
+                           "%s on it. Ask a superuser, or for that permission on %s",
+                           source->keyspace, source->name, permission_name(needed[i]),
+                           resource_text(&lasting, p->arena));
+    return 0;
 }
 
 /* ---- the grants on what was dropped ---- */

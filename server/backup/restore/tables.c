@@ -258,6 +258,8 @@ void co_fn tables_plan(planner *p, const restore_target *x)
     bool creates = !old || p->plan->order.mode == RESTORE_REPLACE;
     bool is_new = old ? is_unfinished(p, x, old) : !(p->plan->resumes && grants_exist(p, on));
     table *t = renamed(p, source, x->keyspace, x->name);
+    if ((p->script->result = grants_check_source(p, source)) < 0)
+        return;
     name_indexes(p, t);
     if (creates && old)
         keep_masks(p, t, old);

@@ -52,3 +52,21 @@ def test_a_restore_says_what_will_keep_roles_out(tmp_path):
         lost.tool('backup', '--name', 'b')
     with started(1, tmp_path.as_uri(), SECURED + 'network_authorizer: CassandraNetworkAuthorizer\n', datacenter='new') as cluster:
         assert "role reader has access only to the data centers {'old'}" in cluster.tool('restore', 'b', '--dry-run')
+
+
+@pytest.mark.parametrize('dropped, scope', [('TABLE ks.t', 'KEYSPACE ks'), ('KEYSPACE ks', 'ALL KEYSPACES')])
+def test_a_namesake_gives_no_right_to_a_dropped_table(tmp_path, dropped, scope):
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.execute(DATA + f"""; CREATE ROLE maker WITH PASSWORD = 'a' AND LOGIN = true;
+            GRANT EXECUTE ON MBEAN 'restore' TO maker; GRANT CREATE, MODIFY ON {scope} TO maker""")
+        cluster.tool('backup', '--name', 'b')
+        cluster.execute(f'DROP {dropped}')
+        maker = cluster.connect(('maker', 'a'))
+        for statement in DATA.split(';')[dropped.startswith('TABLE'):2]:
+            maker.execute(statement)
+
+        def restore():
+            return ask(cluster.nodes[0], 'POST /api/v1/backups/restore?name=b&table=ks.t&mode=merge', ('maker', 'a')).json
+        assert 'had no SELECT on it' in restore()['error'] and not cluster.execute('SELECT * FROM ks.t')
+        cluster.execute(f'GRANT SELECT, UNMASK ON {scope} TO maker')
+        assert restore()['state'] == 'succeeded'

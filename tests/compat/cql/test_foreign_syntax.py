@@ -95,3 +95,19 @@ def test_refused_with_a_reason(session, statement, reason):
 def test_malformed(session, statement):
     with pytest.raises(SyntaxException):
         session.execute(statement)
+
+
+@pytest.mark.parametrize('statement, advice', [
+    ('PRUNE MATERIALIZED VIEW w', 'nodetool repair'), ('LIST SERVICE LEVELS', 'no service levels'),
+    ('LIST ALL SERVICE_LEVELS', 'no service levels'), ('SELECT * FROM t USING SERVICE LEVEL a', 'no service levels'),
+    ("UPDATE t SET v = 1 WHERE k = 1 IF v LIKE 'a%'", 'not supported in IF'), ('SELECT * FROM t WHERE k = 1 OR k = 2', 'Use IN'),
+    ('CREATE KEYSPACE foreign_syntax', 'K_WITH')])
+def test_a_syntax_error_gives_advice(session, statement, advice):
+    with pytest.raises(SyntaxException, match=advice):
+        session.execute(statement)
+
+
+def test_a_keyspace_without_options(session):
+    session.execute('CREATE KEYSPACE IF NOT EXISTS foreign_syntax;')
+    with pytest.raises(Exception, match='replication'):
+        session.execute('CREATE KEYSPACE IF NOT EXISTS not_there')
