@@ -2,6 +2,7 @@
  * are declared in access_statements.c; the rules here hold without an authorizer too. */
 #include <stdlib.h>
 
+#include "coordinator/cluster/features.h"
 #include "cql/auth/access.h"
 #include "cql/auth/users.h"
 
@@ -69,7 +70,9 @@ static int check_hash(exec *x, bytes hash)
                        "Invalid hashed password value. Its bcrypt cost of %u is above the limit of "
                        "%u (auth_max_bcrypt_cost).",
                        cost, max);
-    return 0;
+    return hash.p[1] == '2'
+               ? 0
+               : coordinator_require_release(x->q->c, &x->rq, RELEASE_0_6, "SHA-512 hashes");
 }
 
 static int co_fn check_options(exec *x, const ast_role *ast)

@@ -1,4 +1,5 @@
 /* CREATE, ALTER and DROP MATERIALIZED VIEW, and what ALTER TABLE changes in views. */
+#include "coordinator/cluster/features.h"
 #include "cql/schema/ddl_foreign.h"
 #include "cql/schema/schema_text.h"
 #include "cql/terms/term.h"
@@ -91,11 +92,16 @@ static int check_key_type(const wanted_view *w, const column_draft *c)
     return 0;
 }
 
+/* As in ScyllaDB, a column of the key need not be selected. */
 static int key_columns(wanted_view *w, const ast_idents *names, column_kind kind)
 {
     for (uint32_t i = 0; i < names->n; i++) {
         bytes name = names->at[i].name;
+        const column *of_base = table_column(w->base, name);
+        int r = of_base ? select_column(w, of_base) : 0;
         column_draft *c = map_get(&w->columns, name);
+        if (r < 0)
+            return r;
         if (!c)
             return err_set(w->s->rq->err, ERR_INVALID,
                            "Unknown column '%.*s' referenced in PRIMARY KEY for materialized view "
@@ -106,8 +112,7 @@ static int key_columns(wanted_view *w, const ast_idents *names, column_kind kind
                            "Duplicate column '%.*s' in PRIMARY KEY clause for materialized view "
                            "'%s'",
                            (int)name.n, name.p, w->name);
-        int r = check_key_type(w, c);
-        if (r < 0)
+        if ((r = check_key_type(w, c)) < 0)
             return r;
         c->kind = kind;
         c->position = (int)i;
@@ -124,20 +129,20 @@ static void inherit_order(wanted_view *w)
     }
 }
 
+/* As in ScyllaDB, the clause may leave out columns. */
 static int order_columns(wanted_view *w)
 {
     const ast_orders *o = &w->ast->clustering_order;
     const ast_idents *names = &w->ast->clustering;
-    bool same = !o->n || o->n == names->n;
+    uint32_t found = 0;
     inherit_order(w);
-    for (uint32_t i = 0; i < o->n && same; i++) {
-        same = bytes_eq(o->at[i].column.name, names->at[i].name);
-        if (same)
-            ((column_draft *)map_get(&w->columns, names->at[i].name))->desc = o->at[i].desc;
-    }
-    return same ? 0
-                : refuse(w->s, "Clustering key columns must exactly match columns in CLUSTERING "
-                               "ORDER BY directive");
+    for (uint32_t i = 0; i < names->n && found < o->n; i++)
+        if (bytes_eq(o->at[found].column.name, names->at[i].name))
+            ((column_draft *)map_get(&w->columns, names->at[i].name))->desc = o->at[found++].desc;
+    return found == o->n
+               ? 0
+               : refuse(w->s, "Clustering key columns must exactly match columns in CLUSTERING "
+                              "ORDER BY directive");
 }
 
 static bool in_key(wanted_view *w, const column *c)
@@ -211,6 +216,8 @@ static int check_restricted(wanted_view *w)
                  : 0;
 }
 
+/* A view can filter by the columns of its key, because a change of those moves or removes its row.
+ */
 static int check_relation(wanted_view *w, const ast_relation *r)
 {
     if (r->kind == AST_REL_TOKEN)
@@ -227,11 +234,15 @@ static int check_relation(wanted_view *w, const ast_relation *r)
             ast_relation_text(r, w->s->rq->arena));
     for (uint32_t i = 0; i < r->columns.n; i++) {
         const column *c = table_column(w->base, r->columns.at[i].name);
-        if (c && !is_key(c) && r->op != AST_IS_NOT)
-            return err_set(w->s->rq->err, ERR_INVALID,
-                           "Non-primary key columns can only be restricted with 'IS NOT NULL' "
-                           "(got: %s restricted illegally)",
-                           c->name);
+        if (!c || is_key(c) || r->op == AST_IS_NOT)
+            continue;
+        if (in_key(w, c))
+            return coordinator_require_release(w->s->d->q->c, w->s->rq, RELEASE_0_6,
+                                               "Conditions on a view's additional key column");
+        return err_set(w->s->rq->err, ERR_INVALID,
+                       "Non-primary key columns can only be restricted with 'IS NOT NULL' "
+                       "(got: %s restricted illegally)",
+                       c->name);
     }
     return 0;
 }

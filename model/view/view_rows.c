@@ -30,13 +30,40 @@ static bytes key_value(const source_row *x, bytes name, bytes other)
                                           : other;
 }
 
-/* False: the key is too long, or this node does not know the table yet as the view does. */
+static bool is_in_range(const view_range *r, const type *t, bytes value)
+{
+    int from = r->from.p ? type_compare(t, value, r->from) : 1;
+    int to = r->to.p ? type_compare(t, value, r->to) : -1;
+    return (r->after ? from > 0 : from >= 0) && (r->before ? to < 0 : to <= 0);
+}
+
+/* Whether the view's key meets its WHERE clause. */
+static bool is_wanted(const source_row *x, bytes other)
+{
+    const view_def *v = x->from->view->view;
+    for (unsigned i = 0; i < v->n_conditions; i++) {
+        const view_condition *c = &v->conditions[i];
+        const column *of = table_column(x->from->base, c->column);
+        bytes value = key_value(x, c->column, other);
+        bool holds = false;
+        for (unsigned k = 0; value.p && k < c->n && !holds; k++)
+            holds = is_in_range(&c->ranges[k], of->type, value);
+        if (!holds)
+            return false;
+    }
+    return true;
+}
+
+/* False: the view has no such row, the key is too long, or this node does not know the table yet as
+ * the view does. */
 static bool find_place(const source_row *x, bytes other, view_place *ret)
 {
     const table *v = x->from->view;
     unsigned n = v->n_partition + v->n_clustering;
     bytes *values = arena_array(x->a, bytes, n);
     buf clustering = {0};
+    if (!is_wanted(x, other))
+        return false;
     for (unsigned i = 0; i < n; i++) {
         values[i] = key_value(x, v->columns[i].name_bytes, other);
         if (!values[i].p)
@@ -62,31 +89,6 @@ const column *view_other_column(const view_source *from)
             return c;
     }
     return NULL;
-}
-
-/* ---- which rows ---- */
-
-static bool is_in_range(const view_range *r, const type *t, bytes value)
-{
-    int from = r->from.p ? type_compare(t, value, r->from) : 1;
-    int to = r->to.p ? type_compare(t, value, r->to) : -1;
-    return (r->after ? from > 0 : from >= 0) && (r->before ? to < 0 : to <= 0);
-}
-
-static bool is_wanted(const source_row *x)
-{
-    const view_def *v = x->from->view->view;
-    for (unsigned i = 0; i < v->n_conditions; i++) {
-        const view_condition *c = &v->conditions[i];
-        const column *of = table_column(x->from->base, c->column);
-        bytes value = key_value(x, c->column, BYTES_NULL);
-        bool holds = false;
-        for (unsigned k = 0; value.p && k < c->n && !holds; k++)
-            holds = is_in_range(&c->ranges[k], of->type, value);
-        if (!holds)
-            return false;
-    }
-    return true;
 }
 
 /* ---- what is new ---- */
@@ -264,7 +266,7 @@ static void derive_other_key(const source_row *x, const row *before, const row *
     add_shown_row(x, &new, r);
 }
 
-/* False: the view has nothing of this row. */
+/* False: the row has no whole key. */
 static bool open_row(source_row *x, const row *r)
 {
     const view_source *from = x->from;
@@ -273,8 +275,7 @@ static bool open_row(source_row *x, const row *r)
     x->clustering = arena_array(x->a, bytes, t->n_clustering + 1);
     return partition_key_split(from->key, t->n_partition, x->parts) >= 0 &&
            row_clustering(r, &t->clustering, from->now_s, x->a, x->clustering) ==
-               (int)t->n_clustering &&
-           is_wanted(x);
+               (int)t->n_clustering;
 }
 
 void view_derive(const view_source *from, const row *before, const row *after, arena *a,

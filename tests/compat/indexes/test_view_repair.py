@@ -1,5 +1,6 @@
 """Repair makes materialized views equal to their table, and logged batches outlive the nodes that keep them."""
 import pathlib
+import random
 import re
 import subprocess
 import time
@@ -94,6 +95,27 @@ def test_automatic_repair_after_a_start(make_node):
         assert is_equal(session)
 
 
+def test_a_condition_on_the_additional_key_column(node):
+    dice = random.Random(1)
+    with connected(node) as session:
+        keyspace_of(session, 'flagged')
+        session.execute('CREATE TABLE t (k int PRIMARY KEY, flag int, v int)')
+        for view in 'early', 'late':
+            session.execute(f'CREATE MATERIALIZED VIEW {view} AS SELECT v FROM t WHERE k IS NOT NULL AND flag IN (1, 2) '
+                            'PRIMARY KEY (flag, k)')
+            for n in range(300):
+                k, using = dice.randrange(12), f'USING TIMESTAMP {(view == "late") * 1000 + n + dice.randrange(40)}'
+                session.execute(dice.choice(3 * [f'UPDATE t {using} SET flag = {dice.choice([0, 1, 2, "null"])} WHERE k = {k}'] + [
+                    f'UPDATE t {using} SET v = {n} WHERE k = {k}', f'DELETE FROM t {using} WHERE k = {k}']))
+        wanted = sorted(row for row in run(session, 'SELECT k, flag, v FROM t') if row[1] in (1, 2))
+        assert 0 < len(wanted) < 12
+        for view in 'early', 'late':
+            eventually(lambda: sorted(run(session, f'SELECT k, flag, v FROM {view}')) == wanted)
+        with pytest.raises(InvalidRequest, match='v restricted illegally'):
+            session.execute('CREATE MATERIALIZED VIEW w AS SELECT * FROM t WHERE k IS NOT NULL AND flag = 1 AND v = 1 '
+                            'PRIMARY KEY (flag, k)')
+
+
 def test_order_and_terms(node):
     with connected(node) as session:
         keyspace_of(session, 'defined')
@@ -116,7 +138,8 @@ def test_order_and_terms(node):
             with pytest.raises(Exception, match='by zero|null|constants|[Bb]ind'):
                 create('refused', where, '(a, p, b)')
         with pytest.raises(InvalidRequest, match='must exactly match'):
-            create('refused', 'p = 1', '(v, p, a, b) WITH CLUSTERING ORDER BY (p DESC)')
+            create('refused', 'p = 1', '(v, p, a, b) WITH CLUSTERING ORDER BY (b DESC, p DESC)')
+        assert create('partial', 'p = 1', '(v, p, a, b) WITH CLUSTERING ORDER BY (b DESC)') == {'a', 'b'}
         for p in 2, 3:
             for a in 1, 2:
                 session.execute(f'INSERT INTO t (p, a, b, v) VALUES ({p}, {a}, 0, 0)')
