@@ -362,8 +362,12 @@ static void receive_syn(gossip *g, const char *from, const gossip_body *syn, gos
     out_send(out, from, VERB_GOSSIP_ACK, encoded(out, &answer));
 }
 
+/* A sender that knows no token owner has not checked whose address it has. If its news spread, it
+ * could take a member's place, and two empty nodes would each take the other for its cluster. */
 static void receive_nodes(gossip *g, const gossip_body *b, int64_t now_us, gossip_output *out)
 {
+    if (b->ring.is_stated && !b->ring.owners.n)
+        return;
     for (uint32_t i = 0; i < b->n_nodes; i++)
         gossip_believe(g, &b->nodes[i], now_us, out);
 }

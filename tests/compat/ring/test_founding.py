@@ -5,6 +5,7 @@ from cassandra.auth import PlainTextAuthProvider
 
 from hinted_rings import own_rows, write
 from identity import QUICK_CHANGES, host_id, make_rows, read_rows, set_seeds
+from joining import lose_disk
 from nodetool_runs import get
 from rings import SOON_SURE, Ring, change_config, execute, wait_log
 from waiting import eventually
@@ -58,6 +59,29 @@ def test_a_seed_that_has_met_its_cluster_founds_none(ring):
     first.stop()
     with pytest.raises(RuntimeError, match='no answer from'):
         second.start()
+
+
+def test_two_empty_nodes_take_no_members_place():
+    ring = Ring(3, QUICK_CHANGES)
+    try:
+        ring.start()
+        member, *wiped = ring.nodes
+        ids = sorted(map(host_id, ring.nodes))
+        for node in ring.nodes:
+            node.stop()
+            set_seeds(node, *(n.host for n in ring.nodes))
+            node.properties += [NEVER, '-Dcassandra.ring_delay_ms=20000']
+        for node in wiped:
+            lose_disk(node)
+            node.launch()
+        for node in wiped:
+            eventually(lambda: node.log_lines('JOINING: waiting'))
+        member.start()
+        for node in wiped:
+            assert node.process.wait(60) and 'already exists' in node.log()
+        assert all(str(its_id) in ring.nodetool(member, 'status') for its_id in ids)
+    finally:
+        ring.remove()
 
 
 def start_alone(ring, node):
