@@ -52,6 +52,7 @@ def test_killed_nodes_return_at_each_others_addresses(ring, survivors):
         set_address(node, address)
     moving[0].start()
     for node in members[:survivors + 1]:
+        eventually(lambda: '100::' in ring.nodetool(node, 'status'))  # before that, a killed node may still count as up
         ring.wait_states({'UN': survivors + 1, 'DN': 2 - survivors}, [node])
         status = ring.nodetool(node, 'status')
         assert all(status.count(i) == 1 for i in ids) and '100::' in status
