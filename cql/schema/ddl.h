@@ -16,6 +16,8 @@ typedef struct ddl_additions {
     const table *original;
     uint8_t id_mark[5]; /* the last bytes of the new table's id */
     bool keeps_grants;  /* DROP revokes nothing, and CREATE grants its creator nothing */
+    /* SELECT * of a view leaves out static columns, as if the table had got them later. */
+    bool skips_statics;
 } ddl_additions;
 
 typedef struct ddl {

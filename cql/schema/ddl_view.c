@@ -69,7 +69,8 @@ static int select_columns(wanted_view *w)
     w->columns.arena = w->s->rq->arena;
     w->draft.columns = arena_array(w->s->rq->arena, column_draft, t->n_columns + 1);
     for (unsigned i = 0; i < t->n_columns && w->ast->all && r == 0; i++)
-        r = select_column(w, &t->columns[i]);
+        if (t->columns[i].kind != COLUMN_STATIC || !w->s->d->additions.skips_statics)
+            r = select_column(w, &t->columns[i]);
     for (uint32_t i = 0; i < w->ast->selectors.n && r == 0; i++)
         r = select_named(w, &w->ast->selectors.at[i]);
     return r;

@@ -77,8 +77,10 @@ static bool is_unfinished(const planner *p, const restore_target *x, const table
 
 static void co_fn create_derived(planner *p, const char *text)
 {
-    script_change_schema(p->script,
-                         (planned_statement){text, .is_part_of_table = true, .is_derived = true});
+    script_change_schema(p->script, (planned_statement){text,
+                                                        {.skips_statics = true},
+                                                        .is_part_of_table = true,
+                                                        .is_derived = true});
 }
 
 /* An index's name is unique in its keyspace. */
@@ -129,15 +131,11 @@ static void co_fn plan_indexes(planner *p, const table *t)
             create_derived(p, index_definition(t, ix, DEFINITION_IF_NOT_EXISTS, p->arena));
 }
 
-/* SELECT * is refused once the table has got a static column. */
 static void co_fn plan_view(planner *p, const table *base, const table *source)
 {
     const table *taken = schema_table(planner_schema(p), base->keyspace, source->name);
     table *view = renamed(p, source, base->keyspace, source->name);
-    view_def def = *source->view;
-    def.all_columns &= !table_has_static(base);
-    view->view = &def;
-    if (!taken && !strcmp(def.base_name, base->name))
+    if (!taken && !strcmp(source->view->base_name, base->name))
         create_derived(p, view_definition(view, DEFINITION_BRIEF, p->arena));
     else if (!taken || !taken->view || strcmp(taken->view->base_name, base->name) != 0)
         script_add(p->script, SCRIPT_NOTE, "Materialized view %s is not created for %s.%s",
