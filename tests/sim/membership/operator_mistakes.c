@@ -92,7 +92,7 @@ static void co_fn wiped_seed(story *x)
     for (unsigned i = 1; i < NODES && all_down; i++)
         must_start(x, i);
     expect_retired(x, 0, true);
-    sim_member_crash(seed, SIM_KILL);
+    sim_member_stop(seed);
     must_refuse(x, 0, "already exists");
     seed->config->seeds.p[0] = member_of(x, 1)->address;
     seed->config->is_seed = false;
@@ -145,9 +145,10 @@ static void co_fn same_token(story *x)
         must_start(x, SPARE);
         isolate(x, SPARE, false);
         expect_retired(x, SPARE, true);
-        sim_member_crash(m, SIM_KILL);
+        sim_member_stop(
+            m); /* as the daemon does, which then forgets the ring that it has founded */
     }
-    must_refuse(x, SPARE, as_seed ? "also belongs to" : "existing token");
+    must_refuse(x, SPARE, "existing token");
     if (as_seed)
         m->config->allow_duplicate_tokens = true;
     else
