@@ -181,7 +181,10 @@ static void co_fn maker_main(void *arg)
 static void co_fn check_through(indexes *w, const sim_member *m, unsigned value)
 {
     int64_t deadline = now(w) + SETTLE_US;
-    run_text(w, m, "CREATE INDEX IF NOT EXISTS rows_v ON sim.rows (v)", CL_ONE);
+    /* A node takes a moment to notice that its disk has space again. */
+    while (run_text(w, m, "CREATE INDEX IF NOT EXISTS rows_v ON sim.rows (v)", CL_ONE) < 0 &&
+           now(w) < deadline)
+        env_sleep_us(sim_env(w->s), POLL_US);
     while (!ask_one(w, m, value) && !w->report->failure[0]) {
         if (now(w) > deadline)
             report_failure(w->report, "%s does not answer by the index", sim_node_name(m->host));
