@@ -112,13 +112,7 @@ static void announce_causes(void *arg)
 
 int co_fn bootstrap_load(node *n, err_info *err)
 {
-    arena a;
-    bytes replaced;
-    arena_init(&a, 64);
-    int r = state_get(n, "replaced", &a, &replaced, err);
-    if (r == 0 && replaced.n)
-        gossiper_set(n->gossiper, STATE_REPLACED, replaced);
-    arena_done(&a);
+    int r = cluster_announce_stored(n, "replaced", STATE_REPLACED, err);
     holdings_announce_with(n->coordinator, announce_causes, n);
     gossip_causes(n);
     bool has_peers = gossip_size(gossiper_state(n->gossiper)) > 1;

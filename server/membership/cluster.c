@@ -79,6 +79,18 @@ static int co_fn load_standing(node *n, err_info *err)
     return r;
 }
 
+int co_fn cluster_announce_stored(node *n, const char *key, application_state as, err_info *err)
+{
+    arena a;
+    bytes stored;
+    arena_init(&a, 64);
+    int r = state_get(n, key, &a, &stored, err);
+    if (r == 0 && stored.n)
+        gossiper_set(n->gossiper, as, stored);
+    arena_done(&a);
+    return r;
+}
+
 /* ---- news from gossip ---- */
 
 /* Pushes an event to the registered clients. If a peer announces this node's own client address,

@@ -63,3 +63,6 @@ int co_fn cluster_set_standing(node *n, standing s, err_info *err);
 int management_handle(void *cluster, request *rq, const message *q, buf *reply);
 /* Opens the internode port again for management requests alone, if it was open before. */
 void co_fn management_reopen(node *n);
+
+/* Gossips the value of a row of system.ilion_state, unless it is absent or empty. */
+int co_fn cluster_announce_stored(node *n, const char *key, application_state as, err_info *err);

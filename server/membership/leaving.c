@@ -18,14 +18,7 @@ enum { RETRY_US = 200000, FIRST_LOG_US = 2000000, LOG_EVERY_US = 30000000 };
 /* Announces the generation in which this host was admitted (gossip.h). */
 int co_fn leaving_load_admission(node *n, err_info *err)
 {
-    arena a;
-    bytes stored;
-    arena_init(&a, 64);
-    int r = state_get(n, "admitted", &a, &stored, err);
-    if (r == 0 && stored.n)
-        gossiper_set(n->gossiper, STATE_ADMITTED, stored);
-    arena_done(&a);
-    return r;
+    return cluster_announce_stored(n, "admitted", STATE_ADMITTED, err);
 }
 
 static int co_fn admit(node *n, err_info *err)

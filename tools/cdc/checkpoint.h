@@ -2,8 +2,8 @@
  *
  * Errors: ERR_IO and others of errno; ERR_CORRUPT.
  * Format: the line "ilion-cdc 1 LOG_ID POSITION_MS TTL_S columns HASH", whose last two words
- *         release 0.5.0 did not write. The lines "snapshot", "unsettled MS", "ahead GROUP
- * TIMESTAMP" and "rows STREAM COUNT" follow for those fields that are not zero.
+ *         release 0.5.0 did not write. The lines "snapshot", "unsettled MS",
+ *         "ahead GROUP TIMESTAMP" and "rows STREAM COUNT" follow for the fields that are not zero.
  */
 #pragma once
 #include "base/errors.h"

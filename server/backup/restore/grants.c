@@ -143,11 +143,11 @@ static unsigned saved_rights(const planner *p, const request *rq, const resource
  * all rights on it, so those on one that only has the same name do not count. */
 static resource lasting_resource(const planner *p, const request *rq, const table *source)
 {
+    if (schema_table_by_id(p->before, &source->id))
+        return (resource){ON_DATA, source->keyspace, source->name};
     const resource all = {ON_DATA};
     const table_list siblings = keyspace_tables(p->plan->source, source->in);
     bool keeps_keyspace = !access_has(p->plan->job->task.node->cql, rq, MAY_CREATE, &all);
-    if (schema_table_by_id(p->before, &source->id))
-        return (resource){ON_DATA, source->keyspace, source->name};
     for (unsigned i = 0; i < siblings.n; i++)
         keeps_keyspace |= schema_table_by_id(p->before, &siblings.p[i]->id) != NULL;
     return keeps_keyspace ? (resource){ON_DATA, source->keyspace, ALL_TABLES} : all;
