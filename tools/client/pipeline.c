@@ -12,6 +12,7 @@ enum {
     REUSED_BYTES = 16 << 10, /* larger buffers are freed with their request */
     BUCKETS = 1 << 16,
     BACKOFF_MS = 50,
+    RATE_LIMITED_MAX = 200, /* rounds of BACKOFF_MS in which all requests are refused */
     TIMEOUT_S = 60
 };
 
@@ -34,8 +35,9 @@ struct pipeline {
     unsigned n_idle;
     size_t bytes; /* of the messages in flight */
     uint64_t queued, completed;
-    unsigned awaited;    /* requests that were sent on this connection and are not answered */
-    err_info unprepared; /* code 0, unless the node has forgotten a statement */
+    unsigned rate_limited; /* refusals since the last success */
+    unsigned awaited;      /* requests that were sent on this connection and are not answered */
+    err_info unprepared;   /* code 0, unless the node has forgotten a statement */
     uint16_t in_bucket[BUCKETS]; /* busy slots by partition, which spares most searches */
     bool giving_up;              /* nothing is sent while all requests are being failed */
 };
@@ -211,9 +213,21 @@ static bool is_transient(uint16_t code)
     return code == 0x1000 || code == 0x1001 || code == 0x1002 || code == 0x1100 || code == 0x1500;
 }
 
+bool error_is_rate_limit(const err_info *e)
+{
+    return strstr(e->text, "rate limit reached") && strstr(e->text, "rejected by coordinator");
+}
+
 static void handle_error(pipeline *p, slot *s, const native_response *response)
 {
-    if (is_transient(response->error_code)) {
+    if (error_is_rate_limit(&response->error)) {
+        if (p->rate_limited++ < RATE_LIMITED_MAX * (STREAMS - p->n_idle)) {
+            clock_sleep_s(BACKOFF_MS / 1e3 / (STREAMS - p->n_idle));
+            s->attempts--;
+            send_attempt(p, s);
+            return;
+        }
+    } else if (is_transient(response->error_code)) {
         clock_sleep_s(BACKOFF_MS / 1e3);
         if (retry(p, s))
             return;
@@ -239,6 +253,7 @@ static int handle_response(pipeline *p, int64_t deadline, err_info *e)
         return 1; /* an event */
     p->awaited--;
     if (h.opcode != OP_ERROR) {
+        p->rate_limited = 0;
         complete(p, &p->slots[h.stream]);
         return 1;
     }

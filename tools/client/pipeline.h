@@ -1,7 +1,8 @@
 /* pipeline.h: executes prepared writes with many requests in flight on one connection.
  *
  * A request is kept until its response arrives. It is retried after a transient error, and over a
- * new connection if the old one fails. Memory does not grow with the number of requests.
+ * new connection if the old one fails. One that meets a rate limit is repeated for as long as
+ * others succeed. Memory does not grow with the number of requests.
  *
  * The node runs the requests in flight in any order. A write whose order matters carries its own
  * timestamp, or a pipeline_order.
@@ -20,6 +21,9 @@
 #include "tools/client/client.h"
 
 typedef struct pipeline pipeline;
+
+/* Whether per_partition_rate_limit has refused a request before any replica saw it. */
+bool error_is_rate_limit(const err_info *e);
 
 /* Hashes of what a request writes. Two requests conflict if they have the same `partition`, and
  * either the same `row` or different `statics`. A request is sent only after all earlier ones that

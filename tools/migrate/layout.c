@@ -170,7 +170,8 @@ int layout_init(layout *l, migration *m, const source_table *t, err_info *e)
     buf key = {0};
     for (unsigned i = 0; i < l->n_partition; i++)
         buf_printf(&key, "%s%s", i ? ", " : "", l->columns[i].quoted);
-    l->token = arena_printf(&l->arena, "token(%s)", buf_finish_str(&key, &l->arena));
+    l->partition_key = buf_finish_str(&key, &l->arena);
+    l->token = arena_printf(&l->arena, "token(%s)", l->partition_key);
     for (int which = 0; which < SIDES; which++)
         l->select[which] = select_of(l, which);
     return 0;
@@ -183,34 +184,53 @@ void layout_done(layout *l)
 
 /* ---- reads ---- */
 
-/* The token at a part of the source's ring as a CQL term; NULL for an unknown partitioner. */
-static const char *token_at(const layout *l, uint32_t part, arena *a)
+/* The token at a place of the source's ring as a CQL term; NULL for an unknown partitioner. */
+static const char *token_at(const layout *l, uint64_t place, arena *a)
 {
     const char *partitioner = l->m->partitioners[SOURCE];
+    uint8_t token[17] = {0};
+    put_be64(token + 1, place >> 1);
+    token[9] = (uint8_t)(place << 7);
     if (!strcmp(partitioner, "Murmur3Partitioner"))
-        return arena_printf(a, "%lld", ((long long)part - RING_PARTS / 2) * (1LL << 48));
-    if (!strcmp(partitioner, "RandomPartitioner")) /* up to 2^127, which a double scales exactly */
-        return arena_printf(a, "%.0f", part * 0x1p111);
-    return strcmp(partitioner, "ByteOrderedPartitioner") ? NULL : arena_printf(a, "0x%04x", part);
+        return arena_printf(a, "%lld", (long long)(place ^ 1ULL << 63));
+    if (!strcmp(partitioner, "RandomPartitioner")) /* up to 2^127 */
+        return type_to_text(a, type_native(TYPE_VARINT), bytes_of(token, sizeof token), false);
+    int n = 16;
+    for (; n > 4 && !(place & 0xff); n -= 2)
+        place >>= 8;
+    return strcmp(partitioner, "ByteOrderedPartitioner")
+               ? NULL
+               : arena_printf(a, "0x%0*llx", n, (unsigned long long)place);
 }
 
 uint32_t layout_range_end(layout *l, uint32_t from)
 {
-    uint32_t ranges = token_at(l, 0, &l->arena) ? (uint32_t)l->m->options.ranges : 1;
+    uint32_t ranges = layout_knows_tokens(l) ? (uint32_t)l->m->options.ranges : 1;
     uint32_t to = from + (RING_PARTS + ranges - 1) / ranges;
     return to < RING_PARTS ? to : RING_PARTS;
 }
 
-void layout_scan(layout *l, int which, uint32_t from, uint32_t to, cursor *ret)
+const char *layout_span_where(layout *l, span s)
 {
     arena *a = &l->arena;
     buf out = {0};
-    buf_str(&out, l->select[which]);
-    if (from > 0)
-        buf_printf(&out, " WHERE %s > %s", l->token, token_at(l, from, a));
-    if (to < RING_PARTS)
-        buf_printf(&out, " %s %s <= %s", from ? "AND" : "WHERE", l->token, token_at(l, to, a));
-    cursor_open(ret, &l->m->sides[which], buf_finish_str(&out, a));
+    if (s.first > 0)
+        buf_printf(&out, " WHERE %s > %s", l->token, token_at(l, s.first, a));
+    if (s.last < UINT64_MAX)
+        buf_printf(&out, " %s %s <= %s", s.first ? "AND" : "WHERE", l->token,
+                   token_at(l, s.last + 1, a));
+    return buf_finish_str(&out, a);
+}
+
+bool layout_knows_tokens(layout *l)
+{
+    return token_at(l, 0, &l->arena);
+}
+
+void layout_scan(layout *l, int which, span s, cursor *ret)
+{
+    cursor_open(ret, &l->m->sides[which],
+                arena_printf(&l->arena, "%s%s", l->select[which], layout_span_where(l, s)));
     ret->n_columns = l->width[which];
 }
 
@@ -236,7 +256,7 @@ void layout_find(layout *l, int which, const bytes *key, unsigned n, arena *a, c
         ret->row = NULL;
 }
 
-void layout_count_row(layout *l, uint32_t from)
+void layout_count_row(layout *l, span s)
 {
     double now_s = clock_mono_s();
     l->rows++;
@@ -246,7 +266,7 @@ void layout_count_row(layout *l, uint32_t from)
         return;
     l->printed_s = now_s;
     unicode_fprintf(stderr, "%s: %u%% of the ring, %llu rows, %.0f rows/s\n", l->name,
-                    from * 100 / RING_PARTS, (unsigned long long)l->rows,
+                    (unsigned)(s.first / (UINT64_MAX / 100)), (unsigned long long)l->rows,
                     (double)l->rows / (now_s - l->started_s));
 }
 

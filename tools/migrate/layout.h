@@ -33,10 +33,11 @@ typedef struct layout {
     bool has_static, has_counters;
     bool is_compact;       /* on the target: a row exists only through its values */
     int32_t default_ttl_s; /* on the source */
-    const char *token, *select[SIDES];
+    const char *partition_key, *token, *select[SIDES];
     unsigned width[SIDES]; /* values in a row */
     uint64_t rows;         /* read so far */
     uint64_t refused;      /* rows, and static columns of partitions */
+    unsigned unreadable;   /* partitions that were left out (ranges.h) */
     unsigned seen_times;
     double started_s, printed_s;
 } layout;
@@ -84,14 +85,20 @@ static inline bool layout_is_merged(const layout_column *c)
 
 /* Where the token range that begins at `from` ends, in RING_PARTS. */
 uint32_t layout_range_end(layout *l, uint32_t from);
-void layout_scan(layout *l, int which, uint32_t from, uint32_t to, cursor *ret);
+/* A token range, in 2^64 equal places of the ring. It includes both ends. */
+typedef struct span {
+    uint64_t first, last;
+} span;
+bool layout_knows_tokens(layout *l);              /* if not, the only span is the whole ring */
+const char *layout_span_where(layout *l, span s); /* " WHERE ...", or "" */
+void layout_scan(layout *l, int which, span s, cursor *ret);
 /* Reads the first row with these n key values, of which the last may be null. ret->row: NULL if
  * there is none. */
 void layout_find(layout *l, int which, const bytes *key, unsigned n, arena *a, cursor *ret);
 /* Appends " WHERE k = ? AND c = ?" for the first n key values up to a null; returns how many. */
 unsigned layout_put_where(const layout *l, const bytes *key, unsigned n, buf *out);
-/* Counts a row of the range at `from`: limits the rate and prints the progress. */
-void layout_count_row(layout *l, uint32_t from);
+/* Counts a row of the span: limits the rate and prints the progress. */
+void layout_count_row(layout *l, span s);
 /* "k = 1 AND c = 'a'" */
 void layout_put_key(const layout *l, const bytes *key, unsigned n, buf *out);
 /* A bigint or an int; `absent` for null. */

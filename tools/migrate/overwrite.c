@@ -307,6 +307,54 @@ void overwrite_row(overwrite *o)
         delete_row(o);
 }
 
+/* ---- ranges of rows ---- */
+
+unsigned overwrite_range_prefix(const layout *l)
+{
+    unsigned n = l->n_key;
+    while (n > l->n_partition &&
+           l->columns[n - 1].descending == l->columns[l->n_key - 1].descending)
+        n--;
+    return n;
+}
+
+static void put_bound(const layout *l, const char *comparison, buf *out)
+{
+    const unsigned prefix = overwrite_range_prefix(l);
+    for (unsigned i = prefix; i < l->n_key; i++)
+        buf_printf(out, "%s%s", i > prefix ? ", " : " AND (", l->columns[i].quoted);
+    buf_printf(out, ") %s (?", comparison);
+    for (unsigned i = prefix + 1; i < l->n_key; i++)
+        buf_str(out, ", ?");
+    buf_u8(out, ')');
+}
+
+void overwrite_range(overwrite *o, const bytes *last, int64_t timestamp)
+{
+    layout *l = o->table;
+    const unsigned prefix = overwrite_range_prefix(l), n = 2 * l->n_key - prefix;
+    const bool descends = l->columns[l->n_key - 1].descending;
+    bytes *values = arena_array(o->scratch, bytes, n);
+    for (unsigned i = 0; i < n; i++)
+        values[i] = i < l->n_key ? o->key[i] : last[i - l->n_key + prefix];
+    buf text = {0};
+    layout_put_where(l, o->key, prefix, &text);
+    put_bound(l, descends ? "<=" : ">=", &text);
+    put_bound(l, descends ? ">=" : "<=", &text);
+    const char *where = buf_finish_str(&text, o->scratch);
+    cursor c;
+    cursor_open(&c, &l->m->sides[SOURCE],
+                arena_printf(o->scratch, "%s%s LIMIT 1", l->select[SOURCE], where));
+    c.params.values = values;
+    c.params.n_values = n;
+    const bool has_row = cursor_next(&c);
+    if (cursor_close(&c, &o->error) == 0 && !has_row)
+        send_statement(o,
+                       arena_printf(o->scratch, "DELETE FROM %s USING TIMESTAMP %lld%s", l->quoted,
+                                    (long long)timestamp, where),
+                       values, n, timestamp);
+}
+
 /* ---- counters ---- */
 
 static uint64_t count_of(const overwrite *o, const layout_column *c, int which)

@@ -28,6 +28,10 @@ typedef struct overwrite {
 void overwrite_column(overwrite *o, const layout_column *c);
 /* Creates or deletes the row itself. Call it after the columns. */
 void overwrite_row(overwrite *o);
+/* The number of leading key columns that the rows of a range share. The others have one order. */
+unsigned overwrite_range_prefix(const layout *l);
+/* Deletes the rows from o->key to `last`, unless the source has one of them. */
+void overwrite_range(overwrite *o, const bytes *last, int64_t timestamp);
 /* Adds the difference to a counter. */
 void overwrite_counter(overwrite *o, const layout_column *c);
 /* Deletes the row and adds the source's counters, since a single counter that is deleted can never

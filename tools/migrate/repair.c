@@ -11,6 +11,8 @@ enum { QUEUE_ROWS = 4096, QUEUE_BYTES = 16 << 20, ROUNDS = 6 };
 /* So many rows of a table may be deleted, and be replaced at all, whatever its size. */
 enum { FEW_DELETIONS = 20, FEW_CHANGES = 100 };
 
+enum { RUN_MIN_ROWS = 16 }; /* so many adjacent deletions are covered by one range tombstone */
+
 /* A row that has differed. */
 typedef struct suspect {
     const bytes *key;
@@ -24,6 +26,9 @@ typedef struct suspect {
     const char *cause;  /* why it is not repaired yet */
     bool exists[SIDES]; /* at the last read */
     bool written, future, done;
+    /* Rows that only the target has share this number if the scans had no other between them. */
+    uint64_t run;
+    int64_t deleted_us; /* the timestamp with which the repair has deleted it; 0: it has not */
 } suspect;
 
 /* The two sides' rows at one time. */
@@ -42,6 +47,7 @@ struct repairer {
     bool *settled;          /* for each digest of the current row: it is to be repaired */
     repair_counts counts;
     uint64_t scanned[SIDES];     /* rows */
+    uint64_t run;                /* of the next row */
     uint64_t deletions, changes; /* of rows that the target has; a deletion is also a change */
 };
 
@@ -215,6 +221,8 @@ static int repair_cells(repairer *p, suspect *s, const reading *x, overwrite *o,
             remember(p, s, &next);
         else
             succeed(p, s);
+        if (!next.difference && !next.sides[TARGET].row && s->part == ROW_REGULARS)
+            s->deleted_us = o->latest_us;
         reading_close(&next);
     }
     if (o->error.code)
@@ -372,6 +380,44 @@ static int visit_all(repairer *p, bool is_last, err_info *e)
     return r;
 }
 
+/* Whether one range tombstone can cover both rows, and nothing else but the rows between them. */
+static bool continues_run(const layout *l, const suspect *first, const suspect *s)
+{
+    for (unsigned i = 0; i < overwrite_range_prefix(l); i++)
+        if (!bytes_eq(first->key[i], s->key[i]))
+            return false;
+    return s->run == first->run && s->key[l->n_key - 1].p &&
+           s->deleted_us >= CLOCK_MIN_US / 1000000;
+}
+
+/* The source may have one tombstone where the target now has one for each row, and reads fail at
+ * too many. With version numbers as timestamps, a range tombstone could hide new rows. */
+static int cover_deletions(repairer *p, err_info *e)
+{
+    const suspect *end = p->queue.p + p->queue.n;
+    for (const suspect *first = p->queue.p, *s; first < end; first = s + (s == first)) {
+        overwrite o = {.table = p->table, .scratch = &p->scratch, .key = first->key};
+        int64_t newest_us = 0;
+        unsigned n = 0;
+        const suspect *last = first;
+        for (s = first; s < end && ((s > first && s->part == ROW_STATICS) ||
+                                    continues_run(p->table, first, s));
+             s++)
+            if (s->part == ROW_REGULARS) {
+                newest_us = s->deleted_us > newest_us ? s->deleted_us : newest_us;
+                last = s;
+                n++;
+            }
+        arena_reset(&p->scratch);
+        if (n >= RUN_MIN_ROWS)
+            overwrite_range(&o, last->key,
+                            newest_us < first->began_us ? newest_us : first->began_us);
+        if (o.error.code)
+            return err_set(e, o.error.code, "%s", o.error.text);
+    }
+    return 0;
+}
+
 int repairer_flush(repairer *p, err_info *e)
 {
     if (!p->queue.n)
@@ -381,6 +427,8 @@ int repairer_flush(repairer *p, err_info *e)
         r = check_share(p, e);
     for (int round = 2; r == 0 && round <= ROUNDS; round++)
         r = visit_all(p, round == ROUNDS, e);
+    if (r == 0)
+        r = cover_deletions(p, e);
     p->queue.n = p->queued_bytes = 0;
     p->partition = NULL;
     arena_reset(&p->arena);
@@ -398,7 +446,7 @@ static const bytes *enqueue(repairer *p, const bytes *row, row_part part)
     }
     p->queued_bytes += l->n_columns * sizeof(uint64_t);
     uint64_t *digests = arena_array(&p->arena, uint64_t, l->n_columns + 1);
-    vec_push(&p->queue, (suspect){.key = key, .part = part, .digests = digests});
+    vec_push(&p->queue, (suspect){.key = key, .part = part, .digests = digests, .run = p->run});
     return key;
 }
 
@@ -412,6 +460,7 @@ static bool has_partition(const repairer *p, const bytes *row)
 
 void repairer_observe(repairer *p, const bytes *source, const bytes *target)
 {
+    p->run += source != NULL;
     p->scanned[SOURCE] += source != NULL;
     p->scanned[TARGET] += target != NULL;
     stamps_observe(p->table, SOURCE, source);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/unicode.h"
+#include "tools/migrate/ranges.h"
 #include "tools/migrate/writer.h"
 
 static uint32_t saved_position(FILE *state, const char *id, const char *source)
@@ -29,16 +30,25 @@ static uint32_t saved_position(FILE *state, const char *id, const char *source)
     return position;
 }
 
-static int copy_range(layout *l, writer *w, uint32_t from, uint32_t to, err_info *e)
+typedef struct copier {
+    layout *table;
+    writer *writer;
+} copier;
+
+/* The writes end also if the scan has failed, because its rows may be copied again. */
+static int copy_span(void *arg, span s, err_info *e)
 {
+    const copier *x = arg;
     cursor c;
     int r = 0;
-    for (layout_scan(l, SOURCE, from, to, &c); r == 0 && cursor_next(&c);) {
-        r = writer_put(w, &c, e);
-        layout_count_row(l, from);
+    for (layout_scan(x->table, SOURCE, s, &c); r == 0 && cursor_next(&c);) {
+        r = writer_put(x->writer, &c, e);
+        layout_count_row(x->table, s);
     }
-    r = cursor_close(&c, e) < 0 ? e->code : r;
-    return r < 0 ? r : writer_flush(w, e);
+    if (r == 0)
+        r = writer_flush(x->writer, e);
+    int scanned = cursor_close(&c, r < 0 ? &(err_info){0} : e);
+    return r < 0 ? r : scanned;
 }
 
 static void print_notes(const layout *l, writer_guesses guesses)
@@ -81,8 +91,8 @@ static int copy_table(layout *l, FILE *state, err_info *e)
     int r = writer_connect(w, e);
     for (uint32_t to; r == 0 && from < RING_PARTS; from = to) {
         to = layout_range_end(l, from);
-        r = copy_range(l, w, from, to, e);
-        if (r == 0 && !l->refused &&
+        r = range_run(&(range_work){l, SOURCE, copy_span, &(copier){l, w}}, from, to, e);
+        if (r == 0 && !l->refused && !l->unreadable &&
             (fprintf(state, "%s %u %s\n", l->id, to, l->m->source_id) < 0 || fflush(state) != 0))
             r = err_set_errno(e, errno, "cannot write %s", l->m->options.state_file);
     }
@@ -95,7 +105,7 @@ static int copy_table(layout *l, FILE *state, err_info *e)
     if (r == 0)
         print_notes(l, writer_guesses_of(w));
     writer_free(w);
-    return r;
+    return r < 0 ? r : range_check_all_read(l, e);
 }
 
 /* The first line keeps another file from being appended to and removed. */

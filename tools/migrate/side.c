@@ -5,8 +5,10 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "model/row/row.h"
+#include "tools/client/pipeline.h"
 
 enum { ATTEMPTS = 6, PAGE_BYTES = 2 << 20, PAGE_ROWS_FIRST = 8, PAGE_ROWS_MAX = 2048 };
+enum { RATE_LIMITED_MAX = 100 }; /* attempts, 0.1 s apart */
 
 /* ---- connections ---- */
 
@@ -65,7 +67,13 @@ int side_send(side *s, const char *text, const native_params *params, arena *a,
 {
     size_t n_bytes;
     int r = side_connect(s, e);
-    return r < 0 ? r : name_side(s, exchange(s, text, params, a, ret, &n_bytes, e), e);
+    if (r < 0)
+        return r;
+    for (int attempt = 1; (r = exchange(s, text, params, a, ret, &n_bytes, e)) < 0 &&
+                          error_is_rate_limit(e) && attempt < RATE_LIMITED_MAX;
+         attempt++)
+        clock_sleep_s(0.1);
+    return name_side(s, r, e);
 }
 
 int side_execute(side *s, const char *text, err_info *e)
@@ -169,7 +177,8 @@ static bool is_transient(const cursor *c)
 static bool fetch(cursor *c)
 {
     for (int attempt = 1; read_page(c, &c->error) < 0; attempt++) {
-        if (attempt == ATTEMPTS || !is_transient(c))
+        if (attempt == ATTEMPTS || !is_transient(c) ||
+            (c->is_probe && c->error.code == ERR_READ_FAILURE))
             return false;
         c->params.page_size = (c->params.page_size + 3) / 4;
         clock_sleep_s(0.1 * (1 << attempt));

@@ -32,6 +32,7 @@ typedef struct cursor {
     size_t next;
     bool started;
     bool may_be_void; /* the caller may set it: a result that is not rows counts as no rows */
+    bool is_probe;    /* the caller may set it: a failure of the replicas is not retried */
     const bytes *row; /* NULL at the end */
     double read_s;    /* when the page was requested */
     err_info error;
@@ -39,7 +40,8 @@ typedef struct cursor {
 
 void side_init(side *s, const char *name, const client_options *o, consistency cl);
 int side_connect(side *s, err_info *e); /* unless it is connected */
-/* Runs a statement once. The response, which has the warnings, is in the arena. */
+/* Runs a statement once, or until a rate limit admits it. The response, which has the warnings, is
+ * in the arena. */
 int side_send(side *s, const char *text, const native_params *params, arena *a,
               native_response *ret, err_info *e);
 /* Runs a statement without a result, once. */

@@ -159,7 +159,7 @@ static int undo_row(migration *m, layout *l, const undo_record *r, arena *a, err
     if (cause)
         migrate_problem(m, "Cannot put back %s WHERE %s: %s", l->name, text, cause);
     m->done.rows += !cause;
-    layout_count_row(l, 0);
+    layout_count_row(l, (span){0});
     return 0;
 }
 

@@ -5,6 +5,7 @@
  */
 #include "base/clock.h"
 #include "base/unicode.h"
+#include "tools/migrate/ranges.h"
 #include "tools/migrate/repair.h"
 
 enum { CONFIRMATIONS = 4 };
@@ -129,13 +130,14 @@ static int verify_row(verifier *v, const bytes *source, const bytes *target, err
                        : confirm(v, source ? source : target, source, e);
 }
 
-static int verify_range(verifier *v, uint32_t from, uint32_t to, err_info *e)
+static int verify_span(void *arg, span s, err_info *e)
 {
+    verifier *v = arg;
     layout *l = &v->table;
     cursor source, target;
     int r = 0;
-    layout_scan(l, SOURCE, from, to, &source);
-    layout_scan(l, TARGET, from, to, &target);
+    layout_scan(l, SOURCE, s, &source);
+    layout_scan(l, TARGET, s, &target);
     cursor_next(&source);
     cursor_next(&target);
     while (r == 0 && (source.row || target.row) && !source.error.code && !target.error.code) {
@@ -143,7 +145,7 @@ static int verify_range(verifier *v, uint32_t from, uint32_t to, err_info *e)
         int before = v->differences;
         r = verify_row(v, order > 0 ? NULL : source.row, order < 0 ? NULL : target.row, e);
         if (order <= 0 || v->differences > before || v->repairer)
-            layout_count_row(l, from);
+            layout_count_row(l, s);
         if (order <= 0)
             cursor_next(&source);
         if (order >= 0)
@@ -200,17 +202,19 @@ static bool verify_table(migration *m, const source_table *t)
     }
     for (uint32_t from = 0, to; r == 0 && from < RING_PARTS; from = to) {
         to = layout_range_end(&v.table, from);
-        r = verify_range(&v, from, to, &e);
+        r = range_run(&(range_work){&v.table, TARGET, verify_span, &v}, from, to, &e);
     }
     if (r == 0 && v.repairer)
         r = repairer_flush(v.repairer, &e);
+    if (r == 0) {
+        print_verdict(&v);
+        m->done.rows += v.table.rows;
+        r = range_check_all_read(&v.table, &e);
+    }
     if (r < 0)
         migrate_problem(m, "Cannot verify all of %s: %s", v.table.name, e.text);
-    else
-        print_verdict(&v);
     m->uncompared += v.uncompared;
     m->done.tables += r == 0;
-    m->done.rows += r == 0 ? v.table.rows : 0;
     repairer_free(v.repairer);
     layout_done(&v.table);
     arena_done(&v.scratch);

@@ -7,7 +7,7 @@ import pytest
 import conftest
 import mock_source
 from migration_drift import DRIFTS, FILL, REPAIR, SCHEMA, TABLES
-from migration_pairs import AUTH, REPLICATION, login, nodes, pair  # noqa: F401: fixtures
+from migration_pairs import AUTH, REPLICATION, login, make_pair, nodes, pair  # noqa: F401: fixtures
 
 # flake8: noqa: F811
 
@@ -165,3 +165,53 @@ def test_sha512_passwords(pair):
     for text, message in (hashes['rounds'].replace('=2000', '=999999999'), 'above the limit'), (hashes['plain'][:-1], 'Invalid hashed'):
         with pytest.raises(Exception, match=message):
             pair.target(f"CREATE ROLE costly WITH HASHED PASSWORD = '{text}'")
+
+
+@pytest.fixture
+def strict(tmp_path):
+    """Two nodes whose reads fail at 100 tombstones."""
+    made = [conftest.Node(conftest.require_program(), config=AUTH + 'tombstone_failure_threshold: 100\n'
+                          'tombstone_warn_threshold: 100\n') for _ in range(2)]
+    try:
+        for node in made:
+            node.start()
+        with login(made[0]) as source, login(made[1]) as target:
+            yield make_pair(*made, source, target, 'strict', tmp_path)
+    finally:
+        for node in made:
+            node.remove()
+
+
+@pytest.mark.parametrize('order', ['c ASC, d ASC', 'c DESC, d DESC', 'c ASC, d DESC'])
+def test_deleted_partitions_and_ranges_stay_readable(strict, order):
+    strict.source(f'CREATE TABLE @.t (k int, c int, d int, s int STATIC, v int, PRIMARY KEY (k, c, d)) '
+                  f'WITH CLUSTERING ORDER BY ({order})',
+                  *(f'INSERT INTO @.t (k, c, d, s, v) VALUES ({k}, {c}, {d}, 1, 1)'
+                    for k in range(2) for c in range(4) for d in range(60)))
+    strict.copy()
+    before = strict.target('SELECT * FROM @.t')
+    strict.source('DELETE FROM @.t WHERE k = 0', 'DELETE FROM @.t WHERE k = 1 AND c > 0 AND c < 3')
+    strict.run(*REPAIR, '--max-changes', '100', '--undo-file', 'saved')
+    assert strict.target('SELECT * FROM @.t') == strict.source('SELECT * FROM @.t')
+    undo(strict, 'saved')
+    assert strict.target('SELECT * FROM @.t') == before
+
+
+def test_an_unreadable_partition_is_named_and_left_out(strict):
+    strict.source('CREATE TABLE @.t (k int, c int, PRIMARY KEY (k, c))', *(f'INSERT INTO @.t (k, c) VALUES ({k}, 0)' for k in range(200)),
+                  *(f'DELETE FROM @.t WHERE k = 7 AND c = {c}' for c in range(1, 200)))
+    for command in ('copy', '--no-roles'), REPAIR:
+        output = strict.run(*command, status=1)
+        assert 'Cannot read strict.t WHERE k = 7:' in output and '199 rows' in output
+        assert {k for k, in strict.target('SELECT k FROM @.t')} | {7} == set(range(200))
+    strict.source('DELETE FROM @.t WHERE k = 7', 'INSERT INTO @.t (k, c) VALUES (7, 5)')
+    strict.copy()
+    assert (7, 5) in strict.target('SELECT * FROM @.t')
+
+
+def test_a_rate_limit_is_waited_for(pair):
+    pair.source('CREATE TABLE @.t (k int, c int, n counter, PRIMARY KEY (k, c))',
+                *(f'UPDATE @.t SET n = n + 3 WHERE k = 0 AND c = {c}' for c in range(200)),
+                "ALTER TABLE @.t WITH per_partition_rate_limit = {'max_writes_per_second': 50, 'max_reads_per_second': 100}")
+    pair.copy()
+    assert 'No differences' in pair.run('verify')
