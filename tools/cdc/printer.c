@@ -1,6 +1,7 @@
 /* printer.c: see printer.h. */
 #include "tools/cdc/printer.h"
 
+#include "model/type/bigint.h"
 #include "model/type/calendar.h"
 #include "model/type/json_write.h"
 
@@ -72,6 +73,20 @@ static void put_removed(const row_printer *p, const type *t, unsigned index)
     buf_u8(p->out, ']');
 }
 
+/* 1.0, 1 and 0.1E+1 are one clustering key, so all get the form without needless zeros. */
+static bytes plain_decimal(bytes value, arena *a)
+{
+    enum { ZEROS_MAX = 100 }; /* a number that would end in more has an exponent */
+    decimal d;
+    decimal_init(&d, value);
+    const bytes digits = bigint_from_digits(a, d.digits.d, d.digits.n, d.digits.negative);
+    const int64_t scale = d.digits.n ? (int64_t)d.digits.n - d.exponent : 0;
+    digits_done(&d.digits);
+    if (scale < 0 && scale >= -ZEROS_MAX)
+        return decimal_of(a, 0, bigint_shift10(a, digits, (uint32_t)-scale));
+    return scale < INT32_MIN ? value : decimal_of(a, (int32_t)scale, digits);
+}
+
 static void put_member(const row_printer *p, unsigned i, part which)
 {
     const layout_column *c = &p->row.layout->columns[i];
@@ -81,6 +96,9 @@ static void put_member(const row_printer *p, unsigned i, part which)
         put_removed(p, t, c->deleted_elements);
     else if (c->is_list && t->kind == TYPE_MAP && which != PART_ADDED && p->row.values[i].p)
         put_list(p, t, p->row.values[i], which != PART_IDS);
+    else if (which == PART_KEY && t->kind == TYPE_DECIMAL && i >= p->row.layout->n_partition &&
+             p->row.values[i].n)
+        print_value(p, t, plain_decimal(p->row.values[i], p->arena));
     else
         print_value(p, t, p->row.values[i]);
 }

@@ -379,3 +379,11 @@ def test_dropped_and_renamed_columns(node, session, tmp_path):  # noqa: F811
 def test_a_log_of_keys_gets_a_warning(node, session):  # noqa: F811
     session.execute("CREATE TABLE bare (k int PRIMARY KEY, v int) WITH cdc = {'enabled': true, 'delta': 'keys'}")
     assert run_once(node, 'more.bare').stderr.count('lack the written values') == 1
+
+
+def test_a_decimal_clustering_key_has_one_form(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE priced (k int, c decimal, v int, PRIMARY KEY (k, c)) {ON}')
+    pipeline = Pipeline(node, session.execute, 'more.priced', tmp_path)
+    for v, c in enumerate(['1.0', '1', '0.1E+1', '1E+2', '100.00', '0.0', '0', '-2.50', '-2.5']):
+        session.execute(f'INSERT INTO priced (k, c, v) VALUES (1, {c}, {v})')
+    assert {repr(line['key']['c']) for line in pipeline.compare('k, c, v') if 'key' in line} == {'1', '100', '0', '-2.5'}
