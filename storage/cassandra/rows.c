@@ -77,7 +77,10 @@ static void check_primary_key(cursor *c)
 {
     const table *t = c->piece.table;
     const statistics *s = &c->statistics;
-    if (!type_holds_values(s->key.type, t->key_type, &c->arena))
+    /* A further field would change the bytes of a partition key, and so its token. */
+    if (!type_holds_values(s->key.type, t->key_type, &c->arena) ||
+        (type_mentions(t->key_type, TYPE_UDT) &&
+         !type_holds_values(t->key_type, s->key.type, &c->arena)))
         refuse_type(c, "the partition key", s->key.type, t->key_type);
     for (unsigned i = 0; i < t->n_partition && data_ok(&c->data); i++)
         check_type(c, &t->partition_columns[i],
