@@ -45,9 +45,10 @@ function jobsTable() {
   ], { none: 'This node has led no backup or restore since it started.' });
 }
 
-function nodeCount({ error, nodes, missing_nodes: missing, incomplete_keyspaces: incomplete }) {
+function nodeCount({ error, nodes, missing_nodes: missing, incomplete_keyspaces: incomplete, exact }) {
   if (error) return h('span', { title: error }, badge('critical', 'Unreadable'));
   if (incomplete.length) return h('span', { title: `It lacks ranges of ${incomplete.join(', ')}` }, badge('warning', 'Incomplete'));
+  if (exact === false) return badge('warning', 'Damaged');
   return missing.length ? h('span', { title: `Without ${missing.join(', ')}` }, `${nodes - missing.length} of ${nodes}`) : nodes;
 }
 

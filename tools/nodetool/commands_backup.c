@@ -204,6 +204,12 @@ static void put_windows(buf *out, const json_t *all, arena *a)
     }
     if (first)
         put_window(out, first, until_ms, a);
+    b = json_array_get(all, json_array_size(all) - 1);
+    if (field_int(b, "log_partly_until_ms"))
+        buf_printf(out,
+                   "Later times up to %s can be restored only for the tables that had no import, "
+                   "restore or change of durable_writes since backup %s\n",
+                   time_text(field_int(b, "log_partly_until_ms"), a), field_str(b, "name"));
 }
 
 static void put_incomplete(buf *out, const json_t *backup)
@@ -215,6 +221,9 @@ static void put_incomplete(buf *out, const json_t *backup)
         buf_printf(out, "%s lacks ranges of keyspace %s\n", field_str(backup, "name"),
                    json_is_string(name) ? json_string_value(name) : "");
     }
+    if (!json_array_size(keyspaces) && json_is_false(json_object_get(backup, "exact")))
+        buf_printf(out, "%s is damaged; nodetool verifybackup names the objects\n",
+                   field_str(backup, "name"));
 }
 
 void format_backups(buf *out, const json_t *answer)

@@ -31,13 +31,14 @@ static json_t *backup_json(const catalog_entry *e)
     for (unsigned i = 0; i < m->n_incomplete; i++)
         json_array_append_new(incomplete, json_string(m->incomplete[i]));
     return json_pack(
-        "{s:s, s:s, s:I, s:I, s:i, s:o, s:I, s:I, s:I, s:o, s:b, s:b, s:o, s:o, s:o}", "name",
-        m->id.name, "cluster", m->cluster_name, "started_ms", (json_int_t)m->id.started_ms,
+        "{s:s, s:s, s:I, s:I, s:i, s:o, s:I, s:I, s:I, s:o, s:b, s:b, s:o, s:o, s:o, s:o, s:b}",
+        "name", m->id.name, "cluster", m->cluster_name, "started_ms", (json_int_t)m->id.started_ms,
         "finished_ms", (json_int_t)m->finished_ms, "nodes", (int)m->n_hosts, "missing_nodes",
         missing, "sstables", (json_int_t)m->files, "bytes", (json_int_t)m->bytes, "uploaded_bytes",
         (json_int_t)m->uploaded_bytes, "cluster_id", id_json(m->cluster), "own", e->is_own,
         "scheduled", m->is_scheduled, "incomplete_keyspaces", incomplete, "log_from_ms",
-        time_json(e->log_end_ms ? m->frozen_ms : 0), "log_until_ms", time_json(e->log_end_ms));
+        time_json(e->log_end_ms ? m->frozen_ms : 0), "log_until_ms", time_json(e->log_end_ms),
+        "log_partly_until_ms", time_json(e->partial_end_ms), "exact", e->is_exact);
 }
 
 int co_fn admin_backups(admin_request *q)

@@ -16,7 +16,9 @@ typedef struct catalog_entry {
     bool is_exact;           /* it was when it was taken, and no damage or loss is known since */
     bool has_expired_logs;   /* no point in time starts from it any more */
     int64_t pinned_until_ms; /* for a restore */
-    int64_t log_end_ms; /* of the points in time that start from it; see catalog_find_windows */
+    /* The last point in time that starts from it (catalog_find_windows), for all tables, and a
+     * later one for those that had no unlogged change. 0: there is none. */
+    int64_t log_end_ms, partial_end_ms;
 } catalog_entry;
 
 typedef struct catalog {

@@ -74,7 +74,7 @@ static void add_stated_holes(log_holes *all, const host_log *l, int64_t at_ms)
                  (log_hole){l, 0, s->since_ms,
                             arena_printf(a, "its log begins at %s", time_text(s->since_ms, a))});
     for (unsigned i = 0; i < s->n_gaps; i++)
-        if (s->gaps[i].kind != GAP_CLOCK && s->gaps[i].to_ms > start_ms)
+        if (s->gaps[i].kind < GAP_CLOCK && s->gaps[i].to_ms > start_ms)
             add_hole(all,
                      (log_hole){l, s->gaps[i].from_ms, s->gaps[i].to_ms, gap_text(&s->gaps[i], a)});
     if (doubt)
@@ -176,6 +176,17 @@ const char *log_hole_text(const log_holes *all, const log_hole *h)
                         known ? known->address : uuid_text(h->log->host, all->arena), h->why);
 }
 
+/* The time just before the first such change after the backup began. */
+static int64_t before_change_ms(const cluster_log *logs, const backup_manifest *m, gap_kind kind)
+{
+    int64_t ms = TIME_MAX_MS;
+    for (const host_log *l = logs->hosts; l < logs->hosts + logs->n; l++)
+        for (const log_gap *g = l->status.gaps; g < l->status.gaps + l->status.n_gaps; g++)
+            if (g->kind == kind && g->to_ms >= host_log_start(l, m).at_ms)
+                ms = MIN(ms, g->from_ms - 1);
+    return ms;
+}
+
 int catalog_find_windows(backup_task *t, void *arg)
 {
     catalog *c = arg;
@@ -188,8 +199,12 @@ int catalog_find_windows(backup_task *t, void *arg)
             continue;
         cluster_log logs = cluster_log_of(&all, &e->manifest, &t->arena);
         log_holes holes = log_holes_find(&logs, &e->manifest, 0, &t->arena);
-        int64_t end_ms = log_holes_end(&holes, e->manifest.tolerance);
-        e->log_end_ms = end_ms >= e->manifest.frozen_ms ? end_ms : 0;
+        int64_t end_ms = MAX(log_holes_end(&holes, 0),
+                             MIN(log_holes_end(&holes, e->manifest.tolerance),
+                                 before_change_ms(&logs, &e->manifest, GAP_FEWER_REPLICAS)));
+        int64_t whole_ms = MIN(end_ms, before_change_ms(&logs, &e->manifest, GAP_UNLOGGED));
+        e->log_end_ms = whole_ms >= e->manifest.frozen_ms ? whole_ms : 0;
+        e->partial_end_ms = end_ms > MAX(whole_ms, e->manifest.frozen_ms) ? end_ms : 0;
     }
     return r;
 }

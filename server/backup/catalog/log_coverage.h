@@ -42,7 +42,7 @@ void log_holes_add_damaged(log_holes *all, const host_log *l, const log_object *
 
 /* The time up to which the logs continue the backup, if so many nodes may have a hole at once. */
 int64_t log_holes_end(const log_holes *all, unsigned tolerated);
-/* A task_fn; arg is a catalog. Sets the log_end_ms of the backups that logs continue, by the
+/* A task_fn; arg is a catalog. Sets the ends of the backups that logs continue, by the
  * statuses alone. It blocks. */
 int catalog_find_windows(backup_task *t, void *arg);
 /* Whether the hole counts just after this time. */

@@ -4,7 +4,21 @@
 
 enum { FORMAT = 1 };
 
-/* Release 0.4.0 reads up to the present members. */
+static void put_gaps(const log_status *s, bool of_changes, buf *out)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < s->n_gaps; i++)
+        n += (s->gaps[i].kind >= GAP_UNLOGGED) == of_changes;
+    buf_vint(out, n);
+    for (const log_gap *g = s->gaps; g < s->gaps + s->n_gaps; g++)
+        if ((g->kind >= GAP_UNLOGGED) == of_changes) {
+            buf_u8(out, g->kind);
+            buf_vint(out, (uint64_t)g->from_ms);
+            buf_vint(out, (uint64_t)g->to_ms);
+        }
+}
+
+/* Release 0.4.0 reads up to the present members, and release 0.5.0 up to has_left. */
 void log_status_encode(const log_status *s, buf *out)
 {
     unsigned n_present = 0;
@@ -24,14 +38,10 @@ void log_status_encode(const log_status *s, buf *out)
         buf_vint(out, (uint64_t)m->joined_ms);
         buf_vint(out, (uint64_t)m->left_ms);
     }
-    buf_vint(out, s->n_gaps);
-    for (const log_gap *g = s->gaps; g < s->gaps + s->n_gaps; g++) {
-        buf_u8(out, g->kind);
-        buf_vint(out, (uint64_t)g->from_ms);
-        buf_vint(out, (uint64_t)g->to_ms);
-    }
+    put_gaps(s, false, out);
     buf_vint(out, (uint64_t)s->clock_error_ms);
     buf_u8(out, s->has_left);
+    put_gaps(s, true, out);
 }
 
 static void read_members(reader *in, bool with_times, arena *a, log_status *s)
@@ -45,11 +55,12 @@ static void read_members(reader *in, bool with_times, arena *a, log_status *s)
     }
 }
 
-static void read_gaps(reader *in, arena *a, log_status *s)
+static void read_gaps(reader *in, log_status *s)
 {
-    s->n_gaps = rd_count(in, 3);
-    s->gaps = arena_array(a, log_gap, s->n_gaps + 1);
-    for (log_gap *g = s->gaps; g < s->gaps + s->n_gaps; g++) {
+    unsigned n = rd_count(in, 3);
+    in->bad |= n > LOG_GAPS_MAX - s->n_gaps;
+    for (; n && !in->bad; n--) {
+        log_gap *g = &s->gaps[s->n_gaps++];
         g->kind = rd_u8(in);
         g->from_ms = rd_time_ms(in);
         g->to_ms = rd_time_ms(in);
@@ -60,7 +71,7 @@ static void read_gaps(reader *in, arena *a, log_status *s)
 bool log_status_decode(bytes encoded, arena *a, log_status *s)
 {
     reader in = reader_of(encoded);
-    *s = (log_status){.gaps = arena_new(a, log_gap)};
+    *s = (log_status){.gaps = arena_array(a, log_gap, LOG_GAPS_MAX)};
     in.bad |= rd_u8(&in) != FORMAT;
     s->since_ms = rd_time_ms(&in);
     s->until_ms = rd_time_ms(&in);
@@ -68,11 +79,13 @@ bool log_status_decode(bytes encoded, arena *a, log_status *s)
     read_members(&in, false, a, s);
     if (!in.bad && rd_left(&in)) {
         read_members(&in, true, a, s);
-        read_gaps(&in, a, s);
+        read_gaps(&in, s);
         s->clock_error_ms = rd_time_ms(&in);
         s->has_left = rd_u8(&in);
     }
-    return !in.bad && s->n_members <= LOG_MEMBERS_MAX && s->n_gaps <= LOG_GAPS_MAX;
+    if (!in.bad && rd_left(&in))
+        read_gaps(&in, s);
+    return !in.bad && s->n_members <= LOG_MEMBERS_MAX;
 }
 
 log_member *log_status_member(const log_status *s, const uuid *host)
@@ -91,10 +104,9 @@ const log_gap *log_status_clock_gap(const log_status *s, int64_t ms)
     return NULL;
 }
 
-/* The result is of the kind that promises less. */
 static log_gap join(log_gap a, log_gap b)
 {
-    return (log_gap){MIN(a.kind, b.kind), MIN(a.from_ms, b.from_ms), MAX(a.to_ms, b.to_ms)};
+    return (log_gap){a.kind, MIN(a.from_ms, b.from_ms), MAX(a.to_ms, b.to_ms)};
 }
 
 static void remove_gap(log_status *s, unsigned i)
@@ -114,10 +126,12 @@ bool log_status_add_gap(log_status *s, log_gap gap)
         gap = join(old, gap);
         remove_gap(s, i);
     }
-    if (s->n_gaps == LOG_GAPS_MAX) {
-        s->gaps[1] = join(s->gaps[0], s->gaps[1]);
-        remove_gap(s, 0);
-    }
+    for (unsigned later = 1; s->n_gaps == LOG_GAPS_MAX; later++)
+        for (unsigned i = 0; i < later && s->n_gaps == LOG_GAPS_MAX; i++)
+            if (s->gaps[i].kind == s->gaps[later].kind) {
+                s->gaps[later] = join(s->gaps[i], s->gaps[later]);
+                remove_gap(s, i);
+            }
     s->gaps[s->n_gaps++] = gap;
     return true;
 }

@@ -15,6 +15,9 @@ typedef enum gap_kind {
     GAP_DISCARDED, /* the node has discarded segments that it could not upload */
     GAP_REPLACED,  /* another data directory has continued the log */
     GAP_CLOCK,     /* the records are there, but their times cannot be trusted */
+    /* The log is complete, but the cluster has changed. Only the listing uses these. */
+    GAP_UNLOGGED,       /* a table got rows without the log: by an import, or not durably */
+    GAP_FEWER_REPLICAS, /* a keyspace tolerates fewer holes than any did before */
     GAP_KINDS
 } gap_kind;
 
@@ -46,5 +49,5 @@ log_member *log_status_member(const log_status *s, const uuid *host); /* NULL: n
 /* The GAP_CLOCK that contains this time, or NULL. */
 const log_gap *log_status_clock_gap(const log_status *s, int64_t ms);
 /* Joins it with a gap of its kind that it touches. s->gaps has space for LOG_GAPS_MAX; beyond
- * that, the two oldest become one. Returns whether the status has changed. */
+ * that, the two oldest of one kind become one. Returns whether the status has changed. */
 bool log_status_add_gap(log_status *s, log_gap gap);

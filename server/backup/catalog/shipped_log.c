@@ -14,6 +14,11 @@ const char *log_number_prefix(const uuid *host, uint64_t number, arena *a)
     return arena_printf(a, FOLDER "%s/%012" PRIu64 "-", uuid_text(*host, a), number);
 }
 
+const char *log_prefix(const uuid *host, arena *a)
+{
+    return arena_printf(a, FOLDER "%s/", uuid_text(*host, a));
+}
+
 const char *log_object_name(const uuid *host, const log_object *o, arena *a)
 {
     return arena_printf(a, "%s%" PRId64 "-%" PRId64, log_number_prefix(host, o->number, a),
@@ -59,7 +64,7 @@ static bool parse_object(const char *name, const uuid *host, arena *a, log_objec
 static int list_objects(backup_task *t, host_log *l)
 {
     object_listing all;
-    const char *prefix = arena_printf(&t->arena, FOLDER "%s/", uuid_text(l->host, &t->arena));
+    const char *prefix = log_prefix(&l->host, &t->arena);
     int r = object_list(t->destination, prefix, &t->arena, &all, &t->err);
     if (r < 0)
         return r;

@@ -17,6 +17,7 @@ typedef struct log_object {
     int64_t uploaded_ms;
 } log_object;
 
+const char *log_prefix(const uuid *host, arena *a);
 const char *log_object_name(const uuid *host, const log_object *o, arena *a);
 const char *log_number_prefix(const uuid *host, uint64_t number, arena *a);
 const char *log_status_name(const uuid *host, arena *a);

@@ -56,6 +56,8 @@ static void read_setting(char *line, s3_credentials *c)
         c->secret = key_of(value);
     else if (strcasecmp(name, "aws_session_token") == 0)
         c->token = key_of(value);
+    else if (strcasecmp(name, "region") == 0)
+        c->region = key_of(value);
     else if (strcasecmp(name, "credential_process") == 0)
         c->process = *value ? value : NULL;
 }
@@ -146,21 +148,30 @@ static bool is_found(const s3_credentials *c)
     return (c->key_id && c->secret) || c->process;
 }
 
+/* Reads the file that the variable names, or else the one in ~/.aws, which need not exist. */
+static int read_default_file(env *e, bool is_config, arena *a, s3_credentials *c, err_info *err)
+{
+    const char *path = s3_variable(is_config ? "AWS_CONFIG_FILE" : "AWS_SHARED_CREDENTIALS_FILE");
+    const char *home = s3_variable("HOME"), *name = is_config ? "config" : "credentials";
+    if (!path && home)
+        read_file(e, arena_printf(a, "%s/.aws/%s", home, name), a, c, NULL);
+    return path ? read_file(e, path, a, c, err) : 0;
+}
+
+const char *s3_configured_region(env *e, arena *a)
+{
+    s3_credentials c = {0};
+    read_default_file(e, true, a, &c, NULL);
+    return c.region;
+}
+
 static int find_default(env *e, arena *a, s3_credentials *c, err_info *err)
 {
-    static const char *const files[][2] = {{"AWS_SHARED_CREDENTIALS_FILE", "credentials"},
-                                           {"AWS_CONFIG_FILE", "config"}};
-    const char *home = s3_variable("HOME");
     int r = 0;
     *c = (s3_credentials){s3_variable("AWS_ACCESS_KEY_ID"), s3_variable("AWS_SECRET_ACCESS_KEY"),
                           s3_variable("AWS_SESSION_TOKEN")};
-    for (size_t i = 0; i < sizeof files / sizeof *files && r == 0 && !is_found(c); i++) {
-        const char *path = s3_variable(files[i][0]);
-        if (path)
-            r = read_file(e, path, a, c, err);
-        else if (home)
-            read_file(e, arena_printf(a, "%s/.aws/%s", home, files[i][1]), a, c, NULL);
-    }
+    for (int is_config = 0; is_config < 2 && r == 0 && !is_found(c); is_config++)
+        r = read_default_file(e, is_config, a, c, err);
     if (r == 0 && !is_found(c))
         r = err_set(err, ERR_CONFIG,
                     "There are no credentials for the bucket. Set backup_credentials_file, or "

@@ -12,12 +12,16 @@ typedef struct s3_credentials {
     const char *key_id, *secret;
     const char *token;   /* NULL: none */
     const char *process; /* a command that prints the above; NULL: none */
+    const char *region;  /* NULL: the profile names none */
     int64_t expires_ms;  /* since 1970; 0: unknown */
 } s3_credentials;
 
 /* file: backup_credentials_file, or NULL. The strings are in the arena. */
 int s3_credentials_load(env *e, const char *file, const atomic_bool *stop, arena *a,
                         s3_credentials *ret, err_info *err);
+
+/* The profile's region in ~/.aws/config; NULL: none. */
+const char *s3_configured_region(env *e, arena *a);
 
 /* A profile of a file in the format of ~/.aws/credentials. What it lacks is NULL. */
 s3_credentials s3_credentials_parse_file(bytes text, const char *profile, arena *a);

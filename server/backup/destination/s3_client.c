@@ -88,6 +88,7 @@ typedef struct attempt {
     s3_client *client;
     const s3_request *request;
     uint64_t *delivered; /* to the sink, by all attempts */
+    const char *etag;    /* of the object that they came from; "": unknown */
     uint64_t position;   /* in a response that ignored the range */
     int local_error;     /* of the source or the sink */
     err_info *err;
@@ -151,12 +152,14 @@ static void perform(attempt *t, arena *a)
 {
     s3_client *c = t->client;
     const s3_request *q = t->request;
-    const char *headers[5] = {"x-amz-content-sha256: UNSIGNED-PAYLOAD"};
+    const char *headers[6] = {"x-amz-content-sha256: UNSIGNED-PAYLOAD"};
     size_t n = 1;
     if (q->body_bytes && !(headers[n++] = digest_header(t, a)))
         return;
     if (c->credentials.token)
         headers[n++] = arena_printf(a, "x-amz-security-token: %s", c->credentials.token);
+    if (*t->etag)
+        headers[n++] = arena_printf(a, "If-Match: %s", t->etag);
     if (*t->delivered)
         headers[n] = arena_printf(a, "Range: bytes=%" PRIu64 "-", *t->delivered);
     t->http = (http_exchange){
@@ -291,8 +294,10 @@ static int send_with_retries(s3_client *c, const s3_request *q, arena *a, s3_res
 {
     uint64_t delivered = q->offset;
     bool reloaded = false, redirected = false;
+    *ret->etag = 0;
     for (unsigned attempts = 1;; attempts++) {
-        attempt t = {.client = c, .request = q, .delivered = &delivered, .err = err};
+        attempt t = {
+            .client = c, .request = q, .delivered = &delivered, .etag = ret->etag, .err = err};
         uint64_t before = delivered;
         bool retry;
         int r = load_credentials(c, err);
@@ -303,11 +308,11 @@ static int send_with_retries(s3_client *c, const s3_request *q, arena *a, s3_res
         if (t.local_error < 0 || driver_check_stop(c->driver, err) < 0)
             return t.local_error < 0 ? t.local_error : ERR_CANCELLED;
         r = judge(&t, a, &retry);
-        if (r == 0) {
-            ret->xml = buf_view(&c->xml);
+        ret->xml = buf_view(&c->xml);
+        if (r == 0 || delivered > before)
             memcpy(ret->etag, t.http.etag, sizeof ret->etag);
+        if (r == 0)
             return 0;
-        }
         if (!redirected && follow_region(c, named_region(&t, a)))
             redirected = retry = true;
         if (!retry && !reloaded && (t.http.status == 400 || t.http.status == 403)) {
@@ -356,9 +361,10 @@ int s3_client_open(const driver *d, const char *credentials_file, s3_client **re
                        engine ? "libcurl failed to start" : dlerror());
     s3_client *c = xzalloc(sizeof *c);
     *c = (s3_client){d, engine, session, endpoint, .credentials_file = credentials_file};
-    set_region(c, region ? region : "us-east-1");
-    c->ca_file = first_of(l->ca_file, "AWS_CA_BUNDLE", "SSL_CERT_FILE");
     arena_init_shared(&c->secrets, 1024);
+    region = region ? region : s3_configured_region(d->env, &c->secrets);
+    set_region(c, region && s3_region_is_valid(region) ? region : "us-east-1");
+    c->ca_file = first_of(l->ca_file, "AWS_CA_BUNDLE", "SSL_CERT_FILE");
     *ret = c;
     return 0;
 }

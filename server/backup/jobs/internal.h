@@ -86,6 +86,10 @@ struct shipper *shipper_free(struct shipper *s); /* returns NULL */
 void co_fn shipper_start(node *n);
 void co_fn shipper_stop(struct shipper *s);
 void shipper_get_health(const struct shipper *s, backup_health *into);
+/* Notes the changes so far as earlier than a backup that begins now. */
+void co_fn shipper_observe(struct shipper *s);
+/* Discards the interrupted uploads of this node's segments, unless one is under way. */
+void co_fn shipper_abort_uploads(struct shipper *s, backup_task *t);
 /* Of the next segment in the destination; 0: unknown. */
 uint64_t shipper_next_number(const struct shipper *s);
 /* Another data directory has written this host id's log, and may not have uploaded its end. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "server/backup/jobs/placement.h"
 #include "server/core/state.h"
 #include "server/membership/clock_skew.h"
 
@@ -59,6 +60,22 @@ static void observe_members(log_history *h)
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
         if (e->placed && !log_status_member(&h->status, &e->host_id))
             add_member(h, (log_member){e->host_id, now_ms(h)});
+}
+
+/* ---- the schema ---- */
+
+static void observe_schema(log_history *h)
+{
+    schema *before = h->schema;
+    const schema *now = h->schema = coordinator_schema(h->node->coordinator, h->node->home);
+    for (unsigned i = 0; before && before != now && i < now->n_keyspaces; i++) {
+        const keyspace *ks = now->keyspaces[i], *was = schema_keyspace(before, ks->name);
+        if (was && was->durable_writes != ks->durable_writes && keyspace_is_backed_up(ks))
+            log_history_add_gap(h, (log_gap){GAP_UNLOGGED, h->clock.seen_ms, now_ms(h)});
+    }
+    if (before && before != now && schema_tolerance(now) < schema_tolerance(before))
+        log_history_add_gap(h, (log_gap){GAP_FEWER_REPLICAS, h->clock.seen_ms, now_ms(h)});
+    schema_unref(before);
 }
 
 /* ---- the clock ---- */
@@ -119,6 +136,7 @@ static void observe_peers(log_history *h)
 void log_history_observe(log_history *h)
 {
     observe_members(h);
+    observe_schema(h);
     observe_steps(h);
     observe_peers(h);
 }

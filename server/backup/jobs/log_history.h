@@ -16,6 +16,7 @@ typedef struct log_history {
     int64_t
         replaced_ms; /* when it took the place of a data directory whose status it has not read */
     bool is_saved;
+    schema *schema; /* at the last look, which was at clock.seen_ms; a reference */
     struct {
         bool is_doubtful;                 /* it differs from those of most peers */
         int64_t compared_ms;              /* when that was last known */
@@ -28,7 +29,8 @@ typedef struct log_history {
 void co_fn log_history_load(log_history *h, node *n);
 int co_fn log_history_save(log_history *h, err_info *err); /* if it has changed */
 
-/* Looks at the ring and at the clocks. Call it every second, and before a status is written. */
+/* Looks at the ring, the schema and the clocks. Call it every second, and before a status is
+ * written. */
 void log_history_observe(log_history *h);
 void log_history_add_gap(log_history *h, log_gap gap);
 /* Takes account of the status that the destination has for this host id. */

@@ -95,6 +95,7 @@ int co_fn step_purge(backup_task *t, reader *args, buf *answer)
     while (!args->bad && rd_left(args))
         map_put(&o.dead, rd_vbytes(args), &o);
     int r = step_check_args(t, args);
+    shipper_abort_uploads(t->node->backups->shipper, t);
     return r < 0 ? r : task_run(t, purge_own, &o);
 }
 
@@ -229,6 +230,8 @@ static int delete_records(sweep *s, const purging *p)
             map_put(&departed, uuid_bytes(&x->host), x))
             continue;
         REACHED("a purge deletes the SSTables of a departed node");
+        object_abort_uploads(t->destination, data_prefix(&x->host, &t->arena));
+        object_abort_uploads(t->destination, log_prefix(&x->host, &t->arena));
         if ((r = collect(s, &x->host, &p->dead)) == 0)
             r = object_remove(t->destination, sweep_list_of_node(&x->host, &t->arena), &t->err);
     }
@@ -326,6 +329,7 @@ static int read_catalog(backup_task *t, purging *p)
 static int sweep_as_leader(sweep *s, void *arg)
 {
     find_dead_records(s->task, arg);
+    object_abort_uploads(s->task->destination, "backups/");
     int r = delete_records(s, arg);
     return r < 0 ? r : delete_logs(s, arg);
 }
@@ -334,8 +338,8 @@ static int purge_as_leader(backup_task *t, void *arg)
 {
     purging *p = arg;
     int r = read_catalog(t, p);
-    /* A deletion by hand deletes no other backup, and may find the destination full. */
-    if (r == 0 && p->job->order.kind == OPERATION_BACKUP)
+    /* Only a new backup displaces another. */
+    if (r == 0 && p->job->order.kind == OPERATION_BACKUP && catalog_find(&p->catalog, p->job->name))
         r = apply_retention(t, p);
     if (r < 0 || (p->n_expired && (r = read_catalog(t, p)) < 0))
         return r;

@@ -312,6 +312,29 @@ int co_fn step_ship_log(backup_task *t, reader *args, buf *answer)
     return 0;
 }
 
+void co_fn shipper_observe(shipper *s)
+{
+    if (!s || !s->started)
+        return;
+    observe(s);
+    env_sleep_us(s->node->home, 1000);
+}
+
+static int abort_own_uploads(backup_task *t, void *arg)
+{
+    object_abort_uploads(t->destination, log_prefix(arg, &t->arena));
+    return 0;
+}
+
+void co_fn shipper_abort_uploads(shipper *s, backup_task *t)
+{
+    if (s && co_lock_until(t->node->home, &s->lock, env_mono_us(t->node->home) + OBSERVE_US) < 0)
+        return;
+    task_run(t, abort_own_uploads, &t->node->host_id);
+    if (s)
+        co_unlock(t->node->home, &s->lock);
+}
+
 uint64_t shipper_next_number(const shipper *s)
 {
     return s && knows_next_number(s) ? s->next : 0;
@@ -336,6 +359,9 @@ void co_fn backups_note_import(backups *b, const uuid *table)
     char id[UUID_TEXT];
     err_info why = {0};
     autofree char *key = xprintf(IMPORT_KEY "%s", uuid_format(*table, id));
+    int64_t now_ms = env_now_us(b->node->home) / 1000;
+    if (b->shipper && b->shipper->started)
+        log_history_add_gap(&b->shipper->history, (log_gap){GAP_UNLOGGED, now_ms, now_ms});
     if (b->shipper && state_put(b->node, key, BYTES_EMPTY, &why) < 0)
         log_warn(b->node->home->log, "Failed to record an import for the continuous backup: %s",
                  why.text);
@@ -403,6 +429,7 @@ void co_fn shipper_stop(shipper *s)
     }
     s->effort.stop = true;
     background_join(&s->tasks);
+    s->history.schema = schema_unref(s->history.schema);
 }
 
 void shipper_get_health(const shipper *s, backup_health *into)

@@ -32,6 +32,7 @@ int co_fn step_begin_backup(backup_task *t, reader *args, buf *answer)
     int r = uuid_eq(cluster, (uuid){0}) ? 0 : writer_follow(t, &cluster);
     if (r < 0)
         return r;
+    shipper_observe(t->node->backups->shipper);
     buf_vint(answer, (uint64_t)task_now_ms(t));
     buf_vint(answer, shipper_next_number(t->node->backups->shipper));
     r = step_hold(t, args, &(buf){0});
@@ -331,8 +332,11 @@ int co_fn lead_backup(job *j)
         env_sleep_us(t->node->home, RING_PAUSE_US);
         r = hold_files(&x);
     }
-    if (r == 0)
-        r = upload_files(&x);
+    if (r == 0 && (r = upload_files(&x)) == ERR_NO_SPACE) {
+        const err_info why = t->err;
+        purge(j, NULL); /* what has waited for its grace period makes room for the next attempt */
+        t->err = why;
+    }
     buf_done(&x.schema);
     if (r != 0)
         return r == SKIPPED ? 0 : r;

@@ -165,3 +165,44 @@ def test_a_damaged_backup_displaces_no_exact_one(tmp_path):
             cluster.refusal('verifybackup', 'damaged')
             assert back_up(cluster, 'last', 3)
         assert list(cluster.backups()) == ['exact', 'damaged', 'last']
+
+
+def test_damage_is_listed(tmp_path):
+    with started(1, tmp_path.as_uri(), '') as cluster:
+        cluster.execute(TABLE)
+        assert back_up(cluster, 'b', 1) and 'damaged' not in cluster.tool('listbackups')
+        with flipped(objects(tmp_path, 'data/*/*')[0]):
+            cluster.refusal('verifybackup', 'b')
+            assert 'b is damaged' in cluster.tool('listbackups')
+
+
+def test_a_backup_that_finds_no_room_purges(make):
+    cluster, bucket = make('backup_purge_grace: 1s\n')
+    cluster.tool('deletebackup', 'kept')
+    time.sleep(1.1)
+    stored = {key for key in bucket.objects if key.startswith('data/')}
+    bucket.fault = lambda request: (request.method == 'PUT' and request.key.startswith('data/')
+                                    and stored & set(bucket.objects) and FAULTS['full'])
+    assert not back_up(cluster, 'next', 2) and back_up(cluster, 'next', 2)
+
+
+def test_interrupted_uploads_are_aborted(make):
+    cluster, bucket = make()
+    host = next(key for key in bucket.objects if key.startswith('data/')).split('/')[1]
+    bucket.uploads = {f'data/{host}/x', f'log/{host}/x', 'backups/x/y', 'foreign'}
+    assert back_up(cluster, 'next', 2) and bucket.uploads == {'foreign'}
+
+
+def test_a_resumed_download_names_the_version(make):
+    cluster, bucket = make()
+    bucket.breaks_off = True
+    assert restored(cluster, 'kept') == [(1,)]
+    resumed = [x.headers for x in bucket.requests if 'Range' in x.headers]
+    assert resumed and all(headers['If-Match'] == '"1"' for headers in resumed)
+
+
+def test_the_region_of_the_configuration_file(tmp_path):
+    (tmp_path / 'config').write_text('[default]\nregion = eu-west-3\n')
+    with mock_bucket() as bucket, started(1, bucket.url, environment=VARIABLES | {'AWS_CONFIG_FILE': str(tmp_path / 'config')}) as c:
+        c.tool('listbackups')
+        assert all('/eu-west-3/' in request.headers['Authorization'] for request in bucket.requests)

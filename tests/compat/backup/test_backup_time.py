@@ -189,3 +189,24 @@ def test_the_backlog_does_not_fill_a_small_disk(tmp_path):
         for _ in range(1000):
             session.execute(insert, [bytes(100000)])
         assert 'backup_overdue' in reasons(node)
+
+
+@pytest.mark.parametrize('change', ['restore', 'durable_writes'])
+def test_the_listed_window_ends_at_an_unlogged_change(tmp_path, change):
+    def listing():
+        text = cluster.tool('listbackups')
+        return 'Later times' in text and re.findall(r'(?m)^Points in time from \S+ to (\S+) can', text)
+    with started(1, tmp_path.as_uri(), CONTINUOUS) as cluster:
+        cluster.execute(TABLE % 1 + '; INSERT INTO ks.t (k) VALUES (1)')
+        cluster.tool('backup', '--name', 'b')
+        time.sleep(3)
+        if change == 'restore':
+            cluster.tool('restore', 'b', '--table', 'ks.t', '--as', 'copy')
+        else:
+            cluster.execute('ALTER KEYSPACE ks WITH durable_writes = false')
+        time.sleep(2)
+        end, = eventually(listing)
+        cluster.tool('restore', 'b', '--at', end, '--replace', '--dry-run')
+        cluster.refusal('restore', 'b', '--at', moment(), '--replace', '--dry-run')
+        cluster.tool('backup')
+        assert 'Later times' not in cluster.tool('listbackups')

@@ -31,20 +31,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
         request = Request(self.command, urllib.parse.unquote(path[1:]), self.headers)
         body = self.server.in_transit(request, self.rfile.read(int(self.headers.get('Content-Length', 0))))
         self.server.requests.append(request)
-        status, headers, content = self.server.fault(request) or self.server.answer(request, urllib.parse.parse_qs(url.query), body)
+        query = urllib.parse.parse_qs(url.query, keep_blank_values=True)
+        status, headers, content = self.server.fault(request) or self.server.answer(request, query, body)
         content = self.server.in_transit(request, content) if request.key and status < 300 else content
         self.send_response_only(status)
         for name, value in (headers | {'Content-Length': len(content)}).items():
             self.send_header(name, value)
         self.end_headers()
-        self.wfile.write(content)
+        self.close_connection = self.server.breaks_off and status == 200 and 'ETag' in headers
+        self.wfile.write(content[:len(content) // 2] if self.close_connection else content)
 
     do_GET = do_PUT = do_DELETE = serve
 
 
 class MockBucket(http.server.ThreadingHTTPServer):
     """The bucket `b`. fault(request) may return an error(); in_transit(request, content) may change a body that is not empty;
-    lists(key) may hide an object from listings."""
+    lists(key) may hide an object from listings. With breaks_off, a download ends in the middle unless it is resumed.
+    uploads has the keys of unfinished multipart uploads."""
 
     def __init__(self):
         super().__init__(('127.0.0.1', free_ports(1)[0]), Handler)
@@ -53,7 +56,7 @@ class MockBucket(http.server.ThreadingHTTPServer):
 
     def reset(self):
         self.requests, self.fault, self.change = [], lambda request: None, lambda request, content: content
-        self.lists = lambda key: True
+        self.lists, self.breaks_off, self.uploads = lambda key: True, False, set()
 
     def in_transit(self, request, content):
         return self.change(request, content) if content else content
@@ -62,7 +65,11 @@ class MockBucket(http.server.ThreadingHTTPServer):
         """Nodes close the connections that they have given up."""
 
     def answer(self, request, query, body):
-        if 'uploads' in query or not request.key:
+        if 'uploads' in query:
+            listed = [f'<Upload><Key>{key}</Key><UploadId>1</UploadId></Upload>'
+                      for key in self.uploads if key.startswith(query['prefix'][0])]
+            return 200, {}, f'<ListMultipartUploadsResult>{"".join(listed)}</ListMultipartUploadsResult>'.encode()
+        if not request.key:
             listed = [f'<Contents><Key>{key}</Key><Size>{len(content)}</Size></Contents>'
                       for key, content in sorted(self.objects.items())
                       if key.startswith(query.get('prefix', [''])[0]) and self.lists(key)]
@@ -71,6 +78,8 @@ class MockBucket(http.server.ThreadingHTTPServer):
             if request.headers['Content-MD5'] != base64.b64encode(hashlib.md5(body).digest()).decode():
                 return error(400, 'BadDigest' if request.headers['Content-MD5'] else 'InvalidRequest')
             self.objects[request.key] = body
+        elif 'uploadId' in query:
+            self.uploads.discard(request.key)
         elif request.method == 'DELETE':
             self.objects.pop(request.key, None)
         elif request.key not in self.objects:
@@ -78,7 +87,7 @@ class MockBucket(http.server.ThreadingHTTPServer):
         else:
             offset = int(re.search(r'\d+', request.headers.get('Range', '0'))[0])
             content = self.objects[request.key][offset:]
-            return (206 if offset else 200, {}, content) if content or not offset else error(416, 'InvalidRange')
+            return (206 if offset else 200, {'ETag': '"1"'}, content) if content or not offset else error(416, 'InvalidRange')
         return 200, {}, b''
 
     def downloads(self, pattern):
