@@ -73,9 +73,15 @@ static int compare(migration *m, const comparison *x, const source_table *t, err
         const char *here = x->absent;
         for (size_t k = 0; k < all[TARGET].n; k++)
             here = strcmp(all[TARGET].p[k].name, p->name) ? here : all[TARGET].p[k].value;
-        if (here && strcmp(here, p->value) != 0)
-            migrate_problem(m, "%s.%s differs: %s is %s on the source, but %s on the target",
-                            t->keyspace, t->name, p->name, p->value, here);
+        if (!here || !strcmp(here, p->value))
+            continue;
+        const char *text =
+            arena_printf(&m->arena, "%s.%s differs: %s is %s on the source, but %s on the target",
+                         t->keyspace, t->name, p->name, p->value, here);
+        if (m->options.command == MIGRATE_CHECK)
+            migrate_problem(m, "%s", text);
+        else
+            migrate_warning(m, text);
     }
     vec_done(&all[SOURCE]);
     vec_done(&all[TARGET]);
@@ -102,7 +108,12 @@ int existing_table_compare(migration *m, const source_table *t, err_info *e)
 {
     static const comparison all[] = {
         {"column_masks", mask_of, "missing"}, {"tables", ttl_of}, {"indexes", index_of}};
-    int r = 0;
+    properties on_target = {0};
+    int r = read_properties(m, TARGET, &(comparison){"tables", ttl_of}, t, &on_target, e);
+    const bool exists = on_target.n;
+    vec_done(&on_target);
+    if (!exists || side_version(&m->sides[SOURCE]) < 300)
+        return r;
     for (size_t i = 0; r == 0 && i < sizeof all / sizeof *all; i++)
         r = compare(m, &all[i], t, e);
     return r < 0 ? r : compare_views(m, t, e);

@@ -1,7 +1,6 @@
 #include "tools/migrate/layout.h"
 
 #include "base/clock.h"
-#include "base/text.h"
 #include "base/unicode.h"
 
 enum { PROGRESS_INTERVAL_S = 5 };
@@ -41,26 +40,6 @@ static int probe_times(layout *l, int which, layout_column *c, err_info *e)
     return r == ERR_INVALID ? 0 : r;
 }
 
-/* 1: the query has a row, in which `flag`, unless it is NULL, is true. */
-static int has_row(layout *l, int which, const char *query, const char *flag, err_info *e)
-{
-    cursor c;
-    bool found = false;
-    cursor_open_system(&c, &l->m->sides[which], query, NULL, NULL, &l->arena);
-    c.may_be_void = true; /* as Cassandra answers an empty LIST */
-    while (!found && cursor_next(&c))
-        found = !flag || cursor_flag(&c, flag);
-    int r = cursor_close(&c, e);
-    return r < 0 ? r : found;
-}
-
-/* 1: the role of the side's login is a superuser, or holds one. */
-static int is_superuser(layout *l, int which, err_info *e)
-{
-    const char *role = text_quote(&l->arena, l->m->options.sides[which].user, '\'');
-    return has_row(l, which, arena_printf(&l->arena, "LIST ROLES OF %s", role), "super", e);
-}
-
 /* A source that leaves rows out without an error would make a repair delete them on the target. */
 static int require_all_rows(layout *l, const source_table *t, err_info *e)
 {
@@ -68,64 +47,10 @@ static int require_all_rows(layout *l, const source_table *t, err_info *e)
     int r = product_require_replicas(source, t->keyspace, &l->arena, e);
     if (r == 0 && l->m->options.sides[SOURCE].user)
         r = product_restricts_rows(source, t->keyspace, t->name, &l->arena, e);
-    if (r > 0 && (r = is_superuser(l, SOURCE, e)) == 0)
+    if (r > 0 && (r = side_is_superuser(source, &l->arena, e)) == 0)
         return err_set(e, ERR_INVALID,
                        "it has row-level permissions; log in to the source as a superuser");
     return r < 0 ? r : 0;
-}
-
-/* LIST shows the stored grants, but SELECT goes by the node's cache of them. So does the right to
- * filter by a masked column, which is checked before the null value is refused. */
-static bool is_still_masked(layout *l, int which, const char *column)
-{
-    side *s = &l->m->sides[which];
-    arena *a = &l->arena;
-    const char *name = text_quote(a, column, '"');
-    const char *text = arena_printf(a, "SELECT %s FROM %s WHERE %s = ? LIMIT 1 ALLOW FILTERING",
-                                    name, l->quoted, name);
-    const native_params params = {.cl = s->cl,
-                                  .serial_cl = CL_SERIAL,
-                                  .n_values = 1,
-                                  .values = (bytes[]){BYTES_NULL},
-                                  .timestamp_us = NO_TIMESTAMP};
-    return side_send(s, text, &params, a, &(native_response){0}, &(err_info){0}) ==
-           ERR_UNAUTHORIZED;
-}
-
-static int require_grant(layout *l, int which, err_info *e)
-{
-    const char *user = l->m->options.sides[which].user;
-    const char *query = arena_printf(&l->arena, "LIST UNMASK ON TABLE %s OF %s", l->quoted,
-                                     text_quote(&l->arena, user, '\''));
-    int r = is_superuser(l, which, e);
-    if (r == 0 && (r = has_row(l, which, query, NULL, e)) == 0)
-        return err_set(e, ERR_INVALID, "it has masked columns; grant UNMASK on it to %s on the %s",
-                       user, l->m->sides[which].name);
-    return r < 0 && !strstr(e->text, "AllowAllAuthorizer") ? r : 0;
-}
-
-int layout_require_unmask(layout *l, int which, const source_table *t, err_info *e)
-{
-    cursor c;
-    int r = 0;
-    if (!l->m->options.sides[which].user)
-        return 0;
-    cursor_open_system(&c, &l->m->sides[which],
-                       "SELECT * FROM system_schema.column_masks "
-                       "WHERE keyspace_name = ? AND table_name = ?",
-                       t->keyspace, t->name, &l->arena);
-    for (bool is_first = true; r == 0 && cursor_next(&c); is_first = false) {
-        r = is_first ? require_grant(l, which, e) : 0;
-        if (r == 0 && is_still_masked(l, which, cursor_text(&c, "column_name", &l->arena)))
-            r = err_set(e, ERR_INVALID,
-                        "the %s still masks its columns for %s. Wait for permissions_validity, "
-                        "or run nodetool invalidatepermissionscache there",
-                        l->m->sides[which].name, l->m->options.sides[which].user);
-    }
-    err_info why;
-    if (cursor_close(&c, &why) < 0 && why.code != ERR_INVALID) /* that is: before Cassandra 5.0 */
-        return err_set(e, why.code, "%s", why.text);
-    return r;
 }
 
 static const char *select_of(layout *l, int which)
@@ -159,7 +84,7 @@ int layout_init(layout *l, migration *m, const source_table *t, err_info *e)
     l->quoted = qualified(&l->arena, t->keyspace, t->name);
     int r = layout_read_columns(l, t, e);
     if (r == 0)
-        r = layout_require_unmask(l, SOURCE, t, e);
+        r = layout_require_unmask(l, SOURCE, e);
     if (r == 0)
         r = require_all_rows(l, t, e);
     for (unsigned i = l->n_key; r == 0 && i < l->n_columns; i++)
@@ -227,11 +152,28 @@ bool layout_knows_tokens(layout *l)
     return token_at(l, 0, &l->arena);
 }
 
+/* A failure to read the grants must not look like an unreadable partition (ranges.h). */
+static int check_page(cursor *c, err_info *e)
+{
+    layout *l = c->owner;
+    const int which = (int)(c->side - l->m->sides);
+    if (l->masks[which].is_required && layout_require_unmask(l, which, e) < 0)
+        return e->code = ERR_INVALID;
+    return 0;
+}
+
+static void open_rows(layout *l, int which, const char *text, cursor *ret)
+{
+    cursor_open(ret, &l->m->sides[which], text);
+    ret->n_columns = l->width[which];
+    ret->check_page = check_page;
+    ret->owner = l;
+}
+
 void layout_scan(layout *l, int which, span s, cursor *ret)
 {
-    cursor_open(ret, &l->m->sides[which],
-                arena_printf(&l->arena, "%s%s", l->select[which], layout_span_where(l, s)));
-    ret->n_columns = l->width[which];
+    open_rows(l, which, arena_printf(&l->arena, "%s%s", l->select[which], layout_span_where(l, s)),
+              ret);
 }
 
 unsigned layout_put_where(const layout *l, const bytes *key, unsigned n, buf *out)
@@ -248,8 +190,7 @@ void layout_find(layout *l, int which, const bytes *key, unsigned n, arena *a, c
     buf_str(&out, l->select[which]);
     unsigned i = layout_put_where(l, key, n, &out);
     buf_str(&out, " LIMIT 1");
-    cursor_open(ret, &l->m->sides[which], buf_finish_str(&out, a));
-    ret->n_columns = l->width[which];
+    open_rows(l, which, buf_finish_str(&out, a), ret);
     ret->params.n_values = i;
     ret->params.values = (bytes *)key;
     if (cursor_next(ret) && i < n && ret->row[i].p)

@@ -21,7 +21,11 @@ typedef struct layout_column {
     unsigned at[SIDES]; /* of its value in a row */
 } layout_column;
 
-enum { SEEN_CLOCK = 1, SEEN_OTHER = 2 }; /* timestamps in microseconds, and any others */
+typedef struct mask_state {
+    bool is_required;   /* each page of rows is checked */
+    bool is_impossible; /* the side is older than Cassandra 5.0 */
+    bool is_cached;     /* the node has had time to learn of UNMASK */
+} mask_state;
 
 typedef struct layout {
     migration *m;
@@ -38,7 +42,7 @@ typedef struct layout {
     uint64_t rows;         /* read so far */
     uint64_t refused;      /* rows, and static columns of partitions */
     unsigned unreadable;   /* partitions that were left out (ranges.h) */
-    unsigned seen_times;
+    mask_state masks[SIDES];
     double started_s, printed_s;
 } layout;
 
@@ -50,8 +54,9 @@ int layout_read_columns(layout *l, const source_table *t, err_info *e);
 /* Prepares SELECT with these selectors on one side. */
 int layout_prepare(layout *l, int which, const char *selectors, native_prepared *ret, err_info *e);
 
-/* Without UNMASK a side answers with the masks, which would be taken for the values. */
-int layout_require_unmask(layout *l, int which, const source_table *t, err_info *e);
+/* Without UNMASK a side answers with the masks, which would be taken for the values. From this call
+ * on, layout_scan() and layout_find() repeat the check for each page of that side (masks.c). */
+int layout_require_unmask(layout *l, int which, err_info *e);
 
 /* Null if the row is NULL. */
 static inline bytes layout_value(const layout_column *c, int which, const bytes *row)
@@ -63,12 +68,6 @@ static inline bytes layout_value(const layout_column *c, int which, const bytes 
 static inline bool layout_compares_times(const layout *l)
 {
     return !l->m->options.values_only && !l->has_counters;
-}
-
-/* Whether all timestamps that a repair has met in the table are microseconds. */
-static inline bool layout_has_clock_times(const layout *l)
-{
-    return l->seen_times == SEEN_CLOCK;
 }
 
 /* Lists that are not frozen. */

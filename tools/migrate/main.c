@@ -184,6 +184,8 @@ static int copy_run(migration *m, err_info *e)
         r = schema_create(m, m->keyspaces.p[i], m->keyspaces.p[i], e);
     if (r == 0 && !m->options.no_schema)
         r = schema_await_agreement(m, e);
+    for (size_t i = 0; r == 0 && i < m->tables.n; i++)
+        r = existing_table_compare(m, &m->tables.p[i], e);
     if (r == 0 && !m->options.no_roles)
         r = roles_copy(m, e);
     return r < 0 || m->options.no_rows ? r : rows_copy(m, e);
@@ -224,6 +226,10 @@ static void print_put_back(const migration *m)
 {
     printf("%llu rows of %llu tables have their saved values, with later write times.",
            (unsigned long long)m->done.rows, (unsigned long long)m->done.tables);
+    if (m->done.unknown_markers)
+        printf(" The lifetime of the row marker was unknown for %llu rows, so their keys do not "
+               "expire.",
+               (unsigned long long)m->done.unknown_markers);
 }
 
 static const struct command {

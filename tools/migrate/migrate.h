@@ -30,7 +30,8 @@ typedef struct migration {
     const char *source_id; /* the least host id of the source */
     struct {
         uint64_t tables, rows;
-        uint64_t earlier_tables; /* that an earlier run has copied, wholly or in part */
+        uint64_t earlier_tables;  /* that an earlier run has copied, wholly or in part */
+        uint64_t unknown_markers; /* rows that undo has made permanent */
     } done;
     int64_t max_expiry_s; /* that the target takes; INT64_MAX: no limit is known */
     map warnings;         /* those printed */
@@ -50,7 +51,8 @@ void migrate_warning(migration *m, const char *text);
 /* Reports the user types that the target has with other fields than the source (user_types.c). */
 int user_types_compare(migration *m, const char *keyspace, err_info *e);
 
-/* Reports how a table that the target has differs, besides its columns (existing.c). */
+/* Reports how a table that the target has differs, besides its columns (existing.c). For check
+ * that is a problem, and for copy a warning. */
 int existing_table_compare(migration *m, const source_table *t, err_info *e);
 
 extern volatile sig_atomic_t check_interrupted; /* the signal that has arrived during a trial */

@@ -39,18 +39,16 @@ static int64_t next_horizon(const overwrite *o, int64_t timestamp)
 
 /* A write that has had no effect shows that the target already hides all up to its timestamp. The
  * next one must hide little more, whether the application counts versions or a unit of time. The
- * floor counts too, because a round may have nothing that it can write. */
+ * floor counts too, because a round may have nothing that it can write. Other rows prove nothing,
+ * because each writer of a table may have its own unit. */
 bool overwrite_raise(overwrite *o)
 {
     const int64_t tried = later(later(o->latest_us, o->floor_us), UNKNOWN_TIMESTAMP);
-    if (o->error.code || o->latest_us == INT64_MIN || tried >= o->horizon_us)
+    if (o->error.code || o->latest_us == INT64_MIN || o->floor_us >= o->horizon_us)
         return false;
-    const bool is_clock =
-        tried >= CLOCK_MIN_US || (tried == UNKNOWN_TIMESTAMP && layout_has_clock_times(o->table));
-    const int64_t next = tried + (1LL << later(o->raises++ - SINGLE_STEPS, 0));
-    const int64_t limit = is_clock ? o->horizon_us : next_horizon(o, tried);
-    o->floor_us = is_clock || next > limit ? limit : next;
-    o->table->seen_times |= o->floor_us == o->horizon_us ? SEEN_CLOCK : 0;
+    const int64_t step = 1LL << later(o->raises++ - SINGLE_STEPS, 0);
+    const int64_t limit = next_horizon(o, tried);
+    o->floor_us = tried >= VERSION_MAX || tried + step > limit ? limit : tried + step;
     return true;
 }
 
@@ -134,15 +132,23 @@ static void put_cell(overwrite *o, const layout_column *c, bytes path, bytes val
 
 /* ---- cells ---- */
 
-/* Times that the source hides are those that copy would give. Times that the target hides may be as
- * late as the horizon allows, if the table has microseconds. Otherwise they are found by trial. */
+/* For what the source's row has without revealing its times: those that copy would give. */
+static stamp guess_stamp(const overwrite *o, bool statics)
+{
+    stamp s = stamps_of_row(o->table, o->rows[SOURCE], statics);
+    return (stamp){s.timestamp, o->guesses_no_ttl ? 0 : s.ttl_s};
+}
+
+/* Times that the target hides may be as late as the horizon allows, if the source's row has
+ * microseconds. Otherwise they are found by trial. */
 static stamp whole_stamp(const overwrite *o, const layout_column *c, int which)
 {
     if (c->times[which] != TIMES_NONE)
         return stamps_summarize(c, which, o->rows[which]).whole;
     if (which == SOURCE)
-        return stamps_of_row(o->table, o->rows[SOURCE], c->is_static);
-    return (stamp){layout_has_clock_times(o->table) ? o->horizon_us - 1 : UNKNOWN_TIMESTAMP, 0};
+        return guess_stamp(o, c->is_static);
+    const bool is_clock = o->rows[SOURCE] && guess_stamp(o, c->is_static).timestamp >= CLOCK_MIN_US;
+    return (stamp){is_clock ? o->horizon_us - 1 : UNKNOWN_TIMESTAMP, 0};
 }
 
 /* Reads the next element or field. A field that is not set has a null value. */
@@ -259,7 +265,7 @@ static bool has_marker(const overwrite *o)
     return o->part == ROW_REGULARS && (!l->is_compact || l->n_columns == l->n_key);
 }
 
-void overwrite_column(overwrite *o, const layout_column *c)
+static void overwrite_column(overwrite *o, const layout_column *c)
 {
     if (!o->rows[SOURCE] && has_marker(o))
         return; /* deleted with the row */
@@ -275,7 +281,8 @@ void overwrite_column(overwrite *o, const layout_column *c)
 static void insert_marker(overwrite *o)
 {
     const layout *l = o->table;
-    stamp s = stamps_of_row(l, o->rows[SOURCE], false);
+    stamp s = guess_stamp(o, false);
+    o->has_inserted = true;
     s.timestamp = later(s.timestamp, o->floor_us);
     buf text = {0};
     unsigned n = 0;
@@ -299,7 +306,7 @@ static void delete_row(overwrite *o)
         delete_at(o, "", newest_us < o->horizon_us ? newest_us : o->horizon_us);
 }
 
-void overwrite_row(overwrite *o)
+static void overwrite_row(overwrite *o)
 {
     if (has_marker(o) && o->rows[SOURCE])
         insert_marker(o);
@@ -372,13 +379,9 @@ static void add(overwrite *o, const layout_column *c, uint64_t delta, int64_t ti
                  &(bytes){value, sizeof value}, 1, timestamp);
 }
 
-void overwrite_counter(overwrite *o, const layout_column *c)
-{
-    add(o, c, count_of(o, c, SOURCE) - count_of(o, c, TARGET), o->horizon_us);
-}
-
-/* An increment can bring a deleted count back, so the counters are set to 0 first. */
-void overwrite_counter_row(overwrite *o)
+/* Static counters can only be deleted with a partition that the source lacks. An increment can
+ * bring a deleted count back, so the counters are set to 0 first. */
+static void replace_counter_row(overwrite *o)
 {
     const layout *l = o->table;
     const layout_column *first = l->columns + l->n_key, *end = l->columns + l->n_columns;
@@ -390,4 +393,33 @@ void overwrite_counter_row(overwrite *o)
     for (const layout_column *c = first; c < end; c++)
         if (part_has(o->part, c) && layout_value(c, SOURCE, o->rows[SOURCE]).p)
             add(o, c, count_of(o, c, SOURCE), o->horizon_us);
+}
+
+/* ---- chosen columns ---- */
+
+bool overwrite_deletes_counter(const overwrite *o, const bool *chosen)
+{
+    const layout *l = o->table;
+    for (unsigned i = l->n_key; l->has_counters && i < l->n_columns; i++)
+        if (chosen[i] && !layout_value(&l->columns[i], SOURCE, o->rows[SOURCE]).p)
+            return true;
+    return false;
+}
+
+void overwrite_chosen(overwrite *o, const bool *chosen)
+{
+    const layout *l = o->table;
+    if (overwrite_deletes_counter(o, chosen)) {
+        replace_counter_row(o);
+        return;
+    }
+    for (unsigned i = l->n_key; i < l->n_columns; i++) {
+        const layout_column *c = &l->columns[i];
+        if (chosen[i] && l->has_counters)
+            add(o, c, count_of(o, c, SOURCE) - count_of(o, c, TARGET), o->horizon_us);
+        else if (chosen[i])
+            overwrite_column(o, c);
+    }
+    if (chosen[l->n_columns] && !l->has_counters)
+        overwrite_row(o);
 }

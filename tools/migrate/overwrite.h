@@ -22,21 +22,19 @@ typedef struct overwrite {
     int64_t horizon_us;
     int64_t floor_us, latest_us; /* no write is earlier; of the latest one. Initially INT64_MIN */
     int raises;
+    bool guesses_no_ttl; /* what does not reveal its TTL gets none, instead of that of its row */
+    bool has_inserted;   /* it has written a row marker */
     err_info error;
 } overwrite;
 
-void overwrite_column(overwrite *o, const layout_column *c);
-/* Creates or deletes the row itself. Call it after the columns. */
-void overwrite_row(overwrite *o);
+/* chosen: a flag for each column, and a last one to create or delete the row itself. */
+void overwrite_chosen(overwrite *o, const bool *chosen);
+/* Whether that deletes the row and adds the source's counters, because a single counter that is
+ * deleted can never be incremented again. */
+bool overwrite_deletes_counter(const overwrite *o, const bool *chosen);
 /* The number of leading key columns that the rows of a range share. The others have one order. */
 unsigned overwrite_range_prefix(const layout *l);
 /* Deletes the rows from o->key to `last`, unless the source has one of them. */
 void overwrite_range(overwrite *o, const bytes *last, int64_t timestamp);
-/* Adds the difference to a counter. */
-void overwrite_counter(overwrite *o, const layout_column *c);
-/* Deletes the row and adds the source's counters, since a single counter that is deleted can never
- * be incremented again. Static counters can only be deleted with a partition that the source lacks.
- */
-void overwrite_counter_row(overwrite *o);
 /* Makes the next writes later than the previous ones. False: the horizon does not allow that. */
 bool overwrite_raise(overwrite *o);

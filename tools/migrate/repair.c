@@ -26,6 +26,7 @@ typedef struct suspect {
     const char *cause;  /* why it is not repaired yet */
     bool exists[SIDES]; /* at the last read */
     bool written, future, done;
+    uint64_t saved; /* its number in the undo file, if it is written */
     /* Rows that only the target has share this number if the scans had no other between them. */
     uint64_t run;
     int64_t deleted_us; /* the timestamp with which the repair has deleted it; 0: it has not */
@@ -203,15 +204,10 @@ static bool keep_unrepaired(repairer *p, const suspect *s, const reading *old, c
 /* Writes the settled cells, at later times until they show. */
 static int repair_cells(repairer *p, suspect *s, const reading *x, overwrite *o, err_info *e)
 {
-    const layout *l = p->table;
     for (bool again = true; again;) {
         reading next;
         arena_reset(&p->scratch);
-        for (unsigned i = l->n_key; i < l->n_columns; i++)
-            if (p->settled[i])
-                overwrite_column(o, &l->columns[i]);
-        if (p->settled[l->n_columns])
-            overwrite_row(o);
+        overwrite_chosen(o, p->settled);
         int r = reading_open(&next, p, s, e);
         if (r < 0)
             return r;
@@ -223,7 +219,11 @@ static int repair_cells(repairer *p, suspect *s, const reading *x, overwrite *o,
             succeed(p, s);
         if (!next.difference && !next.sides[TARGET].row && s->part == ROW_REGULARS)
             s->deleted_us = o->latest_us;
+        if (!again)
+            r = undo_save_outcome(p->table, s->saved, o->latest_us, next.sides[TARGET].row, e);
         reading_close(&next);
+        if (r < 0)
+            return ERR_CANCELLED;
     }
     if (o->error.code)
         s->cause = arena_strdup(&p->arena, o->error.text);
@@ -239,19 +239,12 @@ static int repair_cells(repairer *p, suspect *s, const reading *x, overwrite *o,
 static int repair_counters(repairer *p, suspect *s, const reading *x, overwrite *o, bool quiet,
                            err_info *e)
 {
-    const layout *l = p->table;
-    bool deletes = false;
-    for (unsigned i = l->n_key; i < l->n_columns; i++)
-        deletes |= p->settled[i] && !layout_value(&l->columns[i], SOURCE, x->sides[SOURCE].row).p;
+    const bool deletes = overwrite_deletes_counter(o, p->settled);
     if (deletes && !quiet) {
         remember(p, s, x);
         return 0;
     }
-    if (deletes)
-        overwrite_counter_row(o);
-    for (unsigned i = l->n_key; !deletes && i < l->n_columns; i++)
-        if (p->settled[i])
-            overwrite_counter(o, &l->columns[i]);
+    overwrite_chosen(o, p->settled);
     reading next;
     int r = reading_open(&next, p, s, e);
     if (r < 0)
@@ -311,7 +304,7 @@ static int repair_row(repairer *p, suspect *s, const reading *x, err_info *e)
                    .horizon_us = s->began_us,
                    .floor_us = INT64_MIN,
                    .latest_us = INT64_MIN};
-    if (!s->written && undo_save(&o, x->began_us, e) < 0)
+    if (!s->written && undo_save(&o, x->began_us, &s->saved, e) < 0)
         return ERR_CANCELLED;
     s->written = true;
     return p->table->has_counters ? repair_counters(p, s, x, &o, quiet, e)
@@ -386,8 +379,7 @@ static bool continues_run(const layout *l, const suspect *first, const suspect *
     for (unsigned i = 0; i < overwrite_range_prefix(l); i++)
         if (!bytes_eq(first->key[i], s->key[i]))
             return false;
-    return s->run == first->run && s->key[l->n_key - 1].p &&
-           s->deleted_us >= CLOCK_MIN_US / 1000000;
+    return s->run == first->run && s->key[l->n_key - 1].p && s->deleted_us >= VERSION_MAX;
 }
 
 /* The source may have one tombstone where the target now has one for each row, and reads fail at
@@ -409,9 +401,14 @@ static int cover_deletions(repairer *p, err_info *e)
                 n++;
             }
         arena_reset(&p->scratch);
-        if (n >= RUN_MIN_ROWS)
-            overwrite_range(&o, last->key,
-                            newest_us < first->began_us ? newest_us : first->began_us);
+        if (n < RUN_MIN_ROWS)
+            continue;
+        newest_us = newest_us < first->began_us ? newest_us : first->began_us;
+        for (const suspect *x = first; x <= last; x++)
+            if (x->part == ROW_REGULARS &&
+                undo_save_outcome(p->table, x->saved, newest_us, NULL, e) < 0)
+                return ERR_CANCELLED;
+        overwrite_range(&o, last->key, newest_us);
         if (o.error.code)
             return err_set(e, o.error.code, "%s", o.error.text);
     }
@@ -463,8 +460,6 @@ void repairer_observe(repairer *p, const bytes *source, const bytes *target)
     p->run += source != NULL;
     p->scanned[SOURCE] += source != NULL;
     p->scanned[TARGET] += target != NULL;
-    stamps_observe(p->table, SOURCE, source);
-    stamps_observe(p->table, TARGET, target);
 }
 
 int repairer_add(repairer *p, const bytes *source, const bytes *target, err_info *e)

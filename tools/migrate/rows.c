@@ -89,6 +89,8 @@ static int copy_table(layout *l, FILE *state, err_info *e)
                         from * 100 / RING_PARTS);
     writer *w = writer_new(l);
     int r = writer_connect(w, e);
+    if (r == 0 && l->has_counters) /* the increments depend on the target's values */
+        r = layout_require_unmask(l, TARGET, e);
     for (uint32_t to; r == 0 && from < RING_PARTS; from = to) {
         to = layout_range_end(l, from);
         r = range_run(&(range_work){l, SOURCE, copy_span, &(copier){l, w}}, from, to, e);

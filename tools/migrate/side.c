@@ -183,8 +183,12 @@ static bool fetch(cursor *c)
         c->params.page_size = (c->params.page_size + 3) / 4;
         clock_sleep_s(0.1 * (1 << attempt));
     }
-    c->error.code = 0;
-    return true;
+    const bool is_refused = c->check_page && c->rows.n_rows && c->check_page(c, &c->error) < 0;
+    if (is_refused)
+        c->next = c->rows.n_rows;
+    else
+        c->error.code = 0;
+    return !is_refused;
 }
 
 bool cursor_next(cursor *c)
@@ -235,6 +239,26 @@ const char **cursor_texts(const cursor *c, const char *name, arena *a)
         for (size_t n = 0; elements_next(&it, &item); n++)
             texts[n] = arena_str(a, item);
     return texts;
+}
+
+/* ---- roles ---- */
+
+int side_has_row(side *s, const char *query, const char *flag, arena *a, err_info *e)
+{
+    cursor c;
+    bool found = false;
+    cursor_open_system(&c, s, query, NULL, NULL, a);
+    c.may_be_void = true; /* as Cassandra answers an empty LIST */
+    while (!found && cursor_next(&c))
+        found = !flag || cursor_flag(&c, flag);
+    int r = cursor_close(&c, e);
+    return r < 0 ? r : found;
+}
+
+int side_is_superuser(side *s, arena *a, err_info *e)
+{
+    const char *role = text_quote(a, s->client.options->user, '\'');
+    return side_has_row(s, arena_printf(a, "LIST ROLES OF %s", role), "super", a, e);
 }
 
 /* ---- CQL text ---- */

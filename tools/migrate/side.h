@@ -33,6 +33,9 @@ typedef struct cursor {
     bool started;
     bool may_be_void; /* the caller may set it: a result that is not rows counts as no rows */
     bool is_probe;    /* the caller may set it: a failure of the replicas is not retried */
+    /* The caller may set them: a page's rows are returned only if this function accepts it. */
+    int (*check_page)(struct cursor *c, err_info *e);
+    void *owner;
     const bytes *row; /* NULL at the end */
     double read_s;    /* when the page was requested */
     err_info error;
@@ -51,6 +54,10 @@ int side_prepare(side *s, const char *text, unsigned n_markers, arena *a, native
 /* The version of Cassandra that the node reports, as 100 * major + minor. ScyllaDB reports
  * 3.0. DSE 6 reports 4.0 but lacks its system tables, and counts as 3.11. */
 int side_version(const side *s);
+/* 1: the query has a row, in which `flag`, unless it is NULL, is true. */
+int side_has_row(side *s, const char *query, const char *flag, arena *a, err_info *e);
+/* 1: the role of the side's login is a superuser, or holds one. */
+int side_is_superuser(side *s, arena *a, err_info *e);
 
 void cursor_open(cursor *c, side *s, const char *text);
 /* For the node's own tables: reads at ONE, and binds up to two texts; NULL: none. */

@@ -94,17 +94,6 @@ stamp stamps_of_row(const layout *l, const bytes *source, bool statics)
     return oldest;
 }
 
-void stamps_observe(layout *l, int which, const bytes *row)
-{
-    for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++) {
-        if (c->times[which] == TIMES_NONE || !layout_value(c, which, row).p)
-            continue;
-        int64_t timestamp = stamps_summarize(c, which, row).whole.timestamp;
-        if (timestamp != UNKNOWN_TIMESTAMP)
-            l->seen_times |= timestamp >= CLOCK_MIN_US ? SEEN_CLOCK : SEEN_OTHER;
-    }
-}
-
 /* ---- comparison ---- */
 
 static buf log_entry(const layout *l, const layout_column *c, const bytes *source,

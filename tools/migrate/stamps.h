@@ -9,6 +9,8 @@
 enum { UNKNOWN_TIMESTAMP = 1 };
 /* Write times before the year 2001 are not microseconds. */
 #define CLOCK_MIN_US 1000000000000000LL
+/* Timestamps below this count as version numbers. It is the same year in seconds. */
+enum { VERSION_MAX = 1000000000 };
 /* Reads take time and clocks differ, so TTLs this close are the same. */
 enum { TTL_TOLERANCE_S = 60 };
 
@@ -55,9 +57,6 @@ stamp_summary stamps_summarize(const layout_column *c, int which, const bytes *r
 /* For the marker of the source's row, and its static or other columns without a stamp of their
  * own: the oldest write time and the longest TTL among those columns. */
 stamp stamps_of_row(const layout *l, const bytes *source, bool statics);
-
-/* Notes in layout.seen_times which kinds of timestamps the row has. It may be NULL. */
-void stamps_observe(layout *l, int which, const bytes *row);
 
 typedef enum stamps_verdict {
     STAMPS_EQUAL,

@@ -198,7 +198,7 @@ static bool verify_table(migration *m, const source_table *t)
     int r = layout_init(&v.table, m, t, &e);
     if (r == 0 && m->options.repair) {
         v.repairer = repairer_new(&v.table);
-        r = layout_require_unmask(&v.table, TARGET, t, &e);
+        r = layout_require_unmask(&v.table, TARGET, &e);
     }
     for (uint32_t from = 0, to; r == 0 && from < RING_PARTS; from = to) {
         to = layout_range_end(&v.table, from);
@@ -235,6 +235,7 @@ int verify_run(migration *m, err_info *e)
             r = err_set(e, ERR_CANCELLED, "the other %zu tables were not compared",
                         m->tables.n - i - 1);
     repair_log_close(&m->repairs);
+    undo_file_end(&m->undo);
     if (m->undo.stream)
         unicode_fprintf(stdout,
                         "Note: to put the replaced rows back, run ilion-migrate undo --undo-file "

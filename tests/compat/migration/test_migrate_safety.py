@@ -68,6 +68,63 @@ def test_undo_keeps_later_writes_and_refuses_other_files(pair, tmp_path):
     assert 'not the table that was repaired' in undo(pair, 'saved', 1)
 
 
+@pytest.mark.parametrize('versions', [False, True], ids=['clock', 'versions'])
+def test_undo_keeps_equal_later_writes(pair, versions):
+    def using(version):
+        return f'USING TIMESTAMP {version}' if versions else ''
+
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)')
+    pair.copy()
+    pair.target(*(f'INSERT INTO @.t (k, v) VALUES ({k}, 0) {using(2)}' for k in (2, 4, 5)))
+    pair.source(*(f'INSERT INTO @.t (k, v) VALUES ({k}, 1) {using(3)}' for k in (1, 2, 5)),
+                f'INSERT INTO @.t (k) VALUES (3) {using(3)}')
+    pair.run(*REPAIR, '--undo-file', 'saved')
+    pair.target(f'INSERT INTO @.t (k, v) VALUES (1, 1) {using(4)}', f'UPDATE @.t {using(4)} SET v = 1 WHERE k = 2',
+                f'INSERT INTO @.t (k) VALUES (3) {using(4)}', f'DELETE FROM @.t {using(4)} WHERE k = 4')
+    assert 'Problems: 4. 1 rows' in undo(pair, 'saved', 1)
+    assert sorted(pair.target('SELECT * FROM @.t')) == [(1, 1), (2, 1), (3, None), (5, 0)]
+
+
+def test_undo_lets_no_row_expire_by_a_guess(pair):
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int) WITH default_time_to_live = 1',
+                'INSERT INTO @.t (k, v) VALUES (0, 0) USING TTL 0')
+    pair.copy()
+    pair.target('INSERT INTO @.t (k) VALUES (1) USING TTL 0', 'INSERT INTO @.t (k) VALUES (2) USING TTL 0',
+                'UPDATE @.t USING TTL 3 SET v = 1 WHERE k = 2', 'INSERT INTO @.t (k, v) VALUES (3, 3) USING TTL 0')
+    pair.run(*REPAIR, '--undo-file', 'saved')
+    assert 'unknown for 2 rows' in undo(pair, 'saved').splitlines()[-1]
+    while pair.target('SELECT v FROM @.t WHERE k = 2') == [(1,)]:
+        time.sleep(0.1)
+    assert sorted(pair.target('SELECT * FROM @.t')) == [(0, 0), (1, None), (2, None), (3, 3)]
+
+
+def test_no_damage_of_an_undo_file_goes_unnoticed(pair, tmp_path):
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)', 'INSERT INTO @.t (k, v) VALUES (1, 1)')
+    pair.run('copy', '--no-roles', '--no-rows')
+    pair.run(*REPAIR, '--undo-file', 'saved')
+    content = (tmp_path / 'saved').read_bytes()
+    first = content.index(b'\n') + 1
+    for at in *range(first, first + 16), *range(len(content) - 16, len(content)):
+        (tmp_path / 'changed').write_bytes(content[:at] + bytes([content[at] ^ 1]) + content[at + 1:])
+        assert 'is damaged' in undo(pair, 'changed', 1)
+    for length in first, first + 5, first + 20, len(content) - 1:
+        (tmp_path / 'changed').write_bytes(content[:length])
+        assert 'ends early' in undo(pair, 'changed', 1)
+
+
+def test_undo_after_changes_of_the_schema(pair):
+    pair.source(*(f'CREATE TABLE @.{t} (k int PRIMARY KEY, u int, v int, w int)' for t in 'abc'),
+                *(f'INSERT INTO @.{t} (k, u, v, w) VALUES (1, 1, 1, 1)' for t in 'abc'))
+    pair.copy()
+    pair.target(*(f'INSERT INTO @.{t} (k, u, v, w) VALUES ({k}, 2, 3, 4)' for t in 'abc' for k in (1, 2)))
+    pair.run(*REPAIR, '--undo-file', 'saved')
+    pair.target('DROP TABLE @.a', 'ALTER TABLE @.b ADD a int', 'ALTER TABLE @.c DROP (u, v)', 'ALTER TABLE @.c ADD v int',
+                'ALTER TABLE @.c RENAME k TO id')
+    assert 'Problems: 1. 4 rows of 2 tables' in undo(pair, 'saved', 1)
+    assert pair.target('SELECT * FROM @.b') == [(k, None, 2, 3, 4) for k in (1, 2)]
+    assert pair.target('SELECT * FROM @.c') == [(k, None, 4) for k in (1, 2)]
+
+
 @pytest.mark.parametrize('unit', ['version', 's', 'ms', 'us'])
 def test_later_writes_win(pair, unit):
     def now(version):
@@ -84,6 +141,17 @@ def test_later_writes_win(pair, unit):
     pair.target(f'DELETE FROM @.bare {later} WHERE k = 1', f'INSERT INTO @.bare (k) VALUES (3) {later}',
                 f'UPDATE @.t {later} SET v = 0 WHERE k = 1')
     assert pair.target('SELECT v FROM @.t') == [(0,)] and sorted(pair.target('SELECT * FROM @.bare')) == [(2,), (3,)]
+
+
+def test_other_rows_do_not_decide_the_unit_of_timestamps(pair):
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)', 'INSERT INTO @.t (k, v) VALUES (0, 0)')
+    pair.copy()
+    pair.target(f'INSERT INTO @.t (k) VALUES (1) USING TIMESTAMP {time.time_ns() // 10 ** 6 - 1}',
+                'INSERT INTO @.t (k) VALUES (2) USING TIMESTAMP 5', 'INSERT INTO @.t (k) VALUES (3)')
+    pair.run(*REPAIR)
+    pair.target(f'INSERT INTO @.t (k) VALUES (1) USING TIMESTAMP {time.time_ns() // 10 ** 6}',
+                'INSERT INTO @.t (k) VALUES (2) USING TIMESTAMP 6')
+    assert sorted(pair.target('SELECT k FROM @.t')) == [(0,), (1,), (2,)]
 
 
 def test_ttls_without_write_times(pair):
@@ -110,6 +178,43 @@ def test_masks_that_a_cache_still_applies(pair):
     assert pair.target('SELECT v FROM @.t') == [('true',)]
 
 
+@pytest.mark.parametrize('command', [('copy', '--no-schema', '--no-roles'), REPAIR], ids=['copy', 'repair'])
+@pytest.mark.parametrize('change', ['revoke', 'mask'])
+def test_masks_that_begin_during_a_run(pair, command, change):
+    role, mask = f'{change}_{command[0]}', 'ALTER TABLE @.t ALTER v MASKED WITH DEFAULT'
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v text)',
+                *(f"INSERT INTO @.t (k, v) VALUES ({k}, 'true')" for k in range(60)),
+                f"CREATE ROLE {role} WITH LOGIN = true AND PASSWORD = 'cassandra'", f'GRANT SELECT ON KEYSPACE @ TO {role}',
+                *([mask, f'GRANT UNMASK ON KEYSPACE @ TO {role}'] if change == 'revoke' else []))
+    pair.run('copy', '--no-roles', '--no-rows')
+    pair.source('CREATE TABLE @.a (k int PRIMARY KEY)')
+    pair.target('CREATE TABLE @.a (k int PRIMARY KEY)')
+    with subprocess.Popen(**pair.command(*command, '--rate', '30', user=role)) as tool:
+        next(line for line in tool.stdout if '.a: co' in line)
+        time.sleep(0.5)  # the tool has begun the second table, which takes two seconds
+        pair.source(mask if change == 'mask' else f'REVOKE UNMASK ON KEYSPACE @ FROM {role}')
+        assert 'grant UNMASK' in tool.stdout.read() and tool.wait() == 1
+    assert set(pair.target('SELECT v FROM @.t')) <= {('true',)}
+
+
+def test_a_cache_that_select_masked_hides(pair):
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v text MASKED WITH DEFAULT)', "INSERT INTO @.t (k, v) VALUES (1, 'true')",
+                "CREATE ROLE both WITH LOGIN = true AND PASSWORD = 'cassandra'",
+                *(f'GRANT {permission} ON KEYSPACE @ TO both' for permission in ('SELECT', 'SELECT_MASKED')))
+    pair.run('copy', '--no-roles', '--no-rows')
+    answers = {'LIST UNMASK': [{'permission': 'UNMASK'}], '_validity': [{'value': '1h'}]}
+    with mock_source.serving(pair.old, answers) as source:
+        command = pair.command('copy', '--no-schema', '--no-roles', sides=(source, pair.new))
+        command['args'] += ['--source-username', 'both']
+        assert 'revoke SELECT_MASKED' in subprocess.run(**command).stdout and pair.target('SELECT v FROM @.t') == []
+        answers['_validity'] = [{'value': '1000ms'}]
+        with subprocess.Popen(**command) as tool:
+            next(line for line in tool.stdout if 'waiting 2 s' in line)
+            pair.source('GRANT UNMASK ON KEYSPACE @ TO both')
+            assert 'The copy is complete' in tool.stdout.read()
+    assert pair.target('SELECT v FROM @.t') == [('true',)]
+
+
 def test_a_further_field_in_the_partition_key(pair):
     table = 'CREATE TABLE @.t (k frozen<u> PRIMARY KEY)'
     pair.source('CREATE TYPE @.u (a int)', table)
@@ -117,16 +222,17 @@ def test_a_further_field_in_the_partition_key(pair):
     assert 'column k' in pair.copy(status=1)
 
 
-def test_check_compares_an_existing_table(pair):
+def test_an_existing_table_is_compared(pair):
     view = ('CREATE MATERIALIZED VIEW @.w AS SELECT * FROM @.t WHERE k IS NOT NULL AND {0} IS NOT NULL PRIMARY KEY ({0}, k)')
     pair.source('CREATE TABLE @.t (k int PRIMARY KEY, a int, b int, s text MASKED WITH DEFAULT)', 'CREATE INDEX i ON @.t (a)',
                 view.format('a'), 'CREATE TABLE @.u (k int PRIMARY KEY)')
     pair.target(f'CREATE KEYSPACE @ {REPLICATION}', 'CREATE TABLE @.t (k int PRIMARY KEY, a int, b int, s text)',
                 'CREATE INDEX i ON @.t (b)', view.format('b'), 'CREATE TABLE @.u (k int PRIMARY KEY) WITH default_time_to_live = 3600')
-    output = pair.run('check', status=1)
+    output, copied = pair.run('check', status=1), pair.copy()
+    assert 'Warnings: ' in copied
     for expected in ('mask of column s is mask_default on the source, but missing', 'index i is a on the source, but b',
                      'default_time_to_live is 0 on the source, but 3600', '.w differs: column a is partition_key'):
-        assert expected in output
+        assert expected in output and expected in copied
 
 
 def test_progress_belongs_to_its_source(pair, tmp_path):
