@@ -17,7 +17,7 @@ typedef struct checkpoint {
     int64_t position_ms; /* the changes before it are delivered */
     int32_t ttl_s;       /* of the log at that time */
     bool owes_snapshot;  /* the table's rows are not all delivered yet */
-    int64_t columns;     /* layout_read_history of the delivered rows; 0: release 0.5.0 wrote it */
+    int64_t columns;     /* layout.history of the delivered rows; 0: release 0.5.0 wrote it */
     /* The greatest delivered timestamp of each group of partitions, unless it is before the
      * position. */
     int64_t ahead[KEY_GROUPS];

@@ -160,8 +160,13 @@ static int begin(follower *f, const checkpoint *resumed, err_info *e)
     if (r < 0)
         return r;
     f->at = resumed ? *resumed : first_checkpoint(f);
-    if (!f->at.columns && (r = layout_read_history(s, &f->at.columns, e)) < 0)
-        return r;
+    if (!f->at.columns) {
+        if ((r = layout_read(s, &f->reader.status, &f->reader.arena, &f->reader.layout, e)) < 0)
+            return r;
+        f->at.columns = f->reader.layout.history;
+    }
+    if (!f->reader.status.options.keys_only)
+        f->reader.tracker.unwatched_until_us = f->reader.status.now_ms * 1000 + CDC_CLOSE_US;
     f->is_continuous = true;
     f->awaits_start = !resumed && f->plan.start == START_TIME;
     s->asks_all = s->cl == CL_QUORUM && !f->at.unsettled_ms;
@@ -241,15 +246,13 @@ static void print_truncation(follower *f, int64_t time_ms, const char *cause)
                time_ms * 1000, cause);
 }
 
-/* The log has no record of a dropped or renamed column, and the copy must begin again after one. */
+/* The log has no record of a change of the schema. It compares the layout of the last window. */
 static int follow_schema(follower *f, int64_t time_ms, err_info *e)
 {
-    int64_t columns;
-    int r = layout_read_history(f->reader.source, &columns, e);
-    if (r < 0 || columns == f->at.columns)
-        return r;
+    if (f->reader.layout.history == f->at.columns)
+        return 0;
     print_truncation(f, time_ms, "schema");
-    f->at.columns = columns;
+    f->at.columns = f->reader.layout.history;
     return window_print_snapshot(&f->reader, e);
 }
 

@@ -1,11 +1,12 @@
 /* layout.c: see layout.h. */
 #include "tools/cdc/layout.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "base/hash.h"
 #include "base/hex.h"
+#include "base/vec.h"
 #include "model/cdc/log_table.h"
 #include "model/type/json_write.h"
 
@@ -23,11 +24,19 @@ typedef struct schema_reader {
     map base;      /* name -> layout_column */
     map log_types; /* name -> text */
     layout found;  /* so far only the names of the log's columns */
+    buf types;     /* those of the table's columns, and of the fields of its user types */
+    uint32_t history;
 } schema_reader;
 
 static bool begins_with(const char *text, const char *prefix)
 {
     return text && strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static void add_history(schema_reader *to, const bytes *values, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        to->history = hash_crc32(to->history, values[i]);
 }
 
 static void take_base_column(schema_reader *to, const bytes *v)
@@ -39,6 +48,10 @@ static void take_base_column(schema_reader *to, const bytes *v)
     c->position = (int)number_of(v[POSITION]);
     c->is_list = begins_with(arena_str(to->arena, v[TYPE]), "list<");
     map_put(&to->base, arena_copy(to->arena, v[NAME]), c);
+    buf_bytes(&to->types, v[TYPE]);
+    buf_u8(&to->types, ' ');
+    if (c->in_partition_key || bytes_eq_str(v[KIND], "clustering"))
+        add_history(to, v + NAME, TYPE - NAME);
 }
 
 static void take_log_column(schema_reader *to, const bytes *v)
@@ -96,6 +109,99 @@ static int by_place(const void *first, const void *second)
         return b->in_partition_key - a->in_partition_key;
     return a->is_key && a->position != b->position ? a->position - b->position
                                                    : strcmp(a->name, b->name);
+}
+
+/* ---- the history ---- */
+
+enum { DROP_COLUMNS = 2 };
+enum { TYPE_NAME, FIELD_NAMES, FIELD_TYPES, TYPE_COLUMNS };
+
+static int take_drops(void *arg, const native_rows *page, err_info *e)
+{
+    (void)e;
+    add_history(arg, page->values, page->n_rows * DROP_COLUMNS);
+    return 0;
+}
+
+typedef struct user_type {
+    const char *name, *field_types; /* as CQL writes them */
+    bytes field_names;
+    bool is_used;
+} user_type;
+
+typedef struct type_reader {
+    arena *arena;
+    vec(user_type) all;
+} type_reader;
+
+static int take_types(void *arg, const native_rows *page, err_info *e)
+{
+    type_reader *to = arg;
+    for (size_t i = 0; i < page->n_rows; i++) {
+        const bytes *v = page->values + i * TYPE_COLUMNS;
+        elements it;
+        buf name = {0}, fields = {0};
+        int r = elements_open(page->columns[FIELD_TYPES].type, v[FIELD_TYPES], &it, e);
+        if (r < 0)
+            return r;
+        for (bytes item; elements_next(&it, &item); buf_u8(&fields, ' '))
+            buf_bytes(&fields, item);
+        for (const uint8_t *p = v[TYPE_NAME].p; p < v[TYPE_NAME].p + v[TYPE_NAME].n; p++)
+            buf_put(&name, *p == '"' ? "\"\"" : (const char *)p, *p == '"' ? 2 : 1);
+        vec_push(&to->all,
+                 ((user_type){buf_finish_str(&name, to->arena), buf_finish_str(&fields, to->arena),
+                              arena_copy(to->arena, v[FIELD_NAMES])}));
+    }
+    return 0;
+}
+
+static bool is_in_word(bytes text, size_t i)
+{
+    return i < text.n && (isalnum(text.p[i]) || text.p[i] == '_');
+}
+
+static bool has_word(bytes text, const char *word)
+{
+    const size_t n = strlen(word);
+    for (size_t i = 0; i + n <= text.n; i++)
+        if (!memcmp(text.p + i, word, n) && !(i && is_in_word(text, i - 1)) &&
+            !is_in_word(text, i + n))
+            return true;
+    return false;
+}
+
+/* The field names are part of the lines, also those of a type within another. */
+static void add_used_types(schema_reader *to, user_type *all, size_t n)
+{
+    for (bool has_more = true; has_more;) {
+        has_more = false;
+        for (size_t i = 0; i < n; i++)
+            if (!all[i].is_used && has_word(buf_view(&to->types), all[i].name)) {
+                has_more = all[i].is_used = true;
+                buf_str(&to->types, all[i].field_types);
+                add_history(to, &all[i].field_names, 1);
+            }
+    }
+}
+
+static int read_history(source *s, schema_reader *to, err_info *e)
+{
+    type_reader types = {to->arena};
+    const char *text =
+        arena_printf(to->arena,
+                     "SELECT column_name, dropped_time FROM system_schema.dropped_columns WHERE "
+                     "keyspace_name = '%s' AND table_name = '%s'",
+                     s->keyspace, s->table);
+    int r = source_read(s, &(paged_query){text, DROP_COLUMNS, FROM_NODE, take_drops, to}, e);
+    text = arena_printf(to->arena,
+                        "SELECT type_name, field_names, field_types FROM system_schema.types WHERE "
+                        "keyspace_name = '%s'",
+                        s->keyspace);
+    if (r == 0)
+        r = source_read(s, &(paged_query){text, TYPE_COLUMNS, FROM_NODE, take_types, &types}, e);
+    add_used_types(to, types.all.p, types.all.n);
+    vec_done(&types.all);
+    return r;
 }
 
 /* ---- the queries ---- */
@@ -179,6 +285,7 @@ static layout arrange(const schema_reader *x, const log_status *status)
     l.table = select_table(&l, x->source, false, x->arena);
     hash_murmur3(arena_join(x->arena, bytes_str(l.log.text), bytes_str(l.table.text)), hash);
     l.hash = hash[0];
+    l.history = 1 + (int64_t)x->history;
     return l;
 }
 
@@ -192,6 +299,9 @@ int layout_read(source *s, const log_status *status, arena *a, layout *ret, err_
                      "'%s" CDC_LOG_SUFFIX "')",
                      s->keyspace, s->table, s->table);
     int r = source_read(s, &(paged_query){text, SCHEMA_COLUMNS, FROM_NODE, take_columns, &to}, e);
+    if (r == 0)
+        r = read_history(s, &to, e);
+    buf_done(&to.types);
     if (r < 0)
         return r;
     if (!to.found.n || !to.base.n)
@@ -199,38 +309,6 @@ int layout_read(source *s, const log_status *status, arena *a, layout *ret, err_
                        s->keyspace, s->table);
     *ret = arrange(&to, status);
     return 0;
-}
-
-/* ---- the history ---- */
-
-enum { HISTORY_COLUMNS = 2 }; /* a name, and its kind or the time of its drop */
-
-static int take_history(void *arg, const native_rows *page, err_info *e)
-{
-    uint32_t *sum = arg;
-    (void)e;
-    for (size_t i = 0; i < page->n_rows; i++) {
-        const bytes *v = page->values + i * HISTORY_COLUMNS;
-        if (!bytes_eq_str(v[1], "regular") && !bytes_eq_str(v[1], "static"))
-            *sum = hash_crc32(hash_crc32(*sum, v[0]), v[1]);
-    }
-    return 0;
-}
-
-int layout_read_history(source *s, int64_t *ret, err_info *e)
-{
-    static const char *const parts[] = {"kind FROM system_schema.columns",
-                                        "dropped_time FROM system_schema.dropped_columns"};
-    uint32_t sum = 0;
-    int r = 0;
-    for (size_t i = 0; r == 0 && i < sizeof parts / sizeof *parts; i++) {
-        autofree char *text =
-            xprintf("SELECT column_name, %s WHERE keyspace_name = '%s' AND table_name = '%s'",
-                    parts[i], s->keyspace, s->table);
-        r = source_read(s, &(paged_query){text, HISTORY_COLUMNS, FROM_NODE, take_history, &sum}, e);
-    }
-    *ret = 1 + (int64_t)sum;
-    return r;
 }
 
 /* ---- rows ---- */

@@ -33,6 +33,9 @@ typedef struct layout {
     layout_column *columns; /* the partition key, the clustering columns, then the others */
     unsigned n, n_partition, n_key;
     uint64_t hash; /* it changes with the columns */
+    /* A hash of the key columns, the dropped columns and the table's user types. It is positive,
+     * and changes when the rows that were printed before no longer fit the table. */
+    int64_t history;
     selection_text log, table;
     /* Release 0.4.0 cannot show row markers, element ids and undeclared columns. Here they are
      * null. */
@@ -41,10 +44,6 @@ typedef struct layout {
 
 /* ERR_NOT_FOUND: the node does not know the log. */
 int layout_read(source *s, const log_status *status, arena *a, layout *ret, err_info *e);
-
-/* A hash of the names of the table's key columns, and of the columns that it has dropped. It is
- * positive, and changes when the rows that were printed before no longer fit the table. */
-int layout_read_history(source *s, int64_t *ret, err_info *e);
 
 /* A row of a page of either query. */
 typedef struct page_row {

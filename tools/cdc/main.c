@@ -17,7 +17,10 @@ static void on_signal(int number)
 static int run(follower *f, output *out, err_info *e)
 {
     checkpoint at;
-    int r = out->path ? checkpoint_load(out->path, &at, e) : ERR_NOT_FOUND;
+    int r = output_end_last_line(out, e);
+    if (r < 0)
+        return r;
+    r = out->path ? checkpoint_load(out->path, &at, e) : ERR_NOT_FOUND;
     if (r == 0 || r == ERR_NOT_FOUND)
         r = follower_run(f, r == 0 ? &at : NULL, e);
     return r == 0 || r == ERR_CANCELLED ? output_finish(out, e) : r;

@@ -2,6 +2,7 @@
 #include "tools/cdc/output.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
@@ -81,6 +82,52 @@ static int flush(sink *s, err_info *e)
     }
     s->lines.n = 0;
     return r;
+}
+
+/* Where the last line of the first `end` bytes begins, or -1. */
+static off_t find_last_line(int fd, off_t end)
+{
+    char block[4096];
+    while (end > 0) {
+        const size_t n = end < (off_t)sizeof block ? (size_t)end : sizeof block;
+        end -= (off_t)n;
+        if (pread(fd, block, n, end) != (ssize_t)n)
+            return -1;
+        const char *newline = memrchr(block, '\n', n);
+        if (newline)
+            return end + (newline + 1 - block);
+    }
+    return 0;
+}
+
+int output_end_last_line(output *o, err_info *e)
+{
+    static const char own[] = "{\"operation\": \"";
+    char first[sizeof own - 1];
+    struct stat st;
+    if (!o->is_file || fstat(STDOUT_FILENO, &st) < 0 ||
+        (!(fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND) &&
+         lseek(STDOUT_FILENO, 0, SEEK_CUR) != st.st_size))
+        return 0;
+    const int fd = open("/proc/self/fd/1", O_RDONLY | O_CLOEXEC);
+    const off_t start = find_last_line(fd, st.st_size);
+    const ssize_t n = start < 0 ? -1 : pread(fd, first, sizeof first, start);
+    if (fd >= 0)
+        close(fd);
+    if (start == st.st_size)
+        return 0;
+    if (n <= 0) {
+        fputs("ilion-cdc: cannot read the output file to check that its last line is complete\n",
+              stderr);
+    } else if (memcmp(first, own, (size_t)n) != 0) {
+        buf_u8(&o->sink.lines, '\n');
+    } else {
+        if (ftruncate(STDOUT_FILENO, start) < 0 || lseek(STDOUT_FILENO, start, SEEK_SET) < 0)
+            return err_set_errno(e, errno,
+                                 "cannot remove the incomplete last line of the output file");
+        fputs("ilion-cdc: removed the incomplete last line of the output file\n", stderr);
+    }
+    return 0;
 }
 
 /* ---- checkpoints ---- */

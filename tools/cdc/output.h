@@ -27,6 +27,9 @@ typedef struct output {
 } output;
 
 void output_init(output *o, const char *path, const volatile sig_atomic_t *interrupted);
+/* If the output continues a file that ends within a line, as after a full disk, it removes that
+ * part. The checkpoint is before it. Text of another program gets a newline instead. */
+int output_end_last_line(output *o, err_info *e);
 void output_done(output *o);
 /* Waits a few seconds for the consumer, to save the last checkpoint. */
 int output_finish(output *o, err_info *e);

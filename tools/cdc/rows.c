@@ -154,7 +154,7 @@ void print_row(const row_printer *p, bool of_statics, const row_style *style)
         put_columns(p, ", \"after\": ", of_statics);
     if (style->is_correction)
         buf_str(p->out, ", \"correction\": true");
-    else if (!is_inserted && !of_statics)
+    else if (!is_inserted)
         buf_str(p->out, ", \"inserted\": false");
     buf_str(p->out, "}\n");
 }

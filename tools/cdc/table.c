@@ -119,6 +119,22 @@ static bool cell_agrees(const tracked_cell *cell, const page_row *r, unsigned i)
            (!cell->timestamp || cell->timestamp == column_times(r, i).most);
 }
 
+/* Whether a bare write may have changed a column. An insert shows in the column's timestamps. */
+static bool misses_values(const tracked_row *row, const page_row *r)
+{
+    if (!r || row->bare != BARE_INSERT)
+        return row->bare == BARE_UPDATE;
+    for (unsigned i = r->layout->n_key; i < r->layout->n; i++) {
+        const time_span times = column_times(r, i);
+        if (!r->layout->columns[i].is_static && times.least <= row->bare_most &&
+            times.most >= row->bare_least &&
+            (row->layout != r->layout->hash || row->cells[i].state != CELL_KNOWN ||
+             !cell_agrees(&row->cells[i], r, i)))
+            return true;
+    }
+    return false;
+}
+
 /* Whether the table has all that the recent changes have left in the copy. */
 static bool row_agrees(const table_read *t, const page_row *r)
 {
@@ -167,7 +183,7 @@ static void correct_row(table_read *t, const page_row *r)
 {
     tracked_row *row = t->row;
     time_span times = r ? row_times(r, row->is_partition) : NO_TIMES;
-    if (row_agrees(t, r))
+    if (!misses_values(row, r) && (row->is_only_bare || row_agrees(t, r)))
         return;
     row->verdict = ROW_DIFFERS;
     if (row->is_partition && times.least > times.most)
@@ -202,9 +218,11 @@ static int compare_row(table_read *t, tracked_row *row, err_info *e)
     t->row = row;
     t->is_found = false;
     row->verdict = ROW_AGREES;
+    if (row->is_only_bare && !row->bare) /* a post-image has followed */
+        return 0;
     int r = read_rows(t, buf_view(&row->where), " LIMIT 1", compare_page, e);
     if (r == ERR_UNAUTHORIZED || r == ERR_SYNTAX || (r == ERR_INVALID && t->x->is_current)) {
-        row->verdict = ROW_UNREADABLE;
+        row->verdict = row->is_only_bare && row->bare == BARE_INSERT ? ROW_AGREES : ROW_UNREADABLE;
         row->may_lack_rows = false;
         return 0;
     }

@@ -206,6 +206,7 @@ static tracked_row *enter_row(tracker *t, const page_row *r, unsigned n, bool ad
 static void doubt(tracker *t, tracked_row *x, const page_row *r, bool affects_next)
 {
     unsigned n = x->is_partition ? r->layout->n_partition : r->layout->n_key;
+    x->is_only_bare = false;
     if (affects_next)
         raise_to(&x->doubt_until_us,
                  (x->time_us > t->position_us ? x->time_us : t->position_us) + t->span_us);
@@ -261,6 +262,7 @@ static void check_post_image(tracker *t, tracked_row *x, const page_row *r)
     int64_t timestamp = number_of(page_row_own(r, LOG_TIMESTAMP));
     bool is_displaced =
         timestamp < x->time_us - CDC_LATE_US || timestamp > x->time_us + CDC_LATE_US;
+    x->bare = BARE_NONE;
     if (!take_post_image(x, r))
         doubt(t, x, r, true);
     else if (is_displaced || x->time_us < x->doubt_until_us || x->time_us < t->images_from_us)
@@ -275,6 +277,31 @@ static bool is_out_of_order(tracker *t, const page_row *r)
             (timestamp <= t->reset_until_us || page_row_time_us(r) <= t->reset_until_us));
 }
 
+static bool is_bare(const tracker *t, const page_row *r, cdc_operation operation)
+{
+    const layout *l = r->layout;
+    bool bare = (operation == CDC_UPDATE || operation == CDC_INSERT) && l->n > l->n_key &&
+                page_row_time_us(r) < t->unwatched_until_us;
+    for (unsigned i = l->n_key; bare && i < l->n; i++)
+        bare = !r->values[i].p && !r->values[l->columns[i].deleted].p &&
+               !(l->columns[i].has_elements && r->values[l->columns[i].deleted_elements].p);
+    return bare;
+}
+
+static void doubt_bare_write(tracker *t, tracked_row *x, const page_row *r, cdc_operation operation)
+{
+    const int64_t timestamp = number_of(page_row_own(r, LOG_TIMESTAMP));
+    const bool is_only_bare = !is_in_doubt(x) || x->is_only_bare;
+    doubt(t, x, r, false);
+    x->is_only_bare = is_only_bare;
+    if (!x->bare || timestamp < x->bare_least)
+        x->bare_least = timestamp;
+    if (!x->bare || timestamp > x->bare_most)
+        x->bare_most = timestamp;
+    if (x->bare != BARE_UPDATE)
+        x->bare = operation == CDC_UPDATE ? BARE_UPDATE : BARE_INSERT;
+}
+
 tracked_row *tracker_add(tracker *t, const page_row *r)
 {
     cdc_operation operation = page_row_own(r, LOG_OPERATION).p[0];
@@ -285,16 +312,18 @@ tracked_row *tracker_add(tracker *t, const page_row *r)
         t->follows_images = true;
         t->images_from_us = INT64_MAX;
     }
-    bool is_doubtful = is_out_of_order(t, r);
+    const bool is_doubtful = is_out_of_order(t, r), bare = is_bare(t, r, operation);
     t->stream = stream_index(page_row_own(r, LOG_STREAM));
     tracked_row *x = enter_row(t, r, is_wide ? r->layout->n_partition : r->layout->n_key,
-                               is_doubtful || t->follows_images);
+                               is_doubtful || bare || t->follows_images);
     if (!x)
         return NULL;
     if (operation == CDC_POSTIMAGE)
         check_post_image(t, x, r);
     else
         take_delta(t, x, r, operation);
+    if (bare)
+        doubt_bare_write(t, x, r, operation);
     if (is_doubtful) {
         doubt(t, x, r, true);
         x->may_lack_rows |= is_wide && x->is_partition;
@@ -340,8 +369,10 @@ void tracker_clear(tracker *t, int64_t end_us)
     for (size_t i = 0; i < t->listed.n; i++) {
         tracked_row *x = t->listed.p[i];
         x->is_listed = false;
-        if (!x->is_doubted)
-            x->is_uncertain = x->may_lack_rows = false;
+        if (x->is_doubted)
+            continue;
+        x->is_uncertain = x->may_lack_rows = false;
+        x->bare = BARE_NONE;
     }
     t->listed.n = 0;
     if (t->rows.n > t->sweep_at)

@@ -3,7 +3,9 @@
  * A consumer applies changes in the order of the log, and the table in that of their timestamps. So
  * a change is in doubt if its timestamp is not above all that were delivered for its partition.
  * Post-images are read without a lock, so a change is also in doubt if its post-image does not
- * follow from the recent changes of its row. table.h then compares the row with the table.
+ * follow from the recent changes of its row. So is a bare write, which has neither values nor a
+ * post-image, if the log may have had 'delta': 'keys' at its time. table.h then compares the row
+ * with the table.
  *
  * Owner: embeds; tracker_done().
  */
@@ -49,12 +51,17 @@ typedef struct tracked_row {
     bool may_lack_rows; /* of a partition: the copy may have lost rows to a deletion in doubt */
     buf key, where;     /* in JSON and in CQL */
     row_verdict verdict;
+    /* Its bare writes. An insert may really have had only its key. */
+    enum { BARE_NONE, BARE_INSERT, BARE_UPDATE } bare;
+    int64_t bare_least, bare_most; /* their timestamps */
+    bool is_only_bare;             /* nothing else is in doubt */
 } tracked_row;
 
 typedef struct tracker {
-    int64_t span_us;        /* a post-image can miss only the changes that are so close to it */
-    int64_t position_us;    /* the beginning of the current window */
-    int64_t reset_until_us; /* the changes up to this may have been truncated */
+    int64_t span_us;            /* a post-image can miss only the changes that are so close to it */
+    int64_t position_us;        /* the beginning of the current window */
+    int64_t reset_until_us;     /* the changes up to this may have been truncated */
+    int64_t unwatched_until_us; /* the log's options before this are unknown */
     bool follows_images;
     int64_t images_from_us; /* earlier post-images may have missed changes that were not tracked */
     int64_t *newest;        /* the greatest delivered timestamp, by a hash of the partition key */
