@@ -6,8 +6,10 @@
 It applies the lines as they come: ilion-cdc follows a stale one with a correction. With
 cdc = {'enabled': true, 'postimage': true} it stores each row as the change has left it. Without
 post-images it cannot follow changes of single elements. Collections become JSON text. Static columns
-get a row of their own, whose clustering columns are null. The copy does not expire rows. It deletes
-ranges correctly if the clustering columns are numbers, texts, times or UUIDs.
+get a row of their own, whose clustering columns are null. Numbers that SQLite cannot hold exactly
+become text. Of columns whose names differ only in case, the later ones get a suffix such as $1. The
+copy does not expire rows. It deletes ranges correctly if the clustering columns are numbers, texts,
+times or UUIDs. It sorts a text that looks like a UUID as one, and UUIDs of one time as timeuuids.
 """
 import argparse
 import ctypes
@@ -20,79 +22,141 @@ import socket
 import sqlite3
 import stat
 import sys
+import uuid
 from collections.abc import Iterator
+from decimal import Decimal
 from typing import Any
 
 Columns = dict[str, Any]
 BATCH_BYTES = 1 << 20
 LIBC = ctypes.CDLL(None, use_errno=True)
-TIME_UUID = re.compile(r'([0-9a-f]{8})-([0-9a-f]{4})-(1[0-9a-f]{3})-([0-9a-f-]{17})')
+UUID = re.compile(r'[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}')
+
+
+class Number(str):
+    """A JSON number with a fraction or an exponent, as it was written. It may be a decimal."""
+
+
+def parsed(text: str | bytes) -> Any:
+    return json.loads(text, parse_float=Number)
+
+
+def as_json(value: Any) -> str:
+    if isinstance(value, dict):
+        return '{' + ', '.join(f'{json.dumps(name)}: {as_json(item)}' for name, item in value.items()) + '}'
+    if isinstance(value, list):
+        return '[' + ', '.join(map(as_json, value)) + ']'
+    return str(value) if isinstance(value, Number) else json.dumps(value)
 
 
 def quoted(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
 
 
-def stored(columns: Columns) -> list[Any]:
-    def fits(value: Any) -> bool:
-        return not isinstance(value, (list, dict)) and not (isinstance(value, int) and not -2**63 <= value < 2**63)
-    return [value if fits(value) else json.dumps(value) for value in columns.values()]
+def stored(value: Any) -> Any:
+    if isinstance(value, Number):
+        return float(value) if Decimal(repr(float(value))) == Decimal(value) else str(value)
+    return as_json(value) if isinstance(value, (list, dict)) or isinstance(value, int) and not -2**63 <= value < 2**63 else value
 
 
-def in_order(value: Any) -> Any:
-    """Time UUIDs are sorted by their time, whose parts their text has in reverse."""
-    parts = TIME_UUID.fullmatch(value) if isinstance(value, str) else None
-    return parts.expand(r'\3\2\1\4') if parts else value
+def place(value: Any, is_number: bool) -> Any:
+    """Sorts as the table does. Among numbers, a text is "NaN", "Infinity" or "-Infinity"."""
+    if value is None or value == '':
+        return (0,)
+    if is_number:
+        return (2,) if value == 'NaN' else (1, Decimal(value))
+    if isinstance(value, str) and UUID.fullmatch(value):
+        parts, version = uuid.UUID(value), value[14]
+        return (2, version, parts.time, bytes(byte ^ 0x80 for byte in parts.bytes[8:])) if version == '1' else (2, version, value)
+    return (1, value if isinstance(value, str) else as_json(value))
+
+
+def compare(key: Columns, bound: Columns) -> int:
+    for name, value in bound.items():
+        is_number = any(isinstance(x, (int, Number)) for x in (key.get(name), value))
+        a, b = place(key.get(name), is_number), place(value, is_number)
+        if a != b:
+            return -1 if a < b else 1
+    return 0
 
 
 class Copy:
     def __init__(self, db: sqlite3.Connection, name: str, descending: bool) -> None:
         self.db, self.name, self.table, self.descending = db, name, quoted(name), descending
         self.columns = {row[1] for row in db.execute(f'PRAGMA table_info({self.table})')}
-        db.create_function('in_order', 1, in_order)
+        # Earlier versions of this script made this index, and rounded the numbers in "$key".
+        self.rounds_keys = any(row[1].endswith('$rows') for row in db.execute(f'PRAGMA index_list({self.table})'))
 
-    def add_columns(self, names: list[str]) -> None:
-        for name in names:
-            if name not in self.columns:
-                self.db.execute(f'ALTER TABLE {self.table} ADD {quoted(name)}' if self.columns
-                                else f'CREATE TABLE {self.table} ({quoted(name)})')
-                self.columns.add(name)
+    def key_text(self, key: Columns) -> str:
+        if not self.rounds_keys:
+            return as_json(key)
+        text = json.dumps(json.loads(as_json(key)))
+        if json.loads(text, parse_float=Decimal) != json.loads(as_json(key), parse_float=Decimal):
+            print(f'sqlite-copy.py: this copy rounds the key {as_json(key)}, and may confuse it with another. '
+                  'Delete the copy and the checkpoint, and begin again with --snapshot', file=sys.stderr)
+        return text
+
+    def column(self, name: str, row: Columns) -> str:
+        """Finds or adds the copy's column. SQLite ignores the case of ASCII letters in names."""
+        for n in range(len(self.columns) + 1):
+            own = f'{name}${n}' if n else name
+            if own in self.columns:
+                return own
+            similar = next((other for other in self.columns if other.encode().lower() == own.encode().lower()), None)
+            if similar is None:
+                self.db.execute(f'ALTER TABLE {self.table} ADD {quoted(own)}')
+                break
+            if not n and similar not in row and self.may_rename(name):
+                self.db.execute(f'ALTER TABLE {self.table} RENAME {quoted(similar)} TO {quoted(own)}')
+                self.columns.remove(similar)
+                break
+        self.columns.add(own)
+        return own
+
+    def may_rename(self, name: str) -> bool:
+        """Whether a renamed column can take the place of its former self, after the copy was emptied."""
+        return f'{name}$1' not in self.columns and not self.db.execute(f'SELECT 1 FROM {self.table} LIMIT 1').fetchone()
 
     def write(self, change: Columns, columns: Columns) -> None:
         """The row has a column "$key", because a static row has a shorter key than the others.
 
         As in the table, a row without values exists only if it was inserted."""
         key, is_update = change['key'], change['operation'] == 'update' or change.get('inserted') is False
-        row: Columns = {'$key': json.dumps(key), **key, **columns}
+        row: Columns = {'$key': self.key_text(key), **key, **columns}
         if not is_update:
             row['$inserted'] = 1
-        if not self.columns.issuperset(row):
-            self.add_columns(list(row))
-            self.db.execute(f'CREATE UNIQUE INDEX IF NOT EXISTS {quoted(self.name + "$key")} ON {self.table} ("$key")')
-            self.db.execute(f'CREATE INDEX IF NOT EXISTS {quoted(self.name + "$rows")} '
-                            f'ON {self.table} ({", ".join(map(quoted, key))})')
-        names = [quoted(name) for name in row]
+        if is_new := not self.columns:
+            self.db.execute(f'CREATE TABLE {self.table} ("$key" UNIQUE)')
+            self.columns.add('$key')
+        own = {name: self.column(name, row) for name in row}
+        if is_new:
+            self.db.execute(f'CREATE INDEX {quoted(self.name + "$by_key")} '
+                            f'ON {self.table} ({", ".join(quoted(own[name]) for name in key)})')
+        names = [quoted(name) for name in own.values()]
         self.db.execute(f'INSERT INTO {self.table} ({", ".join(names)}) VALUES ({", ".join("?" * len(row))}) '
-                        f'ON CONFLICT ("$key") DO UPDATE SET {", ".join(f"{n} = excluded.{n}" for n in names)}', stored(row))
+                        f'ON CONFLICT ("$key") DO UPDATE SET {", ".join(f"{n} = excluded.{n}" for n in names)}',
+                        [stored(value) for value in row.values()])
         if is_update and columns and all(value is None for value in columns.values()):
-            empty = ''.join(f' AND {quoted(name)} IS NULL' for name in self.columns - {'$key', *key})
+            empty = ''.join(f' AND {quoted(name)} IS NULL' for name in self.columns - {'$key', *(own[name] for name in key)})
             self.db.execute(f'DELETE FROM {self.table} WHERE "$key" = ?{empty}', [row['$key']])
 
+    def is_in_range(self, key: Columns, change: Columns) -> bool:
+        for name, inward in ('start', 1), ('end', -1):
+            if bound := change.get(name):
+                order = compare(key, bound) * (-inward if self.descending else inward)
+                if order < 0 or order == 0 and not change[f'{name}_inclusive']:
+                    return False
+        return True
+
     def delete(self, change: Columns) -> None:
-        conditions: list[str] = []
-        values: list[Any] = []
-        first, last = ('<', '>') if self.descending else ('>', '<')
-        for bound, operator in ('key', '='), ('start', first), ('end', last):
-            columns = change.get(bound)
-            if not columns:
-                continue
-            if not self.columns.issuperset(columns):
-                return  # no row was ever written
-            operator += '=' if change.get(f'{bound}_inclusive') else ''
-            names = [quoted(name) if bound == 'key' else f'in_order({quoted(name)})' for name in columns]
-            conditions.append(f'({", ".join(names)}) {operator} ({", ".join("?" * len(columns))})')
-            values += stored(columns) if bound == 'key' else map(in_order, stored(columns))
-        self.db.execute(f'DELETE FROM {self.table} WHERE {" AND ".join(conditions)}', values)
+        """The "$key" of a row begins with that of its partition. A range has no static row."""
+        if not self.columns:
+            return
+        text, is_range = self.key_text(change['key']), change['operation'] == 'delete_range'
+        longer = self.db.execute(f'SELECT "$key" FROM {self.table} WHERE "$key" > ? AND "$key" < ?',
+                                 [text[:-1] + ', ', text[:-1] + ',!'])
+        keys = [key for key, in longer if self.is_in_range(parsed(key), change)] + ([] if is_range else [text])
+        self.db.executemany(f'DELETE FROM {self.table} WHERE "$key" = ?', [[key] for key in keys])
 
     def apply(self, change: Columns) -> None:
         if change.get('unverified'):
@@ -152,8 +216,9 @@ def main() -> None:
     signal.signal(signal.SIGINT, lambda *_: signal.signal(signal.SIGINT, signal.SIG_DFL))
     for lines in batches():
         with db:
+            db.execute('BEGIN')
             for line in lines:
-                copy.apply(json.loads(line))
+                copy.apply(parsed(line))
 
 
 if __name__ == '__main__':

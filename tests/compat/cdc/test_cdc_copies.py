@@ -376,6 +376,95 @@ def test_dropped_and_renamed_columns(node, session, tmp_path):  # noqa: F811
         assert [line['cause'] for line in pipeline.compare(columns) if 'cause' in line] == causes
 
 
+def test_changes_of_types_and_exchanged_names(node, session, tmp_path):  # noqa: F811
+    for text in ('CREATE TYPE deep (a int)', 'CREATE TYPE wide (d frozen<deep>)', 'CREATE TYPE cell (a int)',
+                 'CREATE TYPE ce (a int)',
+                 f'CREATE TABLE typed (k frozen<wide>, a int, b int, v cell, PRIMARY KEY ((a, b), k)) {ON}',
+                 'INSERT INTO typed (k, a, b, v) VALUES ({d: {a: 1}}, 1, 2, {a: 1})'):
+        session.execute(text)
+    pipeline = Pipeline(node, session.execute, 'more.typed', tmp_path)
+    pipeline.lines()
+    for statements, causes in [
+            (['TYPE ce ADD b int'], []), (['TYPE wide ADD b int'], ['schema']), (['TYPE deep RENAME a TO z'], ['schema']),
+            (['TYPE cell RENAME a TO z'], ['schema']),
+            ([f'TABLE typed RENAME {old} TO {new}' for old, new in ('ax', 'ba', 'xb')], ['schema'])]:
+        for statement in statements:
+            session.execute(f'ALTER {statement}')
+        assert [line['cause'] for line in pipeline.compare('a, b') if 'cause' in line] == causes
+
+
+@pytest.mark.parametrize('option', [ON, IMAGES], ids=['deltas', 'images'])
+def test_a_log_that_had_only_keys_for_a_while(node, session, tmp_path, option):  # noqa: F811
+    table = f'gap{len(option)}'
+    session.execute(f'CREATE TABLE {table} (k int PRIMARY KEY, v int) {option}')
+    for k in range(4):
+        session.execute(f'INSERT INTO {table} (k, v) VALUES ({k}, 1)')
+    pipeline = Pipeline(node, session.execute, f'more.{table}', tmp_path)
+    pipeline.lines()
+    time.sleep(0.5)
+    for text in ("ALTER TABLE @ WITH cdc = {'enabled': true, 'delta': 'keys'}", 'UPDATE @ SET v = 2 WHERE k = 0',
+                 'DELETE v FROM @ WHERE k = 1', 'INSERT INTO @ (k, v) VALUES (2, 2)', f'ALTER TABLE @ {option}',
+                 'INSERT INTO @ (k) VALUES (3)'):
+        session.execute(text.replace('@', table))
+    assert {line['key']['k'] for line in pipeline.compare('k, v') if line.get('stale')} == {0, 1, 2}
+
+
+def test_an_incomplete_last_line_is_replaced(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE torn (k int PRIMARY KEY, v text) {ON}')
+    session.execute('INSERT INTO torn (k, v) VALUES (1, %s)', ['x' * 9000])
+    line, path = run_once(node, 'more.torn').stdout, tmp_path / 'lines'
+    for before, kept in (line + line[:-9], line), (line[:3], ''), (line, line), ('other', 'other\n'):
+        path.write_text(before)
+        with open(path, 'a') as output:
+            subprocess.run(command(node, '--once', '--delay', 0, 'more.torn'), stdout=output, check=True)
+        assert path.read_text() == kept + line
+
+
+@pytest.mark.parametrize('kind, values', [
+    ('varint', [-10 ** 20, -5, 5, 10 ** 20, 10 ** 21]),
+    ('decimal', ['-1E+400', '0.5', '12345678901234567.01', '12345678901234567.02', '1E+400']),
+    ('double', ['-Infinity', '-1', '1e10', 'Infinity', 'NaN']),
+    ('uuid', ['ffffffff-0000-1000-8000-000000000000', '00000000-0000-1fff-8000-000000000000',
+              '00000000-0000-4000-8000-000000000000', '10000000-0000-4000-8000-000000000000',
+              '00000000-0000-7000-8000-000000000000'])], ids=lambda value: value if isinstance(value, str) else '')
+def test_the_example_deletes_ranges_exactly(node, session, tmp_path, kind, values):  # noqa: F811
+    session.execute(f'CREATE TABLE of_{kind} (k int, c {kind}, v int, PRIMARY KEY (k, c)) {ON}')
+    for k, condition in enumerate(f'c {operator} {bound}' for bound in values for operator in ('>', '<=', '=')):
+        for v, c in enumerate(values):
+            session.execute(f'INSERT INTO of_{kind} (k, c, v) VALUES ({k}, {c}, {v})')
+        session.execute(f'DELETE FROM of_{kind} WHERE k = {k} AND {condition}')
+    pipeline = Pipeline(node, session.execute, f'more.of_{kind}', tmp_path)
+    pipeline.apply(run_once(node, pipeline.table).stdout)
+    assert pipeline.copy('k, v') == pipeline.original('k, v')
+
+
+def test_the_example_keeps_decimals_names_and_static_rows(node, session, tmp_path):  # noqa: F811
+    long = '12345678901234567.01'
+    session.execute(f'CREATE TABLE named (k decimal, c int, s int STATIC, v decimal, "V" list<decimal>, PRIMARY KEY (k, c)) {ON}')
+    for k in '1.1', '1.10', long, long + '1':
+        session.execute(f'INSERT INTO named (k, c, s, v, "V") VALUES ({k}, 1, 1, {long}, [{long}])')
+    pipeline = Pipeline(node, session.execute, 'more.named', tmp_path)
+    pipeline.lines()
+    for text in ('DELETE FROM named WHERE k = 1.10', f'DELETE FROM named WHERE k = {long}1',
+                 f'DELETE s FROM named WHERE k IN (1.1, {long})'):
+        session.execute(text)
+    pipeline.lines()
+    assert pipeline.copy('k, V, "v$1"') == [(long, f'[{long}]', long), (1.1, f'[{long}]', long)]
+    session.execute('ALTER TABLE named RENAME c TO "C"')
+    pipeline.lines()
+    assert pipeline.copy('C') == [(1,), (1,)]
+
+
+def test_the_example_continues_a_copy_of_release_0_5(tmp_path):
+    with contextlib.closing(sqlite3.connect(tmp_path / 'db')) as db:
+        db.executescript('''CREATE TABLE t ("$key", k, v, "$inserted"); CREATE UNIQUE INDEX "t$key" ON t ("$key");
+            CREATE INDEX "t$rows" ON t (k); INSERT INTO t VALUES ('{"k": 1.1}', 1.1, 1, 1), ('{"k": 10000000000.0}', 1e10, 1, 1)''')
+    pipeline = Pipeline(None, None, None, tmp_path)
+    pipeline.apply('{"operation": "update", "key": {"k": 1.10}, "columns": {"v": 2}}\n'
+                   '{"operation": "delete", "key": {"k": 1.0E10}}\n')
+    assert pipeline.copy('k, v') == [(1.1, 2)]
+
+
 def test_a_log_of_keys_gets_a_warning(node, session):  # noqa: F811
     session.execute("CREATE TABLE bare (k int PRIMARY KEY, v int) WITH cdc = {'enabled': true, 'delta': 'keys'}")
     assert run_once(node, 'more.bare').stderr.count('lack the written values') == 1
