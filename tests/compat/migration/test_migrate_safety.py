@@ -128,7 +128,8 @@ def test_undo_after_changes_of_the_schema(pair):
 @pytest.mark.parametrize('unit', ['version', 's', 'ms', 'us'])
 def test_later_writes_win(pair, unit):
     def now(version):
-        return version if unit == 'version' else time.time_ns() // {'s': 10 ** 9, 'ms': 10 ** 6, 'us': 1000}[unit] - 1 + version // 9
+        unit_ns = {'s': 10 ** 9, 'ms': 10 ** 6, 'us': 1000}.get(unit)
+        return time.time_ns() // unit_ns - 1 + version // 9 if unit_ns else version
 
     pair.source('CREATE TABLE @.bare (k int PRIMARY KEY)', 'CREATE TABLE @.t (k int PRIMARY KEY, v int)',
                 'INSERT INTO @.t (k, v) VALUES (1, 1) USING TIMESTAMP 1',
@@ -227,7 +228,8 @@ def test_an_existing_table_is_compared(pair):
     pair.source('CREATE TABLE @.t (k int PRIMARY KEY, a int, b int, s text MASKED WITH DEFAULT)', 'CREATE INDEX i ON @.t (a)',
                 view.format('a'), 'CREATE TABLE @.u (k int PRIMARY KEY)')
     pair.target(f'CREATE KEYSPACE @ {REPLICATION}', 'CREATE TABLE @.t (k int PRIMARY KEY, a int, b int, s text)',
-                'CREATE INDEX i ON @.t (b)', view.format('b'), 'CREATE TABLE @.u (k int PRIMARY KEY) WITH default_time_to_live = 3600')
+                'CREATE INDEX i ON @.t (b)', view.format('b'),
+                'CREATE TABLE @.u (k int PRIMARY KEY) WITH default_time_to_live = 3600')
     output, copied = pair.run('check', status=1), pair.copy()
     assert 'Warnings: ' in copied
     for expected in ('mask of column s is mask_default on the source, but missing', 'index i is a on the source, but b',
@@ -244,7 +246,8 @@ def test_progress_belongs_to_its_source(pair, tmp_path):
     try:
         other.start()
         with login(other) as session:
-            for statement in (f'CREATE KEYSPACE @ {REPLICATION}', 'CREATE TABLE @.a (k int PRIMARY KEY)', 'INSERT INTO @.a (k) VALUES (2)'):
+            for statement in (f'CREATE KEYSPACE @ {REPLICATION}', 'CREATE TABLE @.a (k int PRIMARY KEY)',
+                              'INSERT INTO @.a (k) VALUES (2)'):
                 session.execute(statement.replace('@', pair.keyspace))
         assert 'The copy is complete. Copied 1 rows of 1 tables' in pair.copy(sides=(other, pair.new))
     finally:
@@ -268,7 +271,8 @@ def test_sha512_passwords(pair):
         for wrong in password[:-1], password * 10:
             with pytest.raises(Exception, match='password are incorrect'), login(pair.new, name, wrong):
                 pass
-    for text, message in (hashes['rounds'].replace('=2000', '=999999999'), 'above the limit'), (hashes['plain'][:-1], 'Invalid hashed'):
+    for text, message in [(hashes['rounds'].replace('=2000', '=999999999'), 'above the limit'),
+                          (hashes['plain'][:-1], 'Invalid hashed')]:
         with pytest.raises(Exception, match=message):
             pair.target(f"CREATE ROLE costly WITH HASHED PASSWORD = '{text}'")
 
@@ -304,7 +308,8 @@ def test_deleted_partitions_and_ranges_stay_readable(strict, order):
 
 
 def test_an_unreadable_partition_is_named_and_left_out(strict):
-    strict.source('CREATE TABLE @.t (k int, c int, PRIMARY KEY (k, c))', *(f'INSERT INTO @.t (k, c) VALUES ({k}, 0)' for k in range(200)),
+    strict.source('CREATE TABLE @.t (k int, c int, PRIMARY KEY (k, c))',
+                  *(f'INSERT INTO @.t (k, c) VALUES ({k}, 0)' for k in range(200)),
                   *(f'DELETE FROM @.t WHERE k = 7 AND c = {c}' for c in range(1, 200)))
     for command in ('copy', '--no-roles'), REPAIR:
         output = strict.run(*command, status=1)
