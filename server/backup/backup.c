@@ -214,6 +214,7 @@ static void co_fn tick(void *arg)
     if (verification_is_due(b) &&
         backups_run(b, &(job_order){OPERATION_VERIFY, .scheduled = true}, &j, NULL) == 0)
         job_unref(j);
+    schedule_check_clock(b, NULL);
     presence_tick(b);
     outcome_save(b);
 }
@@ -230,6 +231,7 @@ void co_fn backups_start(backups *b)
     if (!n->config->backup)
         return;
     outcome_load(b);
+    schedule_check_clock(b, NULL);
     writer_start(b->writer, &b->tasks);
     background_every(&b->tasks, TICK_US, tick, b);
 }

@@ -58,19 +58,26 @@ int catalog_read_part(backup_task *t, const backup_id *id, const uuid *host, bac
                                                                   : r;
 }
 
-int catalog_check_part(backup_task *t, const backup_part *p)
+int catalog_check_file(backup_task *t, const object_listing *stored, const char *name,
+                       uint64_t size)
 {
+    const object_info *found = object_find(stored, name);
+    if (found && found->stored_bytes == object_stored_bytes(size))
+        return 0;
+    return err_set(&t->err, ERR_CORRUPT, "Object %s %s", name,
+                   found ? "has the wrong size" : "is missing from the destination");
+}
+
+int catalog_check_host(backup_task *t, const backup_id *id, const uuid *host)
+{
+    backup_part p = {0};
     object_listing stored;
-    int r =
-        object_list(t->destination, data_prefix(&p->host, &t->arena), &t->arena, &stored, &t->err);
-    for (const part_table *x = p->tables; r == 0 && x < p->tables + p->n_tables; x++)
-        for (unsigned i = 0; r == 0 && i < x->n_files; i++) {
-            const char *name = data_object(&p->host, &x->id, &x->files[i], &t->arena);
-            const object_info *found = object_find(&stored, name);
-            if (!found || found->stored_bytes != object_stored_bytes(x->files[i].size))
-                r = err_set(&t->err, ERR_CORRUPT, "Object %s %s", name,
-                            found ? "has the wrong size" : "is missing from the destination");
-        }
+    int r = catalog_read_part(t, id, host, &p);
+    if (r == 0)
+        r = object_list(t->destination, data_prefix(host, &t->arena), &t->arena, &stored, &t->err);
+    for (const part_table *x = p.tables; r == 0 && x < p.tables + p.n_tables; x++)
+        for (const part_file *f = x->files; r == 0 && f < x->files + x->n_files; f++)
+            r = catalog_check_file(t, &stored, data_object(host, &x->id, f, &t->arena), f->size);
     return r;
 }
 
@@ -151,8 +158,9 @@ static void find_marks(backup_task *t, catalog *c)
 {
     for (catalog_entry *e = c->entries; e < c->entries + c->n; e++) {
         e->has_expired_logs = object_find(&c->objects, expiry_object(&e->manifest.id, &t->arena));
-        e->is_exact = !e->unreadable && !manifest_lacks_keyspace(&e->manifest, NULL) &&
-                      has_all_records(c, &e->manifest, &t->arena);
+        e->is_intact = !e->unreadable && has_all_records(c, &e->manifest, &t->arena);
+        e->is_exact = e->is_intact && !manifest_lacks_keyspace(&e->manifest, NULL);
+        e->is_postdated = !e->unreadable && !time_if_past(t->node, e->manifest.id.started_ms);
     }
     for (unsigned i = 0; i < c->objects.n; i++) {
         record_name x = record_name_parse(c->objects.p[i].name, &t->arena);
@@ -161,7 +169,7 @@ static void find_marks(backup_task *t, catalog *c)
         if (e && x.pinned_until_ms > e->pinned_until_ms)
             e->pinned_until_ms = x.pinned_until_ms;
         if (e && x.kind == RECORD_DAMAGE)
-            e->is_exact = false;
+            e->is_intact = e->is_exact = false;
     }
 }
 
@@ -192,8 +200,9 @@ const catalog_entry *catalog_find(const catalog *c, const char *name)
 
 const catalog_entry *catalog_newest_own(const catalog *c)
 {
-    for (unsigned i = c->n; i-- > 0;)
-        if (c->entries[i].is_own)
-            return &c->entries[i];
-    return NULL;
+    const catalog_entry *found = NULL;
+    for (const catalog_entry *e = c->entries; e < c->entries + c->n; e++)
+        if (e->is_own && !(found && e->is_postdated))
+            found = e;
+    return found;
 }

@@ -13,7 +13,9 @@ typedef struct catalog_entry {
     /* Backups of one cluster have the same number. They share the cluster's id, or nodes. */
     unsigned cluster;
     bool is_own;             /* this cluster has taken it */
-    bool is_exact;           /* it was when it was taken, and no damage or loss is known since */
+    bool is_intact;          /* no damage or loss is known since it was taken */
+    bool is_exact;           /* it is intact, and has no incomplete keyspace */
+    bool is_postdated;       /* its time is in the future, so its age is unknown */
     bool has_expired_logs;   /* no point in time starts from it any more */
     int64_t pinned_until_ms; /* for a restore */
     /* The last point in time that starts from it (catalog_find_windows), for all tables, and a
@@ -30,7 +32,8 @@ typedef struct catalog {
 /* A task_fn; arg is the catalog. A damaged manifest is no error. */
 int catalog_read(backup_task *t, void *arg);
 const catalog_entry *catalog_find(const catalog *c, const char *name); /* NULL: absent */
-const catalog_entry *catalog_newest_own(const catalog *c);             /* NULL: none */
+/* A postdated one only if there is no other. NULL: none. */
+const catalog_entry *catalog_newest_own(const catalog *c);
 
 int catalog_list_backup(backup_task *t, const char *name, object_listing *ret);
 int catalog_get(backup_task *t, const char *object, bytes *ret);
@@ -39,5 +42,8 @@ int catalog_put(backup_task *t, const char *object, buf *content); /* frees the 
 int catalog_malformed(backup_task *t, const char *object);
 int catalog_read_manifest(backup_task *t, const char *name, backup_manifest *ret);
 int catalog_read_part(backup_task *t, const backup_id *id, const uuid *host, backup_part *ret);
-/* Checks that the destination has all SSTables of the part, with their sizes. */
-int catalog_check_part(backup_task *t, const backup_part *p);
+/* ERR_CORRUPT: the listing lacks an object of that name and size. */
+int catalog_check_file(backup_task *t, const object_listing *stored, const char *name,
+                       uint64_t size);
+/* Checks that the destination has that node's part, and all its SSTables with their sizes. */
+int catalog_check_host(backup_task *t, const backup_id *id, const uuid *host);

@@ -3,6 +3,7 @@
  * A deletion only moves the manifest aside. The purge then finds the other objects unused.
  */
 #include "server/backup/jobs/internal.h"
+#include "server/backup/jobs/sweep.h"
 
 int delete_reversibly(backup_task *t, const backup_manifest *m)
 {
@@ -27,41 +28,40 @@ static int find_deleted(backup_task *t, const char *name, const char **ret)
 
 /* ---- deleting ---- */
 
-typedef struct deleting {
-    job *job;
-    bool is_reversible;
-} deleting;
-
 /* A full destination has no room for the manifest's copy, or for the lists of unused objects. */
 static int delete_manifest(backup_task *t, void *arg)
 {
-    deleting *x = arg;
-    job_order *o = &x->job->order;
+    job_order *o = arg;
     backup_manifest m;
     const char *deleted;
     int r = catalog_read_manifest(t, o->name, &m);
     if (r == ERR_NOT_FOUND && o->skips_grace && find_deleted(t, o->name, &deleted) == 0)
         return deleted ? 0 : r;
-    if (r == 0 && !o->skips_grace && (r = delete_reversibly(t, &m)) != ERR_NO_SPACE) {
-        x->is_reversible = t->node->config->backup_purge_grace_ms;
+    if (r == 0 && !o->skips_grace && (r = delete_reversibly(t, &m)) != ERR_NO_SPACE)
         return r;
-    }
-    if (r < 0 && r != ERR_CORRUPT && r != ERR_CONFIG && r != ERR_NO_SPACE)
+    bool is_unreadable = r == ERR_CORRUPT || r == ERR_CONFIG;
+    if (is_unreadable && !o->skips_grace)
+        return err_set(&t->err, r,
+                       "%s. Without its manifest the deletion cannot be undone, so it needs --now",
+                       arena_strdup(&t->arena, t->err.text));
+    if (r < 0 && !is_unreadable && r != ERR_NO_SPACE)
         return r;
-    o->skips_grace |= r == ERR_NO_SPACE;
+    o->skips_grace = true;
     return object_remove(t->destination, manifest_object(o->name, &t->arena), &t->err);
 }
 
 static int co_fn delete_backup(job *j)
 {
-    deleting x = {j};
-    int r = task_run(&j->task, delete_manifest, &x);
+    bool was_final = j->order.skips_grace;
+    int r = task_run(&j->task, delete_manifest, &j->order);
     if (r < 0)
         return r;
     job_say(j, "Deleted backup %s", j->name);
     if (purge(j, j->name) < 0)
         job_say(j, "Its SSTables remain until a later purge: %s", j->task.err.text);
-    if (x.is_reversible)
+    if (j->order.skips_grace && !was_final)
+        job_say(j, "The deletion cannot be undone, because the destination is full");
+    else if (!j->order.skips_grace && j->task.node->config->backup_purge_grace_ms)
         job_list(j, "Its objects stay for at least backup_purge_grace. Repeat the command with "
                     "--now to free their space, or with --undo to get the backup back");
     return 0;
@@ -69,19 +69,8 @@ static int co_fn delete_backup(job *j)
 
 /* ---- undoing ---- */
 
-static int check_objects(backup_task *t, const backup_manifest *m)
-{
-    bytes schema;
-    int r = catalog_get(t, schema_object(&m->id, &t->arena), &schema);
-    for (const backup_host *h = m->hosts; r == 0 && h < m->hosts + m->n_hosts; h++) {
-        backup_part part;
-        if (h->present && (r = catalog_read_part(t, &m->id, &h->id, &part)) == 0)
-            r = catalog_check_part(t, &part);
-    }
-    return r;
-}
-
-/* A task_fn; arg is the backup's name. */
+/* A task_fn; arg is the backup's name. The leader's list of unused objects goes first, so that a
+ * later deletion has a whole grace period even if no purge succeeds until then. */
 static int restore_manifest(backup_task *t, void *arg)
 {
     const char *name = arg, *deleted;
@@ -98,13 +87,14 @@ static int restore_manifest(backup_task *t, void *arg)
         return r;
     if (!backup_manifest_decode(content, &t->arena, &m) || strcmp(m.id.name, name) != 0)
         return catalog_malformed(t, deleted);
-    r = check_objects(t, &m);
-    return r < 0 ? r
-                 : object_put_bytes(t->destination, manifest_object(name, &t->arena), content,
-                                    &t->err);
+    r = catalog_get(t, schema_object(&m.id, &t->arena), &(bytes){0});
+    for (const backup_host *h = m.hosts; r == 0 && h < m.hosts + m.n_hosts; h++)
+        r = h->present ? catalog_check_host(t, &m.id, &h->id) : 0;
+    if (r < 0 || (r = object_remove(t->destination, SWEEP_LIST_OF_CLUSTER, &t->err)) < 0)
+        return r;
+    return object_put_bytes(t->destination, manifest_object(name, &t->arena), content, &t->err);
 }
 
-/* The purge takes the backup's objects off the lists of unused ones. */
 static int co_fn undo_deletion(job *j)
 {
     int r = task_run(&j->task, restore_manifest, (void *)j->name);

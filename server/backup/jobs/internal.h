@@ -41,6 +41,8 @@ struct backups {
     outcome outcome;
     presence presence;
     verifications verifications;
+    /* How far the clock was ahead of env_mono_us when it was last trusted, and that env_mono_us. */
+    int64_t clock_offset_us, clock_trusted_us;
 };
 
 /* schedule.c */
@@ -50,6 +52,9 @@ void outcome_note_success(backups *b, int64_t started_ms);
 void outcome_note_failure(backups *b, const char *message);
 void outcome_encode(node *n, buf *out);
 void outcome_merge(node *n, reader *in);
+/* ERR_UNAVAILABLE for some hours after the clock has jumped ahead: ages cannot be trusted. It
+ * notices a jump only if it is called regularly. */
+int schedule_check_clock(backups *b, err_info *err);
 /* Whether the schedule asks for a backup that is newer than the last one. */
 bool schedule_is_due(const backups *b);
 /* Whether this node is to start that backup now. */

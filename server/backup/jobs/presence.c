@@ -12,16 +12,14 @@ enum { CHECK_US = 60000000, CHECK_MISSING_US = 20000000 };
 
 static int check_backup(backup_task *t, const catalog *c, const backup_manifest *m)
 {
-    backup_part part;
     int r = 0;
     for (const backup_host *h = m->hosts; h < m->hosts + m->n_hosts && r == 0; h++) {
         const char *name = part_object(&m->id, &h->id, &t->arena);
         if (h->present && !object_find(&c->objects, name))
             return err_set(&t->err, ERR_NOT_FOUND, "Object %s is missing from the destination",
                            name);
-        if (h->present && uuid_eq(h->id, t->node->host_id) &&
-            (r = catalog_read_part(t, &m->id, &h->id, &part)) == 0)
-            r = catalog_check_part(t, &part);
+        if (h->present && uuid_eq(h->id, t->node->host_id))
+            r = catalog_check_host(t, &m->id, &h->id);
     }
     return r;
 }

@@ -13,6 +13,7 @@
 #include "config/backup.h"
 #include "runtime/rare_path.h"
 #include "server/backup/catalog/log_coverage.h"
+#include "server/backup/jobs/damage.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/sweep.h"
 
@@ -47,7 +48,8 @@ static int read_needed(backup_task *t, const record_name *x, map *needed)
 }
 
 /* The SSTables are listed before the parts, because a node writes them in the opposite order.
- * dead: names of parts that do not count. */
+ * dead: names of unused parts. They hold this node's SSTables, but those of a departed node go
+ * before them. */
 static int collect(sweep *s, const uuid *host, const map *dead)
 {
     backup_task *t = s->task;
@@ -59,9 +61,13 @@ static int collect(sweep *s, const uuid *host, const map *dead)
         r = object_list(t->destination, "backups/", &t->arena, &records, &t->err);
     for (unsigned i = 0; r == 0 && i < records.n; i++) {
         record_name x = record_name_parse(records.p[i].name, &t->arena);
-        if (x.kind == RECORD_PART && uuid_eq(x.host, *host) &&
-            !map_get(dead, bytes_str(records.p[i].name)))
+        if (x.kind != RECORD_PART || !uuid_eq(x.host, *host))
+            continue;
+        if (!map_get(dead, bytes_str(records.p[i].name)))
             r = read_needed(t, &x, &needed);
+        else if (uuid_eq(*host, t->node->host_id) &&
+                 is_object_fault(r = read_needed(t, &x, &s->held)))
+            r = 0;
     }
     for (unsigned i = 0; r == 0 && i < files.n; i++)
         if (!map_get(&needed, bytes_str(files.p[i].name)))
@@ -96,6 +102,8 @@ int co_fn step_purge(backup_task *t, reader *args, buf *answer)
         map_put(&o.dead, rd_vbytes(args), &o);
     int r = step_check_args(t, args);
     shipper_abort_uploads(t->node->backups->shipper, t);
+    if (r == 0 && !o.skips_grace)
+        r = schedule_check_clock(t->node->backups, &t->err);
     return r < 0 ? r : task_run(t, purge_own, &o);
 }
 
@@ -112,17 +120,36 @@ typedef struct purging {
 
 /* ---- retention ---- */
 
-/* The newest backup is always kept. */
-static bool has_expired(const backup_task *t, const backup_manifest *m, int64_t newer)
+static bool counts_for_retention(const backup_task *t, const catalog_entry *e)
+{
+    return e->manifest.is_scheduled || t->node->config->backup_retention_includes_manual;
+}
+
+/* A newer backup takes the place of an older one only if it can restore all that that one could. */
+static bool displaces(const catalog_entry *newer, const backup_manifest *older)
+{
+    for (unsigned i = 0; i < newer->manifest.n_incomplete; i++)
+        if (!manifest_lacks_keyspace(older, newer->manifest.incomplete[i]))
+            return false;
+    return newer->is_own && newer->is_intact && !newer->is_postdated;
+}
+
+/* A backup that none displaces is always kept. */
+static bool has_expired(const backup_task *t, const catalog *c, const catalog_entry *e)
 {
     const backup_settings *s = t->node->config->backup;
+    const backup_manifest *m = &e->manifest;
+    int64_t newer = 0;
+    for (const catalog_entry *x = e + 1; x < c->entries + c->n; x++)
+        newer += counts_for_retention(t, x) && displaces(x, m);
     return newer && ((s->keep_count && newer >= s->keep_count) ||
                      (s->keep_ms && task_now_ms(t) - m->id.started_ms > s->keep_ms));
 }
 
 /* A backup that was taken by hand stays, but does not hold back the commit logs for ever. */
-static int expire(backup_task *t, purging *p, catalog_entry *e, bool counts)
+static int expire(backup_task *t, purging *p, catalog_entry *e)
 {
+    bool counts = counts_for_retention(t, e);
     const backup_id *id = &e->manifest.id;
     if (!counts && (e->has_expired_logs || !t->node->config->backup_continuous))
         return 0;
@@ -139,34 +166,30 @@ static int expire(backup_task *t, purging *p, catalog_entry *e, bool counts)
     return 0;
 }
 
-/* Only an exact backup takes the place of one that was exact. */
 static int apply_retention(backup_task *t, purging *p)
 {
     int r = 0;
-    int64_t newer = 0, newer_exact = 0;
     for (unsigned i = p->catalog.n; r == 0 && i-- > 0;) {
         catalog_entry *e = &p->catalog.entries[i];
-        const backup_manifest *m = &e->manifest;
-        bool counts = m->is_scheduled || t->node->config->backup_retention_includes_manual;
-        if (!e->is_own)
-            continue;
-        if (has_expired(t, m, manifest_lacks_keyspace(m, NULL) ? newer : newer_exact) &&
-            e->pinned_until_ms < task_now_ms(t) && strcmp(m->id.name, p->job->name) != 0)
-            r = expire(t, p, e, counts);
-        newer += counts;
-        newer_exact += counts && e->is_exact;
+        if (e->is_own && has_expired(t, &p->catalog, e) && e->pinned_until_ms < task_now_ms(t) &&
+            strcmp(e->manifest.id.name, p->job->name) != 0)
+            r = expire(t, p, e);
     }
     return r;
 }
 
 /* ---- records ---- */
 
-static bool is_in_manifest(const record_name *x, const backup_manifest *m)
+/* Whether the record belongs to a backup that is still listed. */
+static bool is_listed(const purging *p, const record_name *x)
 {
-    bool found = x->kind != RECORD_PART;
-    for (unsigned i = 0; i < m->n_hosts; i++)
-        found |= m->hosts[i].present && uuid_eq(m->hosts[i].id, x->host);
-    return found && m->id.started_ms == x->id.started_ms && uuid_eq(m->id.leader, x->id.leader);
+    const catalog_entry *e = catalog_find(&p->catalog, x->id.name);
+    if (!e || e->unreadable)
+        return e;
+    const backup_id *id = &e->manifest.id;
+    const backup_host *h = manifest_host(&e->manifest, &x->host);
+    return (x->kind != RECORD_PART || (h && h->present)) && id->started_ms == x->id.started_ms &&
+           uuid_eq(id->leader, x->id.leader);
 }
 
 /* A node that this job has claimed leads no other. */
@@ -187,18 +210,10 @@ static bool is_dead(backup_task *t, const purging *p, const record_name *x)
         return true;
     if (x->kind == RECORD_PIN)
         return x->pinned_until_ms < task_now_ms(t);
-    const catalog_entry *e = catalog_find(&p->catalog, x->id.name);
-    if (!x->id.started_ms || (e && (e->unreadable || is_in_manifest(x, &e->manifest))))
+    if (!x->id.started_ms || is_listed(p, x))
         return false;
     return object_find(&p->catalog.objects, deletion_object(&x->id, &t->arena)) ||
            !may_be_running(t, p->job, &x->id);
-}
-
-/* Whether the record belongs to a backup that is still listed. */
-static bool is_listed(const purging *p, const record_name *x)
-{
-    const catalog_entry *e = catalog_find(&p->catalog, x->id.name);
-    return e && (e->unreadable || is_in_manifest(x, &e->manifest));
 }
 
 static void find_dead_records(backup_task *t, purging *p)
@@ -364,7 +379,9 @@ int co_fn purge(job *j, const char *deleted)
     purging p = {j, .deleted.arena = &j->task.arena, .dead.arena = &j->task.arena};
     if (deleted)
         map_put(&p.deleted, bytes_str(deleted), &p);
-    int r = task_run(&j->task, purge_as_leader, &p);
+    int r = j->order.skips_grace ? 0 : schedule_check_clock(j->task.node->backups, &j->task.err);
+    if (r == 0)
+        r = task_run(&j->task, purge_as_leader, &p);
     for (unsigned i = 0; i < p.n_expired; i++) {
         job_say(j, "Deleted backup %s, which is beyond backup_retention", p.expired[i]);
         job_audit(j, "backup_retention: delete", p.expired[i]);

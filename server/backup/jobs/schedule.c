@@ -13,6 +13,7 @@
 #include "server/core/state.h"
 
 enum { TURN_MS = 10000, RETRY_MS = 300000, GRACE_MIN_MS = 30000, AFTER_GAP_MS = 60000 };
+enum { CLOCK_DOUBT_HOURS = 12 };
 #define OUTCOME_KEY "backup"
 
 static int64_t now_ms(const backups *b)
@@ -20,13 +21,38 @@ static int64_t now_ms(const backups *b)
     return env_now_us(b->node->home) / 1000;
 }
 
+int schedule_check_clock(backups *b, err_info *err)
+{
+    int64_t mono_us = env_mono_us(b->node->home), offset_us = env_now_us(b->node->home) - mono_us;
+    if (b->clock_offset_us && offset_us - b->clock_offset_us > CLOCK_FAULT_MS * 1000LL &&
+        mono_us - b->clock_trusted_us < CLOCK_DOUBT_HOURS * 3600000000LL)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the node's clock has jumped ahead. Purges wait until it is set back, or "
+                       "for %d hours",
+                       CLOCK_DOUBT_HOURS);
+    b->clock_offset_us = offset_us;
+    b->clock_trusted_us = mono_us;
+    return 0;
+}
+
 /* ---- the outcome ---- */
+
+static int64_t last_success_ms(const backups *b)
+{
+    return time_if_past(b->node, b->outcome.succeeded_ms);
+}
+
+static int64_t last_failure_ms(const backups *b)
+{
+    return time_if_past(b->node, b->outcome.failed_ms);
+}
 
 void outcome_note_success(backups *b, int64_t started_ms)
 {
-    outcome *o = &b->outcome;
-    o->unsaved |= started_ms > o->succeeded_ms;
-    o->succeeded_ms = started_ms > o->succeeded_ms ? started_ms : o->succeeded_ms;
+    if (time_if_past(b->node, started_ms) <= last_success_ms(b))
+        return;
+    b->outcome.succeeded_ms = started_ms;
+    b->outcome.unsaved = true;
 }
 
 static void set_failure(outcome *o, int64_t failed_ms, bytes message)
@@ -58,7 +84,7 @@ void outcome_merge(node *n, reader *in)
         return;
     outcome_note_success(b, succeeded_ms);
     b->presence.is_damage_stale |= *b->presence.damage; /* the job may have cured it */
-    if (failed_ms > b->outcome.failed_ms)
+    if (time_if_past(n, failed_ms) > last_failure_ms(b))
         set_failure(&b->outcome, failed_ms, failure);
 }
 
@@ -98,14 +124,14 @@ static const backup_schedule *schedule_of(const backups *b)
 /* Whether the newest backup is older than a gap in this node's log. */
 static bool log_needs_backup(const backups *b)
 {
-    return shipper_discarded_ms(b->shipper) > b->outcome.succeeded_ms;
+    return shipper_discarded_ms(b->shipper) > last_success_ms(b);
 }
 
 static int64_t due_ms(const backups *b)
 {
-    int64_t last_ms = b->outcome.succeeded_ms;
-    int64_t next_ms =
-        backup_schedule_next(schedule_of(b), last_ms ? last_ms : b->node->first_start_us / 1000);
+    int64_t last_ms = last_success_ms(b);
+    int64_t next_ms = backup_schedule_next(
+        schedule_of(b), last_ms ? last_ms : time_if_past(b->node, b->node->first_start_us / 1000));
     return log_needs_backup(b) ? MIN(next_ms, shipper_discarded_ms(b->shipper) + AFTER_GAP_MS)
                                : next_ms;
 }
@@ -118,10 +144,9 @@ bool schedule_is_due(const backups *b)
 /* After a failure, the next attempt waits for a while or for the next scheduled time. */
 static int64_t next_attempt_ms(const backups *b)
 {
-    int64_t due = due_ms(b), failed = b->outcome.failed_ms;
+    int64_t due = due_ms(b), failed = last_failure_ms(b);
     int64_t retry = backup_schedule_next(schedule_of(b), failed);
-    retry = retry < failed + RETRY_MS ? retry : failed + RETRY_MS;
-    return failed >= due ? retry : due;
+    return failed >= due ? MIN(retry, failed + RETRY_MS) : due;
 }
 
 bool schedule_is_my_turn(const backups *b)
@@ -145,7 +170,7 @@ static bool is_overdue(const backups *b)
     if (log_needs_backup(b))
         return true;
     if (!schedule_of(b)) /* the commit logs are of no use without a backup */
-        return b->node->config->backup_continuous && !b->outcome.succeeded_ms;
+        return b->node->config->backup_continuous && !last_success_ms(b);
     int64_t due = due_ms(b);
     if (now_ms(b) - GRACE_MIN_MS < due)
         return false;
@@ -157,9 +182,9 @@ backup_health backups_get_health(const backups *b)
     const outcome *o = &b->outcome;
     const presence *p = &b->presence;
     backup_health h = {
-        .succeeded_ms = o->succeeded_ms,
+        .succeeded_ms = last_success_ms(b),
         .next_ms = schedule_of(b) ? next_attempt_ms(b) : 0,
-        .failure = o->failed_ms > o->succeeded_ms ? o->failure : NULL,
+        .failure = last_failure_ms(b) > last_success_ms(b) ? o->failure : NULL,
         .overdue = is_overdue(b),
         .missing = *p->problem && p->succeeded_ms == o->succeeded_ms ? p->problem : NULL,
         .damaged = *p->damage ? p->damage : NULL,

@@ -30,7 +30,7 @@ int sweep_unused(sweep *s, const char *object)
 {
     const int64_t *known_ms = map_get(&s->earlier, bytes_str(object));
     int64_t since_ms = known_ms ? MIN(*known_ms, s->now_ms) : s->now_ms;
-    if (s->now_ms - since_ms >= s->grace_ms)
+    if (s->now_ms - since_ms >= s->grace_ms && !map_get(&s->held, bytes_str(object)))
         return object_remove(s->task->destination, object, &s->task->err);
     REACHED("an unused object waits for the grace period");
     buf_vbytes(&s->waiting, bytes_str(object));
@@ -41,7 +41,7 @@ int sweep_unused(sweep *s, const char *object)
 int sweep_run(backup_task *t, const char *list, bool skips_grace, sweep_fn *fn, void *arg)
 {
     int64_t grace_ms = skips_grace ? 0 : t->node->config->backup_purge_grace_ms;
-    sweep s = {t, list, task_now_ms(t), grace_ms, {.arena = &t->arena}};
+    sweep s = {t, list, task_now_ms(t), grace_ms, {.arena = &t->arena}, {.arena = &t->arena}};
     int r = read_list(&s);
     if (r == 0)
         r = fn(&s, arg);

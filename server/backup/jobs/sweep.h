@@ -4,7 +4,9 @@
  *   unused/nodes/<host id>   a node's SSTables
  *
  * A list says since when each purge has found an object unused. The object is deleted once that is
- * backup_purge_grace ago, so one wrong listing deletes nothing.
+ * backup_purge_grace ago, so one wrong listing deletes nothing. A node's list is stale if the node
+ * has missed a purge, so its SSTables also wait until the leader has deleted the parts that name
+ * them.
  *
  * Owner:  the task's arena. Thread: these block; call them in a task_fn.
  * Format: docs/internals/formats.md, "backup".
@@ -18,6 +20,7 @@ typedef struct sweep {
     const char *list;
     int64_t now_ms, grace_ms;
     map earlier; /* names to the int64_t since when they are unused */
+    map held;    /* names that wait, however long they are unused */
     buf waiting; /* the next list */
 } sweep;
 

@@ -237,12 +237,7 @@ static int check_host(backup_task *lane, void *arg, size_t i)
 {
     const backup_manifest *m = arg;
     const backup_host *h = &m->hosts[i];
-    backup_part part;
-    if (!h->present)
-        return 0;
-    int r = catalog_read_part(lane, &m->id, &h->id, &part);
-    if (r == 0)
-        return catalog_check_part(lane, &part);
+    int r = h->present ? catalog_check_host(lane, &m->id, &h->id) : 0;
     if (r != ERR_NOT_FOUND && r != ERR_CONFIG)
         return r;
     return err_set(&lane->err, r,

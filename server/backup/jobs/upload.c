@@ -227,12 +227,10 @@ static int choose_actions(backup_task *t, void *arg)
         (r = object_list(t->destination, "backups/", a, &u->records, &t->err)) < 0)
         return r;
     map marked = find_marked(u, a);
-    for (held_file *f = u->files.p; f < u->files.p + u->files.n; f++) {
-        const object_info *found = object_find(&stored, f->name);
-        if (!found || found->stored_bytes != object_stored_bytes(f->described.size) ||
+    for (held_file *f = u->files.p; f < u->files.p + u->files.n; f++)
+        if (catalog_check_file(t, &stored, f->name, f->described.size) < 0 ||
             map_get(&marked, bytes_str(f->name)))
             f->action = FILE_UPLOAD;
-    }
     choose_probes(u);
     return 0;
 }

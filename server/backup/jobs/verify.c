@@ -311,8 +311,8 @@ bool co_fn verification_is_due(backups *b)
         !is_verifier(n->ring))
         return false;
     int64_t every_ms = interval_ms(n->config->backup, v);
-    return now_ms - v->ended_ms >= every_ms &&
-           now_ms - v->tried_ms >= (every_ms < RETRY_MS ? every_ms : RETRY_MS);
+    return now_ms - time_if_past(n, v->ended_ms) >= every_ms &&
+           now_ms - time_if_past(n, v->tried_ms) >= (every_ms < RETRY_MS ? every_ms : RETRY_MS);
 }
 
 int co_fn lead_verify(job *j)

@@ -232,14 +232,9 @@ static int find_unlisted(backup_task *t, void *arg)
     download *d = arg;
     object_listing stored;
     int r = object_list(t->destination, "data/", &t->arena, &stored, &t->err);
-    for (source *s = d->sources; r == 0 && s < d->sources + d->n_sources; s++) {
-        const char *name = object_of(s, &t->arena);
-        const object_info *found = object_find(&stored, name);
-        if (!found || found->stored_bytes != object_stored_bytes(s->file->size))
-            lose(d, s,
-                 arena_printf(&t->arena, "Object %s %s", name,
-                              found ? "has the wrong size" : "is missing from the destination"));
-    }
+    for (source *s = d->sources; r == 0 && s < d->sources + d->n_sources; s++)
+        if (catalog_check_file(t, &stored, object_of(s, &t->arena), s->file->size) < 0)
+            lose(d, s, t->err.text);
     return r < 0 ? r : plan_files(t, d);
 }
 

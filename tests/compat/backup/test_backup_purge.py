@@ -10,6 +10,8 @@ from admin_client import ask
 from backup_clusters import flipped, objects, started
 from buckets import VARIABLES
 from mock_bucket import error, mock_bucket
+from preloading import preloaded
+from waiting import eventually
 
 TABLE = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
     CREATE TABLE ks.t (k int PRIMARY KEY)'''
@@ -130,7 +132,8 @@ def test_a_full_destination_can_be_emptied(make):
     cluster, bucket = make()
     bucket.fault = lambda request: request.method == 'PUT' and FAULTS['full']
     cluster.restart(0)
-    assert '--undo' not in cluster.tool('deletebackup', 'kept')
+    output = cluster.tool('deletebackup', 'kept')
+    assert '--undo' not in output and 'cannot be undone' in output
     assert kinds(bucket) == {'cluster'}
 
 
@@ -165,6 +168,92 @@ def test_a_damaged_backup_displaces_no_exact_one(tmp_path):
             cluster.refusal('verifybackup', 'damaged')
             assert back_up(cluster, 'last', 3)
         assert list(cluster.backups()) == ['exact', 'damaged', 'last']
+
+
+def test_a_backup_that_lacks_more_displaces_none(tmp_path):
+    with started(1, tmp_path.as_uri(), KEEP_ONE + 'disk_failure_policy: ignore\n') as cluster:
+        cluster.execute(';'.join(TABLE.replace('ks', name) + f'; INSERT INTO {name}.t (k) VALUES (1)' for name in 'abc'))
+        cluster.tool('flush')
+        for keyspace, name, listed in ('a', 'one', ['one']), ('b', 'two', ['one', 'two']), (None, 'same', ['one', 'same']):
+            for path in objects(cluster.nodes[0].dir, f'data/{keyspace}/t-*/*-Data.ldb'):
+                with path.open('r+b') as file:
+                    file.write(b'damaged')
+            cluster.refusal('backup', '--name', name)
+            assert list(cluster.backups()) == listed
+
+
+def test_a_stale_list_of_a_node_does_not_shorten_the_grace_period(make):
+    """As if the node had been down during the first --undo."""
+    cluster, bucket = make('backup_purge_grace: 1s\n')
+    cluster.tool('deletebackup', 'kept')
+    stale = {key: content for key, content in bucket.objects.items() if key.startswith('unused/nodes/')}
+    cluster.tool('deletebackup', 'kept', '--undo')
+    bucket.objects.update(stale)
+    time.sleep(1.1)
+    cluster.tool('deletebackup', 'kept')
+    cluster.tool('deletebackup', 'kept', '--undo')
+    assert stale and restored(cluster, 'kept') == [(1,)]
+
+
+def test_a_failed_purge_after_an_undo_does_not_shorten_the_grace_period(make):
+    cluster, bucket = make('backup_purge_grace: 1s\n')
+    cluster.tool('deletebackup', 'kept')
+    bucket.fault = lambda request: request.method == 'GET' and request.key.startswith('unused/') and FAULTS['gateway']
+    assert 'purge of other backups failed' in cluster.tool('deletebackup', 'kept', '--undo')
+    bucket.reset()
+    time.sleep(1.1)
+    cluster.tool('deletebackup', 'kept')
+    cluster.tool('deletebackup', 'kept', '--undo')
+
+
+def test_an_unreadable_backup_is_deleted_only_with_now(tmp_path):
+    key = tmp_path / 'key'
+    key.write_text('1' * 64)
+    key.chmod(0o600)
+    with started(1, (tmp_path / 'backups').as_uri(), f'backup_key_file: {key}\n') as cluster:
+        cluster.tool('backup', '--name', 'b')
+        key.write_text('2' * 64)
+        assert '--now' in cluster.refusal('deletebackup', 'b')
+        key.write_text('1' * 64)
+        assert 'is intact' in cluster.tool('verifybackup', 'b')
+        with flipped(tmp_path / 'backups/backups/b/manifest'):
+            assert '--now' in cluster.refusal('deletebackup', 'b')
+        key.write_text('2' * 64)
+        cluster.tool('deletebackup', 'b', '--now')
+        assert not cluster.backups()
+
+
+@contextlib.contextmanager
+def with_clock(tmp_path, config):
+    """A node, and a function that sets its clock ahead by some days."""
+    shift = tmp_path / 'shift'
+    environment = preloaded('shifted_clock.c', tmp_path) | {'CLOCK_SHIFT': str(shift), 'ASAN_OPTIONS': 'verify_asan_link_order=0'}
+    with started(1, (tmp_path / 'backups').as_uri(), config, environment=environment) as cluster:
+        yield cluster, lambda days: shift.write_bytes(bytes(days))
+
+
+def test_a_clock_that_was_ahead_does_not_stop_the_schedule(tmp_path):
+    with with_clock(tmp_path, 'backup_schedule: 1s\nbackup_retention: 2\n') as (cluster, set_ahead):
+        def starts_s():
+            return [backup['started_ms'] / 1000 for backup in cluster.backups().values()]
+        set_ahead(30)
+        eventually(lambda: sum(start > time.time() + 86400 for start in starts_s()) >= 2)
+        set_ahead(0)
+        back = time.time()
+        eventually(lambda: sum(back < start < time.time() for start in starts_s()) == 2)
+        assert cluster.status()['succeeded_ms'] < time.time() * 1000
+
+
+def test_a_clock_that_jumps_ahead_deletes_nothing(tmp_path):
+    with with_clock(tmp_path, KEEP_ONE.replace('1', '7d')) as (cluster, set_ahead):
+        for name in 'kept', 'deleted':
+            cluster.tool('backup', '--name', name)
+        cluster.tool('deletebackup', 'deleted')
+        set_ahead(30)
+        assert 'clock' in cluster.tool('backup', '--name', 'ahead')
+        set_ahead(0)
+        cluster.tool('deletebackup', 'deleted', '--undo')
+        assert list(cluster.backups()) == ['kept', 'deleted', 'ahead']
 
 
 def test_damage_is_listed(tmp_path):

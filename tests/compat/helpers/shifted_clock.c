@@ -1,0 +1,19 @@
+/* Preloaded into a daemon. Its wall clock is ahead by as many days as the file $CLOCK_SHIFT has
+ * bytes, so a test can set it while the daemon runs. */
+#define _GNU_SOURCE
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t clock, struct timespec *ret)
+{
+    struct stat shift;
+    const char *path = getenv("CLOCK_SHIFT");
+    int r = (int)syscall(SYS_clock_gettime, clock, ret);
+    if ((clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) && path &&
+        stat(path, &shift) == 0)
+        ret->tv_sec += shift.st_size * 86400;
+    return r;
+}
