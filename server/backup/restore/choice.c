@@ -102,7 +102,7 @@ static int choose(backup_task *t, void *arg)
         return r;
     e = catalog_find(&c, m->id.name);
     x->is_own = e && e->is_own;
-    x->plan->was_pinned = e && e->pinned_until_ms;
+    x->plan->keeps_pin = e && e->pinned_until_ms;
     if (o->at_ms && o->at_ms < m->frozen_ms)
         return err_set(&t->err, ERR_INVALID,
                        "the backup has writes up to %s, which is after the point in time. Name an "
@@ -165,8 +165,7 @@ int co_fn restore_choose_backup(restore_plan *p)
     p->order.id = identify(&j->order, &p->manifest.id);
     if (!x.is_own)
         job_say(j, "Backup %s is of another cluster, '%.100s'", j->name, p->manifest.cluster_name);
-    p->is_pinned = !j->order.is_dry_run && task_run(t, put_pin, p) == 0;
-    if (!p->is_pinned && !j->order.is_dry_run)
+    if (!j->order.is_dry_run && task_run(t, put_pin, p) < 0)
         job_say(j, "%s backup_retention may delete it during the download: %s",
                 x.is_own ? "This cluster's" : "That cluster's", t->err.text);
     return 0;
@@ -176,7 +175,7 @@ void co_fn restore_unpin(restore_plan *p)
 {
     backup_task *t = &p->job->task;
     err_info failure = t->err;
-    if (p->is_pinned)
+    if (p->order.id && !p->job->order.is_dry_run)
         task_run(t, remove_pins, p);
     t->err = failure;
 }

@@ -57,6 +57,7 @@ int co_fn definitions_plan(restore_plan *plan, restore_scripts *ret)
                  o->table ? schema_table(plan->source, o->keyspace, o->table) : NULL};
     if (r == 0 && (r = grants_begin(&p)) == 0)
         r = plan_schema(&p);
+    plan->findings = buf_finish(&p.findings, p.arena);
     p.script = &ret->roles;
     if (r == 0 && !o->keyspace)
         grants_plan_roles(&p, ret->schema.rehearsal.schema);

@@ -38,6 +38,7 @@ typedef struct planner {
     const schema *before; /* the first statement */
     const table *only;    /* the one table of the backup that is restored; NULL: all */
     role_set saved, current;
+    buf findings; /* for the plan */
 } planner;
 
 /* The schema after the statements so far. It is valid until the next one. */

@@ -45,6 +45,17 @@ static bool is_restored(const planner *p, const char *name)
              (strcmp(here->hash, saved->hash) != 0 || !saved->login || !saved->superuser)));
 }
 
+/* Whether this cluster's role only has the name of the backup's: it is younger than the backup, and
+ * no password shows that it was restored. */
+static bool is_namesake(const planner *p, const char *name)
+{
+    const saved_role *saved = role_set_role(&p->saved, name),
+                     *here = role_set_role(&p->current, name);
+    return !saved || !here ||
+           (here->created_us / 1000 > p->plan->manifest.frozen_ms &&
+            (!*here->hash || strcmp(here->hash, saved->hash) != 0));
+}
+
 static bool will_exist(const planner *p, const char *role)
 {
     return role_set_role(&p->current, role) || is_restored(p, role);
@@ -117,22 +128,17 @@ static unsigned lacking(const role_set *other, const role_fact *f)
     return f->mask & ~(known ? known->mask : 0);
 }
 
-static void leave_out(planner *p, const role_fact *f, const resource *on, const char *why)
-{
-    script_add(p->script, SCRIPT_NOTE, "Left out: %s on %s for role %s, because %s",
-               permission_names(f->mask, p->arena), resource_text(on, p->arena), f->role, why);
-}
-
 /* ---- the right to read a table of the backup ---- */
 
-/* What the requester's roles had on the table when the backup was taken. */
+/* What the requester's roles had on the table when the backup was taken. That says nothing about
+ * the rows of a later point in time. */
 static unsigned saved_rights(const planner *p, const request *rq, const resource *on)
 {
     const resource_chain chain = resource_chain_of(on, p->arena);
     unsigned mask = 0;
-    for (unsigned i = 0; i < p->saved.n_facts; i++) {
+    for (unsigned i = 0; i < p->saved.n_facts && !p->plan->job->order.at_ms; i++) {
         const role_fact *f = p->saved.facts[i];
-        if (f->kind == FACT_PERMISSIONS && user_has_role(rq, f->role) &&
+        if (f->kind == FACT_PERMISSIONS && user_has_role(rq, f->role) && !is_namesake(p, f->role) &&
             resource_chain_has(&chain, f->object))
             mask |= f->mask;
     }
@@ -159,7 +165,8 @@ int co_fn grants_check_source(planner *p, const table *source)
     backup_task *t = &p->plan->job->task;
     request rq = script_request(p->plan->job, p->arena, &t->err);
     int r = access_check(t->node->cql, &rq, &(need){NEED_LOGIN}, 1);
-    if (r < 0 || p->plan->resumes || !access_is_restricted(t->node->cql, &rq))
+    bool has_passed = p->plan->resumes && p->plan->order.mode == RESTORE_REPLACE;
+    if (r < 0 || has_passed || !access_is_restricted(t->node->cql, &rq))
         return r;
     const resource lasting = lasting_resource(p, &rq, source);
     const unsigned saved =
@@ -169,8 +176,9 @@ int co_fn grants_check_source(planner *p, const table *source)
         if (!(saved & needed[i]) && !access_has(t->node->cql, &rq, needed[i], &lasting))
             return err_set(&t->err, ERR_UNAUTHORIZED,
                            "table %s.%s of the backup was dropped or replaced, and the role had no "
-                           "%s on it. Ask a superuser, or for that permission on %s",
+                           "%s on it%s. Ask a superuser, or for that permission on %s",
                            source->keyspace, source->name, permission_name(needed[i]),
+                           p->plan->job->order.at_ms ? " that covers a point in time" : "",
                            resource_text(&lasting, p->arena));
     return 0;
 }
@@ -187,33 +195,6 @@ bool grants_exist(const planner *p, resource on)
     return false;
 }
 
-/* A role that is younger than the backup, with another password, only has the same name. */
-static bool is_namesake(const planner *p, const saved_role *here)
-{
-    const saved_role *saved = role_set_role(&p->saved, here->name);
-    return !saved || (here->created_us / 1000 > p->plan->manifest.frozen_ms &&
-                      strcmp(here->hash, saved->hash));
-}
-
-void grants_plan(planner *p, resource on)
-{
-    const char *name = resource_name(&on, p->arena);
-    for (unsigned i = 0; i < p->saved.n_facts && has_authorizer(p->plan->job->task.node); i++) {
-        const role_fact *f = p->saved.facts[i];
-        if (f->kind != FACT_PERMISSIONS || strcmp(f->object, name) != 0 || is_restored(p, f->role))
-            continue;
-        const saved_role *here = role_set_role(&p->current, f->role);
-        if (!here)
-            leave_out(p, f, &on, "the role does not exist");
-        else if (is_whole(p) && is_namesake(p, here))
-            leave_out(p, f, &on, "this cluster has another role of that name");
-        else
-            change_permissions(p, planner_schema(p), f, lacking(&p->current, f), true);
-    }
-}
-
-/* ---- what the restored roles have ---- */
-
 /* The rehearsed schema lacks the virtual tables, whose keyspaces the backup lacks too. */
 static bool resource_exists(const planner *p, const schema *after, const resource *on)
 {
@@ -227,16 +208,63 @@ static bool resource_exists(const planner *p, const schema *after, const resourc
     return !strcmp(on->name, ALL_TABLES) || schema_table(after, on->keyspace, on->name);
 }
 
+/* Whether a DROP between the backup and the point in time has ended the grants on the resource. A
+ * keyspace has no id, but its DROP deletes its partition of system_schema.keyspaces. */
+static bool was_dropped(const restore_plan *p, const resource *on)
+{
+    const keyspace *ks = on->keyspace ? schema_keyspace(p->at_backup, on->keyspace) : NULL;
+    if (!ks || !p->job->order.at_ms)
+        return false;
+    const table *t =
+        on->root == ON_DATA && on->name ? schema_table(p->at_backup, ks->name, on->name) : NULL;
+    if (t)
+        return !schema_table_by_id(p->source, &t->id);
+    const table *keyspaces = schema_table(p->job->task.node->fixed, "system_schema", "keyspaces");
+    for (const mutation *m = p->saved.rows.p; m < p->saved.rows.p + p->saved.rows.n; m++)
+        if (uuid_eq(m->table, keyspaces->id) && bytes_eq_str(m->key, ks->name) &&
+            m->deletion.timestamp >= ks->wanted_us)
+            return true;
+    return false;
+}
+
+/* Why a grant of the backup does not apply to its role and its resource here; NULL: it does. */
+static const char *find_obstacle(const planner *p, const schema *after, const char *role,
+                                 const resource *on)
+{
+    if (!will_exist(p, role))
+        return "the role does not exist";
+    if (!is_restored(p, role) && is_namesake(p, role))
+        return "this cluster has another role of that name";
+    if (was_dropped(p->plan, on))
+        return "the resource was dropped before the point in time";
+    return resource_exists(p, after, on) ? NULL : "the resource does not exist";
+}
+
 static void add_permissions(planner *p, const schema *after, const role_fact *f)
 {
     resource on;
-    if (!resource_parse(f->object, p->arena, &on))
+    unsigned mask = lacking(&p->current, f);
+    if (!mask || !resource_parse(f->object, p->arena, &on))
         return;
-    if (resource_exists(p, after, &on))
-        change_permissions(p, after, f, lacking(&p->current, f), true);
+    const char *why = find_obstacle(p, after, f->role, &on);
+    if (why)
+        script_add(p->script, SCRIPT_NOTE, "Left out: %s on %s for role %s, because %s",
+                   permission_names(f->mask, p->arena), resource_text(&on, p->arena), f->role, why);
     else
-        leave_out(p, f, &on, "the resource does not exist");
+        change_permissions(p, after, f, mask, true);
 }
+
+void grants_plan(planner *p, resource on)
+{
+    const char *name = resource_name(&on, p->arena);
+    for (unsigned i = 0; i < p->saved.n_facts && has_authorizer(p->plan->job->task.node); i++) {
+        const role_fact *f = p->saved.facts[i];
+        if (f->kind == FACT_PERMISSIONS && !strcmp(f->object, name) && !is_restored(p, f->role))
+            add_permissions(p, planner_schema(p), f);
+    }
+}
+
+/* ---- what the restored roles have ---- */
 
 /* The role's own row decides; role_members is only an index. */
 static bool holds(const planner *p, const role_fact *f)

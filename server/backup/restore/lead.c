@@ -14,6 +14,7 @@ static int co_fn run_step(restore_plan *p, step_kind kind)
     restore_order order = p->order;
     buf args = {0};
     order.replay = (replay_plan){order.replay.at_ms};
+    order.findings = kind == STEP_BEGIN ? p->findings : BYTES_EMPTY;
     restore_order_encode(&order, &args);
     return job_run_step(p->job, kind, &args);
 }
@@ -39,6 +40,27 @@ static int refuse_rows(restore_plan *p)
         names, n > 5 ? " and other tables" : "", n == 1 ? "has" : "have");
 }
 
+static void read_findings(restore_plan *p, reader *in)
+{
+    arena *a = &p->job->task.arena;
+    while (!in->bad && rd_left(in)) {
+        begun_table *found = arena_new(a, begun_table);
+        const uuid source = rd_uuid(in);
+        found->id = rd_uuid(in);
+        found->masks = arena_copy(a, rd_vbytes(in));
+        if (!in->bad)
+            map_put(&p->begun, arena_copy(a, uuid_bytes(&source)), found);
+    }
+}
+
+/* Whether the interrupted run has neither found nor created this table. */
+static bool is_foreign(const restore_plan *p, const restore_target *x)
+{
+    const begun_table *found = map_get(&p->begun, uuid_bytes(&x->source));
+    return found && !uuid_eq(x->id, (uuid){0}) && !uuid_eq(x->id, found->id) &&
+           !table_is_restored_from(p, x, &x->id);
+}
+
 /* Finds the tables that exist, which of them have rows, and whether the restore has begun. */
 static int co_fn inspect_targets(restore_plan *p)
 {
@@ -47,13 +69,16 @@ static int co_fn inspect_targets(restore_plan *p)
     if (r < 0 || (r = run_step(p, STEP_INSPECT)) < 0)
         return r;
     p->resumes = false;
-    p->is_inspected = true;
     for (unsigned i = 0; i < j->op.n; i++) {
         reader answer = reader_of(j->op.nodes[i].answer);
         p->resumes |= rd_u8(&answer);
         for (unsigned k = 0; k < p->order.n; k++)
             p->order.targets[k].had_rows |= rd_u8(&answer);
+        read_findings(p, &answer);
     }
+    for (unsigned k = 0; k < p->order.n; k++)
+        p->resumes &= !is_foreign(p, &p->order.targets[k]);
+    p->keeps_pin = p->resumes;
     return p->order.mode == RESTORE_REFUSE && !p->resumes ? refuse_rows(p) : 0;
 }
 
@@ -140,7 +165,7 @@ static int co_fn apply(restore_plan *p, const restore_scripts *all)
 int co_fn lead_restore(job *j)
 {
     backup_task *t = &j->task;
-    restore_plan p = {j};
+    restore_plan p = {j, .begun.arena = &t->arena};
     restore_scripts scripts = {0};
     bool is_dry = j->order.is_dry_run;
     int r = prepare(&p, &scripts);
@@ -151,8 +176,9 @@ int co_fn lead_restore(job *j)
         print_plan(&p, &scripts);
     else if (r == 0)
         r = apply(&p, &scripts);
-    if (r == 0 || (!changed && (p.is_inspected || !p.was_pinned)))
+    if (r == 0 || (!changed && !p.keeps_pin))
         restore_unpin(&p);
+    schema_unref(p.at_backup);
     schema_unref(p.source);
     j->aftermath = changed ? "Run the same command again to resume" : "Nothing was changed";
     if (r < 0 || is_dry)

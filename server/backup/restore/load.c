@@ -17,7 +17,7 @@ enum { POLL_US = 20000, SCHEMA_WAIT_US = 60000000, BUILD_FAILURES_MAX = 20 };
 
 typedef struct mark {
     const restore_order *order;
-    bool found;
+    bytes content; /* empty: there is none */
 } mark;
 
 static const char *mark_path(backup_task *t, uint64_t id)
@@ -28,11 +28,9 @@ static const char *mark_path(backup_task *t, uint64_t id)
 static int read_mark(backup_task *t, void *arg)
 {
     mark *m = arg;
-    bytes mode;
-    m->found =
-        env_read_file(t->node->home, mark_path(t, m->order->id), 1, &t->arena, &mode, NULL) == 0 &&
-        mode.n && mode.p[0] == m->order->mode;
-    return 0;
+    int r = env_read_file(t->node->home, mark_path(t, m->order->id), RECORD_MAX_BYTES, &t->arena,
+                          &m->content, &t->err);
+    return r == ERR_NOT_FOUND ? 0 : r;
 }
 
 typedef struct other_marks {
@@ -65,9 +63,11 @@ static int write_mark(backup_task *t, void *arg)
     if (r < 0 ||
         (r = env_list(e, staging_path(t, "begun"), remove_other_mark, &others, &t->err)) < 0)
         return r;
-    return others.result < 0
-               ? others.result
-               : env_write_file(e, others.kept, bytes_of(&(uint8_t){o->mode}, 1), &t->err);
+    buf content = {0};
+    buf_u8(&content, o->mode);
+    buf_bytes(&content, o->findings);
+    bytes all = buf_finish(&content, &t->arena);
+    return others.result < 0 ? others.result : env_write_file(e, others.kept, all, &t->err);
 }
 
 static int remove_all(backup_task *t, void *arg)
@@ -81,7 +81,8 @@ static int remove_all(backup_task *t, void *arg)
     return r;
 }
 
-/* The answer has a byte for the mark, and one for each table that says whether it has rows. */
+/* The answer has a byte for the mark, one for each table that says whether it has rows, and then
+ * the mark's findings, also if its mode is another. */
 int co_fn step_inspect(backup_task *t, reader *args, buf *answer)
 {
     restore_order o;
@@ -89,12 +90,14 @@ int co_fn step_inspect(backup_task *t, reader *args, buf *answer)
     int r = restore_order_read(t, args, &o);
     if (r < 0 || (r = task_run(t, read_mark, &m)) < 0)
         return r;
-    buf_u8(answer, m.found);
+    buf_u8(answer, m.content.n && m.content.p[0] == o.mode);
     for (unsigned i = 0; i < o.n; i++) {
         storage_table_stats stats;
         storage_stats(t->node->storage, &o.targets[i].id, &stats);
         buf_u8(answer, stats.sstables || stats.memtable_rows || stats.unreadable_sstables);
     }
+    if (m.content.n)
+        buf_bytes(answer, bytes_from(m.content, 1));
     return 0;
 }
 

@@ -42,17 +42,16 @@ void restore_order_encode(const restore_order *o, buf *out)
         buf_u8(out, x->is_transactional);
     }
     buf_vbytes(out, o->fetch);
+    buf_vbytes(out, o->findings);
 }
 
-static void choose_directory(backup_task *t, const restore_order *o, restore_target *x)
+bytes restore_origin(const restore_order *o, const restore_target *x, arena *a)
 {
     buf key = {0};
     backup_id_encode(&o->backup, &key);
     buf_vint(&key, (uint64_t)o->replay.at_ms);
     buf_bytes(&key, uuid_bytes(&x->source));
-    hash_xxh128(buf_view(&key), x->folder.b);
-    buf_done(&key);
-    x->directory = staging_directory(t, &x->folder);
+    return buf_finish(&key, a);
 }
 
 int restore_order_read(backup_task *t, reader *in, restore_order *o)
@@ -74,9 +73,11 @@ int restore_order_read(backup_task *t, reader *in, restore_order *o)
         x->compression = read_options(in, a);
         x->had_rows = rd_u8(in);
         x->is_transactional = rd_u8(in);
-        choose_directory(t, o, x);
+        hash_xxh128(restore_origin(o, x, a), x->folder.b);
+        x->directory = staging_directory(t, &x->folder);
     }
     o->fetch = rd_vbytes(in);
+    o->findings = rd_left(in) ? rd_vbytes(in) : BYTES_EMPTY;
     int r = step_check_args(t, in);
     return r < 0 ? r : ring_check_version(t, o->ring_version);
 }

@@ -2,6 +2,7 @@
  *
  *   <data>/.restore/files/<hash>/   the SSTables of one table, cut to the node's ranges (pieces.h)
  *   <data>/.restore/begun/<id>      this restore has begun to change the cluster; holds its mode
+ *                                   and its findings
  *
  * Both outlast a restart, so that the same command resumes. Thread: pure.
  */
@@ -16,7 +17,7 @@ typedef struct restore_target {
     options replication, compression;
     bool had_rows, is_transactional;
     /* On a node, from restore_order_read. */
-    uuid folder;           /* a hash of the backup, the point in time and the source */
+    uuid folder;           /* a hash of its restore_origin */
     const char *directory; /* of the staged SSTables */
 } restore_target;
 
@@ -28,9 +29,12 @@ typedef struct restore_order {
     replay_plan replay;
     unsigned n;
     restore_target *targets;
-    bytes fetch; /* of STEP_FETCH: a fetch_work */
+    bytes fetch;    /* of STEP_FETCH: a fetch_work */
+    bytes findings; /* of STEP_BEGIN: for each target, its source's id and a begun_table */
 } restore_order;
 
+/* Identifies the backup, the point in time and the source of a target. */
+bytes restore_origin(const restore_order *o, const restore_target *x, arena *a);
 void restore_order_encode(const restore_order *o, buf *out);
 /* Reads a step's arguments, and checks the ring's version. */
 int restore_order_read(backup_task *t, reader *args, restore_order *ret);

@@ -153,28 +153,18 @@ static int build_source(restore_plan *p, schema **ret)
     return saved_schema_build(t->node->fixed, &p->saved.rows, &t->arena, ret, &t->err);
 }
 
-static int co_fn select_at_time(restore_plan *p)
-{
-    schema *at_backup = NULL;
-    log_survey survey;
-    int r = build_source(p, &at_backup);
-    if (r == 0 && (r = point_in_time_read(p, &survey)) == 0 &&
-        (r = build_source(p, &p->source)) == 0 && (r = select_tables(p)) == 0)
-        r = point_in_time_plan(p, &survey, at_backup);
-    schema_unref(at_backup);
-    return r;
-}
-
 int co_fn restore_plan_make(restore_plan *p)
 {
     job *j = p->job;
+    log_survey survey;
     int r = restore_choose_backup(p);
     if (r < 0 || (r = task_run(&j->task, read_definitions, p)) < 0)
         return r;
     p->order = (restore_order){
         p->order.id, j->order.mode, ring_version(j->op.ring), p->manifest.id, {j->order.at_ms}};
-    if (j->order.at_ms)
-        return select_at_time(p);
-    r = build_source(p, &p->source);
-    return r < 0 ? r : select_tables(p);
+    if ((r = build_source(p, &p->at_backup)) < 0 ||
+        (j->order.at_ms && (r = point_in_time_read(p, &survey)) < 0) ||
+        (r = build_source(p, &p->source)) < 0 || (r = select_tables(p)) < 0)
+        return r;
+    return j->order.at_ms ? point_in_time_plan(p, &survey) : 0;
 }

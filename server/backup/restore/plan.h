@@ -13,17 +13,24 @@ typedef struct planned_keyspace {
     options replication; /* that it has in this cluster, or will get */
 } planned_keyspace;
 
+/* What an interrupted run has found at a target before it changed it. */
+typedef struct begun_table {
+    uuid id;     /* zeros: there was no table */
+    bytes masks; /* for each column of the source: vbytes the mask that it planned, or nothing */
+} begun_table;
+
 typedef struct restore_plan {
     job *job;
     backup_manifest manifest;
     saved_schema saved;
-    schema *source; /* at the point in time; a reference */
+    schema *at_backup, *source; /* the latter at the point in time; references */
     unsigned n_keyspaces;
     planned_keyspace *keyspaces;
     restore_order order;
-    bool is_pinned, was_pinned; /* by this run, and before it; see choice.h */
-    bool is_inspected;          /* `resumes` is known */
-    bool resumes; /* the same command was interrupted after it had begun to change the cluster */
+    bool keeps_pin; /* an earlier run may have to be resumed; see choice.h */
+    bool resumes;   /* the same command was interrupted after it had begun to change the cluster */
+    map begun;      /* the ids of sources, to the begun_table of such a run */
+    bytes findings; /* of this run; see restore_order */
 } restore_plan;
 
 /* lead.c */

@@ -32,12 +32,12 @@ static int waive(job *j, int result)
 /* ---- the logs ---- */
 
 /* The least of every replication that the keyspaces have had since the backup. */
-static unsigned find_tolerance(const restore_plan *p, const log_survey *s, const schema *at_backup)
+static unsigned find_tolerance(const restore_plan *p, const log_survey *s)
 {
     unsigned least = UINT_MAX;
     for (const restore_target *x = p->order.targets; x < p->order.targets + p->order.n; x++) {
         const keyspace *ks = schema_table_by_id(p->source, &x->source)->in;
-        const keyspace *before = schema_keyspace(at_backup, ks->name);
+        const keyspace *before = schema_keyspace(p->at_backup, ks->name);
         const keyspace_history *h = map_get(&s->keyspaces, bytes_str(ks->name));
         least = MIN(least, replication_tolerance(ks->placed));
         if (h)
@@ -100,10 +100,9 @@ static int check_logs(restore_plan *p, const log_survey *s, unsigned tolerated)
 /* ---- what the logs do not have ---- */
 
 /* A keyspace that was never durable is restored as the backup has it. */
-static int check_durability(restore_plan *p, const log_survey *s, const keyspace *ks,
-                            const schema *at_backup)
+static int check_durability(restore_plan *p, const log_survey *s, const keyspace *ks)
 {
-    const keyspace *before = schema_keyspace(at_backup, ks->name);
+    const keyspace *before = schema_keyspace(p->at_backup, ks->name);
     const keyspace_history *logged = map_get(&s->keyspaces, bytes_str(ks->name));
     keyspace_history h = logged ? *logged : (keyspace_history){0};
     if (before)
@@ -156,12 +155,12 @@ static void drop_later_segments(replay_plan *p)
     p->n_segments = kept;
 }
 
-int co_fn point_in_time_plan(restore_plan *p, log_survey *s, const schema *at_backup)
+int co_fn point_in_time_plan(restore_plan *p, log_survey *s)
 {
     job *j = p->job;
-    int r = waive(j, check_logs(p, s, find_tolerance(p, s, at_backup)));
+    int r = waive(j, check_logs(p, s, find_tolerance(p, s)));
     for (unsigned i = 0; i < p->n_keyspaces && r == 0; i++)
-        r = waive(j, check_durability(p, s, p->keyspaces[i].source, at_backup));
+        r = waive(j, check_durability(p, s, p->keyspaces[i].source));
     for (unsigned i = 0; i < p->order.n && r == 0; i++)
         r = waive(j, check_table(&j->task, s,
                                  schema_table_by_id(p->source, &p->order.targets[i].source)));

@@ -52,13 +52,7 @@ static table *renamed(const planner *p, const table *t, const char *keyspace_nam
 
 static uint32_t origin_of(const restore_plan *p, const restore_target *x)
 {
-    buf key = {0};
-    backup_id_encode(&p->manifest.id, &key);
-    buf_vint(&key, (uint64_t)p->job->order.at_ms);
-    buf_bytes(&key, uuid_bytes(&x->source));
-    uint32_t origin = hash_crc32(0, buf_view(&key));
-    buf_done(&key);
-    return origin;
+    return hash_crc32(0, restore_origin(&p->order, x, &p->job->task.arena));
 }
 
 bool table_is_restored_from(const restore_plan *p, const restore_target *x, const uuid *id)
@@ -142,6 +136,91 @@ static void co_fn plan_view(planner *p, const table *base, const table *source)
                    view->name, base->keyspace, base->name);
 }
 
+/* ---- masks ---- */
+
+/* The mask that a present table has for a column of the backup. A key column may have been renamed.
+ * t may be NULL. */
+static const char *mask_in(const table *t, const column *c)
+{
+    for (unsigned i = 0; t && c->kind < COLUMN_STATIC && i < t->n_columns; i++)
+        if (t->columns[i].kind == c->kind && t->columns[i].position == c->position &&
+            t->columns[i].mask.call)
+            return t->columns[i].mask.call;
+    const column *here = t ? table_column(t, c->name_bytes) : NULL;
+    return here ? here->mask.call : NULL;
+}
+
+static bool masks_differ(const char *a, const char *b)
+{
+    return a && b && strcmp(a, b) != 0;
+}
+
+/* The present grants apply to the restored rows, so the present masks do too: those of the table
+ * that is replaced, which an interrupted run may have dropped, and those of the backup's table. */
+static int keep_masks(planner *p, const restore_target *x, table *t, const table *old)
+{
+    const table *source = source_of(p, x);
+    const table *original = schema_table(p->before, source->keyspace, source->name);
+    const begun_table *begun = old ? NULL : map_get(&p->plan->begun, uuid_bytes(&x->source));
+    reader planned = reader_of(begun ? begun->masks : BYTES_EMPTY);
+    column *all = arena_array(p->arena, column, t->n_columns);
+    for (unsigned i = 0; i < t->n_columns; i++) {
+        column *c = &all[i];
+        *c = t->columns[i];
+        const char *earlier = arena_str(p->arena, rd_vbytes(&planned));
+        const char *own = mask_in(old, c), *inherited = mask_in(original, c);
+        if (masks_differ(own, inherited))
+            return err_set(&p->plan->job->task.err, ERR_INVALID,
+                           "column %s has different masks in %s.%s and %s.%s. Give it the same one "
+                           "with ALTER TABLE, or choose another name with --as",
+                           c->name, t->keyspace, t->name, source->keyspace, source->name);
+        const char *kept = own ? own : inherited ? inherited : *earlier ? earlier : NULL;
+        if (!kept || (c->mask.call && !masks_differ(kept, c->mask.call)))
+            continue;
+        script_add(p->script, SCRIPT_NOTE,
+                   "Column %s of %s.%s keeps its mask, which the backup lacks", c->name,
+                   t->keyspace, t->name);
+        c->mask = (column_mask){arena_strdup(p->arena, kept), c->mask.version + 1};
+    }
+    t->columns = all;
+    return 0;
+}
+
+/* A table that stays keeps its masks. It may lack one only if it has had these rows before. */
+static int check_masks(planner *p, const restore_target *x, const table *existing)
+{
+    const table *source = source_of(p, x);
+    const table *original = schema_table(p->before, source->keyspace, source->name);
+    if (uuid_eq(existing->id, x->source) || table_is_restored_from(p->plan, x, &existing->id))
+        return 0;
+    for (const column *c = source->columns; c < source->columns + source->n_columns; c++) {
+        const char *own = mask_in(existing, c), *inherited = mask_in(original, c);
+        if (!own && (inherited || c->mask.call))
+            return err_set(&p->plan->job->task.err, ERR_INVALID,
+                           "column %s of %s.%s has no mask, and would show masked values. Mask it "
+                           "with ALTER TABLE, or use --replace",
+                           c->name, x->keyspace, x->name);
+        if (masks_differ(own, inherited) || masks_differ(own, c->mask.call))
+            script_add(
+                p->script, SCRIPT_NOTE,
+                "Warning: column %s of %s.%s keeps its mask, but the restored values had another",
+                c->name, x->keyspace, x->name);
+    }
+    return 0;
+}
+
+/* Appends a begun_table, with the masks of t. */
+static void note_findings(planner *p, const restore_target *x, const table *t)
+{
+    buf masks = {0};
+    for (const column *c = t->columns; c < t->columns + t->n_columns; c++)
+        buf_vbytes(&masks, bytes_str(c->mask.call ? c->mask.call : ""));
+    buf_bytes(&p->findings, uuid_bytes(&x->source));
+    buf_bytes(&p->findings, uuid_bytes(&x->id));
+    buf_vbytes(&p->findings, buf_view(&masks));
+    buf_done(&masks);
+}
+
 /* ---- a table that stays ---- */
 
 /* As sstableloader matches a file and a table. */
@@ -195,6 +274,7 @@ static void co_fn plan_drops(planner *p, const table *source, const table *exist
 
 static void co_fn plan_merge(planner *p, const restore_target *x, const table *existing)
 {
+    p->script->result = check_masks(p, x, existing);
     plan_drops(p, source_of(p, x), existing);
     if (x->had_rows && p->plan->order.mode == RESTORE_MERGE && !table_is_counter(existing))
         script_add(p->script, SCRIPT_NOTE,
@@ -221,23 +301,6 @@ void co_fn tables_plan_drop(planner *p, const restore_target *x)
     script_change_schema(p->script, (planned_statement){text, additions});
 }
 
-/* A replaced table keeps its grants, so it also keeps the masks that the backup's lacks. */
-static void keep_masks(planner *p, table *t, const table *old)
-{
-    column *all = arena_array(p->arena, column, t->n_columns);
-    for (unsigned i = 0; i < t->n_columns; i++) {
-        const column *here = table_column(old, t->columns[i].name_bytes);
-        all[i] = t->columns[i];
-        if (all[i].mask.call || !here || !here->mask.call)
-            continue;
-        all[i].mask = (column_mask){arena_strdup(p->arena, here->mask.call), here->mask.version};
-        script_add(p->script, SCRIPT_NOTE,
-                   "Column %s of %s.%s keeps its mask, which the backup lacks", all[i].name,
-                   t->keyspace, t->name);
-    }
-    t->columns = all;
-}
-
 /* A copy under another name gives its creator no permissions that the backup did not. */
 static void co_fn plan_creation(planner *p, const restore_target *x, const table *t, bool is_new)
 {
@@ -259,8 +322,14 @@ void co_fn tables_plan(planner *p, const restore_target *x)
     if ((p->script->result = grants_check_source(p, source)) < 0)
         return;
     name_indexes(p, t);
-    if (creates && old)
-        keep_masks(p, t, old);
+    if (creates && (p->script->result = keep_masks(p, x, t, old)) < 0)
+        return;
+    if (!old && grants_exist(p, on) && !map_get(&p->plan->begun, uuid_bytes(&x->source)))
+        script_add(p->script, SCRIPT_NOTE,
+                   "Warning: another restore has dropped %s.%s and kept its grants. Its masks are "
+                   "now those of the backup",
+                   x->keyspace, x->name);
+    note_findings(p, x, t);
     if (creates)
         plan_creation(p, x, t, is_new);
     if (p->script->result < 0 || (p->script->result = check_fit(p, x)) < 0)

@@ -2,7 +2,7 @@
 import pytest
 
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
-from backup_clusters import started
+from backup_clusters import CONTINUOUS, started
 
 SECURED = PERMISSIONS + 'dynamic_data_masking_enabled: true\n'
 DATA = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
@@ -70,3 +70,40 @@ def test_a_namesake_gives_no_right_to_a_dropped_table(tmp_path, dropped, scope):
         assert 'had no SELECT on it' in restore()['error'] and not cluster.execute('SELECT * FROM ks.t')
         cluster.execute(f'GRANT SELECT, UNMASK ON {scope} TO maker')
         assert restore()['state'] == 'succeeded'
+
+
+def test_a_point_in_time_gives_no_grants_to_namesakes(tmp_path):
+    def data(keyspace):
+        return ';'.join(DATA.split(';')[:2]).replace('ks', keyspace).replace('keyspace', 'KEYSPACE')
+
+    def resources(cluster):
+        return {resource for _, _, resource, _ in cluster.execute('LIST ALL OF reader')}
+
+    with started(1, tmp_path.as_uri(), SECURED + CONTINUOUS) as lost:
+        lost.execute(f"""{DATA}; {data('again')}; {data('kept')}; GRANT SELECT ON KEYSPACE again TO reader;
+            GRANT SELECT ON KEYSPACE kept TO reader; GRANT SELECT ON kept.t TO reader""")
+        lost.tool('backup', '--name', 'b')
+        lost.execute(f"""DROP TABLE ks.t; {DATA.split(';')[1]}; DROP KEYSPACE again; {data('again')};
+            DROP TABLE kept.t; ALTER KEYSPACE kept WITH replication = {{'class': 'NetworkTopologyStrategy', 'datacenter1': 1}}""")
+        at = lost.uploaded_moment(0)
+        lost.execute('DROP TABLE ks.t; DROP KEYSPACE again')
+        assert 'Left out: SELECT on <table ks.t>' in lost.tool('restore', '--at', at, '--table', 'ks.t')
+        lost.tool('restore', '--at', at, '--keyspace', 'again')
+        assert resources(lost) == {'<keyspace kept>'}
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.tool('restore', 'b', '--at', at)
+        assert resources(cluster) == {'<keyspace kept>'}
+
+
+def test_the_grants_of_a_backup_do_not_cover_later_rows(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED + CONTINUOUS) as cluster:
+        cluster.execute(DATA + """; GRANT UNMASK ON ks.t TO reader; GRANT EXECUTE ON MBEAN 'restore' TO reader;
+            GRANT CREATE, MODIFY ON KEYSPACE ks TO reader""")
+        cluster.tool('backup', '--name', 'b')
+        cluster.execute("REVOKE ALL ON ks.t FROM reader; INSERT INTO ks.t (k, v) VALUES (2, 'later')")
+        at = cluster.uploaded_moment(0).replace('+00:00', 'Z')
+        cluster.execute('DROP TABLE ks.t')
+        cluster.connect(('reader', 'a')).execute(DATA.split(';')[1])
+        request = 'POST /api/v1/backups/restore?name=b&table=ks.t&as=copy'
+        assert 'was dropped or replaced' in ask(cluster.nodes[0], f'{request}&at={at}', ('reader', 'a')).json['error']
+        assert ask(cluster.nodes[0], request, ('reader', 'a')).json['state'] == 'succeeded'

@@ -270,6 +270,29 @@ def test_a_later_restore_ends_an_interrupted_one(cluster):
     assert cluster.execute('SELECT k FROM shop.u') == [(7,)]
 
 
+def test_an_interrupted_restore_is_not_resumed_into_other_tables(cluster):
+    cluster.execute(TABLE)
+    backup(cluster)
+    cluster.execute('DROP KEYSPACE shop')
+    with failing_load(cluster, 'shop'):
+        assert 'again to resume' in restore(cluster, 'keyspace=shop', ROOT_LOGIN)
+    cluster.execute(f"""DROP KEYSPACE shop; CREATE KEYSPACE shop {ONE};
+        CREATE TABLE shop.u (k int, c int, v int, s int static, PRIMARY KEY (k, c)); INSERT INTO shop.u (k, c) VALUES (7, 7)""")
+    assert 'existing data would be changed' in restore(cluster, 'keyspace=shop', ROOT_LOGIN)
+    assert cluster.execute('SELECT k FROM shop.u') == [(7,)]
+
+
+@pytest.mark.parametrize('old, new', [(" WITH PASSWORD = 'old'", " WITH PASSWORD = 'new'"), ('', '')])
+def test_a_new_role_gets_no_grants_of_its_namesake(cluster, old, new):
+    cluster.execute(f'CREATE TABLE shop.t (k int PRIMARY KEY); CREATE ROLE clerk{old}; GRANT SELECT, UNMASK ON shop.t TO clerk')
+    backup(cluster)
+    cluster.execute(f'DROP TABLE shop.t; DROP ROLE clerk; CREATE ROLE clerk{new}; GRANT clerk TO op')
+    cluster.connect(('op', 'a')).execute('CREATE TABLE shop.t (k int PRIMARY KEY)')
+    assert 'had no SELECT on it' in restore(cluster, 'table=shop.t&as=mine.t')
+    cluster.execute('DROP TABLE shop.t')
+    assert 'another role of that name' in restore(cluster, 'table=shop.t', ROOT_LOGIN) and not grants(cluster, 'clerk')
+
+
 def test_merge_leaves_a_role_alone_and_replace_makes_it_the_backups(cluster):
     cluster.session.execute(HIDE.format('shop', 'text', 'x'))
     cluster.execute('''CREATE ROLE "it's"; CREATE ROLE later; GRANT "it's" TO op; GRANT app TO op; GRANT "it's" TO app;
@@ -314,6 +337,60 @@ def test_system_auth_gets_its_replication(tmp_path):
         assert target.execute(replication)[0][0]['west'] == '2'
         assert [target.rows(query) for query in queries] == saved
         eventually(lambda: len(target.tool('getendpoints', 'system_auth', 'roles', 'app').split()) == 2)
+
+
+# ---- masks ----
+
+CARDS = """CREATE TABLE shop.cards (k int, c text, v text {}, PRIMARY KEY (k, c)); GRANT SELECT ON KEYSPACE shop TO op;
+    INSERT INTO shop.cards (k, c, v) VALUES (1, 'secret', 'secret')"""
+MASK = 'ALTER TABLE shop.{} ALTER {} MASKED WITH DEFAULT'.format
+
+
+def seen(cluster, table='cards'):
+    return tuple(cluster.connect(('op', 'a')).execute(f'SELECT c, v FROM shop.{table}').one())
+
+
+@pytest.mark.parametrize('saved', ['', 'MASKED WITH mask_inner(4, 1)'])
+@pytest.mark.parametrize('query, table', [('mode=replace', 'cards'), ('as=copy', 'copy')])
+def test_a_restored_table_gets_the_present_masks(cluster, saved, query, table):
+    cluster.execute(CARDS.format(saved))
+    backup(cluster)
+    cluster.execute(f"{MASK('cards', 'c')}; {MASK('cards', 'v')}; ALTER TABLE shop.cards RENAME c TO renamed")
+    assert restore(cluster, f'table=shop.cards&{query}', ROOT_LOGIN).count('keeps its mask') == 2
+    assert seen(cluster, table) == ('****', '****')
+
+
+def test_two_present_masks_must_agree(cluster):
+    cluster.execute(CARDS.format('MASKED WITH mask_inner(4, 1)'))
+    backup(cluster)
+    assert 'is complete' in restore(cluster, 'table=shop.cards&as=copy', ROOT_LOGIN)
+    cluster.execute(MASK('cards', 'v'))
+    assert 'different masks' in restore(cluster, 'table=shop.cards&as=copy&mode=replace', ROOT_LOGIN)
+    cluster.execute(MASK('copy', 'v'))
+    assert 'is complete' in restore(cluster, 'table=shop.cards&as=copy&mode=replace', ROOT_LOGIN)
+
+
+def test_masked_values_are_not_loaded_into_an_unmasked_column(cluster):
+    cluster.execute(CARDS.format('MASKED WITH DEFAULT'))
+    backup(cluster)
+    cluster.execute('ALTER TABLE shop.cards ALTER v DROP MASKED')
+    assert 'is complete' in restore(cluster, 'table=shop.cards&mode=merge', ROOT_LOGIN)
+    cluster.execute('DROP TABLE shop.cards; ' + CARDS.format('').split(';')[0])
+    assert re.search('has no mask.*Nothing was changed', restore(cluster, 'table=shop.cards', ROOT_LOGIN))
+    cluster.execute(MASK('cards', 'v'))
+    assert 'is complete' in restore(cluster, 'table=shop.cards', ROOT_LOGIN) and seen(cluster) == ('secret', '****')
+
+
+def test_a_resumed_restore_knows_the_masks_of_the_tables_that_it_dropped(cluster):
+    """The DROP takes away what an earlier interruption would not have reached."""
+    cluster.execute(CARDS.format('') + '; CREATE TABLE mine.z (k int PRIMARY KEY); INSERT INTO mine.z (k) VALUES (1)')
+    backup(cluster)
+    cluster.execute(MASK('cards', 'v') + '; DROP KEYSPACE mine')
+    for _ in range(2):
+        with failing_load(cluster, 'mine'):
+            assert 'again to resume' in restore(cluster, 'mode=replace', ROOT_LOGIN)
+        cluster.execute('DROP TABLE shop.cards')
+    assert 'Resuming' in restore(cluster, 'mode=replace', ROOT_LOGIN) and seen(cluster) == ('secret', '****')
 
 
 # ---- counters ----
