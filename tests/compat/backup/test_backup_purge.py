@@ -227,7 +227,7 @@ def test_an_unreadable_backup_is_deleted_only_with_now(tmp_path):
 def with_clock(tmp_path, config):
     """A node, and a function that sets its clock ahead by some days."""
     shift = tmp_path / 'shift'
-    environment = preloaded('shifted_clock.c', tmp_path) | {'CLOCK_SHIFT': str(shift), 'ASAN_OPTIONS': 'verify_asan_link_order=0'}
+    environment = preloaded('shifted_clock.c', tmp_path) | {'CLOCK_SHIFT': str(shift)}
     with started(1, (tmp_path / 'backups').as_uri(), config, environment=environment) as cluster:
         yield cluster, lambda days: shift.write_bytes(bytes(days))
 

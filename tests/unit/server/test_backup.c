@@ -296,8 +296,9 @@ static void a_status_forgets_no_gap(void **state)
     log_status_encode(&x->logs[0].status, &encoded);
     assert_true(log_status_decode(buf_view(&encoded), &x->arena, &read));
     assert_int_equal(read.n_gaps, LOG_GAPS_MAX);
-    assert_true(read.gaps->kind == GAP_DISCARDED && read.gaps->from_ms == START);
-    assert_int_equal(read.gaps[0].to_ms + MINUTE, read.gaps[1].from_ms);
+    assert_true(read.gaps->kind == GAP_DISCARDED && read.gaps->from_ms == START + 2 * MINUTE);
+    for (int64_t i = 0; i < 2 * LOG_GAPS_MAX; i++)
+        assert_true(i == 1 || log_status_clock_gap(&read, START + 2 * i * MINUTE));
     buf_done(&encoded);
 }
 
