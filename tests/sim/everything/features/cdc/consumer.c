@@ -96,9 +96,13 @@ static void co_fn take_line(cdc_model *m, bytes text)
     if (!line || is_true(line, "unverified"))
         world_fail(m->world, "bad-answer", "ilion-cdc prints %.*s", (int)text.n,
                    (const char *)text.p);
-    apply(edit_of(m, line, json_object_get(line, "after") ? "after" : "columns"), &m->copy);
-    if (!is_true(line, "correction") &&
-        strcmp(json_string_value(json_object_get(line, "operation")), "snapshot"))
+    const char *operation = json_string_value(json_object_get(line, "operation"));
+    const bool is_reset = !strcmp(operation, "truncate"); /* after a column was dropped */
+    if (is_reset)
+        m->copy = (table_state){0};
+    else
+        apply(edit_of(m, line, json_object_get(line, "after") ? "after" : "columns"), &m->copy);
+    if (!is_reset && !is_true(line, "correction") && strcmp(operation, "snapshot"))
         vec_push(&m->delivered, (change){edit_of(m, line, "columns"), time_of(m, line)});
     json_decref(line);
 }
