@@ -5,7 +5,13 @@
 #include "tests/unit/test_main.h"
 
 enum { SLOW_DISK = 100, STALL_MS = 60000, STOP_US = 30000000 };
-enum { CLOCKS_MS = 200 }; /* a repair reads the replicas' clocks, and waits for the slow disk */
+
+/* A repair writes to the manifest when it begins a round, and times that. */
+static void note_round(void *has_begun, sim_op op, const char *path)
+{
+    (void)op;
+    *(bool *)has_begun |= strstr(path, "MANIFEST") != NULL;
+}
 
 /* The stall counts as work, so the longest pause follows. */
 static void co_fn stall(small_ring *r)
@@ -14,7 +20,11 @@ static void co_fn stall(small_ring *r)
     sim_node_slow(m->host, 1, SLOW_DISK);
     while (!repair_automatic_table(m->node->coordinator))
         small_ring_sleep_ms(r, 1);
-    small_ring_sleep_ms(r, CLOCKS_MS);
+    bool has_begun = false;
+    sim_node_watch(m->host, SIM_ANY, note_round, &has_begun);
+    while (!has_begun)
+        small_ring_sleep_ms(r, 1);
+    sim_node_watch(m->host, 0, NULL, NULL);
     sim_node_pause(m->host, true);
     small_ring_sleep_ms(r, STALL_MS);
     sim_node_slow(m->host, 1, 1);
