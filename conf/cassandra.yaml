@@ -406,6 +406,10 @@ commitlog_sync: periodic
 # The size above which flushes and merges divide their output into shards
 # (docs/operate/compaction.md). Default: chosen by the node's data and free space.
 # compaction_shard_size:
+# The space of the data disk that writes must leave for deletions, cleanup and compaction
+# (docs/operate/full-disks.md). 0B lets them fill the disk. Default: about 3 % of the node's
+# data, or more for a large SSTable.
+# disk_reserve:
 # The SSTables and index files that keep a file descriptor, and at most half of `ulimit -n`. Each
 # uncached read of the others opens its file.
 # max_open_sstables: 2048

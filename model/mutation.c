@@ -268,3 +268,19 @@ timestamp_span mutation_timestamps(const mutation *m)
         timestamp_span_add_row(&s, &m->rows[i]);
     return s;
 }
+
+static bool row_only_deletes(const row *r)
+{
+    for (uint32_t i = 0; i < r->n_cells; i++)
+        if (!(r->cells[i].flags & CELL_TOMBSTONE))
+            return false;
+    return r->live.timestamp == NO_TIMESTAMP || liveness_hides(r->live);
+}
+
+bool mutation_only_deletes(const mutation *m)
+{
+    for (uint32_t i = 0; i < m->n_rows; i++)
+        if (!row_only_deletes(&m->rows[i]))
+            return false;
+    return !m->static_row || row_only_deletes(m->static_row);
+}

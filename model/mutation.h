@@ -61,6 +61,8 @@ static inline bytes encoded_rows_next(encoded_rows *x, bytes *ret_clustering)
     *ret_clustering = rd_vbytes(&x->in);
     return rd_take(&x->in, rd_be32(&x->in));
 }
+/* Whether it has only tombstones. */
+bool mutation_only_deletes(const mutation *m);
 /* An estimate of the bytes that it holds, without encoding it. */
 size_t mutation_size(const mutation *m);
 /* The least and the greatest timestamp of anything in it; when it changes nothing, min is greater.

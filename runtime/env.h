@@ -275,6 +275,7 @@ int env_free_space(env *e, const char *path, uint64_t *ret_bytes, err_info *err)
 /* A copy of a file has another inode, and a mount point another device than its parent. */
 typedef struct file_id {
     uint64_t device, inode;
+    uint64_t links; /* the number of its names */
 } file_id;
 int env_file_id(env *e, const char *path, file_id *ret, err_info *err);
 /* A whole small file into memory of the arena (at most max bytes, else ERR_TOO_LARGE). */

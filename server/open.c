@@ -135,6 +135,8 @@ static int co_fn open_storage(node *n, err_info *err)
         .shard_bytes = c->compaction_shard_size_bytes == CONFIG_AUTO
                            ? 0
                            : (uint64_t)c->compaction_shard_size_bytes,
+        .reserve_bytes =
+            c->disk_reserve_bytes == CONFIG_AUTO ? RESERVE_AUTO : (uint64_t)c->disk_reserve_bytes,
         .max_open_sstables = (unsigned)c->max_open_sstables,
         .block_cache_bytes = (uint64_t)(c->file_cache_size_bytes - hot_rows),
         .hot_rows_bytes = (uint64_t)hot_rows,

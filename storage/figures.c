@@ -5,6 +5,7 @@
 #include "storage/files/unopened.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
+#include "storage/flush/space.h"
 #include "storage/log/archive.h"
 #include "storage/log/commitlog.h"
 #include "storage/storage.h"
@@ -151,10 +152,24 @@ uint64_t storage_load_bytes(storage *s)
     for (storage_table *t = NULL; (t = table_next(s, t));) {
         table_version *v = table_version_ref(t);
         for (unsigned i = 0; i < v->n_sstables; i++)
-            n += sstable_size(v->sstables[i]) + attached_count_bytes(v->sstables[i]);
+            n += sstable_disk_bytes(v->sstables[i]);
         table_version_unref(v);
     }
     return n;
+}
+
+/* A range within one block counts as empty, so that a file without such rows has none. */
+uint64_t co_fn storage_ranges_bytes(storage *s, const uuid *table, const key_range *ranges,
+                                    unsigned n)
+{
+    storage_table *t = table_find(s, table);
+    table_version *v = t ? table_files_ref(t) : NULL;
+    uint64_t sum = 0;
+    for (unsigned i = 0; v && i < n; i++)
+        sum += sstables_range_bytes(v->sstables, v->n_sstables, ranges[i].from, ranges[i].to);
+    if (v)
+        table_version_leave(s, v);
+    return sum;
 }
 
 void storage_get_totals(storage *s, storage_totals *ret)
@@ -171,6 +186,6 @@ void storage_get_totals(storage *s, storage_totals *ret)
         .pending_flushes = flushes.pending,
         .active_flushes = flushes.active,
         .refusing_writes = writers_are_refused(s) || commitlog_refuses(s->log) ||
-                           (pressure_is_full(s) && flushes.failing),
+                           space_has_given_up(s) || (pressure_is_full(s) && flushes.failing),
     };
 }

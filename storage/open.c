@@ -20,6 +20,7 @@
 #include "storage/files/unopened.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
+#include "storage/flush/space.h"
 #include "storage/log/archive.h"
 #include "storage/log/commitlog.h"
 #include "storage/losses.h"
@@ -75,6 +76,7 @@ storage *open_new(env *e, const storage_options *o)
     background_init(&s->tasks, e);
     s->archive = archive_new();
     s->flushing = flushing_new(e, &s->o, &flushes);
+    s->space = space_new(file_work_claims);
     s->tables = tables_new(&tables, pressure_budget(s->flushing));
     s->files = files_new(o->block_cache_bytes, o->max_open_sstables);
     s->keeper = caches_new(s);
@@ -106,6 +108,7 @@ void open_free(storage *s)
     s->restore = restore_free(s->restore);
     s->tables = tables_free(s->tables); /* before what their files and memtables are counted in */
     s->compactor = compactor_free(s->compactor);
+    s->space = space_free(s->space);
     s->attached = attached_free(s->attached);
     s->snapshots = snapshots_free(s->snapshots);
     s->keeper = caches_free(s);
@@ -298,6 +301,8 @@ static int open_parts(storage *s, err_info *err)
     int r = commitlog_check_headers(e, s->o.commitlog_dir, err);
     if (r == 0)
         r = directory_make(e, s->o.data_dir, err);
+    if (r == 0 && s->o.reserve_bytes) /* the replay may need its space */
+        spare_give_up(s);
     if (r == 0)
         r = manifest_open(e, s->o.data_dir, &own, &s->manifest, err);
     if (r < 0)
@@ -358,7 +363,7 @@ int storage_open(env *e, const storage_options *o, storage **ret_storage, err_in
     storage *s = open_new(e, o);
     int r = open_parts(s, err);
     if (r == 0) {
-        spare_keep(s);
+        space_keep_spare(s);
         compactor_start(s);
         snapshot_start_expiry(s);
         *ret_storage = s;

@@ -116,6 +116,9 @@ typedef struct storage_histograms {
 } storage_histograms;
 void storage_get_histograms(storage *s, const uuid *table, storage_histograms *ret);
 uint64_t storage_load_bytes(storage *s); /* live SSTable bytes of all tables */
+/* How many of a table's bytes on disk lie in the ranges, about. */
+uint64_t co_fn storage_ranges_bytes(storage *s, const uuid *table, const key_range *ranges,
+                                    unsigned n);
 typedef struct storage_totals {
     uint64_t flushes, replayed_mutations, commitlog_bytes, memtable_bytes;
     uint64_t archived_segments, unarchived_segments;

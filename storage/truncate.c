@@ -10,6 +10,7 @@
 #include "storage/files/unopened.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
+#include "storage/flush/space.h"
 #include "storage/read/caches.h"
 #include "storage/restore/restore.h"
 
@@ -75,5 +76,6 @@ int truncate_table(storage *s, storage_table *t, bool drop, err_info *err)
     buf_done(&edits);
     flusher_wake(s); /* whom it wakes finds the log discarded */
     flush_discard_log(s);
+    space_measure(s);
     return failure_report(s, r, &why, err);
 }

@@ -11,6 +11,8 @@
 
 enum { FEW = 4 }; /* mutations at one time: a row and those of its views or its CDC log */
 
+enum { RETRY_US = 20000 };
+
 typedef struct writer {
     memtable_scratch scratch;
     entry_list entries[FEW];
@@ -221,15 +223,25 @@ static int apply_volatile(storage *s, const request *rq, const mutation *const *
     return r;
 }
 
-int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size_t n, write_way way)
+static int co_fn apply(storage *s, request *rq, const mutation *const *ms, size_t n, write_way way)
 {
-    must_be(s, STORAGE_MAGIC);
     int r = way == WRITE_URGENT ? 0 : gate_admit(s, rq, ms, n);
     if (r == 0 && writers_are_refused(s))
         r = err_set(rq->err, ERR_CLOSED, "the node was drained and accepts no more writes");
     if (r < 0)
         return r;
     return way == WRITE_VOLATILE ? apply_volatile(s, rq, ms, n) : apply_logged(s, rq, ms, n, way);
+}
+
+/* If another program has filled the disk, the node gives up its spare file and shrinks the log. */
+int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size_t n, write_way way)
+{
+    must_be(s, STORAGE_MAGIC);
+    int r;
+    while (__builtin_expect((r = apply(s, rq, ms, n, way)) == ERR_NO_SPACE, 0) &&
+           s->o.reserve_bytes && commitlog_is_newly_full(s->log, rq->env))
+        env_sleep_us(rq->env, RETRY_US);
+    return r;
 }
 
 size_t storage_mutation_max(const storage *s)

@@ -20,6 +20,10 @@ test('overload-long', find_program('/usr/bin/python3'),
 test('dropped-objects-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/dropped_objects_long.py')],
   suite: 'long', timeout: 7200, is_parallel: false)
+# A node on a small file system runs at 80 % under all kinds of writes, and gets out of a full disk.
+test('full-node-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/full_node_long.py')],
+  suite: 'long', timeout: 3600, is_parallel: false)
 # The dashboard adds and decommissions a node.
 test('dashboard-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/dashboard_long.py')],

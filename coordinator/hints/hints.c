@@ -7,6 +7,7 @@
 #include "coordinator/hints/hints_internal.h"
 #include "coordinator/replicas/gather.h"
 #include "runtime/rare_path.h"
+#include "storage/flush/space.h"
 
 enum { MEMORY_BYTES = 32 << 20 };
 
@@ -153,6 +154,12 @@ static void handle_pressure(void *arg)
     co_signal(h->home, &h->wake);
 }
 
+static uint64_t disk_reserve(void *arg)
+{
+    const hints *h = arg;
+    return space_reserve_at(h->c->storage, h->o.dir);
+}
+
 static void on_pressure(void *arg)
 {
     hints *h = arg;
@@ -195,7 +202,8 @@ int co_fn hints_open(coordinator *c, const hints_options *o, hints **ret, err_in
                              .memory_bytes = o->memory_bytes ? o->memory_bytes : MEMORY_BYTES,
                              .compress = o->compress,
                              .on_pressure = on_pressure,
-                             .pressure_arg = h};
+                             .pressure_arg = h,
+                             .reserve = disk_reserve};
     h->c = c;
     h->home = c->home;
     h->o = *o;

@@ -7,7 +7,7 @@
 #include "coordinator/restore.h"
 #include "storage/maintenance/maintenance.h"
 
-enum { POLL_US = 1000000, BUSY_US = 5000000, FAILED_US = 300000000 };
+enum { POLL_US = 1000000, BUSY_US = 5000000, NO_SPACE_US = 10000000, FAILED_US = 300000000 };
 
 /* ---- nodetool cleanup ---- */
 
@@ -95,19 +95,29 @@ static int co_fn secure_rows(const keyspace_work *w, const table *t, key_ranges 
 }
 
 /* The ring is checked again after the steps that suspend, because a range may be coming back. */
-static int co_fn clean_placed(const keyspace_work *w, const table *t)
+static int co_fn clean_files(const keyspace_work *w, const table *t)
 {
     err_info *err = w->rq->err;
     const key_ranges own =
         ring_local_ranges(w->ring, ring_replication(w->ring, w->ks), w->rq->arena);
-    int r = check_ring(w->ring, err);
-    if (r == 0)
-        r = storage_flush(w->c->storage, &t->id, err);
-    if (r == 0 && !key_ranges_are_all(own) && (r = work_check(w)) == 0)
+    int r = 0;
+    if (!key_ranges_are_all(own) && (r = work_check(w)) == 0)
         r = secure_rows(w, t, key_ranges_complement(own, w->rq->arena));
     if (r == 0 && !key_ranges_are_all(own))
         r = work_check(w);
     return r < 0 ? r : storage_cleanup(w->c->storage, &t->id, own.p, own.n, err);
+}
+
+/* If the flush finds no space, a first round over the SSTables may make some. */
+static int co_fn clean_placed(const keyspace_work *w, const table *t)
+{
+    err_info *err = w->rq->err;
+    int r = check_ring(w->ring, err);
+    if (r == 0)
+        r = storage_flush(w->c->storage, &t->id, err);
+    if (r == ERR_NO_SPACE && (r = clean_files(w, t)) == 0)
+        r = storage_flush(w->c->storage, &t->id, err);
+    return r < 0 ? r : clean_files(w, t);
 }
 
 /* Returns 1 if the record has changed meanwhile, but the ring has not. */
@@ -169,7 +179,9 @@ static int co_fn clean_in_steps(const keyspace_work *w, const table *t, key_rang
     if ((!table_is_counter(t) && !storage_compaction_enabled(s, &t->id)) ||
         coordinator_is_building(w->c, current_schema(w->c, w->c->home), t))
         return ERR_OVERLOADED;
-    int r = storage_flush(s, &t->id, w->rq->err) < 0 ? w->rq->err->code : !table_is_counter(t);
+    const int flushed = storage_flush(s, &t->id, w->rq->err);
+    cursor.lacks_space = flushed == ERR_NO_SPACE;
+    int r = table_is_counter(t) || (flushed < 0 && !cursor.lacks_space) ? flushed : 1;
     while (r > 0 && (r = check_settled(w)) == 0)
         r = storage_cleanup_step(s, &cursor, w->rq->err);
     return storage_was_dropped(s, &t->id) ? 0 : r == ERR_OVERLOADED ? ERR_CANCELLED : r;
@@ -217,7 +229,7 @@ static int64_t co_fn clean(coordinator *c, bool *is_announced)
     holdings_changed(c);
     if (r < 0 && r != ERR_CANCELLED) {
         log_warn(c->home->log, "Automatic cleanup failed and will be retried: %s", err.text);
-        return FAILED_US;
+        return r == ERR_NO_SPACE ? NO_SPACE_US : FAILED_US;
     }
     if (has_leftovers(c, RANGE_COPIED))
         return BUSY_US;

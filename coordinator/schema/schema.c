@@ -108,6 +108,14 @@ static storage_table_options storage_options_of(const table_options *t)
     return o;
 }
 
+static write_priority priority_of(const table *t)
+{
+    if (!keyspace_is_system(t->keyspace) || strcmp(t->keyspace, "system_traces") == 0)
+        return PRIORITY_DATA;
+    const bool has_clients_rows = !strcmp(t->name, "paxos") || !strcmp(t->name, "batches");
+    return has_clients_rows ? PRIORITY_TRANSIENT : PRIORITY_ESSENTIAL;
+}
+
 /* Gives storage the options and indexes of the tables that are new or altered. old may be NULL. */
 static void co_fn set_tables(coordinator *c, const schema *old, const schema *new)
 {
@@ -116,6 +124,7 @@ static void co_fn set_tables(coordinator *c, const schema *old, const schema *ne
         if (t->flags & TABLE_VIRTUAL || (old && schema_table_by_id(old, &t->id) == t))
             continue;
         storage_table_options o = storage_options_of(&t->options);
+        o.priority = priority_of(t);
         storage_set_table(c->storage, &t->id, &o);
         indexes_declare(c, new, t);
     }

@@ -441,7 +441,7 @@ static int remove_name(env *e, const char *path, bool is_dir, const char *verb, 
         return failed(err, is_dir ? ENOTDIR : EISDIR, verb, path);
     if (node->now.n)
         return failed(err, ENOTEMPTY, verb, path);
-    if (!is_dir && free_bytes_at(d, path) != UINT64_MAX)
+    if (!is_dir && node->links == 1 && free_bytes_at(d, path) != UINT64_MAX)
         d->free_bytes += space_of(node);
     tree_remove(d, dir, name);
     return 0;
@@ -507,9 +507,12 @@ int disk_free_space(env *e, const char *path, uint64_t *ret_bytes, err_info *err
 /* A simulated disk is copied only as an image, which keeps all identities. */
 int disk_file_id(env *e, const char *path, file_id *ret, err_info *err)
 {
-    if (!tree_find(holder_of(e, path), path))
+    disk *d = holder_of(e, path);
+    const inode *node = tree_find(d, path);
+    if (!node)
         return failed(err, ENOENT, "stat", path);
-    *ret = (file_id){1, hash_fast(bytes_str(path))};
+    const bool is_apart = d->limited && is_in_directory(path, d->limited);
+    *ret = (file_id){1 + is_apart, hash_fast(bytes_str(path)), node->links};
     return 0;
 }
 

@@ -11,9 +11,11 @@ static void entries_done(entries *s)
 {
     for (size_t i = 0; i < s->n; i++) {
         free(s->p[i].name);
+        s->p[i].to->links -= s->is_current;
         inode_unref(s->p[i].to);
     }
-    vec_done(s);
+    free(s->p);
+    *s = (entries){.is_current = s->is_current};
 }
 
 static size_t position(const entries *s, bytes name)
@@ -35,10 +37,12 @@ static void entries_put(entries *s, const char *name, inode *to)
 {
     size_t i = position(s, bytes_str(name));
     inode_ref(to);
+    to->links += s->is_current;
     if (i == s->n) {
         vec_push(s, (entry){xstrdup(name), to, hash_fast(bytes_str(name))});
         return;
     }
+    s->p[i].to->links -= s->is_current;
     inode_unref(s->p[i].to);
     s->p[i].to = to;
 }
@@ -51,6 +55,7 @@ static void entries_remove(entries *s, const char *name)
     entry gone = s->p[i];
     s->p[i] = s->p[--s->n];
     free(gone.name);
+    gone.to->links -= s->is_current;
     inode_unref(gone.to);
 }
 
@@ -59,6 +64,7 @@ inode *inode_new(bool is_dir)
     inode *i = xzalloc(sizeof *i);
     i->refs = 1;
     i->is_dir = is_dir;
+    i->now.is_current = true;
     return i;
 }
 
@@ -323,6 +329,7 @@ static void entries_copy(entries *to, const entries *from, inodes *seen)
     for (size_t i = 0; i < from->n; i++) {
         const entry *e = &from->p[i];
         vec_push(to, (entry){xstrdup(e->name), inode_ref(copy_of(e->to, seen)), e->hash});
+        to->p[to->n - 1].to->links += to->is_current;
     }
 }
 

@@ -24,10 +24,12 @@ typedef struct entry {
 typedef struct entries {
     entry *p;
     size_t n, cap;
+    bool is_current; /* they count as links */
 } entries;
 
 struct inode {
     unsigned refs; /* entries of both sets, journal, open files, and the root's own */
+    unsigned links;
     bool is_dir, locked;
     entries now, durable;
     size_t journaled; /* how often the journal has it as `dir` or `to_dir` */

@@ -381,7 +381,7 @@ int posix_file_id(env *e, const char *path, file_id *ret, err_info *err)
     struct stat s;
     if (RETRY(stat(path, &s)) < 0)
         return failed(err, errno, "stat", path);
-    *ret = (file_id){s.st_dev, s.st_ino};
+    *ret = (file_id){s.st_dev, s.st_ino, s.st_nlink};
     return 0;
 }
 

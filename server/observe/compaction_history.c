@@ -4,12 +4,13 @@
 #include <stdlib.h>
 
 #include "base/must.h"
+#include "storage/flush/space.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 
 #define HISTORY "compaction_history"
 
-enum { KEPT_S = 7 * 24 * 3600, LISTED_MAX = 100000 };
+enum { KEPT_S = 7 * 24 * 3600, LISTED_MAX = 100000, MINOR_BYTES = 4 << 20 };
 
 static void describe(const table *history, const table *t, const compaction_event *e, arena *a,
                      mutation *m)
@@ -43,7 +44,9 @@ void co_fn compaction_history_note(void *arg, const compaction_event *e)
     const table *t = schema_table_by_id(s, &e->table);
     const table *history = schema_table(s, "system", HISTORY);
     arena_init(&a, 4096);
-    if (t && t != history) {
+    /* On a tight disk, the rows of very many small compactions would take its space. */
+    const bool is_minor = e->bytes_in < MINOR_BYTES && space_slack_share(n->storage) < SPACE_TIGHT;
+    if (t && t != history && !is_minor) {
         describe(history, t, e, &a, &m);
         if (storage_apply(n->storage, REQUEST(n->home, NULL, &err), &list, 1, WRITE_LOGGED) < 0 &&
             node_is_steady(n))

@@ -68,6 +68,7 @@ slot *slots_get(storage *s, sstable *of, const attached_kind *kind, uint64_t num
     if (!all) {
         all = xzalloc(sizeof *all);
         all->base.release = release_slots;
+        all->base.count_bytes = attached_count_bytes;
         all->env = s->env;
         pthread_mutex_init(&all->lock, NULL);
         sstable_set_attached(of, &all->base);

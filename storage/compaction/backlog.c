@@ -14,16 +14,17 @@ enum {
     DOUBLES_EVERY = 2,
     LEAST_PAUSE_US = 100,
     MOST_PAUSE_US = 100000,
-    SPACE_DOUBLINGS_MAX = 14,
+    WARN_AGAIN_US = 60000000,
+    SPACE_DOUBLINGS_MAX = 12,
 };
 
 /* As many as it would be with the usual min_threshold: who sets a larger one wants more. */
 static unsigned waiting_files(storage *s, storage_table *t)
 {
-    const compaction_params *p = &t->options.compaction;
-    unsigned threshold = p->min_threshold > 4 ? p->min_threshold : 4;
     if (t->version->n_sstables < HURRY_FROM || !t->compaction->configured || t->dropped)
         return 0;
+    const compaction_params params = compactor_params(s, t), *p = &params;
+    unsigned threshold = p->min_threshold > 4 ? p->min_threshold : 4;
     arena a;
     arena_init(&a, 4096);
     const strategy_file *files = compactor_file_sizes(s, t, t->version, &a);
@@ -39,7 +40,7 @@ unsigned storage_compaction_backlog(storage *s, const uuid *table)
     storage_table *t = table_find(s, table);
     if (!t || t->version->n_sstables < HURRY_FROM)
         return 0;
-    const compaction_params *p = &t->options.compaction;
+    const compaction_params params = compactor_params(s, t), *p = &params;
     unsigned n = t->version->n_sstables, threshold = p->min_threshold > 4 ? p->min_threshold : 4;
     arena a;
     arena_init(&a, 4096);
@@ -64,16 +65,14 @@ static int pause_for(unsigned files)
     return doublings > 9 ? MOST_PAUSE_US : LEAST_PAUSE_US << doublings;
 }
 
-/* While large merges run, writes must not take the space that they need. The pause begins when 10 %
- * of the data's size will be free after the next flushes, and doubles with each 0.5 % less. */
+/* While compactions free space, writes must not take it faster. The pause begins at SPACE_PRESSED,
+ * and doubles in equal steps until no slack is left. */
 static int pause_for_space(storage *s)
 {
-    const disk_use *use = &s->compactor->disk;
-    if (!s->compactor->merges_in_parts)
+    const double lacking = 1 - space_slack_share(s) / SPACE_PRESSED;
+    if (lacking <= 0 || !s->compactor->reclaiming || space_has_given_up(s))
         return 0;
-    double lacking =
-        0.1 - ((double)file_work_room(s) - (double)use->unflushed) / ((double)use->data + 1);
-    return lacking < 0 ? 0 : LEAST_PAUSE_US << (int)fmin(lacking / 0.005, SPACE_DOUBLINGS_MAX);
+    return LEAST_PAUSE_US << (int)(fmin(lacking, 1) * SPACE_DOUBLINGS_MAX);
 }
 
 void backlog_weigh(storage *s)
@@ -82,9 +81,10 @@ void backlog_weigh(storage *s)
     const storage_table *worst = NULL;
     unsigned most = 0;
     int space_pause = pause_for_space(s);
+    const bool is_pressed = space_slack_share(s) < SPACE_PRESSED;
     for (storage_table *t = NULL; (t = table_next(s, t));) {
         unsigned n = waiting_files(s, t);
-        atomic_store_explicit(&t->compaction->hurried, space_pause || n >= HURRY_FROM,
+        atomic_store_explicit(&t->compaction->hurried, is_pressed || n >= HURRY_FROM,
                               memory_order_relaxed);
         if (n < SLOW_FROM || t->compaction->paused || !storage_compaction_enabled(s, &t->id))
             continue;
@@ -94,10 +94,12 @@ void backlog_weigh(storage *s)
     int pause = s->compactor->off ? 0 : pause_for(most);
     if (gate_slow_down(s, pause > space_pause ? pause : space_pause) != 0)
         return;
-    if (space_pause > pause)
+    if (space_pause > pause && env_mono_us(s->env) >= s->compactor->next_warning_us) {
+        s->compactor->next_warning_us = env_mono_us(s->env) + WARN_AGAIN_US;
         log_warn(s->env->log, "The disk is nearly full, and writes are throttled until compaction "
                               "has freed space");
-    else if (pause > 0)
+    }
+    if (pause > 0 && pause >= space_pause)
         log_warn(s->env->log,
                  "Compaction cannot keep up: %u SSTables of %s are pending, and writes are "
                  "throttled until the backlog shrinks",

@@ -7,6 +7,7 @@
 #include "base/log_history.h"
 #include "runtime/rare_path.h"
 #include "storage/compaction/compactor_internal.h"
+#include "storage/compaction/garbage.h"
 #include "storage/core/failure.h"
 #include "storage/files/publish.h"
 #include "storage/snapshot/snapshot.h"
@@ -101,19 +102,49 @@ static void mark_outputs(const compaction_plan *p, const rewrite *w)
     }
 }
 
+/* A cleanup needs no space for what it drops. 0: it drops the whole file. */
+static uint64_t co_fn bytes_to_keep(const compaction_plan *p, sstable *x)
+{
+    const sstable_stats *st = sstable_get_stats(x);
+    uint64_t sum = 0;
+    if (!p->keep_only)
+        return MAX((uint64_t)((1 - p->dropped_share) * (double)sstable_size(x)), 1);
+    for (const key_range *k = p->keep; k < p->keep + p->n_keep; k++)
+        if (bytes_cmp(st->max_key, k->from) >= 0 && (!k->to.p || bytes_cmp(st->min_key, k->to) < 0))
+            sum += MAX(sstables_range_bytes(&x, 1, k->from, k->to), 1);
+    return sum;
+}
+
+static int co_fn write_outputs(compaction *c, err_info *err)
+{
+    const compaction_plan *p = c->plan;
+    const rewrite *w = &c->rewrite;
+    uint64_t bytes = 0, freed = 0;
+    for (unsigned i = 0; i < p->n_inputs && !p->expired; i++) {
+        bytes += bytes_to_keep(p, p->inputs[i]);
+        freed += garbage_is_pinned(c->work.storage, p->inputs[i]) ? 0 : sstable_size(p->inputs[i]);
+    }
+    if (!bytes)
+        return 0;
+    const bool is_manual = c->work.table->compaction->lock.held;
+    if (freed < bytes / 2 && !is_manual && p->kind != COMPACTION_CLEANUP &&
+        space_slack_share(c->work.storage) < SPACE_TIGHT)
+        return err_set(err, ERR_CANCELLED, "a snapshot holds the SSTables, and space is tight");
+    int r = file_work_reserve(&c->work, bytes, freed >= bytes, err);
+    if (r == 0)
+        r = file_work_run(&c->work, compaction_step, c, err);
+    must(r < 0 || (w->started && !w->open && !w->out.writer)); /* all input was rewritten */
+    return r;
+}
+
 static int compaction_rewrite(compaction *c, err_info *err)
 {
     const compaction_plan *p = c->plan;
     rewrite *w = &c->rewrite;
     storage *s = c->work.storage;
     int r = p->outputs ? 0 : compaction_keep_snapshot(s, c->work.table, p->kind, err);
-    if (r == 0 && !p->expired)
-        r = file_work_reserve(&c->work, sstables_size(p->inputs, p->n_inputs), err);
-    if (r == 0 && !p->expired)
-        r = file_work_run(&c->work, compaction_step, c, err);
-    if (r < 0)
+    if (r < 0 || (r = write_outputs(c, err)) < 0)
         return r;
-    must(p->expired || (w->started && !w->open && !w->out.writer)); /* all input was rewritten */
     file_change change = {.gone = p->inputs,
                           .n_gone = p->n_inputs,
                           .fresh = w->outputs.p,

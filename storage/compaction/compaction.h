@@ -61,6 +61,8 @@ void compactor_release(storage *s, storage_table *t);
 void co_fn compactor_begin_clearing(storage *s, storage_table *t);
 bool compactor_is_clearing(const storage_table *t);
 void compactor_end_clearing(storage *s, storage_table *t);
+/* The table's parameters, fitted to a small or tight disk. */
+compaction_params compactor_params(const storage *s, const storage_table *t);
 /* What the strategy sees of a table's files, in the order of v->sstables. */
 strategy_file *compactor_files(storage *s, storage_table *t, const table_version *v, arena *a);
 /* What a choice among those files means; the plan's list of inputs lies in the arena, and

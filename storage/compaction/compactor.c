@@ -7,9 +7,10 @@
 #include "runtime/rare_path.h"
 #include "storage/compaction/backlog.h"
 #include "storage/compaction/compactor_internal.h"
+#include "storage/compaction/garbage.h"
 #include "storage/compaction/merge.h"
 #include "storage/compaction/overlap.h"
-#include "storage/files/spare.h"
+#include "storage/compaction/reclaim.h"
 
 enum { LOOK_AROUND_US = 60000000, FIT_TRIES = 16 };
 
@@ -115,6 +116,7 @@ strategy_file *compactor_files(storage *s, storage_table *t, const table_version
         files[i].droppable = sstable_stats_droppable(st, gc_before_s);
         files[i].created_s = st->created_s;
         files[i].reads = sstable_reads(x);
+        files[i].is_divisible = st->max_partition_bytes < st->data_bytes / 2;
         files[i].first = partitions.first;
         files[i].last = partitions.last;
     }
@@ -165,11 +167,26 @@ compaction_plan compactor_plan(const table_version *v, const strategy_choice *x,
                              .move = x->move};
 }
 
+/* On a tight disk flushes are small, and a tier of all files below min_sstable_size would be merged
+ * again after every few of them. */
+compaction_params compactor_params(const storage *s, const storage_table *t)
+{
+    compaction_params p = t->options.compaction;
+    const disk_use disk = {space_get(s)->data,
+                           space_get(s)->is_known ? space_get(s)->free : UINT64_MAX};
+    const uint64_t shard_bytes = shards_choose_rule(s, t, (run_estimate){0, disk}).max_bytes;
+    if (p.strategy == STRATEGY_LEVELED)
+        p.sstable_bytes = MIN(p.sstable_bytes, shard_bytes);
+    if (space_slack_share(s) < SPACE_TIGHT)
+        p.min_sstable_bytes = MIN(p.min_sstable_bytes, space_flush_bytes(s));
+    return p;
+}
+
 /* The table's parameters, with no more inputs than memory allows. */
 static compaction_params params_within_memory(const chosen *c)
 {
     const storage_options *o = &c->storage->o;
-    compaction_params p = c->table->options.compaction;
+    compaction_params p = compactor_params(c->storage, c->table);
     uint64_t largest = 1;
     if (SURPRISE("a compaction starts with few SSTables"))
         p.min_threshold = 2;
@@ -238,7 +255,9 @@ static strategy_choice fit(chosen *c, strategy_file *files, strategy_choice firs
 /* NULL: nothing to do for the table. */
 static chosen *choose_of_table(storage *s, storage_table *t)
 {
-    if (!t->version->n_sstables)
+    const bool is_leveled = t->options.compaction.strategy == STRATEGY_LEVELED;
+    /* Another compaction could write into the gaps between the parts of a level. */
+    if (!t->version->n_sstables || (is_leveled && t->compaction->merges_in_parts))
         return NULL;
     chosen *c = xzalloc(sizeof *c);
     strategy_choice x;
@@ -250,6 +269,8 @@ static chosen *choose_of_table(storage *s, storage_table *t)
         shards_choose_rule(s, t, (run_estimate){t->version->bytes, s->compactor->disk}).max_bytes;
     arena_init_shared(&c->arena, 4096);
     strategy_file *files = compactor_files(s, t, c->version, &c->arena);
+    for (unsigned i = 0; i < c->version->n_sstables && space_slack_share(s) < SPACE_TIGHT; i++)
+        files[i].busy |= garbage_is_pinned(s, c->version->sstables[i]);
     if (!ask_strategy(c, files, &x))
         return chosen_free(c);
     x = fit(c, files, x);
@@ -288,7 +309,7 @@ static void run_chosen(void *arg)
     TABLE_HOLD(c->table, s->env);
     int r = merge_run(s, c->table, &c->plan, NULL);
     s->compactor->running--;
-    c->table->compaction->wanted = r == 0;
+    c->table->compaction->wanted = r == 0 || (r == ERR_CANCELLED && space_is_awaited(s));
     chosen_free(c);
     co_signal(s->env, &s->compactor->works_changed); /* a merge may wait for the compactor */
     compactor_choose(s);
@@ -315,16 +336,52 @@ static chosen *choose_of_any(storage *s)
     return NULL;
 }
 
+typedef struct reclaiming {
+    storage *storage;
+    reclaim_choice choice;
+} reclaiming;
+
+/* After a failure, the file waits for its next estimate. */
+static void run_reclaim(void *arg)
+{
+    const reclaiming x = *(reclaiming *)arg; /* before it suspends */
+    storage *s = x.storage;
+    sstable *file = sstable_ref(x.choice.file);
+    TABLE_HOLD(x.choice.table, s->env);
+    REACHED("an SSTable is rewritten for its garbage");
+    s->compactor->reclaiming++;
+    const uint64_t reserve = space_get(s)->reserve;
+    if (space_has_given_up(s) && garbage_bytes(file) > reserve / 64)
+        space_try_again(s);
+    garbage_collect(s, x.choice.table, file, true, NULL);
+    sstable_garbage(file)->share = 0;
+    file_list_release(s, &file, 1);
+    s->compactor->reclaiming--;
+    s->compactor->running--;
+    co_signal(s->env, &s->compactor->works_changed);
+    compactor_kick(s, x.choice.table);
+}
+
+/* While writes wait for space, the strategies wait too, because a merge may free nothing. */
+static bool start_one(storage *s)
+{
+    reclaiming x = {s, reclaim_choose(s)};
+    chosen *c = x.choice.file || space_is_awaited(s) ? NULL : choose_of_any(s);
+    if (!x.choice.file && !c)
+        return false;
+    s->compactor->running++;
+    background_spawn(&s->tasks, c ? run_chosen : run_reclaim, c ? (void *)c : &x);
+    return true;
+}
+
 void compactor_choose_now(storage *s)
 {
     struct compactor *all = s->compactor;
-    chosen *c;
+    space_measure(s);
     all->disk = disk_use_of(s);
     while (!background_is_stopping(&s->tasks) && !all->off && all->running < all->slots &&
-           (c = choose_of_any(s))) {
-        all->running++;
-        background_spawn(&s->tasks, run_chosen, c);
-    }
+           start_one(s))
+        ;
     backlog_weigh(s);
     all->hooks.changed(s);
 }
@@ -344,7 +401,6 @@ void compactor_kick(storage *s, storage_table *t)
 static void look_around(void *arg)
 {
     storage *s = arg;
-    spare_keep(s);
     tables_free_dropped(s);
     compactor_kick(s, NULL);
 }
@@ -352,6 +408,7 @@ static void look_around(void *arg)
 void compactor_start(storage *s)
 {
     background_every(&s->tasks, LOOK_AROUND_US, look_around, s);
+    reclaim_start(s);
 }
 
 /* ---- stopping ---- */

@@ -19,20 +19,24 @@ struct compactor {
     unsigned off; /* how many want nothing to run */
     unsigned slots, running;
     bool choosing;
-    disk_use disk;            /* when it last began to choose */
-    uint64_t parts_bytes;     /* merge.c: the inputs of the parts that run */
-    unsigned merges_in_parts; /* merge.c: those that have begun */
-    uuid last;                /* the table that was compacted last */
-    compaction_totals totals; /* compaction.c */
+    disk_use disk;              /* when it last began to choose */
+    uint64_t parts_bytes;       /* merge.c: the inputs of the parts that run */
+    unsigned merges_in_parts;   /* merge.c: those that have begun */
+    unsigned reclaiming;        /* of those that run, the choices of reclaim.h */
+    int64_t estimates_until_us; /* reclaim.c: garbage is estimated also on a roomy disk */
+    int64_t next_warning_us;    /* backlog.c */
+    uuid last;                  /* the table that was compacted last */
+    compaction_totals totals;   /* compaction.c */
 };
 
 struct table_compaction {
     co_mutex lock;     /* one work on the whole table at a time; before flush_lock */
     unsigned clearing; /* truncations and drops that wait or run: works end at once */
     unsigned paused;   /* how many want nothing of it to run */
-    bool configured;   /* its options are known */
-    bool wanted;       /* something has changed */
-    int by_hand;       /* 1: on, -1: off, 0: as the options say */
+    unsigned merges_in_parts;
+    bool configured;                       /* its options are known */
+    bool wanted;                           /* something has changed */
+    int by_hand;                           /* 1: on, -1: off, 0: as the options say */
     unsigned min_threshold, max_threshold; /* set by hand; 0: as the options say */
     atomic_bool hurried;                   /* any thread; backlog.c */
 };

@@ -163,8 +163,8 @@ static unsigned pending_of(storage *s, storage_table *t)
     arena_init(&a, 4096);
     table_version *v = table_version_ref(t);
     const strategy_file *files = compactor_files(s, t, v, &a);
-    unsigned n = strategy_pending(&t->options.compaction, files, v->n_sstables,
-                                  env_now_us(s->env) / 1000000);
+    const compaction_params params = compactor_params(s, t);
+    unsigned n = strategy_pending(&params, files, v->n_sstables, env_now_us(s->env) / 1000000);
     table_version_unref(v);
     arena_done(&a);
     return n;

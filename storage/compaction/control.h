@@ -77,3 +77,7 @@ typedef struct compaction_totals {
     uint64_t completed, failed, bytes_in, bytes_out;
 } compaction_totals;
 void storage_compaction_totals(const storage *s, compaction_totals *ret);
+
+/* The garbage in all SSTables, by the last estimates (garbage.h). They are then kept current for a
+ * while, as they are anyway on a tight disk. */
+uint64_t storage_garbage_bytes(storage *s);

@@ -2,6 +2,7 @@
 #include "storage/compaction/file_work.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "runtime/rare_path.h"
 #include "storage/compaction/compactor_internal.h"
@@ -39,26 +40,39 @@ static uint64_t still_reserved(const file_work *w)
                       (double)w->total_bytes);
 }
 
+space_claims file_work_claims(const storage *s)
+{
+    space_claims all = {0};
+    for (const list *l = s->compactor->works.next; l != &s->compactor->works; l = l->next) {
+        const file_work *w = container_of(l, file_work, link);
+        all.reserved += w->reserved;
+        all.written += w->reserved - still_reserved(w);
+    }
+    return all;
+}
+
 uint64_t file_work_room(const storage *s)
 {
-    uint64_t there, taken = 0;
+    const space_claims all = file_work_claims(s);
+    uint64_t there, taken = all.reserved - all.written;
     if (env_free_space(s->env, s->o.data_dir, &there, NULL) < 0)
         return UINT64_MAX;
-    for (const list *l = s->compactor->works.next; l != &s->compactor->works; l = l->next)
-        taken += still_reserved(container_of(l, file_work, link));
     return there > taken ? there - taken : 0;
 }
 
-int file_work_reserve(file_work *w, uint64_t bytes, err_info *err)
+int file_work_reserve(file_work *w, uint64_t bytes, bool frees, err_info *err)
 {
     must(w->reserved == 0);
+    const uint64_t reserve = space_measure(w->storage)->reserve;
     uint64_t room = file_work_room(w->storage);
+    room -= frees ? 0 : MIN(room, reserve);
     if (room < bytes)
         return err_set(err, ERR_NO_SPACE,
                        "%s has %" PRIu64 " bytes free beside what runs already, and %s of %s may "
-                       "need %" PRIu64,
+                       "need %" PRIu64 "%s",
                        w->storage->o.data_dir, room, compaction_kind_text(w->kind),
-                       w->table->directory, bytes);
+                       w->table->directory, bytes,
+                       frees || !w->n_inputs ? "" : ". A snapshot or a backup holds its SSTables");
     w->reserved = bytes;
     return 0;
 }
@@ -99,6 +113,17 @@ unsigned file_work_stop(storage *s, const storage_table *t, compaction_kind kind
     if (news) /* else those that wait for the same would wake each other all the time */
         co_signal(s->env, &s->compactor->works_changed);
     return n;
+}
+
+void file_work_stop_merges(storage *s, const storage_table *t)
+{
+    for (list *l = s->compactor->works.next; l != &s->compactor->works; l = l->next) {
+        file_work *w = container_of(l, file_work, link);
+        if (w->table == t && w->has_parts && !w->stop) {
+            w->stop = true;
+            co_signal(s->env, &s->compactor->works_changed);
+        }
+    }
 }
 
 /* Keeps all together to the limit: each books the time its bytes take. */

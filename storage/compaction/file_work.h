@@ -11,7 +11,7 @@
 #pragma once
 #include "base/list.h"
 #include "storage/compaction/control.h"
-#include "storage/table/table.h"
+#include "storage/flush/space.h"
 
 typedef struct file_work {
     list link; /* in compactor.works */
@@ -40,13 +40,17 @@ void file_work_begin(storage *s, file_work *w);
 void file_work_end(file_work *w);
 /* Bytes of the disk that are free and not set aside; UINT64_MAX: nobody knows. */
 uint64_t file_work_room(const storage *s);
-/* Sets aside what it may write, so that two works cannot count on the same space. ERR_NO_SPACE. */
-int file_work_reserve(file_work *w, uint64_t bytes, err_info *err);
+/* Sets aside what it may write, so that two works cannot count on the same space. Only one that
+ * `frees` as much in the end may use the node's reserve (flush/space.h). ERR_NO_SPACE. */
+int file_work_reserve(file_work *w, uint64_t bytes, bool frees, err_info *err);
+space_claims_fn file_work_claims;
 /* Steps until it is done. ERR_CANCELLED when it was stopped. */
 int co_fn file_work_run(file_work *w, file_work_step *step, void *arg, err_info *err);
 /* Stops those of a table (NULL: of all) and a kind (COMPACTION_KINDS_N: of any), without waiting;
  * returns how many. */
 unsigned file_work_stop(storage *s, const storage_table *t, compaction_kind kind);
+/* Lets the merges in parts of a table end after the parts that run. */
+void file_work_stop_merges(storage *s, const storage_table *t);
 bool file_work_runs(const storage *s, const storage_table *t, compaction_kind kind);
 /* The progress of those of a kind, together. */
 uint64_t file_work_done_bytes(const storage *s, compaction_kind kind);

@@ -45,9 +45,10 @@ typedef struct part_job {
     arena arena;
 } part_job;
 
+/* If one part does not fit, the others may still free space. */
 static bool has_ended(const merge *m)
 {
-    return m->why.code || m->work.stop;
+    return (m->why.code && m->why.code != ERR_NO_SPACE) || m->work.stop;
 }
 
 static void find_bounds(void *arg)
@@ -68,11 +69,12 @@ static void co_fn compact_part(merge *m, const merge_part *part)
     j.plan.n_inputs = part->n;
     j.plan.bounds = part->bounds;
     j.plan.outputs = part->bounds.n ? &m->inputs : &m->outputs;
+    j.plan.level = part->bounds.n ? 0 : j.plan.level;
     if (part->bounds.n)
         j.plan.origin = (sstable_origin){shards_new_run(s)};
     else
         env_offload(s->env, POOL_LONG, find_bounds, &j);
-    if (!has_ended(m) && compaction_run(s, m->work.table, &j.plan, &why) < 0 && !m->why.code)
+    if (!has_ended(m) && compaction_run(s, m->work.table, &j.plan, &why) < 0 && !has_ended(m))
         m->why = why;
     arena_done(&j.arena);
 }
@@ -136,12 +138,13 @@ static void co_fn adopt_lone_shards(merge *m)
 {
     unsigned kept = 0;
     for (const merge_part *part = m->parts.p; part < m->parts.p + m->parts.n; part++)
-        if (part->n == 1 && part->bytes <= m->rule.max_bytes)
+        if (part->n == 1 && part->bytes <= m->rule.max_bytes &&
+            sstable_level(part->files[0]) == m->plan.level)
             vec_push(&m->outputs, part->files[0]);
         else
             m->parts.p[kept++] = *part;
     m->parts.n = kept;
-    if (m->outputs.n && !has_ended(m))
+    if (m->outputs.n && !m->why.code && !m->work.stop)
         publish_origin(m->storage, m->work.table, &m->outputs, m->plan.origin, &m->why);
 }
 
@@ -151,6 +154,8 @@ static void co_fn run_phases(merge *m)
     if (m->parts.n)
         REACHED("a merge first divides its wide files");
     run_parts(m);
+    if (m->why.code) /* a file that was not divided overlaps the parts */
+        m->plan.level = 0;
     m->parts = parts_find(&m->inputs, &m->limits, &m->arena);
     if (!m->is_manual && m->plan.n_inputs > 1)
         adopt_lone_shards(m);
@@ -183,6 +188,7 @@ static int co_fn merge_in_parts(storage *s, storage_table *t, const compaction_p
     struct compactor *all = s->compactor;
     merge m = {s, *p, .is_manual = t->compaction->lock.held, .rule = rule};
     m.plan.origin = compaction_origin(p);
+    m.plan.max_output_bytes = 0;
     if (!m.plan.origin.run)
         m.plan.origin.run = shards_new_run(s);
     m.work =
@@ -196,12 +202,14 @@ static int co_fn merge_in_parts(storage *s, storage_table *t, const compaction_p
     file_work_begin(s, &m.work);
     all->running -= !m.is_manual;
     all->merges_in_parts++;
+    t->compaction->merges_in_parts++;
     err_info why;
     if (compaction_keep_snapshot(s, t, p->kind, &why) < 0)
         m.why = why;
     run_phases(&m);
     leave_files(&m, m.outputs.p, m.outputs.n);
     all->merges_in_parts--;
+    t->compaction->merges_in_parts--;
     all->running += !m.is_manual;
     file_work_end(&m.work);
     vec_done(&m.inputs);
@@ -230,12 +238,17 @@ static int co_fn merge_whole(storage *s, storage_table *t, const compaction_plan
     return r;
 }
 
+/* The merge of a level is divided only if it would take much of the free space. */
 int merge_run(storage *s, storage_table *t, const compaction_plan *p, err_info *err)
 {
-    uint64_t bytes = sstables_size(p->inputs, p->n_inputs);
-    bool is_fixed = p->expired || p->move || p->max_output_bytes;
-    run_estimate run = {bytes, disk_use_of(s)};
-    shard_rule rule = is_fixed ? SHARDS_NONE : shards_choose_rule(s, t, run);
-    return shard_rule_divides(rule, bytes) ? merge_in_parts(s, t, p, rule, err)
-                                           : merge_whole(s, t, p, err);
+    const uint64_t bytes = sstables_size(p->inputs, p->n_inputs);
+    const bool is_leveled = t->options.compaction.strategy == STRATEGY_LEVELED;
+    shard_rule rule = shards_choose_rule(s, t, (run_estimate){bytes, disk_use_of(s)});
+    const bool is_fixed =
+        is_leveled ? bytes <= file_work_room(s) / 4 || !p->max_output_bytes : p->max_output_bytes;
+    if (is_leveled)
+        rule.max_bytes = MIN(rule.max_bytes, p->max_output_bytes);
+    return !p->expired && !p->move && !is_fixed && shard_rule_divides(rule, bytes)
+               ? merge_in_parts(s, t, p, rule, err)
+               : merge_whole(s, t, p, err);
 }

@@ -21,13 +21,15 @@ void rewrite_init(rewrite *w, storage *s, storage_table *t, const compaction_pla
     arena_init(&w->partition_room, 4096);
     arena_init(&w->room, 4096);
     scan_init(&w->scan, s->o.partitioner, &w->sources);
-    w->scan.sequential = true;
+    w->scan.sequential = !p->is_dry;
     for (unsigned i = 0; i < p->n_inputs; i++) {
         scan_add_sstable(&w->scan, p->inputs[i]);
         w->total_bytes += sstable_get_stats(p->inputs[i])->data_bytes;
     }
     if (p->n_shadows)
         shadow_init(&w->shadow, s->o.partitioner, p->shadows, p->n_shadows, p->shadow_cells);
+    w->shadow.scan.sequential = !p->is_dry;
+    w->scan.weight = w->shadow.scan.weight = 0;
     w->seen_in = xzalloc((p->n_inputs + 1) * sizeof *w->seen_in);
     w->merged = xzalloc((p->n_inputs + 1) * sizeof *w->merged);
 }
@@ -70,6 +72,10 @@ static int rewrite_finish_output(rewrite *w, err_info *err)
 
 static int rewrite_emit(rewrite *w, bytes key, bytes value, const row *decoded, err_info *err)
 {
+    if (w->plan.is_dry) {
+        w->dry_bytes += key.n + value.n;
+        return 0;
+    }
     if (!w->out.writer) {
         int r = new_file_begin(&w->out, w->storage, w->directory, &w->options, err);
         if (r < 0)
@@ -108,7 +114,7 @@ static bool may_go(rewrite *w, deletion d)
     }
     REACHED("a tombstone is purged");
     int64_t latest = atomic_load(&w->table->purged_s);
-    while (latest < d.local_s &&
+    while (!w->plan.is_dry && latest < d.local_s &&
            !atomic_compare_exchange_weak(&w->table->purged_s, &latest, d.local_s))
         ;
     return true;
@@ -197,7 +203,7 @@ static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
         row_apply_deletion(&x, d);
     bool dies = row_can_die(&x), changed = dies || !deletion_is_none(d);
     if (w->plan.n_shadows)
-        r = shadow_apply(&w->shadow, key, &x, &changed, err);
+        r = shadow_apply(&w->shadow, (sstable_entry){key, n, value}, &x, &changed, err);
     if (r < 0)
         return r;
     if (dies) {
@@ -316,36 +322,94 @@ static sstable *to_blame(const scan *s, int r)
     return alone ? s->current[0]->table : s->failed;
 }
 
+static int take_and_advance(rewrite *w, uint64_t *budget, err_info *err)
+{
+    int r = rewrite_take_entry(w, budget, err);
+    arena_reset(&w->room);
+    return r < 0 ? r : scan_next(&w->scan, err);
+}
+
 static int rewrite_some(rewrite *w, uint64_t budget, err_info *err)
 {
     int r = 0;
     if (!w->started)
         r = scan_seek(&w->scan, BYTES_EMPTY, false, err);
     w->started = true;
-    while (r == 0 && budget > 0 && w->scan.valid) {
-        r = rewrite_take_entry(w, &budget, err);
-        arena_reset(&w->room);
-        if (r == 0)
-            r = scan_next(&w->scan, err);
-    }
+    while (r == 0 && budget > 0 && w->scan.valid)
+        r = take_and_advance(w, &budget, err);
     w->failed = w->shadow.scan.failed ? w->shadow.scan.failed : to_blame(&w->scan, r);
     if (r < 0 || w->scan.valid)
         return r < 0 ? r : 1;
     return rewrite_end(w, err);
 }
 
+static void begin_step(rewrite *w, overlap *outside)
+{
+    must(!w->outside);
+    overlap_init(outside, w->storage, w->table, w->plan.inputs, w->plan.n_inputs);
+    w->outside = outside;
+    w->purge_known = false;
+}
+
+static void end_step(rewrite *w, overlap *outside)
+{
+    w->outside = NULL;
+    overlap_done(outside);
+}
+
 int rewrite_step(rewrite *w, uint64_t budget_bytes, err_info *err)
 {
-    must(!w->outside && budget_bytes > 0);
+    must(budget_bytes > 0 && !w->plan.is_dry);
     overlap outside;
-    overlap_init(&outside, w->storage, w->table, w->plan.inputs, w->plan.n_inputs);
-    w->outside = &outside;
-    w->purge_known = false;
+    begin_step(w, &outside);
     w->hurried = backlog_is_long(w->table);
     if (w->out.writer)
         sstable_writer_hurry(w->out.writer, w->hurried);
     int r = rewrite_some(w, budget_bytes, err);
-    w->outside = NULL;
-    overlap_done(&outside);
+    end_step(w, &outside);
+    return r;
+}
+
+/* ---- without writing ---- */
+
+static bool is_before(const rewrite *w, bytes key)
+{
+    return !w->started || (w->scan.valid && bytes_cmp(w->scan.key, key) < 0);
+}
+
+static bool is_at_prelude(const rewrite *w, bytes prefix)
+{
+    const uint8_t part = w->scan.valid ? entry_part_in(prefix, w->scan.key) : 0;
+    return part == PART_DELETION || part == PART_RANGE;
+}
+
+/* Takes all deletions of the key's partition on the way, and stops at a row. */
+static int skip_to(rewrite *w, bytes key, err_info *err)
+{
+    const bytes prefix = bytes_of(key.p, key_partition_length(w->storage->o.partitioner, key));
+    int r = is_before(w, prefix) ? scan_seek(&w->scan, prefix, false, err) : 0;
+    w->started = true;
+    while (r == 0 && is_before(w, key) && is_at_prelude(w, prefix))
+        r = take_and_advance(w, &(uint64_t){0}, err);
+    if (r < 0 || !is_before(w, key))
+        return r;
+    return scan_seek(&w->scan, key, false, err);
+}
+
+/* The deletions of a partition are written only at its first row. So the sample counts those that
+ * it has passed, and does not end among them. */
+int rewrite_try(rewrite *w, bytes from, uint64_t budget_bytes, rewrite_sample *ret, err_info *err)
+{
+    must(w->plan.is_dry);
+    const rewrite_sample before = {w->done_bytes, w->dry_bytes};
+    overlap outside;
+    begin_step(w, &outside);
+    int r = skip_to(w, from, err);
+    while (r == 0 && w->scan.valid && (budget_bytes > 0 || is_at_prelude(w, buf_view(&w->prefix))))
+        r = take_and_advance(w, &budget_bytes, err);
+    if (r == 0 && w->open)
+        r = write_prelude(w, err);
+    end_step(w, &outside);
+    *ret = (rewrite_sample){w->done_bytes - before.read_bytes, w->dry_bytes - before.kept_bytes};
     return r;
 }

@@ -41,6 +41,8 @@ typedef struct compaction_plan {
     sstable *const *shadows; /* garbagecollect: what these have killed is left out, too */
     unsigned n_shadows;
     bool shadow_cells;     /* single cells as well */
+    bool is_dry;           /* for rewrite_try */
+    double dropped_share;  /* of the inputs, as far as it is known: needs no space */
     shard_bounds bounds;   /* begin another file at each of these */
     sstable_origin origin; /* of the outputs; the round is at least that of each input */
     /* Of a part of a merge (merge.h): gets a reference to each output, marked USE_MERGE. */
@@ -77,6 +79,7 @@ typedef struct rewrite {
     buf key, value;
     vec(sstable *) outputs;
     sstable *failed;
+    uint64_t dry_bytes; /* that it would have written */
     /* figures; read by other threads */
     tally done_bytes; /* of the inputs' keys and values */
     uint64_t total_bytes, partitions;
@@ -87,5 +90,11 @@ void rewrite_init(rewrite *w, storage *s, storage_table *t, const compaction_pla
                   int64_t now_s);
 /* 1: there is more to do; 0: the outputs are complete; or an error. */
 int rewrite_step(rewrite *w, uint64_t budget_bytes, err_info *err);
+typedef struct rewrite_sample {
+    uint64_t read_bytes, kept_bytes; /* of keys and values */
+} rewrite_sample;
+/* For a plan that is_dry: measures about so many bytes from a key on. Keys ascend from call to
+ * call, and no entry is measured twice. */
+int rewrite_try(rewrite *w, bytes from, uint64_t budget_bytes, rewrite_sample *ret, err_info *err);
 /* taken: the outputs are part of the table now (or may be: they stay on the disk). */
 void rewrite_done(rewrite *w, bool taken);

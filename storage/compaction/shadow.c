@@ -1,7 +1,9 @@
 /* shadow.c: see shadow.h. */
 #include "storage/compaction/shadow.h"
 
-#include "storage/read/read_internal.h"
+#include "base/must.h"
+
+enum { STEPS_MAX = 32 }; /* to a key; a seek costs about as much */
 
 void shadow_init(shadow *h, partitioner p, sstable *const *others, unsigned n, bool cells)
 {
@@ -11,7 +13,6 @@ void shadow_init(shadow *h, partitioner p, sstable *const *others, unsigned n, b
     arena_init(&h->partition_room, 4096);
     arena_init(&h->room, 4096);
     scan_init(&h->scan, p, &h->sources);
-    h->scan.sequential = true;
     for (unsigned i = 0; i < n; i++)
         scan_add_sstable(&h->scan, others[i]);
 }
@@ -19,6 +20,7 @@ void shadow_init(shadow *h, partitioner p, sstable *const *others, unsigned n, b
 void shadow_done(shadow *h)
 {
     scan_done(&h->scan);
+    buf_done(&h->merged);
     arena_done(&h->sources);
     arena_done(&h->partition_room);
     arena_done(&h->room);
@@ -26,12 +28,20 @@ void shadow_done(shadow *h)
 
 /* ---- partitions ---- */
 
-static bool may_have(const shadow *h, bytes prefix)
+static bool is_before(const shadow *h, bytes key)
 {
-    for (unsigned i = 0; i < h->scan.n; i++)
-        if (read_may_contain(h->scan.sources[i].table, prefix))
-            return true;
-    return false;
+    return h->scan.valid && bytes_cmp(h->scan.key, key) < 0;
+}
+
+static int go_to(shadow *h, bytes key, err_info *err)
+{
+    int r = 0;
+    for (unsigned i = 0; r == 0 && i < STEPS_MAX && is_before(h, key); i++)
+        r = scan_next(&h->scan, err);
+    if (r < 0 || (h->started && !is_before(h, key)))
+        return r;
+    h->started = true;
+    return scan_seek(&h->scan, key, false, err);
 }
 
 /* What cannot be understood is the fault of one of those that hold it. */
@@ -67,10 +77,7 @@ int shadow_begin_partition(shadow *h, bytes prefix, err_info *err)
     h->deletion = DELETION_NONE;
     h->ranges = NULL;
     h->n_ranges = 0;
-    h->there = may_have(h, prefix);
-    if (!h->there)
-        return 0;
-    int r = scan_seek(&h->scan, prefix, false, err);
+    int r = go_to(h, prefix, err);
     if (r == 0)
         r = shadow_take_prelude(h, prefix, err);
     h->ranges =
@@ -95,19 +102,18 @@ static bool shadow_apply_deletion(row *x, deletion d)
            live != (x->live.timestamp != NO_TIMESTAMP) || deleted != !deletion_is_none(x->deletion);
 }
 
-static int go_to(shadow *h, bytes key, err_info *err)
+/* Such as a duplicate from a repair, or an earlier state of a counter. */
+static bool adds_nothing(shadow *h, bytes value)
 {
-    int r = 0;
-    while (r == 0 && h->scan.valid && bytes_cmp(h->scan.key, key) < 0)
-        r = scan_next(&h->scan, err);
-    return r;
+    h->merged.n = 0;
+    return row_merge_encoded(value, h->scan.value, &h->room, &h->merged, NULL) == 0 &&
+           bytes_eq(buf_view(&h->merged), h->scan.value);
 }
 
-int shadow_apply(shadow *h, bytes key, row *x, bool *ret_changed, err_info *err)
+int shadow_apply(shadow *h, sstable_entry e, row *x, bool *ret_changed, err_info *err)
 {
+    const bytes key = e.key;
     bytes prefix, rest;
-    if (!h->there)
-        return 0;
     uint8_t part = entry_part(h->scan.partitioner, key, &prefix, &rest);
     deletion d = h->deletion;
     if (part == PART_ROW && h->n_ranges)
@@ -123,5 +129,9 @@ int shadow_apply(shadow *h, bytes key, row *x, bool *ret_changed, err_info *err)
     *ret_changed |= shadow_apply_deletion(x, other.deletion);
     if (h->cells)
         *ret_changed |= row_drop_overwritten(x, &other);
+    if (h->cells && !row_is_empty(x) && adds_nothing(h, e.value)) {
+        *x = (row){x->clustering, LIVENESS_NONE, DELETION_NONE};
+        *ret_changed = true;
+    }
     return 0;
 }

@@ -1,7 +1,7 @@
 /* shadow.h: what a table's other SSTables have deleted or overwritten of the one being rewritten.
  *
- * nodetool garbagecollect rewrites file by file and leaves out what is dead already, although what
- * killed it lies in another file. The others themselves stay as they are.
+ * garbage.h rewrites one file, and leaves out what is dead already, although what killed it lies in
+ * another file. The others themselves stay as they are.
  *
  * Owner:  embeds; shadow_done frees. The files are borrowed.
  * Thread: a plain stack of any thread, one at a time.
@@ -12,8 +12,9 @@
 
 typedef struct shadow {
     scan scan;
-    bool cells; /* also cells that others have newer */
-    bool there; /* others have something of the partition under way */
+    bool cells; /* also cells that others have newer, and rows that add nothing to theirs */
+    bool started;
+    buf merged;
     deletion deletion;
     range_tombstone *ranges;
     uint32_t n_ranges;
@@ -24,6 +25,6 @@ void shadow_init(shadow *h, partitioner p, sstable *const *others, unsigned n, b
 void shadow_done(shadow *h);
 /* Partitions ascend, and so do the rows in each. */
 int shadow_begin_partition(shadow *h, bytes prefix, err_info *err);
-/* Takes away from a row what others killed of it. key: the row's in storage. *ret_changed is set
+/* Takes away from a row what others killed of it. e: the row as it is stored. *ret_changed is set
  * when there was something. */
-int shadow_apply(shadow *h, bytes key, row *x, bool *ret_changed, err_info *err);
+int shadow_apply(shadow *h, sstable_entry e, row *x, bool *ret_changed, err_info *err);

@@ -9,8 +9,7 @@
  * Size tiers and time windows count the shards of a run (files/shards.h) as one file of their total
  * size. So they do the files of one stream: their senders had no reason to merge them.
  *
- * When the disk is nearly full, a size-tiered table is also merged whole to drop what is
- * overwritten.
+ * When the disk fills, large files are divided while they still fit.
  *
  * Whoever runs several choices at once marks their files busy until what replaces them is there,
  * and runs nothing beside a major compaction; then the files of a level (but level 0) never
@@ -24,8 +23,9 @@
 typedef struct strategy_file {
     uint64_t generation, size;
     unsigned level;
-    bool busy;      /* in a compaction already */
-    bool set_aside; /* could not be read: never chosen, but what it holds may be shadowed */
+    bool busy;         /* in a compaction already */
+    bool set_aside;    /* could not be read: never chosen, but what it holds may be shadowed */
+    bool is_divisible; /* no partition has half of it */
     int64_t min_timestamp, max_timestamp;
     uint32_t max_local_deletion_s; /* when the last thing in it expires; NO_DELETION_TIME: never */
     double droppable;              /* share of tombstones that gc_grace has released, 0 to 1 */

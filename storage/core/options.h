@@ -124,7 +124,17 @@ typedef struct storage_options {
     void *watch_arg;
     uint64_t shard_bytes; /* the size of a shard (files/shards.h); 0: by data and free space */
     unsigned max_open_sstables; /* that keep a descriptor; 0: all */
+    uint64_t reserve_bytes;     /* of the data disk (flush/space.h); 0: writes may fill it */
 } storage_options;
+#define RESERVE_AUTO UINT64_MAX /* by the node's data */
+
+/* The order in which writes are refused when the disk is full. */
+typedef enum write_priority {
+    PRIORITY_DATA,
+    PRIORITY_TRANSIENT, /* Paxos and the batch log, which deletions may need too */
+    PRIORITY_DELETION,
+    PRIORITY_ESSENTIAL /* the node's own state and the schema, which are never refused */
+} write_priority;
 
 /* What a table wants of its SSTables; defaults until set. Thread: worker 0. */
 typedef struct storage_table_options {
@@ -133,6 +143,7 @@ typedef struct storage_table_options {
     tombstone_gc tombstone_gc;
     int32_t flush_period_ms; /* what is older is flushed; 0: only when memory or log want it */
     bool skip_backups;       /* its flushed files are no incremental backups */
+    write_priority priority;
     compaction_params compaction;
     compression_params compression;
     caching_params caching;

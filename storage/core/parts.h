@@ -31,12 +31,16 @@ struct storage {
     struct fifo_cache *hot_rows;        /* read/read_row.c; NULL: none */
     struct cache_keeper *keeper;
     struct flushing *flushing;
+    struct space *space;
     struct snapshots *snapshots;
     struct compactor *compactor;
     struct attached *attached;
     struct strays *strays;   /* maintenance/import.c */
     struct restore *restore; /* NULL for files at rest */
     struct writers *writers;
+    struct {
+        uint64_t bytes, wanted;
+    } spare;                            /* files/spare.c */
     uint64_t replayed;                  /* mutations, when it was opened */
     bool had_damaged_log, has_torn_log; /* losses.h */
     atomic_int purge_holds;             /* storage_hold_purges, for all tables */

@@ -7,6 +7,7 @@ enum {
     SHARDS_OF_DATA = 256, /* a merge of four runs then needs under 2 % of the node's data */
     SHARDS_OF_FREE = 64,
     SHARDS_OF_FREE_WITH_GRAPHS = 8,
+    LEVEL_FILES_OF_DISK = 128,
     COUNT_MAX = 1 << 16,
     TIGHT_MIN_BYTES = 256 << 10,
     ROOMY_MIN_BYTES = 8 << 20,
@@ -48,17 +49,18 @@ unsigned shards_count_unified(const shard_params *p, uint64_t run_bytes)
 
 /* Only the large merges of the default strategy are divided ahead of need. Flushes and time windows
  * stay whole while there is space, and so do tables with indexes, whose queries visit each
- * file. Leveled compaction bounds its files by itself. */
+ * file. Leveled compaction bounds its files by itself, unless the disk is small. */
 shard_rule shards_choose_rule(const storage *s, const storage_table *t, run_estimate run)
 {
     const compaction_params *p = &t->options.compaction;
+    uint64_t least = MIN(MAX(run.disk.data / SHARDS_OF_DATA, TIGHT_MIN_BYTES), MAX_BYTES);
+    uint64_t of_disk = run.disk.data / LEVEL_FILES_OF_DISK + run.disk.free / LEVEL_FILES_OF_DISK;
     if (p->strategy == STRATEGY_LEVELED)
-        return SHARDS_NONE;
+        return run.is_flush ? SHARDS_NONE : (shard_rule){1, MAX(least, of_disk)};
     shard_rule rule = {shards_count_unified(&p->shards, run.bytes), s->o.shard_bytes};
     if (rule.max_bytes)
         return rule;
     bool is_indexed = t->has_graphs || t->indexers.n;
-    uint64_t least = MIN(MAX(run.disk.data / SHARDS_OF_DATA, TIGHT_MIN_BYTES), MAX_BYTES);
     rule.max_bytes =
         MAX(least, run.disk.free / (t->has_graphs ? SHARDS_OF_FREE_WITH_GRAPHS : SHARDS_OF_FREE));
     if (p->shards.base_count) /* a node's ranges may lie in few of the equal shards */

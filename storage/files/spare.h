@@ -1,8 +1,7 @@
-/* spare.h: a little space set aside in the data directory, for what frees space.
+/* spare.h: the file <data>/SPARE, which holds space for the work that frees space.
  *
- * TRUNCATE, DROP and the snapshots before them need some blocks themselves: a manifest edit, a
- * directory. On a full disk the file <data>/SPARE is given up for them, and made again when there
- * is room.
+ * Another program may fill the disk at any time. The node then deletes the file, and makes it again
+ * when there is room (flush/space.h).
  *
  * Thread:  worker 0.
  * Suspend: spare_keep, spare_try_again.
@@ -10,9 +9,12 @@
 #pragma once
 #include "storage/core/parts.h"
 
-void co_fn spare_keep(storage *s);
-/* When there is next to no other space. */
+/* Makes the file with about this size, and at least 1 MiB. */
+void co_fn spare_keep(storage *s, uint64_t bytes);
+uint64_t spare_bytes(const storage *s); /* 0: there is none */
+void spare_give_up(storage *s);
+/* The same, if there is next to no other space. */
 void spare_give(storage *s);
-/* Something found no space all the same, for others were faster: gives up the spare file, or waits
- * until a flush that failed has given back what it took. False: tried often enough. */
+/* After ERR_NO_SPACE: gives up the file, or waits until a flush that failed has given back what it
+ * took. False: it was tried often enough. */
 bool co_fn spare_try_again(storage *s, unsigned *tries);

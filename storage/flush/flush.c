@@ -17,6 +17,7 @@
 #include "storage/core/failure.h"
 #include "storage/files/publish.h"
 #include "storage/flush/flush_internal.h"
+#include "storage/flush/space.h"
 #include "storage/log/commitlog.h"
 
 enum { WRITERS_US = 500 };
@@ -36,6 +37,8 @@ struct flushing *flushing_new(env *e, const storage_options *o, const flush_hook
         co_event_init(&f->gates[i].space);
     }
     pressure_init(&f->pressure, o);
+    f->open_below = f->pressure.flush_at;
+    f->disk_open_below = UINT64_MAX;
     co_event_init(&f->flusher.wanted);
     return f;
 }
@@ -250,5 +253,6 @@ int flush_table(storage *s, storage_table *t, err_info *err)
         commitlog_give_back(s->log, s->env);
     flusher_wake(s); /* whom it wakes finds the log discarded */
     flush_discard_log(s);
+    space_measure(s);
     return failure_report(s, r, &why, err);
 }

@@ -11,6 +11,7 @@ typedef struct pressure {
     slabs slabs;                /* it is taken from */
     uint64_t most;              /* memory may not exceed it */
     uint64_t flush_at, full_at; /* pressure.h */
+    _Atomic uint64_t due_at;    /* flush_at, or less if the disk is short of space */
     _Atomic uint64_t stuck;     /* in tables whose flushes fail */
     atomic_bool awaited;        /* pressure_await */
 } pressure;
@@ -35,7 +36,10 @@ typedef struct flusher {
 struct flushing {
     unsigned magic;
     unsigned n_gates;
-    atomic_int pause_us; /* of every write; gate.c */
+    /* gate.c */
+    _Atomic uint64_t open_below; /* writes pass at once while the memtables have less memory */
+    uint64_t disk_open_below;    /* what the disk allows of that; worker 0 */
+    atomic_int pause_us;         /* of every write */
     pressure pressure;
     write_gate *gates; /* [worker] */
     flusher flusher;

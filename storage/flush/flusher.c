@@ -8,6 +8,7 @@
 #include "base/log_history.h"
 #include "runtime/rare_path.h"
 #include "storage/flush/flush_internal.h"
+#include "storage/flush/space.h"
 #include "storage/log/commitlog.h"
 
 enum { RETRY_MAX_S = 60, LOOK_AGAIN_US = 10000 };
@@ -166,6 +167,8 @@ static void co_fn run_flusher(void *arg)
     storage *s = arg;
     while (!background_is_stopping(&s->tasks)) {
         bool for_memory;
+        if (s->log && (commitlog_is_over(s->log) || commitlog_refuses(s->log)))
+            space_measure(s);
         pressure_measure_stuck(s);
         storage_table *t = next_to_flush(s, &for_memory);
         if (t)
@@ -212,6 +215,8 @@ void flush_soon(storage *s, storage_table *t, env *e)
 void flusher_check(storage *s, env *e)
 {
     const pressure *p = &s->flushing->pressure;
-    if ((pressure_used(p) > p->flush_at && pressure_is_due(p)) || is_due_early())
+    if ((pressure_used(p) > atomic_load_explicit(&p->due_at, memory_order_relaxed) &&
+         pressure_is_due(p)) ||
+        is_due_early())
         flusher_request(s, e);
 }

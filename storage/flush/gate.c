@@ -1,6 +1,9 @@
 /* gate.c: writers are held up when memory is short, or when compactions cannot keep up. See
  * pressure.h. */
+#include <sys/param.h>
+
 #include "storage/flush/flush_internal.h"
+#include "storage/flush/space.h"
 
 #define SLOW_FROM 0.25 /* of the way: a pause costs a request more than its time */
 
@@ -75,13 +78,13 @@ static int co_fn admit_slowly(storage *s, const request *rq, const mutation *con
     if (level < 1 && pause_at(level) > pause)
         pause = pause_at(level);
     write_gate *g = &s->flushing->gates[rq->env->worker];
-    if (pause == 0 && level < 1 && !g->gate.held)
-        return 0;
     g->held++;
-    if (pause > 0)
+    if (pause > 0 && space_priority_of(s, ms, n) < PRIORITY_ESSENTIAL)
         env_sleep_us(rq->env, pause);
     if (pressure_is_full(s) || g->gate.held)
         r = wait_for_memory(s, rq, ms, n);
+    if (r == 0)
+        r = space_admit(s, rq, ms, n);
     g->held--;
     return r;
 }
@@ -89,8 +92,8 @@ static int co_fn admit_slowly(storage *s, const request *rq, const mutation *con
 int gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n)
 {
     const struct flushing *f = s->flushing;
-    bool open = pressure_used(&f->pressure) <= f->pressure.flush_at &&
-                atomic_load_explicit(&f->pause_us, memory_order_relaxed) == 0;
+    bool open =
+        pressure_used(&f->pressure) < atomic_load_explicit(&f->open_below, memory_order_relaxed);
     return __builtin_expect(open, 1) ? 0 : admit_slowly(s, rq, ms, n);
 }
 
@@ -130,8 +133,25 @@ void gate_open(storage *s)
             env_post(f->gates[i].env, wake_writer, &f->gates[i]);
 }
 
+static void update_opening(struct flushing *f)
+{
+    f->open_below = f->pause_us ? 0 : MIN(f->pressure.flush_at, f->disk_open_below);
+}
+
 int gate_slow_down(storage *s, int pause_us)
 {
     must(pause_us >= 0);
-    return atomic_exchange(&s->flushing->pause_us, pause_us);
+    const int before = atomic_exchange(&s->flushing->pause_us, pause_us);
+    update_opening(s->flushing);
+    return before;
+}
+
+void gate_limit(storage *s, uint64_t open_below, uint64_t due_at)
+{
+    struct flushing *f = s->flushing;
+    f->disk_open_below = open_below;
+    f->pressure.due_at = MIN(f->pressure.flush_at, due_at);
+    update_opening(f);
+    if (pressure_is_due(&f->pressure))
+        flusher_request(s, s->env);
 }

@@ -8,6 +8,7 @@ void pressure_init(pressure *p, const storage_options *o)
     p->memory.slabs = &p->slabs;
     p->most = o->memtable_bytes;
     p->flush_at = (uint64_t)((double)o->memtable_bytes * o->memtable_cleanup);
+    p->due_at = p->flush_at;
     p->full_at = o->memtable_bytes - p->flush_at;
     if (p->full_at <= p->flush_at)
         p->full_at = p->flush_at + 1;
@@ -48,7 +49,7 @@ bool pressure_is_due(const pressure *p)
 {
     uint64_t sealed = atomic_load_explicit(&p->memory.sealed, memory_order_relaxed);
     uint64_t open = minus(pressure_used(p), sealed);
-    return open > pressure_scale(p, p->flush_at) || (open > 0 && pressure_used(p) >= p->most);
+    return open > pressure_scale(p, p->due_at) || (open > 0 && pressure_used(p) >= p->most);
 }
 
 bool pressure_is_full(const storage *s)
@@ -70,6 +71,12 @@ void pressure_await(storage *s, bool on)
 uint64_t pressure_used_bytes(const storage *s)
 {
     return pressure_used(&s->flushing->pressure);
+}
+
+uint64_t pressure_unwritten_bytes(const storage *s)
+{
+    const pressure *p = &s->flushing->pressure;
+    return minus(pressure_used(p), p->memory.written);
 }
 
 /* ---- tables ---- */

@@ -26,6 +26,7 @@ bool pressure_is_felt(const storage *s); /* flushes hurry, or writers wait */
 /* Does somebody wait for all flushes, and nobody write meanwhile? Then they hurry, too. */
 void pressure_await(storage *s, bool on);
 uint64_t pressure_used_bytes(const storage *s);
+uint64_t pressure_unwritten_bytes(const storage *s); /* of those, in no file yet */
 
 /* ---- the writers: gate.c ---- */
 /* Before a write: lets it pass, later or not at all when memory is short. */
@@ -38,6 +39,9 @@ int co_fn gate_wait(storage *s, err_info *err);
 void gate_open(storage *s);
 /* Every write pauses so long from now on: compactions cannot keep up. Gives how long it was. */
 int gate_slow_down(storage *s, int pause_us);
+/* Worker 0: the memtables' memory from which writes ask space_admit, and at which a flush is due.
+ */
+void gate_limit(storage *s, uint64_t open_below, uint64_t due_at);
 
 /* ---- what to flush next: flusher.c ---- */
 /* Begins; ends when the storage closes. Worker 0. */

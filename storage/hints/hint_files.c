@@ -174,7 +174,8 @@ static void hint_file_give_up(hint_store *s, hint_target *t)
 static int check_space(const hint_store *s, size_t more, err_info *err)
 {
     uint64_t free;
-    if (env_free_space(s->env, s->o.dir, &free, NULL) < 0 || free >= more + LEAVE_BYTES)
+    const uint64_t leave = LEAVE_BYTES + (s->o.reserve ? s->o.reserve(s->o.pressure_arg) : 0);
+    if (env_free_space(s->env, s->o.dir, &free, NULL) < 0 || free >= more + leave)
         return 0;
     return err_set(err, ERR_NO_SPACE, "no space left in %s for hints", s->o.dir);
 }

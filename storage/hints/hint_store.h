@@ -29,6 +29,8 @@ typedef struct hint_store_options {
     bool compress;
     void (*on_pressure)(void *arg); /* any thread: it has risen */
     void *pressure_arg;
+    /* Any thread, with pressure_arg: the free space that hints must leave. May be NULL. */
+    uint64_t (*reserve)(void *arg);
 } hint_store_options;
 
 int co_fn hint_store_open(env *e, const hint_store_options *o, hint_store **ret, err_info *err);

@@ -16,13 +16,24 @@ static uint64_t full_bytes(const commitlog_options *o, unsigned n_streams)
     return MIN(o->segment_bytes, MAX(share, 2ULL * SEGMENT_SPARE) - SEGMENT_SPARE);
 }
 
+void commitlog_set_limit(commitlog *l, uint64_t bytes)
+{
+    uint64_t segment = l->usual_full_bytes;
+    while (bytes < l->o.total_bytes && segment > bytes / 8 / l->n_streams &&
+           segment > SEGMENT_SPARE)
+        segment /= 2;
+    l->total_bytes = MIN(bytes, l->o.total_bytes);
+    l->full_bytes = segment;
+}
+
 commitlog *commitlog_new(env *e, const commitlog_options *o)
 {
     commitlog *l = xzalloc(sizeof *l);
     l->magic = MAGIC;
     l->o = *o;
     l->n_streams = e->workers;
-    l->full_bytes = full_bytes(o, l->n_streams);
+    l->usual_full_bytes = full_bytes(o, l->n_streams);
+    commitlog_set_limit(l, UINT64_MAX);
     l->streams = xzalloc(l->n_streams * sizeof *l->streams);
     l->appended = xzalloc_apart(l->n_streams * sizeof *l->appended);
     l->next_id = o->first_segment;
@@ -378,16 +389,18 @@ uint64_t commitlog_unarchived_bytes(commitlog *l, uint64_t except, uint64_t *ret
 
 /* The most that the streams reserve ahead of their records: each makes its next segment when the
  * current one is half full. */
-static uint64_t reserved_ahead(const commitlog *l)
+static uint64_t reserved_ahead(const commitlog *l, uint64_t total_bytes)
 {
-    return MIN(l->n_streams * (l->full_bytes * 3 / 2 + SEGMENT_SPARE * 2ULL), l->o.total_bytes / 2);
+    const uint64_t ahead = l->n_streams * (l->full_bytes * 3 / 2 + SEGMENT_SPARE * 2ULL);
+    return MIN(ahead, total_bytes / 2);
 }
 
 /* A closed segment counts with the space that it still reserves. One that has ended nearly empty
  * counts as a part of a full one, which bounds their number. */
 bool commitlog_lacks_room(commitlog *l, uint64_t more)
 {
-    uint64_t bytes = commitlog_bytes(l) + more, allowed = l->o.total_bytes - reserved_ahead(l);
+    const uint64_t total = l->total_bytes;
+    uint64_t bytes = commitlog_bytes(l) + more, allowed = total - reserved_ahead(l, total);
     uint64_t least = l->o.segment_bytes / LEAST_PART;
     pthread_mutex_lock(&l->lock);
     for (size_t i = 0; i < l->closed.n; i++) {
@@ -420,4 +433,9 @@ uint64_t commitlog_bytes(const commitlog *l)
 bool commitlog_refuses(const commitlog *l)
 {
     return atomic_load(&l->refusing) || atomic_load(&l->full);
+}
+
+bool commitlog_is_newly_full(const commitlog *l, const env *e)
+{
+    return l->streams[e->worker] && log_stream_is_newly_full(l->streams[e->worker]);
 }

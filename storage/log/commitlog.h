@@ -48,7 +48,7 @@ typedef struct commitlog_options {
     failure_policy policy;
     void (*on_failure)(void *arg, failure_policy policy, const err_info *why);
     void *failure_arg;
-    void (*on_pressure)(void *arg, env *e); /* total_bytes exceeded; any worker */
+    void (*on_pressure)(void *arg, env *e); /* it is too large, or lacks space; any worker */
     void *pressure_arg;
     bool mark_times;                      /* write time marks (segment.h) */
     bool archive;                         /* keep what is not archived */
@@ -117,6 +117,8 @@ uint64_t commitlog_segment_bytes(commitlog *l, uint64_t id);
 /* Least id of a finished segment that only flushes are missing for, 0 when there is none. */
 uint64_t commitlog_oldest(commitlog *l);
 uint64_t commitlog_bytes(const commitlog *l);
+/* Lowers total_bytes, and with it the size of the next segments, for a disk with little space. */
+void commitlog_set_limit(commitlog *l, uint64_t bytes);
 /* The records and the space reserved for further ones exceed total_bytes. Segments that wait only
  * for archiving do not count. */
 bool commitlog_is_over(commitlog *l);
@@ -127,6 +129,8 @@ uint64_t commitlog_unarchived_count(commitlog *l);
 uint64_t commitlog_unarchived_bytes(commitlog *l, uint64_t except, uint64_t *ret_oldest);
 void commitlog_set_archived(commitlog *l, uint64_t id);
 bool commitlog_refuses(const commitlog *l);
+/* Whether this worker has only just run out of space. The node may be about to give it some. */
+bool commitlog_is_newly_full(const commitlog *l, const env *e);
 
 /* ---- commitlog_replay.c ---- */
 typedef struct commitlog_replay_result {

@@ -26,14 +26,15 @@ typedef struct log_segment {
     uint64_t id;
     char *path;
     file *file;
-    unsigned syncs;    /* under way, or about to be */
-    bool closed;       /* freed with the last of those */
-    bool given_up;     /* POLICY_IGNORE: failed */
-    uint64_t size;     /* with what is still in the buffer */
-    uint64_t written;  /* accepted by the file */
-    uint64_t synced;   /* known to be durable */
-    uint64_t reserved; /* space is set aside up to here; 0: this file system cannot */
-    bool fills;        /* with zeros: syncs are waited for */
+    unsigned syncs;      /* under way, or about to be */
+    bool closed;         /* freed with the last of those */
+    bool given_up;       /* POLICY_IGNORE: failed */
+    uint64_t full_bytes; /* it ends at this size, unless its first record is larger */
+    uint64_t size;       /* with what is still in the buffer */
+    uint64_t written;    /* accepted by the file */
+    uint64_t synced;     /* known to be durable */
+    uint64_t reserved;   /* space is set aside up to here; 0: this file system cannot */
+    bool fills;          /* with zeros: syncs are waited for */
 } log_segment;
 
 typedef struct log_stream {
@@ -62,6 +63,7 @@ typedef struct log_stream {
     bool torn;          /* `pending` found no space, a part of it may be in the file */
     bool wants_next;    /* there was none for the next segment */
     bool waits_for_space;
+    int64_t full_since_us;
     int failed;
     err_info why;
     background tasks;
@@ -77,8 +79,10 @@ typedef struct appended_bytes {
 struct commitlog {
     unsigned magic;
     commitlog_options o;
-    uint64_t full_bytes; /* a segment ends at this size, unless its first record is larger */
-    unsigned n_streams;  /* the workers'; one more for old segments */
+    _Atomic uint64_t total_bytes; /* of the options, or commitlog_set_limit */
+    _Atomic uint64_t full_bytes;  /* of new segments */
+    uint64_t usual_full_bytes;    /* without that limit */
+    unsigned n_streams;           /* the workers'; one more for old segments */
     log_stream **streams;
     appended_bytes *appended;        /* by stream */
     _Atomic uint64_t next_id, bytes; /* bytes: with those above, modulo 2^64, the log's size */
@@ -116,6 +120,7 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err);
  * already, for then only a dead file system could refuse. */
 int co_fn log_stream_wait_handed(log_stream *s, uint64_t mark, err_info *err);
 log_stream *log_stream_close(log_stream *s); /* co_fn; returns NULL */
+bool log_stream_is_newly_full(const log_stream *s);
 /* What is buffered goes to the file, or the reason why not. */
 int log_stream_hand_over(log_stream *s, err_info *err);
 /* The file could not be written or synced: the policy acts. Returns the code. */

@@ -27,10 +27,10 @@ log_segment *log_segment_free(log_segment *g)
     return NULL;
 }
 
-/* What a segment's file is made with. */
+/* What a segment's file is made with, unless the disk is short of space. */
 static uint64_t usual_bytes(const commitlog *l)
 {
-    return l->full_bytes + SEGMENT_SPARE;
+    return l->usual_full_bytes + SEGMENT_SPARE;
 }
 
 static int reserve(log_segment *g, uint64_t bytes, err_info *err)
@@ -106,7 +106,10 @@ void log_segment_remove_idle(commitlog *l, env *e)
 /* False: there is no such file, or it was of no use. */
 static bool begin_in_idle(commitlog *l, env *e, unsigned stream, log_segment *g)
 {
-    uint64_t id = g->fills ? take_idle(l) : 0;
+    const bool is_usual = g->full_bytes == l->usual_full_bytes;
+    if (!is_usual)
+        log_segment_remove_idle(l, e);
+    uint64_t id = g->fills && is_usual ? take_idle(l) : 0;
     if (!id)
         return false;
     autofree char *idle = idle_path(l, id);
@@ -129,11 +132,11 @@ static bool begin_in_idle(commitlog *l, env *e, unsigned stream, log_segment *g)
 
 /* ---- making one ---- */
 
-static int begin_in_new(commitlog *l, env *e, unsigned stream, log_segment *g, err_info *err)
+static int begin_in_new(env *e, unsigned stream, log_segment *g, err_info *err)
 {
     int r = env_open(e, g->path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &g->file, err);
     if (r == 0)
-        r = reserve(g, usual_bytes(l), err);
+        r = reserve(g, g->full_bytes + SEGMENT_SPARE, err);
     return r == 0 ? log_segment_write_header(g, stream, false, err) : r;
 }
 
@@ -143,8 +146,9 @@ int log_segment_create(commitlog *l, env *e, unsigned stream, log_segment **ret,
     log_segment *g = xzalloc(sizeof *g);
     g->id = atomic_fetch_add(&l->next_id, 1);
     g->path = commitlog_path(l->o.dir, g->id);
+    g->full_bytes = l->full_bytes;
     g->fills = l->o.sync != SYNC_PERIODIC;
-    int r = begin_in_idle(l, e, stream, g) ? 0 : begin_in_new(l, e, stream, g, err);
+    int r = begin_in_idle(l, e, stream, g) ? 0 : begin_in_new(e, stream, g, err);
     if (r == 0)
         r = env_sync_dir(e, l->o.dir, err);
     if (r < 0) {

@@ -15,6 +15,8 @@ enum {
     COPY_BYTES = (64 << 10) - BUFFER_HEADER, /* a record beyond them is written at once */
     KEPT_MAX = 2 << 20,                      /* larger buffers are freed after use */
     RETRY_US = 1000000,
+    FIRST_RETRY_US = 50000,
+    NEWLY_FULL_US = 500000,
     MAX_BATCH = 1 << 30,
     AHEAD_BYTES = 384,      /* of the buffer are sent for while a record is made */
     BESIDE_VALUE = 64 << 10 /* so that a value of half a segment fits a mutation */
@@ -125,10 +127,16 @@ static int regain_space(log_stream *s)
     return 0;
 }
 
+bool log_stream_is_newly_full(const log_stream *s)
+{
+    return s->full && env_mono_us(s->env) - s->full_since_us < NEWLY_FULL_US;
+}
+
 static void log_stream_wait_for_space(void *arg)
 {
     log_stream *s = arg;
-    while (s->full && background_sleep_us(&s->tasks, RETRY_US))
+    while (s->full &&
+           background_sleep_us(&s->tasks, log_stream_is_newly_full(s) ? FIRST_RETRY_US : RETRY_US))
         regain_space(s);
     if (!s->full)
         log_info(s->env->log, "Commit log: space is available again; accepting writes");
@@ -144,7 +152,10 @@ static void run_out_of_space(log_stream *s, const err_info *why)
     log_error(s->env->log, "Commit log: %s; writes are refused until there is space", why->text);
     REACHED("the commit log runs out of space");
     s->waits_for_space = true;
+    s->full_since_us = env_mono_us(s->env);
     atomic_fetch_add(&s->log->full, 1);
+    if (s->log->o.on_pressure)
+        s->log->o.on_pressure(s->log->o.pressure_arg, s->env);
     background_spawn(&s->tasks, log_stream_wait_for_space, s);
 }
 
@@ -159,7 +170,7 @@ static int no_space(log_stream *s, err_info *err)
 static void open_copy(log_stream *s)
 {
     err_info why;
-    size_t capacity = MIN(COPY_BYTES, s->log->full_bytes);
+    size_t capacity = MIN(COPY_BYTES, s->log->usual_full_bytes);
     autofree char *path = buffer_file_path(s->log->o.dir, s->current->id);
     if (buffer_file_open(&s->copy, s->env, path, capacity, &why) == 0 || s->copy_failure_logged)
         return;
@@ -271,7 +282,7 @@ static bool fits_spare(const log_stream *s, size_t n)
 static int make_room(log_stream *s, size_t n, bool urgent, err_info *err)
 {
     log_segment *g = s->current;
-    uint64_t limit = s->log->full_bytes;
+    uint64_t limit = g ? g->full_bytes : 0;
     bool fits = g && (g->size == SEGMENT_HEADER || g->size + n + RECORD_HEADER <= limit);
     if (!fits || (g->size > limit / 256 && g->size > SEGMENT_HEADER &&
                   SURPRISE("a commit log segment ends early"))) {

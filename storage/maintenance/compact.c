@@ -28,7 +28,8 @@ static int compact_all(storage *s, storage_table *t, bool split, err_info *err)
     arena_init(&a, 4096);
     strategy_choice *choices;
     const strategy_file *files = compactor_files(s, t, v, &a);
-    unsigned n = strategy_major(&t->options.compaction, files, v->n_sstables, &a, &choices);
+    const compaction_params params = compactor_params(s, t);
+    unsigned n = strategy_major(&params, files, v->n_sstables, &a, &choices);
     compaction_plan *plans = arena_array(&a, compaction_plan, n);
     for (unsigned i = 0; i < n; i++) {
         plans[i] = compactor_plan(v, &choices[i], &a);
@@ -77,6 +78,16 @@ static int compact_some(storage *s, storage_table *t, const file_choice *choice,
     return r;
 }
 
+static int compact_chosen(storage *s, storage_table *t, const file_choice *choice, err_info *err)
+{
+    compactor_hold(s, t);
+    int r = t->dropped       ? 0
+            : choice->wanted ? compact_some(s, t, choice, err)
+                             : compact_all(s, t, choice->split, err);
+    compactor_release(s, t);
+    return r;
+}
+
 static int flush_and_compact(storage *s, const uuid *table, const file_choice *choice,
                              err_info *err)
 {
@@ -84,14 +95,11 @@ static int flush_and_compact(storage *s, const uuid *table, const file_choice *c
     storage_table *t = table_find(s, table);
     TABLE_HOLD(t, s->env);
     int r = t ? flush_table(s, t, err) : 0;
-    if (!t || r < 0)
+    if (!t || (r < 0 && r != ERR_NO_SPACE))
         return r;
-    compactor_hold(s, t);
-    if (!t->dropped)
-        r = choice->wanted ? compact_some(s, t, choice, err)
-                           : compact_all(s, t, choice->split, err);
-    compactor_release(s, t);
-    return r;
+    if (r < 0 && (r = compact_chosen(s, t, choice, err)) == 0) /* which may make room for it */
+        r = flush_table(s, t, err);
+    return r < 0 ? r : compact_chosen(s, t, choice, err);
 }
 
 int storage_compact(storage *s, const uuid *table, err_info *err)

@@ -80,7 +80,7 @@ static int co_fn salvage_run(storage *s, storage_table *t, salvage *x, err_info 
                    .done_bytes = &x->scrub.done_bytes,
                    .total_bytes = st->data_bytes};
     file_work_begin(s, &w);
-    int r = x->scrub.dry ? 0 : file_work_reserve(&w, sstable_size(x->scrub.file), err);
+    int r = x->scrub.dry ? 0 : file_work_reserve(&w, sstable_size(x->scrub.file), true, err);
     if (r == 0)
         r = file_work_run(&w, salvage_step, x, err);
     file_work_end(&w);

@@ -11,6 +11,7 @@
 #include "storage/files/publish.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
+#include "storage/flush/space.h"
 #include "storage/sstable/block_run.h"
 
 struct intake {
@@ -237,6 +238,10 @@ static int co_fn put_page(intake *x, bytes page, void (*job)(void *arg), err_inf
     }
     if (!page.n)
         return 0;
+    if (x->table->options.priority == PRIORITY_DATA && space_check_growth(s, page.n, err) < 0) {
+        intake_drop(x);
+        return ERR_NO_SPACE;
+    }
     publish_name_directory(s, x->table);
     x->options = x->table->options;
     x->page = page;

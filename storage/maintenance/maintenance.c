@@ -3,7 +3,7 @@
 #include "storage/maintenance/maintenance.h"
 
 #include "storage/attached/attached.h"
-#include "storage/compaction/compaction.h"
+#include "storage/compaction/garbage.h"
 #include "storage/core/failure.h"
 #include "storage/files/files.h"
 #include "storage/files/publish.h"
@@ -54,22 +54,42 @@ static bool is_chosen(rewrite_choice c, const storage_table *t, const compaction
            (!c.created_until_s || sstable_get_stats(x)->created_s <= c.created_until_s);
 }
 
-/* Rewrites each chosen file into one of the same level. */
+static int co_fn rewrite_one(storage *s, storage_table *t, const compaction_plan *like, sstable *x,
+                             err_info *err)
+{
+    if (like->kind == COMPACTION_GARBAGE)
+        return garbage_collect(s, t, x, like->shadow_cells, err);
+    compaction_plan p = *like;
+    p.inputs = &x;
+    p.n_inputs = 1;
+    p.level = sstable_level(x);
+    return compaction_run(s, t, &p, err);
+}
+
+/* Rewrites each chosen file into one of the same level. One that does not fit is tried again after
+ * the others, which may free the space. */
 static int rewrite_each(storage *s, storage_table *t, const compaction_plan *like,
                         rewrite_choice choice, err_info *err)
 {
     compactor_hold(s, t);
     sstable_list files = file_list_take(t);
     int r = 0;
-    for (size_t i = 0; i < files.n; i++) {
-        compaction_plan p = *like;
-        p.inputs = &files.p[i];
-        p.n_inputs = 1;
-        p.level = sstable_level(files.p[i]);
-        if (r == 0 && !t->dropped && is_chosen(choice, t, &p, files.p[i]))
-            r = compaction_run(s, t, &p, err);
-        file_list_release(s, p.inputs, 1);
+    for (size_t before = SIZE_MAX; r == 0 && files.n && files.n < before;) {
+        before = files.n;
+        files.n = 0;
+        for (size_t i = 0; i < before; i++) {
+            sstable *x = files.p[i];
+            const bool is_wanted = r == 0 && !t->dropped && is_chosen(choice, t, like, x);
+            const int one = is_wanted ? rewrite_one(s, t, like, x, err) : r;
+            if (one == ERR_NO_SPACE)
+                files.p[files.n++] = x;
+            else
+                file_list_release(s, &x, 1);
+            r = one == ERR_NO_SPACE ? r : one;
+        }
     }
+    r = r == 0 && files.n ? ERR_NO_SPACE : r;
+    file_list_release(s, files.p, files.n);
     vec_done(&files);
     compactor_release(s, t);
     return r;
@@ -196,8 +216,10 @@ int storage_cleanup_step(storage *s, cleanup_cursor *c, err_info *err)
     TABLE_HOLD(t, s->env);
     sstable *x = t && !t->dropped ? next_file(t, c->generation) : NULL;
     if (!x)
-        return 0;
+        return c->lacks_space ? ERR_NO_SPACE : 0;
     int r = clean_file(s, t, c, x, err);
+    c->lacks_space |= r == ERR_NO_SPACE;
+    r = r == ERR_NO_SPACE ? 0 : r;
     if (r == 0)
         c->generation = sstable_generation(x);
     file_list_release(s, &x, 1);
@@ -264,61 +286,13 @@ int storage_recompress(storage *s, const uuid *table, err_info *err)
 
 /* ---- garbage ---- */
 
-/* Can the other have deleted or overwritten something of it? */
-static bool may_have_deleted_of(partitioner p, const sstable *other, const sstable *x)
-{
-    partition_span a = partitions_of(p, other), b = partitions_of(p, x);
-    return sstable_get_stats(other)->max_timestamp >= sstable_get_stats(x)->min_timestamp &&
-           bytes_cmp(a.first, b.last) <= 0 && bytes_cmp(b.first, a.last) <= 0;
-}
-
-/* What the table has beside the file by now: of what was rewritten before, the new files. Those
- * that cannot be read must not hold up the others. */
-static unsigned others_of(partitioner p, const table_version *v, const sstable *x, sstable **ret)
-{
-    unsigned n = 0;
-    for (unsigned i = 0; i < v->n_sstables; i++)
-        if (v->sstables[i] != x && !sstable_is_suspect(v->sstables[i]) &&
-            may_have_deleted_of(p, v->sstables[i], x))
-            ret[n++] = v->sstables[i];
-    return n;
-}
-
-static int collect_from(storage *s, storage_table *t, sstable *x, bool cells, err_info *err)
-{
-    table_version *v = table_files_ref(t);
-    sstable **others = xmalloc((v->n_sstables + 1) * sizeof *others);
-    compaction_plan p = {.kind = COMPACTION_GARBAGE,
-                         .inputs = &x,
-                         .n_inputs = 1,
-                         .level = sstable_level(x),
-                         .shadows = others,
-                         .n_shadows = others_of(s->o.partitioner, v, x, others),
-                         .shadow_cells = cells};
-    int r = compaction_run(s, t, &p, err);
-    free(others);
-    table_version_release(s, v);
-    return r;
-}
-
 int storage_collect_garbage(storage *s, const uuid *table, bool cells, err_info *err)
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
     TABLE_HOLD(t, s->env);
-    int r = 0;
-    if (!t)
-        return 0;
-    compactor_hold(s, t);
-    sstable_list files = file_list_take(t);
-    for (size_t i = 0; i < files.n; i++) {
-        if (r == 0 && !t->dropped && !sstable_is_suspect(files.p[i]))
-            r = collect_from(s, t, files.p[i], cells, err);
-        file_list_release(s, &files.p[i], 1);
-    }
-    vec_done(&files);
-    compactor_release(s, t);
-    return r;
+    const compaction_plan p = {.kind = COMPACTION_GARBAGE, .shadow_cells = cells};
+    return t ? rewrite_each(s, t, &p, (rewrite_choice){takes_any}, err) : 0;
 }
 
 /* ---- saving what can be read ---- */

@@ -63,6 +63,7 @@ typedef struct cleanup_cursor {
     const key_range *keep;
     unsigned n_keep;
     uint64_t generation;
+    bool lacks_space; /* a file was passed over, and the last step fails with ERR_NO_SPACE */
 } cleanup_cursor;
 int co_fn storage_cleanup_step(storage *s, cleanup_cursor *c, err_info *err);
 /* A node that starts with SSTables of format 1 only goes on writing that format, so that a start

@@ -28,6 +28,7 @@ struct snapshots *snapshots_free(struct snapshots *x)
 {
     must(!x->lock.held);
     vec_done(&x->spaces);
+    vec_done(&x->held);
     free(x);
     return NULL;
 }
@@ -153,6 +154,7 @@ static int take_version(storage *s, storage_table *t, const char *tag, int64_t e
         r = env_offload_job(s->env, POOL_LONG, do_take_snapshot, &j, err);
     while (r == ERR_NO_SPACE && spare_try_again(s, &tries));
     co_unlock(s->env, &s->snapshots->lock);
+    s->snapshots->changes++;
     table_version_unref(j.version);
     arena_done(&a);
     return r;
@@ -184,9 +186,42 @@ int snapshot_hold(storage *s, const uuid *table, table_version **ret, err_info *
     storage_table *t = table_find(s, table);
     TABLE_HOLD(t, s->env);
     int r = t ? flush_table(s, t, err) : 0;
-    if (r == 0)
-        *ret = t ? table_files_ref(t) : NULL;
-    return r;
+    if (r < 0)
+        return r;
+    table_version *v = *ret = t ? table_files_ref(t) : NULL;
+    for (unsigned i = 0; v && i < v->n_sstables; i++)
+        sstable_garbage(v->sstables[i])->holds++;
+    if (v)
+        vec_push(&s->snapshots->held, v);
+    return 0;
+}
+
+void co_fn snapshot_release(storage *s, table_version *v)
+{
+    struct snapshots *x = s->snapshots;
+    size_t at = x->held.n - 1;
+    while (x->held.p[at] != v)
+        at--;
+    x->held.p[at] = x->held.p[--x->held.n];
+    for (unsigned i = 0; i < v->n_sstables; i++)
+        sstable_garbage(v->sstables[i])->holds--;
+    table_version_release(s, v);
+}
+
+uint64_t snapshot_count_changes(const storage *s)
+{
+    return s->snapshots->changes;
+}
+
+uint64_t snapshot_held_bytes(const storage *s)
+{
+    uint64_t sum = 0;
+    for (size_t k = 0; k < s->snapshots->held.n; k++) {
+        const table_version *v = s->snapshots->held.p[k];
+        for (unsigned i = 0; i < v->n_sstables; i++)
+            sum += sstable_is_obsolete(v->sstables[i]) ? sstable_disk_bytes(v->sstables[i]) : 0;
+    }
+    return sum;
 }
 
 bool snapshot_exists(storage *s, const uuid *table, const char *tag)

@@ -30,9 +30,14 @@ int co_fn snapshot_take_with(storage *s, const uuid *table, const snapshot_optio
 bool snapshot_exists(storage *s, const uuid *table, const char *tag);
 
 /* A snapshot without links, which ends with the process: flushes the table and holds its SSTables
- * until table_version_release. *ret NULL: it has none. It lacks those that could not be opened. */
+ * until snapshot_release. *ret NULL: it has none. It lacks those that could not be opened. */
 struct table_version;
 int co_fn snapshot_hold(storage *s, const uuid *table, struct table_version **ret, err_info *err);
+void co_fn snapshot_release(storage *s, struct table_version *v);
+/* Grows whenever this node has taken or cleared a snapshot. */
+uint64_t snapshot_count_changes(const storage *s);
+/* The bytes of the held SSTables that their tables no longer have. */
+uint64_t snapshot_held_bytes(const storage *s);
 
 typedef struct snapshot_info {
     const char *keyspace, *table, *tag;

@@ -24,10 +24,12 @@ typedef struct table_space {
 typedef vec(table_space) table_spaces;
 
 struct snapshots {
-    co_mutex lock;          /* one is made or cleared at a time */
-    atomic_bool backups;    /* flushed files are linked into backups/ */
-    int64_t next_expiry_ms; /* 0: no snapshot expires */
-    bool expiring;          /* a coroutine waits for it */
+    co_mutex lock;                    /* one is made or cleared at a time */
+    atomic_bool backups;              /* flushed files are linked into backups/ */
+    int64_t next_expiry_ms;           /* 0: no snapshot expires */
+    bool expiring;                    /* a coroutine waits for it */
+    vec(struct table_version *) held; /* snapshot_hold */
+    uint64_t changes;
     table_spaces spaces;
     int64_t spaces_valid_until_us;
 };

@@ -4,7 +4,7 @@
 #include "base/hex.h"
 #include "base/must.h"
 #include "model/type/calendar.h"
-#include "storage/files/spare.h"
+#include "storage/flush/space.h"
 #include "storage/snapshot/snapshot_internal.h"
 #include "storage/table/table.h"
 
@@ -361,7 +361,9 @@ static int co_fn run_clear(storage *s, clear_job *j, err_info *err)
     co_lock(s->env, &s->snapshots->lock);
     int r = env_offload_job(s->env, POOL_LONG, do_clear, j, err);
     co_unlock(s->env, &s->snapshots->lock);
-    spare_keep(s);
+    s->snapshots->changes++;
+    space_measure(s);
+    space_try_again(s);
     return r;
 }
 

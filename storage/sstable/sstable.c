@@ -556,6 +556,17 @@ void sstable_set_origin(sstable *t, sstable_origin o)
     t->round = o.round;
 }
 
+garbage_notes *sstable_garbage(sstable *t)
+{
+    return &t->garbage;
+}
+
+uint64_t sstable_disk_bytes(const sstable *t)
+{
+    const sstable_attached *attached = t->attached;
+    return t->size + (attached ? attached->count_bytes(t) : 0);
+}
+
 void sstable_set_used(sstable *t, sstable_use use, bool used)
 {
     t->used[use] = used;

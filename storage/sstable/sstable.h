@@ -89,6 +89,7 @@ bool sstable_is_obsolete(const sstable *t);
 /* What a higher layer keeps with the file. It is released with the file's last reference. */
 typedef struct sstable_attached {
     void (*release)(struct sstable_attached *x, bool is_obsolete);
+    uint64_t (*count_bytes)(const sstable *of); /* on disk */
 } sstable_attached;
 void sstable_set_attached(sstable *t, sstable_attached *x); /* once */
 sstable_attached *sstable_get_attached(const sstable *t);   /* NULL: none */
@@ -118,6 +119,7 @@ void sstable_set_top(sstable *t, top_partitions *from);
 const top_partitions *sstable_get_top(const sstable *t);
 bool sstable_is_legacy(const sstable *t); /* of format 1 */
 uint64_t sstable_size(const sstable *t);
+uint64_t sstable_disk_bytes(const sstable *t); /* with what is attached */
 uint64_t sstables_size(sstable *const *files, size_t n);
 const char *sstable_path(const sstable *t);
 /* Where in the file the block begins that would hold the key, about. Not of one that rests. */
@@ -141,6 +143,16 @@ void sstable_set_origin(sstable *t, sstable_origin o);
 typedef enum sstable_use { USE_REWRITE, USE_MERGE, SSTABLE_USES } sstable_use;
 void sstable_set_used(sstable *t, sstable_use use, bool used);
 bool sstable_is_used(const sstable *t, sstable_use use);
+/* What worker 0 remembers for compaction/garbage.h. */
+typedef struct garbage_notes {
+    bool is_known, is_linked;
+    double share;
+    uint64_t files; /* of the table's version at the estimate */
+    int64_t estimated_us, links_valid_until_us;
+    uint64_t snapshots; /* snapshot_count_changes at the last look at its links */
+    unsigned holds;     /* snapshot_hold */
+} garbage_notes;
+garbage_notes *sstable_garbage(sstable *t);
 uint64_t sstable_bloom_bytes(const sstable *t); /* in the file */
 uint64_t sstable_index_bytes(const sstable *t); /* in memory, without pages; 0: it rests. About */
 /* Gives back the memory of index and filter until somebody reads the file. Nobody may use it yet.

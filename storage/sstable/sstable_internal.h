@@ -45,6 +45,7 @@ struct sstable {
     atomic_uint level;
     _Atomic uint64_t run, round;
     bool used[SSTABLE_USES];
+    garbage_notes garbage;
     _Atomic(file *) file;    /* NULL: it is opened for each read */
     atomic_int *descriptors; /* see sstable_source; `file` counts */
     lru_cache *cache;

@@ -132,6 +132,7 @@ static storage_table *table_new(storage *s, const uuid *id)
     t->id = *id;
     t->dropped = map_get(&s->tables->dropped_ids, uuid_bytes(id));
     t->options = storage_table_defaults();
+    t->priority = PRIORITY_ESSENTIAL;
     t->cached_keys = t->options.caching.keys;
     table_users_init(t, s->env->workers);
     co_mutex_init(&t->round_lock);
@@ -214,6 +215,7 @@ void table_set_options(storage_table *t, const storage_table_options *o)
     t->options = *o;
     atomic_store(&t->cached_rows, o->caching.rows_per_partition);
     atomic_store(&t->cached_keys, o->caching.keys);
+    atomic_store(&t->priority, o->priority);
     table_unlock(t);
 }
 

@@ -44,6 +44,7 @@ typedef struct storage_table {
     char *directory;              /* relative to the data directory, NULL until known; worker 0 */
     _Atomic uint32_t cached_rows; /* of its options, for readers: caching.rows_per_partition, */
     atomic_bool cached_keys;      /* .keys */
+    atomic_int priority;          /* .priority, for writers; essential until they are set */
     _Atomic int64_t repaired_s;   /* storage_set_repaired */
     _Atomic int64_t purged_s;     /* see storage_table_stats */
     atomic_int purge_holds;       /* table_add_purge_holds */

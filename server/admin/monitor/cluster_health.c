@@ -7,7 +7,7 @@
 #include "server/backup/backup.h"
 #include "server/membership/founding.h"
 
-enum { DISK_WARNING_PERCENT = 80, DISK_CRITICAL_PERCENT = 95 };
+enum { DISK_CRITICAL_PERCENT = 95 };
 enum { EVIDENCE_NODES = 3 };
 enum { DISAGREEMENTS_MIN = 2 }; /* samples; a schema change takes a moment to spread */
 
@@ -120,15 +120,22 @@ static double fullest_disk_percent(const subject *s)
                         reported(s, "commitlog_disk", "total_bytes")));
 }
 
+static const json_t *disk_space_of(const subject *s)
+{
+    return json_object_get(s->report, "disk_space");
+}
+
 static bool has_full_disk(const subject *s)
 {
     return fullest_disk_percent(s) >= DISK_CRITICAL_PERCENT ||
+           disk_space_is_full(disk_space_of(s)) ||
            (s->endpoint->alive && s->endpoint->disk == DISK_FULL);
 }
 
 static bool has_filling_disk(const subject *s)
 {
     return !has_full_disk(s) && (fullest_disk_percent(s) >= DISK_WARNING_PERCENT ||
+                                 disk_space_is_soon_full(disk_space_of(s)) ||
                                  (s->endpoint->alive && s->endpoint->disk == DISK_STUFFED));
 }
 
@@ -199,10 +206,17 @@ static const char *clock_evidence(const cluster_health *v, const endpoint *e)
                         v->ring->endpoints[v->ring->local].address);
 }
 
+static const char *disk_evidence(const cluster_health *v, const endpoint *e)
+{
+    const json_t *report = reports_get(v->q->admin->monitor, e);
+    return disk_space_describe(json_object_get(report, "disk_space"), e->address, &v->q->arena);
+}
+
 /* A snapshot that a node took by itself can have the only copy of some rows. */
 #define DISK_ADVICE                                                                                \
     "Add disk space or nodes, or clear by name the snapshots that you have taken and no longer "   \
-    "need (nodetool listsnapshots). Compaction needs free space."
+    "need (nodetool listsnapshots). Deletions, TRUNCATE and DROP also free space, and the node "   \
+    "drops garbage by itself."
 
 static const struct check {
     const char *kind;
@@ -213,7 +227,7 @@ static const struct check {
     const char *(*evidence)(const cluster_health *v, const endpoint *e);
 } checks[] = {
     {"disk_filling", LEVEL_CRITICAL, has_full_disk, "has an almost full disk",
-     "have almost full disks", DISK_ADVICE},
+     "have almost full disks", DISK_ADVICE, disk_evidence},
     {"nodes_down", LEVEL_WARNING, is_down, "is down", "are down",
      "Start the node on its machine, and read its log if it fails. Replace a node only if its data "
      "is lost for good: rows that have no other replica then need a backup.",
@@ -225,7 +239,7 @@ static const struct check {
      "Restart a node that is drained or had a disk failure. Otherwise wait for its start, or run "
      "nodetool enablebinary."},
     {"disk_filling", LEVEL_WARNING, has_filling_disk, "is running out of disk space",
-     "are running out of disk space", DISK_ADVICE},
+     "are running out of disk space", DISK_ADVICE, disk_evidence},
     {"schema_disagreement", LEVEL_WARNING, has_other_schema, "has another schema than this node",
      "have another schema than this node",
      "Make no schema changes now. If the disagreement stays, read the node's log and restart it."},

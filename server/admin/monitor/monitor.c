@@ -51,6 +51,7 @@ static void take_sample(sampler *s)
     s->before = s->now;
     s->before_us = now_us;
     m->commitlog_disk = s->now.commitlog_disk;
+    disk_space_sample(&m->disk, n);
     m->pending_compactions = s->now.pending_compactions;
     m->schema_disagreements = schema_disagrees(n) ? m->schema_disagreements + 1 : 0;
 }

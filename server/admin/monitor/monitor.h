@@ -12,6 +12,7 @@
 #pragma once
 #include "base/map.h"
 #include "server/admin/endpoints/handlers.h"
+#include "server/admin/monitor/disk_space.h"
 #include "server/admin/monitor/events.h"
 #include "server/admin/monitor/history.h"
 #include "server/admin/monitor/outcomes.h"
@@ -24,6 +25,7 @@ typedef struct monitor {
     /* This node. */
     sample latest;
     disk_figures commitlog_disk;
+    disk_watch disk;
     unsigned pending_compactions;
     unsigned schema_disagreements; /* consecutive samples that saw one */
     history *history;              /* NULL: it does not sample */

@@ -63,6 +63,7 @@ static void co_fn put_report(admin_request *q, bool unattended)
     sample_encode(&m->latest, out);
     buf_u8(out, backups_get_health(n->backups).log_behind);
     put_symptoms(q, unattended);
+    disk_space_encode(&q->admin->monitor->disk, q, out);
 }
 
 int co_fn reports_handle(admin_request *q)
@@ -132,6 +133,7 @@ static json_t *read_report(bytes body, bytes *ret_symptoms)
     json_object_set_new(report, "figures", read_figures(&in));
     json_object_set_new(report, "backup_log_behind", json_boolean(rd_left(&in) && rd_u8(&in)));
     *ret_symptoms = rd_left(&in) ? rd_vbytes(&in) : BYTES_NULL;
+    json_object_set_new(report, "disk_space", disk_space_decode(&in));
     if (!in.bad)
         return report;
     json_decref(report);

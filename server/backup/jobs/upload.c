@@ -33,7 +33,7 @@ void co_fn held_files_release(node *n)
     n->backups->held = NULL;
     for (unsigned i = 0; i < h->part.n_tables; i++)
         if (h->versions[i])
-            table_version_release(n->storage, h->versions[i]);
+            snapshot_release(n->storage, h->versions[i]);
     arena_done(&h->arena);
     free(h);
 }

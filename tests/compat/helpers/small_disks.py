@@ -12,8 +12,8 @@ from conftest import Node
 class CrampedNode(Node):
     """All its files, the log too, lie on a small file system of a mount namespace."""
 
-    def mount(self, stack):
-        script = 'mount -t tmpfs -o size=48m tmpfs "$0" && echo && read _'
+    def mount(self, stack, mib=48):
+        script = f'mount -t tmpfs -o size={mib}m tmpfs "$0" && echo && read _'
         self.holder = stack.enter_context(subprocess.Popen(
             ['unshare', '-rm', 'sh', '-c', script, self.dir], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
         if not self.holder.stdout.readline():
@@ -29,3 +29,8 @@ class CrampedNode(Node):
             while True:
                 filler.write(bytes(1 << 20))
         assert full.value.errno == errno.ENOSPC
+
+    def used(self):
+        """The share of the disk that its files take."""
+        usage = shutil.disk_usage(self.disk)
+        return usage.used / usage.total

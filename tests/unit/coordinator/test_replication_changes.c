@@ -258,7 +258,8 @@ RING_TEST(a_quorum_read_stores_its_result_on_pending_replicas, NO_HINTS, read_be
 RING_TEST(a_replica_that_was_down_catches_up, NO_HINTS, raise_without_a_node)
 RING_TEST(a_change_waits_for_the_only_replica, NO_HINTS, wait_for_the_only_replica)
 RING_TEST(another_node_resumes_the_change, NO_HINTS, lose_the_leader)
-RING_TEST(a_leader_resumes_a_change_that_it_could_not_store, NO_HINTS, fill_the_disk_of_the_leader)
+RING_TEST(a_leader_resumes_a_change_that_it_could_not_store, NO_HINTS "disk_reserve: 0B\n",
+          fill_the_disk_of_the_leader)
 RING_TEST(a_decommission_waits_for_the_change, NO_HINTS, decommission_at_once)
 RING_TEST(a_new_keyspace_of_the_same_name_has_its_own_replication, NO_HINTS, create_it_again)
 RING_TEST(the_setting_restores_the_old_behavior, NO_HINTS "auto_replication_change: false\n",

@@ -83,6 +83,7 @@ static void writes_wait_for_space_and_are_not_refused(void **state)
     (void)state;
     dense_node *n = dense_new(1);
     n->o.memtable_bytes = (uint64_t)6 * MIB;
+    n->o.reserve_bytes = RESERVE_AUTO;
     n->t.compaction.min_sstable_bytes = MIB;
     check(dense_run(n, outrun_compaction));
     dense_free(n);
@@ -92,6 +93,7 @@ static void runs_on_a_disk_that_is_85_percent_full(void **state)
 {
     (void)state;
     dense_node *n = dense_new(1);
+    n->o.reserve_bytes = RESERVE_AUTO;
     n->t.compaction.min_sstable_bytes = MIB;
     check(dense_run(n, churn_on_a_full_disk));
     dense_free(n);

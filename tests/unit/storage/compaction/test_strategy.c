@@ -563,28 +563,15 @@ static unsigned next_with_space(unsigned node_entries, unsigned free_entries)
     return strategy_next(&G.p, &t, &G.arena, &G.choice) ? G.choice.n : 0;
 }
 
-static void a_full_disk_merges_all(void **state)
-{
-    (void)state;
-    file(0, 470, "a", "m")->run = 1;
-    file(0, 470, "n", "z")->run = 1;
-    strategy_file *newer = file(0, 40, "a", "z");
-    assert_int_equal(next_with_space(1000, 110), 0); /* too little to gain */
-    newer->size = (uint64_t)54 * ENTRY_BYTES;
-    assert_int_equal(next_with_space(1000, 108), 3);
-    assert_int_equal(next_with_space(1000, 200), 0);
-    G.files[0].busy = true;
-    assert_int_equal(next_with_space(1000, 108), 0);
-}
-
 static void a_whole_file_is_divided_while_it_fits(void **state)
 {
     (void)state;
     strategy_file *f = file(0, 300, "a", "z");
-    assert_int_equal(next_with_space(300, 700), 0);
+    f->is_divisible = true;
+    assert_int_equal(next_with_space(300, 1000), 0);
     assert_int_equal(next_with_space(300, 500), 1);
     assert_int_equal(next_with_space(300, 200), 0);
-    f->run = 1;
+    f->is_divisible = false;
     assert_int_equal(next_with_space(300, 500), 0);
 }
 
@@ -645,7 +632,6 @@ TEST_MAIN()
         given(pending_is_estimated),
         given(few_of_a_size_do_not_wait),
         given(runs_count_as_files),
-        given(a_full_disk_merges_all),
         given(a_whole_file_is_divided_while_it_fits),
         given(expired_files_by_comparing_all_pairs),
     };

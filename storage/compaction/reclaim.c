@@ -1,0 +1,184 @@
+/* reclaim.c: see reclaim.h. */
+#include "storage/compaction/reclaim.h"
+
+#include <sys/param.h>
+
+#include "runtime/rare_path.h"
+#include "storage/compaction/compactor_internal.h"
+#include "storage/compaction/garbage.h"
+#include "storage/flush/flush.h"
+#include "storage/flush/space.h"
+#include "storage/log/commitlog.h"
+
+#define SHARE_OF_SLACK                                                                             \
+    4.0 /* at a slack of 5 %, a file is rewritten if a fifth of it is garbage                      \
+         */
+#define LEAST_SHARE 0.02
+enum {
+    REST_FACTOR = 9, /* unless writes are slowed, the estimates take a tenth of one thread */
+    ROOMY_US = 10000000,
+    TIGHT_US = 1000000,
+    PRESSED_US = 100000,
+    FLUSH_AGAIN_US = 5000000,
+    ASKED_FOR_US = 120000000,
+};
+
+/* ---- choosing ---- */
+
+reclaim_choice reclaim_choose(storage *s)
+{
+    reclaim_choice best = {0};
+    double least = MAX(SHARE_OF_SLACK * space_slack_share(s), LEAST_SHARE);
+    if (space_slack_share(s) >= SPACE_TIGHT)
+        return best;
+    const double room = (double)file_work_room(s);
+    for (storage_table *t = NULL; (t = table_next(s, t));) {
+        if (!compactor_allows(s, t) || file_work_runs(s, t, COMPACTION_GARBAGE))
+            continue;
+        for (unsigned i = 0; i < t->version->n_sstables; i++) {
+            sstable *x = t->version->sstables[i];
+            const double share = sstable_garbage(x)->share;
+            if (share > least && (1 - share) * (double)sstable_size(x) < room &&
+                !compaction_is_busy(x) && !garbage_is_pinned(s, x)) {
+                best = (reclaim_choice){t, x};
+                least = share;
+            }
+        }
+    }
+    return best;
+}
+
+/* ---- estimating ---- */
+
+static bool is_urgent(const storage *s)
+{
+    return (space_slack_share(s) < SPACE_PRESSED || space_get(s)->admitted) &&
+           !space_has_given_up(s);
+}
+
+/* It holds one file at a time, so that it keeps none on the disk that has been replaced. */
+static sstable *next_stale(storage *s, const storage_table *t, uint64_t after, uint64_t before)
+{
+    sstable *next = NULL;
+    for (unsigned i = 0; i < t->version->n_sstables; i++) {
+        sstable *x = t->version->sstables[i];
+        const uint64_t generation = sstable_generation(x);
+        if (generation > after && generation < before && !compaction_is_busy(x) &&
+            garbage_is_stale(s, t, x)) {
+            next = x;
+            before = generation;
+        }
+    }
+    return next ? sstable_ref(next) : NULL;
+}
+
+static void co_fn estimate_table(storage *s, storage_table *t, int64_t *owed_rest_us)
+{
+    uint64_t after = 0, before = 0;
+    for (unsigned i = 0; i < t->version->n_sstables; i++)
+        before = MAX(before, sstable_generation(t->version->sstables[i]) + 1);
+    for (sstable *x; !s->compactor->off && !t->dropped && (x = next_stale(s, t, after, before));) {
+        const int64_t began_us = env_mono_us(s->env);
+        garbage_estimate(s, t, x);
+        after = sstable_generation(x);
+        if (sstable_garbage(x)->share > SHARE_OF_SLACK * space_slack_share(s))
+            compactor_choose(s);
+        file_list_release(s, &x, 1);
+        *owed_rest_us += is_urgent(s) ? 0 : REST_FACTOR * (env_mono_us(s->env) - began_us);
+        if (*owed_rest_us > TIGHT_US) {
+            space_sleep(s, env_mono_us(s->env) + *owed_rest_us);
+            *owed_rest_us = 0;
+        }
+    }
+}
+
+static void co_fn estimate_all(storage *s, int64_t *owed_rest_us)
+{
+    for (storage_table *t = NULL; (t = table_next(s, t));) {
+        TABLE_HOLD(t, s->env);
+        estimate_table(s, t, owed_rest_us);
+    }
+}
+
+uint64_t storage_garbage_bytes(storage *s)
+{
+    uint64_t sum = 0;
+    const bool was_estimating = env_mono_us(s->env) < s->compactor->estimates_until_us;
+    s->compactor->estimates_until_us = env_mono_us(s->env) + ASKED_FOR_US;
+    if (!was_estimating)
+        space_wake(s);
+    for (storage_table *t = NULL; (t = table_next(s, t));)
+        for (unsigned i = 0; i < t->version->n_sstables; i++)
+            sum += garbage_bytes(t->version->sstables[i]);
+    return sum;
+}
+
+/* ---- the task ---- */
+
+/* Deletions free nothing until they are flushed, and the log then goes too. Returns whether there
+ * was anything to flush. */
+static bool co_fn flush_all(storage *s)
+{
+    const bool has_rows = space_get(s)->unflushed;
+    REACHED("a full disk flushes all tables");
+    if (has_rows)
+        commitlog_end_segments(s->log, s->env, &(err_info){0});
+    for (storage_table *t = NULL; has_rows && (t = table_next(s, t));) {
+        TABLE_HOLD(t, s->env);
+        if (!s->compactor->off && (t->version->n_memtables > 1 || t->version->memtables[0]->bytes))
+            flush_table(s, t, &(err_info){0});
+    }
+    flush_discard_log(s);
+    return has_rows;
+}
+
+static bool is_still(const storage *s)
+{
+    return !s->compactor->running && !s->compactor->merges_in_parts;
+}
+
+/* A long merge keeps its files from being rewritten for their garbage. It keeps the parts that it
+ * has finished. */
+static void stop_merges(storage *s)
+{
+    for (storage_table *t = NULL; (t = table_next(s, t));)
+        if (!t->compaction->lock.held)
+            file_work_stop_merges(s, t);
+}
+
+/* The node gives up only if a whole pass after a flush has found no garbage. */
+static void co_fn watch_space(void *arg)
+{
+    storage *s = arg;
+    int64_t owed_rest_us = 0, flush_at = 0, pause_us;
+    uint64_t flushed_in = UINT64_MAX; /* the number of openings at the last flush */
+    do {
+        space_keep_spare(s);
+        const bool was_still = is_still(s);
+        const bool is_tight = space_slack_share(s) < SPACE_TIGHT || space_get(s)->admitted;
+        if (is_tight || env_mono_us(s->env) < s->compactor->estimates_until_us)
+            estimate_all(s, &owed_rest_us);
+        if (is_tight)
+            compactor_choose_now(s);
+        const bool waits = space_get(s)->admitted, is_idle = !s->compactor->reclaiming;
+        const bool has_flushed = waits && flushed_in == space_get(s)->openings;
+        pause_us = is_urgent(s) ? PRESSED_US : is_tight ? TIGHT_US : ROOMY_US;
+        if (space_is_awaited(s) && is_idle)
+            stop_merges(s);
+        if (has_flushed && was_still && is_still(s))
+            space_give_up(s);
+        if (is_idle && !s->compactor->off &&
+            (waits ? !has_flushed || space_has_given_up(s)
+                   : is_urgent(s) && env_mono_us(s->env) >= flush_at)) {
+            flushed_in = space_get(s)->openings;
+            if (flush_all(s) && !has_flushed)
+                pause_us = 0;
+            flush_at = env_mono_us(s->env) + FLUSH_AGAIN_US;
+        }
+    } while (space_sleep(s, env_mono_us(s->env) + pause_us));
+}
+
+void reclaim_start(storage *s)
+{
+    background_spawn(&s->tasks, watch_space, s);
+}

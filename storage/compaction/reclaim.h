@@ -1,0 +1,20 @@
+/* reclaim.h: frees space on a tight disk, for all tables and strategies alike.
+ *
+ * One task keeps the estimates of garbage.h current. The compactor then rewrites the SSTable with
+ * the largest share of garbage, which frees the most bytes for each byte written. The less slack
+ * there is (flush/space.h), the smaller a share is worth it. So the garbage grows into the free
+ * space as far as it safely can, and each rewrite frees as much as possible.
+ *
+ * Thread: worker 0.
+ */
+#pragma once
+#include "storage/table/table.h"
+
+/* The task ends when the storage closes. */
+void reclaim_start(storage *s);
+
+typedef struct reclaim_choice {
+    storage_table *table;
+    sstable *file; /* NULL: none is worth a rewrite */
+} reclaim_choice;
+reclaim_choice reclaim_choose(storage *s);

@@ -1,0 +1,298 @@
+/* space.c: see space.h. */
+#include "storage/flush/space.h"
+
+#include <sys/param.h>
+
+#include "runtime/rare_path.h"
+#include "storage/files/spare.h"
+#include "storage/flush/flush_internal.h"
+#include "storage/log/commitlog.h"
+
+#define RESERVE_OF_DATA 0.03
+#define RESERVE_MOST 0.15 /* of the disk; no space is held back for a larger SSTable */
+enum {
+    RESERVE_LEAST_BYTES = 5 << 19,
+    MARGIN_BYTES = 1 << 20, /* for the manifest, directories and small segments of the log */
+    TRANSIENT_PARTS =
+        3, /* the memtables may take one such part of the slack, and the log another */
+    TRANSIENT_LEAST_BYTES = 128 << 10,
+    STEP_LEAST_BYTES = 16 << 10, /* of the memtables, between two measurements */
+    PATIENCE_US = 5000000,
+    POLL_US = 10000,
+};
+
+struct space {
+    space_claims_fn *claims;
+    space_figures now;
+    co_event worse;
+    bool has_logged; /* that writes are refused */
+    /* For any thread. */
+    atomic_int admitted;
+    atomic_bool has_given_up;
+    _Atomic uint64_t reserve;
+    _Atomic uint64_t measure_at; /* the memtables' memory at which the figures are out of date */
+};
+
+struct space *space_new(space_claims_fn *claims)
+{
+    struct space *x = xzalloc(sizeof *x);
+    x->claims = claims;
+    x->measure_at = UINT64_MAX;
+    co_event_init(&x->worse);
+    return x;
+}
+
+struct space *space_free(struct space *x)
+{
+    free(x);
+    return NULL;
+}
+
+const space_figures *space_get(const storage *s)
+{
+    return &s->space->now;
+}
+
+double space_slack_share(const storage *s)
+{
+    const space_figures *f = space_get(s);
+    return f->is_known ? (double)f->slack / (double)(f->data + f->free + f->log + 1) : 1;
+}
+
+/* ---- measuring ---- */
+
+bool space_is_on_data_disk(const storage *s, const char *directory)
+{
+    file_id data, other;
+    return env_file_id(s->env, s->o.data_dir, &data, NULL) == 0 &&
+           env_file_id(s->env, directory, &other, NULL) == 0 && data.device == other.device;
+}
+
+/* The reserve without regard to large SSTables. */
+static uint64_t base_reserve(const storage *s, uint64_t data)
+{
+    return s->o.reserve_bytes == RESERVE_AUTO
+               ? MAX(RESERVE_LEAST_BYTES, MARGIN_BYTES + (uint64_t)((double)data * RESERVE_OF_DATA))
+               : s->o.reserve_bytes;
+}
+
+/* Sets `data` and `reserve`. */
+static void measure_files(storage *s, space_figures *f)
+{
+    uint64_t largest = 0;
+    const double most = RESERVE_MOST * (double)(space_get(s)->data + f->free);
+    for (storage_table *t = NULL; (t = table_next(s, t));)
+        for (unsigned i = 0; i < t->version->n_sstables; i++) {
+            const uint64_t size = sstable_disk_bytes(t->version->sstables[i]);
+            f->data += size;
+            largest = size > largest && (double)size <= most ? size : largest;
+        }
+    f->reserve = base_reserve(s, f->data);
+    if (s->o.reserve_bytes == RESERVE_AUTO)
+        f->reserve = MAX(f->reserve, largest + largest / 16 + MARGIN_BYTES);
+}
+
+static uint64_t transient_bytes(int64_t slack)
+{
+    return (uint64_t)MAX(slack / TRANSIENT_PARTS, TRANSIENT_LEAST_BYTES);
+}
+
+uint64_t space_flush_bytes(const storage *s)
+{
+    return transient_bytes(space_get(s)->slack);
+}
+
+/* Returns how much of the log is on the data disk and will go with the next flushes. What waits for
+ * its archiving may stay. */
+static uint64_t limit_log(storage *s, space_figures *f)
+{
+    const uint64_t bytes = commitlog_bytes(s->log);
+    uint64_t elsewhere;
+    if (!space_is_on_data_disk(s, s->o.commitlog_dir)) {
+        if (s->o.reserve_bytes && env_free_space(s->env, s->o.commitlog_dir, &elsewhere, NULL) == 0)
+            commitlog_set_limit(s->log, MAX(elsewhere / 2 + bytes / 2, TRANSIENT_LEAST_BYTES));
+        return 0;
+    }
+    f->log = bytes;
+    const uint64_t limit = transient_bytes((int64_t)(f->free + bytes) - (int64_t)f->reserve);
+    if (s->o.reserve_bytes)
+        commitlog_set_limit(s->log, limit);
+    return MIN(bytes, limit);
+}
+
+/* left: what the flushes and the running compactions will leave of the free space. */
+static write_priority lowest_admitted(const storage *s, const space_figures *f, int64_t left)
+{
+    const int64_t base = (int64_t)base_reserve(s, f->data);
+    /* A node that has refused writes does not begin again for the sake of a few. */
+    const int64_t margin = space_has_given_up(s) ? base / 16 : 0;
+    return left >= (int64_t)f->reserve + margin ? PRIORITY_DATA
+           : left >= base * 3 / 4               ? PRIORITY_TRANSIENT
+           : left >= base / 2                   ? PRIORITY_DELETION
+                                                : PRIORITY_ESSENTIAL;
+}
+
+static void set_limits(storage *s, space_figures *f, int64_t left)
+{
+    struct space *x = s->space;
+    f->admitted = lowest_admitted(s, f, left);
+    const int64_t next =
+        f->admitted ? left - (int64_t)base_reserve(s, f->data) / 2 : left - (int64_t)f->reserve;
+    x->admitted = f->admitted;
+    x->reserve = f->reserve;
+    x->measure_at = pressure_used_bytes(s) + (uint64_t)MAX(next / 8, STEP_LEAST_BYTES);
+    if (!f->admitted && x->has_logged)
+        log_info(s->env->log, "The data disk has space again; accepting writes");
+    if (!f->admitted)
+        x->has_logged = x->has_given_up = false;
+    gate_limit(s, f->admitted ? 0 : x->measure_at, transient_bytes(f->slack));
+}
+
+static int urgency(const storage *s)
+{
+    const double share = space_slack_share(s);
+    return (share < SPACE_TIGHT) + (share < SPACE_PRESSED) + !!space_get(s)->admitted;
+}
+
+const space_figures *space_measure(storage *s)
+{
+    must_be_home(s);
+    struct space *x = s->space;
+    const int before = urgency(s);
+    const space_claims claims = x->claims(s);
+    space_figures f = {0};
+    uint64_t there;
+    if (s->log && env_free_space(s->env, s->o.data_dir, &there, NULL) == 0) {
+        there = MIN(there, UINT64_C(1) << 60);
+        f = (space_figures){.free = there + spare_bytes(s) + claims.written, .is_known = true};
+        measure_files(s, &f);
+        if (there < 2 * f.reserve)
+            spare_give_up(s);
+        f.unflushed = pressure_unwritten_bytes(s);
+        f.slack = (int64_t)(f.free + limit_log(s, &f)) - (int64_t)f.reserve;
+    }
+    const uint64_t beyond = claims.reserved > f.reserve ? claims.reserved - f.reserve : 0;
+    if (f.is_known && s->o.reserve_bytes)
+        set_limits(s, &f, (int64_t)f.free - (int64_t)(f.unflushed + beyond));
+    else if (s->log && s->o.reserve_bytes) {
+        x->admitted = PRIORITY_DATA;
+        x->measure_at = UINT64_MAX;
+        gate_limit(s, UINT64_MAX, UINT64_MAX);
+    }
+    f.openings = x->now.openings + !f.admitted;
+    x->now = f;
+    if (urgency(s) > before)
+        space_wake(s);
+    return &x->now;
+}
+
+/* A disk that is mostly empty has small shards, and is not worth a large file. */
+void co_fn space_keep_spare(storage *s)
+{
+    const space_figures *f = space_measure(s);
+    const uint64_t wanted = f->data > f->free / 8 ? base_reserve(s, f->data) : 0;
+    if (f->is_known && f->free > 3 * f->reserve + wanted)
+        spare_keep(s, wanted);
+}
+
+bool co_fn space_sleep(storage *s, int64_t deadline)
+{
+    return background_wait_for(&s->tasks, &s->space->worse, deadline);
+}
+
+void space_wake(storage *s)
+{
+    co_signal(s->env, &s->space->worse);
+}
+
+/* ---- refusing ---- */
+
+bool space_has_given_up(const storage *s)
+{
+    return s->space->has_given_up;
+}
+
+bool space_is_awaited(const storage *s)
+{
+    return s->space->admitted && !s->space->has_given_up;
+}
+
+void space_give_up(storage *s)
+{
+    struct space *x = s->space;
+    x->has_given_up = x->admitted;
+    if (!x->admitted || x->has_logged)
+        return;
+    x->has_logged = true;
+    REACHED("writes are refused to keep the reserve");
+    log_error(s->env->log,
+              "No space left in %s beyond its reserve of %llu bytes: writes are refused, but "
+              "deletions still work. nodetool diagnose says what frees how much",
+              s->o.data_dir, (unsigned long long)s->space->reserve);
+}
+
+void space_try_again(storage *s)
+{
+    s->space->has_given_up = false;
+    s->space->now.openings++;
+    space_wake(s);
+}
+
+static int refuse(const storage *s, err_info *err)
+{
+    return err_set(err, ERR_NO_SPACE,
+                   "no space left in %s: writes are refused. The rest is reserved for %sTRUNCATE, "
+                   "DROP, cleanup and compaction",
+                   s->o.data_dir, s->space->admitted <= PRIORITY_DELETION ? "deletions, " : "");
+}
+
+/* The rows of views and change logs follow the write that they are derived from. */
+write_priority space_priority_of(storage *s, const mutation *const *ms, size_t n)
+{
+    write_priority least = PRIORITY_ESSENTIAL;
+    for (size_t i = 0; i < n; i++) {
+        const storage_table *t = table_find(s, &ms[i]->table);
+        write_priority p = t ? t->priority : PRIORITY_DATA;
+        if (p < PRIORITY_DELETION && (ms[i]->joined || mutation_only_deletes(ms[i])))
+            p = PRIORITY_DELETION;
+        least = MIN(least, p);
+    }
+    return least;
+}
+
+static void measure_if_due(void *arg)
+{
+    storage *s = arg;
+    if (pressure_used_bytes(s) > s->space->measure_at)
+        space_measure(s);
+}
+
+int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, size_t n)
+{
+    const struct space *x = s->space;
+    for (int64_t waited_us = 0;; waited_us += POLL_US) {
+        if (pressure_used_bytes(s) > x->measure_at)
+            env_call(rq->env, s->env, measure_if_due, s);
+        if (!x->admitted || (int)space_priority_of(s, ms, n) >= x->admitted)
+            return 0;
+        if (x->has_given_up || background_is_stopping(&s->tasks))
+            return refuse(s, rq->err);
+        if (waited_us >= PATIENCE_US)
+            return err_set(rq->err, ERR_OVERLOADED,
+                           "%s is full, and compaction cannot free space as fast as it is written",
+                           s->o.data_dir);
+        env_sleep_us(rq->env, POLL_US);
+    }
+}
+
+int space_check_growth(storage *s, uint64_t bytes, err_info *err)
+{
+    const space_figures *f = space_measure(s);
+    const bool fits = !f->is_known || !s->o.reserve_bytes || f->free >= f->reserve + bytes;
+    return fits ? 0 : refuse(s, err);
+}
+
+uint64_t space_reserve_at(const storage *s, const char *directory)
+{
+    return space_is_on_data_disk(s, directory) ? s->space->reserve : 0;
+}

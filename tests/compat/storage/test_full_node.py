@@ -1,0 +1,143 @@
+"""A node refuses writes before its disk is full, and every way to free space still works."""
+import contextlib
+import re
+
+import pytest
+
+from conftest import free_ports, require_program
+from driver import connected
+from full_nodes import Load, full_node
+from monitor_client import entry, reasons
+from rings import SOON_SURE, RingNode, nodetool
+from small_disks import CrampedNode
+from waiting import eventually
+
+
+def evidence(node):
+    return reasons(node).get('disk_filling', {}).get('evidence') or ''
+
+
+def delete(load):
+    load.delete(load.sample(len(load.rows) // 4))
+
+
+def delete_and_compact(load):
+    nodetool(load.node, 'disableautocompaction')
+    delete(load)
+    nodetool(load.node, 'compact', 'full_node')
+
+
+def delete_and_collect(load):
+    nodetool(load.node, 'disableautocompaction')
+    delete(load)
+    nodetool(load.node, 'garbagecollect', '-g', 'CELL', 'full_node')
+
+
+def remove(statement):
+    def way(load):
+        load.session.execute(statement + ' b')
+        load.tables.remove('b')
+        load.rows = {row: n for row, n in load.rows.items() if row[0] != 'b'}
+    return way
+
+
+WAYS = {'delete': delete, 'compact': delete_and_compact, 'garbagecollect': delete_and_collect,
+        'truncate': remove('TRUNCATE'), 'drop': remove('DROP TABLE')}
+
+
+@pytest.mark.parametrize('ending', ['running', 'restarted'])
+@pytest.mark.parametrize('way', WAYS)
+def test_ways_out(way, ending):
+    with full_node(32) as load:
+        load.create('a')
+        load.create('b', 'leveled')
+        assert not load.put([('b', k, 0) for k in range(load.count(0.3))])
+        assert 'reserved for deletions' in load.fill_up('a')
+        assert 0.85 < load.node.used() < 0.98
+        assert 'refuses writes' in evidence(load.node)
+        if ending == 'restarted':
+            load.node.kill()
+            load.node.start()
+            load.connect()
+        WAYS[way](load)
+        load.await_space('a')
+        load.node.kill()
+        load.node.start()
+        load.connect()
+        load.check()
+
+
+def test_another_program_fills_the_disk():
+    with full_node(48) as load:
+        load.create('a')
+        assert not load.put([('a', k, 0) for k in range(load.count(0.5))])
+        nodetool(load.node, 'flush')
+        eventually(lambda: (load.node.disk / 'data/SPARE').stat().st_blocks * 512 > 1 << 20)
+        load.node.fill()
+        assert 'no space left' in load.fill_up('a')
+        delete(load)
+        load.await_space('a')
+        load.check()
+
+
+def test_the_verdict_names_what_holds_the_space():
+    with full_node(48) as load:
+        load.create('a')
+        assert not load.put([('a', k, 0) for k in range(load.count(0.6))])
+        assert re.search(r'its disk is full in \d', eventually(lambda: evidence(load.node)))
+        nodetool(load.node, 'snapshot', '-t', 'old', 'full_node')
+        load.session.execute('TRUNCATE a')
+        load.rows.clear()
+        nodetool(load.node, 'disableautocompaction')
+        for _ in range(2):
+            assert not load.put([('a', k, 0) for k in range(load.count(0.12))])
+            nodetool(load.node, 'flush')
+
+        def shares():
+            space = entry(load.node, load.node)['report']['disk_space'] or {}
+            return [round(space.get(f'{name}_bytes', 0) / (48 << 20) / 0.12) for name in ('live', 'garbage', 'snapshot')]
+        eventually(lambda: shares() == [1, 1, 5], shares)
+        eventually(lambda: re.search(r'To free 5\.\d+ MiB, run nodetool garbagecollect.*To free 2\d.*clearsnapshot',
+                                     evidence(load.node)), lambda: evidence(load.node))
+
+
+def test_a_snapshot_is_not_made_to_grow():
+    """Rewriting its files would only take more space."""
+    with full_node(48) as load:
+        load.create('a')
+        assert not load.put([('a', k, 0) for k in range(load.count(0.8))])
+        nodetool(load.node, 'snapshot', '-t', 'old', 'full_node')
+        assert not load.put(load.sample(load.count(0.08)))
+        while not load.put(load.sample(1000)):
+            pass
+        nodetool(load.node, 'clearsnapshot', '-t', 'old')
+        load.await_space('a')
+        load.check()
+
+
+class CrampedRingNode(CrampedNode, RingNode):
+    pass
+
+
+@pytest.mark.parametrize('by_hand', [False, True])
+def test_a_new_node_relieves_a_full_one(by_hand):
+    ports = free_ports(5)
+    config = SOON_SURE + f'auto_cleanup: {not by_hand}\n'
+    with contextlib.ExitStack() as stack:
+        full = CrampedRingNode(require_program(), 1, ports[:4], config)
+        new = RingNode(require_program(), 2, (*ports[:3], ports[4]), config)
+        stack.callback(new.remove)
+        stack.callback(full.remove)
+        full.mount(stack, 32)
+        load = Load(full.start(), 1)
+        stack.callback(load.cluster.shutdown)
+        load.create('a')
+        load.fill_up('a')
+        with connected(new.start()):
+            eventually(lambda: nodetool(full, 'status').count('UN ') == 2)
+        if by_hand:
+            eventually(lambda: 'run nodetool cleanup' in evidence(full), lambda: evidence(full))
+            nodetool(full, 'cleanup')
+        eventually(lambda: full.used() < 0.75, full.log)
+        load.await_space('a')
+        load.check()
