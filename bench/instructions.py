@@ -1,8 +1,10 @@
-"""Instructions that a node executes for each prepared INSERT and SELECT, counted by callgrind.
+"""Instructions that a node executes for each prepared INSERT and SELECT, and in a mix of both, counted by callgrind.
 
 One connection with one request in flight sends N requests, then 3 N: the difference has only what each request costs.
+The mix has 32 in flight and small memtables, and its figure includes the flushes and compactions that it causes.
 Unlike times, the figures hardly change from run to run, also on a busy machine: a change that costs one percent shows.
---check fails if a figure is more than 2 % above the one in instructions.json, and --record writes that file.
+--check fails if a figure is more than 2 % above the one in instructions.json, or the mix's more than 5 %.
+--record writes that file.
 """
 
 import argparse
@@ -14,19 +16,19 @@ import re
 import subprocess
 import sys
 import time
+from collections.abc import Mapping
 
-from servers import DAEMON, Ilion, stress
+from servers import DAEMON, Ilion, free_port, settle, stress
 
-KEYS = 1000
-NAMES = "prepared INSERT", "prepared SELECT"
+KEYS, MIXED_KEYS = 1000, 10_000
+TOLERANCES = {"prepared INSERT": 1.02, "prepared SELECT": 1.02, "request of a mix": 1.05}
 RECORDED = pathlib.Path(__file__).with_suffix(".json")
-TOLERANCE = 1.02
 CALLGRIND = ("valgrind", "--quiet", "--tool=callgrind", "--callgrind-out-file=/dev/null")
 
 
-def start(daemon: str) -> Ilion:
+def start(daemon: str, settings: Mapping[str, object] | None = None) -> Ilion:
     """A node with one worker that serves: valgrind makes its start last seconds."""
-    node = Ilion(pinned=False, command=(*CALLGRIND, daemon))
+    node = Ilion(pinned=False, more=settings, command=(*CALLGRIND, daemon))
     log = os.path.join(node.dir, "logs/system.log")
     for _ in range(600):
         if os.path.exists(log) and "Startup complete" in open(log, encoding="utf-8").read():
@@ -61,6 +63,27 @@ def per_request(daemon: str, requests: int, wire: str) -> list[float]:
     return figures
 
 
+def per_mixed_request(daemon: str, requests: int, wire: str) -> float:
+    """Four reads for each write. The first load leaves the rows in SSTables and in the cache."""
+    admin_port = free_port()
+    node = start(daemon, {"memtable_heap_space": "2MiB", "admin_port": admin_port})
+
+    def load(kind: str, n: int, *more: object) -> int:
+        stress(kind, node.native, ["-c", 1, "-q", 32, "-k", MIXED_KEYS, "-n", n, "-u", "-P", wire, *more], pinned=False)
+        settle(admin_port)
+        return executed(node)
+
+    load("write", MIXED_KEYS, "-s")
+    before = load("read", MIXED_KEYS, "-s", "-x")
+    after = load("mixed", 8 * requests, "-m", 80, "-x")
+    node.close()
+    return (after - before) / (8 * requests)
+
+
+def count(daemon: str, requests: int, wire: str) -> dict[str, float]:
+    return dict(zip(TOLERANCES, (*per_request(daemon, requests, wire), per_mixed_request(daemon, requests, wire))))
+
+
 def toolchain() -> str:
     """Counts are comparable only for one architecture and one compiler."""
     macros = subprocess.run(["cc", "-dM", "-E", "-"], input="", check=True, capture_output=True, text=True).stdout
@@ -69,17 +92,17 @@ def toolchain() -> str:
     return f"{platform.machine()} {compiler}{version.strip()}"
 
 
-def record(figures: list[float]) -> None:
-    recorded = json.loads(RECORDED.read_text()) | {toolchain(): {name: round(n) for name, n in zip(NAMES, figures)}}
+def record(figures: dict[str, float]) -> None:
+    recorded = json.loads(RECORDED.read_text()) | {toolchain(): {name: round(n) for name, n in figures.items()}}
     RECORDED.write_text(json.dumps(recorded, indent=2) + "\n")
 
 
-def check(figures: list[float]) -> None:
+def check(figures: dict[str, float]) -> None:
     recorded = json.loads(RECORDED.read_text()).get(toolchain())
     if not recorded:
         sys.exit(f"bench: {RECORDED.name} has no figures for {toolchain()}; bench/run instructions --record adds them")
     worse = [f"A {name} takes {now:,.0f} instructions, {now / recorded[name] - 1:.1%} more than the recorded {recorded[name]:,}."
-             for name, now in zip(NAMES, figures) if now > TOLERANCE * recorded[name]]
+             for name, now in figures.items() if now > TOLERANCES[name] * recorded[name]]
     if worse:
         sys.exit("\n".join(worse) + "\nA changed function loses its optimization profile, so try scripts/profile first. "
                  "If the cost is intended, run bench/run instructions --record.")
@@ -97,12 +120,12 @@ def main() -> None:
     args = p.parse_args()
     if (args.check or args.record) and args.wire != "native":
         p.error("the recorded figures are those of --wire native")
-    ours = per_request(DAEMON, args.requests, args.wire)
+    ours = count(DAEMON, args.requests, args.wire)
     other = args.vs or (DAEMON if args.vs_wire else None)
-    theirs = per_request(other, args.requests, args.vs_wire or args.wire) if other else None
-    for k, name in enumerate(NAMES):
-        beside = f", beside {theirs[k]:,.0f}: {ours[k] / theirs[k]:.3f} x" if theirs else ""
-        print(f"{name}: {ours[k]:,.0f} instructions{beside}")
+    theirs = count(other, args.requests, args.vs_wire or args.wire) if other else None
+    for name, n in ours.items():
+        beside = f", beside {theirs[name]:,.0f}: {n / theirs[name]:.3f} x" if theirs else ""
+        print(f"{name}: {n:,.0f} instructions{beside}")
     if args.check:
         check(ours)
     if args.record:

@@ -12,7 +12,7 @@ from typing import NamedTuple
 import conda
 from growth import NODETOOL
 from parts import Part, Plan, Row, at_most, row
-from servers import KEYS, Ilion, Valkey, answerer, free_port, in_turns, new_ring, pin, stress
+from servers import KEYS, Ilion, Valkey, answerer, cpu_s, free_port, in_turns, new_ring, pin, stress
 
 STARTS = 5
 
@@ -26,6 +26,21 @@ class Comparison(NamedTuple):
     sstables: int = 0  # that hold the rows; 0: the memtable does
 
 
+class Mix(NamedTuple):
+    reads: int  # percent
+    depth: int
+    goal: float
+    zipfian: bool = False
+
+
+MIXES = {
+    "95 % reads, 32 in flight": Mix(95, 32, 0.9),
+    "95 % reads, Zipfian keys, 32 in flight": Mix(95, 32, 0.9, True),
+    "half reads, 32 in flight": Mix(50, 32, 0.9),
+    "95 % reads, 1 in flight": Mix(95, 1, 1.0),
+    "half reads, 1 in flight": Mix(50, 1, 1.0),
+}
+MIX_TURN = 5  # times the others' turn, so that flushes and compactions are in the figure
 BESIDE_VALKEY = {
     "prepared INSERT, 1 in flight": Comparison("write", 1, "native", 1.0),
     "prepared SELECT, 1 in flight": Comparison("read", 1, "native", 1.0),
@@ -85,6 +100,26 @@ def compare(c: Comparison, prefix: pathlib.Path, plan: Plan) -> list[tuple[float
     node = loaded(c)
     found = in_turns(([node.process], lambda: node.stress(c.kind, c.depth, plan.seconds, c.wire)),
                      ([valkey.process], lambda: valkey.stress(c.kind, c.depth, plan.seconds)), plan.turns)
+    valkey.close()
+    node.close()
+    return found
+
+
+def compare_mix(mix: Mix, prefix: pathlib.Path, plan: Plan) -> list[tuple[float, float]]:
+    """Requests for each CPU-second, after overwrites that leave the rows in several SSTables."""
+    options = ("-m", mix.reads, *(("-z",) if mix.zipfian else ()))
+    seconds = MIX_TURN * plan.seconds
+
+    def rate(server: Ilion | Valkey) -> float:
+        before = cpu_s(server.process)
+        requests = server.stress("mixed", mix.depth, seconds, more=options) * seconds
+        return requests / (cpu_s(server.process) - before)
+
+    valkey = Valkey(prefix)
+    valkey.stress("write", 16, 1, ["-n", KEYS, "-s"])
+    node = loaded(Comparison("mixed", mix.depth, "native", mix.goal))
+    node.stress("write", 32, 5, more=("-u",))
+    found = in_turns(([node.process], lambda: rate(node)), ([valkey.process], lambda: rate(valkey)), plan.turns)
     valkey.close()
     node.close()
     return found
@@ -192,7 +227,9 @@ def start_and_idle() -> Iterator[Row]:
 # ---- all ----
 
 def measure(plan: Plan) -> Iterator[Row]:
-    if plan.of(BESIDE_VALKEY) and (prefix := conda.install(conda.VALKEY)):
+    if plan.of((*MIXES, *BESIDE_VALKEY)) and (prefix := conda.install(conda.VALKEY)):
+        for name in plan.of(MIXES):
+            yield row(name, compare_mix(MIXES[name], prefix, plan), MIXES[name].goal)
         for name in plan.of(BESIDE_VALKEY):
             yield row(name, compare(BESIDE_VALKEY[name], prefix, plan), BESIDE_VALKEY[name].goal)
     for name in plan.of(BESIDE_ANSWERER):
@@ -213,8 +250,10 @@ def method(plan: Plan) -> str:
             "rates, and of the turns' ratios. Server on core 0 (one worker), client on core 1; 50 connections, 100-byte "
             f"values, consistency ONE, commitlog_sync periodic except in the synced row, {KEYS:,} keys loaded first. "
             "Unless a row names another, the baseline is Valkey with its append-only file (appendfsync everysec or always); it "
-            "gets the same load from the same client, ilion-stress. The ring's nodes and client share both cores.")
+            "gets the same load from the same client, ilion-stress. The ring's nodes and client share both cores. "
+            f"The rows that mix reads and writes count requests for each CPU-second, in turns of {MIX_TURN * plan.seconds:g} s, "
+            "after 5 s of overwrites; they include the flushes and compactions.")
 
 
-PART = Part("Throughput and memory of a node", (*BESIDE_VALKEY, *BESIDE_ANSWERER, *RINGS, *LIMITS, START, IDLE, IDLE_RING),
-            30, 0.4, method, measure)
+PART = Part("Throughput and memory of a node",
+            (*MIXES, *BESIDE_VALKEY, *BESIDE_ANSWERER, *RINGS, *LIMITS, START, IDLE, IDLE_RING), 30, 0.4, method, measure)

@@ -17,7 +17,7 @@ import shapes
 import storage
 import vectors
 from parts import tell
-from servers import BUILD, DAEMON, ROOT, Ilion, free_port, new_ring
+from servers import BUILD, DAEMON, ROOT, Ilion, free_port, new_ring, settle
 
 SECONDS = 2.0
 ROWS = 100_000
@@ -32,6 +32,8 @@ def usual_requests() -> None:
             for depth in (1, 32) if wire == "native" else (1,):
                 for kind in "read", "write":
                     node.stress(kind, depth, SECONDS, wire)
+        for reads in 95, 50:
+            node.stress("mixed", 32, SECONDS, more=("-m", reads))
         node.stress("write", 1, SECONDS, "thrift", more=("-b", 100, "-v", 20))
         node.stress("write", 1, SECONDS, more=("-i",))
         node.close()
@@ -65,7 +67,7 @@ def vector_search() -> None:
     admin_port = free_port()
     node = Ilion(more={"admin_port": admin_port}).wait()
     server = vectors.Server("Ilion", node.address, node.native, node.process, vectors.Data(ROWS // 10, 20))
-    server.build(lambda: vectors.settle(admin_port))
+    server.build(lambda: settle(admin_port))
     server.rate(vectors.K, SECONDS)
     node.close()
 

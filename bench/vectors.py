@@ -10,7 +10,6 @@ import functools
 import itertools
 import statistics
 import struct
-import subprocess
 import sys
 import time
 from collections.abc import Callable, Sequence
@@ -23,9 +22,8 @@ import numpy.typing as npt
 import cassandra5
 import report
 from connection import Connection, bind, number
-from growth import NODETOOL
 from parts import Row, row, tell
-from servers import Ilion, Process, cpu_s, free_port, in_turns, stopped
+from servers import Ilion, Process, cpu_s, free_port, in_turns, settle, stopped
 
 DIMENSION, K, QUERIES = 384, 10, 5000
 CHECKED = 500  # queries whose exact answers are computed
@@ -76,13 +74,13 @@ class Server:
         self.select = self.connection.prepare("SELECT k FROM bench.vectors ORDER BY v ANN OF ? LIMIT ?")
         self.queries = itertools.cycle([encoded(q) for q in data.queries])
 
-    def build(self, settle: Callable[[], None]) -> float:
+    def build(self, finish: Callable[[], None]) -> float:
         """CPU seconds from the first INSERT until every SSTable has its graph and no compaction is left."""
         insert = self.connection.prepare("INSERT INTO bench.vectors (k, v) VALUES (?, ?)")
         before = cpu_s(self.process)
         for k, v in enumerate(self.data.rows):  # Cassandra fails writes when it has more of them in flight than cores
             self.connection.call(Connection.EXECUTE, insert + bind(number(k), encoded(v)))
-        settle()
+        finish()
         used = cpu_s(self.process) - before
         tell(f"{self.name} was built in {used:.1f} CPU seconds")
         return used
@@ -102,13 +100,6 @@ class Server:
                 self.connection.receive()
             done += IN_FLIGHT
         return done / (cpu_s(self.process) - before)
-
-
-def settle(admin_port: int) -> None:
-    nodetool = [NODETOOL, "-p", str(admin_port)]
-    subprocess.run([*nodetool, "flush"], check=True)
-    while subprocess.run([*nodetool, "compactionstats"], check=True, stdout=subprocess.PIPE).stdout.split()[2:] != [b"0"]:
-        time.sleep(1)
 
 
 class Library(NamedTuple):

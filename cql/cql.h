@@ -129,7 +129,7 @@ typedef struct statement_info {
     const column_spec *columns;
     uint8_t columns_id[16];       /* of a kept statement: hash of their names and types */
     bool is_select, is_batchable; /* INSERT, UPDATE, DELETE */
-    bool reads_row_by_value;      /* its only marker is the whole primary key of the row */
+    bool names_row_by_value;      /* the marker key_indexes[0] is the whole primary key */
     statement_shape shape;
 } statement_info;
 const statement_info *statement_get_info(const statement *s);

@@ -125,6 +125,7 @@ static int analyse(compiler *c, statement *s)
             return r;
         s->table = s->modify->table;
         s->info.n_key = modify_key_markers(s->modify, c->rq.arena, &s->info.key_indexes);
+        s->info.names_row_by_value = !s->table->n_clustering && s->info.n_key == 1;
         return r;
     case AST_BATCH:
         r = compile_batch(c, ast->batch, &s->batch);

@@ -2,7 +2,7 @@
  * write.c, the start and the end in open.c, figures in figures.c. See storage.h. */
 #include "storage/storage.h"
 
-#include "base/cache/fifo_cache.h"
+#include "storage/cache/hot_rows.h"
 #include "storage/compaction/compaction.h"
 #include "storage/core/failure.h"
 #include "storage/files/files.h"
@@ -70,9 +70,8 @@ void storage_expect_rows(storage *s, const expected_row *rows, unsigned n)
 {
     uint64_t hashes[EXPECTED_ROWS_MAX];
     for (unsigned i = 0; i < n; i++)
-        hashes[i] = read_hot_row_hash(rows[i].table, rows[i].key);
-    if (s->hot_rows)
-        fifo_cache_expect(s->hot_rows, hashes, n);
+        hashes[i] = hot_rows_hash(rows[i].table, rows[i].key);
+    hot_rows_expect(s->hot_rows, hashes, n);
 }
 
 /* ---- the rest, on worker 0 ---- */

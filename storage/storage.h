@@ -50,7 +50,8 @@ size_t storage_mutation_max(const storage *s);
 unsigned storage_held_writes(const storage *s, const env *e);
 /* Answers a read from local data. The result lives in the request's arena. */
 int co_fn storage_read(storage *s, request *rq, const read_command *c, read_result **ret);
-/* These rows of tables without clustering columns will be read soon. It only prefetches memory. */
+/* These rows of tables without clustering columns will be read or written soon. It only prefetches
+ * memory. */
 enum { EXPECTED_ROWS_MAX = 16 };
 typedef struct expected_row {
     const uuid *table;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "runtime/trace.h"
+#include "storage/cache/hot_rows.h"
 #include "storage/flush/pressure.h"
 #include "storage/log/commitlog.h"
 #include "storage/storage.h"
@@ -162,6 +163,9 @@ static int put_few(storage *s, const request *rq, const mutation *const *ms, siz
         if (!to[i].memtable)
             continue;
         r = memtable_put(to[i].memtable, &w->entries[i], &w->scratch, rq->err);
+        if (hot_rows_want_write(to[i].table, rq->env->worker))
+            hot_rows_write(s->hot_rows,
+                           &(hot_write){to[i].table, ms[i], &w->entries[i], &w->scratch, r < 0});
         arena_reset(&w->scratch.arena);
         entry_list_trim(&w->entries[i]);
         tally_add(&table_counters_of(to[i].table, rq->env->worker)->writes.n, 1);

@@ -16,6 +16,7 @@ enum {
     ITEMS_MIN = 8,              /* of the largest size, in a shard */
     SMALL_PAGE_BYTES = 2 << 20, /* of a log, so that few entries take little memory */
     TAG_BITS = 16,
+    TICKETS = 256, /* of a shard */
 };
 
 /* A slot has the count of bytes written before its record, modulo 2^48, above bits of the hash. */
@@ -33,8 +34,9 @@ typedef struct shard {
     pthread_mutex_t lock;
     bucket *buckets; /* the start of its mapping */
     uint8_t *log;
-    _Atomic uint64_t written; /* bytes, counting what was skipped at the log's end */
-    _Atomic size_t at;        /* of the next record */
+    _Atomic uint64_t written;  /* bytes, counting what was skipped at the log's end */
+    _Atomic size_t at;         /* of the next record */
+    uint32_t tickets[TICKETS]; /* count the changes of keys, by their tags */
 } __attribute__((aligned(64))) shard;
 
 struct fifo_cache {
@@ -146,15 +148,21 @@ void fifo_cache_expect(fifo_cache *c, const uint64_t *hashes, unsigned n)
     }
 }
 
-bytes fifo_cache_get(fifo_cache *c, fifo_key key, arena *a)
+static bool has_key(const record *r, fifo_key key)
+{
+    return r && bytes_eq(bytes_of(r->content, r->key_size), key.bytes);
+}
+
+bytes fifo_cache_get(fifo_cache *c, fifo_key key, arena *a, uint32_t *ret_ticket)
 {
     place p = place_of(c, key.hash);
     bytes value = BYTES_NULL;
     __builtin_prefetch(p.bucket);
     pthread_mutex_lock(&p.shard->lock);
     const record *r = fetch_record(c, &p);
-    if (r && bytes_eq(bytes_of(r->content, r->key_size), key.bytes))
+    if (has_key(r, key))
         value = arena_copy(a, bytes_of(r->content + r->key_size, r->value_size));
+    *ret_ticket = p.shard->tickets[p.tag % TICKETS];
     pthread_mutex_unlock(&p.shard->lock);
     return value;
 }
@@ -175,19 +183,46 @@ static uint64_t append_record(const fifo_cache *c, shard *s, size_t size, bytes 
     return written;
 }
 
-void fifo_cache_put(fifo_cache *c, fifo_key key, bytes value)
+/* A null value, or one that does not fit, only removes the one before. */
+static void store(const fifo_cache *c, const place *p, fifo_key key, bytes value)
 {
-    place p = place_of(c, key.hash);
-    shard *s = p.shard;
+    shard *s = p->shard;
     size_t n = key.bytes.n + value.n, size = sizeof(record) + n + n % 2;
-    bool fits = n <= FIFO_CACHE_ITEM_MAX && size <= c->log_bytes / ITEMS_MIN;
-    pthread_mutex_lock(&s->lock);
-    _Atomic uint64_t *slot = slot_with_tag(&p);
-    /* If it does not fit, the value before must not be found. */
+    bool fits = value.p && n <= FIFO_CACHE_ITEM_MAX && size <= c->log_bytes / ITEMS_MIN;
+    _Atomic uint64_t *slot = slot_with_tag(p);
     uint64_t position =
         fits ? append_record(c, s, size, key.bytes, value) : s->written - c->log_bytes - 1;
     if (slot || fits)
-        atomic_store_explicit(slot ? slot : oldest_slot(&p), position << TAG_BITS | p.tag,
+        atomic_store_explicit(slot ? slot : oldest_slot(p), position << TAG_BITS | p->tag,
                               memory_order_relaxed);
-    pthread_mutex_unlock(&s->lock);
+}
+
+void fifo_cache_put(fifo_cache *c, fifo_key key, bytes value, uint32_t ticket)
+{
+    place p = place_of(c, key.hash);
+    pthread_mutex_lock(&p.shard->lock);
+    if (p.shard->tickets[p.tag % TICKETS] == ticket) {
+        p.shard->tickets[p.tag % TICKETS]++;
+        store(c, &p, key, value);
+    }
+    pthread_mutex_unlock(&p.shard->lock);
+}
+
+/* A value that is no larger stays in its place, so that writes do not push other entries out. */
+void fifo_cache_change(fifo_cache *c, fifo_key key, fifo_change_fn *fn, void *arg)
+{
+    place p = place_of(c, key.hash);
+    pthread_mutex_lock(&p.shard->lock);
+    p.shard->tickets[p.tag % TICKETS]++;
+    record *r = (record *)fetch_record(c, &p);
+    if (has_key(r, key)) {
+        const bytes value = fn(arg, bytes_of(r->content + r->key_size, r->value_size));
+        if (value.p && value.n <= r->value_size) {
+            put_bytes(r->content + r->key_size, value);
+            r->value_size = (uint16_t)value.n;
+        } else {
+            store(c, &p, key, value);
+        }
+    }
+    pthread_mutex_unlock(&p.shard->lock);
 }

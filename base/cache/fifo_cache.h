@@ -23,8 +23,12 @@ typedef struct fifo_key {
     bytes bytes;
     uint64_t hash;
 } fifo_key;
-/* A copy of the value that was put last; null: it is not there. */
-bytes fifo_cache_get(fifo_cache *c, fifo_key key, arena *a);
+/* A copy of the value; null: it is not there. The ticket is for fifo_cache_put. */
+bytes fifo_cache_get(fifo_cache *c, fifo_key key, arena *a, uint32_t *ret_ticket);
 /* Keys with these hashes will be asked for soon: fetches their memory, all at one time. */
 void fifo_cache_expect(fifo_cache *c, const uint64_t *hashes, unsigned n);
-void fifo_cache_put(fifo_cache *c, fifo_key key, bytes value);
+/* Does nothing if the key, or by chance another, was put or changed since the ticket. */
+void fifo_cache_put(fifo_cache *c, fifo_key key, bytes value, uint32_t ticket);
+/* If the key is there, fn gives its new value, or null to remove it. It runs under the lock. */
+typedef bytes fifo_change_fn(void *arg, bytes value);
+void fifo_cache_change(fifo_cache *c, fifo_key key, fifo_change_fn *fn, void *arg);

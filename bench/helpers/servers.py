@@ -59,6 +59,14 @@ def stress(kind: str, port: object, more: Iterable[object], pinned: bool = True,
     sys.exit(f"bench: there is no use in port {port}")
 
 
+def settle(admin_port: int) -> None:
+    """Flushes a node, and waits until no compaction is left."""
+    nodetool = [os.path.join(BUILD, "tools/nodetool"), "-p", str(admin_port)]
+    subprocess.run([*nodetool, "flush"], check=True)
+    while subprocess.run([*nodetool, "compactionstats"], check=True, stdout=subprocess.PIPE).stdout.split()[2:] != [b"0"]:
+        time.sleep(1)
+
+
 def cpu_s(process: Process) -> float:
     """Processor time of all its threads, to the nanosecond."""
     return time.clock_gettime(~process.pid << 3 | 2)  # as clock_getcpuclockid() makes them

@@ -455,7 +455,7 @@ static int compile_selection(compiler *c, const ast_select *ast, statement *s)
     s->info.n_columns = p->json ? 1 : p->n_columns;
     s->info.columns = p->json ? p->json : p->specs;
     s->info.n_key = restrictions_key_markers(&p->where, c->rq.arena, &s->info.key_indexes);
-    s->info.reads_row_by_value = p->row_command && !p->table->n_clustering && s->info.n_key == 1;
+    s->info.names_row_by_value = p->row_command && !p->table->n_clustering && s->info.n_key == 1;
     return 0;
 }
 

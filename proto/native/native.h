@@ -117,9 +117,11 @@ typedef struct native_request {
 /* body: what follows the header, with compression undone. */
 int native_read_request(const native_header *h, bytes body, arena *a, native_request *ret,
                         err_info *e);
-/* The statement id and the first value of an EXECUTE, without checking the rest. False: it is
- * another message, is compressed, or has no such value. */
-bool native_peek_execute(const native_header *h, bytes body, bytes *ret_id, bytes *ret_value);
+/* Finds the statement id and the bound values of an EXECUTE, without checking the rest. False: it
+ * is another message, is compressed, or binds no values by position. */
+bool native_peek_execute(const native_header *h, bytes body, bytes *ret_id, bytes *ret_values);
+/* One of those values; null if it is null, unset or missing. */
+bytes native_peek_value(bytes values, unsigned index);
 
 /* Of the token of an AUTH_RESPONSE. ERR_BAD_CREDENTIALS: one is missing. */
 int native_read_plain(bytes token, bytes *ret_name, bytes *ret_password, err_info *e);

@@ -143,7 +143,7 @@ static void get_params(reader *r, int version, arena *a, native_params *p, err_i
     get_late_params(r, p, e);
 }
 
-bool native_peek_execute(const native_header *h, bytes body, bytes *ret_id, bytes *ret_value)
+bool native_peek_execute(const native_header *h, bytes body, bytes *ret_id, bytes *ret_values)
 {
     if (h->opcode != OP_EXECUTE || h->flags & (NATIVE_COMPRESSED | NATIVE_PAYLOAD))
         return false;
@@ -152,10 +152,21 @@ bool native_peek_execute(const native_header *h, bytes body, bytes *ret_id, byte
     if (h->version >= 5)
         get_string(&r); /* the id of the result's metadata */
     rd_be16(&r);        /* the consistency level */
-    if ((get_flags(&r, h->version) & (P_VALUES | P_NAMES)) != P_VALUES || !rd_be16(&r))
+    if ((get_flags(&r, h->version) & (P_VALUES | P_NAMES)) != P_VALUES || r.bad)
         return false;
-    *ret_value = get_bytes(&r);
-    return !r.bad && ret_value->p;
+    *ret_values = bytes_from(body, body.n - rd_left(&r));
+    return true;
+}
+
+bytes native_peek_value(bytes values, unsigned index)
+{
+    reader r = reader_of(values);
+    if (rd_be16(&r) <= index)
+        return BYTES_NULL;
+    for (unsigned i = 0; i < index; i++)
+        get_bytes(&r);
+    bytes value = get_bytes(&r);
+    return r.bad ? BYTES_NULL : value;
 }
 
 static void get_pairs(reader *r, arena *a, native_pairs *p)

@@ -111,8 +111,9 @@ static int take_message(native_connection *c, const native_header *h, bytes in)
             return handed < 0 ? handed : 0;
     }
     if (c->requests >= c->looked_ahead && in.n > NATIVE_HEADER + (size_t)h->length) {
-        native_look_ahead(c->worker, in);
-        c->looked_ahead = c->requests + EXPECTED_ROWS_MAX;
+        /* A connection that only writes is looked at less often. */
+        c->looked_ahead =
+            c->requests + EXPECTED_ROWS_MAX * (native_look_ahead(c->worker, in) ? 1 : 16);
     }
     bool overload = native_is_overload(c, h->length, &c->refused);
     if (overload && !c->throw_on_overload)

@@ -104,7 +104,8 @@ static inline void co_fn native_pace(native_connection *c, uint64_t started)
 }
 
 /* Prefetches for the first EXPECTED_ROWS_MAX of these messages (look_ahead.c). */
-void native_look_ahead(const worker *w, bytes messages);
+/* False: none of the next messages reads a row by its key. */
+bool native_look_ahead(const worker *w, bytes messages);
 
 /* ---- input (input.c) ---- */
 /* Messages, of which the last may not be all there. */

@@ -149,7 +149,8 @@ static int compaction_rewrite(compaction *c, err_info *err)
                           .n_gone = p->n_inputs,
                           .fresh = w->outputs.p,
                           .n_fresh = (unsigned)w->outputs.n,
-                          .merges = !p->keep_only && !p->n_without_grace};
+                          .merges = !p->keep_only && !p->n_without_grace,
+                          .keeps_rows = !p->keep_only && !p->expired && !w->has_purged};
     mark_outputs(p, w);
     s->compactor->hooks.prepare(s, c->work.table, &change);
     c->published = true; /* if it fails: perhaps */

@@ -113,6 +113,7 @@ static bool may_go(rewrite *w, deletion d)
         return false;
     }
     REACHED("a tombstone is purged");
+    w->has_purged = true;
     int64_t latest = atomic_load(&w->table->purged_s);
     while (!w->plan.is_dry && latest < d.local_s &&
            !atomic_compare_exchange_weak(&w->table->purged_s, &latest, d.local_s))
@@ -208,6 +209,7 @@ static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
         return r;
     if (dies) {
         bool droppable = row_has_droppable(&x, w->now_s, gc_before_s(w));
+        w->has_purged |= droppable;
         if (droppable)
             note_purges(w, &x);
         row_purge(&x, w->now_s, gc_before_s(w), droppable ? purge_before(w) : INT64_MIN);

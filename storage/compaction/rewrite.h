@@ -79,6 +79,7 @@ typedef struct rewrite {
     buf key, value;
     vec(sstable *) outputs;
     sstable *failed;
+    bool has_purged;    /* a tombstone or an expired value, perhaps */
     uint64_t dry_bytes; /* that it would have written */
     /* figures; read by other threads */
     tally done_bytes; /* of the inputs' keys and values */

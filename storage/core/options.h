@@ -82,7 +82,7 @@ typedef struct storage_options {
     double memtable_cleanup;        /* share of it at which the largest is flushed; 0: default */
     unsigned flush_writers;         /* flushes at the same time; 0: 1 */
     uint64_t block_cache_bytes;
-    uint64_t hot_rows_bytes; /* for rows that were read by their key from SSTables */
+    uint64_t hot_rows_bytes; /* for rows that were read by their key (cache/hot_rows.h) */
     /* New SSTables are numbered from the clock's milliseconds at the start, so that a name is not
      * used again after a restore or on a new disk. Backup tools identify files by name. */
     bool generations_from_clock;

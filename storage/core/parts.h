@@ -28,7 +28,7 @@ struct storage {
     struct manifest *manifest;
     struct files *files;
     struct lru_cache *caches[CACHES_N]; /* of places, and of heads */
-    struct fifo_cache *hot_rows;        /* read/read_row.c; NULL: none */
+    struct hot_rows *hot_rows;          /* NULL: none */
     struct cache_keeper *keeper;
     struct flushing *flushing;
     struct space *space;

@@ -140,7 +140,7 @@ void publish_version(storage_table *t, const file_change *c)
     map_done(&gone);
     for (unsigned i = 0; i < c->n_fresh; i++)
         ssts[n_ssts++] = c->fresh[i];
-    table_set_version(t, &(version_parts){mems, ssts, n_mems, n_ssts});
+    table_set_version(t, &(version_parts){mems, ssts, n_mems, n_ssts, c->keeps_rows});
     table_version_unref(v);
     free(mems);
     free(ssts);

@@ -21,6 +21,7 @@ typedef struct file_change {
     /* The fresh files have all rows of those that go, and say in their origin when these arrived.
      * Otherwise they arrive now, and a removal counts as a loss (maintenance/changes.h). */
     bool merges;
+    bool keeps_rows; /* see version_parts */
 } file_change;
 int co_fn publish_files(storage *s, storage_table *t, const file_change *c, err_info *err);
 /* Gives files of the table another origin. */

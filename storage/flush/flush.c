@@ -200,7 +200,8 @@ static int co_fn retire_memtable(storage *s, storage_table *t, memtable *m, err_
     must(m->sealed && t->flushing->lock.held);
     flush_write w = {s, m, t->options};
     int r = memtable_is_empty(m) ? 0 : write_memtable(s, t, &w, err);
-    file_change c = {.flushed = m, .fresh = w.fresh.p, .n_fresh = (unsigned)w.fresh.n};
+    file_change c = {
+        .flushed = m, .fresh = w.fresh.p, .n_fresh = (unsigned)w.fresh.n, .keeps_rows = true};
     if (r == 0) {
         s->flushing->hooks.prepare(s, t, &c);
         r = publish_files(s, t, &c, err);

@@ -1,8 +1,8 @@
 /* caches.c: see caches.h. */
 #include "storage/read/caches.h"
 
-#include "base/cache/fifo_cache.h"
 #include "base/hash.h"
+#include "storage/cache/hot_rows.h"
 #include "storage/read/read_internal.h"
 
 enum { FORMAT = 1, HEADER_BYTES = 14, FILE_MAX = 1 << 30, KEYS_PER_TURN = 16 };
@@ -22,7 +22,7 @@ struct cache_keeper *caches_new(storage *s)
         s->caches[kind] = lru_cache_new(s->o.caches[kind].bytes);
         k->keys_to_save[kind] = s->o.caches[kind].keys_to_save;
     }
-    s->hot_rows = fifo_cache_new(s->o.hot_rows_bytes, s->env->workers);
+    s->hot_rows = hot_rows_new(s->o.hot_rows_bytes, s->env->workers);
     return k;
 }
 
@@ -30,7 +30,7 @@ struct cache_keeper *caches_free(storage *s)
 {
     for (cache_kind kind = 0; kind < CACHES_N; kind++)
         s->caches[kind] = lru_cache_free(s->caches[kind]);
-    s->hot_rows = fifo_cache_free(s->hot_rows);
+    s->hot_rows = hot_rows_free(s->hot_rows);
     free(s->keeper);
     return NULL;
 }

@@ -12,5 +12,3 @@
 /* The result lives in the request's arena. */
 int co_fn read_table(storage *s, storage_table *t, const request *rq, const read_command *c,
                      read_result **ret);
-/* Places a partition's only row in the cache of hot rows, whatever the table's files are. */
-uint64_t read_hot_row_hash(const uuid *table, bytes key);

@@ -163,6 +163,11 @@ static uint32_t cached_rows(const reading *r)
     return on ? rows : 0;
 }
 
+bool read_uses_row_cache(const reading *r)
+{
+    return cached_rows(r) > 0;
+}
+
 bool read_warm_head(reading *r, bytes prefix)
 {
     uint32_t rows = cached_rows(r);

@@ -80,6 +80,7 @@ void co_fn read_places(reading *r, bytes prefix);
 bool co_fn read_warm_places(const reading *r, bytes prefix);
 
 /* ---- read_head.c ---- */
+bool read_uses_row_cache(const reading *r);
 /* What stands for the files as far as this read goes, or almost certainly does (ERR_EOF of its
  * walk: it does not). NULL: ask the files. The reading holds it. */
 const head *co_fn read_head(reading *r, bytes prefix);

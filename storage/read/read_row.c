@@ -3,11 +3,10 @@
  * Each source is asked for the row's key, newest first. Only sources that ever held a partition
  * deletion, a range tombstone or (when wanted) a static row are asked for the partition's prelude
  * first. SSTables that, by their statistics, can add nothing to what was found are left out: the
- * answer is the same, to the last tombstone. What the row cache has stands for all SSTables, and so
- * does a hot row.
+ * answer is the same, to the last tombstone. What the row cache has stands for all SSTables, and a
+ * hot row for the memtables too.
  */
-#include "base/cache/fifo_cache.h"
-#include "base/hash.h"
+#include "storage/cache/hot_rows.h"
 #include "storage/read/read_internal.h"
 #include "storage/read/row_cursors.h"
 
@@ -281,50 +280,6 @@ static int ask_sstables(single *x)
     return result;
 }
 
-/* ---- hot rows ----
- *
- * A hot row is what all SSTables of a version have for one row, merged. Its key names the set of
- * files, so nothing invalidates it: after a flush or compaction, reads ask for other keys. */
-
-uint64_t read_hot_row_hash(const uuid *table, bytes key)
-{
-    return hash_fast(key) + get_be32(table->b) * UINT64_C(0x9e3779b97f4a7c15);
-}
-
-static fifo_key hot_key(const single *x)
-{
-    const reading *r = x->reading;
-    const read_command *c = r->command;
-    uint64_t scope[] = {r->table->number, r->version->files << 1 | c->with_static};
-    fifo_key key = {arena_join(r->arena, bytes_of(scope, sizeof scope), x->key),
-                    read_hot_row_hash(&c->table, c->key)};
-    if (!bytes_eq(c->slices[0].start, CLUSTERING_EMPTY))
-        key.hash += 2 * hash_fast(c->slices[0].start) + c->with_static;
-    return key;
-}
-
-static bool found_prelude(const single *x)
-{
-    return !deletion_is_none(x->p.deletion) || x->p.n_ranges || x->static_value.p;
-}
-
-/* What memtables have may leave files out, and the result would then not stand for all of them. */
-static int ask_hot_rows_or_sstables(single *x)
-{
-    reading *r = x->reading;
-    fifo_cache *c = r->storage->hot_rows;
-    if (!c || r->command->cursors || !r->version->n_sstables || x->value.p || found_prelude(x))
-        return ask_sstables(x);
-    fifo_key key = hot_key(x);
-    x->value = fifo_cache_get(c, key, r->arena);
-    if (x->value.p)
-        return 0;
-    int result = ask_sstables(x);
-    if (result == 0 && x->value.p && !found_prelude(x))
-        fifo_cache_put(c, key, x->value);
-    return result;
-}
-
 /* ---- the row cache ---- */
 
 static int take_head_entry(single *x, bytes key, bytes value)
@@ -379,22 +334,46 @@ static int take_values(single *x)
     return result;
 }
 
+static int ask_sources(single *x)
+{
+    reading *r = x->reading;
+    const table_version *v = r->version;
+    int result = 0;
+    for (unsigned i = 0; i < v->n_memtables && result == 0; i++)
+        if (!memtable_is_empty(v->memtables[i]))
+            result = ask_memtable(x, v->memtables[i]);
+    const head *h = result == 0 ? read_head(r, x->prefix) : NULL;
+    return result < 0 ? result : h ? ask_head(x, h) : ask_sstables(x);
+}
+
+/* The rows of a memtable alone, of the row cache and of Paxos are not worth a second copy. */
+static int ask_hot_rows_or_sources(single *x)
+{
+    reading *r = x->reading;
+    struct hot_rows *c = r->storage->hot_rows;
+    if (!c || r->command->cursors || !r->version->n_sstables ||
+        r->table->priority == PRIORITY_TRANSIENT || read_uses_row_cache(r))
+        return ask_sources(x);
+    hot_read hot = {r->table, r->version, r->command, x->key, r->arena};
+    x->value = hot_rows_get(c, &hot);
+    if (x->value.p)
+        return 0;
+    int result = ask_sources(x);
+    if (result == 0 && x->value.p && deletion_is_none(x->p.deletion) && !x->p.n_ranges &&
+        !x->static_value.p)
+        hot_rows_put(c, &hot, x->value);
+    return result;
+}
+
 int read_single_row(reading *r)
 {
     const read_command *c = r->command;
-    table_version *v = r->version;
     single x = {.reading = r,
                 .p = {.key = c->key, .deletion = DELETION_NONE},
                 .known = {.live = LIVENESS_NONE, .deletion = DELETION_NONE}};
     x.prefix = r->prefix;
     x.key = read_key(r, x.prefix, PART_ROW, c->slices[0].start);
-    int result = 0;
-    for (unsigned i = 0; i < v->n_memtables && result == 0; i++)
-        if (!memtable_is_empty(v->memtables[i]))
-            result = ask_memtable(&x, v->memtables[i]);
-    const head *h = result == 0 ? read_head(r, x.prefix) : NULL;
-    if (result == 0)
-        result = h ? ask_head(&x, h) : ask_hot_rows_or_sstables(&x);
+    int result = ask_hot_rows_or_sources(&x);
     if (result == 0)
         result = take_values(&x);
     if (x.large)

@@ -138,7 +138,8 @@ static storage_table *table_new(storage *s, const uuid *id)
     co_mutex_init(&t->round_lock);
     memtable *m = new_memtable(s);
     t->version = table_version_new(&(version_parts){.memtables = &m, .n_memtables = 1});
-    table_version_set_files(t->version, (uint64_t)t->number << 32);
+    table_version_number(t->version, (uint64_t)t->number << 32, 0);
+    t->taking_writes = m;
     memtable_unref(m);
     s->tables->hooks.made(s, t);
     return t;
@@ -190,7 +191,8 @@ void table_push_memtable(storage *s, storage_table *t)
     mems[0] = new_memtable(s);
     memtable_set_indexers(mems[0], t->indexers.p, (unsigned)t->indexers.n);
     memcpy(mems + 1, v->memtables, v->n_memtables * sizeof *mems);
-    table_set_version(t, &(version_parts){mems, v->sstables, v->n_memtables + 1, v->n_sstables});
+    table_set_version(t,
+                      &(version_parts){mems, v->sstables, v->n_memtables + 1, v->n_sstables, true});
     memtable_unref(mems[0]);
     free(mems);
 }

@@ -28,6 +28,7 @@ typedef struct table_user {
     unsigned writers;                 /* to its first memtable, which does not either */
     unsigned holds;                   /* table_hold; only this worker uses it, without the lock */
     table_counters *_Atomic counters; /* NULL: none yet */
+    atomic_int has_hot_rows;          /* cache/hot_rows.h */
 } __attribute__((aligned(64))) table_user;
 
 typedef struct storage_table {
@@ -44,16 +45,18 @@ typedef struct storage_table {
     char *directory;              /* relative to the data directory, NULL until known; worker 0 */
     _Atomic uint32_t cached_rows; /* of its options, for readers: caching.rows_per_partition, */
     atomic_bool cached_keys;      /* .keys */
-    atomic_int priority;          /* .priority, for writers; essential until they are set */
-    _Atomic int64_t repaired_s;   /* storage_set_repaired */
-    _Atomic int64_t purged_s;     /* see storage_table_stats */
-    atomic_int purge_holds;       /* table_add_purge_holds */
-    uint64_t round;               /* of repair (maintenance/changes.h); worker 0 */
-    uint64_t compared_ms;         /* storage_set_compared; worker 0 */
-    co_mutex round_lock;          /* held while a round begins */
-    tally switches;               /* of memtables */
-    uint64_t reads_seen;          /* by table_was_read; worker 0 */
-    bool surveying;               /* storage_survey is running; worker 0 */
+    atomic_bool has_hot_rows;     /* all users have been told so */
+    memtable *_Atomic taking_writes; /* the first of its version, only to compare with */
+    atomic_int priority;             /* .priority, for writers; essential until they are set */
+    _Atomic int64_t repaired_s;      /* storage_set_repaired */
+    _Atomic int64_t purged_s;        /* see storage_table_stats */
+    atomic_int purge_holds;          /* table_add_purge_holds */
+    uint64_t round;                  /* of repair (maintenance/changes.h); worker 0 */
+    uint64_t compared_ms;            /* storage_set_compared; worker 0 */
+    co_mutex round_lock;             /* held while a round begins */
+    tally switches;                  /* of memtables */
+    uint64_t reads_seen;             /* by table_was_read; worker 0 */
+    bool surveying;                  /* storage_survey is running; worker 0 */
     struct unopened_files *unopened;
     struct table_flushing *flushing;
     struct table_compaction *compaction;

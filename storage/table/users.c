@@ -188,7 +188,9 @@ void table_set_version(storage_table *t, const version_parts *p)
     table_lock(t);
     table_version *old = t->version;
     hand_users_over(t, fresh);
-    table_version_set_files(fresh, old->files + !table_version_has_same_files(fresh, old));
+    table_version_number(fresh, old->files + !table_version_has_same_files(fresh, old),
+                         old->epoch + !p->keeps_rows);
+    t->taking_writes = fresh->memtables[0];
     t->version = fresh;
     table_unlock(t);
     table_version_unref(old);

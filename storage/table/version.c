@@ -70,11 +70,14 @@ static void make_slices(table_version *v)
     spread_files(v, true);
 }
 
-void table_version_set_files(table_version *v, uint64_t files)
+void table_version_number(table_version *v, uint64_t files, uint32_t epoch)
 {
     v->files = files;
-    for (size_t i = 0; v->slices && i < (size_t)1 << v->slice_bits; i++)
+    v->epoch = epoch;
+    for (size_t i = 0; v->slices && i < (size_t)1 << v->slice_bits; i++) {
         v->slices[i].files = files;
+        v->slices[i].epoch = epoch;
+    }
 }
 
 /* ---- life cycle ---- */
@@ -87,7 +90,7 @@ table_version *table_version_new(const version_parts *p)
     v->refs = 1;
     v->n_memtables = n_mems;
     v->n_sstables = n_ssts;
-    v->files = 0;
+    v->files = v->epoch = 0;
     v->spans = (key_span *)(v + 1);
     v->memtables = (memtable **)(v->spans + n_ssts);
     v->sstables = (sstable **)(v->memtables + n_mems);

@@ -19,6 +19,7 @@ typedef struct table_version {
     atomic_int refs;
     unsigned n_memtables, n_sstables;
     uint64_t files;       /* a number of the table's own for each set of SSTables it ever had */
+    uint32_t epoch;       /* changes when its rows do, other than by a write */
     memtable **memtables; /* [0] takes the writes; the last is the oldest */
     sstable **sstables;   /* by greatest timestamp, newest first */
     key_span *spans;      /* of these */
@@ -34,10 +35,11 @@ typedef struct version_parts {
     memtable *const *memtables;
     sstable *const *sstables;
     unsigned n_memtables, n_sstables;
+    bool keeps_rows; /* merged, they are exactly those of the version before */
 } version_parts;
 table_version *table_version_new(const version_parts *p);
 void table_version_unref(table_version *v);
-void table_version_set_files(table_version *v, uint64_t files);
+void table_version_number(table_version *v, uint64_t files, uint32_t epoch);
 /* What a read of one partition needs of the version. It has no reference count of its own. */
 static inline table_version *table_version_slice(table_version *v, bytes prefix)
 {

@@ -23,6 +23,25 @@ static uint32_t below(uint64_t *state, uint32_t n)
     return (uint32_t)(*state >> 33) % n;
 }
 
+static bytes get(fifo_cache *c, uint32_t k, arena *a)
+{
+    uint32_t ticket;
+    return fifo_cache_get(c, key_of(&k), a, &ticket);
+}
+
+static void put(fifo_cache *c, uint32_t k, bytes value, arena *a)
+{
+    uint32_t ticket;
+    fifo_cache_get(c, key_of(&k), a, &ticket);
+    fifo_cache_put(c, key_of(&k), value, ticket);
+}
+
+static bytes replace(void *arg, bytes value)
+{
+    (void)value;
+    return *(const bytes *)arg;
+}
+
 static void run_against_model(uint64_t seed, uint64_t capacity, unsigned shards)
 {
     static uint8_t text[TEXT_BYTES];
@@ -36,13 +55,20 @@ static void run_against_model(uint64_t seed, uint64_t capacity, unsigned shards)
     for (int i = 0; i < 100000; i++) {
         uint32_t k = below(&seed, 1 + below(&seed, KEYS));
         fifo_cache_expect(c, (uint64_t[]){key_of(&k).hash, seed}, 2);
-        bytes found = fifo_cache_get(c, key_of(&k), &a);
+        bytes found = get(c, k, &a);
         assert_true(!found.p || (latest[k].p && bytes_eq(found, latest[k])));
         hits += found.p != NULL;
         size_t n = below(&seed, below(&seed, 50) ? 100 : 2 * FIFO_CACHE_ITEM_MAX);
         latest[k] = bytes_of(text + below(&seed, TEXT_BYTES / 2), n);
-        fifo_cache_put(c, key_of(&k), latest[k]);
-        assert_true(n >= 100 || fifo_cache_get(c, key_of(&k), &a).p);
+        const bool changes = below(&seed, 3) == 0;
+        if (changes && below(&seed, 5) == 0)
+            latest[k] = BYTES_NULL;
+        if (changes)
+            fifo_cache_change(c, key_of(&k), replace, &latest[k]);
+        else
+            put(c, k, latest[k], &a);
+        if (n < 100)
+            assert_int_equal(get(c, k, &a).p != NULL, !changes || (found.p && latest[k].p));
         arena_reset(&a);
     }
     assert_true(hits > 100);
@@ -67,11 +93,27 @@ static void keeps_what_fits(void **state)
     arena_init(&a, 4096);
     fifo_cache *c = fifo_cache_new(1 << 20, 2);
     for (uint32_t k = 0; k < KEYS; k++)
-        fifo_cache_put(c, key_of(&k), bytes_of(value, sizeof value));
+        put(c, k, bytes_of(value, sizeof value), &a);
     for (uint32_t k = 0; k < KEYS; k++)
-        hits += fifo_cache_get(c, key_of(&k), &a).p != NULL;
+        hits += get(c, k, &a).p != NULL;
     assert_true(hits > KEYS * 99 / 100);
     assert_null(fifo_cache_new(0, 1));
+    fifo_cache_free(c);
+    arena_done(&a);
+}
+
+static void refuses_a_value_from_before_a_change(void **state)
+{
+    (void)state;
+    const uint32_t k = 1;
+    uint32_t ticket;
+    arena a;
+    arena_init(&a, 4096);
+    fifo_cache *c = fifo_cache_new(1 << 20, 1);
+    assert_null(fifo_cache_get(c, key_of(&k), &a, &ticket).p);
+    fifo_cache_change(c, key_of(&k), replace, &(bytes){0});
+    fifo_cache_put(c, key_of(&k), bytes_of("old", 3), ticket);
+    assert_null(get(c, k, &a).p);
     fifo_cache_free(c);
     arena_done(&a);
 }
@@ -79,6 +121,7 @@ static void keeps_what_fits(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(returns_only_the_latest_value),
-                                       cmocka_unit_test(keeps_what_fits)};
+                                       cmocka_unit_test(keeps_what_fits),
+                                       cmocka_unit_test(refuses_a_value_from_before_a_change)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

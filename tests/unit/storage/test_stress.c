@@ -388,6 +388,91 @@ static void whole_main(void *arg)
     runtime_stop(t->r);
 }
 
+/* ---- rows that other workers overwrite while they enter the cache of hot rows ---- */
+
+enum { HOT_KEYS = 4, HOT_ROUNDS = 150, HOT_PADDING = 3000 };
+static _Atomic int64_t last_timestamp, acknowledged[HOT_KEYS];
+
+static void overwrite(stress *t, env *e, uint32_t key)
+{
+    const int64_t timestamp = ++last_timestamp;
+    static const uint8_t padding[HOT_PADDING];
+    /* A large value removes the cached row, so that reads keep missing. */
+    cell c = {.column = 1,
+              .local_s = NO_DELETION_TIME,
+              .timestamp = timestamp,
+              .value = bytes_of(padding, timestamp % 3 ? 1 : sizeof padding)};
+    row r = {.clustering = CLUSTERING_EMPTY,
+             .live = {timestamp, NO_TTL, NO_DELETION_TIME},
+             .deletion = DELETION_NONE,
+             .n_cells = 1,
+             .cells = &c};
+    mutation m = {.table = TABLE,
+                  .key = bytes_of(&key, 4),
+                  .deletion = DELETION_NONE,
+                  .n_rows = 1,
+                  .rows = &r};
+    const mutation *p = &m;
+    err_info err;
+    check(storage_apply(t->s, REQUEST(e, NULL, &err), &p, 1, WRITE_LOGGED) == 0);
+    acknowledged[key] = timestamp;
+}
+
+static void check_is_current(stress *t, env *e, uint32_t key)
+{
+    const int64_t at_least = acknowledged[key];
+    uint8_t after[8] = {0};
+    put_bytes(after, CLUSTERING_EMPTY);
+    clustering_slice only = {CLUSTERING_EMPTY, bytes_of(after, CLUSTERING_EMPTY.n + 1)};
+    read_command c = {.table = TABLE,
+                      .key = bytes_of(&key, 4),
+                      .slices = &only,
+                      .n_slices = 1,
+                      .limit = UINT32_MAX,
+                      .partition_limit = UINT32_MAX,
+                      .now_s = 1};
+    arena a;
+    err_info err;
+    read_result *r;
+    arena_init(&a, 4096);
+    check(storage_read(t->s, REQUEST(e, &a, &err), &c, &r) == 0);
+    check(r->live_rows == 1 && r->partitions[0].rows[0]->live.timestamp >= at_least);
+    arena_done(&a);
+}
+
+static void use_hot_rows(void *arg)
+{
+    writer *w = arg;
+    stress *t = w->t;
+    for (uint32_t i = 0; t->at < HOT_ROUNDS; i++) {
+        if (i % 5 == w->number)
+            overwrite(t, w->e, i % HOT_KEYS);
+        check_is_current(t, w->e, (i + w->number) % HOT_KEYS);
+        env_yield(w->e);
+    }
+    atomic_fetch_sub(&t->left, 1);
+    free(w);
+}
+
+static void hot_main(void *arg)
+{
+    stress *t = arg;
+    env *e = runtime_env(t->r, 0);
+    err_info err;
+    check(storage_open(e, &t->o, &t->s, &err) == 0);
+    for (uint32_t key = 0; key < HOT_KEYS; key++)
+        overwrite(t, e, key);
+    start_writers(t, WORKERS, use_hot_rows);
+    for (; t->at < HOT_ROUNDS; t->at++) {
+        check(storage_flush(t->s, &TABLE, &err) == 0);
+        env_sleep_us(e, 500);
+    }
+    while (t->left > 0)
+        env_sleep_us(e, 1000);
+    t->s = storage_close(t->s);
+    runtime_stop(t->r);
+}
+
 static void run_stress(void (*fn)(void *arg), commitlog_sync sync, uint64_t memtable_bytes)
 {
     runtime_options ro = {.workers = WORKERS, .io_threads = 2, .long_threads = 1};
@@ -439,6 +524,12 @@ static void writes_are_seen_whole(void **state)
     run_stress(whole_main, SYNC_PERIODIC, 64 << 20);
 }
 
+static void hot_rows_are_current(void **state)
+{
+    (void)state;
+    run_stress(hot_main, SYNC_PERIODIC, 64 << 20);
+}
+
 static void flush_beside_writes(void **state)
 {
     (void)state;
@@ -467,6 +558,7 @@ TEST_MAIN()
         cmocka_unit_test(flush_beside_writes),
         cmocka_unit_test(drop_beside_requests),
         cmocka_unit_test(writes_are_seen_whole),
+        cmocka_unit_test(hot_rows_are_current),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,58 @@
+/* hot_rows.h: rows that were read by their full key, merged from all memtables and SSTables.
+ *
+ * A write merges into the cached row, so a hit reads no memtable, and flushes and merges change
+ * nothing. A row is cached only while no partition deletion or range tombstone concerns it. An
+ * entry becomes invalid in three ways:
+ *
+ *   - The table's rows change without a write, as by an import, a truncation or a purge of
+ *     tombstones (table_version.epoch).
+ *   - A write concerns more of its partition than a few rows, and counts that in a table of
+ *     partitions. A row without clustering columns is removed instead.
+ *   - It is not stored at all if its row is written between the miss and hot_rows_put.
+ *
+ * Owner:  one per storage; NULL is a cache that is off.
+ * Thread: any worker.
+ */
+#pragma once
+#include "base/cache/fifo_cache.h"
+#include "model/read/read.h"
+#include "storage/table/table.h"
+
+struct hot_rows *hot_rows_new(uint64_t capacity, unsigned workers); /* NULL: too small */
+struct hot_rows *hot_rows_free(struct hot_rows *c);                 /* returns NULL */
+
+/* Of a partition. It is also that of its only row, if the table has no clustering columns. */
+uint64_t hot_rows_hash(const uuid *table, bytes partition_key);
+void hot_rows_expect(struct hot_rows *c, const uint64_t *hashes, unsigned n);
+
+/* One read of a row. The caller sets the first members. */
+typedef struct hot_read {
+    storage_table *table;
+    const table_version *version;
+    const read_command *command;
+    bytes storage_key;
+    arena *arena;
+    fifo_key key; /* after a miss; null: the row may not be stored */
+    uint32_t ticket, partition_writes;
+} hot_read;
+/* The encoded row; null: a miss. Call it before any memtable is read. */
+bytes hot_rows_get(struct hot_rows *c, hot_read *x);
+/* After a miss: all that the version has of the row, where the read has found no deletion of more
+ * than the row, and no static row. */
+void hot_rows_put(struct hot_rows *c, const hot_read *x, bytes value);
+
+/* After memtable_put, and before table_end_write. */
+typedef struct hot_write {
+    storage_table *table;
+    const mutation *mutation;
+    const entry_list *entries;
+    memtable_scratch *scratch;
+    bool has_failed; /* the memtable may have only some of the entries */
+} hot_write;
+void hot_rows_write(struct hot_rows *c, const hot_write *w);
+/* Whether this worker must call that. Either it sees that the table has cached rows, or the first
+ * read that caches one sees what it has written. */
+static inline bool hot_rows_want_write(storage_table *t, unsigned worker)
+{
+    return atomic_fetch_add(&t->users[worker].has_hot_rows, 0);
+}
