@@ -1,8 +1,9 @@
-/* allocator.h: how a program that is linked with jemalloc uses it. In others this does nothing. */
+/* allocator.h: configures jemalloc. These functions do nothing in a program that is not linked with
+ * it. */
 #pragma once
 
-/* From now on freed memory goes back to the system also while nothing is allocated. Starts a
- * thread: after the program has forked. */
+/* Starts a thread that returns freed memory to the system even while the program allocates nothing.
+ * Call it after the program has forked. */
 void allocator_start(void);
 
 /* Returns freed memory to the system at once instead of within a second. That is slower, but under

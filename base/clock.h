@@ -5,9 +5,9 @@
 int64_t clock_wall_us(void); /* since 1970 */
 int64_t clock_mono_us(void);
 double clock_mono_s(void);
-/* A signal ends it early. A negative time is fine. */
+/* A signal ends the sleep early. A negative time is allowed. */
 void clock_sleep_s(double seconds);
 
-/* Seconds since 1970 in a format of strftime; "" if they are out of its range. */
+/* Formats seconds since 1970 with strftime. Returns "" if the time is out of range. */
 const char *clock_utc_text(arena *a, const char *format, int64_t seconds);
 const char *clock_local_text(arena *a, const char *format, int64_t seconds);

@@ -15,5 +15,6 @@ static inline int hex_digit(uint8_t c)
 char *hex_format(bytes b, char *out);
 void hex_put(buf *out, const char *prefix, bytes b);
 char *hex_text(arena *a, const char *prefix, bytes b);
-/* Of an odd number of digits, the first byte has only one. Null if a character is no digit. */
+/* If the number of digits is odd, the first digit alone makes the first byte. Returns null if a
+ * character is not a hexadecimal digit. */
 bytes hex_parse(arena *a, bytes text);

@@ -41,20 +41,26 @@ typedef struct memory_budget {
     _Atomic int64_t shared_used;
     _Atomic size_t reserve_used;
     atomic_bool reserve_taken;
-    _Atomic unsigned waiting;        /* requests that wait for memory now */
-    _Atomic uint64_t waits, refused; /* requests that had to wait; that passed request_max */
+    _Atomic unsigned waiting; /* requests that wait for memory now */
+    /* The numbers of requests that had to wait, and of those that exceeded request_max. */
+    _Atomic uint64_t waits, refused;
 } memory_budget;
 
 typedef struct memory_account {
     memory_budget *budget;
-    struct memory_account *connection; /* of a request; itself where it has none */
+    /* The account of a request's connection. An account without one points to itself. */
+    struct memory_account *connection;
     _Atomic size_t held;
-    _Atomic size_t shared;     /* the part of it that the shared budget counts */
-    _Atomic size_t shared_all; /* of a connection: with that of its requests */
-    _Atomic unsigned waiting;  /* of a connection: its requests that wait for memory */
-    _Atomic size_t cleared;    /* what it could hold when the ceiling was last checked */
-    _Atomic size_t wanted;     /* what it would have held, had account_try not refused last */
-    size_t for_others;         /* the part of `held` that earlier proposals took, also its own */
+    _Atomic size_t shared; /* the part of `held` that the shared budget counts */
+    /* For a connection: `shared`, plus that of its requests. */
+    _Atomic size_t shared_all;
+    _Atomic unsigned waiting; /* of a connection: its requests that wait for memory */
+    /* The bytes that the account was allowed to hold when the ceiling was last checked. */
+    _Atomic size_t cleared;
+    /* The bytes that it would have held if the last refused account_try had succeeded. */
+    _Atomic size_t wanted;
+    /* The part of `held` that was spent on earlier Paxos proposals, including the request's own. */
+    size_t for_others;
     _Atomic unsigned refusals;
     _Atomic unsigned extensions;
     _Atomic unsigned refs;
@@ -112,13 +118,14 @@ typedef struct account_mark {
     unsigned extensions;
 } account_mark;
 /* NULL is fine for both. If the limit was extended since the mark, the request has completed an
- * earlier proposal or made one in vain. What it has gained then no longer counts in account_own. */
+ * earlier proposal or made one that failed. account_excuse_since then excludes the memory charged
+ * since the mark from account_own. */
 account_mark account_mark_now(const memory_account *a);
 void account_excuse_since(memory_account *a, account_mark m);
 size_t account_own(const memory_account *a);
 bool account_try_large(memory_account *a, size_t n);
 /* Whether n more bytes may be allocated now. Takes the reserve if that is necessary and it is free.
- * Without an account everything may. */
+ * Returns true if there is no account. */
 static inline bool account_try(memory_account *a, size_t n)
 {
     return !a || a->held + n <= ACCOUNT_ALLOWANCE || account_try_large(a, n);

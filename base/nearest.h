@@ -1,7 +1,8 @@
-/* nearest.h: what somebody may have meant by a word that nobody knows.
+/* nearest.h: suggests corrections for an unknown word.
  *
- * Two words are as far apart as letters must be added, left out, exchanged or swapped with their
- * neighbour. A candidate further away than a third of the letters is no guess.
+ * The distance between two words is the number of letters that must be inserted, deleted, replaced
+ * or swapped with a neighbor. A candidate is not suggested if its distance exceeds about a third of
+ * the word's length.
  */
 #pragma once
 
@@ -13,5 +14,5 @@ typedef struct nearest {
     unsigned distances[NEAREST_MAX];
 } nearest;
 
-/* For every word that there is, after {.asked = word}. */
+/* Initialize *n with {.asked = word}, and then call this for every known word. */
 void nearest_try(nearest *n, const char *candidate);

@@ -1,5 +1,5 @@
-/* prefetch.h: sends for memory that is needed soon, so that all of it takes one wait. Any address
- * is fine. */
+/* prefetch.h: prefetches memory that is needed soon, so that its cache misses overlap. Any address
+ * is allowed. */
 #pragma once
 #include <stddef.h>
 
@@ -11,7 +11,7 @@ static inline void prefetch_to_read(const void *p, size_t n)
         __builtin_prefetch((const char *)p + at);
 }
 
-/* Takes it away from other cores. */
+/* Prefetches for writing, which invalidates the lines in the caches of other cores. */
 static inline void prefetch_to_write(const void *p, size_t n)
 {
     for (size_t at = 0; at < n; at += CACHE_LINE)

@@ -1,6 +1,6 @@
 /* recent.h: the newest RECENT_MAX entries of something, in memory.
  *
- * Owner:  embedded; it copies its entries, which must hold no pointers to other memory that ends.
+ * Owner:  embedded; it copies its entries, which must not point to memory that may be freed.
  * Thread: any.
  */
 #pragma once

@@ -5,7 +5,7 @@
  * and inherits its weight, so a key with more than 1/RECENT_KEYS of the total amount stays. A key's
  * counts include only what was added while it was present.
  *
- * Owner:  embedded; zeros are an empty one. It allocates only while its keys grow.
+ * Owner:  embedded; a zeroed struct is empty. It allocates only while its keys grow.
  * Thread: one at a time.
  */
 #pragma once
@@ -43,7 +43,7 @@ void recent_counts_done(recent_counts *c);
 void recent_counts_add(recent_counts *c, int64_t now_us, bytes key, event_sum events);
 
 typedef struct recent_key {
-    bytes key; /* null: it is longer than RECENT_KEY_BYTES */
+    bytes key; /* null if the key is longer than RECENT_KEY_BYTES */
     window_sums sums;
     event_sum total;
 } recent_key;
@@ -53,12 +53,13 @@ typedef struct recent_ranking {
     unsigned n;
     recent_key *at; /* by descending amount */
 } recent_ranking;
-/* A copy in the arena. */
+/* Returns the ranking, copied to the arena. */
 recent_ranking recent_counts_rank(recent_counts *c, int64_t now_us, arena *a);
 
 /* ---- sampling ----
  * A sampler chooses the events that one thread adds. It takes each of the first events of a period,
- * and then ever fewer, down to one in SAMPLER_STRIDE_MAX on average. Zeros are a new one. */
+ * and then ever fewer, down to one in SAMPLER_STRIDE_MAX on average. A zeroed struct is a new
+ * sampler. */
 enum { SAMPLER_STRIDE_MAX = 128 };
 typedef struct event_sampler {
     int32_t skip;

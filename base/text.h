@@ -3,10 +3,11 @@
 #include "base/arena.h"
 #include "base/buf.h"
 
-/* The text between quotes, with the quotes in it doubled: '"' for a CQL name, '\'' for a string. */
+/* Encloses the text in quotes, and doubles the quotes in it. `quote` is '"' for a CQL name and '\''
+ * for a string. */
 void text_put_quoted(buf *out, bytes text, char quote);
 char *text_quote(arena *a, const char *text, char quote);
-/* Without any of the characters `blanks` at either end. */
+/* Returns the text with all characters in `blanks` removed from both ends. */
 bytes text_trim(bytes text, const char *blanks);
 /* Whether the text equals one of n others. */
 bool text_is_among(const char *text, const char *const *list, size_t n);

@@ -1,9 +1,10 @@
-/* top_counts.h: which of many keys have the greatest counts, in the room of a few (Space-Saving,
- * Metwally, Agrawal and El Abbadi 2005).
+/* top_counts.h: finds the keys with the greatest counts, using memory for only a few keys
+ * (Space-Saving, Metwally, Agrawal and El Abbadi 2005).
  *
- * Only `capacity` keys are counted. A new one takes the place of that counted least, and its count,
- * for it may have been here before: so no count is too low, and `error` says how much too high it
- * may be. A key that makes up more than 1/capacity of all is always among them.
+ * Only `capacity` keys are counted. A new key replaces the one with the lowest count and inherits
+ * that count, because the new key may have been evicted earlier. So no count is too low, and
+ * `error` says by how much it may be too high. A key with more than 1/capacity of the total is
+ * always present.
  *
  * Owner:  embeds; keys are copied.
  * Thread: one at a time.
@@ -25,9 +26,9 @@ typedef struct top_counts {
 
 void top_counts_init(top_counts *t, size_t capacity);
 void top_counts_done(top_counts *t);
-/* `amount` more of a key. */
+/* Adds `amount` to the key's count. */
 void top_counts_add(top_counts *t, bytes key, uint64_t amount);
-/* The greatest amount counts, not the sum: without error. */
+/* Tracks the key's maximum amount instead of the sum. Such counts are exact. */
 void top_counts_raise(top_counts *t, bytes key, uint64_t amount);
-/* Sorts them, the greatest first; nothing may be added any more. */
+/* Sorts the keys by descending count. Nothing may be added afterwards. */
 void top_counts_sort(top_counts *t);

@@ -10,7 +10,7 @@ struct arena;
 /* Decodes the first character of s, which is not empty. Returns its length, or 0 if it is invalid.
  */
 size_t unicode_next(bytes s, uint32_t *ret);
-/* How many bytes at its beginning are whole, valid characters. */
+/* Returns the length of the longest prefix of s that consists of whole, valid characters. */
 size_t unicode_valid_length(bytes s);
 bool unicode_is_valid(bytes s);
 bool unicode_is_ascii(bytes s);
@@ -22,18 +22,19 @@ bool unicode_is_control(uint32_t character);
 /* Copies the whole characters that fit into `max` bytes, with U+FFFD for each invalid byte. Returns
  * the bytes written; adds no NUL. */
 size_t unicode_fit(void *out, size_t max, bytes text);
-/* The same as a string of at most `size` bytes with its NUL, which ends in "..." if it was cut. */
+/* Like unicode_fit, but writes a string of at most `size` bytes, including the NUL. The string ends
+ * in "..." if it was truncated. */
 void unicode_fit_string(char *out, size_t size, const char *text);
-/* All of the text that way, with a NUL after it. */
+/* Returns a NUL-terminated copy of the whole text, with U+FFFD for each invalid byte. */
 char *unicode_valid_copy(struct arena *a, bytes text);
 /* Appends text for a terminal or a log. Invalid bytes and control characters, except the ASCII ones
  * in `allowed`, become escapes such as \n, \x1b and \u202e. */
 void unicode_put_printable(buf *out, bytes text, const char *allowed);
-/* For the messages of tools: prints that way, with tabs and newlines allowed. */
+/* Prints a tool's message, escaped as by unicode_put_printable, with tabs and newlines allowed. */
 void unicode_fprintf(FILE *to, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void unicode_vfprintf(FILE *to, const char *fmt, va_list ap);
 
-/* Appends a character in UTF-8; what is none (a lone surrogate) as U+FFFD. */
+/* Appends a character in UTF-8. An invalid one, such as a lone surrogate, becomes U+FFFD. */
 void unicode_put(buf *out, uint32_t character);
 
 /* Reads the escape \uXXXX with which s begins, or two of them that are a surrogate pair. Returns
@@ -41,8 +42,9 @@ void unicode_put(buf *out, uint32_t character);
  * is. */
 size_t unicode_unescape(bytes s, uint32_t *ret);
 
-/* As UTF-8, always valid, without a byte-order mark: UTF-16 where such a mark says so, UTF-8 where
- * it is, else Windows-1252, which is Latin-1 with letters where that has none: *ret_guessed, which
- * may be NULL. No-break spaces, which web pages put into text, become blanks. The same bytes when
- * there is nothing to do, else a copy in the arena. */
+/* Converts a file's text to valid UTF-8 without a byte-order mark. The input is read as UTF-16 if
+ * it has that byte-order mark, and as UTF-8 if it is valid UTF-8. Otherwise it is read as
+ * Windows-1252 (Latin-1 with additional letters), and *ret_guessed is set; ret_guessed may be NULL.
+ * No-break spaces, which web pages put into text, become ordinary spaces. Returns the input bytes
+ * if no conversion is needed, and otherwise a copy in the arena. */
 bytes unicode_of_file(bytes text, struct arena *a, bool *ret_guessed);

@@ -7,7 +7,7 @@
 #include "base/errors.h"
 
 typedef struct backup_location {
-    const char *directory; /* of file://; NULL: a bucket */
+    const char *directory; /* the path of a file:// URL; NULL for a bucket */
     const char *bucket;
     const char *prefix;                      /* "", or with a final '/' */
     const char *endpoint, *region, *ca_file; /* NULL: not given */
@@ -25,13 +25,16 @@ typedef struct backup_settings {
     backup_location location;
     const backup_schedule *schedule; /* NULL: none */
     int64_t keep_count, keep_ms;     /* 0: no such limit */
-    int64_t verify_ms;               /* 0: it follows from the schedule; INT64_MAX: never */
+    /* The verification interval. 0 derives it from the schedule, and INT64_MAX means never. */
+    int64_t verify_ms;
 } backup_settings;
 
-/* These return NULL, or what is wrong. They never quote the text, which may hold a secret. */
+/* These return NULL on success, or an error message. The message never quotes the text, which may
+ * hold a secret. */
 const char *backup_location_parse(const char *url, arena *a, backup_location *ret);
 const char *backup_endpoint_check(const char *endpoint);
 const char *backup_schedule_parse(const char *text, backup_schedule *ret);
 
-/* The first scheduled time after after_ms; INT64_MAX: there is none. Times are since 1970. */
+/* Returns the first scheduled time after after_ms, or INT64_MAX if there is none. Times are since
+ * 1970. */
 int64_t backup_schedule_next(const backup_schedule *s, int64_t after_ms);

@@ -9,7 +9,8 @@
 typedef struct hint_backlog {
     const endpoint *target;
     uint64_t bytes;
-    int64_t window_left_ms; /* for which new hints are still stored; 0: none are */
+    /* How much longer new hints are stored for the node; 0 if they no longer are. */
+    int64_t window_left_ms;
 } hint_backlog;
 /* Lists the nodes that are down or have hints, in the arena. */
 unsigned backlog_list_hints(coordinator *c, const ring *r, arena *a, const hint_backlog **ret);
@@ -22,9 +23,11 @@ typedef struct batch_backlog {
 batch_backlog backlog_get_batches(const coordinator *c);
 
 typedef struct build_backlog {
-    uuid table;        /* of the index, or the view itself */
-    const char *index; /* NULL: a view. Valid until the caller suspends */
+    uuid table; /* of the index, or the view itself */
+    /* The name of the index, or NULL for a view. Valid until the caller suspends. */
+    const char *index;
     uint64_t done_bytes;
 } build_backlog;
-/* An index or materialized view whose build is running or next. False: all are built. */
+/* Finds an index or materialized view whose build is running or next. Returns false if all are
+ * built. */
 bool backlog_find_build(coordinator *c, build_backlog *ret);

@@ -3,7 +3,7 @@
 #include "coordinator/coordinator.h"
 
 /* Empties the indexes and materialized views of restored tables, and durably schedules their
- * builds. alone: the node knows no other node. Worker 0, before coordinator_start. */
+ * builds. `alone` means that the node knows no other node. Worker 0, before coordinator_start. */
 int co_fn coordinator_rebuild_restored(coordinator *c, bool alone, err_info *err);
 /* Appends all rows of this node's schema as a schema_body (proto/internode). Worker 0. */
 int co_fn coordinator_dump_schema(coordinator *c, request *rq, buf *out);

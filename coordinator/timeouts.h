@@ -3,7 +3,7 @@
 #pragma once
 #include "coordinator/coordinator.h"
 
-/* -1: there is no such kind. */
+/* These return -1 and false, respectively, if there is no such kind. */
 int64_t coordinator_timeout_us(coordinator *c, const char *kind);
 bool coordinator_set_timeout(coordinator *c, const char *kind, int64_t timeout_us);
 

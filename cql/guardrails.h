@@ -1,4 +1,4 @@
-/* guardrails.h: what an operator forbids clients, or wants them warned of.
+/* guardrails.h: the guardrails by which an operator refuses statements or warns clients.
  *
  * Owner:  the node. A set is immutable and lives as long as the node; a change makes a new one.
  * Errors: ERR_INVALID "Guardrail tables violated: ...", as Cassandra 4.1 says it.
@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* X(name, Cassandra's, warning, refusal): limits of a count or a size. {}: in order what it is
- * about, the value and the limit; $1 to $3 where the order is another. */
+/* X(name, Cassandra's name, warning, refusal): limits on a count or a size. In the messages, $1 is
+ * the subject, $2 the value and $3 the limit. */
 #define GUARD_LIMITS(X)                                                                            \
     X(KEYSPACES, "keyspaces",                                                                      \
       "Creating keyspace $1, current number of keyspaces $2 exceeds warning threshold of $3.",     \
@@ -77,7 +77,7 @@
       "The keyspace $1 has a replication factor of $2, below the warning threshold of $3.",        \
       "The keyspace $1 has a replication factor of $2, below the failure threshold of $3.")
 
-/* X(name, Cassandra's, what is not allowed) */
+/* X(name, Cassandra's name, description of the forbidden feature) */
 #define GUARD_FEATURES(X)                                                                          \
     X(FILTERING, "allow_filtering", "Querying with ALLOW FILTERING")                               \
     X(TIMESTAMPS, "user_timestamps", "User provided timestamps (USING TIMESTAMP)")                 \
@@ -118,16 +118,19 @@ typedef struct guard_words {
 
 typedef struct guardrails {
     struct guard_range {
-        int64_t warn, fail; /* 0 or less: none. Of times: microseconds from now */
+        /* A value of 0 or less means no limit. Limits on timestamps are in microseconds from
+         * now. */
+        int64_t warn, fail;
     } limits[GUARD_LIMIT_COUNT];
-    /* Of stored data; the node checks them, not the statements. */
+    /* Limits on stored data. The node checks these; statements do not. */
     struct guard_range partition_bytes, partition_tombstones, disk_percent;
     int64_t max_disk_bytes;
     bool forbidden[GUARD_FEATURE_COUNT];
-    bool windows_warned;                                  /* ENDLESS_WINDOWS */
-    bool use_forbidden;                                   /* the statement USE */
-    bool views_forbidden;                                 /* CREATE MATERIALIZED VIEW */
-    bool disks;                                           /* replicas may say that theirs is full */
+    bool windows_warned;  /* ENDLESS_WINDOWS */
+    bool use_forbidden;   /* the statement USE */
+    bool views_forbidden; /* CREATE MATERIALIZED VIEW */
+    /* Whether writes are checked against the disk usage that replicas report. */
+    bool disks;
     guard_words properties_warned, properties_disallowed; /* of tables */
     /* Names of consistency levels. */
     guard_words reads_warned, reads_disallowed, writes_warned, writes_disallowed;

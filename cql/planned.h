@@ -28,7 +28,8 @@ typedef struct rehearsal {
 } rehearsal;
 
 /* Checks a schema change against so_far->schema, and changes nothing. The caller applies
- * so_far->change to that schema. 1: a derived definition is invalid, and rq->err says why. */
+ * so_far->change to that schema. Returns 1 if a derived definition is invalid, and rq->err then
+ * says why. */
 int co_fn cql_rehearse(cql *q, request *rq, const planned_statement *p, rehearsal *so_far,
                        cql_result *ret);
 /* Runs a schema change, a statement about roles, or a write to system_auth. For a request of the

@@ -1,10 +1,10 @@
-/* prepare.h: statements made of text, and made anew when the schema has changed. */
+/* prepare.h: compiles statements from text, and compiles them again after a schema change. */
 #pragma once
 #include "cql/statement/statement.h"
 
 int statement_new(cql *q, const request *rq, const char *keyspace, bytes text, statement **ret);
-/* The statement itself while the schema is the one it was analysed against, else a new analysis.
- * Takes over the reference; *ret is NULL on errors. */
+/* Sets *ret to s if s was analyzed against the current schema, and otherwise to a newly analyzed
+ * statement. Takes over the reference to s. *ret is NULL after an error. */
 int statement_refresh(cql *q, const request *rq, statement *s, statement **ret);
-/* result.c: column names and types that outlive the statement they came from. */
+/* result.c: copies column names and types, so that they outlive their statement. */
 const column_spec *result_columns_copy(const column_spec *c, unsigned n, arena *a);

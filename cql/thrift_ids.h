@@ -9,5 +9,6 @@
 #include "cql/cql.h"
 
 int32_t cql_thrift_id(cql *q, const request *rq, const char *keyspace, bytes text);
-/* Keeps a statement of cql_prepare under such an id, for cql_find_thrift. ERR_INVALID. */
+/* Caches a statement from cql_prepare under such an id, for cql_find_thrift. Returns ERR_INVALID if
+ * another text has the id. */
 int cql_keep_for_thrift(cql *q, request *rq, statement *s, int32_t *ret_id);

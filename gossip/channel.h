@@ -1,10 +1,11 @@
 /* channel.h: the frames of one connection between nodes, plain or compressed.
  *
  * It has the calls of a stream (runtime/env.h) for what is read and written. On a compressed
- * connection, all frames of one loop turn share their blocks (proto/internode/blocks.h). Less than
- * one block waits here, so stream_unsent and stream_drain serve for both kinds.
+ * connection, all frames of one loop iteration share their blocks (proto/internode/blocks.h). Less
+ * than one block waits here, so stream_unsent and stream_drain serve for both kinds.
  *
- * Owner:  embeds; zeros and a stream are a plain channel. Call channel_done before stream_close.
+ * Owner:  embedded. A zeroed struct with `stream` set is a plain channel. Call channel_done before
+ *         stream_close.
  * Thread: the stream's.
  */
 #pragma once
@@ -29,7 +30,7 @@ typedef struct channel {
 
 /* After the handshake: all that follows is compressed, in both directions. */
 void channel_compress(channel *c, env *e, compression_counts *counts);
-/* Passes what waits to the stream. Afterwards the channel has zeros. */
+/* Passes buffered output to the stream, and zeroes the channel. */
 void channel_done(channel *c);
 
 static inline bytes channel_input(const channel *c)

@@ -16,6 +16,6 @@ typedef struct probe_options {
     tls *tls; /* NULL: the connection is plain */
 } probe_options;
 
-/* RELEASE_UNKNOWN: the node does not answer in time, or rejects this one, as a node of another
- * cluster does. */
+/* Returns RELEASE_UNKNOWN if the node does not answer in time, or rejects this one, as a node of
+ * another cluster does. */
 release_number co_fn probe_release(env *e, const probe_options *o, const char *address);

@@ -16,7 +16,7 @@ seeds *seeds_new(env *home, const char *const *names, size_t n, void (*changed)(
 /* Waits for a lookup that is under way. */
 void co_fn seeds_free(seeds *s);
 
-/* In the arena. */
+/* Lists the addresses in the arena, and returns their number. */
 size_t seeds_addresses(const seeds *s, arena *a, const char ***ret);
 /* The same, separated by commas. */
 const char *seeds_text(const seeds *s, arena *a);

@@ -17,7 +17,7 @@ typedef struct token_list {
     bytes tokens[]; /* sorted; their bytes follow the array */
 } token_list;
 
-/* Copies and sorts them. */
+/* Copies and sorts the tokens. */
 token_list *token_list_new(const bytes *tokens, unsigned n);
 token_list *token_list_ref(token_list *l);
 token_list *token_list_unref(token_list *l); /* NULL is fine; returns NULL */

@@ -116,12 +116,12 @@ const uuid *transition_host(const transition *t, unsigned i);
 bool transition_has_companion(const transition *t, const uuid *host);
 /* Whether the host is new_host, or joins with it. */
 bool transition_adds(const transition *t, const uuid *host);
-/* The same unless the change is cancelled: gossip must then keep the host, also when it is silent.
- */
+/* Whether transition_adds holds and the change is not cancelled. Gossip must then keep the host,
+ * even if it is silent. */
 bool transition_awaits(const transition *t, const uuid *host);
 /* Whether the host is old_host, or leaves with it. */
 bool transition_drops(const transition *t, const uuid *host);
-/* Adds a keyspace to a change of replication. False: it does not fit. */
+/* Adds a keyspace to a change of replication. Returns false if it does not fit. */
 bool transition_add_altered(transition *t, const altered_keyspace *k);
 /* Iterates over those keyspaces; *at is 0 at first. Their strings point into *t. */
 bool transition_next_altered(const transition *t, size_t *at, altered_keyspace *ret);

@@ -1,12 +1,12 @@
-/* fifo_cache.h: copies of small values under keys, up to a size in all; the oldest go first.
+/* fifo_cache.h: a size-limited cache of copies of small values. The oldest are evicted first.
  *
- * It is made for the fewest waits for memory: one for a bucket of the index, and one for the
- * record, which lies whole in a circular log. A hit writes nothing. An entry may also vanish early,
- * when its bucket overflows. Memory is touched only as entries come.
+ * It minimizes CPU cache misses. A lookup has one for a bucket of the index, and one for the
+ * record, which is contiguous in a circular log. A hit writes nothing. An entry may also vanish
+ * early, when its bucket overflows. Memory is touched only as entries are added.
  *
  * Owner:  fifo_cache_free.
  * Thread: any; each shard has a short mutex.
- * Errors: none; memory that cannot be had aborts.
+ * Errors: none; a failed allocation aborts the process.
  */
 #pragma once
 #include "base/arena.h"
@@ -14,7 +14,7 @@
 enum { FIFO_CACHE_ITEM_MAX = 16 << 10 }; /* key and value; less in a small cache */
 
 typedef struct fifo_cache fifo_cache;
-/* NULL: the capacity is too small for a cache. */
+/* Returns NULL if the capacity is too small for a cache. */
 fifo_cache *fifo_cache_new(uint64_t capacity, unsigned shards);
 fifo_cache *fifo_cache_free(fifo_cache *c); /* NULL is fine; returns NULL */
 
@@ -23,12 +23,14 @@ typedef struct fifo_key {
     bytes bytes;
     uint64_t hash;
 } fifo_key;
-/* A copy of the value; null: it is not there. The ticket is for fifo_cache_put. */
+/* Returns a copy of the value, or null if the key is absent. Pass the ticket to fifo_cache_put. */
 bytes fifo_cache_get(fifo_cache *c, fifo_key key, arena *a, uint32_t *ret_ticket);
-/* Keys with these hashes will be asked for soon: fetches their memory, all at one time. */
+/* Prefetches the memory for the keys with these hashes, which will be looked up soon. */
 void fifo_cache_expect(fifo_cache *c, const uint64_t *hashes, unsigned n);
-/* Does nothing if the key, or by chance another, was put or changed since the ticket. */
+/* Does nothing if the key was put or changed since the ticket was issued. A change of another key
+ * that shares the ticket's counter has the same effect. */
 void fifo_cache_put(fifo_cache *c, fifo_key key, bytes value, uint32_t ticket);
-/* If the key is there, fn gives its new value, or null to remove it. It runs under the lock. */
+/* If the key is present, calls fn under the lock. fn returns the new value, or null to remove the
+ * entry. */
 typedef bytes fifo_change_fn(void *arg, bytes value);
 void fifo_cache_change(fifo_cache *c, fifo_key key, fifo_change_fn *fn, void *arg);

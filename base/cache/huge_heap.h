@@ -1,12 +1,12 @@
-/* huge_heap.h: a heap of huge pages, for what stays long and is read in no order: cached blocks,
- * filters, indexes of files.
+/* huge_heap.h: a heap of huge pages, for long-lived data that is accessed randomly, such as cached
+ * blocks, filters and file indexes.
  *
- * In small pages each look into so much memory is a walk through the page tables, too, and each new
- * block a page fault. The first few MiB are small pages all the same, so that little data takes
+ * With small pages, each access to this much memory also costs a page table walk, and each new
+ * block costs a page fault. The first few MiB still use small pages, so that little data takes
  * little memory. In a program without jemalloc this is the usual heap.
  *
  * Owner:  the caller; free(). Thread: any.
- * Errors: none; memory that cannot be had aborts.
+ * Errors: none; a failed allocation aborts the process.
  */
 #pragma once
 #include <stddef.h>

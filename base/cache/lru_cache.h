@@ -1,12 +1,12 @@
-/* lru_cache.h: things in memory, each under a key, up to a size in all.
+/* lru_cache.h: a size-limited cache of items in memory, by key.
  *
- * What is kept never changes once it is in; readers count it up and use it without a lock. The
- * cache is cut into shards by the key, each with a short mutex, so that workers seldom meet; in a
- * shard the least recently used goes first.
+ * A cached item is immutable. Readers take a reference and use it without a lock. The cache is
+ * sharded by key, and each shard has a briefly held mutex, so workers seldom contend. A shard
+ * evicts its least recently used item first.
  *
- * Owner:  lru_cache_free. Things live on until their last reader is done.
+ * Owner:  lru_cache_free. An item lives until its last reference is released.
  * Thread: any.
- * Errors: none; memory that cannot be had aborts.
+ * Errors: none; a failed allocation aborts the process.
  */
 #pragma once
 #include <stdatomic.h>
@@ -14,7 +14,7 @@
 #include "base/bytes.h"
 #include "base/list.h"
 
-/* The beginning of a thing, which is one block of memory. */
+/* The header of an item. The whole item is one block of memory. */
 typedef struct cached {
     list link;
     atomic_int refs;
@@ -23,25 +23,27 @@ typedef struct cached {
 } cached;
 
 typedef struct lru_cache lru_cache;
-/* capacity: bytes, 0: off. */
+/* The capacity is in bytes; 0 turns the cache off. */
 lru_cache *lru_cache_new(uint64_t capacity);
 lru_cache *lru_cache_free(lru_cache *c); /* NULL is fine; returns NULL */
 void lru_cache_set_capacity(lru_cache *c, uint64_t capacity);
 bool lru_cache_is_on(const lru_cache *c);
-/* Was something let go for lack of room? Then it will be so with what comes. */
+/* Whether an item has been evicted for lack of space. If so, further insertions will evict too. */
 bool lru_cache_is_full(const lru_cache *c);
-/* Larger things are not taken. */
+/* Returns the size of the largest item that the cache accepts. */
 size_t lru_cache_item_max(const lru_cache *c);
 
-/* A request: counted up; NULL: not there. */
+/* Returns a reference to the item, or NULL if it is absent. Counts one request. */
 cached *lru_cache_get(lru_cache *c, bytes key);
-/* What it got, or did not get, did not help; for the figures. */
+/* Counts a miss in the statistics: lru_cache_get returned nothing, or an item that was of no
+ * use. */
 void lru_cache_missed(lru_cache *c, bytes key);
-/* Puts it (refs 1, the caller's) in place of what is there under its key. */
+/* Inserts x, replacing any item with the same key. x->refs must be 1, and the caller keeps that
+ * reference. */
 void lru_cache_put(lru_cache *c, cached *x);
 void cached_unref(cached *x); /* NULL is fine */
 
-/* Forgets all whose keys begin so. */
+/* Removes all items whose keys have the prefix `beginning`. */
 void lru_cache_clear(lru_cache *c, bytes beginning);
 
 typedef struct cache_figures {
@@ -49,6 +51,6 @@ typedef struct cache_figures {
 } cache_figures;
 void lru_cache_get_figures(lru_cache *c, cache_figures *ret);
 
-/* Calls fn for the key of each thing, the most recently used of each shard first, under the shard's
- * lock. At most `max` in all. */
+/* Calls fn with the key of each item, the most recently used of each shard first, under the shard's
+ * lock. Stops after `max` items in total. */
 void lru_cache_walk(lru_cache *c, uint64_t max, void (*fn)(void *arg, bytes key), void *arg);

@@ -39,7 +39,8 @@ typedef struct storage_load {
 
 /* Prints the usage and exits if the arguments are wrong. */
 storage_load load_parse(int argc, char **argv);
-/* Of the running operation: how many steps it has, and a thread's first random state. */
+/* These return the number of steps of the running operation, and a thread's initial random state
+ * for it. */
 uint64_t load_steps(const storage_load *l);
 uint64_t load_seed(const storage_load *l, unsigned thread);
 void load_next_key(const storage_load *l, uint64_t *state, uint8_t ret[KEY_BYTES]);

@@ -13,20 +13,20 @@
 
 struct write_rules *write_rules_new(const env *home);
 struct write_rules *write_rules_free(struct write_rules *all, const env *home); /* returns NULL */
-/* After a schema change, on each worker. */
+/* Call it on each worker after a schema change. */
 void write_rules_schema_changed(coordinator *c, const env *e);
 
-/* All checks of a plain write. */
+/* Runs all checks for a plain write. */
 int co_fn admit_write(coordinator *c, request *rq, const write_request *w);
-/* Those of rows that were stored before (coordinate_load). */
+/* Runs the checks for a bulk load of rows that were stored before (coordinate_load). */
 int co_fn admit_load(coordinator *c, request *rq, const write_request *w);
-/* The size and the values of a conditional write's mutation. */
+/* Checks the size and the values of a conditional write's mutation. */
 int co_fn admit_conditional(coordinator *c, request *rq, const mutation *m);
 /* The same for the mutations of a transaction. */
 int co_fn admit_transaction(coordinator *c, request *rq, const mutations *ms);
-/* The size alone. It reserves the memory to encode the mutations. */
+/* Checks only the size, and reserves the memory to encode the mutations. */
 int co_fn admit_size(const coordinator *c, request *rq, const mutation *const *ms, size_t n);
-/* A Paxos proposal of `size` bytes.
+/* Checks a Paxos proposal of `size` bytes.
  *
  * Once a replica has accepted a proposal, nothing else can be decided for its partition until it is
  * committed. So all limits are checked before it is sent, and the later steps have none, or an

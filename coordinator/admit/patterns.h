@@ -18,11 +18,11 @@ typedef struct pattern_cache {
 
 void pattern_cache_init(pattern_cache *c);
 void pattern_cache_done(pattern_cache *c);
-/* A copy of the compiled pattern in `a`; null: it is not valid. */
+/* Returns a copy of the compiled pattern in `a`, or null if the pattern is invalid. */
 bytes co_fn pattern_cache_get(pattern_cache *c, const request *rq, bytes text, arena *a);
 
 typedef struct pattern_cost {
-    size_t bytes;       /* 0: it is not valid */
+    size_t bytes;       /* 0 if the pattern is invalid */
     int64_t compile_ns; /* processor time */
 } pattern_cost;
 pattern_cost co_fn pattern_measure(env *e, bytes text);

@@ -20,5 +20,5 @@ struct rate_limiter *rate_limiter_new(void); /* release it with free() */
 /* Counts one request, if the table has a limit of that kind. */
 int co_fn rate_limiter_count(coordinator *c, request *rq, const table *t, bytes key,
                              rate_kind kind);
-/* VERB_PARTITION_RATE. */
+/* The handler of VERB_PARTITION_RATE. */
 int co_fn rate_limiter_handle(void *arg, request *rq, const message *q, buf *reply);

@@ -9,6 +9,7 @@
 
 /* Whether all members of the current ring run this release or a later one. */
 bool coordinator_all_run(coordinator *c, env *e, release_number release);
-/* ERR_NOT_SUPPORTED unless they do. `feature` is a plural noun, which begins the message. */
+/* Returns ERR_NOT_SUPPORTED unless coordinator_all_run holds. `feature` is a plural noun, which
+ * begins the message. */
 int coordinator_require_release(coordinator *c, request *rq, release_number release,
                                 const char *feature);

@@ -31,14 +31,16 @@ typedef struct lease {
     operation_kind kind;
     bool granted;
     char leader[INTERNODE_ADDRESS_MAX + 1];
-    int32_t generation; /* of the leader, with whom the lease ends; 0: only its time ends it */
+    /* The leader's generation; the lease ends with it. If 0, the lease ends only by expiring. */
+    int32_t generation;
     int64_t until_us;
     /* For the operator. */
     char title[160];  /* such as "restore of backup monday" */
     char status[256]; /* what it does or waits for */
     int64_t started_ms;
     uint64_t done, total;
-    /* Of a pause: the keyspace, or else the table; neither: all tables. */
+    /* For a pause: the affected keyspace, or else the table. If neither is set, all tables are
+     * affected. */
     char keyspace[64];
     uuid table;
 } lease;
@@ -48,14 +50,14 @@ static inline uint32_t lease_operation(const lease *l)
     return (uint32_t)(l->id >> 32);
 }
 
-/* Whether it is that of a ring change which has begun. */
+/* Whether the lease belongs to a ring change that has begun. */
 static inline bool lease_is_ring_change(const lease *l)
 {
     return l->kind == OPERATION_RING_CHANGE || l->kind == OPERATION_REMOVAL ||
            (l->kind == OPERATION_REPLICATION && l->granted);
 }
 
-/* A granted lease that begins now, and has no end yet. leader NULL: this node. */
+/* Returns a granted lease that begins now and has no end yet. A NULL leader means this node. */
 lease lease_make(coordinator *c, env *e, operation_kind kind, uint64_t id, const char *leader);
 /* OPERATION_RING_CHANGE, OPERATION_REMOVAL or OPERATION_REPLICATION. */
 operation_kind lease_kind_of_change(const transition *t);
@@ -70,8 +72,9 @@ typedef bool lease_test(const lease *l, void *arg);
 bool leases_find(coordinator *c, env *e, lease_test *test, void *arg, lease *ret);
 bool leases_get(coordinator *c, env *e, uint64_t id, lease *ret);
 
-/* Whether an operation of this kind may begin; its own leases do not count. ERR_EXISTS: it is
- * refused. LEASE_WAITS: it has to wait, and err->text says for what. */
+/* Checks whether an operation of this kind may begin; its own leases do not count. Returns
+ * ERR_EXISTS if it is refused. Returns LEASE_WAITS if it has to wait, and err->text says for
+ * what. */
 enum { LEASE_WAITS = 1 };
 int leases_check(coordinator *c, env *e, operation_kind kind, uint32_t operation, err_info *err);
 

@@ -12,7 +12,7 @@ typedef struct local_state {
 } local_state;
 
 const table *local_state_table(const schema *s);
-/* The value of a row of that table; NULL: it has none. */
+/* Returns the value of a row of that table, or NULL if it has none. */
 const cell *local_state_value(const schema *s, const row *r);
 /* The value of a key, in the request's arena. *ret is NULL if there is none, and after an error. */
 int co_fn local_state_find(const local_state *from, request *rq, bytes key, const cell **ret);

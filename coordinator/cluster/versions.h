@@ -1,7 +1,8 @@
 /* versions.h: the versions of the schema and of the ring that each worker uses.
  *
  * A version is immutable and reference counted. Publishing one gives each worker its own alias, on
- * its own thread, so a request reads both without a lock and counts references on no shared line.
+ * its own thread, so a request reads both without a lock and shares no cache line for reference
+ * counts.
  *
  * Thread: any worker, with its own env.
  */
@@ -43,8 +44,9 @@ static inline ring *current_ring(const coordinator *c, const env *e)
 
 /* Part of current_keyspace. */
 const keyspace *versions_update_keyspace(const schema *now, const keyspace *ks, arena *a);
-/* A keyspace to use with the current ring. A request can outlast a change of replication, and later
- * rings no longer name that. The result may be a copy in the request's arena. */
+/* Returns the version of ks to use with the current ring. A request can outlast a change of
+ * replication, and later rings no longer describe that change. The result may be a copy in the
+ * request's arena. */
 static inline const keyspace *current_keyspace(const coordinator *c, request *rq,
                                                const keyspace *ks)
 {

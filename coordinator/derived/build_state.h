@@ -10,5 +10,5 @@
 
 int co_fn build_state_put(coordinator *c, const uuid *id, bytes state, err_info *err);
 int co_fn build_state_get(coordinator *c, arena *a, const uuid *id, bytes *ret, err_info *err);
-/* Before rows arrive as files: the next start rebuilds it. Logs a failure. */
+/* Call it before rows arrive as files, so that the next start rebuilds the view. Logs a failure. */
 void co_fn build_state_invalidate(coordinator *c, const uuid *id, const char *name);

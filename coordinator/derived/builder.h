@@ -12,8 +12,8 @@
 struct builder *builder_new(void);
 struct builder *builder_free(struct builder *b); /* returns NULL */
 void builder_start(coordinator *c);
-/* After something was added to the queue. */
+/* Call it after adding a view to the queue. */
 void builder_wake(coordinator *c);
-/* How often in a row a build has failed, and the last error. It is repeated every second, and the
- * other builds wait for it. */
+/* Returns the last error of a build, and sets *ret_failures to the number of consecutive failures.
+ * A failed build is retried every second, and the other builds wait for it. */
 const err_info *builder_failure(const coordinator *c, uint64_t *ret_failures);

@@ -11,7 +11,7 @@
 #include "coordinator/internal.h"
 
 /* Before a schema is published: queues the builds of new views, so that none is used before it is
- * complete, and removes the index tables of earlier releases. old: NULL at startup. */
+ * complete, and removes the index tables of earlier releases. `old` is NULL at startup. */
 void co_fn derived_before_publish(coordinator *c, const schema *old, const schema *new);
-/* Afterwards: starts those builds, and removes what was dropped. */
+/* After the schema is published: starts those builds, and removes what was dropped. */
 void co_fn derived_after_publish(coordinator *c, const schema *old, const schema *new);

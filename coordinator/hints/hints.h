@@ -31,7 +31,8 @@ typedef struct hints_settings {
     bool enabled;      /* new hints are stored */
     bool paused;       /* none are delivered */
     int64_t window_ms; /* no hints are stored for a node that is down for longer */
-    /* Of each delivery, divided among the other nodes; 0: no limit. */
+    /* The rate limit of each delivery, before it is divided by the number of other nodes; 0 means
+     * no limit. */
     uint64_t throttle_bytes_per_s;
 } hints_settings;
 
@@ -61,8 +62,8 @@ int co_fn hints_hand_over(hints *h, err_info *err);
 int co_fn hints_handle(void *arg, struct request *rq, const struct message *q, buf *reply);
 
 /* ---- storing ---- */
-/* Stores the request to this replica as a hint, once. False: hints are off for it, or too many are
- * pending. */
+/* Stores the request to this replica as a hint, at most once. Returns false if hints are off for
+ * the replica, or too many are pending. */
 bool hints_add(struct gather_reply *r);
 /* Stores a hint for every replica that missed or refused the write. Usable as gather.settled. */
 void hints_add_missed(struct gather *g);
@@ -81,7 +82,8 @@ void hints_set_datacenter(hints *h, const char *dc, bool enabled);
 unsigned hints_disabled(hints *h, arena *a, const char *const **ret);
 /* Flushes, and lists the nodes that have hints. */
 unsigned co_fn hints_list(hints *h, arena *a, const hint_owed **ret);
-void co_fn hints_forget(hints *h, const uuid *host); /* deletes its hints; NULL: of all hosts */
+/* Deletes the hints for a host, or for all hosts if `host` is NULL. */
+void co_fn hints_forget(hints *h, const uuid *host);
 typedef struct hints_progress {
     uint64_t done_bytes, total_bytes; /* of hint files; the total is as of the delivery's start */
 } hints_progress;

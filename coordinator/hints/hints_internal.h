@@ -21,7 +21,9 @@ typedef struct hints_recipient {
     bool busy;          /* a delivery is running */
     bool failing;       /* the last delivery failed, and that was logged */
     int64_t not_before; /* the earliest time of the next attempt */
-    int64_t gone_at; /* it has left if it is not back in the ring by then; 0: it is in the ring */
+    /* The node counts as having left if it is not back in the ring by this time. 0 while it is in
+     * the ring. */
+    int64_t gone_at;
     hints_progress progress; /* while busy */
 } hints_recipient;
 
@@ -54,7 +56,7 @@ static inline bool hints_is_permanent_error(int code)
 }
 
 /* All on worker 0. */
-/* For how long hints are still stored for a node that is down; 0: none are. */
+/* Returns how much longer hints are stored for a node that is down, or 0 if they no longer are. */
 int64_t hints_window_left_ms(hints *h, const endpoint *e);
 /* The mutations of a hint that may still be applied, in the request's arena. Every hint that leaves
  * this node passes here, because a node that joined later does not know of a truncation. */

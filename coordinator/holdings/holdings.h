@@ -20,10 +20,10 @@
 typedef struct holdings {
     holdings_record record;
     unsigned causes;   /* of all incomplete ranges, and of the keyspaces that are not known yet */
-    unsigned expected; /* MISSED_*, of a ring that the record does not follow yet */
+    unsigned expected; /* MISSED_* flags of a ring that the record does not reflect yet */
     err_info obstacle; /* why owed ranges could not be fetched; set by recovery/fetch.c */
     co_event changed;  /* after each holdings_changed */
-    uint64_t changes;  /* counts those */
+    uint64_t changes;  /* the number of holdings_changed calls */
     int64_t ring_change_us; /* when the ring or a replication last changed, by env_mono_us */
     /* Private. */
     atomic_uint withheld;
@@ -31,7 +31,7 @@ typedef struct holdings {
     bool is_current, had_row, holds_all;
     uint64_t ring_inputs, inputs; /* hashes of what the last update has depended on */
     int64_t started_s, last_up_s;
-    vec(uuid) held_tables; /* whose purges it holds */
+    vec(uuid) held_tables; /* tables whose tombstone purges are suspended */
     co_mutex saving;
     buf saved;
     int64_t saved_us; /* the stored row's timestamp */
@@ -39,10 +39,10 @@ typedef struct holdings {
     void *announce_arg;
 } holdings;
 
-/* It holds all purges until the first update. */
+/* Tombstone purges of all tables are suspended until the first update. */
 holdings *holdings_new(coordinator *c);
 holdings *holdings_free(holdings *h); /* returns NULL */
-/* After the schema was loaded. ERR_CORRUPT. */
+/* Loads the record; call it after the schema is loaded. Can fail with ERR_CORRUPT. */
 int co_fn holdings_load(coordinator *c, err_info *err);
 /* Makes the record durable, after the rows that were written to the commit log before the call. */
 int co_fn holdings_save(coordinator *c, err_info *err);
@@ -73,8 +73,8 @@ void holdings_follow_schema(coordinator *c);
 /* Before the node acknowledges changes that it has missed: stores MISSED_* for the update by the
  * ring of this epoch. */
 int co_fn holdings_note_missed(coordinator *c, unsigned missed, uint64_t epoch, err_info *err);
-/* Changes whenever what was concluded about a keyspace may no longer hold. 0: the record does not
- * follow the present ring, so nothing may be concluded. */
+/* Returns a number that changes whenever conclusions about the keyspace may no longer hold. Returns
+ * 0 if the record does not reflect the current ring, so nothing may be concluded. */
 uint64_t holdings_version(const coordinator *c, const char *keyspace);
 
 /* ---- other events ---- */
@@ -86,10 +86,11 @@ void holdings_know_all_keyspaces(coordinator *c);
 /* Replaces the incomplete ranges of a whole keyspace, of these causes, by those of each part, which
  * can become complete by itself. The node must know the keyspace's tables. */
 void holdings_itemize(coordinator *c, const keyspace *ks, table_list tables, unsigned causes);
-/* A repair or a rebuild has made ranges complete. t NULL: all tables of the keyspace. */
+/* Records that a repair or a rebuild has made ranges complete. A NULL t means all tables of the
+ * keyspace. */
 void holdings_complete(coordinator *c, const keyspace *ks, const table *t, unsigned causes,
                        key_ranges ranges);
-/* Rows of a table arrive as files, which no other replica gets. Call it before and after that. */
+/* Call it before and after a table's rows are imported as files, which no other replica gets. */
 void co_fn holdings_note_import(coordinator *c, const uuid *table);
 
 /* A node whose data cannot be trusted refuses all requests of its peers that need rows. */
@@ -110,9 +111,10 @@ static inline bool holdings_are_withheld(const coordinator *c)
 /* The leftovers of a table that may join the owners' rows: the orphaned ones, and those of the
  * given states that are too recent to have missed a deletion whose tombstone is purged. */
 key_ranges holdings_usable(const coordinator *c, const table *t, unsigned states, arena *a);
-/* A few words on the causes that are owed; "": none are. */
+/* Returns a short description of why ranges must be fetched (CAUSES_OWED), or "" if none must. */
 const char *holdings_causes_text(const coordinator *c, arena *a);
-/* A sentence for the operator: what is owed, why, and what the node waits for. NULL: nothing is. */
+/* Returns a message for the operator that says which ranges must be fetched, why, and what the node
+ * waits for. Returns NULL if there are none. */
 const char *holdings_describe_owed(const coordinator *c, arena *a);
 
 /* ---- checks ---- */
@@ -126,20 +128,21 @@ static inline bool holdings_refuse_any(const coordinator *c)
  * is the start of the ring. */
 bool holdings_lack_rows(const coordinator *c, const env *e, const uuid *table, key_range k);
 bool holdings_lack_paxos(const coordinator *c, const keyspace *ks, key_range k);
-/* ERR_BOOTSTRAPPING: the range has leftovers that must reach no other replica. */
+/* Returns ERR_BOOTSTRAPPING if the range has leftovers that must reach no other replica. */
 int holdings_check_source(const coordinator *c, request *rq, const uuid *table, key_range k);
 
 int holdings_refuse_read(const coordinator *c, request *rq, const read_command *cmd);
 int holdings_refuse_vote(const coordinator *c, request *rq, const keyspace *ks, bytes key);
 
-/* ERR_BOOTSTRAPPING: the read needs an incomplete range, so the coordinator must ask another
- * replica. Repair still reads it, so two nodes that owe a range do not wait for each other. */
+/* Returns ERR_BOOTSTRAPPING if the read needs an incomplete range, so the coordinator must ask
+ * another replica. Repair still reads it, so two nodes that must both fetch a range do not wait for
+ * each other. */
 static inline int holdings_check_read(const coordinator *c, request *rq, const read_command *cmd)
 {
     return holdings_refuse_any(c) ? holdings_refuse_read(c, rq, cmd) : 0;
 }
 
-/* ERR_BOOTSTRAPPING: the partition's Paxos state is incomplete. */
+/* Returns ERR_BOOTSTRAPPING if the partition's Paxos state is incomplete. */
 static inline int holdings_check_vote(const coordinator *c, request *rq, const keyspace *ks,
                                       bytes key)
 {

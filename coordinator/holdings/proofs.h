@@ -11,7 +11,7 @@
 #include "coordinator/placement/token_range.h"
 #include "proto/internode/repair.h"
 
-enum { PROOF_CLOCK_SKEW_US = 60000000 }; /* that is tolerated between nodes */
+enum { PROOF_CLOCK_SKEW_US = 60000000 }; /* the skew that is tolerated between nodes */
 
 /* A proof's value begins with a be64 time in ms. Marks (repair/repair_round.h) have a table of
  * their own. */
@@ -33,7 +33,7 @@ typedef struct proofs {
 int co_fn proofs_load(coordinator *c, request *rq, proof_kind kind, const uuid *table, proofs *ret);
 /* The latest proof that covers the range, or NULL. */
 const proof *proofs_find(const proofs *all, const token_range *range);
-/* When the last repair that covered the range began; 0: never. */
+/* Returns when the last repair that covered the range began, or 0 if there was none. */
 int64_t proofs_since(const proofs *all, const token_range *range);
 /* Stores the value for each range, and deletes the proofs from the future. */
 int co_fn proofs_write(coordinator *c, request *rq, proof_kind kind, const repaired_body *b,

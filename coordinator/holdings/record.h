@@ -15,7 +15,7 @@
 /* The numbers of these enums are stored. Each value is one bit, so that a filter can name several.
  */
 typedef enum range_state {
-    RANGE_OWNED = 1,      /* this node is a replica. It is complete, unless it is also: */
+    RANGE_OWNED = 1,      /* this node is a replica; complete unless RANGE_INCOMPLETE is also set */
     RANGE_INCOMPLETE = 2, /* acknowledged writes may be missing */
     RANGE_PENDING = 4,    /* it becomes a replica in the change that is streaming */
     RANGE_STALE = 8,      /* it has gained the range, and must still discard the leftovers */
@@ -41,7 +41,8 @@ typedef enum range_cause {
     CAUSE_SKIPPED = 256,   /* a scrub has given up corrupt rows that it could not restore */
     /* The node refuses reads of the range. */
     CAUSES_REFUSING = CAUSE_RING_CHANGE | CAUSE_SOURCES_DOWN | CAUSE_CORRUPTION | CAUSE_LOST_WRITES,
-    /* It fetches the range by itself: it owes it. The others wait for a repair or a rebuild. */
+    /* The node "owes" the range, which means that it fetches it automatically. The other causes
+     * wait for a repair or a rebuild. */
     CAUSES_OWED = CAUSES_REFUSING | CAUSE_TORN_LOG | CAUSE_SKIPPED,
     CAUSES_MANUAL = CAUSE_UNSTREAMED | CAUSE_UNMOVED | CAUSE_OLD_COPY
 } range_cause;
@@ -66,7 +67,7 @@ typedef struct holding {
 
 typedef struct keyspace_holdings {
     char *name;
-    buf replication;   /* that is in force, encoded; empty until the first update */
+    buf replication;   /* the replication in force, encoded; empty until the first update */
     int64_t placed_us; /* of that replication */
     vec(holding) all;
     uint64_t additions; /* not stored */
@@ -78,16 +79,17 @@ enum { MISSED_ALTER = 1, MISSED_REMOVAL = 2, MISSED_SEVERAL = 4 };
 /* What the node knew at the last update. Changes are named by their first_epoch; 0: none. */
 typedef struct ring_view {
     uint64_t epoch;
-    uint64_t streaming;       /* the change that was streaming */
-    uint64_t removes;         /* 1: that is a removal, which can be forced to end */
-    uint64_t discarded;       /* the last change before whose stream rows were discarded */
-    uint64_t received;        /* the last change whose stream has ended here */
-    uint64_t members;         /* that own tokens; 0 unless this node is one of them */
-    uint64_t replaced;        /* the greatest endpoint.replaced */
-    uint64_t missed;          /* MISSED_*, since then */
-    uint64_t missed_until;    /* the epoch of the record that has said so */
-    uint64_t new_causes;      /* for the keyspaces that the node does not know yet */
-    uint64_t expects_altered; /* 1: it owes such a keyspace if a change has placed it */
+    uint64_t streaming;    /* the change that was streaming */
+    uint64_t removes;      /* 1 if `streaming` is a removal, which can be forced to end */
+    uint64_t discarded;    /* the last change before whose stream rows were discarded */
+    uint64_t received;     /* the last change whose stream has ended here */
+    uint64_t members;      /* nodes that own tokens; 0 unless this node is one of them */
+    uint64_t replaced;     /* the greatest endpoint.replaced */
+    uint64_t missed;       /* MISSED_* flags of the changes missed since the update */
+    uint64_t missed_until; /* the epoch of the ring change record that reported `missed` */
+    uint64_t new_causes;   /* the causes for keyspaces that the node does not know yet */
+    /* 1 if the node must fetch such a keyspace when a ring change has set its replication. */
+    uint64_t expects_altered;
 } ring_view;
 
 typedef struct holdings_record {
@@ -131,5 +133,5 @@ void record_move(holdings_record *r, keyspace_holdings *k, const holding_filter 
                  key_ranges ranges, range_state to);
 
 void record_encode(const holdings_record *r, buf *out);
-bool record_decode(holdings_record *r, bytes in); /* false: it is malformed */
+bool record_decode(holdings_record *r, bytes in); /* returns false if it is malformed */
 void record_done(holdings_record *r);

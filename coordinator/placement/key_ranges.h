@@ -34,7 +34,8 @@ bool key_ranges_contain(key_ranges r, key_range k);
 void key_ranges_encode(key_ranges r, buf *out);
 /* Copies the keys. Sets in->bad unless the ranges ascend. */
 key_ranges key_ranges_decode(reader *in, arena *a);
-/* Reads the number of an earlier list, or 0 and a new list, which it adds to `seen`. */
+/* The lists decoded so far. key_ranges_decode_shared reads either the number of an earlier list, or
+ * 0 followed by a new list, which it adds to `seen`. */
 typedef struct range_lists {
     key_ranges *p;
     unsigned n;

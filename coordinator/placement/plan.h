@@ -23,7 +23,7 @@ typedef struct replica_plan {
     consistency cl;
     bool writes; /* include the pending replicas of ranges that move (ring_new) */
     /* Set by plan_set_keyspace during a change of replication. */
-    const replication *other; /* that of ring->other; NULL: the same */
+    const replication *other; /* the replication in ring->other; NULL if it is the same */
     bool is_widened;          /* cl is the global form of the LOCAL_ level that was asked for */
     /* Output. */
     unsigned n, alive; /* replicas, and how many of them are up */
@@ -42,8 +42,9 @@ unsigned plan_need(const replication *rep, consistency cl, const char *local_dc)
 bool plan_meets(const replication *rep, consistency cl, consistency serial, const char *dc);
 /* Does plan_meets hold for every read that must see a write at cl? */
 bool plan_meets_all(const replication *rep, consistency cl, consistency serial, const char *dc);
-/* Fills in the output. ERR_UNAVAILABLE with consistency, required and alive. EACH_QUORUM counts by
- * data center. ANY needs no replica, because a hint is enough. */
+/* Fills in the output members. Fails with ERR_UNAVAILABLE, and sets the error's consistency,
+ * required and alive. EACH_QUORUM counts by data center. ANY needs no replica, because a hint is
+ * enough. */
 int plan_make(replica_plan *p, request *rq, bytes token);
 /* Part of plan_set_keyspace, for a keyspace whose replication has been altered. */
 void plan_set_altered(replica_plan *p, const keyspace *ks);
@@ -71,14 +72,15 @@ static inline int plan_for_key(replica_plan *p, request *rq, const keyspace *ks,
 /* Lists the replicas of a partition, without pending ones. Returns their number, which is 0 if the
  * keyspace's replication is not valid. */
 unsigned plan_list_replicas(const ring *r, const keyspace *ks, bytes key, uint16_t *out);
-/* ERR_UNAVAILABLE, with its numbers. */
+/* Sets an ERR_UNAVAILABLE error with these numbers, and returns its code. */
 int plan_unavailable(consistency cl, unsigned need, unsigned alive, err_info *err);
 /* This node is the only replica. */
 static inline bool plan_only_here(const replica_plan *p)
 {
     return p->n == 1 && p->local;
 }
-/* Before plan_make, which it saves: this node is the whole ring, and is enough for any key. */
+/* Whether this node is the whole ring and is enough for any key. If so, the caller can skip
+ * plan_make. */
 static inline bool plan_is_lone_replica(const replica_plan *p)
 {
     const ring *r = p->ring;

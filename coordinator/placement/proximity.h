@@ -32,7 +32,7 @@ typedef struct proximity {
 void proximity_set_ring(proximity *p, const ring *r);
 /* Records a response time, or how long an endpoint has been silent. */
 void proximity_record(proximity *p, const ring *r, uint16_t endpoint, int64_t us);
-/* Has it recently been very slow to respond? */
+/* Whether the endpoint has recently been very slow to respond. */
 bool proximity_is_silent(const proximity *p, const ring *r, uint16_t endpoint);
 /* Sorts in place. The local data center's replicas come first, and stay first. */
 void proximity_sort(proximity *p, const ring *r, int64_t now, uint16_t *list, unsigned n);

@@ -8,7 +8,7 @@ typedef struct token_range {
 
 bool token_range_contains(const token_range *x, const token_range *part);
 bool token_range_overlaps(const token_range *x, const token_range *y);
-/* Its storage keys: two ranges if it wraps around the end of the ring. */
+/* Returns the storage keys of x, as two ranges if it wraps around the end of the ring. */
 key_ranges token_range_keys(const token_range *x, partitioner p, arena *a);
 /* "(a,b]", as nodetool prints it. */
 const char *token_range_text(const token_range *x, partitioner p, arena *a);

@@ -16,7 +16,7 @@
 typedef struct nearest_request {
     const table *table;
     const index_def *vector_index;
-    bytes vector;                /* that vector_index_check_value accepts */
+    bytes vector;                /* must pass vector_index_check_value */
     const read_command *command; /* the rows to choose from, and how many */
     consistency cl;              /* not serial */
     /* Further restrictions on a live row; NULL: none. The arena is scratch. */

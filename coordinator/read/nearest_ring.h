@@ -20,7 +20,7 @@ typedef struct ring_cover {
     bool *suspect;       /* by endpoint: it has been slow, or has failed */
 } ring_cover;
 
-/* Fills in the plans. ERR_UNAVAILABLE. */
+/* Fills in the plans. Can fail with ERR_UNAVAILABLE. */
 int ring_cover_plan(ring_cover *cover, request *rq, const keyspace *ks, const read_command *cmd);
 /* Does this node satisfy the consistency level by itself? */
 bool ring_cover_is_local(const ring_cover *cover);
@@ -31,6 +31,6 @@ typedef struct ring_candidates {
     float bound;    /* the candidates that it left out have at most this score */
 } ring_candidates;
 
-/* ERR_READ_TIMEOUT at the request's deadline, ERR_READ_FAILURE. */
+/* Fails with ERR_READ_TIMEOUT at the request's deadline, or with ERR_READ_FAILURE. */
 int co_fn ring_cover_search(coordinator *c, request *rq, ring_cover *cover,
                             const nearest_command *cmd, ring_candidates *ret);

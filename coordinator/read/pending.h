@@ -12,22 +12,22 @@
 #pragma once
 #include "coordinator/read/read.h"
 
-/* Whether this applies to a read. */
+/* Whether a read must take pending replicas into account, as described above. */
 static inline bool read_has_pending(const replica_plan *p)
 {
     return p->ring->other && p->cl != CL_ONE && p->cl != CL_LOCAL_ONE &&
            !consistency_is_serial(p->cl);
 }
 
-/* Moves the replicas that are in both placements to the front of their data center's. */
+/* Within each data center, moves the replicas that are in both placements to the front. */
 void pending_prefer_staying(request *rq, const replicated_read *q, uint16_t *order, unsigned n);
 
 typedef struct answered_read {
     const replicated_read *read;
     const read_result *result;
-    const uint16_t *replicas; /* that have the result */
+    const uint16_t *replicas; /* the replicas that have the result */
     unsigned n;
     int64_t deadline;
 } answered_read;
-/* ERR_READ_TIMEOUT: too few replicas of the other placement have the result. */
+/* Returns ERR_READ_TIMEOUT if too few replicas of the other placement have the result. */
 int co_fn pending_store_result(coordinator *c, request *rq, const answered_read *a);

@@ -13,7 +13,7 @@ typedef struct replicated_read {
     replica_plan plan;           /* after plan_make */
 } replicated_read;
 
-/* From one set of replicas, with read repair (replica_read.c). */
+/* Reads from one set of replicas, with read repair (replica_read.c). */
 int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q, read_result **ret);
-/* A token range, split where its replicas change (range.c). */
+/* Reads a token range, split where its replicas change (range.c). */
 int co_fn read_ring_range(coordinator *c, request *rq, const read_request *q, read_result **ret);

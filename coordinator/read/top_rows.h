@@ -16,7 +16,8 @@ typedef struct top_rows {
 void top_rows_init(top_rows *t, const request *rq, partitioner p, uint32_t limit);
 /* Are there `limit` rows with at least this score? */
 bool top_rows_beat(const top_rows *t, float score);
-/* Adds a row of p, with p's static row, unless it is there or too low. */
+/* Adds a row of p, with p's static row, unless the row is already present or its score is too
+ * low. */
 void top_rows_add(top_rows *t, float score, const partition *p, const row *r);
-/* Moves them to the request's arena: one partition for each row, the best first. */
+/* Moves the rows to the request's arena, as one partition for each row, the best first. */
 read_result *top_rows_finish(top_rows *t);

@@ -16,7 +16,7 @@
 
 struct message;
 
-/* automatic: heal_start looks for corrupt files. */
+/* If `automatic` is set, heal_start looks for corrupt files. */
 struct healer *healer_new(bool automatic);
 struct healer *healer_free(struct healer *h); /* returns NULL */
 void heal_start(coordinator *c);
@@ -27,8 +27,8 @@ typedef enum heal_mode {
     HEAL_OR_SKIP   /* if the other replicas do not suffice, the node serves what it has left */
 } heal_mode;
 
-/* For nodetool scrub. Does nothing if the table has no other replicas. ERR_UNAVAILABLE: they are
- * not sound, and nothing was changed. */
+/* For nodetool scrub. Does nothing if the table has no other replicas. Returns ERR_UNAVAILABLE, and
+ * changes nothing, if the other replicas cannot supply the lost rows. */
 int co_fn heal_table(coordinator *c, request *rq, const uuid *table, heal_mode mode,
                      storage_scrubbed *ret);
 /* At startup: fails with the error of an SSTable that could not be opened, unless other nodes may

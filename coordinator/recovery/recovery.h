@@ -15,22 +15,24 @@
 
 struct recovery *recovery_new(const coordinator_options *o);
 struct recovery *recovery_free(struct recovery *x); /* returns NULL */
-/* The tasks are the coordinator's. */
+/* Starts the work as background tasks of the coordinator. */
 void recovery_start(coordinator *c);
-/* After those were cancelled: interrupts the deletions of rows, and waits for their end. */
+/* Call it after those tasks were cancelled. Interrupts the deletions of rows, and waits for them to
+ * end. */
 void co_fn recovery_stop(coordinator *c);
 
 /* Before this node streams the ranges that it gains in a change: deletes what it has there, unless
  * the owners may lack it. Returns 1 if that has deleted rows, now or earlier. Writes that the
  * change has already sent here may then be gone too. ERR_CANCELLED: the change has ended. */
 int co_fn recovery_prepare_stream(coordinator *c, uint64_t change, err_info *err);
-/* Whether it is deleting such rows. */
+/* Whether the node is deleting such rows. */
 bool recovery_is_discarding(const coordinator *c);
 /* Hands over what this node can while the ring changes: the last copies of a dead node's rows, or
  * all leftovers before it leaves. ERR_UNAVAILABLE: an owner is down. */
 int co_fn recovery_hand_over(coordinator *c, unsigned states, err_info *err);
-/* ERR_INVALID: this node has the only copies of rows that a peer has yet to fetch with a rebuild.
- */
+/* Returns ERR_INVALID if this node has the only copies of rows that a peer has yet to fetch with a
+ * rebuild. */
 int co_fn recovery_check_leaving(coordinator *c, err_info *err);
-/* Whether the node is about to hand over rows of a keyspace, and why it has not. */
+/* Returns NULL unless the node is about to hand over rows of the keyspace. Otherwise returns the
+ * error of the last hand-over, which says why it has not done so yet. */
 const err_info *recovery_awaits_hand_over(const coordinator *c, const keyspace *ks);

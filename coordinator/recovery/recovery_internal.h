@@ -27,12 +27,13 @@ typedef int co_fn keyspace_step(const keyspace_work *w, void *arg);
 int co_fn recovery_each_keyspace(coordinator *c, unsigned states, keyspace_step *step, void *arg,
                                  err_info *err);
 key_ranges work_ranges(const keyspace_work *w, unsigned states);
-/* ERR_CANCELLED unless what the work has concluded still holds. */
+/* Returns ERR_CANCELLED unless the conclusions that the work has drawn still hold. */
 int work_check(const keyspace_work *w);
-/* Returns 1 if the table's SSTables have a key in the ranges. With `flushes`, also its memtables.
- */
+/* Returns 1 if the table's SSTables have a key in the ranges. With `flushes`, it first flushes the
+ * memtables, so that they count too. */
 int co_fn work_find_rows(const keyspace_work *w, const table *t, key_ranges r, bool flushes);
-/* Takes a snapshot if its SSTables have one, whatever auto_snapshot says, and logs it. */
+/* If the table's SSTables have a key in the ranges, takes a snapshot regardless of auto_snapshot,
+ * and logs that. */
 int co_fn work_keep_copy(const keyspace_work *w, const table *t, key_ranges r);
 /* The address of another member that has joined without streaming, or NULL. */
 const char *recovery_unstreamed_peer(const ring *r);
@@ -42,7 +43,7 @@ void co_fn fetch_loop(void *arg);
 int co_fn discard_stale(coordinator *c, err_info *err);
 /* Writes a table's rows of the ranges to the owners that lack them, and syncs them there. */
 int co_fn hand_over_table(const keyspace_work *w, const table *t, key_ranges r);
-/* The states that are handed over without a command, by the present ring. */
+/* Returns the range states that are handed over automatically in this ring. */
 unsigned hand_over_states(const ring *r);
 int co_fn hand_over_keyspace(const keyspace_work *w, void *arg);
 void co_fn cleanup_loop(void *arg);

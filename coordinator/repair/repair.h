@@ -78,7 +78,7 @@ typedef struct repair_status {
 int repair_begin(coordinator *c, const repair_request *q, unsigned *ret_number, err_info *err);
 /* Lists the running and the most recently ended commands, oldest first, in the arena. */
 unsigned repair_list(coordinator *c, arena *a, repair_status *const **ret);
-/* ERR_NOT_FOUND. */
+/* Returns ERR_NOT_FOUND if no command has this number. */
 int repair_find(coordinator *c, unsigned number, repair_status *ret, err_info *err);
 /* The table that automatic repair is working on, or NULL; valid until the caller suspends. */
 const table *repair_automatic_table(coordinator *c);
@@ -90,7 +90,8 @@ typedef struct repair_summary {
     bool replicated; /* other nodes are replicas too */
     double share;    /* the fraction of ranges that were ever repaired */
     int64_t
-        /* The oldest of the ranges' last repairs, wall clock; 0: one was never repaired. */
+        /* The wall-clock time of the oldest of the ranges' last repairs; 0 if a range was never
+         * repaired. */
         repaired_at_us;
 } repair_summary;
 int co_fn repair_summarize(coordinator *c, request *rq, const table *t, repair_summary *ret);

@@ -23,7 +23,7 @@ typedef struct repair_part {
     ring *ring;             /* `others` indexes its endpoints; this node is a replica too */
     const uint16_t *others; /* the other replicas */
     unsigned n_others;
-    bytes from, to; /* storage keys; to is null: the ring's end */
+    bytes from, to; /* storage keys; a null `to` is the end of the ring */
     repair_order order;
     bool preview;            /* compare, but do not write */
     bool pull;               /* write only to this node */
@@ -34,8 +34,9 @@ typedef struct repair_part {
     /* Sees each mutation before it is written, and may remove rows from it. NULL: none. */
     int co_fn (*filter)(void *arg, request *rq, mutation *m);
     void *filter_arg;
-    /* For repair_table (repair_round.h): the round to begin, or 0 for none; and how long a full
-     * repair lets incremental ones follow, or 0 for a full one. */
+    /* For repair_table (repair_round.h). `round` is the round to begin, or 0 for none.
+     * full_interval_us is how long incremental repairs may follow a full one; 0 forces a full
+     * repair. */
     uint64_t round;
     int64_t full_interval_us;
     uint64_t since; /* for repair_changes */
@@ -55,8 +56,9 @@ typedef struct repair_sums {
     view_sums view;
 } repair_sums;
 
-/* Adds to *sums even if it fails. ERR_CANCELLED. Any other error: a replica did not respond, or
- * failed to read or write; the message names it. */
+/* Adds to *sums even if it fails. Returns ERR_CANCELLED if the repair was stopped. Any other error
+ * means that a replica did not respond, or failed to read or write; the message names the
+ * replica. */
 int co_fn repair_compare(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);
 
 /* Repairs all ranges of a session for one table, with the table and options of `base_part`. After a
@@ -83,7 +85,8 @@ typedef struct repair_context {
     env *env;
     const repair_part *part;
     repair_sums *sums;
-    bool *differs; /* by other replica: it differs from this node in the current leaves */
+    /* For each of the other replicas, whether it differs from this node in the current leaves. */
+    bool *differs;
     purge_time time;
 } repair_context;
 int repair_check_stopped(const repair_context *x, err_info *err); /* ERR_CANCELLED */
@@ -91,7 +94,8 @@ int repair_check_stopped(const repair_context *x, err_info *err); /* ERR_CANCELL
 void co_fn repair_pause(const repair_part *p, env *e, int64_t worked_us);
 /* 0 if the replica has answered; otherwise an error that names it. */
 int repair_check_reply(const repair_context *x, const gather_reply *reply, err_info *err);
-/* The table that another node's request names. NULL: ERR_NOT_FOUND is set in the request. */
+/* Returns the table that another node's request names. If there is none, sets ERR_NOT_FOUND in the
+ * request and returns NULL. */
 const table *repair_find_table(coordinator *c, request *rq, const uuid *id);
 /* Reads the range (whole partitions, or rows of one) from this node and from the replicas that
  * differ, and writes to each replica what it lacks. */

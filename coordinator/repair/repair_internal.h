@@ -10,11 +10,13 @@ typedef struct repairs {
     bool options_changed; /* since the last automatic check began */
     unsigned last_number, n_jobs;
     list jobs;              /* oldest first */
-    background tasks;       /* is stopped also before repairs_start */
+    background tasks;       /* in the stopped state until repairs_start */
     const table *automatic; /* being repaired without a command, or NULL */
     uint64_t epoch;         /* the ring's epoch at the last automatic check */
-    int64_t views_due_us;   /* a view last repaired before this start or topology change is due */
-    co_event wake;          /* wakes automatic repair */
+    /* The time of the node's start or last topology change. A view that was last repaired before it
+     * is due for repair. */
+    int64_t views_due_us;
+    co_event wake; /* wakes automatic repair */
 } repairs;
 
 /* A repair command. */
@@ -45,7 +47,7 @@ repairs *repairs_free(repairs *all);                                /* returns N
 void repairs_start(coordinator *c);
 void co_fn repairs_stop(coordinator *c); /* a second call does nothing */
 
-/* repair_auto.c: a coroutine, until the stop. */
+/* repair_auto.c: the coroutine of automatic repair, which runs until repairs_stop. */
 void co_fn repair_auto_loop(void *arg);
 
 /* ---- repair_history.c ----

@@ -19,14 +19,17 @@ typedef struct repair_round {
     /* Results of repair_round_begin. */
     uint64_t since;   /* the round to compare from; 0: compare everything */
     repair_mark mark; /* to store */
-    uint64_t *epochs; /* by other replica, then this node's; NULL: no mark can be stored */
+    /* One for each of the other replicas, followed by this node's. NULL if no mark can be
+     * stored. */
+    uint64_t *epochs;
 } repair_round;
 
-/* Begins part->round. A replica that cannot makes the repair a full one. */
+/* Begins part->round on each replica. If a replica cannot begin it, the repair becomes a full
+ * one. */
 void co_fn repair_round_begin(coordinator *c, request *rq, repair_round *x);
 /* After a successful repair: stores the marks, on a best-effort basis. */
 void co_fn repair_round_end(coordinator *c, request *rq, const repair_round *x);
-/* Makes a table's rows durable on another node, as a mark for no ranges does. */
+/* Makes a table's rows durable on another node, by sending it a mark without ranges. */
 int co_fn repair_sync_replica(coordinator *c, request *rq, const endpoint *e, const uuid *table);
 
 /* repair_changes.c: like repair_compare, for the partitions that have changed since p->since. */

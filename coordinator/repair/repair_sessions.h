@@ -23,6 +23,6 @@ typedef struct repair_sessions {
  * the request's tokens do not lie within one range of this node. */
 int repair_find_sessions(request *rq, const repair_request *q, const ring *r,
                          const replication *rep, repair_sessions *ret);
-/* ERR_INVALID: the request names a data center or a host that the ring lacks, or omits this node.
- */
+/* Returns ERR_INVALID if the request names a data center or a host that the ring lacks, or omits
+ * this node. */
 int repair_check_names(const repair_request *q, const ring *r, err_info *err);

@@ -14,6 +14,7 @@
 #pragma once
 #include "coordinator/repair/repair_compare.h"
 
-/* p->table is the view. Adds to *sums also when it fails. ERR_UNAVAILABLE: the ring changes;
- * ERR_CANCELLED; else a replica could not read or write. */
+/* p->table is the view. Adds to *sums even if it fails. Returns ERR_UNAVAILABLE if the ring
+ * changes, and ERR_CANCELLED if the repair was stopped. Any other error means that a replica could
+ * not read or write. */
 int co_fn repair_view(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);

@@ -29,7 +29,7 @@ int co_fn repaired_handle(void *arg, request *rq, const struct message *q, buf *
 int repaired_handle_clock(void *arg, request *rq, const struct message *q, buf *reply);
 
 /* ---- repair_summary.c ---- */
-/* The table's proofs have changed. Any thread. */
+/* Call it when the table's proofs have changed. Any thread. */
 void repair_summaries_forget(coordinator *c, const uuid *table);
 struct repair_summaries *repair_summaries_new(void);
 struct repair_summaries *repair_summaries_free(struct repair_summaries *all); /* returns NULL */

@@ -7,10 +7,11 @@
 #include "coordinator/internal.h"
 #include "gossip/messaging.h"
 
-/* The handler of PAXOS_PREPARE and PAXOS_PROPOSE. ERR_REFUSED: this node is not a replica.
- * ERR_BOOTSTRAPPING: it owes the Paxos state (holdings.h). */
+/* The handler of PAXOS_PREPARE and PAXOS_PROPOSE. Returns ERR_REFUSED if this node is not a
+ * replica, and ERR_BOOTSTRAPPING if it has yet to fetch the Paxos state (holdings.h). */
 int co_fn paxos_handle(void *arg, request *rq, const message *q, buf *reply);
-/* Before a table is truncated: its earlier commits are no longer repeated. */
+/* Call it before a table is truncated, so that the table's earlier commits are no longer
+ * repeated. */
 void co_fn paxos_note_truncation(coordinator *c, request *rq, const table *t, int64_t time_us);
 /* At startup: finds those truncations, and the proposals that were accepted and not committed
  * (uncommitted.h). */

@@ -8,7 +8,7 @@
 #include "gossip/messaging.h"
 
 enum {
-    TURN_SLOTS = 256, /* partitions that share one take turns with each other too */
+    TURN_SLOTS = 256, /* partitions that share a slot take turns with each other too */
     TURN_LEASE_MAX_US = 5000000
 };
 

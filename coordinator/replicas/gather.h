@@ -36,7 +36,7 @@ typedef struct gather_reply {
     bool hinted;                        /* hints.h */
     bytes question;
     bytes body;        /* what a replica answered */
-    read_result *data; /* of this node, to a read; lives as long as `here` */
+    read_result *data; /* this node's response to a read; lives as long as `here` */
 } gather_reply;
 
 typedef struct gather {
@@ -50,8 +50,8 @@ typedef struct gather {
     struct trace *trace;               /* a reference */
     bool retry;                        /* false at first */
     bool timed;                        /* response times go to the dynamic snitch; false at first */
-    int64_t since_us;                  /* of its messages; 0 at first */
-    consistency cl;                    /* likewise; ANY at first */
+    int64_t since_us;                  /* sent as message.since_us; initially 0 */
+    consistency cl;                    /* sent with each message; initially ANY */
     void (*settled)(struct gather *g); /* NULL at first; must not suspend */
     void *settled_arg;                 /* in the gather's memory; NULL at first */
     bool repeated;                     /* a replica may have got its request twice */
@@ -62,9 +62,10 @@ typedef struct gather {
     co_event changed;
     unsigned n, cap, pending, lost, answered, failed, missed;
     gather_reply **replies; /* in the order asked */
-    arena memory; /* of all of this, itself included; holds a reference to the request's account */
-    arena large;  /* of large responses to Paxos, until the caller leaves */
-    arena here;   /* of this node's answer */
+    /* Holds the gather and all its data, and a reference to the request's account. */
+    arena memory;
+    arena large;        /* of large responses to Paxos, until the caller leaves */
+    arena here;         /* of this node's answer */
     err_info *why_here; /* why this node failed, if it did */
 } gather;
 
@@ -82,10 +83,10 @@ void gather_miss(gather *g, uint16_t endpoint, verb v, bytes question);
 bytes gather_keep(gather *g, buf *question);
 /* Gives the dynamic snitch the time that a replica has taken so far. */
 void gather_time(const gather_reply *r);
-/* Waits for a response, a loss or a failure since the last call. ERR_TIMEOUT: `until` has passed.
- * ERR_CLOSED, at once: nothing is pending. */
+/* Waits for a response, a loss or a failure since the last call. Returns ERR_TIMEOUT once `until`
+ * has passed, and ERR_CLOSED at once if nothing is pending. */
 int co_fn gather_wait(gather *g, int64_t until);
-/* Until nothing is pending, or the deadline (ERR_TIMEOUT). */
+/* Waits until nothing is pending. Returns ERR_TIMEOUT at the deadline. */
 int co_fn gather_wait_all(gather *g);
 /* Lists the failed replicas in the request's error. */
 void gather_report_failed(const gather *g, request *rq);

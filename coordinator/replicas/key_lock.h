@@ -19,7 +19,7 @@ typedef struct key_lock key_lock;
 typedef struct key_hold key_hold;
 
 key_lock *key_lock_new(env *e); /* any worker's env; serves all its peers */
-/* No key may be held or wanted. NULL is fine. Returns NULL. */
+/* No key may be held or waited for. NULL is fine. Returns NULL. */
 key_lock *key_lock_free(key_lock *k);
 uint64_t key_lock_hash(const uuid *table, bytes key);
 /* Waits in arrival order, until the deadline. */
@@ -27,12 +27,12 @@ int co_fn key_lock_take(key_lock *k, env *e, uint64_t hash, int64_t deadline, ke
 void key_lock_give(env *e, key_hold *held);
 /* Whether the holder had to wait for the key. */
 bool key_lock_was_contended(const key_hold *held);
-/* Several keys, and their holds: room for n. */
+/* Several keys and their holds. Each array has n elements. */
 typedef struct key_locks {
     unsigned n, n_held;
-    uint64_t *hashes; /* put in order */
+    uint64_t *hashes; /* sorted by key_lock_take_all */
     key_hold **held;
 } key_locks;
-/* All of them or none. */
+/* Takes all of the keys, or none of them. */
 int co_fn key_lock_take_all(key_lock *k, env *e, key_locks *all, int64_t deadline);
 void key_lock_give_all(env *e, key_locks *all);

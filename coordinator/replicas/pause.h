@@ -31,7 +31,7 @@ int co_fn transactions_pause(coordinator *c, request *rq, bool all, transaction_
 /* Is the table paused on this node? */
 bool transactions_are_paused(coordinator *c, env *e, const uuid *table);
 /* During a pause, after a schema change: waits until every node knows the table's mode, and has
- * finished the writes that it began without it. ERR_UNAVAILABLE. */
+ * finished the writes that it began before it knew the mode. Can fail with ERR_UNAVAILABLE. */
 int co_fn transactions_await_mode(coordinator *c, request *rq, const uuid *table,
                                   transactional_mode mode);
 /* Returns false if the lease had already ended. Does nothing if p is not paused. */

@@ -11,7 +11,7 @@
 
 /* Release it with free(). */
 struct replica *replica_new(const env *home, const schema *first, const coordinator_options *o);
-/* After a schema change, on each worker. */
+/* Call it on each worker after a schema change. */
 void replica_schema_changed(coordinator *c, const env *e);
 
 /* Writes atomically, with the updates of materialized views. Keyspaces with
@@ -24,9 +24,9 @@ int co_fn replica_write(coordinator *c, request *rq, const mutation *const *ms, 
 void co_fn replica_wait_for_writes(coordinator *c);
 /* Logs the details of a failure, which clients do not get. */
 int co_fn replica_read(coordinator *c, request *rq, const read_command *cmd, read_result **ret);
-/* For a client's read at cl: first waits for the accepted proposals that it must see
- * (uncommitted.h). ERR_TIMEOUT: one of them is still undecided. ERR_BOOTSTRAPPING: the rows are
- * owed (holdings.h). */
+/* Serves a client's read at cl. It first waits for the accepted proposals that the read must see
+ * (uncommitted.h). Returns ERR_TIMEOUT if one of them is still undecided, and ERR_BOOTSTRAPPING if
+ * the node has yet to fetch the rows (holdings.h). */
 int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *cmd, consistency cl,
                                read_result **ret);
 /* Handles an encoded read that this node sends to itself. It returns the rows, also if a digest was

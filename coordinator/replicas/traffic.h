@@ -35,13 +35,13 @@ uint64_t traffic_sample(coordinator *c, const request *rq);
 void traffic_add_write(coordinator *c, const request *rq, uint64_t weight, const mutation *m);
 void traffic_add_read(coordinator *c, const request *rq, uint64_t weight, const read_command *cmd,
                       int64_t took_us);
-/* A request that a rate limit has refused. It reaches no replica, so it is in no profile. */
+/* Counts a request that a rate limit has refused. It reaches no replica, so it is in no profile. */
 void traffic_count_refused(coordinator *c, const request *rq, traffic_kind kind, const uuid *table,
                            bytes key);
 void traffic_count_tombstones(coordinator *c, const request *rq, const read_command *cmd,
                               uint32_t tombstones);
 void traffic_count_contention(coordinator *c, const request *rq, const uuid *table, bytes key);
-/* A replica has answered, or has timed out. Only other nodes of this data center count. */
+/* Records that a replica has answered or timed out. Only other nodes of this data center count. */
 void traffic_count_response(coordinator *c, env *e, const ring *r, uint16_t endpoint,
                             int64_t asked_us);
 
@@ -60,7 +60,7 @@ typedef struct traffic_profile {
     unsigned kinds;  /* a bit for each traffic_kind */
     size_t capacity; /* partitions that are counted, of each kind */
 } traffic_profile;
-/* ERR_EXISTS: a profile is running. */
+/* Returns ERR_EXISTS if a profile is already running. */
 int traffic_profile_begin(coordinator *c, const traffic_profile *what, err_info *err);
 /* Each kind is sorted by descending count; free it with top_counts_done. */
 void traffic_profile_end(coordinator *c, top_counts ret[TRAFFIC_KINDS]);
@@ -70,5 +70,5 @@ uuid traffic_profile_partition(const top_count *count, bytes *ret_key);
 /* ---- life cycle ---- */
 struct traffic *traffic_new(const env *home);
 void traffic_free(struct traffic *t);
-/* After a schema change. */
+/* Call it after a schema change. */
 void traffic_forget_dropped(coordinator *c);

@@ -23,7 +23,7 @@ struct truncations *truncations_free(struct truncations *all); /* returns NULL *
 
 /* The time for a truncation that begins now; later than the table's previous one. */
 int64_t truncations_next(coordinator *c, env *e, const uuid *table);
-/* Before and after this node removes the table's rows. */
+/* Call these before and after this node removes the table's rows. */
 void truncations_begin(coordinator *c, env *e, const uuid *table, int64_t time_us);
 void truncations_end(coordinator *c, const uuid *table, int64_t time_us);
 /* Forgets the truncations of dropped tables, unless they are still enforced. */
@@ -34,15 +34,17 @@ int64_t truncations_since(coordinator *c, const uuid *table);
 int64_t truncations_latest(coordinator *c);
 /* For message.since_us of a new write: now, or this node's last truncation if that is later. */
 int64_t truncations_now(coordinator *c, env *e);
-/* For message.since_us of a read: the truncation that this node enforces; 0: none. */
+/* Returns message.since_us for a read: the time of the truncation that this node enforces, or 0 if
+ * there is none. */
 int64_t truncations_enforced(coordinator *c, env *e, const uuid *table);
 
-/* The time of the last truncation that the Paxos acceptor has recorded (paxos_note_truncation); 0:
- * none. */
+/* Returns the time of the last truncation that the Paxos acceptor has recorded
+ * (paxos_note_truncation), or 0 if there is none. */
 int64_t truncations_ballot_floor(coordinator *c, const uuid *table);
 void truncations_raise_ballot_floor(coordinator *c, const uuid *table, int64_t time_us);
 
-/* May the sender read the table's rows? 0 or ERR_TRUNCATE. */
+/* Returns 0 if the sender may read the table's rows, and otherwise ERR_TRUNCATE. */
 int truncations_check_read(coordinator *c, request *rq, const message *q, const uuid *table);
-/* Should the message's rows be written? 1, 0 (ignore them) or ERR_TRUNCATE. */
+/* Returns 1 if the message's rows must be written, 0 if they must be ignored, or ERR_TRUNCATE if
+ * they are refused. */
 int truncations_check_rows(coordinator *c, request *rq, const message *q, const uuid *table);

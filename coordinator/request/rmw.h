@@ -11,8 +11,8 @@ struct rmw *rmw_new(env *home);
 struct rmw *rmw_free(struct rmw *x); /* returns NULL */
 
 key_lock *rmw_locks(const coordinator *c);
-/* Of the home partitions of transactions that are being recovered. A request may take one while it
- * holds those above. */
+/* Returns the locks for the home partitions of transactions that are being recovered. A request may
+ * take one while it holds locks of rmw_locks. */
 key_lock *rmw_recovery_locks(const coordinator *c);
 
 /* Both return now_us, or the first later time that their clock has not returned yet. Ballots have

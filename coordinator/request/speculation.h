@@ -7,7 +7,8 @@
 #pragma once
 #include "coordinator/internal.h"
 
-/* 0: ask one more at once. lost_us is the upper bound. */
+/* Returns how long to wait, which is at most lost_us. 0 means that the read asks one more replica
+ * at once. */
 int64_t speculation_wait_us(coordinator *c, env *e, const uuid *table, int64_t lost_us);
 /* Records the latency of the slowest replica that a read needed. */
 void speculation_record(coordinator *c, env *e, const uuid *table, int64_t us);

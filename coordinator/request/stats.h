@@ -14,10 +14,10 @@ void latency_add_of_table(coordinator *c, const env *e, const uuid *table, reque
 void request_stats_count_read_repair(coordinator *c);
 void request_stats_count_speculation(coordinator *c, const env *e, const uuid *table);
 void request_stats_count_transaction(coordinator *c, const env *e, transaction_event event);
-/* This worker's place for the table's state of speculation.c. It is NULL at first, and is
- * released with free() after the table is dropped. */
+/* Returns this worker's slot for the state that speculation.c keeps for the table. The slot is NULL
+ * at first, and its content is released with free() after the table is dropped. */
 struct table_latency **request_stats_speculation(coordinator *c, const env *e, const uuid *table);
-/* After a schema change, on each worker. */
+/* Call it on each worker after a schema change. */
 void request_stats_forget_dropped(coordinator *c, const env *e);
 
 /* These two add to the request's work. */

@@ -16,7 +16,7 @@ typedef struct schema_budget schema_budget;
 schema_budget *schema_budget_new(size_t max_bytes); /* 0: no limit */
 schema_budget *schema_budget_free(schema_budget *b);
 
-/* Whether the rows of a change fit. */
+/* Checks that the rows of a schema change fit in the budget. */
 int co_fn schema_budget_check(coordinator *c, request *rq, const schema *old, const mutations *ms);
 
 /* The patterns that one statement has defined so far. */
@@ -24,7 +24,7 @@ typedef struct pattern_total {
     size_t bytes;
     int64_t compile_ns;
 } pattern_total;
-/* Adds a pattern to the total. False: it is not valid. */
+/* Adds a pattern to the total. Returns false if the pattern is invalid. */
 bool co_fn schema_budget_add_pattern(coordinator *c, bytes text, pattern_total *total);
 /* Refuses a statement early, before its rows are made, if its patterns alone cost too much. */
 int schema_budget_check_patterns(coordinator *c, const pattern_total *total, err_info *err);

@@ -13,21 +13,26 @@
 
 typedef struct drops {
     coordinator *coordinator;
-    vec(uuid) tables; /* kept, as far as they are to be */
+    /* The tables whose files drops_end deletes. Any snapshot that they need has been taken. */
+    vec(uuid) tables;
 } drops;
 
-/* Before a schema is published: its tables and indexes whose ids storage has dropped accept writes
- * again. A failure is logged, and that table refuses writes until the next change. */
+/* Call it before a schema is published. Tables and indexes that reuse an id which storage has
+ * dropped then accept writes again. A failure is logged, and that table refuses writes until the
+ * next change. */
 void co_fn drops_revive(coordinator *c, const schema *new);
 
-/* Of a dropped table that this node never had in its schema, but may have taken writes for. */
+/* Deletes the files of a dropped table that this node never had in its schema, but may have
+ * accepted writes for. */
 void co_fn drops_unknown(coordinator *c, const uuid *id);
 
 /* Before a change is stored, marks the tables that it drops. After a crash, the next start deletes
  * the files of those that its schema lacks. */
 void co_fn drops_expect(coordinator *c, const schema *old, const table_records *news);
 
-/* While the newest schema still names them. Gives the first error. */
+/* Records the drops and takes the snapshots. Call it while the newest schema still has the tables.
+ * Returns the first error. */
 int co_fn drops_begin(drops *d, coordinator *c, const schema *old, const schema *new,
                       err_info *err);
-int co_fn drops_end(drops *d, err_info *err); /* frees; gives the first error */
+/* Deletes the tables' files and releases d. Returns the first error. */
+int co_fn drops_end(drops *d, err_info *err);

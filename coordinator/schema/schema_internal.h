@@ -92,5 +92,5 @@ void co_fn schema_round_end(schema_round *r);
 
 /* ---- schema_lock.c ---- */
 enum { SCHEMA_LEASE_US = 5000000 };
-/* ERR_OVERLOADED: another node holds the lock; retry. */
+/* Returns ERR_OVERLOADED if another node holds the lock. The peer should then retry. */
 int co_fn schema_lock_serve(coordinator *c, request *rq, const char *peer, schema_lock_body b);

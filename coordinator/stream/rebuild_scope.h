@@ -11,14 +11,14 @@ typedef struct rebuild_scope {
     const char *const *sources; /* only senders at these addresses */
     unsigned n_sources;         /* 0: any */
     const char *keyspace;       /* NULL: all */
-    key_ranges ranges;          /* none: all of this node */
+    key_ranges ranges;          /* if empty, all ranges of this node */
 } rebuild_scope;
 
 bool rebuild_allows_sender(const rebuild_scope *s, const ring *r, uint16_t sender);
-/* Parses "(a,b],(c,d]". ERR_INVALID. */
+/* Parses "(a,b],(c,d]". Returns ERR_INVALID if the text is invalid. */
 int rebuild_parse_ranges(partitioner p, const char *text, arena *a, key_ranges *ret, err_info *err);
 
 struct schema;
-/* ERR_INVALID: a name matches nothing, or a range that was asked for has no allowed sender. */
+/* Returns ERR_INVALID if a name matches nothing, or a requested range has no allowed sender. */
 int rebuild_check_scope(const rebuild_scope *s, const ring *r, const struct schema *tables,
                         err_info *err);

@@ -23,9 +23,11 @@ range_list *range_list_unref(range_list *l); /* returns NULL */
 
 typedef struct received_part {
     uuid table;
-    char *sender; /* "": complete, from whichever sender */
+    char *sender; /* "" if the part is complete, from whichever sender */
     range_list *list;
-    bytes from, to; /* the received part of the list; malloc; null `to`: no bound */
+    /* The bounds of the received part of the list, allocated with malloc. A null `to` means no
+     * upper bound. */
+    bytes from, to;
 } received_part;
 
 typedef struct received {

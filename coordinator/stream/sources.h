@@ -27,8 +27,8 @@ typedef enum source_state {
     SOURCE_SOUND
 } source_state;
 
-/* By endpoint. A node with incomplete ranges is partial, and so is a dead one that is being removed
- * or replaced. */
+/* Returns the state of each endpoint. A node with incomplete ranges is partial, and so is a dead
+ * one that is being removed or replaced. */
 source_state *sources_of(const ring *r, arena *a);
 bool sources_is_missing(const ring *r, const endpoint *e);
 /* Returns NULL if the sources suffice, and otherwise a replica to wait for. They suffice if every
@@ -36,7 +36,7 @@ bool sources_is_missing(const ring *r, const endpoint *e);
 const endpoint *sources_find_missing(const ring *r, const ring_piece *p,
                                      const source_state *states);
 /* Whether the other sound replicas have every write at QUORUM, and at LOCAL_QUORUM in this data
- * center. They need not, even if none is missing. */
+ * center. This can be false even if no replica is missing. */
 bool sources_have_quorum(const ring *r, const ring_piece *p, const source_state *states);
 /* Lists the other replicas that are up and not missing, and returns their number. */
 unsigned sources_list(const ring *r, const ring_piece *p, const source_state *states,

@@ -19,7 +19,7 @@
 #include "coordinator/placement/key_ranges.h"
 
 typedef struct gained_stream {
-    uint64_t change;  /* its first_epoch */
+    uint64_t change;  /* the first_epoch of the topology change */
     bool starts_over; /* rows were deleted: forget the progress, and compare with all replicas */
     /* Output. */
     uint64_t received;  /* as stream_gained_progress counts */
@@ -32,10 +32,12 @@ typedef struct gained_stream {
  * ERR_CANCELLED: the change has ended, or streams_cancel was called; received data may remain.
  * ERR_IO, ERR_NO_SPACE: this node cannot store the data. A joining node retries instead. */
 int co_fn stream_gained_ranges(coordinator *c, gained_stream *g, err_info *err);
-/* Its progress, in bytes and compared rows. Both are 0 if it is not running. */
+/* Returns the progress of stream_gained_ranges, in bytes and compared rows. Both results are 0 if
+ * it is not running. */
 void stream_gained_progress(const coordinator *c, uint64_t *ret_done, uint64_t *ret_total);
 
-/* Why its last round has failed, while it retries; NULL: it is not running. */
+/* Returns why the last round of stream_gained_ranges failed, while it retries. Returns NULL if it
+ * is not running. */
 const err_info *stream_gained_obstacle(const coordinator *c);
 
 /* Streams all ranges of a node that has lost its data; it then has every write that a quorum
@@ -53,10 +55,11 @@ int streams_load_checkpoint(coordinator *c, bytes checkpoint, err_info *err); /*
 void streams_resume(coordinator *c);
 
 /* nodetool rebuild: streams all of this node's ranges again, or those of the scope, from the
- * closest allowed replica, and compares them with the other allowed ones. The node keeps serving.
- * One that joined without streaming also asks the former owners, and gets 1 if the scope has left
- * out too many senders to make up for that. ERR_INVALID: see rebuild_scope.h, or one is
- * running; ERR_UNAVAILABLE: the other replicas of a range are down; ERR_CANCELLED. */
+ * closest allowed replica, and compares them with the other allowed ones. The node keeps serving. A
+ * node that joined without streaming also asks the former owners. The call then returns 1 if the
+ * scope excludes too many senders to make the ranges complete. Returns ERR_INVALID if the scope is
+ * invalid (rebuild_scope.h) or a rebuild is already running, ERR_UNAVAILABLE if the other replicas
+ * of a range are down, or ERR_CANCELLED. */
 struct rebuild_scope;
 int co_fn stream_rebuild(coordinator *c, const struct rebuild_scope *scope, err_info *err);
 bool stream_is_rebuilding(const coordinator *c);
@@ -64,7 +67,7 @@ bool stream_is_rebuilding(const coordinator *c);
 void streams_cancel(coordinator *c);
 /* Releases the SSTables that peers are streaming from this node. */
 void co_fn streams_stop(coordinator *c);
-/* For each request of a client, on any worker: streaming yields to it. */
+/* Call it for each client request, on any worker, so that streaming yields to requests. */
 void streams_note_request(coordinator *c);
 
 /* Call these before and after a truncation. No streamed SSTable is published in between, and the
@@ -72,7 +75,8 @@ void streams_note_request(coordinator *c);
 void co_fn streams_hold(coordinator *c, const uuid *table);
 void streams_release(coordinator *c);
 
-/* ERR_BOOTSTRAPPING, which the receiver retries: this node cannot send some of the ranges yet. */
+/* Returns ERR_BOOTSTRAPPING if this node cannot send some of the ranges yet. The receiver then
+ * retries. */
 int stream_check_sending(coordinator *c, request *rq, const char *peer, const uuid *table,
                          key_ranges ranges);
 /* The handlers of the STREAM verbs and PLACE_CHECK. Any worker. */

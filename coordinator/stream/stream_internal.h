@@ -33,7 +33,7 @@ typedef struct streams {
     list tables;               /* the tables being received */
     received received;         /* the progress of stream_gained_ranges and stream_lost_ranges */
     uint64_t received_for;     /* the change that `received` belongs to (transition.first_epoch) */
-    const struct stream_session *gaining; /* that of stream_gained_ranges, while it runs */
+    const struct stream_session *gaining; /* the session of stream_gained_ranges, while it runs */
     pthread_mutex_t lock;
     struct {
         _Atomic uint64_t bytes_per_s; /* outbound; 0: no limit */
@@ -43,7 +43,7 @@ typedef struct streams {
     stream_checkpointer checkpointer;
     int64_t saved_us;   /* when `received` was last saved */
     co_event resumed;   /* ends the pause between two rounds */
-    list windows;       /* that peers are reading (stream_windows.c) */
+    list windows;       /* the windows that peers are reading (stream_windows.c) */
     background keepers; /* one coroutine for each window; after the stop, none is opened */
     stream_pacer pacers[STREAM_DIRECTIONS];
     int64_t looked_us, yield_until_us; /* stream_yields */
@@ -59,8 +59,9 @@ typedef struct stream_table {
     bool failed;    /* some ranges must be requested again */
     bool truncated; /* since the round began, so no older data is needed */
     uint64_t bytes, left_bytes;
-    uint64_t section_bytes;  /* of `bytes` */
-    unsigned senders, sized; /* sized: left_bytes includes their data */
+    uint64_t section_bytes; /* the part of `bytes` that arrived as SSTable sections */
+    /* `sized` counts the senders whose data left_bytes includes. */
+    unsigned senders, sized;
 } stream_table;
 
 typedef struct stream_job stream_job;
@@ -80,8 +81,9 @@ typedef struct stream_session {
     const rebuild_scope *scope; /* STREAM_REBUILD */
     uint64_t change;            /* STREAM_GAINED: the transition's first_epoch */
     received *received;
-    bool wait_for_down;        /* see stream_plan_input */
-    bool doubts_senders;       /* one was incomplete in some round, so all replicas are compared */
+    bool wait_for_down; /* see stream_plan_input */
+    /* A sender was incomplete in some round, so all replicas are compared. */
+    bool doubts_senders;
     gained_stream *gained;     /* STREAM_GAINED */
     bool is_partial;           /* see stream_plan */
     uint64_t compared_rows;    /* of this node */
@@ -121,8 +123,8 @@ static inline uint64_t stream_left_after(uint64_t left_bytes, size_t page_bytes,
 {
     return is_last ? 0 : left_bytes > page_bytes ? left_bytes - page_bytes : 1;
 }
-/* The bytes of a table that this round will have received in the end, about. Senders that have not
- * reported their size count as the mean of the others. */
+/* Estimates the total bytes of a table that this round will receive. Senders that have not reported
+ * their size count as the mean of the others. */
 static inline uint64_t stream_expected_bytes(const stream_table *t)
 {
     uint64_t known = t->bytes + t->left_bytes;
@@ -142,7 +144,8 @@ void stream_close_windows(streams *s, const uuid *table);
 
 /* Whether this node has served a request lately. Worker 0. */
 bool stream_yields(coordinator *c);
-/* The local work on one page lies between these two. It must not wait for a peer. Any worker. */
+/* Call stream_begin_turn and stream_end_turn around the local work on one page. That work must not
+ * wait for a peer. Any worker. */
 typedef struct stream_turn {
     coordinator *c;
     stream_direction direction;
@@ -151,7 +154,7 @@ typedef struct stream_turn {
 } stream_turn;
 stream_turn co_fn stream_begin_turn(coordinator *c, stream_direction d);
 void co_fn stream_end_turn(stream_turn *t);
-/* The size of a page: that a receiver asks for, and that a sender makes. */
+/* These return the page size that a receiver asks for, and the page size that a sender produces. */
 uint32_t stream_wanted_bytes(bool yields);
 uint32_t stream_page_bytes(const coordinator *c, const stream_turn *t, uint32_t wanted);
 /* The size of the next window of a job. */

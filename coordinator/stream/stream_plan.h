@@ -30,7 +30,8 @@ typedef struct stream_plan_input {
     const rebuild_scope *scope; /* STREAM_REBUILD; NULL: no restriction */
     bool wait_for_down;         /* wait for a down sender, unless it is being removed or replaced */
     bool optional;              /* never wait: skip the ranges whose replicas are all down */
-    const replication *altered; /* STREAM_GAINED: that of ring->other, if it differs */
+    /* For STREAM_GAINED: the replication in ring->other, if it differs. */
+    const replication *altered;
 } stream_plan_input;
 
 /* A sender and its ranges. */
@@ -43,19 +44,19 @@ typedef struct stream_source {
 typedef struct stream_plan {
     stream_source *sources;
     unsigned n;
-    key_ranges waiting; /* their senders are down; skipped if `optional` */
+    key_ranges waiting; /* ranges whose senders are down; skipped if `optional` */
     /* The live replicas of the ranges that come from one sender or from none. Unless
      * `must_compare`, that sender has all that this node needs. */
     stream_source *compared;
     unsigned n_compared;
     bool must_compare;
     bool lacks_quorum; /* too many replicas are down for a comparison to find every write */
-    bool is_partial;   /* the scope of a rebuild excludes too many */
+    bool is_partial;   /* the scope of a rebuild excludes too many senders */
 } stream_plan;
 
 stream_plan stream_plan_make(const stream_plan_input *q, arena *a);
 /* Whether every quorum of a range's replicas, in one data center or in all (NULL), includes a node
- * that can send the range. missing: by endpoint, those that cannot. */
+ * that can send the range. `missing` flags the endpoints that cannot. */
 bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n, const char *dc,
                                 const bool *missing);
 /* In a change of replication: whether the old replicas of a range that are not missing have every

@@ -2,7 +2,7 @@
  *
  * An operation declares its needs, and the dispatcher of its protocol calls access_check before it
  * runs the operation. "Any logged-in role" and "no login" are declarations too. An empty list and
- * a zeroed need are refused, so a table row that omits its need opens nothing.
+ * a zeroed need are refused, so a dispatch table entry that omits its need grants no access.
  *
  * Thread: any worker.
  * Errors: ERR_UNAUTHORIZED; errors of reading system_auth if the role's permissions are not cached.
@@ -41,15 +41,16 @@ bool access_has(const cql *q, const request *rq, permission p, const resource *o
 
 /* The table whose grants count for t: the base table of a view or of a CDC log, or t itself. */
 const table *access_owner(const schema *s, const table *t);
-/* Whether the user gets the masks of an access_owner in place of its values. Valid as access_has
- * is. */
+/* Whether the user sees masked values in t, which is a result of access_owner. Valid only after
+ * access_check has passed the request. */
 bool access_is_masked(const cql *q, const request *rq, const table *t);
 /* Whether the user may read a table or a view without masks, and so may see its partition keys.
- * Valid as access_has is. */
+ * Valid only after access_check has passed the request. */
 bool access_shows_keys(const cql *q, const request *rq, const schema *s, const table *t);
-/* For a user without UNMASK, to compare the masked columns of this list with values. */
+/* Returns what a user without UNMASK needs to compare masked columns with values. `columns` lists
+ * them for the error message. */
 need need_to_compare(const request *rq, const table *t, const char *columns);
-/* role NULL: all roles. */
+/* A NULL role means all roles. */
 need need_for_role(const request *rq, permission p, const char *role);
 
 /* The needs of an operation whose resources depend on its arguments. */

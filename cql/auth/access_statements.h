@@ -8,7 +8,8 @@
 
 /* Declares the statement's needs and passes them to access_check. x has the bound values. */
 int co_fn access_check_statement(exec *x, const statement *s);
-/* Its first half: checks the login, and lists the needs. None if permissions do not limit x. */
+/* The first half of access_check_statement: checks the login, and lists the needs. The list is
+ * empty if permissions do not limit x. */
 int co_fn access_declare_statement(exec *x, const statement *s, needs *ret);
 
 /* A schema change runs against the newest schema, in which its names can mean other objects than

@@ -1,4 +1,4 @@
-/* auth.h: who may do what: roles and what is granted to them, kept in system_auth.
+/* auth.h: roles and their permissions, which are stored in system_auth.
  *
  * A front end checks a name and a password (login.c) and names the user in its requests. What a
  * user may do is read from system_auth (roles.c, grants.c) and cached (users.c, rights.c). Every
@@ -38,12 +38,13 @@ typedef struct paging_key { /* masked_select.c */
 typedef struct auth {
     auth_params params;
     _Atomic unsigned changes; /* counts this node's statements; cached rights expire with each */
-    atomic_uint refreshes;    /* that run on any worker; cql_stop_logins waits for them */
+    /* The number of refreshes running on all workers. cql_stop_logins waits for them. */
+    atomic_uint refreshes;
     hash_queue hashing;
     _Atomic int64_t throttled_until_us[HASH_BUCKETS]; /* by hash_ticket.name; login.c */
     background default_role; /* worker 0; its env is NULL until cql_start_logins */
 
-    pthread_mutex_t lock; /* of what follows */
+    pthread_mutex_t lock; /* guards the following members */
     map users;            /* by name: the newest role of that name that has logged in */
     list used_users, idle_users;
     unsigned n_idle_users;
@@ -71,10 +72,11 @@ typedef struct auth_values {
 #define VALUES(array) ((auth_values){ARRAY_LEN(array), (array)})
 #define VALUE(one) ((auth_values){1, &(one)})
 #define NO_VALUES ((auth_values){0, NULL})
-/* One of the node's own statements about system_auth. ret may be NULL. */
+/* Runs one of the node's own statements on system_auth. ret may be NULL. */
 int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values values,
                      cql_result *ret);
-/* The elements of a set<text>, which may be null; and that set of string literals. */
+/* auth_texts_of returns the elements of a set<text>, which may be null. auth_set_of builds such a
+ * set from string literals. */
 const char **auth_texts_of(bytes set, arena *a, unsigned *ret_n);
 bytes auth_set_of(const ast_terms *strings, arena *a);
 
@@ -87,34 +89,35 @@ static inline bool auth_is_restoring(const exec *x)
 {
     return !x->client && !x->rq.client && !x->rq.user;
 }
-/* Those about roles and permissions. */
+/* These execute the statements about roles and permissions. */
 int co_fn execute_auth(exec *x, cql_result *ret);
 int co_fn execute_role_statement(exec *x, cql_result *ret);
 int co_fn execute_grant_statement(exec *x, cql_result *ret);
 int co_fn execute_identity_statement(exec *x);
-/* A SELECT that has statement.masks, whether or not they apply to the user. */
+/* Executes a SELECT that has statement.masks, whether or not they apply to the user. */
 int co_fn execute_masked_select(exec *x, cql_result *ret);
-/* A keyspace or table was made or dropped: its maker may do all with it, and nothing that was
- * granted stays behind. */
+/* Call it after a keyspace or table was created (`made`) or dropped. Grants the creator all
+ * permissions on it, or revokes all grants on the dropped resource. */
 int co_fn auth_follow(cql *q, request *rq, bool made, const resource *on);
-/* A result with these columns; the rows are the caller's to add. */
+/* Initializes a result with these columns. The caller adds the rows. */
 void auth_answer(exec *x, unsigned n, const column_spec *columns, cql_result *ret);
 
 /* ---- what a user may do (rights.c) ---- */
 /* Loads the rights of rq->user on this worker, unless they are cached. Fails only if the node has
  * never read them. The user_* functions below need it, and do not suspend. */
 int co_fn auth_load_rights(cql *q, request *rq);
-/* The same, for a request that is about to run. ERR_UNAUTHORIZED: not in this data center. */
+/* The same, for a request that is about to run. Returns ERR_UNAUTHORIZED if the role may not use
+ * this data center, or may not connect from the client's address. */
 int co_fn auth_learn(cql *q, request *rq);
 bool user_is_superuser(const request *rq);
-/* Itself, or a role that it has. */
+/* Whether `role` is the user's own role, or one that is granted to it. */
 bool user_has_role(const request *rq, const char *role);
-/* The permissions that its roles hold on exactly this stored resource name. */
+/* Returns the permissions that the user's roles hold on exactly this stored resource name. */
 unsigned user_granted(const request *rq, bytes resource_name);
 
 /* ---- roles (roles.c) ---- */
 typedef struct role {
-    const char *name; /* NULL: there is none */
+    const char *name; /* NULL if the role does not exist */
     bool superuser, login;
     unsigned n_of;
     const char **of; /* roles granted to it */
@@ -127,12 +130,13 @@ bool roles_have(const roles *all, const char *name);
 bool roles_have_superuser(const roles *all);
 int co_fn role_read(cql *q, const request *rq, const char *name, role *ret);
 int co_fn roles_read_all(cql *q, const request *rq, roles *ret);
-/* Itself, those granted to it and, if recursive, those granted to these. There is none: n is 0. */
+/* Reads the role, the roles granted to it and, if `recursive`, the roles granted to those. ret->n
+ * is 0 if the role does not exist. */
 int co_fn roles_read_of(cql *q, const request *rq, const char *name, bool recursive, roles *ret);
 
-/* ERR_INVALID: no role can have this name. */
+/* Returns ERR_INVALID if this is not a valid role name. */
 int role_check_name(const request *rq, bytes name);
-/* The data centers that a role is limited to; n is 0: all. */
+/* The data centers that a role is limited to. If n is 0, all are allowed. */
 typedef struct datacenters {
     unsigned n;
     const char **at; /* sorted */
@@ -159,7 +163,7 @@ int co_fn roles_read_stored(cql *q, const request *rq, bytes key, bool everywher
 int co_fn roles_write_everywhere(cql *q, const request *rq, const mutation *m, consistency cl);
 
 /* ---- identities (identities.c) ---- */
-/* *ret NULL: the identity has no role. */
+/* Sets *ret to NULL if the identity has no role. */
 int co_fn identity_read_role(cql *q, const request *rq, bytes identity, const char **ret);
 int co_fn identities_drop_role(exec *x, const char *name);
 
@@ -187,17 +191,17 @@ typedef struct grants {
     unsigned n;
     grant *at;
 } grants;
-/* role NULL: of all. */
+/* Reads the grants of a role, or of all roles if `role` is NULL. */
 int co_fn grants_read(cql *q, const request *rq, const char *role, grants *ret);
-/* ret_had: of `mask` what it had before. */
+/* Both set *ret_had to the permissions in g->mask that the role had before. */
 int co_fn grant_add(cql *q, const request *rq, const grant *g, unsigned *ret_had);
 int co_fn grant_take(cql *q, const request *rq, const grant *g, unsigned *ret_had);
-/* All that is granted to a role. */
+/* Revokes all permissions that are granted to a role. */
 int co_fn grants_drop_role(cql *q, const request *rq, const char *role);
 /* Revokes all grants on a table, function or role, or on a keyspace with its tables and functions.
  */
 int co_fn grants_drop_resource(cql *q, const request *rq, const resource *r);
-/* Who makes something may do all with it. */
+/* Grants the creator of a resource all permissions on it. */
 int co_fn grant_to_maker(cql *q, const request *rq, const resource *r);
 
 /* ---- logins (login.c, login_log.c, default_role.c) ---- */

@@ -13,9 +13,9 @@ typedef struct cidr {
     uint8_t size; /* 4 or 16 */
     uint8_t prefix_bits;
 } cidr;
-/* "10.0.0.0/8", "2001:db8::/32". Bits after the prefix are cleared. */
+/* Parses a network such as "10.0.0.0/8" or "2001:db8::/32". Bits after the prefix are cleared. */
 int cidr_parse(const char *text, cidr *ret, err_info *e);
-/* One address, as a network with the longest prefix. An IPv4-mapped address becomes IPv4. */
+/* Parses one address as a network with the longest prefix. An IPv4-mapped address becomes IPv4. */
 bool cidr_parse_address(bytes text, cidr *ret);
 const char *cidr_text(const cidr *c, arena *a);
 
@@ -29,7 +29,7 @@ typedef struct cidr_groups {
     cidr_group *at; /* by name */
 } cidr_groups;
 const cidr_group *cidr_groups_find(const cidr_groups *all, const char *name); /* or NULL */
-/* The groups that have the most specific network around an address. */
+/* Returns the groups that have the most specific network which contains the address. */
 cidr_groups cidr_groups_of(const cidr_groups *all, const cidr *address, arena *a);
 /* "[home, office]" */
 const char *cidr_groups_text(const cidr_groups *all, arena *a);

@@ -16,8 +16,9 @@
 enum { HASH_BUCKETS = 8192 };
 
 typedef struct hash_ticket {
-    unsigned address, name; /* buckets: of the client's address, of the address and the name */
-    unsigned failures;      /* of the connection */
+    /* The bucket of the client's address, and the bucket of the address and role name together. */
+    unsigned address, name;
+    unsigned failures; /* of the connection */
 } hash_ticket;
 
 typedef struct hash_bucket {
@@ -27,7 +28,7 @@ typedef struct hash_bucket {
 
 typedef struct hash_queue {
     unsigned max_running, max_waiting; /* set before the first request */
-    pthread_mutex_t lock;              /* of what follows */
+    pthread_mutex_t lock;              /* guards the following members */
     unsigned running, n_waiting;
     list waiting; /* oldest first */
     uint64_t turns;

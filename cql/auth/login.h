@@ -14,25 +14,28 @@ typedef struct user user;
 
 typedef struct login_attempt {
     bytes name, password;
-    stream *stream;    /* the attempt is dropped from the queue if this ends; may be NULL */
-    unsigned failures; /* of the connection so far; fewer go first */
+    stream *stream; /* the attempt is dropped from the queue if this ends; may be NULL */
+    /* The connection's failed logins so far. Attempts with fewer are served first. */
+    unsigned failures;
 } login_attempt;
 
 /* Checks a name and a password, and logs a failure. A password that was correct before costs one
  * read of system_auth, and keeps working while system_auth is unavailable. Others wait for bcrypt
  * in a queue that is fair between the addresses in rq->client.
- * ERR_BAD_CREDENTIALS: wrong, or cannot be checked. ERR_OVERLOADED: that queue is full. */
+ * Returns ERR_BAD_CREDENTIALS if the credentials are wrong or cannot be checked, and ERR_OVERLOADED
+ * if that queue is full. */
 int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret);
-/* Logs in as the role of the identity in a verified certificate; empty: it has none. */
+/* Logs in as the role of the identity in a verified certificate. `identity` is empty if the
+ * certificate has none. */
 int co_fn cql_login_identity(cql *q, request *rq, bytes identity, user **ret);
 /* Logs rq->err for a login that the front end refused itself. Rate limited. */
 void cql_log_failed_login(cql *q, const request *rq, bytes name);
 
-/* The user of a role that has logged in on another node, which vouches for it. created: its
- * user_created there; a role that has been dropped since has no permissions. */
+/* Returns the user for a role that has logged in on another node, which vouches for it. `created`
+ * is its user_created on that node. A role that has been dropped since has no permissions. */
 user *cql_trust_role(cql *q, const env *e, bytes name, int64_t created);
 
-const char *user_name(const user *u); /* NULL: "anonymous" */
+const char *user_name(const user *u); /* returns "anonymous" if u is NULL */
 /* When the role was created. It is the same on every node, and tells roles of one name apart. */
 int64_t user_created(const user *u);
 user *user_ref(user *u);

@@ -17,7 +17,7 @@ typedef struct password_hash {
 
 /* ERR_INVALID: the password contains a zero byte. ERR_SERVER: libcrypt failed. */
 int co_fn password_make_hash(const request *rq, bytes password, unsigned cost, password_hash *ret);
-/* Without a hash it is false, after as much work as a hash of `cost` takes. */
+/* If the hash is empty, returns false after doing as much work as a hash of `cost` takes. */
 bool co_fn password_matches(env *e, const password_hash *hash, bytes password, unsigned cost);
 
 /* A fast keyed digest of two byte strings, to recognize a password that bcrypt has verified. */

@@ -1,6 +1,6 @@
-/* resource.h: what permissions are about, and which there are; pure.
+/* resource.h: permissions, and the resources that they apply to. Pure functions.
  *
- * Resources are stored by name ("data/ks/t", "roles/anna"), and lie in each other: what is allowed
+ * Resources are stored by name ("data/ks/t", "roles/anna"), and are nested: what is allowed
  * on a keyspace is allowed on its tables. The last part of a name can contain '/', so a common
  * prefix does not show that one resource is inside another: resource_chain_of does.
  */
@@ -22,22 +22,24 @@ enum permission_index {
         PERMISSION_COUNT
 };
 
-typedef enum permission { /* they make masks */
+typedef enum permission { /* bits that combine into masks */
 #define X(name) MAY_##name = 1 << PERMISSION_##name,
                           PERMISSIONS(X)
 #undef X
 } permission;
 enum { MASK_PERMISSIONS = MAY_UNMASK | MAY_SELECT_MASKED };
 
-const char *permission_name(permission p); /* "SELECT"; of a mask the first */
-/* 0: no permission is called so. */
+/* Returns a name such as "SELECT". For a mask, it names the first permission. */
+const char *permission_name(permission p);
+/* Returns 0 if no permission has this name. */
 permission permission_named(bytes name);
 /* "SELECT, MODIFY" */
 const char *permission_names(unsigned mask, arena *a);
 
 typedef enum resource_root { ON_DATA, ON_FUNCTIONS, ON_MBEANS, ON_ROLES } resource_root;
 
-#define ALL_TABLES "*" /* as a name: the keyspace's tables, but not itself */
+/* As a resource name, this means all tables of the keyspace, but not the keyspace itself. */
+#define ALL_TABLES "*"
 
 typedef struct resource {
     resource_root root;
@@ -45,7 +47,7 @@ typedef struct resource {
     const char *name;     /* of a table, role, function or MBean; NULL: all */
 } resource;
 
-/* Permissions that it can have. */
+/* Returns the permissions that apply to the resource. */
 unsigned resource_permissions(const resource *r);
 bool resource_equal(const resource *a, const resource *b);
 
@@ -59,5 +61,5 @@ bool resource_chain_has(const resource_chain *chain, const char *name);
 
 const char *resource_name(const resource *r, arena *a); /* as it is stored: "data/ks/t" */
 const char *resource_text(const resource *r, arena *a); /* as people see it: "<table ks.t>" */
-/* Of a stored name. False: it is none. */
+/* Parses a stored resource name. Returns false if it is not one. */
 bool resource_parse(const char *name, arena *a, resource *ret);

@@ -35,7 +35,7 @@ typedef struct worker_rights {
 
 /* A password that bcrypt has verified. */
 typedef struct cached_login {
-    credentials of; /* exists is false: there is none */
+    credentials of; /* of.exists is false if no login is cached */
     password_digest digest;
     int64_t retry_us; /* system_auth was unavailable, and is not asked again before this */
 } cached_login;
@@ -49,7 +49,7 @@ struct user {
     unsigned refs;
     list link; /* auth.used_users or auth.idle_users */
     cached_login login;
-    rights *latest; /* that any worker has read */
+    rights *latest; /* the latest rights that any worker has read */
 
     unsigned workers;
     worker_rights at[];
@@ -60,6 +60,7 @@ cached_login users_recall(auth *a, bytes name);
 user *users_enter(auth *a, const env *e, bytes name, const cached_login *login);
 /* Reports what system_auth holds for a role: a cached login that differs from it is forgotten. */
 void users_compare(auth *a, bytes name, const credentials *stored);
-/* Reports a statement of this node, so that not even an outage brings the old state back. */
+/* Call these after a statement on this node has altered or dropped a role, so that the old state is
+ * not used again, even while system_auth is unavailable. */
 void users_note_altered(auth *a, const char *name);
 void users_note_dropped(auth *a, env *e, const char *name);

@@ -20,7 +20,7 @@ extern const class_info java_classes[CLASS_COUNT];
 bool class_extends(class_id sub, class_id super);
 /* The class of the values of a CQL type. */
 class_id class_of_cql(const type *t);
-/* "int"; NULL: the class is no box. */
+/* Returns a name such as "int", or NULL if the class is not a box class. */
 const char *class_primitive_name(class_id c);
 
 static inline bool class_is_box(class_id c)
@@ -56,11 +56,12 @@ const java_type *java_class(class_id c); /* raw, if it is generic */
 const java_type *java_primitive(class_id c);
 const java_type *java_type_new(arena *a, java_type t);
 const java_type *java_type_of_cql(arena *a, const type *t);
-/* The type of what is read through a type argument, which may be NULL. */
+/* Returns the type of the values that are read through a type argument. `argument` may be NULL. */
 const java_type *java_upper_bound(arena *a, const java_type *argument);
-/* A diamond that has no target takes its lower bounds. */
+/* Resolves a diamond (new X<>()) that has no target type, by using its lower bounds as type
+ * arguments. */
 const java_type *java_settled(arena *a, const java_type *t);
-/* Of references. Includes the unchecked conversion from a raw type. */
+/* For reference types only. Includes the unchecked conversion from a raw type. */
 bool java_is_subtype(const java_type *sub, const java_type *super);
 bool java_is_castable(const java_type *from, const java_type *to);
 const java_type *java_common_type(arena *a, const java_type *x, const java_type *y);

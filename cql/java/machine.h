@@ -45,14 +45,15 @@ typedef struct machine {
     exec *x;
     arena *arena; /* the call's own */
     value *locals;
-    size_t work;               /* since the clock was read; a step counts as STEP */
-    int64_t since_ns, used_ns; /* when that was; the call's time until then, without its pauses */
-    unsigned nested;           /* collections that are being read, one in another */
+    size_t work; /* since the clock was read; a step counts as STEP */
+    /* When the clock was last read, and the call's running time until then, without its pauses. */
+    int64_t since_ns, used_ns;
+    unsigned nested; /* the nesting depth of the collections being read */
     uint32_t identities;
     bool stopped;
     bool ended;   /* stopped for good; the request's error says why */
-    value thrown; /* otherwise, why it has stopped */
-    value result; /* of return */
+    value thrown; /* the exception, if it has stopped but not ended */
+    value result; /* the value of the return statement */
 } machine;
 
 enum { STEP = 8, WORK_INTERVAL = 1024 * STEP, MEMORY_MAX = 64 << 20 };
@@ -77,16 +78,16 @@ static inline bool machine_spend(machine *m, size_t work)
         machine_check(m);
     return !m->stopped;
 }
-/* In a loop over characters, at the i-th. */
+/* Call it for each index i in a loop over characters. */
 static inline bool machine_walk(machine *m, size_t i)
 {
     return i % 4096 != 4095 || machine_spend(m, 256);
 }
-/* Before an allocation in the arena by other code. */
+/* Call it before other code allocates in the arena. */
 bool machine_reserve(machine *m, size_t size);
-/* Into a nested collection, which may be the same again; nested-- leaves it. */
+/* Enters a nested collection, which may contain itself. Decrement m->nested to leave it. */
 bool machine_enter(machine *m);
-/* Not zeroed. NULL: the machine has stopped. */
+/* Returns memory that is not zeroed, or NULL if the machine has stopped. */
 void *machine_alloc(machine *m, size_t size);
 
 /* ---- operators.c: primitive values ---- */
@@ -141,12 +142,12 @@ typedef enum operator_id {
     O_DIVIDE,
     O_REMAINDER,
 } operator_id;
-/* The operands are promoted already. NIL: an integer was divided by zero. */
+/* The operands must already be promoted. Returns NIL if an integer is divided by zero. */
 value value_operate(operator_id op, value a, value b);
 
 /* ---- strings.c ---- */
 
-/* The JDK returns these constants, and == can tell. */
+/* The JDK returns these strings as constants, which a body can observe with ==. */
 enum { S_FALSE, S_TRUE, S_NULL, S_EMPTY, CONSTANT_STRINGS };
 extern const utf16 constant_strings[CONSTANT_STRINGS];
 static inline value value_constant(unsigned which)
@@ -174,7 +175,7 @@ bool utf16_add_utf8(machine *m, utf16 *to, bytes more);
 bool utf16_add_ascii(machine *m, utf16 *to, const char *more);
 /* A lone surrogate becomes '?', as in the JDK. */
 bytes utf16_to_utf8(machine *m, utf16 s);
-/* Its beginning, for a message. */
+/* Returns the beginning of s, for a message. */
 const char *utf16_excerpt(machine *m, utf16 s);
 
 /* ---- print.c, reals.c ---- */
@@ -184,7 +185,7 @@ enum { PRIMITIVE_TEXT_MAX = 40, REAL_PRINT_WORK = 32 * STEP };
 utf16 value_print(machine *m, value v);
 utf16 primitive_print(value v, uint16_t out[PRIMITIVE_TEXT_MAX]);
 void real_print(value v, char out[PRIMITIVE_TEXT_MAX]);
-/* False: the JDK prints an address or other state that is not in the value. */
+/* Returns false if the JDK prints an address or other state that is not in the value. */
 bool class_is_printable(class_id c);
 
 /* ---- compare.c ---- */

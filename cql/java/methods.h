@@ -27,9 +27,9 @@ typedef struct method {
     METHOD((*run));
     int variant;
 } method;
-extern const method java_methods[]; /* up to one without a name */
+extern const method java_methods[]; /* ends with an entry that has no name */
 
-/* Integer.MAX_VALUE and the like. NIL: unknown. */
+/* Returns a constant such as Integer.MAX_VALUE, or NIL if it is unknown. */
 value constant_find(class_id owner, const char *name);
 
 /* ---- numbers.c ---- */
@@ -53,9 +53,10 @@ enum {
     M_RADIANS
 };
 enum { M_POW, M_ATAN2, M_HYPOT };
-/* As Double.parseDouble, without blanks around. NIL: malformed. */
+/* Parses as Double.parseDouble does, but without surrounding white space. Returns NIL if the text
+ * is malformed. */
 value real_parse(const char *text, class_id id);
-/* Of a digit in any script. -1: it is none. */
+/* Returns the value of a digit in any Unicode script, or -1 if c is not a digit. */
 int digit_value(uint16_t c);
 value number_malformed(machine *m, utf16 s);
 METHOD(run_number_value);
@@ -82,7 +83,7 @@ METHOD(run_new_big);
 
 /* ---- dates.c ---- */
 void date_format(machine *m, value date, utf16 *out); /* toString of Date and LocalDate */
-/* Why the pattern is outside the subset; NULL: it is not. */
+/* Returns why the pattern is not supported, or NULL if it is supported. */
 const char *format_unsupported(utf16 pattern);
 METHOD(run_clock);
 METHOD(run_get_time);

@@ -24,7 +24,8 @@ int script_check(const function_def *f, arena *a, err_info *err);
 int script_compile(const function_def *f, arena *a, const script **ret, err_info *err);
 /* Would a body see this argument as null? Only strings and blobs can be empty. */
 bool script_is_null(const type *t, bytes v);
-/* args: as many as the function has, as CQL has them; null for null. */
+/* `args` has one serialized CQL value for each parameter of the function. A CQL null is null
+ * bytes. */
 int co_fn script_run(const script *s, exec *x, const bytes *args, bytes *ret);
 /* At the end of an execution with a slow_function: warns the client and the log. */
 void script_warn_slow(exec *x);

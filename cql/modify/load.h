@@ -10,7 +10,9 @@
 
 typedef struct load_request {
     const char *keyspace, *table;
-    const consistency *cl; /* NULL: ALL; if too few replicas are up, QUORUM, and then ONE */
+    /* If NULL, the load uses ALL. If too few replicas are up, it falls back to QUORUM and then
+     * ONE. */
+    const consistency *cl;
     unsigned n;
     const bytes *mutations; /* encoded; of different partitions */
 } load_request;

@@ -10,14 +10,16 @@
 /* One condition of the IF. */
 typedef struct transaction_test {
     bool of_row;    /* name IS [NOT] NULL */
-    unsigned index; /* of that LET; otherwise of the reference */
+    unsigned index; /* the index of the LET if of_row is set, and otherwise of the reference */
     ast_operator op;
-    const term *value; /* NULL: AST_EQ is IS NULL, and AST_NE is IS NOT NULL */
+    const term *value; /* if NULL, AST_EQ means IS NULL and AST_NE means IS NOT NULL */
     bool value_first;
 } transaction_test;
 
 struct transaction_plan {
-    unsigned n_parts, n_lets, n_reads; /* the LETs, the SELECT from a table if any, the writes */
+    /* The parts are the LETs, then the SELECT from a table if there is one, then the writes.
+     * n_reads counts the LETs and that SELECT. */
+    unsigned n_parts, n_lets, n_reads;
     statement *parts;
     references references; /* a SELECT of references returns the first n_returned */
     unsigned n_returned;

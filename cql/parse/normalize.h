@@ -10,5 +10,5 @@
 
 enum { NORMALIZED_MAX = 16 << 10 }; /* bytes; `...` stands for the rest */
 
-/* text: a statement that parses, with a NUL behind it. The result lives in the arena. */
+/* `text` must be a statement that parses, followed by a NUL. The result lives in the arena. */
 const char *cql_normalize(bytes text, arena *a);

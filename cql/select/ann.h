@@ -2,7 +2,7 @@
 #pragma once
 #include "cql/select/selection.h"
 
-/* NULL: the statement has no ANN ordering. */
+/* Returns NULL if the statement has no ANN ordering. */
 const ast_order *ann_ordering(const ast_select *ast);
 /* Compiles the ordering and the WHERE clause of such a statement. */
 int compile_ann(compiler *c, const ast_select *ast, select_plan *p);

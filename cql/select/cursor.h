@@ -1,33 +1,34 @@
-/* cursor.h: the place of a SELECT in its table: where it reads on, and how much is still wanted.
+/* cursor.h: the position at which a SELECT continues, and how many rows it still needs.
  *
- * What is left of it when a page ends is the paging state, which the client sends with its next
- * request, perhaps to a node of another release: the format below stays as it is.
+ * At the end of a page, the cursor is encoded as the paging state. The client sends that with its
+ * next request, perhaps to a node of another release, so the format below must not change.
  *
  * Format: u8 version 1, u8 flags, be32 remaining of LIMIT, be32 rows taken of the partition, be16
  *         length and partition key, be32 length and clustering, be32 CRC-32 of all before.
- *         Flags: 1 there is a clustering. Anything else, or a wrong CRC, is refused.
+ *         Flag 1 means that there is a clustering. Anything else, or a wrong CRC, is refused.
  * Thread: pure functions.
  */
 #pragma once
 #include "model/read/read.h"
 
 typedef struct cursor {
-    const bytes *keys; /* partitions by their keys; NULL: along the ring */
+    const bytes *keys; /* the partition keys to read; NULL for a range scan */
     unsigned n_keys, key_at;
-    bytes key;               /* of the last row that was looked at; null: from the start */
-    bytes clustering;        /* of the same; null: that partition is finished */
-    uint32_t partition_rows; /* taken of it */
+    bytes key;               /* the partition key of the last row examined; null at the start */
+    bytes clustering;        /* the clustering of that row; null if its partition is finished */
+    uint32_t partition_rows; /* the rows taken from that partition */
     uint32_t page_left, limit_left, partition_limit;
     bool finished; /* there is nothing more to read */
-    bool stopped;  /* by a limit, with more to come */
+    bool stopped;  /* a limit was reached, and more rows follow */
 } cursor;
 
-/* Goes on where the page before ended. ERR_PROTOCOL "Invalid value for the paging state". */
+/* Resumes where the previous page ended. Fails with ERR_PROTOCOL "Invalid value for the paging
+ * state". */
 int cursor_resume(cursor *c, bytes state, err_info *e);
-/* The paging state; null at the start of all, where there is none. */
+/* Returns the paging state, or null if the cursor is still at the very start. */
 bytes cursor_state(const cursor *c, arena *a);
 
-/* Page or LIMIT are full. */
+/* Whether the page is full or the LIMIT is reached. */
 static inline bool cursor_is_full(const cursor *c)
 {
     return !c->page_left || !c->limit_left;
@@ -38,7 +39,8 @@ static inline bool cursor_partition_is_full(const cursor *c)
 }
 /* Counts a row of the answer. */
 void cursor_count(cursor *c);
-/* The next row is one of this partition, which was not seen before. */
+/* Moves the cursor to the start of a partition that it has not seen before. */
 void cursor_enter(cursor *c, bytes key);
-/* After a read: to the next key when this one is done with (true), or on along the ring. */
+/* Call it after a read. Returns true if the current key is finished and the cursor has moved to the
+ * next key. A range scan continues from the cursor's position. */
 bool cursor_advance(cursor *c, const read_result *r);

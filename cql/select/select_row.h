@@ -3,7 +3,7 @@
 #pragma once
 #include "cql/select/select.h"
 
-/* The plan's row_command; NULL: the statement needs the general path. */
+/* Returns the plan's row_command, or NULL if the statement needs the general path. */
 const read_command *select_row_plan(const select_plan *p, arena *a);
 
 /* Masks turn `plain` off in a copy of the plan. A full page of one row has a paging state. */
@@ -12,5 +12,5 @@ static inline bool select_row_applies(const exec *x, const select_plan *p)
     return p->row_command && p->plain && !x->transaction && !x->q->limits.guards &&
            !x->query->paging_state.p && x->query->page_size != 1;
 }
-/* `ret` is zero at first. */
+/* The caller must zero *ret. */
 int co_fn select_row(exec *x, const select_plan *p, cql_result *ret);

@@ -1,16 +1,16 @@
 /* selection.h: a SELECT under way: its cursor, what is read next, and the rows found so far.
  *
- * Rooms:  selection_begin.c out of plan and request; select.c reads, page after page;
- *         selection_rows.c takes what was read.
+ * Parts:  selection_begin.c sets it up from the plan and the request; select.c reads the pages;
+ *         selection_rows.c processes the rows that were read.
  * Owner:  the stack of execute_select. Rows found lie in the request's arena.
  */
 #pragma once
 #include "cql/select/cursor.h"
 #include "cql/select/select.h"
 
-/* Partitions named by IN that were read before their turn, side by side. */
+/* Partitions of an IN list that were read ahead, concurrently. */
 typedef struct read_ahead {
-    unsigned first, n; /* of the cursor's keys */
+    unsigned first, n; /* a range of indexes into the cursor's keys */
     read_result **results;
 } read_ahead;
 
@@ -25,16 +25,18 @@ typedef struct selection {
     uint32_t batch;   /* rows of the next read, if they are filtered or grouped; else 0 */
     unsigned n_filters;
     filter *filters;
-    bool scratch; /* rows are read into memory that does not last: what stays is copied */
-    /* The cursor's partition as this page met it first: it may take several reads, but its rows
-     * come with one static row, and that comes alone only if there are none. */
+    /* Rows are read into temporary memory, so values that are kept must be copied. */
+    bool scratch;
+    /* The cursor's partition as this page first read it. A partition may take several reads, but
+     * all its rows use the same static row. The static row is returned alone only if there are no
+     * rows. */
     const partition *first;
     bool has_rows;
 
     struct {
         uint32_t most, live_rows; /* of the page with the most tombstones */
-        uint32_t page_rows;       /* that an aggregate has taken of its current page */
-        uint32_t narrowed;        /* how many rows a read may take ahead; 0: as many as it wants */
+        uint32_t page_rows;       /* the rows that an aggregate has taken from its current page */
+        uint32_t narrowed;        /* the most rows that a read may fetch ahead; 0: no limit */
     } tombstones;
 
     /* What was found. */
@@ -42,16 +44,16 @@ typedef struct selection {
     bytes *values;
     bytes *order; /* encoded clusterings, when rows are sorted afterwards */
     aggregate_state *states;
-    bytes *firsts; /* aggregates: the other columns, of the first row */
+    bytes *firsts; /* with aggregates: the first row's values of the other columns */
     bool group_open;
-    bytes *group; /* clustering values that its rows have in common */
+    bytes *group; /* the clustering values that the open group's rows share */
     bytes group_order;
 } selection;
 
-/* Values, limits, partitions and the place to go on from. */
+/* Evaluates the bound values, the limits, the partitions and the position to resume from. */
 int selection_begin(selection *s);
 
-/* Memory that a scratch read loses, kept. */
+/* Returns v, copied to the request's arena if it was read into temporary memory. */
 static inline bytes selection_keep(const selection *s, bytes v)
 {
     if (!s->scratch || !v.p)
@@ -60,20 +62,22 @@ static inline bytes selection_keep(const selection *s, bytes v)
 }
 /* Makes room for the rows of a first page. */
 int co_fn selection_expect(selection *s, size_t rows);
-/* Takes the rows of a partition that was read, until it has enough (ret_more: others follow).
- * The cells of dropped columns must have been removed.
- * unfinished: the next read may find more of it. */
+/* Takes rows from a partition that was read, until the selection has enough. Sets *ret_more if
+ * further rows follow. The cells of dropped columns must have been removed. `unfinished` means that
+ * the next read may return more of the partition. */
 int selection_take(selection *s, const partition *part, bool unfinished, arena *a, bool *ret_more);
 /* The values of a plain plan without static columns, for the partition's first row. */
 int co_fn selection_project(exec *x, const select_plan *p, const partition *part, bytes *out);
 bool selection_any_live_row(const partition *part, int64_t now_s);
-/* After the last row: what the open group, or all rows together, make. */
+/* Call it after the last row. Produces the result row of the open group, or of the aggregate over
+ * all rows. */
 int selection_end(selection *s);
 
 /* ---- thresholds.c ---- */
 /* The row limit for a read that would like to take `wanted` rows ahead. */
 uint32_t thresholds_read_limit(const selection *s, uint32_t wanted);
-/* After a read that returned `code`. True: repeat it, with the limit that applies now. */
+/* Call it after a read that returned `code`. Returns true if the read must be repeated with the
+ * limit that applies now. */
 bool thresholds_narrow(selection *s, int code, const read_result *res);
 /* Counts the result of a read, before its rows are taken. */
 void thresholds_count(selection *s, const read_result *res);

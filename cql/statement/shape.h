@@ -2,9 +2,10 @@
 #pragma once
 #include "cql/statement/statement.h"
 
-/* Of a statement that has parsed. t: its table, or NULL. The shape lives as long as s. */
+/* Returns the shape of a parsed statement. t is its table, or NULL. The shape lives as long as
+ * s. */
 statement_shape shape_of_statement(statement *s, const table *t);
-/* Leaves a copy in the request's work, for a statement that ends before the request. */
+/* Copies the shape to rq->work, for a statement that is freed before the request ends. */
 void shape_note(const request *rq, const statement_shape *s);
 /* The same for a batch of the binary protocol. The shape lists each distinct statement once,
  * whatever their order and number. Entries may be NULL. */

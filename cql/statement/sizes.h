@@ -1,4 +1,4 @@
-/* sizes.h: the sizes by which the thresholds of batches and collections judge. */
+/* sizes.h: computes the sizes that are compared with the batch and collection thresholds. */
 #pragma once
 #include "model/mutation.h"
 #include "model/schema/schema.h"

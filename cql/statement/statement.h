@@ -1,4 +1,4 @@
-/* statement.h: statements as the rooms of cql/ see them.
+/* statement.h: statements as the modules of cql/ see them.
  *
  * Analysis (compiler.h) turns the syntax tree into a plan in the statement's arena: columns are
  * pointers, literals are serialized values, markers are indexes. Execution (exec.h) walks the plan.
@@ -36,14 +36,14 @@ struct cql {
     executions *ran; /* by worker */
     cql_limits limits;
     virtual_fn *(*find_view)(const char *table);
-    void *around; /* for what it finds */
+    void *around; /* the context for the functions that find_view returns */
     struct written_rows *written;
-    _Atomic int64_t unlogged_warned_us; /* when the log was last told of a wide unlogged batch */
-    _Atomic int64_t capped_warned_us;   /* likewise, of a capped expiry */
-    _Atomic int64_t last_timestamp_us __attribute__((aligned(64))); /* all write to it */
+    _Atomic int64_t unlogged_warned_us; /* when a wide unlogged batch was last logged */
+    _Atomic int64_t capped_warned_us;   /* when a capped expiry was last logged */
+    _Atomic int64_t last_timestamp_us __attribute__((aligned(64))); /* all workers write it */
 };
 
-/* A function of the users' that a statement calls. */
+/* A user-defined function that a statement calls. */
 typedef struct function_use {
     const char *keyspace;
     const signature *as;
@@ -54,9 +54,10 @@ struct statement {
     arena arena;
     schema *schema; /* the snapshot it was analysed against; NULL: see statement_without_plan */
     const ast_statement *ast;
-    const char *keyspace; /* that unqualified names meant; "" none */
+    const char *keyspace; /* the keyspace of unqualified names; "" if there is none */
     statement_info info;
-    uint8_t promised[16]; /* of a prepared one: a digest of what clients know of its columns */
+    /* For a prepared statement: a digest of what clients know about its columns. */
+    uint8_t promised[16];
     const table *table;
     const struct masks *masks; /* of the table whose values it can return; NULL: none */
     bool aggregates_by_key;    /* SHAPE_AGGREGATE */
@@ -76,7 +77,7 @@ struct statement {
  * only an id and flags. */
 statement *statement_without_plan(const statement *s);
 
-/* Of a SELECT, INSERT, UPDATE or DELETE; else NULL. */
+/* Returns the table of a SELECT, INSERT, UPDATE or DELETE, and NULL for other statements. */
 static inline const table *statement_table(const statement *s)
 {
     return s->table;
@@ -86,18 +87,18 @@ const char *table_text(const table *t, arena *a);
 /* Is it system.size_estimates or system.table_estimates, the virtual tables that take writes? */
 bool table_is_estimates(const table *t);
 
-/* ---- kept statements (prepared_cache.c) ---- */
+/* ---- the cache of prepared statements (prepared_cache.c) ---- */
 prepared_cache *prepared_cache_new(size_t bytes_max);
 prepared_cache *prepared_cache_free(prepared_cache *c);
-/* A reference, or NULL. */
+/* Returns a reference to the statement, or NULL if it is not cached. */
 statement *prepared_cache_get(prepared_cache *c, bytes id);
-/* Takes its own reference, and replaces a statement of the same text. False: another text has this
- * id, which is at most 16 bytes long. Statements of other schemas lose their plans. */
+/* Takes its own reference, and replaces a statement of the same text. The id is at most 16 bytes
+ * long. Returns false if another text has this id. Statements of other schemas lose their plans. */
 bool prepared_cache_put(prepared_cache *c, bytes id, statement *s);
 /* Reserves a 32-bit id for the text with this fingerprint, also beyond the eviction of its
- * statement. False: another text has reserved it. */
+ * statement. Returns false if another text has reserved the id. */
 bool prepared_cache_reserve(prepared_cache *c, uint32_t id, uint32_t fingerprint);
 void prepared_cache_drop(prepared_cache *c, bytes id);
-/* How many are in it, and how many it had to give up. */
+/* Returns the numbers of cached and of evicted statements. */
 void prepared_cache_count(prepared_cache *c, uint64_t *ret_n, uint64_t *ret_evicted);
 void prepared_cache_walk(prepared_cache *c, void (*fn)(void *arg, const statement *s), void *arg);

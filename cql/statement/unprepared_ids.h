@@ -19,7 +19,7 @@ typedef struct unprepared_ids {
 
 /* Counts one error. The id is the client's, of any length. */
 void unprepared_ids_add(unprepared_ids *ids, bytes id);
-/* 0: the id is not among them. Otherwise the rank is greater for a later error. */
+/* Returns 0 if the id is not in the list. Otherwise the rank is greater for a later error. */
 unsigned unprepared_ids_rank(const unprepared_ids *ids, bytes id);
 /* Counts one PREPARE that returned the id. */
 void unprepared_ids_remove(unprepared_ids *ids, bytes id);

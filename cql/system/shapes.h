@@ -1,5 +1,4 @@
-/* shapes.h: types and columns of virtual tables, as static tables. Included by those who list them.
- */
+/* shapes.h: static definitions of types and columns, for the files that define virtual tables. */
 #pragma once
 #include "base/must.h"
 #include "cql/system/virtual.h"

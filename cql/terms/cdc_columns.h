@@ -8,5 +8,5 @@
 #pragma once
 #include "cql/terms/term.h"
 
-/* A selector of the first two kinds. NULL: the name is not one. */
+/* Returns the selector for a name of the first two kinds above, or NULL for any other name. */
 const term *cdc_selector(compiler *c, bytes name);

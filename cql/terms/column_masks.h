@@ -24,7 +24,7 @@ typedef struct mask {
 
 /* The table that has the masks and the permissions of t: its base table, or t itself. */
 const table *masks_owner(const schema *s, const table *t);
-/* The stored mask of a column of t, which may be a view. NULL: it is not masked. */
+/* Returns the stored mask of a column of t, which may be a view, or NULL if it is not masked. */
 const char *masks_find(const schema *s, const table *t, bytes column_name);
 
 const char *mask_encode(const mask *m, arena *a);
@@ -45,8 +45,8 @@ typedef struct masks {
 } masks;
 /* *ret is NULL if the table has no masked columns. Errors: those of request_checkpoint. */
 int co_fn masks_compile(const request *rq, const schema *s, const table *t, const masks **ret);
-/* Replaces a value of the column as x->masks says, which is set. An error never quotes the value.
- */
+/* Masks a value of the column according to x->masks, which must be set. An error never quotes the
+ * value. */
 int co_fn masks_apply(exec *x, const column *col, bytes *value);
 
 /* Whether a statement or a name may refer to a masked table. The text need not parse. */

@@ -1,7 +1,7 @@
 /* decimals.h: arithmetic of decimals ([int scale][integer], never empty), with the scales and the
  * rounding that Java's BigDecimal and so Cassandra give.
  *
- * All return what is wrong, in Java's words, or NULL.
+ * The functions that can fail return Java's error message, or NULL on success.
  */
 #pragma once
 #include "base/arena.h"
@@ -14,13 +14,13 @@ bytes decimal_unscaled(bytes decimal);
 bytes decimal_negate(arena *a, bytes x);
 /* The whole part, as a varint. */
 bytes decimal_whole(arena *a, bytes x);
-/* x / n at the scale of x; halves go to the even neighbour. */
+/* Returns x / n at the scale of x. Ties round to the even neighbor. */
 bytes decimal_share(arena *a, bytes x, int64_t n);
 const char *decimal_add(arena *a, bytes x, bytes y, bytes *ret);
 const char *decimal_multiply(arena *a, bytes x, bytes y, bytes *ret);
 const char *decimal_divide(arena *a, bytes x, bytes y, bytes *ret);
 const char *decimal_remainder(arena *a, bytes x, bytes y, bytes *ret);
-/* To a whole number; halves go away from zero. */
+/* Rounds to a whole number. Ties round away from zero. */
 bytes decimal_round(arena *a, bytes x);
 /* These three give 32 significant digits. */
 const char *decimal_exp(arena *a, bytes x, bytes *ret);

@@ -1,6 +1,5 @@
-/* functions.h: CQL's native functions of single values. Operators and casts are functions as well:
- * all are found by what they are called with (resolve.c), and run by what their signature says.
- */
+/* functions.h: CQL's native scalar functions, including operators and casts. Each is resolved by
+ * its arguments (resolve.c), and run according to its signature. */
 #pragma once
 #include "cql/statement/exec.h"
 
@@ -21,27 +20,30 @@ struct function {
 };
 typedef int function_run(const function *f, exec *x, const bytes *args, bytes *ret);
 
-/* The nth one of a name, an operator's sign, or a cast's target; false after the last. */
+/* These find the nth overload of a name, an operator or a cast's target type. They return false
+ * after the last one. */
 bool function_named(bytes name, unsigned nth, function *ret);
 bool function_operator(char op, unsigned nth, function *ret);
 bool function_negation(unsigned nth, function *ret);
 bool function_cast(type_kind to, unsigned nth, function *ret);
 
-/* The target of cast_as_<type>; NULL: it is another name. */
+/* Returns the target type of cast_as_<type>, or NULL for any other name. */
 const type *function_cast_target(bytes name);
-/* A native function of Cassandra 4.1. Users may have given their functions the later names. */
+/* Whether this is the name of a native function of Cassandra 4.1. User-defined functions may have
+ * the names that were added later. */
 bool function_is_classic(bytes name);
 
 /* Runs a resolved function. A null argument gives null, unless the function takes it. */
 int function_apply(const function *f, exec *x, const bytes *args, bytes *ret);
 
-/* The sentence "... failed: <why>" for a function whose values do not allow it. */
+/* Reports the error "... failed: <why>", for a function that cannot be applied to its arguments. */
 int function_fails(const function *f, exec *x, const char *why);
 
 /* ---- generics.c ---- */
 bool function_is_generic(bytes name);
-/* The mask_* function for a column; n_args counts the column's value. It needs nothing of an exec
- * but the request. ERR_INVALID: no such mask, or it does not take that type or that many. */
+/* Finds the mask_* function for a column; n_args includes the column's value. The function uses
+ * only the request of an exec. Returns ERR_INVALID if there is no such mask, or it does not accept
+ * that type or that many arguments. */
 int function_mask(const request *rq, bytes name, const type *column_type, unsigned n_args,
                   function *ret);
 
@@ -71,7 +73,8 @@ typedef enum aggregate_kind {
     AGG_MAX,
     AGG_SUM,
     AGG_AVG,
-    AGG_FIRST, /* of what stands beside an aggregate in one term */
-    AGG_USER   /* user_functions.h */
+    /* The first row's value, for an operand that appears next to an aggregate in one term. */
+    AGG_FIRST,
+    AGG_USER /* user_functions.h */
 } aggregate_kind;
 aggregate_kind aggregate_find(bytes name);

@@ -6,7 +6,7 @@
 #include "runtime/request.h"
 
 typedef struct json_text {
-    json_writer writer; /* first; write with it between begin and end */
+    json_writer writer; /* must be the first member; use it between begin and end */
     buf text;
     const request *rq;
     size_t charged;

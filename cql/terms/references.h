@@ -38,8 +38,8 @@ typedef struct references {
 void references_add_columns(references *all, unsigned let, arena *a);
 /* The index of the LET that an AST_COLUMN names. */
 int compile_let_name(compiler *c, const ast_term *ast, unsigned *ret);
-/* Adds it to c->references, and returns its index. */
+/* Adds the reference to c->references, and sets *ret to its index. */
 int compile_reference(compiler *c, const ast_term *ast, reference_use use, unsigned *ret);
-/* As a value that is written to a column of this type. */
+/* Compiles a reference as a value that is written to a column of this type. */
 int compile_reference_as(compiler *c, const ast_term *ast, const type *type, const char *name,
                          const term **ret);

@@ -1,9 +1,9 @@
-/* term.h: what makes a value: literals, markers, functions of them, and in a SELECT clause columns
- * and their parts.
+/* term.h: terms, the expressions that produce a value. They are literals, bind markers, function
+ * calls and, in a SELECT clause, columns and their parts.
  *
- * Rooms:  resolve.c which types a term can be given to, and which function a call means;
- *         terms.c from syntax to terms; selected.c the same for what only SELECT may say;
- *         term_eval.c and selected_eval.c from terms to values.
+ * Parts:  resolve.c decides which types a term is assignable to, and which function a call means;
+ *         terms.c compiles syntax to terms; selected.c does so for syntax that only SELECT allows;
+ *         term_eval.c and selected_eval.c evaluate terms.
  */
 #pragma once
 #include "cql/statement/compiler.h"
@@ -19,7 +19,7 @@ typedef enum term_kind {
     TERM_FROM_JSON,   /* fromJson(items[0]) */
     TERM_JSON_COLUMN, /* a column's value in INSERT JSON's object, which is items[0] */
     TERM_REFERENCE,   /* references.h; `marker` is its index */
-    /* Of a row: in SELECT clauses. */
+    /* The following kinds read a row, and occur in SELECT clauses. */
     TERM_COLUMN,
     TERM_WRITETIME, /* of items[0], a column or a part of one; so are the next two */
     TERM_MAXWRITETIME,
@@ -30,102 +30,111 @@ typedef enum term_kind {
     TERM_FIELD,     /* items[0].field */
     TERM_ELEMENT,   /* items[0][items[1]] */
     TERM_SLICE,     /* items[0][items[1]..items[2]]; NULL: open */
-    TERM_AGGREGATE, /* of all rows; items[0], if any, is what each gives to it */
+    TERM_AGGREGATE, /* over all rows; items[0], if any, is evaluated for each row */
 } term_kind;
 
 typedef struct term {
     term_kind kind;
     const type *type;
-    const char *name; /* what it is for, in messages; of a selected term: as it is shown */
+    /* The name of the term's receiver, for messages. For a selected term, its name in the
+     * result. */
+    const char *name;
     uint32_t marker;
-    bool sorts;  /* a marker of a type with sets or maps in it: drivers send them in any order */
+    /* The marker's type contains sets or maps, which must be sorted because drivers send them in
+     * any order. */
+    bool sorts;
     bytes value; /* TERM_CONST */
     const function *function;
     const table *table;   /* TERM_JSON_COLUMN */
-    const column *column; /* of it */
-    bool default_unset;   /* what an absent key of the object means */
+    const column *column; /* a column of `table` */
+    bool default_unset;   /* a key that the JSON object lacks means unset, not null */
     unsigned field;
     aggregate_kind aggregate;
-    unsigned slot; /* of its state */
-    /* Of the users': */
+    unsigned slot; /* the index of the aggregate's state */
+    /* For user-defined functions and aggregates: */
     const function_def *user;
     const struct script *script;
     const struct user_aggregate *user_aggregate;
-    bool has_aggregate; /* here or below */
+    bool has_aggregate; /* this term or a nested one is an aggregate */
     unsigned n_items;
     const struct term *const *items;
 } term;
 
 /* ---- from syntax (terms.c) ---- */
 
-/* A value of the type, for what messages and markers call `name`. */
+/* Compiles a value of the given type. `name` identifies it in messages and bind markers. */
 int compile_term(compiler *c, const ast_term *t, const type *type, const char *name,
                  const term **ret);
-/* An integer for TTL, TIMESTAMP, LIMIT. t NULL: *ret = NULL. */
+/* Compiles an integer for TTL, TIMESTAMP or LIMIT. Sets *ret to NULL if t is NULL. */
 int compile_int_term(compiler *c, const ast_term *t, type_kind kind, const char *name,
                      const term **ret);
-/* The value of each column out of a JSON object: for INSERT JSON. */
+/* For INSERT JSON: these compile the JSON object, and the term that extracts one column from it. */
 int compile_json_source(compiler *c, const ast_term *t, const term **ret);
 const term *term_of_json(compiler *c, const term *source, const column *col, bool default_unset);
 
 term *term_new(compiler *c, term_kind kind, const type *type, const char *name);
-/* Room for n items. */
+/* Allocates n items for t. */
 const term **term_items(compiler *c, term *t, unsigned n);
 
 /* ---- selected.c ---- */
-/* What a SELECT clause says: of the type that it has by itself, or else of `wanted` (may be NULL).
- */
+/* Compiles a selector. The term has its own type if it has one, and otherwise `wanted`, which may
+ * be NULL. */
 int compile_selected(compiler *c, const ast_term *t, const type *wanted, const term **ret);
-/* Without the CASTs to a type that a term has already: they do nothing, and no name shows them. */
+/* Removes the CASTs to a type that the term already has. They do nothing, and do not appear in
+ * column names. */
 const ast_term *selected_without_casts(compiler *c, const ast_term *t);
-/* In `v + sum(w)` v is that of the first row, as it is when it stands alone. */
+/* Rewrites a term such as `v + sum(w)` so that v comes from the first row, as it does when it is
+ * selected alone. */
 const term *selected_with_firsts(compiler *c, const term *t);
-/* Columns, their parts, and functions over rows. */
+/* Compiles a column, a part of one, or a function over rows. */
 int compile_selected_part(compiler *c, const ast_term *t, const term **ret);
 const term *term_of_column(compiler *c, const column *col);
-/* A column with a cell for each element or field, or a slice of one. */
+/* Whether t is a column with a cell for each element or field, or a slice of such a column. */
 bool selected_is_multicell(const term *t);
 /* The type that a term has by itself, or NULL: literals, null and markers take any that fits. */
 const type *term_type(compiler *c, const ast_term *t);
 
 /* ---- resolve.c ---- */
 
-/* Could a term be a value of the type? FIT_EXACT: it is one by itself. */
+/* Whether a term is assignable to a type. FIT_EXACT means that the term has this type by itself. */
 typedef enum fit { FIT_NO, FIT_WEAK, FIT_EXACT } fit;
 fit term_fits(compiler *c, const ast_term *t, const type *to);
 /* Whether a tuple literal is just one value of this type in parentheses, and not its first field.
  */
 bool term_is_parenthesized(compiler *c, const ast_term *t, const type *to);
-/* In a SELECT clause {a: b} looks like a user type, and may be a map whose key is a column. */
+/* Reinterprets {a: b} as a map whose keys are columns. In a SELECT clause, such a map parses as a
+ * user type literal. */
 const ast_term *term_as_map(compiler *c, const ast_term *t);
-/* A single value, not a collection; and what messages call it. */
+/* Whether t is a scalar literal rather than a collection, and its name in messages. */
 bool term_is_literal(const ast_term *t);
 const char *term_literal_name(const ast_term *t);
 /* Whether a literal may be given to the type: term_fits, without looking at its value. */
 bool term_literal_fits(const ast_term *t, const type *to);
-/* The type that a literal has where nothing asks for one, or NULL. */
+/* Returns the type that a literal has if its context requires none, or NULL. */
 const type *term_preferred_type(compiler *c, const ast_term *t);
 
-/* A call, an operator or a CAST. */
+/* Whether t is a function call, an operator or a CAST. */
 bool term_is_call(const ast_term *t);
-/* A call of token, from_json or an aggregate: these are in no table, they take any type. */
+/* Whether t calls token, from_json or an aggregate. These accept any type, so they are in no
+ * function table. */
 bool term_is_special(const ast_term *t);
 bool term_is_from_json(const ast_term *t);
 /* Whether a call names a native function, whatever its arguments. */
 bool term_names_native(const ast_term *t);
-/* Which function it means, for a result of type `to`; NULL: any. ERR_INVALID: none, or several. */
+/* Resolves a call for a result of type `to`, or of any type if `to` is NULL. Returns ERR_INVALID if
+ * no function or several functions match. */
 int resolve_function(compiler *c, const ast_term *t, const type *to, const function **ret);
 /* The same for a call whose name is function_is_generic (generics.c). */
 int resolve_generic(compiler *c, const ast_term *t, const type *to, function *ret);
-/* ERR_INVALID: there is no function of that name. */
+/* Returns ERR_INVALID if there is no function of that name. */
 int resolve_name(compiler *c, const ast_term *t);
 
 /* ---- to values ---- */
 
 int term_eval(const term *t, exec *x, bytes *ret);
-/* Of x->row: columns and what is made of them. Values may lie in the row. */
+/* Evaluates a selector on x->row. The result may point into the row. */
 int selected_eval(const term *t, exec *x, bytes *ret);
-/* The kinds from TERM_WRITETIME to TERM_ROW_TTL. */
+/* Evaluates the kinds from TERM_WRITETIME to TERM_ROW_TTL. */
 int write_times_eval(const term *t, exec *x, bytes *ret);
 /* The value; may be null or unset. Bound values are checked against the type. */
 static inline int term_value(const term *t, exec *x, bytes *ret)
@@ -138,30 +147,31 @@ static inline int term_value(const term *t, exec *x, bytes *ret)
 }
 
 /* ---- functions over rows (aggregates.c) ---- */
-/* As an arena aligns. */
+/* These types need only the 8-byte alignment that an arena provides. */
 typedef __int128 wide_integer __attribute__((aligned(8)));
 typedef long double wide_real __attribute__((aligned(8)));
 typedef struct aggregate_state {
     int64_t count;
     wide_integer sum; /* of integers */
     double real, compensation, simple;
-    wide_real wide; /* of doubles whose sum is none */
-    bytes best;     /* in room, which is the state's own */
+    wide_real wide; /* the sum in extended precision, used if the double sum is not finite */
+    bytes best;     /* points into `room`, which the state owns */
     uint8_t *room;
     size_t cap;
 } aggregate_state;
-/* Feeds the aggregates in t with x->row. What stays lies in a. */
+/* Feeds x->row to the aggregates in t. Values that are kept are allocated in `a`. */
 int aggregates_feed(const term *t, exec *x, aggregate_state *states, arena *a);
 /* Feeds one native aggregate with a value. */
 int aggregate_add(const term *t, exec *x, aggregate_state *st, bytes v, arena *a);
-/* Takes a state that lies where the row does. */
+/* Copies v, which may point into the row, to the state's own memory as st->best. */
 void aggregate_keep(aggregate_state *st, bytes v, arena *a);
 bytes aggregate_result(const term *t, const aggregate_state *st, arena *a);
 
-/* Neither null nor unset, else Cassandra's sentence for a condition on that column. */
+/* Evaluates a term in a condition on a column. Fails with Cassandra's error message if the value is
+ * null or unset. */
 int term_key_value(const term *t, exec *x, bytes *ret);
 /* The items of a list that a marker gives to IN, some of which may be null. *ret_list is
  * null or unset where there is none. */
 int term_list(const term *t, exec *x, bytes *ret_list, unsigned *ret_n, bytes **ret);
-/* NO value (null, unset): returns `otherwise`. */
+/* Evaluates an integer term. Sets *ret to `otherwise` if there is no value (null or unset). */
 int term_int(const term *t, exec *x, int64_t otherwise, int64_t *ret);

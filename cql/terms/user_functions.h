@@ -1,15 +1,16 @@
-/* user_functions.h: calls of functions and aggregates that users have made. */
+/* user_functions.h: calls of user-defined functions and aggregates. */
 #pragma once
 #include "cql/terms/term.h"
 
-/* A call of a name that the users' functions of its keyspace have: the one it says, or else the
- * table's. Of a name that is native too, the classic function comes first, then a user's function
- * that takes these arguments, then the newer native one. */
+/* Whether t calls a user-defined function of the keyspace that it names, or else of the table's
+ * keyspace. If the name is also native, a native function of Cassandra 4.1 takes precedence, then a
+ * user-defined function that accepts these arguments, then a newer native function. */
 bool term_is_user_call(compiler *c, const ast_term *t);
 int compile_user_call(compiler *c, const ast_term *t, const type *to, const term **ret);
-/* With its keyspace, as results show it; what is no such call as it is. */
+/* Returns the call qualified with its keyspace, as results show it. Returns any other term
+ * unchanged. */
 const ast_term *user_call_named(compiler *c, const ast_term *t);
-/* Of the result; NULL: no function takes such arguments. */
+/* Returns the result type, or NULL if no function accepts these arguments. */
 const type *user_call_type(compiler *c, const ast_term *t);
 
 /* TERM_USER_CALL */

@@ -14,9 +14,9 @@ typedef struct element_index element_index;
 
 /* A null or malformed value has no elements. */
 element_index *co_fn element_index_new(const type *t, bytes value, arena *a);
-/* A list's element or a field by position; null: there is none. */
+/* Returns a list's element or a field by position, or null if there is none. */
 bytes element_index_at(const element_index *x, uint64_t position);
-/* A map's value, or a set's element, by key; null: there is none. */
+/* Returns a map's value or a set's element by key, or null if there is none. */
 bytes co_fn element_index_get(element_index *x, bytes key);
-/* CONTAINS, or with `key` CONTAINS KEY. */
+/* Evaluates CONTAINS, or CONTAINS KEY if `key` is set. */
 bool co_fn element_index_contains(element_index *x, bool key, bytes wanted);

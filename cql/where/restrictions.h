@@ -1,4 +1,4 @@
-/* restrictions.h: WHERE: which partitions, which rows of them, and what is left to filter. */
+/* restrictions.h: the WHERE clause, analyzed into partitions, rows and remaining filters. */
 #pragma once
 #include "cql/terms/term.h"
 
@@ -29,8 +29,8 @@ static inline bool operator_tests_members(ast_operator op)
     return op == AST_CONTAINS || op == AST_NOT_CONTAINS || operator_tests_keys(op);
 }
 
-/* One column's (or tuple's) wanted values: = has one, [NOT] IN a list, [NOT] IN ? one list-typed
- * term. BETWEEN becomes two restrictions, >= and <=. */
+/* The restriction of one column or tuple of columns. = has one value, [NOT] IN has several, and
+ * [NOT] IN ? has one term of a list type. BETWEEN becomes two restrictions, >= and <=. */
 typedef struct restriction {
     ast_operator op;
     unsigned n_columns;
@@ -38,7 +38,7 @@ typedef struct restriction {
     unsigned n_values;
     const term *const *values; /* each a value, or (n_columns > 1) a tuple */
     const term *list;          /* IN ?: a list of values */
-    bool in_tuples;            /* these are tuples of one: (c) IN ? */
+    bool in_tuples;            /* the list holds one-element tuples: (c) IN ? */
     const term *map_key;       /* m[key] = value: filtering only */
     /* The index whose analyzer decides what matches, also in a filter; NULL: values are compared
      * as they are. A LIKE without one is a filter with a pattern of like.h. */
@@ -72,8 +72,8 @@ typedef struct restrictions {
     unsigned n_filters;
     const restriction *const *filters;
     bool filters_statics_only;
-    const index_def *index;     /* finds the rows for ... */
-    const restriction *indexed; /* ... this one; or NULL */
+    const index_def *index;     /* the index that finds the rows */
+    const restriction *indexed; /* the restriction that it answers, or NULL */
     const restriction *until;   /* of an ordered index: the other end, or NULL */
     /* Other conditions whose index may be read instead (index_choice.h). Where there are any, or
      * the index is skipped, `indexed` and `until` are among the filters. */
@@ -90,7 +90,8 @@ static inline bool restrictions_skip_index(const restrictions *r)
 typedef enum where_use { WHERE_SELECT, WHERE_UPDATE, WHERE_DELETE } where_use;
 int compile_where(compiler *c, const ast_relations *where, where_use use, bool allow_filtering,
                   restrictions *ret);
-/* Each relation by itself, whatever it could be good for: of a materialized view's WHERE. */
+/* Compiles each relation of a materialized view's WHERE clause separately, without deciding how a
+ * read would use it. */
 int compile_comparisons(compiler *c, const ast_relations *where, unsigned *ret_n,
                         const restriction **ret);
 /* An equality with a value given elsewhere (INSERT). */
@@ -102,22 +103,28 @@ int restriction_list(const restriction *r, exec *x, unsigned *ret_n, bytes **ret
 unsigned co_fn restriction_sort(const restriction *r, bytes *values, unsigned n);
 /* The values of the columns in one value of the restriction; ERR_INVALID if one is missing. */
 int restriction_split(const restriction *r, exec *x, bytes value, bytes *ret);
-/* What messages call a type that has a duration in it, which has no order; NULL: it has none. */
+/* Returns the name that messages use for a type which contains a duration, and so has no order.
+ * Returns NULL for other types. */
 const char *unordered_type(const type *t);
-/* ERR_INVALID: more than one statement may name by IN lists, keys or rows. */
+/* Returns ERR_INVALID if n exceeds the number of keys or rows that the IN lists of one statement
+ * may name. */
 int check_product(exec *x, uint64_t n);
-/* Partition keys meant, raw, sorted and without doubles when there are several. */
+/* Returns the raw partition keys that the restrictions select. Several keys are sorted and have no
+ * duplicates. */
 int restrictions_keys(const restrictions *r, exec *x, unsigned *ret_n, const bytes **ret);
 /* The one partition key of key_single. */
 int restrictions_key(const restrictions *r, exec *x, bytes *ret);
-/* Clustering slices: sorted, disjoint. all: no restriction (n = 0 with all). */
+/* Returns sorted, disjoint clustering slices. If there is no restriction, *ret_all is true and
+ * *ret_n is 0. */
 int restrictions_slices(const restrictions *r, exec *x, bool *ret_all, unsigned *ret_n,
                         const clustering_slice **ret);
-/* Full clusterings when every column is restricted by = or IN, and their values, one row's after
- * the other's. */
+/* Returns the full clusterings and, row by row, their column values. Every clustering column must
+ * be restricted by = or IN. */
 int restrictions_rows(const restrictions *r, exec *x, unsigned *ret_n, const bytes **ret,
                       const bytes **ret_values);
-/* Marker of each partition key column when all are plain markers; n_partition of them, or 0. */
+/* If all partition key columns are plain bind markers, lists their markers and returns n_partition.
+ * Otherwise returns 0. */
 unsigned restrictions_key_markers(const restrictions *r, arena *a, const uint16_t **ret);
-/* end 0: a row; else a bound. */
+/* Encodes the clustering of a row if `end` is 0, and otherwise a slice bound (CK_BEFORE or
+ * CK_AFTER). */
 bytes encode_clustering(const table *t, const bytes *values, unsigned n, uint8_t end, arena *a);

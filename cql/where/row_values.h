@@ -8,7 +8,7 @@ typedef struct row_values {
     const table *table;
     bytes key;
     const bytes *key_parts;
-    const bytes *clustering; /* nulls in a static row alone */
+    const bytes *clustering; /* all null if there is only a static row */
     const row *row;          /* NULL: only the static row */
     const row *statics;      /* or NULL */
     int64_t now_s;
@@ -21,7 +21,8 @@ typedef struct row_values {
 bytes co_fn row_values_value(const row_values *v, const column *col);
 /* The elements of a column's value, or of a part of one. */
 element_index *co_fn row_values_elements(const row_values *v, const type *t, bytes value);
-/* The live cells of a column; returns how many (dead ones between are skipped by the caller). */
+/* Returns the cells of a column, and sets *ret_n to their number. They include dead cells, which
+ * the caller must skip. */
 const cell *row_values_cells(const row_values *v, const column *col, unsigned *ret_n);
 /* Prepared filters: values evaluated once per execution. */
 typedef struct filter {
@@ -32,7 +33,8 @@ typedef struct filter {
     struct like_pattern *pattern; /* LIKE without an index's rules */
     /* Where the restriction has an index's rules: */
     const struct index_search *search; /* LIKE */
-    bytes *forms;                      /* other operators: of the values after analysis, sorted */
+    /* For other operators: the values after analysis, sorted. */
+    bytes *forms;
 } filter;
 bool operator_holds(ast_operator op, int cmp);
 int filter_bind(const restriction *r, exec *x, filter *f);

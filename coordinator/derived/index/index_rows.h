@@ -7,7 +7,7 @@
 
 typedef struct index_row {
     index_position at;
-    read_result *found; /* once it is read */
+    read_result *found; /* set once the row is read */
 } index_row;
 
 typedef struct index_rows {

@@ -23,7 +23,7 @@ typedef struct index_position {
     bytes clustering; /* null: the whole partition */
 } index_position;
 
-/* On a replica: its rows that match now. */
+/* Runs on a replica, and returns its rows that match now. */
 int co_fn index_scan_run(const index_query *q, read_result **ret);
 
 /* Replica filtering protection (index_reconcile.c). One replica may return a row that another has

@@ -17,13 +17,14 @@ typedef struct table_indexer {
     struct schema_memory *memory; /* a reference; NULL: the caller holds the schema */
 } table_indexer;
 
-/* Whether it has terms files. The others have vector graphs, or this node cannot serve them. */
+/* Whether the index has terms files. Other indexes have vector graphs, or this node cannot serve
+ * them. */
 bool index_has_terms(const index_def *ix);
 uint64_t index_number(const index_def *ix); /* storage_index.number */
 
-/* One that borrows the definitions. It must not be given to storage_set_indexers. */
+/* Returns an indexer that borrows the definitions. It must not be given to storage_set_indexers. */
 table_indexer table_indexer_of(partitioner p, const table *t, const index_def *ix);
-/* One that keeps them alive. Release it with storage_index_unref. */
+/* Returns an indexer that keeps the definitions alive. Release it with storage_index_unref. */
 indexer *table_indexer_new(partitioner p, const schema *s, const table *t, const index_def *ix);
 
 /* The terms of which a matching row has at least one. The result borrows x and s. */

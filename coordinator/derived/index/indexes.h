@@ -2,7 +2,7 @@
  * the table's SSTables: terms files (storage/index/index.h) and vector graphs
  * (storage/vector/vector.h). So a write needs nothing of this module.
  *
- * Thread: any worker, where nothing else is said.
+ * Thread: any worker, unless stated otherwise.
  */
 #pragma once
 #include "coordinator/internal.h"
@@ -18,7 +18,8 @@ int co_fn indexes_reconcile(coordinator *c, request *rq, const read_request *q, 
 typedef struct index_sample {
     bool complete; /* the clause has no further candidates */
     uint32_t n;
-    /* The storage key after the last one; a rarer value reaches further. Null: nothing is known. */
+    /* The storage key after the last sampled row; a rarer value reaches further. Null if nothing is
+     * known. */
     bytes reach;
 } index_sample;
 /* An index that cannot be read, or is not built, gives a sample that says nothing. The result is in

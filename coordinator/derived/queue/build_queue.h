@@ -8,12 +8,12 @@
 struct build_queue *build_queue_new(void);
 struct build_queue *build_queue_free(struct build_queue *q); /* returns NULL */
 
-/* is_rebuild: writes update the view already. If it is already queued, it is marked to be built
- * again. */
+/* Queues a view. is_rebuild means that writes already update it. If the view is already queued, it
+ * is marked to be built again. */
 void build_queue_add(coordinator *c, const uuid *id, bool is_rebuild);
 void build_queue_remove(coordinator *c, const uuid *id);
 bool build_queue_has(coordinator *c, const uuid *id);
-/* False: the queue is empty. */
+/* Returns false if the queue is empty. */
 bool build_queue_first(coordinator *c, uuid *ret_id);
 /* Clears the mark of build_queue_add, and returns whether it was set. */
 bool build_queue_take_again(coordinator *c, const uuid *id);

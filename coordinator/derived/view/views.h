@@ -20,6 +20,6 @@ int co_fn views_write(coordinator *c, request *rq, const mutation *const *ms, si
  * `unpaired` ranges go to all replicas of the view. */
 int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const mutations *rows,
                          key_ranges unpaired);
-/* Writes this node's row of system_distributed.view_build_status, which tools wait for. status:
- * "STARTED" or "SUCCESS"; NULL: the view was dropped. Worker 0. */
+/* Writes this node's row of system_distributed.view_build_status, which tools wait for. `status` is
+ * "STARTED", "SUCCESS", or NULL if the view was dropped. Worker 0. */
 void co_fn view_status_write(coordinator *c, const table *view, const char *status);

@@ -27,17 +27,17 @@ typedef struct body_parser {
     bool stored; /* see script_compile */
     unsigned depth;
     const java_type *returns;
-    unsigned n_locals, n_slots; /* in scope; and all */
+    unsigned n_locals, n_slots; /* the variables in scope, and all variables */
     local **locals;
     map strings;               /* interned constants */
-    size_t folded;             /* units of concatenated constants */
+    size_t folded;             /* the UTF-16 units of all folded string concatenations */
     const java_type *receiver; /* set while a method's signature is read */
 } body_parser;
 
 /* ---- lex.c ---- */
-/* ERR_INVALID with the line. Returns a placeholder. */
+/* Reports ERR_INVALID with the line number. Returns a placeholder. */
 node *body_fail(body_parser *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* An error that a stored body may have. */
+/* Reports an error, unless the body is a stored one, in which it is tolerated. */
 void body_object(body_parser *p, const char *what);
 /* Starts at the first token, after translating Unicode escapes. */
 void body_open(body_parser *p, const char *source);
@@ -56,16 +56,16 @@ value body_intern(body_parser *p, utf16 s);
 
 /* ---- type_names.c ---- */
 const local *body_find_local(const body_parser *p, bytes name); /* NULL: none */
-/* Takes a class name, which may be qualified. C_NULL: there is none. */
+/* Consumes a class name, which may be qualified. Returns C_NULL if there is none. */
 class_id body_take_class(body_parser *p);
-/* Takes a type with its arguments. NULL: there is none. */
+/* Consumes a type with its arguments. Returns NULL if there is none. */
 const java_type *body_take_type(body_parser *p);
 
 /* ---- conversions.c ---- */
 node *body_node(body_parser *p, node_kind kind, unsigned n);
 /* An expression with one or two operands; b may be NULL. */
 node *body_operation(body_parser *p, node_kind kind, const java_type *t, node *a, node *b);
-/* Sets its depth from its operands. */
+/* Sets the depth of x from its operands. */
 node *body_measured(body_parser *p, node *x);
 node *body_value(body_parser *p, value v);
 bool node_is_constant(const node *x);
@@ -79,10 +79,11 @@ typedef enum conversion {
 bool body_fits(const node *x, const java_type *to, conversion by);
 /* Applies a conversion that is known to be allowed. */
 node *body_convert(body_parser *p, node *x, const java_type *to);
-/* As in an assignment. */
+/* Converts x as an assignment does. */
 node *body_coerce(body_parser *p, node *x, const java_type *to);
 node *body_cast(body_parser *p, node *x, const java_type *to);
-/* Without the cast that follows a generic method, where the result is used as an Object. */
+/* Returns x without the implicit cast that follows a generic method, for a result that is used as
+ * an Object. */
 node *body_erased(node *x);
 
 /* ---- typing.c ---- */

@@ -4,7 +4,7 @@
 
 typedef struct sequence {
     unsigned n, cap;
-    unsigned changes; /* of its structure; an iterator that sees one throws */
+    unsigned changes; /* counts structural changes; an iterator that sees one throws */
     value *at;
 } sequence;
 
@@ -53,11 +53,11 @@ typedef struct iterator {
     entry *next;
 } iterator;
 iterator iterator_of(machine *m, value of);
-/* False: at the end, or the machine has stopped. */
+/* Returns false at the end, or if the machine has stopped. */
 bool iterator_next(machine *m, iterator *it, value *ret);
-/* Of a list or a map's values. -1: absent. */
+/* Returns the element's index in a list or in a map's values, or -1 if it is absent. */
 int64_t collection_index(machine *m, value in, value element);
-/* The entry behind an element of a set or of a view. NULL: absent. */
+/* Returns the entry behind an element of a set or of a map's view, or NULL if it is absent. */
 entry *collection_find(machine *m, value in, value element);
 bool collection_contains(machine *m, value in, value element);
 
@@ -66,7 +66,8 @@ bool collection_contains(machine *m, value in, value element);
 enum { DEFAULT_CAPACITY = 16 };
 value dictionary_new(machine *m, class_id id, size_t capacity);
 entry *dictionary_find(machine *m, const dictionary *t, value key);
-/* The entry of the key, which is added if it is absent. NULL: the machine has stopped. */
+/* Returns the entry of the key, which is added if it is absent. Returns NULL if the machine has
+ * stopped. */
 entry *dictionary_put(machine *m, dictionary *t, value key);
 void dictionary_remove(dictionary *t, entry *e);
 void dictionary_clear(machine *m, dictionary *t);
