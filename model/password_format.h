@@ -10,5 +10,6 @@
 
 enum { PASSWORD_HASH_CHARS_MAX = 123 };
 
-/* The log2 of bcrypt's rounds, or of as many as take the same time. 0: the text is no such hash. */
+/* Returns the log2 of the number of bcrypt rounds. For SHA-512 crypt, it counts the bcrypt rounds
+ * that take the same time. Returns 0 if the text is not a hash in one of these formats. */
 unsigned password_hash_cost(bytes text);

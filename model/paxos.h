@@ -1,12 +1,12 @@
-/* paxos.h: what a replica remembers of the decisions about one partition, and what it may say next.
+/* paxos.h: a replica's Paxos state for one partition, and the rules for promising and accepting.
  *
  * A decision is a proposal that a majority of the replicas have accepted. Each attempt has a
- * ballot, a time UUID; the microseconds order those of one partition, and no replica agrees to two
- * that have the same. A decision's timestamp is at least its ballot's, so it overwrites earlier
- * decisions. A proposer learns of any proposal in progress in the prepare phase, and must complete
- * it before its own.
+ * ballot, a time UUID; the ballots of one partition are ordered by their microseconds, and no
+ * replica agrees to two ballots with the same microsecond. A decision's timestamp is at least its
+ * ballot's, so it overwrites earlier decisions. A proposer learns of any proposal in progress in
+ * the prepare phase, and must complete it before its own.
  *
- * Pure. Owner: the arena, or whoever has the bytes.
+ * Pure. Owner: the arena, or the owner of the encoded bytes.
  */
 #pragma once
 #include "base/arena.h"
@@ -14,18 +14,20 @@
 #include "base/errors.h"
 #include "base/uuid.h"
 
-/* One that was decided. */
+/* Identifies a proposal that was decided. */
 typedef struct decision {
     uuid ballot; /* zeros: there is none */
-    uuid origin; /* of who proposed it; others may have finished it under ballots of their own */
+    /* Identifies the original proposer. Other coordinators may have completed the proposal under
+     * their own ballots. */
+    uuid origin;
 } decision;
 
 enum { DECISIONS_BEFORE = 4 };
 
 typedef struct proposal {
     uuid ballot;                       /* zeros: there is none */
-    uuid origin;                       /* as above */
-    decision before[DECISIONS_BEFORE]; /* those just before it, the newest first */
+    uuid origin;                       /* see decision.origin */
+    decision before[DECISIONS_BEFORE]; /* the preceding decisions, newest first */
     bytes mutations;                   /* encoded; see proposal_content */
 } proposal;
 
@@ -40,7 +42,7 @@ typedef enum proposal_role {
 typedef struct proposal_content {
     proposal_role role;
     bytes own;    /* an encoded list of this partition's mutations */
-    bytes others; /* ROLE_DECISION: the same of the other partitions */
+    bytes others; /* for ROLE_DECISION, an encoded list of the other partitions' mutations */
     /* Unless ROLE_PLAIN: the partition that decides, and the only ballot under which the
      * transaction's coordinator proposes the decision. */
     uuid home_table;
@@ -48,9 +50,10 @@ typedef struct proposal_content {
     uuid home_ballot;
 } proposal_content;
 
-/* A plain content is just its list. The others begin as an empty list does. */
+/* Content with ROLE_PLAIN is encoded as just its list of mutations. The encoding of the other roles
+ * begins like an empty list. */
 bytes proposal_content_encode(const proposal_content *content, arena *a);
-/* What is malformed counts as plain, and its list fails to decode. */
+/* Malformed content is returned as ROLE_PLAIN, with a list of mutations that fails to decode. */
 proposal_content proposal_content_of(const proposal *p);
 /* False for an empty proposal, and for a commit that was pruned. */
 static inline bool proposal_has_mutations(const proposal *p)
@@ -59,17 +62,17 @@ static inline bool proposal_has_mutations(const proposal *p)
 }
 
 typedef struct paxos_state {
-    uuid promised;      /* nothing older is agreed to */
-    proposal accepted;  /* the newest */
-    proposal committed; /* the newest of which this replica knows that it is decided */
+    uuid promised;      /* the replica rejects older ballots */
+    proposal accepted;  /* the newest accepted proposal */
+    proposal committed; /* the newest proposal that this replica knows to be decided */
 } paxos_state;
 
 static inline bool ballot_is_none(uuid b)
 {
     return uuid_eq(b, (uuid){0});
 }
-/* A local one: only the replicas of its coordinator's data centre agree to it. Nodes of earlier
- * releases say that of none. */
+/* Only the replicas in the coordinator's data center agree to a local ballot. Nodes of earlier
+ * releases never mark a ballot as local. */
 static inline uuid ballot_make(int64_t us, bool local, uint64_t random)
 {
     return uuid_time(us, local, random);
@@ -78,22 +81,22 @@ static inline bool ballot_is_local(uuid b)
 {
     return uuid_eq(b, uuid_time(uuid_unix_us(b), 1, get_be64(b.b + 8)));
 }
-/* Newer by its time; of none: older than any. */
+/* Returns whether a has a later time than b. The zero ballot is older than any other. */
 static inline bool ballot_after(uuid a, uuid b)
 {
     return uuid_unix_us(a) > uuid_unix_us(b);
 }
 
-/* Each returns whether this replica agrees; asked twice, it says the same. */
+/* Both functions return whether this replica agrees. A repeated request gets the same answer. */
 bool paxos_promise(paxos_state *s, uuid ballot);
 bool paxos_accept(paxos_state *s, const proposal *p);
 /* May a majority have accepted something that this replica does not know to be decided? */
 bool paxos_is_open(const paxos_state *s);
 
-/* What follows a decision, or the first one. */
+/* Builds the proposal that follows the decision `decided`, or the partition's first proposal. */
 proposal proposal_after(const proposal *decided, uuid ballot, uuid origin, bytes mutations);
-/* Was something with this origin, proposed under this ballot first, decided, as far as a later
- * decision tells? */
+/* Determines from a later decision whether the proposal with this origin, first proposed under this
+ * ballot, was decided. */
 typedef enum known_fate { FATE_UNKNOWN, FATE_DECIDED, FATE_NOT_DECIDED } known_fate;
 known_fate proposal_tells(const proposal *later, uuid ballot, uuid origin);
 

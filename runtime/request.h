@@ -1,10 +1,11 @@
-/* request.h: what every step of a request needs, handed down as one.
+/* request.h: the context that is passed to every step of a request.
  *
- * Whoever receives a request (a client's connection, a peer's message, a task of the node's own)
- * makes one on its stack; everything below takes it first or second. A step that needs other
- * memory, another deadline or an error of its own copies it and changes the copy.
+ * The code that starts a request (for a client's connection, a peer's message or an internal task)
+ * creates the context on its stack. The functions that it calls take the context as their first or
+ * second argument. A step that needs other memory, another deadline or an error of its own copies
+ * it and changes the copy.
  *
- * Owner:  its maker; what it points to outlives it.
+ * Owner:  the code that created it. Everything that it points to must outlive it.
  * Thread: that of its env.
  */
 #pragma once
@@ -15,7 +16,8 @@ struct statement_shape;
 struct trace;
 struct user;
 
-/* What lets request_checkpoint end a read, or a write that has not been sent to any replica.
+/* The limit by which request_checkpoint ends a read, or a write that has not been sent to any
+ * replica.
  *
  * A step is the computation between two reads of the request, such as the evaluation of a write or
  * the filtering of one page. Only the request's own processor time counts for it. */
@@ -32,33 +34,33 @@ typedef struct request_limit {
     int64_t sampled_ns, cpu_ns;       /* the clocks at the last sample */
     int64_t ran_ns;                   /* how long the request has run since then */
     int64_t step_ns;
-    uint64_t progress; /* of the reads when the step began */
+    uint64_t progress; /* the progress of the request's reads when the step began */
 } request_limit;
 
 /* What a client's request has cost so far, for the statistics of its statement and its limit. */
 typedef struct request_work {
     const struct statement_shape *shape; /* what it runs (cql/cql.h); NULL: not known */
     uint64_t rows_returned;
-    /* Of each read, what the replica that returned the data went through. */
+    /* Summed over all reads: what the replica that returned the data scanned. */
     uint64_t rows_scanned, tombstones, sstables;
-    int64_t ns; /* in the coordinator's reads and writes */
+    int64_t ns; /* time spent in the coordinator's reads and writes */
     request_limit limit;
 } request_work;
 
 typedef struct request {
     env *env;                /* the worker that it runs on */
-    arena *arena;            /* what dies with it */
+    arena *arena;            /* memory that is freed when the request ends */
     err_info *err;           /* why it failed; never NULL */
     int64_t deadline;        /* NO_DEADLINE: each step takes its own timeout */
-    const char *client;      /* "ip:port" of who asks; NULL: this node itself */
-    struct trace *trace;     /* hears what is done (trace.h); NULL: nobody wants to know */
-    struct user *user;       /* that the client has logged in as (cql/auth); NULL: nobody */
+    const char *client;      /* the client's "ip:port"; NULL for an internal request */
+    struct trace *trace;     /* records the request's events (trace.h); NULL if not traced */
+    struct user *user;       /* the logged-in user (cql/auth); NULL if there is none */
     memory_account *account; /* what its memory is charged to; NULL: it has no limit */
     request_work *work;      /* NULL: it is not counted */
     bool has_timeout;        /* the client chose the deadline; it replaces configured timeouts */
 } request;
 
-/* One of the node's own, in place: storage_read(s, REQUEST(e, &a, &err), ...). */
+/* Creates an internal request in place: storage_read(s, REQUEST(e, &a, &err), ...). */
 #define REQUEST(e, a, why)                                                                         \
     (&(request){.env = (e), .arena = (a), .err = (why), .deadline = NO_DEADLINE})
 

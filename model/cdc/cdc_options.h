@@ -7,7 +7,7 @@
 
 /* Replaces the options with those of the map. ERR_CONFIG: an unknown key or a bad value. */
 int cdc_options_parse(options map, cdc_options *to, err_info *err);
-/* All five keys, by name. */
+/* Returns the options as a map with all five keys, sorted by name. */
 options cdc_options_map(const cdc_options *o, arena *a);
 
 /* The extensions of system_schema.tables that hold the options. Their values are binary, so they
@@ -16,8 +16,8 @@ enum { CDC_EXTENSIONS_MAX = 2 };
 typedef struct cdc_extension {
     bytes name, value;
 } cdc_extension;
-/* Returns their number. They are sorted by name. */
+/* Writes the extensions to ret, sorted by name, and returns their number. */
 unsigned cdc_extensions_encode(const cdc_options *o, arena *a,
                                cdc_extension ret[CDC_EXTENSIONS_MAX]);
-/* False: it is some other extension, and *to is unchanged. */
+/* Returns false, and leaves *to unchanged, if e is not a CDC extension. */
 bool cdc_extension_decode(cdc_extension e, arena *a, cdc_options *to);

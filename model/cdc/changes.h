@@ -9,11 +9,12 @@ typedef struct change_source {
     const table *base;
     const mutation *const *mutations; /* of one partition, in the order in which they apply */
     size_t n;
-    /* For images: the rows that the mutations write, as they are now; NULL: there are none. */
+    /* The current state of the rows that the mutations write, from which the images are built. NULL
+     * if there are no such rows. */
     const partition *before;
     int64_t now_us;
     uint64_t random;
-    size_t max_bytes; /* of the arena; the result is incomplete beyond that */
+    size_t max_bytes; /* limit on the arena's size; the result is incomplete beyond it */
     /* The stored row is too large for images: a pre-image has only its key, and there is no
      * post-image. */
     bool omits_images;

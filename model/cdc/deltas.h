@@ -21,7 +21,8 @@ typedef struct delta {
     int64_t timestamp;
     delta_kind kind;
     int32_t ttl_s;
-    row part;                     /* of the first three kinds: what is written or deleted */
+    /* The data that is written or deleted; set for the first three kinds. */
+    row part;
     const row *of;                /* the whole row, for its clustering */
     const range_tombstone *range; /* DELTA_RANGE_DELETION */
 } delta;

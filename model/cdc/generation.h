@@ -17,7 +17,8 @@
 int64_t cdc_generation_ms(const schema *s);
 
 bool cdc_log_is_dated(const table *log);
-/* Dates a log that the edit creates. */
+/* Sets the date of a log that the schema edit creates. */
 void cdc_log_date_new(table_draft *log, const schema_edit *e);
-/* Gives a log the earlier date of two of its definitions, which may be the same one. */
+/* Sets a log's date to the earlier of the dates in two of its definitions. `one` and `other` may be
+ * the same definition. */
 void cdc_log_keep_date(table_draft *log, const table *one, const table *other, arena *a);

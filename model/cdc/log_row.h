@@ -45,9 +45,10 @@ void log_end_change(log_writer *w);
 /* The following functions fill in the row that was begun last. */
 void log_begin_row(log_writer *w, cdc_operation operation);
 void log_put_ttl(log_writer *w, int32_t ttl_s);
-/* What a delta writes and deletes. */
+/* Adds the values that a delta writes and the deletions that it makes. */
 void log_put_delta(log_writer *w, const row *part);
-/* The column's value in a row, which may be NULL. False: it is null. */
+/* Adds the value that column c has in row r, which may be NULL. Returns false if the value is
+ * null. */
 bool log_put_image(log_writer *w, const row *r, const column *c);
 void log_put_deleted(log_writer *w, const column *c);
 
@@ -56,8 +57,9 @@ static inline int64_t log_time_us(const mutation *m)
 {
     return m->rows[0].live.timestamp;
 }
-/* A row of the partition CDC_RESETS_KEY. */
+/* Builds a mutation that adds one row to the partition CDC_RESETS_KEY. */
 mutation *log_reset(const table *base, cdc_reset_cause cause, int64_t time_us, uint64_t random,
                     arena *a);
-/* A copy that begins at a later cdc$time. NULL: m, which may be a peer's, is malformed. */
+/* Returns a copy of m whose first row has the later cdc$time time_us. Returns NULL if m, which may
+ * come from a peer, is malformed. */
 mutation *log_postpone(const mutation *m, int64_t time_us, arena *a);

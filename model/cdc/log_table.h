@@ -17,10 +17,11 @@ enum {
     CDC_TIMESTAMP,
     CDC_TTL,
     CDC_END_OF_BATCH,
-    CDC_FIRST_KEY, /* and the following: the partition key, then the clustering columns */
+    CDC_FIRST_KEY, /* first of the ids of the partition key columns, then the clustering columns */
 };
 
-/* Of cdc$deleted_X and cdc$deleted_elements_X. X itself has the id that it has in the base. */
+/* Return the column ids of cdc$deleted_X and cdc$deleted_elements_X. Column X itself has the same
+ * id as in the base table. */
 static inline column_id cdc_deleted_id(column_id x)
 {
     return x ^ 0x5bd1e995;
@@ -30,7 +31,7 @@ static inline column_id cdc_deleted_elements_id(column_id x)
     return x ^ 0x9e3779b9;
 }
 
-/* The type of X in the log. */
+/* Returns the type that a column of the base table has in the log. */
 const type *cdc_value_type(const type *base, arena *a);
 
 /* Moves cdc$timestamp to the end of SELECT *, so that the other columns have ScyllaDB's positions.
@@ -38,15 +39,15 @@ const type *cdc_value_type(const type *base, arena *a);
  * a prepared statement, and nodes of release 0.4.0 may answer the same statement. */
 void cdc_order_selection(const table *t, const column **order, unsigned n);
 
-/* The log that a complete draft with CDC needs, with the id that its options name. ERR_INVALID: the
- * table cannot have one. */
+/* Builds the definition of the log for a complete table draft that has CDC enabled. The log gets
+ * the id that the draft's options name. Returns ERR_INVALID if the table cannot have a log. */
 int cdc_log_draft(const table_draft *base, arena *a, table_draft *ret, err_info *err);
 
-/* schema_put_table, and creates, alters or drops the table's log to match. old may be NULL.
- * ERR_INVALID. */
+/* Calls schema_put_table, and creates, alters or drops the table's log to match. old may be NULL.
+ * Can fail with ERR_INVALID. */
 int cdc_put_table(const schema_edit *e, const schema_reach *reach, const table_draft *d,
                   const table *old, err_info *err);
-/* schema_drop_table of the table and its log. */
+/* Calls schema_drop_table for the table and for its log. */
 void cdc_drop_table(const schema_edit *e, const table *t);
 /* ERR_INVALID "Cannot <action> ..." if t is a log. */
 int cdc_refuse_log(const table *t, const char *action, err_info *err);

@@ -32,8 +32,9 @@ typedef struct text_terms {
     bytes *p;
 } text_terms;
 
-/* The steps before tokenizing. Text that is not UTF-8 stays as it is. */
+/* Applies the steps that precede tokenizing. Text that is not UTF-8 stays as it is. */
 bytes analyzer_normalize(const analyzer *an, bytes text, arena *a);
-/* All steps. Without a tokenizer there is exactly one term; with one, no term is empty. */
+/* Applies all steps of the analyzer. Without a tokenizer there is exactly one term; with one, no
+ * term is empty. */
 text_terms analyzer_terms(const analyzer *an, bytes text, arena *a);
 bool analyzer_has_stemmer(const char *language);

@@ -6,7 +6,7 @@
 #include "model/index/index_options.h"
 
 typedef struct index_value {
-    bytes form; /* byte-comparable; of an entry of a map: the key's, then the value's */
+    bytes form; /* byte-comparable form; for a map entry, the key's form and then the value's */
     liveness live;
 } index_value;
 
@@ -25,19 +25,22 @@ index_values index_analyze(const index_def *ix, bytes form, arena *a);
 enum { INDEX_TERMS_MAX = 128 };
 typedef struct index_search {
     index_match match;
-    uint32_t n;         /* 0: the value has no term; this matches the values that have none */
-    const bytes *terms; /* forms; for a pattern with a wildcard, texts. The longest is first */
+    /* The number of terms. If it is 0, the search matches the values that have no terms. */
+    uint32_t n;
+    /* Byte-comparable forms, or texts for a pattern with a wildcard. The longest is first. */
+    const bytes *terms;
     bytes to;
     bool cut; /* terms beyond INDEX_TERMS_MAX were left out */
 } index_search;
 index_search index_search_of(const index_def *ix, const index_clause *q, arena *a);
 /* Does a value of this form match the search's first term? */
 bool index_form_matches(const index_def *ix, const index_search *s, bytes form, arena *a);
-/* r: a row, or the static row for an index on a static column; may be NULL. For primary key
- * columns, the caller knows that the row is live. */
+/* Returns whether r matches the search. r is a row, or the static row for an index on a static
+ * column, and may be NULL. For an index on a primary key column, the caller must know that the row
+ * is live. */
 bool index_search_matches(const table *t, const index_def *ix, const index_search *s, bytes key,
                           const row *r, int64_t now_s, arena *a);
-/* The same for a command's clause, and a row of a partition. */
+/* Like index_search_matches, for the clause of a read command and a row of partition p. */
 bool index_row_has(const table *t, const index_def *ix, const partition *p, const row *r,
                    const read_command *cmd, arena *a);
 
@@ -45,7 +48,8 @@ bool index_row_has(const table *t, const index_def *ix, const partition *p, cons
 index_clause index_clause_equal(const index_def *ix, bytes key, bytes value, arena *a);
 index_clause index_clause_like(const index_def *ix, bytes pattern, arena *a);
 
-/* What is searched for, as index_value.form. `key`: of the map, for INDEX_ENTRIES. */
+/* Returns the value to search for, encoded like index_value.form. `key` is the map key, and is used
+ * only for INDEX_ENTRIES. */
 bytes index_form(const index_def *ix, bytes key, bytes value, arena *a);
 /* The term that an index stores for a form. A longer form than INDEX_FORM_MAX is cut there, and
  * followed by its hash. */

@@ -6,11 +6,13 @@
 #include "model/index/analyzer.h"
 #include "model/schema/schema.h"
 
-/* These need an index's options, column and target. */
+/* The following functions need the index's options, column and target to be set. */
 
-/* NULL: values are indexed as they are. Accepts whatever an earlier release has stored. */
+/* Returns the index's analyzer, or NULL if values are indexed as they are. Accepts any options that
+ * an earlier release has stored. */
 const analyzer *index_options_analyzer(const index_def *ix, arena *a);
-/* Of a new index. ERR_CONFIG, ERR_INVALID. *ret_warning: what has no effect; NULL: nothing. */
+/* Validates the options of a new index. Fails with ERR_CONFIG or ERR_INVALID. Sets *ret_warning to
+ * a message about options that have no effect, or to NULL if there are none. */
 int index_options_check(const index_def *ix, arena *a, const char **ret_warning, err_info *err);
 bool index_options_are_sai(options o);
 

@@ -9,18 +9,18 @@
 #define VECTOR_INDEX_ONLY_ANN "Vector indexes only support ANN queries"
 
 bool index_is_vector(const index_def *ix);
-/* NULL: the column has no vector index. */
+/* Returns NULL if the column has no vector index. */
 const index_def *vector_index_on(const table *t, const column *col);
 
 similarity vector_index_similarity(const index_def *ix);
-/* optimize_for = 'recall' */
+/* Returns whether the index has the option optimize_for = 'recall'. */
 bool vector_index_prefers_recall(const index_def *ix);
-/* Of a new index. */
+/* Validates a new index. */
 int vector_index_check(const table *t, const index_def *ix, err_info *err);
-/* For the client that adds the index to the table; NULL: there is none. */
+/* Returns the warning for the client that adds the index to the table, or NULL if there is none. */
 const char *vector_index_warning(const table *t, const index_def *added);
 
 /* Refuses a vector that cannot be indexed or searched for. The arena is scratch. */
 int vector_index_check_value(const index_def *ix, bytes value, arena *a, err_info *err);
-/* The same for everything that the mutation writes to the table's vector indexes. */
+/* Applies that check to every value that the mutation writes to the table's vector indexes. */
 int vector_indexes_check_mutation(const table *t, const mutation *m, arena *a, err_info *err);

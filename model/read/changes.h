@@ -7,17 +7,17 @@
 typedef struct change_query {
     uuid table;
     uint64_t round;
-    bytes from, to; /* storage keys; to is null: the ring's end */
+    bytes from, to; /* storage keys; a null `to` means the end of the ring */
     uint32_t limit; /* partitions */
 } change_query;
 
 typedef struct changed_partition {
-    bytes prefix;    /* of its storage keys */
-    uint64_t digest; /* of that data alone */
+    bytes prefix;    /* the common prefix of the partition's storage keys */
+    uint64_t digest; /* covers only the data from the queried round or a later one */
 } changed_partition;
 
 typedef struct change_page {
     changed_partition *p; /* ascending */
     uint32_t n;
-    bytes next; /* the first partition that was left out; null: the page reaches `to` */
+    bytes next; /* the first partition that was left out; null if the page reaches `to` */
 } change_page;

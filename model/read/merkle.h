@@ -2,7 +2,7 @@
  *
  * One replica divides its rows into leaves of about the same number, and sends their ends and
  * digests; the others digest what they have between the same ends and answer with the leaves that
- * differ. A leaf that does is divided further in the same way, until it is a few rows: the lower
+ * differ. A leaf that differs is divided further in the same way, until it is a few rows: the lower
  * levels of the tree are made only where the upper ones differ.
  *
  * A leaf begins where the one before ends. It holds whole partitions, or some rows of one, so that
@@ -34,16 +34,20 @@ typedef struct merkle_tree {
     merkle_leaf *leaves;
 } merkle_tree;
 
-/* Between two ends of leaves: part of a partition? Else whole ones. */
+/* Returns whether a leaf boundary lies inside a partition. Otherwise it lies between whole
+ * partitions. */
 bool merkle_is_inside(partitioner p, bytes key);
 
 void merkle_tree_encode(const merkle_tree *t, buf *out);
 int merkle_tree_decode(bytes encoded, arena *a, merkle_tree *ret, err_info *err);
 
-/* What another replica has in the leaves that differ, in their order. */
+/* Another replica's digest and entry count for a leaf that differs. Differences are listed in the
+ * order of the leaves. */
 typedef struct merkle_difference {
     uint32_t leaf;
-    uint64_t digest[2]; /* 0: it has more entries than the asker, who knows, how many */
+    /* The digest is 0 if the replica has more entries in the leaf than the requester. `entries`
+     * then counts only some of them. */
+    uint64_t digest[2];
     uint64_t entries;
 } merkle_difference;
 typedef struct merkle_differences {

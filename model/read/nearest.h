@@ -17,8 +17,8 @@ typedef struct nearest_command {
     const float *vector;
 } nearest_command;
 
-/* The score of the row's vector, or of the static row's. False: there is no live vector that can be
- * compared. r may be NULL. `room` holds one vector. */
+/* Computes the score of the row's vector, or of the static row's. Returns false if there is no live
+ * vector that can be compared. r may be NULL. `room` is scratch space for one vector. */
 bool nearest_score(const nearest_command *c, const partition *p, const row *r, float *room,
                    float *ret);
 
@@ -34,9 +34,10 @@ typedef struct candidates {
 } candidates;
 
 void candidates_add(candidates *all, candidate c, arena *a);
-/* The best first. */
+/* Sorts the candidates, best score first. */
 void candidates_sort(candidates *all);
-/* Reads what the candidate names: its row, or the command's slices of its partition. */
+/* Returns a command that reads the candidate's row or, for a static row, the slices of c in its
+ * partition. */
 read_command candidate_command(const nearest_command *c, const candidate *of, arena *a);
 
 /* Serialized for peers. Decoding shares the encoded memory. ERR_CORRUPT. */

@@ -8,7 +8,7 @@
 typedef struct page_position {
     buf key, clustering; /* of the last row */
     bool begun;
-    bool inside; /* that partition has more rows */
+    bool inside; /* the last row's partition has more rows */
 } page_position;
 
 /* The command borrows from the position until that advances. */

@@ -17,17 +17,18 @@ enum { PACKED_NOT = 0, PACKED_LENGTHS = 3, PACKED_MAX = 6 };
 
 typedef struct row_pattern {
     bytes value;
-    bool parsed;          /* the rest is set */
+    bool parsed;          /* the following members are set */
     bool ends_with_value; /* its last cell is not empty */
     uint16_t head_bytes;  /* before the first cell; 0: no row can be packed against it */
     uint16_t expiry_at;   /* 0: it does not expire */
     uint16_t values;      /* cells that are not empty */
-    uint16_t value_bytes; /* of those together */
-    uint32_t expiry_s;    /* of the last row, packed or not; as is: */
+    uint16_t value_bytes; /* the total size of those cells' values */
+    /* This member and `timestamp` come from the last row, whether or not it was packed. */
+    uint32_t expiry_s;
     uint64_t timestamp;
 } row_pattern;
 
-/* Any bytes will do. */
+/* `value` may be any bytes; it need not be a valid row. */
 static inline void row_pattern_set(row_pattern *p, bytes value)
 {
     p->value = value;
@@ -55,7 +56,7 @@ static inline uint32_t row_following_expiry(const row_pattern *p, uint64_t times
     return p->expiry_s + (uint32_t)(timestamp / 1000000 - p->timestamp / 1000000);
 }
 
-/* rd_svint, wrapping, and fast for numbers of several bytes. */
+/* Like rd_svint, but the result wraps around, and numbers of several bytes are read faster. */
 static inline uint64_t row_take_difference(reader *r)
 {
     uint64_t v = 0;

@@ -1,4 +1,4 @@
-/* plain.h: most rows, read without making a row of them.
+/* plain.h: a fast path that reads the most common rows without building a `row`.
  *
  * Thread: pure functions.
  */
@@ -6,8 +6,8 @@
 #include "model/row/row.h"
 
 enum { PLAIN_CELLS = 16 };
-/* It is not empty; all of it has one timestamp, does not expire and deletes nothing; a few cells,
- * no collections. */
+/* A plain row is not empty, has a single timestamp, does not expire and deletes nothing. It has at
+ * most PLAIN_CELLS cells and no collections. */
 typedef struct plain_row {
     int64_t timestamp;
     bool marker;
@@ -15,5 +15,6 @@ typedef struct plain_row {
     column_id columns[PLAIN_CELLS]; /* of the cells, ascending */
 } plain_row;
 
-/* False: row_decode has to read it, and may say that it is malformed. */
+/* Returns false if the row is not plain. The caller must then use row_decode, which may find that
+ * it is malformed. */
 bool plain_row_decode(bytes encoded, plain_row *ret);

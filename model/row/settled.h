@@ -1,8 +1,9 @@
-/* settled.h: what of a row replicas agree on that have got the same writes.
+/* settled.h: the part of a row that is equal on all replicas that received the same writes.
  *
- * Their files may differ all the same: one has compacted away what a deletion covers, what has
- * expired, or a tombstone after its gc_grace; another has it still. All are told one purge_time,
- * a little later than that of any compaction so far, and leave out what one at that time might.
+ * The replicas' files may still differ. One replica may have compacted away deleted data, expired
+ * data, or a tombstone past its gc_grace, while another still has it. All replicas therefore get
+ * the same purge_time, a little later than that of any compaction so far, and omit whatever a
+ * compaction at that time could purge.
  *
  * Thread: pure functions.
  */
@@ -19,11 +20,13 @@ static inline bool deletion_lasts(deletion d, const purge_time *t)
     return !deletion_is_none(d) && d.local_s >= t->gc_before_s;
 }
 
-/* In place, less what d covers. False: nothing is left. */
+/* Reduces the row in place to its settled part, without the data that d covers. Returns false if
+ * nothing is left. */
 bool row_settle(row *r, deletion d, const purge_time *t);
 
-/* The same on an encoded row, and equal for equal rows: mostly the given bytes, else in `out`,
- * which is emptied first. Null: nothing is left. ERR_CORRUPT. */
+/* row_settle_encoded does the same for an encoded row, and gives equal bytes for equal rows. The
+ * result is usually the input; otherwise it is in `out`, which is emptied first. The result is null
+ * if nothing is left. Fails with ERR_CORRUPT. */
 typedef struct settle_room {
     arena *arena; /* scratch */
     buf *out;
@@ -31,7 +34,7 @@ typedef struct settle_room {
 int row_settle_encoded(bytes encoded, deletion d, const purge_time *t, const settle_room *room,
                        bytes *ret, err_info *err);
 
-/* For skew, and for the time until a node notices that it is cut off. */
+/* An allowance for clock skew, and for the time that a node needs to notice that it is cut off. */
 enum { CLOCK_SLACK_S = 300 };
 
 /* Every replica keeps the tombstones made after this time for a quarter of the grace period more,

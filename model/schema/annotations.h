@@ -33,16 +33,16 @@ typedef struct annotation_list {
     annotation *p;
 } annotation_list;
 
-/* Of the keyspace itself. */
+/* Returns the annotations of the keyspace itself. */
 annotation_list annotations_of_keyspace(const keyspace *ks, arena *a);
-/* Of a user type of the keyspace, and of its fields. */
+/* Returns the annotations of a user type of the keyspace, and of its fields. */
 annotation_list annotations_of_type(const keyspace *ks, const type *udt, arena *a);
-/* Of a table and of its columns. COMMENT ON TABLE also sets the option `comment`, and is listed
- * until that option changes. */
+/* Returns the annotations of a table and of its columns. COMMENT ON TABLE also sets the option
+ * `comment`, and is listed until that option changes. */
 annotation_list annotations_of_table(const table *t, arena *a);
 
-/* Whether those of a user type, or with NULL of the keyspace, were changed between two snapshots.
- */
+/* Returns whether the annotations of a user type differ between two snapshots. If udt is NULL,
+ * compares those of the keyspace. */
 bool annotations_differ(const keyspace *old, const keyspace *new, const type *udt);
 
 /* A keyspace, a user type or one of its fields. */

@@ -7,7 +7,7 @@
 #pragma once
 #include "model/schema/schema.h"
 
-/* Both are stored by number. */
+/* The numeric values of both enums are part of the stored format. */
 typedef enum constraint_kind {
     CHECK_VALUE,
     CHECK_LENGTH,
@@ -36,14 +36,14 @@ typedef struct constraint {
 
 const char *constraint_kind_name(constraint_kind kind); /* "LENGTH" */
 const type *constraint_operand_type(constraint_kind kind, const type *of_column);
-/* order: of a value against the operand, as from type_compare. */
+/* `order` is the result of comparing a value with the operand, as type_compare returns it. */
 bool constraint_op_holds(constraint_op op, int order);
-/* "< 10" */
+/* Returns text such as "< 10". */
 const char *constraint_comparison_text(const constraint *c, const type *of_column, arena *a);
-/* "v > 0 AND NOT NULL". name: the column's, as CQL writes it. */
+/* Returns text such as "v > 0 AND NOT NULL". `name` is the column's name as written in CQL. */
 const char *constraints_text(const column *c, const char *name, arena *a);
 
 const char *constraints_encode(const constraint *all, unsigned n, arena *a);
-/* NULL for NULL. Ends at the first one that is malformed. Patterns are not compiled, so the
- * memory is proportional to the text. */
+/* Returns NULL if `stored` is NULL. Stops at the first malformed constraint. Patterns are not
+ * compiled, so the memory is proportional to the text. */
 const constraint *constraints_decode(const char *stored, arena *a);

@@ -1,9 +1,10 @@
-/* names.h: what CQL calls columns whose names Thrift's clients chose.
+/* names.h: the CQL names of columns that were named by Thrift clients.
  *
  * Owner: results live in the arena. Thread: pure functions.
  */
 #pragma once
 #include "base/arena.h"
 
-/* What system_schema calls a column: its name, or bytes that are no text as blobs are shown. */
+/* Returns a column's name as system_schema shows it. A name that is not text is formatted like a
+ * blob. */
 const char *column_text(arena *a, bytes name);

@@ -1,4 +1,4 @@
-/* schema_merge.h: what two nodes' schemas become when they meet.
+/* schema_merge.h: merges the schemas of two nodes.
  *
  * Rows of system_schema merge by timestamp. That is right when one schema descends from the other.
  * After concurrent changes it revives dropped tables, mixes the columns of two tables, or loses
@@ -13,9 +13,10 @@
 
 typedef struct schema_merge {
     const schema *ours, *theirs;
-    const schema *merged;    /* built from the rows of both, */
-    const schema_rows *rows; /* which are these */
-    table_history *history;  /* of both; gets the drops that the merge decides */
+    const schema *merged;    /* built from `rows` */
+    const schema_rows *rows; /* the merged rows of both schemas */
+    /* The history of both nodes; receives the drops that the merge decides. */
+    table_history *history;
     void (*report)(void *arg, const char *conflict);
     void *arg;
 } schema_merge;

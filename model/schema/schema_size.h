@@ -9,7 +9,7 @@
 #pragma once
 #include "model/schema/schema.h"
 
-/* source: the row's table. 0 for a row that is not live. */
+/* `source` is the row's table. Returns 0 for a row that is not live. */
 size_t schema_row_bytes(const table *source, const row *r);
-/* Of all that users have defined. */
+/* Returns the estimate for all definitions that users have created. */
 size_t schema_bytes(const schema *s);

@@ -4,7 +4,7 @@
  * dropped or only overwritten by a concurrent change. These records can. Two records of one id
  * merge to the later of each time, and none is ever forgotten.
  *
- * Owner:  embeds; zero is empty. Thread: one at a time.
+ * Owner:  embedded; a zeroed struct is an empty history. Thread: one at a time.
  * Format: docs/internals/formats.md, "schema".
  */
 #pragma once
@@ -33,7 +33,7 @@ void table_history_done(table_history *h);
 /* Both times are 0 for an unknown id. */
 table_record table_history_get(const table_history *h, const uuid *id);
 void table_history_add(table_history *h, table_record r);
-/* The record that adding `r` would leave. */
+/* Returns the record that the history would hold after `r` is added. */
 table_record table_history_merged(const table_history *h, table_record r);
 /* Appends the records of `all` that would change `h`, merged with those of `h`. */
 void table_history_news(const table_history *h, const table_history *all, table_records *ret);
@@ -52,7 +52,7 @@ uuid table_history_next_id(const table_history *h, const schema *s, const table_
 /* Which nodes a schema change was agreed with. */
 typedef struct schema_reach {
     bool all;      /* no other change is under way, and all nodes have this schema */
-    bool majority; /* the same, of more than half of the nodes */
-    bool alone;    /* the cluster is this node */
+    bool majority; /* like `all`, but for more than half of the nodes */
+    bool alone;    /* this is the only node of the cluster */
     const table_history *history;
 } schema_reach;

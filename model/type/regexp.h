@@ -6,12 +6,14 @@
 #include "base/arena.h"
 #include "base/errors.h"
 
-/* Null: it is not valid. A short pattern can give 64 KiB, or take half a second. */
+/* Returns null if the pattern is not valid. Even a short pattern can compile to 64 KiB, or take
+ * half a second to compile. */
 bytes regexp_compile(bytes pattern, arena *a);
 
 /* Called between the steps of a match. It may suspend; an error from it ends the match. */
 typedef int regexp_checkpoint(const void *arg);
-/* 1 or 0: it matches or not. ERR_TOO_LARGE: it needs more than a million steps and 16 for each byte
- * of the text, more than 16 MiB for backtracking, or about a second between two checkpoints. */
+/* Returns 1 if the text matches, and 0 if not. Returns ERR_TOO_LARGE if the match needs more than a
+ * million steps and 16 for each byte of the text, more than 16 MiB for backtracking, or about a
+ * second between two checkpoints. */
 int regexp_match(bytes pattern, bytes compiled, bytes text, regexp_checkpoint *checkpoint,
                  const void *arg);

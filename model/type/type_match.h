@@ -10,7 +10,8 @@
 
 /* Whether two types are equal apart from frozen<>. User types are compared by name alone. */
 bool type_has_same_structure(const type *a, const type *b);
-/* The same, but the outermost frozen<> counts. Everything inside it is one value either way. */
+/* Like type_has_same_structure, but the outermost frozen<> counts. Everything inside it is one
+ * value either way. */
 bool type_is_same_declaration(const type *a, const type *b);
 /* Whether each value of `from` is the same value of `to`. User types may have other names and gain
  * fields, and ascii may become text. Ignores whether the types are frozen. */
@@ -19,7 +20,8 @@ bool type_holds_values(const type *from, const type *to, arena *a);
 bool type_moves_fields(const type *from, const type *to);
 
 /* Two types for a message. If they have the same CQL name, `from` and `to` list the fields that
- * differ: "frozen<addr (..., city text)>". Otherwise `fields` does, as a clause to append; or "".
+ * differ: "frozen<addr (..., city text)>". Otherwise `fields` lists them, as a clause to append, or
+ * is "".
  */
 typedef struct type_contrast {
     const char *from, *to, *fields;

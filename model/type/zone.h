@@ -12,10 +12,10 @@
 /* Where the tz database is: $TZDIR, as for libc, or the system's directory. */
 const char *zone_directory(void);
 
-/* An abbreviation ("CET"), an English name ("Pacific Time") or a region ("Europe/Paris"). Returns
- * false for any other text. */
+/* `name` is an abbreviation ("CET"), an English name ("Pacific Time") or a region ("Europe/Paris").
+ * Returns false for any other text. */
 bool zone_offset(bytes name, int64_t local_s, int64_t *ret_offset_s);
-/* In this machine's zone. */
+/* Returns the offset of a local time in this machine's zone. */
 int64_t zone_local_offset(int64_t local_s);
 
 /* The offset at a moment, from the contents of a TZif file (RFC 8536, version 2 or later). Returns

@@ -21,11 +21,11 @@ typedef enum view_difference {
 typedef struct view_pair {
     const row *have; /* in the view, merged; NULL: nothing */
     const row *want; /* view_derive of the table's row, at the same key; NULL: nothing */
-    bool other_key;  /* view_other_column */
+    bool other_key;  /* whether view_other_column finds a column */
     int64_t now_s;
 } view_pair;
 
 view_difference view_compare(const view_pair *p, arena *a);
-/* Of a pair that differs. Safe only if the table was read from all replicas, after the view: else
- * the view may be the one that is right. */
+/* Returns the write that corrects a pair that differs. It is safe only if the table was read from
+ * all replicas, after the view was read. Otherwise the view may be the one that is right. */
 row *view_correction(const view_pair *p, arena *a);

@@ -1,4 +1,4 @@
-/* view_rows.h: what a row of a table is in a materialized view.
+/* view_rows.h: derives the rows of a materialized view from the rows of its base table.
  *
  * A view's key has all key columns of its table, and at most one other column.
  *
@@ -9,7 +9,7 @@
  *                the expiry of that cell. When the value goes, a marker hides the row (row.h).
  *                Its cells stay, for the value may come back.
  *
- * Replicas may hear of changes in any order: what they derive merges to the same rows. Only a cell
+ * Replicas may receive changes in any order: what they derive merges to the same rows. Only a cell
  * whose column was deleted while its row was hidden can come back, once the table has forgotten
  * that deletion (gc_grace_seconds) and the view has not yet forgotten the hidden row.
  *
@@ -25,22 +25,23 @@ typedef struct view_source {
 } view_source;
 
 /* Appends what changes in the view when a row becomes `after`. Both versions are merged, without
- * what was deleted and without cells of dropped columns. before NULL: the view may know nothing of
+ * what was deleted and without cells of dropped columns. `before` is NULL if the view may not have
  * the row yet. */
 void view_derive(const view_source *from, const row *before, const row *after, arena *a,
                  mutations *ret);
-/* Appends what hides a value of the key that arrives too late: `written` has it and `after` does
- * not. Another replica may have put it into the view, and may never learn of the newer one. */
+/* Appends the mutations that hide the view row for a key value that arrives too late: `written` has
+ * the value and `after` does not. Another replica may have put that value into the view, and may
+ * never learn of the newer one. */
 void view_derive_superseded(const view_source *from, const row *written, const row *after, arena *a,
                             mutations *ret);
 /* Applies the deletion of a partition or a range: in a view that is the row's own deletion. */
 void view_delete_row(row *r, deletion d);
-/* The column of the view's key that is not in the table's; NULL: there is none. */
+/* Returns the column of the view's key that is not in the table's key, or NULL if there is none. */
 const column *view_other_column(const view_source *from);
 
 typedef struct row_key {
-    bytes partition, clustering; /* raw; encoded */
+    bytes partition, clustering; /* the partition key is raw, the clustering is encoded */
 } row_key;
-/* The table's row that a row of the view stands for; in_view->key is the view's partition key.
- * False: the key cannot be decoded. */
+/* Finds the key of the base row that a row of the view stands for. in_view->key is the view's
+ * partition key. Returns false if the key cannot be decoded. */
 bool view_find_source(const view_source *in_view, const row *r, arena *a, row_key *ret);

@@ -13,7 +13,8 @@ typedef struct cql2_parser {
     int stopped;             /* the error of its checkpoint, or 0 */
 } cql2_parser;
 
-/* The next token's number, 0 at the end; -1: no token begins there (lexer.re). */
+/* Returns the next token's number, 0 at the end of the text, or -1 if no token begins at this
+ * position (lexer.re). */
 int cql2_next_token(cql2_parser *p, bytes *ret_text);
 /* Feeds all tokens to the grammar (grammar.y). */
 void cql2_run_grammar(cql2_parser *p);

@@ -59,8 +59,8 @@ typedef struct cql2_select {
     int64_t first, limit; /* limits: columns per row, rows */
     cql2_table table;
     cql2_using using;
-    cql2_keys keys;           /* of IN; n = 0: none */
-    cql2_relations relations; /* otherwise: on the key or on columns */
+    cql2_keys keys;           /* the IN clause; n is 0 if there is none */
+    cql2_relations relations; /* without IN: the restrictions on the key or on columns */
 } cql2_select;
 
 /* name = value; name = base + value; name = base - value. */
@@ -78,7 +78,7 @@ typedef struct cql2_write {
     bool deletes;
     cql2_table table;
     cql2_using using;
-    cql2_assignments set; /* a DELETE has only names; none: the whole row */
+    cql2_assignments set; /* a DELETE has only names; without any it deletes the whole row */
     cql2_keys keys;
 } cql2_write;
 /* A single write is a batch of one (`alone`) without a USING clause of its own. */
@@ -128,16 +128,18 @@ typedef struct cql2_statement {
     int n_markers;
     cql2_select select;
     cql2_batch batch;
-    cql2_table table;     /* TRUNCATE */
-    bytes name;           /* what is created, dropped, altered or used; of an index: may be empty */
-    cql2_columns columns; /* of a new table; the one that is added, altered or indexed */
-    bytes on;             /* CREATE INDEX: the table */
+    cql2_table table; /* TRUNCATE */
+    /* The object that is created, dropped, altered or used. An index's name may be empty. */
+    bytes name;
+    /* The columns of a new table, or the column that is added, altered or indexed. */
+    cql2_columns columns;
+    bytes on; /* CREATE INDEX: the table */
     cql2_properties properties;
 } cql2_statement;
 
 int cql2_parse(bytes text, arena *a, const cql2_statement **ret, err_info *e);
-/* The same for text of any length: checkpoint is called at intervals. It may suspend, and an error
- * from it ends the parse. */
+/* cql2_parse_paced is cql2_parse for text of any length: checkpoint is called at intervals. It may
+ * suspend, and an error from it ends the parse. */
 typedef struct cql2_pacer {
     int (*checkpoint)(const void *arg);
     const void *arg;

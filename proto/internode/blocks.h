@@ -4,7 +4,7 @@
  * refer to the bytes just before it, so even a single small frame shrinks by what it has in common
  * with the previous ones. Blocks have no checksums, because frames do.
  *
- * Owner:  a window embeds; zeros are the start of a stream, and block_window_done releases it.
+ * Owner:  a window is embedded; a zeroed one starts a stream, and block_window_done releases it.
  * Errors: ERR_EOF: more input is needed; ERR_CORRUPT.
  * Format: docs/internals/formats.md, "internode".
  */

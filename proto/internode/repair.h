@@ -1,4 +1,4 @@
-/* repair.h: what nodes tell each other of repairs, besides digests (model/read/merkle.h). */
+/* repair.h: the internode messages of repair, other than digests (model/read/merkle.h). */
 #pragma once
 #include "model/read/changes.h"
 #include "proto/internode/internode.h"
@@ -18,7 +18,7 @@ typedef struct repair_mark {
     uint64_t began_ms; /* identifies that repair */
     uint64_t round;    /* what any replica had from before this round is on all of them */
     uint64_t full_ms;  /* when the last full repair began */
-    uint64_t epoch;    /* this replica's (storage/maintenance/changes.h) */
+    uint64_t epoch;    /* this replica's epoch (storage/maintenance/changes.h) */
 } repair_mark;
 void repair_mark_encode(const repair_mark *m, buf *out);
 repair_mark repair_mark_decode(reader *in);

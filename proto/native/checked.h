@@ -1,6 +1,6 @@
 /* checked.h: the checked frames that carry the messages of version 5, pure.
  *
- * After the handshake no message stands bare in the stream. A frame carries whole messages, or a
+ * After the handshake every message is carried in a frame. A frame carries whole messages, or a
  * part of one that is larger than a frame may be. Its numbers are little-endian:
  *
  *   plain  [length : 17, whole : 1, 0 : 6][crc24 of these 3 bytes]
@@ -16,13 +16,13 @@
 enum { CHECKED_PAYLOAD_MAX = (1 << 17) - 1 };
 
 typedef struct checked_frame {
-    size_t bytes; /* from its first to its last */
+    size_t bytes; /* the size of the whole frame */
     bool whole;   /* self-contained: no message begins or ends elsewhere */
 } checked_frame;
 
-/* Appends the payload of the first frame to `messages`, inflated. ERR_EOF: it has not arrived, and
- * ret->bytes of it must be there before asking again pays. ERR_PROTOCOL: it is damaged; nothing
- * that follows can be read. */
+/* Appends the decompressed payload of the first frame to `messages`. Returns ERR_EOF if the frame
+ * is incomplete; call again once ret->bytes bytes of it have arrived. Returns ERR_PROTOCOL if the
+ * frame is damaged; nothing that follows it can be read. */
 int checked_read(bytes in, bool lz4, buf *messages, checked_frame *ret, err_info *e);
 /* Appends a frame with a part of a message, of at most CHECKED_PAYLOAD_MAX bytes. */
 void checked_put_part(buf *out, bytes part, bool lz4);

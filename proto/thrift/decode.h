@@ -1,10 +1,10 @@
-/* decode.h: what the readers in thrift_gen.c are made of: one function for each struct and
- * container of the IDL, made by generate.py.
+/* decode.h: the building blocks of the readers in thrift_gen.c. generate.py generates one reader
+ * for each struct and container of the IDL.
  *
- * A reader gets the place where its value begins and returns the place behind it, or NULL after an
- * error. It asks for an array only after its count was checked against the bytes that remain, and
- * for all memory against `budget`. The structs of the IDL nest a fixed few deep, and so do the
- * readers; unknown fields go to scan.c.
+ * A reader takes the position where its value begins and returns the position after it, or NULL
+ * after an error. It allocates an array only after checking its count against the bytes that
+ * remain, and checks every allocation against `budget`. The structs of the IDL nest to a small,
+ * fixed depth, and so do the readers; unknown fields go to scan.c.
  */
 #pragma once
 #include "base/arena.h"
@@ -89,10 +89,10 @@ static inline const uint8_t *decode_double(thrift_decoder *d, const uint8_t *p, 
 }
 
 /* ---- structs ---- */
-/* Wire type and id of a field as one number: three bytes, as they come. */
+/* Combines the wire type and the id of a field into one number: the three bytes in wire order. */
 #define DECODE_HEAD(wire, id) ((uint32_t)(wire) << 16 | (uint16_t)(id))
 
-/* The head of the next field; 0: the struct ends. */
+/* Reads the header of the next field. Sets *ret to 0 at the end of the struct. */
 static inline const uint8_t *decode_head(thrift_decoder *d, const uint8_t *p,
                                          const thrift_struct *st, uint32_t *ret)
 {
@@ -105,11 +105,12 @@ static inline const uint8_t *decode_head(thrift_decoder *d, const uint8_t *p,
     return left && *p == WIRE_STOP ? p + 1 : decode_cut_off(d, st->name);
 }
 
-/* Of a field that the struct does not have with this type: skips it if it has none of that id. */
+/* Handles a field whose id and wire type match no field of the struct. Skips it if the id is
+ * unknown, and fails otherwise. */
 const uint8_t *decode_odd_field(thrift_decoder *d, const uint8_t *p, const thrift_struct *st,
                                 uint32_t head);
 
-/* Every reader of a struct has these. */
+/* Every struct reader uses DECODE_ONCE and decode_end. */
 #define DECODE_ONCE(field)                                                                         \
     if (seen & 1ull << (field))                                                                    \
         return decode_twice(d, st, field);                                                         \
@@ -122,7 +123,7 @@ decode_end(thrift_decoder *d, const uint8_t *p, const thrift_struct *st, uint64_
 }
 
 /* ---- containers ---- */
-/* The head of a list, and the array for its elements. */
+/* Reads the header of a list, and allocates the array for its elements. */
 const uint8_t *decode_list(thrift_decoder *d, const uint8_t *p, const thrift_type *t,
                            thrift_any_list *ret);
 const uint8_t *decode_map(thrift_decoder *d, const uint8_t *p, const thrift_type *t,

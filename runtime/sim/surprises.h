@@ -18,6 +18,6 @@ void rare_paths_count(void);
 /* How often a mark was reached, or a surprise happened. */
 uint64_t rare_path_hits(const rare_path *p);
 
-/* Both need rare_paths_count. */
+/* Call rare_paths_count before either of these. */
 void surprises_start(uint64_t seed);
 void surprises_stop(void);

@@ -1,7 +1,8 @@
-/* engine.h: what OpenSSL does for a socket.
+/* engine.h: the interface to OpenSSL for encrypting a socket.
  *
- * It is a module of its own, loaded when the first tls is made: it takes milliseconds and a
- * megabyte or two, and most nodes do without. Nothing here waits: runtime/uv/tls.c does.
+ * The engine is a separate module, loaded when the first tls is created. Loading it takes
+ * milliseconds and a megabyte or two, and most nodes do not need it. No function here waits;
+ * runtime/uv/tls.c does the waiting.
  *
  * Thread: contexts are shared; a session belongs to its socket's worker.
  */
@@ -18,20 +19,20 @@ typedef enum tls_step { TLS_DONE, TLS_WANTS_INPUT, TLS_WANTS_OUTPUT, TLS_FAILED 
 typedef struct tls_session_options {
     int fd;
     bool connects;
-    const char *ip;          /* that the peer's certificate has to be for; NULL: for any */
+    const char *ip;          /* the address that the peer's certificate must match; NULL: any */
     int64_t max_validity_ms; /* as in tls_options */
 } tls_session_options;
 
 typedef struct tls_engine {
-    /* log: for options that have no effect; may be NULL. */
+    /* `log` receives messages about options that have no effect. It may be NULL. */
     int (*context_new)(const tls_options *o, logger *log, tls_context **ret, err_info *err);
-    void (*context_free)(tls_context *c); /* sessions that were made of it go on */
+    void (*context_free)(tls_context *c); /* its existing sessions keep working */
     tls_session *(*session_new)(tls_context *c, const tls_session_options *o);
     void (*session_free)(tls_session *s);
-    /* Again when the socket is ready for what it wants. */
+    /* Call it again once the socket is ready for the input or output that the result asks for. */
     tls_step (*handshake)(tls_session *s, const char *peer, err_info *err);
-    /* As recv(2) and send(2). EAGAIN means that the socket is not readable, or not writable:
-     * never the other way round. `send` does not return 0. */
+    /* These work like recv(2) and send(2). EAGAIN from `receive` always means that the socket is
+     * not readable, and from `send` that it is not writable. `send` does not return 0. */
     ssize_t (*receive)(tls_session *s, void *to, size_t n);
     ssize_t (*send)(tls_session *s, const void *from, size_t n);
     void (*end)(tls_session *s); /* nothing more is sent */
@@ -40,6 +41,6 @@ typedef struct tls_engine {
     void (*describe)(tls_session *s, const char **ret_protocol, const char **ret_cipher);
 } tls_engine;
 
-/* The module's one name. */
+/* The module's single entry point: the symbol that is looked up with dlsym. */
 #define TLS_ENGINE "ilion_tls_engine"
 extern const tls_engine ilion_tls_engine;

@@ -1,10 +1,10 @@
-/* jks.h: keystores in Java's old format, what keytool made until Java 8.
+/* jks.h: keystores in Java's old format, which keytool wrote until Java 8.
  *
- * Numbers are big-endian. Entries are keys with their certificates, or certificates that are
- * trusted; behind them stands a digest of the password and all that came before. A key is hidden by
- * a stream of SHA-1 digests of the password.
+ * Numbers are big-endian. Entries are keys with their certificates, or trusted certificates. They
+ * are followed by a digest of the password and all preceding bytes. A key is encrypted with a
+ * stream of SHA-1 digests of the password.
  *
- * Owner:  *ret is initialized by the caller, who also ends it after an error.
+ * Owner:  the caller initializes *ret, and must release it even after an error.
  * Thread: any; pure.
  */
 #pragma once
@@ -12,5 +12,6 @@
 #include "runtime/tls/store.h"
 
 bool jks_is(bytes all);
-/* What is wrong with it, or NULL. Without a password certificates are read, unchecked. */
+/* Returns NULL on success, or a description of the error. Without a password, the certificates are
+ * read but the digest is not verified. */
 const char *jks_read(bytes all, const char *password, tls_store *ret);

@@ -9,7 +9,7 @@
 #include "base/errors.h"
 
 typedef struct tls_store {
-    EVP_PKEY *key;          /* the first one; or NULL */
+    EVP_PKEY *key;          /* the first key in the file, or NULL */
     bool has_locked_key;    /* the password does not decrypt a key; a truststore needs none */
     STACK_OF(X509) * all;   /* every certificate, in the order of the file; owns them */
     STACK_OF(X509) * owned; /* those of `all` that the file assigns to a key */
@@ -31,5 +31,5 @@ X509 *tls_store_own(const tls_store *s);
 /* The issuer of `own`, the issuer of that, and so on. The caller frees the stack, not its items. */
 STACK_OF(X509) * tls_store_chain(const tls_store *s, X509 *own);
 
-/* "path: what: what OpenSSL says"; forgets that. */
+/* Sets the error message to "path: what: OpenSSL's reason", and clears OpenSSL's error queue. */
 int tls_fail(err_info *err, int code, const char *path, const char *what);

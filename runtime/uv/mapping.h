@@ -4,7 +4,7 @@
  * on a full copy-on-write file system, or if the file was truncated. mapping_store turns that
  * signal into its result.
  *
- * Owner:  embeds; mapping_done releases it, and accepts a zeroed one.
+ * Owner:  embedded; mapping_done releases it, and accepts a zeroed one.
  * Thread: the one that called mapping_init.
  */
 #pragma once
@@ -18,8 +18,8 @@ typedef struct mapping {
     volatile sig_atomic_t failed; /* anonymous memory has replaced the file's pages */
 } mapping;
 
-/* False: errno has the reason. */
+/* Returns false and sets errno on failure. */
 bool mapping_init(mapping *m, int fd, size_t size);
 void mapping_done(mapping *m);
-/* False: the bytes may not be in the file. */
+/* Returns false if the bytes may not have reached the file. */
 bool mapping_store(mapping *m, size_t offset, const void *p, size_t n);

@@ -13,7 +13,8 @@ void co_fn connection_serve(void *arg, stream *s);
 /* Marks the connection as waiting for its peer, from which point it can be evicted. Returns the
  * deadline of that wait. */
 int64_t connection_await_peer(admin_connection *c);
-/* Handlers that are running for a role; NULL: for anonymous callers. */
+/* Returns the number of handlers that are running for a role, or for anonymous callers if u is
+ * NULL. */
 unsigned connections_count_requests(const admin *a, const user *u);
 /* Returns when no request is being dispatched. */
 void co_fn connections_finish_requests(admin *a);
@@ -21,14 +22,16 @@ void co_fn connections_close(admin *a);
 
 /* dispatch.c: takes a request whose head has been read through all checks and its handler. */
 int co_fn admin_dispatch(admin_request *q);
-/* The same for a relayed request, which has its endpoint, parameters and role. refusal: 0, or an
- * error of earlier checks, which is only audited. */
+/* Like admin_dispatch, for a relayed request whose endpoint, parameters and role are set. `refusal`
+ * is 0, or the error of an earlier check, which is then only audited. */
 int co_fn admin_dispatch_relayed(admin_request *q, int refusal);
 
 /* routes.c */
-/* NULL: *ret_allow is a method that the path accepts, or NULL if there is no such path. */
+/* Returns NULL if no endpoint matches. *ret_allow is then a method that the path accepts, or NULL
+ * if there is no such path. */
 const admin_endpoint *endpoint_find(const char *method, const char *path, const char **ret_allow);
-/* Earlier releases start a sampling with GET. The endpoint for such a request; NULL for others. */
+/* Earlier releases start a sampling with GET. Returns the endpoint for such a request, and NULL for
+ * other requests. */
 const admin_endpoint *samples_find_by_get(const char *method, const char *path);
 
 /* relay_target.c */

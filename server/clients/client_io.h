@@ -12,17 +12,19 @@
 
 enum {
     BEFORE_LOGIN_MAX = 8 << 10, /* of a message, of buffered input and of unsent answers */
-    UNSENT_MAX = 1 << 20,       /* no request starts while more waits for the client */
+    UNSENT_MAX = 1 << 20,       /* no request starts while more than this is unsent */
     ANSWER_PIECE = 256 << 10,   /* larger answers are encoded while the client reads them */
 };
 
-/* Around the life of a connection that carries requests; in place of worker_add, worker_remove. */
+/* Call these at the start and end of a connection that carries requests, in place of worker_add and
+ * worker_remove. */
 void client_io_begin(worker *w, connection *c, stream *s, client_port port);
 void co_fn client_io_end(connection *c);
 
 /* ---- input ---- */
 int64_t client_idle_deadline(const worker *w);
-/* Waits for n bytes of input, up to the idle timeout. `trusted`: it has logged in, or need not. */
+/* Waits for n bytes of input, up to the idle timeout. `trusted` means that the client has logged
+ * in, or needs no login. */
 int co_fn client_wait(connection *c, size_t n, bool trusted);
 
 /* The progress of a message that holds memory while it arrives. */
@@ -35,7 +37,7 @@ int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t receiv
 
 /* ---- output ---- */
 void client_watch_output(connection *c);
-/* After answers were appended to the stream's output. */
+/* Call it after appending answers to the stream's output. */
 static inline void client_send(connection *c)
 {
     stream_kick(c->stream);

@@ -16,5 +16,5 @@ guardrail_sets *guardrails_free(guardrail_sets *all);
 const guardrails *guardrails_for_statements(const node *n);
 /* The node's configuration with the current guardrails. */
 const config *guardrails_config(const node *n);
-/* Until the next start; see config_change_guardrails. Logs the changes. */
+/* Changes guardrails until the next start (see config_change_guardrails), and logs the changes. */
 int guardrails_change(node *n, const config_property *changes, size_t count, err_info *err);

@@ -7,7 +7,8 @@
 
 auth_params logins_configured(const config *c, unsigned workers);
 
-/* False: its certificate decides, and connection_login ignores the name and the password. */
+/* Returns false if the client's certificate decides the login. connection_login then ignores the
+ * name and the password. */
 bool connection_needs_password(const node *n, const connection *c, arena *a);
 /* Sets c->user. A connection has one login in progress at a time, and a limited number of failures
  * in a row. Errors: those of cql_attempt_login. */

@@ -1,7 +1,7 @@
 /* request_load.h: how many bytes of requests are in flight.
  *
- * Each worker counts its own. It looks at those of the others once in a millisecond, and before it
- * finds a limit passed.
+ * Each worker counts its own requests. It reads the other workers' counts once per millisecond, and
+ * before it concludes that a limit is exceeded.
  *
  * Thread: that worker's.
  */
@@ -15,7 +15,7 @@
 
 typedef struct request_slot {
     _Atomic int64_t bytes;
-    int64_t others, looked_us; /* what the other workers had then */
+    int64_t others, looked_us; /* the other workers' total, and when it was read */
 } __attribute__((aligned(64))) request_slot;
 
 typedef struct request_load {
@@ -39,7 +39,7 @@ static inline void request_load_add(request_load *l, unsigned worker, int64_t by
     atomic_store_explicit(&l->slots[worker].bytes, now + bytes, memory_order_relaxed);
 }
 
-/* May be outdated if it is at most `limit`. */
+/* Returns the bytes in flight on all workers. A result of at most `limit` may be outdated. */
 static inline int64_t request_load_bytes(const request_load *l, env *e, int64_t limit)
 {
     request_slot *own = &l->slots[e->worker];

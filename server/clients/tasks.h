@@ -12,7 +12,7 @@ typedef struct task {
     list link; /* worker->tasks, or idle_tasks */
     worker *worker;
     connection *connection;
-    request rq; /* what every step of it takes; memory and error are these: */
+    request rq; /* the request context; it points to the arena and the error below */
     arena arena;
     err_info err;
     bytes message;      /* in the arena; the front end sets it */
@@ -20,7 +20,7 @@ typedef struct task {
     int64_t began_us;   /* env_mono_us */
 } task;
 
-/* client: "ip:port"; outlives the task. */
+/* `client` is "ip:port", and must outlive the task. */
 task *task_new(connection *c, const char *client);
 void task_free(task *t);
 /* Frees pooled tasks. */
@@ -38,5 +38,5 @@ static inline bool tasks_burst_is_full(const worker *w)
 {
     return w->suspended >= BURST_REQUESTS;
 }
-/* Connections go on in the order of their arrival. */
+/* Waiting connections resume in the order of their arrival. */
 void co_fn tasks_wait_for_next_burst(worker *w);

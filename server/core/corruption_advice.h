@@ -3,5 +3,6 @@
 #pragma once
 #include "base/errors.h"
 
-/* Replaces the advice in the error, if it is such a one. Returns its code. */
+/* If the error is about a corrupt SSTable, replaces the advice in its message. Returns the error's
+ * code. */
 int corruption_advise(const char *data_dir, err_info *err);

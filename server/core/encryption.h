@@ -23,7 +23,9 @@ void co_fn encryption_stop(node *n);
 int co_fn encryption_reload(node *n, err_info *err);
 tls *encryption_of_admin(const node *n); /* NULL: the management port has no TLS */
 messaging_tls encryption_of_peers(node *n);
-/* The options for a connection to a node whose place is unknown. False: it is not encrypted. */
+/* Gets the TLS options for a connection to a node whose location is unknown. Returns false if such
+ * a connection is not encrypted. */
 bool encryption_of_probes(const config *c, tls_options *ret);
-/* Runs the TLS handshake of a new client, if TLS is on. False: close the connection. */
+/* Runs the TLS handshake of a new client, if TLS is on. Returns false if the caller must close the
+ * connection. */
 bool co_fn encryption_accept_client(worker *w, stream *s, client_port port);

@@ -3,10 +3,10 @@
 #include "config/config.h"
 #include "model/schema/schema.h"
 
-/* "1:a", as nodetool takes it. */
+/* Formats the key as nodetool accepts it, such as "1:a". */
 const char *key_text(arena *a, const table *t, bytes key);
-/* For the log: "?" for a system table, a table with masks or a view of one, or if
- * log_partition_keys is false. */
+/* Formats the key for the log. Returns "?" for a system table, a table with masks or a view of one,
+ * or if log_partition_keys is false. */
 const char *key_text_logged(const config *c, arena *a, const schema *s, const table *t, bytes key);
-/* "k = 1 AND l = 'a'" */
+/* Formats the key as a CQL condition, such as "k = 1 AND l = 'a'". */
 const char *key_condition(arena *a, const table *t, bytes key);

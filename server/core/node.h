@@ -28,7 +28,7 @@ struct node {
     /* Identity. */
     node_info info;
     uuid host_id;
-    uuid cluster_id;        /* that its backups bear; zeros: it has none yet */
+    uuid cluster_id;        /* recorded in the node's backups; zeros if it has none yet */
     int64_t first_start_us; /* when the node chose its host ID, by the wall clock */
     bool is_new_to_release; /* this release did not run the last generation */
     int32_t generation;
@@ -41,8 +41,8 @@ struct node {
     cql *cql;
     messaging *messaging;
     gossiper *gossiper;
-    /* The newest snapshot; of this node alone until it announces itself. Worker 0 may borrow it
-     * until it suspends or changes gossip. */
+    /* The newest snapshot of the ring. It contains only this node until the node announces itself.
+     * Worker 0 may borrow it until it suspends or changes gossip. */
     ring *ring;
     /* The work of worker 0 that ends when the node leaves the cluster. cluster_leave begins its
      * stop, and cluster_stop_messaging waits for it. */

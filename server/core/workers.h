@@ -30,7 +30,7 @@ typedef struct connection {
     client_port port;
     list link;              /* worker->connections */
     bool closing;           /* takes no more requests */
-    bool native;            /* is the head of a native_connection */
+    bool native;            /* this struct is the `base` of a native_connection */
     user *user;             /* NULL: not logged in */
     unsigned failed_logins; /* since the last successful one */
     bool logging_in;

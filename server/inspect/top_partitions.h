@@ -9,9 +9,9 @@
 /* X(name): the lists, and what their amounts count. */
 #define PARTITION_LISTS(X)                                                                         \
     X(READS, "reads")                     /* in the last 30 s, estimated */                        \
-    X(WRITES, "writes")                   /* likewise */                                           \
+    X(WRITES, "writes")                   /* in the last 30 s, estimated */                        \
     X(CONTENTIONS, "contentions")         /* of lightweight transactions, in the last 30 s */      \
-    X(TOMBSTONES_READ, "tombstones_read") /* by reads at the warning threshold, likewise */        \
+    X(TOMBSTONES_READ, "tombstones_read") /* by reads at the warning threshold, last 30 s */       \
     X(BYTES, "bytes")                     /* stored, before compression */                         \
     X(TOMBSTONES, "tombstones")           /* stored */
 
@@ -38,7 +38,8 @@ void co_fn node_get_table_top(node *n, request *rq, const schema *s, const table
                               table_top *ret);
 
 /* A raw partition key as text; NULL unless the request's user may read the table without masks.
- * With an authenticator, a request without a user sees no keys. key null: it was too long to keep.
+ * With an authenticator, a request without a user sees no keys. A null `key` stands for a key that
+ * was too long to keep.
  */
 const char *shown_key_text(const node *n, const request *rq, const schema *s, const table *t,
                            bytes key);

@@ -14,7 +14,7 @@ int co_fn node_listen_thrift(node *n, err_info *err);
 /* Whether any of these ports is open. */
 bool listeners_are_open(const node *n, client_port ports);
 /* Closes the ports, answers the requests in flight, disconnects the clients, and then notifies the
- * other nodes. False: some requests did not end in time. */
+ * other nodes. Returns false if some requests did not end in time. */
 bool co_fn node_stop_listeners(node *n, client_port ports);
 /* The same without notifying the other nodes. */
 bool co_fn node_stop_listeners_quietly(node *n, client_port ports);

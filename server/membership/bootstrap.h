@@ -12,14 +12,15 @@
 
 /* The status that the node announces first: JOINING or NORMAL. */
 endpoint_status bootstrap_status(const node *n);
-/* Call it after the shadow round. False: the node is NORMAL at once. */
+/* Call it after the shadow round. Returns false if the node becomes NORMAL at once. */
 bool bootstrap_is_needed(node *n);
 /* Returns once the node has its data and is NORMAL. ERR_CANCELLED: it is stopping. */
 int co_fn bootstrap_run(node *n, err_info *err);
 
-/* After the shadow round. One of several addresses of a name is a seed only until a ring exists:
- * such a name often lists every node, and seeds do not bootstrap. A node that may not found a ring
- * (founding.h), or replaces a member by its name, does not take itself for a seed. */
+/* Call it after the shadow round. If a seed name resolves to several addresses, they count as seeds
+ * only until a ring exists: such a name often lists every node, and seeds do not bootstrap. A node
+ * that may not found a ring (founding.h), or replaces a member by its name, does not take itself
+ * for a seed. */
 bool bootstrap_is_seed(const node *n);
 
 /* A node that enters a ring with tables and does not stream announces that by gossip until it is

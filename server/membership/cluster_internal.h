@@ -9,7 +9,7 @@ typedef enum standing {
     STANDING_LEFT    /* was decommissioned */
 } standing;
 
-/* founding.h */
+/* The state of founding.h. */
 typedef struct founding {
     char seed[INTERNODE_ADDRESS_MAX + 1]; /* of the ring that this node must join; "": none */
     char met[INTERNODE_ADDRESS_MAX + 1];  /* the last node of another ring; "": none */

@@ -14,7 +14,7 @@ int co_fn founding_load(node *n, err_info *err);
 int co_fn founding_note_members(node *n, err_info *err);
 /* False if may_found_cluster is off, or an earlier start has met the node's cluster. */
 bool founding_is_allowed(const node *n);
-/* Tells gossip if this node's schema or roles have a history. A failed read is an error. */
+/* Notifies gossip if this node's schema or roles have a history. A failed read is an error. */
 int co_fn founding_check_history(node *n, err_info *err);
 
 /* Takes note of a ring with a history. Returns true if this node must restart to join it, and then
@@ -26,7 +26,8 @@ bool founding_is_mistaken(const node *n);
  * got a history meanwhile. */
 void co_fn founding_undo(node *n);
 
-/* A node of another ring with a history that this one has met in the last minute, or NULL. */
+/* Returns the address of a node that this node has met in the last minute and that belongs to
+ * another ring with a history, or NULL. */
 const char *founding_other_ring(const node *n);
 #define FOUNDING_ADVICE                                                                            \
     "If they are meant to be separate clusters, correct their seeds. If one was founded by "       \

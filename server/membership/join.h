@@ -11,8 +11,9 @@
  * ERR_ADDRESS_IN_USE, ERR_EXISTS; ERR_TIMEOUT: no seed answered a new node; ERR_CANCELLED: the node
  * was drained or stopped. */
 int co_fn join_prepare(node *n, err_info *err);
-/* After that: when this node is last known to have run as a member, or 0 for a new node and a
- * replacement; and whether it replaces this host at another address. */
+/* Call these after join_prepare. join_last_up_us returns when this node is last known to have run
+ * as a member, or 0 for a new node or a replacement. join_replaces returns whether this node
+ * replaces the given host at another address. */
 int64_t join_last_up_us(const node *n);
 bool join_replaces(const node *n, uuid host);
 /* Announces this node. A new node in a ring with data bootstraps first (bootstrap.h). Without

@@ -14,17 +14,18 @@ int co_fn leaving_load_admission(node *n, err_info *err);
 /* Checks, after the shadow round, that this node may be in the ring. ERR_INVALID: it was
  * decommissioned or removed, and cassandra.override_decommission is not set. */
 int co_fn leaving_check_rejoin(node *n, err_info *err);
-/* Sets and returns that error. how: such as "decommissioned". */
+/* Sets and returns that error. `how` is a word such as "decommissioned". */
 int leaving_refuse_rejoin(const char *how, err_info *err);
 
 /* Streams this node's ranges and hints to the other nodes. The process then keeps running, but
- * serves no clients. force: even if a keyspace's replication factor exceeds the remaining nodes. */
+ * serves no clients. With `force`, it proceeds even if a keyspace's replication factor exceeds the
+ * remaining nodes. */
 int co_fn leaving_decommission(node *n, bool force, err_info *err);
 /* Removes a dead node. */
 int co_fn leaving_remove(node *n, const char *host_id, err_info *err);
 /* Completes the current removal without waiting for streaming. */
 int co_fn leaving_force_removal(node *n, err_info *err);
-/* "RemovalStatus: ..." in the arena. */
+/* Returns the text "RemovalStatus: ...", allocated in the arena. */
 const char *leaving_removal_status(node *n, arena *a);
 /* Removes a dead node at once, without streaming. */
 int co_fn leaving_assassinate(node *n, const char *address, err_info *err);

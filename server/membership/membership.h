@@ -72,7 +72,8 @@ bool missed_ranges_see_ring(membership *m, ring *r);
 const transition *membership_newest(const membership *m);
 /* A message that says what the change led by this node is waiting for; "" if there is none. */
 const char *membership_progress(const membership *m);
-/* How much its receivers have streamed, and have to. Both are 0 while that is not known. */
+/* How much the receivers of that change have streamed, and how much they must stream in total. Both
+ * are 0 while that is not known. */
 typedef struct stream_share {
     uint64_t done, total;
 } stream_share;

@@ -20,7 +20,7 @@ struct membership {
     bool watching;  /* watch_leader is running */
     bool learning;
     intent intent;
-    int64_t companions_up_us; /* when the leader last saw all of them up */
+    int64_t companions_up_us; /* when the leader last saw all companions up */
     char progress[sizeof((err_info *)0)->text + 80];
     /* The hosts that did not acknowledge the last step. */
     unsigned n_absent;
@@ -38,10 +38,10 @@ struct membership {
         version_watch watch;
         co_event changed;
         bool has_changed;
-        bool is_leading;    /* such a change */
+        bool is_leading;    /* this node leads a change of replication */
         int64_t lead_at_us; /* when this node acts on what it has found; 0: it has found nothing */
-        uint64_t ended_epoch;              /* of the last such change */
-        int64_t backoff_us, not_before_us; /* after it was cancelled */
+        uint64_t ended_epoch;              /* of the last change of replication */
+        int64_t backoff_us, not_before_us; /* retry delay after a cancelled change */
         err_info failure;                  /* of this node's last attempt */
         int64_t next_log_us;
     } replication;
@@ -82,8 +82,8 @@ int co_fn agreement_handle_vote(void *arg, request *rq, const message *q, buf *r
 /* Stores and announces that this node has left, and disconnects its clients. */
 int co_fn agreement_leave_ring(node *n, err_info *err);
 bool agreement_has_majority(const ring *r);
-/* What to do if most nodes are lost for good, in the arena; "" if a majority is up. The `removed`
- * host does not vote; it may be NULL. */
+/* Returns advice for the case that most nodes are permanently lost, in the arena, or "" if a
+ * majority is up. The `removed` host does not vote; it may be NULL. */
 const char *agreement_advice(const ring *r, const uuid *removed, arena *a);
 
 /* ---- companions.c: nodes that join or leave together ---- */
@@ -95,7 +95,7 @@ bool companions_are_expected(const membership *m, const transition *t);
 int companions_check(membership *m, err_info *err);
 
 /* ---- replication_changes.c ---- */
-/* Replaces the keyspaces of the change if more are ready. Returns whether it has. */
+/* Replaces the keyspaces of the change if more are ready. Returns whether it replaced them. */
 bool replication_add_keyspaces(const membership *m, transition *t);
 /* Whether the schema still asks for the replication of one of its keyspaces, and has revoked none.
  */
@@ -139,7 +139,8 @@ int co_fn acks_wait(membership *m, uint64_t epoch, err_info *err);
 int co_fn acks_handle(void *arg, request *rq, const message *q, buf *reply);
 
 /* ---- missed_ranges.c: ranges that this node gained while it was down ---- */
-/* Before a record is learned: stores that there are some. */
+/* Call it before a record is learned. If this node gained ranges while it was down, stores that
+ * fact. */
 int co_fn missed_ranges_check(membership *m, const transition *t, err_info *err);
 
 /* ---- transfers.c: streaming the ranges that move ---- */

@@ -7,9 +7,9 @@
 #pragma once
 #include "server/core/node.h"
 
-/* After the shadow round. Sets *ret to the endpoint of the ring that this node must replace, or to
- * NULL if no member has its name. */
+/* Call it after the shadow round. Sets *ret to the endpoint of the ring that this node must
+ * replace, or to NULL if no member has its name. */
 int predecessor_find(const node *n, const ring *r, const endpoint **ret, err_info *err);
-/* Once the node has its peers and their schema. Watches the predecessor for some seconds. Fails if
- * it is alive, or if it may have acknowledged writes that no live replica has. */
+/* Call it once the node has its peers and their schema. Watches the predecessor for some seconds.
+ * Fails if it is alive, or if it may have acknowledged writes that no live replica has. */
 int co_fn predecessor_check(node *n, uuid host, err_info *err);

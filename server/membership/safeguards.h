@@ -23,9 +23,11 @@ safeguards *safeguards_free(safeguards *s); /* NULL is fine; returns NULL */
 int co_fn safeguards_load(safeguards *s, err_info *err);
 /* Runs all checks, after the shadow round and before the node announces itself. */
 int co_fn safeguards_admit(safeguards *s, err_info *err);
-/* After that: when the node is last known to have run, or 0 if it was no member with data. */
+/* Call it after safeguards_admit. Returns when the node is last known to have run, or 0 if it was
+ * not a member with data. */
 int64_t safeguards_last_up_us(const safeguards *s);
-/* The same also for a node whose join has failed; 0 if it has never run on this disk. */
+/* Like safeguards_last_up_us, but also covers a node whose join has failed. Returns 0 if the node
+ * has never run on this disk. */
 int64_t safeguards_last_run_us(const safeguards *s);
 /* Checks a joining node's tokens against the current ring. */
 int co_fn safeguards_check_tokens(safeguards *s, err_info *err);
@@ -36,7 +38,8 @@ int safeguards_refuse_address(const safeguards *s, err_info *err);
 void safeguards_start(safeguards *s);
 /* Waits briefly until all live members see this node as up. The background task goes on asking. */
 void co_fn safeguards_await_visibility(safeguards *s);
-/* False from then on, until they all have. */
+/* Returns false from the call of safeguards_await_visibility until all live members have seen this
+ * node as up. */
 bool safeguards_is_visible(const node *n);
 void safeguards_see_ring(safeguards *s, const ring *now, const ring *before);
 void safeguards_see_change(safeguards *s, const gossip_change *c);

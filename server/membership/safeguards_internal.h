@@ -5,7 +5,7 @@
 #include "server/membership/cluster_internal.h"
 #include "server/membership/safeguards.h"
 
-/* The numbers are stored. */
+/* The numeric values are part of the stored format. */
 typedef enum refusal_kind {
     REFUSAL_NONE = 0,
     REFUSAL_ADDRESS = 1,
@@ -37,8 +37,10 @@ struct safeguards {
     data_position position;
     int64_t last_up_us;      /* the last time at which the node is known to have run */
     vec(absence) absences;   /* counted by earlier runs */
-    uint64_t logged_edition; /* of the manifest, by the last checkpoint */
-    int64_t oldest_safe_us;  /* an older copy may have truncated or deleted rows; likewise */
+    uint64_t logged_edition; /* the manifest's edition, as of the last checkpoint */
+    /* A copy from before this time may contain truncated or deleted rows. As of the last
+     * checkpoint. */
+    int64_t oldest_safe_us;
     int32_t generation;
     bool knows_loss;  /* it has lost writes on its disk, so its peers may know later checkpoints */
     bool is_restored; /* an operator has put a backup in place */
@@ -47,7 +49,7 @@ struct safeguards {
     struct {
         co_mutex lock;
         uint64_t number;
-        uint64_t commitlog_bytes; /* just after it */
+        uint64_t commitlog_bytes; /* the commit log's size just after the checkpoint */
         int64_t tried_us;
     } checkpoint;
     vec(clock_sample) clocks;
@@ -86,8 +88,10 @@ typedef struct peer_report {
     uuid host; /* the peer's own */
     int64_t clock_offset_us, round_trip_us;
     data_position position; /* of this node's previous run */
-    int64_t absence_s;      /* only before this node has announced itself, like the tables */
-    uint8_t n_up;           /* only after that: its visibility_count_up; 0: the asker is down */
+    int64_t absence_s;      /* Set only before this node has announced itself, as are the tables. */
+    /* Set only after this node has announced itself. It is the peer's visibility_count_up, or 0 if
+     * the peer sees this node as down. */
+    uint8_t n_up;
     unsigned n_tables;
     overdue_table *tables;
 } peer_report;
@@ -99,7 +103,7 @@ int peer_report_handle(void *arg, request *rq, const message *q, buf *reply);
 /* ---- visibility.c ---- */
 /* Asks the live members whether they see this node as up. Returns whether there are any. */
 bool co_fn visibility_check(safeguards *s);
-/* The members that this node sees as up, with itself; at most 255. */
+/* Returns the number of members that this node sees as up, including itself, but at most 255. */
 uint8_t visibility_count_up(const ring *r);
 
 /* ---- clock_skew.c ---- */

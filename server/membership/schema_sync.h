@@ -16,7 +16,8 @@ schema_sync *schema_sync_free(schema_sync *s);
 void schema_sync_start(schema_sync *s);
 void schema_sync_stop(schema_sync *s);
 
-/* Starts a pull unless the peer gossips this node's version. Returns whether it does. */
+/* Starts a pull unless the peer gossips this node's version. Returns true if the versions are
+ * equal. */
 bool schema_sync_compare(schema_sync *s, const char *peer);
-/* The same for all live nodes. */
+/* Calls schema_sync_compare for the live nodes. Returns true if all have this node's version. */
 bool schema_sync_agrees(schema_sync *s);

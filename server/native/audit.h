@@ -6,9 +6,11 @@
 #include "server/native/call.h"
 #include "server/observe/audit/request.h"
 
-/* For a decoded request that is audited or traced. Sets r->audit, unless the request is a part of
- * the handshake. The handler then reports each prepared statement that it finds, in order. */
+/* Call it for a decoded request that is audited or traced. Sets r->audit, unless the request is a
+ * part of the handshake. The handler then reports each prepared statement that it finds, in
+ * order. */
 void co_fn audit_native_begin(native_call *r);
 void audit_native_found(native_call *r, statement *s);
-/* For a request that has r->audit or has failed. name: of its opcode, or NULL. */
+/* Call it for a request that has r->audit or has failed. `name` is the name of its opcode, or
+ * NULL. */
 void co_fn audit_native_end(native_call *r, const char *name, int result);

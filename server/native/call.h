@@ -18,7 +18,8 @@ size_t co_fn native_answer(native_call *r, native_opcode opcode, int flags);
 /* Ends the response that begins at `at` with these rows. values_size: the bytes of their values. On
  * an error nothing was sent. */
 int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, size_t values_size);
-/* Waits until no large answer is being sent. False: the connection broke in the middle of one. */
+/* Waits until no large answer is being sent. Returns false if the connection broke in the middle of
+ * one. */
 bool co_fn native_wait_for_large_answer(native_connection *c);
 void native_record_slow(native_call *r, int64_t began_us, int result) __attribute__((cold));
 /* Answers STARTUP with AUTHENTICATE. */

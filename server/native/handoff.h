@@ -17,11 +17,14 @@
 #include "server/native/connection.h"
 
 enum {
-    HANDOFF_MIN_NS = 40000,       /* less work is not worth a wake-up */
-    HANDOFF_NS = 200000,          /* the work in a full handoff */
-    HANDOFF_MAX_NS = 2000000,     /* it may grow to this in a large backlog */
-    HANDOFF_BACKLOG_NS = 300000,  /* a connection with less, waiting or running, needs no help */
-    HANDOFF_FIRST_REQUEST_NS = 64 /* so low that the first requests stay, in their order */
+    HANDOFF_MIN_NS = 40000,   /* less work is not worth a wake-up */
+    HANDOFF_NS = 200000,      /* the work in a full handoff */
+    HANDOFF_MAX_NS = 2000000, /* a handoff may grow to this in a large backlog */
+    /* Nothing is handed off if the connection has less work than this, waiting or running. */
+    HANDOFF_BACKLOG_NS = 300000,
+    /* The initial and lowest cost estimate for a request. It is so low that the first requests are
+     * not handed off, and keep their order. */
+    HANDOFF_FIRST_REQUEST_NS = 64
 };
 
 static inline size_t handoff_waiting_bytes(const native_connection *c)

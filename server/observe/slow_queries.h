@@ -30,7 +30,7 @@ typedef struct slow_query {
 typedef struct slow_request {
     const char *protocol, *consistency; /* static */
     const char *keyspace;               /* of the session */
-    const char *call;                   /* what it is, in words that hold no values; or NULL */
+    const char *call;                   /* a description that contains no values, or NULL */
     bytes cql;                          /* its statement in CQL 3, or null */
     int64_t began_us;                   /* env_mono_us */
     int result;
@@ -39,13 +39,13 @@ typedef struct slow_request {
 
 slow_queries *slow_queries_new(struct node *n, int64_t timeout_ms);
 slow_queries *slow_queries_free(slow_queries *s);
-/* 0: off. */
+/* A timeout of 0 turns the slow query log off. */
 void slow_queries_set_timeout(slow_queries *s, int64_t ms);
 int64_t slow_queries_timeout_ms(const slow_queries *s);
 
 /* Copies of the recent slow_query entries; returns their number. */
 unsigned slow_queries_list(slow_queries *s, arena *a, const void *ret[RECENT_MAX]);
-/* Since the start, including those that were not recorded. */
+/* Returns the number of slow queries since the start, including those that were not recorded. */
 uint64_t slow_queries_total(const slow_queries *s);
 
 bool slow_query_is_due(const slow_queries *s, env *e, int64_t began_us);

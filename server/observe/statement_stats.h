@@ -47,5 +47,5 @@ statement_list co_fn statement_stats_list(node *n, const request *rq, bool only_
 /* The requests to user tables by client: "address", or "address as role". */
 recent_ranking statement_stats_rank_clients(statement_stats *s, env *e, arena *a);
 
-/* In hexadecimal; returns out. */
+/* Writes the id in hexadecimal, and returns `out`. */
 const char *statement_id_text(uint64_t id, char out[STATEMENT_ID_TEXT]);

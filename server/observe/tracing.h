@@ -35,7 +35,7 @@ typedef struct traced_request {
     int32_t page_size;                            /* if it is positive */
 } traced_request;
 
-/* Starts tracing the request. session NULL: generates a session ID. */
+/* Starts tracing the request. Generates a session ID if `session` is NULL. */
 void tracing_begin(struct node *n, request *rq, const uuid *session);
 /* Ends the trace of a request that has been answered, and writes it in the background. */
 void tracing_end(struct node *n, request *rq, const traced_request *what);

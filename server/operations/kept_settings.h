@@ -20,7 +20,7 @@ int co_fn kept_settings_load(node *n, err_info *err);
 /* After join_prepare: takes over the cluster's settings that changed before this node joined, or
  * while it was down. A failure to store one is logged. */
 void co_fn kept_settings_inherit(node *n);
-/* False: the setting is not kept. */
+/* Returns false if the setting is not kept. */
 bool setting_kept(const node *n, setting s, double *ret);
 /* Stores a value, written as in cassandra.yaml, and applies it. After an error nothing has changed.
  */

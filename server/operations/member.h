@@ -40,8 +40,10 @@ operation_member *member_free(operation_member *m); /* returns NULL */
 /* Whether the node has started, and is neither draining nor stopping. */
 bool member_may_work(const operation_member *m);
 
-/* The start of a call. CALL_CLAIM and CALL_RENEW are complete, and describe the operation. */
+/* Encodes the beginning of a call. For CALL_CLAIM and CALL_RENEW that is the complete call, which
+ * describes the operation. */
 buf member_begin_call(member_call call, const lease *l);
-/* Answers a leader's call; leader NULL: this node's. ERR_CANCELLED: it has no claim here. */
+/* Answers a leader's call. `leader` is NULL if this node is the leader. Returns ERR_CANCELLED if
+ * the operation has no claim on this node. */
 int co_fn member_answer(operation_member *m, const char *leader, bytes call, buf *reply,
                         err_info *err);

@@ -26,23 +26,23 @@ typedef struct operation {
     list link;
     node *node;
     lease lease;    /* the leader may change its title and its status */
-    effort effort;  /* the leader's own; its stop ends the calls */
-    bool cancelled; /* by the operator, which has set the stop */
+    effort effort;  /* the leader's own work; setting effort.stop ends the calls */
+    bool cancelled; /* the operator has cancelled it, which sets effort.stop */
     bool needs_all; /* claims and steps fail as soon as a node is lost */
     uint64_t step;
-    /* From a claim until the next, or the end. */
+    /* These are valid from one claim until the next, or until the operation ends. */
     ring *ring;
     unsigned n;
     participant *nodes; /* those with tokens, by address */
-    participant *self;  /* one of them, or behind them */
+    participant *self;  /* this node: an element of `nodes`, or the one after the last */
     arena arena;
 } operation;
 
 void operation_begin(operation *op, node *n, operation_kind kind);
-/* Tells all nodes of a new title or status now, and not with the next renewal of the lease. */
+/* Sends a new title or status to all nodes now, instead of with the next renewal of the lease. */
 void operation_announce(const operation *op);
-/* Takes the current ring, and claims every node that it can reach, or none. ERR_EXISTS, or after a
- * short wait LEASE_WAITS: as leases_check. */
+/* Takes the current ring, and claims every node that it can reach, or none. Like leases_check,
+ * returns ERR_EXISTS or, after a short wait, LEASE_WAITS. */
 int co_fn operation_claim(operation *op, err_info *err);
 /* Runs a step on all nodes that are not lost, and frees the arguments. It fails if the step fails
  * on a node, but not if a node is lost. */
@@ -51,7 +51,7 @@ void co_fn operation_end(operation *op);
 /* The same, but the leases stay until they lapse. */
 void operation_abandon(operation *op);
 
-/* The first node that is lost; NULL: none. */
+/* Returns the first participant that is lost, or NULL if there is none. */
 const participant *operation_find_lost(const operation *op);
 /* The lease, with the progress of the leader and of the running step. */
 lease operation_describe(const operation *op);
@@ -59,7 +59,7 @@ void operation_cancel(operation *op);
 /* ERR_CANCELLED, with the reason, if the operation is to stop. */
 int operation_check_stop(const operation *op, err_info *err);
 
-/* The same on all nodes that place reads in the same way. */
+/* Returns a version that is equal on all nodes that route reads to the same replicas. */
 uint64_t ring_version(const ring *r);
 
 /* ---- the service ---- */
@@ -68,7 +68,7 @@ typedef struct operations operations;
 operations *operations_new(node *n);
 operations *operations_free(operations *all); /* returns NULL */
 void operations_register(operations *all, operation_kind kind, const operation_steps *steps);
-/* After the coordinator has opened. */
+/* Call it after the coordinator has opened. */
 void operations_start(operations *all);
 /* Ends the renewals, and the steps that run here, without waiting. */
 void operations_interrupt(operations *all);
@@ -76,5 +76,6 @@ void operations_interrupt(operations *all);
 void co_fn operations_stop(operations *all);
 /* Whether the node has started, and is neither draining nor stopping. */
 bool operations_may_work(const operations *all);
-/* One that this node leads, by lease_operation; NULL: none. */
+/* Returns the operation that this node leads and whose lease_operation is `id`, or NULL if there is
+ * none. */
 operation *operations_find(operations *all, uint32_t id);

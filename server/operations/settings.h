@@ -64,17 +64,17 @@ settings *settings_new(const config *c);
 settings *settings_free(settings *s);
 
 const char *setting_name(setting s);
-/* SETTINGS_N: there is no such setting, or it cannot change. */
+/* Returns SETTINGS_N if there is no such setting, or if it cannot change. */
 setting setting_find(const char *name);
 setting setting_find_timeout(const char *kind); /* by the names of coordinator/timeouts.h */
 double setting_get(struct node *n, setting s);
 /* The value that the configuration had when the node started. */
 double setting_initial(struct node *n, setting s);
-/* A value as cassandra.yaml would have it. ERR_INVALID. */
+/* Parses a value that is written as in cassandra.yaml. Fails with ERR_INVALID. */
 int setting_parse(setting s, const char *text, double *ret, err_info *err);
 void setting_apply(struct node *n, setting s, double value);
-/* The same, and logs the change. */
+/* Calls setting_apply, and logs the change. */
 void setting_set(struct node *n, setting s, double value);
 
-/* config_next, with the current value of each setting that has changed. */
+/* Like config_next, but with the current value of each setting that has changed. */
 bool settings_next(struct node *n, size_t *i, arena *a, config_setting *ret);

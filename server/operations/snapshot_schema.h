@@ -6,9 +6,10 @@
 #pragma once
 #include "model/schema/schema.h"
 
-/* In the form of model/schema/column_types.h. Null: the text has no CREATE TABLE that can be read.
- */
+/* Returns the columns in the format of model/schema/column_types.h, or null if the text has no
+ * CREATE TABLE that can be parsed. */
 bytes snapshot_schema_columns(bytes text, arena *a);
-/* A column of t that would show values which the snapshot's table had dropped; or NULL. */
+/* Returns a column of t that would show values which the snapshot's table had dropped, or NULL if
+ * there is none. */
 const column *snapshot_schema_revived(bytes text, const table *t, arena *a,
                                       int64_t *ret_dropped_us);

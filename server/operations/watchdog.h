@@ -25,7 +25,7 @@ typedef enum stop_step {
 
 typedef struct watchdog watchdog;
 
-/* Must end the process. durable: the disk has all acknowledged writes. */
+/* The callback must end the process. `durable` is true if the disk has all acknowledged writes. */
 typedef void watchdog_fn(void *arg, bool durable);
 
 watchdog *watchdog_start(node *n, watchdog_fn *give_up, void *arg);

@@ -7,11 +7,13 @@
 #include "base/log.h"
 #include "config/config.h"
 
-/* For all files that the process and its commands create from now on. */
+/* Restricts access to all files that the process and its commands create from now on. */
 void file_modes_restrict_new(const config *c);
-/* For the directories and logs that exist. Logs what it changes, and what it cannot change. */
+/* Restricts access to the existing directories and logs. Logs what it changes, and what it cannot
+ * change. */
 void file_modes_restrict_existing(const config *c, logger *log);
 
-/* Whether this process could write there, after creating what is missing. They create nothing. */
+/* Check whether this process could write to the path, after creating what is missing. The checks
+ * themselves create nothing. */
 int file_modes_check_directory(const char *path, err_info *err);
 int file_modes_check_file(const char *path, err_info *err);

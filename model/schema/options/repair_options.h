@@ -10,11 +10,11 @@
 /* Reads the mode 'immediate' as 'timeout', which purges no tombstone earlier. */
 int tombstone_gc_parse(options map, tombstone_gc *ret, err_info *err);
 int auto_repair_parse(options map, table_auto_repair *ret, err_info *err);
-/* Both are empty for the default. */
+/* Both functions return an empty map if the option has its default value. */
 options tombstone_gc_map(const tombstone_gc *gc, arena *a);
 options auto_repair_map(const table_auto_repair *r, arena *a);
 
-/* The extensions with both options of the table among them. */
+/* Returns `extensions` with the table's two options added. */
 options repair_options_to_extensions(const table_options *o, options extensions, arena *a);
 /* Moves both options out of the extensions that were stored. */
 void repair_options_from_extensions(table_options *o, arena *a);

@@ -1,6 +1,6 @@
-/* replication.h: a keyspace's replication options, understood: how many copies, and where.
+/* replication.h: a keyspace's parsed replication options: the strategy and replication factors.
  *
- * Which nodes that makes of a token is the ring's business (gossip/ring.h).
+ * The ring determines which nodes are the replicas of a token (gossip/ring.h).
  */
 #pragma once
 #include "model/schema/schema.h"
@@ -20,9 +20,10 @@ typedef struct replication {
         int factor;
     } dcs[32];
 } replication;
-/* From keyspace options. ERR_CONFIG with Cassandra's sentences ("Unable to find replication
- * strategy class '...'", "Replication factor must be numeric; found abc", ...). Borrows the
- * options' strings. NetworkTopologyStrategy without a copy in any data centre gives one copy. */
+/* Parses keyspace options. Fails with ERR_CONFIG and Cassandra's error messages ("Unable to find
+ * replication strategy class '...'", "Replication factor must be numeric; found abc", ...). Borrows
+ * the options' strings. NetworkTopologyStrategy without a replica in any data center gives one
+ * replica. */
 int replication_parse(const options *o, replication *ret, err_info *e);
 bool strategy_from_name(const char *name, strategy *ret); /* a class, with its package or without */
 const char *replication_class(strategy s);                /* with its package */
@@ -30,7 +31,7 @@ const char *replication_class(strategy s);                /* with its package */
 bool strategy_is_everywhere(const char *name);
 int replication_total(const replication *r); /* RF over all data centers */
 int replication_in_dc(const replication *r, const char *dc);
-/* As many copies in the same places. */
+/* Returns whether both place the same number of replicas in the same locations. */
 bool replication_equal(const replication *a, const replication *b);
 /* Format: docs/internals/formats.md, "schema". The names point into the input; in->bad is set if it
  * is malformed. */
@@ -39,11 +40,12 @@ const char *replication_read_name(reader *in);
 void replication_encode(const replication *r, buf *out);
 void replication_decode(reader *in, replication *ret);
 
-/* What the keyspace's definition says, as clients see it. To place rows, use the replication that
- * is in force (gossip/ring.h). One that this node does not understand gives replication_parse's
- * error. */
+/* Gets the replication in the keyspace's definition, as clients see it. To place rows, use the
+ * replication that is in force (gossip/ring.h). Returns replication_parse's error if this node does
+ * not understand the definition. */
 int keyspace_replication(const keyspace *ks, const replication **ret, err_info *e);
-/* Whether the ring places its rows. Not if it is virtual or local, or its strategy is unknown. */
+/* Returns whether the ring places the keyspace's rows. It does not if the keyspace is virtual or
+ * local, or if its strategy is unknown. */
 bool keyspace_is_replicated(const keyspace *ks);
 /* Whether a statement has asked for a replication that no ring change has brought into force. */
 bool keyspace_awaits_replication(const keyspace *ks);

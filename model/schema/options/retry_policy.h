@@ -1,6 +1,6 @@
-/* retry_policy.h: when a read that still waits for a replica asks one more, as the table option
- * speculative_retry says it: "99p" (or "99PERCENTILE") of the time that such reads take, "50ms",
- * "ALWAYS", "NONE" (or "NEVER"), "MIN(99p,50ms)", "MAX(99p,50ms)".
+/* retry_policy.h: when a read that still waits for a replica queries an additional replica, as set
+ * by the table option speculative_retry: "99p" (or "99PERCENTILE") of the time that such reads
+ * take, "50ms", "ALWAYS", "NONE" (or "NEVER"), "MIN(99p,50ms)", "MAX(99p,50ms)".
  *
  * Thread: pure functions.
  */
@@ -15,11 +15,12 @@ typedef struct retry_threshold {
 } retry_threshold;
 
 typedef struct retry_policy {
-    retry_threshold first, second; /* second: of MIN and MAX, else the same as first */
-    bool greater;                  /* MAX */
+    retry_threshold first, second; /* second equals first, except for MIN and MAX */
+    bool greater;                  /* true for MAX */
 } retry_policy;
 
-/* False: it is none of these. */
+/* Returns false if the text has none of the forms above. */
 bool retry_policy_parse(const char *text, retry_policy *ret);
-/* How long to wait; `us`: what reads took. INT64_MAX: for ever, also where nothing is known yet. */
+/* Returns how long to wait before the retry. `us` holds the latencies of earlier reads. Returns
+ * INT64_MAX for no retry, which includes the case that no latencies are known yet. */
 int64_t retry_policy_wait_us(const retry_policy *p, const estimated_histogram *us);

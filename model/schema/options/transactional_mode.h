@@ -7,7 +7,7 @@
 #include "model/schema/schema.h"
 
 const char *transactional_mode_name(transactional_mode mode);
-/* Ignores the case. False: there is no such mode. */
+/* Ignores case. Returns false if there is no such mode. */
 bool transactional_mode_parse(const char *text, transactional_mode *ret);
 
 /* The extensions to store: the given ones and the mode. */

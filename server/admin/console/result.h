@@ -11,7 +11,7 @@
 enum { RESULT_JSON_MAX = 16 << 20 };
 
 /* Appends the members of an object, without its braces. The text is charged to the request's
- * account and stays so. Errors: ERR_TOO_LARGE; those of request_reserve. */
+ * account and remains charged after the call. Errors: ERR_TOO_LARGE; those of request_reserve. */
 int co_fn result_put_json(buf *out, request *rq, const cql_result *result);
 /* Appends a string, with U+FFFD for each byte that is not UTF-8. */
 void result_put_string(buf *out, const char *text, arena *a);

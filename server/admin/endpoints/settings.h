@@ -7,7 +7,7 @@ typedef struct setting_param {
     const char *name;
     setting setting; /* SETTINGS_N: the parameter is only checked */
     long least, most;
-    long unit; /* of the parameter, in the setting's unit */
+    long unit; /* the factor that converts the parameter to the setting's unit */
 } setting_param;
 
 /* Applies the parameters that the request has. If one is out of bounds, applies none. */

@@ -1,6 +1,6 @@
 /* table_trends.h: the last hour of each table's figures on this node, in memory.
  *
- * A table gets its 14 KiB with its first read or write, and loses them when it is dropped.
+ * A table's 14 KiB are allocated at its first read or write, and freed when it is dropped.
  *
  * Owner: the management port, whose monitor samples it. Thread: worker 0.
  */
@@ -16,11 +16,11 @@ typedef struct trend_point {
     uint32_t slow_queries;
 } trend_point;
 
-/* Ends the step in which time_s lies. `all` is by table id. */
+/* Ends the step in which time_s lies. `all` is keyed by table id. */
 void co_fn table_trends_sample(map *all, node *n, int64_t time_s);
 void table_trends_done(map *all);
 
-/* The last five minutes, up to this moment. */
+/* Returns the table's figures for the last five minutes, up to this moment. */
 trend_point table_trends_recent(const map *all, node *n, const uuid *table);
 /* The answer of GET tablehistory. */
 json_t *table_trends_json(const map *all, node *n, const uuid *table);

@@ -42,5 +42,6 @@ void http_request_done(http_request *r);
 
 /* Decodes %XX, and in a query also '+'. The result ends in a NUL and may contain others. */
 bytes http_unescape(arena *a, bytes text, bool query);
-/* The credentials in an Authorization header of the Basic scheme. False: it is malformed. */
+/* Parses the credentials in an Authorization header of the Basic scheme. Returns false if the
+ * header is malformed. */
 bool http_basic_credentials(arena *a, const char *header, bytes *ret_name, bytes *ret_password);

@@ -1,8 +1,8 @@
-/* events.h: derives events from the node's state, by comparing it with the state at the last look.
+/* events.h: derives events from the node's state, by comparing it with the state at the last check.
  *
  * No other module has to report them, so a new kind of ring change or operation needs nothing here.
  *
- * Owner: embedded; zeros are a new one. Thread: worker 0. Nothing here suspends.
+ * Owner: embedded; a zeroed struct is ready for use. Thread: worker 0. Nothing here suspends.
  */
 #pragma once
 #include "server/admin/monitor/journal.h"
@@ -10,12 +10,12 @@
 #include "server/operations/settings.h"
 
 typedef struct event_watch {
-    ring *ring; /* NULL: this is the first look */
+    ring *ring; /* NULL before the first check */
     schema *schema;
     const char *mode;
     bool has_started;
     double settings[SETTINGS_N];
-    json_t *operations; /* by ID: the titles of those that this node leads */
+    json_t *operations; /* the titles of the operations that this node leads, keyed by ID */
     json_t *recorded;   /* the beginnings and ends of repairs and backup jobs */
     char change[160];   /* the title of the newest ring change */
 } event_watch;

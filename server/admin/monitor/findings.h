@@ -1,4 +1,4 @@
-/* findings.h: the reasons of the verdict: what is wrong, the evidence, and what to do.
+/* findings.h: the reasons for the health verdict: what is wrong, the evidence, and what to do.
  *
  * A partition key appears only in `partition` and `evidence`, and only for a caller who may see it.
  *
@@ -14,8 +14,8 @@ typedef struct findings {
     admin_request *q;
     const ring *ring;
     const schema *schema;
-    json_t *reasons[LEVELS]; /* to append to */
-    bool hides_keys;         /* from any caller, because the reasons will be stored */
+    json_t *reasons[LEVELS]; /* the arrays to which reasons are appended */
+    bool hides_keys;         /* hide keys from every caller, because the reasons are stored */
 } findings;
 
 typedef struct reason_words {
@@ -33,13 +33,15 @@ const char *count_text(arena *a, uint64_t n);
 const char *size_text(arena *a, uint64_t n);
 const char *duration_text(arena *a, uint64_t seconds);
 const char *nodes_text(arena *a, const json_t *addresses); /* "node ADDRESS" or "3 nodes" */
-/* Why a node is fetching rows (endpoint.is_owed), in its own words. */
+/* Returns the reason that a node gossips for fetching rows (endpoint.is_owed). */
 const char *owed_text(const node *n, const endpoint *e, arena *a);
 
 typedef struct finding {
-    const symptom *worst;     /* a STATEMENT is a wasteful one; its counts are the cluster's */
-    const symptom *statement; /* that is behind it, or NULL */
-    json_t *nodes;            /* the addresses that it concerns; the reason takes it */
+    /* The most severe symptom. A SYMPTOM_STATEMENT here is a wasteful statement, and its counts
+     * cover the whole cluster. */
+    const symptom *worst;
+    const symptom *statement; /* the statement that causes the symptom, or NULL */
+    json_t *nodes;            /* the affected addresses; the reason takes ownership */
 } finding;
 /* The symptom's table, if it has one, must exist. */
 void findings_add(const findings *f, const finding *x);
@@ -48,7 +50,7 @@ void findings_add(const findings *f, const finding *x);
 typedef struct imbalance {
     const endpoint *most, *least;
     double most_share, least_share, mean_share;
-    json_t *keyspaces; /* the reason takes it */
+    json_t *keyspaces; /* the reason takes ownership */
 } imbalance;
 void findings_add_imbalance(const findings *f, const imbalance *x);
 

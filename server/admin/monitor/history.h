@@ -36,7 +36,8 @@ int history_add(history *h, int64_t time_s, const sample *s, err_info *err);
 /* Appends the index and the sample of each period that has one. */
 int history_read(history *h, const history_window *w, buf *out, err_info *err);
 
-/* hour: since 1970. The page replaces that of the same hour, or of HISTORY_PAGES hours earlier. */
+/* `hour` counts hours since 1970. The page replaces that of the same hour, or of HISTORY_PAGES
+ * hours earlier. */
 int history_put_page(history *h, int64_t hour, bytes page, err_info *err);
 /* Appends the page, or nothing if that hour has none. */
 int history_get_page(history *h, int64_t hour, buf *out, err_info *err);

@@ -20,15 +20,15 @@
 
 typedef struct monitor {
     admin *admin;
-    background tasks;      /* that last, such as the sampler */
-    background collecting; /* questions for the overview */
+    background tasks;      /* long-running tasks, such as the sampler */
+    background collecting; /* requests that collect data for the overview */
     /* This node. */
     sample latest;
     disk_figures commitlog_disk;
     disk_watch disk;
     unsigned pending_compactions;
-    unsigned schema_disagreements; /* consecutive samples that saw one */
-    history *history;              /* NULL: it does not sample */
+    unsigned schema_disagreements; /* consecutive samples that saw a schema disagreement */
+    history *history;              /* NULL if the monitor does not sample */
     co_mutex history_lock;
     saturation saturation;
     buf huge_partitions; /* the symptoms that the last survey found */
@@ -44,8 +44,8 @@ typedef struct monitor {
         bool valid;
         int64_t next_us; /* of the next check */
     } default_password;
-    co_mutex merging;   /* of histories, which takes up to 2.5 MiB */
-    co_mutex inquiring; /* the same for journals */
+    co_mutex merging;   /* serializes merges of histories, which take up to 2.5 MiB */
+    co_mutex inquiring; /* serializes merges of journals */
 } monitor;
 
 monitor *monitor_new(admin *a);
@@ -61,7 +61,7 @@ monitor *monitor_free(monitor *m);
 #define MONITOR_SAMPLES "samples"
 #define MONITOR_JOURNAL "journal"
 const admin_endpoint *monitor_endpoint(const char *path); /* NULL: there is none */
-/* Calls one on any node, this one included. The answer is in q->text. */
+/* Calls one of these endpoints on any node, including this one. The answer is in q->text. */
 int co_fn monitor_ask(admin_request *q, const char *address, const char *path);
 
 /* reports.c */
@@ -85,8 +85,8 @@ contact reports_contact(const monitor *m, const endpoint *e);
 void reports_describe(const monitor *m, const endpoint *e, json_t *into);
 /* A node's current report, or NULL; valid until the caller suspends. */
 const json_t *reports_get(const monitor *m, const endpoint *e);
-/* Appends the symptoms of a node's current report. False: there is none, or it has none because the
- * node runs an earlier release. */
+/* Appends the symptoms of a node's current report. Returns false if there is no report, or if the
+ * report has no symptoms because the node runs an earlier release. */
 bool reports_get_symptoms(const monitor *m, const endpoint *e, arena *a, symptoms *to);
 /* Whether a node that is up has not answered a question that was asked at since_us or later. */
 bool reports_are_awaited(const monitor *m, int64_t since_us);
@@ -96,7 +96,7 @@ void reports_free(monitor *m);
 typedef struct readiness {
     int64_t started_us;   /* of the node's process */
     bool restarts, leads; /* it is about to restart; it leads a rolling restart */
-    const char *obstacle; /* to a restart of any node; NULL: none */
+    const char *obstacle; /* what prevents a restart of any node; NULL if nothing does */
 } readiness;
 int co_fn readiness_handle(admin_request *q);
 /* Asks any node, this one included; the text is in q's arena. ERR_NOT_SUPPORTED: it runs an earlier
@@ -116,12 +116,12 @@ int co_fn recorder_handle_journal(admin_request *q);
 int co_fn series_handle_samples(admin_request *q);
 
 /* cluster_health.c */
-/* Whether a live node has another schema than this one. */
+/* Returns whether a live node's schema differs from this node's. */
 bool cluster_health_schema_differs(node *n, const endpoint *e);
 /* The verdict on the request's ring, from the reports that have been collected. */
 json_t *co_fn cluster_health_json(admin_request *q);
 /* The same without partition keys. Unless of_all is set, it uses only this node's report. */
 json_t *co_fn cluster_health_for_journal(admin_request *q, bool of_all);
-/* Sets `hints` in the objects of the nodes that are down. nodes: in the
- * order of the endpoints of the request's ring. */
+/* Sets `hints` in the objects of the nodes that are down. `nodes` is in the order of the endpoints
+ * of the request's ring. */
 void cluster_health_describe_hints(admin_request *q, json_t *nodes);

@@ -23,7 +23,7 @@ typedef struct request_mark {
     uint64_t requests, rate_limited, errors[CLIENT_ERROR_INVALID];
 } request_mark;
 
-/* What a node remembers between two checks. Zeros are a new one. */
+/* What a node remembers between two checks. A zeroed struct is ready for use. */
 typedef struct outcome_watch {
     request_mark marks[WINDOW_PERIODS + 1]; /* the newest first */
     vec(progress_mark) operations;
@@ -32,13 +32,13 @@ typedef struct outcome_watch {
 
 /* Remembers the request counts once in each period. Returns the requests of the window. */
 uint64_t outcomes_mark_requests(outcome_watch *w, const node *n);
-/* Appends this node's symptoms. recent: its statements of the window. */
+/* Appends this node's symptoms. `recent` lists the statements that it ran in the window. */
 void co_fn outcomes_check(outcome_watch *w, admin_request *q, const statement_list *recent,
                           buf *out);
 
 /* Whether the node that sent this SYMPTOM_OPERATION has waited too long for progress. */
 bool outcomes_is_idle(const symptom *s);
 void outcomes_find(const findings *f, const symptoms *all);
-/* It needs the symptoms of all nodes, because any of them can be the one that makes progress.
- * streams: some node is streaming. */
+/* Finds stalled work. It needs the symptoms of all nodes, because any of them can be the one that
+ * makes progress. `streams` is true if some node is streaming. */
 void outcomes_find_stalls(const findings *f, const symptoms *all, bool streams);

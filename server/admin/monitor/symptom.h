@@ -17,15 +17,15 @@ typedef enum symptom_kind {
     SYMPTOM_TOMBSTONES,
     SYMPTOM_CONTENTION,
     SYMPTOM_COMPACTION,
-    SYMPTOM_STATEMENT, /* one of those that took the most time; key: its client */
+    SYMPTOM_STATEMENT, /* one of the statements that took the most time; key: its client */
     SYMPTOM_CPU,
     SYMPTOM_DISK,
     SYMPTOM_SLOW_PEER,
-    SYMPTOM_CLIENT,   /* one of the busiest; no problem by itself */
+    SYMPTOM_CLIENT,   /* one of the busiest clients; not a problem by itself */
     SYMPTOM_FAILURES, /* text and key: the statement that failed most, and its client */
     SYMPTOM_CORRUPT,
-    SYMPTOM_OPERATION, /* any that runs; text: its title; key: what it waits for */
-    SYMPTOM_HINTS,     /* for a node that is down or has some; text: its address */
+    SYMPTOM_OPERATION, /* any running operation; text: its title; key: what it waits for */
+    SYMPTOM_HINTS,     /* for a node that is down or has pending hints; text: its address */
     SYMPTOM_BATCHES,
     SYMPTOM_BUILD,          /* text: the index; empty: the table is a materialized view */
     SYMPTOM_LACKING,        /* text: the address of the replica; key: the keyspace */
@@ -39,7 +39,7 @@ enum { TOMBSTONE_READS_MIN = 3 }; /* in the window, for SYMPTOM_TOMBSTONES */
 
 typedef struct symptom {
     symptom_kind kind;
-    const char *node; /* that reported it; not sent */
+    const char *node; /* the node that reported the symptom; not sent */
     uuid table;       /* zeros: none */
     bytes key;        /* raw; empty: none; null: it was too long to keep */
     const char *text; /* a statement, a peer's address or a client; NULL is sent as "" */

@@ -10,8 +10,8 @@
 /* What a role needs; access.c checks it and docs/operate/management-port.md explains it. */
 typedef enum admin_permission {
     ADMIN_UNDECLARED, /* always refused */
-    ADMIN_PUBLIC,     /* not even a login: static files, which hold no data */
-    ADMIN_MONITOR,    /* nothing */
+    ADMIN_PUBLIC,     /* needs no login; for static files, which hold no data */
+    ADMIN_MONITOR,    /* needs no permission */
     ADMIN_READ,       /* SELECT on ALL MBEANS */
     ADMIN_READ_DATA,  /* the same, and SELECT on the table, or on ALL KEYSPACES if none is named */
     ADMIN_MODIFY,     /* MODIFY on ALL MBEANS: changes a setting */
@@ -32,7 +32,8 @@ typedef struct endpoint_param {
 
 typedef struct admin_endpoint {
     const char *method, *path;
-    /* Negative: q->err says why. Otherwise q->json or q->text is the answer. */
+    /* If the result is negative, q->err holds the error. Otherwise q->json or q->text is the
+     * answer. */
     int co_fn (*handler)(admin_request *q);
     admin_permission permission;
     const char *permission_name, *description;

@@ -14,7 +14,7 @@
 
 enum {
     RELAY_START_US = 3000000,   /* for the target to fetch a request */
-    RELAY_CONTACT_US = 10000000 /* without contact, before a running request counts as lost */
+    RELAY_CONTACT_US = 10000000 /* a running request counts as lost after this silence */
 };
 
 typedef enum relay_step {
@@ -31,8 +31,8 @@ typedef int relay_job_fn(relay *r, const char *peer, uint64_t ticket, bool calle
 struct relay {
     admin *admin;
     relay_job_fn *start_job;
-    list calls; /* of this node, waiting for their answers */
-    list jobs;  /* of other nodes, running here */
+    list calls; /* this node's requests that wait for their answers */
+    list jobs;  /* other nodes' requests that are running here */
     unsigned n_jobs;
     co_event job_ended;
 };
@@ -42,7 +42,7 @@ relay *relay_free(relay *r);
 
 /* Runs q->endpoint with q->params on the node at that address, as the caller in q->rq. The answer
  * is in q->text, or the error in q->err and q->status. q->rq.deadline ends the wait.
- * ERR_NOT_SUPPORTED: also when the node does not know relayed requests. */
+ * Returns ERR_NOT_SUPPORTED also if the node does not support relayed requests. */
 int co_fn relay_call(admin_request *q, const char *address);
 
 /* Removes the parameter `node`. *ret is the address that it names, or NULL for this node. */

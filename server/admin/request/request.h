@@ -37,11 +37,12 @@ struct admin {
     } lingering;        /* graceful closes in the current period */
     co_mutex switching; /* one change of the node's listeners at a time */
     struct {
-        const config_source *source; /* of the next start; NULL: the process cannot restart */
-        restart_phase phase;         /* of this node's own restart */
-        struct operation *rolling;   /* the rolling restart that this node leads, or NULL */
+        /* The configuration source for the next start, or NULL if the process cannot restart. */
+        const config_source *source;
+        restart_phase phase;       /* of this node's own restart */
+        struct operation *rolling; /* the rolling restart that this node leads, or NULL */
         background tasks;
-        json_t *run; /* the last that this node has led, or NULL */
+        json_t *run; /* the last rolling restart that this node led, or NULL */
     } restart;
     struct relay *relay;
     struct sample_job *sample_job; /* nodetool profileload -i; NULL: none */
@@ -72,17 +73,17 @@ struct admin_request {
     const admin_endpoint *endpoint; /* NULL: there is none */
     request rq;                     /* the caller's address and role */
     const char *login_name;         /* as the caller gave it; NULL: no login was attempted */
-    bool for_local_caller;          /* without a connection: its caller was on this machine */
+    bool for_local_caller;          /* if there is no connection: the caller was on this machine */
     bool running;                   /* its handler was called */
     int64_t awaited_until_us;       /* if it was relayed: when its caller counts as gone */
     unsigned n_params;
     admin_param params[ADMIN_PARAMS_MAX];
-    schema *schema; /* of request_schema; NULL: not taken yet */
-    ring *ring;     /* of request_ring, likewise */
+    schema *schema; /* cached by request_schema; NULL before its first call */
+    ring *ring;     /* cached by request_ring; NULL before its first call */
     arena arena;
     err_info err;
     /* The answer. */
-    int status;        /* of an error; 0: derived from its code */
+    int status;        /* the HTTP status of an error; 0: derived from its code */
     const char *allow; /* with status 405 */
     json_t *json;
     buf text; /* in place of json */
@@ -93,7 +94,8 @@ struct admin_request {
 /* request.c */
 void request_init(admin_request *q, admin *a);
 void request_done(admin_request *q);
-/* The versions that were current at the first call. They are valid until the request ends. */
+/* Return the schema and the ring that were current at the first call. They are valid until the
+ * request ends. */
 const schema *request_schema(admin_request *q);
 const ring *request_ring(admin_request *q);
 /* Makes the answer an object with one empty array, and returns the array. An error discards it. */
@@ -111,9 +113,9 @@ int co_fn access_authenticate(admin_request *q);
 /* For handlers that act with a role's permissions on data. With an authenticator, logs in a caller
  * that admin_login has let pass without a login. ERR_BAD_CREDENTIALS. */
 int co_fn access_require_role(admin_request *q);
-/* The permission on the node; checked before the body is read. */
+/* Checks the permission on the node. It is called before the body is read. */
 int co_fn access_check_node(admin_request *q);
-/* The permissions that depend on parameters, such as those on a table. */
+/* Checks the permissions that depend on parameters, such as those on a table. */
 int co_fn access_check_params(admin_request *q);
 /* Why the caller lacks this permission on the node, or JSON's null if it has it. */
 json_t *co_fn access_refusal_json(admin_request *q, permission p);
@@ -135,7 +137,8 @@ unsigned request_values(admin_request *q, const char *name, const char *const **
 /* The same, but each value may be a comma-separated list. */
 unsigned request_names(admin_request *q, const char *name, const char *const **ret);
 
-/* A parameter that is a number in bounds; *ret stays as it is when it is not given. */
+/* Reads a numeric parameter and checks its bounds. Leaves *ret unchanged if the parameter is
+ * absent. */
 int request_number(admin_request *q, const char *name, long least, long most, long *ret);
 
 /* Set the error message for a keyspace or table that does not exist. */
@@ -143,7 +146,8 @@ int no_keyspace(admin_request *q, const char *name);
 int no_table(admin_request *q, const char *keyspace, const char *name);
 
 /* choice.c. The tables are those of request_schema. */
-/* Checks that the keyspace and the table exist. name NULL: only the keyspace; *ret is NULL. */
+/* Checks that the keyspace and the table exist. If name is NULL, checks only the keyspace and sets
+ * *ret to NULL. */
 int request_find_table(admin_request *q, const char *keyspace, const char *name, const table **ret);
 /* The tables that the parameters select: every `table` (a name, or keyspace.name), else all tables
  * of every `keyspace`, else all tables. */

@@ -18,9 +18,9 @@ latency_histogram latency_histogram_of(const estimated_histogram *us, uint64_t s
 
 /* Starts a metric. Its samples follow. */
 void expose_metric(exposition *x, const char *name, const char *type, const char *help);
-/* Returns `labels` ("": none) with one more. The value may be any text. */
+/* Returns `labels`, which may be "", with one label added. The value may be any text. */
 const char *expose_label(exposition *x, const char *labels, const char *name, const char *value);
-/* Leaves a NAN out. */
+/* Writes nothing if the value is NaN. */
 void expose_value(exposition *x, const char *labels, double value);
 void expose_latencies(exposition *x, const char *labels, const latency_histogram *h);
 

@@ -26,11 +26,14 @@ void node_get_figures(node *n, node_figures *ret);
 
 /* How recently a table's ranges on this node were repaired. */
 typedef struct table_repair {
-    bool replicated;     /* other nodes have replicas; otherwise all fields are 0 */
-    double share;        /* of the ranges that were ever repaired */
-    int64_t repaired_us; /* the least recent repair of a range, wall clock; 0: one had none */
-    int64_t age_s;       /* since then; without a repair, since the table exists on this node */
-    bool overdue;        /* older than gc_grace_seconds, unless that is 0 or tombstones stay */
+    bool replicated; /* other nodes have replicas; otherwise all fields are 0 */
+    double share;    /* the fraction of the ranges that were ever repaired */
+    /* The wall-clock time of the least recent repair of a range, or 0 if some range was never
+     * repaired. */
+    int64_t repaired_us;
+    /* Time since repaired_us or, without a repair, since the table has existed on this node. */
+    int64_t age_s;
+    bool overdue; /* older than gc_grace_seconds, unless that is 0 or tombstones stay */
 } table_repair;
 void co_fn node_get_table_repair(node *n, const table *t, table_repair *ret);
 
@@ -43,5 +46,6 @@ typedef struct repair_figures {
 } repair_figures;
 void co_fn node_get_repair_figures(node *n, repair_figures *ret);
 
-/* NULL if the node serves clients. A node that is leaving or moving still does. */
+/* Returns why the node does not serve clients, or NULL if it does. A node that is leaving or moving
+ * still does. */
 const char *node_why_not_serving(const node *n);

@@ -16,7 +16,7 @@ typedef struct machine_figures {
 } machine_figures;
 void machine_get_figures(machine_figures *ret);
 
-/* Of the file system that holds a directory. */
+/* The figures of the file system that holds a directory. */
 typedef struct disk_figures {
     uint64_t total_bytes; /* used and free; without the space that is reserved for root */
     uint64_t free_bytes;

@@ -14,7 +14,7 @@ typedef struct audit_archiver audit_archiver;
 /* The command is split at blanks, and %path stands for the file. No shell is involved. `dir` must
  * outlive the archiver. Returns NULL if the command is blank. */
 audit_archiver *audit_archiver_start(env *e, const char *dir, const char *command, int64_t retries);
-/* A file was rolled. NULL is fine. */
+/* Call it when a file has been rolled. `a` may be NULL. */
 void audit_archiver_wake(audit_archiver *a);
 /* Kills a running command. NULL is fine; returns NULL. */
 audit_archiver *co_fn audit_archiver_stop(audit_archiver *a);

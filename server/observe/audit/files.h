@@ -6,7 +6,7 @@
  *
  * Every file consists of whole lines. Files with other names are never touched.
  *
- * Owner:   embeds; audit_files_close releases it.
+ * Owner:   embedded; audit_files_close releases it.
  * Thread:  one at a time. All functions block on the disk: call them on a pool thread.
  */
 #pragma once

@@ -16,8 +16,8 @@ typedef enum audit_language { AUDIT_CALL, AUDIT_CQL3, AUDIT_CQL2 } audit_languag
 /* A statement, or a call of the protocol. Its bytes live as long as the request. */
 typedef struct audit_action {
     audit_language language;
-    bytes text;            /* of a call: its name */
-    audit_subject subject; /* of a call */
+    bytes text;            /* for a call, its name */
+    audit_subject subject; /* set for a call */
     statement *prepared;   /* a reference, or NULL */
 } audit_action;
 
@@ -41,11 +41,12 @@ audit_request *co_fn audit_request_begin(node *n, const request *rq, const char 
                                          const char *keyspace);
 void audit_request_add(audit_request *r, audit_action action);
 void audit_request_add_prepared(audit_request *r, statement *s);
-/* A login as `name`, which is null if the client gave none. */
+/* Adds a login as `name`, which is null if the client gave none. */
 void audit_request_add_login(audit_request *r, bytes name);
 
-/* For a trace: the text of its only statement as the client sent it, up to AUDIT_OPERATION_MAX.
- * NULL: it has none or several, or it is CQL 2 that may refer to a masked table. */
+/* Returns, for a trace, the text of the request's only statement as the client sent it, up to
+ * AUDIT_OPERATION_MAX. Returns NULL if the request has no statement or several, or if it is CQL 2
+ * that may refer to a masked table. */
 const char *audit_request_statement(const audit_request *r);
 /* The message of the failed request, or a general one if that may quote a password. */
 const char *co_fn audit_request_error(const audit_request *r, int result);

@@ -16,6 +16,6 @@ typedef struct audit_subject {
     const struct audit_subject *next;
 } audit_subject;
 
-/* keyspace: of names that have none. */
+/* `keyspace` is the default for names that are not qualified with one. */
 audit_subject audit_subject_of_cql3(const ast_statement *s, bytes keyspace, arena *a);
 audit_subject audit_subject_of_cql2(const cql2_statement *s, bytes keyspace, arena *a);

@@ -1,6 +1,6 @@
 /* cql2_prepared.h: the texts of CQL 2 statements that one connection has prepared.
  *
- * Owner:  embeds in the connection's session; cql2_prepared_done() releases it.
+ * Owner:  embedded in the connection's session; cql2_prepared_done() releases it.
  * Thread: the connection's. Suspend: never.
  */
 #pragma once
