@@ -1,4 +1,4 @@
-/* figures.h: the SSTables of a table, for those who report on them. Any thread. */
+/* figures.h: statistics of a table's SSTables, for reports. Any thread. */
 #pragma once
 #include "storage/storage.h"
 
@@ -8,6 +8,6 @@ typedef struct sstable_figures {
     int64_t min_timestamp, max_timestamp;
 } sstable_figures;
 
-/* In the arena. None of a table that storage does not know. */
+/* Lists the table's SSTables in the arena, and returns their number: 0 for an unknown table. */
 unsigned storage_list_sstables(storage *s, const uuid *table, arena *a,
                                const sstable_figures **ret);

@@ -10,15 +10,16 @@
 #include "storage/core/options.h"
 
 typedef struct storage_losses {
-    bool had_damaged_log; /* it stopped an earlier start, so a segment may have been moved away */
-    bool has_torn_log;    /* a segment ends with bytes that are no record */
+    /* A damaged log stopped an earlier start, so a segment may have been moved away. */
+    bool had_damaged_log;
+    bool has_torn_log; /* a segment ends with bytes that are not a record */
 } storage_losses;
 
 storage_losses storage_get_losses(const storage *s);
-/* About the time of the last edit, in milliseconds; 0: there is none. */
+/* Returns the approximate time of the last edit in milliseconds, or 0 if there is no edition. */
 uint64_t storage_edition(const storage *s);
-/* The caller has durably recorded the losses. Until then the edition stays as it is, so that the
- * next start finds them again. */
+/* Call this once the losses are durably recorded. Until then the edition stays as it is, so that
+ * the next start finds them again. */
 void storage_accept_losses(storage *s);
 
 /* ---- within storage/ ---- */

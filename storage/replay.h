@@ -1,4 +1,4 @@
-/* replay.h: what the commit log holds becomes memtables again. */
+/* replay.h: replays the commit log into memtables. */
 #pragma once
 #include "storage/core/parts.h"
 #include "storage/log/commitlog.h"

@@ -1,8 +1,8 @@
-/* sweep.h: a start looks through the data directory: what a run that was cut short left behind
- * goes, what somebody put beside a table's SSTables is noted (maintenance/import.h), and new files
- * get numbers that nothing has. */
+/* sweep.h: scans the data directory at startup. It removes what an interrupted run left behind,
+ * records files that were placed beside a table's SSTables (maintenance/import.h), and makes sure
+ * that new files get unused generations. */
 #pragma once
 #include "storage/core/parts.h"
 
-/* The manifest is open, and no SSTable yet. */
+/* Call this after the manifest is opened, and before any SSTable is. */
 void sweep_files(storage *s);

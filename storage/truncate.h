@@ -1,6 +1,6 @@
-/* truncate.h: a table's rows are forgotten, and perhaps the table. */
+/* truncate.h: removes all rows of a table, and optionally drops the table. */
 #pragma once
 #include "storage/table/table.h"
 
-/* With `drop` for good. Worker 0. */
+/* With `drop`, the table is also dropped. Worker 0. */
 int co_fn truncate_table(storage *s, storage_table *t, bool drop, err_info *err);

@@ -4,6 +4,6 @@
 
 struct writers *writers_new(const env *e);
 struct writers *writers_free(struct writers *w); /* returns NULL */
-/* From now on writes are refused, or taken again. Any thread. */
+/* Sets whether writes are refused from now on. Any thread. */
 void writers_refuse(storage *s, bool refuse);
 bool writers_are_refused(const storage *s);

@@ -7,7 +7,7 @@
  * A flush, a compaction, a stream or an import builds the files of its SSTables before it publishes
  * them. One background task builds all others, the smallest first.
  *
- * Thread:  worker 0, where nothing else is said.
+ * Thread:  worker 0, unless stated otherwise.
  * Suspend: functions marked co_fn.
  */
 #pragma once
@@ -17,15 +17,15 @@
 
 /* ---- a kind of file ---- */
 
-/* The beginning of an open file of any kind. Any thread. */
+/* The first member of every kind of open file. Any thread may use it. */
 typedef struct attached_file {
     atomic_int refs;
     const struct attached_kind *kind;
-    uint64_t size, definition; /* on disk; of the index that it was built for */
+    uint64_t size, definition; /* the size on disk; the definition of the index it was built for */
     atomic_bool damaged;
 } attached_file;
 
-/* What one file is made of. Everything is borrowed until its build is freed. */
+/* The inputs of one file. Everything is borrowed until its build is freed. */
 typedef struct attached_source {
     storage *storage;
     sstable *sstable;
@@ -38,15 +38,16 @@ typedef struct attached_source {
 
 /* The functions run on a plain stack of any thread, apart from `estimate_size` and `trim`. */
 typedef struct attached_kind {
-    const char *noun;   /* for the log: "a vector graph" */
-    const char *ending; /* of the name, after the generation and the index's number: */
-    int digits;         /* hexadecimal */
-    /* Its build takes about as long as writing the SSTable. Otherwise only a compaction waits for
-     * it, because queries can use the files of its input meanwhile. */
+    const char *noun; /* for the log: "a vector graph" */
+    /* The suffix of the file name, after the generation and the index's number. */
+    const char *ending;
+    int digits; /* hexadecimal digits of the index's number in the file name */
+    /* True if a build takes about as long as writing the SSTable. Otherwise only a compaction waits
+     * for the build, because queries can use the files of its input meanwhile. */
     bool is_cheap;
     uint64_t (*estimate_size)(const attached_source *from);
     void *(*build_new)(const attached_source *from);
-    /* 1: there is more to do; 0: the file is complete; or an error. */
+    /* Returns 1 if there is more to do, 0 if the file is complete, or an error. */
     int (*build_step)(void *build, uint64_t budget_bytes, err_info *err);
     void (*build_free)(void *build); /* removes an unfinished file */
     /* Fails if the file belongs to another SSTable, definition or format. It sets only the size. */
@@ -67,7 +68,7 @@ void attached_free_table(storage_table *t);
 /* Is this the name of a file of the kind? */
 bool attached_parse_name(const attached_kind *kind, const char *name, uint64_t *ret_generation,
                          uint64_t *ret_number);
-/* At startup: an SSTable that the manifest names has this file. */
+/* A file that was found at startup, and belongs to an SSTable that the manifest names. */
 typedef struct found_file {
     uuid table;
     uint64_t generation, number;
@@ -75,7 +76,7 @@ typedef struct found_file {
     const char *path;
 } found_file;
 void attached_note_file(storage *s, const found_file *f);
-/* When the SSTables are open: gives them their files, and deletes the others. */
+/* Attaches the found files to their SSTables, which must be open, and deletes the other files. */
 void attached_adopt_files(storage *s);
 
 typedef struct index_declaration {
@@ -100,18 +101,19 @@ void co_fn attached_prepare_compaction(storage *s, storage_table *t, const file_
 int co_fn attached_rebuild(storage *s, const uuid *table, const attached_kind *kind,
                            uint64_t number, err_info *err);
 
-/* ---- attached_read.c: on any worker, where nothing else is said ---- */
+/* ---- attached_read.c: on any worker, unless stated otherwise ---- */
 
-/* A reference to the SSTable's file for the index; NULL: it has no sound one. */
+/* Returns a reference to the SSTable's file for the index, or NULL if it has no intact one. */
 attached_file *attached_find(const sstable *of, const attached_kind *kind,
                              const storage_index *index);
 void attached_file_unref(attached_file *f); /* NULL is fine */
-/* A query could not read the file. It is logged once, and built again. */
+/* Reports that a query could not read the file. The damage is logged once, and the file is
+ * rebuilt. */
 void attached_report_damage(storage *s, attached_file *f, const err_info *why);
-/* A query scans an SSTable of the table, so builds must not wait. */
+/* Reports that a query is scanning an SSTable of the table, so builds must not wait. */
 void attached_report_missing(storage *s, storage_table *t);
-/* A query has scanned so many entries of the memtable that takes writes. The table is flushed once
- * such scans have cost about as much as that would. */
+/* Reports that a query has scanned `entries` entries of the active memtable. The table is flushed
+ * once such scans have cost about as much as a flush would. */
 void attached_report_scan(storage *s, storage_table *t, env *e, uint64_t entries);
 
 /* Whether all SSTables have had the index's files at some time since it was declared. */
@@ -128,5 +130,5 @@ typedef struct attached_progress {
     const char *index;   /* valid until the caller suspends */
     uint64_t done_bytes; /* of all builds since the start; a failed one counts only while it runs */
 } attached_progress;
-/* The first named index that is not built. False: there is none. Worker 0. */
+/* Finds the first named index that is not built. Returns false if there is none. Worker 0. */
 bool attached_find_build(storage *s, attached_progress *ret);

@@ -9,9 +9,9 @@ typedef struct slot {
     uint64_t number;
     char *path;
     attached_file *file; /* NULL: none is open */
-    bool is_found;       /* at startup, and its kind was not declared yet */
+    bool is_found;       /* it was found at startup, and its kind is not declared yet */
     bool is_building;
-    file_work *work; /* of that build; NULL: it cannot be stopped */
+    file_work *work; /* the running build; NULL if it cannot be stopped */
     int64_t retry_at;
 } slot;
 
@@ -32,14 +32,15 @@ typedef struct declared_index {
 struct table_attached {
     pthread_mutex_t lock; /* guards the next two lines */
     vec(declared_index) indexes;
-    uint64_t scanned, scanned_switches; /* entries of one memtable, and which that is */
-    atomic_bool hurried;                /* queries scan SSTables */
-    bool is_declaring; /* files of indexes that are not listed yet are being opened */
+    /* The entries scanned in one memtable, which `scanned_switches` identifies. */
+    uint64_t scanned, scanned_switches;
+    atomic_bool hurried; /* queries scan SSTables */
+    bool is_declaring;   /* files of indexes that are not listed yet are being opened */
 };
 
 struct attached {
     bool is_used;    /* a table has had an index or a file */
-    bool is_running; /* the background task */
+    bool is_running; /* the background task is running */
     co_event changed;
     vec(found_file) found; /* their paths are owned */
     uint64_t built_bytes;  /* of the SSTables whose files the background task has built */
@@ -52,7 +53,7 @@ static inline slots *slots_of(const sstable *of)
 }
 /* On worker 0, or under the lock. `all` may be NULL. */
 slot *slots_find(const slots *all, const attached_kind *kind, uint64_t number);
-/* Adds it if it is missing. */
+/* Returns the slot, which it adds if it is missing. */
 slot *slots_get(storage *s, sstable *of, const attached_kind *kind, uint64_t number);
 /* Takes the reference to f, which may be NULL. */
 void slots_set_file(storage *s, const sstable *of, slot *x, attached_file *f);
@@ -64,7 +65,7 @@ static inline bool slot_has_file_for(const slot *x, const storage_index *index)
     return x && x->file && !x->file->damaged && x->file->definition == index->definition;
 }
 
-/* On worker 0, or under the lock. NULL: the table has no such index. */
+/* Call on worker 0, or under the lock. Returns NULL if the table has no such index. */
 static inline declared_index *attached_find_declared(const storage_table *t,
                                                      const attached_kind *kind, uint64_t number)
 {

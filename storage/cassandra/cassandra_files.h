@@ -7,12 +7,12 @@
 #include "runtime/env.h"
 
 typedef struct cassandra_file {
-    const char *path;                  /* of Data.db */
-    const char *folder;                /* that it lies in */
-    const char *keyspace, *table;      /* by its name or its folders; NULL: these do not say */
-    const char *snapshot;              /* the tag; NULL: it lies in none */
-    char version[3];                   /* "nb"; may be one that cassandra_open refuses */
-    uint64_t bytes;                    /* of Data.db */
+    const char *path;             /* of Data.db */
+    const char *folder;           /* the directory that contains it */
+    const char *keyspace, *table; /* from the file's name or its directories; NULL if unknown */
+    const char *snapshot;         /* the snapshot's tag; NULL if the file is not in a snapshot */
+    char version[3];              /* "nb"; may be one that cassandra_open refuses */
+    uint64_t bytes;               /* of Data.db */
     const struct source_table *source; /* set by cassandra_find_sources; NULL: unknown */
 } cassandra_file;
 

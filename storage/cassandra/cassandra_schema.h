@@ -40,8 +40,8 @@ typedef struct cassandra_extra {
  * statements. Those of a table also set its options and drop its dropped columns. */
 typedef struct cassandra_definition {
     cassandra_object object;
-    const char *keyspace, *name; /* of a keyspace: both */
-    const char *table;           /* of an index or view: its base table; else NULL */
+    const char *keyspace, *name; /* for a keyspace, both hold its name */
+    const char *table;           /* the base table of an index or view; else NULL */
     const cassandra_family *family;
     unsigned n_statements;
     const char **statements; /* CQL; names are qualified */
@@ -56,13 +56,13 @@ typedef struct cassandra_schema {
     cassandra_definition *p; /* each after those that it depends on */
 } cassandra_schema;
 
-/* The users' definitions for what cassandra_find listed: all that schema tables among the files
- * have, and those of the other files and folders. These come from the first that has them: the
- * schema tables of the same data directory and snapshot, the folder's schema.cql, the live schema
- * tables. schema.cql is read as that of the table that the file names. It says nothing of the
- * keyspace, which may then get SimpleStrategy with one replica, and a note. A table without any
- * definition is absent. The files of a view are not to be loaded. Errors: those of cassandra_next.
- */
+/* Reads the user definitions for what cassandra_find listed: every definition in the schema tables
+ * among the files, and the definitions of the other files and folders. Each of the latter comes
+ * from the first of these sources that has it: the schema tables of the same data directory and
+ * snapshot, the folder's schema.cql, the live schema tables. schema.cql is read as the definition
+ * of the table that the file names. It does not define the keyspace, which may then get
+ * SimpleStrategy with one replica, and a note. A table without any definition is omitted. The files
+ * of a view must not be loaded. The errors are those of cassandra_next. */
 int cassandra_schema_read(env *e, const cassandra_files *files, arena *a, cassandra_schema *ret,
                           err_info *err);
 
@@ -70,6 +70,6 @@ int cassandra_schema_read(env *e, const cassandra_files *files, arena *a, cassan
  * schema.cql, or else from the schema tables of its data directory, if these can be read. */
 void cassandra_find_sources(env *e, cassandra_files *files, arena *a);
 
-/* For a snapshot that was copied to a folder of another name: gives it the keyspace and table that
- * its schema.cql names. False: there is none. */
+/* Sets the keyspace and table of a file from its schema.cql, for a snapshot that was copied to a
+ * folder of another name. Returns false if there is no such definition. */
 bool cassandra_name_by_schema(env *e, cassandra_file *f, arena *a);

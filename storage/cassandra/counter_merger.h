@@ -11,11 +11,12 @@
 
 typedef struct counter_merger counter_merger;
 
-/* A copy of a file among the others counts once. Errors come with the first piece. */
+/* Duplicates of a file count only once. Errors are reported with the first piece. */
 counter_merger *counter_merger_open(env *e, const cassandra_file *files, unsigned n,
                                     const table *t);
 counter_merger *counter_merger_close(counter_merger *x); /* NULL is fine; returns NULL */
 void counter_merger_on_refusal(counter_merger *x, refusal_handler handler);
-/* A piece, which may be empty; *ret_last: of its partition. ERR_EOF. */
+/* Returns the next piece, which may be empty, and sets *ret_last if it is the last of its
+ * partition. Returns ERR_EOF at the end. */
 int counter_merger_next(counter_merger *x, arena *a, mutation *ret, bool *ret_last, err_info *err);
 uint64_t counter_merger_bytes(const counter_merger *x); /* of the files, read so far */

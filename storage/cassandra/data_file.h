@@ -26,13 +26,13 @@ typedef struct data_file {
     data_format format;
     compression_kind compression;
     file *data, *chunks; /* chunks: CompressionInfo.db, CRC.db or NULL */
-    uint64_t entries_at; /* where that lists the chunks */
+    uint64_t entries_at; /* the offset of the list of chunks in that file */
     uint64_t n_chunks, next_chunk;
     uint32_t chunk_bytes, raw_from; /* stored chunks of raw_from bytes or more are uncompressed */
     uint64_t file_bytes, content_bytes;
     uint64_t stored_at, stored_end; /* the current chunk in the file */
-    uint64_t content_end;           /* and its end in the content */
-    reader in;                      /* what is left of it */
+    uint64_t content_end;           /* the end of the current chunk in the content */
+    reader in;                      /* the unread part of the current chunk */
     buf stored, plain, joined;
     struct libdeflate_decompressor *deflate;
     err_info error;
@@ -44,15 +44,16 @@ static inline bool data_ok(const data_file *d)
 {
     return d->error.code == 0;
 }
-/* Fails with the current offset, or without one. */
+/* Both record an error. data_fail adds the current offset, and data_refuse does not. */
 void data_fail(data_file *d, int code, const char *format, ...)
     __attribute__((cold, format(printf, 3, 4)));
 void data_refuse(data_file *d, int code, const char *format, ...)
     __attribute__((cold, format(printf, 3, 4)));
-/* Another component, such as "Statistics.db", whole. Null: there is none, or an error. */
+/* Reads all of another component, such as "Statistics.db". Returns null if it does not exist, or
+ * after an error. */
 bytes data_component(data_file *d, const char *name, arena *a);
 
-void data_check_all(data_file *d); /* only the checksums */
+void data_check_all(data_file *d); /* verifies only the checksums */
 void data_seek(data_file *d, uint64_t offset);
 static inline uint64_t data_offset(const data_file *d)
 {

@@ -32,26 +32,26 @@ typedef struct piece {
     bool keep_contexts; /* counters stay as Cassandra wrote them, and cells in the file's order */
     arena *arena;
     mutation *m;
-    size_t size;                             /* about the memory that it takes */
+    size_t size;                             /* the approximate memory size of the mutation */
     uint64_t rows, dropped_cells, key_cells; /* see cassandra_progress */
     buf place, scratch;                      /* the encoded clustering; empty for the static row */
-    bool counted;                            /* the place is among `rows` */
-    row *row;                                /* of the place; NULL until it gets content */
-    arena values_arena; /* the place's values, if the encoding does not give them back */
+    bool counted;                            /* the place has been counted in `rows` */
+    row *row;                                /* the place's row; NULL until it gets content */
+    arena values_arena; /* holds the place's values, if they cannot be decoded from `place` */
     bytes *values;
     unsigned n_values;
-    char cause[CAUSE_MAX]; /* why the place is refused; empty: it is not */
-    bool key_refused;      /* the cause is that of the whole partition */
+    char cause[CAUSE_MAX]; /* why the place is refused; empty if it is not */
+    bool key_refused;      /* the cause applies to the whole partition */
 } piece;
 
 void piece_init(piece *p, data_file *d, const table *t);
 void piece_done(piece *p);
 void piece_begin(piece *p, bytes key, arena *a, mutation *m);
 void piece_end(piece *p);
-/* After piece_begin, in the first piece of a partition. */
+/* Call this after piece_begin, in the first piece of a partition. */
 void piece_begin_partition(piece *p, deletion d);
 
-/* From the numbers in the file; `local_s` and `expiry_s` as wide as the format has them. */
+/* These convert the numbers in the file. `local_s` and `expiry_s` have the format's own width. */
 deletion piece_deletion(piece *p, int64_t timestamp, uint32_t local_s);
 liveness piece_expiring(piece *p, int64_t timestamp, uint32_t ttl_s, uint32_t expiry_s);
 static inline liveness piece_lasting(int64_t timestamp)
@@ -63,9 +63,9 @@ cell piece_dead_cell(deletion d);
 
 /* Where the cells of one of the file's columns go. Times are NO_TIMESTAMP without a drop. */
 typedef struct destination {
-    const column *column; /* NULL: nowhere */
+    const column *column; /* NULL if the cells have no target column */
     int64_t dropped_us;   /* cells up to this timestamp are left out */
-    int64_t hidden_us;    /* the table would not show cells up to this one */
+    int64_t hidden_us;    /* the table would hide cells up to this timestamp */
     bool source_dropped;  /* dropped_us is the source's own, so no visible cell is left out */
     bool names_key;       /* the name is that of a key column, which 2.x keeps but never shows */
 } destination;
@@ -83,7 +83,7 @@ void piece_delete_row(piece *p, deletion d);
 void piece_delete_column(piece *p, destination to, deletion d);
 /* `c.path` is Cassandra's: an element, a map's key, a list's timeuuid or a field's number. */
 void piece_cell(piece *p, destination to, cell c);
-/* A cell of a compact table, by the parts of its Thrift name. Changes the place. */
+/* Adds a cell of a compact table, given the components of its Thrift name. Changes the place. */
 void piece_named_cell(piece *p, const bytes *name, unsigned n, cell c);
 /* Refuses the current place. The first cause counts. */
 void piece_refuse(piece *p, const char *format, ...) __attribute__((cold, format(printf, 2, 3)));

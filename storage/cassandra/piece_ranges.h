@@ -7,8 +7,8 @@
 #include "storage/cassandra/piece.h"
 #include "storage/cassandra/statistics.h"
 
-/* The position CK_BEFORE or CK_AFTER the rows that begin with the values. CK_END: after the row
- * that has only these values, and before the longer ones. */
+/* A position before (CK_BEFORE) or after (CK_AFTER) the rows that begin with the values. CK_END is
+ * after the row that has only these values, and before the longer ones. */
 typedef struct range_bound {
     const bytes *values;
     unsigned n;

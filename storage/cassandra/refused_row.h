@@ -14,7 +14,7 @@ typedef struct refused_row {
     bytes key;
     const bytes *clustering; /* values, which may be invalid; none for the static row */
     unsigned n_clustering;
-    const row *row; /* NULL: the cause describes a deletion */
+    const row *row; /* NULL if the cause describes a deletion */
     const char *cause;
 } refused_row;
 
@@ -22,13 +22,13 @@ typedef struct refusal_handler {
     void (*report)(void *arg, const refused_row *row);
     void *arg;
 } refusal_handler;
-/* For a reader that looks at a file which another one will load. */
+/* Ignores refused rows. It is for a reader that inspects a file which another reader will load. */
 extern const refusal_handler refusals_ignored;
 
-/* A cause; its argument is the name of the column. */
+/* The format string of a cause. Its argument is the name of the column. */
 #define CAUSE_HIDDEN                                                                               \
     "the target table dropped column %s after the value was written, and would hide it; create "   \
     "the table again, which deletes its rows"
 
-/* "k = 1 AND c = 'a'". Invalid values are in hexadecimal. */
+/* Formats the row's key, as in "k = 1 AND c = 'a'". Invalid values are in hexadecimal. */
 const char *refused_row_key(const refused_row *r, arena *a);

@@ -23,17 +23,17 @@ typedef struct record_source {
 int records_read(catalog *c, const cassandra_files *files, const record_source *s, err_info *err);
 
 bytes record_value(const record *r, const char *column);
-/* As CQL shows it, without quotes; `otherwise` for a null. */
+/* Returns the value as CQL shows it, without quotes, or `otherwise` if the value is null. */
 const char *record_text(const record *r, const char *column, const char *otherwise);
 int64_t record_number(const record *r, const char *column, int64_t otherwise);
-/* Of a map; the elements of a list or set are values without names. */
+/* Returns the entries of a map. The elements of a list or set are values without names. */
 options record_items(const record *r, const char *column);
-/* Gives the entry those columns that are named as options. */
+/* Sets the entry's options from the record's columns that have the names of options. */
 void record_options(catalog *c, const record *r, catalog_entry *t);
 
 /* The sources of Cassandra 2.x, in the order in which they are read; the last has no table. */
 extern const record_source old_record_sources[];
-/* What both generations have alike. */
+/* Adds a trigger, function or aggregate as unsupported. It serves both 2.x and later schemas. */
 void record_add_unsupported(catalog *c, const record *r);
-/* NULL: a row of no table, or of one that another source has defined. */
+/* Returns the row's table. Returns NULL if it has none, or if another source has defined it. */
 catalog_entry *record_table(catalog *c, const record *r);

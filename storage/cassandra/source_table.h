@@ -17,7 +17,8 @@ typedef struct source_table {
 
 /* NULL if the entry is NULL, or is not that of a table that could be read. */
 const source_table *source_table_of(catalog *c, const catalog_entry *e);
-/* The time up to which the source hides a column's cells; NO_TIMESTAMP: it never dropped it. */
+/* Returns the time up to which the source hides a column's cells, or NO_TIMESTAMP if the source
+ * never dropped the column. */
 int64_t source_dropped_us(const source_table *s, column_id id);
 bool source_has_column(const source_table *s, bytes name);
 /* Cassandra's schema.cql lacks the user types that only collections use. */

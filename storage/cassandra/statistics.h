@@ -9,7 +9,7 @@
 typedef struct stored_type {
     const type *type;
     bool desc;
-    bool has_date_type; /* which `type` calls timestamp */
+    bool has_date_type; /* it uses DateType, which `type` calls timestamp */
     int size;           /* of values that are written without a length; else -1 */
 } stored_type;
 

@@ -1,6 +1,6 @@
-/* directory.h: directories that are there after a power failure. Blocking calls, any thread. */
+/* directory.h: creates directories that survive a power failure. Blocking calls, any thread. */
 #pragma once
 #include "runtime/env.h"
 
-/* Makes one whose name survives a power failure, as do those above it that were missing. */
+/* Creates a directory and its missing parents, so that their names survive a power failure. */
 int directory_make(env *e, const char *path, err_info *err);

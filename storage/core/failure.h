@@ -1,11 +1,12 @@
-/* failure.h: what a failing disk means for the node: disk_failure_policy.
+/* failure.h: applies disk_failure_policy when the disk fails.
  *
  * Thread: any.
  */
 #pragma once
 #include "storage/core/options.h"
 
-/* An SSTable could not be read or written: the policy acts. */
+/* Applies the policy after an SSTable could not be read or written. */
 void failure_note(storage *s, int code, const err_info *why);
-/* Tells the policy and the caller of it; returns r, also when it is no failure. err may be NULL. */
+/* If r is an error, applies the policy and copies *why to err, which may be NULL. Always returns
+ * r. */
 int failure_report(storage *s, int r, const err_info *why, err_info *err);

@@ -1,4 +1,4 @@
-/* options.h: what a storage is opened with, and what each of its tables wants. */
+/* options.h: the options for opening a storage, and those of each of its tables. */
 #pragma once
 #include "base/uuid.h"
 #include "model/schema/options/table_params.h"
@@ -18,20 +18,20 @@ typedef enum failure_policy {
     POLICY_DIE
 } failure_policy;
 
-/* Copies of the commit log's segments, made and brought back by commands, words separated by blanks
- * (archive.h). Without a command, nothing of the kind. */
+/* Commands that archive and restore commit log segments (archive.h). A command consists of words
+ * separated by spaces. Without a command, that step is disabled. */
 typedef struct archiving {
     const char *archive_command; /* %path, %name */
     const char *restore_command; /* %from, %to */
     const char *const *restore_directories;
     unsigned n_restore_directories;
-    int64_t restore_until;    /* of what is replayed, the greatest timestamp; INT64_MAX or 0: any */
+    int64_t restore_until; /* the greatest timestamp that is replayed; INT64_MAX or 0: no limit */
     int64_t restore_until_us; /* the same moment on the node's clock; 0: none */
     /* Continuous backup, or NULL. Copies the first `size` bytes of a finished segment, after the
      * command has succeeded. Called on worker 0; suspends, and storage_close waits for it. */
     int (*ship)(void *arg, const char *path, uint64_t size, err_info *err);
-    /* With `ship`: whether the oldest of so many waiting bytes are not to be shipped. Called on
-     * worker 0, also while `ship` is suspended; suspends. */
+    /* Used with `ship`. Returns whether to skip shipping the oldest segment, given the number of
+     * bytes that are waiting. Called on worker 0, also while `ship` is suspended; suspends. */
     bool (*gives_up)(void *arg, uint64_t waiting_bytes);
     void *ship_arg;
 } archiving;
@@ -73,14 +73,15 @@ typedef struct storage_options {
     const char *data_dir; /* first data directory */
     const char *commitlog_dir;
     const char *cluster_name; /* kept in the data directory; another name is refused */
-    partitioner partitioner;  /* likewise */
+    partitioner partitioner;  /* also kept there; another partitioner is refused */
     commitlog_sync sync;
     uint32_t sync_period_ms;        /* periodic: how often; batch/group: window */
     uint64_t segment_bytes;         /* a mutation over half of it is ERR_TOO_LARGE */
     uint64_t commitlog_total_bytes; /* flush the oldest when exceeded */
     uint64_t memtable_bytes;        /* global budget, not exceeded */
-    double memtable_cleanup;        /* share of it at which the largest is flushed; 0: default */
-    unsigned flush_writers;         /* flushes at the same time; 0: 1 */
+    /* The fraction of the budget at which the largest memtable is flushed; 0: default. */
+    double memtable_cleanup;
+    unsigned flush_writers; /* the number of concurrent flushes; 0 means 1 */
     uint64_t block_cache_bytes;
     uint64_t hot_rows_bytes; /* for rows that were read by their key (cache/hot_rows.h) */
     /* New SSTables are numbered from the clock's milliseconds at the start, so that a name is not
@@ -91,31 +92,32 @@ typedef struct storage_options {
     uint64_t compaction_bytes, mutation_bytes;
     cache_options caches[CACHES_N];
     const char *saved_caches_dir; /* outlives the storage; NULL: they are not saved */
-    unsigned key_cache_min_files; /* tables with fewer do without the key cache; 0: default */
+    /* Tables with fewer SSTables do not use the key cache; 0: default. */
+    unsigned key_cache_min_files;
     failure_policy disk_failure, commit_failure;
     /* Whatever the policy, a corrupt SSTable does not fail storage_open (files/unopened.h). */
     bool opens_without_corrupt;
-    archiving archiving; /* its texts outlive the storage */
-    /* Table directories carry names (copied into the arena); called with a table id, from any
-     * thread. False, or NULL: unnamed. */
+    archiving archiving; /* its strings must outlive the storage */
+    /* Looks up the keyspace and table name for a table's directory, and copies them into the arena.
+     * Called from any thread. If it is NULL or returns false, the table is unnamed. */
     bool (*name_of)(void *arg, const uuid *table, arena *a, const char **ret_keyspace,
                     const char **ret_table);
     /* The CREATE statements of a table, for its snapshots; NULL: none. Called on worker 0. */
     const char *(*schema_of)(void *arg, const uuid *table, arena *a);
     /* The column types that its new SSTables record; null: unknown. Called from any thread. */
     bytes (*columns_of)(void *arg, const uuid *table, arena *a);
-    void *name_arg;           /* of all three */
-    bool incremental_backups; /* at first: storage_set_backups */
+    void *name_arg;           /* passed to name_of, schema_of and columns_of */
+    bool incremental_backups; /* the initial value; see storage_set_backups */
     bool snapshot_before_compaction;
     bool never_purge_tombstones; /* whatever gc_grace_s a table has */
     /* Called from any thread when a failure policy demands action (stop, die). */
     void (*on_failure)(void *arg, failure_policy policy, const err_info *why);
     void *failure_arg;
-    /* Called on worker 0 before (done: false) and after SSTables are put into a table: rows that no
-     * write brings. May suspend, and be NULL. */
+    /* Called on worker 0 before (`done` is false) and after SSTables are added to a table with rows
+     * that did not arrive as writes. May suspend. May be NULL. */
     void (*on_import)(void *arg, const uuid *table, bool done);
     void *import_arg;
-    /* Called on worker 0 when a compaction has ended well (maintenance.h), and may suspend. May be
+    /* Called on worker 0 when a compaction has succeeded (maintenance.h). May suspend. May be
      * NULL. */
     void (*on_compaction)(void *arg, const struct compaction_event *event);
     void *compaction_arg;
@@ -123,10 +125,11 @@ typedef struct storage_options {
     partition_watch (*watch)(void *arg);
     void *watch_arg;
     uint64_t shard_bytes; /* the size of a shard (files/shards.h); 0: by data and free space */
-    unsigned max_open_sstables; /* that keep a descriptor; 0: all */
-    uint64_t reserve_bytes;     /* of the data disk (flush/space.h); 0: writes may fill it */
+    unsigned max_open_sstables; /* the most SSTables that keep a file descriptor; 0: all */
+    /* Space kept free on the data disk (flush/space.h); 0: writes may fill it. */
+    uint64_t reserve_bytes;
 } storage_options;
-#define RESERVE_AUTO UINT64_MAX /* by the node's data */
+#define RESERVE_AUTO UINT64_MAX /* the reserve depends on the size of the node's data */
 
 /* The order in which writes are refused when the disk is full. */
 typedef enum write_priority {
@@ -136,19 +139,20 @@ typedef enum write_priority {
     PRIORITY_ESSENTIAL /* the node's own state and the schema, which are never refused */
 } write_priority;
 
-/* What a table wants of its SSTables; defaults until set. Thread: worker 0. */
+/* A table's options for its SSTables. The defaults apply until they are set. Thread: worker 0. */
 typedef struct storage_table_options {
     double bloom_fp_chance; /* 0 < p < 1; 1 = no filter */
     int32_t gc_grace_s;
     tombstone_gc tombstone_gc;
-    int32_t flush_period_ms; /* what is older is flushed; 0: only when memory or log want it */
-    bool skip_backups;       /* its flushed files are no incremental backups */
+    /* Older memtables are flushed; 0: flush only to free memory or commit log space. */
+    int32_t flush_period_ms;
+    bool skip_backups; /* its flushed files are not linked as incremental backups */
     write_priority priority;
     compaction_params compaction;
     compression_params compression;
     caching_params caching;
 } storage_table_options;
 storage_table_options storage_table_defaults(void);
-/* The time before which tombstones may be purged, where gc_grace_s alone would allow grace_s.
- * repaired_s: see storage_set_repaired. */
+/* Returns the time before which tombstones may be purged. grace_s is the time that gc_grace_s alone
+ * would allow. For repaired_s, see storage_set_repaired. */
 int64_t storage_gc_before_s(const storage_table_options *o, int64_t grace_s, int64_t repaired_s);

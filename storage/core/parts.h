@@ -1,9 +1,10 @@
 /* parts.h: what a storage consists of.
  *
- * Each part keeps its state to itself: the struct behind a pointer here is declared by the folder
- * that owns it and known to no other. All are handed the storage whole, and ask a part through its
- * header; whose headers a file may include is the order of storage/ (scripts/check-includes). What
- * a lower part has to tell a higher one goes through a function that the higher one gave it.
+ * Each part's state is private: the struct behind a pointer here is declared in the folder that
+ * owns it, and no other folder sees it. Every part receives the whole storage, and calls other
+ * parts through their headers. The layering of storage/ decides which headers a file may include
+ * (scripts/check-includes). A lower part notifies a higher one through a callback that the higher
+ * one has provided.
  *
  * Owner:  open.c makes and frees the parts.
  * Thread: the pointers are set before any other worker sees the storage; only `log` comes later,
@@ -27,7 +28,7 @@ struct storage {
     struct tables *tables;
     struct manifest *manifest;
     struct files *files;
-    struct lru_cache *caches[CACHES_N]; /* of places, and of heads */
+    struct lru_cache *caches[CACHES_N]; /* the key cache and the row cache */
     struct hot_rows *hot_rows;          /* NULL: none */
     struct cache_keeper *keeper;
     struct flushing *flushing;
@@ -36,17 +37,17 @@ struct storage {
     struct compactor *compactor;
     struct attached *attached;
     struct strays *strays;   /* maintenance/import.c */
-    struct restore *restore; /* NULL for files at rest */
+    struct restore *restore; /* NULL when the files are opened offline */
     struct writers *writers;
     struct {
         uint64_t bytes, wanted;
     } spare;                            /* files/spare.c */
-    uint64_t replayed;                  /* mutations, when it was opened */
+    uint64_t replayed;                  /* the mutations that were replayed at startup */
     bool had_damaged_log, has_torn_log; /* losses.h */
     atomic_int purge_holds;             /* storage_hold_purges, for all tables */
 };
 
-/* At the doors of what only worker 0 may call, on a coroutine. */
+/* Asserts, on entry to a function, that it runs on a coroutine of worker 0. */
 static inline void must_be_home(const storage *s)
 {
     must_be(s, STORAGE_MAGIC);

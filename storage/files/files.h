@@ -1,5 +1,5 @@
-/* files.h: what the SSTables of a node share: their numbers, their format, their caches, and the
- * lock under which it changes which of them there are.
+/* files.h: the state that a node's SSTables share: generation numbers, the format, the caches, and
+ * the lock that guards changes to the set of SSTables.
  *
  * Thread: any; the lock is worker 0's.
  */
@@ -7,7 +7,7 @@
 #include "storage/core/parts.h"
 #include "storage/sstable/sstable.h"
 
-/* max_open: the SSTables that keep a descriptor; 0: all. */
+/* max_open is the number of SSTables that may keep a file descriptor; 0 means all. */
 struct files *files_new(uint64_t cache_bytes, unsigned max_open);
 struct files *files_free(struct files *f); /* when no SSTable is open any more; returns NULL */
 
@@ -16,18 +16,19 @@ int co_fn files_open(storage *s, const char *path, uint64_t generation, sstable 
                      err_info *err);
 /* The same for a derived file in the format of an SSTable. */
 int co_fn files_open_derived(storage *s, const char *path, sstable **ret, err_info *err);
-/* The block cache lends up to half of its capacity. False: not that much. */
+/* Borrows memory from the block cache, which lends up to half of its capacity. Returns false if n
+ * more bytes would exceed that. */
 bool files_borrow_memory(struct files *f, size_t n);
 void files_return_memory(struct files *f, size_t n);
-bool files_is_lending_most(const struct files *f); /* of what it can */
+bool files_is_lending_most(const struct files *f); /* whether over 3/4 of that limit is lent */
 /* Whether new files get format 1. See storage_allow_new_format. */
 bool files_are_legacy(const storage *s);
 void files_set_legacy(storage *s, bool legacy);
-/* For a new file; greater than any before. */
+/* Returns the generation for a new file, which is greater than all earlier ones. */
 uint64_t files_next_generation(storage *s);
-/* At start: there is, or was, a file of that number. */
+/* Records at startup that a file has or had this generation, so that it is not reused. */
 void files_skip_generation(storage *s, uint64_t used);
 
-/* While it is held nobody changes the manifest. */
+/* While this lock is held, no other task changes the manifest. */
 void co_fn files_lock(storage *s);
 void files_unlock(storage *s);

@@ -13,9 +13,9 @@
 
 /* Creates the directory and its marker. The caller syncs them. */
 int folder_mark(env *e, const char *path, err_info *err);
-/* Of a dropped table: removes the marker, and the directory unless it holds something else. */
+/* Removes a dropped table's marker, and its directory unless that holds something else. */
 void folder_remove(env *e, const char *path);
 /* The table id at the end of a directory's name. */
 bool folder_table_id(const char *directory, uuid *ret);
-/* Is it <keyspace>/<table>.<index>-<id>? NULL is not. */
+/* Whether the directory has the form <keyspace>/<table>.<index>-<id>. Returns false for NULL. */
 bool folder_is_index(const char *directory);

@@ -1,4 +1,4 @@
-/* hint_segment.h: the bytes of a file of hints, pure.
+/* hint_segment.h: encodes and decodes hint files. Pure functions.
  *
  *   header   "ILHT" | be32 format version | be64 segment number | host id of the node that they are
  *            for (16) | be32 CRC-32 of those
@@ -8,10 +8,10 @@
  *   hint     be64 when its write began, microseconds since 1970 | vint length | mutations, as peers
  *            are sent them
  *
- * Valid: the header, then blocks up to the end of the file. The check of a block knows where it
- * stands, so one found anywhere is a block of this very segment. Where one is not valid, reading
- * goes on at the next that is: a power failure may lose what was not synced, and a disk damage some
- * bytes; what lies behind them is still owed.
+ * A valid file has the header, then blocks up to its end. A block's checksum covers its segment
+ * number and offset, so a valid block found anywhere belongs to this segment. After an invalid
+ * block, reading continues at the next valid one: a power failure may lose unsynced data, and a
+ * disk may damage some bytes, but the hints after them must still be delivered.
  *
  * Errors: ERR_CORRUPT; the caller adds the file's name.
  */
@@ -24,7 +24,8 @@
 enum { HINT_FORMAT = 1, HINT_HEADER = 36, HINT_BLOCK_HEADER = 16 };
 
 void hint_put_header(buf *out, uint64_t segment, const uuid *host);
-/* ERR_CORRUPT: it is not whole, or of another format; *ret_format tells which (0: not whole). */
+/* Returns ERR_CORRUPT if the header is damaged or has another format. *ret_format is the format, or
+ * 0 if the header is damaged. */
 int hint_check_header(bytes file, uint64_t segment, uint32_t *ret_format, err_info *err);
 
 typedef struct hint {
@@ -32,10 +33,11 @@ typedef struct hint {
     bytes mutations;
 } hint;
 void hint_put(buf *out, const hint *h);
-/* Of a content. False: its end, or (r->bad) bytes that are no hint. */
+/* Reads the next hint of a block's content. Returns false at the end, or if the bytes are
+ * malformed, which sets r->bad. */
 bool hint_next(reader *r, hint *ret);
 
-/* Where a block is to stand. */
+/* The position of a block. */
 typedef struct hint_place {
     uint64_t segment, offset;
 } hint_place;
@@ -50,11 +52,11 @@ typedef struct hint_part {
 
 typedef struct hint_block {
     uint64_t offset, end; /* in the file */
-    bytes body;           /* in place */
+    bytes body;           /* points into the part's bytes */
     uint32_t content_size;
 } hint_block;
-/* The first valid block. False: the part has none that is whole; what lies before ret->offset is of
- * no use, and reading goes on there, at least up to ret->end. */
+/* Finds the first valid block. Returns false if the part has no complete one. The caller then
+ * discards the bytes before ret->offset, and reads from there at least up to ret->end. */
 bool hint_find_block(const hint_part *p, hint_block *ret);
-/* In place, or in the arena. */
+/* Returns the block's content, which points into its body or is decompressed into the arena. */
 int hint_content(const hint_block *b, arena *a, bytes *ret, err_info *err);

@@ -1,4 +1,4 @@
-/* manifest_edit.h: the bytes of a change to the manifest (files/manifest.h), pure.
+/* manifest_edit.h: the encoding of changes to the manifest (files/manifest.h). Pure functions.
  *
  *   edit     a tag byte, then
  *            1 identity   vint-prefixed cluster name, u8 partitioner
@@ -9,7 +9,7 @@
  *                         replay
  *            5 drop       table id: its files are gone, nothing of it is replayed any more
  *            6 directory  table id, vint-prefixed path relative to the data directory
- *            7 level      table id, vint generation, vint level (0 until said)
+ *            7 level      table id, vint generation, vint level (0 by default)
  *            8 leaving    table id: it is to be dropped, unless the schema still has it
  *            9 revive     table id: it is neither dropped nor leaving, and has no directory yet
  *
@@ -17,7 +17,7 @@
  * Earlier releases find no such file, and leave the note out when they rewrite the manifest.
  *
  *   note     1 run        generation, the run that the file belongs to
- *            2 arrival    generation, the file's round; until said, the table's when it was added
+ *            2 arrival    generation, the file's round; by default, the table's when it was added
  *            3 round      0, the table's round of repair (maintenance/changes.h)
  *            4 epoch      0, the table's epoch, which any removal of a file resets to 0
  *            5 merge      0, 0: the removals in the rest of this record keep the epoch
@@ -51,10 +51,10 @@ typedef struct manifest_edit {
     uint8_t tag;
     uuid table;
     uint64_t generation;
-    uint64_t value; /* partitioner, size, base, level; of a note */
-    bytes content;  /* cluster name, positions, directory; in place */
+    uint64_t value; /* the partitioner, size, base or level, or the value of a note */
+    bytes content;  /* the cluster name, positions or directory; points into the input */
 } manifest_edit;
-/* The next one; false: there is none that this version knows. */
+/* Reads the next edit. Returns false if there is none, or if this version does not know it. */
 bool manifest_edit_read(reader *r, manifest_edit *ret);
 
 void manifest_edit_identity(buf *b, const char *cluster_name, uint8_t partitioner);

@@ -1,11 +1,12 @@
-/* hint_store.h: what other nodes have missed, kept for each of them until it is delivered.
+/* hint_store.h: stores the writes that other nodes have missed, until they are delivered.
  *
- * Hints wait in memory, up to a limit, until they are flushed: synced at the end of the node's
- * newest file. From there they are read in order, the oldest file first, and a file that is
- * delivered whole is deleted. How far the oldest has been delivered is known in memory only: after
- * a restart it is read from its beginning again, which is harmless, for so are hints.
+ * Hints wait in memory, up to a limit, until a flush appends them to the target node's newest file
+ * and syncs it. They are read in order, the oldest file first, and a file is deleted once all of it
+ * is delivered. The delivery position in the oldest file is kept only in memory. After a restart
+ * that file is read from its beginning again, which is harmless because hints are idempotent.
  *
- * What a full disk does not take stays in memory; the last free space of a disk is never taken.
+ * Hints that do not fit on a full disk stay in memory. The store never uses a disk's last free
+ * space.
  *
  * Owner:   one per node.
  * Thread:  hint_store_add on any; the rest on worker 0.
@@ -18,46 +19,48 @@
 #include "storage/format/hint_segment.h"
 
 typedef struct hint_store hint_store;
-/* What waits in memory: nothing; something; so much that it should be flushed now. */
+/* How many hints wait in memory: none, some, or so many that they should be flushed now. */
 typedef enum hint_pressure { HINTS_NONE_WAIT, HINTS_WAIT, HINTS_PRESS } hint_pressure;
 
 typedef struct hint_store_options {
     const char *dir;       /* outlives the store */
-    uint64_t file_bytes;   /* then the next one begins */
+    uint64_t file_bytes;   /* a new file begins at this size */
     uint64_t host_bytes;   /* for one node at most; 0: no limit */
     uint64_t memory_bytes; /* for all nodes at most */
     bool compress;
-    void (*on_pressure)(void *arg); /* any thread: it has risen */
+    void (*on_pressure)(void *arg); /* called on any thread when the pressure has risen */
     void *pressure_arg;
-    /* Any thread, with pressure_arg: the free space that hints must leave. May be NULL. */
+    /* Returns the disk space that hints must leave free. Called on any thread, with pressure_arg.
+     * May be NULL. */
     uint64_t (*reserve)(void *arg);
 } hint_store_options;
 
 int co_fn hint_store_open(env *e, const hint_store_options *o, hint_store **ret, err_info *err);
 hint_store *hint_store_close(hint_store *s); /* flushes nothing; NULL is fine; returns NULL */
 
-/* Copies the hint; does not suspend. False: there is no room for it. */
+/* Copies the hint; does not suspend. Returns false if there is no space for it. */
 bool hint_store_add(hint_store *s, const uuid *host, const hint *h);
-/* All that was added before is on the disk, or the first error. */
+/* Writes all hints added so far to the disk. Returns 0 or the first error. */
 int co_fn hint_store_flush(hint_store *s, err_info *err);
 hint_pressure hint_store_pressure(hint_store *s); /* any thread */
 
 /* Hints that were flushed together; hint_next reads them. */
 typedef struct hint_batch {
     bytes content;
-    uint64_t segment, begin, end; /* where they stand */
+    uint64_t segment, begin, end; /* their position in the hint files */
 } hint_batch;
-/* The next for a node, in the arena. 1; 0: all are delivered; or an error. A file that cannot be
- * read is left for the next start, and the next call goes on behind it. */
+/* Reads the next batch for a node into the arena. Returns 1 for a batch, 0 if all hints are
+ * delivered, or an error. A file that cannot be read is left for the next start, and the next call
+ * continues with the following file. */
 int co_fn hint_store_next(hint_store *s, const uuid *host, arena *a, hint_batch *ret,
                           err_info *err);
-/* It need not be kept any longer. */
+/* Marks a batch as delivered, so that the store need not keep it. */
 void co_fn hint_store_delivered(hint_store *s, const uuid *host, const hint_batch *b);
-/* Deletes the hints for a node, or (NULL) all. */
+/* Deletes the hints for a node, or for all nodes if host is NULL. */
 void co_fn hint_store_forget(hint_store *s, const uuid *host);
 
-/* Number i of the nodes that something was ever kept for, and what it has on the disk. False: there
- * are no more. Any thread; does not suspend. */
+/* Returns the i-th node for which hints were ever stored, and the size of its hints on disk.
+ * Returns false if there are no more nodes. Any thread; does not suspend. */
 bool hint_store_owes(hint_store *s, size_t i, uuid *ret_host, uint64_t *ret_bytes);
 
 typedef struct hint_owed {
@@ -66,14 +69,15 @@ typedef struct hint_owed {
     uint64_t bytes;
     int64_t oldest_ms, newest_ms; /* when its files were begun */
 } hint_owed;
-/* Every node with files. */
+/* Lists every node that has hint files. */
 unsigned co_fn hint_store_list(hint_store *s, arena *a, const hint_owed **ret);
 
 /* ---- truncations.c: tables whose older hints are void ---- */
-/* Kept in <dir>/TRUNCATED as long as there are hints. When that cannot be written it holds until
- * the next start only. */
+/* Records the time of a truncation, which is kept in <dir>/TRUNCATED as long as there are hints. If
+ * that file cannot be written, the time applies only until the next start. */
 int co_fn hint_store_note_truncated(hint_store *s, const uuid *table, int64_t now_us,
                                     err_info *err);
-/* Forgets that time. The file loses it when the next truncation is noted. */
+/* Forgets the table's truncation time. It is removed from the file when the next truncation is
+ * recorded. */
 void co_fn hint_store_forget_truncation(hint_store *s, const uuid *table);
 int64_t hint_store_truncated_us(const hint_store *s, const uuid *table); /* INT64_MIN: never */

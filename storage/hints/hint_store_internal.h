@@ -6,16 +6,16 @@
 #include "storage/hints/hint_store.h"
 
 typedef struct hint_file {
-    uint64_t segment; /* its number: milliseconds since 1970 when it was begun, or more */
-    uint64_t size;    /* of what is durable */
+    uint64_t segment; /* its creation time in milliseconds since 1970, or a greater number */
+    uint64_t size;    /* the bytes that are durable */
 } hint_file;
 
-/* What one node is owed. */
+/* The hints for one node. */
 typedef struct hint_target {
     uuid host;
-    buf waiting;          /* store->lock */
-    uint64_t disk_bytes;  /* store->lock */
-    vec(hint_file) files; /* store->busy; oldest first */
+    buf waiting;          /* guarded by store->lock */
+    uint64_t disk_bytes;  /* guarded by store->lock */
+    vec(hint_file) files; /* guarded by store->busy; oldest first */
     file *open;           /* the newest, while it is written to */
     uint64_t at;          /* how far the oldest is delivered */
 } hint_target;
@@ -28,7 +28,7 @@ typedef struct truncation_mark {
 struct hint_store {
     env *env;
     hint_store_options o;
-    co_mutex busy; /* one at a time works on the files */
+    co_mutex busy; /* serializes work on the files */
     uint64_t last_segment;
     vec(truncation_mark) truncated;
     pthread_mutex_t lock; /* guards what follows */
@@ -36,17 +36,17 @@ struct hint_store {
     vec(hint_target *) targets; /* grows only */
 };
 
-/* The node's, made when there is none. store->lock is held. */
+/* Returns the node's target, which it creates if there is none. The caller holds store->lock. */
 hint_target *hint_target_get(hint_store *s, const uuid *host);
 
 /* ---- hint_files.c: blocking calls, `busy` held ---- */
-/* Finds those of earlier runs. */
+/* Finds the hint files of earlier runs. */
 int hint_files_load(hint_store *s, err_info *err);
-/* Appends and syncs. After an error nothing of it is there. */
+/* Appends and syncs the hints. After an error, none of them are in the file. */
 int hint_files_append(hint_store *s, hint_target *t, bytes hints, err_info *err);
 int hint_files_read(hint_store *s, hint_target *t, arena *a, hint_batch *ret, err_info *err);
 void hint_files_remove_first(hint_store *s, hint_target *t);
-/* It stays on the disk, for the next start. */
+/* Removes the oldest file from the list, but leaves it on the disk for the next start. */
 void hint_files_leave_first(hint_target *t);
 
 /* ---- truncations.c ---- */

@@ -4,7 +4,7 @@
  * lacks it is scanned. A candidate may have been overwritten or deleted elsewhere, so the caller
  * reads its row.
  *
- * Thread:  a cursor belongs to one worker; the rest runs on worker 0 where nothing else is said.
+ * Thread:  a cursor belongs to one worker; the rest runs on worker 0 unless stated otherwise.
  * Errors:  those of storage_read and request_checkpoint.
  * Format:  docs/internals/formats.md, "Terms file".
  */
@@ -57,10 +57,10 @@ typedef struct index_lookup {
  * to must outlive it. */
 typedef struct index_cursor index_cursor;
 int index_cursor_open(storage *s, const request *rq, const index_lookup *q, index_cursor **ret);
-/* The storage key of the first candidate at or after `from`, a row or a static row; null: there is
- * none. It is valid until the next call. `from` must not decrease from call to call. */
+/* Finds the storage key of the first candidate at or after `from`, a row or a static row. The key
+ * is null if there is none, and is valid until the next call. `from` must not decrease from call to
+ * call. */
 int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key);
-/* Leaves out the candidates before `until` of the SSTables that have no timestamp above this one.
- */
+/* Skips the candidates before `until` in the SSTables that have no timestamp above `timestamp`. */
 int co_fn index_cursor_pass_older(index_cursor *c, bytes until, int64_t timestamp);
 void index_cursor_close(index_cursor *c); /* NULL is fine */

@@ -14,13 +14,13 @@ typedef struct lookup {
     index_lookup q;
     arena scratch;             /* valid until the next lookup_step */
     buf probed;                /* a key for a bloom filter */
-    uint64_t entries, bytes;   /* that were examined: rows, terms and postings */
-    uint64_t memtable_entries; /* that were scanned because the first memtable lacks the index */
+    uint64_t entries, bytes;   /* examined so far: rows, terms and postings */
+    uint64_t memtable_entries; /* entries scanned because the first memtable lacks the index */
 } lookup;
 
 /* Counts an entry, and now and then yields and checks the request's limits. */
 int co_fn lookup_step(lookup *x, size_t bytes);
-/* Whether a term matches. It is known not to be less than the search's first. */
+/* Whether a term matches. The term must not be less than the search's `from`. */
 bool lookup_accepts(lookup *x, bytes term);
 static inline bool lookup_is_past_term(const lookup *x, bytes term)
 {
@@ -32,8 +32,8 @@ static inline bool lookup_is_past_key(const lookup *x, bytes key)
 {
     return x->q.end.p && bytes_cmp(key, x->q.end) >= 0;
 }
-/* 1 if the entry is a row with a matching term that `covering` does not delete, else 0; or an
- * error. */
+/* Returns 1 if the entry is a row with a matching term that `covering` does not delete, 0 if it is
+ * not, or an error. */
 int co_fn lookup_matches(lookup *x, bytes key, bytes value, deletion covering);
 
 /* ---- memtable_source.c ---- */
@@ -44,7 +44,7 @@ void memtable_source_free(memtable_source *s); /* NULL is fine */
 
 /* ---- file_source.c ---- */
 typedef struct file_source file_source;
-/* NULL: its filters show that the SSTable has no candidate. */
+/* Returns NULL if the filters show that the SSTable has no candidate. */
 file_source *co_fn file_source_new(lookup *x, sstable *of);
 /* A scan returns SOURCE_PAUSED now and then, with a lower bound of its candidate, because the other
  * sources may fill the page before it. The next seek continues from there at the earliest. */

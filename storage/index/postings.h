@@ -17,16 +17,16 @@ typedef struct postings {
     const terms_file *file;
     uint32_t segment;
     bool is_open;   /* the segment's lists are in the heap */
-    bool overflows; /* the rows up to `scan_until` are better scanned */
+    bool overflows; /* it is cheaper to scan the rows up to `scan_until` */
     uint64_t scan_until;
-    uint32_t turn_blocks; /* of rows in the scan's next turn */
+    uint32_t turn_blocks; /* the number of blocks of rows in the scan's next turn */
     sstable_iter *it;
     buf key;
     arena arena; /* of the segment */
     vec(struct posting_list *) heap;
 } postings;
 
-/* False: the file's filter and bounds show that no term matches. */
+/* Returns false if the file's filter and bounds show that no term matches. */
 bool co_fn postings_may_exist(lookup *x, const terms_file *f);
 void postings_init(postings *p, lookup *x, const terms_file *f);
 /* The first posting that is not less than `from`, which must not decrease; or NO_POSTING. If it

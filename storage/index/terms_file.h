@@ -45,9 +45,9 @@ typedef struct terms_file {
 
 /* ---- keys ---- */
 void terms_key_begin(buf *out, uint32_t segment, unsigned level, bytes term);
-/* last_posting: of the chunk; NO_POSTING: it is the list's last. */
+/* last_posting is the chunk's last posting, or NO_POSTING for the last chunk of a list. */
 void terms_key_end(buf *out, uint64_t last_posting);
-/* The key without its ending; null: it is malformed. */
+/* Returns the key without its ending, or null if the key is malformed. */
 bytes terms_key_list(bytes key, bool *ret_is_last);
 
 /* ---- postings: each is stored as its difference from the one before, or from 0 ---- */

@@ -9,7 +9,7 @@
  * The file is never synced. After a power failure it holds older records or none, and replay takes
  * only those that continue a segment at its end.
  *
- * Owner:  embeds in a log stream; a zeroed one is closed.
+ * Owner:  embeds in a log stream; a zeroed struct counts as closed.
  * Thread: the stream's worker.
  * Format: storage/format/segment.h; <commitlog>/Buffer-<number>.map
  */
@@ -19,22 +19,23 @@
 
 typedef struct buffer_file {
     file *file;
-    size_t capacity; /* for records; 0: it takes none */
-    size_t used;     /* by records, including those that the segment has already */
+    size_t capacity; /* bytes available for records; 0 if the file accepts none */
+    size_t used;     /* bytes of records, including those that the segment already has */
 } buffer_file;
 
-/* The number is the id of the first segment that it serves, so no name is reused. malloc. */
+/* Returns the path, which the caller frees. The number is the id of the first segment that the file
+ * serves, so no name is reused. */
 char *buffer_file_path(const char *dir, uint64_t number);
 /* Creates a file in place of the one that `b` may have. */
 int buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity, err_info *err);
-/* keep: the file has records that the segment lacks. Otherwise it is deleted. */
+/* Set `keep` if the file has records that the segment lacks. Otherwise the file is deleted. */
 void buffer_file_close(buffer_file *b, env *e, bool keep);
 /* Empties it. The next records belong at this offset of the segment. */
 void buffer_file_reset(buffer_file *b, uint64_t segment, uint64_t offset);
-/* Adds the segment's next records. False: they do not fit, or the file has failed, so the caller
- * must write them to the segment now. The file is then full until it is reset. */
+/* Adds the segment's next records. Returns false if they do not fit or the file has failed; the
+ * caller must then write them to the segment now. The file is then full until it is reset. */
 bool buffer_file_put(buffer_file *b, bytes records);
-/* The segment has all records up to this offset. A full file is reset then. */
+/* Reports that the segment has all records up to this offset. A full file is then reset. */
 void buffer_file_written(buffer_file *b, uint64_t segment, uint64_t offset);
 
 /* ---- the files of an earlier run ---- */

@@ -22,14 +22,16 @@
  * milliseconds. *ret_epoch is not 0. */
 int co_fn storage_begin_round(storage *s, const uuid *table, uint64_t round, uint64_t *ret_epoch,
                               err_info *err);
-/* Makes the table's present rows survive a power failure. is_logged: they are in the commit log. */
+/* Makes the table's current rows survive a power failure. Set is_logged if they are in the commit
+ * log. */
 int co_fn storage_sync_table(storage *s, const uuid *table, bool is_logged, err_info *err);
-/* All ranges of the table were repaired since this time; compaction may mix the earlier rounds. */
+/* Records that all ranges of the table were repaired since this time, so compaction may mix the
+ * earlier rounds. */
 void storage_set_compared(storage *s, const uuid *table, uint64_t at_ms);
 
 /* Whether listing the changes since this round would read most of a large table. */
 bool storage_has_mostly_changed(storage *s, const uuid *table, uint64_t round);
 /* The page is in the request's arena. */
 int co_fn storage_list_changes(storage *s, request *rq, const change_query *q, change_page *ret);
-/* The size of a range (to is null: the ring's end) in the table's SSTables, about. */
+/* Estimates the size of a range in the table's SSTables. A null `to` means the end of the ring. */
 uint64_t co_fn storage_range_bytes(storage *s, const uuid *table, bytes from, bytes to);

@@ -21,8 +21,9 @@ typedef struct table_damage {
     unsigned n_files, n_unopened;
     key_range *ranges; /* where they have lost entries: whole tokens, sorted and disjoint */
     unsigned n_ranges;
-    /* No purgeable tombstone that the open files have lost is newer; NO_TIMESTAMP: they had none.
-     * Live data of the ranges is discarded up to this timestamp, which the caller may change. */
+    /* The newest timestamp that a purgeable tombstone lost from the open files can have, or
+     * NO_TIMESTAMP if they had none. Live data of the ranges is discarded up to this timestamp,
+     * which the caller may change. */
     int64_t discarded_us;
     int64_t newest_us; /* the greatest timestamp in the table's open files */
 } table_damage;
@@ -42,7 +43,7 @@ int storage_check_opened(storage *s, const uuid *table, err_info *err);
  * Without all_files, a file that is missing or has an I/O error fails the call. */
 int co_fn storage_find_damage(storage *s, request *rq, const uuid *table, bool all_files,
                               table_damage *d);
-/* Flushes, and replaces the files. Adds to *sum what the corrupt ones have lost. ERR_CORRUPT: there
- * is more damage than d has. */
+/* Flushes the table and replaces the files. Adds the losses of the corrupt files to *sum. Returns
+ * ERR_CORRUPT if there is more damage than d describes. */
 int co_fn storage_excise(storage *s, const uuid *table, const table_damage *d,
                          storage_scrubbed *sum, err_info *err);

@@ -18,8 +18,8 @@
 enum { ITEM_FILE = 1, ITEM_ENTRIES = 2, ITEM_BLOCKS = 3, ITEM_LAST_KEY = 4 };
 
 typedef struct export_size {
-    uint64_t bytes; /* that windows of the ranges would send, about */
-    bool copyable;  /* false: storage_export serves better, as few blocks could be copied */
+    uint64_t bytes; /* an estimate of what the windows of the ranges would send */
+    bool copyable;  /* false if few blocks could be copied, so storage_export is better */
 } export_size;
 /* May flush the table. */
 int co_fn storage_export_size(storage *s, const export_order *o, export_size *ret, err_info *err);
@@ -28,7 +28,8 @@ typedef struct export_window export_window;
 /* Takes about `size` bytes from the start of the ranges, which it copies. May flush the table. */
 int co_fn export_window_open(storage *s, const export_order *o, uint64_t size, export_window **ret,
                              err_info *err);
-/* The storage key at which the next window begins; null: this one has all the ranges. */
+/* Returns the storage key at which the next window begins, or null if this one has all the
+ * ranges. */
 bytes export_window_end(const export_window *w);
 /* Appends a page of about max_bytes. Returns 1 if more follow, and 0 after the last. */
 int co_fn export_window_read(export_window *w, uint32_t max_bytes, buf *out, err_info *err);

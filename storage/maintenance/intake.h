@@ -1,15 +1,16 @@
 /* intake.h: SSTables made of what another node sends: pages of entries (export.h), or the pages of
  * a window (export_window.h).
  *
- * Pages are written to new files as they come. Publishing makes these a part of the table, all or
- * none, and durable. What was not published leaves nothing behind, whatever ends the node.
+ * Pages are written to new files as they arrive. Publishing adds these files to the table,
+ * atomically and durably. Unpublished data leaves no files behind, however the node stops.
  *
- * What comes is checked: keys ascend, every entry can be read, and every block has its checksum.
+ * The input is validated: keys must ascend, every entry must be readable, and every block must
+ * match its checksum.
  *
  * Owner:   one coroutine.
  * Thread:  worker 0; the work is done on a thread for long work.
  * Errors:  ERR_PROTOCOL: a page fails the checks; ERR_INVALID: the table was dropped; ERR_IO,
- *          ERR_NO_SPACE. After one the unpublished files are gone, and the intake may be used on
+ *          ERR_NO_SPACE. After an error the unpublished files are gone, and the intake can continue
  *          from the last publication.
  * Suspend: functions marked co_fn.
  */

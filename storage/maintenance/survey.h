@@ -29,5 +29,5 @@ typedef struct table_survey {
 
 /* Keys live in the request's arena. */
 void co_fn storage_survey(storage *s, request *rq, const uuid *table, table_survey *ret);
-/* No partition of the table has more bytes. Reads nothing. */
+/* Returns an upper bound for the size in bytes of the table's partitions. Reads nothing. */
 uint64_t storage_partition_bound(storage *s, const uuid *table);

@@ -1,10 +1,10 @@
-/* fragments.h: the value of a large row in a memtable, in a few parts of falling size.
+/* fragments.h: the value of a large row in a memtable, in a few parts; older parts are larger.
  *
- * To merge each change of a large row (an element more in a map) with all of it would take time and
- * memory that grow with the square of what is written. So a change that is small beside the row is
- * kept in front of it. Changes are merged with each other, and with the row once they are half as
- * large, so that all of them together cost little more than what they hold. Readers merge the
- * parts. Rows of less than FRAGMENT_MIN bytes are always whole.
+ * Merging each change of a large row (one more element in a map) into the whole row would take time
+ * and memory quadratic in the amount written. So a change that is small compared with the row is
+ * stored in front of it. Changes are merged with each other, and with the row once they are half
+ * its size, so the total cost is little more than the size of the data. Readers merge the parts.
+ * Rows of less than FRAGMENT_MIN bytes always have one part.
  *
  * Memory: the memtable's arena; a part never changes, so readers of one hold no lock.
  * Errors: ERR_CORRUPT when encoded rows cannot be merged.
@@ -15,14 +15,14 @@
 
 enum { FRAGMENT_MIN = 4096 };
 
-/* Under the stripe's lock. */
+/* The caller holds the stripe's lock. */
 int fragments_put(btree_entry *t, const entry *n, arena *memory, const merge_room *room);
 
 /* What an entry held at one moment. */
 typedef struct fragments {
-    const uint8_t *newest; /* NULL: nothing */
+    const uint8_t *newest; /* NULL if the entry is empty */
     uint32_t size;
-    bool more; /* there are parts behind it */
+    bool more; /* older parts follow the newest */
 } fragments;
 static inline fragments fragments_of(const btree_entry *t)
 {
@@ -33,7 +33,7 @@ static inline bytes fragments_newest(fragments f)
     return bytes_of(f.newest, f.size);
 }
 int fragments_merge_all(fragments f, arena *room, bytes *ret, err_info *err);
-/* The whole value; of several parts it is in the arena. */
+/* Returns the whole value. If it has several parts, they are merged in the arena. */
 static inline int fragments_merge(fragments f, arena *room, bytes *ret, err_info *err)
 {
     *ret = fragments_newest(f);

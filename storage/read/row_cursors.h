@@ -1,6 +1,6 @@
 /* row_cursors.h: keeps SSTable iterators open between reads of single rows in ascending order
  * (read_command.cursors). Neighboring rows share blocks and index pages, which are then looked up
- * once. Such reads bypass the cache of hot rows, which they would only turn over.
+ * once. Such reads bypass the cache of hot rows, because they would only evict its content.
  *
  * Owner:  embeds; begins zeroed; row_cursors_done(). It holds references to its SSTables.
  * Thread: one worker.
@@ -18,8 +18,8 @@ typedef struct row_cursors {
     unsigned next; /* the one to replace */
 } row_cursors;
 
-/* An iterator of the SSTable, to be given back. */
+/* Returns an iterator of the SSTable. The caller returns it with row_cursors_give_back. */
 struct sstable_iter *row_cursors_take(row_cursors *c, struct sstable *of, const arena *a);
-/* Frees the iterator unless it is worth keeping. result: of its last move. */
+/* Frees the iterator unless it is worth keeping. `result` is the result of its last move. */
 void row_cursors_give_back(row_cursors *c, struct sstable *of, struct sstable_iter *it, int result);
 void row_cursors_done(row_cursors *c);

@@ -26,9 +26,11 @@ typedef struct restored_table {
 
 /* Does this start follow a restore? */
 bool storage_was_restored(const storage *s);
-/* The restore_kind bits of a table; 0: it is not affected, or storage_end_restore was called. */
+/* Returns the restore_kind bits of a table, or 0 if the table is not affected or
+ * storage_end_restore was called. */
 unsigned storage_restored(const storage *s, const uuid *table);
-/* Everything that depends on the restored tables is durably scheduled for a rebuild. */
+/* Call this once everything that depends on the restored tables is durably scheduled for a
+ * rebuild. */
 int co_fn storage_end_restore(storage *s, err_info *err);
 
 /* Tables that have rows here, in memory or in files. */
@@ -42,7 +44,8 @@ unsigned storage_tables_with_rows(storage *s, arena *a, const stored_table **ret
 struct restore {
     vec(restored_table) tables;
     bool happened;
-    bool folders, schema; /* this start replaced some directories; those of the schema */
+    /* This start replaced some directories; it replaced those of system_schema. */
+    bool folders, schema;
 };
 int restore_open(storage *s, err_info *err);
 struct restore *restore_free(struct restore *x); /* NULL is fine; returns NULL */

@@ -5,11 +5,12 @@
 #include "storage/snapshot/snapshot.h"
 
 #define SNAPSHOT_DIRECTORY "snapshots"
-#define SNAPSHOT_UNFINISHED ".tmp" /* behind the tag of one in the making */
+#define SNAPSHOT_UNFINISHED ".tmp" /* follows the tag while a snapshot is being created */
 
 bool snapshot_is_unfinished(const char *name);
 int snapshot_check_tag(const char *tag, err_info *err);
-/* When a snapshot expires; 0: never. If the disk fails to read that: when to read it again. */
+/* Returns when a snapshot expires, or 0 if it never does. After a disk error, returns the time at
+ * which to read it again. */
 int64_t snapshot_expiry_ms(env *e, const char *directory);
 #define SNAPSHOT_CREATED "\"created_at\""
 #define SNAPSHOT_EXPIRES "\"expires_at\""
@@ -24,10 +25,10 @@ typedef struct table_space {
 typedef vec(table_space) table_spaces;
 
 struct snapshots {
-    co_mutex lock;                    /* one is made or cleared at a time */
+    co_mutex lock;                    /* serializes creating and clearing snapshots */
     atomic_bool backups;              /* flushed files are linked into backups/ */
     int64_t next_expiry_ms;           /* 0: no snapshot expires */
-    bool expiring;                    /* a coroutine waits for it */
+    bool expiring;                    /* a coroutine is waiting for the next expiry */
     vec(struct table_version *) held; /* snapshot_hold */
     uint64_t changes;
     table_spaces spaces;

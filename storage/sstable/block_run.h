@@ -26,14 +26,14 @@ typedef struct stored_block {
 
 /* Sets r->bad if the bytes are malformed. The run points into them. */
 block_run block_run_decode(reader *r);
-/* Removes the first block from a run whose index is not empty, and verifies its checksum.
- * ERR_CORRUPT. */
+/* Removes the first block from a run whose index is not empty, and verifies its checksum. Returns
+ * ERR_CORRUPT if the block is damaged. */
 int block_run_take(block_run *run, stored_block *ret, err_info *err);
 
 /* The blocks of a file that lie inside a range, without the first and the last one. Those two must
  * be read as entries, so that the new file knows its first and last key. */
 typedef struct inner_blocks {
-    uint32_t next, end; /* block numbers; equal: there are no more */
+    uint32_t next, end; /* block numbers; equal when no blocks are left */
     bool began;
     buf first_key, last_key;
 } inner_blocks;

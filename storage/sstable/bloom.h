@@ -1,6 +1,6 @@
-/* bloom.h: which keys may be in a set: the filter of LevelDB, bit by bit.
+/* bloom.h: a bloom filter that is identical to LevelDB's, bit for bit.
  *
- * A filter is an array of bits and, in one more byte, how many of them each key sets.
+ * A filter is an array of bits, followed by one byte with the number of bits that each key sets.
  *
  * Thread: pure functions.
  */
@@ -11,13 +11,14 @@ uint32_t bloom_hash(bytes key);
 /* Appends the filter of n keys, given by their hashes. */
 void bloom_build(const uint32_t *hashes, size_t n, unsigned bits_per_key, buf *out);
 
-/* One to be asked: its last byte would be one more wait for memory. */
+/* A filter prepared for lookups. It holds the number of probes, because reading that from the
+ * filter's last byte would cost one more cache miss. */
 typedef struct bloom {
     const uint8_t *bits; /* borrowed */
     uint32_t n_bits, probes;
 } bloom;
-/* A filter that makes no sense has every key. */
+/* A malformed filter matches every key. */
 bloom bloom_of(bytes filter);
-/* Sends for the bits that tell of most keys that they are not there. */
+/* Prefetches the bits of the first probes, which rule out most absent keys. */
 void bloom_prefetch(const bloom *b, uint32_t hash);
 bool bloom_may_have(const bloom *b, uint32_t hash);

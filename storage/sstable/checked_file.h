@@ -16,8 +16,8 @@ int checked_file_open(sstable *t, const atomic_bool *stop, checked_file **ret, e
 int checked_file_read(checked_file *c, uint64_t offset, void *p, size_t n, err_info *err);
 checked_file *checked_file_free(checked_file *c); /* NULL is fine; returns NULL */
 
-/* Only the check, of a file that belongs to no table. */
+/* Only verifies the checksums, for a file that belongs to no table. */
 int sstable_check_file(env *e, file *f, const atomic_bool *stop, err_info *err);
-/* After ERR_CORRUPT: reads the SSTable as a compaction would, which logs the damage and makes the
- * file suspect. False: this read found no damage. */
+/* Call this after ERR_CORRUPT. It reads the SSTable as a compaction would, which logs the damage
+ * and marks the file as suspect. Returns false if this read found no damage. */
 bool sstable_confirm_damage(sstable *t, const atomic_bool *stop);

@@ -10,8 +10,8 @@
 typedef struct compressor {
     compression_params params;
     struct libdeflate_compressor *deflate; /* or NULL */
-    unsigned in_vain;                      /* tries in a row that were not worth it */
-    unsigned untried;                      /* so many more are stored without one */
+    unsigned in_vain;                      /* consecutive attempts that did not save enough */
+    unsigned untried;                      /* blocks still to be stored without an attempt */
 } compressor;
 
 /* Deflate and Zstandard are chosen for small files, the others for fast reads. */
@@ -22,11 +22,13 @@ static inline bool compression_is_dense(compression_kind kind)
 
 void compressor_init(compressor *c, const compression_params *p);
 void compressor_done(compressor *c);
-/* Appends the compressed form if that is shorter, and else the bytes as they are. */
+/* Appends the compressed form if it saves enough, and otherwise the bytes as they are. After failed
+ * attempts, some blocks are stored without an attempt. */
 void compressor_put(compressor *c, bytes raw, buf *out);
 /* Fills exactly `length` bytes, or returns false. */
 bool decompress(compression_kind kind, bytes stored, uint8_t *to, size_t length);
 
 enum { CHUNK_CHECK = 4 };
-/* What follows stored bytes. `at` is their offset, so that misplaced bytes fail it too. */
+/* Returns the checksum that follows stored bytes. It covers their offset `at`, so that misplaced
+ * bytes fail the check too. */
 uint32_t chunk_check(uint64_t at, bytes stored);

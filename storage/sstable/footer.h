@@ -8,7 +8,7 @@
 #include "base/buf.h"
 #include "runtime/env.h"
 
-/* n bytes at an offset of the file. May suspend. */
+/* Reads n bytes at an offset of the file. May suspend. */
 typedef int (*chunk_source)(void *arg, uint64_t offset, void *p, size_t n, err_info *err);
 
 /* Format 1 is a LevelDB table: a plain one, which has no such footer, or one in chunks. */
@@ -25,10 +25,10 @@ typedef struct file_footer {
 
 /* Appends the index and the footer, whose index_bytes and index_check follow from the index. */
 void footer_write(const file_footer *f, bytes index, buf *out);
-/* size: of the file. */
+/* `size` is the size of the file. */
 int co_fn footer_read(chunk_source read, void *arg, uint64_t size, file_footer *ret, err_info *err);
 /* Reads and checks the index. The caller frees ret->p. */
 int co_fn footer_read_index(chunk_source read, void *arg, const file_footer *f, bytes *ret,
                             err_info *err);
-/* The error for an index that has the right checksum and makes no sense. */
+/* Returns the error for an index that has the right checksum but is malformed. */
 int footer_bad_index(const file_footer *f, err_info *err);

@@ -24,9 +24,10 @@ typedef struct legacy_builder {
     table_builder table;
     unsigned filter_bits;
     buf key;
-    vec(uint32_t) partitions;   /* hashes, of the filter in the making */
-    vec(legacy_filter) filters; /* the last one's filter is not made yet, while it has partitions */
-    arena room;                 /* of those */
+    vec(uint32_t) partitions; /* the partition hashes for the filter that is being built */
+    /* The last one's filter is not built while `partitions` has hashes. */
+    vec(legacy_filter) filters;
+    arena room; /* holds the bytes of `filters` */
 } legacy_builder;
 
 void legacy_builder_init(legacy_builder *b, const table_layout *layout, buf *out);

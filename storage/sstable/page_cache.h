@@ -15,30 +15,30 @@
 typedef struct page_slot page_slot;
 typedef struct page {
     list link;
-    page_slot *slot; /* NULL: it is not cached, and belongs to its one reader */
-    size_t size;     /* of: */
+    page_slot *slot; /* NULL if the page is not cached, and belongs to its one reader */
+    size_t size;     /* the length of `bytes` */
     uint8_t bytes[];
 } page;
 
-/* Zero is empty. */
+/* A zeroed slot is empty. */
 struct page_slot {
     _Atomic(page *) page;
     atomic_uint pins;
-    atomic_bool used; /* since the clock last passed */
+    atomic_bool used; /* the page was used since the clock hand last passed */
 };
 
 typedef struct page_cache page_cache;
-/* `blocks` may be NULL; its present capacity is the shared budget. Pages may take three quarters of
- * what charges leave of that, and min_bytes in any case. */
+/* `blocks` may be NULL; its current capacity is the shared budget. Pages may take three quarters of
+ * what remains of the budget after page_cache_charge, and min_bytes in any case. */
 page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks);
 page_cache *page_cache_free(page_cache *c); /* NULL is fine; returns NULL */
 uint64_t page_cache_bytes(page_cache *c);   /* of the pages */
 /* Counts memory that cannot be evicted against the shared budget, or returns it (negative). */
 void page_cache_charge(page_cache *c, int64_t bytes);
 
-/* NULL: it is not cached. */
+/* Pins and returns the slot's page. Returns NULL if the page is not cached. */
 page *page_pin(page_slot *s);
-/* For the caller to fill. cached: it is meant for page_cache_put. */
+/* Allocates a page for the caller to fill. Set `cached` if it is meant for page_cache_put. */
 page *page_new(size_t size, bool cached);
 /* Caches a new page unless the slot has one by now. The caller still holds it. */
 void page_cache_put(page_cache *c, page_slot *s, page *p);

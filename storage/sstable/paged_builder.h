@@ -12,7 +12,7 @@
 
 typedef struct table_layout {
     compression_params compression;
-    size_t block_bytes, page_bytes; /* each ends when it has so much */
+    size_t block_bytes, page_bytes; /* a block or page ends when it reaches this size */
     unsigned filter_bits;           /* for each partition; 0: no filter */
 } table_layout;
 
@@ -21,10 +21,10 @@ typedef struct paged_builder {
     compressor compressor;
     buf *out;        /* the file is appended to it; the caller takes from it between calls */
     uint64_t offset; /* where `out` ends in the file */
-    buf last;        /* the key before, or the separator of a copied block */
+    buf last;        /* the previous key, or the separator of a copied block */
     struct {
-        buf entries, wholes; /* wholes: offsets of the entries that depend on none before */
-        unsigned run;        /* entries since the last of those */
+        buf entries, wholes; /* wholes: offsets of the entries that depend on no earlier entry */
+        unsigned run;        /* entries since the last one in `wholes` */
         size_t run_at, pattern_at;
         row_pattern pattern;
         buf separator;
@@ -33,7 +33,7 @@ typedef struct paged_builder {
         uint64_t offset, content_bytes;
         vec(uint32_t) hashes; /* of the partitions that begin in it */
         buf records, separators;
-        bool is_copy; /* its blocks come from another file, as does: */
+        bool is_copy; /* its blocks and `filter` come from another file */
         buf filter;
     } section;
     buf summary; /* of the finished sections */
@@ -43,15 +43,16 @@ typedef struct paged_builder {
 
 void paged_builder_init(paged_builder *b, const table_layout *layout, buf *out);
 void paged_builder_done(paged_builder *b);
-/* Keys ascend. partition_size: of the key's prefix if it begins a partition, else 0. */
+/* Keys must ascend. partition_size is the size of the key's partition prefix if the key begins a
+ * partition, and 0 otherwise. */
 void paged_builder_add(paged_builder *b, bytes key, size_t partition_size, bytes value);
 
-/* A section of blocks from another file. It must have the same compression, and a filter that has
- * the partitions which begin in these blocks. Ends the section before. */
+/* Ends the current section, and begins one of blocks from another file. That file must have the
+ * same compression, and the filter must contain the partitions that begin in these blocks. */
 void paged_builder_begin_copy(paged_builder *b, bytes filter);
-/* Separators ascend. False: the section would be too large. */
+/* Separators must ascend. Returns false if the section would become too large. */
 bool paged_builder_copy_block(paged_builder *b, bytes separator, bytes stored, uint32_t length);
-/* Before the next entry. last_key: of the last copied block. */
+/* Call this before adding the next entry. last_key is the last key of the last copied block. */
 void paged_builder_end_copy(paged_builder *b, bytes last_key);
 
 void paged_builder_finish(paged_builder *b, bytes statistics, bytes columns);

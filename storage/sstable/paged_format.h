@@ -20,9 +20,9 @@ enum {
 /* Format 1 has the first limit, too. A block may have 64 MiB before its last entry. */
 enum { ENTRY_BYTES_MAX = 1 << 30, BLOCK_BYTES_MAX = ENTRY_BYTES_MAX + (65 << 20) };
 
-/* An entry's first byte has how its row is packed (model/row/packed.h) above KEY_BITS bits for its
- * key. Values between the two below are the number of own bytes of a key that has the length and
- * the ending of the one before. */
+/* An entry's first byte holds the packing of its row (model/row/packed.h) above KEY_BITS bits that
+ * describe its key. A value between KEY_PLAIN and KEY_SAME_ENDING is the number of unshared bytes
+ * of a key that has the same length and ending as the previous key. */
 enum { KEY_BITS = 5, KEY_PLAIN = 0, KEY_SAME_ENDING = 31, KEY_ENDING_MAX = 4 };
 
 /* How many of its last bytes a key passes on to the next. Keys of rows end with one constant byte,

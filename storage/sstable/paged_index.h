@@ -5,7 +5,7 @@
  * Owner:   paged_index_free, after every page_hold is released.
  * Thread:  any; a page_hold belongs to one.
  * Errors:  ERR_CORRUPT names the offset, and the caller adds the file; those of `read`.
- * Suspend: whatever may need a page.
+ * Suspend: every function that may need a page.
  */
 #pragma once
 #include "model/schema/options/table_params.h"
@@ -18,7 +18,7 @@ typedef struct page_source {
     page_cache *cache; /* NULL: each reader reads its own pages */
 } page_source;
 
-/* The page that a reader used last. Zero: none. */
+/* The page that a reader used last. A zeroed struct holds none. */
 typedef struct page_hold {
     page *page;
     uint32_t section;
@@ -43,7 +43,8 @@ typedef struct block_facts {
 typedef struct paged_facts {
     compression_kind compression;
     uint32_t blocks;
-    uint64_t filter_bytes, summary_bytes; /* in the file; in memory */
+    /* The filters' size in the file; the summary's in memory. */
+    uint64_t filter_bytes, summary_bytes;
     bytes statistics, columns;
 } paged_facts;
 
@@ -53,16 +54,16 @@ int co_fn paged_index_open(const page_source *from, const file_footer *f, paged_
 paged_index *paged_index_free(paged_index *x); /* NULL is fine; returns NULL */
 const paged_facts *paged_index_facts(const paged_index *x);
 
-/* True, too, if the page cannot be read: the seek that follows reports the error. */
+/* Also returns true if the page cannot be read. The seek that follows reports the error. */
 bool co_fn paged_may_contain(const paged_index *x, bytes partition_prefix);
 void paged_prefetch(const paged_index *x, bytes partition_prefix);
 
 /* These two also set *ret_block on an error, to the first block of the page that failed. */
-/* The last block whose separator is not greater than the key; the number of blocks if there are
- * none. */
+/* Finds the last block whose separator is not greater than the key. If the file has no blocks, the
+ * result is 0, the number of blocks. */
 int co_fn paged_find_block(const paged_index *x, page_hold *h, bytes key, uint32_t *ret_block,
                            err_info *err);
-/* The block at this share (0 to 1) of the keys and values, about. */
+/* Finds the block at approximately this fraction (0 to 1) of the keys and values. */
 int co_fn paged_find_share(const paged_index *x, page_hold *h, double share, uint32_t *ret_block,
                            err_info *err);
 
@@ -70,6 +71,6 @@ int co_fn paged_place(const paged_index *x, page_hold *h, uint32_t block, block_
                       err_info *err);
 int co_fn paged_describe(const paged_index *x, page_hold *h, uint32_t block, block_facts *ret,
                          err_info *err);
-/* Where the block begins, or its section if the page cannot be read. Behind the last: the summary.
- */
+/* Returns the offset of the block, or of its section if the page cannot be read. For a number past
+ * the last block, returns the offset of the summary. */
 uint64_t co_fn paged_locate(const paged_index *x, uint32_t block);

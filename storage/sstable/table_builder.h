@@ -12,7 +12,7 @@ typedef struct table_output {
     void (*end_block)(void *arg); /* after each block of entries, or NULL */
     void *arg;
     bool snappy;
-    size_t block_bytes; /* a block of entries ends when it has so much */
+    size_t block_bytes; /* a block of entries ends when it reaches this size */
 } table_output;
 
 typedef struct table_block {
@@ -23,9 +23,9 @@ typedef struct table_block {
 typedef struct table_builder {
     table_output out;
     table_block data, index;
-    buf last;      /* the key before */
-    buf place;     /* of the last block of entries, when the index does not have it yet */
-    buf separator; /* scratch, like: */
+    buf last;      /* the previous key */
+    buf place;     /* the location of the last block of entries, until it is added to the index */
+    buf separator; /* scratch space, as is `compressed` */
     buf compressed;
     uint64_t offset;
     int failed;

@@ -7,7 +7,7 @@
  *            the first of them lies (vint offset, vint length) | the footer: where those two lie |
  *            magic number
  *
- * Behind each block lie a byte, whether it is compressed, and a checksum of both.
+ * Each block is followed by a byte that shows whether it is compressed, and by a checksum of both.
  */
 #pragma once
 #include "base/buf.h"
@@ -17,7 +17,7 @@ enum { TABLE_RAW = 0, TABLE_SNAPPY = 1 };
 enum { TABLE_TRAILER = 5, TABLE_FOOTER = 48 };
 #define TABLE_MAGIC BYTES_LIT("\x57\xfb\x80\x8b\x24\x75\x47\xdb")
 
-/* Of what was stored of a block, and the byte behind it. */
+/* Returns the checksum of a block's stored bytes and the compression byte that follows them. */
 static inline uint32_t table_check(bytes stored)
 {
     uint32_t crc = hash_crc32c(0, stored);

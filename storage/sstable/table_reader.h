@@ -1,12 +1,14 @@
-/* table_reader.h: which block of an SSTable a key lies in, and the block, in both formats.
+/* table_reader.h: finds and reads the block of an SSTable that holds a key, in both formats.
  *
- * Format 2 has its index in paged_index.h. Of format 1 it keeps for each block where it lies and a
- * key that is not less than its own, and less than those of the next: about 21 bytes.
+ * Format 2 has its index in paged_index.h. For format 1 the reader keeps about 21 bytes for each
+ * block: its offset, and a key that is not less than the block's keys and less than those of the
+ * next block.
  *
- * Owner:   table_reader_free; a block belongs to the cache and to who has got it (block_unref).
+ * Owner:   table_reader_free; the cache and its readers each hold a reference to a block
+ *          (block_unref).
  * Thread:  any; immutable.
  * Errors:  ERR_CORRUPT, and those of `read`.
- * Suspend: whatever reads.
+ * Suspend: every function that reads the file.
  */
 #pragma once
 #include "base/cache/lru_cache.h"
@@ -16,12 +18,12 @@
 typedef struct table_input {
     chunk_source read;
     void *arg;
-    const chunk_file *chunks; /* in place of these, or NULL */
+    const chunk_file *chunks; /* replaces `read` and `arg`, unless it is NULL */
     const paged_index *paged; /* of format 2; else NULL */
     uint64_t size;
-    bool checked;     /* nothing is read that was not checked: checksums need not be */
+    bool checked;     /* the source verifies all that it reads, so block checksums are skipped */
     lru_cache *cache; /* of blocks, or NULL */
-    uint64_t id;      /* of the file there */
+    uint64_t id;      /* identifies the file in the cache */
 } table_input;
 
 /* Entries as they were written; the offsets of those whose key is whole follow them. */
@@ -49,19 +51,22 @@ uint64_t table_reader_bytes(const table_reader *t); /* in memory */
 /* Blocks are numbered from 0 on. */
 uint32_t table_blocks(const table_reader *t);
 bool table_is_paged(const table_reader *t);
-/* Both set *ret on an error, too, to a block that cannot be found.
- * The first >= `key` is in this one or begins the next; table_blocks: there is none. */
+/* On an error, both functions set *ret to a block that cannot be located. table_find_block finds
+ * a block such that the first key >= `key` is in it or begins the next one. A result of
+ * table_blocks() means that there is no such key. */
 int co_fn table_find_block(const table_reader *t, page_hold *h, bytes key, uint32_t *ret,
                            err_info *err);
-/* The one at this share (0 to 1) of the content. */
+/* Finds the block at this fraction (0 to 1) of the content. */
 int co_fn table_find_share(const table_reader *t, page_hold *h, double share, uint32_t *ret,
                            err_info *err);
-/* Before a search in format 1 for a key with this key_head. */
+/* Prefetches the index entry for a search in format 1. `head` is the key_head of the key. */
 void table_prefetch_find(const table_reader *t, uint64_t head);
-/* Where in the file it begins, about; of the number table_blocks, where the last ends. */
+/* Returns the approximate offset of block i in the file. For i = table_blocks(), returns the end of
+ * the last block. */
 uint64_t co_fn table_locate_block(const table_reader *t, uint32_t i);
 
-/* NULL: it is not in the cache, and these two read it. keep: it stays in the cache. */
+/* Returns NULL if the block is not in the cache; table_place_block and table_read_block then read
+ * it. With `keep`, the block that is read stays in the cache. */
 block *table_cached_block(const table_reader *t, uint32_t i);
 int co_fn table_place_block(const table_reader *t, page_hold *h, uint32_t i, block_place *ret,
                             err_info *err);

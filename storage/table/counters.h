@@ -1,9 +1,10 @@
-/* counters.h: what one worker counts of a table's reads and writes. That worker adds, any reads. */
+/* counters.h: one worker's statistics of a table's reads and writes. Only that worker updates them;
+ * any thread may read them. */
 #pragma once
 #include "base/estimated_histogram.h"
 #include "base/tally.h"
 
-/* How often, and how long it took. */
+/* The count and the latency of one kind of operation. */
 typedef struct op_counters {
     tally n, ns;
     estimated_histogram us;

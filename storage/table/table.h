@@ -21,12 +21,12 @@
 
 enum { TABLE_MAGIC = 0x5441424c };
 
-/* What one worker has to do with a table, on cache lines that no other writes to. */
+/* One worker's state for a table, on cache lines that no other worker writes to. */
 typedef struct table_user {
     pthread_mutex_t lock;
-    unsigned readers;                 /* of the table's version, which does not count them */
-    unsigned writers;                 /* to its first memtable, which does not either */
-    unsigned holds;                   /* table_hold; only this worker uses it, without the lock */
+    unsigned readers; /* readers of the table's version; not counted in its references */
+    unsigned writers; /* writers to the first memtable; not counted in its references */
+    unsigned holds;   /* table_hold; only this worker uses it, without the lock */
     table_counters *_Atomic counters; /* NULL: none yet */
     atomic_int has_hot_rows;          /* cache/hot_rows.h */
 } __attribute__((aligned(64))) table_user;
@@ -43,20 +43,21 @@ typedef struct storage_table {
     bool dropped;
     bool directory_saved;         /* in the manifest; worker 0 */
     char *directory;              /* relative to the data directory, NULL until known; worker 0 */
-    _Atomic uint32_t cached_rows; /* of its options, for readers: caching.rows_per_partition, */
-    atomic_bool cached_keys;      /* .keys */
-    atomic_bool has_hot_rows;     /* all users have been told so */
-    memtable *_Atomic taking_writes; /* the first of its version, only to compare with */
-    atomic_int priority;             /* .priority, for writers; essential until they are set */
-    _Atomic int64_t repaired_s;      /* storage_set_repaired */
-    _Atomic int64_t purged_s;        /* see storage_table_stats */
-    atomic_int purge_holds;          /* table_add_purge_holds */
-    uint64_t round;                  /* of repair (maintenance/changes.h); worker 0 */
-    uint64_t compared_ms;            /* storage_set_compared; worker 0 */
-    co_mutex round_lock;             /* held while a round begins */
-    tally switches;                  /* of memtables */
-    uint64_t reads_seen;             /* by table_was_read; worker 0 */
-    bool surveying;                  /* storage_survey is running; worker 0 */
+    _Atomic uint32_t cached_rows; /* options.caching.rows_per_partition, for readers */
+    atomic_bool cached_keys;      /* options.caching.keys, for readers */
+    atomic_bool has_hot_rows;     /* has_hot_rows has been set in all `users` */
+    memtable *_Atomic taking_writes; /* the version's first memtable; only for comparing pointers */
+    /* options.priority, for writers; PRIORITY_ESSENTIAL until the options are set. */
+    atomic_int priority;
+    _Atomic int64_t repaired_s; /* storage_set_repaired */
+    _Atomic int64_t purged_s;   /* see storage_table_stats */
+    atomic_int purge_holds;     /* table_add_purge_holds */
+    uint64_t round;             /* of repair (maintenance/changes.h); worker 0 */
+    uint64_t compared_ms;       /* storage_set_compared; worker 0 */
+    co_mutex round_lock;        /* held while a round begins */
+    tally switches;             /* the number of memtable switches */
+    uint64_t reads_seen;        /* the read count at the last table_was_read; worker 0 */
+    bool surveying;             /* storage_survey is running; worker 0 */
     struct unopened_files *unopened;
     struct table_flushing *flushing;
     struct table_compaction *compaction;
@@ -65,21 +66,22 @@ typedef struct storage_table {
     bool has_declared_indexers, has_graphs;  /* worker 0 */
 } storage_table;
 
-/* What higher parts keep of each table is made with it, on any worker, and freed with it. */
+/* These hooks create and free the state that higher layers keep for each table. It is created with
+ * the table, on any worker, and freed with it. */
 typedef struct table_hooks {
     void (*made)(storage *s, storage_table *t);
     void (*freed)(storage_table *t);
 } table_hooks;
 
-/* budget: of all their memtables. */
+/* `budget` covers the memtables of all tables. */
 struct tables *tables_new(const table_hooks *h, memtable_budget *budget);
-struct tables *tables_free(struct tables *all); /* and the tables; returns NULL */
+struct tables *tables_free(struct tables *all); /* also frees the tables; returns NULL */
 
 storage_table *table_find(storage *s, const uuid *id); /* or NULL */
 /* Creates a missing table; it is empty and refuses writes if its id was dropped. */
 storage_table *table_get(storage *s, const uuid *id);
-/* Walks all: `for (t = NULL; (t = table_next(s, t));)`. Only worker 0 may suspend during a walk,
- * and it must hold the current table meanwhile. */
+/* Iterates over all tables: `for (t = NULL; (t = table_next(s, t));)`. Only worker 0 may suspend
+ * during the loop, and it must hold the current table meanwhile. */
 storage_table *table_next(storage *s, storage_table *t);
 
 /* ---- lifetime ---- */
@@ -108,32 +110,33 @@ static inline void table_release(const held_table *h)
 void tables_free_dropped(storage *s);
 
 /* ---- what one request uses ---- */
-/* All that the table consists of, until table_end_read on the same worker. */
+/* Returns the table's current version, which is valid until table_end_read on the same worker. */
 table_version *table_begin_read(storage_table *t, unsigned worker);
 void table_end_read(storage *s, storage_table *t, unsigned worker, table_version *v);
-/* The memtable that takes writes, until table_end_write by the same; NULL when the table was
- * dropped. A replay has no workers: there it is whoever has that number. */
+/* Returns the active memtable, which is valid until table_end_write on the same worker, or NULL if
+ * the table was dropped. Commit log replay has no workers, so there `worker` is the number of the
+ * replay lane. */
 memtable *table_begin_write(storage_table *t, unsigned worker);
 void table_end_write(storage_table *t, unsigned worker, memtable *m);
-bool table_has_writers(storage_table *t); /* to the first memtable */
-/* That worker's alone. */
+bool table_has_writers(storage_table *t); /* whether the first memtable has writers */
+/* Returns the counters that belong to this worker alone. */
 table_counters *table_counters_of(storage_table *t, unsigned worker);
 
-/* ---- what it consists of ---- */
+/* ---- its memtables and SSTables ---- */
 table_version *table_version_ref(storage_table *t);
 /* The SSTables alone, for long work, which must not keep memtables from being freed. */
 table_version *table_files_ref(storage_table *t);
-/* Worker 0: gives it up on another thread, for removing files that only this version still had
- * takes as long as the disk likes. */
+/* Drops the reference on another thread, because deleting the files that only this version still
+ * had may take a long time. Worker 0. */
 void co_fn table_version_release(storage *s, table_version *v);
-/* Any worker, which does not wait for that. */
+/* Like table_version_release, but for any worker, and does not wait. */
 void table_version_leave(storage *s, table_version *v);
-/* Publishes a version of these in place of the current one. */
+/* Replaces the current version with one made of these parts. */
 void table_set_version(storage_table *t, const version_parts *p);
 /* Puts an empty memtable in front, which takes the writes from now on. */
 void table_push_memtable(storage *s, storage_table *t);
 
-/* ---- what is known of it ---- */
+/* ---- its options and state ---- */
 void table_set_options(storage_table *t, const storage_table_options *o);
 /* Worker 0: the indexes that its memtables keep from now on. */
 void table_set_indexers(storage_table *t, indexer *const *all, unsigned n);
@@ -143,14 +146,15 @@ bool table_is_dropped(storage *s, const uuid *id); /* any thread */
 /* Any worker: adds to purge_holds, and returns its previous value. A table with purge holds is not
  * freed. */
 int table_add_purge_holds(storage *s, const uuid *id, int n);
-/* Takes the path (malloc); saved: the manifest says so already. NULL: it may be named anew. */
+/* Takes ownership of the path, which comes from malloc. Set `saved` if the manifest already has it.
+ * With a NULL path, the directory may be named again. */
 void table_set_directory(storage_table *t, char *path, bool saved);
-/* Since this was asked last? */
+/* Whether the table was read since the last call. */
 bool table_was_read(storage_table *t);
 
 /* ---- for table.c: users.c ---- */
 void table_users_init(storage_table *t, unsigned n);
 void table_users_done(storage_table *t);
-/* Holds every user up. */
+/* Takes the locks of all users, which blocks every worker's access to the table. */
 void table_lock(storage_table *t);
 void table_unlock(storage_table *t);

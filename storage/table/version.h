@@ -1,6 +1,7 @@
 /* version.h: a table's memtables and SSTables at one moment: immutable, refcounted, replaced whole.
  *
- * Whoever reads or writes holds one, and meanwhile neither a memtable is freed nor a file removed.
+ * Every reader and writer holds a version, which keeps its memtables from being freed and its files
+ * from being removed.
  *
  * Thread: any.
  */
@@ -10,7 +11,8 @@
 #include "storage/memtable/memtable.h"
 #include "storage/sstable/sstable.h"
 
-/* The first 8 bytes of the least and greatest key of an SSTable: one look leaves most files out. */
+/* The first 8 bytes of the least and greatest key of an SSTable. Comparing them quickly rules out
+ * most files. */
 typedef struct key_span {
     uint64_t first, last;
 } key_span;
@@ -18,11 +20,11 @@ typedef struct key_span {
 typedef struct table_version {
     atomic_int refs;
     unsigned n_memtables, n_sstables;
-    uint64_t files;       /* a number of the table's own for each set of SSTables it ever had */
-    uint32_t epoch;       /* changes when its rows do, other than by a write */
+    uint64_t files;       /* identifies the set of SSTables among all that the table has had */
+    uint32_t epoch;       /* changes when the table's rows change other than by a write */
     memtable **memtables; /* [0] takes the writes; the last is the oldest */
     sstable **sstables;   /* by greatest timestamp, newest first */
-    key_span *spans;      /* of these */
+    key_span *spans;      /* one for each of `sstables` */
     uint64_t bytes;       /* of the SSTables */
     /* With many SSTables: a view for each value of the first slice_bits bits of a key, which has
      * only the files that span such keys. NULL: there are none. */
@@ -35,7 +37,7 @@ typedef struct version_parts {
     memtable *const *memtables;
     sstable *const *sstables;
     unsigned n_memtables, n_sstables;
-    bool keeps_rows; /* merged, they are exactly those of the version before */
+    bool keeps_rows; /* the merged rows are exactly those of the previous version */
 } version_parts;
 table_version *table_version_new(const version_parts *p);
 void table_version_unref(table_version *v);

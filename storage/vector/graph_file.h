@@ -39,7 +39,7 @@ typedef struct graph_file {
     graph_source source;
     vec(graph_segment) segments;
     uint8_t *footer;
-    _Atomic int64_t searched_us; /* last */
+    _Atomic int64_t searched_us; /* the time of the last search */
 } graph_file;
 
 /* Reads and checks the footer. */

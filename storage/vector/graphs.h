@@ -7,5 +7,5 @@
 
 extern const attached_kind graph_kind;
 
-/* A reference to the SSTable's graph for the index; NULL: it has no sound one. */
+/* Returns a reference to the SSTable's graph for the index, or NULL if it has no intact one. */
 graph_file *graphs_find(const sstable *of, const vector_index *index);

@@ -16,19 +16,22 @@ enum { LINKER_PROBES = 200, LINKER_WIDTHS = 24 };
 
 typedef struct linker {
     graph_segment *segment;
-    uint32_t *order; /* of insertion; one node of each group of twins */
+    uint32_t *order; /* the order of insertion; has one node of each group of twins */
     uint32_t n, inserted;
     uint32_t *copies;  /* [node]: its copy in the lowest upper layer so far; 0: none */
     uint32_t *anchors; /* [node]: another whose edge to it is never removed, plus 1; 0: none */
     walk walk;
     ranking candidates;
     uint32_t n_probes;
-    ranking nearest[LINKER_PROBES]; /* to the last nodes, from the very last, of those inserted */
-    uint32_t misses[LINKER_WIDTHS]; /* of these, by walks of growing width */
+    /* For each of the last nodes, in reverse order: its nearest neighbors among the inserted
+     * nodes. */
+    ranking nearest[LINKER_PROBES];
+    /* How many of those neighbors the walks of each width have missed. */
+    uint32_t misses[LINKER_WIDTHS];
 } linker;
 
 /* The segment has at least one vector, and no other nodes. */
 void linker_init(linker *l, graph_segment *g);
-/* Inserts one node; false: it was the last. */
+/* Inserts one node. Returns false if it was the last. */
 bool linker_step(linker *l);
 void linker_done(linker *l); /* a zeroed one is fine */

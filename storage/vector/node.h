@@ -53,7 +53,8 @@ bytes node_identity(const node_format *f, const graph_node *x);
 
 /* The squared distance, by which edges are chosen. */
 float node_distance(const node_format *f, const graph_node *a, const graph_node *b);
-/* Less is more similar to the query: the squared distance, or the negated dot product. */
+/* Returns the squared distance or the negated dot product. A lower rank means that x is more
+ * similar to the query. */
 float node_rank(const node_format *f, const graph_node *query, const graph_node *x);
 /* An upper bound of the similarity_score of the vector that x stands for. Unless `certain`, it
  * assumes that rounding errors are random, is much tighter, and fails once in 100,000 times. */

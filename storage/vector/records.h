@@ -4,7 +4,7 @@
  * read while the block cache can lend the memory; beyond that, records are read one at a time.
  *
  * Owner:   embeds; records_done frees. The file is borrowed.
- * Thread:  any may read; the other functions need the array alone.
+ * Thread:  any thread may read; the other functions need exclusive access.
  * Errors:  ERR_CORRUPT, ERR_IO.
  * Suspend: records_get of an array in a file.
  */
@@ -32,7 +32,7 @@ void records_attach(records *a, uint32_t n, file *f, uint64_t offset, struct fil
 void records_free_pages(records *a);
 void records_done(records *a);
 
-/* i < n. NULL: its page is not in memory. */
+/* Returns record i, or NULL if its page is not in memory. Requires i < n. */
 static inline void *records_at(const records *a, uint32_t i)
 {
     uint8_t *page = atomic_load_explicit(&a->pages[i >> a->page_shift], memory_order_acquire);
@@ -41,7 +41,8 @@ static inline void *records_at(const records *a, uint32_t i)
 
 int co_fn records_load(const records *a, uint32_t i, void *spare, const void **ret, err_info *err);
 
-/* Any i. The record lies in a page, or in `spare`, which has room for one. */
+/* Gets record i, which need not be in range. The record is in a page, or in `spare`, which must
+ * have space for one record. */
 static inline int co_fn records_get(const records *a, uint32_t i, void *spare, const void **ret,
                                     err_info *err)
 {

@@ -14,8 +14,8 @@
 #include "runtime/request.h"
 #include "storage/core/options.h"
 
-/* On a regular or static column of the type vector<float, dimension>. Values of another length, and
- * those that similarity_accepts refuses, are never found. */
+/* An index on a regular or static column of the type vector<float, dimension>. Values of another
+ * length, and those that similarity_accepts refuses, are never found. */
 typedef struct vector_index {
     column_id column;
     uint32_t dimension;
@@ -33,9 +33,9 @@ int co_fn storage_rebuild_vector_graphs(storage *s, const uuid *table, column_id
 typedef struct vector_query {
     uuid table;
     vector_index index;
-    const float *vector; /* that similarity_accepts */
+    const float *vector; /* must pass similarity_accepts */
     uint32_t count;      /* rows wanted, at least 1 */
-    /* Of storage keys, sorted and disjoint. A bound may lie inside a partition. */
+    /* Ranges of storage keys, sorted and disjoint. A bound may lie inside a partition. */
     const key_range *ranges;
     unsigned n_ranges;
     /* Called once for each candidate, the most promising first, with the storage key of a row or

@@ -22,5 +22,5 @@ typedef struct vector_scan {
 void vector_scan_init(vector_scan *v, partitioner p, const vector_index *index);
 void vector_scan_done(vector_scan *v);
 int co_fn vector_scan_seek(vector_scan *v, bytes key, err_info *err);
-/* To the next entry, whether it has a vector or not. */
+/* Moves to the next entry, whether it has a vector or not. */
 int co_fn vector_scan_next(vector_scan *v, err_info *err);

@@ -19,7 +19,8 @@ enum { LAYER_RATIO = 16, LAYERS_MAX = 9 };
 typedef struct graph_segment {
     node_format format;
     uint32_t vectors; /* nodes of the bottom layer */
-    uint32_t width;   /* at which a walk finds the 10 best nodes for queries like its vectors */
+    /* The width at which a walk finds the 10 best nodes for queries like the segment's vectors. */
+    uint32_t width;
     records nodes;
     records keys;              /* graph_file.h */
     bytes first_key, last_key; /* of a segment in a file */

@@ -1,8 +1,8 @@
-/* cli.h: the session: where it is connected, what it uses, running statements.
+/* cli.h: a shell session: its connection, its current keyspace, and statement execution.
  *
  * Owner:  embeds; cli_done(). What run_...() functions make lives in the statement's arena.
  * Thread: one.
- * Errors: every statement either runs or has one sentence; who called decides where to show it.
+ * Errors: a statement either succeeds or returns one error message, which the caller displays.
  */
 #pragma once
 #include "base/map.h"
@@ -13,15 +13,15 @@ typedef struct cli {
     client client;
     client_options to;
     const char *keyspace;        /* in use; NULL: none */
-    int32_t level;               /* consistency, as Thrift counts them */
+    int32_t level;               /* the consistency level, in Thrift's numbering */
     const thrift_ks_def *schema; /* of the keyspace in use; NULL: not read yet */
     arena schema_arena;
     map assumptions; /* assume.h */
-    bool assumed;    /* something that is not in its file */
+    bool assumed;    /* there are assumptions that are not saved yet */
     arena kept;      /* for the whole session */
     arena arena;     /* of the statement */
-    buf out;         /* what it says */
-    bool connected;  /* once: a connection that was lost is made again */
+    buf out;         /* the pending output */
+    bool connected;  /* a connection was made, so a lost one is reopened */
     bool quiet, quit;
 } cli;
 
@@ -30,18 +30,18 @@ void cli_done(cli *c);
 /* Connects to c->to and prints the cluster name. */
 int cli_connect(cli *c, err_info *e);
 int cli_run(cli *c, bytes text, err_info *e);
-/* What was said so far goes to stdout. */
+/* Writes the pending output to stdout. */
 void cli_flush(cli *c);
 
 /* ---- for the files of this folder ---- */
-/* As client_call(), in this arena or in that of the statement. */
+/* Like client_call(). cli_call_in uses the given arena, and cli_call the statement's. */
 const void *cli_call_in(cli *c, arena *a, enum thrift_method method, const void *args, err_info *e);
 const void *cli_call(cli *c, enum thrift_method method, const void *args, err_info *e);
-/* Rows of a query in CQL 3; NULL: *e tells why there are none. */
+/* Runs a CQL 3 query and returns its rows. Returns NULL and sets *e on failure. */
 const thrift_list_cql_row *cli_query(cli *c, arena *a, const char *text, err_info *e);
 int cli_log_in(cli *c, err_info *e); /* as c->to.user */
 int cli_use(cli *c, bytes keyspace, err_info *e);
 /* A notice for the user, on stderr. */
 void cli_notice(cli *c, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-/* "Elapsed time: ..." since then. */
+/* Prints "Elapsed time: ..." for the time from since_us until now. */
 void cli_elapsed(cli *c, int64_t since_us);

@@ -1,8 +1,8 @@
-/* command.h: the commands of the old shell, in one list. */
+/* command.h: the commands of cassandra-cli, in one list. */
 #pragma once
 
-/* X(name, words, what follows them: a function of parse.c, what runs it: one of run.h)
- * Of two whose first words are the same, the longer one stands first. */
+/* X(name, words, the function of parse.c that parses the rest, the function of run.h that runs it)
+ * If two commands begin with the same words, the longer one comes first. */
 #define COMMANDS(X)                                                                                \
     X(ASSUME, "assume", assumption, run_assume)                                                    \
     X(CONNECT, "connect", host, run_connect)                                                       \

@@ -1,8 +1,9 @@
-/* composite.h: names of several parts as text, "a:12:x\:y".
+/* composite.h: composite names as text, such as "a:12:x\:y".
  *
- * ':' divides the parts, "\:" is a ':' of one; "!" in the place of the next part marks an end that
- * comes behind all that begins so. Parts of a DynamicCompositeType name their type first:
- * "u@text:LongType@5", by alias or class. A part that ends in '\' or '!' has one more '!'.
+ * ':' separates the components, and "\:" is a literal ':'. "!" in place of the next component marks
+ * a bound that sorts after all names with this prefix. Components of a DynamicCompositeType begin
+ * with their type, by alias or class: "u@text:LongType@5". A component that ends in '\' or '!' gets
+ * one more '!'.
  */
 #pragma once
 #include "model/type/type.h"

@@ -1,4 +1,4 @@
-/* run.h: what runs each command; see command.h. */
+/* run.h: the functions that run the commands; see command.h. */
 #pragma once
 #include "tools/cli/cli.h"
 

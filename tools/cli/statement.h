@@ -1,4 +1,4 @@
-/* statement.h: a statement of the old shell as a small tree.
+/* statement.h: the syntax tree of a cassandra-cli statement.
  *
  * Owner:  the arena it was read into; parts are slices of the text.
  * Thread: any; pure.
@@ -15,12 +15,12 @@ typedef struct term {
     bytes text;
 } term;
 
-/* What stands behind `attribute =`. */
+/* The value that follows `attribute =`. */
 typedef struct tree tree;
 typedef struct tree_pair tree_pair;
 struct tree {
     enum { TREE_TEXT, TREE_PAIRS, TREE_LIST } kind;
-    bytes text;             /* also of the others: as it was written */
+    bytes text;             /* the source text, for every kind */
     uint32_t n;             /* pairs or items */
     const tree_pair *pairs; /* {name : value, ...} */
     const tree *items;      /* [{...}, ...] */
@@ -41,9 +41,9 @@ enum { PATH_MAX_TERMS = 3 };
 typedef struct statement {
     command command;
     bytes name; /* of the keyspace or column family, the host, the topic; null: none */
-    bytes what; /* assume: of what; drop index: the column */
-    bytes type; /* behind `as` */
-    term value; /* set */
+    bytes what; /* assume: which type is assumed; drop index: the column */
+    bytes type; /* the type that follows `as` */
+    term value; /* the value of `set` */
     unsigned n_path;
     term path[PATH_MAX_TERMS]; /* [key][column], [key][super column][column] */
     uint32_t n_attributes, n_conditions;
@@ -51,14 +51,15 @@ typedef struct statement {
     const condition *conditions;
     bytes from, to;         /* list: the range of keys; null: open */
     int32_t limit, columns; /* -1: none given */
-    int32_t ttl;            /* likewise */
+    int32_t ttl;            /* -1: none given */
     bool reversed;
     int64_t by;           /* incr, decr */
     bytes user, password; /* null: none */
     int32_t port;
 } statement;
 
-/* text: without its `;`. */
+/* `text` does not include the final `;`. */
 int statement_parse(bytes text, arena *a, statement *ret, err_info *e);
-/* The first command from *at on whose words begin so, in any case; *at moves behind it. */
+/* Finds the first command from *at on whose words begin with `words`, ignoring case, and advances
+ * *at past it. */
 bool command_next(bytes words, command *at, command *ret);

@@ -1,8 +1,8 @@
-/* word.h: the old shell's language as words, and a stream of it cut into statements.
+/* word.h: splits the input of cassandra-cli into words and statements.
  *
- * Words are names and numbers, 'strings' with \ before what would end them, and signs of one
- * character; comments (-- to the line's end, slash-star) lie between them. A statement ends with
- * `;` outside of strings and comments; `?` alone is one, too.
+ * Words are names, numbers, 'strings' with backslash escapes, and single-character symbols.
+ * Comments (-- to the end of the line, or slash-star) may appear between words. A statement ends
+ * with `;` outside of strings and comments; `?` alone is a statement too.
  *
  * Owner:  words are slices of the text.
  * Thread: any; pure.
@@ -16,7 +16,7 @@ typedef enum word_kind {
     WORD_NAME,   /* letters, digits, _, - and all above ASCII: numbers are names, too */
     WORD_STRING, /* with its quotes, straight or curved */
     WORD_SIGN,
-    WORD_OPEN, /* a string or comment whose end is not there */
+    WORD_OPEN, /* an unterminated string or comment */
 } word_kind;
 
 typedef struct word {
@@ -24,19 +24,19 @@ typedef struct word {
     bytes text;
 } word;
 
-/* The word at *at or behind it; *at moves to its end. */
+/* Returns the word at or after *at, and advances *at to its end. */
 word word_next(bytes text, size_t *at);
-/* Is it this one, in any case? */
+/* Whether the word equals the text, ignoring case. */
 bool word_is(word w, const char *text);
-/* What a word means: without quotes, \n and \u00e4 resolved. */
+/* Returns the word without quotes, and with escapes such as \n and \u00e4 resolved. */
 bytes word_value(arena *a, word w);
 
 /* A stream of statements. Owner: embeds; script_done(). Statements are valid until more is fed. */
 typedef struct script {
     buf text;
-    size_t from, at; /* the statement begun, and what of it was looked at */
+    size_t from, at; /* the start of the current statement, and how far it was scanned */
     unsigned line;   /* newlines before `from` */
-    unsigned words;  /* of the statement begun */
+    unsigned words;  /* words in the current statement so far */
 } script;
 
 typedef struct script_statement {
@@ -46,9 +46,9 @@ typedef struct script_statement {
 
 void script_done(script *s);
 void script_feed(script *s, bytes text);
-/* The next whole statement; false: more text is needed. Empty ones are passed over. */
+/* Gets the next complete statement, skipping empty ones. Returns false if more text is needed. */
 bool script_next(script *s, script_statement *ret);
-/* What was begun and not ended; false when that is nothing. */
+/* Takes the unterminated statement. Returns false if there is none. */
 bool script_rest(script *s, script_statement *ret);
-/* Forgets what was begun. */
+/* Discards the unterminated statement. */
 void script_drop(script *s);

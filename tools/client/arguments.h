@@ -4,8 +4,8 @@
 #include "base/errors.h"
 #include "tools/client/options.h"
 
-/* HOST, HOST:PORT, an IPv6 address, or [ADDRESS]:PORT. It changes and keeps the text. ERR_INVALID.
- */
+/* Parses HOST, HOST:PORT, an IPv6 address, or [ADDRESS]:PORT. It modifies the text and keeps a
+ * pointer to it. Fails with ERR_INVALID. */
 int client_parse_address(client_options *c, char *text, err_info *e);
-/* The password is the file's first line. ERR_INVALID. */
+/* Reads the password from the file's first line. Fails with ERR_INVALID. */
 int client_read_password(client_options *c, const char *path, arena *a, err_info *e);

@@ -65,7 +65,7 @@ int client_query(client *c, bytes text, const client_params *params, client_resu
 int client_prepare(client *c, bytes text, unsigned n_markers, arena *a, native_prepared *ret,
                    err_info *e);
 
-/* The position of the column that has this name; -1: there is none. */
+/* Returns the position of the column with this name, or -1 if there is none. */
 int client_find_column(const native_rows *rows, const char *name);
 /* Null if there is no such row or column. */
 bytes client_value(const native_rows *rows, size_t row, const char *column);

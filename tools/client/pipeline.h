@@ -66,6 +66,6 @@ void pipeline_query(pipeline *p, bytes text, const native_params *params,
                     const pipeline_request *request);
 /* The same for any other request. Its body must not depend on the protocol version. */
 void pipeline_send(pipeline *p, native_opcode opcode, bytes body, const pipeline_request *request);
-/* Handles the responses that have arrived; wait: at least one. An error means that reconnecting
- * failed, and with it every request in flight. */
+/* Handles the responses that have arrived. With `wait`, it waits for at least one. An error means
+ * that reconnecting failed, and with it every request in flight. */
 int pipeline_poll(pipeline *p, bool wait, err_info *e);

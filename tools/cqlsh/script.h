@@ -1,12 +1,12 @@
-/* script.h: statements out of files, pipes and -e.
+/* script.h: runs statements from files, pipes and -e.
  *
- * Whatever the file was saved as: encoding.h. Lines that are no statements but data (COPY ... FROM
- * STDIN) are taken from the same place, behind the line of their statement.
+ * The encoding of a file is detected (encoding.h). Data lines for COPY ... FROM STDIN are read from
+ * the same source, after the line of their statement.
  */
 #pragma once
 #include "tools/cqlsh/shell.h"
 
-/* Everything of fd, to its end. */
+/* Runs all statements from fd, up to its end. */
 void script_run_file(shell *s, int fd, const char *name);
 /* The text of -e: its last statement needs no `;`. */
 void script_run_text(shell *s, const char *text);

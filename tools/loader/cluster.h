@@ -12,7 +12,7 @@ typedef struct cluster {
     size_t host; /* index of the one that is connected, or is tried next */
     client_options where;
     client client;
-    char *keyspace; /* that `schema` has */
+    char *keyspace; /* the keyspace that `schema` describes */
     schema *schema;
 } cluster;
 
@@ -24,5 +24,5 @@ int cluster_connect(cluster *c, err_info *err);
 int cluster_request(cluster *c, native_opcode opcode, bytes body, bytes *ret, err_info *err);
 /* A schema with the definitions of this keyspace, if it exists; valid until the next call. */
 int cluster_schema(cluster *c, const char *keyspace, const schema **ret, err_info *err);
-/* After a change of the schema. */
+/* Call this after the schema has changed. */
 void cluster_forget_schema(cluster *c);

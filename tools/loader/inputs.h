@@ -10,7 +10,8 @@ static inline bool input_is_own(const cassandra_file *f)
     return !strcmp(f->version, OWN_VERSION);
 }
 
-/* Sorted by keyspace and table; system keyspaces are among them. c: NULL without hosts. */
+/* Lists the files sorted by keyspace and table, including those of system keyspaces. c is NULL if
+ * no hosts were given. */
 int inputs_find(env *e, const loader_options *o, cluster *c, arena *a, cassandra_files *ret,
                 err_info *err);
 /* How many files from this one on have its keyspace and table, and the same origin. */

@@ -11,7 +11,7 @@ typedef struct meter {
 } meter;
 
 void meter_start(meter *m, bool on, uint64_t total_bytes);
-/* Prints every second on a terminal, else every ten. read_bytes: without the skipped ones. */
+/* Prints every second on a terminal, else every ten. read_bytes excludes the skipped bytes. */
 void meter_update(meter *m, uint64_t read_bytes, uint64_t rows);
-/* Before other output. */
+/* Clears the progress line. Call it before printing other output. */
 void meter_clear(meter *m);

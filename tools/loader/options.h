@@ -25,6 +25,6 @@ typedef struct loader_options {
     config *config; /* of --conf-path */
 } loader_options;
 
-/* 1: the help was printed. Call options_done() after an error too. */
+/* Returns 1 if it printed the help. Call options_done() after an error too. */
 int options_parse(int argc, char **argv, arena *a, loader_options *ret, err_info *err);
 void options_done(loader_options *o);

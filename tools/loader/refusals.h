@@ -13,14 +13,14 @@ typedef struct refusals {
     refused_file file;
     meter *meter;
     const char *path;      /* of the source that is being loaded */
-    uint64_t rows, before; /* all so far; those of earlier sources */
-    err_info error;        /* of writing the file */
+    uint64_t rows, before; /* all refused rows so far, and those of earlier sources */
+    err_info error;        /* the error from writing the file */
 } refusals;
 
 int refusals_open(refusals *r, const char *path, meter *m, err_info *err);
 void refusals_close(refusals *r);
 void refusals_begin_source(refusals *r, const char *path);
-/* An error if the current source must not be read any further. */
+/* Returns an error if the current source must not be read any further. */
 int refusals_status(const refusals *r, err_info *err);
 
 /* The parts of a mutation that are refused one by one: the partition's deletion, the static row,

@@ -1,10 +1,10 @@
-/* client.h: asks a node's management port, through libcurl.
+/* client.h: sends requests to a node's management port, through libcurl.
  *
  * Blocking: one request, one connection. Only connecting has a timeout, because an operation may
  * take hours. Proxies and redirects are never used.
  *
  * Errors: ERR_REFUSED with "Failed to connect to 'h:p': why", which includes a failed login; the
- *         codes of answer_code with the node's own sentence.
+ *         codes of answer_code with the node's own error message.
  */
 #pragma once
 #include <jansson.h>
@@ -23,7 +23,7 @@ typedef struct node_address {
     const char *ca_file; /* NULL: the system's certificates */
 } node_address;
 
-/* path: with its query, encoded. The caller owns *ret, whose strings are printable. */
+/* `path` includes the encoded query. The caller owns *ret, whose strings are printable. */
 int http_ask(const node_address *at, const char *method, const char *path, json_t **ret,
              err_info *err);
 /* Whether the port accepts connections. */
@@ -40,5 +40,6 @@ void query_add(buf *path, const char *name, const char *value);
 void query_add_flag(buf *path, const char *name, bool given);
 /* Appends the arguments "keyspace table...". */
 void query_add_tables(buf *path, const char *const *args, int n_args);
-/* The same for a file on the node. A relative name is made absolute if the file exists here. */
+/* Like query_add, for a file on the node. A relative name is made absolute if the file exists
+ * here. */
 void query_add_file(buf *path, const char *name, const char *file);

@@ -8,6 +8,6 @@
 #pragma once
 #include "tools/nodetool/options.h"
 
-/* From -pwf, -pw or a prompt. *ret is NULL without -u or if the prompt gets no answer; the caller
- * frees it. */
+/* Gets the password from -pwf, -pw or a prompt. *ret is NULL without -u or if the prompt gets no
+ * answer; the caller frees it. */
 int password_get(const nodetool_options *o, char **ret, err_info *err);

@@ -17,8 +17,8 @@ typedef struct leveldb_scan {
     void *arg;
 } leveldb_scan;
 
-/* Visits the entries in order and verifies checksums. Returns LevelDB's error for free(), or NULL.
- */
+/* Visits the entries in order and verifies checksums. Returns NULL on success, or LevelDB's error
+ * message, which the caller frees. */
 char *leveldb_table_scan(const leveldb_scan *scan);
 
 #ifdef __cplusplus

@@ -11,6 +11,7 @@ typedef struct completions {
     buf insert; /* to be inserted at the cursor */
 } completions;
 
-/* Those of `names` that continue `word` (in any case), and what to insert. *ret starts zeroed. */
+/* Finds the names that begin with `word`, ignoring case, and the text to insert. *ret must be
+ * zeroed. */
 void complete_among(const bytes *names, size_t n, bytes word, completions *ret);
 void completions_done(completions *c);

@@ -19,19 +19,20 @@ typedef struct decoder {
     uint64_t line; /* newlines so far */
 } decoder;
 
-/* name: with NULL or any spelling of UTF-8, the first bytes decide. */
+/* If `name` is NULL or any spelling of UTF-8, the first bytes decide the encoding. */
 int decoder_init(decoder *d, const char *name, err_info *e);
 void decoder_done(decoder *d);
-/* Appends the text; end: nothing follows. */
+/* Appends the decoded text. Set `end` if no more input follows. */
 int decoder_feed(decoder *d, bytes in, bool end, buf *out, err_info *e);
 
-/* UTF-8 into another encoding; with a byte-order mark first where that is usual (utf-16), or the
- * name asks for it (utf-8-sig). */
+/* Converts UTF-8 to another encoding. It writes a byte-order mark first where that is usual
+ * (utf-16), or where the name asks for it (utf-8-sig). */
 typedef struct encoder {
     void *conversion; /* NULL: UTF-8 */
-    bool mark;        /* still to be written */
+    bool mark;        /* the byte-order mark is still to be written */
 } encoder;
 int encoder_init(encoder *c, const char *name, err_info *e);
 void encoder_done(encoder *c);
-/* text: whole characters. ERR_INVALID: the encoding does not have them all. */
+/* `text` must consist of whole characters. Returns ERR_INVALID if the encoding lacks one of
+ * them. */
 int encoder_feed(encoder *c, bytes text, buf *out, err_info *e);

@@ -1,5 +1,6 @@
 /* home.h: the shells' files in the user's home directory. */
 #pragma once
 
-/* A path in ~/.cassandra, for free(); creates that directory. NULL: there is no home directory. */
+/* Returns the path of a file in ~/.cassandra, and creates that directory. The caller frees the
+ * path. Returns NULL if there is no home directory. */
 char *home_file(const char *name);

@@ -18,5 +18,5 @@ typedef struct lines {
 
 int lines_init(lines *l, int fd, const char *encoding, err_info *e);
 void lines_done(lines *l);
-/* 1: a line; 0: the end; or a negative err_t. */
+/* Returns 1 for a line, 0 at the end, or a negative err_t. */
 int lines_next(lines *l, bytes *ret, err_info *e);

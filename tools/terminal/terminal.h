@@ -29,11 +29,12 @@ void terminal_block_interrupts(void);              /* from now on */
 /* The options must outlive it. */
 terminal *terminal_open(const terminal_options *o);
 terminal *terminal_close(terminal *t); /* NULL is fine; returns NULL */
-/* A line with its newline: 1; the end: 0; Ctrl-C: -1. */
+/* Reads a line with its newline. Returns 1 for a line, 0 at the end of the input, or -1 on
+ * Ctrl-C. */
 int terminal_read(terminal *t, const char *prompt, buf *line);
-/* The same without editor and history: data, not commands. */
+/* Like terminal_read, but without editing and history. It is for data, not commands. */
 int terminal_read_plain(const char *prompt, buf *line);
-/* A byte: 1; the end: 0; Ctrl-C: -1. */
+/* Reads one byte. Returns 1 for a byte, 0 at the end of the input, or -1 on Ctrl-C. */
 int terminal_read_key(char *ret);
-/* The n lines before the newest, which is the HISTORY command itself. */
+/* Appends the n history lines before the newest, which is the HISTORY command itself. */
 void terminal_put_history(terminal *t, int n, buf *out);

@@ -1,6 +1,6 @@
 /* inflate.h: decompresses a client's zlib data, which may expand to any size.
  *
- * Suspend: inflate_text may.
+ * Suspend: inflate_text may suspend.
  */
 #pragma once
 #include "runtime/request.h"

@@ -7,11 +7,12 @@
 #pragma once
 #include "server/thrift/calls/calls.h"
 
-/* Sets t->masks if the caller gets masked values. ERR_UNAUTHORIZED: they cannot be masked. */
+/* Sets t->masks if the caller gets masked values. Returns ERR_UNAUTHORIZED if the values cannot be
+ * masked. */
 int thrift_find_masks(thrift_context *x, thrift_target *t);
-/* For a target with masks. The masked values live in `a`. */
+/* Masks the values of a result. The target must have masks. The masked values live in `a`. */
 int co_fn thrift_apply_masks(thrift_context *x, const thrift_target *t, arena *a, read_result *r);
-/* ERR_UNAUTHORIZED: the caller may not compare the value of this column. */
+/* Returns ERR_UNAUTHORIZED if the caller may not compare the value of this column. */
 int thrift_check_comparison(thrift_context *x, const thrift_target *t, bytes column_name);
 int thrift_check_comparisons(thrift_context *x, const thrift_target *t,
                              const thrift_list_index_expression *all);

@@ -9,5 +9,6 @@
 /* Declares the needs of a call that has a handler, and passes them to access_check. */
 int co_fn thrift_check_access(thrift_context *x);
 
-/* For CQL 2, too. `keyspace` null: the session's. `table` null: the keyspace itself. */
+/* Adds a required permission; CQL 2 uses this too. A null `keyspace` means the session's keyspace,
+ * and a null `table` means the keyspace itself. */
 int thrift_need(thrift_context *x, needs *all, unsigned mask, bytes keyspace, bytes table);

@@ -22,7 +22,7 @@ typedef struct cell_name {
     bytes element;          /* null: none */
 } cell_name;
 
-/* False: the name is malformed, and ret->name.why says how. */
+/* Returns false if the name is malformed; ret->name.why then gives the reason. */
 bool cell_name_split(const column_layout *v, bytes name, cell_name *ret);
 
 int cell_check_name(const column_layout *v, bytes name, bool bound, err_info *e);
@@ -44,12 +44,12 @@ enum { CELL_STATICS = 0x10 };
 void cell_write(column_writer *w, const thrift_column *c);
 void cell_count(column_writer *w, bytes name, counter_add add);
 void cell_remove(column_writer *w, bytes name, int64_t timestamp);
-/* The slice was checked (cell_check_slice_deletion). */
+/* The slice must have passed cell_check_slice_deletion. */
 void cell_remove_slice(column_writer *w, bytes start, bytes finish, int64_t timestamp);
 
 /* ---- reading ---- */
 /* Whether one of the query's slices contains the sort key. */
 bool column_query_holds(const column_query *q, bytes sort_key);
 bool cell_collect(column_collector *c, const partition *p);
-/* After the last page. */
+/* Call this after the last page. */
 void cell_collect_end(column_collector *c);

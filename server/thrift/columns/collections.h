@@ -8,7 +8,7 @@
 #pragma once
 #include "model/type/type.h"
 
-/* Values that are not collections are unchanged. ERR_INVALID. */
+/* Values that are not collections are unchanged. Returns ERR_INVALID for a malformed value. */
 int collection_from_thrift(const type *t, bytes sent, arena *a, bytes *ret, err_info *e);
 /* Omits what 16 bits cannot represent: longer elements, and those after the first 65535. */
 bytes collection_to_thrift(const type *t, bytes value, arena *a);

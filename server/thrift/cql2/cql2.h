@@ -11,7 +11,7 @@
 typedef struct cql2_run {
     thrift_context *x;
     const cql2_statement *statement;
-    const thrift_list_bytes *values; /* of markers */
+    const thrift_list_bytes *values; /* the values of the bind markers */
     bytes indexed;                   /* DROP INDEX: the column family that has the index */
 } cql2_run;
 
@@ -21,7 +21,8 @@ cql2_fn cql2_select_rows, cql2_write_batch;
 cql2_fn cql2_use, cql2_truncate, cql2_create_keyspace, cql2_drop_keyspace;
 cql2_fn cql2_create_table, cql2_drop_table, cql2_alter_table;
 cql2_fn cql2_create_index, cql2_drop_index;
-/* The column family that has the index which DROP INDEX names. ERR_INVALID: there is none. */
+/* Finds the column family that has the index which DROP INDEX names. Returns ERR_INVALID if there
+ * is none. */
 int cql2_find_indexed(const cql2_run *q, bytes *ret);
 
 /* ---- terms ---- */

@@ -1,7 +1,7 @@
-/* cf_def.h: Thrift's definitions of keyspaces and column families <-> ours.
+/* cf_def.h: converts between Thrift's definitions of keyspaces and column families and Ilion's.
  *
- * Shown are the field values that Cassandra 2.0 shows; of what is given, options that mean nothing
- * here (caches, memtable sizes) are accepted and forgotten, as there.
+ * Descriptions have the field values that Cassandra 2.0 reports. Options that have no meaning here
+ * (caches, memtable sizes) are accepted and ignored, as in Cassandra 2.0.
  *
  * Owner:  results live in the arena and may point into what they were made from.
  * Thread: pure functions. Errors: ERR_INVALID, ERR_CONFIG, ERR_NOT_SUPPORTED (indexes, triggers).
@@ -10,20 +10,22 @@
 #include "model/schema/schema.h"
 #include "proto/thrift/thrift.h"
 
-/* Without an id. before: the table that is changed, or NULL. */
+/* Converts d to a table draft without an id. `before` is the table that is being changed, or
+ * NULL. */
 int cf_def_to_draft(const thrift_cf_def *d, const table *before, arena *a, table_draft *ret,
                     err_info *e);
-/* What d does not say stays as it is in *o. */
+/* Copies the options of d to *o. Options that d does not set keep their values. */
 int cf_def_take_options(const thrift_cf_def *d, arena *a, table_options *o, err_info *e);
-/* A table after a change to d: options that d does not say stay, columns are as d says. ERR_CONFIG
- * when what is stored could not be read then: another comparator, say. */
+/* Builds the draft of table t after a change to d. Options that d does not set keep their values,
+ * and the columns are those of d. Returns ERR_CONFIG if the change would make stored data
+ * unreadable, for example with another comparator. */
 int cf_def_to_change(const thrift_cf_def *d, const table *t, arena *a, table_draft *ret,
                      err_info *e);
-/* A type's class as clients of Thrift know it: that of timestamps has another name since. */
+/* Returns the class name by which Thrift clients know a type: DateType for TimestampType. */
 const char *cf_class_name(const type *t, arena *a);
-/* NULL: Thrift does not see this table. */
+/* Returns NULL if the table is not visible to Thrift. */
 const thrift_cf_def *cf_def_of(const table *t, arena *a);
 
 int ks_def_to_draft(const thrift_ks_def *d, arena *a, keyspace_draft *ret, err_info *e);
-/* NULL: the arena passed its request's memory limit. */
+/* Returns NULL if the arena has exceeded its request's memory limit. */
 thrift_ks_def *ks_def_of(const schema *s, const keyspace *ks, arena *a);

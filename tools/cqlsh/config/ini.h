@@ -1,10 +1,10 @@
-/* ini.h: cqlshrc and credentials: [section], key = value (or key: value), # and ; comments; a line
- * that stands further in than its key goes on with the value. As Python's configparser reads them,
- * except that a comment may also follow a value after a blank.
+/* ini.h: parses cqlshrc and credentials files: [section], key = value (or key: value), and comments
+ * that begin with # or ;. A line that is indented further than its key continues the value. This
+ * matches Python's configparser, except that a comment may also follow a value after a space.
  *
  * Owner:  entries live in the arena.
  * Thread: any; pure.
- * Errors: ERR_INVALID with a sentence that names the line.
+ * Errors: ERR_INVALID with a message that names the line.
  */
 #pragma once
 #include "base/arena.h"
@@ -21,9 +21,9 @@ typedef struct ini {
     ini_entry *entries;
 } ini;
 
-/* text: UTF-8. path: for messages. */
+/* `text` is UTF-8. `path` is used in messages. */
 int ini_parse(bytes text, const char *path, arena *a, ini *ret, err_info *e);
-/* The keys whose values may contain anything, and so have no comment. */
+/* Whether the key's value may contain any character, and so cannot be followed by a comment. */
 bool ini_is_verbatim(const char *key);
-/* The last value of the key; NULL: none. */
+/* Returns the last value of the key, or NULL if it has none. */
 const char *ini_find(const ini *f, const char *section, const char *key);

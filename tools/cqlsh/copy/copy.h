@@ -3,12 +3,13 @@
 #include "tools/cqlsh/copy/options.h"
 #include "tools/cqlsh/copy/target.h"
 
-/* The whole statement. */
+/* Runs a COPY command. `text` is the whole statement. */
 void copy_run(shell *s, bytes text);
 
 /* ---- for the files of this folder ---- */
-/* Tries for MAXATTEMPTS times, with growing pauses: a node that restarts is there again soon. */
+/* Tries to reconnect up to MAXATTEMPTS times, with growing pauses, because a node that restarts is
+ * soon available again. */
 int copy_reconnect(shell *s, const copy_options *o, err_info *e);
-/* a lives as long as the copy. */
+/* The arena `a` must last for the whole COPY. */
 void copy_from(shell *s, const copy_target *t, const copy_options *o, const char *file, arena *a);
 void copy_to(shell *s, const copy_target *t, const copy_options *o, const char *file, arena *a);

@@ -1,5 +1,6 @@
-/* failures.h: rows that could not be imported: told, counted, and kept in a file as they stood, so
- * that they can be mended and copied again by the same statement: below the same header. */
+/* failures.h: reports and counts the rows that could not be imported. It saves them unchanged in a
+ * file, below the same header, so that the user can fix them and import them with the same
+ * statement. */
 #pragma once
 #include "tools/cqlsh/copy/options.h"
 #include "tools/cqlsh/shell.h"
@@ -7,14 +8,14 @@
 typedef struct failures {
     shell *shell;
     const copy_options *options;
-    bytes header; /* of the rows; null: none */
+    bytes header; /* the input's header line; null if there is none */
     uint64_t parsing, inserting;
     FILE *file; /* NULL: nothing has failed yet */
 } failures;
 
-/* attempts: 0: it was not even sent. */
+/* Records a failed row. `attempts` is 0 if the row was never sent. */
 void failures_add(failures *f, bytes raw, uint64_t line, unsigned attempts, const char *why);
-/* More than MAXPARSEERRORS or MAXINSERTERRORS. */
+/* Whether the failures exceed MAXPARSEERRORS or MAXINSERTERRORS. */
 bool failures_exceed(const failures *f);
-/* Closes the file, and tells what is in it. */
+/* Closes the file, and reports how many rows it holds. */
 void failures_end(failures *f);

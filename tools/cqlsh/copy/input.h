@@ -1,8 +1,9 @@
-/* input.h: the rows of all files that COPY FROM names, or of the lines behind it.
+/* input.h: reads the rows of all files that COPY FROM names, or the lines that follow the
+ * statement.
  *
  * Owner:  embeds; input_done().
  * Thread: one.
- * Errors: with a sentence that names the file.
+ * Errors: the message names the file.
  */
 #pragma once
 #include "tools/cqlsh/copy/layout.h"
@@ -16,15 +17,17 @@ typedef struct input {
     csv_reader reader;
     decoder decoder;
     copy_layout layout; /* of the file that is read */
-    char **paths;       /* NULL: the lines behind the statement */
+    char **paths;       /* NULL: read the lines that follow the statement */
     size_t n_paths, n_opened;
     int fd;
-    bool begun, end; /* of that file: rows were taken; its bytes have all come */
+    bool begun, end; /* whether the current file has returned rows, and has been read to its end */
     uint64_t rows, skipped;
 } input;
 
-/* patterns: names and wildcards between commas; NULL: STDIN. The first file is open then. */
+/* Opens the first file. `patterns` has comma-separated names and wildcards, or is NULL for
+ * STDIN. */
 int input_open(input *in, const char *patterns, err_info *e);
 void input_done(input *in);
-/* 1: a row; *ret_new: the first of a file, whose layout may be another. 0: the end. */
+/* Returns 1 for a row, and 0 at the end. Sets *ret_new for the first row of a file, whose layout
+ * may differ from that of the previous file. */
 int input_next(input *in, csv_row *ret, bool *ret_new, err_info *e);

@@ -17,7 +17,7 @@ typedef struct inserter {
     failures *failures;
     bytes statement; /* its text */
     native_prepared prepared;
-    uint32_t n; /* markers and what they stand for */
+    uint32_t n; /* the number of bind markers; `markers` has the column of each */
     const copy_column **markers;
     bool counters;
     int64_t clock_offset_us; /* the node's clock minus our monotonic one; 0: no timestamps */
@@ -29,9 +29,9 @@ typedef struct inserter {
 inserter *inserter_new(shell *s, const copy_target *t, const copy_options *o, arena *a,
                        failures *f);
 void inserter_free(inserter *i);
-/* fields: the columns that are given; NULLs are passed over. */
+/* `fields` has the columns that the input provides. NULL entries are skipped. */
 int inserter_prepare(inserter *i, const copy_column *const *fields, uint32_t n, err_info *e);
-/* Which marker is this column's? n: none. */
+/* Returns the index of the column's bind marker, or i->n if it has none. */
 uint32_t inserter_marker(const inserter *i, const copy_column *c);
 /* The pipeline must not be full. raw: the row as it is in the file. */
 void inserter_send(inserter *i, bytes *values, bytes raw, uint64_t line);

@@ -1,9 +1,9 @@
-/* layout.h: how a file's rows stand: what separates the fields, where the data begins, which field
- * is which column.
+/* layout.h: the layout of an input file: its delimiter, where its data begins, and which field
+ * belongs to which column.
  *
- * What the user has said holds. Else the first rows tell: a line that names columns, perhaps below
- * a title, is the header, and its fields are what it says; a separator is the one that makes rows
- * of the right length.
+ * The user's options take precedence. The rest is inferred from the first rows. A line that names
+ * columns, possibly below a title, is the header and maps fields to columns. The delimiter is the
+ * one that gives rows of the right length.
  *
  * Owner:  fields live in the arena.
  * Thread: any; pure.
@@ -15,14 +15,14 @@
 
 typedef struct copy_layout {
     char delimiter;
-    bool blanks;          /* one stands behind each delimiter */
+    bool blanks;          /* a space follows each delimiter */
     uint32_t skip;        /* rows before the data */
-    uint64_t header_line; /* 0: none names columns */
-    bytes header;         /* that line */
+    uint64_t header_line; /* 0 if no line names columns */
+    bytes header;         /* the text of the header line */
     uint32_t n;
-    const copy_column **fields; /* NULL: of no column, or of SKIPCOLS */
+    const copy_column **fields; /* NULL for a field that has no column, or is in SKIPCOLS */
 } copy_layout;
 
-/* r: with the first rows; end: with all. */
+/* The reader must have been fed the first rows. Set `end` if it has the whole file. */
 int copy_layout_find(const csv_reader *r, bool end, const copy_target *t, const copy_options *o,
                      arena *a, copy_layout *ret, err_info *e);

@@ -1,11 +1,11 @@
-/* meter.h: the line that tells how far a copy is: rows, the rate now, the rate on the whole. */
+/* meter.h: the progress line of COPY: the row count, the current rate and the average rate. */
 #pragma once
 #include <stdio.h>
 
 #include "base/buf.h"
 
 typedef struct meter {
-    FILE *to; /* NULL: say nothing */
+    FILE *to; /* NULL: print nothing */
     const char *rate_file;
     double every_s, started_s, told_s, rate;
     uint64_t rows, told_rows;
@@ -13,7 +13,7 @@ typedef struct meter {
 
 void meter_start(meter *m, FILE *to, double every_s, const char *rate_file);
 void meter_add(meter *m, uint64_t rows);
-/* The last line; how long it took. */
+/* Prints the final line, and returns the elapsed seconds. */
 double meter_end(meter *m);
-/* "2 minutes and 3.456 seconds" */
+/* Appends a duration such as "2 minutes and 3.456 seconds". */
 void meter_put_time(buf *out, double seconds);

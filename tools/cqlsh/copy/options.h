@@ -1,5 +1,6 @@
-/* options.h: what COPY was told: WITH, then the sections of CONFIGFILE or cqlshrc ([copy],
- * [copy-from], [copy:ks.table], [copy-from:ks.table]; the later wins), then the defaults.
+/* options.h: the options of COPY. In order of precedence, they come from WITH, the sections of
+ * CONFIGFILE or cqlshrc ([copy], [copy-from], [copy:ks.table], [copy-from:ks.table]; the later
+ * wins), and the defaults.
  *
  * Owner:  strings live in the arena, the statement or the cqlshrc.
  * Thread: any; pure but for the file.
@@ -10,9 +11,9 @@
 #include "tools/cqlsh/copy/statement.h"
 
 typedef struct copy_options {
-    /* both ways */
-    const char *delimiter, *quote, *escape; /* delimiter NULL: nobody has said */
-    const char *header;                     /* "true", "false"; NULL: nobody has said */
+    /* FROM and TO */
+    const char *delimiter, *quote, *escape; /* delimiter is NULL if it was not specified */
+    const char *header;                     /* "true", "false", or NULL if not specified */
     const char *escape_formulas;            /* "true", "false" */
     const char *null, *time_format, *decimal, *thousands, *truth, *encoding, *rate_file;
     int64_t attempts_max;
@@ -28,5 +29,5 @@ typedef struct copy_options {
 int copy_options_read(const copy_statement *s, const options_shell *shell, arena *a,
                       copy_options *ret, err_info *e);
 int copy_options_dialect(const copy_options *o, csv_dialect *ret, err_info *e);
-/* BOOLSTYLE: false and true. */
+/* Gets the words for false and true from BOOLSTYLE. */
 int copy_options_truth(const copy_options *o, arena *a, const char *ret[2], err_info *e);

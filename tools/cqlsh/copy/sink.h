@@ -19,6 +19,6 @@ typedef struct sink {
 } sink;
 
 int sink_open(sink *s, const copy_options *o, const char *path, err_info *e);
-/* n rows, one after another; ends[i]: behind row i. */
+/* Writes n consecutive rows. ends[i] is the offset in `text` at which row i ends. */
 int sink_put(sink *s, bytes text, const size_t *ends, size_t n, err_info *e);
 int sink_close(sink *s, err_info *e);

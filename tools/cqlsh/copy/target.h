@@ -8,7 +8,7 @@
 
 typedef struct copy_column {
     const char *name;
-    int position; /* in the primary key; -1: not of it */
+    int position; /* in the primary key; -1 for other columns */
     bool partition, counter, is_static;
     bool checked; /* it has constraints */
 } copy_column;
@@ -19,7 +19,7 @@ typedef struct copy_target {
     copy_column *all;
     uint32_t n; /* those that are copied, in their order in the file */
     const copy_column **columns;
-    bool named; /* by the user */
+    bool named; /* the statement lists the columns */
     /* Whether the client's timestamps can order its writes. A transactional table replaces them,
      * and a retry with the same timestamp doubles the elements of a list. */
     bool takes_timestamps;
@@ -27,6 +27,6 @@ typedef struct copy_target {
 
 int copy_target_read(shell *s, const copy_statement *c, arena *a, copy_target *ret, err_info *e);
 const copy_column *copy_target_find(const copy_target *t, bytes name);
-/* The names of columns, as in CQL, between commas. */
+/* Appends the column names in CQL syntax, separated by commas. */
 void copy_put_names(buf *out, const copy_column *const *columns, uint32_t n);
 void copy_put_name(buf *out, const char *name);

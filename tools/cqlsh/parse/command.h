@@ -76,7 +76,7 @@ typedef struct command_line {
 } command_line;
 
 void command_parse(bytes statement, arena *a, command_line *ret);
-/* Does a statement that begins so end with its line? */
+/* Whether a statement that begins with this token ends at the end of its line. */
 bool command_is_own(const lex_token *first);
 const char *command_word(command c);
 const char *command_help(command c);

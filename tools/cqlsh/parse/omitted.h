@@ -7,5 +7,5 @@
 
 /* The table's name, if the text begins with such a comment; else null. */
 bytes omitted_table_name(bytes text);
-/* Appends the CREATE TABLE that the comment holds. False: it holds none. */
+/* Appends the CREATE TABLE that the comment holds. Returns false if it holds none. */
 bool omitted_table_put(buf *out, bytes comment);
