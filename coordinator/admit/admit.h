@@ -1,8 +1,8 @@
 /* admit.h: the first stage of a write, which decides whether it may run at all.
  *
- * It checks sizes, constraints and rate limits before anything is sent. The later stages refuse no
- * write for those. A conditional write or a transaction has its mutations only after it has read,
- * so it is checked in parts.
+ * It checks sizes, constraints and rate limits before anything is sent. The mutations of a
+ * conditional write or a transaction, and the rows of a CDC log, exist only after a read. So the
+ * stage that makes them calls the remaining checks, also before it sends anything.
  *
  * Owner:   one `write_rules` for each worker. Thread: any worker. Suspend: functions marked co_fn.
  * Errors:  ERR_TOO_LARGE; ERR_OVERLOADED after a wait for memory; ERR_INVALID if a constraint is

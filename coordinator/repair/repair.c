@@ -19,6 +19,7 @@ static void add_line(repair_job *j, char *line)
 
 static void job_free(repair_job *j)
 {
+    must(j->all->n_jobs > 0);
     list_remove(&j->link);
     j->all->n_jobs--;
     for (size_t i = 0; i < j->lines.n; i++)
@@ -174,6 +175,7 @@ static repair_step *begin_session_step(repair_job *j)
         const endpoint *e = &j->ring->endpoints[i < s->n_others ? s->others[i] : j->ring->local];
         hosts[i] = arena_printf(&j->arena, "/%s:%u", e->address, e->storage_port);
     }
+    must(j->status.n_sessions < j->sessions.n);
     repair_step *step = &j->status.sessions[j->status.n_sessions++];
     *step = (repair_step){.id = j->session_id,
                           .session = j->session_id,

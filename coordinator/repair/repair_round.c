@@ -1,5 +1,6 @@
 #include "coordinator/repair/repair_round.h"
 
+#include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/repair/repaired.h"
 #include "coordinator/replicas/gather.h"
@@ -157,6 +158,7 @@ void co_fn repair_round_begin(coordinator *c, request *rq, repair_round *x)
     repair_handle_round(c, rq, &q, &own);
     int64_t worked_us = env_mono_us(rq->env) - began_us;
     gather_wait_all(g);
+    must(g->n == s->n_others);
     for (unsigned i = 0; i < s->n_others; i++)
         answers[i] = g->replies[i]->state == REPLY_ANSWERED ? g->replies[i]->body : BYTES_EMPTY;
     answers[s->n_others] = buf_finish(&own, rq->arena);
@@ -169,6 +171,7 @@ static bytes encode_mark(const repair_round *x, unsigned replica, arena *a)
 {
     buf out = {0};
     repair_mark mark = x->mark;
+    must(replica <= x->session->n_others);
     mark.epoch = x->epochs[replica];
     repair_mark_encode(&mark, &out);
     return encode_ranges(x, &out, a);

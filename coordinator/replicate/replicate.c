@@ -1,5 +1,6 @@
 #include "coordinator/replicate/replicate.h"
 
+#include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints.h"
 #include "coordinator/replicas/gather.h"
@@ -70,6 +71,7 @@ static write_share *share_out(outgoing *x)
 static bytes share_encode(outgoing *x, const write_share *s)
 {
     buf out = {0};
+    must(s->n > 0 && s->at == s->n);
     if (s->n == x->w->n && x->whole.p)
         return x->whole;
     mutations_encode(s->mutations, s->n, &out);
@@ -105,6 +107,7 @@ static bool send_far(outgoing *x, const write_share *shares, uint16_t to)
 
 static void send_one(outgoing *x, const write_share *s, uint16_t to)
 {
+    must(!x->reply_of[to]); /* a second answer would count twice */
     bytes share = share_encode(x, s);
     if (x->ring->endpoints[to].alive)
         gather_ask(x->replies, to, VERB_MUTATION, share);

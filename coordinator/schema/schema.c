@@ -10,6 +10,7 @@
 #include "coordinator/schema/drops.h"
 #include "coordinator/schema/schema_internal.h"
 #include "model/schema/schema_merge.h"
+#include "storage/compaction/control.h"
 
 read_command schema_read_command(const coordinator *c, const request *rq, const table *t)
 {
@@ -116,6 +117,16 @@ static write_priority priority_of(const table *t)
     return has_clients_rows ? PRIORITY_TRANSIENT : PRIORITY_ESSENTIAL;
 }
 
+/* A counter's cells are summed whatever their timestamps, so they stay. */
+static void set_drops(coordinator *c, const table *t)
+{
+    const unsigned n = table_is_counter(t) ? 0 : t->n_dropped;
+    autofree column_drop *drops = xmalloc((n + 1) * sizeof *drops);
+    for (unsigned i = 0; i < n; i++)
+        drops[i] = (column_drop){t->dropped[i].id, t->dropped[i].dropped_us};
+    storage_set_drops(c->storage, &t->id, drops, n);
+}
+
 /* Gives storage the options and indexes of the tables that are new or altered. old may be NULL. */
 static void co_fn set_tables(coordinator *c, const schema *old, const schema *new)
 {
@@ -126,6 +137,7 @@ static void co_fn set_tables(coordinator *c, const schema *old, const schema *ne
         storage_table_options o = storage_options_of(&t->options);
         o.priority = priority_of(t);
         storage_set_table(c->storage, &t->id, &o);
+        set_drops(c, t);
         indexes_declare(c, new, t);
     }
 }

@@ -80,4 +80,10 @@ void storage_compaction_totals(const storage *s, compaction_totals *ret);
 
 /* The garbage in all SSTables, by the last estimates (garbage.h). They are then kept current for a
  * while, as they are anyway on a tight disk. */
-uint64_t storage_garbage_bytes(storage *s);
+typedef struct garbage_sums {
+    uint64_t all;
+    uint64_t collectable; /* in files that nothing else holds, and whose rewrite fits the disk */
+} garbage_sums;
+garbage_sums storage_garbage_bytes(storage *s);
+/* Replaces the table's list of dropped columns. Their cells count as garbage. */
+void storage_set_drops(storage *s, const uuid *table, const column_drop *drops, unsigned n);

@@ -125,7 +125,7 @@ void co_fn garbage_estimate(storage *s, storage_table *t, sstable *x)
     sampling job = {.offset = (double)(env_random(s->env) % 1000) / 1000};
     g->files = t->version->files;
     g->estimated_us = env_mono_us(s->env);
-    if ((shadows.n || can_die(x)) && !sstable_is_suspect(x)) {
+    if ((shadows.n || can_die(x) || t->drops.n) && !sstable_is_suspect(x)) {
         compaction_plan plan = plan_of(&x, &shadows, true);
         plan.is_dry = true;
         rewrite_init(&job.rewrite, s, t, &plan, env_now_us(s->env) / 1000000);

@@ -58,11 +58,26 @@ void overlap_init(overlap *o, const storage *s, storage_table *t, sstable *const
 
 void overlap_done(overlap *o)
 {
+    for (size_t i = 0; o->iters && i < o->others.n; i++)
+        sstable_iter_free(o->iters[i]);
+    free(o->iters);
     table_version_unref(o->version);
     vec_done(&o->others);
 }
 
-int64_t overlap_min_timestamp(const overlap *o, bytes partition_prefix)
+/* A file that cannot be read may have the row. */
+static bool may_have_row(overlap *o, size_t other, bytes key)
+{
+    if (!o->iters)
+        o->iters = xzalloc(o->others.n * sizeof(sstable_iter *));
+    if (!o->iters[other])
+        o->iters[other] = sstable_iter_new(o->others.p[other]);
+    sstable_iter *it = o->iters[other];
+    return sstable_iter_seek(it, key, false, &(err_info){0}) < 0 ||
+           (sstable_iter_valid(it) && bytes_eq(sstable_iter_key(it), key));
+}
+
+int64_t overlap_min_timestamp(overlap *o, bytes partition_prefix, bytes row_key)
 {
     int64_t least = INT64_MAX;
     if (o->unknown)
@@ -75,7 +90,8 @@ int64_t overlap_min_timestamp(const overlap *o, bytes partition_prefix)
     }
     for (size_t i = 0; i < o->others.n; i++) {
         int64_t ts = sstable_get_stats(o->others.p[i])->min_timestamp;
-        if (ts < least && read_may_contain(o->others.p[i], partition_prefix))
+        if (ts < least && read_may_contain(o->others.p[i], partition_prefix) &&
+            (!row_key.p || may_have_row(o, i, row_key)))
             least = ts;
     }
     return least;

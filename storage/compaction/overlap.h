@@ -14,6 +14,7 @@ typedef struct overlap {
     bool unknown; /* see overlap_is_unknown */
     table_version *version;
     vec(sstable *) others; /* of the version: not inputs, and might hold something older */
+    sstable_iter **iters;  /* one for each of the others, made when a row is first looked up */
 } overlap;
 
 /* The first and the last partition of an SSTable, as prefixes of storage keys. Whether two files
@@ -31,5 +32,7 @@ bool overlap_is_unknown(const storage *s, const storage_table *t);
 void overlap_init(overlap *o, const storage *s, storage_table *t, sstable *const *inputs,
                   unsigned n_inputs);
 void overlap_done(overlap *o);
-/* The least timestamp that anything else of the partition can have; INT64_MAX: there is nothing. */
-int64_t overlap_min_timestamp(const overlap *o, bytes partition_prefix);
+/* Returns the least timestamp that anything else of the partition can have, or INT64_MAX if there
+ * is nothing. Unless row_key is null, it reads the other files, and only those with that row count.
+ */
+int64_t overlap_min_timestamp(overlap *o, bytes partition_prefix, bytes row_key);

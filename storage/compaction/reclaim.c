@@ -10,9 +10,8 @@
 #include "storage/flush/space.h"
 #include "storage/log/commitlog.h"
 
-#define SHARE_OF_SLACK                                                                             \
-    4.0 /* at a slack of 5 %, a file is rewritten if a fifth of it is garbage                      \
-         */
+/* At a slack of 5 %, a file is rewritten if a fifth of it is garbage. */
+#define SHARE_OF_SLACK 4.0
 #define LEAST_SHARE 0.02
 enum {
     REST_FACTOR = 9, /* unless writes are slowed, the estimates take a tenth of one thread */
@@ -25,21 +24,26 @@ enum {
 
 /* ---- choosing ---- */
 
+static bool is_collectable(const storage *s, sstable *x, uint64_t room)
+{
+    return (1 - sstable_garbage(x)->share) * (double)sstable_size(x) < (double)room &&
+           !garbage_is_pinned(s, x);
+}
+
 reclaim_choice reclaim_choose(storage *s)
 {
     reclaim_choice best = {0};
     double least = MAX(SHARE_OF_SLACK * space_slack_share(s), LEAST_SHARE);
     if (space_slack_share(s) >= SPACE_TIGHT)
         return best;
-    const double room = (double)file_work_room(s);
+    const uint64_t room = file_work_room(s);
     for (storage_table *t = NULL; (t = table_next(s, t));) {
         if (!compactor_allows(s, t) || file_work_runs(s, t, COMPACTION_GARBAGE))
             continue;
         for (unsigned i = 0; i < t->version->n_sstables; i++) {
             sstable *x = t->version->sstables[i];
             const double share = sstable_garbage(x)->share;
-            if (share > least && (1 - share) * (double)sstable_size(x) < room &&
-                !compaction_is_busy(x) && !garbage_is_pinned(s, x)) {
+            if (share > least && !compaction_is_busy(x) && is_collectable(s, x, room)) {
                 best = (reclaim_choice){t, x};
                 least = share;
             }
@@ -100,17 +104,34 @@ static void co_fn estimate_all(storage *s, int64_t *owed_rest_us)
     }
 }
 
-uint64_t storage_garbage_bytes(storage *s)
+garbage_sums storage_garbage_bytes(storage *s)
 {
-    uint64_t sum = 0;
+    garbage_sums sums = {0};
     const bool was_estimating = env_mono_us(s->env) < s->compactor->estimates_until_us;
     s->compactor->estimates_until_us = env_mono_us(s->env) + ASKED_FOR_US;
     if (!was_estimating)
         space_wake(s);
     for (storage_table *t = NULL; (t = table_next(s, t));)
-        for (unsigned i = 0; i < t->version->n_sstables; i++)
-            sum += garbage_bytes(t->version->sstables[i]);
-    return sum;
+        for (unsigned i = 0; i < t->version->n_sstables; i++) {
+            sstable *x = t->version->sstables[i];
+            const uint64_t bytes = garbage_bytes(x);
+            sums.all += bytes;
+            sums.collectable += bytes && is_collectable(s, x, space_get(s)->free) ? bytes : 0;
+        }
+    return sums;
+}
+
+void storage_set_drops(storage *s, const uuid *table, const column_drop *drops, unsigned n)
+{
+    must_be_home(s);
+    storage_table *t = table_get(s, table);
+    t->drops.n = 0;
+    for (unsigned i = 0; i < n; i++)
+        vec_push(&t->drops, drops[i]);
+    for (unsigned i = 0; n && i < t->version->n_sstables; i++)
+        sstable_garbage(t->version->sstables[i])->is_known = false;
+    if (n && space_has_given_up(s))
+        space_try_again(s);
 }
 
 /* ---- the task ---- */

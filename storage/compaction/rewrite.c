@@ -28,6 +28,8 @@ void rewrite_init(rewrite *w, storage *s, storage_table *t, const compaction_pla
     }
     if (p->n_shadows)
         shadow_init(&w->shadow, s->o.partitioner, p->shadows, p->n_shadows, p->shadow_cells);
+    for (size_t i = 0; p->shadow_cells && i < t->drops.n; i++)
+        vec_push(&w->drops, t->drops.p[i]);
     w->shadow.scan.sequential = !p->is_dry;
     w->scan.weight = w->shadow.scan.weight = 0;
     w->seen_in = xzalloc((p->n_inputs + 1) * sizeof *w->seen_in);
@@ -43,6 +45,7 @@ void rewrite_done(rewrite *w, bool taken)
         sstable_unref(w->outputs.p[i]);
     }
     vec_done(&w->outputs);
+    vec_done(&w->drops);
     scan_done(&w->scan);
     if (w->plan.n_shadows)
         shadow_done(&w->shadow);
@@ -98,17 +101,27 @@ static int64_t purge_before(rewrite *w)
 {
     must(w->outside && w->open); /* the other files are known only during a step */
     if (!w->purge_known)
-        w->purge_before = overlap_min_timestamp(w->outside, buf_view(&w->prefix));
+        w->purge_before = overlap_min_timestamp(w->outside, buf_view(&w->prefix), BYTES_NULL);
     w->purge_known = true;
     return w->purge_before;
 }
 
+/* The tombstones in a row cover only that row. Looking it up in the other files takes time, which
+ * only a rewrite for garbage spends. */
+static int64_t purge_row_before(rewrite *w, bytes key)
+{
+    const int64_t before = purge_before(w);
+    return before < INT64_MAX && w->plan.kind == COMPACTION_GARBAGE
+               ? overlap_min_timestamp(w->outside, buf_view(&w->prefix), key)
+               : before;
+}
+
 /* The table remembers the latest tombstone that goes: a replica that was down has missed it. */
-static bool may_go(rewrite *w, deletion d)
+static bool may_go(rewrite *w, deletion d, int64_t before)
 {
     if (d.local_s >= gc_before_s(w))
         return false;
-    if (d.timestamp >= purge_before(w)) {
+    if (d.timestamp >= before) {
         REACHED("an old tombstone stays because it may cover data in another file");
         return false;
     }
@@ -121,16 +134,38 @@ static bool may_go(rewrite *w, deletion d)
     return true;
 }
 
-static void note_purges(rewrite *w, const row *x)
+static bool prelude_may_go(rewrite *w, deletion d)
+{
+    return d.local_s < gc_before_s(w) && may_go(w, d, purge_before(w));
+}
+
+/* Returns whether the row had cells of dropped columns. */
+static bool remove_dropped_cells(const rewrite *w, row *x)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < x->n_cells; i++) {
+        bool is_dropped = false;
+        for (size_t k = 0; k < w->drops.n; k++)
+            is_dropped |= x->cells[i].column == w->drops.p[k].column &&
+                          x->cells[i].timestamp <= w->drops.p[k].until_us;
+        if (!is_dropped)
+            x->cells[kept++] = x->cells[i];
+    }
+    const bool had = kept < x->n_cells;
+    x->n_cells = kept;
+    return had;
+}
+
+static void note_purges(rewrite *w, const row *x, int64_t before)
 {
     if (!deletion_is_none(x->deletion))
-        may_go(w, x->deletion);
+        may_go(w, x->deletion, before);
     for (uint32_t i = 0; i < x->n_column_deletions; i++)
-        may_go(w, x->column_deletions[i].deletion);
+        may_go(w, x->column_deletions[i].deletion, before);
     for (uint32_t i = 0; i < x->n_cells; i++) {
         const cell *c = &x->cells[i];
         if (c->flags & CELL_TOMBSTONE)
-            may_go(w, (deletion){.timestamp = c->timestamp, .local_s = c->local_s});
+            may_go(w, (deletion){.timestamp = c->timestamp, .local_s = c->local_s}, before);
     }
 }
 
@@ -138,7 +173,7 @@ static void note_purges(rewrite *w, const row *x)
 
 static int emit_deletion(rewrite *w, err_info *err)
 {
-    if (deletion_is_none(w->deletion) || may_go(w, w->deletion))
+    if (deletion_is_none(w->deletion) || prelude_may_go(w, w->deletion))
         return 0;
     w->key.n = w->value.n = 0;
     buf_bytes(&w->key, buf_view(&w->prefix));
@@ -149,7 +184,7 @@ static int emit_deletion(rewrite *w, err_info *err)
 
 static int emit_range(rewrite *w, const range_tombstone *t, err_info *err)
 {
-    if (may_go(w, t->deletion))
+    if (prelude_may_go(w, t->deletion))
         return 0;
     w->key.n = w->value.n = 0;
     buf_bytes(&w->key, buf_view(&w->prefix));
@@ -209,11 +244,14 @@ static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
         return r;
     if (dies) {
         bool droppable = row_has_droppable(&x, w->now_s, gc_before_s(w));
+        const int64_t before = droppable ? purge_row_before(w, key) : INT64_MIN;
         w->has_purged |= droppable;
         if (droppable)
-            note_purges(w, &x);
-        row_purge(&x, w->now_s, gc_before_s(w), droppable ? purge_before(w) : INT64_MIN);
+            note_purges(w, &x, before);
+        row_purge(&x, w->now_s, gc_before_s(w), before);
     }
+    if (w->drops.n && remove_dropped_cells(w, &x))
+        changed = w->has_purged = true;
     if (row_is_empty(&x))
         return 0;
     if (!changed)

@@ -40,7 +40,7 @@ typedef struct compaction_plan {
     unsigned n_keep;
     sstable *const *shadows; /* garbagecollect: what these have killed is left out, too */
     unsigned n_shadows;
-    bool shadow_cells;     /* single cells as well */
+    bool shadow_cells;     /* single cells as well, and those of dropped columns */
     bool is_dry;           /* for rewrite_try */
     double dropped_share;  /* of the inputs, as far as it is known: needs no space */
     shard_bounds bounds;   /* begin another file at each of these */
@@ -57,6 +57,7 @@ typedef struct rewrite {
     const char *directory; /* relative */
     storage_table_options options;
     int64_t now_s, repaired_s;
+    vec(column_drop) drops;
     /* what is read */
     scan scan;
     shadow shadow;                       /* if there are any */
@@ -70,9 +71,9 @@ typedef struct rewrite {
     uint32_t n_ranges;
     int64_t purge_before; /* tombstones from this timestamp on stay; INT64_MIN: not looked up yet */
     bool purge_known;
-    unsigned n_merged;      /* inputs that hold it */
-    uint64_t *seen_in;      /* per input: number of the last partition it held */
-    const overlap *outside; /* during a step */
+    unsigned n_merged; /* inputs that hold it */
+    uint64_t *seen_in; /* per input: number of the last partition it held */
+    overlap *outside;  /* during a step */
     /* what is written */
     new_file out;
     bool hurried; /* reads wait for it (sstable_writer_hurry) */

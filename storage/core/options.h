@@ -1,6 +1,7 @@
 /* options.h: the options for opening a storage, and those of each of its tables. */
 #pragma once
 #include "base/uuid.h"
+#include "model/row/row.h"
 #include "model/schema/options/table_params.h"
 #include "model/token.h"
 #include "runtime/env.h"
@@ -153,6 +154,11 @@ typedef struct storage_table_options {
     caching_params caching;
 } storage_table_options;
 storage_table_options storage_table_defaults(void);
+/* The cells of a dropped column up to this timestamp are never read again. */
+typedef struct column_drop {
+    column_id column;
+    int64_t until_us;
+} column_drop;
 /* Returns the time before which tombstones may be purged. grace_s is the time that gc_grace_s alone
  * would allow. For repaired_s, see storage_set_repaired. */
 int64_t storage_gc_before_s(const storage_table_options *o, int64_t grace_s, int64_t repaired_s);

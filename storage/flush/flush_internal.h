@@ -20,9 +20,11 @@ typedef struct pressure {
 typedef struct write_gate {
     env *env;
     co_mutex gate;
-    co_event space;      /* memory was freed */
-    atomic_bool waiting; /* the one at the gate is */
-    unsigned held;       /* writers that pause or wait */
+    co_event space;           /* memory was freed */
+    atomic_bool waiting;      /* the one at the gate is */
+    unsigned held;            /* writers that pause or wait */
+    const arena *last_paused; /* identifies the request that has just begun to pause, or NULL */
+    int64_t last_pause_us;
 } write_gate;
 
 /* flusher.c; worker 0 but for `requested`. */

@@ -33,6 +33,7 @@ uint64_t pressure_unwritten_bytes(const storage *s); /* of those, in no file yet
 int co_fn gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n);
 /* How many of this worker's it holds up. */
 unsigned gate_held(const storage *s, const env *e);
+int64_t gate_pause_of(const storage *s, const request *rq); /* see storage_pause_of */
 /* Worker 0: waits for a flush while memory is short. The error of one that failed. */
 int co_fn gate_wait(storage *s, err_info *err);
 /* Some more of a memtable is in its file: those that wait look again. Any thread. */

@@ -7,6 +7,7 @@
 #include "storage/files/spare.h"
 #include "storage/flush/flush_internal.h"
 #include "storage/log/commitlog.h"
+#include "storage/storage.h"
 
 #define RESERVE_OF_DATA 0.03
 #define RESERVE_MOST 0.15 /* of the disk; no space is held back for a larger SSTable */
@@ -31,13 +32,14 @@ struct space {
     atomic_bool has_given_up;
     _Atomic uint64_t reserve;
     _Atomic uint64_t measure_at; /* the memtables' memory at which the figures are out of date */
+    _Atomic uint64_t full_at;    /* the memory beyond which their flush might not fit */
 };
 
 struct space *space_new(space_claims_fn *claims)
 {
     struct space *x = xzalloc(sizeof *x);
     x->claims = claims;
-    x->measure_at = UINT64_MAX;
+    x->measure_at = x->full_at = UINT64_MAX;
     co_event_init(&x->worse);
     return x;
 }
@@ -136,16 +138,20 @@ static void set_limits(storage *s, space_figures *f, int64_t left)
 {
     struct space *x = s->space;
     f->admitted = lowest_admitted(s, f, left);
-    const int64_t next =
-        f->admitted ? left - (int64_t)base_reserve(s, f->data) / 2 : left - (int64_t)f->reserve;
+    const uint64_t used = pressure_used_bytes(s), largest = storage_mutation_max(s);
+    const int64_t usable = left - (int64_t)base_reserve(s, f->data) / 2;
+    const int64_t next = f->admitted ? usable : left - (int64_t)f->reserve;
+    const uint64_t fits = (uint64_t)MAX(usable, 0) / 2; /* once in the log, once in an SSTable */
     x->admitted = f->admitted;
     x->reserve = f->reserve;
-    x->measure_at = pressure_used_bytes(s) + (uint64_t)MAX(next / 8, STEP_LEAST_BYTES);
+    x->measure_at = used + (uint64_t)MAX(next / 8, STEP_LEAST_BYTES);
+    x->full_at = used + MAX(fits, 2 * STEP_LEAST_BYTES);
     if (!f->admitted && x->has_logged)
         log_info(s->env->log, "The data disk has space again; accepting writes");
     if (!f->admitted)
         x->has_logged = x->has_given_up = false;
-    gate_limit(s, f->admitted ? 0 : x->measure_at, transient_bytes(f->slack));
+    const bool takes_any_write = !f->admitted && x->measure_at + largest <= x->full_at;
+    gate_limit(s, takes_any_write ? x->measure_at : 0, transient_bytes(f->slack));
 }
 
 static int urgency(const storage *s)
@@ -172,11 +178,13 @@ const space_figures *space_measure(storage *s)
         f.slack = (int64_t)(f.free + limit_log(s, &f)) - (int64_t)f.reserve;
     }
     const uint64_t beyond = claims.reserved > f.reserve ? claims.reserved - f.reserve : 0;
+    /* The log may not have written the latest rows yet. */
+    const uint64_t unlogged = f.log && f.unflushed > f.log ? f.unflushed - f.log : 0;
     if (f.is_known && s->o.reserve_bytes)
-        set_limits(s, &f, (int64_t)f.free - (int64_t)(f.unflushed + beyond));
+        set_limits(s, &f, (int64_t)f.free - (int64_t)(f.unflushed + unlogged + beyond));
     else if (s->log && s->o.reserve_bytes) {
         x->admitted = PRIORITY_DATA;
-        x->measure_at = UINT64_MAX;
+        x->measure_at = x->full_at = UINT64_MAX;
         gate_limit(s, UINT64_MAX, UINT64_MAX);
     }
     f.openings = x->now.openings + !f.admitted;
@@ -246,14 +254,19 @@ static int refuse(const storage *s, err_info *err)
                    s->o.data_dir, s->space->admitted <= PRIORITY_DELETION ? "deletions, " : "");
 }
 
-/* The rows of views and change logs follow the write that they are derived from. */
+/* The rows of views and change logs follow the write that they come with. Those of a view's build
+ * come alone. */
 write_priority space_priority_of(storage *s, const mutation *const *ms, size_t n)
 {
     write_priority least = PRIORITY_ESSENTIAL;
+    bool has_origin = false;
+    for (size_t i = 0; i < n; i++)
+        has_origin |= !ms[i]->joined;
     for (size_t i = 0; i < n; i++) {
         const storage_table *t = table_find(s, &ms[i]->table);
         write_priority p = t ? t->priority : PRIORITY_DATA;
-        if (p < PRIORITY_DELETION && (ms[i]->joined || mutation_only_deletes(ms[i])))
+        if (p < PRIORITY_DELETION &&
+            ((has_origin && ms[i]->joined) || mutation_only_deletes(ms[i])))
             p = PRIORITY_DELETION;
         least = MIN(least, p);
     }
@@ -267,13 +280,25 @@ static void measure_if_due(void *arg)
         space_measure(s);
 }
 
+static bool is_admitted(storage *s, const mutation *const *ms, size_t n)
+{
+    const write_priority priority = space_priority_of(s, ms, n);
+    uint64_t after = pressure_used_bytes(s);
+    for (size_t i = 0; i < n && priority < PRIORITY_ESSENTIAL; i++)
+        after += mutation_size(ms[i]);
+    return priority == PRIORITY_ESSENTIAL ||
+           ((int)priority >= s->space->admitted && after <= s->space->full_at);
+}
+
+/* Nothing suspends between the last look at the figures and the write, so writes that have waited
+ * together do not all pass by the same figures. */
 int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, size_t n)
 {
     const struct space *x = s->space;
     for (int64_t waited_us = 0;; waited_us += POLL_US) {
-        if (pressure_used_bytes(s) > x->measure_at)
+        while (pressure_used_bytes(s) > x->measure_at)
             env_call(rq->env, s->env, measure_if_due, s);
-        if (!x->admitted || (int)space_priority_of(s, ms, n) >= x->admitted)
+        if (is_admitted(s, ms, n))
             return 0;
         if (x->has_given_up || background_is_stopping(&s->tasks))
             return refuse(s, rq->err);

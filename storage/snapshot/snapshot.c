@@ -14,7 +14,6 @@
 #include "storage/snapshot/snapshot_internal.h"
 
 enum { TAG_MAX = 250 };
-static const char BACKUPS[] = "backups";
 
 struct snapshots *snapshots_new(bool backups)
 {
@@ -240,7 +239,7 @@ bool snapshot_exists(storage *s, const uuid *table, const char *tag)
 static int link_backup(storage *s, const sstable *x, err_info *err)
 {
     const char *path = sstable_path(x), *name = strrchr(path, '/');
-    autofree char *backups = xprintf("%.*s/%s", (int)(name - path), path, BACKUPS);
+    autofree char *backups = xprintf("%.*s/%s", (int)(name - path), path, BACKUPS_DIRECTORY);
     autofree char *to = xprintf("%s%s", backups, name);
     int r = env_mkdirs(s->env, backups, err);
     if (r == 0)
@@ -299,7 +298,7 @@ static void sweep_snapshot(void *arg, const char *tag)
 uint64_t snapshot_sweep(storage *s, const char *table_directory)
 {
     env *e = s->env;
-    static const char *const others[] = {BACKUPS, UNOPENED_DIRECTORY};
+    static const char *const others[] = {BACKUPS_DIRECTORY, UNOPENED_DIRECTORY};
     autofree char *snapshots = xprintf("%s/%s", table_directory, SNAPSHOT_DIRECTORY);
     search x = {.env = e, .path = snapshots, .snapshots = s->snapshots};
     for (size_t i = 0; i < ARRAY_LEN(others); i++) {

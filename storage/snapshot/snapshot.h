@@ -57,6 +57,8 @@ void co_fn snapshot_measure_space(storage *s);
 /* Returns the result of the last measurement. If table is NULL, it covers all tables, including
  * dropped ones. */
 uint64_t snapshot_space_bytes(const storage *s, const uuid *table);
+/* Returns the space that only incremental backups hold, by the same measurement. */
+uint64_t snapshot_incremental_bytes(const storage *s);
 /* Removes the snapshots of a keyspace that have this tag. NULL matches any keyspace or tag. It is
  * not an error if none matches. */
 int co_fn snapshot_clear(storage *s, const char *keyspace, const char *tag, err_info *err);

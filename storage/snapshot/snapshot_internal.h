@@ -23,6 +23,7 @@ typedef struct table_space {
     uint64_t bytes;
 } table_space;
 typedef vec(table_space) table_spaces;
+#define BACKUPS_DIRECTORY "backups"
 
 struct snapshots {
     co_mutex lock;                    /* serializes creating and clearing snapshots */
@@ -32,5 +33,6 @@ struct snapshots {
     vec(struct table_version *) held; /* snapshot_hold */
     uint64_t changes;
     table_spaces spaces;
+    uint64_t incremental_bytes;
     int64_t spaces_valid_until_us;
 };

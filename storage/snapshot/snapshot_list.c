@@ -16,6 +16,7 @@ typedef struct walk {
     env *env;
     const char *names[4]; /* data directory, keyspace, table's directory, "snapshots" */
     unsigned depth;
+    const char *directory; /* that is listed in each table's directory */
     void (*fn)(void *arg, const struct walk *w, const char *tag);
     void *arg;
 } walk;
@@ -43,7 +44,7 @@ static void walk_name(void *arg, const char *name)
             w->fn(w->arg, w, name);
         return;
     }
-    if (w->depth == 2 && strcmp(name, SNAPSHOT_DIRECTORY) != 0)
+    if (w->depth == 2 && strcmp(name, w->directory) != 0)
         return;
     w->names[++w->depth] = name;
     walk_below(w);
@@ -60,7 +61,11 @@ static void walk_below(walk *w)
 
 static void walk_all(storage *s, void (*fn)(void *arg, const walk *w, const char *tag), void *arg)
 {
-    walk w = {.env = s->env, .names = {s->o.data_dir}, .fn = fn, .arg = arg};
+    walk w = {.env = s->env,
+              .names = {s->o.data_dir},
+              .directory = SNAPSHOT_DIRECTORY,
+              .fn = fn,
+              .arg = arg};
     walk_below(&w);
 }
 
@@ -210,6 +215,7 @@ typedef struct space_job {
     arena arena;         /* of that table: */
     map seen;            /* names of SSTables */
     const char *path, *table_path;
+    uint64_t incremental_bytes;
 } space_job;
 
 static void add_file_space(void *arg, const char *name)
@@ -243,11 +249,26 @@ static void add_snapshot_space(void *arg, const walk *w, const char *tag)
     env_list(w->env, j->path, add_file_space, j, NULL);
 }
 
+static void add_incremental_space(void *arg, const walk *w, const char *name)
+{
+    space_job *j = arg;
+    arena_reset(&j->arena);
+    const char *backups = walk_path(w, &j->arena);
+    if (!env_exists(w->env, arena_printf(&j->arena, "%s/%s", parent_of(backups, &j->arena), name)))
+        j->incremental_bytes +=
+            snapshot_size_of(w->env, arena_printf(&j->arena, "%s/%s", backups, name));
+}
+
 static void do_measure_space(void *arg)
 {
     space_job *j = arg;
     arena_init(&j->arena, 4096);
     walk_all(j->storage, add_snapshot_space, j);
+    walk_below(&(walk){.env = j->storage->env,
+                       .names = {j->storage->o.data_dir},
+                       .directory = BACKUPS_DIRECTORY,
+                       .fn = add_incremental_space,
+                       .arg = j});
     arena_done(&j->arena);
 }
 
@@ -266,6 +287,12 @@ void co_fn snapshot_measure_space(storage *s)
         took_us > SLOW_MEASUREMENT_US ? began_us + MEASUREMENT_REUSE * took_us : 0;
     vec_done(&x->spaces);
     x->spaces = j.spaces;
+    x->incremental_bytes = j.incremental_bytes;
+}
+
+uint64_t snapshot_incremental_bytes(const storage *s)
+{
+    return s->snapshots->incremental_bytes;
 }
 
 uint64_t snapshot_space_bytes(const storage *s, const uuid *table)

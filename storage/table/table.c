@@ -51,6 +51,7 @@ static void table_free(const struct tables *all, storage_table *t)
     table_users_done(t);
     table_version_unref(t->version);
     free(t->directory);
+    vec_done(&t->drops);
     t->magic = 0;
     free(t);
 }

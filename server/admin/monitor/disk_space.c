@@ -28,12 +28,15 @@ enum {
     GARBAGE,
     FOREIGN,
     SNAPSHOTS,
+    INCREMENTAL,
     BACKUP,
     HINTS,
     COMMITLOG,
     OTHER,
     FULL_IN,
     REFUSES,
+    REFUSES_DELETIONS,
+    COLLECTABLE,
     FIELDS
 };
 static const struct field {
@@ -45,7 +48,10 @@ static const struct field {
     [LIVE] = {"live_bytes", "live data"},
     [GARBAGE] = {"garbage_bytes", "garbage", "run nodetool garbagecollect -g CELL"},
     [FOREIGN] = {"foreign_bytes", "rows of ranges that it no longer owns", "run nodetool cleanup"},
-    [SNAPSHOTS] = {"snapshot_bytes", "snapshots", "run nodetool clearsnapshot"},
+    [SNAPSHOTS] = {"snapshot_bytes", "snapshots",
+                   "run nodetool clearsnapshot -t TAG for the tags in nodetool listsnapshots"},
+    [INCREMENTAL] = {"incremental_backup_bytes", "incremental backups",
+                     "move the files out of each table's directory backups"},
     [BACKUP] = {"backup_bytes", "files for a running backup",
                 "wait for the backup, or run nodetool operations cancel"},
     [HINTS] = {"hint_bytes", "hints",
@@ -54,6 +60,8 @@ static const struct field {
     [OTHER] = {"other_bytes", "other files"},
     [FULL_IN] = {"full_in_s"}, /* 0: it does not grow */
     [REFUSES] = {"refuses_writes"},
+    [REFUSES_DELETIONS] = {"refuses_deletions"},
+    [COLLECTABLE] = {"collectable_bytes"}, /* of the garbage */
 };
 
 /* ---- the forecast ---- */
@@ -142,16 +150,21 @@ void co_fn disk_space_encode(disk_watch *w, admin_request *q, buf *out)
     snapshot_measure_space(s);
     v[FREE] = f.free;
     v[RESERVE] = f.reserve;
-    v[GARBAGE] = storage_garbage_bytes(s);
+    const garbage_sums garbage = storage_garbage_bytes(s);
+    v[GARBAGE] = garbage.all;
+    v[COLLECTABLE] = garbage.collectable;
     v[FOREIGN] = count_foreign(w, q);
     v[LIVE] = f.data - MIN(f.data, v[GARBAGE] + v[FOREIGN]);
     v[SNAPSHOTS] = snapshot_space_bytes(s, NULL);
+    v[INCREMENTAL] = snapshot_incremental_bytes(s);
     v[BACKUP] = snapshot_held_bytes(s);
     v[HINTS] = count_hints(q);
     v[COMMITLOG] = f.log;
-    const uint64_t known = f.free + f.data + v[SNAPSHOTS] + v[BACKUP] + v[HINTS] + f.log;
+    const uint64_t known =
+        f.free + f.data + v[SNAPSHOTS] + v[INCREMENTAL] + v[BACKUP] + v[HINTS] + f.log;
     v[OTHER] = disk.total_bytes - MIN(disk.total_bytes, known);
     v[REFUSES] = space_has_given_up(s);
+    v[REFUSES_DELETIONS] = v[REFUSES] && f.admitted > PRIORITY_DELETION;
     buf_vint(out, FIELDS);
     for (unsigned i = 0; i < FIELDS; i++)
         buf_vint(out, v[i]);
@@ -167,9 +180,9 @@ json_t *disk_space_decode(reader *in)
         const json_int_t value = (json_int_t)(rd_vint(in) & INT64_MAX);
         if (i < FIELDS)
             json_object_set_new(space, fields[i].key,
-                                i == REFUSES             ? json_boolean(value)
-                                : i == FULL_IN && !value ? json_null()
-                                                         : json_integer(value));
+                                i == REFUSES || i == REFUSES_DELETIONS ? json_boolean(value)
+                                : i == FULL_IN && !value               ? json_null()
+                                                                       : json_integer(value));
     }
     return space;
 }
@@ -189,6 +202,21 @@ bool disk_space_is_soon_full(const json_t *space)
     return value_of(space, FULL_IN) && value_of(space, FULL_IN) < SOON_S;
 }
 
+static void put_remedies(buf *text, const json_t *space, arena *a)
+{
+    const uint64_t least = value_of(space, LIVE) / 100;
+    for (unsigned i = LIVE; i <= OTHER; i++) {
+        const uint64_t frees = value_of(space, i == GARBAGE ? COLLECTABLE : i);
+        if (fields[i].remedy && frees > least)
+            buf_printf(text, " To free %s, %s.", size_text(a, frees), fields[i].remedy);
+    }
+    if (value_of(space, GARBAGE) > value_of(space, COLLECTABLE) + least)
+        buf_printf(text,
+                   " %s of the garbage is in SSTables that a snapshot or a backup holds, or that "
+                   "are too large to rewrite in the free space.",
+                   size_text(a, value_of(space, GARBAGE) - value_of(space, COLLECTABLE)));
+}
+
 const char *disk_space_describe(const json_t *space, const char *address, arena *a)
 {
     if (!json_is_object(space))
@@ -196,7 +224,9 @@ const char *disk_space_describe(const json_t *space, const char *address, arena 
     buf text = {0};
     buf_printf(&text, "Node %s has %s free, of which up to %s are reserved. ", address,
                size_text(a, value_of(space, FREE)), size_text(a, value_of(space, RESERVE)));
-    if (disk_space_is_full(space))
+    if (json_is_true(json_object_get(space, fields[REFUSES_DELETIONS].key)))
+        buf_str(&text, "It refuses writes and deletions. TRUNCATE and DROP still work.");
+    else if (disk_space_is_full(space))
         buf_str(&text, "It refuses writes, but still takes deletions.");
     else if (value_of(space, FULL_IN))
         buf_printf(&text, "At the present rate, its disk is full in %s.",
@@ -208,9 +238,6 @@ const char *disk_space_describe(const json_t *space, const char *address, arena 
             buf_printf(&text, "%s %s of %s", i == LIVE ? " The disk holds" : ",",
                        size_text(a, value_of(space, i)), fields[i].holder);
     buf_u8(&text, '.');
-    for (unsigned i = LIVE; i <= OTHER; i++)
-        if (fields[i].remedy && value_of(space, i) > value_of(space, LIVE) / 100)
-            buf_printf(&text, " To free %s, %s.", size_text(a, value_of(space, i)),
-                       fields[i].remedy);
+    put_remedies(&text, space, a);
     return buf_finish_str(&text, a);
 }

@@ -5,12 +5,14 @@ import re
 import pytest
 
 from conftest import free_ports, require_program
-from driver import connected
-from full_nodes import Load, full_node
+from driver import cluster_of, connected
+from full_nodes import ROW_BYTES, Load, full_node
 from monitor_client import entry, reasons
 from rings import SOON_SURE, RingNode, nodetool
 from small_disks import CrampedNode
 from waiting import eventually
+
+from cassandra.cluster import NoHostAvailable
 
 
 def evidence(node):
@@ -141,3 +143,85 @@ def test_a_new_node_relieves_a_full_one(by_hand):
         eventually(lambda: full.used() < 0.75, full.log)
         load.await_space('a')
         load.check()
+
+
+@pytest.mark.parametrize('kib', [8, 512])
+def test_concurrent_writes_stay_out_of_the_reserve(kib):
+    """Hundreds wait for space together, on several workers."""
+    with full_node(48, config='worker_threads: 4\n') as load:
+        load.create('a')
+        keys = (34 << 10) // kib
+        insert = load.prepared('INSERT INTO a (k, c, v) VALUES (?, 0, ?)')
+        writers = [cluster_of(load.node, schema_metadata_enabled=False) for _ in range(3)]
+        sessions = [cluster.connect('full_node') for cluster in writers]
+        for first in range(0, 3 * keys, keys // 2):
+            writes = [sessions[k % 3].execute_async(insert, (k % keys, load.random.randbytes(kib << 10)), timeout=60)
+                      for k in range(first, first + keys // 2)]
+            for write in writes:
+                with contextlib.suppress(NoHostAvailable):  # Overloaded
+                    write.result()
+        for cluster in writers:
+            cluster.shutdown()
+        nodetool(load.node, 'flush')
+        assert 'A flush failed' not in load.node.log()
+        load.await_space('a')
+
+
+def test_a_dropped_column_is_garbage():
+    with full_node(32) as load:
+        load.create('a')
+        load.create('b')
+        load.fill_up('a')
+        load.session.execute('ALTER TABLE a DROP v')
+        eventually(lambda: load.node.used() < 0.8, lambda: evidence(load.node))
+        load.await_space('b')
+        load.session.execute('ALTER TABLE a ADD v blob')
+        load.session.execute('UPDATE a SET v = 0x01 WHERE k = -1 AND c = -1')
+        nodetool(load.node, 'flush')
+        nodetool(load.node, 'garbagecollect', '-g', 'CELL', 'full_node')
+        assert load.node.used() < 0.3
+        rows = {('a', k, c): (n, v) for k, c, n, v in load.session.execute('SELECT k, c, n, v FROM a')}
+        assert rows.pop(('a', -1, -1)) == (None, b'\1')
+        assert not {row for row, n in load.rows.items() if row[0] == 'a' and rows[row] != (n, None)}
+
+
+def test_dead_rows_go_beside_older_rows_of_their_partition():
+    """A tombstone stays only while another file has its own row."""
+    with full_node(32) as load:
+        run = load.session.execute
+        run('CREATE TABLE t (k int, c blob, PRIMARY KEY (k, c)) WITH gc_grace_seconds = 0')
+        nodetool(load.node, 'disableautocompaction')
+        run('BEGIN BATCH INSERT INTO t (k, c) VALUES (0, 0x01); INSERT INTO t (k, c) VALUES (0, 0x02) APPLY BATCH')
+        nodetool(load.node, 'flush')
+        run('DELETE FROM t WHERE k = 0 AND c = 0x02')
+        insert = load.prepared('INSERT INTO t (k, c) VALUES (0, ?) USING TTL 1')
+        load.run((insert, (load.random.randbytes(ROW_BYTES),)) for _ in range(load.count(0.3)))
+        nodetool(load.node, 'flush')
+
+        def is_collected():
+            nodetool(load.node, 'garbagecollect', 'full_node')
+            assert not list(run('SELECT c FROM t WHERE k = 0 AND c = 0x02'))
+            return sum(path.stat().st_size for path in load.node.disk.glob('data/full_node/t-*/*')) < 1 << 20
+        eventually(is_collected)
+        assert list(run('SELECT c FROM t')) == [(b'\1',)]
+
+
+def test_the_build_of_a_view_leaves_the_reserve_to_deletions():
+    with full_node(32) as load:
+        load.create('a')
+        assert not load.put([('a', k, 0) for k in range(load.count(0.65))])
+        load.session.execute('CREATE MATERIALIZED VIEW by_n AS SELECT * FROM a WHERE n IS NOT NULL AND k IS NOT NULL '
+                             'AND c IS NOT NULL PRIMARY KEY (n, k, c)')
+        eventually(lambda: 'refuses writes' in evidence(load.node))
+        load.delete(load.sample(100))
+
+
+def test_the_verdict_names_incremental_backups():
+    with full_node(32, config='incremental_backups: true\n') as load:
+        load.create('a')
+        assert not load.put([('a', k, 0) for k in range(load.count(0.4))])
+        nodetool(load.node, 'flush')
+        load.session.execute('TRUNCATE a')
+        load.fill_up('a')
+        assert re.search(r"To free [12]\d[.\d]* MiB, move the files out of each table's directory backups", evidence(load.node))
+        assert 'garbagecollect' not in evidence(load.node)
