@@ -242,7 +242,8 @@ static bool is_passing(const s3_client *c, long status, const char *code)
 }
 
 /* The outcome of an attempt. The completion of a multipart upload can report an error with the
- * status 200, and a gateway can answer 404 for an object that exists. */
+ * status 200, and a gateway can answer 404 for an object that exists. Only a write (PUT, POST) can
+ * lack space. */
 static int judge(attempt *t, arena *a, bool *ret_retry)
 {
     s3_client *c = t->client;
@@ -255,10 +256,12 @@ static int judge(attempt *t, arena *a, bool *ret_retry)
     if (!failed)
         return *x->error ? err_set(t->err, ERR_IO, "%s: %s", c->bucket_url, x->error) : 0;
     const char *code = s3_xml_text(xml, "Code", a);
-    bool is_full = x->status == 507 || strstr(code, "Quota") || strstr(code, "StorageFull");
+    bool may_pass = is_passing(c, x->status, code); /* also a quota of requests */
+    bool is_full = *x->method == 'P' && (x->status == 507 || strstr(code, "StorageFull") ||
+                                         (!may_pass && strstr(code, "Quota")));
     bool is_missing =
         x->status == 404 && (!strcmp(code, "NoSuchKey") || !strcmp(code, "NoSuchUpload"));
-    *ret_retry = !is_full && is_passing(c, x->status, code);
+    *ret_retry = !is_full && may_pass;
     return err_set(t->err,
                    is_full      ? ERR_NO_SPACE
                    : is_missing ? ERR_NOT_FOUND

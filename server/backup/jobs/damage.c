@@ -84,7 +84,7 @@ static int open_temporary(backup_task *t, file **ret)
     return r;
 }
 
-int sstable_object_check(backup_task *t, const char *name, uint64_t size)
+int sstable_object_check(backup_task *t, const char *name, uint64_t size, bool *ret_is_shallow)
 {
     file *f;
     int r = ERR_NO_SPACE;
@@ -92,10 +92,8 @@ int sstable_object_check(backup_task *t, const char *name, uint64_t size)
         r = sstable_object_download(t, name, size, f);
         file_close(f);
     }
-    if (r != ERR_NO_SPACE)
-        return r;
-    r = download(t, name, size, NULL);
-    return r < 0 ? r : ERR_NO_SPACE;
+    *ret_is_shallow = r == ERR_NO_SPACE;
+    return *ret_is_shallow ? download(t, name, size, NULL) : r;
 }
 
 /* ---- marks ---- */

@@ -31,8 +31,8 @@ static inline bool is_object_fault(int code)
 int task_check_space(backup_task *t, uint64_t bytes);
 /* Downloads an SSTable to an empty file that can also be read, and checks all its blocks. */
 int sstable_object_download(backup_task *t, const char *name, uint64_t size, file *to);
-/* The same to a temporary file. ERR_NO_SPACE: it has checked only the object's own checksums. */
-int sstable_object_check(backup_task *t, const char *name, uint64_t size);
+/* The same to a temporary file. Without space, a shallow check reads only the checksums. */
+int sstable_object_check(backup_task *t, const char *name, uint64_t size, bool *ret_is_shallow);
 
 /* Adds the marks of a backup. With is_all, it also removes those of other objects. */
 int damage_mark(backup_task *t, const char *backup, const lost_objects *lost, bool is_all);

@@ -291,12 +291,14 @@ static int upload_file(backup_task *lane, held_file *f)
 static int store_file(backup_task *lane, void *arg, size_t i)
 {
     held_file *f = &((upload *)arg)->files.p[i];
-    int r = f->action == FILE_PROBE ? sstable_object_check(lane, f->name, f->described.size) : 0;
+    int r = f->action == FILE_PROBE
+                ? sstable_object_check(lane, f->name, f->described.size, &(bool){0})
+                : 0;
     if (is_object_fault(r)) {
         log_warn(lane->node->home->log, "Uploading an SSTable again: %s", lane->err.text);
         f->action = FILE_UPLOAD;
     }
-    return f->action == FILE_UPLOAD ? upload_file(lane, f) : r == ERR_NO_SPACE ? 0 : r;
+    return f->action == FILE_UPLOAD ? upload_file(lane, f) : r;
 }
 
 /* ---- the step ---- */

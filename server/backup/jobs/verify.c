@@ -15,13 +15,13 @@ typedef struct checked_object {
     const char *name;
     part_table *table; /* of an SSTable; else NULL */
     const part_file *file;
-    int result;
+    bool is_shallow;
     char *fault; /* malloc */
 } checked_object;
 
 typedef struct verifying {
     const char *name;
-    map *intact; /* the names of objects that need not be read again */
+    map *intact; /* names of objects that need not be read again, to their bool is_shallow */
     backup_manifest manifest;
     backup_contents contents;
     int64_t next_backup_ms; /* its commit logs are needed up to here */
@@ -133,21 +133,23 @@ static int check_object(backup_task *lane, void *arg, size_t i)
 {
     verifying *v = arg;
     checked_object *o = &v->objects.p[i];
-    if (map_get(v->intact, bytes_str(o->name)))
+    const bool *was_shallow = map_get(v->intact, bytes_str(o->name));
+    o->is_shallow = was_shallow && *was_shallow;
+    if (was_shallow)
         return 0;
-    o->result = o->file ? sstable_object_check(lane, o->name, o->file->size)
-                        : log_object_read(lane, o->name, skip_mutation, NULL);
-    if (is_object_fault(o->result))
-        o->fault = xstrdup(lane->err.text);
-    return o->fault || o->result == ERR_NO_SPACE ? 0 : o->result;
+    int r = o->file ? sstable_object_check(lane, o->name, o->file->size, &o->is_shallow)
+                    : log_object_read(lane, o->name, skip_mutation, NULL);
+    o->fault = is_object_fault(r) ? xstrdup(lane->err.text) : NULL;
+    return o->fault ? 0 : r;
 }
 
 static void note_result(verifying *v, const checked_object *o, arena *a)
 {
     const table *known =
         o->table && v->schema ? schema_table_by_id(v->schema, &o->table->id) : NULL;
+    static bool flags[] = {false, true};
     lost_object lost = {o->name, o->fault};
-    v->n_too_large += o->result == ERR_NO_SPACE;
+    v->n_too_large += o->is_shallow && !o->fault;
     if (o->fault && known)
         lost.why = arena_printf(a, "%s (table %s.%s)", o->fault, known->keyspace, known->name);
     if (o->fault && o->table)
@@ -155,10 +157,12 @@ static void note_result(verifying *v, const checked_object *o, arena *a)
     else if (o->fault)
         lost_objects_add(&v->contents.lost, lost, a);
     else if (!map_get(v->intact, bytes_str(o->name)))
-        map_put(v->intact, bytes_str(arena_strdup(v->intact->arena, o->name)), v->intact);
+        map_put(v->intact, bytes_str(arena_strdup(v->intact->arena, o->name)),
+                &flags[o->is_shallow]);
 }
 
-/* ERR_NOT_FOUND: the objects are missing because the backup was deleted meanwhile. */
+/* ERR_NOT_FOUND: the objects are missing because the backup was deleted meanwhile. A shallow check
+ * removes no mark, because it cannot find a corrupt block. */
 static int conclude(backup_task *t, void *arg)
 {
     verifying *v = arg;
@@ -166,7 +170,7 @@ static int conclude(backup_task *t, void *arg)
     for (size_t i = 0; i < v->objects.n; i++)
         note_result(v, &v->objects.p[i], &t->arena);
     int r = v->contents.lost.n ? catalog_read_manifest(t, v->name, &again) : 0;
-    if (r == 0 && v->may_mark && damage_mark(t, v->name, &v->contents.lost, true) < 0)
+    if (r == 0 && v->may_mark && damage_mark(t, v->name, &v->contents.lost, !v->n_too_large) < 0)
         log_warn(t->node->home->log, "Cannot record the damage of a backup: %s", t->err.text);
     return r == 0 && v->schema ? contents_assess(t, &v->contents) : r;
 }
