@@ -27,6 +27,18 @@ int catalog_put(backup_task *t, const char *object, buf *content)
     return r;
 }
 
+int catalog_put_checked(backup_task *t, const char *object, buf *content)
+{
+    bytes sent = arena_copy(&t->arena, buf_view(content)), stored = BYTES_EMPTY;
+    int r = catalog_put(t, object, content);
+    if (r < 0 || ((r = catalog_get(t, object, &stored)) < 0 && r != ERR_NOT_FOUND))
+        return r;
+    return bytes_eq(stored, sent)
+               ? 0
+               : err_set(&t->err, ERR_IO, "the destination accepted %s, but does not return it",
+                         object);
+}
+
 int catalog_malformed(backup_task *t, const char *object)
 {
     return err_set(&t->err, ERR_CORRUPT, "Object %s is malformed, or from a later release", object);

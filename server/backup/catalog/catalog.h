@@ -19,7 +19,7 @@ typedef struct catalog_entry {
     bool has_expired_logs;   /* no point in time starts from it any more */
     int64_t pinned_until_ms; /* for a restore */
     /* The last point in time that starts from it (catalog_find_windows), for all tables, and a
-     * later one for those that had no unlogged change. 0: there is none. */
+     * later one that some tables may reach. 0: there is none. */
     int64_t log_end_ms, partial_end_ms;
 } catalog_entry;
 
@@ -37,7 +37,8 @@ const catalog_entry *catalog_newest_own(const catalog *c);
 
 int catalog_list_backup(backup_task *t, const char *name, object_listing *ret);
 int catalog_get(backup_task *t, const char *object, bytes *ret);
-int catalog_put(backup_task *t, const char *object, buf *content); /* frees the content */
+int catalog_put(backup_task *t, const char *object, buf *content);         /* frees the content */
+int catalog_put_checked(backup_task *t, const char *object, buf *content); /* and reads it back */
 /* The error for an object whose checksums are right, but whose content cannot be decoded. */
 int catalog_malformed(backup_task *t, const char *object);
 int catalog_read_manifest(backup_task *t, const char *name, backup_manifest *ret);

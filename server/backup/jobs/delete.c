@@ -9,7 +9,7 @@ int delete_reversibly(backup_task *t, const backup_manifest *m)
 {
     buf encoded = {0};
     backup_manifest_encode(m, &encoded);
-    int r = catalog_put(t, deletion_object(&m->id, &t->arena), &encoded);
+    int r = catalog_put_checked(t, deletion_object(&m->id, &t->arena), &encoded);
     return r < 0 ? r
                  : object_remove(t->destination, manifest_object(m->id.name, &t->arena), &t->err);
 }
@@ -37,14 +37,17 @@ static int delete_manifest(backup_task *t, void *arg)
     int r = catalog_read_manifest(t, o->name, &m);
     if (r == ERR_NOT_FOUND && o->skips_grace && find_deleted(t, o->name, &deleted) == 0)
         return deleted ? 0 : r;
-    if (r == 0 && !o->skips_grace && (r = delete_reversibly(t, &m)) != ERR_NO_SPACE)
-        return r;
+    if (r == 0 && !o->skips_grace) {
+        if ((r = delete_reversibly(t, &m)) != ERR_NO_SPACE)
+            return r;
+        o->forced_ms = m.id.started_ms;
+    }
     bool is_unreadable = r == ERR_CORRUPT || r == ERR_CONFIG;
     if (is_unreadable && !o->skips_grace)
         return err_set(&t->err, r,
                        "%s. Without its manifest the deletion cannot be undone, so it needs --now",
                        arena_strdup(&t->arena, t->err.text));
-    if (r < 0 && !is_unreadable && r != ERR_NO_SPACE)
+    if (r < 0 && !is_unreadable && !o->forced_ms)
         return r;
     o->skips_grace = true;
     return object_remove(t->destination, manifest_object(o->name, &t->arena), &t->err);
@@ -52,15 +55,15 @@ static int delete_manifest(backup_task *t, void *arg)
 
 static int co_fn delete_backup(job *j)
 {
-    bool was_final = j->order.skips_grace;
     int r = task_run(&j->task, delete_manifest, &j->order);
     if (r < 0)
         return r;
     job_say(j, "Deleted backup %s", j->name);
     if (purge(j, j->name) < 0)
         job_say(j, "Its SSTables remain until a later purge: %s", j->task.err.text);
-    if (j->order.skips_grace && !was_final)
-        job_say(j, "The deletion cannot be undone, because the destination is full");
+    if (j->order.forced_ms)
+        job_say(j, "The deletion cannot be undone, because the destination is full. Backups that "
+                   "were deleted earlier keep their space until you delete one again with --now");
     else if (!j->order.skips_grace && j->task.node->config->backup_purge_grace_ms)
         job_list(j, "Its objects stay for at least backup_purge_grace. Repeat the command with "
                     "--now to free their space, or with --undo to get the backup back");
@@ -92,7 +95,9 @@ static int restore_manifest(backup_task *t, void *arg)
         r = h->present ? catalog_check_host(t, &m.id, &h->id) : 0;
     if (r < 0 || (r = object_remove(t->destination, SWEEP_LIST_OF_CLUSTER, &t->err)) < 0)
         return r;
-    return object_put_bytes(t->destination, manifest_object(name, &t->arena), content, &t->err);
+    buf copy = {0};
+    buf_bytes(&copy, content);
+    return catalog_put_checked(t, manifest_object(name, &t->arena), &copy);
 }
 
 static int co_fn undo_deletion(job *j)

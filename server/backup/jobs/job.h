@@ -18,6 +18,7 @@ typedef struct job_order {
     bool takes_over; /* a backup makes this cluster the destination's writer */
     /* Of a deletion: it ignores backup_purge_grace, or it gets a deleted backup back. */
     bool skips_grace, undoes;
+    int64_t forced_ms; /* a full destination skips the grace only for the backup of this start */
     /* Of a restore. NULL: all keyspaces, all tables, the same name. */
     const char *keyspace, *table, *as_keyspace, *as_table;
     int64_t at_ms; /* the point in time; 0: none */

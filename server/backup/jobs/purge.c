@@ -116,6 +116,7 @@ typedef struct purging {
     unsigned n_expired;
     const char **expired; /* those of them that were beyond the retention */
     map dead;             /* names of unused records, to their record_name */
+    bool spares_deleted;  /* a deleted backup stays, and may need any commit log */
 } purging;
 
 /* ---- retention ---- */
@@ -224,6 +225,11 @@ static void find_dead_records(backup_task *t, purging *p)
         *x = record_name_parse(all->p[i].name, &t->arena);
         if (!is_dead(t, p, x))
             continue;
+        if (p->job->order.forced_ms && x->id.started_ms != p->job->order.forced_ms &&
+            object_find(all, deletion_object(&x->id, &t->arena))) {
+            p->spares_deleted = true;
+            continue;
+        }
         must(x->kind != RECORD_MANIFEST && (x->kind == RECORD_PIN || !is_listed(p, x)));
         if (!map_get(&p->deleted, bytes_str(x->id.name)))
             REACHED("a purge deletes a record of an unfinished backup");
@@ -346,7 +352,7 @@ static int sweep_as_leader(sweep *s, void *arg)
     find_dead_records(s->task, arg);
     object_abort_uploads(s->task->destination, "backups/");
     int r = delete_records(s, arg);
-    return r < 0 ? r : delete_logs(s, arg);
+    return r < 0 || ((purging *)arg)->spares_deleted ? r : delete_logs(s, arg);
 }
 
 static int purge_as_leader(backup_task *t, void *arg)

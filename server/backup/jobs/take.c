@@ -205,7 +205,7 @@ static int co_fn read_definitions(taking *x)
 static int write_definitions(backup_task *t, void *arg)
 {
     taking *x = arg;
-    return catalog_put(t, schema_object(&x->manifest.id, &t->arena), &x->schema);
+    return catalog_put_checked(t, schema_object(&x->manifest.id, &t->arena), &x->schema);
 }
 
 /* ---- after the upload ---- */
@@ -283,7 +283,7 @@ static int write_manifest(backup_task *t, void *arg)
     buf encoded = {0};
     m->finished_ms = task_now_ms(t);
     backup_manifest_encode(m, &encoded);
-    return catalog_put(t, manifest_object(m->id.name, &t->arena), &encoded);
+    return catalog_put_checked(t, manifest_object(m->id.name, &t->arena), &encoded);
 }
 
 static int co_fn upload_files(taking *x)

@@ -295,3 +295,50 @@ def test_the_region_of_the_configuration_file(tmp_path):
     with mock_bucket() as bucket, started(1, bucket.url, environment=VARIABLES | {'AWS_CONFIG_FILE': str(tmp_path / 'config')}) as c:
         c.tool('listbackups')
         assert all('/eu-west-3/' in request.headers['Authorization'] for request in bucket.requests)
+
+
+@pytest.mark.parametrize('refusal', [error(403, 'QuotaExceeded'), error(403, 'StorageFull')], ids=['quota', 'full'])
+def test_a_refused_download_verifies_nothing(make, refusal):
+    cluster, bucket = make()
+    key, = [key for key in bucket.objects if key.startswith('data/')]
+    bucket.objects[key] = bucket.objects[key][::-1]
+    cluster.refusal('verifybackup', 'kept')
+    bucket.fault = lambda request: request.method == 'GET' and request.key == key and refusal
+    assert 'answered 403' in cluster.refusal('verifybackup', 'kept')
+    bucket.fault = lambda request: request.method == 'GET' and request.key.endswith('/manifest') and refusal
+    cluster.refusal('deletebackup', 'kept')
+    bucket.reset()
+    assert not cluster.backups()['kept']['exact']
+
+
+def test_throttling_is_not_a_full_destination(make):
+    cluster, bucket = make()
+    faults = [error(429, 'RequestQuotaExceeded')]
+    bucket.fault = lambda request: request.method == 'PUT' and request.key.startswith('backups/') and faults and faults.pop()
+    assert '--undo' in cluster.tool('deletebackup', 'kept') and not faults
+    cluster.tool('deletebackup', 'kept', '--undo')
+    assert restored(cluster, 'kept') == [(1,)]
+
+
+def test_a_full_destination_loses_only_the_named_backup(make):
+    cluster, bucket = make()
+    before = {key for key in bucket.objects if key.startswith(('data/', 'backups/'))}
+    assert back_up(cluster, 'next', 2)
+    own = {key for key in bucket.objects if key.startswith(('data/', 'backups/'))} - before
+    cluster.tool('deletebackup', 'kept')
+    bucket.fault = lambda request: request.method == 'PUT' and FAULTS['full']
+    output = cluster.tool('deletebackup', 'next')
+    assert 'cannot be undone' in output and 'deleted earlier' in output and not own & set(bucket.objects)
+    bucket.reset()
+    cluster.tool('deletebackup', 'kept', '--undo')
+    assert restored(cluster, 'kept') == [(1,)]
+
+
+def test_a_dropped_record_fails_the_command(make):
+    cluster, bucket = make()
+    for record, command in (('schema', ('backup', '--name', 'next')), ('manifest', ('backup', '--name', 'next')),
+                            ('', ('deletebackup', 'kept'))):
+        bucket.fault = lambda request: (request.method == 'PUT' and request.key.startswith('backups/')
+                                        and record in request.key and (200, {}, b''))
+        assert 'does not return it' in cluster.refusal(*command)
+        assert list(cluster.backups()) == ['kept']
