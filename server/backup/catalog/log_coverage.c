@@ -176,13 +176,15 @@ const char *log_hole_text(const log_holes *all, const log_hole *h)
                         known ? known->address : uuid_text(h->log->host, all->arena), h->why);
 }
 
-/* The time just before the first such change after the backup began. */
+/* The time just before the first such change after the backup began. A new node may state the
+ * arrival of the schema as fewer replicas; the older nodes state a real change. */
 static int64_t before_change_ms(const cluster_log *logs, const backup_manifest *m, gap_kind kind)
 {
     int64_t ms = TIME_MAX_MS;
     for (const host_log *l = logs->hosts; l < logs->hosts + logs->n; l++)
         for (const log_gap *g = l->status.gaps; g < l->status.gaps + l->status.n_gaps; g++)
-            if (g->kind == kind && g->to_ms >= host_log_start(l, m).at_ms)
+            if (g->kind == kind && g->to_ms >= host_log_start(l, m).at_ms &&
+                (kind != GAP_FEWER_REPLICAS || g->from_ms - WRITE_SPREAD_MS > l->joined_ms))
                 ms = MIN(ms, g->from_ms - 1);
     return ms;
 }
@@ -191,20 +193,27 @@ int catalog_find_windows(backup_task *t, void *arg)
 {
     catalog *c = arg;
     cluster_log all = {0};
+    int64_t *listed_ms = arena_array(&t->arena, int64_t, c->n + 1);
     int r = 0;
     for (unsigned i = 0; i < c->n && r == 0; i++)
         r = cluster_log_read_statuses(t, &c->entries[i].manifest, &all);
     for (catalog_entry *e = c->entries; e < c->entries + c->n && r == 0; e++) {
         if (e->unreadable || e->has_expired_logs)
             continue;
-        cluster_log logs = cluster_log_of(&all, &e->manifest, &t->arena);
-        log_holes holes = log_holes_find(&logs, &e->manifest, 0, &t->arena);
-        int64_t end_ms = MAX(log_holes_end(&holes, 0),
-                             MIN(log_holes_end(&holes, e->manifest.tolerance),
-                                 before_change_ms(&logs, &e->manifest, GAP_FEWER_REPLICAS)));
-        int64_t whole_ms = MIN(end_ms, before_change_ms(&logs, &e->manifest, GAP_UNLOGGED));
-        e->log_end_ms = whole_ms >= e->manifest.frozen_ms ? whole_ms : 0;
-        e->partial_end_ms = end_ms > MAX(whole_ms, e->manifest.frozen_ms) ? end_ms : 0;
+        const backup_manifest *m = &e->manifest;
+        cluster_log logs = cluster_log_of(&all, m, &t->arena);
+        log_holes holes = log_holes_find(&logs, m, 0, &t->arena);
+        int64_t end_ms =
+            MAX(log_holes_end(&holes, 0), MIN(log_holes_end(&holes, m->tolerance),
+                                              before_change_ms(&logs, m, GAP_FEWER_REPLICAS)));
+        int64_t whole_ms = MIN(end_ms, before_change_ms(&logs, m, GAP_UNLOGGED));
+        e->log_end_ms = e->is_exact && whole_ms >= m->frozen_ms ? whole_ms : 0;
+        /* A keyspace on all nodes tolerates the most. Healthy logs differ by one interval. */
+        int64_t most_ms = log_holes_end(&holes, logs.n / 2);
+        if (most_ms - end_ms > t->node->config->backup_continuous_interval_ms + WRITE_SPREAD_MS)
+            end_ms = most_ms;
+        listed_ms[e->cluster] = MAX(listed_ms[e->cluster], e->log_end_ms);
+        e->partial_end_ms = end_ms > MAX(listed_ms[e->cluster], m->frozen_ms) ? end_ms : 0;
     }
     return r;
 }

@@ -43,13 +43,9 @@ static void add_member(log_history *h, log_member m)
     h->is_saved = false;
 }
 
-/* Before the node has joined, its ring lacks the other members. */
 static void observe_members(log_history *h)
 {
     const ring *r = h->node->ring;
-    node_state state = node_get_state(h->node);
-    if (state != NODE_NORMAL && state != NODE_MOVING && state != NODE_LEAVING)
-        return;
     for (log_member *m = h->members; m < h->members + h->status.n_members; m++) {
         const endpoint *e = ring_host(r, &m->host);
         if ((e && e->placed) == !m->left_ms)
@@ -133,10 +129,14 @@ static void observe_peers(log_history *h)
     h->clock.compared_ms = now;
 }
 
+/* A joining node learns the ring and the schema, which is no change of the cluster. */
 void log_history_observe(log_history *h)
 {
-    observe_members(h);
-    observe_schema(h);
+    node_state state = node_get_state(h->node);
+    if (state == NODE_NORMAL || state == NODE_MOVING || state == NODE_LEAVING) {
+        observe_members(h);
+        observe_schema(h);
+    }
     observe_steps(h);
     observe_peers(h);
 }

@@ -1,6 +1,7 @@
 #include "server/backup/restore/choice.h"
 
 #include "base/hash.h"
+#include "server/backup/catalog/log_coverage.h"
 #include "server/backup/jobs/health.h"
 #include "server/backup/jobs/placement.h"
 #include "server/core/state.h"
@@ -32,13 +33,16 @@ static uint64_t identify(const job_order *o, const backup_id *id)
 
 /* ---- by the point in time ---- */
 
-/* The newest one before the time, and a complete one if there is any. */
+/* The newest one before the time, and a complete one if there is any. A damaged one yields to an
+ * exact one whose logs reach it, unless an interrupted restore has pinned it. */
 static const catalog_entry *find_before(const catalog *c, const job_order *o, bool only_own)
 {
     const catalog_entry *found = NULL;
     for (const catalog_entry *e = c->entries; e < c->entries + c->n; e++)
         if (!e->unreadable && !e->has_expired_logs && e->manifest.frozen_ms <= o->at_ms &&
             (e->is_own || !only_own) &&
+            (!found || e->is_intact || e->pinned_until_ms ||
+             found->log_end_ms < e->manifest.frozen_ms) &&
             (!found || !manifest_lacks_keyspace(&e->manifest, o->keyspace) ||
              manifest_lacks_keyspace(&found->manifest, o->keyspace)))
             found = e;
@@ -96,7 +100,7 @@ static int choose(backup_task *t, void *arg)
     const catalog_entry *e = NULL;
     catalog c;
     int r = catalog_read(t, &c);
-    if (r == 0 && !o->name)
+    if (r == 0 && !o->name && (r = catalog_find_windows(t, &c)) == 0)
         r = find_by_time(t, x, &c, &e);
     if (r < 0 || (r = catalog_read_manifest(t, e ? e->manifest.id.name : o->name, m)) < 0)
         return r;

@@ -8,7 +8,7 @@ import pytest
 
 import clients
 from admin_client import ask
-from backup_clusters import CONTINUOUS, changed, flipped, moment, objects, started
+from backup_clusters import CONTINUOUS, BackupCluster, changed, flipped, moment, objects, started
 from conftest import require_program
 from memory_load import segment_sizes
 from monitor_client import reasons
@@ -210,3 +210,51 @@ def test_the_listed_window_ends_at_an_unlogged_change(tmp_path, change):
         cluster.refusal('restore', 'b', '--at', moment(), '--replace', '--dry-run')
         cluster.tool('backup')
         assert 'Later times' not in cluster.tool('listbackups')
+
+
+def test_a_new_node_does_not_end_the_listed_window(tmp_path):
+    with contextlib.ExitStack() as stack:
+        cluster = BackupCluster(4, tmp_path.as_uri(), CONTINUOUS)
+        stack.callback(cluster.remove)
+        for node in cluster.nodes[:3]:
+            node.start()
+        cluster.wait_states({'UN': 3}, cluster.nodes[:3])
+        stack.callback(cluster.disconnect)
+        cluster.execute(TABLE % 3)
+        cluster.tool('backup', '--name', 'b')
+        cluster.nodes[3].start()
+        cluster.wait_states({'UN': 4})
+        cluster.uploaded_moment(0, 1, 2, 3)
+        cluster.nodes[2].kill()
+        time.sleep(1)
+        now_ms = time.time() * 1000
+        eventually(lambda: cluster.backups()['b']['log_until_ms'] > now_ms)
+
+
+def test_the_list_has_later_times_of_some_tables(tmp_path):
+    with started(3, tmp_path.as_uri(), CONTINUOUS) as cluster:
+        cluster.execute(TABLE % 3 + ';' + (TABLE % 1).replace(' ks', ' single') + '; INSERT INTO ks.t (k) VALUES (1)')
+        cluster.tool('backup', '--name', 'b')
+        cluster.uploaded_moment(0, 1, 2)
+        assert 'Later times' not in cluster.tool('listbackups')
+        cluster.nodes[2].kill()
+        end, = eventually(lambda: re.findall(r'Later times up to (\S+)', cluster.tool('listbackups')))
+        with started(1, tmp_path.as_uri()) as other:
+            other.tool('restore', 'b', '--at', end, '--keyspace', 'ks', '--dry-run')
+            assert 'reach only to' in other.refusal('restore', 'b', '--at', end, '--dry-run')
+
+
+def test_no_point_in_time_starts_from_a_damaged_backup(tmp_path):
+    with started(1, tmp_path.as_uri(), CONTINUOUS) as cluster:
+        cluster.execute(TABLE % 1)
+        cluster.tool('backup', '--name', 'intact')
+        cluster.execute('INSERT INTO ks.t (k) VALUES (1)')
+        cluster.tool('backup', '--name', 'damaged')
+        at = cluster.uploaded_moment(0)
+        with flipped(*objects(tmp_path, 'data/*/*')):
+            cluster.refusal('verifybackup', 'damaged')
+            assert [name for name, b in cluster.backups().items() if b['log_until_ms']] == ['intact']
+            assert 'Later times' not in cluster.tool('listbackups')
+            assert restored(cluster, at) == [1]
+            cluster.tool('deletebackup', 'intact')
+            assert 'Points in time' not in cluster.tool('listbackups')
