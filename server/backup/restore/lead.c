@@ -4,6 +4,7 @@
  * then is the restore marked as begun, and the cluster changed. The mark lets the same command
  * continue over the tables that it has filled.
  */
+#include "base/must.h"
 #include "runtime/rare_path.h"
 #include "server/backup/restore/choice.h"
 #include "server/backup/restore/definitions.h"
@@ -150,6 +151,8 @@ static int co_fn empty_merged_views(restore_plan *p)
 static int co_fn apply(restore_plan *p, const restore_scripts *all)
 {
     job *j = p->job;
+    must(!j->order.is_dry_run);
+    must(j->op.ring && j->op.needs_all); /* no node may miss a step */
     job_say(j, "Creating the tables and loading their SSTables");
     int r = run_step(p, STEP_BEGIN);
     if (r < 0 || (r = definitions_apply(p, &all->schema)) < 0 || (r = run_step(p, STEP_LOAD)) < 0 ||

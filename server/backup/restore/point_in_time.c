@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <sys/param.h>
 
+#include "base/must.h"
 #include "server/backup/jobs/placement.h"
 #include "server/backup/restore/decisions.h"
 
@@ -158,6 +159,8 @@ static void drop_later_segments(replay_plan *p)
 int co_fn point_in_time_plan(restore_plan *p, log_survey *s)
 {
     job *j = p->job;
+    must(s->plan == &p->order.replay);
+    must(j->order.at_ms >= p->manifest.frozen_ms); /* restore_choose_backup has checked it */
     int r = waive(j, check_logs(p, s, find_tolerance(p, s)));
     for (unsigned i = 0; i < p->n_keyspaces && r == 0; i++)
         r = waive(j, check_durability(p, s, p->keyspaces[i].source));
