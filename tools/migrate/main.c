@@ -252,6 +252,8 @@ static void print_verdict(const migration *m, const struct command *c)
     else
         printf("%s ", c->success);
     c->print_extent(m);
+    if (m->done.incomplete_tables)
+        printf(" %llu tables are incomplete.", (unsigned long long)m->done.incomplete_tables);
     putchar('\n');
 }
 

@@ -30,8 +30,9 @@ typedef struct migration {
     const char *source_id; /* the least host id of the source */
     struct {
         uint64_t tables, rows;
-        uint64_t earlier_tables;  /* that an earlier run has copied, wholly or in part */
-        uint64_t unknown_markers; /* rows that undo has made permanent */
+        uint64_t incomplete_tables; /* that have failed, wholly or in part */
+        uint64_t earlier_tables;    /* that an earlier run has copied, wholly or in part */
+        uint64_t unknown_markers;   /* rows that undo has made permanent */
     } done;
     int64_t max_expiry_s; /* that the target takes; INT64_MAX: no limit is known */
     map warnings;         /* those printed */

@@ -73,6 +73,7 @@ int range_run(const range_work *w, uint32_t from, uint32_t to, err_info *e)
 int range_check_all_read(const layout *l, err_info *e)
 {
     return l->unreadable
-               ? err_set(e, ERR_INVALID, "%u unreadable partitions were left out", l->unreadable)
+               ? err_set(e, ERR_INVALID,
+                         "%u unreadable partitions were left out, wholly or in part", l->unreadable)
                : 0;
 }

@@ -14,7 +14,7 @@ typedef struct range_work {
 } range_work;
 
 /* Calls fn for the parts [from, to) of RING_PARTS. After ERR_READ_FAILURE, it calls fn again for
- * each piece that can be read. */
+ * each piece that can be read. The first call may have got rows of an unreadable partition. */
 int range_run(const range_work *w, uint32_t from, uint32_t to, err_info *e);
 /* Fails if a partition of the table was left out. */
 int range_check_all_read(const layout *l, err_info *e);

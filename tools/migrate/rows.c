@@ -35,10 +35,12 @@ typedef struct copier {
     writer *writer;
 } copier;
 
-/* The writes end also if the scan has failed, because its rows may be copied again. */
+/* The writes end also if the scan has failed, because its rows may be copied again. The rows of a
+ * failed span do not count, because any of their writes may be missing. */
 static int copy_span(void *arg, span s, err_info *e)
 {
     const copier *x = arg;
+    const uint64_t read_before = x->table->rows, refused_before = x->table->refused;
     cursor c;
     int r = 0;
     for (layout_scan(x->table, SOURCE, s, &c); r == 0 && cursor_next(&c);) {
@@ -48,6 +50,10 @@ static int copy_span(void *arg, span s, err_info *e)
     if (r == 0)
         r = writer_flush(x->writer, e);
     int scanned = cursor_close(&c, r < 0 ? &(err_info){0} : e);
+    const uint64_t read = x->table->rows - read_before,
+                   refused = x->table->refused - refused_before;
+    if (r == 0 && scanned == 0 && read > refused) /* static columns are refused separately */
+        x->table->m->done.rows += read - refused;
     return r < 0 ? r : scanned;
 }
 
@@ -144,9 +150,9 @@ int rows_copy(migration *m, err_info *e)
         if (layout_init(&l, m, &m->tables.p[i], e) < 0 || copy_table(&l, state, e) < 0) {
             migrate_problem(m, "Cannot copy %s: %s", l.name, e->text);
             complete = false;
+            m->done.incomplete_tables++;
         }
         m->done.tables++;
-        m->done.rows += l.rows - l.refused;
         layout_done(&l);
     }
     if (complete)

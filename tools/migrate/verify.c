@@ -208,13 +208,14 @@ static bool verify_table(migration *m, const source_table *t)
         r = repairer_flush(v.repairer, &e);
     if (r == 0) {
         print_verdict(&v);
-        m->done.rows += v.table.rows;
         r = range_check_all_read(&v.table, &e);
     }
     if (r < 0)
         migrate_problem(m, "Cannot verify all of %s: %s", v.table.name, e.text);
     m->uncompared += v.uncompared;
-    m->done.tables += r == 0;
+    m->done.rows += v.table.rows;
+    m->done.tables += r == 0 || v.table.rows;
+    m->done.incomplete_tables += r < 0;
     repairer_free(v.repairer);
     layout_done(&v.table);
     arena_done(&v.scratch);

@@ -326,3 +326,21 @@ def test_a_rate_limit_is_waited_for(pair):
                 "ALTER TABLE @.t WITH per_partition_rate_limit = {'max_writes_per_second': 50, 'max_reads_per_second': 100}")
     pair.copy()
     assert 'No differences' in pair.run('verify')
+
+
+def test_the_last_line_counts_no_failed_write(pair):
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)', 'INSERT INTO @.t (k, v) VALUES (1, 1)',
+                "ALTER TABLE @.t WITH per_partition_rate_limit = {'max_writes_per_second': 0}")
+    last = pair.run('copy', '--no-roles', status=1).splitlines()[-1]
+    assert 'Copied 0 rows' in last and '1 tables are incomplete' in last
+
+
+def test_the_last_line_counts_a_table_with_an_unreadable_partition(strict):
+    strict.source('CREATE TABLE @.t (k int, c int, PRIMARY KEY (k, c))',
+                  *(f'INSERT INTO @.t (k, c) VALUES ({k}, 0)' for k in range(10)),
+                  *(f'DELETE FROM @.t WHERE k = 5 AND c = {c}' for c in range(1, 200)))
+    for command, verb in (('copy', '--no-roles'), 'Copied'), (('verify',), 'Compared'), (REPAIR, 'Compared'):
+        output = strict.run(*command, status=1)
+        last = output.splitlines()[-1]
+        assert 'left out, wholly or in part' in output
+        assert f'{verb} 9 rows of 1 tables' in last and '1 tables are incomplete' in last
