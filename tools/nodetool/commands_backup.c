@@ -207,8 +207,9 @@ static void put_windows(buf *out, const json_t *all, arena *a)
     b = json_array_get(all, json_array_size(all) - 1);
     if (field_int(b, "log_partly_until_ms"))
         buf_printf(out,
-                   "Later times up to %s can be restored only for the tables that had no import, "
-                   "restore or change of durable_writes since backup %s\n",
+                   "Later times up to %s can be restored at most for some tables: those with enough "
+                   "intact replicas, and without an import, restore or change of durable_writes "
+                   "since backup %s. Try one with restore --dry-run\n",
                    time_text(field_int(b, "log_partly_until_ms"), a), field_str(b, "name"));
 }
 

@@ -292,7 +292,8 @@ def test_a_resumed_download_names_the_version(make):
 
 def test_the_region_of_the_configuration_file(tmp_path):
     (tmp_path / 'config').write_text('[default]\nregion = eu-west-3\n')
-    with mock_bucket() as bucket, started(1, bucket.url, environment=VARIABLES | {'AWS_CONFIG_FILE': str(tmp_path / 'config')}) as c:
+    environment = VARIABLES | {'AWS_CONFIG_FILE': str(tmp_path / 'config')}
+    with mock_bucket() as bucket, started(1, bucket.url, environment=environment) as c:
         c.tool('listbackups')
         assert all('/eu-west-3/' in request.headers['Authorization'] for request in bucket.requests)
 
