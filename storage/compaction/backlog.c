@@ -2,6 +2,7 @@
 #include "storage/compaction/backlog.h"
 
 #include <math.h>
+#include <sys/param.h>
 
 #include "storage/compaction/compaction.h"
 #include "storage/compaction/compactor_internal.h"
@@ -92,14 +93,14 @@ void backlog_weigh(storage *s)
         most = n > most ? n : most;
     }
     int pause = s->compactor->off ? 0 : pause_for(most);
-    if (gate_slow_down(s, pause > space_pause ? pause : space_pause) != 0)
+    const bool was_slow = gate_slow_down(s, MAX(pause, space_pause));
+    if (was_slow || !(pause || space_pause) || env_mono_us(s->env) < s->compactor->next_warning_us)
         return;
-    if (space_pause > pause && env_mono_us(s->env) >= s->compactor->next_warning_us) {
-        s->compactor->next_warning_us = env_mono_us(s->env) + WARN_AGAIN_US;
+    s->compactor->next_warning_us = env_mono_us(s->env) + WARN_AGAIN_US;
+    if (space_pause > pause)
         log_warn(s->env->log, "The disk is nearly full, and writes are throttled until compaction "
                               "has freed space");
-    }
-    if (pause > 0 && pause >= space_pause)
+    else
         log_warn(s->env->log,
                  "Compaction cannot keep up: %u SSTables of %s are pending, and writes are "
                  "throttled until the backlog shrinks",

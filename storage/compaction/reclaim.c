@@ -172,7 +172,7 @@ static void co_fn watch_space(void *arg)
 {
     storage *s = arg;
     int64_t owed_rest_us = 0, flush_at = 0, pause_us;
-    uint64_t flushed_in = UINT64_MAX; /* the number of openings at the last flush */
+    uint64_t flushed_in = UINT64_MAX; /* the openings at the last flush for which writes waited */
     do {
         space_keep_spare(s);
         const bool was_still = is_still(s);
@@ -191,7 +191,7 @@ static void co_fn watch_space(void *arg)
         if (is_idle && !s->compactor->off &&
             (waits ? !has_flushed || space_has_given_up(s)
                    : is_urgent(s) && env_mono_us(s->env) >= flush_at)) {
-            flushed_in = space_get(s)->openings;
+            flushed_in = waits ? space_get(s)->openings : UINT64_MAX;
             if (flush_all(s) && !has_flushed)
                 pause_us = 0;
             flush_at = env_mono_us(s->env) + FLUSH_AGAIN_US;

@@ -1,5 +1,7 @@
 """A node refuses writes before its disk is full, and every way to free space still works."""
+import concurrent.futures
 import contextlib
+import os
 import re
 
 import pytest
@@ -12,7 +14,7 @@ from rings import SOON_SURE, RingNode, nodetool
 from small_disks import CrampedNode
 from waiting import eventually
 
-from cassandra.cluster import NoHostAvailable
+from cassandra.concurrent import execute_concurrent
 
 
 def evidence(node):
@@ -145,26 +147,26 @@ def test_a_new_node_relieves_a_full_one(by_hand):
         load.check()
 
 
-@pytest.mark.parametrize('kib', [8, 512])
+@pytest.mark.parametrize('kib', [64, 512])
 def test_concurrent_writes_stay_out_of_the_reserve(kib):
-    """Hundreds wait for space together, on several workers."""
-    with full_node(48, config='worker_threads: 4\n') as load:
+    """Dozens wait for space together, on several workers, and replace rows that take 70 % of the disk."""
+    with full_node(60, config='worker_threads: 4\n') as load:
         load.create('a')
-        keys = (34 << 10) // kib
+        keys, errors = (42 << 10) // kib, []
         insert = load.prepared('INSERT INTO a (k, c, v) VALUES (?, 0, ?)')
-        writers = [cluster_of(load.node, schema_metadata_enabled=False) for _ in range(3)]
-        sessions = [cluster.connect('full_node') for cluster in writers]
-        for first in range(0, 3 * keys, keys // 2):
-            writes = [sessions[k % 3].execute_async(insert, (k % keys, load.random.randbytes(kib << 10)), timeout=60)
-                      for k in range(first, first + keys // 2)]
-            for write in writes:
-                with contextlib.suppress(NoHostAvailable):  # Overloaded
-                    write.result()
-        for cluster in writers:
-            cluster.shutdown()
-        nodetool(load.node, 'flush')
-        assert 'A flush failed' not in load.node.log()
+
+        def write(first):
+            with cluster_of(load.node, schema_metadata_enabled=False) as cluster:
+                session = cluster.connect('full_node')
+                rows = ((insert, (k % keys, os.urandom(kib << 10))) for k in range(first, first + 2 * keys))
+                results = execute_concurrent(session, rows, concurrency=(4 << 10) // kib, raise_on_first_error=False)
+                errors.extend(str(result) for succeeded, result in results if not succeeded)
+
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            list(pool.map(write, range(0, 4 * (keys // 4), keys // 4)))
+        assert not [error for error in errors if 'no space left' in error]
         load.await_space('a')
+        nodetool(load.node, 'flush')
 
 
 def test_a_dropped_column_is_garbage():
