@@ -7,7 +7,6 @@
 #include "storage/files/spare.h"
 #include "storage/flush/flush_internal.h"
 #include "storage/log/commitlog.h"
-#include "storage/storage.h"
 
 #define RESERVE_OF_DATA 0.03
 #define RESERVE_MOST 0.15 /* of the disk; no space is held back for a larger SSTable */
@@ -39,7 +38,8 @@ struct space *space_new(space_claims_fn *claims)
 {
     struct space *x = xzalloc(sizeof *x);
     x->claims = claims;
-    x->measure_at = x->full_at = UINT64_MAX;
+    x->measure_at = UINT64_MAX;
+    x->full_at = UINT64_MAX;
     co_event_init(&x->worse);
     return x;
 }
@@ -138,7 +138,8 @@ static void set_limits(storage *s, space_figures *f, int64_t left)
 {
     struct space *x = s->space;
     f->admitted = lowest_admitted(s, f, left);
-    const uint64_t used = pressure_used_bytes(s), largest = storage_mutation_max(s);
+    const uint64_t used = pressure_used_bytes(s);
+    const uint64_t largest = s->o.segment_bytes / 2; /* of a write */
     const int64_t usable = left - (int64_t)base_reserve(s, f->data) / 2;
     const int64_t next = f->admitted ? usable : left - (int64_t)f->reserve;
     const uint64_t fits = (uint64_t)MAX(usable, 0) / 2; /* once in the log, once in an SSTable */
@@ -148,8 +149,10 @@ static void set_limits(storage *s, space_figures *f, int64_t left)
     x->full_at = used + MAX(fits, 2 * STEP_LEAST_BYTES);
     if (!f->admitted && x->has_logged)
         log_info(s->env->log, "The data disk has space again; accepting writes");
-    if (!f->admitted)
-        x->has_logged = x->has_given_up = false;
+    if (!f->admitted) {
+        x->has_logged = false;
+        x->has_given_up = false;
+    }
     const bool takes_any_write = !f->admitted && x->measure_at + largest <= x->full_at;
     gate_limit(s, takes_any_write ? x->measure_at : 0, transient_bytes(f->slack));
 }
@@ -184,7 +187,8 @@ const space_figures *space_measure(storage *s)
         set_limits(s, &f, (int64_t)f.free - (int64_t)(f.unflushed + unlogged + beyond));
     else if (s->log && s->o.reserve_bytes) {
         x->admitted = PRIORITY_DATA;
-        x->measure_at = x->full_at = UINT64_MAX;
+        x->measure_at = UINT64_MAX;
+        x->full_at = UINT64_MAX;
         gate_limit(s, UINT64_MAX, UINT64_MAX);
     }
     f.openings = x->now.openings + !f.admitted;

@@ -206,11 +206,12 @@ static void put_windows(buf *out, const json_t *all, arena *a)
         put_window(out, first, until_ms, a);
     b = json_array_get(all, json_array_size(all) - 1);
     if (field_int(b, "log_partly_until_ms"))
-        buf_printf(out,
-                   "Later times up to %s can be restored at most for some tables: those with enough "
-                   "intact replicas, and without an import, restore or change of durable_writes "
-                   "since backup %s. Try one with restore --dry-run\n",
-                   time_text(field_int(b, "log_partly_until_ms"), a), field_str(b, "name"));
+        buf_printf(
+            out,
+            "Later times up to %s can be restored at most for some tables: those with enough "
+            "intact replicas, and without an import, restore or change of durable_writes "
+            "since backup %s. Try one with restore --dry-run\n",
+            time_text(field_int(b, "log_partly_until_ms"), a), field_str(b, "name"));
 }
 
 static void put_incomplete(buf *out, const json_t *backup)
