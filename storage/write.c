@@ -5,6 +5,7 @@
 
 #include "runtime/trace.h"
 #include "storage/cache/hot_rows.h"
+#include "storage/files/spare.h"
 #include "storage/flush/pressure.h"
 #include "storage/log/commitlog.h"
 #include "storage/storage.h"
@@ -237,14 +238,26 @@ static int co_fn apply(storage *s, request *rq, const mutation *const *ms, size_
     return way == WRITE_VOLATILE ? apply_volatile(s, rq, ms, n) : apply_logged(s, rq, ms, n, way);
 }
 
-/* If another program has filled the disk, the node gives up its spare file and shrinks the log. */
+/* If another program has filled the disk, the node gives up its spare file and shrinks the log. A
+ * schema change may be a DROP, so it also gets the last part of that file. */
+static bool co_fn wait_to_retry(storage *s, const request *rq, write_way way, unsigned *tries)
+{
+    if (!s->o.reserve_bytes)
+        return false;
+    if (!commitlog_is_newly_full(s->log, rq->env))
+        return way == WRITE_URGENT && rq->env == s->env && spare_try_again(s, tries);
+    env_sleep_us(rq->env, RETRY_US);
+    return true;
+}
+
 int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size_t n, write_way way)
 {
     must_be(s, STORAGE_MAGIC);
+    unsigned tries = 0;
     int r;
-    while (__builtin_expect((r = apply(s, rq, ms, n, way)) == ERR_NO_SPACE, 0) &&
-           s->o.reserve_bytes && commitlog_is_newly_full(s->log, rq->env))
-        env_sleep_us(rq->env, RETRY_US);
+    do
+        r = apply(s, rq, ms, n, way);
+    while (__builtin_expect(r == ERR_NO_SPACE, 0) && wait_to_retry(s, rq, way, &tries));
     return r;
 }
 

@@ -24,6 +24,8 @@ typedef struct hints_recipient {
     /* The node counts as having left if it is not back in the ring by this time. 0 while it is in
      * the ring. */
     int64_t gone_at;
+    hint_batch
+        deletions_sent;      /* the position up to which they were sent ahead of the other hints */
     hints_progress progress; /* while busy */
 } hints_recipient;
 

@@ -4,6 +4,9 @@
  * sends one message for each table of a block, and waits until that is applied. It ends when no
  * hints are left, or at the first failure. A failed delivery is retried from the failed block,
  * after a pause or as soon as the node is up again.
+ *
+ * A full node takes only deletions, and needs them to get space. So it is sent those of all blocks
+ * ahead of the other hints.
  */
 #include <stdlib.h>
 
@@ -34,6 +37,7 @@ typedef struct delivery {
     int endpoint; /* the target's index in the ring; -1: it has left */
     int64_t begun_us;
     uint64_t bytes, n; /* bytes sent, and hints read */
+    bool only_deletions;
     /* The current block. */
     int64_t routed_us; /* wall clock */
     vec(const mutation *) own;
@@ -66,6 +70,8 @@ static void route_mutation(delivery *d, arena *a, const mutation *m)
     /* During a ring change, a write to the current replicas also goes to those of the other
      * placement. A target among these must answer first, or that write stores the hint again. */
     bool is_current = is_replica(d, d->ring, t->in, m->key);
+    if (d->only_deletions && !(is_current && mutation_only_deletes(m)))
+        return;
     if (is_current || (d->ring->other && is_replica(d, d->ring->other, t->in, m->key)))
         vec_push(&d->own, m);
     if (!is_current) {
@@ -211,6 +217,26 @@ static void co_fn throttle(const delivery *d)
     }
 }
 
+/* The blocks stay undelivered, so their deletions are sent once more later. */
+static void co_fn send_deletions_ahead(const delivery *failed)
+{
+    hints *h = failed->hints;
+    delivery d = {
+        .hints = h, .to = failed->to, .begun_us = env_mono_us(h->home), .only_deletions = true};
+    hint_batch b = d.to->deletions_sent;
+    arena a;
+    arena_init(&a, 64 << 10);
+    request *rq = REQUEST(h->home, &a, &(err_info){0});
+    while (!should_stop(h) && hint_store_peek(h->store, &d.to->host, &a, &b, rq->err) > 0 &&
+           delivery_send_block(&d, rq, &b) == 0) {
+        d.to->deletions_sent = (hint_batch){.segment = b.segment, .end = b.end};
+        arena_reset(&a);
+        throttle(&d);
+    }
+    arena_done(&a);
+    vec_done(&d.own);
+}
+
 static void log_end(const delivery *d, int result, const err_info *err)
 {
     const ring *r = current_ring(d->hints->c, d->hints->home);
@@ -239,6 +265,10 @@ static void co_fn deliver_all(void *arg)
             throttle(&d);
     }
     log_end(&d, r, &err);
+    if (r == ERR_NO_SPACE)
+        send_deletions_ahead(&d);
+    else if (r == 0)
+        to->deletions_sent = (hint_batch){0};
     atomic_fetch_add(&h->delivered, d.n);
     vec_done(&d.own);
     if (r < 0)

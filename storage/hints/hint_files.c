@@ -1,5 +1,6 @@
 /* hint_files.c: the files of one node's hints. See hint_store.h. */
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "base/must.h"
 #include "runtime/request.h"
@@ -238,20 +239,39 @@ static int find_in(file *f, const hint_file *h, uint64_t at, const request *rq, 
     return r;
 }
 
-int hint_files_read(hint_store *s, hint_target *t, arena *a, hint_batch *ret, err_info *err)
+/* Reads the first batch of a file from the offset ret->end on. */
+static int read_file(hint_store *s, hint_target *t, const hint_file *h, const request *rq,
+                     hint_batch *ret)
 {
-    const hint_file *h = &t->files.p[0];
     file *f;
     autofree char *path = hint_file_path(s, t, h->segment);
-    int r = env_open(s->env, path, FILE_READ, &f, err);
+    int r = env_open(s->env, path, FILE_READ, &f, rq->err);
     if (r < 0)
         return r;
-    const request *rq = REQUEST(s->env, a, err);
-    uint64_t at = t->at ? t->at : HINT_HEADER;
+    uint64_t at = ret->end ? ret->end : HINT_HEADER;
     r = find_in(f, h, at, rq, ret);
     if (at < h->size && (r == 0 || (r > 0 && ret->begin != at)))
         r = find_in(f, h, at, rq, ret); /* what a disk gives wrong once may be right now */
     file_close(f);
+    return r;
+}
+
+int hint_files_read(hint_store *s, hint_target *t, arena *a, hint_batch *ret, err_info *err)
+{
+    *ret = (hint_batch){.end = t->at};
+    return read_file(s, t, t->files.p, REQUEST(s->env, a, err), ret);
+}
+
+int hint_files_peek(hint_store *s, hint_target *t, arena *a, hint_batch *b, err_info *err)
+{
+    int r = 0;
+    for (size_t i = 0; i < t->files.n && r == 0; i++) {
+        const hint_file *h = &t->files.p[i];
+        hint_batch next = {.end = MAX(h->segment == b->segment ? b->end : 0, i == 0 ? t->at : 0)};
+        if (h->segment >= b->segment &&
+            (r = read_file(s, t, h, REQUEST(s->env, a, err), &next)) > 0)
+            *b = next;
+    }
     return r;
 }
 

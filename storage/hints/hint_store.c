@@ -243,6 +243,21 @@ int co_fn hint_store_next(hint_store *s, const uuid *host, arena *a, hint_batch 
     return x.result;
 }
 
+static void peek_next(void *arg)
+{
+    reading *x = arg;
+    x->result = hint_files_peek(x->s, x->t, x->a, x->ret, x->err);
+}
+
+int co_fn hint_store_peek(hint_store *s, const uuid *host, arena *a, hint_batch *b, err_info *err)
+{
+    reading x = {.s = s, .t = target_of(s, host), .a = a, .ret = b, .err = err};
+    co_lock(s->env, &s->busy);
+    env_offload(s->env, POOL_IO, peek_next, &x);
+    co_unlock(s->env, &s->busy);
+    return x.result;
+}
+
 void co_fn hint_store_delivered(hint_store *s, const uuid *host, const hint_batch *b)
 {
     hint_target *t = target_of(s, host);

@@ -54,6 +54,9 @@ typedef struct hint_batch {
  * continues with the following file. */
 int co_fn hint_store_next(hint_store *s, const uuid *host, arena *a, hint_batch *ret,
                           err_info *err);
+/* Reads the undelivered batch after *b into *b, and changes nothing. A zeroed *b gives the first.
+ * Returns 1 for a batch, 0 at the end, or an error. */
+int co_fn hint_store_peek(hint_store *s, const uuid *host, arena *a, hint_batch *b, err_info *err);
 /* Marks a batch as delivered, so that the store need not keep it. */
 void co_fn hint_store_delivered(hint_store *s, const uuid *host, const hint_batch *b);
 /* Deletes the hints for a node, or for all nodes if host is NULL. */

@@ -45,6 +45,8 @@ int hint_files_load(hint_store *s, err_info *err);
 /* Appends and syncs the hints. After an error, none of them are in the file. */
 int hint_files_append(hint_store *s, hint_target *t, bytes hints, err_info *err);
 int hint_files_read(hint_store *s, hint_target *t, arena *a, hint_batch *ret, err_info *err);
+/* See hint_store_peek. */
+int hint_files_peek(hint_store *s, hint_target *t, arena *a, hint_batch *b, err_info *err);
 void hint_files_remove_first(hint_store *s, hint_target *t);
 /* Removes the oldest file from the list, but leaves it on the disk for the next start. */
 void hint_files_leave_first(hint_target *t);

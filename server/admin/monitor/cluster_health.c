@@ -209,7 +209,22 @@ static const char *clock_evidence(const cluster_health *v, const endpoint *e)
 static const char *disk_evidence(const cluster_health *v, const endpoint *e)
 {
     const json_t *report = reports_get(v->q->admin->monitor, e);
-    return disk_space_describe(json_object_get(report, "disk_space"), e->address, &v->q->arena);
+    const json_t *log = json_object_get(report, "commitlog_disk");
+    const json_t *used = json_object_get(log, "bytes"),
+                 *total = json_object_get(log, "total_bytes");
+    const json_t *of_data = json_object_get(json_object_get(report, "figures"), "disk_total_bytes");
+    arena *a = &v->q->arena;
+    const char *data = disk_space_describe(json_object_get(report, "disk_space"), e->address, a);
+    if (percent(used, total) < DISK_WARNING_PERCENT ||
+        json_number_value(total) == json_number_value(of_data))
+        return data;
+    return arena_printf(
+        a,
+        "The disk of the commit log of node %s is %.0f %% full. Without space there, "
+        "the node refuses writes and deletions. Run nodetool flush, and remove the files of other "
+        "programs.%s%s",
+        e->address, percent(used, total), data ? " The data is on another disk. " : "",
+        data ? data : "");
 }
 
 /* A snapshot that a node took by itself can have the only copy of some rows. */

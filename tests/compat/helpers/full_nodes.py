@@ -102,8 +102,9 @@ class Load:
 
 @contextlib.contextmanager
 def full_node(mib, seed=1, config=''):
+    config += 'auto_snapshot: false\n' * ('auto_snapshot' not in config)
     with contextlib.ExitStack() as stack:
-        node = CrampedNode(require_program(), config='auto_snapshot: false\nmaterialized_views_enabled: true\n' + config)
+        node = CrampedNode(require_program(), config='materialized_views_enabled: true\n' + config)
         stack.callback(node.remove)
         node.mount(stack, mib)
         load = Load(node.start(), seed)

@@ -3,6 +3,7 @@ import concurrent.futures
 import contextlib
 import os
 import re
+import time
 
 import pytest
 
@@ -227,3 +228,45 @@ def test_the_verdict_names_incremental_backups():
         load.fill_up('a')
         assert re.search(r"To free [12]\d[.\d]* MiB, move the files out of each table's directory backups", evidence(load.node))
         assert 'garbagecollect' not in evidence(load.node)
+
+
+@pytest.mark.parametrize('statement', ['TRUNCATE', 'DROP TABLE'])
+def test_tables_can_go_after_another_program_has_taken_the_reserve(statement):
+    with full_node(32, config='auto_snapshot: true\n') as load:
+        for table in 'a', 'b':
+            load.create(table)
+            assert not load.put([(table, k, 0) for k in range(load.count(0.2))])
+        nodetool(load.node, 'flush')
+        for _ in range(3):
+            load.node.fill()
+            load.fill_up('a')
+            time.sleep(1.5)
+        load.node.fill()
+        remove(statement)(load)
+        nodetool(load.node, 'clearsnapshot', '--all')
+        load.await_space('a')
+        load.check()
+
+
+def test_hinted_deletions_reach_a_full_replica():
+    """They wait behind hints with values, which it refuses."""
+    ports = free_ports(5)
+    with contextlib.ExitStack() as stack:
+        roomy = RingNode(require_program(), 1, ports[:4])
+        full = CrampedRingNode(require_program(), 2, (*ports[:3], ports[4]))
+        stack.callback(full.remove)
+        stack.callback(roomy.remove)
+        full.mount(stack, 32)
+        load = Load(roomy.start(), 1)
+        stack.callback(load.cluster.shutdown)
+        full.start()
+        eventually(lambda: nodetool(roomy, 'status').count('UN ') == 2)
+        load.session.execute("ALTER KEYSPACE full_node WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
+        load.create('a')
+        assert not load.put([('a', k, 0) for k in range((34 << 20) // ROW_BYTES)])
+        eventually(lambda: 'refuses writes' in evidence(full))
+        full.stop()
+        eventually(lambda: 'DN ' in nodetool(roomy, 'status'))
+        load.delete(load.sample(len(load.rows) // 2))
+        full.start()
+        eventually(lambda: full.used() < 0.85 and 'does not have any pending hints' in nodetool(roomy, 'listpendinghints'), full.log)
