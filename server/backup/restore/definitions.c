@@ -37,6 +37,7 @@ int co_fn definitions_find(restore_plan *p)
 static int co_fn plan_schema(planner *p)
 {
     const restore_order *o = &p->plan->order;
+    grants_find_resources(p);
     for (unsigned i = 0; i < o->n && o->mode == RESTORE_REPLACE; i++)
         tables_plan_drop(p, &o->targets[i]);
     for (unsigned i = 0; i < p->plan->n_keyspaces && p->script->result == 0; i++)

@@ -59,6 +59,8 @@ bool table_is_restored_from(const restore_plan *p, const restore_target *x, cons
 /* grants.c */
 /* Reads `saved` and `current`, if the restore needs them, and checks who may restore roles. */
 int co_fn grants_begin(planner *p);
+/* Sets the plan's `grantable` from the schema `before`, and adds it to the findings. */
+void grants_find_resources(planner *p);
 /* ERR_UNAUTHORIZED: the requester may read a table of that name, but not the backup's. */
 int co_fn grants_check_source(planner *p, const table *source);
 /* Whether this cluster has granted anything on exactly this resource. */

@@ -4,6 +4,7 @@
  * role is created without a login and with UNFINISHED as its hash, and altered once it has its
  * grants. Until then, any restore of the whole backup treats it as missing.
  */
+#include "base/hash.h"
 #include "cql/auth/access.h"
 #include "cql/auth/auth.h"
 #include "cql/auth/login.h"
@@ -45,20 +46,35 @@ static bool is_restored(const planner *p, const char *name)
              (strcmp(here->hash, saved->hash) != 0 || !saved->login || !saved->superuser)));
 }
 
-/* Whether this cluster's role only has the name of the backup's: it is younger than the backup, and
- * no password shows that it was restored. */
+static bool is_own_backup(const restore_plan *p)
+{
+    const ring *now = p->job->op.ring;
+    const uuid cluster = p->manifest.cluster;
+    bool is_own = !uuid_eq(cluster, (uuid){0}) && uuid_eq(cluster, p->job->task.node->cluster_id);
+    for (unsigned i = 0; i < now->n_endpoints && !is_own; i++)
+        is_own = manifest_host(&p->manifest, &now->endpoints[i].host_id);
+    return is_own;
+}
+
+/* Whether this cluster's role only has the name of the backup's: it is younger than the backup or
+ * the backup is another cluster's, and no password shows that it was restored. */
 static bool is_namesake(const planner *p, const char *name)
 {
     const saved_role *saved = role_set_role(&p->saved, name),
                      *here = role_set_role(&p->current, name);
     return !saved || !here ||
-           (here->created_us / 1000 > p->plan->manifest.frozen_ms &&
+           ((here->created_us / 1000 > p->plan->manifest.frozen_ms || !is_own_backup(p->plan)) &&
             (!*here->hash || strcmp(here->hash, saved->hash) != 0));
 }
 
 static bool will_exist(const planner *p, const char *role)
 {
     return role_set_role(&p->current, role) || is_restored(p, role);
+}
+
+static bool will_be_namesake(const planner *p, const char *role)
+{
+    return !is_restored(p, role) && is_namesake(p, role);
 }
 
 /* ---- resources ---- */
@@ -183,6 +199,87 @@ int co_fn grants_check_source(planner *p, const table *source)
     return 0;
 }
 
+/* ---- which resources are the backup's ---- */
+
+/* A keyspace has no id, so the time of its definition or the id of a table must prove it. */
+static bool is_saved_keyspace(const planner *p, const keyspace *here)
+{
+    const keyspace *saved = schema_keyspace(p->plan->at_backup, here->name);
+    const table_list tables = keyspace_tables(p->before, here);
+    bool is_saved = saved && saved->wanted_us == here->wanted_us;
+    for (unsigned i = 0; i < tables.n && !is_saved; i++) {
+        const table *t = schema_table_by_id(p->plan->at_backup, &tables.p[i]->id);
+        is_saved = t && !strcmp(t->keyspace, here->name);
+    }
+    return is_saved;
+}
+
+static bool becomes_saved_table(const planner *p, const table *here)
+{
+    const restore_order *o = &p->plan->order;
+    const table *saved = schema_table(p->plan->at_backup, here->keyspace, here->name);
+    const char *base = here->view ? here->view->base_name : here->name;
+    for (const restore_target *x = o->targets; x < o->targets + o->n; x++)
+        if (!strcmp(x->keyspace, here->keyspace) && !strcmp(x->name, base) &&
+            (o->mode == RESTORE_REPLACE || table_is_restored_from(p->plan, x, &here->id)))
+            return true;
+    return saved && uuid_eq(saved->id, here->id);
+}
+
+/* NULL: the keyspace lacks it. */
+static const char *routine_text(const keyspace *ks, const char *name, arena *a)
+{
+    for (unsigned i = 0; ks && i < ks->n_functions; i++)
+        if (!strcmp(signature_text(&ks->functions[i]->as, a), name))
+            return function_definition(ks->name, ks->functions[i], a);
+    for (unsigned i = 0; ks && i < ks->n_aggregates; i++)
+        if (!strcmp(signature_text(&ks->aggregates[i]->as, a), name))
+            return aggregate_definition(ks->name, ks->aggregates[i], a);
+    return NULL;
+}
+
+/* Whether the resource is missing, will be replaced, or is provably the backup's. */
+static bool is_grantable(const planner *p, const resource *on)
+{
+    const keyspace *ks = schema_keyspace(p->before, on->keyspace);
+    if (!ks || schema_keyspace(p->plan->job->task.node->fixed, on->keyspace))
+        return true;
+    if (!on->name || (on->root == ON_DATA && !strcmp(on->name, ALL_TABLES)))
+        return is_saved_keyspace(p, ks);
+    if (on->root == ON_DATA) {
+        const table *t = schema_table(p->before, on->keyspace, on->name);
+        return !t || becomes_saved_table(p, t);
+    }
+    const char *here = routine_text(ks, on->name, p->arena);
+    const char *saved =
+        routine_text(schema_keyspace(p->plan->source, ks->name), on->name, p->arena);
+    return !here || (saved && (p->plan->order.mode == RESTORE_REPLACE ||
+                               (!strcmp(here, saved) && is_saved_keyspace(p, ks))));
+}
+
+/* A resumed restore finds what it has created itself. So each result is saved as a begun_table,
+ * with a hash of the resource's name in place of the source. */
+void grants_find_resources(planner *p)
+{
+    restore_plan *plan = p->plan;
+    plan->grantable = (map){.arena = p->arena};
+    for (unsigned i = 0; i < p->saved.n_facts; i++) {
+        const role_fact *f = p->saved.facts[i];
+        resource on;
+        uuid key;
+        if (f->kind != FACT_PERMISSIONS || map_get(&plan->grantable, bytes_str(f->object)) ||
+            !resource_parse(f->object, p->arena, &on) || !on.keyspace)
+            continue;
+        hash_xxh128(bytes_str(f->object), key.b);
+        if (!is_grantable(p, &on) && !(plan->resumes && map_get(&plan->begun, uuid_bytes(&key))))
+            continue;
+        map_put(&plan->grantable, bytes_str(f->object), plan);
+        buf_bytes(&p->findings, uuid_bytes(&key));
+        buf_bytes(&p->findings, uuid_bytes(&(uuid){0}));
+        buf_vbytes(&p->findings, BYTES_EMPTY);
+    }
+}
+
 /* ---- the grants on what was dropped ---- */
 
 bool grants_exist(const planner *p, resource on)
@@ -228,16 +325,21 @@ static bool was_dropped(const restore_plan *p, const resource *on)
 }
 
 /* Why a grant of the backup does not apply to its role and its resource here; NULL: it does. */
-static const char *find_obstacle(const planner *p, const schema *after, const char *role,
+static const char *find_obstacle(const planner *p, const schema *after, const role_fact *f,
                                  const resource *on)
 {
-    if (!will_exist(p, role))
+    if (!will_exist(p, f->role))
         return "the role does not exist";
-    if (!is_restored(p, role) && is_namesake(p, role))
+    if (will_be_namesake(p, f->role))
         return "this cluster has another role of that name";
     if (was_dropped(p->plan, on))
         return "the resource was dropped before the point in time";
-    return resource_exists(p, after, on) ? NULL : "the resource does not exist";
+    if (!resource_exists(p, after, on))
+        return "the resource does not exist";
+    bool is_other = on->keyspace
+                        ? !map_get(&p->plan->grantable, bytes_str(f->object))
+                        : on->root == ON_ROLES && on->name && will_be_namesake(p, on->name);
+    return is_other ? "this cluster has another resource of that name" : NULL;
 }
 
 static void add_permissions(planner *p, const schema *after, const role_fact *f)
@@ -246,7 +348,7 @@ static void add_permissions(planner *p, const schema *after, const role_fact *f)
     unsigned mask = lacking(&p->current, f);
     if (!mask || !resource_parse(f->object, p->arena, &on))
         return;
-    const char *why = find_obstacle(p, after, f->role, &on);
+    const char *why = find_obstacle(p, after, f, &on);
     if (why)
         script_add(p->script, SCRIPT_NOTE, "Left out: %s on %s for role %s, because %s",
                    permission_names(f->mask, p->arena), resource_text(&on, p->arena), f->role, why);
@@ -283,6 +385,19 @@ static void add_cidr_group(planner *p, const role_fact *f)
                    script_string(p->script, f->object));
 }
 
+/* A membership that exists widens no access, and an interrupted run may have granted it. */
+static void add_membership(planner *p, const role_fact *f, const role_fact *here)
+{
+    if (!(here && (here->mask & IN_ROLES)) && will_be_namesake(p, f->object))
+        script_add(p->script, SCRIPT_NOTE,
+                   "Left out: the membership of role %s in %s, because this cluster has another "
+                   "role of that name",
+                   f->role, f->object);
+    else if (!here || here->mask != (IN_ROLES | IN_ROLE_MEMBERS))
+        script_add(p->script, SCRIPT_GRANT, "GRANT %s TO %s;", script_string(p->script, f->object),
+                   script_string(p->script, f->role));
+}
+
 static void add_fact(planner *p, const schema *after, const role_fact *f)
 {
     const role_fact *here = role_set_find(&p->current, f);
@@ -292,10 +407,8 @@ static void add_fact(planner *p, const schema *after, const role_fact *f)
     else if (f->kind == FACT_IDENTITY && !here)
         script_add(p->script, SCRIPT_GRANT, "ADD IDENTITY %s TO ROLE %s;",
                    script_string(p->script, f->object), role);
-    else if (f->kind == FACT_MEMBERSHIP && holds(p, f) &&
-             !(here && here->mask == (IN_ROLES | IN_ROLE_MEMBERS)))
-        script_add(p->script, SCRIPT_GRANT, "GRANT %s TO %s;", script_string(p->script, f->object),
-                   role);
+    else if (f->kind == FACT_MEMBERSHIP && holds(p, f))
+        add_membership(p, f, here);
 }
 
 static void remove_fact(planner *p, const schema *after, const role_fact *f)

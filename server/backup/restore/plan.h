@@ -31,6 +31,7 @@ typedef struct restore_plan {
     bool resumes;   /* the same command was interrupted after it had begun to change the cluster */
     map begun;      /* the ids of sources, to the begun_table of such a run */
     bytes findings; /* of this run; see restore_order */
+    map grantable;  /* the names of the resources in keyspaces that are, or become, the backup's */
 } restore_plan;
 
 /* lead.c */

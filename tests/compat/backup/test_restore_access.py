@@ -107,3 +107,13 @@ def test_the_grants_of_a_backup_do_not_cover_later_rows(tmp_path):
         request = 'POST /api/v1/backups/restore?name=b&table=ks.t&as=copy'
         assert 'was dropped or replaced' in ask(cluster.nodes[0], f'{request}&at={at}', ('reader', 'a')).json['error']
         assert ask(cluster.nodes[0], request, ('reader', 'a')).json['state'] == 'succeeded'
+
+
+def test_an_older_role_of_another_cluster_is_a_namesake(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.execute('CREATE ROLE ops WITH SUPERUSER = true')
+        with started(1, tmp_path.as_uri(), SECURED) as lost:
+            lost.execute(DATA + '; CREATE ROLE ops; GRANT ops TO reader')
+            lost.tool('backup', '--name', 'b')
+        assert 'Left out: the membership of role reader in ops' in cluster.tool('restore', 'b')
+        assert [row[0] for row in cluster.execute('LIST ROLES OF reader')] == ['reader']

@@ -293,6 +293,30 @@ def test_a_new_role_gets_no_grants_of_its_namesake(cluster, old, new):
     assert 'another role of that name' in restore(cluster, 'table=shop.t', ROOT_LOGIN) and not grants(cluster, 'clerk')
 
 
+@pytest.mark.parametrize('is_interrupted', [False, True])
+def test_a_restored_role_gets_nothing_on_namesakes(cluster, is_interrupted):
+    def create(keyspace):
+        cluster.execute(f'CREATE KEYSPACE IF NOT EXISTS {keyspace} {ONE}; CREATE TABLE {keyspace}.t (k int PRIMARY KEY)')
+        cluster.session.execute(HIDE.format(keyspace, 'text', 'x'))
+
+    cluster.execute('CREATE ROLE ops; CREATE ROLE eve; GRANT ops TO eve; GRANT app TO eve; GRANT ALTER ON ROLE ops TO eve')
+    for name in 'shop', 'mine', 'gone':
+        create(name)
+        cluster.execute(f"""GRANT SELECT ON KEYSPACE {name} TO eve; GRANT SELECT ON {name}.t TO eve;
+            GRANT MODIFY ON ALL TABLES IN KEYSPACE {name} TO eve; GRANT EXECUTE ON FUNCTION {name}.hide(text) TO eve""")
+    cluster.execute('INSERT INTO gone.t (k) VALUES (1)')
+    backup(cluster)
+    kept = {grant for grant in grants(cluster, 'eve') if not re.search('shop|ops', grant[0])}
+    cluster.execute('DROP ROLE eve; DROP ROLE ops; DROP KEYSPACE shop; DROP KEYSPACE gone; CREATE ROLE ops WITH SUPERUSER = true')
+    create('shop')
+    if is_interrupted:
+        with failing_load(cluster, 'gone'):
+            assert 'again to resume' in restore(cluster, 'mode=merge', ROOT_LOGIN)
+    output = restore(cluster, 'mode=merge', ROOT_LOGIN)
+    assert 'Left out: the membership of role eve in ops' in output and 'Left out: SELECT on <table shop.t>' in output
+    assert grants(cluster, 'eve') == kept and {row[0] for row in cluster.execute('LIST ROLES OF eve')} == {'eve', 'app'}
+
+
 def test_merge_leaves_a_role_alone_and_replace_makes_it_the_backups(cluster):
     cluster.session.execute(HIDE.format('shop', 'text', 'x'))
     cluster.execute('''CREATE ROLE "it's"; CREATE ROLE later; GRANT "it's" TO op; GRANT app TO op; GRANT "it's" TO app;
