@@ -17,7 +17,8 @@ typedef struct taking {
     job *job;
     backup_manifest manifest;
     shortfall shortfall;
-    buf schema; /* its object */
+    buf schema;    /* its object */
+    bool replaces; /* an incomplete backup has its name */
 } taking;
 
 /* ---- on each node ---- */
@@ -69,8 +70,9 @@ int co_fn job_check_writer(job *j)
 
 /* SKIPPED: another node has taken the scheduled backup. An incomplete backup yields its name, so
  * that the command can be repeated. */
-static int co_fn choose_name(job *j)
+static int co_fn choose_name(taking *x)
 {
+    job *j = x->job;
     backup_task *t = &j->task;
     catalog c;
     int r = task_run(t, catalog_read, &c);
@@ -85,8 +87,21 @@ static int co_fn choose_name(job *j)
     if (namesake && !(namesake->is_own && namesake->manifest.n_incomplete))
         return err_set(&t->err, ERR_EXISTS,
                        "a backup of this name already exists. Choose another name");
+    x->replaces = namesake;
     job_set_name(j, j->order.name ? j->order.name : default_name(t, &c));
     return 0;
+}
+
+/* Two incomplete backups may lack different ranges, even of one keyspace. */
+static int check_replacement(taking *x)
+{
+    if (!x->replaces || !x->manifest.n_incomplete)
+        return 0;
+    return err_set(&x->job->task.err, ERR_UNAVAILABLE,
+                   "only a complete backup can replace the incomplete one of this name, which "
+                   "stays. Choose another name. Keyspace %s is incomplete%s%s",
+                   x->manifest.incomplete[0], x->shortfall.text ? ": " : "",
+                   x->shortfall.text ? x->shortfall.text : "");
 }
 
 static int find_shortfall(taking *x)
@@ -94,7 +109,7 @@ static int find_shortfall(taking *x)
     int r = job_find_shortfall(x->job, &x->shortfall);
     x->manifest.n_incomplete = x->shortfall.n;
     x->manifest.incomplete = x->shortfall.keyspaces;
-    return r;
+    return r < 0 ? r : check_replacement(x);
 }
 
 static int change_nothing(void *arg, request *rq, const schema_moment *now, mutations *ret)
@@ -153,14 +168,15 @@ static int co_fn hold_between_transactions(taking *x)
 }
 
 /* A name that is taken is the caller's mistake, and no failure of the cluster's backups. */
-static int co_fn check_destination(job *j)
+static int co_fn check_destination(taking *x)
 {
+    job *j = x->job;
     backup_task *t = &j->task;
     int r = job_check_writer(j);
     if (r != ERR_UNAUTHORIZED)
-        return r < 0 ? r : choose_name(j);
+        return r < 0 ? r : choose_name(x);
     err_info why = t->err;
-    if (!j->order.name || choose_name(j) != ERR_EXISTS)
+    if (!j->order.name || choose_name(x) != ERR_EXISTS)
         return err_set(&t->err, r, "%s", why.text);
     return err_set(&t->err, ERR_EXISTS, "a backup of this name already exists, and %s", why.text);
 }
@@ -170,7 +186,7 @@ static int co_fn hold_files(taking *x)
     job *j = x->job;
     backup_task *t = &j->task;
     int r = job_claim(j);
-    if (r != 0 || (r = check_destination(j)) != 0)
+    if (r != 0 || (r = check_destination(x)) != 0)
         return r;
     x->manifest.id = (backup_id){j->name, task_now_ms(t), t->node->host_id};
     x->manifest.cluster = t->node->cluster_id;
@@ -302,8 +318,8 @@ static int co_fn upload_files(taking *x)
         return r;
     describe(x);
     r = task_each(t, x->manifest.n_hosts, check_host, &x->manifest);
-    if (r == 0)
-        r = check_completeness(x);
+    if (r == 0 && (r = check_completeness(x)) == 0)
+        r = check_replacement(x);
     if (r == 0) /* the upload may have taken hours */
         r = writer_check(t);
     return r < 0 ? r : task_run(t, write_manifest, &x->manifest);

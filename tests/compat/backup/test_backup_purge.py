@@ -342,3 +342,19 @@ def test_a_dropped_record_fails_the_command(make):
                                         and record in request.key and (200, {}, b''))
         assert 'does not return it' in cluster.refusal(*command)
         assert list(cluster.backups()) == ['kept']
+
+
+def test_an_incomplete_repeat_replaces_no_backup(tmp_path):
+    with started(3, tmp_path.as_uri()) as cluster:
+        for name, factor in ('few', 1), ('many', 3):
+            cluster.execute(f"""CREATE KEYSPACE {name} WITH replication = {{'class': 'SimpleStrategy',
+                'replication_factor': {factor}}}; CREATE TABLE {name}.t (k int PRIMARY KEY)""")
+        cluster.nodes[2].stop()
+        assert 'The rest is backed up' in cluster.refusal('backup', '--name', 'b')
+        first = cluster.backups()['b']
+        cluster.restart(2)
+        cluster.nodes[1].stop()
+        assert 'only a complete backup can replace' in cluster.refusal('backup', '--name', 'b')
+        assert cluster.backups()['b'] == first
+        cluster.restart(1)
+        assert 'is complete' in cluster.tool('backup', '--name', 'b')
