@@ -4,7 +4,7 @@
 #include "base/alloc.h"
 #include "server/backup/destination/s3_client.h"
 
-enum { PART_MIN_BYTES = 16 << 20, PARTS_MAX = 10000 };
+enum { PART_MIN_BYTES = 16 << 20, PARTS_MAX = 10000, HEAD_BYTES = 32 };
 
 typedef struct s3_driver {
     driver base; /* first */
@@ -88,11 +88,26 @@ static int post(driver *d, const char *name, const char *query, bytes body, s3_r
     return ask(d, &(s3_request){"POST", name, query, &source, 0, body.n}, ret, err);
 }
 
-static bool is_stored(driver *d, const char *name, uint64_t size, arena *a)
+static int collect_head(void *arg, bytes piece, err_info *err)
 {
-    object_listing found = {0};
-    return s3_list(d, name, a, &found, &(err_info){0}) == 0 && found.n &&
-           strcmp(found.p[0].name, name) == 0 && found.p[0].stored_bytes == size;
+    buf *head = arg;
+    buf_bytes(head, piece);
+    return head->n < HEAD_BYTES ? 0 : err_set(err, ERR_CANCELLED, "the rest is not needed");
+}
+
+/* Whether the object is from this upload. Its head has a random salt (seal.h), which an earlier
+ * object of the same name and size lacks. */
+static bool is_stored(driver *d, const char *name, const object_source *from)
+{
+    uint8_t sent[HEAD_BYTES];
+    err_info ignored = {0};
+    buf head = {0};
+    s3_get(d, name, 0, &(object_sink){collect_head, &head}, &ignored);
+    bool is_same = head.n >= HEAD_BYTES &&
+                   from->read(from->arg, 0, sent, HEAD_BYTES, &ignored) == 0 &&
+                   memcmp(buf_view(&head).p, sent, HEAD_BYTES) == 0;
+    buf_done(&head);
+    return is_same;
 }
 
 static int put_parts(driver *d, const char *name, const object_source *from, const char *upload,
@@ -114,9 +129,12 @@ static int put_parts(driver *d, const char *name, const object_source *from, con
     }
     buf_str(&parts, "</CompleteMultipartUpload>");
     if (r == 0) {
-        r = post(d, name, upload, buf_view(&parts), NULL, err);
-        if (r == ERR_NOT_FOUND && is_stored(d, name, from->size, a))
-            r = 0; /* only the first attempt's response was lost */
+        s3_response done;
+        r = post(d, name, upload, buf_view(&parts), &done, err);
+        if (r == 0 && !*s3_xml_text(done.xml, "ETag", a))
+            r = err_set(err, ERR_IO, "the endpoint did not confirm the multipart upload");
+        if (r < 0 && is_stored(d, name, from))
+            r = 0; /* only the response was lost */
     }
     buf_done(&parts);
     return r;

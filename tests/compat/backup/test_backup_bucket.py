@@ -94,6 +94,7 @@ def test_a_multipart_file_through_503s_and_cut_connections(bucket):
         bucket.fault = lambda request: next(faults[request]) if '/data/' in request else None
         cluster.tool('backup', '--name', 'large')
         assert any('partNumber=3' in request for request in bucket.requests)
+        faults.clear()
         cluster.tool('restore', 'large', '--table', 'ks.t', '--as', 'copy')
         assert any('bytes=' in request for request in bucket.requests)
         assert blobs(cluster, 'ks.copy') == rows
@@ -150,6 +151,24 @@ def test_a_damaged_object_and_a_wrong_key(bucket, tmp_path):
         for command in ('verifybackup', 'b'), ('restore', 'b', '--replace'):
             assert f'{name.removeprefix("some/path/")} is damaged' in cluster.refusal(*command)
         assert blobs(cluster, 'ks.t') == rows
+
+
+def test_a_damaged_object_does_not_pass_for_its_new_upload(bucket, tmp_path):
+    with on(bucket.url) as cluster:
+        add_blobs(cluster, 20)
+        cluster.tool('backup', '--name', 'b')
+        name, = (name for name in bucket.keys() if '/data/' in name)
+        content = bytearray(bucket.minio.ask('GET', f'{bucket.name}/{name}'))
+        content[-100] ^= 1
+        (tmp_path / 'object').write_bytes(content)
+        bucket.minio.ask('PUT', f'{bucket.name}/{name}', '-H', 'x-amz-content-sha256: UNSIGNED-PAYLOAD', '-T', tmp_path / 'object')
+        assert 'is damaged' in cluster.refusal('verifybackup', 'b')
+        for answer in (404, b'<Error><Code>NoSuchUpload</Code></Error>'), (200, b' '):
+            bucket.fault = lambda request: answer if re.match('POST .*uploadId', request) else None
+            assert 'Cannot upload' in cluster.refusal('backup') and 'b is damaged' in cluster.tool('listbackups')
+        bucket.fault = lambda request: None
+        cluster.tool('backup')
+        cluster.tool('verifybackup', 'b')
 
 
 def test_sources_of_credentials(bucket, tmp_path):

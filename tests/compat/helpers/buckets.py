@@ -82,6 +82,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.close_connection = bool(fault)
         if fault == '503':
             return self.answer(503, [], b'<Error><Code>SlowDown</Code></Error>', None)
+        if isinstance(fault, tuple):
+            return self.answer(fault[0], [], fault[1], None)
         if fault == 'cut request' or len(body) < size:
             return
         body = flip(body) if fault == 'flip request' else body
@@ -99,7 +101,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class Bucket(http.server.ThreadingHTTPServer):
     """A new bucket behind the proxy.
-    fault(request) may return '503', 'lose response', or 'cut' or 'flip' followed by ' request' or ' response'."""
+    fault(request) may return a status with a body, '503', 'lose response',
+    or 'cut' or 'flip' followed by ' request' or ' response'."""
     tls = None  # an SSLContext
 
     def __init__(self, minio):
