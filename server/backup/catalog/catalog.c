@@ -108,7 +108,8 @@ static int add_entry(backup_task *t, catalog *c, const char *name)
     catalog_entry e = {0};
     int r = catalog_read_manifest(t, name, &e.manifest);
     if (r == ERR_CORRUPT || r == ERR_CONFIG)
-        e = (catalog_entry){{.id.name = name}, arena_strdup(&t->arena, t->err.text)};
+        e = (catalog_entry){
+            {.id.name = name}, arena_strdup(&t->arena, t->err.text), r == ERR_CONFIG};
     else if (r < 0)
         return r == ERR_NOT_FOUND ? 0 : r; /* it was just purged */
     c->entries = arena_grow(&t->arena, c->entries, c->n, sizeof e);

@@ -10,6 +10,7 @@
 typedef struct catalog_entry {
     backup_manifest manifest; /* with `unreadable`, only id.name */
     const char *unreadable;   /* why; NULL: it was read */
+    bool lacks_key;           /* it is unreadable with this node's keys, and may be intact */
     /* Backups of one cluster have the same number. They share the cluster's id, or nodes. */
     unsigned cluster;
     bool is_own;             /* this cluster has taken it */

@@ -50,6 +50,35 @@ int owner_write(backup_task *t, const owner *o)
     return r;
 }
 
+/* Earlier releases did not write a claim again, so its key may have been retired. */
+static int reads_all_backups(backup_task *t)
+{
+    catalog c;
+    int r = catalog_read(t, &c);
+    for (unsigned i = 0; r == 0 && i < c.n; i++)
+        if (c.entries[i].lacks_key)
+            return 0;
+    return r < 0 ? r : catalog_newest_own(&c) != NULL;
+}
+
+int owner_check_key(backup_task *t, const owner *o)
+{
+    int r = object_check_key(t->destination, claim_name(o, &t->arena), &t->err);
+    if (r != ERR_CONFIG)
+        return r == ERR_CORRUPT ? 1 : r;
+    if (!destination_encrypts(t->destination))
+        return err_set(&t->err, r,
+                       "backup_destination is encrypted, and backup_key_file is not set, so the "
+                       "node uploads nothing. Set it to the cluster's key file, or use a new "
+                       "destination");
+    if ((r = reads_all_backups(t)) != 0)
+        return r;
+    return err_set(&t->err, ERR_CONFIG,
+                   "backup_destination is encrypted with a key that is not in backup_key_file, so "
+                   "the node uploads nothing. Add that key to the file. If it is lost, run "
+                   "nodetool backup --take-over");
+}
+
 const char *owner_text(backup_task *t, const owner *o)
 {
     bytes name;

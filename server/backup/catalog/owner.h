@@ -20,6 +20,9 @@ typedef struct owner {
 int owner_read(backup_task *t, owner *ret);
 /* Writes a claim, and deletes those of earlier terms. Another claim may still win. */
 int owner_write(backup_task *t, const owner *o);
+/* The claim shows the destination's key. ERR_CONFIG: this node lacks it, and must not write.
+ * 1: the claim needs to be written again with the node's present key. */
+int owner_check_key(backup_task *t, const owner *o);
 /* For messages: its cluster_name and id. */
 const char *owner_text(backup_task *t, const owner *o);
 

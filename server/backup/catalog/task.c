@@ -49,7 +49,7 @@ static void run_offloaded(void *arg)
     backup_task *t = o->task;
     o->result = task_check_stop(t);
     if (o->result == 0 && t->destination)
-        o->result = destination_read_keys(t->destination, &t->err);
+        o->result = t->keeps_keys ? 0 : destination_read_keys(t->destination, &t->err);
     else if (o->result == 0)
         o->result = destination_open(t->node->home, t->node->config, &t->effort->stop,
                                      &t->destination, &t->err);

@@ -13,6 +13,7 @@ typedef struct backup_task {
     destination *destination; /* open while a task_fn runs */
     ring *ring;               /* the node's ring and cluster id, while a task_fn runs */
     uuid cluster;
+    bool keeps_keys; /* the writer has checked them, so the key file is not read again */
     arena arena;
     err_info err;
 } backup_task;

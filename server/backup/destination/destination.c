@@ -64,6 +64,11 @@ destination *destination_close(destination *d)
     return NULL;
 }
 
+bool destination_encrypts(const destination *d)
+{
+    return d->keys.n > 0;
+}
+
 uint64_t destination_fingerprint(const destination *d, bytes content)
 {
     return seal_fingerprint(&d->keys, content);
@@ -194,6 +199,21 @@ static int collect(void *arg, bytes piece, err_info *err)
 int object_get_all(destination *d, const char *name, size_t max_bytes, buf *out, err_info *err)
 {
     return object_get(d, name, &(object_sink){collect, &(collected){out, max_bytes}}, err);
+}
+
+int object_check_key(destination *d, const char *name, err_info *err)
+{
+    const unsigned n = d->keys.n, tried[] = {n ? 1 : 0, 0, n};
+    buf content = {0};
+    int r = ERR_CONFIG;
+    unsigned i = 0;
+    for (; r == ERR_CONFIG && i < (n ? sizeof tried / sizeof *tried : 1); i++) {
+        d->keys.n = tried[i];
+        r = object_get_all(d, name, KEY_FILE_MAX, &content, err);
+    }
+    d->keys.n = n;
+    buf_done(&content);
+    return r < 0 ? r : i > 1;
 }
 
 /* ---- listing ---- */

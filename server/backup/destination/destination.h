@@ -20,6 +20,7 @@ int destination_open(env *e, const config *c, const atomic_bool *stop, destinati
 destination *destination_close(destination *d); /* NULL is fine; returns NULL */
 /* Reads the key file again. After a failure, no object may be read or written. */
 int destination_read_keys(destination *d, err_info *err);
+bool destination_encrypts(const destination *d);
 /* A hash for an object's name, which depends on the current key. */
 uint64_t destination_fingerprint(const destination *d, bytes content);
 
@@ -43,6 +44,9 @@ int object_put_bytes(destination *d, const char *name, bytes content, err_info *
 int object_get(destination *d, const char *name, const object_sink *to, err_info *err);
 /* Appends the content to `out`. More than max_bytes is ERR_CORRUPT. */
 int object_get_all(destination *d, const char *name, size_t max_bytes, buf *out, err_info *err);
+/* For a small object. 0: it is stored as this node would store it; 1: with another of the node's
+ * keys, or without encryption; ERR_CONFIG: the node lacks its key. */
+int object_check_key(destination *d, const char *name, err_info *err);
 int object_remove(destination *d, const char *name, err_info *err); /* a missing one is fine */
 /* Discards what interrupted uploads have left below a prefix, as far as possible. */
 void object_abort_uploads(destination *d, const char *prefix);

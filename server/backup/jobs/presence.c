@@ -31,7 +31,8 @@ static const char *find_damage(const catalog *c, const ring *r, arena *a)
         record_name name = record_name_parse(x->name, a);
         const char *backup, *marked = damage_marked_object(x->name, &backup, a);
         const catalog_entry *e = name.id.name ? catalog_find(c, name.id.name) : NULL;
-        if (e && e->unreadable && name.kind == RECORD_PART && ring_host(r, &name.host))
+        if (e && e->unreadable && !e->lacks_key && name.kind == RECORD_PART &&
+            ring_host(r, &name.host))
             return arena_printf(a, "Backup %s cannot be read: %s", name.id.name, e->unreadable);
         if (e && marked && e->is_own)
             return arena_printf(a, "Object %s of backup %s is damaged or missing", marked, backup);
@@ -50,8 +51,10 @@ static int check_newest(backup_task *t, void *arg)
     *(const char **)arg = find_damage(&c, t->ring, &t->arena);
     if (newest)
         return check_backup(t, &c, &newest->manifest);
+    const char *why = c.n ? c.entries[0].unreadable : NULL;
     return err_set(&t->err, ERR_NOT_FOUND,
-                   "The destination has no readable backup of this cluster");
+                   "The destination has no readable backup of this cluster%s%s", why ? ": " : "",
+                   why ? why : "");
 }
 
 /* A backup or a deletion may remove objects while they are checked. */

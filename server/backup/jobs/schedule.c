@@ -184,7 +184,7 @@ backup_health backups_get_health(const backups *b)
     backup_health h = {
         .succeeded_ms = last_success_ms(b),
         .next_ms = schedule_of(b) ? next_attempt_ms(b) : 0,
-        .failure = last_failure_ms(b) > last_success_ms(b) ? o->failure : NULL,
+        .failure = last_failure_ms(b) > last_success_ms(b) ? o->failure : writer_problem(b->writer),
         .overdue = is_overdue(b),
         .missing = *p->problem && p->succeeded_ms == o->succeeded_ms ? p->problem : NULL,
         .damaged = *p->damage ? p->damage : NULL,

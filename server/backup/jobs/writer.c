@@ -28,6 +28,7 @@ struct writer {
     uint64_t site;
     int64_t rival_seen_ms; /* in this node's record, while another site may still renew it */
     bool is_accepted, is_refused;
+    err_info problem;
 };
 
 writer *writer_new(node *n)
@@ -54,6 +55,11 @@ bool writer_is_accepted(const writer *w)
 bool writer_is_refused(const writer *w)
 {
     return w && w->is_refused;
+}
+
+const char *writer_problem(const writer *w)
+{
+    return w && *w->problem.text ? w->problem.text : NULL;
 }
 
 /* ---- the stored state ---- */
@@ -292,7 +298,8 @@ static int judge_owned(backup_task *t, check *x)
     return r < 0 ? r : 0;
 }
 
-/* A task_fn: reads the destination, and decides what to write. */
+/* A task_fn: reads the destination, and decides what to write. The claim follows a change of the
+ * key at once, so that the old key can be retired. */
 static int judge(backup_task *t, void *arg)
 {
     check *x = arg;
@@ -301,7 +308,18 @@ static int judge(backup_task *t, void *arg)
         return err_set(&t->err, ERR_CONFIG,
                        "it does not see what the leader has written. All nodes need the same "
                        "backup_destination, and a directory must be shared and mounted");
-    return r < 0 ? r : x->owner.term ? judge_owned(t, x) : judge_unowned(t, x);
+    t->keeps_keys = true;
+    if (r < 0 || !x->owner.term)
+        return r < 0 ? r : judge_unowned(t, x);
+    int key = owner_check_key(t, &x->owner);
+    bool replaces_key = x->intent == INTENT_TAKE_OVER && destination_encrypts(t->destination);
+    if (key < 0 && !(key == ERR_CONFIG && replaces_key))
+        return key;
+    if ((r = judge_owned(t, x)) < 0 || key == 0 || x->claims)
+        return r;
+    x->renews = true;
+    r = owner_write(t, &x->owner);
+    return r == ERR_NO_SPACE && x->intent == INTENT_DELETE ? 0 : r;
 }
 
 /* A task_fn. The record precedes the claim, so that the other nodes of the cluster recognize it.
@@ -337,6 +355,7 @@ static int co_fn check_once(writer *w, backup_task *t, intent i, const uuid *clu
                w->state,
                !uuid_eq(w->state.host, n->host_id),
                {w->state.token, w->site, 0, n->config->broadcast_address, n->generation}};
+    t->keeps_keys = false;
     x.state.host = n->host_id;
     x.state.cluster = cluster ? *cluster : x.state.cluster;
     int r = w->is_saved ? 0 : save_state(w, &w->state, &t->err);
@@ -367,8 +386,10 @@ static int co_fn run_check(backup_task *t, intent i, const uuid *cluster)
     if (r > 0)
         r = check_once(w, t, INTENT_CLAIM, NULL);
     w->is_refused = r == ERR_UNAUTHORIZED;
-    if (r == 0 || w->is_refused)
+    if (r == 0 || w->is_refused || r == ERR_CONFIG) {
         w->is_accepted = r == 0 && w->state.confirmed == w->state.token;
+        w->problem = r == ERR_CONFIG ? t->err : (err_info){0};
+    }
     co_unlock(e, &w->checking);
     return r > 0 ? refuse_cluster(t, "it has just claimed it") : r;
 }

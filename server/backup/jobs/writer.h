@@ -4,7 +4,8 @@
  * its cluster's id from the destination, or from the leader of a backup, and stores it.
  *
  * Owner:  one per node with a backup_destination. Thread: worker 0.
- * Errors: ERR_UNAUTHORIZED says who the writer is; ERR_TIMEOUT: that is not known yet.
+ * Errors: ERR_UNAUTHORIZED says who the writer is; ERR_TIMEOUT: that is not known yet;
+ *         ERR_CONFIG: the node lacks the destination's key, or has another destination.
  */
 #pragma once
 #include "server/backup/catalog/task.h"
@@ -27,3 +28,5 @@ int co_fn writer_follow(backup_task *t, const uuid *cluster);
 /* Whether the last check has passed, or has found another writer. */
 bool writer_is_accepted(const writer *w);
 bool writer_is_refused(const writer *w);
+/* Why the last check has refused this node's key or settings, or NULL. Valid until a suspension. */
+const char *writer_problem(const writer *w);

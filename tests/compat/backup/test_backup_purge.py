@@ -213,14 +213,16 @@ def test_an_unreadable_backup_is_deleted_only_with_now(tmp_path):
     with started(1, (tmp_path / 'backups').as_uri(), f'backup_key_file: {key}\n') as cluster:
         cluster.tool('backup', '--name', 'b')
         key.write_text('2' * 64)
+        assert 'not in backup_key_file' in cluster.refusal('deletebackup', 'b', '--now')
+        cluster.tool('backup', '--name', 'other', '--take-over')
         assert '--now' in cluster.refusal('deletebackup', 'b')
-        key.write_text('1' * 64)
+        key.write_text('2' * 64 + '\n' + '1' * 64)
         assert 'is intact' in cluster.tool('verifybackup', 'b')
         with flipped(tmp_path / 'backups/backups/b/manifest'):
             assert '--now' in cluster.refusal('deletebackup', 'b')
         key.write_text('2' * 64)
         cluster.tool('deletebackup', 'b', '--now')
-        assert not cluster.backups()
+        assert list(cluster.backups()) == ['other']
 
 
 @contextlib.contextmanager

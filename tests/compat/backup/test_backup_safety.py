@@ -5,10 +5,11 @@ import pathlib
 
 import pytest
 
-from admin_client import PERMISSIONS, ROOT_LOGIN, ask
+from admin_client import PERMISSIONS, ROOT_LOGIN, ask, nodetool
 from audit_files import ENABLED, entries_of
-from backup_clusters import flipped, objects, started
+from backup_clusters import CONTINUOUS, changed, flipped, objects, started
 from conftest import require_program
+from rings import change_config
 from small_disks import CrampedNode
 from waiting import eventually
 
@@ -101,7 +102,7 @@ def test_encryption(secured, tmp_path):
         for command in ('restore', 'old', '--replace'), ('verifybackup', 'old'):
             assert 'a key that is not in backup_key_file' in cluster.refusal(*command)
         assert 'old cannot be read' in cluster.tool('listbackups')
-        assert 'no SSTables are deleted while backup old cannot be read' in cluster.tool('backup', '--name', 'new')
+        assert 'no SSTables are deleted while backup old cannot be read' in cluster.tool('backup', '--name', 'new', '--take-over')
 
         key.write_text(f'# rotated\r\n{new}\r\n{old}\r\n', encoding='utf-16')
         for name in 'old', 'new':
@@ -114,6 +115,52 @@ def test_encryption(secured, tmp_path):
         (directory / 'backups/b').unlink()
     assert objects(directory, 'log/*/0*')
     assert not any(word in path.read_bytes() for path in objects(directory) for word in (b'private', b'Compat', b'system'))
+
+
+def test_a_node_without_the_key_uploads_nothing(tmp_path):
+    key, directory = tmp_path / 'key', tmp_path / 'backups'
+    key.write_text('a' * 64)
+    with started(2, directory.as_uri(), CONTINUOUS + f'backup_key_file: {key}\n') as cluster:
+        cluster.execute(DATA.replace(': 1}', ': 2}'))
+        cluster.tool('backup')
+        change_config(cluster.nodes[1], 'backup_key_file:', '# backup_key_file:')
+        cluster.restart(1)
+        cluster.execute(DATA.split(';')[2])
+        eventually(lambda: 'backup_key_file is not set' in nodetool(cluster.nodes[1], 'diagnose').stdout)
+        for node, options in (0, []), (1, []), (1, ['--take-over']):
+            assert 'backup_key_file is not set' in cluster.refusal('backup', *options, node=node)
+        assert all(path.read_bytes()[5] == 1 for path in objects(directory))  # the flag of encryption
+
+
+def test_encryption_begins_and_a_wrong_key_leaves_no_trace(tmp_path):
+    key, directory = tmp_path / 'key', tmp_path / 'backups'
+
+    def set_keys(*letters):
+        (tmp_path / 'next').write_text('\n'.join(letter * 64 for letter in letters))
+        (tmp_path / 'next').replace(key)
+
+    directory.mkdir()
+    with started(1, directory.as_uri(), CONTINUOUS + f'# backup_key_file: {key}\n') as cluster:
+        cluster.execute(DATA)
+        cluster.tool('backup', '--name', 'plain')
+        set_keys('a')
+        change_config(cluster.nodes[0], '# backup_key_file:', 'backup_key_file:')
+        cluster.restart(0)
+        cluster.tool('deletebackup', 'plain', '--now')
+        claim, = objects(directory, 'cluster/owner/*')
+        first_claim = claim.read_bytes()
+        set_keys('b', 'a')
+        cluster.tool('backup', '--name', 'b')
+
+        set_keys('c')
+        cluster.execute(DATA.split(';')[2].replace('(1,', '(2,'))
+        eventually(lambda: 'the node uploads nothing' in nodetool(cluster.nodes[0], 'diagnose').stdout)
+        assert 'damaged' not in nodetool(cluster.nodes[0], 'diagnose').stdout
+        set_keys('b')
+        cluster.tool('restore', '--at', cluster.uploaded_moment(0), '--table', 'Ks.T', '--as', 'copy')
+        assert cluster.rows('SELECT k FROM "Ks".copy') == [(1,), (2,)]
+        with changed(claim, first_claim):  # as an earlier release leaves it after a rotation
+            cluster.tool('backup')
 
 
 def test_a_full_directory(tmp_path):
