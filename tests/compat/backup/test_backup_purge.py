@@ -213,14 +213,16 @@ def test_an_unreadable_backup_is_deleted_only_with_now(tmp_path):
     with started(1, (tmp_path / 'backups').as_uri(), f'backup_key_file: {key}\n') as cluster:
         cluster.tool('backup', '--name', 'b')
         key.write_text('2' * 64)
+        assert 'not in backup_key_file' in cluster.refusal('deletebackup', 'b', '--now')
+        cluster.tool('backup', '--name', 'other', '--take-over')
         assert '--now' in cluster.refusal('deletebackup', 'b')
-        key.write_text('1' * 64)
+        key.write_text('2' * 64 + '\n' + '1' * 64)
         assert 'is intact' in cluster.tool('verifybackup', 'b')
         with flipped(tmp_path / 'backups/backups/b/manifest'):
             assert '--now' in cluster.refusal('deletebackup', 'b')
         key.write_text('2' * 64)
         cluster.tool('deletebackup', 'b', '--now')
-        assert not cluster.backups()
+        assert list(cluster.backups()) == ['other']
 
 
 @contextlib.contextmanager
@@ -343,3 +345,19 @@ def test_a_dropped_record_fails_the_command(make):
                                         and record in request.key and (200, {}, b''))
         assert 'does not return it' in cluster.refusal(*command)
         assert list(cluster.backups()) == ['kept']
+
+
+def test_an_incomplete_repeat_replaces_no_backup(tmp_path):
+    with started(3, tmp_path.as_uri()) as cluster:
+        for name, factor in ('few', 1), ('many', 3):
+            cluster.execute(f"""CREATE KEYSPACE {name} WITH replication = {{'class': 'SimpleStrategy',
+                'replication_factor': {factor}}}; CREATE TABLE {name}.t (k int PRIMARY KEY)""")
+        cluster.nodes[2].stop()
+        assert 'The rest is backed up' in cluster.refusal('backup', '--name', 'b')
+        first = cluster.backups()['b']
+        cluster.restart(2)
+        cluster.nodes[1].stop()
+        assert 'only a complete backup can replace' in cluster.refusal('backup', '--name', 'b')
+        assert cluster.backups()['b'] == first
+        cluster.restart(1)
+        assert 'is complete' in cluster.tool('backup', '--name', 'b')
