@@ -6,18 +6,6 @@
 
 enum { SINGLE_STEPS = 32 };
 
-/* A whole column, an element of a collection, or a field of a user type. */
-typedef struct piece {
-    bytes path; /* a set's element, a map's key or a field's name; otherwise empty */
-    bytes value;
-    stamp stamp;
-} piece;
-
-typedef struct piece_list {
-    piece *p;
-    size_t n;
-} piece_list;
-
 static int64_t later(int64_t a, int64_t b)
 {
     return a > b ? a : b;
@@ -164,8 +152,7 @@ static bool next_cell(const type *t, elements *it, size_t position, piece *ret)
     return true;
 }
 
-/* The cells that a side's value has, or would have, on the target. */
-static piece_list cells_of(const overwrite *o, const layout_column *c, int which)
+piece_list overwrite_cells_of(const overwrite *o, const layout_column *c, int which)
 {
     bytes value = layout_value(c, which, o->rows[which]);
     piece_list list = {arena_array(o->scratch, piece, c->multicell ? value.n / 4 + 1 : 1), 0};
@@ -186,7 +173,7 @@ static piece_list cells_of(const overwrite *o, const layout_column *c, int which
     return list;
 }
 
-static const type *cell_type(const layout_column *c, const piece *x)
+const type *overwrite_cell_type(const layout_column *c, const piece *x)
 {
     const type *t = c->type;
     if (!c->multicell)
@@ -199,7 +186,7 @@ static void replace_cell(overwrite *o, const layout_column *c, const piece *want
 {
     const layout *l = o->table;
     bool timed = c->times[SOURCE] != TIMES_NONE && c->times[TARGET] != TIMES_NONE;
-    bool equal = have && values_equal(cell_type(c, want), want->value, have->value);
+    bool equal = have && values_equal(overwrite_cell_type(c, want), want->value, have->value);
     if (equal && (!timed || !layout_compares_times(l) ||
                   (l->m->options.no_write_times && ttls_match(want->stamp, have->stamp))))
         return;
@@ -269,7 +256,7 @@ static void overwrite_column(overwrite *o, const layout_column *c)
 {
     if (!o->rows[SOURCE] && has_marker(o))
         return; /* deleted with the row */
-    piece_list want = cells_of(o, c, SOURCE), have = cells_of(o, c, TARGET);
+    piece_list want = overwrite_cells_of(o, c, SOURCE), have = overwrite_cells_of(o, c, TARGET);
     if (layout_is_list(c))
         replace_list(o, c, want, have);
     else

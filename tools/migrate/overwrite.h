@@ -27,6 +27,23 @@ typedef struct overwrite {
     err_info error;
 } overwrite;
 
+/* A whole column, an element of a collection, or a field of a user type. */
+typedef struct piece {
+    bytes path; /* a set's element, a map's key or a field's name; otherwise empty */
+    bytes value;
+    stamp stamp;
+} piece;
+
+typedef struct piece_list {
+    piece *p;
+    size_t n;
+} piece_list;
+
+/* The cells that a side's value has, or would have, on the target. A key column has one, with the
+ * stamp of the row marker. */
+piece_list overwrite_cells_of(const overwrite *o, const layout_column *c, int which);
+const type *overwrite_cell_type(const layout_column *c, const piece *x);
+
 /* chosen: a flag for each column, and a last one to create or delete the row itself. */
 void overwrite_chosen(overwrite *o, const bool *chosen);
 /* Whether that deletes the row and adds the source's counters, because a single counter that is

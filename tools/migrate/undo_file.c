@@ -77,6 +77,7 @@ int undo_file_add_row(undo_file *f, const undo_row *r, err_info *e)
     put_values(r->columns, &body);
     put_values(r->before, &body);
     put_values(r->wanted, &body);
+    put_values(r->ttls, &body);
     f->rows++;
     return append(f, &body, true, e);
 }
@@ -143,8 +144,9 @@ static void read_row(reader *in, arena *a, undo_row *r)
     r->columns = read_values(in, a);
     r->before = read_values(in, a);
     r->wanted = read_values(in, a);
+    r->ttls = read_values(in, a);
     in->bad |= (r->before.n && r->before.n != 3 * (uint64_t)r->columns.n) ||
-               (r->wanted.n && r->wanted.n != r->columns.n);
+               (r->wanted.n && r->wanted.n != r->columns.n) || r->ttls.n != r->wanted.n;
 }
 
 /* The undo_kind, or -1. */

@@ -3,7 +3,7 @@
  *   file     "ilion-migrate undo\n" | records, of which the last is the end
  *   record   u32 length | u32 CRC-32 of the length | u32 CRC-32 of the rest | u8 kind | body
  *   row      vbytes keyspace | vbytes table | vbytes table id | u8 row_part | u64 read_us |
- *            values key | values columns | values before | values wanted
+ *            values key | values columns | values before | values wanted | values ttls
  *   outcome  vint number of the row, from 0 | u64 latest_us | values times
  *   values   vint n | n nullable values
  *
@@ -31,6 +31,7 @@ typedef struct undo_row {
     saved_values columns; /* what identifies each one */
     saved_values before;  /* the target's value, write time and TTL of each; none: no row */
     saved_values wanted;  /* the source's value of each; none: no row */
+    saved_values ttls;    /* of each wanted value: a u32 for each of its cells, 0 if it lasts */
 } undo_row;
 
 /* What the repair has left in a row. */

@@ -90,12 +90,54 @@ def test_undo_lets_no_row_expire_by_a_guess(pair):
                 'INSERT INTO @.t (k, v) VALUES (0, 0) USING TTL 0')
     pair.copy()
     pair.target('INSERT INTO @.t (k) VALUES (1) USING TTL 0', 'INSERT INTO @.t (k) VALUES (2) USING TTL 0',
-                'UPDATE @.t USING TTL 3 SET v = 1 WHERE k = 2', 'INSERT INTO @.t (k, v) VALUES (3, 3) USING TTL 0')
+                'UPDATE @.t USING TTL 6 SET v = 1 WHERE k = 2', 'INSERT INTO @.t (k, v) VALUES (3, 3) USING TTL 0')
     pair.run(*REPAIR, '--undo-file', 'saved')
     assert 'unknown for 2 rows' in undo(pair, 'saved').splitlines()[-1]
     while pair.target('SELECT v FROM @.t WHERE k = 2') == [(1,)]:
         time.sleep(0.1)
     assert sorted(pair.target('SELECT * FROM @.t')) == [(0, 0), (1, None), (2, None), (3, 3)]
+
+
+def test_undo_after_values_have_expired(pair):
+    """Those of the repair in rows 1 to 5, and the saved ones in rows 6 to 9."""
+    short = 'UPDATE @.t USING TTL 5 SET'
+    pair.source('CREATE TYPE @.u (a int, b int)',
+                'CREATE TABLE @.t (k int PRIMARY KEY, v int, w int, m map<int, int>, l list<int>, u u)',
+                'CREATE TABLE @.s (k int, c int, s int STATIC, PRIMARY KEY (k, c))')
+    pair.copy()
+    pair.target('INSERT INTO @.t (k, v, w) VALUES (1, 100, 200)', 'UPDATE @.t SET v = 100 WHERE k IN (2, 4)',
+                'UPDATE @.t SET m = {9: 9}, l = [9], u = {a: 9} WHERE k IN (3, 5)', 'UPDATE @.s SET s = 9 WHERE k = 1',
+                'UPDATE @.t SET w = 9, m = {9: 9}, l = [9], u = {b: 9} WHERE k = 7', 'INSERT INTO @.t (k) VALUES (8)')
+    pair.source('UPDATE @.t SET m = {2: 2}, l = [2], u = {b: 2} WHERE k IN (3, 5)', 'UPDATE @.t SET v = 1 WHERE k IN (8, 9)',
+                'INSERT INTO @.t (k, v) VALUES (1, 1) USING TTL 5', f'{short} v = 1 WHERE k IN (2, 4)',
+                f'{short} m[1] = 1, l = l + [1], u.a = 1 WHERE k IN (3, 5)', 'UPDATE @.s USING TTL 5 SET s = 1 WHERE k = 1')
+    pair.target('INSERT INTO @.t (k, v) VALUES (6, 6) USING TTL 5', f'{short} v = 8 WHERE k IN (8, 9)',
+                f'{short} v = 7, m[7] = 7, l = l + [7], u.a = 7 WHERE k = 7')
+    expired = time.time() + 6
+    assert 'Repaired rows: 10.' in pair.run(*REPAIR, '--undo-file', 'saved')
+    time.sleep(max(0, expired - time.time()) + 1)
+    pair.target('UPDATE @.t SET v = 1 WHERE k = 4', 'UPDATE @.t SET m[2] = 2 WHERE k = 5')
+    for _ in range(2):
+        output = undo(pair, 'saved', 1)
+        assert 'Problems: 2.' in output and all(f'k = {k}: it was written after the repair\n' in output for k in (4, 5))
+        assert sorted(pair.target('SELECT k, v, w, m, l, u.a, u.b FROM @.t')) == [
+            (1, 100, 200, None, None, None, None), (2, 100, None, None, None, None, None), (3, None, None, {9: 9}, [9], 9, None),
+            (4, 1, None, None, None, None, None), (5, None, None, {2: 2}, [2], None, 2), (7, None, 9, {9: 9}, [9], None, 9),
+            (8, None, None, None, None, None, None)]
+        assert pair.target('SELECT s FROM @.s') == [(9,)]
+
+
+def test_undo_reports_a_row_that_it_has_changed_in_part(pair):
+    """CQL reveals neither the later row marker nor the later tombstone."""
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int, w int)')
+    pair.copy()
+    pair.target(*(f'INSERT INTO @.t (k, v, w) VALUES ({k}, 9, 9)' for k in (2, 3)))
+    pair.source(*(f'INSERT INTO @.t (k, v) VALUES ({k}, 1)' for k in (1, 2)))
+    pair.run(*REPAIR, '--undo-file', 'saved')
+    pair.target('INSERT INTO @.t (k) VALUES (1)', 'DELETE w FROM @.t WHERE k = 2', 'DELETE FROM @.t WHERE k = 3')
+    lines = undo(pair, 'saved', 1).splitlines()
+    assert [k for k in (1, 2, 3) for line in lines if f'k = {k}:' in line and 'put back in part' in line] == [1, 2]
+    assert sorted(pair.target('SELECT * FROM @.t')) == [(1, None, None), (2, 9, None)]
 
 
 def test_no_damage_of_an_undo_file_goes_unnoticed(pair, tmp_path):
