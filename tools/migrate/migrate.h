@@ -58,7 +58,7 @@ int existing_table_compare(migration *m, const source_table *t, err_info *e);
 
 extern volatile sig_atomic_t check_interrupted; /* the signal that has arrived during a trial */
 int check_run(migration *m, err_info *e);
-/* Warns of what roles_copy() cannot carry over. */
+/* Warns of what roles_copy() cannot carry over, and of roles with more access on the target. */
 void roles_check(migration *m);
 int roles_copy(migration *m, err_info *e);
 int rows_copy(migration *m, err_info *e);

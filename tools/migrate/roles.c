@@ -1,9 +1,15 @@
 /* roles.c: copies roles with their password hashes, memberships and permissions. */
+#include <crypt.h>
+
+#include "base/alloc.h"
 #include "base/must.h"
 #include "base/text.h"
 #include "base/unicode.h"
 #include "model/password_format.h"
 #include "tools/migrate/migrate.h"
+
+#define DEFAULT_ROLE "cassandra" /* also its password */
+enum { DEFAULT_COST_MAX = 14 };  /* a costlier hash takes too long to test */
 
 /* Whether the query finds a row on the target. */
 static int target_has(migration *m, const char *query, const char *first, const char *second,
@@ -221,6 +227,101 @@ static int for_each_row(migration *m, const char *table,
     return cursor_close(&c, e) < 0 ? e->code : r;
 }
 
+/* ---- access that only the target allows ---- */
+
+static bool is_default_password(const char *hash)
+{
+    const unsigned cost = password_hash_cost(bytes_str(hash));
+    if (!cost || cost > DEFAULT_COST_MAX)
+        return false;
+    autofree struct crypt_data *data = xzalloc(sizeof *data);
+    const char *result = crypt_r(DEFAULT_ROLE, hash, data);
+    return result && strcmp(result, hash) == 0;
+}
+
+/* A role that copy has created has the source's hash. Each cluster salts its default password. */
+static bool has_other_password(migration *m, const cursor *source, const cursor *target,
+                               const char *role)
+{
+    const char *wanted = cursor_text(source, "salted_hash", &m->arena);
+    const char *hash = cursor_text(target, "salted_hash", &m->arena);
+    return *hash && strcmp(hash, wanted) != 0 &&
+           (strcmp(role, DEFAULT_ROLE) != 0 || !is_default_password(wanted) ||
+            !is_default_password(hash));
+}
+
+static void warn_of_namesake(migration *m, const cursor *source, const cursor *target,
+                             const char *role)
+{
+    const char *what = NULL;
+    if (cursor_flag(target, "is_superuser") && !cursor_flag(source, "is_superuser"))
+        what = "is a superuser only on the target";
+    else if (cursor_flag(target, "can_login") && !cursor_flag(source, "can_login"))
+        what = "can log in only on the target";
+    else if (cursor_flag(target, "can_login") && has_other_password(m, source, target, role))
+        what = "may have another password on the target";
+    if (what)
+        migrate_warning(m, arena_printf(&m->arena,
+                                        "role %s %s, and copy gives it the grants and memberships "
+                                        "of the source's role. Correct it with ALTER ROLE, or drop "
+                                        "it on the target and run copy",
+                                        role, what));
+}
+
+static bool find_source_role(migration *m, const char *keyspace, const char *role, cursor *ret)
+{
+    const char *query = arena_printf(&m->arena, "SELECT * FROM %s.roles WHERE role = ?", keyspace);
+    cursor_open_system(ret, &m->sides[SOURCE], query, role, NULL, &m->arena);
+    ret->params.cl = m->options.cl;
+    return cursor_next(ret);
+}
+
+/* For a role that the source lacks. */
+static int warn_of_extra_role(migration *m, const char *keyspace, const cursor *target,
+                              const char *role, err_info *e)
+{
+    arena *a = &m->arena;
+    if (strcmp(role, DEFAULT_ROLE) == 0 && cursor_flag(target, "can_login"))
+        migrate_warning(m, "role " DEFAULT_ROLE " is not on the source, but can log in on the "
+                           "target and read the copied data. Log in there as another superuser, "
+                           "and run DROP ROLE " DEFAULT_ROLE);
+    int r = 0;
+    for (const char **held = cursor_texts(target, "member_of", a); r == 0 && *held; held++) {
+        cursor source;
+        if (find_source_role(m, keyspace, *held, &source))
+            migrate_warning(m, arena_printf(a,
+                                            "role %s exists only on the target, and gets the "
+                                            "copied grants of role %s. Use REVOKE if it should not",
+                                            role, *held));
+        r = cursor_close(&source, e);
+    }
+    return r;
+}
+
+static void warn_of_wider_access(migration *m)
+{
+    if (!m->options.sides[SOURCE].user || !m->options.sides[TARGET].user)
+        return;
+    const char *keyspace = auth_keyspace(m);
+    cursor source, target;
+    err_info e;
+    int r = 0;
+    cursor_open(&target, &m->sides[TARGET], "SELECT * FROM system_auth.roles");
+    while (r == 0 && cursor_next(&target)) {
+        const char *role = cursor_text(&target, "role", &m->arena);
+        const bool is_shared = find_source_role(m, keyspace, role, &source);
+        if (is_shared)
+            warn_of_namesake(m, &source, &target, role);
+        r = cursor_close(&source, &e);
+        if (r == 0 && !is_shared)
+            r = warn_of_extra_role(m, keyspace, &target, role, &e);
+    }
+    if (cursor_close(&target, &e) < 0 || r < 0)
+        unicode_fprintf(stdout, "Note: the target's roles are not compared: %s\n", e.text);
+}
+
+/* ---- check and copy ---- */
+
 static int check_row(migration *m, const cursor *c, const char *role, err_info *e)
 {
     (void)e;
@@ -260,6 +361,7 @@ void roles_check(migration *m)
 {
     err_info e;
     warn_of_service_levels(m);
+    warn_of_wider_access(m);
     if (m->options.sides[SOURCE].user && (for_each_row(m, "roles", check_row, &e) < 0 ||
                                           for_each_row(m, "role_permissions", check_row, &e) < 0))
         unicode_fprintf(stdout, "Note: the roles are not checked: %s\n", e.text);
@@ -268,6 +370,7 @@ void roles_check(migration *m)
 int roles_copy(migration *m, err_info *e)
 {
     warn_of_service_levels(m);
+    warn_of_wider_access(m);
     if (!m->options.sides[SOURCE].user) {
         puts("Note: roles are not copied, because the source has no login.");
         return 0;

@@ -334,6 +334,26 @@ def strict(tmp_path):
             node.remove()
 
 
+def test_logins_that_only_the_target_allows(strict):
+    def warnings(command, **more):
+        return sorted(line.split()[2] for line in strict.run(command, **more).splitlines() if line.startswith('Warning: role '))
+
+    create = "CREATE ROLE {} WITH LOGIN = true AND PASSWORD = '{}'".format
+    strict.source(create('admin', 'cassandra') + ' AND SUPERUSER = true', create('app', 'a'), 'CREATE ROLE locked',
+                  'CREATE ROLE readers', 'CREATE ROLE raised', create('fresh', 'f'))
+    assert warnings('check') == []
+    strict.target(create('app', 'other'), create('locked', 'l'), 'CREATE ROLE readers', create('guest', 'g'),
+                  'GRANT readers TO guest', 'CREATE ROLE raised WITH SUPERUSER = true', create('unrelated', 'u'))
+    expected = ['app', 'cassandra', 'guest', 'locked', 'raised']
+    with login(strict.old, 'admin') as session:
+        session.execute("ALTER ROLE cassandra WITH PASSWORD = 'changed'")
+        assert warnings('check', user='admin') == warnings('copy', user='admin') == expected
+        session.execute('DROP ROLE cassandra')
+        session.execute('GRANT readers TO fresh')
+    assert warnings('check', user='admin') == warnings('copy', user='admin') == expected
+    assert strict.target("SELECT member_of FROM system_auth.roles WHERE role = 'fresh'") == [({'readers'},)]
+
+
 @pytest.mark.parametrize('order', ['c ASC, d ASC', 'c DESC, d DESC', 'c ASC, d DESC'])
 def test_deleted_partitions_and_ranges_stay_readable(strict, order):
     strict.source(f'CREATE TABLE @.t (k int, c int, d int, s int STATIC, v int, PRIMARY KEY (k, c, d)) '
