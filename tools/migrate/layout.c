@@ -80,6 +80,7 @@ int layout_init(layout *l, migration *m, const source_table *t, err_info *e)
 {
     *l = (layout){.m = m, .table = *t, .started_s = clock_mono_s(), .printed_s = clock_mono_s()};
     arena_init(&l->arena, 4096);
+    l->reported.arena = &l->arena;
     l->name = arena_printf(&l->arena, "%s.%s", t->keyspace, t->name);
     l->quoted = qualified(&l->arena, t->keyspace, t->name);
     int r = layout_read_columns(l, t, e);
@@ -209,6 +210,17 @@ void layout_count_row(layout *l, span s)
     unicode_fprintf(stderr, "%s: %u%% of the ring, %llu rows, %.0f rows/s\n", l->name,
                     (unsigned)(s.first / (UINT64_MAX / 100)), (unsigned long long)l->rows,
                     (double)l->rows / (now_s - l->started_s));
+}
+
+bool layout_is_first_report(layout *l, const char *key)
+{
+    enum { REPORTED_BYTES_MAX = 16 << 20 };
+    if (map_get(&l->reported, bytes_str(key)))
+        return false;
+    l->reported_bytes += strlen(key) + 4 * sizeof(map_slot);
+    if (l->reported_bytes <= REPORTED_BYTES_MAX)
+        map_put(&l->reported, arena_copy(&l->arena, bytes_str(key)), l);
+    return true;
 }
 
 void layout_put_key(const layout *l, const bytes *key, unsigned n, buf *out)

@@ -41,7 +41,10 @@ typedef struct layout {
     unsigned width[SIDES]; /* values in a row */
     uint64_t rows;         /* read so far */
     uint64_t refused;      /* rows, and static columns of partitions */
-    unsigned unreadable;   /* partitions that were left out (ranges.h) */
+    uint64_t refusals;     /* the same, but a row counts each time that it is read */
+    map reported;          /* the keys of layout_is_first_report() */
+    size_t reported_bytes;
+    unsigned unreadable; /* partitions that were left out (ranges.h) */
     mask_state masks[SIDES];
     double started_s, printed_s;
 } layout;
@@ -100,5 +103,8 @@ unsigned layout_put_where(const layout *l, const bytes *key, unsigned n, buf *ou
 void layout_count_row(layout *l, span s);
 /* "k = 1 AND c = 'a'" */
 void layout_put_key(const layout *l, const bytes *key, unsigned n, buf *out);
+/* Whether no problem was reported yet for this text of layout_put_key(). A range may be read twice
+ * (ranges.h). Only the first 16 MiB of keys are remembered. */
+bool layout_is_first_report(layout *l, const char *key);
 /* A bigint or an int; `absent` for null. */
 int64_t number_of(bytes value, int64_t absent);

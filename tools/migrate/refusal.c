@@ -100,6 +100,9 @@ int refusal_report(layout *l, const refusal *r, arena *a, err_info *e)
     buf text = {0};
     layout_put_key(l, r->key, n_key, &text);
     const char *key = buf_finish_str(&text, a);
+    l->refusals++;
+    if (f->file && !layout_is_first_report(l, key))
+        return 0;
     if (l->refused++ < PRINTED_MAX)
         migrate_problem(l->m, "Cannot write %s WHERE %s: %s", l->name, key, r->cause);
     if (!f->file)

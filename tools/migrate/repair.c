@@ -179,7 +179,11 @@ static void succeed(repairer *p, suspect *s)
 
 static void fail(repairer *p, suspect *s, const char *cause)
 {
+    buf key = {0};
+    layout_put_key(p->table, s->key, key_length(p->table, s->part), &key);
     s->done = true;
+    if (!layout_is_first_report(p->table, buf_finish_str(&key, &p->scratch)))
+        return;
     migrate_problem(p->table->m, "Cannot repair %s; %s", describe(p, s), cause);
     p->counts.failed++;
 }

@@ -40,7 +40,7 @@ typedef struct copier {
 static int copy_span(void *arg, span s, err_info *e)
 {
     const copier *x = arg;
-    const uint64_t read_before = x->table->rows, refused_before = x->table->refused;
+    const uint64_t read_before = x->table->rows, refused_before = x->table->refusals;
     cursor c;
     int r = 0;
     for (layout_scan(x->table, SOURCE, s, &c); r == 0 && cursor_next(&c);) {
@@ -51,7 +51,7 @@ static int copy_span(void *arg, span s, err_info *e)
         r = writer_flush(x->writer, e);
     int scanned = cursor_close(&c, r < 0 ? &(err_info){0} : e);
     const uint64_t read = x->table->rows - read_before,
-                   refused = x->table->refused - refused_before;
+                   refused = x->table->refusals - refused_before;
     if (r == 0 && scanned == 0 && read > refused) /* static columns are refused separately */
         x->table->m->done.rows += read - refused;
     return r < 0 ? r : scanned;

@@ -10,14 +10,19 @@
 
 enum { CONFIRMATIONS = 4 };
 
+/* Rows without a difference that could not be compared in full. */
+typedef struct unknown_rows {
+    uint64_t uncompared, times, expiry;
+    uint64_t other_ttls; /* rows whose difference --values-only hides */
+} unknown_rows;
+
 typedef struct verifier {
     layout table;
     arena scratch;
     repairer *repairer; /* NULL without --repair */
     int differences;    /* without --repair */
-    /* Rows without a difference that could not be compared in full: */
-    uint64_t uncompared, unknown_times, unknown_expiry;
-    uint64_t other_ttls; /* rows whose difference --values-only hides */
+    uint64_t confirmed; /* the same, but a row counts each time that it is read */
+    unknown_rows unknown;
 } verifier;
 
 static int compare_values(const type *t, bytes a, bytes b)
@@ -57,7 +62,7 @@ static void count_unknown(verifier *v, const bytes *source, const bytes *target)
 {
     const layout *l = &v->table;
     if (!layout_compares_times(l)) {
-        v->other_ttls += has_other_ttl(l, source, target);
+        v->unknown.other_ttls += has_other_ttl(l, source, target);
         return;
     }
     bool has_marker = (!l->has_static || source[l->n_partition].p) &&
@@ -70,9 +75,9 @@ static void count_unknown(verifier *v, const bytes *source, const bytes *target)
         if (!c->is_static && c->times[SOURCE] != TIMES_NONE)
             expiry &= stamps_summarize(c, SOURCE, source).whole.ttl_s != 0;
     }
-    v->unknown_times += times;
-    v->unknown_expiry += expiry;
-    v->uncompared += times || expiry;
+    v->unknown.times += times;
+    v->unknown.expiry += expiry;
+    v->unknown.uncompared += times || expiry;
 }
 
 static const char *row_difference(verifier *v, const bytes *source, const bytes *target)
@@ -109,8 +114,11 @@ static int confirm(verifier *v, const bytes *key, bool counts, err_info *e)
     }
     buf text = {0};
     layout_put_key(&v->table, key, v->table.n_key, &text);
-    migrate_problem(v->table.m, "%s WHERE %s: %s", v->table.name,
-                    buf_finish_str(&text, &v->scratch), difference);
+    const char *where = buf_finish_str(&text, &v->scratch);
+    v->confirmed++;
+    if (!layout_is_first_report(&v->table, where))
+        return 0;
+    migrate_problem(v->table.m, "%s WHERE %s: %s", v->table.name, where, difference);
     if (++v->differences == v->table.m->options.max_differences)
         return err_set(e, ERR_INVALID, "stopped at --max-differences");
     return 0;
@@ -134,6 +142,7 @@ static int verify_span(void *arg, span s, err_info *e)
 {
     verifier *v = arg;
     layout *l = &v->table;
+    const unknown_rows unknown = v->unknown;
     cursor source, target;
     int r = 0;
     layout_scan(l, SOURCE, s, &source);
@@ -142,9 +151,9 @@ static int verify_span(void *arg, span s, err_info *e)
     cursor_next(&target);
     while (r == 0 && (source.row || target.row) && !source.error.code && !target.error.code) {
         int order = !source.row ? 1 : !target.row ? -1 : compare_keys(l, &source, target.row);
-        int before = v->differences;
+        const uint64_t before = v->confirmed;
         r = verify_row(v, order > 0 ? NULL : source.row, order < 0 ? NULL : target.row, e);
-        if (order <= 0 || v->differences > before || v->repairer)
+        if (order <= 0 || v->confirmed > before || v->repairer)
             layout_count_row(l, s);
         if (order <= 0)
             cursor_next(&source);
@@ -152,7 +161,10 @@ static int verify_span(void *arg, span s, err_info *e)
             cursor_next(&target);
     }
     r = cursor_close(&source, e) < 0 ? e->code : r;
-    return cursor_close(&target, e) < 0 ? e->code : r;
+    r = cursor_close(&target, e) < 0 ? e->code : r;
+    if (r == ERR_READ_FAILURE) /* the span is read again */
+        v->unknown = unknown;
+    return r;
 }
 
 static void print_verdict(const verifier *v)
@@ -164,29 +176,29 @@ static void print_verdict(const verifier *v)
                     (unsigned long long)(done.repaired + done.failed) + (unsigned)v->differences);
     if (v->repairer)
         printf(", %llu repaired", (unsigned long long)done.repaired);
-    if (v->uncompared)
-        printf(", %llu could not be compared in full", (unsigned long long)v->uncompared);
+    if (v->unknown.uncompared)
+        printf(", %llu could not be compared in full", (unsigned long long)v->unknown.uncompared);
     puts(".");
     if (done.future)
         unicode_fprintf(stdout,
                         "Note: %s: %llu repaired rows have a write time in the future on the "
                         "target. Until then, writes to those cells have no effect there.\n",
                         name, (unsigned long long)done.future);
-    if (v->other_ttls)
+    if (v->unknown.other_ttls)
         unicode_fprintf(stdout,
                         "Note: %s: in %llu rows a TTL differs, which --values-only ignores. Use "
                         "--no-write-times in its place.\n",
-                        name, (unsigned long long)v->other_ttls);
-    if (v->unknown_expiry)
+                        name, (unsigned long long)v->unknown.other_ttls);
+    if (v->unknown.expiry)
         unicode_fprintf(stdout,
                         "Note: %s: %llu rows have no cell that is known to last, and CQL does not "
                         "reveal when such a row expires.\n",
-                        name, (unsigned long long)v->unknown_expiry);
-    if (v->unknown_times)
+                        name, (unsigned long long)v->unknown.expiry);
+    if (v->unknown.times)
         unicode_fprintf(stdout,
                         "Note: %s: in %llu rows, the write times or TTLs of a collection or user "
                         "type could not be compared.\n",
-                        name, (unsigned long long)v->unknown_times);
+                        name, (unsigned long long)v->unknown.times);
 }
 
 /* Returns whether the other tables may follow. */
@@ -212,7 +224,7 @@ static bool verify_table(migration *m, const source_table *t)
     }
     if (r < 0)
         migrate_problem(m, "Cannot verify all of %s: %s", v.table.name, e.text);
-    m->uncompared += v.uncompared;
+    m->uncompared += v.unknown.uncompared;
     m->done.rows += v.table.rows;
     m->done.tables += r == 0 || v.table.rows;
     m->done.incomplete_tables += r < 0;

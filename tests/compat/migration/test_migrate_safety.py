@@ -354,6 +354,24 @@ def test_logins_that_only_the_target_allows(strict):
     assert strict.target("SELECT member_of FROM system_auth.roles WHERE role = 'fresh'") == [({'readers'},)]
 
 
+def test_a_range_that_is_read_again_reports_each_row_once(strict, tmp_path):
+    """The first page of the range succeeds, and a later one fails."""
+    strict.source('CREATE TABLE @.t (k int, c int, v int, PRIMARY KEY (k, c))')
+    strict.copy()
+    strict.source(*('BEGIN UNLOGGED BATCH ' + ''.join(f'INSERT INTO @.t (k, c) VALUES (5, {c});' for c in range(n, n + 500)) +
+                    'APPLY BATCH' for n in range(0, 6000, 500)))
+    strict.copy()
+    strict.source('UPDATE @.t SET v = 1 WHERE k = 5 AND c = 0',
+                  *(f'DELETE FROM @.t WHERE k = 10 AND c = {c}' for c in range(200)))
+    strict.target('ALTER TABLE @.t DROP v', 'ALTER TABLE @.t ADD v int')
+    for command in ('verify',), REPAIR, ('copy', '--no-roles', '--refused-rows', 'refused'):
+        output = strict.run(*command, status=1)
+        assert output.count('k = 5 AND c = 0') == 1 and 'Cannot read strict.t WHERE' in output
+        assert ('Copied 5999 rows' if 'copy' in command else '6000 rows, 1 differ') in output
+        assert 'copy' in command or '5999 could not be compared' in output
+    assert len((tmp_path / 'refused').read_text().splitlines()) == 1
+
+
 @pytest.mark.parametrize('order', ['c ASC, d ASC', 'c DESC, d DESC', 'c ASC, d DESC'])
 def test_deleted_partitions_and_ranges_stay_readable(strict, order):
     strict.source(f'CREATE TABLE @.t (k int, c int, d int, s int STATIC, v int, PRIMARY KEY (k, c, d)) '
