@@ -1,11 +1,13 @@
 #include "server/backup/jobs/damage.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "runtime/secret.h"
+#include "storage/flush/space.h"
 #include "storage/sstable/checked_file.h"
 
-enum { FREE_SPACE_KEPT = 64 << 20, MARKS_MAX = 1000 };
+enum { MARKS_MAX = 1000 };
 
 void lost_objects_add(lost_objects *l, lost_object x, arena *a)
 {
@@ -24,9 +26,11 @@ int task_check_space(backup_task *t, uint64_t bytes)
 {
     uint64_t free_bytes;
     int r = env_free_space(t->node->home, data_directory(t), &free_bytes, &t->err);
-    if (r == 0 && (free_bytes < FREE_SPACE_KEPT || (free_bytes - FREE_SPACE_KEPT) / 2 < bytes))
-        return err_set(&t->err, ERR_NO_SPACE, "the data directory has only %s free",
-                       task_size_text(t, free_bytes));
+    const uint64_t needed =
+        2 * MIN(bytes, UINT64_MAX / 4) + space_reserve_at(t->node->storage, data_directory(t));
+    if (r == 0 && free_bytes < needed)
+        return err_set(&t->err, ERR_NO_SPACE, "the data directory has only %s free, and needs %s",
+                       task_size_text(t, free_bytes), task_size_text(t, needed));
     return r;
 }
 

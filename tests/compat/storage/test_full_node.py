@@ -15,7 +15,8 @@ from rings import SOON_SURE, RingNode, nodetool
 from small_disks import CrampedNode
 from waiting import eventually
 
-from cassandra.concurrent import execute_concurrent
+from cassandra import WriteTimeout
+from cassandra.cluster import NoHostAvailable
 
 
 def evidence(node):
@@ -159,9 +160,14 @@ def test_concurrent_writes_stay_out_of_the_reserve(kib):
         def write(first):
             with cluster_of(load.node, schema_metadata_enabled=False) as cluster:
                 session = cluster.connect('full_node')
-                rows = ((insert, (k % keys, os.urandom(kib << 10))) for k in range(first, first + 2 * keys))
-                results = execute_concurrent(session, rows, concurrency=(4 << 10) // kib, raise_on_first_error=False)
-                errors.extend(str(result) for succeeded, result in results if not succeeded)
+                at_once = (4 << 10) // kib
+                for start in range(first, first + 2 * keys, at_once):
+                    for answer in [session.execute_async(insert, (k % keys, os.urandom(kib << 10)))
+                                   for k in range(start, start + at_once)]:
+                        try:
+                            answer.result()
+                        except (NoHostAvailable, WriteTimeout) as error:
+                            errors.append(str(error))
 
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             list(pool.map(write, range(0, 4 * (keys // 4), keys // 4)))
