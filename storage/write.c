@@ -7,13 +7,14 @@
 #include "storage/cache/hot_rows.h"
 #include "storage/files/spare.h"
 #include "storage/flush/pressure.h"
+#include "storage/flush/space.h"
 #include "storage/log/commitlog.h"
 #include "storage/storage.h"
 #include "storage/table/table.h"
 
 enum { FEW = 4 }; /* mutations at one time: a row and those of its views or its CDC log */
 
-enum { RETRY_US = 20000 };
+enum { RETRY_US = 20000, RETRIES_MAX = 50 };
 
 typedef struct writer {
     memtable_scratch scratch;
@@ -230,22 +231,31 @@ static int apply_volatile(storage *s, const request *rq, const mutation *const *
 
 static int co_fn apply(storage *s, request *rq, const mutation *const *ms, size_t n, write_way way)
 {
-    int r = way == WRITE_URGENT ? 0 : gate_admit(s, rq, ms, n);
-    if (r == 0 && writers_are_refused(s))
-        r = err_set(rq->err, ERR_CLOSED, "the node was drained and accepts no more writes");
-    if (r < 0)
-        return r;
-    return way == WRITE_VOLATILE ? apply_volatile(s, rq, ms, n) : apply_logged(s, rq, ms, n, way);
+    const int booked = way == WRITE_URGENT ? 0 : gate_admit(s, rq, ms, n);
+    if (booked < 0)
+        return booked;
+    int r = writers_are_refused(s)
+                ? err_set(rq->err, ERR_CLOSED, "the node was drained and accepts no more writes")
+            : way == WRITE_VOLATILE ? apply_volatile(s, rq, ms, n)
+                                    : apply_logged(s, rq, ms, n, way);
+    if (booked)
+        space_release(s, booked);
+    return r;
 }
 
 /* If another program has filled the disk, the node gives up its spare file and shrinks the log. A
- * schema change may be a DROP, so it also gets the last part of that file. */
+ * schema change may be a DROP, so it also gets the last part of that file. And a compaction that
+ * has taken the reserve gives it back soon. */
 static bool co_fn wait_to_retry(storage *s, const request *rq, write_way way, unsigned *tries)
 {
     if (!s->o.reserve_bytes)
         return false;
-    if (!commitlog_is_newly_full(s->log, rq->env))
-        return way == WRITE_URGENT && rq->env == s->env && spare_try_again(s, tries);
+    const bool is_newly_full = commitlog_is_newly_full(s->log, rq->env);
+    if (!is_newly_full && way == WRITE_URGENT)
+        return rq->env == s->env && spare_try_again(s, tries);
+    if (!is_newly_full && (space_has_given_up(s) || (*tries)++ >= RETRIES_MAX ||
+                           !space_is_on_data_disk(s, s->o.commitlog_dir)))
+        return false;
     env_sleep_us(rq->env, RETRY_US);
     return true;
 }

@@ -136,6 +136,7 @@ static void co_fn set_tables(coordinator *c, const schema *old, const schema *ne
             continue;
         storage_table_options o = storage_options_of(&t->options);
         o.priority = priority_of(t);
+        o.is_change_log = table_is_cdc_log(t);
         storage_set_table(c->storage, &t->id, &o);
         set_drops(c, t);
         indexes_declare(c, new, t);

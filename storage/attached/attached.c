@@ -291,6 +291,15 @@ void attached_update(storage *s)
 
 /* ---- builds that their caller waits for ---- */
 
+static bool replaces_files(const file_change *c, const declared_index *d)
+{
+    for (unsigned i = 0; i < c->n_gone; i++)
+        if (!slot_has_file_for(slots_find(slots_of(c->gone[i]), d->kind, d->index->number),
+                               d->index))
+            return false;
+    return c->n_gone > 0;
+}
+
 /* The list of indexes may change during a build. The background task makes up for that. */
 static void co_fn prepare(storage *s, build_order o, const file_change *c, bool only_cheap)
 {
@@ -299,6 +308,7 @@ static void co_fn prepare(storage *s, build_order o, const file_change *c, bool 
         for (size_t k = 0; k < a->indexes.n; k++) {
             o.sstable = c->fresh[i];
             o.of = a->indexes.p[k];
+            o.replaces = replaces_files(c, &o.of);
             if ((only_cheap && !o.of.kind->is_cheap) ||
                 slots_find(slots_of(o.sstable), o.of.kind, o.of.index->number))
                 continue;

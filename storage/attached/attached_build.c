@@ -121,7 +121,7 @@ static int co_fn build_as_work(job *j, const build_order *o, err_info *err)
                       .is_unthrottled = o->reason != BUILD_MISSING && j->kind->is_cheap};
     j->slot->work = &work;
     file_work_begin(s, &work);
-    int r = file_work_reserve(&work, space_needed(j, o), o->reason != BUILD_MISSING, err);
+    int r = file_work_reserve(&work, space_needed(j, o), o->replaces, err);
     if (r == 0)
         r = file_work_run(&work, build_step, j, err);
     env_offload(s->env, POOL_LONG, free_build, j);

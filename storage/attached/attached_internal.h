@@ -88,6 +88,7 @@ typedef struct build_order {
     sstable *sstable;
     declared_index of; /* the reference is borrowed until the call suspends */
     build_reason reason;
+    bool replaces; /* the files of SSTables that are about to go, so it may use the reserve */
 } build_order;
 /* Builds and opens one file, which no other build is making. Logs a failure. */
 int co_fn attached_build(storage *s, const build_order *o, err_info *err);

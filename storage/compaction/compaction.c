@@ -112,7 +112,7 @@ static uint64_t co_fn bytes_to_keep(const compaction_plan *p, sstable *x)
     for (const key_range *k = p->keep; k < p->keep + p->n_keep; k++)
         if (bytes_cmp(st->max_key, k->from) >= 0 && (!k->to.p || bytes_cmp(st->min_key, k->to) < 0))
             sum += MAX(sstables_range_bytes(&x, 1, k->from, k->to), 1);
-    return sum;
+    return MIN(sum, sstable_size(x));
 }
 
 static int co_fn write_outputs(compaction *c, err_info *err)

@@ -29,7 +29,8 @@ uint64_t pressure_used_bytes(const storage *s);
 uint64_t pressure_unwritten_bytes(const storage *s); /* of those, in no file yet */
 
 /* ---- the writers: gate.c ---- */
-/* Before a write: lets it pass, later or not at all when memory is short. */
+/* Before a write: lets it pass, later or not at all when memory is short. A positive
+ * result is that of space_admit. */
 int co_fn gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n);
 /* How many of this worker's it holds up. */
 unsigned gate_held(const storage *s, const env *e);

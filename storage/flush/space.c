@@ -1,6 +1,7 @@
 /* space.c: see space.h. */
 #include "storage/flush/space.h"
 
+#include <limits.h>
 #include <sys/param.h>
 
 #include "runtime/rare_path.h"
@@ -32,6 +33,7 @@ struct space {
     _Atomic uint64_t reserve;
     _Atomic uint64_t measure_at; /* the memtables' memory at which the figures are out of date */
     _Atomic uint64_t full_at;    /* the memory beyond which their flush might not fit */
+    _Atomic uint64_t booked;     /* by admitted writes that have not ended */
 };
 
 struct space *space_new(space_claims_fn *claims)
@@ -258,23 +260,27 @@ static int refuse(const storage *s, err_info *err)
                    s->o.data_dir, s->space->admitted <= PRIORITY_DELETION ? "deletions, " : "");
 }
 
+static bool is_derived(const storage_table *t, const mutation *m)
+{
+    return m->joined || (t && t->is_change_log);
+}
+
 /* The rows of views and change logs follow the write that they come with. Those of a view's build
- * come alone. */
+ * or a repair come alone. */
 write_priority space_priority_of(storage *s, const mutation *const *ms, size_t n)
 {
-    write_priority least = PRIORITY_ESSENTIAL;
+    write_priority least[2] = {PRIORITY_ESSENTIAL, PRIORITY_ESSENTIAL}; /* [is_derived] */
     bool has_origin = false;
-    for (size_t i = 0; i < n; i++)
-        has_origin |= !ms[i]->joined;
     for (size_t i = 0; i < n; i++) {
         const storage_table *t = table_find(s, &ms[i]->table);
         write_priority p = t ? t->priority : PRIORITY_DATA;
-        if (p < PRIORITY_DELETION &&
-            ((has_origin && ms[i]->joined) || mutation_only_deletes(ms[i])))
+        if (p < PRIORITY_DELETION && mutation_only_deletes(ms[i]))
             p = PRIORITY_DELETION;
-        least = MIN(least, p);
+        const bool derived = is_derived(t, ms[i]);
+        least[derived] = MIN(least[derived], p);
+        has_origin |= !derived;
     }
-    return least;
+    return has_origin ? MIN(least[false], MAX(least[true], PRIORITY_DELETION)) : least[true];
 }
 
 static void measure_if_due(void *arg)
@@ -284,14 +290,25 @@ static void measure_if_due(void *arg)
         space_measure(s);
 }
 
-static bool is_admitted(storage *s, const mutation *const *ms, size_t n)
+/* Returns the bytes that it has booked, or -1 if the write must wait. */
+static int book(storage *s, const mutation *const *ms, size_t n)
 {
+    struct space *x = s->space;
     const write_priority priority = space_priority_of(s, ms, n);
-    uint64_t after = pressure_used_bytes(s);
-    for (size_t i = 0; i < n && priority < PRIORITY_ESSENTIAL; i++)
-        after += mutation_size(ms[i]);
-    return priority == PRIORITY_ESSENTIAL ||
-           ((int)priority >= s->space->admitted && after <= s->space->full_at);
+    if (priority == PRIORITY_ESSENTIAL || (int)priority < x->admitted)
+        return priority == PRIORITY_ESSENTIAL ? 0 : -1;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < n; i++)
+        bytes = MIN(bytes + mutation_size(ms[i]), INT_MAX);
+    if (atomic_fetch_add(&x->booked, bytes) + bytes + pressure_used_bytes(s) <= x->full_at)
+        return (int)bytes;
+    x->booked -= bytes;
+    return -1;
+}
+
+void space_release(storage *s, int booked)
+{
+    s->space->booked -= (uint64_t)booked;
 }
 
 /* Nothing suspends between the last look at the figures and the write, so writes that have waited
@@ -302,8 +319,9 @@ int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, 
     for (int64_t waited_us = 0;; waited_us += POLL_US) {
         while (pressure_used_bytes(s) > x->measure_at)
             env_call(rq->env, s->env, measure_if_due, s);
-        if (is_admitted(s, ms, n))
-            return 0;
+        const int booked = book(s, ms, n);
+        if (booked >= 0)
+            return booked;
         if (x->has_given_up || background_is_stopping(&s->tasks))
             return refuse(s, rq->err);
         if (waited_us >= PATIENCE_US)

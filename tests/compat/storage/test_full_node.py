@@ -1,6 +1,7 @@
 """A node refuses writes before its disk is full, and every way to free space still works."""
 import concurrent.futures
 import contextlib
+import itertools
 import os
 import re
 import time
@@ -17,6 +18,7 @@ from waiting import eventually
 
 from cassandra import WriteTimeout
 from cassandra.cluster import NoHostAvailable
+from cassandra.protocol import OverloadedErrorMessage
 
 
 def evidence(node):
@@ -137,7 +139,9 @@ def test_a_new_node_relieves_a_full_one(by_hand):
         full.mount(stack, 32)
         load = Load(full.start(), 1)
         stack.callback(load.cluster.shutdown)
-        load.create('a')
+        for table in 'abcd':
+            load.create(table)
+            assert not load.put([(table, k, 0) for k in range(3)])
         load.fill_up('a')
         with connected(new.start()):
             eventually(lambda: nodetool(full, 'status').count('UN ') == 2)
@@ -166,12 +170,12 @@ def test_concurrent_writes_stay_out_of_the_reserve(kib):
                                    for k in range(start, start + at_once)]:
                         try:
                             answer.result()
-                        except (NoHostAvailable, WriteTimeout) as error:
+                        except (NoHostAvailable, OverloadedErrorMessage, WriteTimeout) as error:
                             errors.append(str(error))
 
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             list(pool.map(write, range(0, 4 * (keys // 4), keys // 4)))
-        assert not [error for error in errors if 'no space left' in error]
+        assert not [error for error in errors if 'no space left' in error.lower()]
         load.await_space('a')
         nodetool(load.node, 'flush')
 
@@ -275,4 +279,31 @@ def test_hinted_deletions_reach_a_full_replica():
         eventually(lambda: 'DN ' in nodetool(roomy, 'status'))
         load.delete(load.sample(len(load.rows) // 2))
         full.start()
-        eventually(lambda: full.used() < 0.85 and 'does not have any pending hints' in nodetool(roomy, 'listpendinghints'), full.log)
+        eventually(lambda: 'does not have any pending hints' in nodetool(roomy, 'listpendinghints'), full.log)
+        eventually(lambda: full.used() < 0.85, full.log)
+
+
+def test_a_table_with_a_change_log_takes_deletions():
+    with full_node(32) as load:
+        load.create('a')
+        load.session.execute("ALTER TABLE a WITH cdc = {'enabled': true}")
+        load.fill_up('a')
+        load.delete(load.sample(100))
+        load.check()
+
+
+def test_graphs_that_lag_stay_out_of_the_reserve():
+    with full_node(30) as load:
+        load.session.execute('CREATE TABLE t (k int PRIMARY KEY, v vector<float, 256>)')
+        load.session.execute("CREATE INDEX ON t (v) USING 'sai'")
+        keys = itertools.count()
+
+        def insert():
+            vector = ', '.join(f'{load.random.random():.4f}' for _ in range(256))
+            return f'INSERT INTO t (k, v) VALUES ({next(keys)}, [{vector}])', ()
+
+        while all(succeeded for succeeded, _ in load.run(insert() for _ in range(200))):
+            pass
+        eventually(lambda: 'pending tasks: 0' in nodetool(load.node, 'compactionstats'))
+        for k in range(500):
+            load.session.execute(f'DELETE FROM t WHERE k = {k}')
