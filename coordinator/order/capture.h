@@ -18,7 +18,7 @@
 #pragma once
 #include "coordinator/cluster/versions.h"
 
-/* A quick test for the plain write path. False: none of the tables has CDC. */
+/* A quick test for the plain write path. Returns false if none of the tables has CDC. */
 static inline bool capture_may_apply(const coordinator *c, const request *rq,
                                      const write_request *w)
 {

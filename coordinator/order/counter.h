@@ -8,9 +8,9 @@
 #include "gossip/messaging.h"
 
 int co_fn counter_write(coordinator *c, request *rq, const write_request *w);
-/* For one mutation: chooses a leader and waits for it. */
+/* Chooses a leader for a write of one mutation, and waits for that leader. */
 int co_fn counter_lead(coordinator *c, request *rq, const write_request *w);
-/* For one mutation, on the leader. */
+/* Runs on the leader, and applies a write of one mutation. */
 int co_fn counter_add_here(coordinator *c, request *rq, const write_request *w);
 /* Sets and returns ERR_WRITE_TIMEOUT. */
 int counter_timeout(coordinator *c, request *rq, const write_request *w);

@@ -19,7 +19,7 @@ typedef enum member_state { MEMBER_WAITING, MEMBER_TAKEN, MEMBER_DONE } member_s
 typedef struct cas_member {
     request *rq;
     const cas_request *q;
-    int result; /* of its own conditions; an error is in rq */
+    int result; /* the result of this member's conditions; an error is stored in rq */
     bool applied;
     member_state state;
     list link;
@@ -36,14 +36,16 @@ typedef struct cas_group {
 
 struct cas_queues *cas_queues_new(const env *home); /* release them with free() */
 
-/* Call these around the wait for the partition's lock. The second waits for a leader that has taken
- * the member; afterwards it is done, or has to run by itself. */
+/* Call these before and after the wait for the partition's lock. If a leader has taken the member,
+ * member_dequeue waits for that leader. Afterwards the member is either done or has to run by
+ * itself. */
 void member_enqueue(coordinator *c, cas_member *m);
 void co_fn member_dequeue(cas_member *m);
 
-/* For the holder of the partition's lock. Allocates in the leader's arena. */
+/* Forms a group. The caller must hold the partition's lock. Allocates in the leader's arena. */
 cas_group group_form(coordinator *c, cas_member *leader);
-/* Releases the members from the n-th on undecided. No proposal of theirs may be in progress. */
+/* Releases the members from index n on without deciding them. None of them may have a proposal in
+ * progress. */
 void group_shorten(cas_group *g, unsigned n);
 /* Releases the members with the result of the round. After an error they share it only if their
  * mutations were proposed. */

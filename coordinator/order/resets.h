@@ -18,8 +18,10 @@ typedef struct table_reset {
     stored_batch batch;
 } table_reset;
 
-/* Before a short operation. Errors: those of batchlog_store. After success, call reset_end. */
+/* Call this before a short operation. It fails with the errors of batchlog_store. After success,
+ * call reset_end. */
 int co_fn reset_begin(coordinator *c, request *rq, table_reset *x);
-/* After the operation, even if it has failed. It needs no reset_begin. If the record cannot be
- * written now, the batch log writes it later. The request's error stays. */
+/* Call this after the operation, even if that has failed. A preceding reset_begin is optional. If
+ * the record cannot be written now, the batch log writes it later. The request's error is
+ * preserved. */
 void co_fn reset_end(coordinator *c, const request *rq, table_reset *x);

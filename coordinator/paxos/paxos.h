@@ -32,7 +32,7 @@
 
 /* See turns.h. */
 typedef struct proposer_turn {
-    ring *ring; /* a reference; NULL: the proposer has not asked */
+    ring *ring; /* a reference; NULL if the proposer has not asked for a turn */
     uint16_t arbiter;
     uint64_t ticket;
     bool held;
@@ -58,9 +58,9 @@ typedef struct proposer {
     uuid origin; /* identifies its proposal, even if another proposer completes it */
     /* The first ballot under which a replica may have accepted its proposal. */
     uuid uncertain_ballot;
-    commit_watch watch; /* of that proposal */
+    commit_watch watch; /* watches for the commit of that proposal */
     proposal last;      /* the previous decision; see keeps_last */
-    proposal decided;   /* by proposer_decide */
+    proposal decided;   /* set by proposer_decide */
     int64_t begun_us;   /* when the current ballot was chosen */
     unsigned retries;
     proposer_turn turn;
@@ -75,14 +75,15 @@ typedef enum paxos_step {
     PAXOS_PREEMPTED /* as PAXOS_RETRY, but the caller must back off first */
 } paxos_step;
 
-/* PAXOS_PREPARED: *ret has a quorum's result of cmd, which has no limit and may be NULL. *ret is
- * NULL if the replicas differed or the rows are large; a read at QUORUM then finds and repairs
- * them. PAXOS_DECIDED: another proposer has completed this one's earlier proposal. */
+/* Runs the prepare phase. On PAXOS_PREPARED, *ret has a quorum's result of cmd, which must have no
+ * limit and may be NULL. *ret is NULL if the replicas differed or the rows are large; a read at
+ * QUORUM then finds and repairs them. PAXOS_DECIDED means that another proposer has completed this
+ * one's earlier proposal. */
 int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **ret);
-/* The same without a ballot, so it stores nothing and preempts no proposer. PAXOS_RETRY: a proposal
- * is in progress. */
+/* Like proposer_prepare, but without a ballot, so it stores nothing and preempts no proposer.
+ * Returns PAXOS_RETRY if a proposal is in progress. */
 int co_fn proposer_observe(proposer *x, const read_command *cmd, read_result **ret);
-/* Proposes a plain content. PAXOS_DECIDED, after a commit at cl; or PAXOS_RETRY. */
+/* Proposes plain content. Returns PAXOS_DECIDED after a commit at cl, or PAXOS_RETRY. */
 int co_fn proposer_propose(proposer *x, const proposal_content *content, consistency cl);
 /* The propose phase alone. After PAXOS_DECIDED, *ret_held_back tells whether the replicas that have
  * accepted already satisfy a commit at cl. */

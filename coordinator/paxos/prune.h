@@ -19,7 +19,8 @@ struct pruner *pruner_new(void);
 struct pruner *pruner_free(struct pruner *p); /* returns NULL */
 void pruner_start(coordinator *c);
 
-/* The mutations that prune the commits in a write, encoded in the arena. Empty: there is none. */
+/* Returns the mutations that prune the commits in a write, encoded in the arena. The result is
+ * empty if there are none. */
 bytes pruner_encode(const coordinator *c, arena *a, const write_request *w);
-/* Copies those to the queue. Does not suspend. */
+/* Copies the result of pruner_encode to the queue. Does not suspend. */
 void pruner_queue(coordinator *c, const env *e, bytes prunes);

@@ -14,14 +14,14 @@
 typedef struct round {
     unsigned n, refused;
     bool busy; /* a replica that refused may be in another proposer's round */
-    /* All have refused the first request. A replica can refuse a repeated one that it had accepted.
-     */
+    /* All replicas refused the first request. Repeated requests do not count, because a replica can
+     * refuse a repeat of one that it has accepted. */
     bool none_accepted;
     uint16_t *voters;
     paxos_answer *answers;
 } round;
 
-/* Whom a phase asks at first. */
+/* The replicas that a phase asks first. */
 typedef enum round_audience {
     /* The nearest quorum for a prepare, and the one that has promised for a proposal. All are asked
      * after contention, during a ring change, and if a quorum needs another data center. */
@@ -31,11 +31,12 @@ typedef enum round_audience {
 
 /* Plans by the current ring, which may have changed since the last phase. */
 int proposer_plan(proposer *x);
-/* Has the ring changed since then? Its promises may no longer be a quorum. */
+/* Returns true if the ring has changed since proposer_plan. The promises may then no longer form a
+ * quorum. */
 bool proposer_is_outdated(const proposer *x);
 /* A ballot that is newer than this node's earlier ones and than all that this proposer has seen. */
 uuid proposer_new_ballot(proposer *x);
-/* 1: a quorum agrees. 0: it cannot, because replicas have promised a newer ballot. */
+/* Returns 1 if a quorum agrees, or 0 if it cannot because replicas have promised a newer ballot. */
 int co_fn proposer_ask(proposer *x, verb v, round_audience to, const paxos_body *b, round *out);
 /* For a proposal that is committed at cl. Its client probably reads at that level too. If such a
  * read can miss a quorum, all replicas are asked, so that each holds it back until the commit. */
@@ -49,5 +50,6 @@ void proposer_note_contention(proposer *x);
  * clock was behind. ERR_WRITE_TIMEOUT: no time is left. */
 int co_fn proposer_back_off(proposer *x, const round *responses);
 int proposer_timeout(const proposer *x, unsigned received);
-/* The acceptors hold back reads until the commit. Does that already satisfy a commit at cl? */
+/* Returns whether a commit at cl is already satisfied, given that the acceptors hold back reads
+ * until the commit. */
 bool round_satisfies_commit(const proposer *x, const round *responses, consistency cl);

@@ -19,8 +19,8 @@ struct contention *contentions_new(void);
 void turn_note_contention(const proposer *x);
 /* If the partition is contended, waits for the turn. It asks once, and only for a limited time. */
 void co_fn turn_await(proposer *x);
-/* The same for the proposers of a transaction, which hold no turn. It sorts them into an order that
- * all nodes follow, so that they do not wait for each other in a cycle. */
+/* Like turn_await, for the proposers of a transaction, which must hold no turn. Sorts them into an
+ * order that all nodes follow, so that they do not wait for each other in a cycle. */
 void co_fn turn_await_all(proposer **all, unsigned n);
 /* Does nothing if the proposer has not asked. */
 void turn_release(proposer *x);

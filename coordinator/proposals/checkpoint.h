@@ -1,4 +1,4 @@
-/* checkpoint.h: spares a start most of system.paxos.
+/* checkpoint.h: lets a starting node skip most of system.paxos.
  *
  * A start must find the proposals that were accepted and not committed (uncommitted.h). The
  * checkpoint is a time before which there is no such ballot. Cells have their ballots' times, so
@@ -16,7 +16,7 @@
 /* In system.ilion_state. The value is the time as a be64. */
 #define PAXOS_CHECKPOINT_KEY "paxos_checkpoint"
 
-/* At startup. *ret_us is 0 if there is no checkpoint. */
+/* Loads the checkpoint at startup. *ret_us is 0 if there is none. */
 int co_fn paxos_checkpoint_load(coordinator *c, request *rq, int64_t *ret_us);
 /* One caller at a time. After an error the previous checkpoint still holds. */
 int co_fn paxos_checkpoint_save(coordinator *c, request *rq, int64_t horizon_us);

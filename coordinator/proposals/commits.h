@@ -29,7 +29,7 @@ write_origin commits_origin_of(coordinator *c, const request *rq, const mutation
                                size_t n);
 /* Writes mutations of ORIGIN_TRANSACTION to storage, and syncs the commit log. */
 int co_fn commits_apply_synced(coordinator *c, request *rq, const mutation *const *ms, size_t n);
-/* Waits until the partition's commits are synced. ERR_TIMEOUT. */
+/* Waits until the partition's commits are synced. Fails with ERR_TIMEOUT. */
 int co_fn commits_await_synced(coordinator *c, request *rq, const uuid *table, bytes key);
 /* After these mutations were applied: tells the readers and proposers that wait for the commits
  * among them. */
@@ -41,13 +41,13 @@ typedef struct commit_watch {
     bytes key;
     uuid ballot, origin; /* of the proposal */
     /* Private. */
-    struct watch_stripe *stripe; /* NULL: it does not watch */
+    struct watch_stripe *stripe; /* NULL while the watch is inactive */
     list link;
     known_fate fate;
 } commit_watch;
 
 /* The public members must be set. */
 void commit_watch_begin(coordinator *c, commit_watch *w);
-/* Waits briefly, because the commit that tells may still be on its way. */
+/* Waits briefly, because the commit that reveals the outcome may still be in transit. */
 known_fate co_fn commit_watch_await(const commit_watch *w, env *e);
-void commit_watch_end(commit_watch *w); /* does nothing if it does not watch */
+void commit_watch_end(commit_watch *w); /* does nothing if the watch is inactive */

@@ -27,8 +27,8 @@ const mutation *paxos_state_row(coordinator *c, request *rq, const table *t, byt
 /* Records a commit to a partition of t. */
 const mutation *paxos_commit_row(coordinator *c, request *rq, const table *t, bytes key,
                                  const proposal *p);
-/* Removes the mutations from the row's commit, and keeps its ballots. NULL: there is nothing to
- * remove. */
+/* Removes the mutations from the row's commit, and keeps its ballots. Returns NULL if there is
+ * nothing to remove. */
 const mutation *paxos_prune_row(const coordinator *c, arena *a, bytes key, const row *r);
 /* Deletes all that the row has. */
 const mutation *paxos_delete_row(const coordinator *c, const request *rq, bytes key, const row *r);
@@ -39,7 +39,7 @@ const mutation *paxos_sync_marker(const coordinator *c, arena *a, bytes key);
 /* Selects the row that paxos_state_row writes. */
 read_command paxos_state_command(coordinator *c, request *rq, const table *t, bytes key);
 paxos_state paxos_state_of(const coordinator *c, const row *r);
-/* The table whose state the row has. False: the row is malformed. */
+/* Finds the table whose Paxos state the row holds. Returns false if the row is malformed. */
 bool paxos_table_of(const coordinator *c, arena *a, const row *r, uuid *ret);
 /* The ballot of the commit that the row records, or zeros. *ret_proposal is its encoded proposal,
  * or null. */
@@ -59,7 +59,7 @@ typedef struct stored_states {
 } stored_states;
 
 typedef struct paxos_scan {
-    int64_t since_us; /* older cells may be missing; 0: none is */
+    int64_t since_us; /* cells older than this may be missing; 0 to read all cells */
     page_position at; /* the caller releases it */
 } paxos_scan;
 

@@ -28,18 +28,19 @@ uuid uncommitted_add(coordinator *c, request *rq, const open_proposal *p);
 void uncommitted_withdraw(coordinator *c, request *rq, const open_proposal *p, uuid before);
 /* Ends the partition's proposals up to this ballot. */
 void uncommitted_end(coordinator *c, request *rq, const open_proposal *p);
-/* No open proposal has an older ballot. INT64_MAX: none is open. */
+/* Returns a time such that no open proposal has an older ballot, or INT64_MAX if none is open. */
 int64_t uncommitted_oldest_us(coordinator *c);
 
 /* Waits briefly for a commit, and does not complete the round. */
 void co_fn uncommitted_await(coordinator *c, request *rq, const uuid *table, bytes key);
-/* Afterwards each open proposal of the partition (null key: of the table) is either applied here or
- * will never be. ERR_TIMEOUT: not in time. A read at a consistency level that need not see them
- * (plan_meets; ANY: unknown) only waits briefly, so it succeeds without a quorum. */
+/* Resolves the open proposals of the partition, or of the whole table if the key is null.
+ * Afterwards each is either applied here or never will be. Returns ERR_TIMEOUT if that takes too
+ * long. A read at a consistency level that need not see them (see plan_meets; ANY means that the
+ * level is unknown) waits only briefly, so it succeeds without a quorum. */
 int co_fn uncommitted_resolve(coordinator *c, request *rq, const uuid *table, bytes key,
                               consistency cl);
-/* The same before a table is streamed, but without the proposals that have been open for a minute.
- * Their quorum may be lost, and they must not block a change of the ring. */
+/* Like uncommitted_resolve, for use before a table is streamed. Skips the proposals that have been
+ * open for a minute: their quorum may be lost, and they must not block a ring change. */
 int co_fn uncommitted_resolve_recent(coordinator *c, request *rq, const uuid *table);
 /* Starts to complete abandoned proposals in the background. Worker 0. */
 void uncommitted_start(coordinator *c);

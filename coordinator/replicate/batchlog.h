@@ -17,15 +17,15 @@ typedef struct stored_batch {
     int64_t timestamp_us;
     ring *ring;    /* a reference */
     unsigned n;    /* the nodes that were asked to store it */
-    uint16_t *who; /* in the ring; the request's arena has them */
+    uint16_t *who; /* their indexes in the ring; allocated in the request's arena */
 } stored_batch;
 
 /* After success, call batchlog_release. */
 int co_fn batchlog_store(coordinator *c, request *rq, const write_request *w, stored_batch *ret);
 /* Leaves a write to this node's replay. It reports no failure, and the request's error stays. */
 void co_fn batchlog_store_here(coordinator *c, const request *rq, const write_request *w);
-/* done: the batch was written, or must not be; its entries are removed. Otherwise they stay for
- * replay. */
+/* Pass `done` if the batch was written, or must not be written; its entries are then removed.
+ * Otherwise they remain for replay. */
 void co_fn batchlog_release(coordinator *c, request *rq, stored_batch *b, bool done);
 
 /* Starts to replay the batches of coordinators that failed. Worker 0. */

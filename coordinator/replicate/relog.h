@@ -1,4 +1,4 @@
-/* relog.h: brings the rows of CDC logs in front of their readers.
+/* relog.h: writes late CDC log rows again, so that readers do not miss them.
  *
  * A reader may have passed the cdc$time of rows that took longer than CDC_LATE_US to be stored. So
  * each node that completes a write calls this: its coordinator, a proposer, or the batch log.

@@ -13,18 +13,19 @@
 
 backups *backups_new(node *n);
 backups *backups_free(backups *b); /* returns NULL */
-/* After the coordinator has opened. */
+/* Call this after the coordinator has opened. */
 void co_fn backups_start(backups *b);
 /* Stops the jobs for good, without waiting. */
 void backups_interrupt(backups *b);
-/* The same, and waits. The commit log is still uploaded. */
+/* Like backups_interrupt, but waits for the jobs. The commit log is still uploaded. */
 void co_fn backups_stop(backups *b);
 /* After the storage was drained, and before it closes: ends the continuous backup. */
 void co_fn backups_close(backups *b);
 
 /* Starts a job, or finds the same restore running. *ret is a reference. */
 int backups_run(backups *b, const job_order *order, job **ret, err_info *err);
-/* This node's running and recent jobs, the newest first; NULL: there are fewer. */
+/* Returns the i-th of this node's running and recent jobs, newest first, or NULL if there is no
+ * such job. */
 const job *backups_job_at(const backups *b, size_t i);
 
 /* Reads all manifests into the request's arena. */

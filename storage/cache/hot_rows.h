@@ -21,7 +21,8 @@
 struct hot_rows *hot_rows_new(uint64_t capacity, unsigned workers); /* NULL: too small */
 struct hot_rows *hot_rows_free(struct hot_rows *c);                 /* returns NULL */
 
-/* Of a partition. It is also that of its only row, if the table has no clustering columns. */
+/* Returns the hash of a partition. If the table has no clustering columns, this is also the hash of
+ * the partition's only row. */
 uint64_t hot_rows_hash(const uuid *table, bytes partition_key);
 void hot_rows_expect(struct hot_rows *c, const uint64_t *hashes, unsigned n);
 
@@ -35,10 +36,10 @@ typedef struct hot_read {
     fifo_key key; /* after a miss; null: the row may not be stored */
     uint32_t ticket, partition_writes;
 } hot_read;
-/* The encoded row; null: a miss. Call it before any memtable is read. */
+/* Returns the encoded row, or null bytes on a miss. Call it before any memtable is read. */
 bytes hot_rows_get(struct hot_rows *c, hot_read *x);
-/* After a miss: all that the version has of the row, where the read has found no deletion of more
- * than the row, and no static row. */
+/* Caches a row after a miss. `value` is everything that the table version has for the row. The read
+ * must have found no deletion that covers more than the row, and no static row. */
 void hot_rows_put(struct hot_rows *c, const hot_read *x, bytes value);
 
 /* After memtable_put, and before table_end_write. */
@@ -50,8 +51,8 @@ typedef struct hot_write {
     bool has_failed; /* the memtable may have only some of the entries */
 } hot_write;
 void hot_rows_write(struct hot_rows *c, const hot_write *w);
-/* Whether this worker must call that. Either it sees that the table has cached rows, or the first
- * read that caches one sees what it has written. */
+/* Returns whether this worker must call hot_rows_write. Either the worker sees that the table has
+ * cached rows, or the first read that caches a row sees the worker's write. */
 static inline bool hot_rows_want_write(storage_table *t, unsigned worker)
 {
     return atomic_fetch_add(&t->users[worker].has_hot_rows, 0);

@@ -1,4 +1,4 @@
-/* control.h: compactions and other long work on SSTables: what there is, its limits, its end.
+/* control.h: lists, limits and stops compactions and other long-running work on SSTables.
  *
  * Thread: worker 0.
  */
@@ -27,7 +27,7 @@ typedef enum compaction_kind {
 const char *compaction_kind_name(compaction_kind k);
 const char *compaction_kind_text(compaction_kind k);
 
-/* What has ended; given to storage_options.on_compaction. */
+/* Describes a finished compaction. It is passed to storage_options.on_compaction. */
 typedef struct compaction_event {
     uuid id, table;
     compaction_kind kind;
@@ -38,41 +38,44 @@ typedef struct compaction_event {
     const uint64_t *merged; /* [n]: partitions that n of the files held, n = 1 ... files_in */
 } compaction_event;
 
-/* At most so many at a time; bytes per second of all together, 0: no limit. */
+/* Limits the number of concurrent compactions and their total throughput. A bytes_per_s of 0 means
+ * no limit. */
 void storage_limit_compactions(storage *s, unsigned concurrent, uint64_t bytes_per_s);
 unsigned storage_concurrent_compactions(const storage *s);
 uint64_t storage_compaction_throughput(const storage *s);
-/* Until changed back or restarted, whatever the table's options say. */
+/* Overrides the table's options until the next call or a restart. */
 void storage_enable_compaction(storage *s, const uuid *table, bool on);
 bool storage_compaction_enabled(storage *s, const uuid *table);
-/* How many files in one compaction, until the node restarts, whatever the table's options say.
- * 2 <= min <= max. */
+/* Sets the minimum and maximum number of files in one compaction. This overrides the table's
+ * options until the node restarts. Requires 2 <= min <= max. */
 void storage_set_thresholds(storage *s, const uuid *table, unsigned min, unsigned max);
 void storage_get_thresholds(storage *s, const uuid *table, unsigned *ret_min, unsigned *ret_max);
-/* Stops those of a kind (COMPACTION_KINDS_N: all), without waiting; returns how many. */
+/* Stops the compactions of one kind, or all for COMPACTION_KINDS_N, without waiting. Returns their
+ * number. */
 unsigned storage_stop_compactions(storage *s, compaction_kind kind);
-/* The one of that id; false: it does not run. */
+/* Stops the compaction with this id. Returns false if it is not running. */
 bool storage_stop_compaction(storage *s, const uuid *id);
 
-/* The node is about to end: all is stopped, without waiting, and nothing begins any more. */
+/* Call this at shutdown. Stops all maintenance without waiting, and prevents new work from
+ * starting. */
 void storage_end_maintenance(storage *s);
 
 typedef struct compaction_status {
     uuid id, table;
     compaction_kind kind;
     uint64_t done_bytes, total_bytes; /* of keys and values read */
-    unsigned sstables;                /* that it rewrites */
+    unsigned sstables;                /* the number of SSTables that it rewrites */
     uint64_t disk_bytes;              /* their size */
-    const char *index;                /* that it builds; or NULL */
+    const char *index;                /* the index that it builds, or NULL */
 } compaction_status;
-/* Those that run; in the arena. */
+/* Lists the running compactions in the arena, and returns their number. */
 unsigned storage_list_compactions(storage *s, arena *a, const compaction_status **ret);
-/* Of a table (NULL: of all): an estimate of those to come. */
+/* Estimates the number of pending compactions of a table, or of all tables if `table` is NULL. */
 unsigned storage_pending_compactions(storage *s, const uuid *table);
 /* The SSTables of a table that wait for a compaction, also while compaction is disabled. 0 unless
  * the backlog is long (backlog.h). */
 unsigned storage_compaction_backlog(storage *s, const uuid *table);
-/* Since the start. */
+/* Totals since the node started. */
 typedef struct compaction_totals {
     uint64_t completed, failed, bytes_in, bytes_out;
 } compaction_totals;

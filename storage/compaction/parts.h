@@ -12,7 +12,7 @@ typedef struct merge_part {
     sstable **files;
     unsigned n;
     uint64_t bytes;
-    shard_bounds bounds; /* of a part that only divides its files; else none */
+    shard_bounds bounds; /* set only for a part that merely splits its files */
 } merge_part;
 
 typedef struct part_list {
@@ -23,10 +23,10 @@ typedef struct part_list {
 typedef struct part_limits {
     partitioner partitioner;
     shard_bounds equal;   /* of the equal shards of the rule */
-    uint64_t small_bytes; /* within one of these, neighboring parts are joined up to this size */
-    uint64_t tiny_bytes;  /* and up to this size in any case */
-    uint64_t large_bytes; /* a part with more should be divided, */
-    uint64_t room_bytes;  /* and with more than this it must be */
+    uint64_t small_bytes; /* within an equal shard, neighboring parts are joined up to this size */
+    uint64_t tiny_bytes;  /* neighboring parts are always joined up to this size */
+    uint64_t large_bytes; /* a larger part should be split */
+    uint64_t room_bytes;  /* a larger part must be split */
 } part_limits;
 
 /* The parts that promise to free the most come first. Sorts the files, and points into the list. */
@@ -36,6 +36,6 @@ part_list parts_find(sstable_list *files, const part_limits *limits, arena *a);
 part_list parts_take_wide(sstable_list *files, const part_limits *limits, arena *a);
 /* The bounds for the outputs of a part. */
 shard_bounds parts_find_bounds(const merge_part *part, partitioner p, shard_rule rule, arena *a);
-/* Those of so many equal shards within the plan's inputs. Reads no file. */
+/* Returns the bounds of `count` equal shards that lie within the plan's inputs. Reads no file. */
 shard_bounds parts_find_equal_bounds(const compaction_plan *plan, partitioner p, unsigned count,
                                      arena *a);

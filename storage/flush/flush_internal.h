@@ -1,18 +1,18 @@
-/* flush_internal.h: what flushes remember, of the node and of each table. */
+/* flush_internal.h: the flush state of the node and of each table. */
 #pragma once
 #include "base/cache/slabs.h"
 #include "storage/files/shards.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
 
-/* pressure.c: bytes. */
+/* The state of pressure.c. Sizes are in bytes. */
 typedef struct pressure {
     memtable_budget memory;
-    slabs slabs;                /* it is taken from */
+    slabs slabs;                /* the source of memtable memory */
     uint64_t most;              /* memory may not exceed it */
     uint64_t flush_at, full_at; /* pressure.h */
     _Atomic uint64_t due_at;    /* flush_at, or less if the disk is short of space */
-    _Atomic uint64_t stuck;     /* in tables whose flushes fail */
+    _Atomic uint64_t stuck;     /* the memory of tables whose flushes fail */
     atomic_bool awaited;        /* pressure_await */
 } pressure;
 
@@ -21,7 +21,7 @@ typedef struct write_gate {
     env *env;
     co_mutex gate;
     co_event space;           /* memory was freed */
-    atomic_bool waiting;      /* the one at the gate is */
+    atomic_bool waiting;      /* the writer at the gate is waiting for memory */
     unsigned held;            /* writers that pause or wait */
     const arena *last_paused; /* identifies the request that has just begun to pause, or NULL */
     int64_t last_pause_us;
@@ -31,8 +31,8 @@ typedef struct write_gate {
 typedef struct flusher {
     atomic_bool requested;
     co_event wanted;
-    int64_t log_turn_end; /* until then flushes are for the log's sake */
-    err_info why;         /* of the last flush here that failed */
+    int64_t log_turn_end; /* until this time, flushes aim to free commit log space */
+    err_info why;         /* the error of the flusher's last failed flush */
 } flusher;
 
 struct flushing {
@@ -40,14 +40,14 @@ struct flushing {
     unsigned n_gates;
     /* gate.c */
     _Atomic uint64_t open_below; /* writes pass at once while the memtables have less memory */
-    uint64_t disk_open_below;    /* what the disk allows of that; worker 0 */
-    atomic_int pause_us;         /* of every write */
+    uint64_t disk_open_below;    /* The limit that disk space puts on open_below. Worker 0 only. */
+    atomic_int pause_us;         /* the pause before every write */
     pressure pressure;
     write_gate *gates; /* [worker] */
     flusher flusher;
     /* flush.c */
     flush_hooks hooks;
-    atomic_int error; /* the last flush failed so; 0 */
+    atomic_int error; /* the error of the last flush, or 0 */
     uint64_t done;
     atomic_uint active, pending;
 };
@@ -55,11 +55,11 @@ struct flushing {
 /* flush.c; worker 0 but for `error`. */
 struct table_flushing {
     co_mutex lock;                   /* flush, truncate, drop one at a time */
-    atomic_int error;                /* its last flush failed so; 0 */
+    atomic_int error;                /* the error of the table's last flush, or 0 */
     int64_t retry_pause_s, retry_at; /* after a failed flush */
-    int64_t since;                   /* its last switch */
-    /* A memtable of the replay was switched, and no position noted: until one is, the log that was
-     * replayed would bring back what TRUNCATE or cleanup take away. */
+    int64_t since;                   /* the time of the last memtable switch */
+    /* A memtable was switched during commit log replay, and no log position was recorded. Until one
+     * is, replaying that log again would bring back the data that TRUNCATE or cleanup removes. */
     bool of_replay;
     atomic_bool is_wanted; /* flush_soon; any worker */
 };
@@ -68,14 +68,15 @@ enum { FLUSHING_MAGIC = 0x464c5553 };
 
 /* ---- pressure.c ---- */
 void pressure_init(pressure *p, const storage_options *o);
-/* A bound on memory, when some of it cannot be had. */
+/* Scales a memory limit down by the share of memory that is stuck in tables whose flushes fail. */
 uint64_t pressure_scale(const pressure *p, uint64_t bound);
-/* How far from flush_at to full_at; 1 as well when all memory is taken. */
+/* Returns the position of the unflushed bytes between flush_at (0) and full_at (1). Also returns 1
+ * if all memory is in use. */
 double pressure_level(const pressure *p);
-/* Is a flush due for memory's sake? */
+/* Returns whether memory use makes a flush due. */
 bool pressure_is_due(const pressure *p);
 size_t pressure_of_table(storage *s, storage_table *t);
-/* Worker 0: which tables cannot be flushed has changed. */
+/* Call this on worker 0 when the set of tables that cannot be flushed has changed. */
 void pressure_measure_stuck(storage *s);
 static inline uint64_t pressure_used(const pressure *p)
 {

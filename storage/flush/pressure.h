@@ -11,7 +11,7 @@
  * A table whose flushes fail keeps its memory. The others share what is left, by the same rules;
  * writes to it are refused when it has taken a part that they cannot do without.
  *
- * Thread:  any worker, where nothing else is said.
+ * Thread:  any worker, unless noted otherwise.
  * Suspend: functions marked co_fn.
  */
 #pragma once
@@ -23,34 +23,37 @@
 memtable_budget *pressure_budget(struct flushing *f); /* of all memtables */
 bool pressure_is_full(const storage *s);
 bool pressure_is_felt(const storage *s); /* flushes hurry, or writers wait */
-/* Does somebody wait for all flushes, and nobody write meanwhile? Then they hurry, too. */
+/* Sets whether a caller is waiting for all flushes while no writes arrive. Flushes then also run at
+ * full speed. */
 void pressure_await(storage *s, bool on);
 uint64_t pressure_used_bytes(const storage *s);
-uint64_t pressure_unwritten_bytes(const storage *s); /* of those, in no file yet */
+/* The part of the used bytes that is not yet written to a file. */
+uint64_t pressure_unwritten_bytes(const storage *s);
 
 /* ---- the writers: gate.c ---- */
-/* Before a write: lets it pass, later or not at all when memory is short. A positive
- * result is that of space_admit. */
+/* Admits a write. When memory is short, delays or rejects it. A positive result comes from
+ * space_admit. */
 int co_fn gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n);
-/* How many of this worker's it holds up. */
+/* Returns the number of this worker's writes that the gate is delaying. */
 unsigned gate_held(const storage *s, const env *e);
 int64_t gate_pause_of(const storage *s, const request *rq); /* see storage_pause_of */
-/* Worker 0: waits for a flush while memory is short. The error of one that failed. */
+/* Waits for a flush while memory is short. Returns the error of a failed flush. Worker 0 only. */
 int co_fn gate_wait(storage *s, err_info *err);
-/* Some more of a memtable is in its file: those that wait look again. Any thread. */
+/* Wakes the waiting writers after more of a memtable has been written to its file. Any thread. */
 void gate_open(storage *s);
-/* Every write pauses so long from now on: compactions cannot keep up. Gives how long it was. */
+/* Makes every write pause for pause_us, because compactions cannot keep up. Returns the previous
+ * pause. */
 int gate_slow_down(storage *s, int pause_us);
-/* Worker 0: the memtables' memory from which writes ask space_admit, and at which a flush is due.
- */
+/* Sets the memtable memory use at which writes start to call space_admit, and that at which a flush
+ * is due. Worker 0 only. */
 void gate_limit(storage *s, uint64_t open_below, uint64_t due_at);
 
 /* ---- what to flush next: flusher.c ---- */
-/* Begins; ends when the storage closes. Worker 0. */
+/* Starts the flusher, which runs until the storage closes. Worker 0 only. */
 void flusher_start(storage *s);
 /* Asks for a flush, if memory makes one due. Any thread. */
 void flusher_check(storage *s, env *e);
 /* Asks for whatever flush is due. Any thread. */
 void flusher_request(storage *s, env *e);
-/* Worker 0: a flush or truncation ended. */
+/* Call this on worker 0 after a flush or a truncation has ended. */
 void flusher_wake(storage *s);

@@ -7,7 +7,7 @@
  *
  * While space is ample, a file holds the reserve against other programs (files/spare.h).
  *
- * Thread:  worker 0, where nothing else is said.
+ * Thread:  worker 0, unless noted otherwise.
  * Suspend: functions marked co_fn.
  */
 #pragma once
@@ -32,27 +32,27 @@ typedef struct space_figures {
     uint64_t log;            /* 0 if the commit log is on another disk */
     uint64_t unflushed;      /* the memory of the memtables */
     int64_t slack;           /* by which `data` may still grow; negative if it is in the reserve */
-    write_priority admitted; /* the lowest one */
+    write_priority admitted; /* the lowest priority that is admitted */
     uint64_t openings;       /* grows whenever all writes are admitted, or may be soon */
-    bool is_known;           /* the disk has told its free space */
+    bool is_known;           /* the disk has reported its free space */
 } space_figures;
 
 /* Brings the figures up to date, and with them the limits of writes, memtables and the log. */
 const space_figures *space_measure(storage *s);
 const space_figures *space_get(const storage *s);
-/* The slack over all that the node may use; at most 1. */
+/* Returns the slack as a fraction of all the space that the node may use; at most 1. */
 double space_slack_share(const storage *s);
 /* Space is tight from this share down, and compaction then looks for garbage. */
 #define SPACE_TIGHT 0.2
 /* From this share down, writes are slowed while garbage is being dropped. */
 #define SPACE_PRESSED 0.025
-/* The memory from which the memtables are flushed for the disk's sake. */
+/* Returns the memory use at which memtables are flushed because of limited disk space. */
 uint64_t space_flush_bytes(const storage *s);
 /* Makes the spare file, or gives it the size of the reserve. */
 void co_fn space_keep_spare(storage *s);
 
-/* Ends early when space becomes tight or pressed, or writes must wait. False: the storage closes.
- */
+/* Sleeps until the deadline. Wakes early when space becomes tight or pressed, or when writes must
+ * wait. Returns false if the storage is closing. */
 bool co_fn space_sleep(storage *s, int64_t deadline);
 void space_wake(storage *s);
 /* No more space can be freed, so writes are refused without waiting until there is some. */

@@ -21,7 +21,8 @@ typedef struct checkpoint {
     /* The greatest delivered timestamp of each group of partitions, unless it is before the
      * position. */
     int64_t ahead[KEY_GROUPS];
-    /* From here to the position, not all replicas were read, and each stream had so many rows. */
+    /* Between unsettled_ms and the position, not all replicas were read. `rows` counts the rows
+     * that were read from each stream in that period. */
     int64_t unsettled_ms;
     int64_t rows[CDC_STREAMS];
 } checkpoint;

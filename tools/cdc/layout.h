@@ -75,5 +75,5 @@ static inline bool page_row_is_static(const page_row *r)
 }
 /* Appends the first n key values, up to a null, in a form that identifies them. */
 void page_row_put_id(const page_row *r, unsigned n, buf *out);
-/* Appends the same as the conditions of a WHERE clause. */
+/* Appends the same key values as the conditions of a WHERE clause. */
 void page_row_put_where(const page_row *r, unsigned n, buf *out);

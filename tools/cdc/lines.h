@@ -11,7 +11,7 @@
 typedef struct held_line {
     bytes text; /* without the images and the closing brace */
     const tracked_row *row;
-    bytes key; /* null: it has no images */
+    bytes key; /* null if the line has no images */
     bool has_after;
 } held_line;
 

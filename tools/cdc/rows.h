@@ -12,7 +12,7 @@ typedef struct time_span {
 #define NO_TIMES ((time_span){INT64_MAX, INT64_MIN})
 
 time_span column_times(const page_row *r, unsigned i);
-/* Of the static columns, or of the others and the row marker. */
+/* Returns the time span of the static columns, or of the other columns and the row marker. */
 time_span row_times(const page_row *r, bool of_statics);
 /* Whether the row stays when its columns are null. A compact table has no markers, but it may have
  * rows without columns. */

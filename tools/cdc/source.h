@@ -21,7 +21,7 @@ typedef struct page_request {
 enum { SOURCE_TRANSIENT = 1 };
 
 typedef struct source_driver {
-    /* 0, an error, or SOURCE_TRANSIENT. The page is valid until the next call. */
+    /* Returns 0, an error, or SOURCE_TRANSIENT. The page is valid until the next call. */
     int (*fetch)(source *s, const page_request *p, native_rows *ret, err_info *e);
     /* It may return early to stop. */
     void (*pause_ms)(source *s, int64_t ms);
@@ -36,7 +36,7 @@ struct source {
 };
 
 typedef enum read_scope {
-    FROM_NODE, /* its own schema */
+    FROM_NODE, /* only the connected node, for its own schema */
     FROM_MOST, /* all replicas if asks_all, and else as many as cl needs */
     FROM_ALL   /* ERR_UNAVAILABLE instead of a retry */
 } read_scope;

@@ -19,8 +19,9 @@ typedef struct tracked_cell {
     enum {
         CELL_UNTOUCHED,
         CELL_KNOWN,
-        CELL_EDITED,      /* some elements have changed */
-        CELL_EDITED_AGAIN /* likewise, after a recent change that its post-image may have missed */
+        CELL_EDITED, /* some elements have changed */
+        /* Some elements have changed, after a recent change that the post-image may have missed. */
+        CELL_EDITED_AGAIN
     } state;
     uint64_t hash;     /* 0: null */
     int64_t timestamp; /* 0: the value is from a post-image */
@@ -34,7 +35,7 @@ typedef struct tracked_row {
     bool is_partition;
     uint8_t stream;
     uint64_t layout, change;    /* the hash of the layout, and the number of its last change */
-    int64_t time_us, timestamp; /* of that change; the greatest timestamp */
+    int64_t time_us, timestamp; /* the time of that change, and the greatest timestamp */
     int64_t doubt_until_us;     /* post-images before this may have missed a change */
     enum { MARKER_UNTOUCHED, MARKER_SET, MARKER_DELETED } marker;
     tracked_cell *cells; /* by the layout's columns */

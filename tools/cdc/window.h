@@ -18,7 +18,8 @@ typedef struct window {
 
 /* Prints its changes, with corrections. */
 int window_print(log_reader *x, window *w, err_info *e);
-/* Only shows them to the tracker, because they were delivered before. */
+/* Passes the window's changes to the tracker without printing them, because they were delivered
+ * before. */
 int window_recall(log_reader *x, window *w, err_info *e);
 int window_count(log_reader *x, window *w, err_info *e);
 /* Lowers to_ms to the time of its first row. */
@@ -33,6 +34,6 @@ typedef struct window_resets {
     cdc_reset_cause cause;
     int64_t next_ms; /* the one after that, in the window or later */
 } window_resets;
-/* It looks back so far for the previous one. */
+/* Searches up to back_ms before the window for the previous reset. */
 int window_find_resets(log_reader *x, const window *w, int64_t back_ms, window_resets *ret,
                        err_info *e);

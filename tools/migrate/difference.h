@@ -4,7 +4,7 @@
 
 /* Byte for byte, except that a user type's value may lack its last null fields. */
 bool values_equal(const type *t, bytes a, bytes b);
-/* What differs in a column: "value", "write time" or "TTL"; NULL: nothing. */
+/* Returns what differs in a column ("value", "write time" or "TTL"), or NULL if nothing does. */
 const char *difference_of_column(const layout *l, const layout_column *c, const bytes *source,
                                  const bytes *target);
 

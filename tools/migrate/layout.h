@@ -18,7 +18,7 @@ typedef struct layout_column {
     bool frozen_on_source; /* as far as its schema says */
     column_times times[SIDES];
     int64_t dropped_us; /* the target hides cells up to this write time; NO_TIMESTAMP: none */
-    unsigned at[SIDES]; /* of its value in a row */
+    unsigned at[SIDES]; /* the index of its value in a row */
 } layout_column;
 
 typedef struct mask_state {
@@ -31,8 +31,9 @@ typedef struct layout {
     migration *m;
     source_table table;
     arena arena;
-    const char *name, *quoted, *id; /* with the keyspace; the target's id */
-    layout_column *columns;         /* the key first */
+    /* names that include the keyspace, and the table's id on the target */
+    const char *name, *quoted, *id;
+    layout_column *columns; /* the key first */
     unsigned n_partition, n_key, n_columns;
     bool has_static, has_counters;
     bool is_compact;       /* on the target: a row exists only through its values */
@@ -41,7 +42,7 @@ typedef struct layout {
     unsigned width[SIDES]; /* values in a row */
     uint64_t rows;         /* read so far */
     uint64_t refused;      /* rows, and static columns of partitions */
-    uint64_t refusals;     /* the same, but a row counts each time that it is read */
+    uint64_t refusals;     /* like `refused`, but a row counts each time that it is read */
     map reported;          /* the keys of layout_is_first_report() */
     size_t reported_bytes;
     unsigned unreadable; /* partitions that were left out (ranges.h) */

@@ -30,12 +30,13 @@ typedef struct migration {
     const char *source_id; /* the least host id of the source */
     struct {
         uint64_t tables, rows;
-        uint64_t incomplete_tables; /* that have failed, wholly or in part */
-        uint64_t earlier_tables;    /* that an earlier run has copied, wholly or in part */
+        uint64_t incomplete_tables; /* tables that have failed, wholly or in part */
+        uint64_t earlier_tables;    /* tables that an earlier run has copied, wholly or in part */
         uint64_t unknown_markers;   /* rows that undo has made permanent */
     } done;
-    int64_t max_expiry_s; /* that the target takes; INT64_MAX: no limit is known */
-    map warnings;         /* those printed */
+    /* The latest expiry time that the target accepts; INT64_MAX if no limit is known. */
+    int64_t max_expiry_s;
+    map warnings; /* the warnings that were already printed */
     uint64_t problems, repaired;
     uint64_t uncompared; /* rows that verify could not compare in full */
 } migration;

@@ -20,7 +20,9 @@ typedef struct overwrite {
     const bytes *rows[SIDES]; /* NULL: that side has none */
     double read_s;
     int64_t horizon_us;
-    int64_t floor_us, latest_us; /* no write is earlier; of the latest one. Initially INT64_MIN */
+    /* The lower bound for write timestamps, and the timestamp of the latest write. Both start as
+     * INT64_MIN. */
+    int64_t floor_us, latest_us;
     int raises;
     bool guesses_no_ttl; /* what does not reveal its TTL gets none, instead of that of its row */
     bool has_inserted;   /* it has written a row marker */
@@ -46,12 +48,13 @@ const type *overwrite_cell_type(const layout_column *c, const piece *x);
 
 /* chosen: a flag for each column, and a last one to create or delete the row itself. */
 void overwrite_chosen(overwrite *o, const bool *chosen);
-/* Whether that deletes the row and adds the source's counters, because a single counter that is
- * deleted can never be incremented again. */
+/* Returns whether overwrite_chosen deletes the row and adds the source's counters. It does so
+ * because a single deleted counter can never be incremented again. */
 bool overwrite_deletes_counter(const overwrite *o, const bool *chosen);
 /* The number of leading key columns that the rows of a range share. The others have one order. */
 unsigned overwrite_range_prefix(const layout *l);
 /* Deletes the rows from o->key to `last`, unless the source has one of them. */
 void overwrite_range(overwrite *o, const bytes *last, int64_t timestamp);
-/* Makes the next writes later than the previous ones. False: the horizon does not allow that. */
+/* Makes the next writes later than the previous ones. Returns false if the horizon does not allow
+ * that. */
 bool overwrite_raise(overwrite *o);

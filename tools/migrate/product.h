@@ -6,13 +6,16 @@
 #define TRIAL_PREFIX "ilion_migrate_check_"
 
 const char *product_name(product p);
-/* Never copied. */
+/* System keyspaces are never copied. */
 bool product_is_system_keyspace(const char *keyspace);
-/* Of a feature of the product, under a name that a user could have chosen too. */
+/* Returns whether the keyspace belongs to a feature of the product, although a user could also have
+ * chosen its name. */
 bool product_owns_keyspace(product p, const char *keyspace);
-/* What the product keeps in this table of a user's keyspace; NULL: it is the user's table. */
+/* Describes what the product stores in this table of a user's keyspace. Returns NULL if the table
+ * is the user's own. */
 const char *product_table_purpose(side *s, const char *keyspace, const char *table, arena *a);
-/* 1: the table has DSE's RESTRICT ROWS, so a role reads only the rows that it is granted. */
+/* Returns 1 if the table has DSE's RESTRICT ROWS, so that a role reads only the rows that it is
+ * granted. */
 int product_restricts_rows(side *s, const char *keyspace, const char *table, arena *a, err_info *e);
 /* Fails if the node would answer reads with no rows, as ScyllaDB does at a local consistency level
  * in a data center without replicas. */

@@ -12,7 +12,7 @@ const char *refusal_cause(const layout *l, const bytes *row, bool statics, stamp
 
 typedef struct refusal {
     const bytes *key; /* a value for each key column; the last may be null */
-    const bytes *row; /* of the source; NULL: it has been deleted since */
+    const bytes *row; /* the source's row; NULL if it has since been deleted */
     bool statics;
     const char *cause;
 } refusal;

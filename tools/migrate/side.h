@@ -54,9 +54,10 @@ int side_prepare(side *s, const char *text, unsigned n_markers, arena *a, native
 /* The version of Cassandra that the node reports, as 100 * major + minor. ScyllaDB reports
  * 3.0. DSE 6 reports 4.0 but lacks its system tables, and counts as 3.11. */
 int side_version(const side *s);
-/* 1: the query has a row, in which `flag`, unless it is NULL, is true. */
+/* Returns 1 if the query has a row in which the column `flag` is true. If `flag` is NULL, any row
+ * counts. */
 int side_has_row(side *s, const char *query, const char *flag, arena *a, err_info *e);
-/* 1: the role of the side's login is a superuser, or holds one. */
+/* Returns 1 if the side's login role is a superuser, or has been granted a superuser role. */
 int side_is_superuser(side *s, arena *a, err_info *e);
 
 void cursor_open(cursor *c, side *s, const char *text);

@@ -64,7 +64,7 @@ typedef enum stamps_verdict {
     STAMPS_OTHER_TIME,
     STAMPS_OTHER_TTL,
 } stamps_verdict;
-/* Of a column that has the same value on both sides. */
+/* Compares the stamps of a column that has the same value on both sides. */
 stamps_verdict stamps_compare(const layout *l, const layout_column *c, const bytes *source,
                               const bytes *target);
 /* Enters in the repair log that the target has a cell of the source's row at a later write time.

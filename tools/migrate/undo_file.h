@@ -29,16 +29,18 @@ typedef struct undo_row {
     int64_t read_us;
     saved_values key;
     saved_values columns; /* what identifies each one */
-    saved_values before;  /* the target's value, write time and TTL of each; none: no row */
-    saved_values wanted;  /* the source's value of each; none: no row */
-    saved_values ttls;    /* of each wanted value: a u32 for each of its cells, 0 if it lasts */
+    /* The target's value, write time and TTL of each column. Empty if the target had no row. */
+    saved_values before;
+    saved_values wanted; /* the source's value of each column; empty if it had no row */
+    /* For each wanted value, a u32 TTL for each of its cells; 0 if the cell does not expire. */
+    saved_values ttls;
 } undo_row;
 
 /* What the repair has left in a row. */
 typedef struct undo_outcome {
     uint64_t number;
-    int64_t latest_us;  /* of its writes */
-    saved_values times; /* the write times of each column; none: no row */
+    int64_t latest_us;  /* the latest timestamp of the repair's writes */
+    saved_values times; /* the write times of each column; empty if there is no row */
 } undo_outcome;
 
 typedef enum undo_kind { UNDO_END, UNDO_ROW, UNDO_OUTCOME } undo_kind;

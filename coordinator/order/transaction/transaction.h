@@ -19,8 +19,9 @@ transaction *transaction_new(coordinator *c, request *rq);
 typedef struct partition_use {
     const table *table;
     bytes key;
-    rate_kind kind;              /* it counts once for each kind against the table's rate limit */
-    const clustering_slice *row; /* that will be needed, which saves a round trip; or NULL */
+    rate_kind kind; /* it counts once for each kind against the table's rate limit */
+    /* The row that will be needed, or NULL. Naming it here saves a round trip. */
+    const clustering_slice *row;
 } partition_use;
 /* Names a partition that the transaction reads or writes; repeats are fine. */
 int transaction_add(transaction *t, const partition_use *use);
@@ -32,13 +33,13 @@ typedef struct transaction_request {
     void *arg;
     bool read_only;      /* it never adds a mutation */
     bool own_timestamps; /* its mutations ignore the timestamp */
-    consistency commit;  /* of the write; it always reaches a quorum */
+    consistency commit;  /* the consistency level of the write, which always reaches a quorum */
     int64_t after_us;    /* the least timestamp */
 } transaction_request;
 int co_fn transaction_run(transaction *t, const transaction_request *q);
 /* Runs a write as a transaction. Its mutations keep their timestamps. */
 int co_fn transaction_write(coordinator *c, request *rq, const write_request *w);
-/* After a schema change, on each worker. */
+/* Call this on each worker after a schema change. */
 void transactions_schema_changed(coordinator *c, const env *e);
 
 /* For `evaluate`: reads a partition that was named. The result is in rq's arena or the

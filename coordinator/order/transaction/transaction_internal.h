@@ -15,10 +15,10 @@ typedef struct participant {
     bool used_for[RATE_KINDS];
     unsigned n_named;
     clustering_slice *named; /* the rows that will be needed */
-    read_command *command;   /* reads them; NULL: there are none */
+    read_command *command;   /* reads the named rows; NULL if there are none */
     /* Of the current attempt. */
     int step;          /* the last paxos_step, or an error */
-    read_result *rows; /* of the command */
+    read_result *rows; /* the result of `command` */
     const mutation *mutation;
     bool locked;
     bool held_back; /* see proposer_decide */
@@ -37,7 +37,7 @@ struct transaction {
     unsigned retries;
     bool observes; /* the attempt uses no ballots, so it cannot write */
     /* Of the current attempt. */
-    int64_t newest_us; /* of all that was read */
+    int64_t newest_us; /* the newest timestamp that was read */
     bool read_later;   /* some rows did not come with the first phase */
     proposal_content lock;
     participant *home;
@@ -45,7 +45,7 @@ struct transaction {
 };
 
 /* ---- partitions.c ---- */
-/* NULL: the partition was not named. */
+/* Returns NULL if the partition was not named. */
 participant *transaction_find(transaction *t, const uuid *table, bytes key);
 /* Sets the participant's command, once all its rows are named. */
 void participant_plan_read(transaction *t, participant *p);
@@ -53,6 +53,6 @@ void participant_plan_read(transaction *t, participant *p);
 int co_fn participant_begin(transaction *t, participant *p);
 
 /* ---- attempt.c ---- */
-/* PAXOS_DECIDED; or PAXOS_RETRY, and nothing was applied. The participants whose step is
- * PAXOS_PREEMPTED have met a competitor. */
+/* Returns PAXOS_DECIDED, or PAXOS_RETRY if nothing was applied. The participants whose step is
+ * PAXOS_PREEMPTED have met a competing proposer. */
 int co_fn transaction_attempt(transaction *t);

@@ -10,7 +10,7 @@
 enum { DISK_WARNING_PERCENT = 80, DISK_TREND_SAMPLES = 120 };
 
 typedef struct disk_watch {
-    uint64_t n; /* of all samples so far */
+    uint64_t n; /* the number of samples taken so far */
     struct {
         int64_t at_us, slack;
     } samples[DISK_TREND_SAMPLES];
@@ -25,5 +25,5 @@ json_t *disk_space_decode(reader *in); /* null if the disk is not filling */
 /* These take the decoded object, which may be NULL. */
 bool disk_space_is_full(const json_t *space);
 bool disk_space_is_soon_full(const json_t *space);
-/* Sentences for the verdict; NULL without an object. */
+/* Returns the text for the verdict, or NULL if `space` is NULL. */
 const char *disk_space_describe(const json_t *space, const char *address, arena *a);

@@ -8,8 +8,8 @@
 #include "server/backup/catalog/task.h"
 
 typedef struct catalog_entry {
-    backup_manifest manifest; /* with `unreadable`, only id.name */
-    const char *unreadable;   /* why; NULL: it was read */
+    backup_manifest manifest; /* only id.name is set if `unreadable` is set */
+    const char *unreadable;   /* why the manifest cannot be read; NULL if it was read */
     bool lacks_key;           /* it is unreadable with this node's keys, and may be intact */
     /* Backups of one cluster have the same number. They share the cluster's id, or nodes. */
     unsigned cluster;
@@ -18,7 +18,7 @@ typedef struct catalog_entry {
     bool is_exact;           /* it is intact, and has no incomplete keyspace */
     bool is_postdated;       /* its time is in the future, so its age is unknown */
     bool has_expired_logs;   /* no point in time starts from it any more */
-    int64_t pinned_until_ms; /* for a restore */
+    int64_t pinned_until_ms; /* a restore has pinned it until this time */
     /* The last point in time that starts from it (catalog_find_windows), for all tables, and a
      * later one that some tables may reach. 0: there is none. */
     int64_t log_end_ms, partial_end_ms;
@@ -33,7 +33,8 @@ typedef struct catalog {
 /* A task_fn; arg is the catalog. A damaged manifest is no error. */
 int catalog_read(backup_task *t, void *arg);
 const catalog_entry *catalog_find(const catalog *c, const char *name); /* NULL: absent */
-/* A postdated one only if there is no other. NULL: none. */
+/* Returns this cluster's newest backup, or NULL if there is none. Returns a postdated backup only
+ * if there is no other. */
 const catalog_entry *catalog_newest_own(const catalog *c);
 
 int catalog_list_backup(backup_task *t, const char *name, object_listing *ret);
@@ -44,7 +45,7 @@ int catalog_put_checked(backup_task *t, const char *object, buf *content); /* an
 int catalog_malformed(backup_task *t, const char *object);
 int catalog_read_manifest(backup_task *t, const char *name, backup_manifest *ret);
 int catalog_read_part(backup_task *t, const backup_id *id, const uuid *host, backup_part *ret);
-/* ERR_CORRUPT: the listing lacks an object of that name and size. */
+/* Returns ERR_CORRUPT if the listing has no object of that name and size. */
 int catalog_check_file(backup_task *t, const object_listing *stored, const char *name,
                        uint64_t size);
 /* Checks that the destination has that node's part, and all its SSTables with their sizes. */

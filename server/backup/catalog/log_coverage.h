@@ -19,9 +19,10 @@ log_start host_log_start(const host_log *l, const backup_manifest *m);
 
 typedef struct log_hole {
     const host_log *log;
-    int64_t from_ms, to_ms; /* the first is not part of it */
+    int64_t from_ms, to_ms; /* from_ms is exclusive */
     const char *why;
-    const char *object; /* that is missing or damaged, or the start of its name; else NULL */
+    /* The name, or name prefix, of the missing or damaged object; otherwise NULL. */
+    const char *object;
 } log_hole;
 
 typedef struct log_holes {
@@ -32,11 +33,12 @@ typedef struct log_holes {
     log_hole *p;
 } log_holes;
 
-/* The holes that the statuses show. A clock that was wrong at at_ms makes one; 0: no such time. */
+/* Returns the holes that the log statuses show. A clock that was wrong at at_ms also causes a hole;
+ * pass 0 if there is no such time. */
 log_holes log_holes_find(const cluster_log *logs, const backup_manifest *m, int64_t at_ms,
                          arena *a);
-/* The objects from the start up to the result hold the node's records up to until_ms. Adds a hole
- * for each that is missing. */
+/* Returns the end index of the objects that hold the node's records from the backup's start up to
+ * until_ms. Adds a hole for each missing object. */
 unsigned log_holes_select(log_holes *all, const host_log *l, int64_t until_ms);
 void log_holes_add_damaged(log_holes *all, const host_log *l, const log_object *o, const char *why);
 

@@ -33,8 +33,9 @@ typedef struct log_member {
 } log_member;
 
 typedef struct log_status {
-    int64_t since_ms, until_ms; /* but for the gaps, every record of this period is uploaded, */
-    uint64_t next;              /* in segments below this number */
+    /* Except for the gaps, every record of this period has been uploaded. */
+    int64_t since_ms, until_ms;
+    uint64_t next; /* those records are in segments below this number */
     unsigned n_members, n_gaps;
     log_member *members;
     log_gap *gaps;          /* the oldest first */
@@ -48,6 +49,7 @@ bool log_status_decode(bytes encoded, arena *a, log_status *ret);
 log_member *log_status_member(const log_status *s, const uuid *host); /* NULL: none */
 /* The GAP_CLOCK that contains this time, or NULL. */
 const log_gap *log_status_clock_gap(const log_status *s, int64_t ms);
-/* Joins it with a gap of its kind that it touches. s->gaps has space for LOG_GAPS_MAX; beyond
- * that, the two oldest of one kind become one. Returns whether the status has changed. */
+/* Adds a gap, and merges it with any gap of the same kind that it touches. s->gaps has space for
+ * LOG_GAPS_MAX entries; beyond that, the two oldest gaps of one kind are merged. Returns whether
+ * the status has changed. */
 bool log_status_add_gap(log_status *s, log_gap gap);

@@ -20,8 +20,9 @@ typedef struct owner {
 int owner_read(backup_task *t, owner *ret);
 /* Writes a claim, and deletes those of earlier terms. Another claim may still win. */
 int owner_write(backup_task *t, const owner *o);
-/* The claim shows the destination's key. ERR_CONFIG: this node lacks it, and must not write.
- * 1: the claim needs to be written again with the node's present key. */
+/* Checks this node's keys against the claim, which is stored with the destination's key. Returns
+ * ERR_CONFIG if the node lacks that key; it must then not write. Returns 1 if the claim must be
+ * written again with the node's current key. */
 int owner_check_key(backup_task *t, const owner *o);
 /* For messages: its cluster_name and id. */
 const char *owner_text(backup_task *t, const owner *o);
@@ -34,7 +35,7 @@ typedef struct writer_record {
     int32_t generation; /* in gossip */
 } writer_record;
 
-/* ERR_NOT_FOUND; ERR_CORRUPT: it exists, but cannot be read. */
+/* Returns ERR_NOT_FOUND if there is no record, or ERR_CORRUPT if it exists but cannot be read. */
 int writer_record_read(backup_task *t, const uuid *cluster, const uuid *host, writer_record *ret);
 int writer_record_write(backup_task *t, const uuid *cluster, const uuid *host,
                         const writer_record *w);

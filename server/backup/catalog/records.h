@@ -16,8 +16,8 @@
 #include "coordinator/placement/key_ranges.h"
 
 enum { RECORD_MAX_BYTES = 256 << 20 };
-#define DAMAGE_MARK "damaged."         /* begins the name of one (jobs/damage.h) */
-#define TIME_MAX_MS (INT64_MAX / 2000) /* still a time in microseconds */
+#define DAMAGE_MARK "damaged."         /* the name prefix of a damage mark (jobs/damage.h) */
+#define TIME_MAX_MS (INT64_MAX / 2000) /* does not overflow when converted to microseconds */
 
 /* One attempt at a backup. A name can be used again after a failure or a deletion. */
 typedef struct backup_id {
@@ -45,14 +45,14 @@ typedef struct backup_manifest {
     uint64_t files, bytes, uploaded_bytes;
     unsigned n_hosts;
     backup_host *hosts;
-    uuid cluster; /* zeros: release 0.4.0 wrote it */
+    uuid cluster; /* all zeros if release 0.4.0 wrote the manifest */
     bool is_scheduled;
     unsigned tolerance; /* the least replication_tolerance of its keyspaces */
     unsigned n_incomplete;
     const char **incomplete; /* the keyspaces that may lack writes at QUORUM */
 } backup_manifest;
-/* Whether that keyspace is incomplete; NULL: whether any is. This alone decides whether the backup
- * was exact when it was taken. */
+/* Returns whether the keyspace is incomplete or, if `keyspace` is NULL, whether any is. This alone
+ * decides whether the backup was exact when it was taken. */
 bool manifest_lacks_keyspace(const backup_manifest *m, const char *keyspace);
 const backup_host *manifest_host(const backup_manifest *m, const uuid *host); /* NULL: none */
 
@@ -101,11 +101,12 @@ typedef enum record_kind {
 } record_kind;
 typedef struct record_name {
     record_kind kind;
-    backup_id id; /* of a manifest, a pin or a mark of damage, only the name */
+    backup_id id; /* for a manifest, a pin or a damage mark, only the name is set */
     int64_t pinned_until_ms;
     uuid host;
 } record_name;
-/* Of an object below backups/. RECORD_OTHER has only id.name, which is NULL if it is invalid. */
+/* Parses the name of an object below backups/. For RECORD_OTHER only id.name is set, and it is NULL
+ * if the name is invalid. */
 record_name record_name_parse(const char *object, arena *a);
 
 void backup_id_encode(const backup_id *id, buf *out);

@@ -12,7 +12,7 @@ typedef struct saved_schema {
 
 /* dump: from coordinator_dump_schema. */
 void saved_schema_encode(bytes dump, bytes roles, buf *out);
-/* The result points into `encoded`. False: it is malformed. */
+/* The result points into `encoded`. Returns false if the input is malformed. */
 bool saved_schema_decode(bytes encoded, arena *a, saved_schema *ret);
 int saved_schema_read(backup_task *t, const backup_id *id, saved_schema *ret);
 /* What a read of one table of system_schema would give after the mutations. */

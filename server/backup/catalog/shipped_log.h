@@ -25,7 +25,7 @@ int log_status_write(backup_task *t, const uuid *host, const log_status *s);
 
 typedef struct host_log {
     uuid host;
-    log_status status; /* next is 0: there is none */
+    log_status status; /* status.next is 0 if there is no status */
     unsigned n;
     log_object *objects;        /* by number */
     const char *unreadable;     /* why its status cannot be used, if it has one */
@@ -42,7 +42,8 @@ int cluster_log_read_all(backup_task *t, cluster_log *ret);
 /* The statuses of the backup's nodes, and of the members that they name. It lists no segments, and
  * adds to what *all has. */
 int cluster_log_read_statuses(backup_task *t, const backup_manifest *m, cluster_log *all);
-/* Of those, the logs of the backup's nodes, and of all that have shared a ring with them. */
+/* Selects from *all the logs of the backup's nodes, and of all nodes that have shared a ring with
+ * them. */
 cluster_log cluster_log_of(const cluster_log *all, const backup_manifest *m, arena *a);
 host_log *cluster_log_find(const cluster_log *l, const uuid *host); /* NULL: none */
 

@@ -25,8 +25,8 @@ void task_done(backup_task *t);
 /* Runs a blocking function on a pool thread. */
 typedef int task_fn(backup_task *t, void *arg);
 int co_fn task_run(backup_task *t, task_fn *fn, void *arg);
-/* The same for each i below n, a few at a time, until the first error. A lane is a task of its own,
- * whose arena is reset after each call. */
+/* Like task_run, but calls fn for each i below n, a few at a time, until the first error. Each call
+ * gets a lane: a separate task whose arena is reset after the call. */
 typedef int task_item_fn(backup_task *lane, void *arg, size_t i);
 int co_fn task_each(backup_task *t, size_t n, task_item_fn *fn, void *arg);
 

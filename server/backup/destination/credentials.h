@@ -20,12 +20,12 @@ typedef struct s3_credentials {
 int s3_credentials_load(env *e, const char *file, const atomic_bool *stop, arena *a,
                         s3_credentials *ret, err_info *err);
 
-/* The profile's region in ~/.aws/config; NULL: none. */
+/* Returns the profile's region in ~/.aws/config, or NULL if it has none. */
 const char *s3_configured_region(env *e, arena *a);
 
 /* A profile of a file in the format of ~/.aws/credentials. What it lacks is NULL. */
 s3_credentials s3_credentials_parse_file(bytes text, const char *profile, arena *a);
 /* The output of a credential_process. */
 int s3_credentials_parse_output(bytes text, arena *a, s3_credentials *ret, err_info *err);
-/* NULL: the variable is unset or empty. */
+/* Returns the environment variable, or NULL if it is unset or empty. */
 const char *s3_variable(const char *name);

@@ -44,13 +44,14 @@ int object_put_bytes(destination *d, const char *name, bytes content, err_info *
 int object_get(destination *d, const char *name, const object_sink *to, err_info *err);
 /* Appends the content to `out`. More than max_bytes is ERR_CORRUPT. */
 int object_get_all(destination *d, const char *name, size_t max_bytes, buf *out, err_info *err);
-/* For a small object. 0: it is stored as this node would store it; 1: with another of the node's
- * keys, or without encryption; ERR_CONFIG: the node lacks its key. */
+/* Checks which key a small object is stored with. Returns 0 if it is stored as this node would
+ * store it, 1 if it uses another of the node's keys or no encryption, or ERR_CONFIG if the node
+ * lacks its key. */
 int object_check_key(destination *d, const char *name, err_info *err);
 int object_remove(destination *d, const char *name, err_info *err); /* a missing one is fine */
 /* Discards what interrupted uploads have left below a prefix, as far as possible. */
 void object_abort_uploads(destination *d, const char *prefix);
-/* The size in the destination of so much content. */
+/* Returns the size that content of this length has in the destination. */
 uint64_t object_stored_bytes(uint64_t content_bytes);
 
 typedef struct object_info {

@@ -12,7 +12,8 @@ typedef struct driver_ops {
     int (*remove)(driver *d, const char *name, err_info *err);
     /* Adds the objects with listing_add, in any order. */
     int (*list)(driver *d, const char *prefix, arena *a, object_listing *to, err_info *err);
-    void (*abort_uploads)(driver *d, const char *prefix); /* NULL: they are listed as objects */
+    /* NULL if interrupted uploads are listed as objects. */
+    void (*abort_uploads)(driver *d, const char *prefix);
     void (*free)(driver *d);
 } driver_ops;
 

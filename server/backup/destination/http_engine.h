@@ -21,18 +21,18 @@ struct http_exchange {
     const char *ca_file;                     /* NULL: the system's certificates */
     const atomic_bool *stop;
     uint64_t body_bytes;
-    /* These return false to end the exchange. read NULL: the request has no body. */
+    /* These return false to end the exchange. `read` is NULL if the request has no body. */
     bool (*read)(http_exchange *x, uint64_t offset, void *p, size_t n);
     bool (*write)(http_exchange *x, bytes piece);
     /* The response. */
     long status;                                /* 0: none yet */
-    char etag[128], region[128], location[128]; /* of its headers; "": none */
-    char error[256]; /* why the exchange did not reach its end; "": it did */
+    char etag[128], region[128], location[128]; /* from the headers; empty if absent */
+    char error[256]; /* why the exchange did not complete; empty if it did */
     bool permanent;  /* a retry would fail too */
 };
 
 typedef struct http_engine {
-    void *(*open)(void); /* NULL: libcurl cannot be initialized */
+    void *(*open)(void); /* returns NULL if libcurl cannot be initialized */
     void (*close)(void *session);
     void (*perform)(void *session, http_exchange *x);
 } http_engine;

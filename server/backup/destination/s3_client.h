@@ -35,7 +35,8 @@ int s3_send(s3_client *c, const s3_request *q, s3_response *ret, err_info *err);
 
 /* Percent-encodes all but the unreserved characters, and the slashes of a path. */
 const char *s3_escape(const char *text, bool is_path, arena *a);
-/* The content of the next element of that name; *xml moves behind it. Null: there is none. */
+/* Returns the content of the next element of that name, and advances *xml past it. Returns null
+ * bytes if there is none. */
 bytes s3_xml_next(bytes *xml, const char *name);
-/* The text of the first element of that name; "": there is none. */
+/* Returns the text of the first element of that name, or "" if there is none. */
 const char *s3_xml_text(bytes xml, const char *name, arena *a);

@@ -14,7 +14,8 @@ typedef struct seal_keys {
     unsigned n;
     uint8_t keys[SEAL_KEYS_MAX][SEAL_KEY_BYTES];
 } seal_keys;
-/* The content of backup_key_file. ERR_CONFIG; the text follows the file's name. */
+/* Parses the content of backup_key_file. Fails with ERR_CONFIG, whose message is worded to follow
+ * the file's name. */
 int seal_keys_parse(bytes file, arena *a, seal_keys *ret, err_info *err);
 uint64_t seal_fingerprint(const seal_keys *k, bytes content);
 uint64_t seal_stored_bytes(uint64_t content_bytes);

@@ -14,7 +14,7 @@ typedef struct table_coverage {
     const char *keyspace;
     const char *name;    /* keyspace.table */
     key_ranges lost;     /* every replica is damaged or missing */
-    key_ranges doubtful; /* some are not, but too few to have every write at QUORUM */
+    key_ranges doubtful; /* some replicas are intact, but too few to have every write at QUORUM */
 } table_coverage;
 
 typedef struct backup_contents {
@@ -34,8 +34,9 @@ void contents_lose_file(backup_contents *c, part_table *x, const part_file *f, l
                         arena *a);
 /* A task_fn of the contents: finds the gaps. It reads the schema if any replica is incomplete. */
 int contents_assess(backup_task *t, void *arg);
-/* After it: the ranges to restore from a replica. Where the others cover its damage it is left out,
- * because its remaining SSTables may have rows whose tombstones only the lost ones had. */
+/* Call this after contents_assess. Returns the ranges to restore from a replica. A damaged replica
+ * is left out where the others cover its damage, because its remaining SSTables may have rows whose
+ * tombstones were only in the lost ones. */
 key_ranges contents_trusted(const backup_contents *c, const backup_part *p, const part_table *x,
                             arena *a);
 
@@ -47,6 +48,7 @@ key_ranges part_file_span(const part_file *f, partitioner p, arena *a);
 
 /* Lists the lost objects, and the ranges of each gap. */
 void coverage_report(job *j, const backup_contents *c);
-/* One sentence on the lost ranges; NULL: there are none. Doubtful ones count in the keyspaces that
- * the manifest calls incomplete, and everywhere if asked. */
+/* Returns one sentence that describes the lost ranges, or NULL if there are none. Doubtful ranges
+ * count in the keyspaces that the manifest calls incomplete, or in all keyspaces if with_doubtful
+ * is set. */
 const char *coverage_summary(const backup_contents *c, bool with_doubtful, arena *a);

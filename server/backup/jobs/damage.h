@@ -31,10 +31,12 @@ static inline bool is_object_fault(int code)
 int task_check_space(backup_task *t, uint64_t bytes);
 /* Downloads an SSTable to an empty file that can also be read, and checks all its blocks. */
 int sstable_object_download(backup_task *t, const char *name, uint64_t size, file *to);
-/* The same to a temporary file. Without space, a shallow check reads only the checksums. */
+/* Like sstable_object_download, but to a temporary file. If there is no space for it, does a
+ * shallow check that verifies only the checksums. */
 int sstable_object_check(backup_task *t, const char *name, uint64_t size, bool *ret_is_shallow);
 
 /* Adds the marks of a backup. With is_all, it also removes those of other objects. */
 int damage_mark(backup_task *t, const char *backup, const lost_objects *lost, bool is_all);
-/* The object that a name below backups/ marks, and its backup; NULL: it is no mark. */
+/* Returns the object that a name below backups/ marks as damaged, and sets *ret_backup to its
+ * backup. Returns NULL if the name is not a mark. */
 const char *damage_marked_object(const char *name, const char **ret_backup, arena *a);

@@ -7,12 +7,15 @@ typedef struct backups backups;
 
 typedef struct backup_health {
     int64_t succeeded_ms; /* when the newest backup began; 0: none is known */
-    int64_t next_ms;      /* of the schedule; 0: there is none */
-    const char *failure;  /* of the last backup; NULL: it succeeded. Valid until a suspension */
+    int64_t next_ms;      /* the next scheduled backup; 0 if there is none */
+    /* Why the last backup failed, or NULL if it succeeded. Valid until the caller suspends. */
+    const char *failure;
     bool overdue;
-    const char *missing; /* why the last check found no whole backup, or NULL; valid as `failure` */
-    const char *damaged; /* an object that was found damaged and still is, or NULL; likewise */
-    bool is_checking;    /* such a check is running */
+    /* Why the last check found no complete backup, or NULL. Valid until the caller suspends. */
+    const char *missing;
+    /* An object that was found damaged and still is, or NULL. Valid until the caller suspends. */
+    const char *damaged;
+    bool is_checking;     /* a check of the destination is running */
     int64_t log_until_ms; /* this node's commit log is uploaded up to here; 0: not yet, or off */
     bool log_behind;
 } backup_health;

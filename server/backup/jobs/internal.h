@@ -14,8 +14,9 @@ typedef struct outcome {
 /* The last check of the destination. */
 typedef struct presence {
     bool is_running;
-    int64_t checked_us;   /* env_mono_us */
-    int64_t succeeded_ms; /* of the outcome then; a newer backup outdates the check */
+    int64_t checked_us; /* env_mono_us */
+    /* outcome.succeeded_ms at the time of the check; a newer backup makes the check stale. */
+    int64_t succeeded_ms;
     char problem[sizeof((err_info *)0)->text]; /* empty: none */
     char damage[sizeof((err_info *)0)->text];  /* of any backup of the cluster; empty: none */
     bool is_damage_stale;                      /* the marks may have changed since */
@@ -24,7 +25,8 @@ typedef struct presence {
 /* The scheduled verifications of this node. */
 typedef struct verifications {
     bool is_loaded, is_running;
-    int64_t ended_ms, took_ms; /* of the last that read all backups; saved */
+    /* The end and duration of the last verification that read all backups. Both are saved. */
+    int64_t ended_ms, took_ms;
     int64_t tried_ms;
 } verifications;
 
@@ -62,7 +64,7 @@ bool schedule_is_my_turn(const backups *b);
 
 /* presence.c: starts the check of the destination if it is due. */
 void presence_tick(backups *b);
-/* Has it look at the marks of damaged objects now, because they may have changed. */
+/* Makes the check read the damage marks now, because they may have changed. */
 void presence_note_marks(backups *b);
 
 /* verify.c: whether this node is to start a scheduled verification now. */
@@ -86,7 +88,8 @@ int delete_reversibly(backup_task *t, const backup_manifest *m);
 /* shipper.c */
 /* The key of a row in system.ilion_state that is written around an import; the table id follows. */
 #define IMPORT_KEY "import "
-struct shipper *shipper_new(node *n); /* NULL without backup_continuous, which is fine below */
+/* Returns NULL without backup_continuous. The functions below accept a NULL shipper. */
+struct shipper *shipper_new(node *n);
 struct shipper *shipper_free(struct shipper *s); /* returns NULL */
 void co_fn shipper_start(node *n);
 void co_fn shipper_stop(struct shipper *s);
@@ -95,9 +98,10 @@ void shipper_get_health(const struct shipper *s, backup_health *into);
 void co_fn shipper_observe(struct shipper *s);
 /* Discards the interrupted uploads of this node's segments, unless one is under way. */
 void co_fn shipper_abort_uploads(struct shipper *s, backup_task *t);
-/* Of the next segment in the destination; 0: unknown. */
+/* Returns the number of the next segment in the destination, or 0 if it is unknown. */
 uint64_t shipper_next_number(const struct shipper *s);
 /* Another data directory has written this host id's log, and may not have uploaded its end. */
 int co_fn shipper_note_replacement(struct shipper *s, err_info *err);
-/* Only a backup that begins after this time is continued by this node's log; 0: any is. */
+/* Returns the time after which a backup must begin for this node's log to continue it, or 0 if the
+ * log continues any backup. */
 int64_t shipper_discarded_ms(const struct shipper *s);

@@ -16,16 +16,20 @@ typedef struct job_order {
     const char *name; /* of the backup; NULL: chosen by the job */
     bool scheduled;
     bool takes_over; /* a backup makes this cluster the destination's writer */
-    /* Of a deletion: it ignores backup_purge_grace, or it gets a deleted backup back. */
+    /* For a deletion: whether it ignores backup_purge_grace, and whether it recovers a deleted
+     * backup. */
     bool skips_grace, undoes;
-    int64_t forced_ms; /* a full destination skips the grace only for the backup of this start */
-    /* Of a restore. NULL: all keyspaces, all tables, the same name. */
+    /* If the destination is full, the grace period is skipped only for the backup that started at
+     * this time. */
+    int64_t forced_ms;
+    /* For a restore. NULL selects all keyspaces or all tables, or keeps the original name. */
     const char *keyspace, *table, *as_keyspace, *as_table;
     int64_t at_ms; /* the point in time; 0: none */
     restore_mode mode;
     bool is_dry_run;     /* it reports its plan, and changes nothing */
     bool allows_missing; /* it restores what it can get of a damaged or incomplete backup */
-    /* Who asked for a restore. A running job has a reference to the user; NULL: no login. */
+    /* The user and client that requested a restore. A running job holds a reference to the user,
+     * which is NULL if there was no login. */
     struct user *user;
     const char *client;
 } job_order;
@@ -63,15 +67,15 @@ struct job {
     const char *requester; /* the name of the order's user; NULL: it has none */
     bool running;
     const char *error;     /* NULL: it has not failed */
-    const char *aftermath; /* what a failure leaves; NULL: nothing to say */
+    const char *aftermath; /* describes the state that a failure leaves; may be NULL */
     vec(char *) lines;
-    arena texts; /* of the order, the name, the lines and the error */
+    arena texts; /* holds the strings of the order, the name, the lines and the error */
     co_event ended;
     operation op;
     backup_task task;
 };
 
-/* Starts it. The result is a reference. */
+/* Starts a job, and returns a reference to it. */
 job *job_start(node *n, uint64_t number, const job_order *order, job_fn *fn);
 void co_fn job_wait(job *j);
 job *job_unref(job *j); /* returns NULL */
@@ -79,7 +83,7 @@ job *job_unref(job *j); /* returns NULL */
 void job_set_name(job *j, const char *name);
 /* A line for the operator. */
 void job_list(job *j, const char *line);
-/* The same, which is also logged, and is the status of the operation. */
+/* Like job_list, but also logs the line and makes it the status of the operation. */
 void job_say(job *j, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Records in the audit log what the job does to a backup although no request asked for it. */
 void job_audit(job *j, const char *action, const char *backup);

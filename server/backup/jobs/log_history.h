@@ -16,13 +16,13 @@ typedef struct log_history {
     int64_t
         replaced_ms; /* when it took the place of a data directory whose status it has not read */
     bool is_saved;
-    schema *schema; /* at the last look, which was at clock.seen_ms; a reference */
+    schema *schema; /* a reference to the schema as observed at clock.seen_ms */
     struct {
         bool is_doubtful;                 /* it differs from those of most peers */
         int64_t compared_ms;              /* when that was last known */
-        int64_t seen_ms;                  /* at the last look */
+        int64_t seen_ms;                  /* the time of the last observation */
         int64_t epoch_ms, first_epoch_ms; /* clock_epoch_us then, and before all steps */
-        int64_t stepped_ms;               /* since when those two differ; 0: they do not */
+        int64_t stepped_ms;               /* when those two began to differ; 0 if they are equal */
     } clock;
 } log_history;
 
@@ -35,5 +35,5 @@ void log_history_observe(log_history *h);
 void log_history_add_gap(log_history *h, log_gap gap);
 /* Takes account of the status that the destination has for this host id. */
 void log_history_continue(log_history *h, const log_status *found);
-/* The end of the last GAP_DISCARDED; 0: there is none. */
+/* Returns the end of the last GAP_DISCARDED gap, or 0 if there is none. */
 int64_t log_history_discarded_ms(const log_history *h);

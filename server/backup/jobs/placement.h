@@ -6,7 +6,7 @@
 #include "coordinator/placement/local_ranges.h"
 #include "server/backup/jobs/job.h"
 
-/* ERR_SCHEMA_DISAGREEMENT: this node's ring has another version. */
+/* Returns ERR_SCHEMA_DISAGREEMENT if this node's ring has a different version. */
 int ring_check_version(backup_task *t, uint64_t version);
 /* How many replicas may be missing, so that the others have every write at QUORUM. */
 static inline unsigned replication_tolerance(const replication *rep)
@@ -16,8 +16,8 @@ static inline unsigned replication_tolerance(const replication *rep)
 /* Whether a backup copies the SSTables of this keyspace, and of this table. */
 bool keyspace_is_backed_up(const keyspace *ks);
 bool table_is_backed_up(const table *t);
-/* The least replication_tolerance of the keyspaces that a backup copies; UINT_MAX: there is none.
- */
+/* Returns the lowest replication_tolerance of the keyspaces that a backup copies, or UINT_MAX if
+ * there are none. */
 unsigned schema_tolerance(const schema *s);
 
 /* The keyspaces whose writes at QUORUM may be only on nodes that the job has lost. */

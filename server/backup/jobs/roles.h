@@ -43,10 +43,10 @@ typedef struct role_set {
     map roles_by_name, facts_by_key;
 } role_set;
 
-/* Of rows that have passed roles_check. */
+/* Decodes rows that have passed roles_check. */
 role_set roles_decode(backup_task *t, bytes saved);
 int co_fn roles_read_current(backup_task *t, role_set *ret);
-/* The fact of the same kind, role and object; NULL: there is none. */
+/* Returns the fact with the same kind, role and object, or NULL if there is none. */
 const role_fact *role_set_find(const role_set *all, const role_fact *like);
 static inline const saved_role *role_set_role(const role_set *all, const char *name)
 {

@@ -19,8 +19,8 @@ typedef struct sweep {
     backup_task *task;
     const char *list;
     int64_t now_ms, grace_ms;
-    map earlier; /* names to the int64_t since when they are unused */
-    map held;    /* names that wait, however long they are unused */
+    map earlier; /* maps each name to the time (int64_t) since which it has been unused */
+    map held;    /* names that are kept, however long they have been unused */
     buf waiting; /* the next list */
 } sweep;
 

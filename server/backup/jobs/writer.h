@@ -11,7 +11,8 @@
 #include "server/backup/catalog/task.h"
 
 typedef struct writer writer;
-writer *writer_new(node *n);       /* NULL without a destination, which is fine below */
+/* Returns NULL if there is no destination. The functions below accept a NULL writer. */
+writer *writer_new(node *n);
 writer *writer_free(writer *w);    /* returns NULL */
 void co_fn writer_load(writer *w); /* before any check */
 /* Starts the coroutine that renews this node's record. */
@@ -19,9 +20,10 @@ void writer_start(writer *w, background *tasks);
 
 /* Claims a destination that has no owner. */
 int co_fn writer_check(backup_task *t);
-/* The same, but it passes if the destination has no room for the record of this node. */
+/* Like writer_check, but also succeeds if the destination has no space for this node's record. */
 int co_fn writer_check_deletion(backup_task *t);
-/* Also claims one that has another owner, and a host id that another data directory has used. */
+/* Like writer_check, but also claims a destination that has another owner, and a host id that
+ * another data directory has used. */
 int co_fn writer_take_over(backup_task *t);
 /* For a node in the ring of a leader that has passed its check as a writer of this cluster. */
 int co_fn writer_follow(backup_task *t, const uuid *cluster);

@@ -35,7 +35,7 @@ typedef struct planner {
     restore_plan *plan;
     restore_script *script;
     arena *arena;
-    const schema *before; /* the first statement */
+    const schema *before; /* the schema before the first statement */
     const table *only;    /* the one table of the backup that is restored; NULL: all */
     role_set saved, current;
     buf findings; /* for the plan */

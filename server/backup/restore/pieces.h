@@ -19,9 +19,10 @@ typedef struct piece {
     uint64_t number;
 } piece;
 
-/* The same in every attempt. ranges: those of the node that gets it. */
+/* Returns a piece number that is the same in every attempt. `ranges` are those of the node that
+ * receives the piece. */
 uint64_t piece_number(const char *object, key_ranges wanted, key_ranges ranges);
-/* A new one, which a later attempt does not reuse. */
+/* Returns a new piece number, which a later attempt does not reuse. */
 uint64_t piece_log_number(env *e);
 const char *piece_path(backup_task *t, piece p, const char *ending);
 
@@ -31,10 +32,11 @@ int pieces_set_aside(backup_task *t, const restore_target *x);
  * returns their number; t->err describes the last. */
 int pieces_check(backup_task *t, const restore_target *x);
 
-/* Below, peer NULL is this node. */
+/* In the functions below, a NULL peer means this node. */
 /* Whether the node has the piece, which it will then load. */
 int co_fn piece_reuse(backup_task *t, const char *peer, piece p, bool *ret_found);
-/* Gives it the piece in a file, which may be empty. This node takes the file itself. */
+/* Delivers the piece in a file, which may be empty, to the peer. If the peer is this node, it takes
+ * over the file itself. */
 int co_fn piece_deliver(backup_task *t, const char *peer, piece p, const char *path);
-/* Answers these two for other nodes. */
+/* Serves the piece_reuse and piece_deliver requests of other nodes. */
 void pieces_serve(node *n);

@@ -10,7 +10,7 @@
 typedef struct planned_keyspace {
     const keyspace *source;
     const char *name;
-    options replication; /* that it has in this cluster, or will get */
+    options replication; /* the replication that it has, or will get, in this cluster */
 } planned_keyspace;
 
 /* What an interrupted run has found at a target before it changed it. */
@@ -23,13 +23,14 @@ typedef struct restore_plan {
     job *job;
     backup_manifest manifest;
     saved_schema saved;
-    schema *at_backup, *source; /* the latter at the point in time; references */
+    /* References to the schema at the time of the backup, and at the point in time. */
+    schema *at_backup, *source;
     unsigned n_keyspaces;
     planned_keyspace *keyspaces;
     restore_order order;
     bool keeps_pin; /* an earlier run may have to be resumed; see choice.h */
     bool resumes;   /* the same command was interrupted after it had begun to change the cluster */
-    map begun;      /* the ids of sources, to the begun_table of such a run */
+    map begun;      /* maps each source table id to its begun_table from the interrupted run */
     bytes findings; /* of this run; see restore_order */
     map grantable;  /* the names of the resources in keyspaces that are, or become, the backup's */
 } restore_plan;

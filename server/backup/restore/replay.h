@@ -22,7 +22,7 @@ typedef struct replay_segment {
 typedef struct table_event {
     uuid table, host;
     int64_t time_us;
-    bytes edit; /* of a truncation: the log positions that it discarded. Null: an import */
+    bytes edit;           /* the log positions that a truncation discarded; null for an import */
     bool precedes_backup; /* it concerns only the replayed records from just before the backup */
 } table_event;
 
@@ -53,7 +53,8 @@ typedef struct logged_state {
     bytes key;
     paxos_state state;
 } logged_state;
-/* 1: the mutation stores the Paxos state of a partition, which is decoded into the arena. */
+/* Returns 1 if the mutation stores the Paxos state of a partition, and decodes that state into the
+ * arena. */
 int logged_state_read(backup_task *t, const logged_mutation *m, arena *a, logged_state *ret);
 /* Calls fn for each mutation of a proposal, in whichever partition. */
 int proposal_each_mutation(backup_task *t, const proposal *p, arena *a, replayed_fn *fn, void *arg);

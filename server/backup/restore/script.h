@@ -18,7 +18,7 @@ typedef enum script_step_kind {
 
 typedef struct script_step {
     script_step_kind kind;
-    planned_statement statement; /* of a note, only the text */
+    planned_statement statement; /* for a note, only the text is set */
 } script_step;
 
 typedef struct restore_script {
@@ -49,6 +49,6 @@ int co_fn script_execute(const restore_script *s);
 
 /* A request with the permissions and the guardrails of the job's requester. */
 request script_request(job *j, arena *a, err_info *err);
-/* As CQL writes an identifier and a string. */
+/* These format an identifier and a string literal for CQL. */
 const char *script_name(const restore_script *s, const char *name);
 const char *script_string(const restore_script *s, const char *text);
