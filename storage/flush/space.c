@@ -128,8 +128,9 @@ static uint64_t limit_log(storage *s, space_figures *f)
 static write_priority lowest_admitted(const storage *s, const space_figures *f, int64_t left)
 {
     const int64_t base = (int64_t)base_reserve(s, f->data);
-    /* A node that has refused writes does not begin again for the sake of a few. */
-    const int64_t margin = space_has_given_up(s) ? base / 16 : 0;
+    /* Once writes wait, the node does not begin again for the sake of a few, or the others would
+     * wait through many flushes. */
+    const int64_t margin = s->space->admitted ? base / 16 : 0;
     return left >= (int64_t)f->reserve + margin ? PRIORITY_DATA
            : left >= base * 3 / 4               ? PRIORITY_TRANSIENT
            : left >= base / 2                   ? PRIORITY_DELETION
