@@ -30,6 +30,7 @@ struct space {
     /* For any thread. */
     atomic_int admitted;
     atomic_bool has_given_up;
+    atomic_bool flush_admits_deletions; /* it would leave them enough space */
     _Atomic uint64_t reserve;
     _Atomic uint64_t measure_at; /* the memtables' memory at which the figures are out of date */
     _Atomic uint64_t full_at;    /* the memory beyond which their flush might not fit */
@@ -148,6 +149,7 @@ static void set_limits(storage *s, space_figures *f, int64_t left)
     const uint64_t fits = (uint64_t)MAX(usable, 0) / 2; /* once in the log, once in an SSTable */
     x->admitted = f->admitted;
     x->reserve = f->reserve;
+    x->flush_admits_deletions = f->free + f->log > base_reserve(s, f->data) / 2;
     x->measure_at = used + (uint64_t)MAX(next / 8, STEP_LEAST_BYTES);
     x->full_at = used + MAX(fits, 2 * STEP_LEAST_BYTES);
     if (!f->admitted && x->has_logged)
@@ -323,7 +325,9 @@ int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, 
         const int booked = book(s, ms, n);
         if (booked >= 0)
             return booked;
-        if (x->has_given_up || background_is_stopping(&s->tasks))
+        const bool is_worth_waiting = waited_us < PATIENCE_US && x->flush_admits_deletions &&
+                                      space_priority_of(s, ms, n) == PRIORITY_DELETION;
+        if ((x->has_given_up && !is_worth_waiting) || background_is_stopping(&s->tasks))
             return refuse(s, rq->err);
         if (waited_us >= PATIENCE_US)
             return err_set(rq->err, ERR_OVERLOADED,
