@@ -80,6 +80,7 @@ void env_yield_if_due(env *e)
     co *self = co_self();
     if (!self || !e->ops->tick_ns || !sched_slice_is_over(e->sched, e->hurried, env_tick_ns(e)))
         return;
+    e->ended_slices++;
     list_push(&e->sched->long_work, &self->link);
     co_suspend();
 }

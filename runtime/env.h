@@ -39,11 +39,12 @@ typedef struct file file;
 struct env {
     const struct env_ops *ops;
     logger *log;
-    unsigned worker;     /* index of this worker thread */
-    unsigned workers;    /* how many the node has */
-    env *const *peers;   /* all of them, by index */
-    bool hurried;        /* some client waits for single requests: see env_yield_if_due */
-    struct sched *sched; /* runtime/ only: coroutines and timers of this thread */
+    unsigned worker;       /* index of this worker thread */
+    unsigned workers;      /* how many the node has */
+    env *const *peers;     /* all of them, by index */
+    bool hurried;          /* some client waits for single requests: see env_yield_if_due */
+    unsigned ended_slices; /* counts the calls of env_yield_if_due that have yielded */
+    struct sched *sched;   /* runtime/ only: coroutines and timers of this thread */
 };
 
 /* ---- time and chance ---- */

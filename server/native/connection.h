@@ -46,6 +46,7 @@ typedef struct native_connection {
     uint64_t looked_ahead; /* up to this number of requests */
     uint64_t paced_until;  /* up to this number, requests have waited for the throttle of writes */
     int64_t pause_us;      /* that the throttle has given the last request; 0: none */
+    uint64_t last_waiting; /* the number of the last request that suspended without yielding */
     char peer[64];         /* "ip:port" */
     unsigned in_flight;
     atomic_int large_answers; /* unsent ones, with those of its proxies, which change it too */
@@ -98,12 +99,16 @@ void native_start_copy(native_connection *c, const native_header *h, const uint8
 /* Call when pause_us is set. If many writes follow, the connection waits once for all of them. */
 void co_fn native_share_pause(native_connection *c);
 /* Call after each of many requests that start in a row, with their number. A request in flight may
- * have yielded at the end of the time slice, and so would each further one, holding its rows. */
+ * have yielded at the end of the time slice, and so would each further one, holding its rows.
+ * Requests that wait for replicas are started in longer runs, because the answers of a run share
+ * one system call. The burst limits how many of them precede another client's request. */
 static inline void co_fn native_pace(native_connection *c, uint64_t started)
 {
     enum { YIELD_EVERY = 16, YIELD_EVERY_HURRIED = 2 };
-    if (c->in_flight ||
-        started % (c->worker->env->hurried ? YIELD_EVERY_HURRIED : YIELD_EVERY) == 0)
+    const bool is_due_early = c->in_flight
+                                  ? c->last_waiting != c->requests
+                                  : c->worker->env->hurried && started % YIELD_EVERY_HURRIED == 0;
+    if (is_due_early || started % YIELD_EVERY == 0)
         env_yield_if_due(c->worker->env);
 }
 

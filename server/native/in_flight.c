@@ -112,7 +112,7 @@ void native_start(native_connection *c, const native_header *h, task *t)
 {
     _Static_assert(sizeof *h <= sizeof t->header, "a header fits a task");
     worker *w = c->worker;
-    unsigned before = c->in_flight;
+    unsigned before = c->in_flight, ended_slices = w->env->ended_slices;
     memcpy(t->header, h, sizeof *h);
     native_begin_requests(c, 1, h->length);
     t->rq.is_paced = c->requests <= c->paced_until;
@@ -123,6 +123,8 @@ void native_start(native_connection *c, const native_header *h, task *t)
         env_spawn(w->env, run_request, t);
     if (c->in_flight > before) {
         w->suspended++;
+        if (w->env->ended_slices == ended_slices)
+            c->last_waiting = c->requests;
         c->pause_us = storage_pause_of(w->node->storage, &t->rq);
     }
 }
