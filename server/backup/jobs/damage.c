@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "runtime/secret.h"
+#include "server/backup/jobs/internal.h"
 #include "storage/flush/space.h"
 #include "storage/sstable/checked_file.h"
 
@@ -118,23 +119,92 @@ const char *damage_marked_object(const char *name, const char **ret_backup, aren
                : NULL;
 }
 
-int damage_mark(backup_task *t, const char *backup, const lost_objects *lost, bool is_all)
+static const char *mark_of(const char *backup, const char *object, arena *a)
+{
+    return arena_printf(a, "backups/%s/" DAMAGE_MARK "%s", backup,
+                        replace(arena_strdup(a, object), '/', '='));
+}
+
+/* A listing can be incomplete, so an SSTable that it lacks is also requested. */
+static int mark_part(backup_task *t, const catalog *c, const backup_id *id, const uuid *host,
+                     const object_listing *stored, const map *lost)
 {
     arena *a = &t->arena;
+    backup_part p = {0};
+    unsigned n = 0;
+    int r = catalog_read_part(t, id, host, &p);
+    if (r == ERR_CORRUPT)
+        return catalog_put(t, mark_of(id->name, part_object(id, host, a), a), &(buf){0});
+    for (const part_table *x = p.tables; r == 0 && x < p.tables + p.n_tables; x++)
+        for (const part_file *f = x->files; r == 0 && f < x->files + x->n_files; f++) {
+            const char *name = data_object(host, &x->id, f, a), *mark = mark_of(id->name, name, a);
+            const bool is_lost = map_get(lost, bytes_str(name));
+            if ((is_lost || catalog_check_file(t, stored, name, f->size) < 0) && n++ < MARKS_MAX &&
+                !object_find(&c->objects, mark) &&
+                (is_lost || is_object_fault(r = download(t, name, f->size, NULL))))
+                r = catalog_put(t, mark, &(buf){0});
+        }
+    return is_object_fault(r) ? 0 : r;
+}
+
+void damage_mark_sstables(backup_task *t, const backup_host *hosts, unsigned n, const map *lost)
+{
+    catalog c;
     object_listing stored;
-    map marks = {.arena = a};
-    const char *owner;
-    int r = catalog_list_backup(t, backup, &stored);
-    for (unsigned i = 0; r == 0 && i < lost->n && i < MARKS_MAX; i++) {
-        const char *mark = arena_printf(a, "backups/%s/" DAMAGE_MARK "%s", backup,
-                                        replace(arena_strdup(a, lost->p[i].name), '/', '='));
-        map_put(&marks, bytes_str(mark), &marks);
-        if (!object_find(&stored, mark))
-            r = object_put_bytes(t->destination, mark, BYTES_EMPTY, &t->err);
+    int r = catalog_read(t, &c);
+    for (const backup_host *h = hosts; r == 0 && h < hosts + n; h++) {
+        r = object_list(t->destination, data_prefix(&h->id, &t->arena), &t->arena, &stored,
+                        &t->err);
+        for (const catalog_entry *e = c.entries; r == 0 && e < c.entries + c.n; e++) {
+            const backup_host *own = manifest_host(&e->manifest, &h->id);
+            backup_task scratch = *t;
+            arena_init_shared(&scratch.arena, 64 << 10);
+            if (own && own->present)
+                r = mark_part(&scratch, &c, &e->manifest.id, &h->id, &stored, lost);
+            t->err = scratch.err;
+            arena_done(&scratch.arena);
+        }
     }
-    for (unsigned i = 0; r == 0 && is_all && i < stored.n; i++)
-        if (damage_marked_object(stored.p[i].name, &owner, a) &&
-            !map_get(&marks, bytes_str(stored.p[i].name)))
+    if (r < 0)
+        log_warn(t->node->home->log, "Cannot check the SSTables of all backups: %s", t->err.text);
+}
+
+int damage_mark(backup_task *t, void *arg)
+{
+    const damage_report *d = arg;
+    const backup_manifest *m = d->manifest;
+    arena *a = &t->arena;
+    object_listing stored;
+    map lost = {.arena = a};
+    const char *object, *owner;
+    bool is_new = false;
+    int r = catalog_list_backup(t, m->id.name, &stored);
+    for (unsigned i = 0; r == 0 && i < d->lost.n; i++) {
+        const char *mark = mark_of(m->id.name, d->lost.p[i].name, a);
+        map_put(&lost, bytes_str(d->lost.p[i].name), &lost);
+        if (i >= MARKS_MAX || object_find(&stored, mark))
+            continue;
+        r = catalog_put(t, mark, &(buf){0});
+        is_new = true;
+    }
+    for (unsigned i = 0; r == 0 && d->is_all && i < stored.n; i++)
+        if ((object = damage_marked_object(stored.p[i].name, &owner, a)) &&
+            !map_get(&lost, bytes_str(object)))
             r = object_remove(t->destination, stored.p[i].name, &t->err);
+    if (r == 0 && is_new)
+        damage_mark_sstables(t, m->hosts, m->n_hosts, &lost);
     return r;
+}
+
+void co_fn damage_remember(backup_task *t, damage_report d)
+{
+    const err_info outcome = t->err;
+    for (unsigned i = 0; i < d.lost.n; i++)
+        log_warn(t->node->home->log, "Backup %s: %s", d.manifest->id.name, d.lost.p[i].why);
+    if ((d.lost.n || d.is_all) && writer_is_accepted(t->node->backups->writer) &&
+        task_run(t, damage_mark, &d) < 0)
+        log_warn(t->node->home->log, "Cannot record the damage of a backup: %s", t->err.text);
+    if (d.lost.n)
+        presence_note_marks(t->node->backups);
+    t->err = outcome;
 }

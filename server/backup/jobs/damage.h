@@ -4,11 +4,12 @@
  *
  * A verification or a restore marks what it finds, but only on a node that may write there. The
  * next backup uploads a marked SSTable again if the node still has it, and removes its marks. Other
- * marks stay until a verification finds the object intact, or the backup is deleted.
+ * marks stay until a verification finds the object intact, or the backup is purged.
  *
  * Thread: functions that take a task block; the rest is pure.
  */
 #pragma once
+#include "base/map.h"
 #include "server/backup/catalog/catalog.h"
 
 typedef struct lost_object {
@@ -35,8 +36,18 @@ int sstable_object_download(backup_task *t, const char *name, uint64_t size, fil
  * shallow check that verifies only the checksums. */
 int sstable_object_check(backup_task *t, const char *name, uint64_t size, bool *ret_is_shallow);
 
-/* Adds the marks of a backup. With is_all, it also removes those of other objects. */
-int damage_mark(backup_task *t, const char *backup, const lost_objects *lost, bool is_all);
+typedef struct damage_report {
+    const backup_manifest *manifest;
+    lost_objects lost;
+    bool is_all; /* the backup's other objects are intact, and lose their marks */
+} damage_report;
+/* A task_fn of a report: marks its backup, and those that share a lost SSTable. */
+int damage_mark(backup_task *t, void *arg);
+/* On worker 0: logs the report, and marks it if the node may write. Keeps the task's error. */
+void co_fn damage_remember(backup_task *t, damage_report d);
+/* Marks each backup in which an SSTable of these nodes is missing or is a key of `lost`. A failure
+ * is only logged. */
+void damage_mark_sstables(backup_task *t, const backup_host *hosts, unsigned n, const map *lost);
 /* Returns the object that a name below backups/ marks as damaged, and sets *ret_backup to its
  * backup. Returns NULL if the name is not a mark. */
 const char *damage_marked_object(const char *name, const char **ret_backup, arena *a);

@@ -2,6 +2,7 @@
  *
  * A deletion only moves the manifest aside. The purge then finds the other objects unused.
  */
+#include "server/backup/jobs/damage.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/sweep.h"
 
@@ -91,13 +92,13 @@ static int restore_manifest(backup_task *t, void *arg)
     if (!backup_manifest_decode(content, &t->arena, &m) || strcmp(m.id.name, name) != 0)
         return catalog_malformed(t, deleted);
     r = catalog_get(t, schema_object(&m.id, &t->arena), &(bytes){0});
-    for (const backup_host *h = m.hosts; r == 0 && h < m.hosts + m.n_hosts; h++)
-        r = h->present ? catalog_check_host(t, &m.id, &h->id) : 0;
     if (r < 0 || (r = object_remove(t->destination, SWEEP_LIST_OF_CLUSTER, &t->err)) < 0)
         return r;
     buf copy = {0};
     buf_bytes(&copy, content);
-    return catalog_put_checked(t, manifest_object(name, &t->arena), &copy);
+    if ((r = catalog_put_checked(t, manifest_object(name, &t->arena), &copy)) == 0)
+        damage_mark_sstables(t, m.hosts, m.n_hosts, &(map){0});
+    return r;
 }
 
 static int co_fn undo_deletion(job *j)

@@ -211,6 +211,8 @@ static bool is_dead(backup_task *t, const purging *p, const record_name *x)
         return true;
     if (x->kind == RECORD_PIN)
         return x->pinned_until_ms < task_now_ms(t);
+    if (x->kind == RECORD_DAMAGE)
+        return !catalog_find(&p->catalog, x->id.name);
     if (!x->id.started_ms || is_listed(p, x))
         return false;
     return object_find(&p->catalog.objects, deletion_object(&x->id, &t->arena)) ||
@@ -237,8 +239,8 @@ static void find_dead_records(backup_task *t, purging *p)
     }
 }
 
-/* A departed node's parts go last, so that an interrupted purge finds the node again. Pins and
- * marks hold no data, and need no grace period. */
+/* A departed node's parts go last, so that an interrupted purge finds the node again. Pins need no
+ * grace period, but the marks of damage must return with their backup. */
 static int delete_records(sweep *s, const purging *p)
 {
     backup_task *t = s->task;
@@ -259,8 +261,9 @@ static int delete_records(sweep *s, const purging *p)
     for (unsigned i = 0; r == 0 && i < all->n; i++) {
         const record_name *x = map_get(&p->dead, bytes_str(all->p[i].name));
         if (x)
-            r = x->id.started_ms ? sweep_unused(s, all->p[i].name)
-                                 : object_remove(t->destination, all->p[i].name, &t->err);
+            r = x->id.started_ms || x->kind == RECORD_DAMAGE
+                    ? sweep_unused(s, all->p[i].name)
+                    : object_remove(t->destination, all->p[i].name, &t->err);
     }
     return r;
 }

@@ -293,10 +293,14 @@ static int co_fn check_completeness(taking *x)
     return 0;
 }
 
+/* A former backup of this name may have left marks. */
 static int write_manifest(backup_task *t, void *arg)
 {
     backup_manifest *m = arg;
     buf encoded = {0};
+    int r = damage_mark(t, &(damage_report){m, .is_all = true});
+    if (r < 0)
+        return r;
     m->finished_ms = task_now_ms(t);
     backup_manifest_encode(m, &encoded);
     return catalog_put_checked(t, manifest_object(m->id.name, &t->arena), &encoded);

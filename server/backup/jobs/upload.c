@@ -303,8 +303,8 @@ static int store_file(backup_task *lane, void *arg, size_t i)
 
 /* ---- the step ---- */
 
-/* A mark that stays only causes another upload. */
-static int remove_marks(backup_task *t, void *arg)
+/* A mark that stays only causes another upload. The retention relies on the new ones. */
+static int update_marks(backup_task *t, void *arg)
 {
     const upload *u = arg;
     map uploaded = {.arena = &t->arena};
@@ -316,6 +316,7 @@ static int remove_marks(backup_task *t, void *arg)
         if ((object = damage_marked_object(x->name, &backup, &t->arena)) &&
             map_get(&uploaded, bytes_str(object)))
             object_remove(t->destination, x->name, &t->err);
+    damage_mark_sstables(t, &(backup_host){u->held->part.host}, 1, &(map){0});
     return 0;
 }
 
@@ -342,7 +343,7 @@ static int co_fn store_files(backup_task *t, upload *u)
         r = task_each(t, u->files.n, store_file, u);
     if (r == 0 && sum_up(u).files[FILE_LEAVE_OUT])
         r = task_run(t, write_part, u);
-    return r < 0 ? r : task_run(t, remove_marks, u);
+    return r < 0 ? r : task_run(t, update_marks, u);
 }
 
 int co_fn step_upload(backup_task *t, reader *args, buf *answer)

@@ -28,7 +28,7 @@ typedef struct verifying {
     schema *schema;
     vec(checked_object) objects;
     unsigned n_segments, n_too_large;
-    bool has_logs, may_mark;
+    bool has_logs;
 } verifying;
 
 /* Returns the errors that end the verification. */
@@ -161,8 +161,7 @@ static void note_result(verifying *v, const checked_object *o, arena *a)
                 &flags[o->is_shallow]);
 }
 
-/* ERR_NOT_FOUND: the objects are missing because the backup was deleted meanwhile. A shallow check
- * removes no mark, because it cannot find a corrupt block. */
+/* ERR_NOT_FOUND: the objects are missing because the backup was deleted meanwhile. */
 static int conclude(backup_task *t, void *arg)
 {
     verifying *v = arg;
@@ -170,8 +169,6 @@ static int conclude(backup_task *t, void *arg)
     for (size_t i = 0; i < v->objects.n; i++)
         note_result(v, &v->objects.p[i], &t->arena);
     int r = v->contents.lost.n ? catalog_read_manifest(t, v->name, &again) : 0;
-    if (r == 0 && v->may_mark && damage_mark(t, v->name, &v->contents.lost, !v->n_too_large) < 0)
-        log_warn(t->node->home->log, "Cannot record the damage of a backup: %s", t->err.text);
     return r == 0 && v->schema ? contents_assess(t, &v->contents) : r;
 }
 
@@ -205,9 +202,11 @@ static int co_fn verify_backup(job *j, const char *name, map *intact)
     job_set_name(j, v.name);
     if (r == 0)
         r = task_each(&t, v.objects.n, check_object, &v);
-    v.may_mark = writer_is_accepted(t.node->backups->writer);
-    if (r == 0 && (r = task_run(&t, conclude, &v)) == 0)
+    if (r == 0 && (r = task_run(&t, conclude, &v)) == 0) {
+        /* A shallow check removes no mark, because it cannot find a corrupt block. */
+        damage_remember(&t, (damage_report){&v.manifest, v.contents.lost, !v.n_too_large});
         r = report(j, &t, &v);
+    }
     if (r < 0)
         j->task.err = t.err;
     for (size_t i = 0; i < v.objects.n; i++)

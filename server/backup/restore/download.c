@@ -138,28 +138,6 @@ static int check_coverage(download *d)
                    lost->n ? lost->p->why : "", lost->n ? ", and " : "", gaps);
 }
 
-static int write_marks(backup_task *t, void *arg)
-{
-    const backup_contents *c = arg;
-    return damage_mark(t, c->manifest->id.name, &c->lost, false);
-}
-
-/* The destination may be read-only. */
-static void co_fn remember_losses(download *d)
-{
-    backup_task *t = d->task;
-    const backup_contents *c = &d->contents;
-    err_info outcome = t->err;
-    for (unsigned i = 0; i < c->lost.n; i++)
-        log_warn(t->node->home->log, "Backup %s: %s", c->manifest->id.name, c->lost.p[i].why);
-    if (c->lost.n && writer_is_accepted(t->node->backups->writer) &&
-        task_run(t, write_marks, &d->contents) < 0)
-        log_warn(t->node->home->log, "Cannot record the damage of a backup: %s", t->err.text);
-    if (c->lost.n)
-        presence_note_marks(t->node->backups);
-    t->err = outcome;
-}
-
 /* ---- the phases ---- */
 
 /* Returns the answers of all nodes, one behind the other. */
@@ -268,6 +246,6 @@ int co_fn restore_download(restore_plan *p)
     if (r == 0 && d.contents.lost.n && !d.contents.n_gaps)
         job_say(j, "Other replicas cover the damaged or missing objects");
     if (!j->order.is_dry_run)
-        remember_losses(&d);
+        damage_remember(t, (damage_report){&p->manifest, d.contents.lost});
     return r;
 }

@@ -2,6 +2,7 @@
 
 #include "cql/schema/ddl.h"
 #include "model/cdc/log_table.h"
+#include "server/backup/jobs/damage.h"
 #include "server/backup/jobs/placement.h"
 #include "server/backup/jobs/roles.h"
 #include "server/backup/restore/choice.h"
@@ -158,7 +159,12 @@ int co_fn restore_plan_make(restore_plan *p)
     job *j = p->job;
     log_survey survey;
     int r = restore_choose_backup(p);
-    if (r < 0 || (r = task_run(&j->task, read_definitions, p)) < 0)
+    if (r == 0 && is_object_fault(r = task_run(&j->task, read_definitions, p)) &&
+        !j->order.is_dry_run) {
+        lost_object lost = {schema_object(&p->manifest.id, &j->task.arena), j->task.err.text};
+        damage_remember(&j->task, (damage_report){&p->manifest, {1, &lost}});
+    }
+    if (r < 0)
         return r;
     p->order = (restore_order){
         p->order.id, j->order.mode, ring_version(j->op.ring), p->manifest.id, {j->order.at_ms}};

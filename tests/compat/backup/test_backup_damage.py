@@ -137,7 +137,7 @@ def test_a_damaged_replica_returns_no_deleted_row(ring):
     with flipped(path):
         cluster.tool('restore', 'purged', '--table', 'three.purged', *INTO_COPY)
     assert cluster.rows('SELECT * FROM three.copy') == rows
-    cluster.tool('deletebackup', 'purged')
+    cluster.tool('deletebackup', 'purged', '--now')
     cluster.execute('DROP TABLE three.purged; DROP TABLE three.copy')
 
 
@@ -193,6 +193,7 @@ def test_a_scheduled_verification_reports_decay_until_it_is_cured(tmp_path):
             if backup['sstables']:
                 cluster.tool('deletebackup', name)
         eventually(lambda: 'backup_damaged' not in reasons(cluster.nodes[0]))
+        cluster.tool('deletebackup', 'old', '--now')
         assert not objects(tmp_path, 'backups/*/damaged.*')
 
 

@@ -361,3 +361,58 @@ def test_an_incomplete_repeat_replaces_no_backup(tmp_path):
         assert cluster.backups()['b'] == first
         cluster.restart(1)
         assert 'is complete' in cluster.tool('backup', '--name', 'b')
+
+
+# ---- known damage ----
+
+def exact(cluster):
+    return [name for name, backup in cluster.backups().items() if backup['exact']]
+
+
+def back_up_shared(cluster, bucket, *names):
+    """Backups of one new SSTable. Returns its object."""
+    before = set(bucket.objects)
+    assert back_up(cluster, names[0], 2) and all(succeeds(cluster, f'create?name={name}') for name in names[1:])
+    return next(key for key in set(bucket.objects) - before if key.startswith('data/'))
+
+
+def corrupt(bucket, key):
+    bucket.objects[key] = bucket.objects[key][:-1] + bytes([bucket.objects[key][-1] ^ 1])
+
+
+def test_known_damage_includes_missing_sstables(make):
+    cluster, bucket = make('backup_retention: 2\nbackup_retention_includes_manual: true\n')
+    del bucket.objects[back_up_shared(cluster, bucket, 'bad')]
+    assert back_up(cluster, 'next', 3) and exact(cluster) == ['kept', 'next']
+
+
+@pytest.mark.parametrize('command', [['verifybackup', 'two'], ['restore', 'two', '--replace']], ids=['verify', 'restore'])
+def test_known_damage_applies_to_all_backups_of_an_object(make, command):
+    cluster, bucket = make()
+    corrupt(bucket, back_up_shared(cluster, bucket, 'one', 'two'))
+    cluster.refusal(*command)
+    assert exact(cluster) == ['kept']
+    assert succeeds(cluster, 'create?name=next') and exact(cluster) == ['kept', 'one', 'two', 'next']
+
+
+def test_known_damage_includes_the_schema_of_a_restore(make):
+    cluster, bucket = make()
+    corrupt(bucket, next(key for key in bucket.objects if key.endswith('.schema')))
+    cluster.refusal('restore', 'kept', '--replace')
+    assert not exact(cluster)
+
+
+@pytest.mark.parametrize('is_missing', [False, True], ids=['corrupt', 'missing'])
+def test_known_damage_outlives_an_undone_deletion(make, is_missing):
+    cluster, bucket = make()
+    key = back_up_shared(cluster, bucket, 'bad')
+    if is_missing:
+        del bucket.objects[key]
+    else:
+        corrupt(bucket, key)
+        cluster.refusal('verifybackup', 'bad')
+    cluster.tool('deletebackup', 'bad')
+    cluster.tool('deletebackup', 'bad', '--undo')
+    assert list(cluster.backups()) == ['kept', 'bad'] and exact(cluster) == ['kept']
+    cluster.tool('deletebackup', 'bad')
+    assert back_up(cluster, 'bad', 3) and exact(cluster) == ['kept', 'bad']
