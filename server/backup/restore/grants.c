@@ -199,6 +199,54 @@ int co_fn grants_check_source(planner *p, const table *source)
     return 0;
 }
 
+/* What a role and those granted to it may do with a resource. */
+static unsigned rights_in(const role_set *all, const char *role, const resource *on, map *seen)
+{
+    const saved_role *r = role_set_role(all, role);
+    const resource_chain chain = resource_chain_of(on, seen->arena);
+    if (!r || map_put(seen, bytes_str(role), seen))
+        return 0;
+    unsigned mask = r->superuser ? ~0u : 0;
+    for (const role_fact **f = all->facts; f < all->facts + all->n_facts; f++)
+        if ((*f)->kind == FACT_MEMBERSHIP && !strcmp((*f)->role, role))
+            mask |= rights_in(all, (*f)->object, on, seen);
+        else if ((*f)->kind == FACT_PERMISSIONS && !strcmp((*f)->role, role) &&
+                 resource_chain_has(&chain, (*f)->object))
+            mask |= (*f)->mask;
+    return mask;
+}
+
+/* A creator can log in, and has all permissions on its table. */
+int grants_check_creator(planner *p, const table *source)
+{
+    const resource on = {ON_DATA, source->keyspace, source->name};
+    const resource above = {ON_DATA, source->keyspace, ALL_TABLES};
+    const char *name = resource_name(&on, p->arena);
+    unsigned needed = MAY_SELECT;
+    for (unsigned i = 0; i < source->n_columns; i++)
+        needed |= source->columns[i].mask.call ? MAY_UNMASK : 0;
+    for (unsigned i = 0; i < p->current.n_facts; i++) {
+        const role_fact *f = p->current.facts[i];
+        const saved_role *r = role_set_role(&p->current, f->role);
+        if (!r || !r->login || f->kind != FACT_PERMISSIONS ||
+            f->mask != resource_permissions(&on) || strcmp(f->object, name) != 0 ||
+            is_restored(p, f->role))
+            continue;
+        unsigned held = rights_in(&p->current, f->role, &above, &(map){.arena = p->arena});
+        if (!is_namesake(p, f->role))
+            held |= rights_in(&p->saved, f->role, &on, &(map){.arena = p->arena});
+        if (needed & ~held)
+            return err_set(
+                &p->plan->job->task.err, ERR_INVALID,
+                "%s.%s is not the backup's table, and role %s has all permissions on it, "
+                "but had no %s on the backup's. Revoke them, or "
+                "choose another name with --as",
+                source->keyspace, source->name, f->role,
+                permission_names(needed & ~held, p->arena));
+    }
+    return 0;
+}
+
 /* ---- which resources are the backup's ---- */
 
 /* A keyspace has no id, so the time of its definition or the id of a table must prove it. */

@@ -186,12 +186,17 @@ static int keep_masks(planner *p, const restore_target *x, table *t, const table
     return 0;
 }
 
+static bool has_had_rows(const planner *p, const restore_target *x, const table *t)
+{
+    return uuid_eq(t->id, x->source) || table_is_restored_from(p->plan, x, &t->id);
+}
+
 /* A table that stays keeps its masks. It may lack one only if it has had these rows before. */
 static int check_masks(planner *p, const restore_target *x, const table *existing)
 {
     const table *source = source_of(p, x);
     const table *original = schema_table(p->before, source->keyspace, source->name);
-    if (uuid_eq(existing->id, x->source) || table_is_restored_from(p->plan, x, &existing->id))
+    if (has_had_rows(p, x, existing))
         return 0;
     for (const column *c = source->columns; c < source->columns + source->n_columns; c++) {
         const char *own = mask_in(existing, c), *inherited = mask_in(original, c);
@@ -320,6 +325,9 @@ void co_fn tables_plan(planner *p, const restore_target *x)
     bool is_new = old ? is_unfinished(p, x, old) : !(p->plan->resumes && grants_exist(p, on));
     table *t = renamed(p, source, x->keyspace, x->name);
     if ((p->script->result = grants_check_source(p, source)) < 0)
+        return;
+    if (old && keeps_name(p, x) && !has_had_rows(p, x, old) &&
+        (p->script->result = grants_check_creator(p, source)) < 0)
         return;
     name_indexes(p, t);
     if (creates && (p->script->result = keep_masks(p, x, t, old)) < 0)

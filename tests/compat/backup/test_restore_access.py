@@ -117,3 +117,19 @@ def test_an_older_role_of_another_cluster_is_a_namesake(tmp_path):
             lost.tool('backup', '--name', 'b')
         assert 'Left out: the membership of role reader in ops' in cluster.tool('restore', 'b')
         assert [row[0] for row in cluster.execute('LIST ROLES OF reader')] == ['reader']
+
+
+@pytest.mark.parametrize('mode', ['--merge', '--replace'])
+def test_the_creator_of_a_namesake_gets_no_rows(tmp_path, mode):
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.execute(DATA + """; CREATE ROLE maker WITH PASSWORD = 'a' AND LOGIN = true;
+            GRANT CREATE ON KEYSPACE ks TO maker; GRANT CREATE ON KEYSPACE ks TO reader""")
+        cluster.tool('backup', '--name', 'b')
+        restore = 'restore', 'b', '--table', 'ks.t', mode
+        for creator in 'reader', 'maker':
+            cluster.execute('DROP TABLE ks.t')
+            cluster.connect((creator, 'a')).execute(DATA.split(';')[1])
+            if creator == 'maker':
+                assert 'role maker' in cluster.refusal(*restore) and not cluster.execute('SELECT * FROM ks.t')
+                cluster.execute('REVOKE ALL ON ks.t FROM maker')
+            cluster.tool(*restore)
