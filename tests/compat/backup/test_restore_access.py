@@ -133,3 +133,23 @@ def test_the_creator_of_a_namesake_gets_no_rows(tmp_path, mode):
                 assert 'role maker' in cluster.refusal(*restore) and not cluster.execute('SELECT * FROM ks.t')
                 cluster.execute('REVOKE ALL ON ks.t FROM maker')
             cluster.tool(*restore)
+
+
+def test_a_point_in_time_warns_of_older_roles(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED + CONTINUOUS) as cluster:
+        cluster.execute(DATA)
+        cluster.tool('backup', '--name', 'b')
+        assert 'Repeat their later changes' in cluster.tool('restore', '--at', cluster.uploaded_moment(0), '--replace')
+
+
+def test_a_keyspace_of_a_restored_cluster_can_advance_to_a_later_time(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED + CONTINUOUS) as lost:
+        lost.execute(DATA + '; CREATE ROLE team; GRANT ALL ON ks.t TO team; GRANT ALL ON ks.t TO reader')
+        lost.tool('backup', '--name', 'b')
+        earlier = lost.uploaded_moment(0)
+        lost.execute('INSERT INTO ks.t (k) VALUES (2)')
+        later = lost.uploaded_moment(0)
+    with started(1, tmp_path.as_uri(), SECURED + CONTINUOUS) as cluster:
+        cluster.tool('restore', 'b', '--at', earlier)
+        cluster.tool('restore', 'b', '--at', later, '--keyspace', 'ks', '--replace')
+        assert sorted(cluster.connect(('reader', 'a')).execute('SELECT k FROM ks.t')) == [(1,), (2,)]
