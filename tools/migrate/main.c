@@ -49,16 +49,24 @@ static int connect_side(migration *m, int which, bytes *ret_host_id, err_info *e
     return cursor_close(&c, e);
 }
 
-static int refuse_peer(migration *m, bytes source_id, err_info *e)
+static int identify_target(migration *m, bytes own_id, err_info *e)
 {
     cursor c;
-    bool found = false;
+    vec_push(&m->target_hosts, own_id);
     cursor_open_system(&c, &m->sides[TARGET], "SELECT host_id FROM system.peers", NULL, NULL,
                        &m->arena);
     while (cursor_next(&c))
-        found |= bytes_eq(cursor_value(&c, "host_id", NULL), source_id);
-    int r = cursor_close(&c, e);
-    return found ? err_set(e, ERR_INVALID, "the source and the target are the same cluster") : r;
+        if (c.row[0].n)
+            vec_push(&m->target_hosts, arena_copy(&m->arena, c.row[0]));
+    return cursor_close(&c, e);
+}
+
+bool migrate_target_has_host(const migration *m, bytes host_id)
+{
+    for (size_t i = 0; i < m->target_hosts.n; i++)
+        if (bytes_eq(m->target_hosts.p[i], host_id))
+            return true;
+    return false;
 }
 
 /* Names and table ids do not tell a cluster from one that was restored from it. */
@@ -92,14 +100,15 @@ static int connect_sides(migration *m, err_info *e)
     int r = 0;
     for (int i = 0; r == 0 && i < SIDES; i++)
         r = connect_side(m, i, &ids[i], e);
-    if (r == 0)
+    if (r == 0 && (r = identify_target(m, ids[TARGET], e)) == 0)
         m->max_expiry_s = read_max_expiry(m);
     if (r < 0 || m->options.command == MIGRATE_UNDO)
         return r;
     if (bytes_eq(ids[SOURCE], ids[TARGET]))
         return err_set(e, ERR_INVALID, "the source and the target are the same node");
-    r = identify_source(m, ids[SOURCE], e);
-    return r < 0 ? r : refuse_peer(m, ids[SOURCE], e);
+    if (migrate_target_has_host(m, ids[SOURCE]))
+        return err_set(e, ERR_INVALID, "the source and the target are the same cluster");
+    return identify_source(m, ids[SOURCE], e);
 }
 
 /* The keyspaces of a product's features are selected only by name. */

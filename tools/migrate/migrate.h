@@ -27,7 +27,8 @@ typedef struct migration {
     refused_file refused;
     repair_log repairs;
     undo_file undo;
-    const char *source_id; /* the least host id of the source */
+    vec(bytes) target_hosts; /* its host ids */
+    const char *source_id;   /* the least host id of the source */
     struct {
         uint64_t tables, rows;
         uint64_t incomplete_tables; /* tables that have failed, wholly or in part */
@@ -46,6 +47,8 @@ void migrate_problem(migration *m, const char *fmt, ...) __attribute__((format(p
 
 /* Prints a line, once. The exit status stays. The text must be in the migration's arena. */
 void migrate_warning(migration *m, const char *text);
+
+bool migrate_target_has_host(const migration *m, bytes host_id);
 
 /* What lets the target take expiry times after 2038-01-19. */
 #define LATE_EXPIRY_ADVICE "set storage_compatibility_mode: NONE on all nodes of the target"

@@ -1,7 +1,10 @@
 /* overwrite.c: see overwrite.h. */
 #include "tools/migrate/overwrite.h"
 
+#include <signal.h>
+
 #include "base/map.h"
+#include "base/must.h"
 #include "base/text.h"
 
 enum { SINGLE_STEPS = 32 };
@@ -38,6 +41,32 @@ bool overwrite_raise(overwrite *o)
     const int64_t limit = next_horizon(o, tried);
     o->floor_us = tried >= VERSION_MAX || tried + step > limit ? limit : tried + step;
     return true;
+}
+
+/* ---- signals ---- */
+
+static volatile sig_atomic_t deferred_signal;
+
+static void note_signal(int number)
+{
+    deferred_signal = number;
+}
+
+/* A signal mask would not do, because the client unblocks all signals while it waits. */
+void overwrite_defer_signals(bool on)
+{
+    static const int numbers[] = {SIGHUP, SIGINT, SIGTERM};
+    static struct sigaction former[ARRAY_LEN(numbers)];
+    const struct sigaction noting = {.sa_handler = note_signal,
+                                     .sa_flags = SA_RESTART | SA_RESETHAND};
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
+        if (on)
+            sigaction(numbers[i], NULL, &former[i]);
+        if (former[i].sa_handler != SIG_IGN)
+            sigaction(numbers[i], on ? &noting : &former[i], NULL);
+    }
+    if (!on && deferred_signal)
+        raise(deferred_signal);
 }
 
 /* ---- statements ---- */

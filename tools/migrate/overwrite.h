@@ -46,6 +46,9 @@ typedef struct piece_list {
 piece_list overwrite_cells_of(const overwrite *o, const layout_column *c, int which);
 const type *overwrite_cell_type(const layout_column *c, const piece *x);
 
+/* A row takes several writes. The first signal that would end the process waits while this is on.
+ */
+void overwrite_defer_signals(bool on);
 /* chosen: a flag for each column, and a last one to create or delete the row itself. */
 void overwrite_chosen(overwrite *o, const bool *chosen);
 /* Returns whether overwrite_chosen deletes the row and adds the source's counters. It does so

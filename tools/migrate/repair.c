@@ -311,8 +311,11 @@ static int repair_row(repairer *p, suspect *s, const reading *x, err_info *e)
     if (!s->written && undo_save(&o, x->began_us, &s->saved, e) < 0)
         return ERR_CANCELLED;
     s->written = true;
-    return p->table->has_counters ? repair_counters(p, s, x, &o, quiet, e)
-                                  : repair_cells(p, s, x, &o, e);
+    overwrite_defer_signals(true);
+    int r = p->table->has_counters ? repair_counters(p, s, x, &o, quiet, e)
+                                   : repair_cells(p, s, x, &o, e);
+    overwrite_defer_signals(false);
+    return r;
 }
 
 /* Reads the row once it has had time to settle. */

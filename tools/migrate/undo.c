@@ -10,6 +10,7 @@
 #include "tools/migrate/undo.h"
 
 #include "base/clock.h"
+#include "base/must.h"
 
 /* ---- saving ---- */
 
@@ -55,16 +56,18 @@ int undo_save(const overwrite *o, int64_t read_us, uint64_t *ret_number, err_inf
         *next++ = times_of(c, o->rows[TARGET], 1);
         *next++ = times_of(c, o->rows[TARGET], 2);
     }
-    const undo_row r = {l->table.keyspace,
-                        l->table.name,
-                        l->id,
-                        (uint8_t)o->part,
-                        read_us,
-                        {key_length(l, o->part), o->key},
-                        {n, columns},
-                        {o->rows[TARGET] ? 3 * n : 0, before},
-                        {o->rows[SOURCE] ? n : 0, wanted},
-                        {o->rows[SOURCE] ? n : 0, ttls}};
+    const undo_row r = {
+        l->table.keyspace,
+        l->table.name,
+        l->id,
+        (uint8_t)o->part,
+        read_us,
+        {key_length(l, o->part), o->key},
+        {n, columns},
+        {o->rows[TARGET] ? 3 * n : 0, before},
+        {o->rows[SOURCE] ? n : 0, wanted},
+        {o->rows[SOURCE] ? n : 0, ttls},
+        {l->m->undo.rows ? 0 : (unsigned)l->m->target_hosts.n, l->m->target_hosts.p}};
     *ret_number = l->m->undo.rows;
     return undo_file_add_row(&l->m->undo, &r, e);
 }
@@ -256,13 +259,42 @@ static bool has_times_among(const layout_column *c, bytes times, bytes outcome)
     return !all.bad;
 }
 
-/* The outcome's times were read after the repair's writes, and may include the application's. */
+/* Of a list's element, its value; of other cells, their path. */
+static bytes name_of(const layout_column *c, const piece *x)
+{
+    return layout_is_list(c) ? x->value : x->path;
+}
+
+/* Whether each cell of the target's column is a saved one or one of the repair. */
+static bool is_half_repaired(const overwrite *o, const saved_row *s, const layout_column *c)
+{
+    const bytes *versions[] = {s->before, s->wanted};
+    piece_list rest = overwrite_cells_of(o, c, TARGET);
+    for (size_t i = 0; i < ARRAY_LEN(versions); i++) {
+        overwrite version = *o;
+        version.rows[SOURCE] = versions[i];
+        const piece_list cells = overwrite_cells_of(&version, c, SOURCE);
+        map known = {.arena = o->scratch};
+        for (piece *x = cells.p; x < cells.p + cells.n; x++)
+            map_put(&known, name_of(c, x), x);
+        for (size_t k = rest.n; k-- > 0;) {
+            const piece *x = map_get(&known, name_of(c, &rest.p[k]));
+            if (x && values_equal(overwrite_cell_type(c, x), x->value, rest.p[k].value))
+                rest.p[k] = rest.p[--rest.n];
+        }
+    }
+    return !rest.n;
+}
+
+/* The repair writes a collection cell by cell, and may have been killed or refused in between.
+ * The outcome's times were read after the repair's writes, and may include the application's. */
 static bool is_as_repaired(const overwrite *o, const saved_row *s, unsigned i)
 {
     const layout_column *c = &o->table->columns[i];
     const bytes times = times_of(c, o->rows[TARGET], 1);
     const int64_t newest_us = newest_of(c, o->rows[TARGET]);
-    return has_wanted_cells(o, s, i) &&
+    const bool may_be_partial = c->multicell && (!s->times || bytes_eq(times, s->times[i]));
+    return (has_wanted_cells(o, s, i) || (may_be_partial && is_half_repaired(o, s, c))) &&
            (newest_us <= s->latest_us || newest_us <= newest_of(c, s->before)) &&
            (!s->times || !times.p || has_times_among(c, times, s->times[i]));
 }
@@ -272,8 +304,10 @@ static bool has_changed_since(const overwrite *o, const saved_row *s)
     const layout *l = o->table;
     const undo_row *r = s->record;
     const bytes *now = o->rows[TARGET];
-    if (r->part == ROW_REGULARS && !now != !r->before.n && !now != !r->wanted.n &&
-        !may_have_expired(s, 0, 0))
+    /* A row without a marker is absent between the deletion of its cells and the first new one. */
+    const bool may_be_emptied = !now && !s->times && !l->has_counters;
+    if (r->part == ROW_REGULARS && !may_be_emptied && !now != !r->before.n &&
+        !now != !r->wanted.n && !may_have_expired(s, 0, 0))
         return true;
     for (unsigned i = l->n_key; i < l->n_columns; i++)
         if (part_has(r->part, &l->columns[i]) &&
@@ -389,6 +423,15 @@ static void keep_outcome(undoer *u, const undo_outcome *o)
         (*kept)->latest_us = o->latest_us;
 }
 
+/* Table ids do not identify a cluster, because a schema can be copied with them. */
+static bool is_of_other_cluster(const migration *m, const undo_row *r)
+{
+    for (unsigned i = 0; i < r->hosts.n; i++)
+        if (migrate_target_has_host(m, r->hosts.p[i]))
+            return false;
+    return r->hosts.n;
+}
+
 /* After an error, the rows before it can still be put back. */
 static int read_outcomes(undoer *u, err_info *e)
 {
@@ -396,7 +439,11 @@ static int read_outcomes(undoer *u, err_info *e)
     int kind;
     for (; (kind = undo_file_next(&u->m->undo, &u->scratch, &r, e)) > UNDO_END;
          arena_reset(&u->scratch))
-        if (kind == UNDO_ROW)
+        if (kind == UNDO_ROW && is_of_other_cluster(u->m, &r.row))
+            return err_set(e, ERR_INVALID,
+                           "the target is not the cluster that was repaired, because it has none "
+                           "of its nodes; check --target");
+        else if (kind == UNDO_ROW)
             vec_push(&u->outcomes, NULL);
         else if (r.outcome.number < u->outcomes.n)
             keep_outcome(u, &r.outcome);
@@ -438,7 +485,9 @@ static void undo_one(undoer *u, const undo_row *r, const undo_outcome *outcome)
         return;
     }
     const saved_row s = arrange(l, r, outcome, &u->scratch);
+    overwrite_defer_signals(true);
     const char *cause = put_back(l, &s, &u->scratch);
+    overwrite_defer_signals(false);
     buf key = {0};
     layout_put_key(l, r->key.p, r->key.n, &key);
     const char *text = buf_finish_str(&key, &u->scratch);

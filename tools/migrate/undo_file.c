@@ -78,6 +78,7 @@ int undo_file_add_row(undo_file *f, const undo_row *r, err_info *e)
     put_values(r->before, &body);
     put_values(r->wanted, &body);
     put_values(r->ttls, &body);
+    put_values(r->hosts, &body);
     f->rows++;
     return append(f, &body, true, e);
 }
@@ -145,6 +146,7 @@ static void read_row(reader *in, arena *a, undo_row *r)
     r->before = read_values(in, a);
     r->wanted = read_values(in, a);
     r->ttls = read_values(in, a);
+    r->hosts = rd_left(in) ? read_values(in, a) : (saved_values){0};
     in->bad |= (r->before.n && r->before.n != 3 * (uint64_t)r->columns.n) ||
                (r->wanted.n && r->wanted.n != r->columns.n) || r->ttls.n != r->wanted.n;
 }

@@ -3,7 +3,8 @@
  *   file     "ilion-migrate undo\n" | records, of which the last is the end
  *   record   u32 length | u32 CRC-32 of the length | u32 CRC-32 of the rest | u8 kind | body
  *   row      vbytes keyspace | vbytes table | vbytes table id | u8 row_part | u64 read_us |
- *            values key | values columns | values before | values wanted | values ttls
+ *            values key | values columns | values before | values wanted | values ttls |
+ *            values hosts
  *   outcome  vint number of the row, from 0 | u64 latest_us | values times
  *   values   vint n | n nullable values
  *
@@ -34,6 +35,7 @@ typedef struct undo_row {
     saved_values wanted; /* the source's value of each column; empty if it had no row */
     /* For each wanted value, a u32 TTL for each of its cells; 0 if the cell does not expire. */
     saved_values ttls;
+    saved_values hosts; /* the host ids of the target; only the first row has them */
 } undo_row;
 
 /* What the repair has left in a row. */

@@ -1,4 +1,5 @@
 """ilion-migrate damages no good data, and reports no more than it has checked."""
+import signal
 import subprocess
 import time
 
@@ -12,11 +13,15 @@ from migration_pairs import AUTH, REPLICATION, login, make_pair, nodes, pair  # 
 # flake8: noqa: F811
 
 
-def undo(pair, path, status=0):
+def undo_command(pair, path, node):
     command = pair.command('undo')
-    command['args'] = [command['args'][0], 'undo', '--undo-file', path, '--target', f'{pair.new.host}:{pair.new.native_port}',
+    command['args'] = [command['args'][0], 'undo', '--undo-file', path, '--target', f'{node.host}:{node.native_port}',
                        '--target-username', 'cassandra', '--target-password-file', 'password']
-    done = subprocess.run(**command, timeout=300)
+    return command
+
+
+def undo(pair, path, status=0, node=None):
+    done = subprocess.run(**undo_command(pair, path, node or pair.new), timeout=300)
     assert done.returncode == status, done.stdout
     return done.stdout
 
@@ -424,3 +429,35 @@ def test_the_last_line_counts_a_table_with_an_unreadable_partition(strict):
         last = output.splitlines()[-1]
         assert 'left out, wholly or in part' in output
         assert f'{verb} 9 rows of 1 tables' in last and '1 tables are incomplete' in last
+
+
+def test_undo_refuses_another_cluster(pair):
+    for side in pair.source, pair.target:
+        side(f'CREATE KEYSPACE IF NOT EXISTS @ {REPLICATION}',
+             'CREATE TABLE @.t (k int PRIMARY KEY, v int) WITH ID = 5a1c395e-b41f-11e5-9f22-ba0be0483c18')
+    pair.source('INSERT INTO @.t (k, v) VALUES (1, 1)')
+    pair.run(*REPAIR, '--undo-file', 'saved')
+    assert 'not the cluster that was repaired' in undo(pair, 'saved', 1, pair.old)
+    assert pair.source('SELECT * FROM @.t') == [(1, 1)]
+
+
+def test_undo_of_a_half_written_collection(pair):
+    def interrupt(command, how):
+        before = pair.target('SELECT * FROM @.t')
+        with subprocess.Popen(**command) as process:
+            while process.poll() is None and pair.target('SELECT * FROM @.t') == before:
+                time.sleep(0.002)
+            process.send_signal(how)
+
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v set<int>)')
+    pair.copy()
+    for side, first in (pair.source, 0), (pair.target, 1000):
+        side(f'UPDATE @.t SET v = {set(range(first, first + 1000))} WHERE k = 1')
+    saved = pair.target('SELECT * FROM @.t')
+    interrupt(pair.command(*REPAIR, '--undo-file', 'killed'), signal.SIGKILL)
+    subprocess.run(**undo_command(pair, 'killed', pair.new), timeout=300)
+    assert pair.target('SELECT * FROM @.t') == saved
+    pair.run(*REPAIR, '--undo-file', 'whole')
+    interrupt(undo_command(pair, 'whole', pair.new), signal.SIGTERM)
+    undo(pair, 'whole')
+    assert pair.target('SELECT * FROM @.t') == saved
