@@ -244,9 +244,10 @@ int verify_run(migration *m, err_info *e)
     if (r == 0 && !m->tables.n)
         r = err_set(e, ERR_INVALID, "the source has no table to compare; check --source");
     for (size_t i = 0; r == 0 && i < m->tables.n; i++)
-        if (!verify_table(m, &m->tables.p[i]) && i + 1 < m->tables.n)
-            r = err_set(e, ERR_CANCELLED, "the other %zu tables were not compared",
-                        m->tables.n - i - 1);
+        if (!verify_table(m, &m->tables.p[i])) {
+            m->done.incomplete_tables += m->tables.n - i - 1;
+            break;
+        }
     repair_log_close(&m->repairs);
     undo_file_end(&m->undo);
     if (m->undo.stream)

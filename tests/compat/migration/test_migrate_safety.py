@@ -461,3 +461,11 @@ def test_undo_of_a_half_written_collection(pair):
     interrupt(undo_command(pair, 'whole', pair.new), signal.SIGTERM)
     undo(pair, 'whole')
     assert pair.target('SELECT * FROM @.t') == saved
+
+
+def test_a_stopped_repair_has_a_last_line(pair):
+    pair.source('CREATE TABLE @.a (k int PRIMARY KEY)', 'CREATE TABLE @.b (k int PRIMARY KEY)')
+    pair.copy()
+    pair.target('INSERT INTO @.a (k) VALUES (1)')
+    last = pair.run(*REPAIR, status=1).splitlines()[-1]
+    assert 'Compared 1 rows of 1 tables' in last and '2 tables are incomplete' in last
