@@ -23,7 +23,7 @@ import sqlite3
 import stat
 import sys
 import uuid
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from decimal import Decimal
 from typing import Any
 
@@ -71,12 +71,12 @@ def place(value: Any, is_number: bool) -> Any:
     return (1, value if isinstance(value, str) else as_json(value))
 
 
-def compare(key: Columns, bound: Columns) -> int:
+def compare(key: Columns, bound: Columns, descending: Container[str]) -> int:
     for name, value in bound.items():
         is_number = any(isinstance(x, (int, Number)) for x in (key.get(name), value))
         a, b = place(key.get(name), is_number), place(value, is_number)
         if a != b:
-            return -1 if a < b else 1
+            return -1 if (a < b) != (name in descending) else 1
     return 0
 
 
@@ -143,7 +143,7 @@ class Copy:
     def is_in_range(self, key: Columns, change: Columns) -> bool:
         for name, inward in ('start', 1), ('end', -1):
             if bound := change.get(name):
-                order = compare(key, bound) * (-inward if self.descending else inward)
+                order = compare(key, bound, change.get('descending', bound if self.descending else ())) * inward
                 if order < 0 or order == 0 and not change[f'{name}_inclusive']:
                     return False
         return True
@@ -208,7 +208,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('database', help='the SQLite file')
     parser.add_argument('table', help='the name of the copy in it')
-    parser.add_argument('--descending', action='store_true', help='the clustering columns are in descending order')
+    parser.add_argument('--descending', action='store_true', help='for lines of release 0.5.0: all clustering columns descend')
     options = parser.parse_args()
     db = sqlite3.connect(options.database)
     copy = Copy(db, options.table, options.descending)

@@ -2,6 +2,7 @@
 #include "tools/cdc/lines.h"
 
 #include "model/cdc/log_row.h"
+#include "model/type/json_write.h"
 #include "tools/cdc/printer.h"
 
 void lines_init(lines *x, tracker *t)
@@ -52,6 +53,18 @@ static void put_bound(const row_printer *p, const char *name, bool inclusive)
     buf_printf(p->out, ", \"%s\": ", name);
     print_object(p, p->row.layout->n_partition, p->row.layout->n_key, PART_KEY);
     buf_printf(p->out, ", \"%s_inclusive\": %s", name, inclusive ? "true" : "false");
+}
+
+static void put_descending(const row_printer *p)
+{
+    const layout *l = p->row.layout;
+    unsigned n = 0;
+    for (unsigned i = l->n_partition; i < l->n_key; i++)
+        if (l->columns[i].is_descending) {
+            buf_str(p->out, n++ ? ", " : ", \"descending\": [");
+            json_write_string(p->out, bytes_str(l->columns[i].name));
+        }
+    buf_str(p->out, n ? "]" : "");
 }
 
 static void put_image(buf *out, const char *label, const map *images, bytes key)
@@ -149,6 +162,7 @@ static void hold_row(lines *x, row_printer *p, cdc_operation operation)
     } else if (x->held.n) { /* the previous row has the start of the range */
         held_line *h = &x->held.p[x->held.n - 1];
         put_bound(p, "end", operation == CDC_END_INCLUSIVE);
+        put_descending(p);
         h->text = arena_join(p->arena, h->text, take(p));
     }
 }

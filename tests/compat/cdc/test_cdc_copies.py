@@ -476,3 +476,16 @@ def test_a_decimal_clustering_key_has_one_form(node, session, tmp_path):  # noqa
     for v, c in enumerate(['1.0', '1', '0.1E+1', '1E+2', '100.00', '0.0', '0', '-2.50', '-2.5']):
         session.execute(f'INSERT INTO priced (k, c, v) VALUES (1, {c}, {v})')
     assert {repr(line['key']['c']) for line in pipeline.compare('k, c, v') if 'key' in line} == {'1', '100', '0', '-2.5'}
+
+
+def test_ranges_of_descending_columns(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE mixed (k int, c int, d int, PRIMARY KEY (k, c, d)) {ON} AND CLUSTERING ORDER BY (c DESC, d ASC)')
+    ranges = 'c < 1', 'c >= 1', 'c = 1 AND d > 0', '(c, d) > (1, 1)'
+    for n in range(9 * len(ranges)):
+        session.execute(f'INSERT INTO mixed (k, c, d) VALUES ({n // 9}, {n // 3 % 3}, {n % 3})')
+    pipeline = Pipeline(node, session.execute, 'more.mixed', tmp_path)
+    pipeline.compare('k, c, d')
+    time.sleep(0.5)  # the tool has run without a delay
+    for k, rows in enumerate(ranges):
+        session.execute(f'DELETE FROM mixed WHERE k = {k} AND {rows}')
+    pipeline.compare('k, c, d')
