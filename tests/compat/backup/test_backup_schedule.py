@@ -129,6 +129,7 @@ def test_a_replacement_at_the_same_address_continues_the_commit_log(tmp_path):
         cluster.disconnect()
         seed.stop()
         lost.properties.append(f'-Dcassandra.replace_address_first_boot={lost.host}')
+        lost.properties.append('-Dcassandra.ring_delay_ms=10000')  # a new node exits if its seed is silent for so long
         lost.launch()
         eventually(lambda: lost.answers(lost.admin_port))
         lost.kill()
