@@ -5,7 +5,7 @@
 
 #include "coordinator/hints/hints.h"
 #include "coordinator/recovery/cleanup.h"
-#include "server/admin/monitor/findings.h"
+#include "server/admin/monitor/verdict/findings.h"
 #include "server/inspect/metrics/machine.h"
 #include "storage/compaction/control.h"
 #include "storage/flush/space.h"

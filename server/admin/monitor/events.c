@@ -6,7 +6,7 @@
 #include "base/must.h"
 #include "base/unicode.h"
 #include "coordinator/repair/repair.h"
-#include "server/admin/monitor/findings.h"
+#include "server/admin/monitor/verdict/findings.h"
 #include "server/backup/backup.h"
 
 enum { TEXT_BYTES = 400 };

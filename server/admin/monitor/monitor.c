@@ -23,7 +23,7 @@ typedef struct sampler {
 static bool schema_disagrees(node *n)
 {
     for (unsigned i = 0; i < n->ring->n_endpoints; i++)
-        if (cluster_health_schema_differs(n, &n->ring->endpoints[i]))
+        if (verdict_schema_differs(n, &n->ring->endpoints[i]))
             return true;
     return false;
 }

@@ -1,11 +1,10 @@
 /* monitor.h: what the dashboard knows about the cluster.
  *
  * Each node samples its own figures into its history (monitor.c). While a page polls, the serving
- * node collects a report from every node (reports.c). The overview (overview.c) and its health
- * summary (cluster_health.c) use only what has been collected; the graphs (series.c) merge the
- * nodes' histories. A report includes the node's symptoms (symptom.h), from which the summary gets
- * the outcomes (outcomes.h) and the causes of slowness (findings.h). Each node also keeps a journal
- * of its findings and events (recorder.c).
+ * node collects a report from every node (reports.c). The overview (overview.c) uses only what
+ * has been collected; the graphs (series.c) merge the nodes' histories. A report includes the
+ * node's symptoms (symptom.h), to which a table of rules is applied (verdict/verdict.c). Each node
+ * also keeps a journal of its findings and events (recorder.c).
  *
  * Owner:  one per management port. Thread: worker 0.
  */
@@ -15,7 +14,7 @@
 #include "server/admin/monitor/disk_space.h"
 #include "server/admin/monitor/events.h"
 #include "server/admin/monitor/history.h"
-#include "server/admin/monitor/outcomes.h"
+#include "server/admin/monitor/outcome_check.h"
 #include "server/admin/monitor/saturation.h"
 
 typedef struct monitor {
@@ -115,13 +114,13 @@ int co_fn recorder_handle_journal(admin_request *q);
 /* series.c */
 int co_fn series_handle_samples(admin_request *q);
 
-/* cluster_health.c */
+/* verdict/verdict.c */
 /* Returns whether a live node's schema differs from this node's. */
-bool cluster_health_schema_differs(node *n, const endpoint *e);
+bool verdict_schema_differs(node *n, const endpoint *e);
 /* The verdict on the request's ring, from the reports that have been collected. */
-json_t *co_fn cluster_health_json(admin_request *q);
+json_t *co_fn verdict_json(admin_request *q);
 /* The same without partition keys. Unless of_all is set, it uses only this node's report. */
-json_t *co_fn cluster_health_for_journal(admin_request *q, bool of_all);
+json_t *co_fn verdict_for_journal(admin_request *q, bool of_all);
 /* Sets `hints` in the objects of the nodes that are down. `nodes` is in the order of the endpoints
  * of the request's ring. */
-void cluster_health_describe_hints(admin_request *q, json_t *nodes);
+void verdict_describe_hints(admin_request *q, json_t *nodes);

@@ -7,12 +7,12 @@
 #include "coordinator/hints/hints.h"
 #include "coordinator/recovery/recovery.h"
 #include "coordinator/stream/stream.h"
-#include "server/admin/monitor/outcomes.h"
+#include "server/admin/monitor/outcome_check.h"
 #include "server/membership/cluster.h"
 #include "server/membership/membership.h"
 
 enum { FAILURES_MIN = 5, FAILURES_PERCENT = 1 };
-enum { BATCH_AGE_S = 120, BUILD_IDLE_S = 60 };
+enum { BATCH_AGE_S = 120, BUILD_IDLE_S = 60, RING_CHANGE_IDLE_S = 30, OPERATION_IDLE_S = 60 };
 enum { CORRUPT_TABLES_SENT = 8, HINT_TARGETS_SENT = 32, STATEMENT_BYTES = 400 };
 enum { RANGES_SENT_BYTES = 4 << 10 };
 
@@ -159,6 +159,12 @@ static void check_ranges(admin_request *q, buf *out)
 }
 
 /* ---- operations ---- */
+
+bool outcomes_is_idle(const symptom *s)
+{
+    return s->operation.idle_s >=
+           (s->operation.is_ring_change ? RING_CHANGE_IDLE_S : OPERATION_IDLE_S);
+}
 
 typedef vec(lease) lease_list;
 

@@ -60,11 +60,10 @@ int co_fn admin_overview(admin_request *q)
     json_t *nodes = json_object_get(q->json, "nodes");
     for (unsigned i = 0; i < r->n_endpoints; i++)
         describe(q->admin->monitor, &r->endpoints[i], json_array_get(nodes, i));
-    cluster_health_describe_hints(q, nodes);
-    json_t *head =
-        json_pack("{s:s, s:s, s:I, s:o}", "cluster_name", n->info.cluster_name, "local",
-                  r->endpoints[r->local].address, "now_ms",
-                  (json_int_t)(env_now_us(n->home) / 1000), "verdict", cluster_health_json(q));
+    verdict_describe_hints(q, nodes);
+    json_t *head = json_pack("{s:s, s:s, s:I, s:o}", "cluster_name", n->info.cluster_name, "local",
+                             r->endpoints[r->local].address, "now_ms",
+                             (json_int_t)(env_now_us(n->home) / 1000), "verdict", verdict_json(q));
     json_object_update_new(head, q->json);
     q->json = head;
     return 0;
@@ -95,7 +94,7 @@ int co_fn admin_diagnosis(admin_request *q)
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
         if (!reports_get_symptoms(m, e, &q->arena, &(symptoms){0}))
             json_array_append_new(missing, json_string(e->address));
-    q->json = cluster_health_json(q);
+    q->json = verdict_json(q);
     json_object_set_new(q->json, "missing", missing);
     return 0;
 }

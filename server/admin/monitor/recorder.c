@@ -179,7 +179,7 @@ static json_t *co_fn judge(admin_request *q)
         reports_collect(m);
         background_join_until(&m->collecting, env_mono_us(n->home) + SILENT_AFTER_US);
     }
-    return cluster_health_for_journal(q, of_all);
+    return verdict_for_journal(q, of_all);
 }
 
 static void co_fn record_findings(void *arg)

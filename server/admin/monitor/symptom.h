@@ -1,8 +1,7 @@
 /* symptom.h: what a node has noticed about its own load and outcomes, as part of its report.
  *
  * A node sends symptoms (self_check.c). The node that serves the verdict compares those of all
- * nodes and names the outcomes (outcomes.h) and the causes (causes.c). Counts cover the last
- * WINDOW_S seconds.
+ * nodes (verdict/verdict.c). Counts cover the last WINDOW_S seconds.
  *
  * Pure. Format: docs/internals/formats.md, "relayed requests".
  */

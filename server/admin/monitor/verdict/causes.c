@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
-#include "server/admin/monitor/findings.h"
+#include "server/admin/monitor/verdict/findings.h"
 
 enum { FINDINGS_MAX = 5 }; /* of one kind */
 enum { SCAN_CALLS_MIN = 3, SCAN_ROWS_MIN = 10000, SCAN_ROWS_PER_CALL = 200, SCAN_FACTOR = 50 };
@@ -293,10 +293,10 @@ static bool find_client(const inquiry *x)
     return true;
 }
 
-void causes_find(const findings *f, const symptoms *all)
+void causes_find(const findings *f)
 {
     inquiry x = {f, &f->q->arena};
-    sort_out(&x, all);
+    sort_out(&x, &f->symptoms);
     add_spread_tombstones(&x);
     x.has_load_cause |= find_kind(&x, SYMPTOM_SLOW_PEER);
     x.has_load_cause |= find_kind(&x, SYMPTOM_TOMBSTONES);

@@ -1,9 +1,9 @@
-/* cluster_health.c: the problems of the cluster, with advice for each. */
+/* verdict.c: applies the table of rules to what the nodes have reported. */
 #include <math.h>
 
 #include "base/must.h"
-#include "server/admin/monitor/findings.h"
 #include "server/admin/monitor/monitor.h"
+#include "server/admin/monitor/verdict/findings.h"
 #include "server/backup/backup.h"
 #include "server/membership/founding.h"
 
@@ -11,21 +11,12 @@ enum { DISK_CRITICAL_PERCENT = 95 };
 enum { EVIDENCE_NODES = 3 };
 enum { DISAGREEMENTS_MIN = 2 }; /* samples; a schema change takes a moment to spread */
 
-typedef struct cluster_health {
-    admin_request *q;
-    const ring *ring;
-    findings findings;
-    bool only_own;     /* the reports of other nodes do not count */
-    symptoms symptoms; /* of the reports that count */
-} cluster_health;
-
 /* text: a sentence without its period. */
-static json_t *add_reason(cluster_health *v, level l, const char *kind, const char *text,
+static json_t *add_reason(const findings *f, level l, const char *kind, const char *text,
                           const char *advice)
 {
     return findings_put(
-        &v->findings,
-        &(reason_words){kind, l, arena_printf(&v->q->arena, "%s.", text), NULL, advice});
+        f, &(reason_words){kind, l, arena_printf(&f->q->arena, "%s.", text), NULL, advice});
 }
 
 static symptoms collect_symptoms(admin_request *q, bool only_own)
@@ -61,7 +52,7 @@ static hint_sum sum_hints(const symptoms *all, const endpoint *target)
     return sum;
 }
 
-void cluster_health_describe_hints(admin_request *q, json_t *nodes)
+void verdict_describe_hints(admin_request *q, json_t *nodes)
 {
     const ring *r = request_ring(q);
     symptoms all = collect_symptoms(q, false);
@@ -149,7 +140,7 @@ static bool has_backup_log_behind(const subject *s)
     return json_is_true(json_object_get(s->report, "backup_log_behind"));
 }
 
-bool cluster_health_schema_differs(node *n, const endpoint *e)
+bool verdict_schema_differs(node *n, const endpoint *e)
 {
     static const uuid unknown;
     schema *s = coordinator_schema(n->coordinator, n->home);
@@ -162,7 +153,7 @@ bool cluster_health_schema_differs(node *n, const endpoint *e)
 static bool has_other_schema(const subject *s)
 {
     return s->monitor->schema_disagreements >= DISAGREEMENTS_MIN &&
-           cluster_health_schema_differs(s->monitor->admin->node, s->endpoint);
+           verdict_schema_differs(s->monitor->admin->node, s->endpoint);
 }
 
 static bool has_other_clock(const subject *s)
@@ -171,15 +162,15 @@ static bool has_other_clock(const subject *s)
     return clock_skew_of(s->monitor->admin->node, s->endpoint, &skew) && skew.excessive;
 }
 
-static const char *hint_evidence(const cluster_health *v, const endpoint *e)
+static const char *hint_evidence(const findings *f, const endpoint *e)
 {
-    arena *a = &v->q->arena;
-    hint_sum sum = sum_hints(&v->symptoms, e);
+    arena *a = &f->q->arena;
+    hint_sum sum = sum_hints(&f->symptoms, e);
     if (!sum.is_known)
         return NULL;
     return arena_printf(
         a, "%s %s of hints for node %s. %s",
-        v->only_own ? "One node alone holds" : "The other nodes hold", size_text(a, sum.bytes),
+        f->only_own ? "One node alone holds" : "The other nodes hold", size_text(a, sum.bytes),
         e->address,
         sum.window_left_s
             ? arena_printf(a, "Its hint window ends in %s.", duration_text(a, sum.window_left_s))
@@ -187,33 +178,33 @@ static const char *hint_evidence(const cluster_health *v, const endpoint *e)
 }
 
 /* A node of an old release may be running, but counts as down. */
-static const char *down_evidence(const cluster_health *v, const endpoint *e)
+static const char *down_evidence(const findings *f, const endpoint *e)
 {
     if (!release_is_too_old(e->release))
-        return hint_evidence(v, e);
-    return arena_printf(&v->q->arena,
+        return hint_evidence(f, e);
+    return arena_printf(&f->q->arena,
                         "Node %s last ran Ilion %s, which this release refuses. Upgrade it.",
                         e->address, release_version_text(e->release));
 }
 
-static const char *clock_evidence(const cluster_health *v, const endpoint *e)
+static const char *clock_evidence(const findings *f, const endpoint *e)
 {
     clock_skew skew = {0};
-    clock_skew_of(v->q->node, e, &skew);
-    return arena_printf(&v->q->arena, "The clock of node %s is %.3f s %s that of node %s.",
+    clock_skew_of(f->q->node, e, &skew);
+    return arena_printf(&f->q->arena, "The clock of node %s is %.3f s %s that of node %s.",
                         e->address, fabs((double)skew.offset_us) / 1e6,
                         skew.offset_us > 0 ? "ahead of" : "behind",
-                        v->ring->endpoints[v->ring->local].address);
+                        f->ring->endpoints[f->ring->local].address);
 }
 
-static const char *disk_evidence(const cluster_health *v, const endpoint *e)
+static const char *disk_evidence(const findings *f, const endpoint *e)
 {
-    const json_t *report = reports_get(v->q->admin->monitor, e);
+    const json_t *report = reports_get(f->q->admin->monitor, e);
     const json_t *log = json_object_get(report, "commitlog_disk");
     const json_t *used = json_object_get(log, "bytes"),
                  *total = json_object_get(log, "total_bytes");
     const json_t *of_data = json_object_get(json_object_get(report, "figures"), "disk_total_bytes");
-    arena *a = &v->q->arena;
+    arena *a = &f->q->arena;
     const char *data = disk_space_describe(json_object_get(report, "disk_space"), e->address, a);
     if (percent(used, total) < DISK_WARNING_PERCENT ||
         json_number_value(total) == json_number_value(of_data))
@@ -239,7 +230,7 @@ static const struct check {
     bool (*applies)(const subject *s);
     const char *of_one, *of_many, *advice;
     /* Optional: sentences about one of the nodes, or NULL. */
-    const char *(*evidence)(const cluster_health *v, const endpoint *e);
+    const char *(*evidence)(const findings *f, const endpoint *e);
 } checks[] = {
     {"disk_filling", LEVEL_CRITICAL, has_full_disk, "has an almost full disk",
      "have almost full disks", DISK_ADVICE, disk_evidence},
@@ -271,27 +262,27 @@ static const struct check {
      "uploaded, up to backup_continuous_max_backlog."},
 };
 
-static subject subject_of(const cluster_health *v, unsigned i)
+static subject subject_of(const findings *f, unsigned i)
 {
-    subject s = {v->q->admin->monitor, &v->ring->endpoints[i], CONTACT_PENDING};
-    if (v->only_own && i != v->ring->local)
+    subject s = {f->q->admin->monitor, &f->ring->endpoints[i], CONTACT_PENDING};
+    if (f->only_own && i != f->ring->local)
         return s;
     s.contact = reports_contact(s.monitor, s.endpoint);
     s.report = reports_get(s.monitor, s.endpoint);
     return s;
 }
 
-static void check_nodes(cluster_health *v, const struct check *c)
+static void check_nodes(const findings *f, const struct check *c)
 {
     json_t *found = json_array();
-    arena *a = &v->q->arena;
+    arena *a = &f->q->arena;
     const char *evidence = "";
-    for (unsigned i = 0; i < v->ring->n_endpoints; i++) {
-        subject s = subject_of(v, i);
+    for (unsigned i = 0; i < f->ring->n_endpoints; i++) {
+        subject s = subject_of(f, i);
         if (!c->applies(&s))
             continue;
         const char *more = c->evidence && json_array_size(found) < EVIDENCE_NODES
-                               ? c->evidence(v, s.endpoint)
+                               ? c->evidence(f, s.endpoint)
                                : NULL;
         if (more)
             evidence = arena_printf(a, "%s%s%s", evidence, *evidence ? " " : "", more);
@@ -303,9 +294,15 @@ static void check_nodes(cluster_health *v, const struct check *c)
         const char *text = n == 1 ? arena_printf(a, "Node %s %s.", first, c->of_one)
                                   : arena_printf(a, "%zu nodes %s.", n, c->of_many);
         reason_words words = {c->kind, c->level, text, *evidence ? evidence : NULL, c->advice};
-        json_object_set(findings_put(&v->findings, &words), "nodes", found);
+        json_object_set(findings_put(f, &words), "nodes", found);
     }
     json_decref(found);
+}
+
+static void check_all_nodes(const findings *f)
+{
+    for (size_t i = 0; i < ARRAY_LEN(checks); i++)
+        check_nodes(f, &checks[i]);
 }
 
 /* ---- quorums ---- */
@@ -348,9 +345,9 @@ static void check_range(const ring *r, const replication *rep, bytes token, doub
 }
 
 /* While all nodes are up, every range has as many replicas as the first. */
-static shortfall co_fn find_shortfall(const cluster_health *v, const replication *rep)
+static shortfall co_fn find_shortfall(const findings *f, const replication *rep)
 {
-    const ring *r = v->ring;
+    const ring *r = f->ring;
     shortfall s = {0};
     unsigned n = r->n_tokens ? 1 : 0;
     for (unsigned i = 0; i < r->n_endpoints; i++)
@@ -359,14 +356,14 @@ static shortfall co_fn find_shortfall(const cluster_health *v, const replication
         bytes token = r->tokens[i].token, before = r->tokens[i ? i - 1 : n - 1].token;
         check_range(r, rep, token, n == 1 ? 1 : token_share(r->partitioner, before, token), &s);
         if (i % 256 == 255)
-            env_yield_if_due(v->q->rq.env);
+            env_yield_if_due(f->q->rq.env);
     }
     return s;
 }
 
-static void report_shortfall(cluster_health *v, const shortfall *s, json_t *keyspaces)
+static void report_shortfall(const findings *f, const shortfall *s, json_t *keyspaces)
 {
-    arena *a = &v->q->arena;
+    arena *a = &f->q->arena;
     size_t n = json_array_size(keyspaces);
     const char *first = json_string_value(json_array_get(keyspaces, 0));
     const char *text = arena_printf(
@@ -382,104 +379,116 @@ static void report_shortfall(cluster_health *v, const shortfall *s, json_t *keys
             : "Start the nodes that are down. Until then, requests that need a quorum of these "
               "ranges fail.";
     json_t *reason =
-        add_reason(v, s->quorum ? LEVEL_CRITICAL : LEVEL_WARNING, "no_quorum", text, advice);
+        add_reason(f, s->quorum ? LEVEL_CRITICAL : LEVEL_WARNING, "no_quorum", text, advice);
     json_object_set(reason, "keyspaces", keyspaces);
 }
 
 /* NULL: clients do not depend on a quorum of the keyspace. */
-static const replication *replication_of(const cluster_health *v, const keyspace *ks)
+static const replication *replication_of(const findings *f, const keyspace *ks)
 {
-    bool logins = strcmp(ks->name, "system_auth") == 0 && node_requires_login(v->q->node);
-    return keyspace_is_system(ks->name) && !logins ? NULL : ring_replication(v->q->node->ring, ks);
+    bool logins = strcmp(ks->name, "system_auth") == 0 && node_requires_login(f->q->node);
+    return keyspace_is_system(ks->name) && !logins ? NULL : ring_replication(f->q->node->ring, ks);
 }
 
 /* Keyspaces with the same replication share one reason. */
-static void co_fn check_quorums(cluster_health *v, const schema *s)
+static void co_fn check_quorums(const findings *f)
 {
-    bool *seen = arena_array(&v->q->arena, bool, s->n_keyspaces);
+    const schema *s = f->schema;
+    bool *seen = arena_array(&f->q->arena, bool, s->n_keyspaces);
     for (unsigned i = 0; i < s->n_keyspaces; i++) {
-        const replication *rep = seen[i] ? NULL : replication_of(v, s->keyspaces[i]);
+        const replication *rep = seen[i] ? NULL : replication_of(f, s->keyspaces[i]);
         if (!rep)
             continue;
         json_t *keyspaces = json_array();
         for (unsigned k = i; k < s->n_keyspaces; k++) {
-            const replication *other = replication_of(v, s->keyspaces[k]);
+            const replication *other = replication_of(f, s->keyspaces[k]);
             if (!other || !replication_equal(rep, other))
                 continue;
             seen[k] = true;
             json_array_append_new(keyspaces, json_string(s->keyspaces[k]->name));
         }
-        shortfall found = find_shortfall(v, rep);
+        shortfall found = find_shortfall(f, rep);
         if (found.quorum || found.local_quorum)
-            report_shortfall(v, &found, keyspaces);
+            report_shortfall(f, &found, keyspaces);
         json_decref(keyspaces);
     }
 }
 
 /* ---- other rings ---- */
 
-static void check_other_ring(cluster_health *v)
+static void check_other_ring(const findings *f)
 {
-    const char *peer = founding_other_ring(v->q->node);
+    const char *peer = founding_other_ring(f->q->node);
     if (peer)
-        add_reason(v, LEVEL_CRITICAL, "other_ring",
+        add_reason(f, LEVEL_CRITICAL, "other_ring",
                    arena_printf(
-                       &v->q->arena,
+                       &f->q->arena,
                        "Node %s is in a separately founded ring with the same cluster name", peer),
                    "Both rings have a history, so they stay apart. " FOUNDING_ADVICE);
 }
 
 /* ---- backups ---- */
 
-static void check_backups(cluster_health *v)
+static void check_backups(const findings *f)
 {
-    backup_health h = backups_get_health(v->q->node->backups);
+    backup_health h = backups_get_health(f->q->node->backups);
     if (h.failure)
-        add_reason(v, LEVEL_WARNING, "backup_failed", "The last backup failed", h.failure);
+        add_reason(f, LEVEL_WARNING, "backup_failed", "The last backup failed", h.failure);
     if (h.missing)
-        findings_put(
-            &v->findings,
-            &(reason_words){"backup_missing", LEVEL_WARNING,
+        findings_put(f, &(reason_words){
+                            "backup_missing", LEVEL_WARNING,
                             "The newest backup is missing from backup_destination, or incomplete.",
-                            arena_printf(&v->q->arena, "%s.", h.missing),
+                            arena_printf(&f->q->arena, "%s.", h.missing),
                             "Check that the destination is mounted or reachable, and what deletes "
                             "from it. Then run nodetool backup."});
     if (h.damaged)
-        findings_put(&v->findings,
+        findings_put(f,
                      &(reason_words){"backup_damaged", LEVEL_WARNING, "A backup is damaged.",
-                                     arena_printf(&v->q->arena, "%s.", h.damaged),
+                                     arena_printf(&f->q->arena, "%s.", h.damaged),
                                      "Run nodetool backup, which uploads the SSTables again that "
                                      "the nodes still have. If the damage remains, delete the "
                                      "damaged backup."});
     if (h.overdue)
         add_reason(
-            v, LEVEL_WARNING, "backup_overdue", "A backup is overdue",
+            f, LEVEL_WARNING, "backup_overdue", "A backup is overdue",
             "Run nodetool backup. It shows the progress, what it waits for, or why it fails.");
 }
 
-/* ---- outcomes ---- */
+/* ---- the rules ---- */
 
-static void check_outcomes(cluster_health *v)
+/* The password is checked only while a client asks for the verdict. */
+static void check_default_password(const findings *f)
 {
-    bool streams = false;
-    for (unsigned i = 0; i < v->ring->n_endpoints; i++)
-        streams |= json_is_object(json_object_get(subject_of(v, i).report, "streams"));
-    outcomes_find(&v->findings, &v->symptoms);
-    if (!v->only_own)
-        outcomes_find_stalls(&v->findings, &v->symptoms, streams);
+    if (f->q->admin->monitor->default_password.valid && !f->is_stored)
+        add_reason(f, LEVEL_WARNING, "default_password",
+                   "The superuser cassandra has the default password",
+                   "Change it with ALTER ROLE, or create another superuser and drop this one.");
 }
+
+/* Within a level, reasons appear in this order: what clients notice, then what may cause it. */
+static void co_fn (*const rules[])(const findings *f) = {
+    outcomes_find,        /* failing requests, missing data, and work that is owed */
+    outcomes_find_stalls, /* operations without progress */
+    check_quorums,        /* ranges with too few live replicas */
+    check_other_ring,     /* a second cluster of this name */
+    check_all_nodes,      /* the table `checks` */
+    causes_find,          /* why requests are slow */
+    ownership_check,      /* uneven shares of the ring */
+    check_backups,        /* failed, missing, damaged or overdue */
+    check_default_password,
+};
 
 /* ---- the summary ---- */
 
-static const char *summary_of(const cluster_health *v, const json_t *reasons)
+static const char *summary_of(const findings *f, const json_t *reasons)
 {
-    arena *a = &v->q->arena;
+    arena *a = &f->q->arena;
     size_t n = json_array_size(reasons);
-    if (n == 0 && v->ring->n_endpoints == 1)
+    if (n == 0 && f->ring->n_endpoints == 1)
         return "All is well: the node is up.";
     if (n == 0)
         return arena_printf(a, "All is well: all %u nodes are up and every range has a quorum.",
-                            v->ring->n_endpoints);
+                            f->ring->n_endpoints);
     const char *text = json_string_value(json_object_get(json_array_get(reasons, 0), "text"));
     if (n == 1 || !text)
         return text;
@@ -487,39 +496,31 @@ static const char *summary_of(const cluster_health *v, const json_t *reasons)
                         n == 2 ? "problem needs" : "problems need");
 }
 
-/* Within a level, the outcomes come first, and then what may cause them. */
 static json_t *co_fn judge(admin_request *q, bool only_own, bool is_stored)
 {
-    const ring *r = request_ring(q);
-    const schema *s = request_schema(q);
-    cluster_health v = {q, r, {q, r, s, {json_array(), json_array()}, is_stored}, only_own};
-    v.symptoms = collect_symptoms(q, only_own);
-    check_outcomes(&v);
-    check_quorums(&v, s);
-    check_other_ring(&v);
-    for (size_t i = 0; i < ARRAY_LEN(checks); i++)
-        check_nodes(&v, &checks[i]);
-    causes_find(&v.findings, &v.symptoms);
-    ownership_check(&v.findings);
-    check_backups(&v);
-    if (q->admin->monitor->default_password.valid && !is_stored) /* known only while watched */
-        add_reason(&v, LEVEL_WARNING, "default_password",
-                   "The superuser cassandra has the default password",
-                   "Change it with ALTER ROLE, or create another superuser and drop this one.");
-    json_t *reasons = v.findings.reasons[LEVEL_CRITICAL];
-    json_array_extend(reasons, v.findings.reasons[LEVEL_WARNING]);
-    json_decref(v.findings.reasons[LEVEL_WARNING]);
+    const findings f = {.q = q,
+                        .ring = request_ring(q),
+                        .schema = request_schema(q),
+                        .symptoms = collect_symptoms(q, only_own),
+                        .only_own = only_own,
+                        .is_stored = is_stored,
+                        .reasons = {json_array(), json_array()}};
+    for (size_t i = 0; i < ARRAY_LEN(rules); i++)
+        rules[i](&f);
+    json_t *reasons = f.reasons[LEVEL_CRITICAL];
+    json_array_extend(reasons, f.reasons[LEVEL_WARNING]);
+    json_decref(f.reasons[LEVEL_WARNING]);
     const json_t *worst = json_object_get(json_array_get(reasons, 0), "level");
     return json_pack("{s:s, s:s?, s:o}", "level", worst ? json_string_value(worst) : "ok",
-                     "summary", summary_of(&v, reasons), "reasons", reasons);
+                     "summary", summary_of(&f, reasons), "reasons", reasons);
 }
 
-json_t *co_fn cluster_health_json(admin_request *q)
+json_t *co_fn verdict_json(admin_request *q)
 {
     return judge(q, false, false);
 }
 
-json_t *co_fn cluster_health_for_journal(admin_request *q, bool of_all)
+json_t *co_fn verdict_for_journal(admin_request *q, bool of_all)
 {
     return judge(q, !of_all, true);
 }

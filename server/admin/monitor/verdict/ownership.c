@@ -1,6 +1,6 @@
 /* ownership.c: finds data centers whose nodes own very different shares of a keyspace. */
 #include "server/admin/endpoints/handlers.h"
-#include "server/admin/monitor/findings.h"
+#include "server/admin/monitor/verdict/findings.h"
 
 /* The most that a node may own, relative to the mean. Random tokens often exceed the strict limit,
  * so it applies only to a node that holds enough data for the difference to matter. */

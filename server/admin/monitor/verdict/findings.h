@@ -10,12 +10,15 @@
 
 typedef enum level { LEVEL_WARNING, LEVEL_CRITICAL, LEVELS } level;
 
+/* The input and the output of every rule. */
 typedef struct findings {
     admin_request *q;
     const ring *ring;
     const schema *schema;
+    symptoms symptoms;       /* of the reports that count */
+    bool only_own;           /* the reports of other nodes do not count */
+    bool is_stored;          /* the reasons go into the journal, so they hide partition keys */
     json_t *reasons[LEVELS]; /* the arrays to which reasons are appended */
-    bool hides_keys;         /* hide keys from every caller, because the reasons are stored */
 } findings;
 
 typedef struct reason_words {
@@ -54,7 +57,8 @@ typedef struct imbalance {
 } imbalance;
 void findings_add_imbalance(const findings *f, const imbalance *x);
 
-/* causes.c: adds the causes that the nodes' symptoms show. */
-void causes_find(const findings *f, const symptoms *all);
-/* ownership.c: adds uneven ownership. */
+/* ---- rules of the table in verdict.c ---- */
+void outcomes_find(const findings *f);
+void outcomes_find_stalls(const findings *f);
+void causes_find(const findings *f);
 void co_fn ownership_check(const findings *f);

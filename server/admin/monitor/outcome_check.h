@@ -1,14 +1,14 @@
-/* outcomes.h: what goes wrong for clients, and what the cluster owes them.
+/* outcome_check.h: what goes wrong for clients, and what the cluster owes them.
  *
- * Each node reports its own outcomes as symptoms (outcome_check.c). The verdict puts those of all
- * nodes into words (outcomes.c), ahead of every other reason of the same level.
+ * Each node reports its own outcomes as symptoms, which verdict/outcomes.c puts into words.
  * docs/operate/management-port.md lists the thresholds.
  *
  * Thread: worker 0.
  */
 #pragma once
 #include "base/vec.h"
-#include "server/admin/monitor/findings.h"
+#include "server/admin/monitor/symptom.h"
+#include "server/admin/request/request.h"
 #include "server/observe/statement_stats.h"
 
 /* Work is stalled if nothing that measures its progress has changed for a while. */
@@ -38,7 +38,3 @@ void co_fn outcomes_check(outcome_watch *w, admin_request *q, const statement_li
 
 /* Whether the node that sent this SYMPTOM_OPERATION has waited too long for progress. */
 bool outcomes_is_idle(const symptom *s);
-void outcomes_find(const findings *f, const symptoms *all);
-/* Finds stalled work. It needs the symptoms of all nodes, because any of them can be the one that
- * makes progress. `streams` is true if some node is streaming. */
-void outcomes_find_stalls(const findings *f, const symptoms *all, bool streams);

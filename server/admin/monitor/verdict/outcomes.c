@@ -1,13 +1,13 @@
 /* outcomes.c: from the outcomes that the nodes report to the first reasons of the verdict. */
-#include "server/admin/monitor/outcomes.h"
-
 #include "base/unicode.h"
 #include "coordinator/holdings/record.h"
+#include "server/admin/monitor/monitor.h"
+#include "server/admin/monitor/verdict/findings.h"
 #include "server/membership/cluster.h"
 #include "server/membership/membership.h"
 
 enum { FAILURES_CRITICAL_PERCENT = 10 };
-enum { RING_CHANGE_IDLE_S = 30, OPERATION_IDLE_S = 60, HINTS_IDLE_S = 60 };
+enum { HINTS_IDLE_S = 60 };
 enum { FINDINGS_MAX = 5 }; /* of one kind */
 
 /* The symptoms that make one finding. */
@@ -231,9 +231,9 @@ static group gather_group(const findings *f, const symptoms *all, unsigned first
     return g;
 }
 
-static void find_kind(const findings *f, const symptoms *all, symptom_kind kind,
-                      void (*put_group)(const group *g))
+static void find_kind(const findings *f, symptom_kind kind, void (*put_group)(const group *g))
 {
+    const symptoms *all = &f->symptoms;
     bool *used = arena_array(&f->q->arena, bool, all->n + 1);
     for (unsigned i = 0, n = 0; i < all->n && n < FINDINGS_MAX; i++) {
         if (all->at[i].kind != kind || used[i] || !is_reported(f, &all->at[i]))
@@ -307,28 +307,22 @@ static void find_waiting_replication(const findings *f)
     }
 }
 
-void outcomes_find(const findings *f, const symptoms *all)
+void outcomes_find(const findings *f)
 {
-    find_kind(f, all, SYMPTOM_FAILURES, put_failures);
-    find_kind(f, all, SYMPTOM_CORRUPT, put_corrupt);
-    find_kind(f, all, SYMPTOM_LACKING, put_lacking);
+    find_kind(f, SYMPTOM_FAILURES, put_failures);
+    find_kind(f, SYMPTOM_CORRUPT, put_corrupt);
+    find_kind(f, SYMPTOM_LACKING, put_lacking);
     find_unstreamed(f);
     find_owed(f);
-    find_kind(f, all, SYMPTOM_UNSHARED, put_unshared);
-    find_kind(f, all, SYMPTOM_CORRUPT_SOURCE, put_corrupt_source);
+    find_kind(f, SYMPTOM_UNSHARED, put_unshared);
+    find_kind(f, SYMPTOM_CORRUPT_SOURCE, put_corrupt_source);
     find_waiting_replication(f);
-    find_kind(f, all, SYMPTOM_HINTS, put_hints);
-    find_kind(f, all, SYMPTOM_BATCHES, put_batches);
-    find_kind(f, all, SYMPTOM_BUILD, put_build);
+    find_kind(f, SYMPTOM_HINTS, put_hints);
+    find_kind(f, SYMPTOM_BATCHES, put_batches);
+    find_kind(f, SYMPTOM_BUILD, put_build);
 }
 
 /* ---- operations ---- */
-
-bool outcomes_is_idle(const symptom *s)
-{
-    return s->operation.idle_s >=
-           (s->operation.is_ring_change ? RING_CHANGE_IDLE_S : OPERATION_IDLE_S);
-}
 
 /* leader: the symptom of the node that leads the operation; NULL: it has sent none. */
 static void put_stalled(const findings *f, const symptom *s, const symptom *leader)
@@ -352,8 +346,21 @@ static void put_stalled(const findings *f, const symptom *s, const symptom *lead
         json_object_set_new(reason, "nodes", json_pack("[s]", leader->node));
 }
 
-void outcomes_find_stalls(const findings *f, const symptoms *all, bool streams)
+static bool is_any_node_streaming(const findings *f)
 {
+    for (const endpoint *e = f->ring->endpoints; e < f->ring->endpoints + f->ring->n_endpoints; e++)
+        if (json_is_object(json_object_get(reports_get(f->q->admin->monitor, e), "streams")))
+            return true;
+    return false;
+}
+
+/* This needs the symptoms of all nodes, because any of them can be the one that makes progress. */
+void outcomes_find_stalls(const findings *f)
+{
+    if (f->only_own)
+        return;
+    const symptoms *all = &f->symptoms;
+    const bool streams = is_any_node_streaming(f);
     bool *used = arena_array(&f->q->arena, bool, all->n + 1);
     for (unsigned i = 0, n = 0; i < all->n && n < FINDINGS_MAX; i++) {
         const symptom *least = &all->at[i], *leader = NULL;
