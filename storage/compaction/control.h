@@ -88,5 +88,6 @@ typedef struct garbage_sums {
     uint64_t collectable; /* in files that nothing else holds, and whose rewrite fits the disk */
 } garbage_sums;
 garbage_sums storage_garbage_bytes(storage *s);
-/* Replaces the table's list of dropped columns. Their cells count as garbage. */
+/* Replaces the table's list of dropped columns. Their cells count as garbage. It also discards the
+ * estimates, which depend on options such as gc_grace_seconds. */
 void storage_set_drops(storage *s, const uuid *table, const column_drop *drops, unsigned n);

@@ -115,7 +115,7 @@ bool garbage_is_stale(const storage *s, const storage_table *t, sstable *x)
     const int64_t age_s = env_now_us(s->env) / 1000000 - sstable_get_stats(x)->created_s;
     const int64_t valid_s = MIN(MAX(age_s / EXPIRY_OF_AGE, EXPIRY_LEAST_S), EXPIRY_MOST_S);
     return !g->is_known || g->files != t->version->files ||
-           (can_die(x) && env_mono_us(s->env) - g->estimated_us > valid_s * 1000000);
+           (g->grows_with_time && env_mono_us(s->env) - g->estimated_us > valid_s * 1000000);
 }
 
 void co_fn garbage_estimate(storage *s, storage_table *t, sstable *x)
@@ -133,6 +133,7 @@ void co_fn garbage_estimate(storage *s, storage_table *t, sstable *x)
             job.share = 0;
     }
     g->share = job.share;
+    g->grows_with_time = can_die(x) || job.rewrite.has_ruled_cells;
     g->is_known = true;
     file_list_release(s, shadows.p, shadows.n);
     vec_done(&shadows);

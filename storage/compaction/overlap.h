@@ -13,7 +13,8 @@
 typedef struct overlap {
     bool unknown; /* see overlap_is_unknown */
     table_version *version;
-    vec(sstable *) others; /* of the version: not inputs, and might hold something older */
+    vec(sstable *) others; /* of the version: not inputs, and might share partitions with them */
+    int64_t newest;        /* timestamp of the inputs */
     sstable_iter **iters;  /* one for each of the others, made when a row is first looked up */
 } overlap;
 
@@ -36,3 +37,6 @@ void overlap_done(overlap *o);
  * is nothing. Unless row_key is null, it reads the other files, and only those with that row count.
  */
 int64_t overlap_min_timestamp(overlap *o, bytes partition_prefix, bytes row_key);
+/* Merges into *marker the markers that the row has elsewhere. key: the row's, which begins with the
+ * prefix. Returns false if some of them cannot be known. */
+bool overlap_merge_markers(overlap *o, bytes partition_prefix, bytes key, liveness *marker);

@@ -128,7 +128,7 @@ void storage_set_drops(storage *s, const uuid *table, const column_drop *drops, 
     t->drops.n = 0;
     for (unsigned i = 0; i < n; i++)
         vec_push(&t->drops, drops[i]);
-    for (unsigned i = 0; n && i < t->version->n_sstables; i++)
+    for (unsigned i = 0; i < t->version->n_sstables; i++)
         sstable_garbage(t->version->sstables[i])->is_known = false;
     if (n && space_has_given_up(s))
         space_try_again(s);

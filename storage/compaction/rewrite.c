@@ -169,6 +169,71 @@ static void note_purges(rewrite *w, const row *x, int64_t before)
     }
 }
 
+/* ---- rows of views ----
+ * The newest marker decides whether the cells are seen (TTL_RULES), in whichever files they lie. */
+
+static bool is_past_grace(const rewrite *w, liveness marker)
+{
+    return liveness_rules(marker) && !liveness_is_live(marker, w->now_s) &&
+           marker.expiry_s < gc_before_s(w);
+}
+
+/* Whether a merge of all files would purge the row that has this marker in one of them. */
+static bool stays_hidden(rewrite *w, bytes key, liveness marker)
+{
+    return is_past_grace(w, marker) &&
+           overlap_merge_markers(w->outside, buf_view(&w->prefix), key, &marker) &&
+           is_past_grace(w, marker);
+}
+
+static bool has_cell_after(const row *x, int64_t timestamp)
+{
+    for (uint32_t i = 0; i < x->n_cells; i++)
+        if (x->cells[i].timestamp > timestamp)
+            return true;
+    return false;
+}
+
+/* The purge of a marker takes all cells along, but a newer marker elsewhere may show them. */
+static bool purge_loses_cells(rewrite *w, bytes key, const row *x)
+{
+    if (!is_past_grace(w, x->live))
+        return false;
+    bool outlives = has_cell_after(x, x->live.timestamp);
+    for (const cell *c = x->cells; c < x->cells + x->n_cells; c++)
+        outlives |= !c->flags || c->local_s >= gc_before_s(w);
+    return outlives && !stays_hidden(w, key, x->live);
+}
+
+/* Tombstones and expiring cells stay, because they may cover cells of other files. */
+static void remove_hidden_cells(row *x)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < x->n_cells; i++)
+        if (x->cells[i].flags)
+            x->cells[kept++] = x->cells[i];
+    x->n_cells = kept;
+}
+
+/* An overwritten marker stays beside newer cells. Its timestamp keeps the marker that hides them
+ * from being purged. */
+static int apply_shadows(rewrite *w, sstable_entry e, row *x, bool *changed, err_info *err)
+{
+    const liveness own = x->live;
+    const int r = shadow_apply(&w->shadow, e, x, changed, err);
+    if (r < 0 || !x->n_cells)
+        return r;
+    w->has_ruled_cells |= liveness_rules(w->shadow.marker);
+    if (liveness_rules(w->shadow.marker) &&
+        stays_hidden(w, e.key, liveness_merge(own, w->shadow.marker))) {
+        remove_hidden_cells(x);
+        *changed = w->has_purged = true;
+    }
+    if (has_cell_after(x, own.timestamp))
+        x->live = own;
+    return 0;
+}
+
 /* ---- a partition's prelude ---- */
 
 static int emit_deletion(rewrite *w, err_info *err)
@@ -239,12 +304,14 @@ static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
         row_apply_deletion(&x, d);
     bool dies = row_can_die(&x), changed = dies || !deletion_is_none(d);
     if (w->plan.n_shadows)
-        r = shadow_apply(&w->shadow, (sstable_entry){key, n, value}, &x, &changed, err);
+        r = apply_shadows(w, (sstable_entry){key, n, value}, &x, &changed, err);
     if (r < 0)
         return r;
     if (dies) {
         bool droppable = row_has_droppable(&x, w->now_s, gc_before_s(w));
-        const int64_t before = droppable ? purge_row_before(w, key) : INT64_MIN;
+        int64_t before = droppable ? purge_row_before(w, key) : INT64_MIN;
+        if (before > x.live.timestamp && purge_loses_cells(w, key, &x))
+            before = x.live.timestamp;
         w->has_purged |= droppable;
         if (droppable)
             note_purges(w, &x, before);

@@ -80,8 +80,9 @@ typedef struct rewrite {
     buf key, value;
     vec(sstable *) outputs;
     sstable *failed;
-    bool has_purged;    /* a tombstone or an expired value, perhaps */
-    uint64_t dry_bytes; /* that it would have written */
+    bool has_purged;      /* a tombstone or an expired value, perhaps */
+    bool has_ruled_cells; /* that a marker in one of the shadows hides, or will hide */
+    uint64_t dry_bytes;   /* that it would have written */
     /* figures; read by other threads */
     tally done_bytes; /* of the inputs' keys and values */
     uint64_t total_bytes, partitions;

@@ -116,6 +116,7 @@ int shadow_apply(shadow *h, sstable_entry e, row *x, bool *ret_changed, err_info
     bytes prefix, rest;
     uint8_t part = entry_part(h->scan.partitioner, key, &prefix, &rest);
     deletion d = h->deletion;
+    h->marker = LIVENESS_NONE;
     if (part == PART_ROW && h->n_ranges)
         d = deletion_max(d, ranges_at(h->ranges, h->n_ranges, rest));
     *ret_changed |= shadow_apply_deletion(x, d);
@@ -126,6 +127,7 @@ int shadow_apply(shadow *h, sstable_entry e, row *x, bool *ret_changed, err_info
     arena_reset(&h->room);
     if (row_decode(h->scan.value, &h->room, &other, NULL) < 0)
         return shadow_malformed(h, err);
+    h->marker = other.live;
     *ret_changed |= shadow_apply_deletion(x, other.deletion);
     if (h->cells)
         *ret_changed |= row_drop_overwritten(x, &other);

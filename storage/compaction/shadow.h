@@ -15,6 +15,7 @@ typedef struct shadow {
     bool cells; /* also cells that others have newer, and rows that add nothing to theirs */
     bool started;
     buf merged;
+    liveness marker; /* that the others have for the last row of shadow_apply */
     deletion deletion;
     range_tombstone *ranges;
     uint32_t n_ranges;

@@ -146,6 +146,7 @@ bool sstable_is_used(const sstable *t, sstable_use use);
 /* What worker 0 remembers for compaction/garbage.h. */
 typedef struct garbage_notes {
     bool is_known, is_linked;
+    bool grows_with_time; /* the share, even if no file changes */
     double share;
     uint64_t files; /* of the table's version at the estimate */
     int64_t estimated_us, links_valid_until_us;
