@@ -11,6 +11,9 @@
 #include "storage/core/failure.h"
 #include "storage/files/publish.h"
 #include "storage/snapshot/snapshot.h"
+#include "storage/sstable/compressor.h"
+
+enum { GROWTH_OF_INPUTS = 32, GROWTH_OF_FILE_BYTES = 4096 };
 
 bool compaction_is_busy(const sstable *x)
 {
@@ -115,6 +118,40 @@ static uint64_t co_fn bytes_to_keep(const compaction_plan *p, sstable *x)
     return MIN(sum, sstable_size(x));
 }
 
+/* A rewrite that must free space cannot afford a weaker compression than its input has. */
+static void keep_compression(compaction *c)
+{
+    const compaction_plan *p = c->plan;
+    const compression_kind old = sstable_get_stats(p->inputs[0])->compression;
+    compression_params *now = &c->rewrite.options.compression;
+    const bool is_weaker = compression_is_dense(old)
+                               ? !compression_is_dense(now->kind)
+                               : old != COMPRESSION_NONE && now->kind == COMPRESSION_NONE;
+    if (is_weaker && (p->kind == COMPACTION_GARBAGE || p->kind == COMPACTION_CLEANUP) &&
+        space_slack_share(c->work.storage) < SPACE_TIGHT) {
+        *now = compression_params_default;
+        now->kind = compression_is_dense(old) ? old : now->kind;
+    }
+}
+
+/* A compaction only borrows the reserve. Its outputs may exceed its inputs by more than their
+ * headers if the table's options have changed. */
+static int check_growth(const compaction *c, err_info *err)
+{
+    const storage *s = c->work.storage;
+    const rewrite *w = &c->rewrite;
+    const uint64_t in = sstables_size(c->plan->inputs, c->plan->n_inputs);
+    const uint64_t out = sstables_size(w->outputs.p, w->outputs.n);
+    const uint64_t reserve = space_get(s)->reserve;
+    if (out <= in + in / GROWTH_OF_INPUTS + w->outputs.n * GROWTH_OF_FILE_BYTES || in >= reserve ||
+        file_work_room(s) >= reserve - in)
+        return 0;
+    return err_set(err, ERR_NO_SPACE,
+                   "the SSTables of %s would grow from %" PRIu64 " to %" PRIu64
+                   " bytes, into the reserve of %s. Free space, or restore the table's compression",
+                   w->directory, in, out, s->o.data_dir);
+}
+
 static int co_fn write_outputs(compaction *c, err_info *err)
 {
     const compaction_plan *p = c->plan;
@@ -130,11 +167,12 @@ static int co_fn write_outputs(compaction *c, err_info *err)
     if (freed < bytes / 2 && !is_manual && p->kind != COMPACTION_CLEANUP &&
         space_slack_share(c->work.storage) < SPACE_TIGHT)
         return err_set(err, ERR_CANCELLED, "a snapshot holds the SSTables, and space is tight");
+    keep_compression(c);
     int r = file_work_reserve(&c->work, bytes, freed >= bytes, err);
     if (r == 0)
         r = file_work_run(&c->work, compaction_step, c, err);
     must(r < 0 || (w->started && !w->open && !w->out.writer)); /* all input was rewritten */
-    return r;
+    return r < 0 ? r : check_growth(c, err);
 }
 
 static int compaction_rewrite(compaction *c, err_info *err)

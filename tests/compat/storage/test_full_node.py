@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import os
 import re
+import subprocess
 import time
 
 import pytest
@@ -307,3 +308,19 @@ def test_graphs_that_lag_stay_out_of_the_reserve():
         eventually(lambda: 'pending tasks: 0' in nodetool(load.node, 'compactionstats'))
         for k in range(500):
             load.session.execute(f'DELETE FROM t WHERE k = {k}')
+
+
+def test_weaker_compression_stays_out_of_the_reserve():
+    with full_node(32) as load:
+        load.create('a')
+        load.create('b')
+        insert = load.prepared('INSERT INTO b (k, c, v) VALUES (?, 0, ?)')
+        assert all(ok for ok, _ in load.run((insert, (k, load.random.randbytes(16000) * 3)) for k in range(1500)))
+        load.fill_up('a')
+        load.session.execute("ALTER TABLE b WITH compression = {'enabled': false}")
+        with pytest.raises(subprocess.CalledProcessError):
+            nodetool(load.node, 'upgradesstables', '-a', 'full_node', 'b')
+        assert load.node.used() < 0.97
+        assert all(ok for ok, _ in load.run((f'DELETE FROM b WHERE k = {k}', ()) for k in range(500)))
+        eventually(lambda: load.node.used() < 0.88, lambda: evidence(load.node))
+        load.await_space('a')
