@@ -8,6 +8,7 @@ enum {
     SHARDS_OF_FREE = 64,
     SHARDS_OF_FREE_WITH_GRAPHS = 8,
     LEVEL_FILES_OF_DISK = 128,
+    LEVEL_FILES_IN_FLUSH = 4, /* a larger SSTable would enlarge the reserve */
     COUNT_MAX = 1 << 16,
     TIGHT_MIN_BYTES = 256 << 10,
     ROOMY_MIN_BYTES = 8 << 20,
@@ -56,7 +57,7 @@ shard_rule shards_choose_rule(const storage *s, const storage_table *t, run_esti
     uint64_t least = MIN(MAX(run.disk.data / SHARDS_OF_DATA, TIGHT_MIN_BYTES), MAX_BYTES);
     uint64_t of_disk = run.disk.data / LEVEL_FILES_OF_DISK + run.disk.free / LEVEL_FILES_OF_DISK;
     if (p->strategy == STRATEGY_LEVELED)
-        return run.is_flush ? SHARDS_NONE : (shard_rule){1, MAX(least, of_disk)};
+        return (shard_rule){1, MAX(least, of_disk) * (run.is_flush ? LEVEL_FILES_IN_FLUSH : 1)};
     shard_rule rule = {shards_count_unified(&p->shards, run.bytes), s->o.shard_bytes};
     if (rule.max_bytes)
         return rule;

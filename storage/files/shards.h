@@ -21,7 +21,6 @@ typedef struct shard_rule {
     unsigned count;     /* the token space is first divided into so many equal ranges */
     uint64_t max_bytes; /* a range with more is halved */
 } shard_rule;
-#define SHARDS_NONE ((shard_rule){1, UINT64_MAX})
 
 /* A run that is about to be written. */
 typedef struct run_estimate {

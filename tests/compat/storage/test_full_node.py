@@ -324,3 +324,12 @@ def test_weaker_compression_stays_out_of_the_reserve():
         assert all(ok for ok, _ in load.run((f'DELETE FROM b WHERE k = {k}', ()) for k in range(500)))
         eventually(lambda: load.node.used() < 0.88, lambda: evidence(load.node))
         load.await_space('a')
+
+
+def test_flushes_of_a_leveled_table_fit_the_reserve():
+    """A large SSTable would enlarge the reserve, and the node would refuse writes early."""
+    with full_node(100) as load:
+        load.create('a', 'leveled')
+        nodetool(load.node, 'disableautocompaction')
+        insert = load.prepared('INSERT INTO a (k, c, v) VALUES (?, 0, ?)')
+        assert all(ok for ok, _ in load.run((insert, (k, load.random.randbytes(32 << 10))) for k in range(87 * 32)))
