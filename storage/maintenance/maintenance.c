@@ -369,7 +369,10 @@ static int co_fn scrub_file(storage *s, storage_table *t, scrub *x, storage_scru
                    .done_bytes = &x->done_bytes,
                    .total_bytes = sstable_get_stats(x->file)->data_bytes};
     file_work_begin(s, &w);
-    int r = file_work_run(&w, step_of_scrub, x, err);
+    int r = garbage_is_pinned(s, x->file) ? file_work_reserve(&w, sstable_size(x->file), false, err)
+                                          : 0;
+    if (r == 0)
+        r = file_work_run(&w, step_of_scrub, x, err);
     if (r == ERR_CORRUPT && !x->it && !x->strict)
         r = env_offload_job(s->env, POOL_IO, keep_unreadable, x, err);
     bool tried = r == 0; /* when publishing fails the outputs may be part of the table */

@@ -333,3 +333,13 @@ def test_flushes_of_a_leveled_table_fit_the_reserve():
         nodetool(load.node, 'disableautocompaction')
         insert = load.prepared('INSERT INTO a (k, c, v) VALUES (?, 0, ?)')
         assert all(ok for ok, _ in load.run((insert, (k, load.random.randbytes(32 << 10))) for k in range(87 * 32)))
+
+
+def test_a_scrub_with_a_snapshot_stays_out_of_the_reserve():
+    with full_node(32) as load:
+        load.create('a')
+        load.fill_up('a')
+        with pytest.raises(subprocess.CalledProcessError):
+            nodetool(load.node, 'scrub', 'full_node')
+        assert load.node.used() < 0.97
+        delete(load)
