@@ -22,7 +22,9 @@ class CrampedNode(Node):
         shutil.copytree(pathlib.Path(self.dir, 'conf'), self.disk / 'conf')
 
     def command(self):
-        return ['nsenter', '-t', str(self.holder.pid), '-U', '-m', '--preserve-credentials', *super().command()]
+        """nsenter changes to the root directory, where the node would otherwise store its hints."""
+        return ['nsenter', '-t', str(self.holder.pid), '-U', '-m', '--preserve-credentials', *super().command(),
+                f'-Dcassandra.storagedir={self.dir}']
 
     def fill(self):
         with pytest.raises(OSError) as full, open(self.disk / 'filler', 'ab', buffering=0) as filler:
