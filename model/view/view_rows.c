@@ -230,8 +230,10 @@ static int32_t seconds(int64_t timestamp_us)
 }
 
 /* The marker hides every earlier write of the value, also those that only other replicas have seen,
- * and it wins a tie. The value may come back with the timestamp of what took its place. Without the
- * row's deletion, which would cover the marker, though some cells may be newer. */
+ * and it wins a tie. The value may come back with the timestamp of what took its place.
+ *
+ * The deletion of a row also frees the view's cells. It ends just before the marker, which must
+ * remain to hide the cells that are newer than the deletion. */
 static void hide(const source_row *x, const view_place *at, const cell *was, const row *after)
 {
     const cell *now = row_find(after, x->other->id);
@@ -239,6 +241,10 @@ static void hide(const source_row *x, const view_place *at, const cell *was, con
     int64_t until = since > was->timestamp ? since - 1 : was->timestamp;
     row *r = arena_new(x->a, row);
     *r = (row){.live = {until, TTL_RULES, seconds(since)}, .deletion = DELETION_NONE};
+    if (!now && since >= until && until > NO_TIMESTAMP + 1) {
+        r->deletion = after->deletion;
+        r->deletion.timestamp = until - 1;
+    }
     add_row(x, at, r);
 }
 

@@ -7,7 +7,7 @@
  *                alive.
  *   one other    The row is there while the column has this value: its marker has the timestamp and
  *                the expiry of that cell. When the value goes, a marker hides the row (row.h).
- *                Its cells stay, for the value may come back.
+ *                Its cells stay unless the row was deleted, because the value may come back.
  *
  * Replicas may receive changes in any order: what they derive merges to the same rows. Only a cell
  * whose column was deleted while its row was hidden can come back, once the table has forgotten

@@ -1,4 +1,6 @@
 """The marker of a view's row decides whether its cells are seen, and may lie in another SSTable than they do."""
+import random
+import re
 import time
 
 import pytest
@@ -62,3 +64,16 @@ def test_hidden_cells_are_garbage_after_the_grace_period(view):
     view.flush()
     assert not view.collect('CELL')
     assert 'SSTable count: 0' in nodetool(view.node, 'tablestats', 'ks.mv')
+
+
+@pytest.mark.parametrize('granularity', ['ROW', 'CELL'])
+def test_a_deletion_frees_the_cells_within_the_grace_period(view, granularity):
+    view.run('ALTER MATERIALIZED VIEW mv WITH gc_grace_seconds = 864000')
+    view.update(f'SET g = 1, v = 0x{random.Random(1).randbytes(100_000).hex()}')
+    view.flush()
+    view.run('DELETE FROM t WHERE k = 1')
+    view.flush()
+    assert not view.collect(granularity)
+    assert int(re.search(r'Space used \(live\): (\d+)', nodetool(view.node, 'tablestats', 'ks.mv'))[1]) < 10_000
+    view.update('SET g = 1')
+    assert view.collect(granularity) == [(1, None)]
