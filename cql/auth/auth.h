@@ -193,6 +193,8 @@ typedef struct grants {
 } grants;
 /* Reads the grants of a role, or of all roles if `role` is NULL. */
 int co_fn grants_read(cql *q, const request *rq, const char *role, grants *ret);
+/* The permissions in a value of role_permissions.permissions, which may be null. */
+unsigned grant_mask_of(bytes set, arena *a);
 /* Both set *ret_had to the permissions in g->mask that the role had before. */
 int co_fn grant_add(cql *q, const request *rq, const grant *g, unsigned *ret_had);
 int co_fn grant_take(cql *q, const request *rq, const grant *g, unsigned *ret_had);

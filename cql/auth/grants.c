@@ -12,7 +12,7 @@ static bytes set_of(unsigned mask, arena *a)
     return elements_build(a, type_set(a, type_native(TYPE_TEXT), false), names, n);
 }
 
-static unsigned mask_of(bytes set, arena *a)
+unsigned grant_mask_of(bytes set, arena *a)
 {
     elements it;
     bytes name;
@@ -36,7 +36,7 @@ int co_fn grants_read(cql *q, const request *rq, const char *role, grants *ret)
     *ret = (grants){0, arena_array(rq->arena, grant, all.n_rows)};
     for (const bytes *row = all.values; ret->n < all.n_rows; row += all.n_columns)
         ret->at[ret->n++] = (grant){arena_str(rq->arena, row[0]), arena_str(rq->arena, row[1]),
-                                    mask_of(row[2], rq->arena)};
+                                    grant_mask_of(row[2], rq->arena)};
     return 0;
 }
 
@@ -48,7 +48,7 @@ static int co_fn mask_before(cql *q, const request *rq, const grant *g, unsigned
                        "SELECT permissions FROM system_auth.role_permissions WHERE role = ? AND "
                        "resource = ?",
                        VALUES(key), &found);
-    *ret = r == 0 && found.n_rows ? mask_of(found.values[0], rq->arena) : 0;
+    *ret = r == 0 && found.n_rows ? grant_mask_of(found.values[0], rq->arena) : 0;
     return r;
 }
 

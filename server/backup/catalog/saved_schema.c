@@ -57,9 +57,11 @@ static partition settle(const history *h, arena *a)
 read_result *saved_schema_merge(const table *t, const mutations *rows, arena *a)
 {
     map by_key = {.arena = a};
+    bool is_schema = !strcmp(t->keyspace, "system_schema");
     for (const mutation *m = rows->p; m < rows->p + rows->n; m++) {
         bool is_auth = bytes_eq_str(m->key, "system_auth") && !strcmp(t->name, "keyspaces");
-        if (!uuid_eq(m->table, t->id) || (keyspace_is_system(arena_str(a, m->key)) && !is_auth))
+        if (!uuid_eq(m->table, t->id) ||
+            (is_schema && keyspace_is_system(arena_str(a, m->key)) && !is_auth))
             continue;
         history *h = map_get(&by_key, m->key);
         if (!h)

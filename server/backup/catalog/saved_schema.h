@@ -15,7 +15,7 @@ void saved_schema_encode(bytes dump, bytes roles, buf *out);
 /* The result points into `encoded`. Returns false if the input is malformed. */
 bool saved_schema_decode(bytes encoded, arena *a, saved_schema *ret);
 int saved_schema_read(backup_task *t, const backup_id *id, saved_schema *ret);
-/* What a read of one table of system_schema would give after the mutations. */
+/* What a read of one table of system_schema or system_auth would give after the mutations. */
 read_result *saved_schema_merge(const table *t, const mutations *rows, arena *a);
 /* Merges the rows into definitions. fixed: any schema, for its system_schema. */
 int saved_schema_build(const schema *fixed, const mutations *rows, arena *a, schema **ret,

@@ -1,7 +1,8 @@
 #include "server/backup/jobs/roles.h"
 
 #include "cql/auth/auth.h"
-#include "server/backup/catalog/records.h"
+#include "model/row/spelling.h"
+#include "server/backup/catalog/saved_schema.h"
 
 /* Their order is part of the format. */
 enum { CIDR_GROUPS, GRANTS, RESOURCES, MEMBERS, DATACENTERS, NETWORKS, IDENTITIES, ROLES };
@@ -43,6 +44,14 @@ static const char *list_columns(const table *x, arena *a)
     return list;
 }
 
+static void put_rows(const table *x, const bytes *values, size_t n_rows, buf *out)
+{
+    buf_vint(out, x->n_columns);
+    buf_vint(out, n_rows);
+    for (size_t i = 0; i < n_rows * x->n_columns; i++)
+        buf_nullable(out, values[i]);
+}
+
 int co_fn roles_save(backup_task *t, buf *out)
 {
     for (size_t i = 0; i < ARRAY_LEN(auth_tables); i++) {
@@ -54,10 +63,7 @@ int co_fn roles_save(backup_task *t, buf *out)
                     &all);
         if (r < 0)
             return r;
-        buf_vint(out, x->n_columns);
-        buf_vint(out, all.n_rows);
-        for (size_t k = 0; k < all.n_rows * x->n_columns; k++)
-            buf_nullable(out, all.values[k]);
+        put_rows(x, all.values, all.n_rows, out);
     }
     return 0;
 }
@@ -148,15 +154,6 @@ static void add_role(role_set *all, const bytes *row, arena *a)
         add_fact(all, (role_fact){FACT_MEMBERSHIP, r->name, held[i], IN_ROLES}, a);
 }
 
-static unsigned permissions_of(bytes set, arena *a)
-{
-    unsigned n, mask = 0;
-    const char **names = auth_texts_of(set, a, &n);
-    for (unsigned i = 0; i < n; i++)
-        mask |= permission_named(bytes_str(names[i]));
-    return mask;
-}
-
 /* The columns are the key, and then the others by name. */
 static void add_row(role_set *all, size_t kind, const table *x, const bytes *row, arena *a)
 {
@@ -168,7 +165,7 @@ static void add_row(role_set *all, size_t kind, const table *x, const bytes *row
     if (kind == ROLES)
         add_role(all, row, a);
     else if (kind == GRANTS)
-        add_fact(all, (role_fact){FACT_PERMISSIONS, key, second, permissions_of(row[2], a)}, a);
+        add_fact(all, (role_fact){FACT_PERMISSIONS, key, second, grant_mask_of(row[2], a)}, a);
     else if (kind == MEMBERS)
         add_fact(all, (role_fact){FACT_MEMBERSHIP, second, key, IN_ROLE_MEMBERS}, a);
     else if (kind == IDENTITIES)
@@ -228,4 +225,82 @@ int co_fn roles_read_current(backup_task *t, role_set *ret)
     for (size_t i = 0; i < times.n_rows; i++)
         note_times(ret, times.values + i * times.n_columns);
     return 0;
+}
+
+/* ---- applying logged changes ---- */
+
+/* Each element of a set gets its own row, because the builder rejects a repeated one. */
+static void build_row(row_builder *b, const bytes *values)
+{
+    const table *x = b->table;
+    row_builder_row(b, values + 1);
+    for (unsigned i = 1 + x->n_clustering; i < x->n_columns; i++) {
+        const column *c = &x->columns[i];
+        elements it;
+        if (!type_is_multicell(c->type))
+            row_builder_set_column(b, c, values[i]);
+        else if (values[i].p && elements_open(c->type, values[i], &it, NULL) == 0)
+            for (bytes element; elements_next(&it, &element);) {
+                row_builder_row(b, values + 1);
+                row_builder_add(b, c->name, element, BYTES_EMPTY);
+            }
+    }
+}
+
+static bytes live_value(const row *r, const column *c, int64_t now_s, arena *a)
+{
+    bytes *items = arena_array(a, bytes, r->n_cells + 1);
+    size_t n = 0;
+    for (const cell *x = r->cells, *end = x + r->n_cells; x < end; x++) {
+        if (x->column != c->id || !cell_is_live(x, now_s))
+            continue;
+        if (!type_is_multicell(c->type))
+            return x->value;
+        items[n++] = element_key(c->type, x, end, a);
+    }
+    return n ? elements_build(a, c->type, items, n) : BYTES_NULL;
+}
+
+static saved_rows live_rows(const table *x, read_result *all, deletion older, int64_t now_s,
+                            arena *a)
+{
+    saved_rows rows = {0};
+    for (size_t i = 0; i < all->n_partitions; i++)
+        for (size_t k = 0; k < all->partitions[i].n_rows; k++) {
+            row *r = all->partitions[i].rows[k];
+            row_apply_deletion(r, older);
+            if (!row_is_live(r, now_s))
+                continue;
+            rows.values = arena_grow(a, rows.values, rows.n, x->n_columns * sizeof(bytes));
+            bytes *values = rows.values + (size_t)rows.n++ * x->n_columns;
+            values[0] = all->partitions[i].key;
+            clustering_decode(&x->clustering, r->clustering, a, values + 1);
+            for (unsigned c = 1 + x->n_clustering; c < x->n_columns; c++)
+                values[c] = live_value(r, &x->columns[c], now_s, a);
+        }
+    return rows;
+}
+
+bytes roles_apply(backup_task *t, bytes saved, int64_t saved_us, const mutations *changes,
+                  int64_t now_s)
+{
+    arena *a = &t->arena;
+    reader in = reader_of(saved);
+    mutations all = {0};
+    buf out = {0};
+    for (unsigned i = 0; i < changes->n; i++)
+        *mutations_add(&all, a) = changes->p[i];
+    for (size_t i = 0; i < ARRAY_LEN(auth_tables); i++) {
+        const table *x = table_of(t, i);
+        saved_rows rows = read_rows(&in, x, a);
+        for (size_t k = 0; k < rows.n; k++) {
+            const bytes *values = rows.values + k * x->n_columns;
+            row_builder b;
+            row_builder_init(&b, x, a, mutations_add(&all, a), values, saved_us);
+            build_row(&b, values);
+        }
+        rows = live_rows(x, saved_schema_merge(x, &all, a), (deletion){saved_us - 1}, now_s, a);
+        put_rows(x, rows.values, rows.n, &out);
+    }
+    return buf_finish(&out, a);
 }

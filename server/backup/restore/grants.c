@@ -56,14 +56,14 @@ static bool is_own_backup(const restore_plan *p)
     return is_own;
 }
 
-/* Whether this cluster's role only has the name of the backup's: it is younger than the backup or
- * the backup is another cluster's, and no password shows that it was restored. */
+/* Whether this cluster's role only has the name of the backup's: it is younger than the saved roles
+ * or the backup is another cluster's, and no password shows that it was restored. */
 static bool is_namesake(const planner *p, const char *name)
 {
     const saved_role *saved = role_set_role(&p->saved, name),
                      *here = role_set_role(&p->current, name);
     return !saved || !here ||
-           ((here->created_us / 1000 > p->plan->manifest.frozen_ms || !is_own_backup(p->plan)) &&
+           ((here->created_us / 1000 > p->plan->roles_ms || !is_own_backup(p->plan)) &&
             (!*here->hash || strcmp(here->hash, saved->hash) != 0));
 }
 
@@ -146,8 +146,8 @@ static unsigned lacking(const role_set *other, const role_fact *f)
 
 /* ---- the right to read a table of the backup ---- */
 
-/* What the requester's roles had on the table when the backup was taken. That says nothing about
- * the rows of a later point in time. */
+/* What the requester's roles had on the table when the backup was taken. They do not count for a
+ * point in time, which the requester could set to a moment before a REVOKE. */
 static unsigned saved_rights(const planner *p, const request *rq, const resource *on)
 {
     const resource_chain chain = resource_chain_of(on, p->arena);
@@ -252,11 +252,11 @@ int grants_check_creator(planner *p, const table *source)
 /* A keyspace has no id, so the time of its definition or the id of a table must prove it. */
 static bool is_saved_keyspace(const planner *p, const keyspace *here)
 {
-    const keyspace *saved = schema_keyspace(p->plan->at_backup, here->name);
+    const keyspace *saved = schema_keyspace(p->plan->source, here->name);
     const table_list tables = keyspace_tables(p->before, here);
     bool is_saved = saved && saved->wanted_us == here->wanted_us;
     for (unsigned i = 0; i < tables.n && !is_saved; i++) {
-        const table *t = schema_table_by_id(p->plan->at_backup, &tables.p[i]->id);
+        const table *t = schema_table_by_id(p->plan->source, &tables.p[i]->id);
         is_saved = t && !strcmp(t->keyspace, here->name);
     }
     return is_saved;
@@ -265,7 +265,7 @@ static bool is_saved_keyspace(const planner *p, const keyspace *here)
 static bool becomes_saved_table(const planner *p, const table *here)
 {
     const restore_order *o = &p->plan->order;
-    const table *saved = schema_table(p->plan->at_backup, here->keyspace, here->name);
+    const table *saved = schema_table(p->plan->source, here->keyspace, here->name);
     const char *base = here->view ? here->view->base_name : here->name;
     for (const restore_target *x = o->targets; x < o->targets + o->n; x++)
         if (!strcmp(x->keyspace, here->keyspace) && !strcmp(x->name, base) &&
@@ -353,17 +353,21 @@ static bool resource_exists(const planner *p, const schema *after, const resourc
     return !strcmp(on->name, ALL_TABLES) || schema_table(after, on->keyspace, on->name);
 }
 
-/* Whether a DROP between the backup and the point in time has ended the grants on the resource. A
- * keyspace has no id, but its DROP deletes its partition of system_schema.keyspaces. */
-static bool was_dropped(const restore_plan *p, const resource *on)
+/* If the roles are older than the point in time, a DROP may have ended their grants on any resource
+ * that has not lasted since the backup. A keyspace has no id, but its DROP deletes its partition of
+ * system_schema.keyspaces. */
+static bool may_be_replaced(const restore_plan *p, const resource *on)
 {
-    const keyspace *ks = on->keyspace ? schema_keyspace(p->at_backup, on->keyspace) : NULL;
-    if (!ks || !p->job->order.at_ms)
+    if (!on->keyspace || p->roles_ms >= p->job->order.at_ms ||
+        ddl_check_writable(on->keyspace, NULL) < 0)
         return false;
-    const table *t =
-        on->root == ON_DATA && on->name ? schema_table(p->at_backup, ks->name, on->name) : NULL;
-    if (t)
-        return !schema_table_by_id(p->source, &t->id);
+    const keyspace *ks = schema_keyspace(p->at_backup, on->keyspace);
+    if (!ks)
+        return true;
+    if (on->root == ON_DATA && on->name && strcmp(on->name, ALL_TABLES) != 0) {
+        const table *t = schema_table(p->at_backup, ks->name, on->name);
+        return !t || !schema_table_by_id(p->source, &t->id);
+    }
     const table *keyspaces = schema_table(p->job->task.node->fixed, "system_schema", "keyspaces");
     for (const mutation *m = p->saved.rows.p; m < p->saved.rows.p + p->saved.rows.n; m++)
         if (uuid_eq(m->table, keyspaces->id) && bytes_eq_str(m->key, ks->name) &&
@@ -380,8 +384,8 @@ static const char *find_obstacle(const planner *p, const schema *after, const ro
         return "the role does not exist";
     if (will_be_namesake(p, f->role))
         return "this cluster has another role of that name";
-    if (was_dropped(p->plan, on))
-        return "the resource was dropped before the point in time";
+    if (may_be_replaced(p->plan, on))
+        return "the resource was dropped or created after the backup";
     if (!resource_exists(p, after, on))
         return "the resource does not exist";
     bool is_other = on->keyspace

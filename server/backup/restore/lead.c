@@ -107,11 +107,6 @@ static int co_fn prepare(restore_plan *p, restore_scripts *ret)
     if (!j->order.keyspace && !p->saved.roles.n && node_requires_login(j->task.node))
         job_say(j, "Warning: backup %s has no roles and permissions, so none are restored",
                 j->name);
-    else if (!j->order.keyspace && j->order.at_ms && node_requires_login(j->task.node))
-        job_say(j,
-                "Warning: the restored roles, passwords and permissions are those of %s. Repeat "
-                "their later changes",
-                task_time_text(&j->task, p->manifest.frozen_ms));
     if (j->order.is_dry_run)
         return restore_download(p);
     job_say(j, "%s the restore of backup %s: downloading and checking %u table%s",

@@ -166,6 +166,7 @@ int co_fn restore_plan_make(restore_plan *p)
     }
     if (r < 0)
         return r;
+    p->roles_ms = p->manifest.frozen_ms;
     p->order = (restore_order){
         p->order.id, j->order.mode, ring_version(j->op.ring), p->manifest.id, {j->order.at_ms}};
     if ((r = build_source(p, &p->at_backup)) < 0 ||

@@ -23,6 +23,7 @@ typedef struct restore_plan {
     job *job;
     backup_manifest manifest;
     saved_schema saved;
+    int64_t roles_ms; /* the time of saved.roles: from the backup's up to the point in time */
     /* References to the schema at the time of the backup, and at the point in time. */
     schema *at_backup, *source;
     unsigned n_keyspaces;

@@ -5,6 +5,7 @@
 
 #include "base/must.h"
 #include "server/backup/jobs/placement.h"
+#include "server/backup/jobs/roles.h"
 #include "server/backup/restore/decisions.h"
 
 enum { HOLES_NAMED = 3, HOLES_LISTED = 100 };
@@ -32,19 +33,27 @@ static int waive(job *j, int result)
 
 /* ---- the logs ---- */
 
-/* The least of every replication that the keyspaces have had since the backup. */
+/* All settings that a keyspace has had from the backup up to the point in time. */
+static keyspace_history history_of(const restore_plan *p, const log_survey *s, const char *name)
+{
+    const keyspace *ends[] = {schema_keyspace(p->at_backup, name),
+                              schema_keyspace(p->source, name)};
+    const keyspace_history *logged = map_get(&s->keyspaces, bytes_str(name));
+    keyspace_history h = logged ? *logged : (keyspace_history){.least_tolerance = UINT_MAX};
+    if (ends[0])
+        *(ends[0]->durable_writes ? &h.was_durable : &h.was_not_durable) = true;
+    for (size_t i = 0; i < ARRAY_LEN(ends); i++)
+        if (ends[i] && ends[i]->placed)
+            h.least_tolerance = MIN(h.least_tolerance, replication_tolerance(ends[i]->placed));
+    return h;
+}
+
 static unsigned find_tolerance(const restore_plan *p, const log_survey *s)
 {
     unsigned least = UINT_MAX;
     for (const restore_target *x = p->order.targets; x < p->order.targets + p->order.n; x++) {
-        const keyspace *ks = schema_table_by_id(p->source, &x->source)->in;
-        const keyspace *before = schema_keyspace(p->at_backup, ks->name);
-        const keyspace_history *h = map_get(&s->keyspaces, bytes_str(ks->name));
-        least = MIN(least, replication_tolerance(ks->placed));
-        if (h)
-            least = MIN(least, h->least_tolerance);
-        if (before && before->placed)
-            least = MIN(least, replication_tolerance(before->placed));
+        keyspace_history h = history_of(p, s, schema_table_by_id(p->source, &x->source)->keyspace);
+        least = MIN(least, h.least_tolerance);
     }
     return least;
 }
@@ -103,11 +112,7 @@ static int check_logs(restore_plan *p, const log_survey *s, unsigned tolerated)
 /* A keyspace that was never durable is restored as the backup has it. */
 static int check_durability(restore_plan *p, const log_survey *s, const keyspace *ks)
 {
-    const keyspace *before = schema_keyspace(p->at_backup, ks->name);
-    const keyspace_history *logged = map_get(&s->keyspaces, bytes_str(ks->name));
-    keyspace_history h = logged ? *logged : (keyspace_history){0};
-    if (before)
-        *(before->durable_writes ? &h.was_durable : &h.was_not_durable) = true;
+    const keyspace_history h = history_of(p, s, ks->name);
     if (h.was_durable && h.was_not_durable)
         return err_set(&p->job->task.err, ERR_INVALID,
                        "keyspace %s had durable_writes = false for a part of the time since the "
@@ -145,6 +150,56 @@ static int check_table(backup_task *t, const log_survey *s, const table *source)
     return 0;
 }
 
+/* ---- the roles ---- */
+
+/* The time up to which the logs have every change of system_auth. Beyond it, they could have a
+ * GRANT and lack its REVOKE. */
+static int64_t find_roles_end_ms(const restore_plan *p, const log_survey *s)
+{
+    const keyspace_history h = history_of(p, s, "system_auth");
+    for (unsigned i = 0; i < s->plan->n_events; i++) {
+        const table_event *e = &s->plan->events[i];
+        const table *changed = schema_table_by_id(p->job->task.node->fixed, &e->table);
+        if (changed && !e->precedes_backup && !strcmp(changed->keyspace, "system_auth"))
+            return 0;
+    }
+    return h.was_not_durable ? 0 : MIN(s->plan->at_ms, log_holes_end(&s->holes, h.least_tolerance));
+}
+
+/* The saved rows have no timestamps. A logged write that is older than the backup is usually a hint
+ * or a repair, which they contain or supersede. But it may come from a slow clock, so the operator
+ * is warned if it would change the result. */
+static void advance_roles(restore_plan *p, const log_survey *s, int64_t end_ms)
+{
+    backup_task *t = &p->job->task;
+    const bytes saved = p->saved.roles;
+    mutations changes = {0};
+    for (unsigned i = 0; i < s->n_role_changes; i++)
+        if (s->role_changes[i].logged_ms <= end_ms)
+            *mutations_add(&changes, &t->arena) = s->role_changes[i].m;
+    p->roles_ms = end_ms;
+    p->saved.roles =
+        roles_apply(t, saved, p->manifest.id.started_ms * 1000, &changes, end_ms / 1000);
+    if (node_requires_login(t->node) &&
+        !bytes_eq(p->saved.roles, roles_apply(t, saved, NO_TIMESTAMP + 1, &changes, end_ms / 1000)))
+        job_say(p->job, "Warning: changes of system_auth with timestamps before the backup are "
+                        "left out. Check the restored roles and permissions");
+}
+
+static void plan_roles(restore_plan *p, const log_survey *s)
+{
+    job *j = p->job;
+    int64_t end_ms = find_roles_end_ms(p, s);
+    if (end_ms >= p->roles_ms)
+        advance_roles(p, s, end_ms);
+    if (p->roles_ms < j->order.at_ms && node_requires_login(j->task.node))
+        job_say(j,
+                "Warning: the commit logs may lack changes of system_auth, so the restored "
+                "%spermissions are those of %s. Repeat their later changes",
+                j->order.keyspace ? "" : "roles, passwords and ",
+                task_time_text(&j->task, p->roles_ms));
+}
+
 /* ---- the plan ---- */
 
 static void drop_later_segments(replay_plan *p)
@@ -167,6 +222,8 @@ int co_fn point_in_time_plan(restore_plan *p, log_survey *s)
     for (unsigned i = 0; i < p->order.n && r == 0; i++)
         r = waive(j, check_table(&j->task, s,
                                  schema_table_by_id(p->source, &p->order.targets[i].source)));
+    if (r == 0 && p->saved.roles.n)
+        plan_roles(p, s);
     if (r == 0 && (r = task_run(&j->task, decisions_find, s)) == 0)
         drop_later_segments(s->plan);
     return r;

@@ -9,5 +9,5 @@
 /* Has the nodes upload their logs, and reads them. Adds the changes to the plan's saved schema. */
 int co_fn point_in_time_read(restore_plan *p, log_survey *ret);
 /* After the targets were chosen: checks that the logs have their writes, and completes the plan's
- * replay. */
+ * replay. Advances the saved roles as far as the logs prove them. */
 int co_fn point_in_time_plan(restore_plan *p, log_survey *s);

@@ -5,6 +5,7 @@
 
 #include "coordinator/cluster/local_state.h"
 #include "coordinator/proposals/checkpoint.h"
+#include "model/schema/mutation_check.h"
 #include "server/backup/jobs/damage.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/placement.h"
@@ -128,6 +129,19 @@ static int note_schema_change(backup_task *t, reading *x, const logged_mutation 
     return 0;
 }
 
+static int note_role_change(backup_task *t, reading *x, const table *of,
+                            const logged_mutation *logged)
+{
+    log_survey *s = x->survey;
+    role_change c = {logged->time_ms};
+    if (mutation_decode(arena_copy(&t->arena, logged->encoded), &t->arena, &c.m, &t->err) < 0 ||
+        mutation_check(of, &c.m, &x->scratch, &t->err) < 0)
+        return err_set(&t->err, ERR_CORRUPT, "a write to system_auth.%s is malformed", of->name);
+    s->role_changes = arena_grow(&t->arena, s->role_changes, s->n_role_changes, sizeof c);
+    s->role_changes[s->n_role_changes++] = c;
+    return 0;
+}
+
 static void note_paxos(segment_summary *s, const paxos_state *state)
 {
     if (!ballot_is_none(state->committed.ballot))
@@ -156,6 +170,8 @@ static int survey_mutation(backup_task *t, void *arg, const logged_mutation *log
         return MIN(r, 0);
     if (fixed && strcmp(fixed->keyspace, "system_schema") == 0)
         return note_schema_change(t, x, logged);
+    if (fixed && strcmp(fixed->keyspace, "system_auth") == 0)
+        return logged->time_ms < x->segment.from_ms ? 0 : note_role_change(t, x, fixed, logged);
     if (!is_truncation && fixed != x->state_table)
         return 0;
     if ((r = mutation_decode(logged->encoded, &x->scratch, &m, &t->err)) < 0 || is_truncation)

@@ -1,5 +1,6 @@
-/* survey.h: the leader's first reading of the commit logs for a point in time. It finds the schema
- * changes, the truncations, the imports, the damaged segments, and where Paxos was at work.
+/* survey.h: the leader's first reading of the commit logs for a point in time. It finds the changes
+ * of the schema and the roles, the truncations, the imports, the damaged segments, and where Paxos
+ * was at work.
  *
  * Thread: survey_logs blocks. Results are in the task's arena.
  */
@@ -29,6 +30,12 @@ typedef struct keyspace_history {
     unsigned least_tolerance; /* replication_tolerance; UINT_MAX: its replication was not set */
 } keyspace_history;
 
+/* A write to system_auth that has passed mutation_check. */
+typedef struct role_change {
+    int64_t logged_ms;
+    mutation m;
+} role_change;
+
 typedef struct log_survey {
     const backup_manifest *backup;
     replay_plan *plan;      /* has at_ms; gets the events, and all segments that were read */
@@ -40,6 +47,8 @@ typedef struct log_survey {
     surveyed_host *hosts;       /* one for each log */
     segment_summary *summaries; /* one for each segment */
     map keyspaces; /* names to their keyspace_history, if they were altered after the backup */
+    unsigned n_role_changes;
+    role_change *role_changes;
 } log_survey;
 
 /* A task_fn; arg is the survey. */

@@ -1,8 +1,11 @@
 """A restore gives nobody more access than the lost cluster, or this one, did."""
+import time
+
 import pytest
 
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
 from backup_clusters import CONTINUOUS, started
+from rings import change_config
 
 SECURED = PERMISSIONS + 'dynamic_data_masking_enabled: true\n'
 DATA = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
@@ -87,7 +90,7 @@ def test_a_point_in_time_gives_no_grants_to_namesakes(tmp_path):
             DROP TABLE kept.t; ALTER KEYSPACE kept WITH replication = {{'class': 'NetworkTopologyStrategy', 'datacenter1': 1}}""")
         at = lost.uploaded_moment(0)
         lost.execute('DROP TABLE ks.t; DROP KEYSPACE again')
-        assert 'Left out: SELECT on <table ks.t>' in lost.tool('restore', '--at', at, '--table', 'ks.t')
+        lost.tool('restore', '--at', at, '--table', 'ks.t')
         lost.tool('restore', '--at', at, '--keyspace', 'again')
         assert resources(lost) == {'<keyspace kept>'}
     with started(1, tmp_path.as_uri(), SECURED) as cluster:
@@ -135,11 +138,87 @@ def test_the_creator_of_a_namesake_gets_no_rows(tmp_path, mode):
             cluster.tool(*restore)
 
 
-def test_a_point_in_time_warns_of_older_roles(tmp_path):
+def access(cluster):
+    return [cluster.rows(f'SELECT * FROM system_auth.{name}') for name in ('roles', 'role_members', 'identity_to_role')] + [
+        [row for row in cluster.rows('SELECT * FROM system_auth.role_permissions') if row[0] != 'cassandra']]
+
+
+def log_in(cluster, login):
+    cluster.disconnect()
+    cluster.login = login
+
+
+@pytest.mark.parametrize('n', [1, pytest.param(3, marks=pytest.mark.backups)])
+def test_a_point_in_time_has_its_roles(tmp_path, n):
+    with started(n, tmp_path.as_uri(), SECURED + CONTINUOUS) as lost:
+        lost.execute(DATA + """; CREATE ROLE system; CREATE ROLE team; CREATE ROLE again WITH SUPERUSER = true;
+            GRANT team TO reader; GRANT team TO again; GRANT SELECT, MODIFY ON KEYSPACE ks TO team""")
+        lost.tool('backup', '--name', 'b')
+        lost.execute("CREATE ROLE admin WITH PASSWORD = 'a' AND LOGIN = true AND SUPERUSER = true")
+        log_in(lost, ADMIN)
+        lost.execute(f"""DROP ROLE cassandra; ALTER ROLE reader WITH PASSWORD = 'b'; REVOKE team FROM reader;
+            GRANT system TO reader; REVOKE MODIFY ON KEYSPACE ks FROM team; DROP ROLE again; CREATE ROLE again;
+            ADD IDENTITY 'spiffe://a/b' TO ROLE 'reader'; GRANT MODIFY ON ks.t TO team;
+            DROP TABLE ks.t; {DATA.split(';')[1]}; GRANT SELECT ON ks.t TO again""")
+        at, expected = lost.uploaded_moment(*range(n)), access(lost)
+        lost.execute(f"DROP TABLE ks.t; {DATA.split(';')[1]}; GRANT ALL ON ks.t TO reader; CREATE ROLE late")
+        lost.uploaded_moment(*range(n))
+    with started(min(n, 2), tmp_path.as_uri(), SECURED) as cluster:
+        assert 'Warning' not in cluster.tool('restore', 'b', '--at', at)
+        assert ask(cluster.nodes[0], 'GET /health', ROOT_LOGIN).status == 401
+        log_in(cluster, ADMIN)
+        assert access(cluster) == expected
+
+
+def test_a_later_grant_does_not_reach_an_earlier_table(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED + CONTINUOUS) as lost:
+        lost.execute(DATA)
+        (first,), = lost.execute("SELECT id FROM system_schema.tables WHERE keyspace_name = 'ks'")
+        lost.tool('backup', '--name', 'b')
+        lost.execute(f"DROP TABLE ks.t; {DATA.split(';')[1]}; GRANT MODIFY ON ks.t TO reader")
+        at = lost.uploaded_moment(0)
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.execute(';'.join(DATA.split(';')[:2]) + f' WITH ID = {first}')
+        assert 'Left out: MODIFY on <table ks.t> for role reader' in cluster.tool('restore', 'b', '--at', at)
+        assert not cluster.execute('LIST ALL OF reader')
+
+
+@pytest.mark.parametrize('change, warning', [
+    ("UPDATE system_auth.roles USING TIMESTAMP 5 SET is_superuser = true WHERE role = 'reader'", 'timestamps before the backup'),
+    ("INSERT INTO system_auth.roles (role) VALUES ('gone') USING TIMESTAMP 5", 'timestamps before the backup'),
+    ('TRUNCATE system_auth.identity_to_role', 'Repeat their later changes')], ids=['overwritten', 'deleted', 'truncated'])
+def test_a_point_in_time_warns_of_unproven_roles(tmp_path, change, warning):
+    """An old timestamp stands for a hint that arrives late."""
     with started(1, tmp_path.as_uri(), SECURED + CONTINUOUS) as cluster:
-        cluster.execute(DATA)
+        cluster.execute(DATA + '; CREATE ROLE gone; DROP ROLE gone')
+        time.sleep(1.1)  # the replay begins a second before the backup
         cluster.tool('backup', '--name', 'b')
-        assert 'Repeat their later changes' in cluster.tool('restore', '--at', cluster.uploaded_moment(0), '--replace')
+        cluster.execute(change)
+        expected = access(cluster)
+        assert warning in cluster.tool('restore', '--at', cluster.uploaded_moment(0), '--replace')
+        assert access(cluster) == expected
+
+
+@pytest.mark.backups
+@pytest.mark.parametrize('factor', [1, 3])
+def test_the_roles_advance_as_far_as_the_logs_of_their_replicas(tmp_path, factor):
+    with started(3, tmp_path.as_uri(), SECURED + CONTINUOUS) as lost:
+        lost.execute(f"ALTER KEYSPACE system_auth WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': {factor}}}")
+        lost.execute(DATA.replace(': 1}', ': 3}'))
+        lost.tool('backup', '--name', 'first')
+        lost.tool('restore', 'first', '--keyspace', 'ks', '--as', 'copy')  # waits for the change of replication
+        lost.tool('backup', '--name', 'b')
+        lost.execute('CREATE ROLE early; CREATE TABLE ks.u (k int PRIMARY KEY); GRANT SELECT ON ks.u TO reader')
+        lost.uploaded_moment(0, 1, 2)
+        change_config(lost.nodes[2], 'backup_continuous: true', 'backup_continuous: false')
+        lost.restart(2)
+        lost.execute(f"""CREATE ROLE late; DROP TABLE ks.t; {DATA.split(';')[1]};
+            DROP TABLE ks.u; CREATE TABLE ks.u (k int PRIMARY KEY)""")
+        at = lost.uploaded_moment(0, 1)
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        assert ('Repeat their later changes' in cluster.tool('restore', 'b', '--at', at)) == (factor == 1)
+        roles = {row[0] for row in cluster.execute('LIST ROLES')}
+        assert 'early' in roles and ('late' in roles) == (factor == 3) and not cluster.execute('LIST ALL OF reader')
 
 
 def test_a_keyspace_of_a_restored_cluster_can_advance_to_a_later_time(tmp_path):
