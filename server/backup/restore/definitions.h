@@ -26,6 +26,8 @@ int co_fn definitions_apply(restore_plan *p, const restore_script *script);
  * merge could give a counter a value that it never had. */
 int co_fn counters_check(restore_plan *p);
 
+/* grants.c: warns if the backup has no roles, or if this cluster ignores its permissions. */
+void grants_warn(restore_plan *p);
 /* grants.c: the last step of a restore of the whole backup; otherwise it does nothing. */
 int co_fn grants_restore_roles(restore_plan *p);
 

@@ -23,6 +23,23 @@ static bool has_authorizer(const node *n)
     return node_requires_login(n) && strcmp(n->config->authorizer, "AllowAllAuthorizer") != 0;
 }
 
+void grants_warn(restore_plan *p)
+{
+    job *j = p->job;
+    if (!j->order.keyspace && !p->saved.roles.n && node_requires_login(j->task.node))
+        job_say(j, "Warning: backup %s has no roles and permissions, so none are restored",
+                j->name);
+    if (has_authorizer(j->task.node))
+        return;
+    const role_set saved = roles_decode(&j->task, p->saved.roles);
+    bool has_grants = false;
+    for (unsigned i = 0; i < saved.n_facts; i++)
+        has_grants |= saved.facts[i]->kind == FACT_PERMISSIONS;
+    if (has_grants)
+        job_say(j, "Warning: this cluster checks no permissions, so the backup's grants and masks "
+                   "have no effect. Set authenticator and authorizer as in the backup's cluster");
+}
+
 int co_fn grants_begin(planner *p)
 {
     backup_task *t = &p->plan->job->task;

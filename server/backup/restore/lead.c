@@ -104,9 +104,7 @@ static int co_fn prepare(restore_plan *p, restore_scripts *ret)
     int r = job_claim(j);
     if (r < 0 || (r = restore_plan_make(p)) < 0 || (r = check_targets(p, ret)) < 0)
         return r;
-    if (!j->order.keyspace && !p->saved.roles.n && node_requires_login(j->task.node))
-        job_say(j, "Warning: backup %s has no roles and permissions, so none are restored",
-                j->name);
+    grants_warn(p);
     if (j->order.is_dry_run)
         return restore_download(p);
     job_say(j, "%s the restore of backup %s: downloading and checking %u table%s",

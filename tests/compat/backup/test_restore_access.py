@@ -232,3 +232,12 @@ def test_a_keyspace_of_a_restored_cluster_can_advance_to_a_later_time(tmp_path):
         cluster.tool('restore', 'b', '--at', earlier)
         cluster.tool('restore', 'b', '--at', later, '--keyspace', 'ks', '--replace')
         assert sorted(cluster.connect(('reader', 'a')).execute('SELECT k FROM ks.t')) == [(1,), (2,)]
+
+
+def test_a_restore_warns_that_no_authorizer_protects_its_rows(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED) as lost:
+        lost.execute(DATA)
+        lost.tool('backup', '--name', 'b')
+    with started(1, tmp_path.as_uri()) as cluster:
+        for options in ['--table', 'ks.t', '--dry-run'], []:
+            assert cluster.tool('restore', 'b', *options).count('grants and masks have no effect') == 1
