@@ -43,7 +43,8 @@ void job_set_name(job *j, const char *name)
     j->name = name ? arena_strdup(&j->texts, name) : NULL;
     if (!name)
         return;
-    snprintf(l->title, sizeof l->title, "%s %s%s", operation_rules[l->kind].noun,
+    snprintf(l->title, sizeof l->title, "%s %s%s",
+             j->order.undoes ? "recovery" : operation_rules[l->kind].noun,
              l->kind == OPERATION_BACKUP ? "" : "of backup ", name);
     operation_announce(&j->op);
 }

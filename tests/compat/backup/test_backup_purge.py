@@ -62,7 +62,8 @@ def test_a_deletion_can_be_undone_until_it_is_made_final(make):
     assert 'exists' in cluster.refusal('deletebackup', 'kept', '--undo')
     cluster.tool('deletebackup', 'kept')
     cluster.tool('deletebackup', 'kept', '--now')
-    assert 'no deleted backup' in cluster.refusal('deletebackup', 'kept', '--undo')
+    refusal = cluster.refusal('deletebackup', 'kept', '--undo')
+    assert 'The recovery of backup kept failed' in refusal and 'no deleted backup' in refusal
     cluster.tool('deletebackup', 'next', '--now')
     assert kinds(bucket) == {'cluster'}
 
