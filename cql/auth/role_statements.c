@@ -65,14 +65,17 @@ static int check_hash(exec *x, bytes hash)
     if (!cost)
         return err_set(x->rq.err, ERR_INVALID,
                        "Invalid hashed password value. Please use bcrypt ($2a$...).");
+    const bool is_bcrypt = hash.p[1] == '2';
     if (cost > max)
-        return err_set(x->rq.err, ERR_INVALID,
-                       "Invalid hashed password value. Its bcrypt cost of %u is above the limit of "
-                       "%u (auth_max_bcrypt_cost).",
-                       cost, max);
-    return hash.p[1] == '2'
-               ? 0
-               : coordinator_require_release(x->q->c, &x->rq, RELEASE_0_6, "SHA-512 hashes");
+        return err_set(
+            x->rq.err, ERR_INVALID,
+            is_bcrypt ? "Invalid hashed password value. Its bcrypt cost of %u is above the limit "
+                        "of %u (auth_max_bcrypt_cost)."
+                      : "Invalid hashed password value. Its SHA-512 rounds take as long as a "
+                        "bcrypt cost of %u, which is above the limit of %u (auth_max_bcrypt_cost).",
+            cost, max);
+    return is_bcrypt ? 0
+                     : coordinator_require_release(x->q->c, &x->rq, RELEASE_0_6, "SHA-512 hashes");
 }
 
 static int co_fn check_options(exec *x, const ast_role *ast)

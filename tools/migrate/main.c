@@ -136,14 +136,20 @@ static int list_keyspaces(migration *m, bool v2, err_info *e)
     return cursor_close(&c, e);
 }
 
-static int list_tables(migration *m, bool v2, err_info *e)
+static void open_tables(migration *m, int which, cursor *c)
+{
+    cursor_open_system(c, &m->sides[which],
+                       side_version(&m->sides[which]) < 300
+                           ? "SELECT keyspace_name, columnfamily_name AS table_name "
+                             "FROM system.schema_columnfamilies"
+                           : "SELECT keyspace_name, table_name FROM system_schema.tables",
+                       NULL, NULL, &m->arena);
+}
+
+static int list_tables(migration *m, err_info *e)
 {
     cursor c;
-    cursor_open_system(&c, &m->sides[SOURCE],
-                       v2 ? "SELECT keyspace_name, columnfamily_name AS table_name "
-                            "FROM system.schema_columnfamilies"
-                          : "SELECT keyspace_name, table_name FROM system_schema.tables",
-                       NULL, NULL, &m->arena);
+    open_tables(m, SOURCE, &c);
     while (cursor_next(&c)) {
         source_table t = {cursor_text(&c, "keyspace_name", &m->arena),
                           cursor_text(&c, "table_name", &m->arena)};
@@ -171,17 +177,34 @@ static bool exists(const migration *m, const char *name)
     return false;
 }
 
+static int warn_of_extra_tables(migration *m, err_info *e)
+{
+    arena *a = &m->arena;
+    cursor c;
+    open_tables(m, TARGET, &c);
+    while (cursor_next(&c)) {
+        source_table t = {cursor_text(&c, "keyspace_name", a), cursor_text(&c, "table_name", a)};
+        const char *name = arena_printf(a, "%s.%s", t.keyspace, t.name);
+        if (is_selected(m, t.keyspace, t.name) && exists(m, t.keyspace) && !exists(m, name) &&
+            !product_table_purpose(&m->sides[TARGET], t.keyspace, t.name, a))
+            migrate_warning(
+                m,
+                arena_printf(a, "table %s exists only on the target, and is not compared.", name));
+    }
+    return cursor_close(&c, e);
+}
+
 static int select_tables(migration *m, err_info *e)
 {
     bool v2 = side_version(&m->sides[SOURCE]) < 300;
     int r = list_keyspaces(m, v2, e);
     if (r == 0)
-        r = list_tables(m, v2, e);
+        r = list_tables(m, e);
     for (int i = 0; r == 0 && i < m->options.n_names; i++)
         if (!exists(m, m->options.names[i]))
             r = err_set(e, ERR_INVALID, "the source has no user keyspace or table '%s'",
                         m->options.names[i]);
-    return r;
+    return r == 0 && m->options.command == MIGRATE_VERIFY ? warn_of_extra_tables(m, e) : r;
 }
 
 static int copy_run(migration *m, err_info *e)

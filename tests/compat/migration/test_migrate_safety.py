@@ -318,7 +318,7 @@ def test_sha512_passwords(pair):
         for wrong in password[:-1], password * 10:
             with pytest.raises(Exception, match='password are incorrect'), login(pair.new, name, wrong):
                 pass
-    for text, message in [(hashes['rounds'].replace('=2000', '=999999999'), 'above the limit'),
+    for text, message in [(hashes['rounds'].replace('=2000', '=999999999'), 'SHA-512 rounds .* above the limit'),
                           (hashes['plain'][:-1], 'Invalid hashed')]:
         with pytest.raises(Exception, match=message):
             pair.target(f"CREATE ROLE costly WITH HASHED PASSWORD = '{text}'")
@@ -469,3 +469,12 @@ def test_a_stopped_repair_has_a_last_line(pair):
     pair.target('INSERT INTO @.a (k) VALUES (1)')
     last = pair.run(*REPAIR, status=1).splitlines()[-1]
     assert 'Compared 1 rows of 1 tables' in last and '2 tables are incomplete' in last
+
+
+def test_verify_names_tables_that_only_the_target_has(pair):
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY)')
+    pair.copy()
+    assert 'only on the target' not in pair.run('verify')
+    pair.target("CREATE TABLE @.extra (k int PRIMARY KEY) WITH cdc = {'enabled': true}")
+    output = pair.run('verify')
+    assert '.extra exists only on the target' in output and 'Warnings: 1.' in output
