@@ -18,7 +18,7 @@ BESIDE_ONE = {f"{name}, 32 in flight, per CPU-second (baseline: one node, ONE)":
 DEPTHS = 1, 4, 8, 32, 400  # requests in flight on each of 50 connections
 OVERLOAD = {f"{name}, {50 * depth:,} in flight (baseline: the best load)": (kind, depth)
             for name, kind in REQUESTS.items() for depth in (32, 400)}
-CONDITIONAL = "conditional UPDATE, per CPU-second (baseline: INSERT)"
+CONDITIONAL = {f"conditional UPDATE, {depth} in flight, per CPU-second (baseline: INSERT)": depth for depth in (32, 1)}
 CONTENDED = "conditional UPDATE of one partition, through all nodes (baseline: many partitions)"
 RATE, FAULT_S, BEFORE_S, AFTER_S = 5000, 3, 0.5, 2.5  # of the load that a failing node disturbs
 
@@ -77,9 +77,10 @@ def overload(ring: Side, plan: Plan) -> Iterator[Row]:
 
 
 def transactions(ring: Side, spread: Side, plan: Plan) -> Iterator[Row]:
-    if plan.of([CONDITIONAL]):
-        found = alternate(ring, plan, ("write", "-i"), ("write",))
-        yield row(CONDITIONAL, [(ours["by_core"], theirs["by_core"]) for ours, theirs in found])
+    for name in plan.of(CONDITIONAL):
+        plain = "write", "-q", CONDITIONAL[name]
+        found = alternate(ring, plan, (*plain, "-i"), plain)
+        yield row(name, [(ours["by_core"], theirs["by_core"]) for ours, theirs in found])
     if plan.of([CONTENDED]):
         found = alternate(spread, plan, ("write", "-i", "-k", 1), ("write", "-i"))
         yield row(with_failures(CONTENDED, found), [(ours["rate"], theirs["rate"]) for ours, theirs in found])
@@ -136,4 +137,4 @@ def method(plan: Plan) -> str:
             f"them reads, through the two other nodes, without pauses of the whole machine. The node is paused for {FAULT_S} s.")
 
 
-PART = Part("A ring of three at QUORUM", (*BESIDE_ONE, *OVERLOAD, CONDITIONAL, CONTENDED, *FAULTS), 9, 1, method, measure)
+PART = Part("A ring of three at QUORUM", (*BESIDE_ONE, *OVERLOAD, *CONDITIONAL, CONTENDED, *FAULTS), 9, 1, method, measure)

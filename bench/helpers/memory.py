@@ -6,6 +6,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import uuid
 from collections.abc import Iterator, Sequence
 
 
@@ -21,7 +22,7 @@ def limited(mib: int) -> Iterator[Sequence[str]]:
     """What goes before their commands; nothing where there is no way. Control groups of the first version are made here,
     inside our own; those of the second belong to systemd."""
     own = re.search(r"(?m)^\d+:memory:/(.*)$", pathlib.Path("/proc/self/cgroup").read_text(encoding="utf-8"))
-    group = pathlib.Path("/sys/fs/cgroup/memory", own[1] if own else "", f"ilion-bench-{os.getpid()}")
+    group = pathlib.Path("/sys/fs/cgroup/memory", own[1] if own else "", f"ilion-bench-{uuid.uuid4()}")
     if not own or not os.access(group.parent, os.W_OK):
         yield by_systemd(mib)
         return
