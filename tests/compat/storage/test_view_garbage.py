@@ -60,7 +60,7 @@ def test_a_renewed_row_keeps_its_cells(view):
 def test_hidden_cells_are_garbage_after_the_grace_period(view):
     view.update('USING TIMESTAMP 10 SET g = 1, v = 0x07')
     view.flush()
-    view.run('DELETE FROM t USING TIMESTAMP 20 WHERE k = 1')
+    view.update('USING TIMESTAMP 20 SET g = null')
     view.flush()
     assert not view.collect('CELL')
     assert 'SSTable count: 0' in nodetool(view.node, 'tablestats', 'ks.mv')
