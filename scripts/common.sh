@@ -7,6 +7,8 @@ script=${script#"$PWD"/}
 
 # On a miss, ccache reads the compiler's list of headers instead of running the preprocessor again.
 export CCACHE_DEPEND=1
+# Checkouts share their objects, although debug information then names the directory of the first.
+export CCACHE_NOHASHDIR=1
 
 # The PYTHONPATH of the programs in bench/.
 bench_modules=bench/helpers:tests/compat:tests/compat/helpers:tests/compat/generators
