@@ -1,6 +1,5 @@
 /* Preloaded into a daemon. Its wall clock is ahead by as many days as the file $CLOCK_SHIFT has
  * bytes, so a test can set it while the daemon runs. */
-#define _GNU_SOURCE
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
