@@ -63,7 +63,8 @@ def test_ways_out(way, ending):
         assert not load.put([('b', k, 0) for k in range(load.count(0.3))])
         assert 'reserved for deletions' in load.fill_up('a')
         assert 0.85 < load.node.used() < 0.98
-        assert 'refuses writes' in evidence(load.node)
+        # The node accepts writes again if it gains a little space after the first refusal.
+        eventually(lambda: load.fill_up('a') and 'refuses writes' in evidence(load.node), lambda: evidence(load.node))
         if ending == 'restarted':
             load.node.kill()
             load.node.start()
