@@ -22,6 +22,7 @@ typedef struct sock {
     co_event readable, writable;
     buf keep;
     int64_t last_us; /* when input came */
+    int64_t pipelines_until_us;
     sched_timer linger;
     list link, dirty_link;
 } sock;

@@ -364,6 +364,17 @@ static void discard(sock *s)
         sock_destroy(s);
 }
 
+/* A peer that sends while its earlier input is unread does not wait for each answer. Its small
+ * inputs must not shorten the slices: short slices split its answers, and it would then send more
+ * small inputs. */
+static void hurry_for_single_request(worker *w, sock *s, size_t received)
+{
+    if (!s->need && s->base.in.n)
+        s->pipelines_until_us = w->sched.now_us + PIPELINING_US;
+    else if (received <= SINGLE_REQUEST_BYTES && w->sched.now_us >= s->pipelines_until_us)
+        worker_hurry(w);
+}
+
 static void receive(sock *s)
 {
     worker *w = worker_of_sock(s);
@@ -388,8 +399,7 @@ static void receive(sock *s)
         return;
     }
     touch(w, s);
-    if (k <= SINGLE_REQUEST_BYTES)
-        worker_hurry(w);
+    hurry_for_single_request(w, s, (size_t)k);
     s->base.in = bytes_of(at - s->base.in.n, s->base.in.n + (size_t)k);
     if (!s->in_shared)
         s->keep.n = s->base.in.n;

@@ -96,7 +96,7 @@ static inline worker *worker_of(env *e)
 void worker_enter(worker *w);
 /* Input of at most SINGLE_REQUEST_BYTES shows a client that waits for each answer. Long work then
  * runs in short slices for a while. Where all clients pipeline, long slices save system calls. */
-enum { SINGLE_REQUEST_BYTES = 512, HURRIED_US = 20000 };
+enum { SINGLE_REQUEST_BYTES = 512, HURRIED_US = 20000, PIPELINING_US = 1000000 };
 static inline void worker_hurry(worker *w)
 {
     w->hurried_until_us = w->sched.now_us + HURRIED_US;

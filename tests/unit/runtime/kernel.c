@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <sys/uio.h>
 
+#include "runtime/uv/worker.h"
 #include "tests/unit/runtime/kernel.h"
 #include "tests/unit/runtime/sockets.h"
 
@@ -148,10 +149,47 @@ static void long_work_uses_its_slice_before_it_yields(env *e, const char *dir)
     env_offload(e, POOL_LONG, give_way_often, e);
 }
 
+/* Leaves its input unread until it is done. */
+static void hold_input(void *arg, stream *s)
+{
+    parked *p = arg;
+    p->result = stream_wait(s, 1, NO_DEADLINE);
+    p->s = s;
+    while (!p->done)
+        env_yield(p->e);
+    stream_close(s);
+    p->s = NULL;
+}
+
+static bool next_byte_hurries(stream *client, const parked *server, size_t sent_before)
+{
+    worker *w = worker_of(server->e);
+    w->hurried_until_us = 0;
+    send_all(client, "x", 1);
+    while (!server->s || stream_input(server->s).n == sent_before)
+        env_yield(server->e);
+    return w->hurried_until_us != 0;
+}
+
+static void pipelined_input_keeps_long_slices(env *e, const char *dir)
+{
+    (void)dir;
+    parked p = {.e = e};
+    listener *l = listen_on(e, hold_input, &p);
+    stream *s = dial(e, listener_port(l));
+    check(next_byte_hurries(s, &p, 0));
+    check(!next_byte_hurries(s, &p, 1));
+    for (p.done = true; p.s;)
+        env_yield(e);
+    stream_close(s);
+    listener_close(l);
+}
+
 const suite_case kernel_cases[] = {
     {"accept_goes_on", accept_goes_on},
     {"read_of_unknown_length", read_of_unknown_length},
     {"only_a_fast_disk_is_polled", only_a_fast_disk_is_polled},
     {"long_work_uses_its_slice_before_it_yields", long_work_uses_its_slice_before_it_yields},
+    {"pipelined_input_keeps_long_slices", pipelined_input_keeps_long_slices},
 };
 const size_t n_kernel_cases = ARRAY_LEN(kernel_cases);
