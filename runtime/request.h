@@ -58,7 +58,6 @@ typedef struct request {
     memory_account *account; /* what its memory is charged to; NULL: it has no limit */
     request_work *work;      /* NULL: it is not counted */
     bool has_timeout;        /* the client chose the deadline; it replaces configured timeouts */
-    bool is_paced;           /* its connection has already waited for the throttle of writes */
 } request;
 
 /* Creates an internal request in place: storage_read(s, REQUEST(e, &a, &err), ...). */

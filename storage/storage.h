@@ -48,9 +48,6 @@ int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size
 size_t storage_mutation_max(const storage *s);
 /* How many of them this worker holds up, for flushes or compactions are behind. */
 unsigned storage_held_writes(const storage *s, const env *e);
-/* Call it when a request has just suspended. If the throttle of writes is the reason, it returns
- * the length of the pause, and otherwise 0. */
-int64_t storage_pause_of(const storage *s, const request *rq);
 /* Answers a read from local data. The result lives in the request's arena. */
 int co_fn storage_read(storage *s, request *rq, const read_command *c, read_result **ret);
 /* These rows of tables without clustering columns will be read or written soon. It only prefetches

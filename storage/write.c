@@ -276,11 +276,6 @@ size_t storage_mutation_max(const storage *s)
     return s->o.segment_bytes / 2;
 }
 
-int64_t storage_pause_of(const storage *s, const request *rq)
-{
-    return gate_pause_of(s, rq);
-}
-
 unsigned storage_held_writes(const storage *s, const env *e)
 {
     return gate_held(s, e);

@@ -202,8 +202,6 @@ static int64_t co_fn native_take_messages(native_connection *c)
             need = take_message(c, &h, in);
         if (need)
             return need;
-        if (c->pause_us)
-            native_share_pause(c);
         native_pace(c, taken);
     }
     return 0;

@@ -44,8 +44,6 @@ typedef struct native_connection {
     buf startup;           /* the body of its STARTUP */
     uint64_t requests;     /* so far */
     uint64_t looked_ahead; /* up to this number of requests */
-    uint64_t paced_until;  /* up to this number, requests have waited for the throttle of writes */
-    int64_t pause_us;      /* that the throttle has given the last request; 0: none */
     uint64_t last_waiting; /* the number of the last request that suspended without yielding */
     char peer[64];         /* "ip:port" */
     unsigned in_flight;
@@ -96,8 +94,6 @@ void native_end_requests(native_connection *c, unsigned n, size_t bytes);
 /* Both run a request until it ends or suspends. The first takes a task with its message. */
 void native_start(native_connection *c, const native_header *h, task *t);
 void native_start_copy(native_connection *c, const native_header *h, const uint8_t *body);
-/* Call when pause_us is set. If many writes follow, the connection waits once for all of them. */
-void co_fn native_share_pause(native_connection *c);
 /* Call after each of many requests that start in a row, with their number. A request in flight may
  * have yielded at the end of the time slice, and so would each further one, holding its rows.
  * Requests that wait for replicas are started in longer runs, because the answers of a run share
@@ -116,8 +112,6 @@ static inline void co_fn native_pace(native_connection *c, uint64_t started)
 /* Prefetches for the first EXPECTED_ROWS_MAX. Returns false if none of them reads a row by its key.
  */
 bool native_look_ahead(const worker *w, bytes messages);
-/* Counts the prepared writes that the messages begin with, up to `most`. */
-unsigned native_count_writes(const worker *w, bytes messages, unsigned most);
 
 /* ---- input (input.c) ---- */
 /* Messages, of which the last may not be all there. */

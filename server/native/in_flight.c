@@ -115,7 +115,6 @@ void native_start(native_connection *c, const native_header *h, task *t)
     unsigned before = c->in_flight, ended_slices = w->env->ended_slices;
     memcpy(t->header, h, sizeof *h);
     native_begin_requests(c, 1, h->length);
-    t->rq.is_paced = c->requests <= c->paced_until;
     tally_add(&w->stats.native_requests, 1);
     if (w->env->workers > 1 && (c->requests % TIME_EVERY == 0 || c->request_ns > TIME_ALL_NS))
         run_timed(c, t);
@@ -125,25 +124,7 @@ void native_start(native_connection *c, const native_header *h, task *t)
         w->suspended++;
         if (w->env->ended_slices == ended_slices)
             c->last_waiting = c->requests;
-        c->pause_us = storage_pause_of(w->node->storage, &t->rq);
     }
-}
-
-/* A write that pauses needs a stack of its own, and hundreds of those make each write three times
- * as expensive. After a shared pause, the writes run one by one on a warm stack. As many share it
- * as native_has_room would let pause together, so the throttle is as strong, and delays no more
- * reads. */
-void co_fn native_share_pause(native_connection *c)
-{
-    const worker *w = c->worker;
-    const unsigned least = REQUESTS_IN_FLIGHT_MIN - 1;
-    const unsigned share = HELD_WRITES_MAX / storage_held_writes(w->node->storage, w->env);
-    const unsigned n = native_count_writes(w, native_input(c), MAX(least, share));
-    if (n >= least) {
-        c->paced_until = c->requests + n;
-        env_sleep_us(w->env, c->pause_us);
-    }
-    c->pause_us = 0;
 }
 
 void native_start_copy(native_connection *c, const native_header *h, const uint8_t *body)

@@ -20,11 +20,9 @@ typedef struct pressure {
 typedef struct write_gate {
     env *env;
     co_mutex gate;
-    co_event space;           /* memory was freed */
-    atomic_bool waiting;      /* the writer at the gate is waiting for memory */
-    unsigned held;            /* writers that pause or wait */
-    const arena *last_paused; /* identifies the request that has just begun to pause, or NULL */
-    int64_t last_pause_us;
+    co_event space;      /* memory was freed */
+    atomic_bool waiting; /* the writer at the gate is waiting for memory */
+    unsigned held;       /* writers that pause or wait */
 } write_gate;
 
 /* flusher.c; worker 0 but for `requested`. */

@@ -79,12 +79,8 @@ static int co_fn admit_slowly(storage *s, const request *rq, const mutation *con
         pause = pause_at(level);
     write_gate *g = &s->flushing->gates[rq->env->worker];
     g->held++;
-    if (pause > 0 && !rq->is_paced && space_priority_of(s, ms, n) < PRIORITY_ESSENTIAL) {
-        g->last_paused = rq->arena;
-        g->last_pause_us = pause;
+    if (pause > 0 && space_priority_of(s, ms, n) < PRIORITY_ESSENTIAL)
         env_sleep_us(rq->env, pause);
-        g->last_paused = NULL;
-    }
     if (pressure_is_full(s) || g->gate.held)
         r = wait_for_memory(s, rq, ms, n);
     if (r == 0)
@@ -104,12 +100,6 @@ int gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t 
 unsigned gate_held(const storage *s, const env *e)
 {
     return s->flushing->gates[e->worker].held;
-}
-
-int64_t gate_pause_of(const storage *s, const request *rq)
-{
-    const write_gate *g = &s->flushing->gates[rq->env->worker];
-    return g->last_paused == rq->arena ? g->last_pause_us : 0;
 }
 
 int gate_wait(storage *s, err_info *err)

@@ -36,7 +36,6 @@ uint64_t pressure_unwritten_bytes(const storage *s);
 int co_fn gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n);
 /* Returns the number of this worker's writes that the gate is delaying. */
 unsigned gate_held(const storage *s, const env *e);
-int64_t gate_pause_of(const storage *s, const request *rq); /* see storage_pause_of */
 /* Waits for a flush while memory is short. Returns the error of a failed flush. Worker 0 only. */
 int co_fn gate_wait(storage *s, err_info *err);
 /* Wakes the waiting writers after more of a memtable has been written to its file. Any thread. */
