@@ -164,10 +164,11 @@ static int put_few(storage *s, const request *rq, const mutation *const *ms, siz
     for (size_t i = 0; i < n && r == 0; i++) {
         if (!to[i].memtable)
             continue;
-        r = memtable_put(to[i].memtable, &w->entries[i], &w->scratch, rq->err);
+        r = memtable_begin_put(to[i].memtable, &w->entries[i], &w->scratch, rq->err);
         if (hot_rows_want_write(to[i].table, rq->env->worker))
             hot_rows_write(s->hot_rows,
                            &(hot_write){to[i].table, ms[i], &w->entries[i], &w->scratch, r < 0});
+        memtable_end_put(to[i].memtable, &w->entries[i], &w->scratch);
         arena_reset(&w->scratch.arena);
         entry_list_trim(&w->entries[i]);
         tally_add(&table_counters_of(to[i].table, rq->env->worker)->writes.n, 1);

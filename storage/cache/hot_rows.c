@@ -6,7 +6,7 @@
 
 enum {
     PARTITION_COUNTERS = 1 << 14,
-    MERGED_ROWS_MAX = 8,     /* of one write */
+    REMOVED_ROWS_MAX = 8,    /* of one write */
     MERGED_BYTES_MAX = 2048, /* a merge holds the lock of a shard */
 };
 
@@ -133,7 +133,7 @@ void hot_rows_write(struct hot_rows *c, const hot_write *w)
 {
     const entry *first = w->entries->entries.p, *end = first + w->entries->entries.n;
     const uint64_t partition = hot_rows_hash(&w->table->id, w->mutation->key);
-    bool is_wide = w->has_failed || end - first > MERGED_ROWS_MAX;
+    bool is_wide = w->has_failed || end - first > REMOVED_ROWS_MAX;
     for (const entry *e = first; e < end && !is_wide; e++)
         is_wide = e->part != PART_ROW;
     if (is_wide) {
@@ -142,5 +142,6 @@ void hot_rows_write(struct hot_rows *c, const hot_write *w)
         return;
     }
     for (const entry *e = first; e < end; e++)
-        change_row(c, w, partition, bytes_from(e->key, 1), e->value);
+        change_row(c, w, partition, bytes_from(e->key, 1),
+                   end - first == 1 ? e->value : BYTES_NULL);
 }

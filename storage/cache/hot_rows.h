@@ -2,10 +2,11 @@
  *
  * A write merges into the cached row, so a hit reads no memtable, and flushes and merges change
  * nothing. A row is cached only while no partition deletion or range tombstone concerns it. An
- * entry becomes invalid in three ways:
+ * entry becomes invalid in four ways:
  *
  *   - The table's rows change without a write, as by an import, a truncation or a purge of
  *     tombstones (table_version.epoch).
+ *   - A write of a few rows removes them, because merging them in turn would show a part of it.
  *   - A write concerns more of its partition than a few rows, and counts that in a table of
  *     partitions. A row without clustering columns is removed instead.
  *   - It is not stored at all if its row is written between the miss and hot_rows_put.
@@ -42,7 +43,8 @@ bytes hot_rows_get(struct hot_rows *c, hot_read *x);
  * must have found no deletion that covers more than the row, and no static row. */
 void hot_rows_put(struct hot_rows *c, const hot_read *x, bytes value);
 
-/* After memtable_put, and before table_end_write. */
+/* Call hot_rows_write before memtable_end_put, so that no read finds the write in the memtable
+ * while the cache lacks it. */
 typedef struct hot_write {
     storage_table *table;
     const mutation *mutation;

@@ -287,6 +287,15 @@ static int rewrite_take_deletion(rewrite *w, bytes value, err_info *err)
 
 /* ---- rows ---- */
 
+/* Such a cell becomes a tombstone, which wins against other values of its timestamp. */
+static bool has_expired_cell(const row *x, int64_t now_s)
+{
+    for (const cell *c = x->cells; c < x->cells + x->n_cells; c++)
+        if (c->flags & CELL_EXPIRING && !cell_is_live(c, now_s))
+            return true;
+    return false;
+}
+
 /* Writes what deletions, shadowing SSTables and the purge leave of a merged row. */
 static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
 {
@@ -312,7 +321,7 @@ static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
         int64_t before = droppable ? purge_row_before(w, key) : INT64_MIN;
         if (before > x.live.timestamp && purge_loses_cells(w, key, &x))
             before = x.live.timestamp;
-        w->has_purged |= droppable;
+        w->has_purged |= droppable || has_expired_cell(&x, w->now_s);
         if (droppable)
             note_purges(w, &x, before);
         row_purge(&x, w->now_s, gc_before_s(w), before);

@@ -160,7 +160,7 @@ static int put_entries(memtable_stripe *s, arena *memory, const entry_list *l,
     return r;
 }
 
-int memtable_put(memtable *m, const entry_list *l, memtable_scratch *x, err_info *err)
+int memtable_begin_put(memtable *m, const entry_list *l, memtable_scratch *x, err_info *err)
 {
     must(!m->sealed && x->stream < m->n_streams);
     if (l->entries.n == 0)
@@ -183,10 +183,15 @@ int memtable_put(memtable *m, const entry_list *l, memtable_scratch *x, err_info
         atomic_fetch_add_explicit(&m->bytes, grown, memory_order_release);
         atomic_fetch_add_explicit(&m->budget->used, grown, memory_order_relaxed);
     }
-    pthread_mutex_unlock(&s->lock);
+    return r;
+}
+
+void memtable_end_put(memtable *m, const entry_list *l, memtable_scratch *x)
+{
+    if (l->entries.n)
+        pthread_mutex_unlock(&memtable_stripe_of(m, l->prefix)->lock);
     if (__builtin_expect(x->merged.cap > SCRATCH_KEPT_MAX, 0))
         buf_done(&x->merged);
-    return r;
 }
 
 void memtable_expect(memtable *m, bytes prefix)
@@ -212,7 +217,8 @@ int memtable_apply(memtable *m, partitioner p, const mutation *x, memtable_scrat
                    err_info *err)
 {
     entry_list_fill(&scratch->entries, p, x);
-    int r = memtable_put(m, &scratch->entries, scratch, err);
+    int r = memtable_begin_put(m, &scratch->entries, scratch, err);
+    memtable_end_put(m, &scratch->entries, scratch);
     entry_list_trim(&scratch->entries);
     return r;
 }

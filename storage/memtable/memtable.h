@@ -93,9 +93,10 @@ typedef struct memtable_scratch {
 } memtable_scratch;
 void memtable_scratch_init(memtable_scratch *x, unsigned stream);
 void memtable_scratch_done(memtable_scratch *x);
-/* Puts the entries of one mutation, all under one lock. The scratch's arena is the caller's to
- * reset. */
-int memtable_put(memtable *m, const entry_list *l, memtable_scratch *x, err_info *err);
+/* Puts the entries of one mutation. Readers of the partition wait until memtable_end_put, which
+ * must also follow an error. The caller resets the scratch's arena. */
+int memtable_begin_put(memtable *m, const entry_list *l, memtable_scratch *x, err_info *err);
+void memtable_end_put(memtable *m, const entry_list *l, memtable_scratch *x);
 /* Something will be put into the partition soon: sends for what other writers had last. */
 void memtable_expect(memtable *m, bytes partition_prefix);
 /* Takes a mutation apart and puts it. */

@@ -8,6 +8,7 @@ from admin_client import nodetool
 from backup_clusters import started
 from driver import connected
 from table_files import directory
+from waiting import eventually
 
 from cassandra import ConsistencyLevel as CL
 from cassandra.query import SimpleStatement
@@ -53,6 +54,20 @@ def test_reads_agree_with_a_model(node, seed):
                 expected = [(x, rows[k, x].get(name)) for x in range(3) if rows.get((k, x))]
                 assert list(run(f'SELECT c, {name} FROM t WHERE k = {k} AND c = {c}')) == [e for e in expected if e[0] == c]
             assert list(run(f'SELECT c, {name} FROM t WHERE k = {k} LIMIT 2')) == expected[:2]
+
+
+def test_a_cached_row_follows_a_compaction_that_turns_its_value_into_a_tombstone(node):
+    """The tombstone wins against a value of the same timestamp, which the expired value does not."""
+    with connected(node) as session:
+        run = session.execute
+        run("CREATE KEYSPACE expired WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+        run('CREATE TABLE expired.t (k int PRIMARY KEY, v int)')
+        run('INSERT INTO expired.t (k, v) VALUES (1, 1) USING TIMESTAMP 5 AND TTL 1')
+        assert nodetool(node, 'flush', 'expired').returncode == 0
+        eventually(lambda: not list(run('SELECT v FROM expired.t WHERE k = 1')))
+        assert nodetool(node, 'compact', 'expired').returncode == 0
+        run('INSERT INTO expired.t (k, v) VALUES (1, 2) USING TIMESTAMP 5 AND TTL 1000')
+        assert list(run('SELECT v FROM expired.t WHERE k = 1')) == list(run('SELECT v FROM expired.t'))
 
 
 def draw_write(rng, table):

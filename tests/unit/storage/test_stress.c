@@ -418,11 +418,11 @@ static void overwrite(stress *t, env *e, uint32_t key)
     acknowledged[key] = timestamp;
 }
 
-static void check_is_current(stress *t, env *e, uint32_t key)
+/* Only a slice that ends right after the row uses the cache. */
+static int64_t read_timestamp(stress *t, env *e, uint32_t key, bool is_cached)
 {
-    const int64_t at_least = acknowledged[key];
     uint8_t after[8] = {0};
-    put_bytes(after, CLUSTERING_EMPTY);
+    *put_bytes(after, CLUSTERING_EMPTY) = !is_cached;
     clustering_slice only = {CLUSTERING_EMPTY, bytes_of(after, CLUSTERING_EMPTY.n + 1)};
     read_command c = {.table = TABLE,
                       .key = bytes_of(&key, 4),
@@ -436,8 +436,21 @@ static void check_is_current(stress *t, env *e, uint32_t key)
     read_result *r;
     arena_init(&a, 4096);
     check(storage_read(t->s, REQUEST(e, &a, &err), &c, &r) == 0);
-    check(r->live_rows == 1 && r->partitions[0].rows[0]->live.timestamp >= at_least);
+    check(r->live_rows == 1);
+    const int64_t timestamp = r->partitions[0].rows[0]->live.timestamp;
     arena_done(&a);
+    return timestamp;
+}
+
+/* A read has what was acknowledged before it, and what the read before it had. */
+static void check_is_current(stress *t, env *e, uint32_t key)
+{
+    int64_t at_least = acknowledged[key];
+    for (unsigned i = 0; i < 3; i++) {
+        const int64_t found = read_timestamp(t, e, key, i != 1);
+        check(found >= at_least);
+        at_least = found;
+    }
 }
 
 static void use_hot_rows(void *arg)
