@@ -100,7 +100,7 @@ void native_start_copy(native_connection *c, const native_header *h, const uint8
  * one system call. The burst limits how many of them precede another client's request. */
 static inline void co_fn native_pace(native_connection *c, uint64_t started)
 {
-    enum { YIELD_EVERY = 16, YIELD_EVERY_HURRIED = 2 };
+    enum { YIELD_EVERY = 64, YIELD_EVERY_HURRIED = 2 };
     const bool is_due_early = c->in_flight
                                   ? c->last_waiting != c->requests
                                   : c->worker->env->hurried && started % YIELD_EVERY_HURRIED == 0;
