@@ -100,7 +100,7 @@ def ring() -> None:
     nodes[0].stress("write", 1, 1, load=True, more=quorum)
     nodes[0].stress("batch", 1, SECONDS, more=(*quorum, "-m", 0, "-k", 100))
     for kind, depth, more in (("read", 1, ""), ("read", 32, ""), ("write", 1, ""), ("write", 32, ""), ("write", 1, "-i"),
-                              ("write", 1, "-i -k 1"), ("batch", 1, "-i -k 100 -m 0")):
+                              ("write", 32, "-i"), ("write", 1, "-i -k 1"), ("batch", 1, "-i -k 100 -m 0")):
         nodes[0].stress(kind, depth, 2 * SECONDS, more=(*quorum, "-x", *more.split()))
     for node in nodes:
         node.close()

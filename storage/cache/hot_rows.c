@@ -8,6 +8,7 @@ enum {
     PARTITION_COUNTERS = 1 << 14,
     REMOVED_ROWS_MAX = 8,    /* of one write */
     MERGED_BYTES_MAX = 2048, /* a merge holds the lock of a shard */
+    MERGED_CELLS_MAX = 32,   /* a merge decodes them all, however small the write */
 };
 
 struct hot_rows {
@@ -108,9 +109,10 @@ static bytes merge_cached(void *arg, bytes cached)
 {
     const merging *m = arg;
     arena *a = &m->scratch->arena;
+    const bytes old = bytes_from(cached, sizeof(stamp));
     if (!m->row.p || cached.n + m->row.n > MERGED_BYTES_MAX ||
-        entry_merge(PART_ROW, bytes_from(cached, sizeof(stamp)), m->row,
-                    &(merge_room){a, &m->scratch->merged, NULL}) < 0)
+        row_count_items(old) > MERGED_CELLS_MAX ||
+        entry_merge(PART_ROW, old, m->row, &(merge_room){a, &m->scratch->merged, NULL}) < 0)
         return BYTES_NULL;
     return arena_join(a, bytes_of(cached.p, sizeof(stamp)), buf_view(&m->scratch->merged));
 }

@@ -45,6 +45,8 @@ int read_corrupt_entry(reading *r, const char *what);
 /* Counts them (model/read/tombstones.h). ERR_READ_FAILURE: there were too many. */
 int read_met_tombstones(reading *r, uint32_t n);
 
+/* Returns whether best_effort skips an unreadable SSTable, so that the answer may be old. */
+bool read_leaves_files_out(const reading *r);
 /* Does the partition lie between the file's least and greatest? */
 static inline bool read_in_span(const sstable *t, bytes prefix)
 {

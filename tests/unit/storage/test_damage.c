@@ -1,6 +1,7 @@
 /* A corrupt block takes with it what is in it, and nothing else; a disk that fails does what
  * disk_failure_policy says. */
 #include "runtime/sim/sim.h"
+#include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 #include "tests/unit/runtime/suite.h"
 #include "tests/unit/test_main.h"
@@ -50,6 +51,7 @@ static void world_main(void *arg)
                          .commitlog_total_bytes = 8 << 20,
                          .memtable_bytes = 8 << 20,
                          .block_cache_bytes = 1 << 20,
+                         .hot_rows_bytes = 1 << 20,
                          .disk_failure = w->policy,
                          .on_failure = count_failure,
                          .failure_arg = w};
@@ -260,6 +262,30 @@ static void policies_of_a_failing_disk(void **state)
         run(failing_reads, all[i], COMPRESSION_LZ4);
 }
 
+static void read_without_the_deletion(world *w)
+{
+    err_info e = {0};
+    uint8_t key[4];
+    const mutation deleted = {.table = TABLE,
+                              .key = key_of(key, 5),
+                              .deletion = {.timestamp = 2, .local_s = env_now_us(w->e) / 1000000}};
+    ok(storage_apply(w->s, REQUEST(w->e, NULL, &e), &(const mutation *){&deleted}, 1,
+                     WRITE_LOGGED));
+    ok(storage_flush(w->s, &TABLE, &e));
+    fill(w);
+    sim_fault(w->sim, SIM_EIO, SIM_READ, "/1-Data.ldb", 1, -1);
+    check(read_one(w, 5, true) == 1);
+    sim_heal(w->sim);
+    ok(storage_compact(w->s, &TABLE, &e));
+    check(read_one(w, 5, true) == 0);
+}
+
+static void a_best_effort_answer_is_not_cached(void **state)
+{
+    (void)state;
+    run(read_without_the_deletion, POLICY_BEST_EFFORT, COMPRESSION_LZ4);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -267,6 +293,7 @@ TEST_MAIN()
         cmocka_unit_test(all_damage_is_remembered),
         cmocka_unit_test(a_corrupt_index_is_told_once),
         cmocka_unit_test(policies_of_a_failing_disk),
+        cmocka_unit_test(a_best_effort_answer_is_not_cached),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
