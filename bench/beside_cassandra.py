@@ -14,6 +14,8 @@ from side import Call, Sides, cassandra, compare, compare_all, ilion, warm_up_al
 SINGLE: dict[str, Call] = {
     "prepared SELECT, 1 in flight": ("read",),
     "prepared SELECT, 32 in flight": ("read", "-q", 32),
+    "half reads, 1 in flight": ("mixed", "-m", 50),
+    "half reads, 32 in flight": ("mixed", "-m", 50, "-q", 32),
     "prepared INSERT, 1 in flight": ("write",),
     "prepared INSERT, 32 in flight": ("write", "-q", 32),
 }
