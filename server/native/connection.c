@@ -183,7 +183,7 @@ static int64_t co_fn native_take_messages(native_connection *c)
 {
     for (unsigned taken = 1; !c->base.closing && native_has_room(c); taken++) {
         if (tasks_burst_is_full(c->worker)) {
-            tasks_wait_for_next_burst(c->worker);
+            native_await_burst(c);
             continue;
         }
         native_header h;

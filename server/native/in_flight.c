@@ -133,3 +133,14 @@ void native_start_copy(native_connection *c, const native_header *h, const uint8
     t->message = arena_copy(&t->arena, bytes_of(body, h->length));
     native_start(c, h, t);
 }
+
+void co_fn native_await_burst(native_connection *c)
+{
+    const bytes in = native_input(c);
+    native_header h;
+    if (native_read_header(in, &h, NULL) == 0 &&
+        (c->in_flight || in.n > NATIVE_HEADER + (size_t)h.length))
+        tasks_wait_for_next_burst(c->worker);
+    else
+        c->worker->suspended = BURST_REQUESTS - 1;
+}
