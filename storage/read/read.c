@@ -627,6 +627,7 @@ static bool read_copy(reading *r, size_t rows_max, int *ret_result)
     table_version version = {.n_memtables = all->n_memtables,
                              .n_sstables = all->n_sstables,
                              .files = all->files,
+                             .epoch = all->epoch,
                              .sstables = all->sstables,
                              .spans = all->spans};
     const memtable_window asked = window_of(r, rows_max);

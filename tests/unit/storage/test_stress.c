@@ -393,7 +393,7 @@ static void whole_main(void *arg)
 enum { HOT_KEYS = 4, HOT_ROUNDS = 150, HOT_PADDING = 3000 };
 static _Atomic int64_t last_timestamp, acknowledged[HOT_KEYS];
 
-static void overwrite(stress *t, env *e, uint32_t key)
+static void overwrite(stress *t, env *e, uint32_t key, bytes clustering)
 {
     const int64_t timestamp = ++last_timestamp;
     static const uint8_t padding[HOT_PADDING];
@@ -402,7 +402,7 @@ static void overwrite(stress *t, env *e, uint32_t key)
               .local_s = NO_DELETION_TIME,
               .timestamp = timestamp,
               .value = bytes_of(padding, timestamp % 3 ? 1 : sizeof padding)};
-    row r = {.clustering = CLUSTERING_EMPTY,
+    row r = {.clustering = clustering,
              .live = {timestamp, NO_TTL, NO_DELETION_TIME},
              .deletion = DELETION_NONE,
              .n_cells = 1,
@@ -436,8 +436,8 @@ static int64_t read_timestamp(stress *t, env *e, uint32_t key, bool is_cached)
     read_result *r;
     arena_init(&a, 4096);
     check(storage_read(t->s, REQUEST(e, &a, &err), &c, &r) == 0);
-    check(r->live_rows == 1);
-    const int64_t timestamp = r->partitions[0].rows[0]->live.timestamp;
+    const int64_t timestamp =
+        r->live_rows ? r->partitions[0].rows[0]->live.timestamp : NO_TIMESTAMP;
     arena_done(&a);
     return timestamp;
 }
@@ -459,7 +459,7 @@ static void use_hot_rows(void *arg)
     stress *t = w->t;
     for (uint32_t i = 0; t->at < HOT_ROUNDS; i++) {
         if (i % 5 == w->number)
-            overwrite(t, w->e, i % HOT_KEYS);
+            overwrite(t, w->e, i % HOT_KEYS, CLUSTERING_EMPTY);
         check_is_current(t, w->e, (i + w->number) % HOT_KEYS);
         env_yield(w->e);
     }
@@ -474,7 +474,7 @@ static void hot_main(void *arg)
     err_info err;
     check(storage_open(e, &t->o, &t->s, &err) == 0);
     for (uint32_t key = 0; key < HOT_KEYS; key++)
-        overwrite(t, e, key);
+        overwrite(t, e, key, CLUSTERING_EMPTY);
     start_writers(t, WORKERS, use_hot_rows);
     for (; t->at < HOT_ROUNDS; t->at++) {
         check(storage_flush(t->s, &TABLE, &err) == 0);
@@ -482,6 +482,45 @@ static void hot_main(void *arg)
     }
     while (t->left > 0)
         env_sleep_us(e, 1000);
+    t->s = storage_close(t->s);
+    runtime_stop(t->r);
+}
+
+/* ---- a truncated hot row, whose reads are repeated because its partition keeps changing ---- */
+
+enum { NEIGHBOR_WRITES = 30000 };
+static const uint8_t NEIGHBOR[] = {7, CK_END};
+
+static void overwrite_neighbor(void *arg)
+{
+    stress *t = arg;
+    env *e = runtime_env(t->r, 1);
+    for (unsigned i = 0; i < NEIGHBOR_WRITES; i++) {
+        overwrite(t, e, 0, bytes_of(NEIGHBOR, sizeof NEIGHBOR));
+        env_yield_if_due(e);
+    }
+    t->left = 0;
+}
+
+static void truncated_main(void *arg)
+{
+    stress *t = arg;
+    env *e = runtime_env(t->r, 0);
+    err_info err;
+    last_timestamp = 0;
+    check(storage_open(e, &t->o, &t->s, &err) == 0);
+    overwrite(t, e, 0, CLUSTERING_EMPTY);
+    check(storage_flush(t->s, &TABLE, &err) == 0);
+    check_is_current(t, e, 0);
+    check(storage_truncate(t->s, &TABLE, &err) == 0);
+    overwrite(t, e, 0, bytes_of(NEIGHBOR, sizeof NEIGHBOR));
+    check(storage_flush(t->s, &TABLE, &err) == 0);
+    t->left = 1;
+    env_post(runtime_env(t->r, 1), overwrite_neighbor, t);
+    while (t->left) {
+        check(read_timestamp(t, e, 0, true) == NO_TIMESTAMP);
+        env_yield_if_due(e);
+    }
     t->s = storage_close(t->s);
     runtime_stop(t->r);
 }
@@ -543,6 +582,12 @@ static void hot_rows_are_current(void **state)
     run_stress(hot_main, SYNC_PERIODIC, 64 << 20);
 }
 
+static void truncated_hot_rows_stay_gone(void **state)
+{
+    (void)state;
+    run_stress(truncated_main, SYNC_PERIODIC, 64 << 20);
+}
+
 static void flush_beside_writes(void **state)
 {
     (void)state;
@@ -572,6 +617,7 @@ TEST_MAIN()
         cmocka_unit_test(drop_beside_requests),
         cmocka_unit_test(writes_are_seen_whole),
         cmocka_unit_test(hot_rows_are_current),
+        cmocka_unit_test(truncated_hot_rows_stay_gone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
