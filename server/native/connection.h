@@ -108,8 +108,8 @@ static inline void co_fn native_pace(native_connection *c, uint64_t started)
         env_yield_if_due(c->worker->env);
 }
 
-/* Call when the worker's burst is full. A client's only request joins that burst, so that it does
- * not queue behind the pipelines of the others. */
+/* Call when the worker's burst is full. A client with few requests joins that burst, so that it
+ * does not queue behind the pipelines of the others. */
 void co_fn native_await_burst(native_connection *c);
 
 /* ---- pipelined messages (look_ahead.c) ---- */
