@@ -25,7 +25,7 @@ typedef struct bucket {
 } bucket;
 
 typedef struct record {
-    uint16_t key_size, value_size;
+    uint16_t key_size, value_size, value_capacity;
     uint8_t content[];
 } record;
 
@@ -176,7 +176,7 @@ static uint64_t append_record(const fifo_cache *c, shard *s, size_t size, bytes 
         at = 0;
     }
     record *r = (record *)(s->log + at);
-    *r = (record){(uint16_t)key.n, (uint16_t)value.n};
+    *r = (record){(uint16_t)key.n, (uint16_t)value.n, (uint16_t)value.n};
     put_bytes(put_bytes(r->content, key), value);
     atomic_store_explicit(&s->written, written + size, memory_order_relaxed);
     atomic_store_explicit(&s->at, at + size, memory_order_relaxed);
@@ -208,7 +208,7 @@ void fifo_cache_put(fifo_cache *c, fifo_key key, bytes value, uint32_t ticket)
     pthread_mutex_unlock(&p.shard->lock);
 }
 
-/* A value that is no larger stays in its place, so that writes do not push other entries out. */
+/* A value that fits stays in its place, so that writes do not push other entries out. */
 void fifo_cache_change(fifo_cache *c, fifo_key key, fifo_change_fn *fn, void *arg)
 {
     place p = place_of(c, key.hash);
@@ -217,7 +217,7 @@ void fifo_cache_change(fifo_cache *c, fifo_key key, fifo_change_fn *fn, void *ar
     record *r = (record *)fetch_record(c, &p);
     if (has_key(r, key)) {
         const bytes value = fn(arg, bytes_of(r->content + r->key_size, r->value_size));
-        if (value.p && value.n <= r->value_size) {
+        if (value.p && value.n <= r->value_capacity) {
             put_bytes(r->content + r->key_size, value);
             r->value_size = (uint16_t)value.n;
         } else {

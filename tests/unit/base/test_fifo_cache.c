@@ -118,10 +118,28 @@ static void refuses_a_value_from_before_a_change(void **state)
     arena_done(&a);
 }
 
+static void values_that_shrink_and_grow_evict_nothing(void **state)
+{
+    (void)state;
+    static const uint8_t value[1000];
+    const uint32_t changing = 1, other = 2;
+    arena a;
+    arena_init(&a, 4096);
+    fifo_cache *c = fifo_cache_new(64 << 10, 1);
+    put(c, other, bytes_of(value, 10), &a);
+    put(c, changing, bytes_of(value, 10), &a);
+    for (size_t i = 0; i < 1000; i++)
+        fifo_cache_change(c, key_of(&changing), replace, &(bytes){value, sizeof value - i % 2});
+    assert_non_null(get(c, other, &a).p);
+    fifo_cache_free(c);
+    arena_done(&a);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(returns_only_the_latest_value),
                                        cmocka_unit_test(keeps_what_fits),
+                                       cmocka_unit_test(values_that_shrink_and_grow_evict_nothing),
                                        cmocka_unit_test(refuses_a_value_from_before_a_change)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
