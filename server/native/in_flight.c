@@ -139,8 +139,9 @@ void co_fn native_await_burst(native_connection *c)
     enum { FEW_REQUESTS = 8 }; /* unread ones are estimated by the size of the first */
     const bytes in = native_input(c);
     native_header h;
-    if (native_read_header(in, &h, NULL) == 0 &&
-        c->in_flight + in.n / (NATIVE_HEADER + (size_t)h.length) > FEW_REQUESTS)
+    const size_t unread =
+        native_read_header(in, &h, NULL) == 0 ? in.n / (NATIVE_HEADER + (size_t)h.length) : 0;
+    if (c->in_flight + unread > FEW_REQUESTS)
         tasks_wait_for_next_burst(c->worker);
     else
         c->worker->suspended = BURST_REQUESTS - 1;
