@@ -37,7 +37,7 @@ KINDS = {
     'history': ('saved_caches/history/*', set()),
     'hints': ('*/hints/*', set()),
 }
-WITHOUT_DATA = 'conf/*', 'output', '*.log', 'data/SPARE', '*/snapshots/*', '*/damaged/*', 'aside/*'
+WITHOUT_DATA = 'conf/*', 'output', '*.log', 'data/SPARE', '*.tmp', '*/snapshots/*', '*/damaged/*', 'aside/*'
 CASES = [(kind, place) for kind, (files, _) in KINDS.items() for place in ('start', 'end')
          if place == 'start' or files.endswith(('.ldb', '.idx'))]
 
