@@ -12,7 +12,7 @@
 const char *malloc_conf = "dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
                           "oversize_threshold:4194304,max_background_threads:1";
 
-void allocator_start(void)
+void allocator_release_in_background(void)
 {
     if (mallctl) /* refused: then it goes back with later allocations */
         mallctl("background_thread", NULL, NULL, &(bool){true}, sizeof(bool));

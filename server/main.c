@@ -243,7 +243,8 @@ static int run(daemon_process *d, err_info *err)
     apply_file_limit(d->config, log);
     if (c->memory_ceiling_bytes)
         allocator_release_eagerly();
-    allocator_start();
+    else
+        allocator_release_in_background();
     runtime_options o = {
         .workers = (unsigned)c->worker_threads,
         .io_threads = (unsigned)c->io_threads,

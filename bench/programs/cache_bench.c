@@ -177,7 +177,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: cache_bench DIRECTORY [FILES ...]\n");
         return 2;
     }
-    allocator_start();
+    allocator_release_in_background();
     bench b = {
         .dir = argv[1], .files = argc > 2 ? argv + 2 : usual, .n_files = argc > 2 ? argc - 2 : 4};
     b.runtime = runtime_new_uv(&o);

@@ -260,7 +260,7 @@ int main(int argc, char **argv)
     bench b = {.load = load_parse(argc, argv)};
     runtime_options o = {
         .workers = b.load.threads, .io_threads = 2, .long_threads = 2, .log = &log_stderr};
-    allocator_start();
+    allocator_release_in_background();
     b.runtime = runtime_new_uv(&o);
     runtime_run(b.runtime, ilion_main, &b);
     runtime_free(b.runtime);
