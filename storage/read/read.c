@@ -623,13 +623,7 @@ static bool stopped_inside(reading *r, const memtable_window *w)
 static bool read_copy(reading *r, size_t rows_max, int *ret_result)
 {
     table_version *all = r->version;
-    /* Not copied as a whole: other threads change its reference count. */
-    table_version version = {.n_memtables = all->n_memtables,
-                             .n_sstables = all->n_sstables,
-                             .files = all->files,
-                             .epoch = all->epoch,
-                             .sstables = all->sstables,
-                             .spans = all->spans};
+    table_version version = table_version_borrow(all);
     const memtable_window asked = window_of(r, rows_max);
     memtable_window w = asked;
     version.memtables = arena_array(r->arena, memtable *, version.n_memtables);

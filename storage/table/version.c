@@ -111,6 +111,19 @@ table_version *table_version_new(const version_parts *p)
     return v;
 }
 
+/* The struct is not assigned as a whole, because other threads change its reference count. */
+table_version table_version_borrow(const table_version *v)
+{
+    return (table_version){.n_memtables = v->n_memtables,
+                           .n_sstables = v->n_sstables,
+                           .files = v->files,
+                           .epoch = v->epoch,
+                           .memtables = v->memtables,
+                           .sstables = v->sstables,
+                           .spans = v->spans,
+                           .bytes = v->bytes};
+}
+
 void table_version_unref(table_version *v)
 {
     int refs = atomic_fetch_sub_explicit(&v->refs, 1, memory_order_acq_rel);

@@ -42,6 +42,8 @@ typedef struct version_parts {
 table_version *table_version_new(const version_parts *p);
 void table_version_unref(table_version *v);
 void table_version_number(table_version *v, uint64_t files, uint32_t epoch);
+/* Returns a copy without slices that holds no references, and must not outlive the version. */
+table_version table_version_borrow(const table_version *v);
 /* What a read of one partition needs of the version. It has no reference count of its own. */
 static inline table_version *table_version_slice(table_version *v, bytes prefix)
 {
