@@ -23,6 +23,7 @@ typedef struct write_gate {
     co_event space;      /* memory was freed */
     atomic_bool waiting; /* the writer at the gate is waiting for memory */
     unsigned held;       /* writers that pause or wait */
+    int64_t owed_us;     /* the pauses of the writes that have passed since one last slept */
 } write_gate;
 
 /* flusher.c; worker 0 but for `requested`. */

@@ -8,6 +8,7 @@
 #define SLOW_FROM 0.25 /* of the way: a pause costs a request more than its time */
 
 enum { MOST_PAUSE_US = 5000, GIVE_UP_US = 10000000, LOOK_AGAIN_US = 100000 };
+enum { HELD_PER_POOLED_PAUSE = 8, POOLED_PAUSE_MAX_US = 50000 };
 
 /* 0: write on. */
 static int64_t pause_at(double level)
@@ -67,6 +68,19 @@ static int co_fn wait_for_memory(storage *s, const request *rq, const mutation *
     return r;
 }
 
+/* The stacks of hundreds of sleeping writes exceed the CPU's caches, which triples their cost. So
+ * the more writes are held, the more pauses are pooled: one write sleeps for their sum, and the
+ * others pass. The mean delay, which sets the rate, stays the same. */
+static void co_fn take_pause(write_gate *g, int64_t pause_us)
+{
+    const int64_t owed_us = g->owed_us + pause_us;
+    const bool is_due =
+        owed_us >= MIN(pause_us * g->held / HELD_PER_POOLED_PAUSE, POOLED_PAUSE_MAX_US);
+    g->owed_us = is_due ? 0 : owed_us;
+    if (is_due)
+        env_sleep_us(g->env, owed_us);
+}
+
 /* Delays or refuses a write while flushes or compactions are behind. */
 static int co_fn admit_slowly(storage *s, const request *rq, const mutation *const *ms, size_t n)
 {
@@ -80,7 +94,7 @@ static int co_fn admit_slowly(storage *s, const request *rq, const mutation *con
     write_gate *g = &s->flushing->gates[rq->env->worker];
     g->held++;
     if (pause > 0 && space_priority_of(s, ms, n) < PRIORITY_ESSENTIAL)
-        env_sleep_us(rq->env, pause);
+        take_pause(g, pause);
     if (pressure_is_full(s) || g->gate.held)
         r = wait_for_memory(s, rq, ms, n);
     if (r == 0)

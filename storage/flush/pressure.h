@@ -40,7 +40,7 @@ unsigned gate_held(const storage *s, const env *e);
 int co_fn gate_wait(storage *s, err_info *err);
 /* Wakes the waiting writers after more of a memtable has been written to its file. Any thread. */
 void gate_open(storage *s);
-/* Makes every write pause for pause_us, because compactions cannot keep up. Returns the previous
+/* Delays writes by pause_us on average, because compactions cannot keep up. Returns the previous
  * pause. */
 int gate_slow_down(storage *s, int pause_us);
 /* Sets the memtable memory use at which writes start to call space_admit, and that at which a flush

@@ -3,6 +3,7 @@
 #include "model/key.h"
 #include "runtime/sim/sim.h"
 #include "storage/flush/flush.h"
+#include "storage/flush/pressure.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 #include "tests/unit/runtime/suite.h"
@@ -356,6 +357,60 @@ static void standing_request(void **state)
     run(due_while_it_rests, 1);
 }
 
+/* ---- throttling ---- */
+
+enum { PAUSE_US = 2000, THROTTLED_WRITES = 50 };
+
+typedef struct delays {
+    node *node;
+    int64_t writes, paused, total_us, longest_us;
+} delays;
+
+static void write_throttled(void *arg)
+{
+    delays *d = arg;
+    node *n = d->node;
+    for (int i = 0; i < THROTTLED_WRITES; i++, d->writes++) {
+        gate_slow_down(n->s, PAUSE_US); /* the compactor sets it too */
+        const int64_t began_us = env_mono_us(n->e);
+        check(write_key(n, &TABLE, 0, 1) == 0);
+        const int64_t took_us = env_mono_us(n->e) - began_us;
+        d->paused += took_us >= PAUSE_US;
+        d->total_us += took_us;
+        d->longest_us = took_us > d->longest_us ? took_us : d->longest_us;
+    }
+    n->writers--;
+}
+
+static delays measure_delays(node *n, unsigned writers)
+{
+    delays d = {.node = n};
+    for (n->writers = writers; writers; writers--)
+        env_spawn(n->e, write_throttled, &d);
+    while (n->writers)
+        env_sleep_us(n->e, PAUSE_US);
+    check(llabs(d.total_us / d.writes - PAUSE_US) < PAUSE_US / 10);
+    return d;
+}
+
+static void throttle_few_and_many(void *arg)
+{
+    node *n = arg;
+    const storage_table_options o = storage_table_defaults();
+    node_open(n);
+    storage_set_table(n->s, &TABLE, &o);
+    const delays few = measure_delays(n, 4), many = measure_delays(n, 800);
+    check(few.longest_us < 2 * PAUSE_US);
+    check(many.paused < many.writes / 10 && many.longest_us < 60000);
+    n->s = storage_close(n->s);
+}
+
+static void many_throttled_writes_pool_their_pauses(void **state)
+{
+    (void)state;
+    run(throttle_few_and_many, 1);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -368,6 +423,7 @@ TEST_MAIN()
         cmocka_unit_test(busy_failing_table),
         cmocka_unit_test(flush_period),
         cmocka_unit_test(standing_request),
+        cmocka_unit_test(many_throttled_writes_pool_their_pauses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
