@@ -40,7 +40,7 @@ static window window_of(const follower *f, int64_t from_ms, int64_t to_ms)
 static int mark(follower *f, err_info *e)
 {
     tracker_advance(&f->reader.tracker, &f->at);
-    return f->is_continuous && !f->awaits_start ? f->reader.sink->mark(f->reader.sink, &f->at, e)
+    return !f->owed_from_ms && !f->awaits_start ? f->reader.sink->mark(f->reader.sink, &f->at, e)
                                                 : 0;
 }
 
@@ -63,13 +63,12 @@ static int report_lost(follower *f, const char *what, err_info *e)
 }
 
 /* Whether unread rows may have expired, by any TTL that the log has had since the position. */
-static bool has_expired(const follower *f)
+static bool has_expired(const follower *f, int64_t position_ms)
 {
     const log_status *status = &f->reader.status;
-    int64_t age_s = status_now_ms(status, f->reader.source) / 1000 - f->at.position_ms / 1000;
+    int64_t age_s = status_now_ms(status, f->reader.source) / 1000 - position_ms / 1000;
     const int64_t ttls_s[] = {f->at.ttl_s, status->options.ttl_s,
-                              f->at.position_ms < status->former.until_ms ? status->former.ttl_s
-                                                                          : 0};
+                              position_ms < status->former.until_ms ? status->former.ttl_s : 0};
     for (size_t i = 0; i < ARRAY_LEN(ttls_s); i++)
         if (ttls_s[i] && age_s >= ttls_s[i])
             return true;
@@ -84,7 +83,8 @@ static int check_continuity(follower *f, err_info *e)
         return report_lost(f, "is not the one that was read up to", e);
     if (!f->awaits_start && f->at.position_ms > status->now_ms + clock_error_ms(f))
         return report_lost(f, "has, by the node's clock, not yet reached", e);
-    return f->is_continuous && has_expired(f) ? report_lost(f, "has expired past", e) : 0;
+    const int64_t owed_ms = clamp(f->at.position_ms, f->owed_from_ms, INT64_MAX);
+    return has_expired(f, owed_ms) ? report_lost(f, "has expired past", e) : 0;
 }
 
 static void warn_of_missing_values(follower *f)
@@ -115,7 +115,7 @@ static int find_oldest(follower *f, err_info *e)
                          now_ms - f->plan.delay_ms);
     int r = window_find_first(&f->reader, &w, e);
     f->at.position_ms = w.to_ms;
-    f->is_continuous = false; /* the oldest rows are about to expire */
+    f->owed_from_ms = now_ms; /* the oldest rows are about to expire */
     return r;
 }
 
@@ -167,7 +167,6 @@ static int begin(follower *f, const checkpoint *resumed, err_info *e)
     }
     if (!f->reader.status.options.keys_only)
         f->reader.tracker.unwatched_until_us = f->reader.status.now_ms * 1000 + CDC_CLOSE_US;
-    f->is_continuous = true;
     f->awaits_start = !resumed && f->plan.start == START_TIME;
     s->asks_all = s->cl == CL_QUORUM && !f->at.unsettled_ms;
     if (!resumed && f->plan.start == START_OLDEST)
@@ -298,7 +297,8 @@ static int read_window(follower *f, window *w, err_info *e)
     f->at.position_ms = w->to_ms;
     if (caught_up || !f->at.ttl_s)
         f->at.ttl_s = status->options.ttl_s;
-    f->is_continuous |= caught_up || !has_expired(f);
+    if (caught_up || !has_expired(f, f->at.position_ms))
+        f->owed_from_ms = 0;
     return (r = f->reader.sink->flush(f->reader.sink, e)) < 0 ? r : mark(f, e);
 }
 

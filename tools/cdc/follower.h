@@ -18,7 +18,8 @@ typedef struct follower {
     log_reader reader;
     buf streams;
     checkpoint at;
-    bool is_continuous;  /* no change from `at` on may be missed */
+    /* Changes before this time may expire unread. If it is 0, none from `at` on may. */
+    int64_t owed_from_ms;
     bool awaits_start;   /* START_TIME is in the future */
     bool lacks_values;   /* the log has only keys, and the user was told */
     bool has_lost;       /* the error says that changes may be lost */

@@ -119,6 +119,20 @@ def test_checkpoints(node, session, tmp_path):  # noqa: F811
         assert run_once(node, *wrong).returncode == 2
 
 
+def test_a_consumer_that_stalls_before_its_first_checkpoint(node, session):  # noqa: F811
+    session.execute("CREATE TABLE stalled (k int PRIMARY KEY, v text) WITH cdc = {'enabled': true, 'ttl': 8}")
+    session.execute(f"INSERT INTO stalled (k, v) VALUES (1, '{'x' * 300000}')")
+    time.sleep(2)  # the first window has the row
+    with subprocess.Popen(command(node, '--delay', 0, 'more.stalled'), stdout=subprocess.PIPE, stderr=subprocess.PIPE) as tool:
+        try:
+            tool.stdout.read(1)
+            session.execute('INSERT INTO stalled (k) VALUES (2)')
+            time.sleep(9)
+            assert b'has expired past' in tool.communicate(timeout=PATIENCE_S)[1] and tool.returncode == 3
+        finally:
+            tool.kill()
+
+
 def test_numbers_that_json_lacks(node, session):  # noqa: F811
     session.execute(f'CREATE TABLE endless (k int PRIMARY KEY, d double, m map<float, frozen<list<double>>>) {ON}')
     session.execute('INSERT INTO endless (k, d, m) VALUES (1, NaN, {Infinity: [-Infinity, 1.5]})')
