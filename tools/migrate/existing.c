@@ -22,6 +22,15 @@ static property mask_of(const cursor *c, arena *a)
                       cursor_text(c, "function_name", a)};
 }
 
+static property mask_arguments_of(const cursor *c, arena *a)
+{
+    buf list = {0};
+    for (const char **x = cursor_texts(c, "function_argument_values", a); *x; x++)
+        buf_printf(&list, "%s%s", list.n ? ", " : "", *x);
+    return (property){arena_printf(a, "the argument list of %s", mask_of(c, a).name),
+                      arena_printf(a, "(%s)", buf_finish_str(&list, a))};
+}
+
 static property ttl_of(const cursor *c, arena *a)
 {
     bytes seconds = cursor_value(c, "default_time_to_live", NULL);
@@ -39,6 +48,15 @@ static property key_part_of(const cursor *c, arena *a)
 {
     return (property){arena_printf(a, "column %s", cursor_text(c, "column_name", a)),
                       cursor_text(c, "kind", a)};
+}
+
+static property key_order_of(const cursor *c, arena *a)
+{
+    bytes position = cursor_value(c, "position", NULL);
+    return (property){arena_printf(a, "the position and order of %s", key_part_of(c, a).name),
+                      arena_printf(a, "%d, %s",
+                                   position.n == 4 ? (int32_t)get_be32(position.p) : -1,
+                                   cursor_text(c, "clustering_order", a))};
 }
 
 typedef struct comparison {
@@ -88,8 +106,22 @@ static int compare(migration *m, const comparison *x, const source_table *t, err
     return r;
 }
 
+/* Runs the comparisons if the target has the table or view. Returns whether it does. */
+static int compare_existing(migration *m, const comparison *all, const source_table *t, err_info *e)
+{
+    properties columns = {0};
+    int r = read_properties(m, TARGET, &(comparison){"columns", key_part_of}, t, &columns, e);
+    const bool exists = columns.n;
+    vec_done(&columns);
+    for (const comparison *x = all; r == 0 && exists && x->read; x++)
+        r = compare(m, x, t, e);
+    return r < 0 ? r : exists;
+}
+
 static int compare_views(migration *m, const source_table *t, err_info *e)
 {
+    static const comparison all[] = {
+        {"columns", key_part_of, "missing"}, {"columns", key_order_of}, {0}};
     arena *a = &m->arena;
     cursor c;
     int r = 0;
@@ -97,24 +129,20 @@ static int compare_views(migration *m, const source_table *t, err_info *e)
                        "SELECT view_name, base_table_name FROM system_schema.views "
                        "WHERE keyspace_name = ?",
                        t->keyspace, NULL, a);
-    while (r == 0 && cursor_next(&c))
+    while (r >= 0 && cursor_next(&c))
         if (!strcmp(cursor_text(&c, "base_table_name", a), t->name))
-            r = compare(m, &(comparison){"columns", key_part_of},
-                        &(source_table){t->keyspace, cursor_text(&c, "view_name", a)}, e);
-    return cursor_close(&c, e) < 0 ? e->code : r;
+            r = compare_existing(m, all,
+                                 &(source_table){t->keyspace, cursor_text(&c, "view_name", a)}, e);
+    return cursor_close(&c, e) < 0 ? e->code : r < 0 ? r : 0;
 }
 
 int existing_table_compare(migration *m, const source_table *t, err_info *e)
 {
-    static const comparison all[] = {
-        {"column_masks", mask_of, "missing"}, {"tables", ttl_of}, {"indexes", index_of}};
-    properties on_target = {0};
-    int r = read_properties(m, TARGET, &(comparison){"tables", ttl_of}, t, &on_target, e);
-    const bool exists = on_target.n;
-    vec_done(&on_target);
-    if (!exists || side_version(&m->sides[SOURCE]) < 300)
-        return r;
-    for (size_t i = 0; r == 0 && i < sizeof all / sizeof *all; i++)
-        r = compare(m, &all[i], t, e);
-    return r < 0 ? r : compare_views(m, t, e);
+    static const comparison all[] = {{"column_masks", mask_of, "missing"},
+                                     {"column_masks", mask_arguments_of},
+                                     {"tables", ttl_of},
+                                     {"indexes", index_of},
+                                     {0}};
+    int r = side_version(&m->sides[SOURCE]) < 300 ? 0 : compare_existing(m, all, t, e);
+    return r > 0 ? compare_views(m, t, e) : r;
 }

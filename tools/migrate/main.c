@@ -210,7 +210,7 @@ static int select_tables(migration *m, err_info *e)
 static int copy_run(migration *m, err_info *e)
 {
     int r = 0;
-    if (!m->keyspaces.n && m->options.no_roles)
+    if (!m->keyspaces.n && (m->options.no_roles || !m->options.sides[SOURCE].user))
         return err_set(e, ERR_INVALID, "the source has no keyspace to copy; check --source");
     for (size_t i = 0; r == 0 && !m->options.no_schema && i < m->keyspaces.n; i++)
         r = schema_create(m, m->keyspaces.p[i], m->keyspaces.p[i], e);

@@ -53,8 +53,8 @@ static const char usage[] =
     "  --repair                     verify: make the target equal to the source; also deletes\n"
     "  --settle MILLISECONDS        verify: repair what differs for this long (default 2000)\n"
     "  --repair-log FILE            verify: repaired write times (default ilion-migrate.repairs)\n"
-    "  --max-changes PERCENT        verify: replace at most this share of a table (default 10)\n"
-    "  --undo-file FILE             verify: a new file for the replaced rows; undo: read them\n"
+    "  --max-changes PERCENT        copy, verify: the share of a table to replace (default 10)\n"
+    "  --undo-file FILE             copy, verify: a new file for replaced rows; undo: read it\n"
     "  --help                       print this text\n"
     "  --version                    print the version\n";
 
@@ -93,7 +93,7 @@ static const struct option long_options[] = {{"source", 1, 0, 'a'},
 static const struct {
     const char *name, *refused; /* letters of options */
 } commands[] = {{"check", "nrsowfevymxdgbi"},
-                {"copy", "vymxdgbi"},
+                {"copy", "vymxdg"},
                 {"verify", "sowfe"},
                 {"undo", "auptcknsowfevymxdgb"}};
 
@@ -224,7 +224,8 @@ static migrate_command command_of(const char *word)
 static void complete_repair(migrate_options *o, arena *a)
 {
     const bool writes = o->repair || o->command == MIGRATE_UNDO;
-    if (!writes && (o->settle_ms || o->max_changes_percent || o->undo_file))
+    const bool saves = o->repair || o->command == MIGRATE_COPY;
+    if (!writes && !saves && (o->settle_ms || o->max_changes_percent || o->undo_file))
         refuse("--%s needs --repair", o->settle_ms   ? "settle"
                                       : o->undo_file ? "undo-file"
                                                      : "max-changes");
@@ -236,7 +237,7 @@ static void complete_repair(migrate_options *o, arena *a)
         o->settle_ms = SETTLE_MS;
     if (!o->max_changes_percent)
         o->max_changes_percent = MAX_CHANGES_PERCENT;
-    if (o->repair && !o->undo_file)
+    if (saves && !o->undo_file)
         o->undo_file =
             arena_printf(a, "ilion-migrate.%lld-%d.undo", (long long)time(NULL), getpid());
 }
@@ -277,8 +278,10 @@ void options_parse(migrate_options *o, int argc, char **argv, arena *a)
     for (int i = 0; long_options[i].name; i++)
         if (given[i] && strchr(commands[o->command].refused, long_options[i].val))
             refuse("--%s does not apply to %s", long_options[i].name, argv[optind]);
-    if (o->refused_file && o->no_rows)
-        refuse("--refused-rows does not apply with --no-rows");
+    if (o->no_rows && (o->refused_file || o->undo_file || o->max_changes_percent))
+        refuse("--%s does not apply with --no-rows", o->refused_file ? "refused-rows"
+                                                     : o->undo_file  ? "undo-file"
+                                                                     : "max-changes");
     complete_repair(o, a);
     o->names = argv + optind + 1;
     o->n_names = argc - optind - 1;

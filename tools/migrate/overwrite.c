@@ -7,7 +7,7 @@
 #include "base/must.h"
 #include "base/text.h"
 
-enum { SINGLE_STEPS = 32 };
+enum { SINGLE_STEPS = 32, CLOCK_LEAD_MAX_S = 86400 };
 
 static int64_t later(int64_t a, int64_t b)
 {
@@ -19,13 +19,18 @@ static int64_t after(int64_t timestamp)
     return timestamp + (timestamp < INT64_MAX);
 }
 
-/* The horizon in seconds, milliseconds or microseconds: the first of them after the timestamp. */
+/* The horizon in seconds, milliseconds or microseconds: the first of them after the timestamp. A
+ * finer unit hides all later writes in a coarser one, so it first allows for a writer whose clock
+ * is ahead. That lead doubles, and so passes the writer's by at most as much. */
 static int64_t next_horizon(const overwrite *o, int64_t timestamp)
 {
-    int64_t horizon = o->horizon_us / 1000000;
-    if (horizon <= timestamp)
-        horizon = o->horizon_us / 1000;
-    return horizon <= timestamp ? o->horizon_us : horizon;
+    for (int64_t unit_us = 1000000; unit_us > 1; unit_us /= 1000)
+        for (int64_t lead_s = 0; lead_s < CLOCK_LEAD_MAX_S; lead_s = later(2 * lead_s, 1)) {
+            const int64_t horizon = o->horizon_us / unit_us + lead_s * 1000000 / unit_us;
+            if (horizon > timestamp)
+                return horizon;
+        }
+    return o->horizon_us;
 }
 
 /* A write that has had no effect shows that the target already hides all up to its timestamp. The
@@ -395,6 +400,12 @@ static void add(overwrite *o, const layout_column *c, uint64_t delta, int64_t ti
                  &(bytes){value, sizeof value}, 1, timestamp);
 }
 
+bool overwrite_awaits_rows(const overwrite *o)
+{
+    return o->table->has_counters && o->part == ROW_STATICS && !o->rows[SOURCE] &&
+           o->rows[TARGET] && o->rows[TARGET][o->table->n_partition].p;
+}
+
 /* Static counters can only be deleted with a partition that the source lacks. An increment can
  * bring a deleted count back, so the counters are set to 0 first. */
 static void replace_counter_row(overwrite *o)
@@ -404,7 +415,8 @@ static void replace_counter_row(overwrite *o)
     for (const layout_column *c = first; c < end; c++)
         if (part_has(o->part, c) && count_of(o, c, TARGET))
             add(o, c, -count_of(o, c, TARGET), o->horizon_us - 2);
-    if (o->part == ROW_STATICS ? !o->rows[SOURCE] : o->key[l->n_key - 1].p != NULL)
+    if (o->part == ROW_STATICS ? !o->rows[SOURCE] && !overwrite_awaits_rows(o)
+                               : o->key[l->n_key - 1].p != NULL)
         delete_at(o, "", o->horizon_us - 1);
     for (const layout_column *c = first; c < end; c++)
         if (part_has(o->part, c) && layout_value(c, SOURCE, o->rows[SOURCE]).p)

@@ -54,6 +54,8 @@ void overwrite_chosen(overwrite *o, const bool *chosen);
 /* Returns whether overwrite_chosen deletes the row and adds the source's counters. It does so
  * because a single deleted counter can never be incremented again. */
 bool overwrite_deletes_counter(const overwrite *o, const bool *chosen);
+/* Whether static counters cannot be deleted yet, because that would delete the partition's rows. */
+bool overwrite_awaits_rows(const overwrite *o);
 /* The number of leading key columns that the rows of a range share. The others have one order. */
 unsigned overwrite_range_prefix(const layout *l);
 /* Deletes the rows from o->key to `last`, unless the source has one of them. */

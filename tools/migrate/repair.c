@@ -8,8 +8,6 @@
 #include "tools/migrate/undo.h"
 
 enum { QUEUE_ROWS = 4096, QUEUE_BYTES = 16 << 20, ROUNDS = 6 };
-/* So many rows of a table may be deleted, and be replaced at all, whatever its size. */
-enum { FEW_DELETIONS = 20, FEW_CHANGES = 100 };
 
 enum { RUN_MIN_ROWS = 16 }; /* so many adjacent deletions are covered by one range tombstone */
 
@@ -308,6 +306,11 @@ static int repair_row(repairer *p, suspect *s, const reading *x, err_info *e)
                    .horizon_us = s->began_us,
                    .floor_us = INT64_MIN,
                    .latest_us = INT64_MIN};
+    if (overwrite_awaits_rows(&o)) {
+        s->cause = "its partition still has rows; run the repair again";
+        remember(p, s, x);
+        return 0;
+    }
     if (!s->written && undo_save(&o, x->began_us, &s->saved, e) < 0)
         return ERR_CANCELLED;
     s->written = true;

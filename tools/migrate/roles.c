@@ -38,8 +38,8 @@ static int put_datacenters(migration *m, const char *role, buf *out, err_info *e
     if (side_version(&m->sides[SOURCE]) < 400)
         return 0;
     cursor_open_system(&c, &m->sides[SOURCE],
-                       "SELECT dcs FROM system_auth.network_permissions WHERE role = ?", role, NULL,
-                       a);
+                       "SELECT dcs FROM system_auth.network_permissions WHERE role = ?",
+                       arena_printf(a, "roles/%s", role), NULL, a);
     c.params.cl = m->options.cl;
     const char **dcs = cursor_next(&c) ? cursor_texts(&c, "dcs", a) : NULL;
     for (size_t i = 0; dcs && dcs[i]; i++)
@@ -187,17 +187,50 @@ static int grant_permissions(migration *m, const cursor *c, const char *role, er
 }
 
 /* Cassandra 5.0's identities and CIDR rules, whose tables have the same form here. */
-static int copy_auth_table(migration *m, const char *name, err_info *e)
+typedef struct auth_table {
+    const char *name, *key, *value;
+} auth_table;
+
+static const char *select_auth_rows(const auth_table *t, arena *a)
+{
+    return arena_printf(a, "SELECT %s, toJson(%s) AS value FROM system_auth.%s", t->key, t->value,
+                        t->name);
+}
+
+/* A value that the target has stays, because its own roles may rely on it. */
+static int copy_auth_row(migration *m, const auth_table *t, const cursor *source, err_info *e)
 {
     arena *a = &m->arena;
+    const char *key = cursor_text(source, t->key, a), *wanted = cursor_text(source, "value", a);
+    cursor c;
+    cursor_open_system(&c, &m->sides[TARGET],
+                       arena_printf(a, "%s WHERE %s = ?", select_auth_rows(t, a), t->key), key,
+                       NULL, a);
+    c.params.cl = m->options.cl;
+    const char *present = cursor_next(&c) ? cursor_text(&c, "value", a) : "null";
+    if (cursor_close(&c, e) < 0)
+        return e->code;
+    if (!strcmp(present, "null") || !strcmp(present, "[]"))
+        return side_execute(
+            &m->sides[TARGET],
+            arena_printf(a, "INSERT INTO system_auth.%s (%s, %s) VALUES (%s, fromJson(%s))",
+                         t->name, t->key, t->value, text_quote(a, key, '\''),
+                         text_quote(a, wanted, '\'')),
+            e);
+    if (strcmp(present, wanted) != 0)
+        migrate_warning(
+            m, arena_printf(a, "%s %s keeps its %s %s on the target, but has %s on the source",
+                            t->key, key, t->value, present, wanted));
+    return 0;
+}
+
+static int copy_auth_table(migration *m, const auth_table *t, err_info *e)
+{
     cursor c;
     int r = 0;
-    cursor_open(&c, &m->sides[SOURCE], arena_printf(a, "SELECT JSON * FROM system_auth.%s", name));
+    cursor_open(&c, &m->sides[SOURCE], select_auth_rows(t, &m->arena));
     while (r == 0 && cursor_next(&c))
-        r = side_execute(&m->sides[TARGET],
-                         arena_printf(a, "INSERT INTO system_auth.%s JSON %s", name,
-                                      text_quote(a, cursor_text(&c, "[json]", a), '\'')),
-                         e);
+        r = copy_auth_row(m, t, &c, e);
     return cursor_close(&c, e) < 0 ? e->code : r;
 }
 
@@ -381,10 +414,12 @@ int roles_copy(migration *m, err_info *e)
         r = for_each_row(m, "roles", grant_roles, e);
     if (r == 0)
         r = for_each_row(m, "role_permissions", grant_permissions, e);
-    static const char *const tables[] = {"cidr_groups", "cidr_permissions", "identity_to_role"};
+    static const auth_table tables[] = {{"cidr_groups", "cidr_group", "cidrs"},
+                                        {"cidr_permissions", "role", "cidr_groups"},
+                                        {"identity_to_role", "identity", "role"}};
     for (size_t i = 0; i < ARRAY_LEN(tables) && r == 0 && side_version(&m->sides[SOURCE]) >= 500;
          i++)
-        r = copy_auth_table(m, tables[i], e);
+        r = copy_auth_table(m, &tables[i], e);
     if (r < 0)
         migrate_problem(
             m,

@@ -12,6 +12,7 @@
 
 #include "base/unicode.h"
 #include "tools/migrate/ranges.h"
+#include "tools/migrate/undo.h"
 #include "tools/migrate/writer.h"
 
 static uint32_t saved_position(FILE *state, const char *id, const char *source)
@@ -141,20 +142,22 @@ int rows_copy(migration *m, err_info *e)
     if (!state)
         return err_set_errno(e, errno, "cannot open the progress file %s (see --state)", path);
     int r = check_state(state, path, e);
-    bool complete = r == 0;
+    bool complete = r == 0, is_stopped = false;
     if (r == 0)
         puts("Note: CQL reveals neither tombstones nor row markers. Deletions are not copied, and "
              "each row gets a marker with the oldest write time and the longest TTL of its cells.");
-    for (size_t i = 0; r == 0 && i < m->tables.n; i++) {
+    for (size_t i = 0; r == 0 && !is_stopped && i < m->tables.n; i++) {
         layout l;
         if (layout_init(&l, m, &m->tables.p[i], e) < 0 || copy_table(&l, state, e) < 0) {
             migrate_problem(m, "Cannot copy %s: %s", l.name, e->text);
             complete = false;
-            m->done.incomplete_tables++;
+            is_stopped = e->code == ERR_CANCELLED;
+            m->done.incomplete_tables += is_stopped ? m->tables.n - i : 1;
         }
         m->done.tables++;
         layout_done(&l);
     }
+    undo_end_saving(m);
     if (complete)
         unlink(path);
     else if (r == 0)

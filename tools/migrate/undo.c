@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/must.h"
+#include "base/unicode.h"
 
 /* ---- saving ---- */
 
@@ -82,6 +83,16 @@ int undo_save_outcome(const layout *l, uint64_t number, int64_t latest_us, const
     int r = undo_file_add_outcome(&l->m->undo, &o, e);
     vec_done(&times);
     return r;
+}
+
+void undo_end_saving(migration *m)
+{
+    undo_file_end(&m->undo);
+    if (m->undo.stream)
+        unicode_fprintf(stdout,
+                        "Note: to put the replaced rows back, run ilion-migrate undo --undo-file "
+                        "%s with the same target.\n",
+                        m->undo.path);
 }
 
 /* ---- one row ---- */

@@ -1,6 +1,9 @@
-/* undo.h: saves what a repair is about to replace, for ilion-migrate undo. */
+/* undo.h: saves what a repair or a copy is about to replace, for ilion-migrate undo. */
 #pragma once
 #include "tools/migrate/overwrite.h"
+
+/* So many rows of a table may be deleted, and be replaced at all, whatever its size. */
+enum { FEW_DELETIONS = 20, FEW_CHANGES = 100 };
 
 /* Call it before the first write to a row. read_us: when the rows were read, by the wall clock. */
 int undo_save(const overwrite *o, int64_t read_us, uint64_t *ret_number, err_info *e);
@@ -8,3 +11,5 @@ int undo_save(const overwrite *o, int64_t read_us, uint64_t *ret_number, err_inf
  * row, which may be NULL. */
 int undo_save_outcome(const layout *l, uint64_t number, int64_t latest_us, const bytes *target,
                       err_info *e);
+/* Completes the file and says how to use it, if any row was saved. */
+void undo_end_saving(migration *m);

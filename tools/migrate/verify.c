@@ -7,6 +7,7 @@
 #include "base/unicode.h"
 #include "tools/migrate/ranges.h"
 #include "tools/migrate/repair.h"
+#include "tools/migrate/undo.h"
 
 enum { CONFIRMATIONS = 4 };
 
@@ -249,11 +250,6 @@ int verify_run(migration *m, err_info *e)
             break;
         }
     repair_log_close(&m->repairs);
-    undo_file_end(&m->undo);
-    if (m->undo.stream)
-        unicode_fprintf(stdout,
-                        "Note: to put the replaced rows back, run ilion-migrate undo --undo-file "
-                        "%s with the same target.\n",
-                        m->undo.path);
+    undo_end_saving(m);
     return r;
 }

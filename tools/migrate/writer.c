@@ -17,6 +17,7 @@
 #include "tools/client/pipeline.h"
 #include "tools/migrate/part.h"
 #include "tools/migrate/refusal.h"
+#include "tools/migrate/replacement.h"
 
 enum { ATTEMPTS = 8, REPORTED_MAX = 10 };
 
@@ -43,7 +44,7 @@ struct writer {
     arena scratch;
     buf partition, key; /* of the previous row, and of this one: buf_nullable of each value */
     double read_s;      /* of this row */
-    uint64_t failed;
+    uint64_t failed, replaced;
     writer_guesses guesses;
     vec(rejection) rejections; /* not yet reported */
     arena rejections_arena;
@@ -387,9 +388,14 @@ static int reconcile(writer *w, const part *p, const bytes *row, err_info *e)
     if (have.row && any_pending(w, p, row, have.row)) {
         layout_find(w->table, SOURCE, row, n_key, &w->scratch, &fresh);
         w->read_s = fresh.read_s;
-        if (fresh.row)
+        const overwrite both = {w->table,
+                                &w->scratch,
+                                row,
+                                p->is_row ? ROW_REGULARS : ROW_STATICS,
+                                {fresh.row, have.row}};
+        if (fresh.row && (r = replacement_admit(&both, &w->replaced, e)) == 0)
             put_pending(w, p, fresh.row, have.row);
-        r = cursor_close(&fresh, e);
+        r = cursor_close(&fresh, e) < 0 ? e->code : r;
     } else if (!have.error.code) {
         put_pending(w, p, row, have.row);
     }

@@ -478,3 +478,53 @@ def test_verify_names_tables_that_only_the_target_has(pair):
     pair.target("CREATE TABLE @.extra (k int PRIMARY KEY) WITH cdc = {'enabled': true}")
     output = pair.run('verify')
     assert '.extra exists only on the target' in output and 'Warnings: 1.' in output
+
+
+@pytest.mark.parametrize('kind, addend', [('counter', '1'), ('list<int>', '[1]')])
+def test_a_copy_with_its_sides_exchanged(pair, tmp_path, kind, addend):
+    updates = [f'UPDATE @.t SET v = v + {addend} WHERE k = {k}' for k in range(150)]
+    pair.source(f'CREATE TABLE @.t (k int PRIMARY KEY, v {kind})')
+    for _ in range(2):
+        pair.source(*updates)
+        pair.copy()
+    assert not list(tmp_path.glob('*.undo'))
+    pair.target(*updates)
+    before = pair.target('SELECT * FROM @.t')
+    assert '--max-changes' in pair.run('copy', '--no-roles', '--undo-file', 'saved', status=1)
+    assert '100 rows' in undo(pair, 'saved') and pair.target('SELECT * FROM @.t') == before
+    pair.run('copy', '--no-roles', '--max-changes', '100', '--state', 'again')
+    assert pair.target('SELECT * FROM @.t') == pair.source('SELECT * FROM @.t')
+
+
+def test_undo_of_a_partition_with_a_static_counter(pair):
+    pair.source('CREATE TABLE @.t (k int, c int, s counter STATIC, n counter, PRIMARY KEY (k, c))',
+                'UPDATE @.t SET n = n + 1 WHERE k = 0 AND c = 0')
+    pair.copy()
+    pair.target(*(f'UPDATE @.t SET n = n + 7, s = s + 1 WHERE k = 1 AND c = {c}' for c in range(15)))
+    before = pair.target('SELECT * FROM @.t')
+    assert 'Repaired rows: 16.' in pair.run(*REPAIR, '--undo-file', 'saved')
+    undo(pair, 'saved')
+    assert pair.target('SELECT * FROM @.t') == before
+
+
+@pytest.mark.parametrize('per_second', [1, 1000])
+def test_a_clock_that_is_ahead_keeps_its_unit(pair, per_second):
+    def using(lead_s):
+        return f'USING TIMESTAMP {int(time.time() + lead_s) * per_second}'
+
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)', f'INSERT INTO @.t (k, v) VALUES (1, 1) {using(-60)}')
+    pair.copy()
+    pair.target(f'DELETE FROM @.t {using(100)} WHERE k = 1', f'INSERT INTO @.t (k) VALUES (2) {using(100)}')
+    pair.run(*REPAIR)
+    assert pair.target(f'UPDATE @.t {using(200)} SET v = 2 WHERE k IN (1, 2)', 'SELECT v FROM @.t') == [(2,), (2,)]
+
+
+def test_the_details_of_masks_and_views_are_compared(pair):
+    for side, shown, columns, key in (pair.source, 0, '*', 'a, k, c'), (pair.target, 12, 'a, k, c', 'a, c, k'):
+        side(f'CREATE KEYSPACE IF NOT EXISTS @ {REPLICATION}',
+             f'CREATE TABLE @.t (k int, c int, a int, s text MASKED WITH mask_inner({shown}, 4), PRIMARY KEY (k, c))',
+             f'CREATE MATERIALIZED VIEW @.w AS SELECT {columns} FROM @.t WHERE k IS NOT NULL AND c IS NOT NULL '
+             f'AND a IS NOT NULL PRIMARY KEY ({key})')
+    output = pair.run('check', status=1)
+    for expected in '(0, 4) on the source, but (12, 4)', 'column s is regular on the source, but missing', 'order of column k':
+        assert expected in output

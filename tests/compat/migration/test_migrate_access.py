@@ -1,0 +1,34 @@
+"""ilion-migrate gives no role more access than it had."""
+import pytest
+
+import conftest
+from migration_pairs import AUTH, login, make_pair
+
+
+@pytest.fixture
+def pair(tmp_path):
+    config = AUTH + 'network_authorizer: CassandraNetworkAuthorizer\ncidr_authorizer: CassandraCIDRAuthorizer\n'
+    made = [conftest.Node(conftest.require_program(), config=config) for _ in range(2)]
+    try:
+        for node in made:
+            node.start()
+        with login(made[0]) as source, login(made[1]) as target:
+            yield make_pair(*made, source, target, 'limited', tmp_path)
+    finally:
+        for node in made:
+            node.remove()
+
+
+def test_limits_are_copied_and_those_of_the_target_stay(pair):
+    group = "UPDATE system_auth.cidr_groups SET cidrs = {{('10.0.0.0', {})}} WHERE cidr_group = '{}'".format
+    pair.source(group(8, 'office'), group(9, 'lab'), "ADD IDENTITY 'taken' TO ROLE cassandra",
+                "CREATE ROLE app WITH ACCESS TO DATACENTERS {'datacenter1'} AND ACCESS FROM CIDRS {'lab'}",
+                "ADD IDENTITY 'free' TO ROLE app")
+    pair.target(group(24, 'office'), 'CREATE ROLE guest', "ADD IDENTITY 'taken' TO ROLE guest")
+    for _ in range(2):
+        output = pair.run('copy')
+        assert 'cidr_group office keeps' in output and 'identity taken keeps' in output and 'Warnings: 2.' in output
+    assert ('roles/app', {'datacenter1'}) in pair.target('SELECT * FROM system_auth.network_permissions')
+    assert ('app', {'lab'}) in pair.target('SELECT * FROM system_auth.cidr_permissions')
+    assert dict(pair.target('SELECT * FROM system_auth.identity_to_role')) == {'free': 'app', 'taken': 'guest'}
+    assert dict(pair.target('SELECT * FROM system_auth.cidr_groups')) == {'office': {('10.0.0.0', 24)}, 'lab': {('10.0.0.0', 9)}}

@@ -1,0 +1,49 @@
+#include "tools/migrate/replacement.h"
+
+#include "base/clock.h"
+#include "tools/migrate/undo.h"
+
+static bool is_partial_count(int64_t part, int64_t whole)
+{
+    return whole < 0 ? whole <= part && part <= 0 : 0 <= part && part <= whole;
+}
+
+static bool is_subsequence(piece_list part, piece_list whole)
+{
+    size_t found = 0;
+    for (size_t i = 0; i < whole.n && found < part.n; i++)
+        found += bytes_eq(part.p[found].value, whole.p[i].value);
+    return found == part.n;
+}
+
+static bool loses_value(const overwrite *o, const layout_column *c)
+{
+    const bytes wanted = layout_value(c, SOURCE, o->rows[SOURCE]);
+    if (!part_has(o->part, c) || !wanted.p)
+        return false;
+    if (o->table->has_counters)
+        return !is_partial_count(number_of(layout_value(c, TARGET, o->rows[TARGET]), 0),
+                                 number_of(wanted, 0));
+    return layout_is_list(c) &&
+           !is_subsequence(overwrite_cells_of(o, c, TARGET), overwrite_cells_of(o, c, SOURCE));
+}
+
+int replacement_admit(const overwrite *o, uint64_t *count, err_info *e)
+{
+    const layout *l = o->table;
+    const int percent = l->m->options.max_changes_percent;
+    bool loses = false;
+    for (unsigned i = l->n_key; i < l->n_columns && !loses; i++)
+        loses = loses_value(o, &l->columns[i]);
+    if (!loses)
+        return 0;
+    if (++*count > FEW_CHANGES && percent < 100 && *count > l->rows * (unsigned)percent / 100)
+        return err_set(e, ERR_CANCELLED,
+                       "in more than %d %% of the rows, the target has increments or list elements "
+                       "that the source lacks. Check that --source and --target are not exchanged. "
+                       "To replace them, raise --max-changes, up to 100",
+                       percent);
+    if (undo_save(o, clock_wall_us(), &(uint64_t){0}, e) < 0)
+        return e->code = ERR_CANCELLED;
+    return 0;
+}

@@ -1,0 +1,13 @@
+/* replacement.h: keeps copy from destroying counters and lists, which write times do not protect.
+ *
+ * During a migration, the target has a part of the source's increments and elements. If it has
+ * more, the sides may be exchanged. Such rows are limited and saved like those of a repair.
+ *
+ * Errors: ERR_CANCELLED if the limit is reached, or the undo file cannot be written.
+ */
+#pragma once
+#include "tools/migrate/overwrite.h"
+
+/* Call it before the target's counters or lists are made equal to the source's. *count is the
+ * number of the table's rows that have lost something. */
+int replacement_admit(const overwrite *o, uint64_t *count, err_info *e);
