@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "base/map.h"
-
 int catalog_list_backup(backup_task *t, const char *name, object_listing *ret)
 {
     return object_list(t->destination, arena_printf(&t->arena, "backups/%s/", name), &t->arena, ret,
@@ -200,6 +198,51 @@ int catalog_read(backup_task *t, void *arg)
         qsort(c->entries, c->n, sizeof *c->entries, by_age);
     find_clusters(t, c);
     find_marks(t, c);
+    return r;
+}
+
+/* Fails unless the destination itself says that it lacks the object. */
+static int prove_absent(backup_task *t, const char *object, bool is_listed)
+{
+    int r = is_listed ? 0 : catalog_get(t, object, &(bytes){0});
+    if (r < 0)
+        return r == ERR_NOT_FOUND ? 0 : r;
+    return err_set(&t->err, ERR_IO,
+                   "nothing is purged, because the destination %s %s but has reported it "
+                   "as missing or deleted",
+                   is_listed ? "lists" : "returns", object);
+}
+
+static int prove_parts(backup_task *t, const catalog *c, const backup_manifest *m)
+{
+    int r = 0;
+    for (unsigned i = 0; r == 0 && i < m->n_hosts; i++) {
+        const char *part = part_object(&m->id, &m->hosts[i].id, &t->arena);
+        if (m->hosts[i].present && !object_find(&c->objects, part))
+            r = prove_absent(t, part, false);
+    }
+    return r;
+}
+
+/* The second listing shows a backup that the first one has omitted as a whole. */
+int catalog_read_whole(backup_task *t, const map *deleted, catalog *c)
+{
+    object_listing again;
+    map seen = {.arena = &t->arena};
+    int r = catalog_read(t, c);
+    if (r == 0)
+        r = object_list(t->destination, "backups/", &t->arena, &again, &t->err);
+    for (unsigned i = 0; r == 0 && i < again.n + c->objects.n; i++) {
+        const object_info *record = i < again.n ? &again.p[i] : &c->objects.p[i - again.n];
+        const char *name = record_name_parse(record->name, &t->arena).id.name;
+        if (!name || map_put(&seen, bytes_str(name), c))
+            continue;
+        const char *manifest = manifest_object(name, &t->arena);
+        const catalog_entry *e = map_get(deleted, bytes_str(name)) ? NULL : catalog_find(c, name);
+        r = e ? prove_parts(t, c, &e->manifest)
+              : prove_absent(t, manifest,
+                             object_find(&c->objects, manifest) || object_find(&again, manifest));
+    }
     return r;
 }
 

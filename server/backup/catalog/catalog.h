@@ -4,6 +4,7 @@
  * Errors: those of destination.h.
  */
 #pragma once
+#include "base/map.h"
 #include "server/backup/catalog/records.h"
 #include "server/backup/catalog/task.h"
 
@@ -32,6 +33,9 @@ typedef struct catalog {
 
 /* A task_fn; arg is the catalog. A damaged manifest is no error. */
 int catalog_read(backup_task *t, void *arg);
+/* The same for a purge. It fails if the listing omits a manifest or a part, or has a manifest that
+ * is missing or whose backup's name is in `deleted`. */
+int catalog_read_whole(backup_task *t, const map *deleted, catalog *ret);
 const catalog_entry *catalog_find(const catalog *c, const char *name); /* NULL: absent */
 /* Returns this cluster's newest backup, or NULL if there is none. Returns a postdated backup only
  * if there is no other. */

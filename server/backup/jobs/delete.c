@@ -34,10 +34,10 @@ static int delete_manifest(backup_task *t, void *arg)
 {
     job_order *o = arg;
     backup_manifest m;
-    const char *deleted;
+    object_listing rest; /* of a deleted or failed backup */
     int r = catalog_read_manifest(t, o->name, &m);
-    if (r == ERR_NOT_FOUND && o->skips_grace && find_deleted(t, o->name, &deleted) == 0)
-        return deleted ? 0 : r;
+    if (r == ERR_NOT_FOUND && o->skips_grace && catalog_list_backup(t, o->name, &rest) == 0)
+        return rest.n ? 0 : r;
     if (r == 0 && !o->skips_grace) {
         if ((r = delete_reversibly(t, &m)) != ERR_NO_SPACE)
             return r;

@@ -53,12 +53,14 @@ static int read_needed(backup_task *t, const record_name *x, map *needed)
 static int collect(sweep *s, const uuid *host, const map *dead)
 {
     backup_task *t = s->task;
-    object_listing files, records;
+    object_listing files;
+    catalog c = {0};
     map needed = {.arena = &t->arena};
     const char *prefix = data_prefix(host, &t->arena);
     int r = object_list(t->destination, prefix, &t->arena, &files, &t->err);
     if (r == 0)
-        r = object_list(t->destination, "backups/", &t->arena, &records, &t->err);
+        r = catalog_read_whole(t, &(map){0}, &c);
+    const object_listing records = c.objects;
     for (unsigned i = 0; r == 0 && i < records.n; i++) {
         record_name x = record_name_parse(records.p[i].name, &t->arena);
         if (x.kind != RECORD_PART || !uuid_eq(x.host, *host))
@@ -333,23 +335,6 @@ static int delete_logs(sweep *s, const purging *p)
 
 /* ---- the job ---- */
 
-/* Fails if the listing of the manifests contradicts what was read or deleted. */
-static int read_catalog(backup_task *t, purging *p)
-{
-    const catalog *c = &p->catalog;
-    int r = catalog_read(t, &p->catalog);
-    for (unsigned i = 0; r == 0 && i < c->objects.n; i++) {
-        record_name x = record_name_parse(c->objects.p[i].name, &t->arena);
-        if (x.kind == RECORD_MANIFEST &&
-            (!catalog_find(c, x.id.name) || map_get(&p->deleted, bytes_str(x.id.name))))
-            r = err_set(&t->err, ERR_IO,
-                        "nothing is purged, because the destination lists %s but has reported it "
-                        "as missing or deleted",
-                        c->objects.p[i].name);
-    }
-    return r;
-}
-
 static int sweep_as_leader(sweep *s, void *arg)
 {
     find_dead_records(s->task, arg);
@@ -361,11 +346,11 @@ static int sweep_as_leader(sweep *s, void *arg)
 static int purge_as_leader(backup_task *t, void *arg)
 {
     purging *p = arg;
-    int r = read_catalog(t, p);
+    int r = catalog_read_whole(t, &p->deleted, &p->catalog);
     /* Only a new backup displaces another. */
     if (r == 0 && p->job->order.kind == OPERATION_BACKUP && catalog_find(&p->catalog, p->job->name))
         r = apply_retention(t, p);
-    if (r < 0 || (p->n_expired && (r = read_catalog(t, p)) < 0))
+    if (r < 0 || (p->n_expired && (r = catalog_read_whole(t, &p->deleted, &p->catalog)) < 0))
         return r;
     return sweep_run(t, SWEEP_LIST_OF_CLUSTER, p->job->order.skips_grace, sweep_as_leader, p);
 }
@@ -378,6 +363,21 @@ static int co_fn purge_nodes(job *j, const purging *p)
         if (map_get(&p->dead, bytes_str(p->catalog.objects.p[i].name)))
             buf_vbytes(&args, bytes_str(p->catalog.objects.p[i].name));
     return job_run_step(j, STEP_PURGE, &args);
+}
+
+/* No grace period can begin while the destination has no room for the lists of unused objects. */
+static void advise_on_full_destination(job *j, const purging *p)
+{
+    for (unsigned i = 0; i < p->catalog.objects.n; i++) {
+        const record_name *x = map_get(&p->dead, bytes_str(p->catalog.objects.p[i].name));
+        if (x && !catalog_find(&p->catalog, x->id.name)) {
+            job_say(j,
+                    "To free the space of failed and deleted backups, run nodetool deletebackup %s "
+                    "--now",
+                    x->id.name);
+            return;
+        }
+    }
 }
 
 int co_fn purge(job *j, const char *deleted)
@@ -395,5 +395,9 @@ int co_fn purge(job *j, const char *deleted)
         job_say(j, "Deleted backup %s, which is beyond backup_retention", p.expired[i]);
         job_audit(j, "backup_retention: delete", p.expired[i]);
     }
-    return r < 0 ? r : purge_nodes(j, &p);
+    if (r == 0)
+        r = purge_nodes(j, &p);
+    if (r == ERR_NO_SPACE)
+        advise_on_full_destination(j, &p);
+    return r;
 }

@@ -172,6 +172,7 @@ static int conclude(backup_task *t, void *arg)
     return r == 0 && v->schema ? contents_assess(t, &v->contents) : r;
 }
 
+/* An incomplete backup fails too, except on schedule: the verdict has already reported it. */
 static int report(job *j, backup_task *t, const verifying *v)
 {
     const lost_objects *lost = &v->contents.lost;
@@ -184,12 +185,12 @@ static int report(job *j, backup_task *t, const verifying *v)
     if (v->n_too_large)
         job_say(j, "The data directory lacks the space to check the blocks of %u of the SSTables",
                 v->n_too_large);
+    const char *gaps = coverage_summary(&v->contents, false, &t->arena);
     job_say(j, "Backup %s is %s: %llu SSTable%s with %s, and %u commit log segment%s", v->name,
-            coverage_summary(&v->contents, false, &t->arena) ? "incomplete, but undamaged"
-                                                             : "intact",
-            (unsigned long long)v->manifest.files, v->manifest.files == 1 ? "" : "s",
-            task_size_text(t, v->manifest.bytes), v->n_segments, v->n_segments == 1 ? "" : "s");
-    return 0;
+            gaps ? "incomplete, but undamaged" : "intact", (unsigned long long)v->manifest.files,
+            v->manifest.files == 1 ? "" : "s", task_size_text(t, v->manifest.bytes), v->n_segments,
+            v->n_segments == 1 ? "" : "s");
+    return gaps && !j->order.scheduled ? err_set(&t->err, ERR_UNAVAILABLE, "%s", gaps) : 0;
 }
 
 /* Has a task of its own, so that the memory of one backup is freed before the next. */

@@ -257,6 +257,7 @@ def test_a_node_that_joined_without_its_rows_is_incomplete(tmp_path):
         cluster.wait_states({'UN': 2})
         assert 'ks.t may lack writes' in cluster.refusal('backup', '--name', 'b')
         assert cluster.backups()['b']['incomplete_keyspaces'] == ['ks']
+        assert 'ks.t may lack writes' in cluster.refusal('verifybackup', 'b')
         assert '--allow-missing' in cluster.refusal('restore', 'b', '--keyspace', 'ks', '--as', 'copy')
     finally:
         cluster.disconnect()

@@ -1,4 +1,5 @@
 """No deletion, retention or failed request destroys a good backup."""
+import collections
 import contextlib
 import itertools
 import threading
@@ -87,6 +88,34 @@ def test_an_incomplete_listing_deletes_nothing(make, hidden):
         time.sleep(1.1)
         assert back_up(cluster, f'seeing{key}', key)
     assert restored(cluster, 'kept') == [(1,)]
+
+
+@pytest.mark.parametrize('hidden', ['backups/kept/manifest', 'backups/kept/1', 'backups/kept/'])
+def test_each_listing_of_a_final_deletion_is_incomplete_in_turn(make, hidden):
+    cluster, bucket = make()
+    for blind in itertools.count(1):
+        assert back_up(cluster, 'other', 2)
+        listed = collections.Counter()
+        bucket.lists = lambda key: not key.startswith(hidden) or listed.update([key]) or listed[key] != blind
+        cluster.tool('deletebackup', 'other', '--now')
+        bucket.reset()
+        assert restored(cluster, 'kept') == [(1,)]
+        if max(listed.values()) < blind:
+            break
+
+
+def test_a_failed_backup_can_be_deleted_from_a_full_destination(make):
+    def stored():
+        return {key for key in list(bucket.objects) if key.startswith(('data/', 'backups/'))}
+
+    cluster, bucket = make()
+    before = stored()
+    bucket.fault = lambda request: (request.method == 'PUT' and any(key.startswith('data/') for key in stored() - before)
+                                    and FAULTS['full'])
+    assert not back_up(cluster, 'failed', 2) and stored() > before
+    assert 'deletebackup failed --now' in cluster.refusal('backup')
+    cluster.tool('deletebackup', 'failed', '--now')
+    assert stored() == before
 
 
 FAULTS = {'gateway': (404, {}, b'Not Found'), 'absent': error(404, 'NoSuchKey'), 'denied': error(403, 'InvalidObjectState'),
