@@ -65,8 +65,9 @@ int co_fn grants_begin(planner *p);
 void grants_find_resources(planner *p);
 /* ERR_UNAUTHORIZED: the requester may read a table of that name, but not the backup's. */
 int co_fn grants_check_source(planner *p, const table *source);
-/* ERR_INVALID: the creator of another table of that name would gain access to the backup's rows. */
-int grants_check_creator(planner *p, const table *source);
+/* Warns of the roles that gain access to the backup's rows through another table or keyspace of the
+ * same name. ERR_INVALID: its creator would. */
+int grants_check_namesakes(planner *p, const table *source);
 /* Whether this cluster has granted anything on exactly this resource. */
 bool grants_exist(const planner *p, resource on);
 /* The backup's grants on a resource that the restore creates under its old name. */

@@ -233,39 +233,6 @@ static unsigned rights_in(const role_set *all, const char *role, const resource 
     return mask;
 }
 
-/* A creator can log in, and has all permissions on its table. */
-int grants_check_creator(planner *p, const table *source)
-{
-    const resource on = {ON_DATA, source->keyspace, source->name};
-    const resource above = {ON_DATA, source->keyspace, ALL_TABLES};
-    const char *name = resource_name(&on, p->arena);
-    unsigned needed = MAY_SELECT;
-    for (unsigned i = 0; i < source->n_columns; i++)
-        needed |= source->columns[i].mask.call ? MAY_UNMASK : 0;
-    for (unsigned i = 0; i < p->current.n_facts; i++) {
-        const role_fact *f = p->current.facts[i];
-        const saved_role *r = role_set_role(&p->current, f->role);
-        if (!r || !r->login || f->kind != FACT_PERMISSIONS ||
-            f->mask != resource_permissions(&on) || strcmp(f->object, name) != 0 ||
-            is_restored(p, f->role))
-            continue;
-        unsigned held = rights_in(&p->current, f->role, &above, &(map){.arena = p->arena});
-        if (!is_namesake(p, f->role))
-            held |= rights_in(&p->saved, f->role, &on, &(map){.arena = p->arena});
-        if (needed & ~held)
-            return err_set(
-                &p->plan->job->task.err, ERR_INVALID,
-                "%s.%s is not the backup's table, and role %s has all permissions on it, "
-                "but had no %s on the backup's. Revoke them, or "
-                "choose another name with --as",
-                source->keyspace, source->name, f->role,
-                permission_names(needed & ~held, p->arena));
-    }
-    return 0;
-}
-
-/* ---- which resources are the backup's ---- */
-
 /* A keyspace has no id, so the time of its definition or the id of a table must prove it. */
 static bool is_saved_keyspace(const planner *p, const keyspace *here)
 {
@@ -278,6 +245,55 @@ static bool is_saved_keyspace(const planner *p, const keyspace *here)
     }
     return is_saved;
 }
+
+/* The part of `mask` that the role had neither on the backup's table, nor has on `lasting`. */
+static unsigned gained_rights(const planner *p, const char *role, unsigned mask, const resource *on,
+                              const resource *lasting)
+{
+    mask &= ~rights_in(&p->current, role, lasting, &(map){.arena = p->arena});
+    return is_namesake(p, role) ? mask
+                                : mask & ~rights_in(&p->saved, role, on, &(map){.arena = p->arena});
+}
+
+/* A creator can log in, and has all permissions on its table or keyspace. Any other grant may be
+ * the operator's preparation for this restore. */
+int grants_check_namesakes(planner *p, const table *source)
+{
+    const keyspace *ks = schema_keyspace(p->before, source->keyspace);
+    const resource on = {ON_DATA, source->keyspace, source->name};
+    const resource lasting = ks && is_saved_keyspace(p, ks)
+                                 ? (resource){ON_DATA, ks->name, ALL_TABLES}
+                                 : (resource){ON_DATA};
+    const resource_chain chain = resource_chain_of(&on, p->arena),
+                         trusted = resource_chain_of(&lasting, p->arena);
+    unsigned needed = MAY_SELECT;
+    for (unsigned i = 0; i < source->n_columns; i++)
+        needed |= source->columns[i].mask.call ? MAY_UNMASK : 0;
+    for (unsigned i = 0; i < p->current.n_facts; i++) {
+        const role_fact *f = p->current.facts[i];
+        const saved_role *r = role_set_role(&p->current, f->role);
+        resource by;
+        if (!r || f->kind != FACT_PERMISSIONS || !resource_chain_has(&chain, f->object) ||
+            resource_chain_has(&trusted, f->object) || is_restored(p, f->role) ||
+            !resource_parse(f->object, p->arena, &by))
+            continue;
+        const unsigned gained = gained_rights(p, f->role, f->mask & needed, &on, &lasting);
+        if (!gained)
+            continue;
+        const char *text = arena_printf(
+            p->arena,
+            "role %s had no %s on the backup's table %s.%s, and gets it by its permissions on %s, "
+            "which only has the name of the backup's",
+            f->role, permission_names(gained, p->arena), on.keyspace, on.name, data_text(p, &by));
+        if (r->login && f->mask == resource_permissions(&by))
+            return err_set(&p->plan->job->task.err, ERR_INVALID,
+                           "%s. Revoke them, or restore into another keyspace with --as", text);
+        script_add(p->script, SCRIPT_NOTE, "Warning: %s", text);
+    }
+    return 0;
+}
+
+/* ---- which resources are the backup's ---- */
 
 static bool becomes_saved_table(const planner *p, const table *here)
 {
@@ -492,6 +508,37 @@ static void remove_fact(planner *p, const schema *after, const role_fact *f)
                    script_string(p->script, f->role));
 }
 
+/* Whether a role that only has the name of the backup's is replaced, and gets rights by that. */
+static bool is_promoted_namesake(const planner *p, const char *name)
+{
+    const saved_role *here = role_set_role(&p->current, name);
+    if (!here || !is_restored(p, name) || !is_namesake(p, name))
+        return false;
+    bool gains = role_set_role(&p->saved, name)->superuser;
+    for (const role_fact **f = p->saved.facts; f < p->saved.facts + p->saved.n_facts && !gains; f++)
+        gains = !strcmp((*f)->role, name) && lacking(&p->current, *f);
+    return gains;
+}
+
+/* The members of such a role, and those who may alter or grant it, lose that, as if it was dropped.
+ * Superusers gain nothing, and the requester must remain one. */
+static void detach_namesakes(planner *p, const schema *after)
+{
+    for (unsigned i = 0; i < p->current.n_facts; i++) {
+        const role_fact *f = p->current.facts[i];
+        resource on = {.root = ON_ROLES, .name = f->kind == FACT_MEMBERSHIP ? f->object : NULL};
+        if ((f->kind == FACT_PERMISSIONS && !resource_parse(f->object, p->arena, &on)) ||
+            on.root != ON_ROLES || !on.name || is_restored(p, f->role) ||
+            !is_promoted_namesake(p, on.name) ||
+            rights_in(&p->current, f->role, &on, &(map){.arena = p->arena}) == ~0u)
+            continue;
+        script_add(p->script, SCRIPT_NOTE,
+                   "Role %s loses its %s role %s, which only had the name of the backup's", f->role,
+                   f->kind == FACT_MEMBERSHIP ? "membership in" : "permissions on", on.name);
+        remove_fact(p, after, f);
+    }
+}
+
 /* The requester may be a superuser through a membership, so those of existing roles go last. */
 static void remove_facts(planner *p, const schema *after, bool last)
 {
@@ -632,6 +679,7 @@ unsigned grants_plan_roles(planner *p, const schema *after)
 {
     plan_replication(p, after);
     unsigned restored = create_roles(p);
+    detach_namesakes(p, after);
     remove_facts(p, after, false);
     add_facts(p, after);
     for (unsigned turn = 0; turn < TURNS; turn++)

@@ -277,9 +277,45 @@ static void co_fn plan_drops(planner *p, const table *source, const table *exist
                     (ddl_additions){source});
 }
 
+/* A drop that the backup's table has not had hides the column's older values. Only in a merge into
+ * the same table is that a deletion which should win. */
+static int check_later_drops(planner *p, const restore_target *x, const table *existing)
+{
+    const table *source = source_of(p, x);
+    const bool may_hide = p->plan->order.mode == RESTORE_MERGE && has_had_rows(p, x, existing);
+    for (unsigned i = 0; i < existing->n_dropped; i++) {
+        const dropped_column *d = &existing->dropped[i],
+                             *saved = table_dropped_by_id(source, d->id);
+        if (!table_column_by_id(source, d->id) || (saved && saved->dropped_us >= d->dropped_us))
+            continue;
+        const char *text =
+            arena_printf(p->arena,
+                         "%s.%s hides the values of column %s from before it dropped that column. "
+                         "To get them, use --replace, or another name with --as",
+                         x->keyspace, x->name, d->name);
+        if (!may_hide && table_column_by_id(existing, d->id))
+            return err_set(&p->plan->job->task.err, ERR_INVALID, "%s", text);
+        script_add(p->script, SCRIPT_NOTE, "Warning: %s", text);
+    }
+    return 0;
+}
+
+static void note_missing_derived(planner *p, const table *source, const table *existing)
+{
+    if (source->n_indexes > existing->n_indexes ||
+        schema_views(p->plan->source, &source->id).n > schema_views(p->before, &existing->id).n)
+        script_add(
+            p->script, SCRIPT_NOTE,
+            "Left out: the indexes and materialized views that the existing table %s.%s lacks",
+            existing->keyspace, existing->name);
+}
+
 static void co_fn plan_merge(planner *p, const restore_target *x, const table *existing)
 {
-    p->script->result = check_masks(p, x, existing);
+    if ((p->script->result = check_masks(p, x, existing)) == 0)
+        p->script->result = check_later_drops(p, x, existing);
+    if (!is_unfinished(p, x, existing))
+        note_missing_derived(p, source_of(p, x), existing);
     plan_drops(p, source_of(p, x), existing);
     if (x->had_rows && p->plan->order.mode == RESTORE_MERGE && !table_is_counter(existing))
         script_add(p->script, SCRIPT_NOTE,
@@ -326,8 +362,8 @@ void co_fn tables_plan(planner *p, const restore_target *x)
     table *t = renamed(p, source, x->keyspace, x->name);
     if ((p->script->result = grants_check_source(p, source)) < 0)
         return;
-    if (old && keeps_name(p, x) && !has_had_rows(p, x, old) &&
-        (p->script->result = grants_check_creator(p, source)) < 0)
+    if (keeps_name(p, x) && (old ? !has_had_rows(p, x, old) : is_new) &&
+        (p->script->result = grants_check_namesakes(p, source)) < 0)
         return;
     name_indexes(p, t);
     if (creates && (p->script->result = keep_masks(p, x, t, old)) < 0)

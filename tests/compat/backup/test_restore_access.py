@@ -138,6 +138,29 @@ def test_the_creator_of_a_namesake_gets_no_rows(tmp_path, mode):
             cluster.tool(*restore)
 
 
+def test_the_creator_of_a_namesake_keyspace_gets_no_rows(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.execute(DATA + "; CREATE ROLE maker WITH PASSWORD = 'a' AND LOGIN = true; GRANT CREATE ON ALL KEYSPACES TO maker")
+        cluster.tool('backup', '--name', 'b')
+        cluster.execute('DROP KEYSPACE ks; CREATE ROLE friend')
+        for statement in *DATA.split(';')[:2], 'GRANT SELECT ON ks.t TO friend':
+            cluster.connect(('maker', 'a')).execute(statement)
+            assert 'role maker' in cluster.refusal('restore', 'b', '--keyspace', 'ks')
+        cluster.execute('REVOKE ALL ON KEYSPACE ks FROM maker; REVOKE ALL ON ks.t FROM maker')
+        assert 'Warning: role friend had no SELECT' in cluster.tool('restore', 'b', '--keyspace', 'ks')
+
+
+def test_a_replaced_namesake_role_loses_its_members(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.execute(DATA + '; CREATE ROLE staff; GRANT SELECT ON ks.t TO staff')
+        cluster.tool('backup', '--name', 'b')
+        cluster.execute("""DROP ROLE reader; CREATE ROLE reader; CREATE ROLE guest; GRANT reader TO guest; GRANT staff TO guest;
+            GRANT ALTER ON ROLE reader TO guest""")
+        assert 'Role guest loses its membership in role reader' in cluster.tool('restore', 'b', '--replace')
+        assert cluster.rows('SELECT * FROM system_auth.role_members') == [('staff', 'guest')]
+        assert not cluster.execute('LIST ALL ON ROLE reader OF guest')
+
+
 def access(cluster):
     return [cluster.rows(f'SELECT * FROM system_auth.{name}') for name in ('roles', 'role_members', 'identity_to_role')] + [
         [row for row in cluster.rows('SELECT * FROM system_auth.role_permissions') if row[0] != 'cassandra']]

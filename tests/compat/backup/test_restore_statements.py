@@ -448,3 +448,17 @@ def test_a_merge_invents_no_counter(tmp_path):
         cluster.execute('TRUNCATE ks.c')
         cluster.tool(*merge('c'))
         assert count('c') == 300
+
+
+def test_what_an_existing_table_would_hide_or_lack(tmp_path):
+    with started(1, tmp_path.as_uri()) as cluster:
+        cluster.execute("""CREATE KEYSPACE later WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
+            CREATE TABLE later.t (k int PRIMARY KEY, v int); CREATE INDEX i ON later.t (v);
+            INSERT INTO later.t (k, v) VALUES (1, 1)""")
+        cluster.tool('backup', '--name', 'b')
+        cluster.execute('DROP INDEX later.i; ALTER TABLE later.t DROP v; ALTER TABLE later.t ADD v int; TRUNCATE later.t')
+        assert 'hides the values of column v' in cluster.refusal('restore', 'b')
+        merged = cluster.tool('restore', 'b', '--merge')
+        assert 'hides the values of column v' in merged and 'Left out: the indexes' in merged
+        cluster.tool('restore', 'b', '--replace')
+        assert cluster.rows('SELECT * FROM later.t') == [(1, 1)]
