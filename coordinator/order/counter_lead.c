@@ -3,6 +3,7 @@
  * tried only if the last has certainly done nothing. */
 #include "coordinator/cluster/versions.h"
 #include "coordinator/order/counter.h"
+#include "storage/flush/space.h"
 
 enum { AGAIN_US = 100000 };
 
@@ -51,9 +52,22 @@ static void order_leaders(lead *x)
     }
 }
 
-static bool nothing_done(int code)
+static int fail_for_space(request *rq, const write_request *w, unsigned need)
 {
-    return code == ERR_REFUSED || code == ERR_OVERLOADED;
+    rq->err->write_type = write_kind_name(w->kind);
+    coordinator_failure(rq->err, ERR_WRITE_FAILURE, &(answer_count){w->cl, 0, need, 1});
+    return err_set(rq->err, ERR_WRITE_FAILURE,
+                   "Operation failed - received 0 responses and 1 failures. The replica "
+                   "that leads the counter update has no space left.");
+}
+
+/* ERR_NO_SPACE means that nothing was written. Once the write has begun, that is not certain. */
+static int co_fn lead_here(coordinator *c, request *rq, const write_request *w, unsigned need)
+{
+    int r = space_check_open(c->storage, rq->err);
+    if (r == 0 && (r = counter_add_here(c, rq, w)) == ERR_NO_SPACE)
+        return fail_for_space(rq, w, need);
+    return r;
 }
 
 /* What the client may be told of; other errors are the leader's own. */
@@ -70,33 +84,44 @@ static int outcome(lead *x, int code)
     case ERR_WRITE_FAILURE:
         err->write_type = write_kind_name(x->w->kind);
         return code;
+    case ERR_NO_SPACE:
+        return x->plan.local ? code : fail_for_space(x->rq, x->w, x->plan.need);
     default:
         err->write_type = write_kind_name(x->w->kind);
         coordinator_failure(err, ERR_WRITE_FAILURE, &(answer_count){x->w->cl, 0, x->plan.need, 1});
-        return code != ERR_NO_SPACE
-                   ? ERR_WRITE_FAILURE
-                   : err_set(err, ERR_WRITE_FAILURE,
-                             "Operation failed - received 0 responses and 1 failures. The replica "
-                             "that leads the counter update has no space left.");
+        return ERR_WRITE_FAILURE;
     }
+}
+
+/* Asks the replicas in turn until one may have done something. ERR_REFUSED: none has, and another
+ * round is worthwhile. Release 0.5.0 reports a full disk also after it has written. */
+static int co_fn ask_each_leader(lead *x, bytes body)
+{
+    bytes reply;
+    unsigned n_full = 0;
+    for (unsigned i = 0; i < x->n_order; i++) {
+        const endpoint *leader = &x->plan.ring->endpoints[x->order[i]];
+        const bool is_local = x->order[i] == x->plan.ring->local;
+        message q = {leader->address, VERB_COUNTER_MUTATION, body, .host = &leader->host_id};
+        int code = is_local ? lead_here(x->c, x->rq, x->w, x->plan.need)
+                            : messaging_ask(x->c->messaging, x->rq, &q, &reply);
+        if (code == ERR_NO_SPACE && (is_local || leader->release >= RELEASE_0_6) &&
+            ++n_full < x->n_order)
+            continue;
+        if (code != ERR_REFUSED && code != ERR_OVERLOADED)
+            return code;
+    }
+    return ERR_REFUSED;
 }
 
 static int co_fn ask_leaders(lead *x, bytes body)
 {
-    bytes reply;
-    int code = ERR_REFUSED;
-    while (nothing_done(code) && env_mono_us(x->rq->env) < x->rq->deadline) {
-        for (unsigned i = 0; i < x->n_order && nothing_done(code); i++) {
-            const endpoint *leader = &x->plan.ring->endpoints[x->order[i]];
-            message q = {leader->address, VERB_COUNTER_MUTATION, body, .host = &leader->host_id};
-            code = x->order[i] == x->plan.ring->local
-                       ? counter_add_here(x->c, x->rq, x->w)
-                       : messaging_ask(x->c->messaging, x->rq, &q, &reply);
-        }
-        if (nothing_done(code))
-            env_sleep_us(x->rq->env, AGAIN_US);
+    for (; env_mono_us(x->rq->env) < x->rq->deadline; env_sleep_us(x->rq->env, AGAIN_US)) {
+        int code = ask_each_leader(x, body);
+        if (code != ERR_REFUSED)
+            return outcome(x, code);
     }
-    return outcome(x, nothing_done(code) ? ERR_TIMEOUT : code);
+    return outcome(x, ERR_TIMEOUT);
 }
 
 int co_fn counter_lead(coordinator *c, request *rq, const write_request *w)
@@ -107,8 +132,9 @@ int co_fn counter_lead(coordinator *c, request *rq, const write_request *w)
     ring *r = coordinator_ring(c, rq->env);
     int code = plan_counter(c, rq, r, w, &x.plan);
     if (code == 0)
-        code = x.plan.local ? counter_add_here(c, rq, w) : ERR_REFUSED;
-    if (code == ERR_REFUSED) { /* this node is no replica, or owes the counter */
+        code = x.plan.local ? lead_here(c, rq, w, x.plan.need) : ERR_REFUSED;
+    /* This node is no replica, owes the counter, or is full. */
+    if (code == ERR_REFUSED || code == ERR_NO_SPACE) {
         order_leaders(&x);
         counter_body_encode(&b, &body);
         code = ask_leaders(&x, buf_view(&body));
@@ -122,13 +148,13 @@ int co_fn counter_lead(coordinator *c, request *rq, const write_request *w)
 
 /* Another node's ring may be older or newer than ours. What is added where it is not kept would be
  * lost. */
-static int check_replica(coordinator *c, request *rq, const write_request *w)
+static int co_fn lead_if_replica(coordinator *c, request *rq, const write_request *w)
 {
     replica_plan plan;
     int code = plan_counter(c, rq, current_ring(c, rq->env), w, &plan);
     if (code == 0 && !plan.local)
         code = err_set(rq->err, ERR_REFUSED, "this node is not a replica of the counter");
-    return code;
+    return code < 0 ? code : lead_here(c, rq, w, plan.need);
 }
 
 int co_fn counter_handle(void *arg, request *rq, const message *q, buf *reply)
@@ -147,9 +173,7 @@ int co_fn counter_handle(void *arg, request *rq, const message *q, buf *reply)
     } else {
         const mutation *m = &b.mutation;
         write_request w = {&m, &t->in, 1, b.cl, WRITE_COUNTER};
-        r = check_replica(c, rq, &w);
-        if (r == 0)
-            r = counter_add_here(c, rq, &w);
+        r = lead_if_replica(c, rq, &w);
     }
     schema_unref(s);
     return r;

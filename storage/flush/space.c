@@ -337,6 +337,11 @@ int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, 
     }
 }
 
+int space_check_open(const storage *s, err_info *err)
+{
+    return s->space->has_given_up ? refuse(s, err) : 0;
+}
+
 int space_check_growth(storage *s, uint64_t bytes, err_info *err)
 {
     const space_figures *f = space_measure(s);
