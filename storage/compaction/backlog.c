@@ -7,6 +7,7 @@
 #include "storage/compaction/compaction.h"
 #include "storage/compaction/compactor_internal.h"
 #include "storage/compaction/control.h"
+#include "storage/compaction/garbage.h"
 #include "storage/flush/pressure.h"
 
 enum {
@@ -19,7 +20,13 @@ enum {
     SPACE_DOUBLINGS_MAX = 12,
 };
 
-/* As many as it would be with the usual min_threshold: who sets a larger one wants more. */
+static void set_pinned_aside(const storage *s, const table_version *v, strategy_file *files)
+{
+    for (unsigned i = 0; i < v->n_sstables; i++)
+        files[i].set_aside |= garbage_must_wait(s, v->sstables[i]);
+}
+
+/* Counts the files that compaction can take, scaled to the default min_threshold. */
 static unsigned waiting_files(storage *s, storage_table *t)
 {
     if (t->version->n_sstables < HURRY_FROM || !t->compaction->configured || t->dropped)
@@ -28,7 +35,8 @@ static unsigned waiting_files(storage *s, storage_table *t)
     unsigned threshold = p->min_threshold > 4 ? p->min_threshold : 4;
     arena a;
     arena_init(&a, 4096);
-    const strategy_file *files = compactor_file_sizes(s, t, t->version, &a);
+    strategy_file *files = compactor_file_sizes(s, t, t->version, &a);
+    set_pinned_aside(s, t->version, files);
     unsigned n = strategy_waiting(p, files, t->version->n_sstables);
     arena_done(&a);
     return 4 * n / threshold;
@@ -45,7 +53,8 @@ unsigned storage_compaction_backlog(storage *s, const uuid *table)
     unsigned n = t->version->n_sstables, threshold = p->min_threshold > 4 ? p->min_threshold : 4;
     arena a;
     arena_init(&a, 4096);
-    const strategy_file *files = compactor_files(s, t, t->version, &a);
+    strategy_file *files = compactor_files(s, t, t->version, &a);
+    set_pinned_aside(s, t->version, files);
     unsigned waiting = p->strategy == STRATEGY_TIME_WINDOW
                            ? threshold * strategy_pending(p, files, n, env_now_us(s->env) / 1000000)
                            : strategy_waiting(p, files, n);

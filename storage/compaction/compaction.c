@@ -164,8 +164,7 @@ static int co_fn write_outputs(compaction *c, err_info *err)
     if (!bytes)
         return 0;
     const bool is_manual = c->work.table->compaction->lock.held;
-    if (freed < bytes / 2 && !is_manual && p->kind != COMPACTION_CLEANUP &&
-        space_slack_share(c->work.storage) < SPACE_TIGHT)
+    if (freed < bytes / 2 && !is_manual && space_slack_share(c->work.storage) < SPACE_TIGHT)
         return err_set(err, ERR_CANCELLED, "a snapshot holds the SSTables, and space is tight");
     keep_compression(c);
     int r = file_work_reserve(&c->work, bytes, freed >= bytes, err);

@@ -269,8 +269,8 @@ static chosen *choose_of_table(storage *s, storage_table *t)
         shards_choose_rule(s, t, (run_estimate){t->version->bytes, s->compactor->disk}).max_bytes;
     arena_init_shared(&c->arena, 4096);
     strategy_file *files = compactor_files(s, t, c->version, &c->arena);
-    for (unsigned i = 0; i < c->version->n_sstables && space_slack_share(s) < SPACE_TIGHT; i++)
-        files[i].busy |= garbage_is_pinned(s, c->version->sstables[i]);
+    for (unsigned i = 0; i < c->version->n_sstables; i++)
+        files[i].busy |= garbage_must_wait(s, c->version->sstables[i]);
     if (!ask_strategy(c, files, &x))
         return chosen_free(c);
     x = fit(c, files, x);

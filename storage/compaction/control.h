@@ -86,6 +86,7 @@ void storage_compaction_totals(const storage *s, compaction_totals *ret);
 typedef struct garbage_sums {
     uint64_t all;
     uint64_t collectable; /* in files that nothing else holds, and whose rewrite fits the disk */
+    uint64_t pinned;      /* the size of the files that must wait for a snapshot or a backup */
 } garbage_sums;
 garbage_sums storage_garbage_bytes(storage *s);
 /* Replaces the table's list of dropped columns. Their cells count as garbage. It also discards the

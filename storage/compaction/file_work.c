@@ -7,7 +7,7 @@
 #include "runtime/rare_path.h"
 #include "storage/compaction/compactor_internal.h"
 
-enum { STEP_BYTES = 1 << 20, PAUSE_MIN_US = 1000 };
+enum { STEP_BYTES = 1 << 20, PAUSE_MIN_US = 1000, DATA_OVER_HEADROOM = 20 };
 
 void file_work_begin(storage *s, file_work *w)
 {
@@ -63,9 +63,10 @@ uint64_t file_work_room(const storage *s)
 int file_work_reserve(file_work *w, uint64_t bytes, bool frees, err_info *err)
 {
     must(w->reserved == 0);
-    const uint64_t reserve = space_measure(w->storage)->reserve;
+    const space_figures *f = space_measure(w->storage);
+    const uint64_t for_writes = w->n_inputs && f->reserve ? f->data / DATA_OVER_HEADROOM : 0;
     uint64_t room = file_work_room(w->storage);
-    room -= frees ? 0 : MIN(room, reserve);
+    room -= frees ? 0 : MIN(room, f->reserve + for_writes);
     if (room < bytes)
         return err_set(err, ERR_NO_SPACE,
                        "%s has %" PRIu64 " bytes free beside what runs already, and %s of %s may "

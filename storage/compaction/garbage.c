@@ -156,3 +156,19 @@ bool garbage_is_pinned(const storage *s, sstable *x)
     }
     return g->is_linked || g->holds;
 }
+
+bool garbage_must_wait(const storage *s, sstable *x)
+{
+    return space_slack_share(s) < SPACE_TIGHT && garbage_is_pinned(s, x);
+}
+
+int garbage_check_rewrite(const storage *s, sstable *x, err_info *err)
+{
+    if (!garbage_must_wait(s, x))
+        return 0;
+    return err_set(
+        err, ERR_NO_SPACE,
+        "space is tight, so SSTables that a snapshot or a backup holds are left out, such as %s. "
+        "Their rewrite would free nothing; see nodetool listsnapshots",
+        sstable_path(x));
+}

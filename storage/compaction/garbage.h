@@ -17,6 +17,10 @@ void co_fn garbage_estimate(storage *s, storage_table *t, sstable *x);
 uint64_t garbage_bytes(sstable *x); /* by the last estimate, with its index files */
 /* Whether a snapshot or a backup would keep the file, so that its rewrite frees nothing. */
 bool garbage_is_pinned(const storage *s, sstable *x);
+/* Whether the file is pinned while space is tight. Work that is automatic, or meant to free space,
+ * leaves it alone. */
+bool garbage_must_wait(const storage *s, sstable *x);
+int garbage_check_rewrite(const storage *s, sstable *x, err_info *err); /* ERR_NO_SPACE if so */
 
 /* Rewrites the file alone, in its level and run, without what the other files have deleted. With
  * `cells`, also without what they have overwritten or have too. Therefore only one may run on a

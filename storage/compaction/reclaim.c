@@ -116,6 +116,7 @@ garbage_sums storage_garbage_bytes(storage *s)
             sstable *x = t->version->sstables[i];
             const uint64_t bytes = garbage_bytes(x);
             sums.all += bytes;
+            sums.pinned += garbage_must_wait(s, x) ? sstable_size(x) : 0;
             sums.collectable += bytes && is_collectable(s, x, space_get(s)->free) ? bytes : 0;
         }
     return sums;

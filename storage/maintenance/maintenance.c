@@ -58,7 +58,9 @@ static int co_fn rewrite_one(storage *s, storage_table *t, const compaction_plan
                              err_info *err)
 {
     if (like->kind == COMPACTION_GARBAGE)
-        return garbage_collect(s, t, x, like->shadow_cells, err);
+        return garbage_check_rewrite(s, x, err) < 0
+                   ? ERR_NO_SPACE
+                   : garbage_collect(s, t, x, like->shadow_cells, err);
     compaction_plan p = *like;
     p.inputs = &x;
     p.n_inputs = 1;
@@ -188,7 +190,7 @@ static int co_fn clean_file(storage *s, storage_table *t, const cleanup_cursor *
                             err_info *err)
 {
     int r = sstable_is_suspect(x) ? 0 : has_keys_outside(x, c, err);
-    if (r <= 0)
+    if (r <= 0 || (r = garbage_check_rewrite(s, x, err)) < 0)
         return r;
     sstable *current = next_file(t, c->generation);
     bool is_free = current == x && compactor_allows(s, t) && !compaction_is_busy(x);

@@ -19,21 +19,27 @@
 /* The chosen tables, one after the other; each adds what it has to tell to the list, or NULL. */
 typedef int co_fn table_op(admin_request *q, const table *t, json_t **ret);
 
+/* Goes on after a table that lacks space, because the others may free some. */
 static int co_fn for_each_table(admin_request *q, table_op *op)
 {
+    err_info no_space = {0};
     table_list tables;
     json_t *list = request_answer_list(q, "tables");
     int r = request_tables(q, &tables);
     for (unsigned i = 0; i < tables.n && r == 0; i++) {
         json_t *told = NULL;
         r = op(q, tables.p[i], &told);
+        if (r == ERR_NO_SPACE) {
+            err_set(&no_space, r, "%s", q->err.text);
+            r = 0;
+        }
         if (!told)
             continue;
         json_object_set_new(told, "keyspace", json_string(tables.p[i]->keyspace));
         json_object_set_new(told, "table", json_string(tables.p[i]->name));
         json_array_append_new(list, told);
     }
-    return r;
+    return r == 0 && no_space.code ? err_set(&q->err, ERR_NO_SPACE, "%s", no_space.text) : r;
 }
 
 /* Waits for changes of replication, which decide what is foreign. One that cannot proceed leaves

@@ -37,6 +37,7 @@ enum {
     REFUSES,
     REFUSES_DELETIONS,
     COLLECTABLE,
+    PINNED,
     FIELDS
 };
 static const struct field {
@@ -62,6 +63,7 @@ static const struct field {
     [REFUSES] = {"refuses_writes"},
     [REFUSES_DELETIONS] = {"refuses_deletions"},
     [COLLECTABLE] = {"collectable_bytes"}, /* of the garbage */
+    [PINNED] = {"pinned_bytes"},
 };
 
 /* ---- the forecast ---- */
@@ -153,6 +155,7 @@ void co_fn disk_space_encode(disk_watch *w, admin_request *q, buf *out)
     const garbage_sums garbage = storage_garbage_bytes(s);
     v[GARBAGE] = garbage.all;
     v[COLLECTABLE] = garbage.collectable;
+    v[PINNED] = garbage.pinned;
     v[FOREIGN] = count_foreign(w, q);
     v[LIVE] = f.data - MIN(f.data, v[GARBAGE] + v[FOREIGN]);
     v[SNAPSHOTS] = snapshot_space_bytes(s, NULL);
@@ -215,6 +218,11 @@ static void put_remedies(buf *text, const json_t *space, arena *a)
                    " %s of the garbage is in SSTables that a snapshot or a backup holds, or that "
                    "are too large to rewrite in the free space.",
                    size_text(a, value_of(space, GARBAGE) - value_of(space, COLLECTABLE)));
+    if (value_of(space, PINNED) > least)
+        buf_printf(text,
+                   " Cleanup and compaction can free nothing in %s of SSTables until you remove "
+                   "the snapshots or incremental backups that share them.",
+                   size_text(a, value_of(space, PINNED)));
 }
 
 const char *disk_space_describe(const json_t *space, const char *address, arena *a)

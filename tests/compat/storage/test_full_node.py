@@ -260,8 +260,8 @@ def test_tables_can_go_after_another_program_has_taken_the_reserve(statement):
         load.check()
 
 
-def test_hinted_deletions_reach_a_full_replica():
-    """They wait behind hints with values, which it refuses."""
+@contextlib.contextmanager
+def ring_with_a_full_replica():
     ports = free_ports(5)
     with contextlib.ExitStack() as stack:
         roomy = RingNode(require_program(), 1, ports[:4])
@@ -275,8 +275,24 @@ def test_hinted_deletions_reach_a_full_replica():
         eventually(lambda: nodetool(roomy, 'status').count('UN ') == 2)
         load.session.execute("ALTER KEYSPACE full_node WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
         load.create('a')
+        load.session.execute('CREATE TABLE hits (k int PRIMARY KEY, n counter)')
         assert not load.put([('a', k, 0) for k in range((34 << 20) // ROW_BYTES)])
         eventually(lambda: 'refuses writes' in evidence(full))
+        yield load, roomy, full
+
+
+def test_a_full_replica_lets_another_lead_a_counter():
+    with ring_with_a_full_replica() as (load, _, full), connected(full) as session:
+        eventually(lambda: not load.put(load.sample(300)) and 'refuses writes' in evidence(full))
+        for _ in range(20):
+            session.execute('UPDATE full_node.hits SET n = n + 1 WHERE k = 0')
+        full.stop()
+        assert list(load.session.execute('SELECT n FROM hits')) == [(20,)]
+
+
+def test_hinted_deletions_reach_a_full_replica():
+    """They wait behind hints with values, which it refuses."""
+    with ring_with_a_full_replica() as (load, roomy, full):
         full.stop()
         eventually(lambda: 'DN ' in nodetool(roomy, 'status'))
         load.delete(load.sample(len(load.rows) // 2))
@@ -344,3 +360,41 @@ def test_a_scrub_with_a_snapshot_stays_out_of_the_reserve():
             nodetool(load.node, 'scrub', 'full_node')
         assert load.node.used() < 0.97
         delete(load)
+
+
+def test_pinned_files_are_no_backlog():
+    with full_node(64, config='incremental_backups: true\n') as load:
+        load.create('a')
+        load.create('b')
+        nodetool(load.node, 'disableautocompaction', 'full_node', 'a')
+        assert not load.put([('a', k, 0) for k in range(load.count(0.8))])
+        nodetool(load.node, 'flush')
+        for k in range(24):
+            assert not load.put([('b', k, 0)])
+            nodetool(load.node, 'flush', 'full_node', 'b')
+        assert 'writes are throttled' not in load.node.log()
+
+
+def test_pinned_files_are_not_copied_until_the_disk_is_full():
+    ports = free_ports(5)
+    with contextlib.ExitStack() as stack:
+        full = CrampedRingNode(require_program(), 1, ports[:4], SOON_SURE)
+        new = RingNode(require_program(), 2, (*ports[:3], ports[4]), SOON_SURE)
+        stack.callback(new.remove)
+        stack.callback(full.remove)
+        full.mount(stack, 64)
+        load = Load(full.start(), 1)
+        stack.callback(load.cluster.shutdown)
+        load.create('a')
+        assert not load.put([('a', k, 0) for k in range(load.count(0.8))])
+        nodetool(full, 'snapshot', '-t', 'old', 'full_node')
+        new.start()
+        eventually(lambda: 'Automatic cleanup failed' in full.log(), full.log)
+        assert 'can free nothing' in evidence(full)
+        for command, limit in (['garbagecollect'], 0.88), (['upgradesstables', '-a'], 0.93):
+            with pytest.raises(subprocess.CalledProcessError):
+                nodetool(full, *command, 'full_node')
+            assert full.used() < limit
+        nodetool(full, 'clearsnapshot', '-t', 'old')
+        eventually(lambda: full.used() < 0.7, full.log)
+        load.check()
