@@ -12,6 +12,8 @@
 
 enum { KEY_GROUPS = 256 };
 
+#define COLUMNS_UNKNOWN INT64_MAX /* matches no layout */
+
 typedef struct checkpoint {
     uuid log_id;
     int64_t position_ms; /* the changes before it are delivered */

@@ -153,6 +153,14 @@ static checkpoint first_checkpoint(const follower *f)
                         status->options.ttl_s, f->plan.start == START_SNAPSHOT};
 }
 
+/* Their values may be missing because the log had only keys, or because a column was dropped. */
+static void doubt_earlier_bare_writes(follower *f)
+{
+    log_reader *x = &f->reader;
+    if (!x->status.options.keys_only)
+        x->tracker.unwatched_until_us = status_now_ms(&x->status, x->source) * 1000 + CDC_CLOSE_US;
+}
+
 static int begin(follower *f, const checkpoint *resumed, err_info *e)
 {
     source *s = f->reader.source;
@@ -165,8 +173,7 @@ static int begin(follower *f, const checkpoint *resumed, err_info *e)
             return r;
         f->at.columns = f->reader.layout.history;
     }
-    if (!f->reader.status.options.keys_only)
-        f->reader.tracker.unwatched_until_us = f->reader.status.now_ms * 1000 + CDC_CLOSE_US;
+    doubt_earlier_bare_writes(f);
     f->awaits_start = !resumed && f->plan.start == START_TIME;
     s->asks_all = s->cl == CL_QUORUM && !f->at.unsettled_ms;
     if (!resumed && f->plan.start == START_OLDEST)
@@ -250,7 +257,11 @@ static int follow_schema(follower *f, int64_t time_ms, err_info *e)
 {
     if (f->reader.layout.history == f->at.columns)
         return 0;
+    int r = f->reader.sink->forget_columns(f->reader.sink, e);
+    if (r < 0)
+        return r;
     print_truncation(f, time_ms, "schema");
+    doubt_earlier_bare_writes(f);
     f->at.columns = f->reader.layout.history;
     return window_print_snapshot(&f->reader, e);
 }

@@ -284,7 +284,7 @@ static layout arrange(const schema_reader *x, const log_status *status)
     l.table_of_0_4 = select_table(&l, x->source, true, x->arena);
     l.table = select_table(&l, x->source, false, x->arena);
     hash_murmur3(arena_join(x->arena, bytes_str(l.log.text), bytes_str(l.table.text)), hash);
-    l.hash = hash[0];
+    l.hash = hash[0] + x->history;
     l.history = 1 + (int64_t)x->history;
     return l;
 }

@@ -188,6 +188,15 @@ static int mark(sink *s, const checkpoint *at, err_info *e)
     return save_any(o, e);
 }
 
+static int forget_columns(sink *s, err_info *e)
+{
+    output *o = container_of(s, output, sink);
+    checkpoint saved;
+    int r = o->path ? checkpoint_load(o->path, &saved, e) : ERR_NOT_FOUND;
+    saved.columns = o->oldest.at.columns = o->newest.at.columns = COLUMNS_UNKNOWN;
+    return r == ERR_NOT_FOUND ? 0 : r < 0 ? r : checkpoint_save(o->path, &saved, e);
+}
+
 int output_finish(output *o, err_info *e)
 {
     int r = save_any(o, e);
@@ -209,7 +218,7 @@ void output_init(output *o, const char *path, const volatile sig_atomic_t *inter
 {
     struct stat st = {0};
     fstat(STDOUT_FILENO, &st);
-    *o = (output){{.flush = flush, .mark = mark},
+    *o = (output){{.flush = flush, .mark = mark, .forget_columns = forget_columns},
                   path,
                   interrupted,
                   S_ISFIFO(st.st_mode),

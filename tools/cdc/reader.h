@@ -8,6 +8,9 @@ typedef struct sink {
     int (*flush)(struct sink *s, err_info *e);
     /* All lines before this checkpoint have been appended. */
     int (*mark)(struct sink *s, const checkpoint *at, err_info *e);
+    /* The next lines reset the copy for another schema. That change may be taken back, so a restart
+     * from any earlier checkpoint must reset it again. */
+    int (*forget_columns)(struct sink *s, err_info *e);
 } sink;
 
 typedef struct log_reader {

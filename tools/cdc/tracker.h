@@ -62,7 +62,7 @@ typedef struct tracker {
     int64_t span_us;            /* a post-image can miss only the changes that are so close to it */
     int64_t position_us;        /* the beginning of the current window */
     int64_t reset_until_us;     /* the changes up to this may have been truncated */
-    int64_t unwatched_until_us; /* the log's options before this are unknown */
+    int64_t unwatched_until_us; /* earlier writes may lack their values */
     bool follows_images;
     int64_t images_from_us; /* earlier post-images may have missed changes that were not tracked */
     int64_t *newest;        /* the greatest delivered timestamp, by a hash of the partition key */

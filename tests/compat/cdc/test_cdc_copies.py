@@ -376,6 +376,24 @@ def test_dropped_and_renamed_columns(node, session, tmp_path):  # noqa: F811
         assert [line['cause'] for line in pipeline.compare(columns) if 'cause' in line] == causes
 
 
+@pytest.mark.rings
+def test_a_column_is_dropped_under_writes(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE thinned (k int PRIMARY KEY, v int, w int) {ON}')
+    session.execute('INSERT INTO thinned (k) VALUES (0)')
+    pipeline = Pipeline(node, session.execute, 'more.thinned', tmp_path)
+    with subprocess.Popen(command(node, '--snapshot', 'more.thinned'), stdout=subprocess.PIPE, text=True) as tool:
+        lines = [tool.stdout.readline()]
+        session.execute('UPDATE thinned SET w = 1 WHERE k = 1')
+        session.execute('ALTER TABLE thinned DROP w')
+        for text in 'update', '"k": 2':
+            while lines[-1] and text not in lines[-1]:
+                lines.append(tool.stdout.readline())
+            session.execute('INSERT INTO thinned (k) VALUES (2)')
+        tool.terminate()
+    pipeline.apply(''.join(lines))
+    assert pipeline.copy('k') == pipeline.original('k')
+
+
 def test_changes_of_types_and_exchanged_names(node, session, tmp_path):  # noqa: F811
     for text in ('CREATE TYPE deep (a int)', 'CREATE TYPE wide (d frozen<deep>)', 'CREATE TYPE cell (a int)',
                  'CREATE TYPE ce (a int)',

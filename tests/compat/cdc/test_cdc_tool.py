@@ -133,6 +133,20 @@ def test_a_consumer_that_stalls_before_its_first_checkpoint(node, session):  # n
             tool.kill()
 
 
+def test_a_rename_that_is_taken_back_during_its_reset(node, session, tmp_path):  # noqa: F811
+    session.execute('CREATE TABLE renamed (k int PRIMARY KEY, v text)')
+    session.execute(f"INSERT INTO renamed (k, v) VALUES (1, '{'x' * 300000}')")
+    session.execute(f'ALTER TABLE renamed {ON}')
+    arguments = '--checkpoint', tmp_path / 'at', '--snapshot', 'more.renamed'
+    changes(node, *arguments)
+    session.execute('ALTER TABLE renamed RENAME k TO d')
+    with subprocess.Popen(command(node, '--once', *arguments), stdout=subprocess.PIPE) as tool:
+        assert b'truncate' in tool.stdout.readline()
+        tool.kill()
+    session.execute('ALTER TABLE renamed RENAME d TO k')
+    assert [line['operation'] for line in changes(node, *arguments)] == ['truncate', 'snapshot']
+
+
 def test_numbers_that_json_lacks(node, session):  # noqa: F811
     session.execute(f'CREATE TABLE endless (k int PRIMARY KEY, d double, m map<float, frozen<list<double>>>) {ON}')
     session.execute('INSERT INTO endless (k, d, m) VALUES (1, NaN, {Infinity: [-Infinity, 1.5]})')

@@ -136,6 +136,13 @@ static int co_fn mark(sink *s, const checkpoint *at, err_info *e)
     return 0;
 }
 
+static int forget_columns(sink *s, err_info *e)
+{
+    (void)e;
+    container_of(s, consumer, sink)->saved.columns = COLUMNS_UNKNOWN;
+    return 0;
+}
+
 /* ---- queries ---- */
 
 /* The operator stops the consumer while the keyspace promises nothing. */
@@ -241,7 +248,9 @@ void co_fn cdc_run_consumer(void *model)
     follow_plan plan = {
         m->takes_snapshot ? START_SNAPSHOT : START_TIME, (m->epoch_us + m->position_us) / 1000,
         (CDC_READER_DELAY_US + m->clock_error_us) / 1000, .streams = list_streams(m)};
-    c = (consumer){{&driver, m->space->name, "cdc", CL_QUORUM}, {.flush = flush, .mark = mark}, m};
+    c = (consumer){{&driver, m->space->name, "cdc", CL_QUORUM},
+                   {.flush = flush, .mark = mark, .forget_columns = forget_columns},
+                   m};
     world_sleep(m->world, m->takes_snapshot ? world_choose(m->world, 30 * SECOND) : 0);
     for (;; world_sleep(m->world, world_choose(m->world, 3 * SECOND)))
         run_once(&c, &plan);
