@@ -2,6 +2,7 @@
 #include "tools/migrate/overwrite.h"
 
 #include <signal.h>
+#include <sys/param.h>
 
 #include "base/map.h"
 #include "base/must.h"
@@ -244,11 +245,34 @@ static map by_path(arena *a, piece_list list)
     return paths;
 }
 
+/* Deletes many unwanted elements with one tombstone, if they are older than all others, as after an
+ * assignment on the source. Reads fail at too many tombstones. Returns whether it has. */
+static bool delete_old_elements(overwrite *o, const layout_column *c, piece_list want,
+                                piece_list have, const map *wanted)
+{
+    int64_t deleted_us = o->floor_us, kept_us = o->horizon_us;
+    size_t n = 0;
+    for (const piece *x = want.p; x < want.p + want.n; x++)
+        kept_us = MIN(kept_us, x->stamp.timestamp);
+    for (const piece *x = have.p; x < have.p + have.n; x++)
+        if (map_get(wanted, x->path)) {
+            kept_us = MIN(kept_us, x->stamp.timestamp);
+        } else {
+            deleted_us = later(deleted_us, x->stamp.timestamp);
+            n++;
+        }
+    if (n < COVERED_MIN || deleted_us < VERSION_MAX || deleted_us >= kept_us)
+        return false;
+    delete_at(o, c->quoted, deleted_us);
+    return true;
+}
+
 /* A tombstone wins against a cell of the same write time. */
 static void replace_cells(overwrite *o, const layout_column *c, piece_list want, piece_list have)
 {
     map wanted = by_path(o->scratch, want), had = by_path(o->scratch, have);
-    for (const piece *x = have.p; x < have.p + have.n; x++)
+    const bool has_deleted = delete_old_elements(o, c, want, have, &wanted);
+    for (const piece *x = have.p; !has_deleted && x < have.p + have.n; x++)
         if (!map_get(&wanted, x->path))
             put_cell(o, c, x->path, BYTES_NULL, (stamp){later(x->stamp.timestamp, o->floor_us), 0});
     for (const piece *x = want.p; x < want.p + want.n; x++)
@@ -337,38 +361,18 @@ static void overwrite_row(overwrite *o)
 
 /* ---- ranges of rows ---- */
 
-unsigned overwrite_range_prefix(const layout *l)
-{
-    unsigned n = l->n_key;
-    while (n > l->n_partition &&
-           l->columns[n - 1].descending == l->columns[l->n_key - 1].descending)
-        n--;
-    return n;
-}
-
-static void put_bound(const layout *l, const char *comparison, buf *out)
-{
-    const unsigned prefix = overwrite_range_prefix(l);
-    for (unsigned i = prefix; i < l->n_key; i++)
-        buf_printf(out, "%s%s", i > prefix ? ", " : " AND (", l->columns[i].quoted);
-    buf_printf(out, ") %s (?", comparison);
-    for (unsigned i = prefix + 1; i < l->n_key; i++)
-        buf_str(out, ", ?");
-    buf_u8(out, ')');
-}
-
-void overwrite_range(overwrite *o, const bytes *last, int64_t timestamp)
+void overwrite_range(overwrite *o, unsigned level, bytes last, int64_t timestamp)
 {
     layout *l = o->table;
-    const unsigned prefix = overwrite_range_prefix(l), n = 2 * l->n_key - prefix;
-    const bool descends = l->columns[l->n_key - 1].descending;
+    const layout_column *by = &l->columns[level];
+    const unsigned n = level + 2;
     bytes *values = arena_array(o->scratch, bytes, n);
     for (unsigned i = 0; i < n; i++)
-        values[i] = i < l->n_key ? o->key[i] : last[i - l->n_key + prefix];
+        values[i] = i <= level ? o->key[i] : last;
     buf text = {0};
-    layout_put_where(l, o->key, prefix, &text);
-    put_bound(l, descends ? "<=" : ">=", &text);
-    put_bound(l, descends ? ">=" : "<=", &text);
+    layout_put_where(l, o->key, level, &text);
+    buf_printf(&text, " AND %s %c= ? AND %s %c= ?", by->quoted, by->descending ? '<' : '>',
+               by->quoted, by->descending ? '>' : '<');
     const char *where = buf_finish_str(&text, o->scratch);
     cursor c;
     cursor_open(&c, &l->m->sides[SOURCE],

@@ -12,6 +12,8 @@
 #pragma once
 #include "tools/migrate/difference.h"
 
+enum { COVERED_MIN = 16 }; /* so many deleted rows or elements share one tombstone */
+
 typedef struct overwrite {
     layout *table;
     arena *scratch;
@@ -56,10 +58,9 @@ void overwrite_chosen(overwrite *o, const bool *chosen);
 bool overwrite_deletes_counter(const overwrite *o, const bool *chosen);
 /* Whether static counters cannot be deleted yet, because that would delete the partition's rows. */
 bool overwrite_awaits_rows(const overwrite *o);
-/* The number of leading key columns that the rows of a range share. The others have one order. */
-unsigned overwrite_range_prefix(const layout *l);
-/* Deletes the rows from o->key to `last`, unless the source has one of them. */
-void overwrite_range(overwrite *o, const bytes *last, int64_t timestamp);
+/* Deletes the rows that share o->key before the column `level`, and have from its value to `last`
+ * in that column, unless the source has one of them. */
+void overwrite_range(overwrite *o, unsigned level, bytes last, int64_t timestamp);
 /* Makes the next writes later than the previous ones. Returns false if the horizon does not allow
  * that. */
 bool overwrite_raise(overwrite *o);

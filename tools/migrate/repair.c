@@ -1,6 +1,8 @@
 /* repair.c: see repair.h. */
 #include "tools/migrate/repair.h"
 
+#include <sys/param.h>
+
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/unicode.h"
@@ -8,8 +10,6 @@
 #include "tools/migrate/undo.h"
 
 enum { QUEUE_ROWS = 4096, QUEUE_BYTES = 16 << 20, ROUNDS = 6 };
-
-enum { RUN_MIN_ROWS = 16 }; /* so many adjacent deletions are covered by one range tombstone */
 
 /* A row that has differed. */
 typedef struct suspect {
@@ -383,47 +383,74 @@ static int visit_all(repairer *p, bool is_last, err_info *e)
     return r;
 }
 
-/* Whether one range tombstone can cover both rows, and nothing else but the rows between them. */
-static bool continues_run(const layout *l, const suspect *first, const suspect *s)
+/* ---- range tombstones ----
+ * The source may have one tombstone where the target now has one for each row, and reads fail at
+ * too many. */
+
+static int cover_range(repairer *p, const suspect **rows, size_t n, unsigned level, err_info *e)
 {
-    for (unsigned i = 0; i < overwrite_range_prefix(l); i++)
-        if (!bytes_eq(first->key[i], s->key[i]))
-            return false;
-    return s->run == first->run && s->key[l->n_key - 1].p && s->deleted_us >= VERSION_MAX;
+    overwrite o = {.table = p->table, .scratch = &p->scratch, .key = rows[0]->key};
+    int64_t newest_us = 0;
+    for (size_t i = 0; i < n; i++)
+        newest_us = MAX(newest_us, MIN(rows[i]->deleted_us, rows[i]->began_us));
+    for (size_t i = 0; i < n; i++)
+        if (undo_save_outcome(p->table, rows[i]->saved, newest_us, NULL, e) < 0)
+            return ERR_CANCELLED;
+    arena_reset(&p->scratch);
+    overwrite_range(&o, level, rows[n - 1]->key[level], newest_us);
+    return o.error.code ? err_set(e, o.error.code, "%s", o.error.text) : 0;
 }
 
-/* The source may have one tombstone where the target now has one for each row, and reads fail at
- * too many. With version numbers as timestamps, a range tombstone could hide new rows. */
+/* The rows are adjacent, and share the key columns before `level`. Other rows may share the first
+ * or the last value of that column, so those two groups are covered by the next one. */
+static int cover_run(repairer *p, const suspect **rows, size_t n, unsigned level, err_info *e)
+{
+    if (n < COVERED_MIN)
+        return 0;
+    if (level == p->table->n_key - 1)
+        return cover_range(p, rows, n, level, e);
+    const type *t = p->table->columns[level].type;
+    size_t from = 1, to = n;
+    while (from < n && !type_compare(t, rows[from]->key[level], rows[0]->key[level]))
+        from++;
+    while (to > from && !type_compare(t, rows[to - 1]->key[level], rows[n - 1]->key[level]))
+        to--;
+    int r = cover_run(p, rows, from, level + 1, e);
+    if (r == 0 && to > from)
+        r = cover_range(p, rows + from, to - from, level, e);
+    return r < 0 ? r : cover_run(p, rows + to, n - to, level + 1, e);
+}
+
+static bool is_same_run(const layout *l, const suspect *a, const suspect *b)
+{
+    for (unsigned i = 0; i < l->n_partition; i++)
+        if (!bytes_eq(a->key[i], b->key[i]))
+            return false;
+    return a->run == b->run;
+}
+
+/* With version numbers as timestamps, a range tombstone could hide new rows. */
 static int cover_deletions(repairer *p, err_info *e)
 {
-    const suspect *end = p->queue.p + p->queue.n;
-    for (const suspect *first = p->queue.p, *s; first < end; first = s + (s == first)) {
-        overwrite o = {.table = p->table, .scratch = &p->scratch, .key = first->key};
-        int64_t newest_us = 0;
-        unsigned n = 0;
-        const suspect *last = first;
-        for (s = first; s < end && ((s > first && s->part == ROW_STATICS) ||
-                                    continues_run(p->table, first, s));
-             s++)
-            if (s->part == ROW_REGULARS) {
-                newest_us = s->deleted_us > newest_us ? s->deleted_us : newest_us;
-                last = s;
-                n++;
-            }
-        arena_reset(&p->scratch);
-        if (n < RUN_MIN_ROWS)
+    const layout *l = p->table;
+    const suspect **run = arena_array(&p->arena, const suspect *, p->queue.n);
+    size_t n = 0;
+    int r = 0;
+    for (const suspect *s = p->queue.p; r == 0 && s < p->queue.p + p->queue.n; s++) {
+        if (s->part == ROW_STATICS)
             continue;
-        newest_us = newest_us < first->began_us ? newest_us : first->began_us;
-        for (const suspect *x = first; x <= last; x++)
-            if (x->part == ROW_REGULARS &&
-                undo_save_outcome(p->table, x->saved, newest_us, NULL, e) < 0)
-                return ERR_CANCELLED;
-        overwrite_range(&o, last->key, newest_us);
-        if (o.error.code)
-            return err_set(e, o.error.code, "%s", o.error.text);
+        const bool is_coverable = s->key[l->n_key - 1].p && s->deleted_us >= VERSION_MAX;
+        if (n && !(is_coverable && is_same_run(l, run[0], s))) {
+            r = cover_run(p, run, n, l->n_partition, e);
+            n = 0;
+        }
+        if (is_coverable)
+            run[n++] = s;
     }
-    return 0;
+    return r < 0 ? r : cover_run(p, run, n, l->n_partition, e);
 }
+
+/* ---- adding rows ---- */
 
 int repairer_flush(repairer *p, err_info *e)
 {

@@ -528,3 +528,17 @@ def test_the_details_of_masks_and_views_are_compared(pair):
     output = pair.run('check', status=1)
     for expected in '(0, 4) on the source, but (12, 4)', 'column s is regular on the source, but missing', 'order of column k':
         assert expected in output
+
+
+def test_a_time_series_and_a_collection_stay_readable(strict):
+    strict.source('CREATE TABLE @.t (k int, c int, d int, m map<int, int>, PRIMARY KEY (k, c, d)) '
+                  'WITH CLUSTERING ORDER BY (c DESC, d ASC)',
+                  *(f'UPDATE @.t SET m[{i}] = 1 WHERE k = 1 AND c = 0 AND d = 0' for i in range(200)))
+    strict.copy()
+    strict.target(*(f'INSERT INTO @.t (k, c, d) VALUES (0, {c}, 0)' for c in range(200)))
+    before = strict.target('SELECT * FROM @.t')
+    strict.source('UPDATE @.t SET m = {-1: 1} WHERE k = 1 AND c = 0 AND d = 0')
+    strict.run(*REPAIR, '--max-changes', '100', '--undo-file', 'saved')
+    assert strict.target('SELECT * FROM @.t') == strict.source('SELECT * FROM @.t')
+    undo(strict, 'saved')
+    assert strict.target('SELECT * FROM @.t') == before
