@@ -6,13 +6,21 @@
 #include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/sweep.h"
 
+static int remove_manifest(backup_task *t, const char *name)
+{
+    const char *object = manifest_object(name, &t->arena);
+    int r = object_remove(t->destination, object, &t->err);
+    if (r == 0 && catalog_get(t, object, &(bytes){0}) == 0)
+        return err_set(&t->err, ERR_IO, "the destination still returns the deleted %s", object);
+    return r;
+}
+
 int delete_reversibly(backup_task *t, const backup_manifest *m)
 {
     buf encoded = {0};
     backup_manifest_encode(m, &encoded);
     int r = catalog_put_checked(t, deletion_object(&m->id, &t->arena), &encoded);
-    return r < 0 ? r
-                 : object_remove(t->destination, manifest_object(m->id.name, &t->arena), &t->err);
+    return r < 0 ? r : remove_manifest(t, m->id.name);
 }
 
 /* The object with the manifest of the newest deleted backup of that name. */
@@ -51,7 +59,7 @@ static int delete_manifest(backup_task *t, void *arg)
     if (r < 0 && !is_unreadable && !o->forced_ms)
         return r;
     o->skips_grace = true;
-    return object_remove(t->destination, manifest_object(o->name, &t->arena), &t->err);
+    return remove_manifest(t, o->name);
 }
 
 static int co_fn delete_backup(job *j)

@@ -186,6 +186,8 @@ static int report(job *j, backup_task *t, const verifying *v)
         job_say(j, "The data directory lacks the space to check the blocks of %u of the SSTables",
                 v->n_too_large);
     const char *gaps = coverage_summary(&v->contents, false, &t->arena);
+    if (!gaps && manifest_lacks_keyspace(&v->manifest, NULL))
+        gaps = arena_printf(&t->arena, "keyspace %s is incomplete", v->manifest.incomplete[0]);
     job_say(j, "Backup %s is %s: %llu SSTable%s with %s, and %u commit log segment%s", v->name,
             gaps ? "incomplete, but undamaged" : "intact", (unsigned long long)v->manifest.files,
             v->manifest.files == 1 ? "" : "s", task_size_text(t, v->manifest.bytes), v->n_segments,

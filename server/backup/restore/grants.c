@@ -52,17 +52,6 @@ int co_fn grants_begin(planner *p)
     return roles_read_current(t, &p->current);
 }
 
-/* Whether the role of this name becomes the backup's. */
-static bool is_restored(const planner *p, const char *name)
-{
-    const saved_role *saved = role_set_role(&p->saved, name);
-    const saved_role *here = role_set_role(&p->current, name);
-    return is_whole(p) && saved &&
-           (!here || p->plan->order.mode == RESTORE_REPLACE || !strcmp(here->hash, UNFINISHED) ||
-            (here->is_default &&
-             (strcmp(here->hash, saved->hash) != 0 || !saved->login || !saved->superuser)));
-}
-
 static bool is_own_backup(const restore_plan *p)
 {
     const ring *now = p->job->op.ring;
@@ -71,6 +60,24 @@ static bool is_own_backup(const restore_plan *p)
     for (unsigned i = 0; i < now->n_endpoints && !is_own; i++)
         is_own = manifest_host(&p->manifest, &now->endpoints[i].host_id);
     return is_own;
+}
+
+/* The backup may have the default password, which this cluster has removed since. */
+static bool stays_dropped(const planner *p, const char *name)
+{
+    return !strcmp(name, "cassandra") && !role_set_role(&p->current, name) &&
+           is_own_backup(p->plan);
+}
+
+/* Whether the role of this name becomes the backup's. */
+static bool is_restored(const planner *p, const char *name)
+{
+    const saved_role *saved = role_set_role(&p->saved, name);
+    const saved_role *here = role_set_role(&p->current, name);
+    return is_whole(p) && saved && !stays_dropped(p, name) &&
+           (!here || p->plan->order.mode == RESTORE_REPLACE || !strcmp(here->hash, UNFINISHED) ||
+            (here->is_default &&
+             (strcmp(here->hash, saved->hash) != 0 || !saved->login || !saved->superuser)));
 }
 
 /* Whether this cluster's role only has the name of the backup's: it is younger than the saved roles
@@ -581,6 +588,9 @@ static void alter_role(planner *p, const saved_role *r)
     here = here ? here : &created;
     const char *dcs = access_clause(p, "TO", "DATACENTERS", r->datacenters, here->datacenters);
     const char *cidrs = access_clause(p, "FROM", "CIDRS", r->networks, here->networks);
+    if (r->login && (!here->login || strcmp(r->hash, here->hash) != 0) && is_own_backup(p->plan))
+        script_add(p->script, SCRIPT_NOTE,
+                   "Warning: role %s can log in with the backup's password again", r->name);
     if (*dcs || *cidrs || strcmp(r->hash, here->hash) != 0 || r->login != here->login ||
         r->superuser != here->superuser)
         script_add(p->script, SCRIPT_ROLE_CHANGE,
@@ -606,7 +616,10 @@ static unsigned create_roles(planner *p)
     for (unsigned i = 0; i < p->saved.n_roles; i++) {
         const char *name = p->saved.roles[i]->name;
         restored += is_restored(p, name);
-        if (!role_set_role(&p->current, name))
+        if (stays_dropped(p, name))
+            script_add(p->script, SCRIPT_NOTE,
+                       "Left out: the default role %s, which this cluster has dropped", name);
+        else if (!role_set_role(&p->current, name))
             script_add(p->script, SCRIPT_ROLE_CHANGE,
                        "CREATE ROLE %s WITH HASHED PASSWORD = '" UNFINISHED "';",
                        script_string(p->script, name));

@@ -155,6 +155,11 @@ static bool masks_differ(const char *a, const char *b)
     return a && b && strcmp(a, b) != 0;
 }
 
+static bool has_had_rows(const planner *p, const restore_target *x, const table *t)
+{
+    return uuid_eq(t->id, x->source) || table_is_restored_from(p->plan, x, &t->id);
+}
+
 /* The present grants apply to the restored rows, so the present masks do too: those of the table
  * that is replaced, which an interrupted run may have dropped, and those of the backup's table. */
 static int keep_masks(planner *p, const restore_target *x, table *t, const table *old)
@@ -174,6 +179,13 @@ static int keep_masks(planner *p, const restore_target *x, table *t, const table
                            "column %s has different masks in %s.%s and %s.%s. Give it the same one "
                            "with ALTER TABLE, or choose another name with --as",
                            c->name, t->keyspace, t->name, source->keyspace, source->name);
+        const table *owner = inherited ? original : old;
+        if (masks_differ(mask_in(owner, c), c->mask.call) && !has_had_rows(p, x, owner))
+            return err_set(
+                &p->plan->job->task.err, ERR_INVALID,
+                "%s.%s is not the backup's table, and its mask of column %s may show more "
+                "than %s. Give it that mask with ALTER TABLE for the restore",
+                owner->keyspace, owner->name, c->name, c->mask.call);
         const char *kept = own ? own : inherited ? inherited : *earlier ? earlier : NULL;
         if (!kept || (c->mask.call && !masks_differ(kept, c->mask.call)))
             continue;
@@ -186,17 +198,12 @@ static int keep_masks(planner *p, const restore_target *x, table *t, const table
     return 0;
 }
 
-static bool has_had_rows(const planner *p, const restore_target *x, const table *t)
-{
-    return uuid_eq(t->id, x->source) || table_is_restored_from(p->plan, x, &t->id);
-}
-
-/* A table that stays keeps its masks. It may lack one only if it has had these rows before. */
+/* A table that stays keeps its masks. It may lack one only if it is the backup's own. */
 static int check_masks(planner *p, const restore_target *x, const table *existing)
 {
     const table *source = source_of(p, x);
     const table *original = schema_table(p->before, source->keyspace, source->name);
-    if (has_had_rows(p, x, existing))
+    if (has_had_rows(p, x, existing) && (keeps_name(p, x) || p->plan->resumes))
         return 0;
     for (const column *c = source->columns; c < source->columns + source->n_columns; c++) {
         const char *own = mask_in(existing, c), *inherited = mask_in(original, c);

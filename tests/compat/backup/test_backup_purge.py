@@ -367,6 +367,12 @@ def test_a_full_destination_loses_only_the_named_backup(make):
     assert restored(cluster, 'kept') == [(1,)]
 
 
+def test_an_ignored_deletion_fails_the_command(make):
+    cluster, bucket = make()
+    bucket.fault = lambda request: request.method == 'DELETE' and (204, {}, b'')
+    assert 'still returns' in cluster.refusal('deletebackup', 'kept') and list(cluster.backups()) == ['kept']
+
+
 def test_a_dropped_record_fails_the_command(make):
     cluster, bucket = make()
     for record, command in (('schema', ('backup', '--name', 'next')), ('manifest', ('backup', '--name', 'next')),

@@ -161,6 +161,30 @@ def test_a_replaced_namesake_role_loses_its_members(tmp_path):
         assert not cluster.execute('LIST ALL ON ROLE reader OF guest')
 
 
+def test_a_dropped_default_role_stays_dropped(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.execute(DATA + "; CREATE ROLE admin WITH PASSWORD = 'a' AND LOGIN = true AND SUPERUSER = true")
+        cluster.tool('backup', '--name', 'b')
+        log_in(cluster, ADMIN)
+        cluster.execute('DROP ROLE cassandra; DROP ROLE reader')
+        assert 'role reader can log in' in cluster.tool('restore', 'b', '--merge')
+        assert cluster.rows('SELECT role FROM system_auth.roles') == [('admin',), ('reader',)]
+
+
+def test_other_tables_weaken_no_mask(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.execute(DATA + '; ALTER TABLE ks.t ALTER v MASKED WITH DEFAULT')
+        cluster.tool('backup', '--name', 'b')
+        restore = 'restore', 'b', '--table', 'ks.t'
+        cluster.tool(*restore, '--as', 'ks.copy')
+        cluster.execute('TRUNCATE ks.copy; ALTER TABLE ks.copy ALTER v DROP MASKED')
+        assert 'has no mask' in cluster.refusal(*restore, '--as', 'ks.copy')
+        cluster.execute('DROP TABLE ks.t; CREATE TABLE ks.t (k int PRIMARY KEY, v text MASKED WITH mask_inner(9, 9))')
+        assert 'may show more' in cluster.refusal(*restore, '--replace')
+        cluster.execute('ALTER TABLE ks.t ALTER v MASKED WITH DEFAULT')
+        cluster.tool(*restore, '--replace')
+
+
 def access(cluster):
     return [cluster.rows(f'SELECT * FROM system_auth.{name}') for name in ('roles', 'role_members', 'identity_to_role')] + [
         [row for row in cluster.rows('SELECT * FROM system_auth.role_permissions') if row[0] != 'cassandra']]
