@@ -10,6 +10,7 @@ enum {
     PLACE_BYTES = 2048,
     EXPIRY_LEAST_S = 2, /* between two estimates of a file that expires, and */
     EXPIRY_MOST_S = 3600,
+    EXPIRY_MOST_WHEN_FULL_S = 10,
     EXPIRY_OF_AGE = 10,
     LINKS_VALID_US = 10000000, /* an operator may remove links too */
 };
@@ -71,21 +72,28 @@ static double dropped_share(rewrite_sample x)
     return x.kept_bytes < x.read_bytes ? 1 - (double)x.kept_bytes / (double)x.read_bytes : 0;
 }
 
-/* The places lie at equal distances in bytes, so each has the same weight. */
+/* The places lie at equal distances in bytes, so each has the same weight. Several can
+ * fall into one large row, which the rewrite can read only once. */
 static int sample_places(sampling *x, sstable *file, err_info *err)
 {
     sstable_iter *it = sstable_iter_new(file);
+    rewrite_sample one = {0};
+    buf last = {0};
     unsigned n = 0;
     int r = 0;
     for (unsigned i = 0; i < PLACES && r == 0; i++) {
-        rewrite_sample one = {0};
         r = sstable_iter_seek_share(it, (i + x->offset) / PLACES, err);
-        if (r == 0 && sstable_iter_valid(it))
+        if (r < 0 || !sstable_iter_valid(it))
+            break;
+        if (!bytes_eq(buf_view(&last), sstable_iter_key(it)))
             r = rewrite_try(&x->rewrite, sstable_iter_key(it), PLACE_BYTES, &one, err);
+        last.n = 0;
+        buf_bytes(&last, sstable_iter_key(it));
         x->share += dropped_share(one);
         n += one.read_bytes > 0;
     }
     x->share /= MAX(n, 1);
+    buf_done(&last);
     sstable_iter_free(it);
     return r;
 }
@@ -113,7 +121,8 @@ bool garbage_is_stale(const storage *s, const storage_table *t, sstable *x)
 {
     const garbage_notes *g = sstable_garbage(x);
     const int64_t age_s = env_now_us(s->env) / 1000000 - sstable_get_stats(x)->created_s;
-    const int64_t valid_s = MIN(MAX(age_s / EXPIRY_OF_AGE, EXPIRY_LEAST_S), EXPIRY_MOST_S);
+    const int64_t most_s = space_has_given_up(s) ? EXPIRY_MOST_WHEN_FULL_S : EXPIRY_MOST_S;
+    const int64_t valid_s = MIN(MAX(age_s / EXPIRY_OF_AGE, EXPIRY_LEAST_S), most_s);
     return !g->is_known || g->files != t->version->files ||
            (g->grows_with_time && env_mono_us(s->env) - g->estimated_us > valid_s * 1000000);
 }

@@ -15,6 +15,7 @@
 enum {
     SOON_S = 24 * 3600,
     RECENT_US = 8000000,
+    IDLE_US = 60000000,
     LEAST_SPAN_US = 1000000,
     QUIET_BYTES = 64 << 10, /* the node's own tables change by less in that time */
     FOREIGN_VALID_US = 5000000,
@@ -56,7 +57,8 @@ static const struct field {
     [BACKUP] = {"backup_bytes", "files for a running backup",
                 "wait for the backup, or run nodetool operations cancel"},
     [HINTS] = {"hint_bytes", "hints",
-               "start the nodes that are down, or run nodetool truncatehints and repair those"},
+               "bring back the nodes that are down or full, or run nodetool truncatehints and "
+               "repair those"},
     [COMMITLOG] = {"commitlog_bytes", "commit log", "run nodetool flush"},
     [OTHER] = {"other_bytes", "other files"},
     [FULL_IN] = {"full_in_s"}, /* 0: it does not grow */
@@ -82,21 +84,29 @@ void disk_space_sample(disk_watch *w, node *n)
     w->samples[at].slack = slack_now(n);
 }
 
+/* The index of the newest sample from before this time, or else of the oldest. */
+static size_t sample_before(const disk_watch *w, int64_t at_us)
+{
+    const uint64_t oldest = w->n > DISK_TREND_SAMPLES ? w->n - DISK_TREND_SAMPLES : 0;
+    uint64_t i = w->n - 1;
+    while (i > oldest && w->samples[i % DISK_TREND_SAMPLES].at_us > at_us)
+        i--;
+    return i % DISK_TREND_SAMPLES;
+}
+
 /* The last seconds count if they have taken a hundredth of what is left. Otherwise flushes would
  * hide the trend, and all samples count. Returns 0 if the node is idle or gains space. */
 static uint64_t seconds_until_full(const disk_watch *w, node *n)
 {
     const int64_t now_us = env_mono_us(n->home), slack = slack_now(n);
-    const uint64_t oldest = w->n > DISK_TREND_SAMPLES ? w->n - DISK_TREND_SAMPLES : 0;
-    if (!w->n || slack <= 0)
+    if (!w->n || slack <= 0 ||
+        llabs(w->samples[sample_before(w, now_us - IDLE_US)].slack - slack) < QUIET_BYTES)
         return 0;
-    uint64_t from = w->n - 1;
-    while (from > oldest && now_us - w->samples[from % DISK_TREND_SAMPLES].at_us < RECENT_US)
-        from--;
-    const int64_t recent = w->samples[from % DISK_TREND_SAMPLES].slack - slack;
-    from = (recent > slack / 100 ? from : oldest) % DISK_TREND_SAMPLES;
+    size_t from = sample_before(w, now_us - RECENT_US);
+    if (w->samples[from].slack - slack <= slack / 100)
+        from = sample_before(w, INT64_MIN);
     const int64_t taken = w->samples[from].slack - slack, span_us = now_us - w->samples[from].at_us;
-    if (llabs(recent) < QUIET_BYTES || taken <= 0 || span_us < LEAST_SPAN_US)
+    if (taken <= 0 || span_us < LEAST_SPAN_US)
         return 0;
     return 1 + (uint64_t)MIN((double)slack / (double)taken * (double)span_us / 1e6, 1e9);
 }
