@@ -21,7 +21,27 @@ static int64_t down_since(const hints *h, const uuid *host, int64_t otherwise)
     return otherwise;
 }
 
-/* Also schedules a flush when a node has come back up, so that it gets all its hints at once. */
+static bool is_owed(const hints *h, const uuid *host)
+{
+    uuid to;
+    uint64_t bytes;
+    for (size_t i = 0; hint_store_owes(h->store, i, &to, &bytes); i++)
+        if (uuid_eq(to, *host))
+            return bytes;
+    return false;
+}
+
+/* Without hints, no delivery would show that it has space again. */
+static bool is_full(const hints *h, const uuid *host)
+{
+    for (size_t i = 0; i < h->recipients.n; i++)
+        if (uuid_eq(h->recipients.p[i]->host, *host))
+            return h->recipients.p[i]->is_full && is_owed(h, host);
+    return false;
+}
+
+/* A node that refuses its hints for lack of space counts as down, or they would fill this one too.
+ * Also schedules a flush when a node has come back up, so that it gets all its hints at once. */
 void hints_update_down_nodes(hints *h)
 {
     const ring *r = current_ring(h->c, h->home);
@@ -30,7 +50,7 @@ void hints_update_down_nodes(hints *h)
     for (unsigned i = 0; i < r->n_endpoints; i++) {
         const endpoint *e = &r->endpoints[i];
         int64_t since = down_since(h, &e->host_id, NO_DEADLINE);
-        if (!e->alive)
+        if (!e->alive || is_full(h, &e->host_id))
             vec_push(&down_nodes, (hints_down_node){e->host_id, since < now ? since : now});
         else if (since < now)
             h->flush_at = now;
@@ -253,6 +273,14 @@ void co_fn hints_note_truncated(hints *h, const uuid *table)
     err_info err;
     if (hint_store_note_truncated(h->store, table, env_now_us(h->home), &err) < 0)
         log_warn(h->home->log, "Hints may bring back truncated rows after a restart: %s", err.text);
+}
+
+void co_fn hints_note_grace_raised(hints *h, const uuid *table, int64_t former_s)
+{
+    err_info err;
+    const int64_t expired_us = env_now_us(h->home) - former_s * 1000000;
+    if (expired_us > 0 && hint_store_note_truncated(h->store, table, expired_us, &err) < 0)
+        log_warn(h->home->log, "Hints may bring back deleted rows after a restart: %s", err.text);
 }
 
 void co_fn hints_forget_truncation(hints *h, const uuid *table)

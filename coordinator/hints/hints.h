@@ -73,6 +73,9 @@ int co_fn hints_flush(hints *h, env *e, err_info *err);
 void co_fn hints_note_truncated(hints *h, const uuid *table);
 /* Worker 0: the table was dropped, so the time of its truncation is no longer needed. */
 void co_fn hints_forget_truncation(hints *h, const uuid *table);
+/* Hints that have outlived the table's former gc_grace_seconds stay obsolete, because the
+ * tombstones of their rows may be purged. */
+void co_fn hints_note_grace_raised(hints *h, const uuid *table, int64_t former_s);
 
 /* ---- for operators ---- */
 hints_settings hints_get(hints *h);

@@ -20,6 +20,7 @@ typedef struct hints_recipient {
     uuid host;
     bool busy;          /* a delivery is running */
     bool failing;       /* the last delivery failed, and that was logged */
+    bool is_full;       /* it failed for lack of space */
     int64_t not_before; /* the earliest time of the next attempt */
     /* The node counts as having left if it is not back in the ring by this time. 0 while it is in
      * the ring. */

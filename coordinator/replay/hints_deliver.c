@@ -274,6 +274,7 @@ static void co_fn deliver_all(void *arg)
     if (r < 0)
         REACHED("a delivery of hints is interrupted");
     to->failing = r < 0;
+    to->is_full = r == ERR_NO_SPACE;
     to->not_before = r < 0 ? env_mono_us(h->home) + RETRY_US : 0;
     to->busy = false;
     h->delivering--;
@@ -352,6 +353,7 @@ static void co_fn hints_loop(void *arg)
                          "Failed to write hints; they remain in memory: %s", err.text);
             logged = r < 0;
         }
+        hints_update_down_nodes(h);
         int64_t next = hints_begin_deliveries(h);
         background_wait_for(&h->tasks, &h->wake, next < h->flush_at ? next : h->flush_at);
     }

@@ -6,6 +6,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/derived.h"
 #include "coordinator/derived/index/indexes.h"
+#include "coordinator/hints/hints.h"
 #include "coordinator/schema/budget.h"
 #include "coordinator/schema/drops.h"
 #include "coordinator/schema/schema_internal.h"
@@ -132,7 +133,8 @@ static void co_fn set_tables(coordinator *c, const schema *old, const schema *ne
 {
     for (unsigned i = 0; i < new->n_tables; i++) {
         const table *t = new->tables[i];
-        if (t->flags & TABLE_VIRTUAL || (old && schema_table_by_id(old, &t->id) == t))
+        const table *before = old ? schema_table_by_id(old, &t->id) : NULL;
+        if (t->flags & TABLE_VIRTUAL || before == t)
             continue;
         storage_table_options o = storage_options_of(&t->options);
         o.priority = priority_of(t);
@@ -140,6 +142,8 @@ static void co_fn set_tables(coordinator *c, const schema *old, const schema *ne
         storage_set_table(c->storage, &t->id, &o);
         set_drops(c, t);
         indexes_declare(c, new, t);
+        if (before && c->hints && !o.is_change_log && before->options.gc_grace_s < o.gc_grace_s)
+            hints_note_grace_raised(c->hints, &t->id, before->options.gc_grace_s);
     }
 }
 

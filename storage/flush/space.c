@@ -125,17 +125,18 @@ static uint64_t limit_log(storage *s, space_figures *f)
     return MIN(bytes, limit);
 }
 
-/* left: what the flushes and the running compactions will leave of the free space. */
+/* left: what the flushes and the running compactions will leave of the free space. Only deletions
+ * may take the room for the rewrite of a large SSTable, because they also make that smaller. */
 static write_priority lowest_admitted(const storage *s, const space_figures *f, int64_t left)
 {
     const int64_t base = (int64_t)base_reserve(s, f->data);
     /* Once writes wait, the node does not begin again for the sake of a few, or the others would
      * wait through many flushes. */
     const int64_t margin = s->space->admitted ? base / 16 : 0;
-    return left >= (int64_t)f->reserve + margin ? PRIORITY_DATA
-           : left >= base * 3 / 4               ? PRIORITY_TRANSIENT
-           : left >= base / 2                   ? PRIORITY_DELETION
-                                                : PRIORITY_ESSENTIAL;
+    return left >= (int64_t)f->reserve + margin     ? PRIORITY_DATA
+           : left >= (int64_t)f->reserve - base / 4 ? PRIORITY_TRANSIENT
+           : left >= base / 2                       ? PRIORITY_DELETION
+                                                    : PRIORITY_ESSENTIAL;
 }
 
 static void set_limits(storage *s, space_figures *f, int64_t left)
@@ -269,20 +270,24 @@ static bool is_derived(const storage_table *t, const mutation *m)
 }
 
 /* The rows of views and change logs follow the write that they come with. Those of a view's build
- * or a repair come alone. */
+ * or a repair come alone. A Paxos commit has the priority of its proposal, so that a replica does
+ * not accept what it cannot commit. */
 write_priority space_priority_of(storage *s, const mutation *const *ms, size_t n)
 {
     write_priority least[2] = {PRIORITY_ESSENTIAL, PRIORITY_ESSENTIAL}; /* [is_derived] */
-    bool has_origin = false;
+    bool has_origin = false, is_commit = false;
     for (size_t i = 0; i < n; i++) {
         const storage_table *t = table_find(s, &ms[i]->table);
         write_priority p = t ? t->priority : PRIORITY_DATA;
+        is_commit |= p == PRIORITY_TRANSIENT && !ms[i]->joined;
         if (p < PRIORITY_DELETION && mutation_only_deletes(ms[i]))
             p = PRIORITY_DELETION;
         const bool derived = is_derived(t, ms[i]);
         least[derived] = MIN(least[derived], p);
         has_origin |= !derived;
     }
+    if (is_commit)
+        least[false] = MAX(least[false], PRIORITY_TRANSIENT);
     return has_origin ? MIN(least[false], MAX(least[true], PRIORITY_DELETION)) : least[true];
 }
 

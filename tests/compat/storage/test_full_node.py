@@ -12,14 +12,15 @@ import pytest
 from conftest import free_ports, require_program
 from driver import cluster_of, connected
 from full_nodes import ROW_BYTES, Load, full_node
-from monitor_client import entry, reasons
+from monitor_client import entry, metrics, reasons
 from rings import SOON_SURE, RingNode, nodetool
 from small_disks import CrampedNode
 from waiting import eventually
 
-from cassandra import WriteTimeout
+from cassandra import ConsistencyLevel, WriteTimeout
 from cassandra.cluster import NoHostAvailable
 from cassandra.protocol import OverloadedErrorMessage
+from cassandra.query import SimpleStatement
 
 
 def evidence(node):
@@ -261,10 +262,10 @@ def test_tables_can_go_after_another_program_has_taken_the_reserve(statement):
 
 
 @contextlib.contextmanager
-def ring_with_a_full_replica():
+def ring_with_a_full_replica(partition_rows=1, config=''):
     ports = free_ports(5)
     with contextlib.ExitStack() as stack:
-        roomy = RingNode(require_program(), 1, ports[:4])
+        roomy = RingNode(require_program(), 1, ports[:4], SOON_SURE + config)
         full = CrampedRingNode(require_program(), 2, (*ports[:3], ports[4]))
         stack.callback(full.remove)
         stack.callback(roomy.remove)
@@ -276,7 +277,7 @@ def ring_with_a_full_replica():
         load.session.execute("ALTER KEYSPACE full_node WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
         load.create('a')
         load.session.execute('CREATE TABLE hits (k int PRIMARY KEY, n counter)')
-        assert not load.put([('a', k, 0) for k in range((34 << 20) // ROW_BYTES)])
+        assert not load.put([('a', *divmod(k, partition_rows)) for k in range((34 << 20) // ROW_BYTES)])
         eventually(lambda: 'refuses writes' in evidence(full))
         yield load, roomy, full
 
@@ -398,3 +399,49 @@ def test_pinned_files_are_not_copied_until_the_disk_is_full():
         nodetool(full, 'clearsnapshot', '-t', 'old')
         eventually(lambda: full.used() < 0.7, full.log)
         load.check()
+
+
+def test_paxos_leaves_the_room_for_a_large_sstable():
+    with ring_with_a_full_replica(partition_rows=1000) as (load, _, full):
+        insert = load.prepared('INSERT INTO a (k, c, v) VALUES (?, 0, ?) IF NOT EXISTS')
+        for k in range(1, 200):
+            load.run([(insert, (-k, load.random.randbytes(24000)))])
+        space = entry(full, full)['report']['disk_space']
+        assert space['reserve_bytes'] > 4 << 20 and space['free_bytes'] > 0.75 * space['reserve_bytes']
+
+
+def test_what_a_full_replica_is_owed_revives_no_row():
+    with ring_with_a_full_replica() as (load, roomy, full):
+        def run(text):
+            return list(load.session.execute(SimpleStatement(text, consistency_level=ConsistencyLevel.ALL)))
+
+        load.create('b')
+        eventually(lambda: not load.put(load.sample(300)) and 'refuses writes' in evidence(full))
+        assert not load.put([('b', 1, 0)])
+        load.session.execute('INSERT INTO b (k, c) VALUES (2, 0) IF NOT EXISTS')
+        run('DELETE FROM b WHERE k IN (1, 2)')
+        run('ALTER TABLE b WITH gc_grace_seconds = 0')
+        time.sleep(2)
+        for node, command in itertools.product((roomy, full), ('flush', 'compact')):
+            nodetool(node, command, 'full_node', 'b')
+        run('ALTER TABLE b WITH gc_grace_seconds = 864000')
+        run('TRUNCATE a')
+        nodetool(full, 'clearsnapshot', '--all')
+        eventually(lambda: 'does not have any pending hints' in nodetool(roomy, 'listpendinghints'), roomy.log)
+        assert not run('SELECT * FROM b')
+
+
+def test_the_hint_window_applies_to_a_full_replica():
+    def stores_hints():
+        """For a write that the full replica refuses."""
+        before = metrics(roomy)['ilion_hints_kept_total']
+        assert 'no space left' in load.fill_up('a')
+        time.sleep(0.5)
+        return metrics(roomy)['ilion_hints_kept_total'] > before
+
+    with ring_with_a_full_replica(config='max_hint_window: 5s\n') as (load, roomy, _):
+        for statement in load.statements.values():
+            statement.consistency_level = ConsistencyLevel.ALL
+        eventually(lambda: not stores_hints())
+        nodetool(roomy, 'truncatehints')
+        eventually(stores_hints)
