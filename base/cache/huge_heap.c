@@ -3,6 +3,7 @@
 
 #include <jemalloc/jemalloc.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <sys/mman.h>
 
 #include "base/alloc.h"
@@ -11,7 +12,7 @@
 #pragma weak mallocx
 
 /* An arena's mappings grow from 2 MiB on: some 11 MiB come before one of this size. */
-enum { HUGE_FROM = 4 << 20 };
+enum { HUGE_FROM = 4 << 20, DECAY_MS = 1000 };
 
 static extent_hooks_t *usual, advising;
 static int flags; /* 0: there is no such arena */
@@ -25,6 +26,8 @@ static void *map_extent(extent_hooks_t *hooks, void *at, size_t n, size_t alignm
     return p;
 }
 
+/* A full cache frees as much as it allocates, so its pages are kept for reuse even if the process
+ * releases others at once (allocator.h). */
 static void make_arena(void)
 {
     extent_hooks_t *hooks = &advising;
@@ -33,8 +36,12 @@ static void make_arena(void)
         return;
     advising = *usual;
     advising.alloc = map_extent;
-    if (mallctl("arenas.create", &arena, &(size_t){sizeof arena}, &hooks, sizeof(void *)) == 0)
-        flags = MALLOCX_ARENA(arena) | MALLOCX_TCACHE_NONE;
+    if (mallctl("arenas.create", &arena, &(size_t){sizeof arena}, &hooks, sizeof(void *)) != 0)
+        return;
+    char decay[64];
+    snprintf(decay, sizeof decay, "arena.%u.dirty_decay_ms", arena);
+    mallctl(decay, NULL, NULL, &(ssize_t){DECAY_MS}, sizeof(ssize_t));
+    flags = MALLOCX_ARENA(arena) | MALLOCX_TCACHE_NONE;
 }
 
 void *huge_heap_alloc(size_t n)
