@@ -1,8 +1,8 @@
 /* places.h: what the key cache keeps: which of a table's SSTables may hold a partition.
  *
  * A bit for each file of a version. It is good for versions with the same set of files
- * (table_version.files) and for no other, so that nothing ever invalidates it. With it a read asks
- * no bloom filters, nor again a file that a filter named in vain.
+ * (table_version.files) and for no other, so that nothing ever invalidates it. A read clears the
+ * bit of each file whose filter or blocks lack the partition, so that later reads skip that file.
  *
  * A look into the cache costs as much as some ten filters: with fewer files it is left alone.
  * (bench/cache_bench, a row by its key: 8 files 3.0 us with and without; 20 files 2.9 us instead of

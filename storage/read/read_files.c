@@ -59,11 +59,13 @@ bool read_file_may_hold(const reading *r, unsigned i, bytes prefix)
 bool read_file_has_partition(const reading *r, unsigned i, bytes prefix)
 {
     sstable *t = r->version->sstables[i];
-    if (r->places)
-        return places_have(r->places, i) && has_slices(r->command, sstable_get_stats(t)) &&
-               !is_left_out(r, t);
-    return read_file_spans(r, i, prefix) && has_slices(r->command, sstable_get_stats(t)) &&
-           !is_left_out(r, t) && sstable_may_contain(t, prefix);
+    if ((r->places && !places_have(r->places, i)) || !read_file_spans(r, i, prefix) ||
+        !has_slices(r->command, sstable_get_stats(t)) || is_left_out(r, t))
+        return false;
+    const bool may_contain = sstable_may_contain(t, prefix);
+    if (r->places && !may_contain)
+        places_rule_out(r->places, i);
+    return may_contain;
 }
 
 bool read_file_has_range(const reading *r, unsigned i, bytes from, bytes to)

@@ -19,13 +19,15 @@ static bool pays(const reading *r)
            atomic_load_explicit(&r->table->cached_keys, memory_order_relaxed);
 }
 
-static places *co_fn places_make(const reading *r, bytes key, bytes prefix)
+typedef bool file_test(const reading *r, unsigned i, bytes prefix);
+
+static places *co_fn places_make(const reading *r, bytes key, bytes prefix, file_test *may_hold)
 {
     const table_version *v = r->version;
     places *p = places_new(key, v->files, v->n_sstables);
     read_prefetch_files(r, prefix);
     for (unsigned i = 0; i < v->n_sstables; i++)
-        if (read_file_may_hold(r, i, prefix))
+        if (may_hold(r, i, prefix))
             places_add(p, i);
     lru_cache_put(r->storage->caches[CACHE_KEYS], &p->cached);
     return p;
@@ -35,7 +37,7 @@ bool read_warm_places(const reading *r, bytes prefix)
 {
     if (!pays(r))
         return false;
-    places_unref(places_make(r, read_cache_key(r, prefix), prefix));
+    places_unref(places_make(r, read_cache_key(r, prefix), prefix, read_file_may_hold));
     return true;
 }
 
@@ -45,6 +47,8 @@ void read_expect_files(const reading *r)
         read_prefetch_files(r, r->prefix);
 }
 
+/* Probes no filter, because the read may need only the newest files, and a filter may be on disk.
+ */
 void read_places(reading *r, bytes prefix)
 {
     if (!pays(r))
@@ -56,5 +60,5 @@ void read_places(reading *r, bytes prefix)
         return;
     places_unref(r->places);
     lru_cache_missed(c, key);
-    r->places = places_make(r, key, prefix);
+    r->places = places_make(r, key, prefix, read_file_spans);
 }
