@@ -29,7 +29,7 @@ static int64_t next_horizon(const overwrite *o, int64_t timestamp)
         for (int64_t lead_s = 0; lead_s < CLOCK_LEAD_MAX_S; lead_s = later(2 * lead_s, 1)) {
             const int64_t horizon = o->horizon_us / unit_us + lead_s * 1000000 / unit_us;
             if (horizon > timestamp)
-                return horizon;
+                return MIN(horizon, o->horizon_us);
         }
     return o->horizon_us;
 }
@@ -126,13 +126,19 @@ static void update(overwrite *o, const char *assignment, const bytes *values, un
         values, n, s.timestamp);
 }
 
-/* Deletes a column, or with "" the row. Counters take a timestamp only from the request. */
-static void delete_at(overwrite *o, const char *column, int64_t timestamp)
+/* Counters take a timestamp only from the request. */
+static const char *deletion_head(const overwrite *o, const char *column, int64_t timestamp)
 {
     const char *text = arena_printf(o->scratch, "DELETE %s FROM %s", column, o->table->quoted);
     if (!o->table->has_counters)
         text = arena_printf(o->scratch, "%s USING TIMESTAMP %lld", text, (long long)timestamp);
-    send_for_key(o, text, NULL, 0, timestamp);
+    return text;
+}
+
+/* Deletes a column, or with "" the row. */
+static void delete_at(overwrite *o, const char *column, int64_t timestamp)
+{
+    send_for_key(o, deletion_head(o, column, timestamp), NULL, 0, timestamp);
 }
 
 /* A null value deletes the cell. */
@@ -381,9 +387,7 @@ void overwrite_range(overwrite *o, unsigned level, bytes last, int64_t timestamp
     c.params.n_values = n;
     const bool has_row = cursor_next(&c);
     if (cursor_close(&c, &o->error) == 0 && !has_row)
-        send_statement(o,
-                       arena_printf(o->scratch, "DELETE FROM %s USING TIMESTAMP %lld%s", l->quoted,
-                                    (long long)timestamp, where),
+        send_statement(o, arena_printf(o->scratch, "%s%s", deletion_head(o, "", timestamp), where),
                        values, n, timestamp);
 }
 

@@ -9,7 +9,7 @@
 #include "tools/migrate/refusal.h"
 #include "tools/migrate/undo.h"
 
-enum { QUEUE_ROWS = 4096, QUEUE_BYTES = 16 << 20, ROUNDS = 6 };
+enum { QUEUE_ROWS = 4096, QUEUE_BYTES = 16 << 20, ROUNDS = 6, DRIVER_PAGE_ROWS = 5000 };
 
 /* A row that has differed. */
 typedef struct suspect {
@@ -24,7 +24,8 @@ typedef struct suspect {
     const char *cause;  /* why it is not repaired yet */
     bool exists[SIDES]; /* at the last read */
     bool written, future, done;
-    uint64_t saved; /* its number in the undo file, if it is written */
+    bool shares_row; /* it is the static part of the previous suspect's row */
+    uint64_t saved;  /* its number in the undo file, if it is written */
     /* Rows that only the target has share this number if the scans had no other between them. */
     uint64_t run;
     int64_t deleted_us; /* the timestamp with which the repair has deleted it; 0: it has not */
@@ -203,6 +204,12 @@ static bool keep_unrepaired(repairer *p, const suspect *s, const reading *old, c
     return any_settled(p);
 }
 
+static void note_deletion(suspect *s, const reading *after, const overwrite *o)
+{
+    if (!after->difference && !after->sides[TARGET].row && s->part == ROW_REGULARS)
+        s->deleted_us = o->latest_us;
+}
+
 /* Writes the settled cells, at later times until they show. */
 static int repair_cells(repairer *p, suspect *s, const reading *x, overwrite *o, err_info *e)
 {
@@ -219,8 +226,7 @@ static int repair_cells(repairer *p, suspect *s, const reading *x, overwrite *o,
             remember(p, s, &next);
         else
             succeed(p, s);
-        if (!next.difference && !next.sides[TARGET].row && s->part == ROW_REGULARS)
-            s->deleted_us = o->latest_us;
+        note_deletion(s, &next, o);
         if (!again)
             r = undo_save_outcome(p->table, s->saved, o->latest_us, next.sides[TARGET].row, e);
         reading_close(&next);
@@ -251,6 +257,7 @@ static int repair_counters(repairer *p, suspect *s, const reading *x, overwrite 
     int r = reading_open(&next, p, s, e);
     if (r < 0)
         return r;
+    note_deletion(s, &next, o);
     bool unchanged = find_settled(p, s, &next);
     if (!next.difference)
         succeed(p, s);
@@ -354,6 +361,8 @@ static int check_share(repairer *p, err_info *e)
     const int percent = p->table->m->options.max_changes_percent;
     const uint64_t share = p->scanned[TARGET] * (unsigned)percent / 100;
     for (const suspect *s = p->queue.p; s < p->queue.p + p->queue.n; s++) {
+        if (s->shares_row && !s[-1].done && s[-1].exists[TARGET])
+            continue;
         p->changes += !s->done && s->exists[TARGET];
         p->deletions += !s->done && s->exists[TARGET] && !s->exists[SOURCE];
     }
@@ -421,12 +430,12 @@ static int cover_run(repairer *p, const suspect **rows, size_t n, unsigned level
     return r < 0 ? r : cover_run(p, rows + to, n - to, level + 1, e);
 }
 
-static bool is_same_run(const layout *l, const suspect *a, const suspect *b)
+static bool is_same_partition(const layout *l, const suspect *a, const suspect *b)
 {
     for (unsigned i = 0; i < l->n_partition; i++)
         if (!bytes_eq(a->key[i], b->key[i]))
             return false;
-    return a->run == b->run;
+    return true;
 }
 
 /* With version numbers as timestamps, a range tombstone could hide new rows. */
@@ -440,7 +449,7 @@ static int cover_deletions(repairer *p, err_info *e)
         if (s->part == ROW_STATICS)
             continue;
         const bool is_coverable = s->key[l->n_key - 1].p && s->deleted_us >= VERSION_MAX;
-        if (n && !(is_coverable && is_same_run(l, run[0], s))) {
+        if (n && !(is_coverable && s->run == run[0]->run && is_same_partition(l, run[0], s))) {
             r = cover_run(p, run, n, l->n_partition, e);
             n = 0;
         }
@@ -448,6 +457,42 @@ static int cover_deletions(repairer *p, err_info *e)
             run[n++] = s;
     }
     return r < 0 ? r : cover_run(p, run, n, l->n_partition, e);
+}
+
+static void check_readable(repairer *p, const bytes *key)
+{
+    layout *l = p->table;
+    buf query = {0}, name = {0};
+    cursor c;
+    err_info e;
+    arena_reset(&p->scratch);
+    buf_printf(&query, "SELECT count(*) FROM %s", l->quoted);
+    layout_put_where(l, key, l->n_partition, &query);
+    cursor_open(&c, &l->m->sides[TARGET], buf_finish_str(&query, &p->scratch));
+    c.params.values = (bytes *)key;
+    c.params.n_values = l->n_partition;
+    c.params.page_size = DRIVER_PAGE_ROWS;
+    c.is_probe = true;
+    cursor_next(&c);
+    if (cursor_close(&c, &e) != ERR_READ_FAILURE)
+        return;
+    layout_put_key(l, key, l->n_partition, &name);
+    migrate_problem(
+        l->m,
+        "Cannot read %s WHERE %s after its repair: %s. Raise tombstone_failure_threshold "
+        "on the target until the tombstones are purged",
+        l->name, buf_finish_str(&name, &p->scratch), e.text);
+}
+
+/* Scattered deletions, and those at version numbers, keep a tombstone each. */
+static void check_thinned_partitions(repairer *p)
+{
+    size_t n = 0;
+    for (const suspect *s = p->queue.p; s < p->queue.p + p->queue.n; s++) {
+        n = n && is_same_partition(p->table, s - 1, s) ? n : 0;
+        if (s->deleted_us && ++n == COVERED_MIN)
+            check_readable(p, s->key);
+    }
 }
 
 /* ---- adding rows ---- */
@@ -463,6 +508,8 @@ int repairer_flush(repairer *p, err_info *e)
         r = visit_all(p, round == ROUNDS, e);
     if (r == 0)
         r = cover_deletions(p, e);
+    if (r == 0)
+        check_thinned_partitions(p);
     p->queue.n = p->queued_bytes = 0;
     p->partition = NULL;
     arena_reset(&p->arena);
@@ -503,6 +550,7 @@ int repairer_add(repairer *p, const bytes *source, const bytes *target, err_info
 {
     const layout *l = p->table;
     const bytes *row = source ? source : target;
+    const size_t queued = p->queue.n;
     arena_reset(&p->scratch);
     /* A partition with only static columns is returned as a row with a null clustering. */
     if ((!l->has_static || row[l->n_partition].p) &&
@@ -510,5 +558,7 @@ int repairer_add(repairer *p, const bytes *source, const bytes *target, err_info
         enqueue(p, row, ROW_REGULARS);
     if (!has_partition(p, row) && difference_of_row(l, ROW_STATICS, source, target, &p->scratch))
         p->partition = enqueue(p, row, ROW_STATICS);
+    if (p->queue.n == queued + 2)
+        p->queue.p[queued + 1].shares_row = true;
     return p->queue.n < QUEUE_ROWS && p->queued_bytes < QUEUE_BYTES ? 0 : repairer_flush(p, e);
 }

@@ -16,34 +16,40 @@ static bool is_subsequence(piece_list part, piece_list whole)
     return found == part.n;
 }
 
-static bool loses_value(const overwrite *o, const layout_column *c)
+static bool replaces_value(const overwrite *o, const layout_column *c)
 {
     const bytes wanted = layout_value(c, SOURCE, o->rows[SOURCE]);
-    if (!part_has(o->part, c) || !wanted.p)
-        return false;
+    const bytes present = layout_value(c, TARGET, o->rows[TARGET]);
+    return part_has(o->part, c) && (o->table->has_counters || layout_is_list(c)) && wanted.p &&
+           present.p && !bytes_eq(wanted, present);
+}
+
+static bool is_ahead(const overwrite *o, const layout_column *c)
+{
     if (o->table->has_counters)
         return !is_partial_count(number_of(layout_value(c, TARGET, o->rows[TARGET]), 0),
-                                 number_of(wanted, 0));
-    return layout_is_list(c) &&
-           !is_subsequence(overwrite_cells_of(o, c, TARGET), overwrite_cells_of(o, c, SOURCE));
+                                 number_of(layout_value(c, SOURCE, o->rows[SOURCE]), 0));
+    return !is_subsequence(overwrite_cells_of(o, c, TARGET), overwrite_cells_of(o, c, SOURCE));
 }
 
 int replacement_admit(const overwrite *o, uint64_t *count, err_info *e)
 {
     const layout *l = o->table;
     const int percent = l->m->options.max_changes_percent;
-    bool loses = false;
-    for (unsigned i = l->n_key; i < l->n_columns && !loses; i++)
-        loses = loses_value(o, &l->columns[i]);
-    if (!loses)
-        return 0;
-    if (++*count > FEW_CHANGES && percent < 100 && *count > l->rows * (unsigned)percent / 100)
+    bool replaces = false, loses = false;
+    for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++)
+        if (replaces_value(o, c)) {
+            replaces = true;
+            loses |= is_ahead(o, c);
+        }
+    if (loses && ++*count > FEW_CHANGES && percent < 100 &&
+        *count > l->rows * (unsigned)percent / 100)
         return err_set(e, ERR_CANCELLED,
                        "in more than %d %% of the rows, the target has increments or list elements "
                        "that the source lacks. Check that --source and --target are not exchanged. "
                        "To replace them, raise --max-changes, up to 100",
                        percent);
-    if (undo_save(o, clock_wall_us(), &(uint64_t){0}, e) < 0)
+    if (replaces && undo_save(o, clock_wall_us(), &(uint64_t){0}, e) < 0)
         return e->code = ERR_CANCELLED;
     return 0;
 }

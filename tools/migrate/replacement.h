@@ -1,7 +1,8 @@
 /* replacement.h: keeps copy from destroying counters and lists, which write times do not protect.
  *
- * During a migration, the target has a part of the source's increments and elements. If it has
- * more, the sides may be exchanged. Such rows are limited and saved like those of a repair.
+ * Each row in which one is replaced is saved for undo. During a migration, the target has a part of
+ * the source's increments and elements. If it has more, the sides may be exchanged, so the number
+ * of such rows is limited as in a repair.
  *
  * Errors: ERR_CANCELLED if the limit is reached, or the undo file cannot be written.
  */

@@ -283,10 +283,29 @@ static bool has_other_password(migration *m, const cursor *source, const cursor 
             !is_default_password(hash));
 }
 
+/* The first text of the target's set that the source's row lacks, or NULL. */
+static const char *find_extra(const cursor *source, const cursor *target, const char *column,
+                              arena *a)
+{
+    map known = {.arena = a};
+    for (const char **x = source->row ? cursor_texts(source, column, a) : NULL; x && *x; x++)
+        map_put(&known, bytes_str(*x), x);
+    const char **x = cursor_texts(target, column, a);
+    while (*x && map_get(&known, bytes_str(*x)))
+        x++;
+    return *x;
+}
+
 static void warn_of_namesake(migration *m, const cursor *source, const cursor *target,
                              const char *role)
 {
-    const char *what = NULL;
+    const char *what = NULL, *held = find_extra(source, target, "member_of", &m->arena);
+    if (held)
+        migrate_warning(
+            m, arena_printf(
+                   &m->arena,
+                   "role %s is a member of %s only on the target. Use REVOKE if it should not be",
+                   role, held));
     if (cursor_flag(target, "is_superuser") && !cursor_flag(source, "is_superuser"))
         what = "is a superuser only on the target";
     else if (cursor_flag(target, "can_login") && !cursor_flag(source, "can_login"))
@@ -318,6 +337,11 @@ static int warn_of_extra_role(migration *m, const char *keyspace, const cursor *
         migrate_warning(m, "role " DEFAULT_ROLE " is not on the source, but can log in on the "
                            "target and read the copied data. Log in there as another superuser, "
                            "and run DROP ROLE " DEFAULT_ROLE);
+    else if (cursor_flag(target, "is_superuser") &&
+             strcmp(role, m->options.sides[TARGET].user) != 0)
+        migrate_warning(
+            m, arena_printf(a, "role %s is not on the source, but is a superuser on the target",
+                            role));
     int r = 0;
     for (const char **held = cursor_texts(target, "member_of", a); r == 0 && *held; held++) {
         cursor source;
@@ -329,6 +353,34 @@ static int warn_of_extra_role(migration *m, const char *keyspace, const cursor *
         r = cursor_close(&source, e);
     }
     return r;
+}
+
+/* The tool's own login gets all permissions on what it creates. */
+static int warn_of_extra_grants(migration *m, const char *keyspace, err_info *e)
+{
+    arena *a = &m->arena;
+    const char *query = arena_printf(
+        a, "SELECT * FROM %s.role_permissions WHERE role = ? AND resource = ?", keyspace);
+    cursor source, target;
+    int r = 0;
+    cursor_open(&target, &m->sides[TARGET], "SELECT * FROM system_auth.role_permissions");
+    while (r == 0 && cursor_next(&target)) {
+        const char *role = cursor_text(&target, "role", a),
+                   *stored = cursor_text(&target, "resource", a);
+        const char *resource = strncmp(stored, "data", 4) ? NULL : resource_of(m, stored);
+        if (!resource || !*resource || !strcmp(role, m->options.sides[TARGET].user))
+            continue;
+        cursor_open_system(&source, &m->sides[SOURCE], query, role, stored, a);
+        source.params.cl = m->options.cl;
+        cursor_next(&source);
+        const char *extra = find_extra(&source, &target, "permissions", a);
+        if ((r = cursor_close(&source, e)) == 0 && extra)
+            migrate_warning(
+                m, arena_printf(
+                       a, "role %s has %s on %s only on the target. Use REVOKE if it should not",
+                       role, extra, resource));
+    }
+    return cursor_close(&target, e) < 0 ? e->code : r;
 }
 
 static void warn_of_wider_access(migration *m)
@@ -349,7 +401,7 @@ static void warn_of_wider_access(migration *m)
         if (r == 0 && !is_shared)
             r = warn_of_extra_role(m, keyspace, &target, role, &e);
     }
-    if (cursor_close(&target, &e) < 0 || r < 0)
+    if (cursor_close(&target, &e) < 0 || r < 0 || warn_of_extra_grants(m, keyspace, &e) < 0)
         unicode_fprintf(stdout, "Note: the target's roles are not compared: %s\n", e.text);
 }
 

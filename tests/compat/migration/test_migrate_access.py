@@ -32,3 +32,12 @@ def test_limits_are_copied_and_those_of_the_target_stay(pair):
     assert ('app', {'lab'}) in pair.target('SELECT * FROM system_auth.cidr_permissions')
     assert dict(pair.target('SELECT * FROM system_auth.identity_to_role')) == {'free': 'app', 'taken': 'guest'}
     assert dict(pair.target('SELECT * FROM system_auth.cidr_groups')) == {'office': {('10.0.0.0', 24)}, 'lab': {('10.0.0.0', 9)}}
+
+
+def test_access_that_the_source_has_revoked_is_reported(pair):
+    pair.source('CREATE ROLE app', 'CREATE ROLE staff', 'CREATE ROLE boss WITH SUPERUSER = true', 'GRANT staff TO app',
+                'GRANT SELECT ON KEYSPACE @ TO app')
+    assert 'Warning' not in pair.run('copy') + pair.run('check')
+    pair.source('REVOKE staff FROM app', 'REVOKE SELECT ON KEYSPACE @ FROM app', 'DROP ROLE boss')
+    output = pair.run('check')
+    assert all(text in output for text in ('app is a member of staff only', 'app has SELECT on', 'boss is not on the source'))

@@ -487,7 +487,9 @@ def test_a_copy_with_its_sides_exchanged(pair, tmp_path, kind, addend):
     for _ in range(2):
         pair.source(*updates)
         pair.copy()
-    assert not list(tmp_path.glob('*.undo'))
+    undo(pair, *tmp_path.glob('*.undo'))
+    assert {str(v) for v, in pair.target('SELECT v FROM @.t')} == {addend}
+    pair.target(*updates)
     pair.target(*updates)
     before = pair.target('SELECT * FROM @.t')
     assert '--max-changes' in pair.run('copy', '--no-roles', '--undo-file', 'saved', status=1)
@@ -542,3 +544,25 @@ def test_a_time_series_and_a_collection_stay_readable(strict):
     assert strict.target('SELECT * FROM @.t') == strict.source('SELECT * FROM @.t')
     undo(strict, 'saved')
     assert strict.target('SELECT * FROM @.t') == before
+
+
+def test_deleted_counters_stay_readable_and_scattered_deletions_are_reported(strict):
+    strict.source('CREATE TABLE @.n (k int, c int, v counter, PRIMARY KEY (k, c))',
+                  'CREATE TABLE @.t (k int, c int, v int, PRIMARY KEY (k, c))',
+                  *(f'UPDATE @.t SET v = 1 WHERE k = 0 AND c = {c}' for c in range(0, 200, 10)))
+    strict.copy()
+    strict.target(*(f'UPDATE @.{t} SET v = {v} WHERE k = 0 AND c = {c}'
+                    for t, v in (('n', 'v + 1'), ('t', 1)) for c in range(200) if c % 10))
+    output = strict.run(*REPAIR, '--max-changes', '100', '--undo-file', 'saved', status=1)
+    assert 'Cannot read strict.t WHERE k = 0 after its repair' in output and not strict.target('SELECT * FROM @.n')
+    undo(strict, 'saved')
+    assert strict.target('SELECT sum(v) FROM @.n') == [(180,)]
+
+
+def test_a_row_with_static_columns_counts_once(pair):
+    pair.source('CREATE TABLE @.t (k int, c int, s int STATIC, PRIMARY KEY (k, c))',
+                *(f'INSERT INTO @.t (k, c, s) VALUES ({k}, 0, 0)' for k in range(16)))
+    pair.copy()
+    pair.source(f'DELETE FROM @.t WHERE k IN {tuple(range(15))}')
+    pair.run(*REPAIR)
+    assert pair.target('SELECT k FROM @.t') == [(15,)]
