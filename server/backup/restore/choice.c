@@ -110,7 +110,7 @@ static int choose(backup_task *t, void *arg)
     if (o->at_ms && o->at_ms < m->frozen_ms)
         return err_set(&t->err, ERR_INVALID,
                        "the backup has writes up to %s, which is after the point in time. Name an "
-                       "earlier backup, or none",
+                       "earlier backup, or none. For this backup's later state, leave out --at",
                        task_time_text(t, m->frozen_ms));
     if (o->at_ms && e && e->has_expired_logs)
         return err_set(&t->err, ERR_INVALID,

@@ -40,7 +40,8 @@ typedef struct planner {
     const schema *before; /* the schema before the first statement */
     const table *only;    /* the one table of the backup that is restored; NULL: all */
     role_set saved, current;
-    buf findings; /* for the plan */
+    bool has_default_password; /* the role `cassandra` can log in with it */
+    buf findings;              /* for the plan */
 } planner;
 
 /* The schema after the statements so far. It is valid until the next one. */

@@ -49,7 +49,9 @@ int co_fn grants_begin(planner *p)
     if (r < 0 || !p->plan->saved.roles.n || !(is_whole(p) || has_authorizer(t->node)))
         return r;
     p->saved = roles_decode(t, p->plan->saved.roles);
-    return roles_read_current(t, &p->current);
+    if (is_whole(p) && node_requires_login(t->node))
+        r = cql_default_password_is_valid(t->node->cql, &rq, &p->has_default_password);
+    return r < 0 ? r : roles_read_current(t, &p->current);
 }
 
 static bool is_own_backup(const restore_plan *p)
@@ -62,11 +64,10 @@ static bool is_own_backup(const restore_plan *p)
     return is_own;
 }
 
-/* The backup may have the default password, which this cluster has removed since. */
+/* Every cluster begins with this role. The backup may have its default password. */
 static bool stays_dropped(const planner *p, const char *name)
 {
-    return !strcmp(name, "cassandra") && !role_set_role(&p->current, name) &&
-           is_own_backup(p->plan);
+    return !strcmp(name, "cassandra") && p->current.n_roles && !role_set_role(&p->current, name);
 }
 
 /* Whether the role of this name becomes the backup's. */
@@ -290,7 +291,7 @@ int grants_check_namesakes(planner *p, const table *source)
         const char *text = arena_printf(
             p->arena,
             "role %s had no %s on the backup's table %s.%s, and gets it by its permissions on %s, "
-            "which only has the name of the backup's",
+            "which may only have the name of the backup's",
             f->role, permission_names(gained, p->arena), on.keyspace, on.name, data_text(p, &by));
         if (r->login && f->mask == resource_permissions(&by))
             return err_set(&p->plan->job->task.err, ERR_INVALID,
@@ -326,6 +327,14 @@ static const char *routine_text(const keyspace *ks, const char *name, arena *a)
     return NULL;
 }
 
+/* An operator may create the keyspace first, to choose its replication. */
+static bool becomes_saved_keyspace(const planner *p, const keyspace *here)
+{
+    const bool is_empty =
+        !keyspace_tables(p->before, here).n && !here->n_functions && !here->n_aggregates;
+    return is_empty || is_saved_keyspace(p, here);
+}
+
 /* Whether the resource is missing, will be replaced, or is provably the backup's. */
 static bool is_grantable(const planner *p, const resource *on)
 {
@@ -333,7 +342,7 @@ static bool is_grantable(const planner *p, const resource *on)
     if (!ks || schema_keyspace(p->plan->job->task.node->fixed, on->keyspace))
         return true;
     if (!on->name || (on->root == ON_DATA && !strcmp(on->name, ALL_TABLES)))
-        return is_saved_keyspace(p, ks);
+        return becomes_saved_keyspace(p, ks);
     if (on->root == ON_DATA) {
         const table *t = schema_table(p->before, on->keyspace, on->name);
         return !t || becomes_saved_table(p, t);
@@ -662,7 +671,8 @@ static void drop_default_role(planner *p)
 {
     const saved_role *here = role_set_role(&p->current, "cassandra");
     bool has_other_superuser = false;
-    if (!here || !here->is_default || !p->saved.n_roles || role_set_role(&p->saved, here->name))
+    if (!here || !(here->is_default || p->has_default_password) || !p->saved.n_roles ||
+        role_set_role(&p->saved, here->name))
         return;
     for (unsigned i = 0; i < p->saved.n_roles; i++)
         has_other_superuser |= will_be_superuser(p, p->saved.roles[i]->name);

@@ -8,6 +8,7 @@
  */
 #include "base/hash.h"
 #include "cql/schema/schema_text.h"
+#include "cql/terms/column_masks.h"
 #include "model/schema/column_types.h"
 #include "server/backup/restore/definitions.h"
 
@@ -160,6 +161,28 @@ static bool has_had_rows(const planner *p, const restore_target *x, const table 
     return uuid_eq(t->id, x->source) || table_is_restored_from(p->plan, x, &t->id);
 }
 
+static const char *call_text(const table *t, const column *c, const char *call, arena *a)
+{
+    const mask m = mask_decode(t->in, c->type, call, a);
+    return mask_text(&m, a);
+}
+
+/* The mask of a table that is not the backup's may replace the backup's only if it shows nothing.
+ */
+static int check_other_mask(planner *p, const restore_target *x, const table *t, const column *c)
+{
+    if (!masks_differ(mask_in(t, c), c->mask.call) || has_had_rows(p, x, t))
+        return 0;
+    const char *present = call_text(t, c, mask_in(t, c), p->arena);
+    if (!strcmp(present, "system.mask_default()") || !strcmp(present, "system.mask_null()"))
+        return 0;
+    return err_set(
+        &p->plan->job->task.err, ERR_INVALID,
+        "%s.%s is not the backup's table, and its mask of column %s may show more "
+        "than %s. For the restore, give it that mask or the default one with ALTER TABLE",
+        t->keyspace, t->name, c->name, call_text(source_of(p, x), c, c->mask.call, p->arena));
+}
+
 /* The present grants apply to the restored rows, so the present masks do too: those of the table
  * that is replaced, which an interrupted run may have dropped, and those of the backup's table. */
 static int keep_masks(planner *p, const restore_target *x, table *t, const table *old)
@@ -179,13 +202,9 @@ static int keep_masks(planner *p, const restore_target *x, table *t, const table
                            "column %s has different masks in %s.%s and %s.%s. Give it the same one "
                            "with ALTER TABLE, or choose another name with --as",
                            c->name, t->keyspace, t->name, source->keyspace, source->name);
-        const table *owner = inherited ? original : old;
-        if (masks_differ(mask_in(owner, c), c->mask.call) && !has_had_rows(p, x, owner))
-            return err_set(
-                &p->plan->job->task.err, ERR_INVALID,
-                "%s.%s is not the backup's table, and its mask of column %s may show more "
-                "than %s. Give it that mask with ALTER TABLE for the restore",
-                owner->keyspace, owner->name, c->name, c->mask.call);
+        int r = check_other_mask(p, x, inherited ? original : old, c);
+        if (r < 0)
+            return r;
         const char *kept = own ? own : inherited ? inherited : *earlier ? earlier : NULL;
         if (!kept || (c->mask.call && !masks_differ(kept, c->mask.call)))
             continue;
@@ -333,6 +352,19 @@ static void co_fn plan_merge(planner *p, const restore_target *x, const table *e
 
 /* ---- a table that is created ---- */
 
+/* A view that is created again keeps its grants. */
+static void co_fn plan_view_drop(planner *p, const restore_target *x, const table *view)
+{
+    const table *saved = schema_table(p->plan->source, source_of(p, x)->keyspace, view->name);
+    const bool returns = saved && saved->view && !strcmp(saved->view->base_name, x->name);
+    const char *name = full_name(p, x->keyspace, view->name);
+    change_part(p, arena_printf(p->arena, "DROP MATERIALIZED VIEW %s;", name),
+                (ddl_additions){.keeps_grants = returns});
+    if (!returns)
+        script_add(p->script, SCRIPT_NOTE,
+                   "Materialized view %s is dropped, because the backup lacks it", name);
+}
+
 void co_fn tables_plan_drop(planner *p, const restore_target *x)
 {
     const ddl_additions additions = {.keeps_grants = true};
@@ -341,10 +373,14 @@ void co_fn tables_plan_drop(planner *p, const restore_target *x)
         return;
     table_list views = schema_views(p->before, &t->id);
     for (unsigned i = 0; i < views.n; i++)
-        change_part(p,
-                    arena_printf(p->arena, "DROP MATERIALIZED VIEW %s;",
-                                 full_name(p, x->keyspace, views.p[i]->name)),
-                    additions);
+        plan_view_drop(p, x, views.p[i]);
+    for (const column *c = t->columns; c < t->columns + t->n_columns; c++)
+        if (c->mask.call && c->kind >= COLUMN_STATIC &&
+            !table_column(source_of(p, x), c->name_bytes))
+            script_add(p->script, SCRIPT_NOTE,
+                       "Warning: %s.%s loses column %s with its mask. Add it with its mask again "
+                       "before you restore a later backup",
+                       x->keyspace, x->name, c->name);
     const char *text = arena_printf(p->arena, "DROP TABLE %s;", full_name(p, x->keyspace, x->name));
     script_change_schema(p->script, (planned_statement){text, additions});
 }

@@ -180,9 +180,41 @@ def test_other_tables_weaken_no_mask(tmp_path):
         cluster.execute('TRUNCATE ks.copy; ALTER TABLE ks.copy ALTER v DROP MASKED')
         assert 'has no mask' in cluster.refusal(*restore, '--as', 'ks.copy')
         cluster.execute('DROP TABLE ks.t; CREATE TABLE ks.t (k int PRIMARY KEY, v text MASKED WITH mask_inner(9, 9))')
-        assert 'may show more' in cluster.refusal(*restore, '--replace')
-        cluster.execute('ALTER TABLE ks.t ALTER v MASKED WITH DEFAULT')
+        assert 'may show more than system.mask_default()' in cluster.refusal(*restore, '--replace')
+        cluster.execute('ALTER TABLE ks.t ALTER v MASKED WITH mask_null()')
         cluster.tool(*restore, '--replace')
+
+
+def test_what_a_replaced_table_loses(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED + 'materialized_views_enabled: true\n') as cluster:
+        cluster.execute(DATA)
+        cluster.tool('backup', '--name', 'b')
+        cluster.execute("""ALTER TABLE ks.t ADD ssn text MASKED WITH DEFAULT; CREATE MATERIALIZED VIEW ks.w AS SELECT * FROM ks.t
+            WHERE k IS NOT NULL AND v IS NOT NULL PRIMARY KEY (v, k); GRANT SELECT ON ks.w TO reader""")
+        assert 'loses column ssn with its mask' in cluster.tool('restore', 'b', '--table', 'ks.t', '--replace')
+        assert [row[2] for row in cluster.execute('LIST ALL OF reader')] == ['<table ks.t>']
+
+
+def test_a_keyspace_that_was_created_first_gets_its_grants(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED) as lost:
+        lost.execute(DATA + '; GRANT MODIFY ON KEYSPACE ks TO reader')
+        lost.tool('backup', '--name', 'b')
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.execute(DATA.split(';')[0])
+        assert 'Left out' not in cluster.tool('restore', 'b') and len(cluster.execute('LIST ALL OF reader')) == 2
+
+
+def test_an_older_backup_leaves_no_default_login(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED) as lost:
+        lost.execute(DATA + "; CREATE ROLE admin WITH PASSWORD = 'a' AND LOGIN = true AND SUPERUSER = true")
+        lost.tool('backup', '--name', 'older')
+        lost.connect(ADMIN).execute('DROP ROLE cassandra')
+        lost.tool('backup', '--name', 'newer')
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.tool('restore', 'older')
+        for arguments in ('newer', '--replace'), ('older', '--merge'):
+            cluster.tool('restore', *arguments)
+            assert ask(cluster.nodes[0], 'GET /health', ROOT_LOGIN).status == 401
 
 
 def access(cluster):
