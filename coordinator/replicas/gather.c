@@ -21,6 +21,10 @@ enum {
      * one. That matters because a burst of requests exceeds its thread cache. */
     MEMORY_BYTES = 1280,
     HERE_BYTES = 1792,
+    /* A worker's limit for the local requests that no caller waits for any more, and what each
+     * takes besides its message. */
+    UNAWAITED_MAX_BYTES = 16 << 20,
+    UNAWAITED_EACH_BYTES = 24 << 10,
     AGAIN_US = 100000,
     POLL_US = 1000,
     PATIENCE = 10 /* with who is to pass a question on: this part of the time that there is */
@@ -30,6 +34,7 @@ enum {
 typedef struct gathers {
     unsigned open;
     unsigned generation, earlier; /* how many of the open ones are of earlier generations */
+    size_t unawaited_bytes;
     co_event none_open;
 } __attribute__((aligned(64))) gathers;
 
@@ -44,7 +49,7 @@ gathers *gathers_new(const env *home)
 gathers *gathers_free(gathers *all, const env *home)
 {
     for (unsigned i = 0; i < home->workers; i++)
-        must(!all[i].open);
+        must(!all[i].open && !all[i].unawaited_bytes);
     free(all);
     return NULL;
 }
@@ -280,6 +285,11 @@ static int co_fn handle_here(gather_reply *r, request *rq, buf *reply)
     }
 }
 
+static size_t held_bytes(const gather_reply *r)
+{
+    return UNAWAITED_EACH_BYTES + r->question.n;
+}
+
 static void co_fn answer_here(void *arg)
 {
     gather_reply *r = arg;
@@ -299,11 +309,20 @@ static void co_fn answer_here(void *arg)
     }
     if (!r->data || g->left) /* the others may take much longer */
         arena_done(&g->here);
+    if (g->left)
+        g->c->gathers[g->env->worker].unawaited_bytes -= held_bytes(r);
     account_enter(NULL); /* the gather may end now, and its account with it */
     /* Whatever it was, this node is there and has said so. */
     reply_arrived(r, code == ERR_TIMEOUT || code == ERR_CLOSED ? ERR_IO : code);
 }
 
+static bool is_writing(verb v)
+{
+    return v == VERB_MUTATION || v == VERB_PAXOS_PREPARE || v == VERB_PAXOS_PROPOSE;
+}
+
+/* If this node lags far behind the other replicas, it misses writes like a peer whose send queue is
+ * full. */
 static void reply_send(gather_reply *r)
 {
     gather *g = r->of;
@@ -311,7 +330,11 @@ static void reply_send(gather_reply *r)
     r->state = REPLY_PENDING;
     r->asked_us = env_mono_us(g->env);
     if (r->endpoint == g->ring->local) {
-        env_spawn(g->env, answer_here, r);
+        if (g->c->gathers[g->env->worker].unawaited_bytes > UNAWAITED_MAX_BYTES &&
+            is_writing(r->verb))
+            reply_settle(r, state_after(g, ERR_REFUSED));
+        else
+            env_spawn(g->env, answer_here, r);
         return;
     }
     request rq = {g->env, &g->memory, &err, g->deadline, g->client, g->trace};
@@ -483,6 +506,8 @@ void gather_leave(gather *g)
     for (unsigned i = 0; i < g->n; i++)
         if (g->replies[i]->state == REPLY_LOST)
             reply_settle(g->replies[i], REPLY_MISSED);
+        else if (g->replies[i]->state == REPLY_PENDING && g->replies[i]->endpoint == g->ring->local)
+            g->c->gathers[g->env->worker].unawaited_bytes += held_bytes(g->replies[i]);
     if (!g->pending)
         gather_free(g);
 }

@@ -77,9 +77,39 @@ static void a_write_behind_a_view_lock_does_not_outlive_a_truncation(void **stat
     small_ring_run(NULL, truncate_behind_a_view_lock);
 }
 
+enum { FLOOD = 2000 };
+
+static int co_fn count_held(coordinator *c, request *rq, const table *t, const void *arg)
+{
+    (void)t;
+    (void)arg;
+    gate_slow_down(c->storage, 50 * PAUSE_US);
+    return (int)gate_held(c->storage, rq->env);
+}
+
+static void co_fn flood_a_slow_coordinator(small_ring *r)
+{
+    for (int i = 0; i < FLOOD; i++) {
+        autofree char *text = xprintf("INSERT INTO ks.t (k, c, v) VALUES (1, %d, 1)", i);
+        check(small_ring_call(r, SLOW, count_held, NULL) < FLOOD / 2);
+        check(small_ring_query(r, SLOW, CL_QUORUM, text) == 0);
+    }
+    check(small_ring_call(r, SLOW, count_held, NULL) > FLOOD / 10);
+    small_ring_call(r, SLOW, set_pause, &(int){0});
+    small_ring_sleep_ms(r, 200 * PAUSE_US / 1000);
+    check(small_ring_select(r, SLOW, CL_ONE, "SELECT v FROM ks.t WHERE k = 1") == FLOOD);
+}
+
+static void a_slow_coordinator_stores_hints_for_itself(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, flood_a_slow_coordinator);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_slow_coordinator_stores_hints_for_itself),
         cmocka_unit_test(a_held_write_does_not_outlive_a_truncation),
         cmocka_unit_test(a_write_behind_a_view_lock_does_not_outlive_a_truncation)};
     return cmocka_run_group_tests(tests, NULL, NULL);
