@@ -268,19 +268,26 @@ void co_fn hints_save(hints *h)
         log_error(h->home->log, "Hints were lost; run a repair on every node: %s", err.text);
 }
 
-void co_fn hints_note_truncated(hints *h, const uuid *table)
+/* After a failure, each flush tries again. The first comes soon, because a truncation frees space.
+ */
+static void co_fn obsolete_until(hints *h, const uuid *table, int64_t until_us)
 {
     err_info err;
-    if (hint_store_note_truncated(h->store, table, env_now_us(h->home), &err) < 0)
-        log_warn(h->home->log, "Hints may bring back truncated rows after a restart: %s", err.text);
+    if (hint_store_note_truncated(h->store, table, until_us, &err) == 0)
+        return;
+    log_warn(h->home->log, "Hints may bring back truncated rows after a restart: %s", err.text);
+    h->flush_at = env_mono_us(h->home) + h->o.flush_period_us / 10;
+    co_signal(h->home, &h->wake);
+}
+
+void co_fn hints_note_truncated(hints *h, const uuid *table)
+{
+    obsolete_until(h, table, env_now_us(h->home));
 }
 
 void co_fn hints_note_grace_raised(hints *h, const uuid *table, int64_t former_s)
 {
-    err_info err;
-    const int64_t expired_us = env_now_us(h->home) - former_s * 1000000;
-    if (expired_us > 0 && hint_store_note_truncated(h->store, table, expired_us, &err) < 0)
-        log_warn(h->home->log, "Hints may bring back deleted rows after a restart: %s", err.text);
+    obsolete_until(h, table, env_now_us(h->home) - former_s * 1000000);
 }
 
 void co_fn hints_forget_truncation(hints *h, const uuid *table)

@@ -68,13 +68,26 @@ static int co_fn store_state(acceptor *x, bool accepted)
     return replica_apply(x->c, x->rq, ms, ms[1] ? 2 : 1);
 }
 
-/* A failed write is only logged, because TRUNCATE must work on a full disk. */
+typedef struct urgent_write {
+    coordinator *c;
+    const mutation *m;
+} urgent_write;
+
+static int co_fn write_urgently(void *arg, err_info *err)
+{
+    const urgent_write *x = arg;
+    return storage_apply(x->c->storage, REQUEST(x->c->home, NULL, err), &x->m, 1, WRITE_URGENT);
+}
+
+/* The write may use the last of the disk's reserve. If that fails too, it is only logged, because
+ * TRUNCATE must work on a full disk. */
 void co_fn paxos_note_truncation(coordinator *c, request *rq, const table *t, int64_t time_us)
 {
     paxos_state floor = {.promised = ballot_make(time_us, false, 0)};
     const mutation *m = paxos_state_row(c, rq, t, BYTES_NULL, &floor);
     truncations_raise_ballot_floor(c, &t->id, time_us);
-    if (replica_apply(c, rq, &m, 1) < 0)
+    if (replica_apply(c, rq, &m, 1) < 0 &&
+        env_call_job(rq->env, c->home, write_urgently, &(urgent_write){c, m}, rq->err) < 0)
         log_warn(rq->env->log,
                  "Lightweight transactions may bring back truncated rows after a restart: %s",
                  rq->err->text);

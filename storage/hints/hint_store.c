@@ -195,9 +195,9 @@ static int co_fn flush_target(hint_store *s, hint_target *t, err_info *err)
 
 int co_fn hint_store_flush(hint_store *s, err_info *err)
 {
-    int r = 0;
     hint_target *t;
     co_lock(s->env, &s->busy);
+    int r = truncations_flush(s, err);
     for (size_t i = 0; (t = target_at(s, i)); i++) {
         err_info why;
         int one = flush_target(s, t, &why);

@@ -31,6 +31,7 @@ struct hint_store {
     co_mutex busy; /* serializes work on the files */
     uint64_t last_segment;
     vec(truncation_mark) truncated;
+    bool has_unsaved_truncation;
     pthread_mutex_t lock; /* guards what follows */
     uint64_t waiting_bytes;
     vec(hint_target *) targets; /* grows only */
@@ -52,4 +53,5 @@ void hint_files_remove_first(hint_store *s, hint_target *t);
 void hint_files_leave_first(hint_target *t);
 
 /* ---- truncations.c ---- */
+int co_fn truncations_flush(hint_store *s, err_info *err); /* the caller holds `busy` */
 int truncations_load(hint_store *s, err_info *err);

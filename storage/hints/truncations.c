@@ -81,11 +81,20 @@ static int truncations_save(void *arg, err_info *err)
     return r;
 }
 
+int co_fn truncations_flush(hint_store *s, err_info *err)
+{
+    int r =
+        s->has_unsaved_truncation ? env_offload_job(s->env, POOL_IO, truncations_save, s, err) : 0;
+    s->has_unsaved_truncation = r < 0;
+    return r;
+}
+
 int co_fn hint_store_note_truncated(hint_store *s, const uuid *table, int64_t now_us, err_info *err)
 {
     co_lock(s->env, &s->busy);
     truncation_note(s, table, now_us);
-    int r = env_offload_job(s->env, POOL_IO, truncations_save, s, err);
+    s->has_unsaved_truncation = true;
+    int r = truncations_flush(s, err);
     co_unlock(s->env, &s->busy);
     return r;
 }
