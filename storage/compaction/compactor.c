@@ -341,6 +341,14 @@ typedef struct reclaiming {
     reclaim_choice choice;
 } reclaiming;
 
+static void end_reclaim(storage *s, storage_table *t)
+{
+    s->compactor->reclaiming--;
+    s->compactor->running--;
+    co_signal(s->env, &s->compactor->works_changed);
+    compactor_kick(s, t);
+}
+
 /* After a failure, the file waits for its next estimate. */
 static void run_reclaim(void *arg)
 {
@@ -356,21 +364,50 @@ static void run_reclaim(void *arg)
     garbage_collect(s, x.choice.table, file, true, NULL);
     sstable_garbage(file)->share = 0;
     file_list_release(s, &file, 1);
-    s->compactor->reclaiming--;
-    s->compactor->running--;
-    co_signal(s->env, &s->compactor->works_changed);
-    compactor_kick(s, x.choice.table);
+    end_reclaim(s, x.choice.table);
+}
+
+/* Merges the largest group of files that a major compaction would. */
+static void run_reclaiming_merge(void *arg)
+{
+    const reclaiming x = *(reclaiming *)arg; /* before it suspends */
+    storage *s = x.storage;
+    storage_table *t = x.choice.table;
+    const table_version *v = t->version;
+    const compaction_params params = compactor_params(s, t);
+    strategy_choice *all, best = {0};
+    arena a;
+    TABLE_HOLD(t, s->env);
+    arena_init_shared(&a, 4096);
+    for (unsigned i =
+             strategy_major(&params, compactor_files(s, t, v, &a), v->n_sstables, &a, &all);
+         i-- > 0;)
+        best = all[i].n > best.n ? all[i] : best;
+    s->compactor->reclaiming++;
+    if (best.n > 1) {
+        const compaction_plan plan = compactor_plan(v, &best, &a);
+        merge_run(s, t, &plan, NULL);
+    }
+    t->compaction->merged_bytes = t->version->bytes;
+    arena_done(&a);
+    end_reclaim(s, t);
 }
 
 /* While writes wait for space, the strategies wait too, because a merge may free nothing. */
 static bool start_one(storage *s)
 {
     reclaiming x = {s, reclaim_choose(s)};
-    chosen *c = x.choice.file || space_is_awaited(s) ? NULL : choose_of_any(s);
-    if (!x.choice.file && !c)
+    if (!x.choice.file && !s->compactor->reclaiming)
+        x.choice.table = reclaim_choose_merge(s);
+    chosen *c = x.choice.table || space_is_awaited(s) ? NULL : choose_of_any(s);
+    if (!x.choice.table && !c)
         return false;
     s->compactor->running++;
-    background_spawn(&s->tasks, c ? run_chosen : run_reclaim, c ? (void *)c : &x);
+    background_spawn(&s->tasks,
+                     c               ? run_chosen
+                     : x.choice.file ? run_reclaim
+                                     : run_reclaiming_merge,
+                     c ? (void *)c : &x);
     return true;
 }
 

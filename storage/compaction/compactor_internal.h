@@ -37,8 +37,9 @@ struct table_compaction {
     unsigned clearing;
     unsigned paused; /* the number of requests to pause this table's compactions */
     unsigned merges_in_parts;
-    bool configured; /* its options are known */
-    bool wanted;     /* something has changed */
+    uint64_t merged_bytes; /* its size after the last merge for space (reclaim.h) */
+    bool configured;       /* its options are known */
+    bool wanted;           /* something has changed */
     /* The operator's override: 1 enables compaction, -1 disables it, and 0 follows the table's
      * options. */
     int by_hand;

@@ -64,12 +64,14 @@ int co_fn garbage_collect(storage *s, storage_table *t, sstable *x, bool cells, 
 typedef struct sampling {
     rewrite rewrite;
     double offset; /* of the places, from 0 to 1 */
-    double share;
+    double share, repeated_share;
 } sampling;
 
-static double dropped_share(rewrite_sample x)
+static void add_sample(sampling *x, rewrite_sample one)
 {
-    return x.kept_bytes < x.read_bytes ? 1 - (double)x.kept_bytes / (double)x.read_bytes : 0;
+    if (one.kept_bytes < one.read_bytes)
+        x->share += 1 - (double)one.kept_bytes / (double)one.read_bytes;
+    x->repeated_share += (double)one.repeated_bytes / (double)(one.read_bytes + 1);
 }
 
 /* The places lie at equal distances in bytes, so each has the same weight. Several can
@@ -89,10 +91,11 @@ static int sample_places(sampling *x, sstable *file, err_info *err)
             r = rewrite_try(&x->rewrite, sstable_iter_key(it), PLACE_BYTES, &one, err);
         last.n = 0;
         buf_bytes(&last, sstable_iter_key(it));
-        x->share += dropped_share(one);
+        add_sample(x, one);
         n += one.read_bytes > 0;
     }
     x->share /= MAX(n, 1);
+    x->repeated_share /= MAX(n, 1);
     buf_done(&last);
     sstable_iter_free(it);
     return r;
@@ -107,7 +110,7 @@ static int sample(void *arg, err_info *err)
     const bool is_small = st->data_bytes <= UINT64_C(2) * PLACES * PLACE_BYTES;
     int r = is_small ? rewrite_try(&x->rewrite, st->min_key, UINT64_MAX, &all, err)
                      : sample_places(x, file, err);
-    x->share += dropped_share(all);
+    add_sample(x, all);
     rewrite_done(&x->rewrite, false);
     return r;
 }
@@ -139,9 +142,10 @@ void co_fn garbage_estimate(storage *s, storage_table *t, sstable *x)
         plan.is_dry = true;
         rewrite_init(&job.rewrite, s, t, &plan, env_now_us(s->env) / 1000000);
         if (env_offload_job(s->env, POOL_LONG, sample, &job, &(err_info){0}) < 0)
-            job.share = 0;
+            job.share = job.repeated_share = 0;
     }
     g->share = job.share;
+    g->repeated_share = job.repeated_share;
     g->grows_with_time = can_die(x) || job.rewrite.has_ruled_cells;
     g->is_known = true;
     file_list_release(s, shadows.p, shadows.n);

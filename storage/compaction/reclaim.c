@@ -1,6 +1,7 @@
 /* reclaim.c: see reclaim.h. */
 #include "storage/compaction/reclaim.h"
 
+#include <math.h>
 #include <sys/param.h>
 
 #include "runtime/rare_path.h"
@@ -30,10 +31,15 @@ static bool is_collectable(const storage *s, sstable *x, uint64_t room)
            !garbage_is_pinned(s, x);
 }
 
+static double worthwhile_share(const storage *s)
+{
+    return MAX(SHARE_OF_SLACK * space_slack_share(s), LEAST_SHARE);
+}
+
 reclaim_choice reclaim_choose(storage *s)
 {
     reclaim_choice best = {0};
-    double least = MAX(SHARE_OF_SLACK * space_slack_share(s), LEAST_SHARE);
+    double least = worthwhile_share(s);
     if (space_slack_share(s) >= SPACE_TIGHT)
         return best;
     const uint64_t room = file_work_room(s);
@@ -47,6 +53,38 @@ reclaim_choice reclaim_choose(storage *s)
                 best = (reclaim_choice){t, x};
                 least = share;
             }
+        }
+    }
+    return best;
+}
+
+/* At most the change in size since the last such merge, so that a wrong estimate cannot repeat it.
+ */
+static double mergeable_share(const storage *s, const storage_table *t)
+{
+    const table_version *v = t->version;
+    double bytes = 0;
+    for (unsigned i = 0; i < v->n_sstables; i++) {
+        if (compaction_is_busy(v->sstables[i]) || garbage_must_wait(s, v->sstables[i]))
+            return 0;
+        bytes +=
+            sstable_garbage(v->sstables[i])->repeated_share * (double)sstable_size(v->sstables[i]);
+    }
+    return fmin(bytes, fabs((double)v->bytes - (double)t->compaction->merged_bytes)) /
+           (double)(v->bytes + 1);
+}
+
+storage_table *reclaim_choose_merge(storage *s)
+{
+    storage_table *best = NULL;
+    double least = worthwhile_share(s);
+    for (storage_table *t = NULL; space_slack_share(s) < SPACE_TIGHT && (t = table_next(s, t));) {
+        const bool may_merge = t->options.compaction.strategy == STRATEGY_SIZE_TIERED &&
+                               t->version->n_sstables > 1 && compactor_allows(s, t);
+        const double share = may_merge ? mergeable_share(s, t) : 0;
+        if (share > least) {
+            best = t;
+            least = share;
         }
     }
     return best;

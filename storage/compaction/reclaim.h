@@ -18,3 +18,6 @@ typedef struct reclaim_choice {
     sstable *file; /* NULL: none is worth a rewrite */
 } reclaim_choice;
 reclaim_choice reclaim_choose(storage *s);
+/* A row that is updated in part has its key in several files. Returns the size-tiered table in
+ * which a merge of all files would free the largest share, or NULL if none is worth it. */
+storage_table *reclaim_choose_merge(storage *s);

@@ -330,6 +330,8 @@ static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
         changed = w->has_purged = true;
     if (row_is_empty(&x))
         return 0;
+    if (w->plan.n_shadows && w->shadow.has_row)
+        w->repeated_bytes += key.n;
     if (!changed)
         return rewrite_emit(w, key, value, &x, err);
     w->value.n = 0;
@@ -517,7 +519,7 @@ static int skip_to(rewrite *w, bytes key, err_info *err)
 int rewrite_try(rewrite *w, bytes from, uint64_t budget_bytes, rewrite_sample *ret, err_info *err)
 {
     must(w->plan.is_dry);
-    const rewrite_sample before = {w->done_bytes, w->dry_bytes};
+    const rewrite_sample before = {w->done_bytes, w->dry_bytes, w->repeated_bytes};
     overlap outside;
     begin_step(w, &outside);
     int r = skip_to(w, from, err);
@@ -526,6 +528,7 @@ int rewrite_try(rewrite *w, bytes from, uint64_t budget_bytes, rewrite_sample *r
     if (r == 0 && w->open)
         r = write_prelude(w, err);
     end_step(w, &outside);
-    *ret = (rewrite_sample){w->done_bytes - before.read_bytes, w->dry_bytes - before.kept_bytes};
+    *ret = (rewrite_sample){w->done_bytes - before.read_bytes, w->dry_bytes - before.kept_bytes,
+                            w->repeated_bytes - before.repeated_bytes};
     return r;
 }

@@ -80,9 +80,10 @@ typedef struct rewrite {
     buf key, value;
     vec(sstable *) outputs;
     sstable *failed;
-    bool has_purged;      /* a tombstone or an expired value, perhaps */
-    bool has_ruled_cells; /* that a marker in one of the shadows hides, or will hide */
-    uint64_t dry_bytes;   /* that it would have written */
+    bool has_purged;         /* a tombstone or an expired value, perhaps */
+    bool has_ruled_cells;    /* that a marker in one of the shadows hides, or will hide */
+    uint64_t dry_bytes;      /* that it would have written */
+    uint64_t repeated_bytes; /* of the keys of kept rows that a shadow has too */
     /* figures; read by other threads */
     tally done_bytes; /* of the inputs' keys and values */
     uint64_t total_bytes, partitions;
@@ -95,6 +96,7 @@ void rewrite_init(rewrite *w, storage *s, storage_table *t, const compaction_pla
 int rewrite_step(rewrite *w, uint64_t budget_bytes, err_info *err);
 typedef struct rewrite_sample {
     uint64_t read_bytes, kept_bytes; /* of keys and values */
+    uint64_t repeated_bytes;         /* of the kept ones, what only a merge would drop */
 } rewrite_sample;
 /* For a plan that is_dry: measures about so many bytes from a key on. Keys ascend from call to
  * call, and no entry is measured twice. */

@@ -121,7 +121,8 @@ int shadow_apply(shadow *h, sstable_entry e, row *x, bool *ret_changed, err_info
         d = deletion_max(d, ranges_at(h->ranges, h->n_ranges, rest));
     *ret_changed |= shadow_apply_deletion(x, d);
     int r = go_to(h, key, err);
-    if (r < 0 || !h->scan.valid || !bytes_eq(h->scan.key, key))
+    h->has_row = r == 0 && h->scan.valid && bytes_eq(h->scan.key, key);
+    if (!h->has_row)
         return r;
     row other;
     arena_reset(&h->room);

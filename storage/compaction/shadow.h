@@ -16,6 +16,7 @@ typedef struct shadow {
     bool started;
     buf merged;
     liveness marker; /* that the others have for the last row of shadow_apply */
+    bool has_row;    /* they have that row too */
     deletion deletion;
     range_tombstone *ranges;
     uint32_t n_ranges;

@@ -148,7 +148,8 @@ typedef struct garbage_notes {
     bool is_known, is_linked;
     bool grows_with_time; /* the share, even if no file changes */
     double share;
-    uint64_t files; /* of the table's version at the estimate */
+    double repeated_share; /* the keys of rows that newer files continue; only a merge frees it */
+    uint64_t files;        /* of the table's version at the estimate */
     int64_t estimated_us, links_valid_until_us;
     uint64_t snapshots; /* snapshot_count_changes at the last look at its links */
     unsigned holds;     /* snapshot_hold */

@@ -445,3 +445,30 @@ def test_the_hint_window_applies_to_a_full_replica():
         eventually(lambda: not stores_hints())
         nodetool(roomy, 'truncatehints')
         eventually(stores_hints)
+
+
+def test_partial_updates_do_not_fill_the_disk_with_keys():
+    with full_node(32) as load:
+        load.session.execute('CREATE TABLE t (k int, c blob, v int, PRIMARY KEY (k, c))')
+        keys = [(k, load.random.randbytes(ROW_BYTES // 8)) for k in range(8 * load.count(0.72))]
+        assert all(ok for ok, _ in load.run((load.prepared('INSERT INTO t (k, c, v) VALUES (?, ?, 0)'), key) for key in keys))
+        nodetool(load.node, 'compact', 'full_node')
+        update = load.prepared('UPDATE t SET v = 1 WHERE k = ? AND c = ?')
+        assert all(ok for ok, _ in load.run((update, key) for key in keys[:20000]))
+        assert list(load.session.execute('SELECT count(*), sum(v) FROM t')) == [(len(keys), 20000)]
+
+
+def test_a_truncation_on_a_full_disk_is_remembered():
+    """Otherwise hints and Paxos commits would bring rows back after a restart."""
+    with full_node(32) as load:
+        load.create('a')
+        assert not load.put([('a', k, 0) for k in range(load.count(0.3))])
+        nodetool(load.node, 'flush')
+        for _ in range(3):
+            load.node.fill()
+            load.fill_up('a')
+            time.sleep(1.5)
+        load.node.fill()
+        load.session.execute('TRUNCATE a')
+        assert list(load.session.execute('SELECT * FROM system.paxos'))
+        eventually(lambda: list(load.node.disk.rglob('TRUNCATED')))
