@@ -113,13 +113,26 @@ static int by_place(const void *first, const void *second)
 
 /* ---- the history ---- */
 
-enum { DROP_COLUMNS = 2 };
+enum { DROP_COLUMNS = 2, MASK_COLUMNS = 3 };
 enum { TYPE_NAME, FIELD_NAMES, FIELD_TYPES, TYPE_COLUMNS };
 
 static int take_drops(void *arg, const native_rows *page, err_info *e)
 {
     (void)e;
-    add_history(arg, page->values, page->n_rows * DROP_COLUMNS);
+    schema_reader *to = arg;
+    add_history(to, page->values, page->n_rows * DROP_COLUMNS);
+    for (size_t i = 0; i < page->n_rows; i++) {
+        const bytes *v = page->values + i * DROP_COLUMNS;
+        if (map_get(&to->base, v[0]) && number_of(v[1]) > to->found.readded_ms)
+            to->found.readded_ms = number_of(v[1]);
+    }
+    return 0;
+}
+
+static int take_masks(void *arg, const native_rows *page, err_info *e)
+{
+    (void)e;
+    add_history(arg, page->values, page->n_rows * MASK_COLUMNS);
     return 0;
 }
 
@@ -193,6 +206,13 @@ static int read_history(source *s, schema_reader *to, err_info *e)
                      "keyspace_name = '%s' AND table_name = '%s'",
                      s->keyspace, s->table);
     int r = source_read(s, &(paged_query){text, DROP_COLUMNS, FROM_NODE, take_drops, to}, e);
+    text =
+        arena_printf(to->arena,
+                     "SELECT column_name, function_name, function_argument_values FROM "
+                     "system_schema.column_masks WHERE keyspace_name = '%s' AND table_name = '%s'",
+                     s->keyspace, s->table);
+    if (r == 0)
+        r = source_read(s, &(paged_query){text, MASK_COLUMNS, FROM_NODE, take_masks, to}, e);
     text = arena_printf(to->arena,
                         "SELECT type_name, field_names, field_types FROM system_schema.types WHERE "
                         "keyspace_name = '%s'",

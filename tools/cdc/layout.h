@@ -33,9 +33,11 @@ typedef struct layout {
     layout_column *columns; /* the partition key, the clustering columns, then the others */
     unsigned n, n_partition, n_key;
     uint64_t hash; /* it changes with the columns */
-    /* A hash of the key columns, the dropped columns and the table's user types. It is positive,
-     * and changes when the rows that were printed before no longer fit the table. */
+    /* A hash of the key columns, the dropped columns, the masks and the table's user types. It is
+     * positive, and changes when the rows that were printed before no longer fit the table. */
     int64_t history;
+    /* The last drop of a column that was added again, which hides older cells; 0: none. */
+    int64_t readded_ms;
     selection_text log, table;
     /* Release 0.4.0 cannot show row markers, element ids and undeclared columns. Here they are
      * null. */

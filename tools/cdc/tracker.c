@@ -272,7 +272,10 @@ static void check_post_image(tracker *t, tracked_row *x, const page_row *r)
 static bool is_out_of_order(tracker *t, const page_row *r)
 {
     int64_t timestamp = number_of(page_row_own(r, LOG_TIMESTAMP));
+    const int64_t readded_ms = r->layout->readded_ms;
     return timestamp <= t->newest[slot_of(t, r)] ||
+           (readded_ms &&
+            (timestamp / 1000 <= readded_ms || page_row_time_us(r) / 1000 <= readded_ms)) ||
            (t->reset_until_us &&
             (timestamp <= t->reset_until_us || page_row_time_us(r) <= t->reset_until_us));
 }

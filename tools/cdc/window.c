@@ -48,16 +48,18 @@ static void count_row(window *w, bytes stream)
 
 typedef int step_fn(window_read *read, err_info *e);
 
-/* Runs the step again if a node refuses a query, which may name a column that was just dropped. */
+/* Runs the step again if a node refuses a query, which may name a column that was just dropped. A
+ * layout takes several queries, so one that was read across a change can equal the next. */
 static int with_layout(window_read *read, step_fn *step, err_info *e)
 {
     log_reader *x = read->x;
-    for (uint64_t refused = 0;; refused = x->layout.hash) {
+    for (uint64_t refused = 0, repeats = 0;; refused = x->layout.hash) {
         arena_reset(&x->arena);
         int r = layout_read(x->source, &x->status, &x->arena, &x->layout, e);
         if (r < 0)
             return r;
-        x->is_current = x->layout.hash == refused;
+        repeats = x->layout.hash == refused ? repeats + 1 : 0;
+        x->is_current = repeats > 1;
         x->is_of_0_4 = false;
         r = step(read, e);
         lines_drop(&x->lines);

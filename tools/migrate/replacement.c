@@ -47,7 +47,8 @@ int replacement_admit(const overwrite *o, uint64_t *count, err_info *e)
         return err_set(e, ERR_CANCELLED,
                        "in more than %d %% of the rows, the target has increments or list elements "
                        "that the source lacks. Check that --source and --target are not exchanged. "
-                       "To replace them, raise --max-changes, up to 100",
+                       "If they are right, as when dual writes decrement counters, raise "
+                       "--max-changes, up to 100",
                        percent);
     if (replaces && undo_save(o, clock_wall_us(), &(uint64_t){0}, e) < 0)
         return e->code = ERR_CANCELLED;

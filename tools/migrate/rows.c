@@ -161,7 +161,8 @@ int rows_copy(migration *m, err_info *e)
     if (complete)
         unlink(path);
     else if (r == 0)
-        puts("Run the same command again to resume.");
+        printf("Run the same command again to resume%s.\n",
+               m->undo.stream ? ", with a new --undo-file if you have named one" : "");
     fclose(state);
     return r;
 }

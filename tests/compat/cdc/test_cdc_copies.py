@@ -394,6 +394,30 @@ def test_a_column_is_dropped_under_writes(node, session, tmp_path):  # noqa: F81
     assert pipeline.copy('k') == pipeline.original('k')
 
 
+@pytest.mark.rings
+def test_a_write_from_before_a_drop_is_corrected(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE readded (k int PRIMARY KEY, v int) {ON}')
+    pipeline = Pipeline(node, session.execute, 'more.readded', tmp_path)
+    pipeline.lines()
+    time.sleep(1)
+    for text in ('ALTER TABLE readded DROP v', 'ALTER TABLE readded ADD v int',
+                 f'INSERT INTO readded (k, v) VALUES (1, 1) USING TIMESTAMP {now_us()}'):
+        session.execute(text)
+        time.sleep(1)
+    pipeline.compare('k, v')
+
+
+@pytest.mark.rings
+def test_a_change_of_a_mask_resets_the_copy(tmp_path):
+    with started(1, None, 'dynamic_data_masking_enabled: true\n') as cluster:
+        cluster.execute(f"""CREATE KEYSPACE ks WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': 1}};
+            CREATE TABLE ks.t (k int PRIMARY KEY, v text MASKED WITH DEFAULT) {ON}; INSERT INTO ks.t (k, v) VALUES (1, 'a')""")
+        pipeline = Pipeline(cluster.nodes[0], cluster.execute, 'ks.t', tmp_path)
+        pipeline.lines()
+        cluster.execute('ALTER TABLE ks.t ALTER v DROP MASKED')
+        assert 'schema' in [line.get('cause') for line in pipeline.compare('k, v')]
+
+
 def test_changes_of_types_and_exchanged_names(node, session, tmp_path):  # noqa: F811
     for text in ('CREATE TYPE deep (a int)', 'CREATE TYPE wide (d frozen<deep>)', 'CREATE TYPE cell (a int)',
                  'CREATE TYPE ce (a int)',
