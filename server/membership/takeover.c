@@ -17,11 +17,13 @@ static int64_t grace_us(const membership *m)
                : n->config->ring_delay_ms * 1000 + (int64_t)(env_random(n->home) % 10000000);
 }
 
-/* A leader may die after the last step, and before it has announced that it has left. */
+/* A leader may die after the last step, and before it has announced which node has left. */
 static bool lacks_statuses(const membership *m)
 {
     const transition *t = &m->acceptor.known;
-    return t->step == STEP_DONE && t->kind == TRANSITION_LEAVE && !statuses_match(m, t);
+    return t->step == STEP_DONE &&
+           (t->kind == TRANSITION_LEAVE || transition_removes_dead_node(t)) &&
+           !statuses_match(m, t);
 }
 
 /* See replication_changes.c. */
