@@ -391,6 +391,7 @@ static int co_fn call_handler(task *t, err_info *err)
         .client = f->client.p ? arena_str(&t->arena, f->client) : NULL,
         .trace = trace_of(t),
         .account = t->arena.account,
+        .may_use_reserve = f->may_use_reserve,
     };
     message q = {c->peer, (verb)f->verb, f->body, f->since_us, f->cl};
     if (t->to)

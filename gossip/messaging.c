@@ -38,6 +38,7 @@ static internode_frame frame_of(const request *rq, const message *q)
                              .trace = rq->trace ? uuid_bytes(trace_session(rq->trace)) : BYTES_NULL,
                              .since_us = q->since_us,
                              .cl = q->cl,
+                             .may_use_reserve = rq->may_use_reserve,
                              .body = q->body};
 }
 

@@ -58,6 +58,9 @@ typedef struct request {
     memory_account *account; /* what its memory is charged to; NULL: it has no limit */
     request_work *work;      /* NULL: it is not counted */
     bool has_timeout;        /* the client chose the deadline; it replaces configured timeouts */
+    /* Its writes are admitted on a full disk, also on other nodes, because work that frees space
+     * depends on them. Never set for a client's values. */
+    bool may_use_reserve;
 } request;
 
 /* Creates an internal request in place: storage_read(s, REQUEST(e, &a, &err), ...). */

@@ -472,11 +472,14 @@ static int co_fn finish_here(proposer *x, const open_proposal *p)
     return r < 0 ? r : PAXOS_DECIDED;
 }
 
+/* Reads, TRUNCATE and streaming wait for an open proposal, so it is finished on full disks too. */
 int co_fn paxos_finish(coordinator *c, request *rq, const open_proposal *p)
 {
+    request finishing = *rq;
+    finishing.may_use_reserve = true;
     schema *s = coordinator_schema(c, rq->env);
     proposer x = {.c = c,
-                  .rq = rq,
+                  .rq = &finishing,
                   .table = schema_table_by_id(s, &p->table),
                   .key = p->key,
                   .serial = ballot_is_local(p->ballot) ? CL_LOCAL_SERIAL : CL_SERIAL,

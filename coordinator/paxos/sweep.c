@@ -217,7 +217,9 @@ static int co_fn sweep_page(sweep *x, paxos_scan *scan)
     x->n_removals = 0;
     env_each(e, x->page.n, CONCURRENCY, sweep_row, x);
     schema_unref(x->schema);
-    int r = x->n_removals ? replica_apply(x->c, x->rq, x->removals, x->n_removals) : 0;
+    request removing = *x->rq;
+    removing.may_use_reserve = true;
+    int r = x->n_removals ? replica_apply(x->c, &removing, x->removals, x->n_removals) : 0;
     env_sleep_us(e, took_us); /* leaves the worker to requests */
     return r < 0 ? r : more;
 }

@@ -106,6 +106,7 @@ gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline)
     g->deadline = deadline;
     g->retry_until_us = rq->has_timeout ? g->begun_us + c->timeouts.range_us : NO_DEADLINE;
     g->client = rq->client ? arena_strdup(&memory, rq->client) : NULL;
+    g->may_use_reserve = rq->may_use_reserve;
     g->trace = trace_ref(rq->trace);
     co_event_init(&g->changed);
     arena_init(&g->here, HERE_BYTES);
@@ -264,6 +265,12 @@ int gather_explain(const gather *g, err_info *err)
 
 /* ---- asking ---- */
 
+static request request_of(const gather *g, arena *a, err_info *err)
+{
+    return (request){
+        g->env, a, err, g->deadline, g->client, g->trace, .may_use_reserve = g->may_use_reserve};
+}
+
 /* Calls the handler that a peer's request would reach. A read's rows are not encoded. */
 static int co_fn handle_here(gather_reply *r, request *rq, buf *reply)
 {
@@ -296,8 +303,8 @@ static void co_fn answer_here(void *arg)
     gather *g = r->of;
     err_info err = {0};
     buf body = {0};
-    request rq = {
-        g->env, &g->here, &err, g->deadline, g->client, g->trace, .account = g->memory.account};
+    request rq = request_of(g, &g->here, &err);
+    rq.account = g->memory.account;
     account_enter(rq.account);
     int code = handle_here(r, &rq, &body);
     if (body.n)
@@ -337,7 +344,7 @@ static void reply_send(gather_reply *r)
             env_spawn(g->env, answer_here, r);
         return;
     }
-    request rq = {g->env, &g->memory, &err, g->deadline, g->client, g->trace};
+    request rq = request_of(g, &g->memory, &err);
     const endpoint *to = &g->ring->endpoints[r->endpoint];
     message q = {to->address, r->verb, r->question, since_of(r), g->cl, &to->host_id};
     int code = messaging_request(g->c->messaging, &rq, &q, &r->wait);
@@ -393,7 +400,7 @@ static unsigned choose_first(const gather *g, const uint16_t *endpoints, unsigne
 static void send_through(gather *g, gather_reply **r, unsigned n)
 {
     err_info err;
-    request rq = {g->env, &g->memory, &err, g->deadline, g->client, g->trace};
+    request rq = request_of(g, &g->memory, &err);
     message q = {NULL, r[0]->verb, r[0]->question, since_of(r[0])};
     message_copy *to = arena_array(&g->memory, message_copy, n);
     for (unsigned i = 0; i < n; i++) {

@@ -48,6 +48,7 @@ typedef struct gather {
     int64_t begun_us, deadline;
     const char *client;
     struct trace *trace;               /* a reference */
+    bool may_use_reserve;              /* of the caller's request */
     bool retry;                        /* false at first */
     bool timed;                        /* response times go to the dynamic snitch; false at first */
     int64_t since_us;                  /* sent as message.since_us; initially 0 */

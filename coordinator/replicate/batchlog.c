@@ -173,6 +173,7 @@ static int co_fn truncate_entry(batchlog_scan *scan, request *rq, batchlog_entry
     for (size_t i = 0; i < e->n; i++)
         if (!uuid_eq(e->mutations[i]->table, *table))
             others[rest.n++] = e->mutations[i];
+    rq->may_use_reserve = true;
     return rest.n < e->n ? batchlog_put(scan->c, rq, &rest) : 0;
 }
 

@@ -203,6 +203,7 @@ typedef struct internode_frame {
     int64_t since_us;
     consistency cl; /* of a read: the level; ANY: the sender does not say */
     bytes body;
+    bool may_use_reserve; /* as in a request */
 } internode_frame;
 
 /* Appends a frame. */

@@ -64,7 +64,7 @@ int file_work_reserve(file_work *w, uint64_t bytes, bool frees, err_info *err)
 {
     must(w->reserved == 0);
     const space_figures *f = space_measure(w->storage);
-    const uint64_t for_writes = w->n_inputs && f->reserve ? f->data / DATA_OVER_HEADROOM : 0;
+    const uint64_t for_writes = f->reserve ? f->data / DATA_OVER_HEADROOM : 0;
     uint64_t room = file_work_room(w->storage);
     room -= frees ? 0 : MIN(room, f->reserve + for_writes);
     if (room < bytes)

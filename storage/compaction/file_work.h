@@ -41,7 +41,7 @@ void file_work_end(file_work *w);
 /* Bytes of the disk that are free and not set aside; UINT64_MAX: nobody knows. */
 uint64_t file_work_room(const storage *s);
 /* Sets aside what it may write, so that two works cannot count on the same space. Only one that
- * `frees` as much in the end may use the node's reserve (flush/space.h). A rewrite that does not
+ * `frees` as much in the end may use the node's reserve (flush/space.h). One that does not
  * also leaves room for writes. ERR_NO_SPACE. */
 int file_work_reserve(file_work *w, uint64_t bytes, bool frees, err_info *err);
 space_claims_fn file_work_claims;

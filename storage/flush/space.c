@@ -327,7 +327,7 @@ int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, 
     for (int64_t waited_us = 0;; waited_us += POLL_US) {
         while (pressure_used_bytes(s) > x->measure_at)
             env_call(rq->env, s->env, measure_if_due, s);
-        const int booked = book(s, ms, n);
+        const int booked = rq->may_use_reserve ? 0 : book(s, ms, n);
         if (booked >= 0)
             return booked;
         const bool is_worth_waiting = waited_us < PATIENCE_US && x->flush_admits_deletions &&

@@ -472,3 +472,39 @@ def test_a_truncation_on_a_full_disk_is_remembered():
         load.session.execute('TRUNCATE a')
         assert list(load.session.execute('SELECT * FROM system.paxos'))
         eventually(lambda: list(load.node.disk.rglob('TRUNCATED')))
+
+
+def test_an_index_that_does_not_fit_leaves_room_for_writes():
+    with full_node(48) as load:
+        load.create('a')
+        load.session.execute('CREATE TABLE t (k int PRIMARY KEY, v text)')
+        insert = load.prepared('INSERT INTO t (k, v) VALUES (?, ?)')
+        load.run((insert, (k, load.random.randbytes(ROW_BYTES // 2).hex())) for k in range(load.count(0.7)))
+        nodetool(load.node, 'compact', 'full_node')
+        load.session.execute('CREATE INDEX ON t (v)')
+        eventually(lambda: 'may need' in load.node.log())
+        time.sleep(2)
+        assert not load.put([('a', k, 0) for k in range(load.count(0.025))])
+
+
+@pytest.mark.parametrize('mode', ['off', 'full'])
+def test_a_ring_that_paxos_has_filled_can_truncate(mode):
+    ports = free_ports(5)
+    with contextlib.ExitStack() as stack:
+        nodes = [CrampedRingNode(require_program(), 1 + i, (*ports[:3], ports[3 + i]), SOON_SURE + 'auto_snapshot: false\n')
+                 for i in range(2)]
+        for node in nodes:
+            stack.callback(node.remove)
+            node.mount(stack, 16)
+            node.start()
+        load = Load(nodes[0], 1)
+        stack.callback(load.cluster.shutdown)
+        load.session.execute("ALTER KEYSPACE full_node WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
+        load.create('a')
+        assert not load.put([('a', k, 0) for k in range(load.count(0.7))])
+        load.session.execute(f"ALTER TABLE a WITH transactional_mode = '{mode}'")
+        insert, keys = load.prepared('INSERT INTO a (k, c, v) VALUES (?, 1, ?) IF NOT EXISTS'), itertools.count()
+        while any(ok for ok, _ in load.run((insert, (next(keys), os.urandom(ROW_BYTES))) for _ in range(192))):
+            pass
+        load.session.execute('TRUNCATE a', timeout=60)
+        load.await_space('a')
