@@ -11,7 +11,7 @@
 
 #include "base/must.h"
 
-enum { DEFLATE_LEVEL = 6, UNTRIED_MAX = 15 };
+enum { DEFLATE_LEVEL = 6, UNTRIED_MAX = 15, FAILURES_PER_UNTRIED = 8 };
 
 /* XXH3 takes a third of the time that CRC-32 does, which shows in every point read. */
 uint32_t chunk_check(uint64_t at, bytes stored)
@@ -65,21 +65,23 @@ static bool is_worth_it(const compression_params *p, size_t raw, size_t stored)
     return stored > 0 && stored < raw && (double)stored * p->min_ratio <= (double)raw;
 }
 
-/* Puts the compressed form behind the end of `out`; 0: the block is to be stored as it is. The
- * longer that has been so, the more seldom is it tried. */
+/* Puts the compressed form behind the end of `out`, or returns 0 if the block is to be stored as it
+ * is. After many failures in a row it skips some blocks, but not one that is much larger than the
+ * last that failed, and so has other content. */
 static size_t try_to_compress(compressor *c, bytes raw, buf *out)
 {
-    if (c->untried) {
+    if (c->untried && raw.n < 2 * c->failed_bytes) {
         c->untried--;
         return 0;
     }
     size_t n = compress_to(c, raw, out);
     if (is_worth_it(&c->params, raw.n, n)) {
-        c->in_vain = 0;
+        c->in_vain = c->untried = 0;
         return n;
     }
-    c->untried = c->in_vain;
-    c->in_vain += c->in_vain < UNTRIED_MAX;
+    c->failed_bytes = raw.n;
+    c->untried = c->in_vain / FAILURES_PER_UNTRIED;
+    c->in_vain += c->untried < UNTRIED_MAX;
     return 0;
 }
 

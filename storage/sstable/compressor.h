@@ -12,6 +12,7 @@ typedef struct compressor {
     struct libdeflate_compressor *deflate; /* or NULL */
     unsigned in_vain;                      /* consecutive attempts that did not save enough */
     unsigned untried;                      /* blocks still to be stored without an attempt */
+    size_t failed_bytes;                   /* of the last block that did not save enough */
 } compressor;
 
 /* Deflate and Zstandard are chosen for small files, the others for fast reads. */
