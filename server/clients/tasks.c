@@ -7,6 +7,8 @@
 #include "coordinator/stream/stream.h"
 
 enum { IDLE_MAX = 3 * BURST_REQUESTS, ARENA_BYTES = 4 << 10 };
+/* What a pooled task keeps counts against the allowance of its next request. */
+enum { KEPT_MAX_BYTES = ACCOUNT_ALLOWANCE / 3 };
 
 task *task_new(connection *c, const char *client)
 {
@@ -47,7 +49,7 @@ static void renew_account(task *t)
 {
     memory_account *old = t->arena.account;
     account_leave(old);
-    if (t->arena.used > ACCOUNT_ALLOWANCE) {
+    if (t->arena.used > KEPT_MAX_BYTES) {
         arena_done(&t->arena);
     } else if (old->refs == 1) {
         account_release(old, old->held - t->arena.used);
@@ -66,7 +68,7 @@ void task_free(task *t)
     list_remove(&t->link);
     arena_reset(&t->arena);
     if (account->held != t->arena.used || account->shared || account->has_reserve ||
-        account->refs > 1)
+        account->refs > 1 || t->arena.used > KEPT_MAX_BYTES)
         renew_account(t);
     if (w->n_idle_tasks >= IDLE_MAX) {
         task_destroy(t);

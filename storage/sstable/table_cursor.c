@@ -226,6 +226,7 @@ static int seek_inside(table_cursor *c, bytes key, err_info *err)
 
 /* ---- from block to block ---- */
 
+/* Small blocks count too, because a scan holds one of each file. */
 static int charge(table_cursor *c, size_t size, err_info *err)
 {
     if (!account_try(c->account, size))
@@ -234,19 +235,14 @@ static int charge(table_cursor *c, size_t size, err_info *err)
     return 0;
 }
 
-static bool is_charged(const table_cursor *c, size_t size)
-{
-    return size > ACCOUNT_ALLOWANCE && c->account;
-}
-
 /* A block with a large value is read beside its stored form, so it needs twice its size at first.
  */
 static int read_block(table_cursor *c, uint32_t number, err_info *err)
 {
     block_place at;
     int r = table_place_block(c->table, &c->page, number, &at, err);
-    if (r == 0 && is_charged(c, at.length))
-        r = charge(c, 2 * at.length, err);
+    if (r == 0 && c->account)
+        r = charge(c, at.length > ACCOUNT_ALLOWANCE ? 2 * at.length : at.length, err);
     if (r == 0)
         r = table_read_block(c->table, &at, c->keep, &c->block, err);
     if (c->charged)
@@ -259,7 +255,7 @@ static int get_block(table_cursor *c, uint32_t number, err_info *err)
     block *b = table_cached_block(c->table, number);
     if (!b)
         return read_block(c, number, err);
-    int r = is_charged(c, b->cached.size) ? charge(c, b->cached.size, err) : 0;
+    int r = c->account ? charge(c, b->cached.size, err) : 0;
     if (r < 0)
         block_unref(b);
     else
