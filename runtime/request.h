@@ -61,6 +61,7 @@ typedef struct request {
     /* Its writes are admitted on a full disk, also on other nodes, because work that frees space
      * depends on them. Never set for a client's values. */
     bool may_use_reserve;
+    bool has_paused; /* storage_pause has throttled it, so its writes do not pause again */
 } request;
 
 /* Creates an internal request in place: storage_read(s, REQUEST(e, &a, &err), ...). */

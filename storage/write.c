@@ -272,6 +272,11 @@ int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size
     return r;
 }
 
+void co_fn storage_pause(storage *s, request *rq)
+{
+    gate_pause(s, rq);
+}
+
 size_t storage_mutation_max(const storage *s)
 {
     return s->o.segment_bytes / 2;

@@ -265,7 +265,10 @@ int co_fn coordinate_cas(coordinator *c, request *rq, const cas_request *q, bool
     cas_request own = *q;
     if (table_is_transactional(q->table)) /* a local quorum would miss transactions */
         own.serial = CL_SERIAL;
-    int r = cas_with_lock(c, rq, &own, ret_applied);
+    request throttled = *rq;
+    if (is_alone(c, rq)) /* in a ring, the statements of a partition share their rounds */
+        storage_pause(c->storage, &throttled);
+    int r = cas_with_lock(c, &throttled, &own, ret_applied);
     latency_add(c, rq->env, REQUEST_CAS, (env_tick_ns(rq->env) - start_ns) / 1000);
     return r;
 }

@@ -191,6 +191,7 @@ int co_fn counter_add_here(coordinator *c, request *rq, const write_request *w)
     must(w->n == 1);
     arena_init(&a, 4096);
     own.arena = &a;
+    storage_pause(c->storage, &own);
     int r = shard_increment_locked(c, &own, w, &shard);
     if (r == 0)
         r = shard_replicate(c, &own, w, &shard);

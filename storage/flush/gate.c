@@ -81,16 +81,32 @@ static void co_fn take_pause(write_gate *g, int64_t pause_us)
         env_sleep_us(g->env, owed_us);
 }
 
+static int64_t current_pause_us(const storage *s)
+{
+    const int64_t pause_us = atomic_load_explicit(&s->flushing->pause_us, memory_order_relaxed);
+    const double level = pressure_level(&s->flushing->pressure);
+    return level < 1 ? MAX(pause_us, pause_at(level)) : pause_us;
+}
+
+void co_fn gate_pause(storage *s, request *rq)
+{
+    const int64_t pause_us = rq->has_paused ? 0 : current_pause_us(s);
+    if (!pause_us)
+        return;
+    write_gate *g = &s->flushing->gates[rq->env->worker];
+    rq->has_paused = true;
+    g->held++;
+    take_pause(g, pause_us);
+    g->held--;
+}
+
 /* Delays or refuses a write while flushes or compactions are behind. */
 static int co_fn admit_slowly(storage *s, const request *rq, const mutation *const *ms, size_t n)
 {
-    int64_t pause = atomic_load_explicit(&s->flushing->pause_us, memory_order_relaxed);
+    const int64_t pause = rq->has_paused ? 0 : current_pause_us(s);
     int r = refuse_unflushed(s, ms, n, false, rq->err);
     if (r < 0)
         return r;
-    double level = pressure_level(&s->flushing->pressure);
-    if (level < 1 && pause_at(level) > pause)
-        pause = pause_at(level);
     write_gate *g = &s->flushing->gates[rq->env->worker];
     g->held++;
     if (pause > 0 && space_priority_of(s, ms, n) < PRIORITY_ESSENTIAL)

@@ -34,6 +34,7 @@ uint64_t pressure_unwritten_bytes(const storage *s);
 /* Admits a write. When memory is short, delays or rejects it. A positive result comes from
  * space_admit. */
 int co_fn gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n);
+void co_fn gate_pause(storage *s, request *rq); /* see storage_pause */
 /* Returns the number of this worker's writes that the gate is delaying. */
 unsigned gate_held(const storage *s, const env *e);
 /* Waits for a flush while memory is short. Returns the error of a failed flush. Worker 0 only. */

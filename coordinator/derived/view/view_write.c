@@ -343,6 +343,7 @@ int co_fn views_write(coordinator *c, request *rq, const mutation *const *ms, si
         return replica_write(c, rq, ms, n);
     arena_init(&a, 16 << 10);
     own.arena = &a;
+    storage_pause(c->storage, &own);
     begin(&x, c, &own);
     int r = write_locked(&x, ms, n);
     end(&x);
