@@ -566,3 +566,13 @@ def test_a_row_with_static_columns_counts_once(pair):
     pair.source(f'DELETE FROM @.t WHERE k IN {tuple(range(15))}')
     pair.run(*REPAIR)
     assert pair.target('SELECT k FROM @.t') == [(15,)]
+
+
+def test_undo_of_a_list_with_version_numbers(pair):
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int, l list<int>)')
+    pair.copy()
+    pair.target('UPDATE @.t USING TIMESTAMP 103 SET l = [1] WHERE k = 1', 'UPDATE @.t USING TIMESTAMP 105 SET v = 1 WHERE k = 1')
+    pair.source('UPDATE @.t USING TIMESTAMP 104 SET v = 2 WHERE k = 1')
+    pair.run(*REPAIR, '--undo-file', 'saved')
+    undo(pair, 'saved')
+    assert pair.target('SELECT v, l FROM @.t') == [(1, [1])]
