@@ -71,16 +71,26 @@ static int co_fn send_next_block(hints *h, const uuid *host, err_info *err)
     return r;
 }
 
-int co_fn hints_hand_over(hints *h, err_info *err)
+static int co_fn send_files(hints *h, err_info *err)
 {
     uuid host;
     uint64_t bytes;
-    hints_stop(h);
-    int r = hint_store_flush(h->store, err);
+    int r = 0;
     for (size_t i = 0; r == 0 && hint_store_owes(h->store, i, &host, &bytes); i++)
         while (bytes && (r = send_next_block(h, &host, err)) > 0)
             continue;
     return r;
+}
+
+/* The files go first, which makes room for the hints that are still in memory. */
+int co_fn hints_hand_over(hints *h, err_info *err)
+{
+    hints_stop(h);
+    hint_store_allow_full_disk(h->store);
+    int r = send_files(h, err);
+    if (r == 0)
+        r = hint_store_flush(h->store, err);
+    return r < 0 ? r : send_files(h, err);
 }
 
 /* ---- receiving ---- */

@@ -176,9 +176,15 @@ static int check_space(const hint_store *s, size_t more, err_info *err)
 {
     uint64_t free;
     const uint64_t leave = LEAVE_BYTES + (s->o.reserve ? s->o.reserve(s->o.pressure_arg) : 0);
-    if (env_free_space(s->env, s->o.dir, &free, NULL) < 0 || free >= more + leave)
+    if (s->may_fill_disk || env_free_space(s->env, s->o.dir, &free, NULL) < 0 ||
+        free >= more + leave)
         return 0;
     return err_set(err, ERR_NO_SPACE, "no space left in %s for hints", s->o.dir);
+}
+
+void hint_store_allow_full_disk(hint_store *s)
+{
+    s->may_fill_disk = true;
 }
 
 int hint_files_append(hint_store *s, hint_target *t, bytes hints, err_info *err)

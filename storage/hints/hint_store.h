@@ -42,6 +42,8 @@ hint_store *hint_store_close(hint_store *s); /* flushes nothing; NULL is fine; r
 bool hint_store_add(hint_store *s, const uuid *host, const hint *h);
 /* Writes all hints added so far to the disk. Returns 0 or the first error. */
 int co_fn hint_store_flush(hint_store *s, err_info *err);
+/* From now on, flushes leave no free space. For a node that has left the ring. */
+void hint_store_allow_full_disk(hint_store *s);
 hint_pressure hint_store_pressure(hint_store *s); /* any thread */
 
 /* Hints that were flushed together; hint_next reads them. */

@@ -32,6 +32,7 @@ struct hint_store {
     uint64_t last_segment;
     vec(truncation_mark) truncated;
     bool has_unsaved_truncation;
+    atomic_bool may_fill_disk;
     pthread_mutex_t lock; /* guards what follows */
     uint64_t waiting_bytes;
     vec(hint_target *) targets; /* grows only */

@@ -11,6 +11,7 @@
 #include "storage/files/publish.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
+#include "storage/flush/space.h"
 #include "storage/restore/restore.h"
 #include "storage/snapshot/snapshot.h"
 
@@ -229,11 +230,17 @@ static int copy_bytes(file *from, file *to, err_info *err)
     return r == 0 ? file_sync(to, err) : r;
 }
 
-/* From another file system. */
-static int copy_file(env *e, file *from, const char *to, err_info *err)
+/* A copy takes new space, and must stay out of the disk's reserve. */
+static int copy_file(storage *s, file *from, const char *to, err_info *err)
 {
     file *f;
-    int r = env_open(e, to, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &f, err);
+    uint64_t size, free_bytes;
+    if (file_size(from, &size, NULL) == 0 &&
+        env_free_space(s->env, s->o.data_dir, &free_bytes, NULL) == 0 &&
+        free_bytes < size + space_reserve_at(s, s->o.data_dir))
+        return err_set(err, ERR_NO_SPACE, "no space left in %s for a copy of the SSTables",
+                       s->o.data_dir);
+    int r = env_open(s->env, to, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &f, err);
     if (r < 0)
         return r;
     r = copy_bytes(from, f, err);
@@ -242,15 +249,16 @@ static int copy_file(env *e, file *from, const char *to, err_info *err)
 }
 
 /* The file may have been written a moment ago: synced before it counts. */
-static int take_bytes(env *e, const char *from, const char *to, bool copy, err_info *err)
+static int take_bytes(storage *s, const char *from, const char *to, bool copy, err_info *err)
 {
+    env *e = s->env;
     file *f;
     int r = env_open(e, from, FILE_READ, &f, err);
     if (r < 0)
         return r;
     r = file_sync(f, err);
     if (r == 0 && (copy || env_link(e, from, to, NULL) < 0))
-        r = copy_file(e, f, to, err);
+        r = copy_file(s, f, to, err);
     file_close(f);
     return r;
 }
@@ -261,7 +269,7 @@ static int take_file(load_job *x, unsigned i, err_info *err)
     uint64_t generation;
     autofree char *to = new_file_path(s, x->table->directory, &generation);
     autofree char *unnamed = xprintf("%s" SSTABLE_UNNAMED, to);
-    int r = take_bytes(s->env, import_path_of(x, i), unnamed, x->options->copy, err);
+    int r = take_bytes(s, import_path_of(x, i), unnamed, x->options->copy, err);
     if (r == 0)
         r = files_open(s, to, generation, &x->fresh[x->n_fresh], err);
     if (r == 0)

@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import os
 import re
+import shutil
 import subprocess
 import time
 
@@ -508,3 +509,37 @@ def test_a_ring_that_paxos_has_filled_can_truncate(mode):
             pass
         load.session.execute('TRUNCATE a', timeout=60)
         load.await_space('a')
+
+
+def test_incompressible_rows_leave_the_others_compressed():
+    with full_node(32) as load:
+        load.create('a')
+        insert = load.prepared('INSERT INTO a (k, c, v) VALUES (?, 0, ?)')
+        load.run((insert, (k, load.random.randbytes(ROW_BYTES) + bytes(12000 * (k % 4 == 0)))) for k in range(2000))
+        nodetool(load.node, 'compact', 'full_node')
+        assert sum(path.stat().st_size for path in load.node.disk.glob('data/full_node/a-*/*')) < 1.1 * 2000 * ROW_BYTES
+
+
+def test_a_cramped_node_hands_over_the_hints_in_its_memory():
+    with ring_with_a_full_replica() as (load, roomy, full), connected(full) as session:
+        session.execute('TRUNCATE full_node.a')
+        nodetool(full, 'clearsnapshot', '--all')
+        nodetool(roomy, 'disablegossip')
+        eventually(lambda: 'DN ' in nodetool(full, 'status'))
+        session.execute('DELETE FROM full_node.a WHERE k = 0')
+        nodetool(roomy, 'enablegossip')
+        eventually(lambda: nodetool(full, 'status').count('UN ') == 2 and 'they remain in memory' in full.log())
+        nodetool(full, 'decommission', '-f')
+        assert 'Hints remain on this node' not in full.log()
+
+
+def test_an_import_stays_out_of_the_reserve(tmp_path):
+    with full_node(16) as load:
+        load.create('a')
+        assert not load.put([('a', k, 0) for k in range(400)])
+        nodetool(load.node, 'snapshot', '-t', 'old', 'full_node')
+        shutil.copytree(next(load.node.disk.glob('data/full_node/a-*/snapshots/old')), tmp_path / 'old')
+        load.fill_up('a')
+        with pytest.raises(subprocess.CalledProcessError) as refusal:
+            nodetool(load.node, 'import', '--copy-data', 'full_node', 'a', tmp_path / 'old')
+        assert 'for a copy' in str(refusal.value.stderr)
