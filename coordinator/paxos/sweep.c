@@ -63,7 +63,6 @@ typedef struct inquiry {
     int64_t since_us; /* truncations_since, from before the commit was found untruncated */
     unsigned n_lacking;
     uint16_t *lacking;
-    bool is_awaited; /* one of them has an open proposal */
 } inquiry;
 
 /* Waits for all these replicas. Consumes the body. The caller leaves the gather. */
@@ -102,10 +101,8 @@ static commit_status judge_answers(inquiry *q, const gather *g)
             continue;
         if (is_superseded(ours, &a.state.committed))
             return COMMIT_SETTLED;
-        if (!uuid_eq(a.state.committed.ballot, ours->ballot)) {
+        if (!uuid_eq(a.state.committed.ballot, ours->ballot))
             q->lacking[q->n_lacking++] = r->endpoint;
-            q->is_awaited |= paxos_is_open(&a.state);
-        }
         known++;
     }
     return known < g->n ? COMMIT_UNKNOWN : q->n_lacking ? COMMIT_MISSED : COMMIT_SETTLED;
@@ -124,18 +121,15 @@ static commit_status co_fn ask_for_commits(inquiry *q)
     return status;
 }
 
-/* Like a hint, a commit is not repeated after gc_grace_seconds: it could undo a purged deletion.
- * It is pruned then, so that no proposer repeats it either, if a majority has its rows and so do
- * all that accepted it. Returns whether it can be pruned. */
+/* Like a hint, a commit is not repeated after gc_grace_seconds: it could undo a purged deletion. */
 static bool co_fn repeat_commit(inquiry *q)
 {
     proposer *x = &q->proposer;
     write_request w = {0};
     buf body = {0};
     int64_t age_us = env_now_us(x->rq->env) - uuid_unix_us(x->decided.ballot);
-    if (age_us / 1000000 >= x->table->options.gc_grace_s)
-        return !q->is_awaited && 2 * q->n_lacking < x->plan.n;
-    if (proposer_add_commit(x, &x->decided, &w) < 0)
+    if (age_us / 1000000 >= x->table->options.gc_grace_s ||
+        proposer_add_commit(x, &x->decided, &w) < 0)
         return false;
     REACHED("a sweep repeats a commit");
     mutations_encode(w.mutations, w.n, &body);

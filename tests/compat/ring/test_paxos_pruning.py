@@ -120,17 +120,3 @@ def test_pruning_in_a_ring_of_two_releases(earlier, mode, insert):
             session = cluster.connect()
             update = session.prepare('UPDATE ks.t SET v = 0x01 WHERE k = ? IF v = ?')
             assert all(session.execute(update, row).was_applied for row in rows[:50])
-
-
-@pytest.mark.rings
-def test_a_missed_commit_is_pruned_after_gc_grace_seconds():
-    """A proposer would otherwise repeat it, and undo a purged deletion."""
-    with ring_of(*[require_program()] * 3) as ring:
-        first, second, absent = ring.nodes
-        absent.stop()
-        rows = fill(ring, 'off', INSERT + ' IF NOT EXISTS')
-        execute(ring, first, 'ALTER TABLE ks.t WITH gc_grace_seconds = 0')
-        absent.start()
-        for node in first, second:
-            await_pruned(ring, node)
-        assert_rows(ring, rows)
