@@ -149,8 +149,8 @@ static void what_did_not_shrink_is_tried_seldom_but_again(void **state)
 {
     (void)state;
     unsigned most = 0;
-    check(chunks_not_tried(0) == 0 && chunks_not_tried(1) == 0);
-    for (unsigned noise = 2; noise < 200; noise++) {
+    check(chunks_not_tried(0) == 0 && chunks_not_tried(8) == 0);
+    for (unsigned noise = 2; noise < 1400; noise += 23) {
         unsigned n = chunks_not_tried(noise);
         check(n < noise);
         most = n > most ? n : most;
