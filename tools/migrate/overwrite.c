@@ -43,9 +43,9 @@ bool overwrite_raise(overwrite *o)
     const int64_t tried = later(later(o->latest_us, o->floor_us), UNKNOWN_TIMESTAMP);
     if (o->error.code || o->latest_us == INT64_MIN || o->floor_us >= o->horizon_us)
         return false;
-    const int64_t step = 1LL << later(o->raises++ - SINGLE_STEPS, 0);
+    const int64_t step = tried < VERSION_MAX ? 1LL << later(o->raises++ - SINGLE_STEPS, 0) : 0;
     const int64_t limit = next_horizon(o, tried);
-    o->floor_us = tried >= VERSION_MAX || tried + step > limit ? limit : tried + step;
+    o->floor_us = !step || tried + step > limit ? limit : tried + step;
     return true;
 }
 

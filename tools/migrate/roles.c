@@ -268,7 +268,7 @@ static bool is_default_password(const char *hash)
     if (!cost || cost > DEFAULT_COST_MAX)
         return false;
     autofree struct crypt_data *data = xzalloc(sizeof *data);
-    const char *result = crypt_r(DEFAULT_ROLE, hash, data);
+    const char *result = crypt_rn(DEFAULT_ROLE, hash, data, sizeof *data);
     return result && strcmp(result, hash) == 0;
 }
 
