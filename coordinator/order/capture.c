@@ -163,7 +163,8 @@ int co_fn capture_confirm(coordinator *c, request *rq, const write_request *w, c
         return 0;
     REACHED("a change cannot be confirmed in the CDC log");
     batchlog_store_here(c, rq, log);
-    if (r != ERR_UNAVAILABLE) /* which would tell the client that nothing was written */
+    /* Any other error, such as a full disk, would tell the client that nothing was written. */
+    if (r == ERR_WRITE_TIMEOUT || r == ERR_WRITE_FAILURE)
         return r;
     rq->err->write_type = write_kind_name(log->kind);
     return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &(answer_count){log->cl, 0, 1, 0});

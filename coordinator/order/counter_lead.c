@@ -105,8 +105,9 @@ static int co_fn ask_each_leader(lead *x, bytes body)
         message q = {leader->address, VERB_COUNTER_MUTATION, body, .host = &leader->host_id};
         int code = is_local ? lead_here(x->c, x->rq, x->w, x->plan.need)
                             : messaging_ask(x->c->messaging, x->rq, &q, &reply);
-        if (code == ERR_NO_SPACE && (is_local || leader->release >= RELEASE_0_6) &&
-            ++n_full < x->n_order)
+        if (code == ERR_NO_SPACE && !is_local && leader->release < RELEASE_0_6)
+            return fail_for_space(x->rq, x->w, x->plan.need);
+        if (code == ERR_NO_SPACE && ++n_full < x->n_order)
             continue;
         if (code != ERR_REFUSED && code != ERR_OVERLOADED)
             return code;

@@ -85,7 +85,8 @@ int co_fn paxos_replicate(coordinator *c, request *rq, const write_request *w, b
 /* Replaces the errors that would tell the client that nothing was written. */
 static int as_decided(const proposer *x, int r)
 {
-    bool misleads = r == ERR_UNAVAILABLE || r == ERR_TOO_LARGE || r == ERR_OVERLOADED;
+    bool misleads =
+        r == ERR_UNAVAILABLE || r == ERR_TOO_LARGE || r == ERR_OVERLOADED || r == ERR_NO_SPACE;
     return misleads ? proposer_timeout(x, 0) : r;
 }
 
