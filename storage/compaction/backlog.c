@@ -96,13 +96,14 @@ void backlog_weigh(storage *s)
         unsigned n = waiting_files(s, t);
         atomic_store_explicit(&t->compaction->hurried, is_pressed || n >= HURRY_FROM,
                               memory_order_relaxed);
-        if (n < SLOW_FROM || t->compaction->paused || !storage_compaction_enabled(s, &t->id))
-            continue;
+        if (!compactor_allows(s, t))
+            n = 0;
+        gate_slow_table(t, pause_for(n));
         worst = n > most ? t : worst;
         most = n > most ? n : most;
     }
-    int pause = s->compactor->off ? 0 : pause_for(most);
-    const bool was_slow = gate_slow_down(s, MAX(pause, space_pause));
+    const int pause = pause_for(most);
+    const bool was_slow = gate_slow_down(s, space_pause);
     if (was_slow || !(pause || space_pause) || env_mono_us(s->env) < s->compactor->next_warning_us)
         return;
     s->compactor->next_warning_us = env_mono_us(s->env) + WARN_AGAIN_US;

@@ -41,6 +41,7 @@ struct flushing {
     _Atomic uint64_t open_below; /* writes pass at once while the memtables have less memory */
     uint64_t disk_open_below;    /* The limit that disk space puts on open_below. Worker 0 only. */
     atomic_int pause_us;         /* the pause before every write */
+    atomic_int backlog_pause_us; /* the longest pause of any table */
     pressure pressure;
     write_gate *gates; /* [worker] */
     flusher flusher;
@@ -61,6 +62,7 @@ struct table_flushing {
      * is, replaying that log again would bring back the data that TRUNCATE or cleanup removes. */
     bool of_replay;
     atomic_bool is_wanted; /* flush_soon; any worker */
+    atomic_int pause_us;   /* gate_slow_table; any worker */
 };
 
 enum { FLUSHING_MAGIC = 0x464c5553 };

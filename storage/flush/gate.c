@@ -81,16 +81,37 @@ static void co_fn take_pause(write_gate *g, int64_t pause_us)
         env_sleep_us(g->env, owed_us);
 }
 
-static int64_t current_pause_us(const storage *s)
+static int backlog_pause_us(storage *s, const mutation *const *ms, size_t n)
 {
-    const int64_t pause_us = atomic_load_explicit(&s->flushing->pause_us, memory_order_relaxed);
+    int longest = 0;
+    for (size_t i = 0; i < n; i++) {
+        const storage_table *t = table_find(s, &ms[i]->table);
+        if (t)
+            longest = MAX(longest, t->flushing->pause_us);
+    }
+    return longest;
+}
+
+/* The longest of the pauses for a backlog, for disk space and for memory. */
+static int64_t current_pause_us(const storage *s, const request *rq, int backlog_us)
+{
+    if (rq->has_paused || rq->may_use_reserve)
+        return 0;
+    const int64_t pause_us = MAX(backlog_us, s->flushing->pause_us);
     const double level = pressure_level(&s->flushing->pressure);
     return level < 1 ? MAX(pause_us, pause_at(level)) : pause_us;
 }
 
+static bool is_open(const struct flushing *f)
+{
+    return pressure_used(&f->pressure) < atomic_load_explicit(&f->open_below, memory_order_relaxed);
+}
+
+/* The rows of views and change logs do not exist yet, so the backlog of any table counts. */
 void co_fn gate_pause(storage *s, request *rq)
 {
-    const int64_t pause_us = rq->has_paused ? 0 : current_pause_us(s);
+    const struct flushing *f = s->flushing;
+    const int64_t pause_us = is_open(f) ? 0 : current_pause_us(s, rq, f->backlog_pause_us);
     if (!pause_us)
         return;
     write_gate *g = &s->flushing->gates[rq->env->worker];
@@ -103,7 +124,7 @@ void co_fn gate_pause(storage *s, request *rq)
 /* Delays or refuses a write while flushes or compactions are behind. */
 static int co_fn admit_slowly(storage *s, const request *rq, const mutation *const *ms, size_t n)
 {
-    const int64_t pause = rq->has_paused ? 0 : current_pause_us(s);
+    const int64_t pause = current_pause_us(s, rq, backlog_pause_us(s, ms, n));
     int r = refuse_unflushed(s, ms, n, false, rq->err);
     if (r < 0)
         return r;
@@ -121,10 +142,7 @@ static int co_fn admit_slowly(storage *s, const request *rq, const mutation *con
 
 int gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n)
 {
-    const struct flushing *f = s->flushing;
-    bool open =
-        pressure_used(&f->pressure) < atomic_load_explicit(&f->open_below, memory_order_relaxed);
-    return __builtin_expect(open, 1) ? 0 : admit_slowly(s, rq, ms, n);
+    return __builtin_expect(is_open(s->flushing), 1) ? 0 : admit_slowly(s, rq, ms, n);
 }
 
 unsigned gate_held(const storage *s, const env *e)
@@ -165,15 +183,27 @@ void gate_open(storage *s)
 
 static void update_opening(struct flushing *f)
 {
-    f->open_below = f->pause_us ? 0 : MIN(f->pressure.flush_at, f->disk_open_below);
+    f->open_below =
+        f->pause_us || f->backlog_pause_us ? 0 : MIN(f->pressure.flush_at, f->disk_open_below);
 }
 
-int gate_slow_down(storage *s, int pause_us)
+void gate_slow_table(storage_table *t, int pause_us)
+{
+    t->flushing->pause_us = pause_us;
+}
+
+bool gate_slow_down(storage *s, int pause_us)
 {
     must(pause_us >= 0);
-    const int before = atomic_exchange(&s->flushing->pause_us, pause_us);
-    update_opening(s->flushing);
-    return before;
+    struct flushing *f = s->flushing;
+    const bool was_slow = f->pause_us || f->backlog_pause_us;
+    int longest = 0;
+    for (storage_table *t = NULL; (t = table_next(s, t));)
+        longest = MAX(longest, t->flushing->pause_us);
+    f->backlog_pause_us = longest;
+    f->pause_us = pause_us;
+    update_opening(f);
+    return was_slow;
 }
 
 void gate_limit(storage *s, uint64_t open_below, uint64_t due_at)

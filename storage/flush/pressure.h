@@ -41,9 +41,10 @@ unsigned gate_held(const storage *s, const env *e);
 int co_fn gate_wait(storage *s, err_info *err);
 /* Wakes the waiting writers after more of a memtable has been written to its file. Any thread. */
 void gate_open(storage *s);
-/* Delays writes by pause_us on average, because compactions cannot keep up. Returns the previous
- * pause. */
-int gate_slow_down(storage *s, int pause_us);
+/* Delays a table's writes by pause_us on average. Call gate_slow_down after the last table. */
+void gate_slow_table(storage_table *t, int pause_us);
+/* Delays all writes by at least pause_us on average. Returns whether any were delayed before. */
+bool gate_slow_down(storage *s, int pause_us);
 /* Sets the memtable memory use at which writes start to call space_admit, and that at which a flush
  * is due. Worker 0 only. */
 void gate_limit(storage *s, uint64_t open_below, uint64_t due_at);

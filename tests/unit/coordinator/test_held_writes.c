@@ -2,6 +2,8 @@
 #include "coordinator/internal.h"
 #include "coordinator/replicas/key_lock.h"
 #include "storage/flush/pressure.h"
+#include "storage/table/table.h"
+#include "storage/write.h"
 #include "tests/unit/coordinator/small_ring.h"
 #include "tests/unit/test_main.h"
 
@@ -106,9 +108,82 @@ static void a_slow_coordinator_stores_hints_for_itself(void **state)
     small_ring_run(NULL, flood_a_slow_coordinator);
 }
 
+static int co_fn slow_table(coordinator *c, request *rq, const table *t, const void *arg)
+{
+    (void)rq;
+    (void)arg;
+    gate_slow_table(table_get(c->storage, &t->id), 2 * PAUSE_US);
+    gate_slow_down(c->storage, 0);
+    return 0;
+}
+
+static void co_fn write_beside_a_backlog(small_ring *r)
+{
+    check(small_ring_query(r, 0, CL_ONE, "CREATE TABLE ks.other (k int PRIMARY KEY)") == 0);
+    small_ring_sleep_ms(r, 3000);
+    small_ring_call(r, SLOW, slow_table, NULL);
+    check(small_ring_query(r, 0, CL_ALL, "INSERT INTO ks.other (k) VALUES (1)") == 0);
+    check(small_ring_query(r, 0, CL_ALL, "INSERT INTO ks.t (k, c) VALUES (1, 1)") ==
+          ERR_WRITE_TIMEOUT);
+}
+
+static void a_backlog_delays_only_its_table(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, write_beside_a_backlog);
+}
+
+static void co_fn refuse_second_write(void *arg)
+{
+    storage *s = arg;
+    gate_slow_down(s, 2 * PAUSE_US);
+    env_sleep_us(s->env, INT64_C(3) * PAUSE_US);
+    writers_refuse(s, true);
+    gate_slow_down(s, 0);
+    env_sleep_us(s->env, INT64_C(2) * PAUSE_US);
+    writers_refuse(s, false);
+}
+
+static int co_fn begin_refusing(coordinator *c, request *rq, const table *t, const void *arg)
+{
+    (void)t;
+    (void)arg;
+    env_spawn(rq->env, refuse_second_write, c->storage);
+    return 0;
+}
+
+/* The only replica applies the write so late that its change is logged again, and refuses that. */
+static void co_fn refuse_a_late_change(small_ring *r)
+{
+    unsigned timeouts = 0;
+    check(small_ring_query(r, 0, CL_ONE,
+                           "CREATE KEYSPACE one WITH replication = "
+                           "{'class': 'SimpleStrategy', 'replication_factor': 1}") == 0);
+    check(small_ring_query(r, 0, CL_ONE,
+                           "CREATE TABLE one.t (k int PRIMARY KEY) WITH cdc = {'enabled': true}") ==
+          0);
+    for (int k = 0; k < 30; k++) {
+        autofree char *text = xprintf("INSERT INTO one.t (k) VALUES (%d)", k);
+        small_ring_call(r, SLOW, begin_refusing, NULL);
+        const int code = small_ring_query(r, SLOW, CL_ONE, text);
+        check(code == 0 || code == ERR_WRITE_TIMEOUT);
+        timeouts += code < 0;
+        small_ring_sleep_ms(r, 6 * PAUSE_US / 1000);
+    }
+    check(timeouts > 0);
+}
+
+static void an_applied_write_is_not_reported_as_refused(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, refuse_a_late_change);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_backlog_delays_only_its_table),
+        cmocka_unit_test(an_applied_write_is_not_reported_as_refused),
         cmocka_unit_test(a_slow_coordinator_stores_hints_for_itself),
         cmocka_unit_test(a_held_write_does_not_outlive_a_truncation),
         cmocka_unit_test(a_write_behind_a_view_lock_does_not_outlive_a_truncation)};
