@@ -4,7 +4,7 @@
 #include "coordinator/hints/hints_internal.h"
 #include "coordinator/replicas/replica.h"
 
-enum { HAND_OVER_TIMEOUT_US = 30000000 };
+enum { HAND_OVER_TIMEOUT_US = 30000000, RETRY_US = 200000 };
 
 /* ---- sending ---- */
 
@@ -36,20 +36,29 @@ static void put_current(const hints *h, request *rq, bytes content, buf *out)
     buf_done(&encoded);
 }
 
-static int co_fn send_block(hints *h, request *rq, const uuid *host, bytes content)
+static int co_fn send_block(hints *h, request *rq, bytes body)
 {
-    buf body = {0};
     bytes reply;
     ring *r = coordinator_ring(h->c, rq->env);
-    message q = {find_target(r), VERB_HINTS_TAKE, BYTES_NULL};
-    buf_bytes(&body, uuid_bytes(host));
-    put_current(h, rq, content, &body);
-    q.body = buf_view(&body);
+    message q = {find_target(r), VERB_HINTS_TAKE, body};
     int code = q.peer ? messaging_ask(h->c->messaging, rq, &q, &reply)
                       : err_set(rq->err, ERR_UNAVAILABLE, "no other node is up");
-    buf_done(&body);
     ring_unref(r);
     return code;
+}
+
+/* The others refuse a node that has just left until they hear that it knows. */
+static int co_fn send_patiently(hints *h, request *rq, const uuid *host, bytes content)
+{
+    buf body = {0};
+    int r;
+    buf_bytes(&body, uuid_bytes(host));
+    put_current(h, rq, content, &body);
+    while ((r = send_block(h, rq, buf_view(&body))) < 0 && !background_is_stopping(&h->c->tasks) &&
+           env_mono_us(rq->env) + RETRY_US < rq->deadline)
+        env_sleep_us(rq->env, RETRY_US);
+    buf_done(&body);
+    return r;
 }
 
 /* Returns 1 if there may be more blocks. */
@@ -62,7 +71,7 @@ static int co_fn send_next_block(hints *h, const uuid *host, err_info *err)
     rq.deadline = env_mono_us(h->home) + HAND_OVER_TIMEOUT_US;
     int r = hint_store_next(h->store, host, &a, &b, err);
     if (r > 0) {
-        int code = send_block(h, &rq, host, b.content);
+        int code = send_patiently(h, &rq, host, b.content);
         if (code == 0)
             hint_store_delivered(h->store, host, &b);
         r = code == 0 ? 1 : code;
@@ -82,15 +91,15 @@ static int co_fn send_files(hints *h, err_info *err)
     return r;
 }
 
-/* The files go first, which makes room for the hints that are still in memory. */
+/* The files go first, which makes room for the hints that are still in memory. Those are
+ * saved even if no node takes them. */
 int co_fn hints_hand_over(hints *h, err_info *err)
 {
     hints_stop(h);
     hint_store_allow_full_disk(h->store);
-    int r = send_files(h, err);
-    if (r == 0)
-        r = hint_store_flush(h->store, err);
-    return r < 0 ? r : send_files(h, err);
+    const int sent = send_files(h, err);
+    const int flushed = hint_store_flush(h->store, sent < 0 ? &(err_info){0} : err);
+    return sent < 0 ? sent : flushed < 0 ? flushed : send_files(h, err);
 }
 
 /* ---- receiving ---- */
