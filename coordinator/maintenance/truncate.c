@@ -123,11 +123,12 @@ static int co_fn truncate_everywhere(coordinator *c, request *rq, ring *r, const
         if (i != r->local)
             gather_ask(g, (uint16_t)i, VERB_TRUNCATE, question);
     int code = truncate_here(c, rq, b);
-    if (code == 0)
+    const bool is_done_here = code == 0;
+    if (is_done_here)
         code = gather_wait_all(g);
     if (code == ERR_TIMEOUT || (code == 0 && g->answered < g->n))
         code = err_set(rq->err, ERR_TRUNCATE, "Truncate failed: %u of %u nodes answered",
-                       g->answered + 1, r->n_endpoints);
+                       g->answered + is_done_here, r->n_endpoints);
     if (code == 0)
         code = check_arrivals(rq, g);
     gather_leave(g);

@@ -110,7 +110,9 @@ static int co_fn send_batch(coordinator *c, request *rq, reader *queue)
         if (t)
             write_add(&w, rq->arena, m, t->in);
     }
-    int r = replicate(c, rq, &w, NULL);
+    request pruning = *rq;
+    pruning.may_use_reserve = true;
+    int r = replicate(c, &pruning, &w, NULL);
     schema_unref(s);
     return r;
 }

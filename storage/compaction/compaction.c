@@ -118,20 +118,30 @@ static uint64_t co_fn bytes_to_keep(const compaction_plan *p, sstable *x)
     return MIN(sum, sstable_size(x));
 }
 
-/* A rewrite that must free space cannot afford a weaker compression than its input has. */
+static int strength_of(compression_kind kind)
+{
+    return (kind != COMPRESSION_NONE) + compression_is_dense(kind);
+}
+
+/* A weaker compression would take the space that the compaction is meant to free. So unless the
+ * operator asks for it, it takes effect only if space would not be tight afterwards. */
 static void keep_compression(compaction *c)
 {
     const compaction_plan *p = c->plan;
-    const compression_kind old = sstable_get_stats(p->inputs[0])->compression;
     compression_params *now = &c->rewrite.options.compression;
-    const bool is_weaker = compression_is_dense(old)
-                               ? !compression_is_dense(now->kind)
-                               : old != COMPRESSION_NONE && now->kind == COMPRESSION_NONE;
-    if (is_weaker && (p->kind == COMPACTION_GARBAGE || p->kind == COMPACTION_CLEANUP) &&
-        space_slack_share(c->work.storage) < SPACE_TIGHT) {
-        *now = compression_params_default;
-        now->kind = compression_is_dense(old) ? old : now->kind;
+    compression_kind strongest = now->kind;
+    uint64_t growth = 0;
+    for (unsigned i = 0; i < p->n_inputs; i++) {
+        const sstable_stats *st = sstable_get_stats(p->inputs[i]);
+        growth += st->data_bytes - MIN(st->data_bytes, sstable_size(p->inputs[i]));
+        if (strength_of(st->compression) > strength_of(strongest))
+            strongest = st->compression;
     }
+    if (strongest == now->kind || p->kind == COMPACTION_UPGRADE ||
+        space_slack_share_after(c->work.storage, growth) >= SPACE_TIGHT)
+        return;
+    *now = compression_params_default;
+    now->kind = strongest;
 }
 
 /* A compaction only borrows the reserve. Its outputs may exceed its inputs by more than their

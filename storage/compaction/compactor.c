@@ -349,7 +349,7 @@ static void end_reclaim(storage *s, storage_table *t)
     compactor_kick(s, t);
 }
 
-/* After a failure, the file waits for its next estimate. */
+/* After a failure, the file waits for its next estimate, even if its table does not change. */
 static void run_reclaim(void *arg)
 {
     const reclaiming x = *(reclaiming *)arg; /* before it suspends */
@@ -363,6 +363,7 @@ static void run_reclaim(void *arg)
         space_try_again(s);
     garbage_collect(s, x.choice.table, file, true, NULL);
     sstable_garbage(file)->share = 0;
+    sstable_garbage(file)->grows_with_time = true;
     file_list_release(s, &file, 1);
     end_reclaim(s, x.choice.table);
 }

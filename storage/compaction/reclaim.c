@@ -175,26 +175,33 @@ void storage_set_drops(storage *s, const uuid *table, const column_drop *drops, 
 
 /* ---- the task ---- */
 
-/* Deletions free nothing until they are flushed, and the log then goes too. Returns whether there
- * was anything to flush. */
+static bool is_still(const storage *s)
+{
+    return !s->compactor->running && !s->compactor->merges_in_parts;
+}
+
+/* Deletions free nothing until they are flushed, and the log then goes too. Returns false if a
+ * flush has failed while a compaction held space, so that it may succeed later. */
 static bool co_fn flush_all(storage *s)
 {
-    const bool has_rows = space_get(s)->unflushed;
+    const bool has_rows = space_get(s)->unflushed, was_still = is_still(s);
+    bool has_failed = false;
     REACHED("a full disk flushes all tables");
     if (has_rows)
         commitlog_end_segments(s->log, s->env, &(err_info){0});
     for (storage_table *t = NULL; has_rows && (t = table_next(s, t));) {
         TABLE_HOLD(t, s->env);
         if (!s->compactor->off && (t->version->n_memtables > 1 || t->version->memtables[0]->bytes))
-            flush_table(s, t, &(err_info){0});
+            has_failed |= flush_table(s, t, &(err_info){0}) < 0;
     }
     flush_discard_log(s);
-    return has_rows;
+    return !has_failed || was_still;
 }
 
-static bool is_still(const storage *s)
+/* Grows with each event after which a flush or an estimate may have another result. */
+static uint64_t count_progress(const storage *s)
 {
-    return !s->compactor->running && !s->compactor->merges_in_parts;
+    return space_get(s)->openings + s->compactor->totals.completed;
 }
 
 /* A long merge keeps its files from being rewritten for their garbage. It keeps the parts that it
@@ -206,12 +213,13 @@ static void stop_merges(storage *s)
             file_work_stop_merges(s, t);
 }
 
-/* The node gives up only if a whole pass after a flush has found no garbage. */
+/* The node gives up only if it has flushed all tables and then found no garbage, and no write was
+ * admitted and no compaction has ended meanwhile. */
 static void co_fn watch_space(void *arg)
 {
     storage *s = arg;
     int64_t owed_rest_us = 0, flush_at = 0, pause_us;
-    uint64_t flushed_in = UINT64_MAX; /* the openings at the last flush for which writes waited */
+    uint64_t flushed_in = UINT64_MAX; /* the progress at the last flush for which writes waited */
     do {
         space_keep_spare(s);
         const bool was_still = is_still(s);
@@ -221,7 +229,7 @@ static void co_fn watch_space(void *arg)
         if (is_tight)
             compactor_choose_now(s);
         const bool waits = space_get(s)->admitted, is_idle = !s->compactor->reclaiming;
-        const bool has_flushed = waits && flushed_in == space_get(s)->openings;
+        const bool has_flushed = waits && flushed_in == count_progress(s);
         pause_us = is_urgent(s) ? PRESSED_US : is_tight ? TIGHT_US : ROOMY_US;
         if (space_is_awaited(s) && is_idle)
             stop_merges(s);
@@ -230,8 +238,10 @@ static void co_fn watch_space(void *arg)
         if (is_idle && !s->compactor->off &&
             (waits ? !has_flushed || space_has_given_up(s)
                    : is_urgent(s) && env_mono_us(s->env) >= flush_at)) {
-            flushed_in = waits ? space_get(s)->openings : UINT64_MAX;
-            if (flush_all(s) && !has_flushed)
+            const uint64_t progress = count_progress(s);
+            const bool is_done = flush_all(s);
+            flushed_in = waits && is_done ? progress : UINT64_MAX;
+            if (is_done && !has_flushed && !space_has_given_up(s))
                 pause_us = 0;
             flush_at = env_mono_us(s->env) + FLUSH_AGAIN_US;
         }

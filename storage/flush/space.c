@@ -18,6 +18,7 @@ enum {
         3, /* the memtables may take one such part of the slack, and the log another */
     TRANSIENT_LEAST_BYTES = 128 << 10,
     STEP_LEAST_BYTES = 16 << 10, /* of the memtables, between two measurements */
+    SMALL_WRITE_BYTES = 512,
     PATIENCE_US = 5000000,
     POLL_US = 10000,
 };
@@ -34,7 +35,8 @@ struct space {
     _Atomic uint64_t reserve;
     _Atomic uint64_t measure_at; /* the memtables' memory at which the figures are out of date */
     _Atomic uint64_t full_at;    /* the memory beyond which their flush might not fit */
-    _Atomic uint64_t booked;     /* by admitted writes that have not ended */
+    _Atomic uint64_t reserve_full_at; /* the same for requests that may use the reserve */
+    _Atomic uint64_t booked;          /* by admitted writes that have not ended */
 };
 
 struct space *space_new(space_claims_fn *claims)
@@ -42,7 +44,7 @@ struct space *space_new(space_claims_fn *claims)
     struct space *x = xzalloc(sizeof *x);
     x->claims = claims;
     x->measure_at = UINT64_MAX;
-    x->full_at = UINT64_MAX;
+    x->full_at = x->reserve_full_at = UINT64_MAX;
     co_event_init(&x->worse);
     return x;
 }
@@ -58,10 +60,16 @@ const space_figures *space_get(const storage *s)
     return &s->space->now;
 }
 
-double space_slack_share(const storage *s)
+double space_slack_share_after(const storage *s, uint64_t growth)
 {
     const space_figures *f = space_get(s);
-    return f->is_known ? (double)f->slack / (double)(f->data + f->free + f->log + 1) : 1;
+    const double slack = (double)f->slack - (double)growth;
+    return f->is_known ? slack / (double)(f->data + f->free + f->log + 1) : 1;
+}
+
+double space_slack_share(const storage *s)
+{
+    return space_slack_share_after(s, 0);
 }
 
 /* ---- measuring ---- */
@@ -153,6 +161,7 @@ static void set_limits(storage *s, space_figures *f, int64_t left)
     x->flush_admits_deletions = f->free + f->log > base_reserve(s, f->data) / 2;
     x->measure_at = used + (uint64_t)MAX(next / 8, STEP_LEAST_BYTES);
     x->full_at = used + MAX(fits, 2 * STEP_LEAST_BYTES);
+    x->reserve_full_at = used + (uint64_t)MAX(left - (int64_t)base_reserve(s, f->data) / 4, 0) / 2;
     if (!f->admitted && x->has_logged)
         log_info(s->env->log, "The data disk has space again; accepting writes");
     if (!f->admitted) {
@@ -194,7 +203,7 @@ const space_figures *space_measure(storage *s)
     else if (s->log && s->o.reserve_bytes) {
         x->admitted = PRIORITY_DATA;
         x->measure_at = UINT64_MAX;
-        x->full_at = UINT64_MAX;
+        x->full_at = x->reserve_full_at = UINT64_MAX;
         gate_limit(s, UINT64_MAX, UINT64_MAX);
     }
     f.openings = x->now.openings + !f.admitted;
@@ -298,17 +307,24 @@ static void measure_if_due(void *arg)
         space_measure(s);
 }
 
-/* Returns the bytes that it has booked, or -1 if the write must wait. */
-static int book(storage *s, const mutation *const *ms, size_t n)
+/* Returns the bytes that it has booked, or -1 if the write must wait. Even a request that may use
+ * the reserve leaves a quarter of it, so that flushes always fit. Only its deletions and its small
+ * writes, which prune the Paxos state, have no limit. */
+static int book(storage *s, const request *rq, const mutation *const *ms, size_t n)
 {
     struct space *x = s->space;
     const write_priority priority = space_priority_of(s, ms, n);
-    if (priority == PRIORITY_ESSENTIAL || (int)priority < x->admitted)
-        return priority == PRIORITY_ESSENTIAL ? 0 : -1;
+    if (priority >= (rq->may_use_reserve ? PRIORITY_DELETION : PRIORITY_ESSENTIAL))
+        return 0;
+    if (!rq->may_use_reserve && (int)priority < x->admitted)
+        return -1;
+    const uint64_t full_at = rq->may_use_reserve ? x->reserve_full_at : x->full_at;
     uint64_t bytes = 0;
     for (size_t i = 0; i < n; i++)
         bytes = MIN(bytes + mutation_size(ms[i]), INT_MAX);
-    if (atomic_fetch_add(&x->booked, bytes) + bytes + pressure_used_bytes(s) <= x->full_at)
+    if (rq->may_use_reserve && bytes <= n * SMALL_WRITE_BYTES)
+        return 0;
+    if (atomic_fetch_add(&x->booked, bytes) + bytes + pressure_used_bytes(s) <= full_at)
         return (int)bytes;
     x->booked -= bytes;
     return -1;
@@ -327,11 +343,13 @@ int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, 
     for (int64_t waited_us = 0;; waited_us += POLL_US) {
         while (pressure_used_bytes(s) > x->measure_at)
             env_call(rq->env, s->env, measure_if_due, s);
-        const int booked = rq->may_use_reserve ? 0 : book(s, ms, n);
+        const int booked = book(s, rq, ms, n);
         if (booked >= 0)
             return booked;
-        const bool is_worth_waiting = waited_us < PATIENCE_US && x->flush_admits_deletions &&
-                                      space_priority_of(s, ms, n) == PRIORITY_DELETION;
+        const bool is_worth_waiting =
+            waited_us < PATIENCE_US &&
+            (rq->may_use_reserve ||
+             (x->flush_admits_deletions && space_priority_of(s, ms, n) == PRIORITY_DELETION));
         if ((x->has_given_up && !is_worth_waiting) || background_is_stopping(&s->tasks))
             return refuse(s, rq->err);
         if (waited_us >= PATIENCE_US)

@@ -42,6 +42,7 @@ const space_figures *space_measure(storage *s);
 const space_figures *space_get(const storage *s);
 /* Returns the slack as a fraction of all the space that the node may use; at most 1. */
 double space_slack_share(const storage *s);
+double space_slack_share_after(const storage *s, uint64_t growth); /* of `data`, in bytes */
 /* Space is tight from this share down, and compaction then looks for garbage. */
 #define SPACE_TIGHT 0.2
 /* From this share down, writes are slowed while garbage is being dropped. */

@@ -76,11 +76,15 @@ class Load:
         return int(shutil.disk_usage(self.node.disk).total * share / (ROW_BYTES + 70))
 
     def fill_up(self, table):
-        """Writes new rows until one is refused, and returns the error."""
+        """Writes new rows until one is refused, and returns the error. On a busy machine, writes can time out before
+        the node has finished its search for garbage, which runs at a low priority."""
+        timeouts = 0
         while True:
             errors = self.put([(table, self.number + i, -1) for i in range(100)])
-            if errors:
-                return errors[0]
+            if refusals := [error for error in errors if 'cannot free space as fast' not in error]:
+                return refusals[0]
+            timeouts += bool(errors)
+            assert timeouts < 10, errors[0]
 
     def await_space(self, table):
         end = time.monotonic() + 120

@@ -17,10 +17,11 @@ from monitor_client import entry, metrics, reasons
 from rings import SOON_SURE, RingNode, nodetool
 from small_disks import CrampedNode
 from waiting import eventually
+from wire import Connection
 
-from cassandra import ConsistencyLevel, WriteTimeout
+from cassandra import ConsistencyLevel, Unavailable, WriteTimeout
 from cassandra.cluster import NoHostAvailable
-from cassandra.protocol import OverloadedErrorMessage
+from cassandra.protocol import OverloadedErrorMessage, TruncateError
 from cassandra.query import SimpleStatement
 
 
@@ -342,6 +343,8 @@ def test_weaker_compression_stays_out_of_the_reserve():
         assert load.node.used() < 0.97
         assert all(ok for ok, _ in load.run((f'DELETE FROM b WHERE k = {k}', ()) for k in range(500)))
         eventually(lambda: load.node.used() < 0.88, lambda: evidence(load.node))
+        nodetool(load.node, 'compact', 'full_node', 'b')
+        eventually(lambda: load.node.used() < 0.88, lambda: evidence(load.node))
         load.await_space('a')
 
 
@@ -389,6 +392,7 @@ def test_pinned_files_are_not_copied_until_the_disk_is_full():
         stack.callback(load.cluster.shutdown)
         load.create('a')
         assert not load.put([('a', k, 0) for k in range(load.count(0.8))])
+        nodetool(full, 'compact', 'full_node')  # a compaction that is still running would copy its inputs
         nodetool(full, 'snapshot', '-t', 'old', 'full_node')
         new.start()
         eventually(lambda: 'Automatic cleanup failed' in full.log(), full.log)
@@ -507,7 +511,12 @@ def test_a_ring_that_paxos_has_filled_can_truncate(mode):
         insert, keys = load.prepared('INSERT INTO a (k, c, v) VALUES (?, 1, ?) IF NOT EXISTS'), itertools.count()
         while any(ok for ok, _ in load.run((insert, (next(keys), os.urandom(ROW_BYTES))) for _ in range(192))):
             pass
-        load.session.execute('TRUNCATE a', timeout=60)
+
+        def truncate():
+            """It times out until the open proposals are completed, for which the nodes drop garbage."""
+            with contextlib.suppress(TruncateError, Unavailable):
+                return load.session.execute('TRUNCATE a', timeout=60) is not None
+        eventually(truncate, lambda: [evidence(node) for node in nodes])
         load.await_space('a')
 
 
@@ -526,9 +535,10 @@ def test_a_cramped_node_hands_over_the_hints_in_its_memory():
         nodetool(full, 'clearsnapshot', '--all')
         nodetool(roomy, 'disablegossip')
         eventually(lambda: 'DN ' in nodetool(full, 'status'))
-        session.execute('DELETE FROM full_node.a WHERE k = 0')
+        with Connection(full) as direct:  # a driver may choose the other coordinator
+            direct.ask('DELETE FROM full_node.a WHERE k = 0')
         nodetool(roomy, 'enablegossip')
-        eventually(lambda: nodetool(full, 'status').count('UN ') == 2 and 'they remain in memory' in full.log())
+        eventually(lambda: nodetool(full, 'status').count('UN ') == 2 and 'they remain in memory' in full.log(), full.log)
         nodetool(full, 'decommission', '-f')
         assert 'Hints remain on this node' not in full.log()
 
