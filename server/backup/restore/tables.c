@@ -328,8 +328,13 @@ static int check_later_drops(planner *p, const restore_target *x, const table *e
 
 static void note_missing_derived(planner *p, const table *source, const table *existing)
 {
-    if (source->n_indexes > existing->n_indexes ||
-        schema_views(p->plan->source, &source->id).n > schema_views(p->before, &existing->id).n)
+    const table_list views = schema_views(p->plan->source, &source->id);
+    bool lacks = false;
+    for (unsigned i = 0; i < source->n_indexes; i++)
+        lacks |= !table_index(existing, source->indexes[i].name);
+    for (unsigned i = 0; i < views.n; i++)
+        lacks |= !schema_table(p->before, existing->keyspace, views.p[i]->name);
+    if (lacks)
         script_add(
             p->script, SCRIPT_NOTE,
             "Left out: the indexes and materialized views that the existing table %s.%s lacks",

@@ -320,3 +320,13 @@ def test_a_restore_warns_that_no_authorizer_protects_its_rows(tmp_path):
     with started(1, tmp_path.as_uri()) as cluster:
         for options in ['--table', 'ks.t', '--dry-run'], []:
             assert cluster.tool('restore', 'b', *options).count('grants and masks have no effect') == 1
+
+
+def test_a_merge_reports_an_index_that_another_has_replaced(tmp_path):
+    with started(1, tmp_path.as_uri(), SECURED) as cluster:
+        cluster.execute(DATA + '; ALTER TABLE ks.t ADD (a int, b int); CREATE INDEX by_a ON ks.t (a)')
+        cluster.tool('backup', '--name', 'b')
+        merge = 'restore', 'b', '--table', 'ks.t', '--merge'
+        assert 'Left out: the indexes' not in cluster.tool(*merge)
+        cluster.execute('DROP INDEX ks.by_a; CREATE INDEX by_b ON ks.t (b)')
+        assert 'Left out: the indexes' in cluster.tool(*merge)
