@@ -13,7 +13,7 @@ enum {
     INCREMENTS_MAX = 4096, /* more are refused */
     UNSENT_MAX = 1 << 20,
     TASK_ARENA = 8 << 10,
-    TASK_KEEP = 64 << 10, /* a pooled task that has grown beyond is freed */
+    TASK_KEEP = 64 << 10, /* a task with a larger reply is not pooled */
 };
 #define HELLO_TIMEOUT_US 10000000
 #define SAID_AGAIN_US 600000000LL
@@ -310,16 +310,18 @@ static void task_free(task *t)
     free(t);
 }
 
+/* What a pooled task keeps counts against the allowance of its next request, which would then
+ * have to wait for the memory of others. */
 static void task_put(lane *l, task *t)
 {
     const memory_account *a = t->arena.account;
     bool holds_budget = a && (a->shared || a->has_reserve || a->extensions || a->refs > 1);
-    if (holds_budget || l->n_idle_tasks >= IDLE_TASKS_MAX || t->arena.used > TASK_KEEP ||
-        t->reply.cap > TASK_KEEP) {
+    arena_reset(&t->arena);
+    if (holds_budget || l->n_idle_tasks >= IDLE_TASKS_MAX ||
+        t->arena.used > ACCOUNT_ALLOWANCE / 2 || t->reply.cap > TASK_KEEP) {
         task_free(t);
         return;
     }
-    arena_reset(&t->arena);
     t->reply.n = 0;
     list_push(l->idle_tasks.next, &t->link); /* first: its memory is warm */
     l->n_idle_tasks++;

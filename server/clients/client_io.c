@@ -4,6 +4,8 @@ enum {
     STALL_BYTES = 256 << 10,
     STALL_US = 10000000,
     CHECK_US = 500000,
+    TURN_POLL_US = 1000,
+    TURN_POLLS = 5,
     CONNECTION_INPUT = 128 << 10, /* the most that a stream buffers unless it is limited */
 };
 
@@ -47,14 +49,33 @@ int64_t client_idle_deadline(const worker *w)
     return ms ? env_mono_us(w->env) + ms * 1000 : NO_DEADLINE;
 }
 
+/* Pipelines stop at half of this, so they alone never delay other connections. */
+static bool has_too_many_requests(const worker *w)
+{
+    return w->stats.active * ACCOUNT_ALLOWANCE > 2 * w->memory_share;
+}
+
+/* No budget counts a request's stack and allowance. So when thousands of connections send at once,
+ * they take turns. Each turn ends after some time, in case the running requests are stalled. */
+static void co_fn await_turn(worker *w)
+{
+    co_lock(w->env, &w->next_turn);
+    for (int i = 0; i < TURN_POLLS && has_too_many_requests(w); i++)
+        env_sleep_us(w->env, TURN_POLL_US);
+    co_unlock(w->env, &w->next_turn);
+}
+
 /* Buffered input is charged to no account, so the buffer is small when there are many
  * connections. */
 int co_fn client_wait(connection *c, size_t n, bool trusted)
 {
-    const worker *w = c->worker;
+    worker *w = c->worker;
     bool crowded = w->stats.connections * CONNECTION_INPUT > w->memory_share;
     stream_limit_input(c->stream, trusted && !crowded ? 0 : BEFORE_LOGIN_MAX);
-    return stream_wait(c->stream, n, client_idle_deadline(w));
+    const int r = stream_wait(c->stream, n, client_idle_deadline(w));
+    if (r == 0 && (has_too_many_requests(w) || w->next_turn.held))
+        await_turn(w);
+    return r;
 }
 
 int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t received)

@@ -1,7 +1,6 @@
 #include "server/clients/tasks.h"
 
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
@@ -68,8 +67,8 @@ void task_free(task *t)
     tally_add(&w->stats.active, -1);
     list_remove(&t->link);
     arena_reset(&t->arena);
-    if (account->held != MIN(t->arena.used, KEPT_MAX_BYTES) || account->shared ||
-        account->has_reserve || account->refs > 1)
+    if (account->held != t->arena.used || account->shared || account->has_reserve ||
+        account->refs > 1 || t->arena.used > KEPT_MAX_BYTES)
         renew_account(t);
     if (w->n_idle_tasks >= IDLE_MAX) {
         task_destroy(t);

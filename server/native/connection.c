@@ -182,8 +182,8 @@ static int64_t judge_message(native_connection *c, bytes in, native_header *ret)
 static int64_t co_fn native_take_messages(native_connection *c)
 {
     for (unsigned taken = 1; !c->base.closing && native_has_room(c); taken++) {
-        if (tasks_burst_is_full(c->worker)) {
-            native_await_burst(c);
+        if (tasks_burst_is_full(c->worker) && !native_has_few_requests(c)) {
+            tasks_wait_for_next_burst(c->worker);
             continue;
         }
         native_header h;

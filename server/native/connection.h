@@ -108,9 +108,8 @@ static inline void co_fn native_pace(native_connection *c, uint64_t started)
         env_yield_if_due(c->worker->env);
 }
 
-/* Call when the worker's burst is full. A client with few requests joins that burst, so that it
- * does not queue behind the pipelines of the others. */
-void co_fn native_await_burst(native_connection *c);
+/* Such a client may join a full burst, so that it does not queue behind the others' pipelines. */
+bool native_has_few_requests(native_connection *c);
 
 /* ---- pipelined messages (look_ahead.c) ---- */
 /* Prefetches for the first EXPECTED_ROWS_MAX. Returns false if none of them reads a row by its key.

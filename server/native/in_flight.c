@@ -134,15 +134,12 @@ void native_start_copy(native_connection *c, const native_header *h, const uint8
     native_start(c, h, t);
 }
 
-void co_fn native_await_burst(native_connection *c)
+bool native_has_few_requests(native_connection *c)
 {
     enum { FEW_REQUESTS = 8 }; /* unread ones are estimated by the size of the first */
     const bytes in = native_input(c);
     native_header h;
     const size_t unread =
         native_read_header(in, &h, NULL) == 0 ? in.n / (NATIVE_HEADER + (size_t)h.length) : 0;
-    if (c->in_flight + unread > FEW_REQUESTS)
-        tasks_wait_for_next_burst(c->worker);
-    else
-        c->worker->suspended = BURST_REQUESTS - 1;
+    return c->in_flight + unread <= FEW_REQUESTS;
 }

@@ -4,11 +4,15 @@ ILION_OVERLOAD_S sets how long each load lasts.
 """
 import contextlib
 import os
+import pathlib
+import resource
+import signal
 
-
-from cgroups import confine, control_group, in_group, memory_group, overload
+import wire
+from cgroups import confine, control_group, count_results, in_group, memory_group, overload
 from conftest import Node, require_program
-from memory_load import create_schema
+from memory_load import create_schema, noise, peak_mib, query
+from rings import nodetool
 
 
 @contextlib.contextmanager
@@ -42,3 +46,24 @@ def test_overload_within_256_mib(own_allocator):
         node.kill()
         node.start().verify()  # the commit log is replayed within the limit, too
         assert node.stop() == 0
+
+
+def test_a_cold_read_on_each_of_many_connections(own_allocator):
+    """Each stays within the allowance of a request, and they all wait for the disk together."""
+    n, most_files = 3900, resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    with memory_group() as group, running(in_group(Node(require_program()), group)) as node, contextlib.ExitStack() as stack:
+        create_schema(node)
+        clients = [stack.enter_context(wire.Connection(node)) for _ in range(n)]
+        for k in range(n):
+            count_results(clients[0], [query(f'INSERT INTO m.large (k, v) VALUES ({k}, ?)', [noise(28000, k)])])
+        nodetool(node, 'flush')
+        node.process.send_signal(signal.SIGSTOP)
+        for path in pathlib.Path(node.dir).rglob('*-Data.*'):
+            with contextlib.suppress(FileNotFoundError), open(path) as file:
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        for k, client in enumerate(clients):
+            client.send(query(f'SELECT v FROM m.large WHERE k = {k}'))
+        node.process.send_signal(signal.SIGCONT)
+        assert all(client.answer()[2].endswith(noise(28000, k)) for k, client in enumerate(clients))
+        assert peak_mib(node) < 195
