@@ -159,14 +159,20 @@ static int save_if_safe(output *o, marked_checkpoint *m, err_info *e)
     return checkpoint_save(o->path, &m->at, e);
 }
 
-/* Saves the newest checkpoint if its lines are safe, and else the oldest unsaved one. So the
- * checkpoint advances even if the consumer always lags behind. Signals wait meanwhile, because they
- * would interrupt the file operations on some file systems. */
-static int save_any(output *o, err_info *e)
+/* Signals would interrupt the file operations on some file systems. Returns the former mask. */
+static sigset_t block_signals(void)
 {
     sigset_t all, before;
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, &before);
+    return before;
+}
+
+/* Saves the newest checkpoint if its lines are safe, and else the oldest unsaved one. So the
+ * checkpoint advances even if the consumer always lags behind. */
+static int save_any(output *o, err_info *e)
+{
+    const sigset_t before = block_signals();
     int r = save_if_safe(o, &o->newest, e);
     if (r == 0)
         r = save_if_safe(o, &o->oldest, e);
@@ -192,9 +198,12 @@ static int forget_columns(sink *s, err_info *e)
 {
     output *o = container_of(s, output, sink);
     checkpoint saved;
+    const sigset_t before = block_signals();
     int r = o->path ? checkpoint_load(o->path, &saved, e) : ERR_NOT_FOUND;
     saved.columns = o->oldest.at.columns = o->newest.at.columns = COLUMNS_UNKNOWN;
-    return r == ERR_NOT_FOUND ? 0 : r < 0 ? r : checkpoint_save(o->path, &saved, e);
+    r = r == ERR_NOT_FOUND ? 0 : r < 0 ? r : checkpoint_save(o->path, &saved, e);
+    sigprocmask(SIG_SETMASK, &before, NULL);
+    return r;
 }
 
 int output_finish(output *o, err_info *e)
