@@ -45,6 +45,8 @@ struct repairer {
     size_t queued_bytes;
     const bytes *partition; /* the key of the last static columns in the queue */
     bool *settled;          /* for each digest of the current row: it is to be repaired */
+    const bytes *thinned;   /* the key of a partition that check_thinned has yet to read, or NULL */
+    arena thinned_arena;
     repair_counts counts;
     uint64_t scanned[SIDES];     /* rows */
     uint64_t run;                /* of the next row */
@@ -58,6 +60,7 @@ repairer *repairer_new(layout *l)
     p->settled = arena_array(&l->arena, bool, l->n_columns + 1);
     arena_init(&p->arena, 4096);
     arena_init(&p->scratch, 4096);
+    arena_init(&p->thinned_arena, 256);
     return p;
 }
 
@@ -67,6 +70,7 @@ repairer *repairer_free(repairer *p)
         return NULL;
     vec_done(&p->queue);
     arena_done(&p->arena);
+    arena_done(&p->thinned_arena);
     arena_done(&p->scratch);
     free(p);
     return NULL;
@@ -459,8 +463,13 @@ static int cover_deletions(repairer *p, err_info *e)
     return r < 0 ? r : cover_run(p, run, n, l->n_partition, e);
 }
 
-static void check_readable(repairer *p, const bytes *key)
+/* Reports the thinned partition if it has too many tombstones to be read. */
+static void check_thinned(repairer *p)
 {
+    const bytes *key = p->thinned;
+    if (!key)
+        return;
+    p->thinned = NULL;
     layout *l = p->table;
     buf query = {0}, name = {0};
     cursor c;
@@ -484,20 +493,33 @@ static void check_readable(repairer *p, const bytes *key)
         l->name, buf_finish_str(&name, &p->scratch), e.text);
 }
 
+/* A partition may span many queues, so it is read only after its last one. */
+static void note_thinned(repairer *p, const suspect *s)
+{
+    if (p->thinned && is_same_partition(p->table, &(suspect){.key = p->thinned}, s))
+        return;
+    check_thinned(p);
+    arena_reset(&p->thinned_arena);
+    bytes *key = arena_array(&p->thinned_arena, bytes, p->table->n_partition);
+    for (unsigned i = 0; i < p->table->n_partition; i++)
+        key[i] = arena_copy(&p->thinned_arena, s->key[i]);
+    p->thinned = key;
+}
+
 /* Scattered deletions, and those at version numbers, keep a tombstone each. */
-static void check_thinned_partitions(repairer *p)
+static void find_thinned_partitions(repairer *p)
 {
     size_t n = 0;
     for (const suspect *s = p->queue.p; s < p->queue.p + p->queue.n; s++) {
         n = n && is_same_partition(p->table, s - 1, s) ? n : 0;
         if (s->deleted_us && ++n == COVERED_MIN)
-            check_readable(p, s->key);
+            note_thinned(p, s);
     }
 }
 
 /* ---- adding rows ---- */
 
-int repairer_flush(repairer *p, err_info *e)
+static int flush_queue(repairer *p, err_info *e)
 {
     if (!p->queue.n)
         return 0;
@@ -509,10 +531,19 @@ int repairer_flush(repairer *p, err_info *e)
     if (r == 0)
         r = cover_deletions(p, e);
     if (r == 0)
-        check_thinned_partitions(p);
+        find_thinned_partitions(p);
+    else
+        check_thinned(p);
     p->queue.n = p->queued_bytes = 0;
     p->partition = NULL;
     arena_reset(&p->arena);
+    return r;
+}
+
+int repairer_finish(repairer *p, err_info *e)
+{
+    const int r = flush_queue(p, e);
+    check_thinned(p);
     return r;
 }
 
@@ -560,5 +591,5 @@ int repairer_add(repairer *p, const bytes *source, const bytes *target, err_info
         p->partition = enqueue(p, row, ROW_STATICS);
     if (p->queue.n == queued + 2)
         p->queue.p[queued + 1].shares_row = true;
-    return p->queue.n < QUEUE_ROWS && p->queued_bytes < QUEUE_BYTES ? 0 : repairer_flush(p, e);
+    return p->queue.n < QUEUE_ROWS && p->queued_bytes < QUEUE_BYTES ? 0 : flush_queue(p, e);
 }

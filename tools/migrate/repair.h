@@ -24,7 +24,7 @@ repairer *repairer_free(repairer *p); /* NULL is fine; returns NULL */
 void repairer_observe(repairer *p, const bytes *source, const bytes *target);
 /* Queues rows of the scans that differ; one may be NULL. Flushes a full queue. */
 int repairer_add(repairer *p, const bytes *source, const bytes *target, err_info *e);
-int repairer_flush(repairer *p, err_info *e);
+int repairer_finish(repairer *p, err_info *e);
 
 typedef struct repair_counts {
     uint64_t repaired, failed;

@@ -218,7 +218,7 @@ static bool verify_table(migration *m, const source_table *t)
         r = range_run(&(range_work){&v.table, TARGET, verify_span, &v}, from, to, &e);
     }
     if (r == 0 && v.repairer)
-        r = repairer_flush(v.repairer, &e);
+        r = repairer_finish(v.repairer, &e);
     if (r == 0) {
         print_verdict(&v);
         r = range_check_all_read(&v.table, &e);
