@@ -1,5 +1,7 @@
 #include "server/clients/client_io.h"
 
+#include "server/clients/tasks.h"
+
 enum {
     STALL_BYTES = 256 << 10,
     STALL_US = 10000000,
@@ -52,7 +54,7 @@ int64_t client_idle_deadline(const worker *w)
 /* Pipelines stop at half of this, so they alone never delay other connections. */
 static bool has_too_many_requests(const worker *w)
 {
-    return w->stats.active * ACCOUNT_ALLOWANCE > 2 * w->memory_share;
+    return tasks_allowance_bytes(w) > 2 * w->memory_share;
 }
 
 /* No budget counts a request's stack and allowance. So when thousands of connections send at once,

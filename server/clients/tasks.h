@@ -26,6 +26,13 @@ void task_free(task *t);
 /* Frees pooled tasks. */
 void tasks_done(worker *w);
 
+/* The memory that the running requests may hold outside the budget. A request that is still being
+ * received does not count, or a client could hold up the others by never sending its end. */
+static inline size_t tasks_allowance_bytes(const worker *w)
+{
+    return (w->stats.active - w->receiving) * ACCOUNT_ALLOWANCE;
+}
+
 /* ---- bursts ----
  * A request that waits for replicas keeps a stack and arenas, and thousands of them exceed the
  * CPU's caches. So a worker starts requests in bursts. When BURST_REQUESTS of them have suspended,

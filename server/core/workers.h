@@ -66,6 +66,7 @@ typedef struct worker {
     list listeners;      /* connections that registered for events (native/events.c) */
     list connections;    /* of struct connection */
     co_mutex next_turn;  /* orders the connections that wait to start a request (client_io.c) */
+    unsigned receiving;  /* the tasks whose message has not arrived whole */
     size_t memory_share; /* its part of the shared memory budget */
     buf scratch;         /* compression */
     /* The statements executed last, by ID. Most requests find theirs here without a lock. */

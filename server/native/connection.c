@@ -147,10 +147,12 @@ static int co_fn take_large_message(native_connection *c, const native_header *h
 {
     task *t = task_new(&c->base, c->peer);
     native_consume(c, NATIVE_HEADER);
+    c->worker->receiving++;
     uint8_t *body = admit_large(c, h, t) == 0 ? arena_alloc(&t->arena, h->length) : NULL;
     if (!body)
         native_answer_error(c, h->stream, &t->err);
     int r = native_receive(c, body, h->length);
+    c->worker->receiving--;
     t->message = bytes_of(body, h->length);
     if (body && r == 0)
         native_start(c, h, t);

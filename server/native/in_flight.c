@@ -55,7 +55,7 @@ bool native_has_room(const native_connection *c)
     if (!c->in_flight)
         return true;
     if (!c->ready || atomic_load_explicit(&c->large_answers, memory_order_relaxed) ||
-        w->stats.active * ACCOUNT_ALLOWANCE > w->memory_share)
+        tasks_allowance_bytes(w) > w->memory_share)
         return false;
     return c->in_flight < REQUESTS_IN_FLIGHT_MIN ||
            (c->in_flight < REQUESTS_IN_FLIGHT_MAX &&

@@ -174,7 +174,9 @@ static int co_fn serve_message(thrift_session *s, thrift_transport *transport)
 {
     task *t = task_new(&s->base, s->peer);
     account_enter(t->rq.account);
+    s->worker->receiving++;
     int r = receive_message(s, t, transport);
+    s->worker->receiving--;
     if (r == 0 && t->message.p) {
         r = run_message(s, t);
     } else if (r < 0 && t->err.code == r) {

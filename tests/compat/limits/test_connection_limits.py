@@ -210,6 +210,23 @@ def test_a_connection_has_1024_requests_in_flight(slow_disk, handoffs):  # noqa:
             assert sorted(c.answer()[:2] for _ in range(1500)) == [(RESULT, i) for i in range(1500)]
 
 
+@pytest.mark.parametrize('protocol', ['thrift', 'cql'])
+def test_unfinished_requests_do_not_stop_other_pipelines(slow_disk, protocol):
+    node, unfinished, n = slow_disk('request_memory_budget: 16MiB\n'), 600, 10
+    with contextlib.ExitStack() as stack:
+        for _ in range(unfinished):
+            if protocol == 'thrift':
+                stack.enter_context(Connection(node, node.rpc_port, startup=False)).send(struct.pack('>II', 100, 0x80010001))
+            else:
+                stack.enter_context(Connection(node)).send(frame(wire.QUERY, b'x', length=40_000))
+        eventually(lambda: active(node) == unfinished)
+        c = stack.enter_context(Connection(node))
+        with writes_held(node):
+            c.send(b''.join(writes(n)))
+            eventually(lambda: active(node) == unfinished + n)
+        assert sorted(c.answer()[:2] for _ in range(n)) == [(RESULT, i) for i in range(n)]
+
+
 def test_more_requests_than_may_run(node, handoffs):  # noqa: F811
     """Five thousand in one go are answered, each once."""
     for _ in handoffs.rounds():
