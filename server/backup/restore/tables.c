@@ -332,8 +332,10 @@ static void note_missing_derived(planner *p, const table *source, const table *e
     bool lacks = false;
     for (unsigned i = 0; i < source->n_indexes; i++)
         lacks |= !table_index(existing, source->indexes[i].name);
-    for (unsigned i = 0; i < views.n; i++)
-        lacks |= !schema_table(p->before, existing->keyspace, views.p[i]->name);
+    for (unsigned i = 0; i < views.n; i++) {
+        const table *t = schema_table(p->before, existing->keyspace, views.p[i]->name);
+        lacks |= !t || !t->view || strcmp(t->view->base_name, existing->name) != 0;
+    }
     if (lacks)
         script_add(
             p->script, SCRIPT_NOTE,

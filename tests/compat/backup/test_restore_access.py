@@ -330,3 +330,15 @@ def test_a_merge_reports_an_index_that_another_has_replaced(tmp_path):
         assert 'Left out: the indexes' not in cluster.tool(*merge)
         cluster.execute('DROP INDEX ks.by_a; CREATE INDEX by_b ON ks.t (b)')
         assert 'Left out: the indexes' in cluster.tool(*merge)
+
+
+def test_a_merge_reports_a_view_whose_name_belongs_to_another_table(tmp_path):
+    with started(1, tmp_path.as_uri(), 'materialized_views_enabled: true\n') as cluster:
+        cluster.execute("""CREATE KEYSPACE viewed WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
+            CREATE TABLE viewed.t (k int PRIMARY KEY, v int); CREATE TABLE viewed.other (k int PRIMARY KEY, v int);
+            CREATE MATERIALIZED VIEW viewed.by_v AS SELECT * FROM viewed.t WHERE k IS NOT NULL AND v IS NOT NULL
+            PRIMARY KEY (v, k)""")
+        cluster.tool('backup', '--name', 'b')
+        merge = 'restore', 'b', '--table', 'viewed.t', '--merge'
+        assert 'Left out: the indexes' not in cluster.tool(*merge)
+        assert 'Left out: the indexes' in cluster.tool(*merge, '--as', 'viewed.other')
