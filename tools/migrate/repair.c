@@ -532,17 +532,15 @@ static int flush_queue(repairer *p, err_info *e)
         r = cover_deletions(p, e);
     if (r == 0)
         find_thinned_partitions(p);
-    else
-        check_thinned(p);
     p->queue.n = p->queued_bytes = 0;
     p->partition = NULL;
     arena_reset(&p->arena);
     return r;
 }
 
-int repairer_finish(repairer *p, err_info *e)
+int repairer_finish(repairer *p, int scan_result, err_info *e)
 {
-    const int r = flush_queue(p, e);
+    const int r = scan_result < 0 ? scan_result : flush_queue(p, e);
     check_thinned(p);
     return r;
 }

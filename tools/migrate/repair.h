@@ -24,7 +24,9 @@ repairer *repairer_free(repairer *p); /* NULL is fine; returns NULL */
 void repairer_observe(repairer *p, const bytes *source, const bytes *target);
 /* Queues rows of the scans that differ; one may be NULL. Flushes a full queue. */
 int repairer_add(repairer *p, const bytes *source, const bytes *target, err_info *e);
-int repairer_finish(repairer *p, err_info *e);
+/* Repairs the queued rows, unless the scan has failed; then it returns the scan's error. In both
+ * cases it checks that the partitions that it has repaired can be read. */
+int repairer_finish(repairer *p, int scan_result, err_info *e);
 
 typedef struct repair_counts {
     uint64_t repaired, failed;

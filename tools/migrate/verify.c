@@ -217,8 +217,8 @@ static bool verify_table(migration *m, const source_table *t)
         to = layout_range_end(&v.table, from);
         r = range_run(&(range_work){&v.table, TARGET, verify_span, &v}, from, to, &e);
     }
-    if (r == 0 && v.repairer)
-        r = repairer_finish(v.repairer, &e);
+    if (v.repairer)
+        r = repairer_finish(v.repairer, r, &e);
     if (r == 0) {
         print_verdict(&v);
         r = range_check_all_read(&v.table, &e);
