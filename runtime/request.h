@@ -58,7 +58,7 @@ typedef struct request {
     memory_account *account; /* what its memory is charged to; NULL: it has no limit */
     request_work *work;      /* NULL: it is not counted */
     bool has_timeout;        /* the client chose the deadline; it replaces configured timeouts */
-    /* Its writes are admitted on a full disk without a pause, also on other nodes, because work
+    /* Its writes may use a full disk's reserve without a pause, also on other nodes, because work
      * that frees space depends on them. They only complete or remove what a node has accepted. */
     bool may_use_reserve;
     bool has_paused; /* storage_pause has throttled it, so its writes do not pause again */

@@ -308,8 +308,8 @@ static void measure_if_due(void *arg)
 }
 
 /* Returns the bytes that it has booked, or -1 if the write must wait. Even a request that may use
- * the reserve leaves a quarter of it, so that flushes always fit. Only its deletions and its small
- * writes, which prune the Paxos state, have no limit. */
+ * the reserve leaves a quarter of it for flushes. Its deletions and small writes have no limit:
+ * those that prune the Paxos state must pass, and only their size tells them from the others. */
 static int book(storage *s, const request *rq, const mutation *const *ms, size_t n)
 {
     struct space *x = s->space;
