@@ -37,11 +37,16 @@ def start(daemon: str, settings: Mapping[str, object] | None = None) -> Ilion:
     sys.exit(f"bench: {daemon} did not start; see {log}")
 
 
+def sum_of_threads(totals: str) -> int:
+    """Adds up the output of callgrind_control -e, whose lines begin with "Th 9" or "Th10"."""
+    return sum(int(n.replace(",", "")) for n in re.findall(r"(?m)^ *Th *\d+ +([\d,]+)", totals))
+
+
 def executed(node: Ilion) -> int:
-    """By all threads since the start."""
+    """Returns the instructions of all threads since the start."""
     said = subprocess.run(["callgrind_control", "-e", str(node.process.pid)], check=True, capture_output=True,
                           text=True).stdout
-    return sum(int(n.replace(",", "")) for n in re.findall(r"(?m)^ *Th \d+ +([\d,]+)", said))
+    return sum_of_threads(said)
 
 
 def send(node: Ilion, kind: str, requests: int, *more: str) -> int:
