@@ -24,6 +24,11 @@ def read_rows(table: str, macros: list[str]) -> list[Any]:
     return list(ast.literal_eval(f'[{rows}]'))
 
 
+def definitions(rows: list[list[str]]) -> str:
+    """A list of terms with their meanings, for those that are too few for a table."""
+    return ''.join(f'- {term}: {meaning}\n' for term, meaning in rows)
+
+
 def table(heads: list[str], rows: list[list[str]]) -> str:
     lines = [heads, ['---'] * len(heads), *([cell.replace('|', '\\|') for cell in row] for row in rows)]
     return ''.join(f'| {" | ".join(line)} |\n' for line in lines)
