@@ -309,7 +309,7 @@ static void run_chosen(void *arg)
     TABLE_HOLD(c->table, s->env);
     int r = merge_run(s, c->table, &c->plan, NULL);
     s->compactor->running--;
-    c->table->compaction->wanted = r == 0 || (r == ERR_CANCELLED && space_is_awaited(s));
+    c->table->compaction->wanted = r == 0;
     chosen_free(c);
     co_signal(s->env, &s->compactor->works_changed); /* a merge may wait for the compactor */
     compactor_choose(s);

@@ -116,12 +116,12 @@ unsigned file_work_stop(storage *s, const storage_table *t, compaction_kind kind
     return n;
 }
 
-void file_work_stop_merges(storage *s, const storage_table *t)
+void file_work_interrupt_merges(storage *s, const storage_table *t)
 {
     for (list *l = s->compactor->works.next; l != &s->compactor->works; l = l->next) {
         file_work *w = container_of(l, file_work, link);
-        if (w->table == t && w->has_parts && !w->stop) {
-            w->stop = true;
+        if (w->table == t && w->has_parts && !w->is_interrupted) {
+            w->is_interrupted = true;
             co_signal(s->env, &s->compactor->works_changed);
         }
     }

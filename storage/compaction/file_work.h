@@ -28,6 +28,7 @@ typedef struct file_work {
     bool stop, is_unthrottled;
     /* A merge in parts (merge.h) is not listed, since its parts are. They count as pending. */
     bool has_parts;
+    bool is_interrupted; /* it starts no further part */
     unsigned waiting_parts;
 } file_work;
 
@@ -50,8 +51,9 @@ int co_fn file_work_run(file_work *w, file_work_step *step, void *arg, err_info 
 /* Stops those of a table (NULL: of all) and a kind (COMPACTION_KINDS_N: of any), without waiting;
  * returns how many. */
 unsigned file_work_stop(storage *s, const storage_table *t, compaction_kind kind);
-/* Lets the merges in parts of a table end after the parts that run. */
-void file_work_stop_merges(storage *s, const storage_table *t);
+/* Lets the merges in parts of a table end after the parts that run. Unlike a stop, this is no
+ * error, so the strategy chooses the rest again as soon as it may. */
+void file_work_interrupt_merges(storage *s, const storage_table *t);
 bool file_work_runs(const storage *s, const storage_table *t, compaction_kind kind);
 /* The progress of those of a kind, together. */
 uint64_t file_work_done_bytes(const storage *s, compaction_kind kind);

@@ -48,7 +48,7 @@ typedef struct part_job {
 /* If one part does not fit, the others may still free space. */
 static bool has_ended(const merge *m)
 {
-    return (m->why.code && m->why.code != ERR_NO_SPACE) || m->work.stop;
+    return (m->why.code && m->why.code != ERR_NO_SPACE) || m->work.stop || m->work.is_interrupted;
 }
 
 static void find_bounds(void *arg)
@@ -144,7 +144,7 @@ static void co_fn adopt_lone_shards(merge *m)
         else
             m->parts.p[kept++] = *part;
     m->parts.n = kept;
-    if (m->outputs.n && !m->why.code && !m->work.stop)
+    if (m->outputs.n && !m->why.code && !has_ended(m))
         publish_origin(m->storage, m->work.table, &m->outputs, m->plan.origin, &m->why);
 }
 

@@ -206,11 +206,11 @@ static uint64_t count_progress(const storage *s)
 
 /* A long merge keeps its files from being rewritten for their garbage. It keeps the parts that it
  * has finished. */
-static void stop_merges(storage *s)
+static void interrupt_merges(storage *s)
 {
     for (storage_table *t = NULL; (t = table_next(s, t));)
         if (!t->compaction->lock.held)
-            file_work_stop_merges(s, t);
+            file_work_interrupt_merges(s, t);
 }
 
 /* The node gives up only if it has flushed all tables and then found no garbage, and no write was
@@ -232,7 +232,7 @@ static void co_fn watch_space(void *arg)
         const bool has_flushed = waits && flushed_in == count_progress(s);
         pause_us = is_urgent(s) ? PRESSED_US : is_tight ? TIGHT_US : ROOMY_US;
         if (space_is_awaited(s) && is_idle)
-            stop_merges(s);
+            interrupt_merges(s);
         if (has_flushed && was_still && is_still(s))
             space_give_up(s);
         if (is_idle && !s->compactor->off &&

@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "storage/files/shards.h"
+#include "storage/flush/space.h"
 #include "tests/unit/storage/compaction/dense_node.h"
 #include "tests/unit/test_main.h"
 
@@ -96,6 +97,37 @@ static void runs_on_a_disk_that_is_85_percent_full(void **state)
     n->o.reserve_bytes = RESERVE_AUTO;
     n->t.compaction.min_sstable_bytes = MIB;
     check(dense_run(n, churn_on_a_full_disk));
+    dense_free(n);
+}
+
+/* A part's own index files can take the slack, and give it back when the part ends. */
+static void lack_space_during_a_part(dense_node *n)
+{
+    enum { KEYS = 4000, POLL_US = 100, BEFORE_THE_PERIODIC_CHOICE_US = 20000000 };
+    for (unsigned i = 0; i < 4; i++)
+        dense_fill(n, i * KEYS, KEYS);
+    storage_limit_compactions(n->s, 1, MIB / 2);
+    while (!totals(n).completed)
+        env_sleep_us(n->e, POLL_US);
+    env_sleep_us(n->e, 500000);
+    sim_disk_space(n->sim, (uint64_t)2 * MIB);
+    check(space_measure(n->s)->admitted);
+    env_sleep_us(n->e, 500000);
+    sim_disk_space(n->sim, UINT64_MAX);
+    check(!space_measure(n->s)->admitted && totals(n).completed == 1);
+    storage_limit_compactions(n->s, 1, 0);
+    env_sleep_us(n->e, BEFORE_THE_PERIODIC_CHOICE_US);
+    check(storage_pending_compactions(n->s, &TABLE) == 0);
+    dense_check(n, 4 * KEYS);
+}
+
+static void a_merge_resumes_when_space_returns(void **state)
+{
+    (void)state;
+    dense_node *n = dense_new(1);
+    n->o.reserve_bytes = RESERVE_AUTO;
+    n->o.shard_bytes = MIB;
+    check(dense_run(n, lack_space_during_a_part));
     dense_free(n);
 }
 
@@ -296,6 +328,7 @@ TEST_MAIN()
         cmocka_unit_test(writes_and_reads_as_much_as_without_shards),
         cmocka_unit_test(writes_wait_for_space_and_are_not_refused),
         cmocka_unit_test(runs_on_a_disk_that_is_85_percent_full),
+        cmocka_unit_test(a_merge_resumes_when_space_returns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
