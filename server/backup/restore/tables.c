@@ -126,13 +126,19 @@ static void co_fn plan_indexes(planner *p, const table *t)
             create_derived(p, index_definition(t, ix, DEFINITION_IF_NOT_EXISTS, p->arena));
 }
 
+/* t may be NULL. */
+static bool is_view_of(const table *t, const char *base_name)
+{
+    return t && t->view && strcmp(t->view->base_name, base_name) == 0;
+}
+
 static void co_fn plan_view(planner *p, const table *base, const table *source)
 {
     const table *taken = schema_table(planner_schema(p), base->keyspace, source->name);
     table *view = renamed(p, source, base->keyspace, source->name);
-    if (!taken && !strcmp(source->view->base_name, base->name))
+    if (!taken && is_view_of(source, base->name))
         create_derived(p, view_definition(view, DEFINITION_BRIEF, p->arena));
-    else if (!taken || !taken->view || strcmp(taken->view->base_name, base->name) != 0)
+    else if (!is_view_of(taken, base->name))
         script_add(p->script, SCRIPT_NOTE, "Materialized view %s is not created for %s.%s",
                    view->name, base->keyspace, base->name);
 }
@@ -334,7 +340,7 @@ static void note_missing_derived(planner *p, const table *source, const table *e
         lacks |= !table_index(existing, source->indexes[i].name);
     for (unsigned i = 0; i < views.n; i++) {
         const table *t = schema_table(p->before, existing->keyspace, views.p[i]->name);
-        lacks |= !t || !t->view || strcmp(t->view->base_name, existing->name) != 0;
+        lacks |= !is_view_of(t, existing->name);
     }
     if (lacks)
         script_add(
@@ -363,7 +369,7 @@ static void co_fn plan_merge(planner *p, const restore_target *x, const table *e
 static void co_fn plan_view_drop(planner *p, const restore_target *x, const table *view)
 {
     const table *saved = schema_table(p->plan->source, source_of(p, x)->keyspace, view->name);
-    const bool returns = saved && saved->view && !strcmp(saved->view->base_name, x->name);
+    const bool returns = is_view_of(saved, x->name);
     const char *name = full_name(p, x->keyspace, view->name);
     change_part(p, arena_printf(p->arena, "DROP MATERIALIZED VIEW %s;", name),
                 (ddl_additions){.keeps_grants = returns});
