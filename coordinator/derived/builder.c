@@ -251,8 +251,8 @@ static void co_fn build_loop(void *arg)
             c->builder->epoch = current_ring(c, c->home)->change.epoch;
             continue;
         }
-        /* A build is queued before its schema is published. Until the ring is known, the view's
-         * rows would wait in the batch log. */
+        /* A build is queued before its schema is published. It needs the ring to find the
+         * replicas of the view's rows. */
         if (!find_view(current_schema(c, c->home), &id) || !current_ring_is_known(c, c->home)) {
             background_wait_for(&c->tasks, &c->builder->wake, env_mono_us(c->home) + POLL_US);
             continue;

@@ -339,16 +339,13 @@ static void release_claim(shard *u, bytes name)
     pthread_mutex_unlock(&u->lock);
 }
 
-/* Makes one attempt to complete a proposal. A read can arrive while the node starts, and its ring
- * has only itself. It would then take itself for the replica of a transaction's other partitions.
- */
 static void co_fn finish(const pending_list *x, const pending *p)
 {
     err_info ignored = {0}; /* the caller retries */
     request rq = *x->rq;
     rq.err = &ignored;
     rq.deadline = x->deadline;
-    if (!current_ring_is_known(x->c, rq.env) || !claim(shard_of(x->c, p->proposal.key), p->name))
+    if (!claim(shard_of(x->c, p->proposal.key), p->name))
         return;
     arena scratch; /* the proposal may be large, and this may be repeated */
     arena_init(&scratch, 4096);

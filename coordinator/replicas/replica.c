@@ -292,11 +292,18 @@ static bool is_barred(const ring *r, const char *peer)
 }
 
 /* A coordinator that may route by an outdated ring must not find enough replicas, and a replica
- * that lacks its data must not answer from it. */
+ * that lacks its data must not answer from it.
+ *
+ * A starting node listens while its ring has only itself. It would take itself for the only replica
+ * of whatever a request makes it write, such as a counter, a view's row or the rest of an open
+ * transaction. So it refuses, and the sender goes on as if the port were still closed. */
 int replica_admit(void *arg, request *rq, const message *q)
 {
     coordinator *c = arg;
     const verb_info *v = verb_describe(q->verb);
+    const bool needs_ring = v->sender != FROM_ANY_RING || v->work != WORK_CONTROL;
+    if (needs_ring && !current_ring_is_known(c, rq->env))
+        return err_set(rq->err, ERR_REFUSED, "this node is starting");
     if (v->work == WORK_READ || v->work == WORK_WRITE)
         coordinator_note_request(c);
     if (v->sender != FROM_ANY_RING && is_barred(current_ring(c, rq->env), q->peer))

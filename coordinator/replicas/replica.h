@@ -34,7 +34,7 @@ int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *
 int co_fn replica_answer_read(coordinator *c, request *rq, const message *q, read_result **ret);
 
 /* Runs before every handler (messaging_guard). ERR_BOOTSTRAPPING: the sender's ring is outdated, or
- * this node does not have its rows yet. */
+ * this node does not have its rows yet. ERR_REFUSED: it does not know the ring yet. */
 int replica_admit(void *arg, request *rq, const message *q);
 /* Handlers of verbs. */
 int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf *reply);

@@ -19,7 +19,6 @@ typedef struct view_write {
     request *rq;
     schema *schema; /* a reference; so is the ring */
     ring *ring;
-    bool ring_known;   /* if not, the batch log gets all changes of the views */
     mutations here;    /* view updates for this node */
     mutations *others; /* view updates for other nodes, by endpoint */
     mutations all_others;
@@ -29,7 +28,6 @@ typedef struct view_write {
 static void begin(view_write *x, coordinator *c, request *rq)
 {
     *x = (view_write){c, rq, coordinator_schema(c, rq->env), coordinator_ring(c, rq->env)};
-    x->ring_known = current_ring_is_known(c, rq->env);
     x->others = arena_array(rq->arena, mutations, x->ring->n_endpoints);
 }
 
@@ -59,10 +57,6 @@ static void route_changes(view_write *x, const table *t, bytes key, const mutati
     arena *a = x->rq->arena;
     const keyspace *ks = current_keyspace(x->c, x->rq, t->in);
     if (!keyspace_is_replicated(ks))
-        return;
-    for (unsigned i = 0; i < changes->n && !x->ring_known; i++)
-        *mutations_add(&x->all_others, a) = changes->p[i];
-    if (!x->ring_known)
         return;
     for (unsigned i = 0; i < changes->n; i++) {
         const mutation *m = &changes->p[i];
@@ -326,7 +320,7 @@ static int co_fn write_locked(view_write *x, const mutation *const *ms, size_t n
     if (r == 0)
         r = write_local(x, ms, n, &entry);
     key_lock_give_all(x->rq->env, &locks);
-    if (r == 0 && x->all_others.n && x->ring_known)
+    if (r == 0 && x->all_others.n)
         write_remote(x, &entry);
     return r;
 }
@@ -377,7 +371,7 @@ int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const m
         route_changes(&x, t, m->key, &changes);
     }
     int r = write_local(&x, NULL, 0, &entry);
-    if (r == 0 && x.all_others.n && x.ring_known)
+    if (r == 0 && x.all_others.n)
         write_remote(&x, &entry);
     end(&x);
     return r;

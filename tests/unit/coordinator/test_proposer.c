@@ -1,8 +1,6 @@
 /* A Paxos proposer meets what failed proposers have left, and shares rounds with other clients. */
-#include "coordinator/cluster/versions.h"
 #include "coordinator/paxos/paxos.h"
 #include "coordinator/proposals/paxos_table.h"
-#include "coordinator/proposals/uncommitted.h"
 #include "coordinator/replicas/acceptor.h"
 #include "coordinator/replicas/replica.h"
 #include "tests/unit/coordinator/small_ring.h"
@@ -93,26 +91,6 @@ static void co_fn repeat_a_commit_that_one_replica_has(small_ring *r)
     sim_member_crash(&r->members[0], SIM_KILL);
     small_ring_start(r, 2);
     check(small_ring_select(r, 1, CL_SERIAL, "SELECT v FROM ks.t WHERE k = 0") == 2);
-}
-
-/* Does what a read does on a node that has not started gossip yet. */
-static int co_fn resolve_while_starting(coordinator *c, request *rq, const table *t,
-                                        const void *arg)
-{
-    (void)arg;
-    c->versions->workers[0].ring_known = false;
-    const int r = uncommitted_resolve(c, rq, &t->id, BYTES_NULL, CL_QUORUM);
-    c->versions->workers[0].ring_known = true;
-    return r;
-}
-
-static void co_fn wait_for_the_ring(small_ring *r)
-{
-    small_ring_sleep_ms(r, 5000); /* until gossip publishes no more rings */
-    past_proposal open = next_proposal(r, 0, 1);
-    check(small_ring_call(r, 0, accept_here, &open) == 0);
-    check(small_ring_call(r, 0, resolve_while_starting, NULL) == ERR_TIMEOUT);
-    check(small_ring_select(r, 0, CL_ALL, "SELECT v FROM ks.t WHERE k = 0") == 1);
 }
 
 /* ---- whom a phase asks ---- */
@@ -226,12 +204,6 @@ static void a_commit_reaches_a_quorum_before_the_next_proposal(void **state)
     small_ring_run("hinted_handoff_enabled: false\n", repeat_a_commit_that_one_replica_has);
 }
 
-static void no_proposal_is_completed_before_the_ring_is_known(void **state)
-{
-    (void)state;
-    small_ring_run("read_request_timeout: 500ms\n", wait_for_the_ring);
-}
-
 static void an_uncontended_round_asks_only_a_quorum(void **state)
 {
     (void)state;
@@ -255,7 +227,6 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_highest_accepted_ballot_is_completed),
         cmocka_unit_test(a_commit_reaches_a_quorum_before_the_next_proposal),
-        cmocka_unit_test(no_proposal_is_completed_before_the_ring_is_known),
         cmocka_unit_test(an_uncontended_round_asks_only_a_quorum),
         cmocka_unit_test(a_silent_replica_only_delays_a_round),
         cmocka_unit_test(each_partition_has_its_own_winner)};
