@@ -247,14 +247,17 @@ static int co_fn load(admin_request *q, const table *t, const char *directory, j
     return r;
 }
 
-/* With directories: from those; else from the table's upload/. */
+/* Loads from the given directories, or else from the table's upload/. It needs the ring to write
+ * its record to the CDC log. */
 int co_fn admin_load(admin_request *q)
 {
     const table *t;
     const char *const *directories;
     unsigned n = request_values(q, "directory", &directories);
     json_t *list = request_answer_list(q, "loaded");
-    int r = request_one_table(q, &t);
+    int r = request_await_start(q);
+    if (r == 0)
+        r = request_one_table(q, &t);
     for (unsigned i = 0; i < n && r == 0; i++)
         r = load(q, t, directories[i], list);
     if (r == 0 && !n)

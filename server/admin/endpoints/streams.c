@@ -110,14 +110,10 @@ int co_fn admin_rebuild(admin_request *q)
 
 /* ---- joining ---- */
 
-/* The management port opens before the node has met the cluster, so this waits for the start. */
 int co_fn admin_join(admin_request *q)
 {
-    enum { POLL_US = 10000 };
-    node *n = q->node;
-    while (!n->config->join_ring && node_is_starting(n) && !q->admin->stopping)
-        env_sleep_us(n->home, POLL_US);
-    return node_enter_ring(n, &q->err);
+    const int r = q->node->config->join_ring ? 0 : request_await_start(q);
+    return r < 0 ? r : node_enter_ring(q->node, &q->err);
 }
 
 int co_fn admin_resume_bootstrap(admin_request *q)

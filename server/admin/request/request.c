@@ -55,6 +55,17 @@ int request_check_awaited(admin_request *q)
     return left ? err_set(&q->err, ERR_CANCELLED, "The caller has disconnected") : 0;
 }
 
+int co_fn request_await_start(admin_request *q)
+{
+    enum { POLL_US = 10000 };
+    int r = 0;
+    while (r == 0 && node_is_starting(q->node)) {
+        env_sleep_us(q->admin->home, POLL_US);
+        r = request_check_awaited(q);
+    }
+    return r;
+}
+
 void request_done(admin_request *q)
 {
     schema_unref(q->schema);

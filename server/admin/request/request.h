@@ -105,6 +105,9 @@ bool request_is_local(const admin_request *q);
 /* ERR_CANCELLED if the caller has disconnected, ERR_OVERLOADED if the node is stopping. Long work
  * whose only result is the answer polls this. Operations that change the node run to their end. */
 int request_check_awaited(admin_request *q);
+/* The management port opens before the node has met the cluster. Waits until the start has ended.
+ * Errors: request_check_awaited. */
+int co_fn request_await_start(admin_request *q);
 
 /* access.c */
 bool access_has_logins(const node *n);

@@ -8,6 +8,7 @@ import sqlite3
 import struct
 import subprocess
 import sys
+import threading
 import time
 
 import pytest
@@ -23,6 +24,7 @@ from releases import with_release
 from cdc_tool import ON, command, run_once
 from rings import PATIENCE_S, Ring, a_ring
 from thrift_client import connected, generated
+from waiting import eventually
 
 thrift = generated()[1]
 IMAGES = "WITH cdc = {'enabled': true, 'postimage': true}"
@@ -210,6 +212,33 @@ def test_truncate_import_and_restore(tmp_path):
         assert cluster.execute('SELECT count(*) FROM ks.t_scylla_cdc_log') == [(3,)]
         cluster.execute(f'DROP TABLE ks.t; CREATE TABLE ks.t (k int PRIMARY KEY, v int) {ON}')
         assert run_once(node, '--checkpoint', tmp_path / 'at', 'ks.t').returncode == 3
+
+
+@pytest.mark.rings
+def test_an_import_into_a_starting_node_is_logged(tmp_path):
+    """Only one of the nodes owns the record. Each starts while the other does not answer its gossip."""
+    ring = Ring(n=2)
+    try:
+        ring.start()
+        with ring.cluster() as cluster:
+            s = cluster.connect()
+            s.execute(KEYSPACE.format(1))
+            s.execute(f'CREATE TABLE ks.t (k int PRIMARY KEY) {ON}')
+            for k in range(100):
+                s.execute(f'INSERT INTO ks.t (k) VALUES ({k})')
+        for node, other in ring.nodes, ring.nodes[::-1]:
+            ring.nodetool(node, 'snapshot', '-t', 'tag', 'ks')
+            [saved] = pathlib.Path(node.dir).glob('**/ks/t-*/snapshots/tag')
+            node.stop()
+            other.signal(signal.SIGSTOP)
+            node.launch()
+            eventually(lambda node=node: node.answers(node.admin_port))
+            threading.Timer(1, other.signal, [signal.SIGCONT]).start()
+            ring.nodetool(node, 'import', '--copy-data', 'ks', 't', str(saved))
+            eventually(lambda node=node: node.answers(node.native_port))
+            eventually(lambda: '"import"' in run_once(ring.nodes[0], '--checkpoint', tmp_path / 'at', 'ks.t').stdout)
+    finally:
+        ring.remove()
 
 
 @with_release('0.4.0')
