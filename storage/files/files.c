@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "storage/core/failure.h"
+
 enum { PAGES_MIN_BYTES = 4 << 20 }; /* index pages get this even without a block cache */
 
 struct files {
@@ -37,10 +39,16 @@ struct files *files_free(struct files *f)
     return NULL;
 }
 
+static void apply_failure_policy(void *arg, const err_info *why)
+{
+    failure_note(arg, why->code, why);
+}
+
 int files_open(storage *s, const char *path, uint64_t generation, sstable **ret, err_info *err)
 {
     sstable_source from = {path, generation, s->files->blocks, s->files->pages,
                            &s->files->descriptors};
+    from.alarm = (sstable_alarm){apply_failure_policy, s};
     return sstable_open(s->env, &from, ret, err);
 }
 

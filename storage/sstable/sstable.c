@@ -153,6 +153,17 @@ int sstable_range_bytes(sstable *t, bytes from, bytes to, uint64_t *ret, err_inf
     return 0;
 }
 
+static void mark_unreadable(sstable *t, const err_info *why)
+{
+    if (atomic_exchange(&t->unreadable, true))
+        return;
+    err_info named = {0};
+    err_set(&named, why->code, "%s: %s", t->path, why->text);
+    log_error(t->env->log, "%s cannot be read: %s", t->path, why->text);
+    if (t->alarm.fn)
+        t->alarm.fn(t->alarm.arg, &named);
+}
+
 int sstable_failure(sstable *t, uint64_t offset, const err_info *why, err_info *err)
 {
     if (why->code == ERR_NO_SPACE) /* no descriptor is left; the disk is sound */
@@ -161,8 +172,7 @@ int sstable_failure(sstable *t, uint64_t offset, const err_info *why, err_info *
         return err_set(err, why->code == ERR_CORRUPT ? ERR_CORRUPT : ERR_IO, "%s: %s", t->path,
                        why->text);
     if (why->code != ERR_CORRUPT) {
-        if (!atomic_exchange(&t->unreadable, true))
-            log_error(t->env->log, "%s cannot be read: %s", t->path, why->text);
+        mark_unreadable(t, why);
         return err_set(err, ERR_IO, "%s: %s", t->path, why->text);
     }
     return err_set(
@@ -394,6 +404,7 @@ int sstable_open(env *e, const sstable_source *from, sstable **ret, err_info *er
         return r;
     }
     sstable_limit_file(t, from->descriptors);
+    t->alarm = from->alarm;
     *ret = t;
     return 0;
 }

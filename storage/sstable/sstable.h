@@ -70,6 +70,11 @@ bool sstable_name_is_foreign(const char *name);
 
 /* ---- reading ---- */
 typedef struct sstable sstable;
+/* Called on any thread when an open file becomes unreadable, even if the reader drops the error. */
+typedef struct sstable_alarm {
+    void (*fn)(void *arg, const err_info *why); /* or NULL */
+    void *arg;
+} sstable_alarm;
 typedef struct sstable_source {
     const char *path; /* the file may as well be unnamed */
     uint64_t generation;
@@ -79,6 +84,7 @@ typedef struct sstable_source {
      * this one keeps it. */
     atomic_int *descriptors;
     bool is_derived; /* its owner reports its damage, and builds it again */
+    sstable_alarm alarm;
 } sstable_source;
 /* The statistics and what stays in memory are read and checked. */
 int co_fn sstable_open(env *e, const sstable_source *from, sstable **ret, err_info *err);

@@ -60,6 +60,7 @@ struct sstable {
     sstable_stats stats;
     top_partitions top;
     bool has_top;
+    sstable_alarm alarm;
     pthread_mutex_t damage_lock; /* the next two */
     arena damage_keys;
     vec(sstable_damage) damages;

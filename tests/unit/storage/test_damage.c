@@ -286,6 +286,27 @@ static void a_best_effort_answer_is_not_cached(void **state)
     run(read_without_the_deletion, POLICY_BEST_EFFORT, COMPRESSION_LZ4);
 }
 
+/* The estimate reads the index of the new file, and has no error to return. */
+static void fail_an_estimate(world *w)
+{
+    fill(w);
+    buf from = {0};
+    uint8_t key[4];
+    key_encode_partition(PARTITIONER_BYTE_ORDERED, key_of(key, ROWS / 2), &from);
+    const key_range range = {buf_view(&from), BYTES_NULL};
+    sim_fault(w->sim, SIM_EIO, SIM_READ, "Data.ldb", 1, 0);
+    storage_ranges_bytes(w->s, &TABLE, &range, 1);
+    check(w->told == 1 && w->failures == (w->policy == POLICY_STOP));
+    buf_done(&from);
+}
+
+static void the_policy_applies_although_no_request_fails(void **state)
+{
+    (void)state;
+    run(fail_an_estimate, POLICY_STOP, COMPRESSION_LZ4);
+    run(fail_an_estimate, POLICY_IGNORE, COMPRESSION_LZ4);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -294,6 +315,7 @@ TEST_MAIN()
         cmocka_unit_test(a_corrupt_index_is_told_once),
         cmocka_unit_test(policies_of_a_failing_disk),
         cmocka_unit_test(a_best_effort_answer_is_not_cached),
+        cmocka_unit_test(the_policy_applies_although_no_request_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
