@@ -303,7 +303,7 @@ int replica_admit(void *arg, request *rq, const message *q)
     const verb_info *v = verb_describe(q->verb);
     const bool needs_ring = v->sender != FROM_ANY_RING || v->work != WORK_CONTROL;
     if (needs_ring && !current_ring_is_known(c, rq->env))
-        return err_set(rq->err, ERR_REFUSED, "this node is starting");
+        return err_set(rq->err, ERR_REFUSED, "the replica is starting");
     if (v->work == WORK_READ || v->work == WORK_WRITE)
         coordinator_note_request(c);
     if (v->sender != FROM_ANY_RING && is_barred(current_ring(c, rq->env), q->peer))
