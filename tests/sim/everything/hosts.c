@@ -12,8 +12,9 @@ bool host_is_alive(const host *h)
 bool host_serves(const host *h)
 {
     const sim_member *m = h->member;
+    const bool may_be_apart = h->is_founder && h->role == HOST_JOINING;
     return sim_member_serves(m) && !m->failed && node_is_in_cluster(m->node) &&
-           !node_is_retired(m->node) && !(h->is_founder && m->node->ring->n_endpoints == 1);
+           !node_is_retired(m->node) && !(may_be_apart && m->node->ring->n_endpoints == 1);
 }
 
 const ring *host_ring(const host *h)
