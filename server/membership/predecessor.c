@@ -136,8 +136,9 @@ static int check_complete(const node *n, const ring *r, const endpoint *old, err
                 err, ERR_INVALID,
                 "Cannot replace the member named %s now: too few replicas remain, "
                 "because /%s lacks rows that it may have had. Mount its data directory, "
-                "or retry after a repair. If the verdict says that /%s waits for this "
-                "member, accept their loss with -Dcassandra.replace_address_first_boot=%s",
+                "or retry after a repair. If the repair fails without this member, or the "
+                "verdict says that /%s waits for it, "
+                "accept their loss with -Dcassandra.replace_address_first_boot=%s",
                 n->config->node_name, e->address, e->address, old->address);
     return 0;
 }

@@ -1,5 +1,6 @@
 /* identity.c: nodes that change their addresses, lose their disks, or found a ring by mistake. */
 #include "tests/sim/everything/actions/actions.h"
+#include "tests/sim/everything/nodetool.h"
 
 /* ---- addresses ---- */
 
@@ -91,6 +92,37 @@ static bool has_second_replicas(const host *h)
     return world_count_members(h->world, h->dc) > 1;
 }
 
+static bool co_fn verdict_says(world *w, const char *text)
+{
+    EACH_HOST (w, h)
+        if (host_serves(h)) {
+            json_auto_t *overview = nodetool_get(h, "overview");
+            char *verdict autofree = json_dumps(json_object_get(overview, "verdict"), 0);
+            return verdict && strstr(verdict, text);
+        }
+    return false;
+}
+
+/* The node refuses for good if another replica was started with old data, because its repair needs
+ * the dead member. The operator then does what the refusal says. */
+static void co_fn await_replacement(step *s, host *h)
+{
+    static const char advice[] = "accept their loss with -Dcassandra.replace_address_first_boot=";
+    world *w = s->world;
+    config *c = h->member->config;
+    const char *refusal = h->member->failure.text;
+    const int64_t patient_until_us = world_now(w) + 300 * SECOND;
+    AWAIT(w, host_serves(h) || (world_now(w) > patient_until_us && strstr(refusal, advice)));
+    if (host_serves(h))
+        return;
+    const char *dead = arena_strdup(&c->mem, strstr(refusal, advice) + strlen(advice));
+    if (verdict_says(w, "was started with old data")) {
+        step_say(s, "%s is told to replace %s", h->name, dead);
+        c->replace_address_first_boot = dead;
+    }
+    AWAIT(w, host_serves(h));
+}
+
 static void co_fn replace_by_name(step *s)
 {
     world *w = s->world;
@@ -109,7 +141,7 @@ static void co_fn replace_by_name(step *s)
     if (dice_one_in(&s->dice, 2))
         found_by_mistake(s, h);
     host_install(h);
-    AWAIT(w, host_serves(h));
+    await_replacement(s, h);
     step_say(s, "%s has replaced itself", h->name);
     h->role = HOST_MEMBER;
     w->losing_data = false;
