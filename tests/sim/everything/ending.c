@@ -130,14 +130,6 @@ static void co_fn check_data(ending *e)
 
 /* ---- the verdict ---- */
 
-static host *first_serving(world *w)
-{
-    EACH_HOST (w, h)
-        if (host_serves(h))
-            return h;
-    return NULL;
-}
-
 /* Random tokens are uneven, and a table without gc_grace_seconds is always overdue. */
 static bool is_healthy(const json_t *verdict)
 {
@@ -157,7 +149,7 @@ static bool co_fn verdict_becomes(world *w, bool healthy, char ret_summary[200])
 {
     for (int64_t until_us = world_now(w) + 60 * SECOND; world_now(w) < until_us;
          world_sleep(w, 2 * SECOND)) {
-        json_auto_t *overview = nodetool_get(first_serving(w), "overview");
+        json_auto_t *overview = nodetool_get(host_first_serving(w), "overview");
         const json_t *verdict = json_object_get(overview, "verdict");
         snprintf(ret_summary, 200, "%s", json_text_of(verdict, "summary"));
         if (verdict && is_healthy(verdict) == healthy)
@@ -207,7 +199,7 @@ static void co_fn stop_all(ending *e)
         h->enabled = false;
         sim_member_stop(h->member);
         expect(e, "stuck", PATIENCE_US, "the verdict is read");
-        if (is_first && first_serving(w))
+        if (is_first && host_first_serving(w))
             check_verdict(w, false);
         is_first = false;
     }

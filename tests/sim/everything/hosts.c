@@ -17,6 +17,14 @@ bool host_serves(const host *h)
            !node_is_retired(m->node) && !(may_be_apart && m->node->ring->n_endpoints == 1);
 }
 
+host *host_first_serving(world *w)
+{
+    EACH_HOST (w, h)
+        if (host_serves(h))
+            return h;
+    return NULL;
+}
+
 const ring *host_ring(const host *h)
 {
     return host_is_alive(h) ? h->member->process->ring : NULL;

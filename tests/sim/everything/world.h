@@ -50,6 +50,7 @@ void host_kill(host *h);
 void host_wipe(host *h);
 bool host_is_alive(const host *h);
 bool host_serves(const host *h);
+host *host_first_serving(world *w);   /* NULL if none serves */
 const ring *host_ring(const host *h); /* as it sees it now; NULL: it is not running */
 
 /* Keeps the data directory of each host nearly full while the clients run (small_disks.c). */

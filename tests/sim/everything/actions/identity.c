@@ -94,13 +94,10 @@ static bool has_second_replicas(const host *h)
 
 static bool co_fn verdict_says(world *w, const char *text)
 {
-    EACH_HOST (w, h)
-        if (host_serves(h)) {
-            json_auto_t *overview = nodetool_get(h, "overview");
-            char *verdict autofree = json_dumps(json_object_get(overview, "verdict"), 0);
-            return verdict && strstr(verdict, text);
-        }
-    return false;
+    host *h = host_first_serving(w);
+    json_auto_t *overview = h ? nodetool_get(h, "overview") : NULL;
+    char *verdict autofree = json_dumps(json_object_get(overview, "verdict"), 0);
+    return verdict && strstr(verdict, text);
 }
 
 /* The node refuses for good if another replica was started with old data, because its repair needs
