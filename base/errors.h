@@ -44,6 +44,7 @@ typedef struct err_info {
     err_replica failed[8];
     uint16_t contentions;          /* timeout of a conditional write: how often others were first */
     bool data_present;             /* read timeout and failure */
+    bool may_be_applied;           /* storage_apply: the write failed after the log had taken it */
     const char *write_type;        /* static string: "SIMPLE", "BATCH", ... */
     char keyspace[64], table[224]; /* already exists; function failure: whose, and its name */
     const char *argument_type;   /* function failure: static string; functions that fail have one */

@@ -61,7 +61,8 @@ typedef struct request {
     /* Its writes may use a full disk's reserve without a pause, also on other nodes, because work
      * that frees space depends on them. They only complete or remove what a node has accepted. */
     bool may_use_reserve;
-    bool has_paused; /* storage_pause has throttled it, so its writes do not pause again */
+    bool has_paused;   /* storage_pause has throttled it, so its writes do not pause again */
+    bool has_fallback; /* another node can take its write, so it does not wait for disk space */
 } request;
 
 /* Creates an internal request in place: storage_read(s, REQUEST(e, &a, &err), ...). */

@@ -41,7 +41,8 @@ typedef enum write_way {
 
 /* Writes all or nothing into the log (one record per mutation). Returns once the sync mode allows
  * an acknowledgement. ERR_TOO_LARGE, ERR_NO_SPACE, ERR_IO; ERR_INVALID: a table was dropped (only a
- * `joined` mutation, which is derived from another, is then skipped). */
+ * `joined` mutation, which is derived from another, is then skipped). Every error sets
+ * rq->err->may_be_applied to whether the log has the write nevertheless. */
 int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size_t n,
                         write_way way);
 /* Takes the pause of a throttled write now. Call it on a copy of the request before locking a key,

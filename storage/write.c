@@ -185,8 +185,9 @@ static int put_all(storage *s, const request *rq, const mutation *const *ms, siz
     return r;
 }
 
+/* Sets *is_logged once the commit log has taken the write, even if a later step fails. */
 static int co_fn apply_logged(storage *s, const request *rq, const mutation *const *ms, size_t n,
-                              write_way way)
+                              write_way way, bool *is_logged)
 {
     logged_write w = {
         .mutations = ms, .n = n, .urgent = way == WRITE_URGENT, .synced = way == WRITE_SYNCED};
@@ -201,6 +202,7 @@ static int co_fn apply_logged(storage *s, const request *rq, const mutation *con
     r = check_targets(rq, ms, to, n);
     if (r == 0)
         r = commitlog_append(&w, rq->err);
+    *is_logged |= w.mark != 0;
     if (r == 0) {
         note_logged(to, n, rq->env->worker, w.end);
         commitlog_wait_begun(&w); /* the worker has time while the disk is busy */
@@ -230,7 +232,8 @@ static int apply_volatile(storage *s, const request *rq, const mutation *const *
     return r;
 }
 
-static int co_fn apply(storage *s, request *rq, const mutation *const *ms, size_t n, write_way way)
+static int co_fn apply(storage *s, request *rq, const mutation *const *ms, size_t n, write_way way,
+                       bool *is_logged)
 {
     const int booked = way == WRITE_URGENT ? 0 : gate_admit(s, rq, ms, n);
     if (booked < 0)
@@ -238,7 +241,7 @@ static int co_fn apply(storage *s, request *rq, const mutation *const *ms, size_
     int r = writers_are_refused(s)
                 ? err_set(rq->err, ERR_CLOSED, "the node was drained and accepts no more writes")
             : way == WRITE_VOLATILE ? apply_volatile(s, rq, ms, n)
-                                    : apply_logged(s, rq, ms, n, way);
+                                    : apply_logged(s, rq, ms, n, way, is_logged);
     if (booked)
         space_release(s, booked);
     return r;
@@ -265,10 +268,13 @@ int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size
 {
     must_be(s, STORAGE_MAGIC);
     unsigned tries = 0;
+    bool is_logged = false;
     int r;
     do
-        r = apply(s, rq, ms, n, way);
+        r = apply(s, rq, ms, n, way, &is_logged);
     while (__builtin_expect(r == ERR_NO_SPACE, 0) && wait_to_retry(s, rq, way, &tries));
+    if (r < 0 && rq->err)
+        rq->err->may_be_applied = is_logged;
     return r;
 }
 

@@ -119,10 +119,32 @@ static bool in_ring(const coordinator *c, const request *rq)
     return current_ring(c, rq->env)->n_endpoints > 1;
 }
 
+/* The result of an update that may have been applied, in whole or in part. It replaces the errors
+ * after which a driver or a coordinator would repeat the update. */
+static int forbid_retry(coordinator *c, request *rq, const write_request *w, int code,
+                        unsigned received)
+{
+    switch (code) {
+    case ERR_NO_SPACE:
+        return counter_fail_for_space(c, rq, w);
+    case ERR_OVERLOADED:
+    case ERR_REFUSED:
+        return counter_timeout(c, rq, w);
+    case ERR_UNAVAILABLE:
+        rq->err->write_type = write_kind_name(w->kind);
+        return coordinator_timeout(
+            rq->err, ERR_WRITE_TIMEOUT,
+            &(answer_count){w->cl, received, (unsigned)rq->err->required, 0});
+    default:
+        return code;
+    }
+}
+
 /* Gives the new value of this node's shard, written here. No two rows of the mutation have the same
  * clustering. */
-static int co_fn shard_increment(coordinator *c, request *rq, const mutation *m, mutation *ret)
+static int co_fn shard_increment(coordinator *c, request *rq, const write_request *w, mutation *ret)
 {
+    const mutation *m = w->mutations[0];
     const partition none = {.deletion = DELETION_NONE}, *present = &none;
     int r = shard_read_rows(c, rq, m, &present);
     if (r < 0)
@@ -145,7 +167,9 @@ static int co_fn shard_increment(coordinator *c, request *rq, const mutation *m,
         shard_add_row(&x, BYTES_NULL, ret->static_row);
     }
     const mutation *shard = ret;
-    return replica_apply(c, rq, &shard, 1);
+    rq->err->may_be_applied = false;
+    r = replica_apply(c, rq, &shard, 1);
+    return r < 0 && rq->err->may_be_applied ? forbid_retry(c, rq, w, r, 0) : r;
 }
 
 static int co_fn shard_increment_locked(coordinator *c, request *rq, const write_request *w,
@@ -156,19 +180,9 @@ static int co_fn shard_increment_locked(coordinator *c, request *rq, const write
     uint64_t hash = key_lock_hash(&m->table, m->key);
     if (key_lock_take(rmw_locks(c), rq->env, hash, rq->deadline, &held) < 0)
         return counter_timeout(c, rq, w);
-    int r = shard_increment(c, rq, m, ret);
+    int r = shard_increment(c, rq, w, ret);
     key_lock_give(rq->env, held);
     return r;
-}
-
-/* Something was done, which Unavailable would deny. */
-static int not_unavailable(request *rq, const write_request *w, int code, unsigned received)
-{
-    answer_count n = {w->cl, received, (unsigned)rq->err->required, 0};
-    if (code != ERR_UNAVAILABLE)
-        return code;
-    rq->err->write_type = write_kind_name(w->kind);
-    return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &n);
 }
 
 /* The shard is sent only after it was written here. Otherwise the other replicas could have a newer
@@ -180,7 +194,7 @@ static int co_fn shard_replicate(coordinator *c, request *rq, const write_reques
     write_request shard = *w;
     shard.mutations = &m;
     int r = in_ring(c, rq) ? replicate(c, rq, &shard, &(decided_write){.applied_here = true}) : 0;
-    return not_unavailable(rq, w, r, 1);
+    return forbid_retry(c, rq, w, r, 1);
 }
 
 int co_fn counter_add_here(coordinator *c, request *rq, const write_request *w)
@@ -219,7 +233,7 @@ int co_fn counter_write(coordinator *c, request *rq, const write_request *w)
     for (size_t i = 0; i < w->n && r == 0; i++) {
         write_request one = {&w->mutations[i], &w->keyspaces[i], 1, w->cl, w->kind};
         r = counter_write_one(c, &timed, &one);
-        r = i ? not_unavailable(rq, w, r, 0) : r;
+        r = i ? forbid_retry(c, rq, w, r, 0) : r;
     }
     return r;
 }

@@ -3,7 +3,6 @@
  * tried only if the last has certainly done nothing. */
 #include "coordinator/cluster/versions.h"
 #include "coordinator/order/counter.h"
-#include "storage/flush/space.h"
 
 enum { AGAIN_US = 100000 };
 
@@ -16,15 +15,30 @@ typedef struct lead {
     unsigned n_order, n_near;
 } lead;
 
-int counter_timeout(coordinator *c, request *rq, const write_request *w)
+static unsigned required_responses(coordinator *c, request *rq, const write_request *w)
 {
     const replication *rep;
     const ring *r = current_ring(c, rq->env);
-    unsigned need = 1;
-    if (ring_find_replication(r, w->keyspaces[0], &rep, NULL) == 0)
-        need = plan_need(rep, w->cl, r->endpoints[r->local].dc);
+    if (ring_find_replication(r, w->keyspaces[0], &rep, NULL) < 0)
+        return 1;
+    return plan_need(rep, w->cl, r->endpoints[r->local].dc);
+}
+
+int counter_timeout(coordinator *c, request *rq, const write_request *w)
+{
+    const answer_count n = {w->cl, 0, required_responses(c, rq, w), 0};
     rq->err->write_type = write_kind_name(w->kind);
-    return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &(answer_count){w->cl, 0, need, 0});
+    return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &n);
+}
+
+int counter_fail_for_space(coordinator *c, request *rq, const write_request *w)
+{
+    const answer_count n = {w->cl, 0, required_responses(c, rq, w), 1};
+    rq->err->write_type = write_kind_name(w->kind);
+    coordinator_failure(rq->err, ERR_WRITE_FAILURE, &n);
+    return err_set(rq->err, ERR_WRITE_FAILURE,
+                   "Operation failed - received 0 responses and 1 failures. The replica "
+                   "that leads the counter update has no space left.");
 }
 
 static int plan_counter(coordinator *c, request *rq, ring *r, const write_request *w,
@@ -52,22 +66,13 @@ static void order_leaders(lead *x)
     }
 }
 
-static int fail_for_space(request *rq, const write_request *w, unsigned need)
+/* Leads the update on this node, which waits for disk space only if no other replica is up. */
+static int co_fn lead_here(coordinator *c, request *rq, const write_request *w,
+                           const replica_plan *p)
 {
-    rq->err->write_type = write_kind_name(w->kind);
-    coordinator_failure(rq->err, ERR_WRITE_FAILURE, &(answer_count){w->cl, 0, need, 1});
-    return err_set(rq->err, ERR_WRITE_FAILURE,
-                   "Operation failed - received 0 responses and 1 failures. The replica "
-                   "that leads the counter update has no space left.");
-}
-
-/* ERR_NO_SPACE means that nothing was written. Once the write has begun, that is not certain. */
-static int co_fn lead_here(coordinator *c, request *rq, const write_request *w, unsigned need)
-{
-    int r = space_check_open(c->storage, rq->err);
-    if (r == 0 && (r = counter_add_here(c, rq, w)) == ERR_NO_SPACE)
-        return fail_for_space(rq, w, need);
-    return r;
+    request own = *rq;
+    own.has_fallback = p->alive > 1;
+    return counter_add_here(c, &own, w);
 }
 
 /* What the client may be told of; other errors are the leader's own. */
@@ -85,7 +90,7 @@ static int outcome(lead *x, int code)
         err->write_type = write_kind_name(x->w->kind);
         return code;
     case ERR_NO_SPACE:
-        return x->plan.local ? code : fail_for_space(x->rq, x->w, x->plan.need);
+        return x->plan.local ? code : counter_fail_for_space(x->c, x->rq, x->w);
     default:
         err->write_type = write_kind_name(x->w->kind);
         coordinator_failure(err, ERR_WRITE_FAILURE, &(answer_count){x->w->cl, 0, x->plan.need, 1});
@@ -103,10 +108,10 @@ static int co_fn ask_each_leader(lead *x, bytes body)
         const endpoint *leader = &x->plan.ring->endpoints[x->order[i]];
         const bool is_local = x->order[i] == x->plan.ring->local;
         message q = {leader->address, VERB_COUNTER_MUTATION, body, .host = &leader->host_id};
-        int code = is_local ? lead_here(x->c, x->rq, x->w, x->plan.need)
+        int code = is_local ? lead_here(x->c, x->rq, x->w, &x->plan)
                             : messaging_ask(x->c->messaging, x->rq, &q, &reply);
         if (code == ERR_NO_SPACE && !is_local && leader->release < RELEASE_0_6)
-            return fail_for_space(x->rq, x->w, x->plan.need);
+            return counter_fail_for_space(x->c, x->rq, x->w);
         if (code == ERR_NO_SPACE && ++n_full < x->n_order)
             continue;
         if (code != ERR_REFUSED && code != ERR_OVERLOADED)
@@ -133,7 +138,7 @@ int co_fn counter_lead(coordinator *c, request *rq, const write_request *w)
     ring *r = coordinator_ring(c, rq->env);
     int code = plan_counter(c, rq, r, w, &x.plan);
     if (code == 0)
-        code = x.plan.local ? lead_here(c, rq, w, x.plan.need) : ERR_REFUSED;
+        code = x.plan.local ? lead_here(c, rq, w, &x.plan) : ERR_REFUSED;
     /* This node is no replica, owes the counter, or is full. */
     if (code == ERR_REFUSED || code == ERR_NO_SPACE) {
         order_leaders(&x);
@@ -155,7 +160,7 @@ static int co_fn lead_if_replica(coordinator *c, request *rq, const write_reques
     int code = plan_counter(c, rq, current_ring(c, rq->env), w, &plan);
     if (code == 0 && !plan.local)
         code = err_set(rq->err, ERR_REFUSED, "this node is not a replica of the counter");
-    return code < 0 ? code : lead_here(c, rq, w, plan.need);
+    return code < 0 ? code : lead_here(c, rq, w, &plan);
 }
 
 int co_fn counter_handle(void *arg, request *rq, const message *q, buf *reply)

@@ -352,17 +352,14 @@ int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, 
              (x->flush_admits_deletions && space_priority_of(s, ms, n) == PRIORITY_DELETION));
         if ((x->has_given_up && !is_worth_waiting) || background_is_stopping(&s->tasks))
             return refuse(s, rq->err);
+        if (rq->has_fallback)
+            return err_set(rq->err, ERR_REFUSED, "writes wait for space in %s", s->o.data_dir);
         if (waited_us >= PATIENCE_US)
             return err_set(rq->err, ERR_OVERLOADED,
                            "%s is full, and compaction cannot free space as fast as it is written",
                            s->o.data_dir);
         env_sleep_us(rq->env, POLL_US);
     }
-}
-
-int space_check_open(const storage *s, err_info *err)
-{
-    return s->space->has_given_up ? refuse(s, err) : 0;
 }
 
 int space_check_growth(storage *s, uint64_t bytes, err_info *err)

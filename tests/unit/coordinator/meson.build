@@ -7,6 +7,7 @@ unit_programs += {'coordinator': {
   'tests': {
     'counter-shards': ['test_counter_shards.c'],
     'failed-joins': ['test_failed_joins.c'],
+    'full-leaders': ['test_full_leaders.c'],
     'gather': ['test_gather.c'],
     'healing': ['test_healing.c'],
     'held-writes': ['test_held_writes.c'],
