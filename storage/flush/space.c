@@ -20,6 +20,7 @@ enum {
     STEP_LEAST_BYTES = 16 << 10, /* of the memtables, between two measurements */
     SMALL_WRITE_BYTES = 512,
     PATIENCE_US = 5000000,
+    BRIEF_US = 10000000, /* a shortage, such as that until replaced SSTables are removed */
     POLL_US = 10000,
 };
 
@@ -27,11 +28,12 @@ struct space {
     space_claims_fn *claims;
     space_figures now;
     co_event worse;
-    bool has_logged; /* that writes are refused */
+    bool has_logged;        /* that writes are refused */
+    int64_t brief_until_us; /* BRIEF_US after a flush would last have left space for deletions */
     /* For any thread. */
     atomic_int admitted;
     atomic_bool has_given_up;
-    atomic_bool flush_admits_deletions; /* it would leave them enough space */
+    atomic_bool deletions_may_fit; /* after a flush or a brief shortage */
     _Atomic uint64_t reserve;
     _Atomic uint64_t measure_at; /* the memtables' memory at which the figures are out of date */
     _Atomic uint64_t full_at;    /* the memory beyond which their flush might not fit */
@@ -158,7 +160,9 @@ static void set_limits(storage *s, space_figures *f, int64_t left)
     const uint64_t fits = (uint64_t)MAX(usable, 0) / 2; /* once in the log, once in an SSTable */
     x->admitted = f->admitted;
     x->reserve = f->reserve;
-    x->flush_admits_deletions = f->free + f->log > base_reserve(s, f->data) / 2;
+    if (f->free + f->log > base_reserve(s, f->data) / 2)
+        x->brief_until_us = env_mono_us(s->env) + BRIEF_US;
+    x->deletions_may_fit = env_mono_us(s->env) < x->brief_until_us;
     x->measure_at = used + (uint64_t)MAX(next / 8, STEP_LEAST_BYTES);
     x->full_at = used + MAX(fits, 2 * STEP_LEAST_BYTES);
     x->reserve_full_at = used + (uint64_t)MAX(left - (int64_t)base_reserve(s, f->data) / 4, 0) / 2;
@@ -349,7 +353,7 @@ int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, 
         const bool is_worth_waiting =
             waited_us < PATIENCE_US &&
             (rq->may_use_reserve ||
-             (x->flush_admits_deletions && space_priority_of(s, ms, n) == PRIORITY_DELETION));
+             (x->deletions_may_fit && space_priority_of(s, ms, n) == PRIORITY_DELETION));
         if ((x->has_given_up && !is_worth_waiting) || background_is_stopping(&s->tasks))
             return refuse(s, rq->err);
         if (rq->has_fallback)
