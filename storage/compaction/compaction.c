@@ -162,25 +162,45 @@ static int check_growth(const compaction *c, err_info *err)
                    w->directory, in, out, s->o.data_dir);
 }
 
+/* The size of the inputs that no snapshot or backup would keep. */
+static uint64_t bytes_to_free(const compaction *c)
+{
+    const compaction_plan *p = c->plan;
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < p->n_inputs; i++)
+        sum += garbage_is_pinned(c->work.storage, p->inputs[i]) ? 0 : sstable_size(p->inputs[i]);
+    return sum;
+}
+
+/* On a tight disk, an automatic compaction must free at least half of what it writes. */
+static int check_pins(const compaction *c, uint64_t output_bytes, err_info *err)
+{
+    const bool is_manual = c->work.table->compaction->lock.held;
+    if (is_manual || space_slack_share(c->work.storage) >= SPACE_TIGHT ||
+        bytes_to_free(c) >= output_bytes / 2)
+        return 0;
+    return err_set(err, ERR_CANCELLED, "a snapshot holds the SSTables, and space is tight");
+}
+
+/* Reserves space and rewrites the inputs. A snapshot may pin them meanwhile. */
 static int co_fn write_outputs(compaction *c, err_info *err)
 {
     const compaction_plan *p = c->plan;
     const rewrite *w = &c->rewrite;
-    uint64_t bytes = 0, freed = 0;
-    for (unsigned i = 0; i < p->n_inputs && !p->expired; i++) {
+    uint64_t bytes = 0;
+    for (unsigned i = 0; i < p->n_inputs && !p->expired; i++)
         bytes += bytes_to_keep(p, p->inputs[i]);
-        freed += garbage_is_pinned(c->work.storage, p->inputs[i]) ? 0 : sstable_size(p->inputs[i]);
-    }
     if (!bytes)
         return 0;
-    const bool is_manual = c->work.table->compaction->lock.held;
-    if (freed < bytes / 2 && !is_manual && space_slack_share(c->work.storage) < SPACE_TIGHT)
-        return err_set(err, ERR_CANCELLED, "a snapshot holds the SSTables, and space is tight");
     keep_compression(c);
-    int r = file_work_reserve(&c->work, bytes, freed >= bytes, err);
+    int r = check_pins(c, bytes, err);
+    if (r == 0)
+        r = file_work_reserve(&c->work, bytes, bytes_to_free(c) >= bytes, err);
     if (r == 0)
         r = file_work_run(&c->work, compaction_step, c, err);
     must(r < 0 || (w->started && !w->open && !w->out.writer)); /* all input was rewritten */
+    if (r == 0)
+        r = check_pins(c, bytes, err);
     return r < 0 ? r : check_growth(c, err);
 }
 

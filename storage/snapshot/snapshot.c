@@ -130,6 +130,17 @@ static int do_take_snapshot(void *arg, err_info *err)
     return r;
 }
 
+/* References the table's files, and pins them until snapshot_release. */
+static table_version *hold_files(storage *s, storage_table *t)
+{
+    table_version *v = table_files_ref(t);
+    for (unsigned i = 0; i < v->n_sstables; i++)
+        sstable_garbage(v->sstables[i])->holds++;
+    vec_push(&s->snapshots->held, v);
+    return v;
+}
+
+/* Links the table's current files. They count as pinned before the links exist. */
 static int take_version(storage *s, storage_table *t, const char *tag, int64_t expires_ms,
                         err_info *err)
 {
@@ -138,7 +149,7 @@ static int take_version(storage *s, storage_table *t, const char *tag, int64_t e
     publish_name_directory(s, t);
     take_job j = {
         .storage = s,
-        .version = table_files_ref(t),
+        .version = hold_files(s, t),
         .directory = arena_printf(&a, "%s/%s", s->o.data_dir, t->directory),
         .tag = tag,
         .schema_cql = s->o.schema_of ? s->o.schema_of(s->o.name_arg, &t->id, &a) : NULL,
@@ -154,7 +165,7 @@ static int take_version(storage *s, storage_table *t, const char *tag, int64_t e
     while (r == ERR_NO_SPACE && spare_try_again(s, &tries));
     co_unlock(s->env, &s->snapshots->lock);
     s->snapshots->changes++;
-    table_version_unref(j.version);
+    snapshot_release(s, j.version);
     arena_done(&a);
     return r;
 }
@@ -187,11 +198,7 @@ int snapshot_hold(storage *s, const uuid *table, table_version **ret, err_info *
     int r = t ? flush_table(s, t, err) : 0;
     if (r < 0)
         return r;
-    table_version *v = *ret = t ? table_files_ref(t) : NULL;
-    for (unsigned i = 0; v && i < v->n_sstables; i++)
-        sstable_garbage(v->sstables[i])->holds++;
-    if (v)
-        vec_push(&s->snapshots->held, v);
+    *ret = t ? hold_files(s, t) : NULL;
     return 0;
 }
 

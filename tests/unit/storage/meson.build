@@ -40,6 +40,7 @@ unit_programs += {'storage': {
     'storage-pressure': ['test_pressure.c'],
     'storage-read': ['test_read.c'],
     'storage-replay': ['test_replay.c'],
+    'storage-reserve': ['compaction/test_reserve.c'],
     'storage-restore': ['maintenance/test_restore.c'],
     'storage-scrub': ['maintenance/test_scrub.c'],
     'storage-shards': ['compaction/test_shards.c'],

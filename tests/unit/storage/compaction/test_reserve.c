@@ -1,0 +1,116 @@
+/* The reserve of a nearly full disk, beside work that takes space for a while. */
+#include "storage/compaction/garbage.h"
+#include "storage/files/spare.h"
+#include "storage/flush/space.h"
+#include "storage/snapshot/snapshot.h"
+#include "tests/unit/storage/compaction/dense_node.h"
+#include "tests/unit/test_main.h"
+
+enum { MIB = 1 << 20, KEYS = 4000, SECOND_US = 1000000 };
+
+static void run_with_reserve(void (*test)(dense_node *n))
+{
+    dense_node *n = dense_new(1);
+    n->o.reserve_bytes = RESERVE_AUTO;
+    n->o.shard_bytes = MIB;
+    check(dense_run(n, test));
+    dense_free(n);
+}
+
+/* ---- snapshots ---- */
+
+static uint64_t completed_compactions(dense_node *n)
+{
+    compaction_totals t;
+    storage_compaction_totals(n->s, &t);
+    return t.completed;
+}
+
+static void take_snapshot(void *arg)
+{
+    dense_node *n = arg;
+    err_info e = {0};
+    ok(snapshot_take(n->s, &TABLE, "old", false, &e));
+}
+
+static void take_snapshot_during_a_part(dense_node *n)
+{
+    for (unsigned i = 0; i < 4; i++)
+        dense_fill(n, i * KEYS, KEYS);
+    storage_limit_compactions(n->s, 1, MIB / 2);
+    while (!completed_compactions(n))
+        env_sleep_us(n->e, 100);
+    env_sleep_us(n->e, SECOND_US / 2);
+    sim_disk_space(n->sim, (uint64_t)5 * MIB);
+    check(!space_measure(n->s)->admitted && space_slack_share(n->s) < SPACE_TIGHT);
+    take_snapshot(n);
+    env_sleep_us(n->e, (int64_t)20 * SECOND_US);
+    check(completed_compactions(n) == 1);
+    dense_check(n, 4 * KEYS);
+}
+
+static void a_running_compaction_does_not_copy_a_new_snapshot(void **state)
+{
+    (void)state;
+    run_with_reserve(take_snapshot_during_a_part);
+}
+
+static void look_at_pins_during_a_snapshot(dense_node *n)
+{
+    dense_fill(n, 0, 1);
+    sstable *x = table_find(n->s, &TABLE)->version->sstables[0];
+    check(!garbage_is_pinned(n->s, x));
+    env_spawn(n->e, take_snapshot, n);
+    check(!snapshot_count_changes(n->s) && garbage_is_pinned(n->s, x));
+    env_sleep_us(n->e, SECOND_US);
+    check(garbage_is_pinned(n->s, x) && !sstable_garbage(x)->holds);
+}
+
+static void a_snapshot_pins_its_files_before_it_links_them(void **state)
+{
+    (void)state;
+    run_with_reserve(look_at_pins_during_a_snapshot);
+}
+
+/* ---- deletions ---- */
+
+static void set_free_space(dense_node *n, uint64_t bytes)
+{
+    spare_give_up(n->s);
+    sim_disk_space(n->sim, bytes);
+    space_measure(n->s);
+}
+
+static void return_space_soon(void *arg)
+{
+    dense_node *n = arg;
+    env_sleep_us(n->e, SECOND_US);
+    set_free_space(n, (uint64_t)2 * MIB);
+}
+
+static void delete_during_a_shortage(dense_node *n)
+{
+    dense_fill(n, 0, KEYS);
+    set_free_space(n, (uint64_t)2 * MIB);
+    env_sleep_us(n->e, SECOND_US);
+    set_free_space(n, MIB);
+    check(space_has_given_up(n->s) && space_get(n->s)->admitted == PRIORITY_ESSENTIAL);
+    env_spawn(n->e, return_space_soon, n);
+    dense_delete(n, 0);
+    dense_check(n, KEYS);
+}
+
+static void a_deletion_outlasts_a_brief_shortage(void **state)
+{
+    (void)state;
+    run_with_reserve(delete_during_a_shortage);
+}
+
+TEST_MAIN()
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_running_compaction_does_not_copy_a_new_snapshot),
+        cmocka_unit_test(a_snapshot_pins_its_files_before_it_links_them),
+        cmocka_unit_test(a_deletion_outlasts_a_brief_shortage)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
