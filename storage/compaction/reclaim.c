@@ -20,6 +20,8 @@ enum {
     TIGHT_US = 1000000,
     PRESSED_US = 100000,
     FLUSH_AGAIN_US = 5000000,
+    /* Flushes go on after a shortage, because more deletions may follow those that ended it. */
+    FLUSH_LONGER_US = 60000000,
     ASKED_FOR_US = 120000000,
 };
 
@@ -92,10 +94,14 @@ storage_table *reclaim_choose_merge(storage *s)
 
 /* ---- estimating ---- */
 
+static bool is_pressed(const storage *s)
+{
+    return space_slack_share(s) < SPACE_PRESSED || space_get(s)->admitted;
+}
+
 static bool is_urgent(const storage *s)
 {
-    return (space_slack_share(s) < SPACE_PRESSED || space_get(s)->admitted) &&
-           !space_has_given_up(s);
+    return is_pressed(s) && !space_has_given_up(s);
 }
 
 /* It holds one file at a time, so that it keeps none on the disk that has been replaced. */
@@ -218,12 +224,14 @@ static void interrupt_merges(storage *s)
 static void co_fn watch_space(void *arg)
 {
     storage *s = arg;
-    int64_t owed_rest_us = 0, flush_at = 0, pause_us;
+    int64_t owed_rest_us = 0, flush_at = 0, flush_until = 0, pause_us;
     uint64_t flushed_in = UINT64_MAX; /* the progress at the last flush for which writes waited */
     do {
         space_keep_spare(s);
         const bool was_still = is_still(s);
         const bool is_tight = space_slack_share(s) < SPACE_TIGHT || space_get(s)->admitted;
+        if (is_pressed(s))
+            flush_until = env_mono_us(s->env) + FLUSH_LONGER_US;
         if (is_tight || env_mono_us(s->env) < s->compactor->estimates_until_us)
             estimate_all(s, &owed_rest_us);
         if (is_tight)
@@ -237,7 +245,7 @@ static void co_fn watch_space(void *arg)
             space_give_up(s);
         if (is_idle && !s->compactor->off &&
             (waits ? !has_flushed || space_has_given_up(s)
-                   : is_urgent(s) && env_mono_us(s->env) >= flush_at)) {
+                   : flush_at < flush_until && env_mono_us(s->env) >= flush_at)) {
             const uint64_t progress = count_progress(s);
             const bool is_done = flush_all(s);
             flushed_in = waits && is_done ? progress : UINT64_MAX;

@@ -106,11 +106,36 @@ static void a_deletion_outlasts_a_brief_shortage(void **state)
     run_with_reserve(delete_during_a_shortage);
 }
 
+static void delete_in_two_steps(dense_node *n)
+{
+    for (unsigned i = 0; i < 4; i++)
+        dense_fill(n, i * KEYS, KEYS);
+    dense_settle(n);
+    set_free_space(n, (uint64_t)2 * MIB);
+    for (unsigned key = 0; key < KEYS; key++)
+        dense_delete(n, key);
+    env_sleep_us(n->e, (int64_t)10 * SECOND_US);
+    check(space_slack_share(n->s) > SPACE_PRESSED);
+    const uint64_t before = dense_stats(n).live_bytes;
+    for (unsigned key = KEYS; key < 2 * KEYS; key++)
+        dense_delete(n, key);
+    env_sleep_us(n->e, (int64_t)20 * SECOND_US);
+    check(dense_stats(n).live_bytes < before - MIB);
+    dense_check(n, 4 * KEYS);
+}
+
+static void deletions_free_space_after_the_first_have_relieved_the_disk(void **state)
+{
+    (void)state;
+    run_with_reserve(delete_in_two_steps);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_running_compaction_does_not_copy_a_new_snapshot),
         cmocka_unit_test(a_snapshot_pins_its_files_before_it_links_them),
-        cmocka_unit_test(a_deletion_outlasts_a_brief_shortage)};
+        cmocka_unit_test(a_deletion_outlasts_a_brief_shortage),
+        cmocka_unit_test(deletions_free_space_after_the_first_have_relieved_the_disk)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
