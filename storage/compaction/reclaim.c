@@ -193,8 +193,7 @@ static bool co_fn flush_all(storage *s)
     const bool has_rows = space_get(s)->unflushed, was_still = is_still(s);
     bool has_failed = false;
     REACHED("a full disk flushes all tables");
-    if (has_rows)
-        commitlog_end_segments(s->log, s->env, &(err_info){0});
+    commitlog_end_segments(s->log, s->env, &(err_info){0});
     for (storage_table *t = NULL; has_rows && (t = table_next(s, t));) {
         TABLE_HOLD(t, s->env);
         if (!s->compactor->off && (t->version->n_memtables > 1 || t->version->memtables[0]->bytes))

@@ -130,12 +130,33 @@ static void deletions_free_space_after_the_first_have_relieved_the_disk(void **s
     run_with_reserve(delete_in_two_steps);
 }
 
+/* ---- the commit log ---- */
+
+static void run_short_after_a_flush(dense_node *n)
+{
+    err_info e = {0};
+    const mutation m = {.table = TABLE, .key = bytes_str("k"), .deletion = {1, 1}}, *list = &m;
+    ok(storage_apply(n->s, REQUEST(n->e, NULL, &e), &list, 1, WRITE_LOGGED));
+    dense_flush(n);
+    set_free_space(n, MIB);
+    check(space_get(n->s)->log && !space_get(n->s)->unflushed);
+    env_sleep_us(n->e, (int64_t)2 * SECOND_US);
+    check(!space_measure(n->s)->log && space_get(n->s)->free > MIB);
+}
+
+static void a_flushed_segment_gives_its_space_back(void **state)
+{
+    (void)state;
+    run_with_reserve(run_short_after_a_flush);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_running_compaction_does_not_copy_a_new_snapshot),
         cmocka_unit_test(a_snapshot_pins_its_files_before_it_links_them),
         cmocka_unit_test(a_deletion_outlasts_a_brief_shortage),
-        cmocka_unit_test(deletions_free_space_after_the_first_have_relieved_the_disk)};
+        cmocka_unit_test(deletions_free_space_after_the_first_have_relieved_the_disk),
+        cmocka_unit_test(a_flushed_segment_gives_its_space_back)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
