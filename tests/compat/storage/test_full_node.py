@@ -19,7 +19,7 @@ from small_disks import CrampedNode
 from waiting import eventually
 from wire import Connection
 
-from cassandra import ConsistencyLevel, Unavailable, WriteTimeout
+from cassandra import ConsistencyLevel, Unavailable, WriteFailure, WriteTimeout
 from cassandra.cluster import NoHostAvailable
 from cassandra.protocol import OverloadedErrorMessage, TruncateError
 from cassandra.query import SimpleStatement
@@ -420,9 +420,18 @@ def test_what_a_full_replica_is_owed_revives_no_row():
         def run(text):
             return list(load.session.execute(SimpleStatement(text, consistency_level=ConsistencyLevel.ALL)))
 
+        def insert_is_refused():
+            """Only then is it a hint. A write that still waits for space can outlast a tombstone without grace."""
+            try:
+                run('INSERT INTO b (k, c, n) VALUES (1, 0, 1)')
+            except (WriteFailure, WriteTimeout) as error:
+                return 'no space left' in str(error)
+            assert not load.put([('a', load.number + i, -1) for i in range(20)])
+            return False
+
         load.create('b')
         eventually(lambda: not load.put(load.sample(300)) and 'refuses writes' in evidence(full))
-        assert not load.put([('b', 1, 0)])
+        eventually(insert_is_refused)
         load.session.execute('INSERT INTO b (k, c) VALUES (2, 0) IF NOT EXISTS')
         run('DELETE FROM b WHERE k IN (1, 2)')
         run('ALTER TABLE b WITH gc_grace_seconds = 0')
