@@ -5,6 +5,7 @@ import itertools
 import os
 import re
 import shutil
+import signal
 import subprocess
 import time
 
@@ -85,8 +86,13 @@ def test_another_program_fills_the_disk():
         load.create('a')
         assert not load.put([('a', k, 0) for k in range(load.count(0.5))])
         nodetool(load.node, 'flush')
-        eventually(lambda: (load.node.disk / 'data/SPARE').stat().st_blocks * 512 > 1 << 20)
-        load.node.fill()
+        eventually(lambda: (load.node.disk / 'data/SPARE').stat().st_blocks * 512 >= 5 << 19)
+        # A node that sees the disk fill releases SPARE, and the program takes that too. A later test covers this.
+        load.node.process.send_signal(signal.SIGSTOP)
+        try:
+            load.node.fill()
+        finally:
+            load.node.process.send_signal(signal.SIGCONT)
         assert 'no space left' in load.fill_up('a')
         delete(load)
         load.await_space('a')
