@@ -38,10 +38,10 @@ struct flushing {
     unsigned magic;
     unsigned n_gates;
     /* gate.c */
-    _Atomic uint64_t open_below; /* writes pass at once while the memtables have less memory */
-    uint64_t disk_open_below;    /* The limit that disk space puts on open_below. Worker 0 only. */
-    atomic_int pause_us;         /* the pause before every write */
-    atomic_int backlog_pause_us; /* the longest pause of any table */
+    _Atomic uint64_t open_below;      /* writes pass at once while the memtables have less memory */
+    _Atomic uint64_t disk_open_below; /* the same for pressure_allocated */
+    atomic_int pause_us;              /* the pause before every write */
+    atomic_int backlog_pause_us;      /* the longest pause of any table */
     pressure pressure;
     write_gate *gates; /* [worker] */
     flusher flusher;
@@ -82,6 +82,12 @@ void pressure_measure_stuck(storage *s);
 static inline uint64_t pressure_used(const pressure *p)
 {
     return atomic_load_explicit(&p->memory.used, memory_order_relaxed);
+}
+
+/* Limits of disk space refer to this total, because freeing a memtable frees no disk space. */
+static inline uint64_t pressure_allocated(const pressure *p)
+{
+    return atomic_load_explicit(&p->memory.allocated, memory_order_relaxed);
 }
 static inline uint64_t pressure_stuck(const pressure *p)
 {

@@ -104,7 +104,10 @@ static int64_t current_pause_us(const storage *s, const request *rq, int backlog
 
 static bool is_open(const struct flushing *f)
 {
-    return pressure_used(&f->pressure) < atomic_load_explicit(&f->open_below, memory_order_relaxed);
+    return pressure_used(&f->pressure) <
+               atomic_load_explicit(&f->open_below, memory_order_relaxed) &&
+           pressure_allocated(&f->pressure) <
+               atomic_load_explicit(&f->disk_open_below, memory_order_relaxed);
 }
 
 /* The rows of views and change logs do not exist yet, so the backlog of any table counts. */
@@ -181,12 +184,6 @@ void gate_open(storage *s)
             env_post(f->gates[i].env, wake_writer, &f->gates[i]);
 }
 
-static void update_opening(struct flushing *f)
-{
-    f->open_below =
-        f->pause_us || f->backlog_pause_us ? 0 : MIN(f->pressure.flush_at, f->disk_open_below);
-}
-
 void gate_slow_table(storage_table *t, int pause_us)
 {
     t->flushing->pause_us = pause_us;
@@ -202,7 +199,7 @@ bool gate_slow_down(storage *s, int pause_us)
         longest = MAX(longest, t->flushing->pause_us);
     f->backlog_pause_us = longest;
     f->pause_us = pause_us;
-    update_opening(f);
+    f->open_below = pause_us || longest ? 0 : f->pressure.flush_at;
     return was_slow;
 }
 
@@ -211,7 +208,6 @@ void gate_limit(storage *s, uint64_t open_below, uint64_t due_at)
     struct flushing *f = s->flushing;
     f->disk_open_below = open_below;
     f->pressure.due_at = MIN(f->pressure.flush_at, due_at);
-    update_opening(f);
     if (pressure_is_due(&f->pressure))
         flusher_request(s, s->env);
 }

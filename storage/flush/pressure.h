@@ -45,8 +45,8 @@ void gate_open(storage *s);
 void gate_slow_table(storage_table *t, int pause_us);
 /* Delays all writes by at least pause_us on average. Returns whether any were delayed before. */
 bool gate_slow_down(storage *s, int pause_us);
-/* Sets the memtable memory use at which writes start to call space_admit, and that at which a flush
- * is due. Worker 0 only. */
+/* Sets the total of memtable allocations at which writes start to call space_admit, and the memory
+ * use at which a flush is due. Worker 0 only. */
 void gate_limit(storage *s, uint64_t open_below, uint64_t due_at);
 
 /* ---- what to flush next: flusher.c ---- */

@@ -35,8 +35,8 @@ struct space {
     atomic_bool has_given_up;
     atomic_bool deletions_may_fit; /* after a flush or a brief shortage */
     _Atomic uint64_t reserve;
-    _Atomic uint64_t measure_at; /* the memtables' memory at which the figures are out of date */
-    _Atomic uint64_t full_at;    /* the memory beyond which their flush might not fit */
+    _Atomic uint64_t measure_at;      /* the allocated_bytes at which the figures are out of date */
+    _Atomic uint64_t full_at;         /* those beyond which a flush might not fit */
     _Atomic uint64_t reserve_full_at; /* the same for requests that may use the reserve */
     _Atomic uint64_t booked;          /* by admitted writes that have not ended */
 };
@@ -75,6 +75,11 @@ double space_slack_share(const storage *s)
 }
 
 /* ---- measuring ---- */
+
+static uint64_t allocated_bytes(const storage *s)
+{
+    return pressure_allocated(&s->flushing->pressure);
+}
 
 bool space_is_on_data_disk(const storage *s, const char *directory)
 {
@@ -149,11 +154,11 @@ static write_priority lowest_admitted(const storage *s, const space_figures *f, 
                                                     : PRIORITY_ESSENTIAL;
 }
 
-static void set_limits(storage *s, space_figures *f, int64_t left)
+/* Decides which writes are admitted, and how much beyond the `allocated` bytes that f includes. */
+static void set_limits(storage *s, space_figures *f, uint64_t allocated, int64_t left)
 {
     struct space *x = s->space;
     f->admitted = lowest_admitted(s, f, left);
-    const uint64_t used = pressure_used_bytes(s);
     const uint64_t largest = s->o.segment_bytes / 2; /* of a write */
     const int64_t usable = left - (int64_t)base_reserve(s, f->data) / 2;
     const int64_t next = f->admitted ? usable : left - (int64_t)f->reserve;
@@ -163,9 +168,10 @@ static void set_limits(storage *s, space_figures *f, int64_t left)
     if (f->free + f->log > base_reserve(s, f->data) / 2)
         x->brief_until_us = env_mono_us(s->env) + BRIEF_US;
     x->deletions_may_fit = env_mono_us(s->env) < x->brief_until_us;
-    x->measure_at = used + (uint64_t)MAX(next / 8, STEP_LEAST_BYTES);
-    x->full_at = used + MAX(fits, 2 * STEP_LEAST_BYTES);
-    x->reserve_full_at = used + (uint64_t)MAX(left - (int64_t)base_reserve(s, f->data) / 4, 0) / 2;
+    x->measure_at = allocated + (uint64_t)MAX(next / 8, STEP_LEAST_BYTES);
+    x->full_at = allocated + MAX(fits, 2 * STEP_LEAST_BYTES);
+    x->reserve_full_at =
+        allocated + (uint64_t)MAX(left - (int64_t)base_reserve(s, f->data) / 4, 0) / 2;
     if (!f->admitted && x->has_logged)
         log_info(s->env->log, "The data disk has space again; accepting writes");
     if (!f->admitted) {
@@ -188,6 +194,8 @@ const space_figures *space_measure(storage *s)
     struct space *x = s->space;
     const int before = urgency(s);
     const space_claims claims = x->claims(s);
+    /* Read before the free space, so that what a flush writes in between is not overlooked. */
+    const uint64_t allocated = allocated_bytes(s), unflushed = pressure_unwritten_bytes(s);
     space_figures f = {0};
     uint64_t there;
     if (s->log && env_free_space(s->env, s->o.data_dir, &there, NULL) == 0) {
@@ -196,14 +204,14 @@ const space_figures *space_measure(storage *s)
         measure_files(s, &f);
         if (there < 2 * f.reserve)
             spare_give_up(s);
-        f.unflushed = pressure_unwritten_bytes(s);
+        f.unflushed = unflushed;
         f.slack = (int64_t)(f.free + limit_log(s, &f)) - (int64_t)f.reserve;
     }
     const uint64_t beyond = claims.reserved > f.reserve ? claims.reserved - f.reserve : 0;
     /* The log may not have written the latest rows yet. */
     const uint64_t unlogged = f.log && f.unflushed > f.log ? f.unflushed - f.log : 0;
     if (f.is_known && s->o.reserve_bytes)
-        set_limits(s, &f, (int64_t)f.free - (int64_t)(f.unflushed + unlogged + beyond));
+        set_limits(s, &f, allocated, (int64_t)f.free - (int64_t)(f.unflushed + unlogged + beyond));
     else if (s->log && s->o.reserve_bytes) {
         x->admitted = PRIORITY_DATA;
         x->measure_at = UINT64_MAX;
@@ -307,7 +315,7 @@ write_priority space_priority_of(storage *s, const mutation *const *ms, size_t n
 static void measure_if_due(void *arg)
 {
     storage *s = arg;
-    if (pressure_used_bytes(s) > s->space->measure_at)
+    if (allocated_bytes(s) > s->space->measure_at)
         space_measure(s);
 }
 
@@ -328,7 +336,7 @@ static int book(storage *s, const request *rq, const mutation *const *ms, size_t
         bytes = MIN(bytes + mutation_size(ms[i]), INT_MAX);
     if (rq->may_use_reserve && bytes <= n * SMALL_WRITE_BYTES)
         return 0;
-    if (atomic_fetch_add(&x->booked, bytes) + bytes + pressure_used_bytes(s) <= full_at)
+    if (atomic_fetch_add(&x->booked, bytes) + bytes + allocated_bytes(s) <= full_at)
         return (int)bytes;
     x->booked -= bytes;
     return -1;
@@ -345,7 +353,7 @@ int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, 
 {
     const struct space *x = s->space;
     for (int64_t waited_us = 0;; waited_us += POLL_US) {
-        while (pressure_used_bytes(s) > x->measure_at)
+        while (allocated_bytes(s) > x->measure_at)
             env_call(rq->env, s->env, measure_if_due, s);
         const int booked = book(s, rq, ms, n);
         if (booked >= 0)

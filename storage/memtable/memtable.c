@@ -182,6 +182,7 @@ int memtable_begin_put(memtable *m, const entry_list *l, memtable_scratch *x, er
     if (grown) { /* within the lock: whoever finds this there finds it counted */
         atomic_fetch_add_explicit(&m->bytes, grown, memory_order_release);
         atomic_fetch_add_explicit(&m->budget->used, grown, memory_order_relaxed);
+        atomic_fetch_add_explicit(&m->budget->allocated, grown, memory_order_relaxed);
     }
     return r;
 }

@@ -26,9 +26,10 @@
 /* What a node's memtables take, all of them together, in bytes. */
 typedef struct memtable_budget {
     _Atomic uint64_t used;
-    _Atomic uint64_t sealed;  /* of them: in memtables that take no more writes */
-    _Atomic uint64_t written; /* of the sealed: in a file already, and free when the rest is */
-    struct slabs *slabs;      /* the large ones are in these; NULL: in the heap */
+    _Atomic uint64_t sealed;    /* of them: in memtables that take no more writes */
+    _Atomic uint64_t written;   /* of the sealed: in a file already, and free when the rest is */
+    struct slabs *slabs;        /* the large ones are in these; NULL: in the heap */
+    _Atomic uint64_t allocated; /* since the start, so it never falls */
 } memtable_budget;
 
 /* Of each stripe, by the partition's hash: how often something was put. */

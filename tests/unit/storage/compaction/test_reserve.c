@@ -130,6 +130,27 @@ static void deletions_free_space_after_the_first_have_relieved_the_disk(void **s
     run_with_reserve(delete_in_two_steps);
 }
 
+/* ---- writes ---- */
+
+/* The reference stands for a long read. No background task runs between the later writes. */
+static void write_after_a_memtable_is_freed(dense_node *n)
+{
+    dense_put(n, 0);
+    memtable *held = memtable_ref(table_find(n->s, &TABLE)->version->memtables[0]);
+    dense_fill(n, 0, 2 * KEYS);
+    set_free_space(n, (uint64_t)8 * MIB);
+    memtable_unref(held);
+    for (unsigned key = 0; key < KEYS; key++)
+        dense_put(n, key);
+    check(space_get(n->s)->unflushed > (uint64_t)KEYS * ROW_BYTES * 3 / 4);
+}
+
+static void freed_memory_does_not_count_as_disk_space(void **state)
+{
+    (void)state;
+    run_with_reserve(write_after_a_memtable_is_freed);
+}
+
 /* ---- the commit log ---- */
 
 static void run_short_after_a_flush(dense_node *n)
@@ -157,6 +178,7 @@ TEST_MAIN()
         cmocka_unit_test(a_snapshot_pins_its_files_before_it_links_them),
         cmocka_unit_test(a_deletion_outlasts_a_brief_shortage),
         cmocka_unit_test(deletions_free_space_after_the_first_have_relieved_the_disk),
+        cmocka_unit_test(freed_memory_does_not_count_as_disk_space),
         cmocka_unit_test(a_flushed_segment_gives_its_space_back)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
