@@ -263,6 +263,8 @@ static void visit_log(void *arg, const char *name)
     int end = 0;
     if (strncmp(name, "Buffer-", strlen("Buffer-")) == 0)
         return;
+    if (st->lies && strcmp(name, "DAMAGED") == 0) /* a corrupt read has stopped a start */
+        return;
     if (sscanf(name, "CommitLog-%" SCNu64 ".log%n", &id, &end) != 1 || !end || name[end])
         store_fail(st, "%s/%s is no segment", st->o.commitlog_dir, name);
 }
