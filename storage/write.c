@@ -185,13 +185,12 @@ static int put_all(storage *s, const request *rq, const mutation *const *ms, siz
     return r;
 }
 
-/* Sets *is_logged once the commit log has taken the write, even if a later step fails. */
-static int co_fn apply_logged(storage *s, const request *rq, const mutation *const *ms, size_t n,
-                              write_way way, bool *is_logged)
+/* w->mark is set once the commit log has taken the write, even if a later step fails. */
+static int co_fn apply_logged(storage *s, const request *rq, logged_write *w)
 {
-    logged_write w = {
-        .mutations = ms, .n = n, .urgent = way == WRITE_URGENT, .synced = way == WRITE_SYNCED};
-    int r = commitlog_begin(s->log, rq, &w);
+    const mutation *const *ms = w->mutations;
+    const size_t n = w->n;
+    int r = commitlog_begin(s->log, rq, w);
     if (r < 0 || n == 0)
         return r;
     int64_t start_ns = env_tick_ns(rq->env);
@@ -201,21 +200,20 @@ static int co_fn apply_logged(storage *s, const request *rq, const mutation *con
     TRACE(rq, "Appending to commitlog");
     r = check_targets(rq, ms, to, n);
     if (r == 0)
-        r = commitlog_append(&w, rq->err);
-    *is_logged |= w.mark != 0;
+        r = commitlog_append(w, rq->err);
     if (r == 0) {
-        note_logged(to, n, rq->env->worker, w.end);
-        commitlog_wait_begun(&w); /* the worker has time while the disk is busy */
+        note_logged(to, n, rq->env->worker, w->end);
+        commitlog_wait_begun(w); /* the worker has time while the disk is busy */
         if (__builtin_expect(rq->trace != NULL, 0))
             tell_memtables(s, rq, ms, n);
-        take_encoded(to, n, &w);
+        take_encoded(to, n, w);
         r = put_all(s, rq, ms, n, to);
     }
     end_writes(rq, to, n);
     if (r < 0)
         return r;
     flusher_check(s, rq->env);
-    r = commitlog_wait(&w, rq->err);
+    r = commitlog_wait(w, rq->err);
     counters_add_latency(&table_counters_of(first, rq->env->worker)->writes,
                          env_tick_ns(rq->env) - start_ns);
     return r;
@@ -232,16 +230,15 @@ static int apply_volatile(storage *s, const request *rq, const mutation *const *
     return r;
 }
 
-static int co_fn apply(storage *s, request *rq, const mutation *const *ms, size_t n, write_way way,
-                       bool *is_logged)
+static int co_fn apply(storage *s, request *rq, logged_write *w, write_way way)
 {
-    const int booked = way == WRITE_URGENT ? 0 : gate_admit(s, rq, ms, n);
+    const int booked = way == WRITE_URGENT ? 0 : gate_admit(s, rq, w->mutations, w->n);
     if (booked < 0)
         return booked;
     int r = writers_are_refused(s)
                 ? err_set(rq->err, ERR_CLOSED, "the node was drained and accepts no more writes")
-            : way == WRITE_VOLATILE ? apply_volatile(s, rq, ms, n)
-                                    : apply_logged(s, rq, ms, n, way, is_logged);
+            : way == WRITE_VOLATILE ? apply_volatile(s, rq, w->mutations, w->n)
+                                    : apply_logged(s, rq, w);
     if (booked)
         space_release(s, booked);
     return r;
@@ -268,13 +265,14 @@ int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size
 {
     must_be(s, STORAGE_MAGIC);
     unsigned tries = 0;
-    bool is_logged = false;
+    logged_write w = {
+        .mutations = ms, .n = n, .urgent = way == WRITE_URGENT, .synced = way == WRITE_SYNCED};
     int r;
     do
-        r = apply(s, rq, ms, n, way, &is_logged);
+        r = apply(s, rq, &w, way);
     while (__builtin_expect(r == ERR_NO_SPACE, 0) && wait_to_retry(s, rq, way, &tries));
     if (r < 0 && rq->err)
-        rq->err->may_be_applied = is_logged;
+        rq->err->may_be_applied = w.mark != 0;
     return r;
 }
 
