@@ -32,6 +32,7 @@ typedef struct coordinator_options {
     bool auto_snapshot;                /* before TRUNCATE and DROP */
     bool auto_heal;                    /* recovery/heal.h */
     bool auto_cleanup;                 /* recovery/cleanup.h */
+    bool requires_login;               /* so system_auth has roles that must not be lost */
     bool sync_transactions;            /* commitlog_sync_transactions */
     int64_t auto_snapshot_ttl_ms;      /* 0: those snapshots do not expire */
     const char *fail_writes_keyspace;  /* its writes fail on this node; NULL: none. Outlives us */
@@ -60,6 +61,9 @@ schema *coordinator_newest_schema(coordinator *c);
 /* When a table was created; if that is not recorded, when it was last altered. Worker 0. */
 int64_t coordinator_table_created_us(coordinator *c, const table *t);
 const node_info *coordinator_info(coordinator *c);
+/* Whether the cluster can do without some rows of a keyspace, so that nothing waits for its
+ * replicas. That holds for the system keyspaces, except for system_auth if clients must log in. */
+bool coordinator_is_expendable(const coordinator *c, const char *keyspace);
 storage *coordinator_storage(coordinator *c);
 struct hints *coordinator_hints(coordinator *c); /* NULL: hints are not stored */
 void coordinator_publish_ring(coordinator *c, ring *r);

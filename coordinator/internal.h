@@ -28,7 +28,7 @@ struct coordinator {
     } timeouts; /* timeouts.h */
     uint32_t tombstones_max, tombstones_warn;
     size_t mutation_max; /* bytes */
-    bool auto_snapshot;
+    bool auto_snapshot, requires_login;
     int64_t auto_snapshot_ttl_ms;
     atomic_bool profiling; /* of traffic.c; it is here because every request tests it */
     /* Of transactions, likewise: some table is transactional; the end of a pause (pause.h). */

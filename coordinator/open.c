@@ -161,6 +161,7 @@ static coordinator *coordinator_new(env *e, const coordinator_options *o)
     c->tombstones_warn = o->tombstones_warn ? o->tombstones_warn : UINT32_MAX;
     c->mutation_max = o->mutation_max ? o->mutation_max : 16 << 20;
     c->auto_snapshot = o->auto_snapshot;
+    c->requires_login = o->requires_login;
     c->auto_snapshot_ttl_ms = o->auto_snapshot_ttl_ms;
     return c;
 }

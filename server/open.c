@@ -298,6 +298,7 @@ static int co_fn open_coordinator(node *n, err_info *err)
         .auto_snapshot = c->auto_snapshot,
         .auto_cleanup = c->auto_cleanup,
         .auto_heal = heals_corruption(c),
+        .requires_login = node_requires_login(n),
         .sync_transactions = c->commitlog_sync_transactions,
         .auto_snapshot_ttl_ms = c->auto_snapshot_ttl_ms,
         .fail_writes_keyspace = c->fail_writes_keyspace,

@@ -183,18 +183,6 @@ static void co_fn finish_decommission(node *n)
     log_info(n->home->log, "DECOMMISSIONED");
 }
 
-/* The stream carries only the ranges that this node owns. Stray rows are not the cluster's yet. */
-static int co_fn hand_over_leftovers(node *n, bool force, err_info *err)
-{
-    err_info why = {0};
-    const int r = recovery_hand_over(n->coordinator, RANGE_UNSHARED | RANGE_ORPHANED, &why);
-    return r == 0 || force ? 0
-                           : err_set(err, ERR_UNAVAILABLE,
-                                     "This node has rows of other nodes' ranges that their owners "
-                                     "may lack, and cannot hand them over: %s. Retry later",
-                                     why.text);
-}
-
 int co_fn leaving_decommission(node *n, bool force, err_info *err)
 {
     if (node_get_state(n) == NODE_NORMAL) /* its replication factors decide whether it may leave */
@@ -203,8 +191,6 @@ int co_fn leaving_decommission(node *n, bool force, err_info *err)
     int r = check_leaving(n, force, err);
     if (r == 0 && !force && !cluster_has_left(n))
         r = recovery_check_leaving(n->coordinator, err);
-    if (r == 0 && !cluster_has_left(n))
-        r = hand_over_leftovers(n, force, err);
     /* Also before the change, because a node that crashes after leaving does not start again. */
     if (r == 0 && !cluster_has_left(n))
         r = batchlog_hand_over(n->coordinator, err);

@@ -196,13 +196,6 @@ static void note_gains(void *arg, const moving_range *x)
 
 /* ---- streaming at the leader's request ---- */
 
-static bool gains_ranges(const node *n)
-{
-    bool gains[RING_NODES_MAX] = {0};
-    visit_moving(n, n->ring, note_gains, gains);
-    return gains[n->ring->local];
-}
-
 static bool is_transfer_wanted(const membership *m)
 {
     const transition *t = &m->node->ring->change;
@@ -227,19 +220,12 @@ static int co_fn delete_old_data(membership *m, err_info *err)
 }
 
 /* Recent writes were deleted with the old data. Their other replicas have them after a write
- * timeout, and a comparison finds those that the sender has missed.
- *
- * The last copies of a dead node's rows reach their new owners before those serve them. If that
- * fails, it is repeated after the change. */
+ * timeout, and a comparison finds those that the sender has missed. */
 static int co_fn receive_ranges(membership *m, err_info *err)
 {
     node *n = m->node;
-    if (transition_removes_dead_node(&n->ring->change))
-        recovery_hand_over(n->coordinator, RANGE_ORPHANED, &(err_info){0});
     m->transfer.n_skipped = 0;
     m->transfer.share = (stream_share){0};
-    if (transition_removes_dead_node(&n->ring->change) && !gains_ranges(n))
-        return 0;
     int r = delete_old_data(m, err);
     gained_stream g = {m->transfer.change, .starts_over = r > 0};
     if (r > 0)
@@ -428,8 +414,7 @@ static void find_receivers(receivers *x)
     arena_reset(&x->arena);
     x->gains = arena_array(&x->arena, bool, now->n_endpoints);
     visit_moving(x->m->node, now, note_gains, x->gains);
-    x->asks_all = transition_removes_dead_node(&now->change) ||
-                  (now->change.kind == TRANSITION_LEAVE && loses_replicas(x->m->node, now));
+    x->asks_all = now->change.kind == TRANSITION_LEAVE && loses_replicas(x->m->node, now);
 }
 
 typedef enum receivers_state { RECEIVERS_DONE, RECEIVERS_BUSY, RECEIVERS_DOWN } receivers_state;
