@@ -226,8 +226,10 @@ typedef struct schema_change {
     void *arg;
 } schema_change;
 int co_fn coordinate_schema_change(coordinator *c, request *rq, const schema_change *ch);
-/* Whether every node says that it has no row of the keyspace. Worker 0. */
-bool co_fn coordinator_keyspace_is_empty(coordinator *c, request *rq, const char *keyspace);
+/* Whether no node would lose a range by the wanted replication, and every node says that it has no
+ * row of the keyspace. Worker 0. */
+bool co_fn coordinator_may_alter_at_once(coordinator *c, request *rq, const keyspace *ks,
+                                         const replication *wanted);
 /* Records in this node's schema that a replication is in force, unless a later one is or the
  * keyspace is gone. Worker 0. */
 int co_fn coordinator_set_placed(coordinator *c, const altered_keyspace *list, unsigned n,

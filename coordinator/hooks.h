@@ -7,6 +7,7 @@
 #include "coordinator/internal.h"
 
 struct open_proposal;
+struct rebuild_scope;
 struct stream_session;
 
 typedef struct coordinator_hooks {
@@ -16,8 +17,9 @@ typedef struct coordinator_hooks {
     int co_fn (*finish_proposal)(coordinator *c, request *rq, const struct open_proposal *p);
     /* Runs the comparisons of a round of streaming (repair/repair_compare.h). */
     void co_fn (*compare_streamed)(struct stream_session *x);
-    /* Pushes leftovers to their owners (recovery/recovery.h). */
-    int co_fn (*hand_over)(coordinator *c, unsigned states, err_info *err);
+    /* Pulls incomplete ranges from all members that have rows there (recovery/recovery.h). */
+    int co_fn (*pull_held)(coordinator *c, const struct rebuild_scope *scope, unsigned causes,
+                           err_info *err);
 
     /* Derived tables (derived/index/indexes.h, derived/view/views.h). Not called unless the schema
      * has a materialized view, or the command names an index. */

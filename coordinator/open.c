@@ -43,6 +43,7 @@
 #include "coordinator/schema/budget.h"
 #include "coordinator/schema/schema_manager.h"
 #include "coordinator/stream/stream.h"
+#include "coordinator/stream/survey.h"
 
 static void schema_changed(coordinator *c, env *e)
 {
@@ -60,7 +61,7 @@ static const coordinator_hooks hooks = {
     .schema_changed = schema_changed,
     .finish_proposal = paxos_finish,
     .compare_streamed = repair_compare_streamed,
-    .hand_over = recovery_hand_over,
+    .pull_held = recovery_pull_held,
     .write_with_views = views_write,
     .read_by_index = indexes_read,
     .reconcile_index_read = indexes_reconcile,
@@ -103,6 +104,7 @@ void coordinator_serve(coordinator *c, messaging *m)
     messaging_handle_at_home(m, VERB_SCHEMA_HAS_ROWS, schema_handle_has_rows, c);
     messaging_handle_at_home(m, VERB_SCHEMA_PLACE_ROWS, schema_handle_place_rows, c);
     messaging_handle_at_home(m, VERB_CORRUPT_TIMES, heal_handle_corrupt_times, c);
+    messaging_handle_at_home(m, VERB_RANGES_HELD, survey_handle, c);
     messaging_guard(m, replica_admit, c);
     for (unsigned i = 0; i < sizeof handlers / sizeof *handlers; i++)
         messaging_handle(m, handlers[i].verb, handlers[i].fn, c);

@@ -78,8 +78,8 @@ static const char *schema_of(void *arg, const uuid *id, arena *a)
 static void co_fn on_import(void *arg, const uuid *table, bool done)
 {
     node *n = arg;
+    (done ? holdings_end_import : holdings_begin_import)(n->coordinator, table);
     backups_note_import(n->backups, table);
-    holdings_note_import(n->coordinator, table);
     coordinator_import_into_views(n->coordinator, table, done);
 }
 

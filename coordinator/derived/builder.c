@@ -96,14 +96,17 @@ void coordinator_get_view_progress(coordinator *c, view_progress *ret)
 
 /* A ring change gives a view other replicas and other pairs, and the nodes that have streamed the
  * table's rows may have ended their builds. So after one, a build sends its rows to all replicas of
- * the view, also those of the ranges that it has lost. */
+ * the view, also those of the ranges that the change has taken from it. */
 static key_ranges find_unpaired(const building *b, const table *t, arena *a)
 {
     coordinator *c = b->c;
     if (!b->is_resumed && !ring_changed_since(c, c->home, c->builder->epoch))
         return (key_ranges){0};
-    return key_ranges_union(record_ranges(holdings_of(c, t->keyspace), STATES(RANGE_OWNED), a),
-                            holdings_usable(c, t, RANGE_COPIED | RANGE_UNSHARED, a), a);
+    const keyspace_holdings *k = holdings_of(c, t->keyspace);
+    const holding_filter taken = {
+        RANGE_COPIED, .first_epoch = b->is_resumed ? 0 : c->builder->epoch + 1};
+    return key_ranges_union(record_ranges(k, STATES(RANGE_OWNED), a), record_ranges(k, &taken, a),
+                            a);
 }
 
 static int co_fn build_rows(building *b, request *rq, const table *t, const table *view,

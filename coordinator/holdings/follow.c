@@ -11,21 +11,21 @@
 
 /* This node's ranges under one replication. Most keyspaces share theirs. */
 typedef struct placement {
-    const replication *in_force, *next;
+    const replication *in_force, *other; /* in the two placements of a ring change */
     key_ranges owned, pending;
+    key_ranges former; /* after the switch of a ring change: those that the change has taken */
 } placement;
 
 typedef struct update {
     coordinator *c;
     holdings_record *record;
-    const ring *ring, *previous;
+    const ring *ring;
     const transition *change;
     const schema *schema;
     ring_view last;
     arena *arena;
-    int64_t since_s;     /* for the ranges that stop getting writes */
-    bool switches;       /* the change that was streaming has switched */
-    bool has_lost_owner; /* a node may have lost its data */
+    bool switches;      /* the change that was streaming has switched */
+    bool doubts_copies; /* the owners of a copied range may no longer have its rows */
     vec(placement) placements;
 } update;
 
@@ -37,9 +37,7 @@ typedef struct step {
     placement now;
     key_ranges was_owned, was_pending;
     bool is_altered, is_lowered; /* its replication */
-    bool is_only_lowered;        /* no node has become a replica */
     bool is_at_once;             /* it was altered without a ring change */
-    placed_by how;
     arena *a;
 } step;
 
@@ -47,16 +45,16 @@ typedef struct step {
 
 static placement find_placement(update *u, const keyspace *ks)
 {
-    const ring *r = u->ring, *after = u->change->step == STEP_STREAMING ? ring_after(r) : r;
-    placement p = {ring_replication(r, ks), ring_replication(after, ks)};
+    const ring *r = u->ring, *other = r->other ? r->other : r;
+    placement p = {ring_replication(r, ks), ring_replication(other, ks)};
     for (size_t i = 0; i < u->placements.n; i++)
         if (replication_equal(u->placements.p[i].in_force, p.in_force) &&
-            replication_equal(u->placements.p[i].next, p.next))
+            replication_equal(u->placements.p[i].other, p.other))
             return u->placements.p[i];
     p.owned = ring_local_ranges(r, p.in_force, u->arena);
-    if (after != r)
-        p.pending =
-            key_ranges_subtract(ring_local_ranges(after, p.next, u->arena), p.owned, u->arena);
+    const key_ranges others = other != r ? ring_local_ranges(other, p.other, u->arena) : p.owned;
+    *(u->change->step == STEP_STREAMING ? &p.pending : &p.former) =
+        key_ranges_subtract(others, p.owned, u->arena);
     vec_push(&u->placements, p);
     return p;
 }
@@ -89,13 +87,7 @@ static void note_replication(step *x)
     x->is_altered =
         !replication_equal(&old, x->now.in_force) || (by_change && placed_us > k->placed_us);
     x->is_lowered = drops_replicas(&old, x->now.in_force);
-    x->is_only_lowered = x->is_lowered && !drops_replicas(x->now.in_force, &old);
     x->is_at_once = x->is_altered && !by_change;
-    /* No other CREATE can have conflicted with a system keyspace. A node of release 0.5.0 that
-     * has never been restarted alters one at once. */
-    const bool is_unmoved =
-        keyspace_is_system(x->ks->name) && x->ks->placed_by == PLACED_BY_STATEMENT;
-    x->how = is_unmoved ? PLACED_UNMOVED : x->ks->placed_by;
     k->placed_us = placed_us;
     k->additions += x->is_altered;
     pthread_mutex_lock(&x->u->record->lock);
@@ -116,11 +108,16 @@ static void add(const step *x, range_state state, unsigned causes, key_ranges ra
     record_add(x->u->record, x->k, &(holding){state, .causes = causes, .ranges = ranges});
 }
 
-/* A range that has leftovers already keeps their state and their age. */
-static void add_leftovers(const step *x, holding h)
+static void keep(const step *x, key_ranges ranges)
 {
-    h.ranges = key_ranges_subtract(h.ranges, ranges_in(x, RANGES_LEFT_OVER), x->a);
-    record_add(x->u->record, x->k, &h);
+    record_keep(x->u->record, x->k, ranges);
+}
+
+/* A range that is kept already stays so (settle_keyspace). */
+static void add_copies(const step *x, key_ranges ranges)
+{
+    record_add(x->u->record, x->k,
+               &(holding){RANGE_COPIED, .epoch = x->u->change->epoch, .ranges = ranges});
 }
 
 /* Whether the ranges that were pending have got all writes since. A change that starts again with
@@ -139,85 +136,34 @@ static void note_ended_stream(const step *x)
         ended = key_ranges_subtract(ended, x->now.pending, x->a);
     if (!u->last.missed)
         ended = key_ranges_subtract(ended, x->now.owned, x->a);
-    add_leftovers(x, (holding){RANGE_COPIED, .since_s = u->since_s, .ranges = ended});
+    (u->last.members ? keep : add_copies)(x, ended);
 }
 
-/* After a replication has changed at once, any of the old replicas may be the only one with a row.
- * So those that stay hand their rows over too, unless the operator wants nothing moved. If such a
- * statement only lowers a factor, the owners are complete, and go on purging tombstones. */
+/* A removal can switch without its streams, and no receiver has asked a node that was absent. A
+ * range that the change itself has not taken was lost to a new name or an unstreamed node. */
 static void note_losses(const step *x)
 {
     const update *u = x->u;
     const transition *t = u->change;
     const key_ranges lost = key_ranges_subtract(x->was_owned, x->now.owned, x->a);
-    holding h = {RANGE_UNSHARED, .causes = CAUSE_RING_CHANGE, u->since_s, lost};
-    if (x->is_at_once) {
-        h.state = x->how == PLACED_UNMOVED && x->is_only_lowered ? RANGE_UNSHARED : RANGE_ORPHANED;
-        h.causes = x->how == PLACED_EMPTY ? 0 : CAUSE_RING_CHANGE;
-        h.ranges = x->how == PLACED_UNMOVED ? lost : x->was_owned;
-    } else if (u->switches && t->step == STEP_SWITCHED && !transition_removes_dead_node(t) &&
-               !transition_find_absent(t, &u->ring->endpoints[u->ring->local].host_id)) {
-        h.state = RANGE_COPIED;
-    } else if (lost.n && t->epoch != u->last.epoch) {
+    const bool has_streamed =
+        u->switches && !x->is_at_once && !transition_removes_dead_node(t) &&
+        !transition_find_absent(t, &u->ring->endpoints[u->ring->local].host_id);
+    const key_ranges copied =
+        has_streamed ? key_ranges_common(lost, x->now.former, x->a) : (key_ranges){0};
+    if (lost.n && !has_streamed)
         REACHED("a node learns that it has lost ranges without streaming them");
-    }
-    add_leftovers(x, h);
+    add_copies(x, copied);
+    keep(x, key_ranges_subtract(lost, copied, x->a));
 }
 
-/* A node that has gone in a change which this one has missed may have been decommissioned. */
-static bool keeps_its_data(const update *u, const endpoint *was)
+/* The copied ranges that have no owner, as after their data center was renamed. */
+static key_ranges find_unowned_copies(const step *x)
 {
-    const transition *t = u->change;
-    const endpoint *e = ring_host(u->ring, &was->host_id);
-    const bool is_dropped = transition_drops(t, &was->host_id);
-    if (is_dropped && transition_removes_dead_node(t))
-        return false;
-    if (e)
-        return (uint64_t)e->replaced <= u->last.replaced;
-    return (is_dropped && t->step >= STEP_SWITCHED) || t->first_epoch > u->last.epoch + 1;
-}
-
-/* Leftovers may now have rows that no owner has. Where all owners are lost, they are the last copy.
- * Where two owners and a quorum remain, copies are only compared, by forgetting their age. The
- * owners may have purged tombstones early. */
-static void doubt_leftovers(const step *x)
-{
-    const update *u = x->u;
-    const ring *r = ring_before(u->previous);
-    const replication *rep = ring_replication(r, x->ks);
-    bool survives[RING_NODES_MAX];
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        survives[i] = keeps_its_data(u, &r->endpoints[i]);
-    const key_ranges kept = ring_ranges_of(r, rep, survives, x->a);
-    const key_ranges safe =
-        replication_total(rep) > 2 ? ring_quorum_ranges(r, rep, survives, x->a) : (key_ranges){0};
-    const key_ranges redundant = key_ranges_common(ranges_in(x, RANGE_COPIED), safe, x->a);
-    record_remove(u->record, x->k, STATES(RANGE_COPIED), redundant);
-    record_add(u->record, x->k, &(holding){RANGE_UNSHARED, .ranges = redundant});
-    record_move(u->record, x->k, STATES(RANGE_COPIED), KEY_RANGES_ALL, RANGE_UNSHARED);
-    record_move(u->record, x->k, STATES(RANGES_DOUBTFUL), key_ranges_complement(kept, x->a),
-                RANGE_ORPHANED);
-}
-
-/* A node that has joined without streaming rebuilds from the owners in a ring without such nodes.
- * Once one of several has rebuilt, it takes this node's place there, without its leftovers. So
- * those are handed over now, while their owners still purge no tombstones. So are the leftovers of
- * a range that gets another owner, which streams it from nodes without the rows. */
-static void orphan_unreachable(const step *x)
-{
-    const ring *r = ring_before(x->u->ring);
-    const replication *rep = ring_replication(r, x->ks);
-    const key_ranges awaited = ring_wholly_unstreamed_ranges(r, rep, x->a);
-    if (!awaited.n || r->endpoints[r->local].unstreamed)
-        return;
-    ring *former = ring_without_unstreamed(r, x->a);
-    const ring *after = ring_after(x->u->ring);
-    const key_ranges reachable = key_ranges_common(
-        ring_local_ranges(former, rep, x->a),
-        ring_wholly_unstreamed_ranges(after, ring_replication(after, x->ks), x->a), x->a);
-    record_move(x->u->record, x->k, STATES(RANGE_UNSHARED),
-                key_ranges_subtract(awaited, reachable, x->a), RANGE_ORPHANED);
-    ring_unref(former);
+    const key_ranges copied = ranges_in(x, RANGE_COPIED);
+    return copied.n ? key_ranges_subtract(
+                          copied, ring_replicated_ranges(x->u->ring, x->now.in_force, x->a), x->a)
+                    : copied;
 }
 
 /* ---- gains ---- */
@@ -232,44 +178,64 @@ static key_ranges find_streamed(const step *x)
     return has_arrived && !last->missed ? x->was_pending : (key_ranges){0};
 }
 
-/* A replica that stays must compare with one that a lowered factor drops. After several missed
- * changes, the node may have been without any of its ranges in between. */
-static bool lacks_kept_ranges(const step *x)
+static bool has_several_dcs(const ring *r)
 {
-    const uint64_t missed = x->u->last.missed;
-    return (missed & MISSED_SEVERAL && (x->is_altered || missed & MISSED_REMOVAL)) ||
-           (missed && x->is_lowered);
+    for (unsigned i = 1; i < r->n_endpoints; i++)
+        if (strcmp(r->endpoints[i].dc, r->endpoints[0].dc) != 0)
+            return true;
+    return false;
 }
 
-/* Gossip can show a wrong ring for a moment, so without a ring change only proven copies are
- * discarded. The counters that automatic cleanup has left are not in the record. They go only if
- * the node certainly has not streamed, because a record can be older than the data. The only
- * replica keeps what it has. */
+/* Why the ranges that the node still owns are incomplete; 0: they are not. A replica that stays
+ * must compare with one that a lowered factor drops. After several missed changes, the node may
+ * have been without any of its ranges in between.
+ *
+ * A change of replication brings every write to a majority of the new replicas, so every quorum
+ * has it without this node. That holds neither for a removal, nor for a quorum of one data center.
+ */
+static range_cause find_cause_of_staying(const step *x)
+{
+    const uint64_t missed = x->u->last.missed;
+    if (!missed && x->is_at_once && x->ks->placed_by == PLACED_BY_STATEMENT)
+        return x->u->ring->n_endpoints > 1 ? CAUSE_ALTERED : 0; /* its CREATE KEYSPACE has lost */
+    if (!(missed & MISSED_SEVERAL && (x->is_altered || missed & MISSED_REMOVAL)) &&
+        !(missed && x->is_lowered))
+        return 0;
+    return missed & MISSED_REMOVAL || has_several_dcs(x->u->ring) ? CAUSE_RING_CHANGE
+                                                                  : CAUSE_ALTERED;
+}
+
+/* Why the ranges that the node has gained without a stream are incomplete; 0: they are not. */
+static range_cause find_cause_of_gaining(const step *x)
+{
+    const placed_by how = x->is_at_once && !x->u->last.missed ? x->ks->placed_by : PLACED_BY_CHANGE;
+    if (how == PLACED_EMPTY) /* a first write may have raced with the statement */
+        return keyspace_stored_tables(x->u->schema, x->ks, x->a).n ? CAUSE_ALTERED : 0;
+    return how == PLACED_UNMOVED ? CAUSE_UNMOVED : CAUSE_RING_CHANGE;
+}
+
+/* The counters that automatic cleanup has left are not in the record. They count as old rows only
+ * if the node certainly has not streamed the range, because a record can be older than the data. */
 static key_ranges find_stale(const step *x, key_ranges gained)
 {
-    const bool has_changed = x->u->change->epoch != x->u->last.epoch;
-    if (replication_total(x->now.in_force) < 2 || x->u->ring->n_endpoints < 2)
-        return (key_ranges){0};
-    if (x->is_at_once || (has_changed && !x->u->last.missed))
-        gained = key_ranges_common(gained, ranges_in(x, RANGES_LEFT_OVER), x->a);
-    return has_changed
-               ? gained
-               : key_ranges_subtract(gained, ranges_in(x, RANGES_DOUBTFUL | RANGE_ORPHANED), x->a);
+    const bool may_have_streamed = x->u->change->epoch != x->u->last.epoch && !x->u->last.missed;
+    return x->is_at_once || may_have_streamed
+               ? key_ranges_common(gained, ranges_in(x, RANGES_LEFT_OVER), x->a)
+               : gained;
 }
 
 static void note_gains(const step *x)
 {
-    const placed_by how = x->is_at_once && !x->u->last.missed ? x->how : PLACED_BY_CHANGE;
+    const range_cause staying = find_cause_of_staying(x), gaining = find_cause_of_gaining(x);
     key_ranges gained = key_ranges_subtract(x->now.owned, x->was_owned, x->a);
     gained = key_ranges_subtract(gained, find_streamed(x), x->a);
-    if (how == PLACED_UNMOVED) {
-        add(x, RANGE_INCOMPLETE, CAUSE_UNMOVED, gained);
-    } else if (how != PLACED_EMPTY) {
-        if (gained.n)
-            REACHED("a node gains ranges without their stream");
-        add(x, RANGE_INCOMPLETE, CAUSE_RING_CHANGE, lacks_kept_ranges(x) ? x->now.owned : gained);
-        add(x, RANGE_STALE, 0, find_stale(x, gained));
-    }
+    if (gained.n)
+        REACHED("a node gains ranges without their stream");
+    if (staying)
+        add(x, RANGE_INCOMPLETE, staying, key_ranges_subtract(x->now.owned, gained, x->a));
+    if (gaining)
+        add(x, RANGE_INCOMPLETE, gaining, gained);
+    add(x, RANGE_STALE, 0, find_stale(x, gained));
 }
 
 /* Only before the stream of a change has begun may its ranges be emptied. */
@@ -282,19 +248,10 @@ static void note_pending(const step *x)
 
 /* ---- one keyspace ---- */
 
-static bool has_rows(const step *x)
-{
-    const table_list tables = keyspace_stored_tables(x->u->schema, x->ks, x->a);
-    for (unsigned i = 0; i < tables.n; i++)
-        if (storage_has_rows(x->u->c->storage, &tables.p[i]->id))
-            return true;
-    return false;
-}
-
 /* For a keyspace that is new to the record, and for a node that enters the ring without a change.
- * At a start, it may have rows: of unknown age if there was no record, and otherwise from after the
- * record was last stored. */
-static void begin_keyspace(const step *x)
+ * The latter may have leftovers of a failed join. At a start, any node may have rows that the
+ * record does not know. */
+static void begin_keyspace(const step *x, bool is_recorded)
 {
     const ring_view *last = &x->u->last;
     const bool was_altered = last->expects_altered && x->ks->placed_by == PLACED_BY_CHANGE;
@@ -302,12 +259,12 @@ static void begin_keyspace(const step *x)
     for (unsigned cause = 1; cause <= causes; cause <<= 1)
         if (causes & cause)
             add(x, RANGE_INCOMPLETE, cause, x->now.owned);
-    const holdings *h = x->u->c->holdings;
-    if (h->ring || !has_rows(x))
+    if (is_recorded)
+        add(x, RANGE_STALE, 0,
+            key_ranges_common(x->now.owned, ranges_in(x, RANGES_LEFT_OVER), x->a));
+    if (x->u->c->holdings->ring || !holdings_have_rows(x->u->c, x->ks->name, x->a))
         return;
-    const key_ranges foreign = key_ranges_complement(x->now.owned, x->a);
-    add_leftovers(x, h->had_row ? (holding){RANGE_UNSHARED, .since_s = x->u->since_s, foreign}
-                                : (holding){RANGE_STRAY, .ranges = foreign});
+    keep(x, key_ranges_complement(x->now.owned, x->a));
     note_pending(x);
 }
 
@@ -325,16 +282,23 @@ static void replace_ranges(const step *x, range_state state, key_ranges old, key
     record_remove(x->u->record, x->k, STATES(state), key_ranges_subtract(old, now, x->a));
 }
 
-/* Leftovers in an owned range are the node's own rows now. Those that the other owners may lack
- * stay in the record until they are handed over. */
+/* Establishes the invariants of holdings.h, also for a record of an earlier release. Leftovers in
+ * an owned range that is not stale are the node's own rows now. */
 static void settle_keyspace(const step *x)
 {
+    holdings_record *record = x->u->record;
     const key_ranges held = key_ranges_union(x->now.owned, x->now.pending, x->a);
-    const key_ranges sound = key_ranges_subtract(x->now.owned, ranges_in(x, RANGE_STALE), x->a);
+    const key_ranges stale = key_ranges_common(ranges_in(x, RANGE_STALE), x->now.owned, x->a);
+    const key_ranges refused = record_ranges(x->k, REFUSED_RANGES, x->a);
     replace_ranges(x, RANGE_OWNED, x->was_owned, x->now.owned);
     replace_ranges(x, RANGE_PENDING, x->was_pending, x->now.pending);
-    record_remove(x->u->record, x->k, STATES(RANGE_STALE), key_ranges_complement(held, x->a));
-    record_remove(x->u->record, x->k, STATES(RANGE_COPIED | RANGE_STRAY), sound);
+    record_remove(record, x->k, STATES(RANGE_COPIED), ranges_in(x, RANGE_KEPT));
+    record_remove(record, x->k, STATES(RANGE_STALE), key_ranges_complement(held, x->a));
+    record_remove(record, x->k, STATES(RANGES_LEFT_OVER),
+                  key_ranges_subtract(x->now.owned, stale, x->a));
+    add(x, RANGE_INCOMPLETE, CAUSE_RING_CHANGE, key_ranges_subtract(stale, refused, x->a));
+    keep(x, x->u->doubts_copies ? ranges_in(x, RANGE_COPIED) : find_unowned_copies(x));
+    must(!find_unowned_copies(x).n);
 }
 
 /* A node that has missed a DROP and a CREATE has the record of another keyspace by this name. */
@@ -350,20 +314,17 @@ static void follow_keyspace(update *u, const keyspace *ks, arena *a)
 {
     step x = {u, ks, open_keyspace(u->record, ks), find_placement(u, ks), .a = a};
     const bool enters = !u->last.members && !u->last.streaming && x.now.owned.n;
-    const bool is_new = !x.k->replication.n || enters;
+    const bool is_recorded = x.k->replication.n, is_new = !is_recorded || enters;
     x.was_owned = ranges_in(&x, RANGE_OWNED);
     x.was_pending = ranges_in(&x, RANGE_PENDING);
     note_replication(&x);
     if (is_new) {
-        begin_keyspace(&x);
+        begin_keyspace(&x, is_recorded);
     } else {
         note_ended_stream(&x);
         note_losses(&x);
         note_gains(&x);
         note_pending(&x);
-        orphan_unreachable(&x);
-        if (u->has_lost_owner)
-            doubt_leftovers(&x);
         if (key_ranges_subtract(x.now.owned, x.was_owned, a).n)
             forget_repair_time(&x);
     }
@@ -398,20 +359,14 @@ static bool may_have_lost_owner(const transition *t, const ring_view *last, cons
            (now->epoch == last->epoch && now->members < last->members);
 }
 
-/* A node that has just returned may have missed writes since it went down. */
-static int64_t writes_end_s(const coordinator *c)
-{
-    const holdings *h = c->holdings;
-    const int64_t now_s = env_now_us(c->home) / 1000000;
-    return h->last_up_s && now_s - h->started_s < h->started_s - h->last_up_s ? h->last_up_s
-                                                                              : now_s;
-}
-
+/* A node that has run for less time than it was down may not know all keyspaces yet. */
 static bool has_missed_assassination(const update *u, const ring_view *now)
 {
     const holdings *h = u->c->holdings;
-    return (!h->ring || u->since_s == h->last_up_s) && now->epoch == u->last.epoch &&
-           now->members && now->members < u->last.members;
+    const int64_t up_s = env_now_us(u->c->home) / 1000000 - h->started_s;
+    const bool has_returned = !h->ring || (h->last_up_s && up_s < h->started_s - h->last_up_s);
+    return has_returned && now->epoch == u->last.epoch && now->members &&
+           now->members < u->last.members;
 }
 
 static void update_record(coordinator *c, const ring *r, const schema *s)
@@ -422,9 +377,9 @@ static void update_record(coordinator *c, const ring *r, const schema *s)
     arena a, scratch;
     arena_init_shared(&a, 16 << 10);
     arena_init_shared(&scratch, 16 << 10);
-    update u = {c, &h->record, r, h->ring ? h->ring : r, t, s, h->record.view, &a, writes_end_s(c)};
+    update u = {c, &h->record, r, t, s, h->record.view, &a};
     u.switches = t->first_epoch == u.last.streaming && t->step >= STEP_SWITCHED;
-    u.has_lost_owner = may_have_lost_owner(t, &u.last, &now);
+    u.doubts_copies = may_have_lost_owner(t, &u.last, &now) || (now.members && !u.last.members);
     if (has_missed_assassination(&u, &now)) /* it may have gained ranges of unknown keyspaces */
         now.new_causes = u.last.new_causes |= CAUSE_RING_CHANGE;
     for (unsigned i = 0; i < s->n_keyspaces; i++, arena_reset(&scratch))
@@ -445,11 +400,15 @@ static void update_record(coordinator *c, const ring *r, const schema *s)
 
 /* ---- entry points ---- */
 
+/* A new name of a data center or a rack moves replicas, although no token moves. */
 static uint64_t hash_ring(const ring *r)
 {
     uint64_t hash = ring_hash(r) + r->change.epoch;
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
-        hash += e->unstreamed + 2 * (uint64_t)e->replaced;
+        if (e->placed)
+            hash += hash_seeded(bytes_str(e->rack),
+                                hash_seeded(bytes_str(e->dc), hash_fast(uuid_bytes(&e->host_id)))) +
+                    e->unstreamed + 2 * (uint64_t)e->replaced;
     return hash;
 }
 
@@ -547,54 +506,4 @@ uint64_t holdings_version(const coordinator *c, const char *keyspace)
                                                       c->holdings->ring_inputs) |
                                               1
                                         : 0;
-}
-
-/* Whether the keyspace has SSTables with foreign rows that the record does not know, such as the
- * counters that automatic cleanup leaves. */
-static bool co_fn has_unrecorded_rows(coordinator *c, const uuid *id, arena *a)
-{
-    schema *s = coordinator_schema(c, c->home);
-    const table *t = schema_table_by_id(s, id);
-    const table_list tables = t ? keyspace_stored_tables(s, t->in, a) : (table_list){0};
-    const key_ranges known =
-        record_ranges(t ? holdings_of(c, t->keyspace) : NULL,
-                      STATES(RANGE_OWNED | RANGE_PENDING | RANGES_LEFT_OVER), a);
-    bool found = false;
-    for (unsigned i = 0; i < tables.n && !found && known.n && !key_ranges_are_all(known); i++)
-        found = storage_has_keys_outside(c->storage, &tables.p[i]->id, known.p, known.n,
-                                         &(err_info){0}) != 0;
-    schema_unref(s);
-    return found || !known.n;
-}
-
-/* A stream may have passed the imported rows, so during a ring change they are handed over. Those
- * of other nodes' ranges wait for nodetool cleanup. They must not make older rows look recent. */
-static void note_import(const step *x, bool has_old_rows)
-{
-    const update *u = x->u;
-    const bool moves = holdings_ring(u->c)->other || !u->c->holdings->is_current;
-    const key_ranges held = key_ranges_subtract(ranges_in(x, RANGE_OWNED | RANGE_PENDING),
-                                                ranges_in(x, RANGE_STALE), x->a);
-    record_move(u->record, x->k, STATES(RANGE_COPIED), KEY_RANGES_ALL, RANGE_UNSHARED);
-    if (moves)
-        add_leftovers(x, (holding){RANGE_ORPHANED, .causes = CAUSE_RING_CHANGE, u->since_s, held});
-    add_leftovers(x, (holding){RANGE_STRAY, .ranges = ranges_in(x, RANGE_STALE)});
-    add_leftovers(x, (holding){RANGE_STRAY, .since_s = has_old_rows ? 0 : u->since_s,
-                               .ranges = key_ranges_complement(held, x->a)});
-    x->k->additions++;
-}
-
-void co_fn holdings_note_import(coordinator *c, const uuid *id)
-{
-    arena a;
-    arena_init_shared(&a, 4096);
-    const bool has_old_rows = has_unrecorded_rows(c, id, &a);
-    const table *t = schema_table_by_id(current_schema(c, c->home), id);
-    if (t && keyspace_is_replicated(t->in) && holdings_of(c, t->keyspace)) {
-        update u = {c, &c->holdings->record, .since_s = env_now_us(c->home) / 1000000};
-        note_import(&(step){&u, t->in, holdings_of(c, t->keyspace), .a = &a}, has_old_rows);
-        holdings_changed(c);
-        holdings_save(c, &(err_info){0}); /* a failure is retried in the background */
-    }
-    arena_done(&a);
 }

@@ -6,14 +6,13 @@
 #include "base/must.h"
 #include "coordinator/cluster/local_state.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/placement/local_ranges.h"
 #include "coordinator/proposals/paxos_table.h"
-#include "model/row/settled.h"
+#include "runtime/rare_path.h"
 #include "storage/maintenance/maintenance.h"
 
 #define KEY BYTES_LIT("holdings")
 
-enum { NAMES_LISTED = 3 };
+enum { NAMES_LISTED = 3, IMPORT_POLL_US = 100000 };
 
 /* ---- checks ---- */
 
@@ -87,6 +86,8 @@ int holdings_refuse_vote(const coordinator *c, request *rq, const keyspace *ks, 
 int holdings_check_source(const coordinator *c, request *rq, const uuid *id, key_range k)
 {
     const table *t = schema_table_by_id(current_schema(c, rq->env), id);
+    if (c->holdings->imports && current_ring(c, rq->env)->change.step == STEP_STREAMING)
+        return err_set(rq->err, ERR_BOOTSTRAPPING, "this node is importing SSTables");
     pthread_mutex_lock(&c->holdings->record.lock);
     const bool is_stale = t && record_overlaps(holdings_of(c, t->keyspace), STATES(RANGE_STALE), k);
     pthread_mutex_unlock(&c->holdings->record.lock);
@@ -103,30 +104,21 @@ void holdings_withhold(coordinator *c, withhold_reason why, bool on)
         atomic_fetch_and(&c->holdings->withheld, ~(unsigned)why);
 }
 
-/* ---- leftovers ---- */
-
 ring *holdings_ring(const coordinator *c)
 {
     return c->holdings->ring ? c->holdings->ring : current_ring(c, c->home);
 }
 
-/* A quarter of gc_grace_seconds remains for the rows to reach the owners. A time in the future
- * shows a wrong clock, and counts as unknown. Owners that have joined without streaming purge no
- * tombstones, so any age will do if all have. */
-key_ranges holdings_usable(const coordinator *c, const table *t, unsigned states, arena *a)
+bool holdings_have_rows(coordinator *c, const char *name, arena *a)
 {
-    const keyspace_holdings *k = holdings_of(c, t->keyspace);
-    const ring *r = ring_before(holdings_ring(c));
-    const int64_t now_s = env_now_us(c->home) / 1000000;
-    const int64_t after_s = tombstones_kept_after_s(now_s, t->options.gc_grace_s);
-    const holding_filter recent = {states, .after_s = after_s > 0 ? after_s : 0,
-                                   .until_s = now_s + CLOCK_SLACK_S / 2};
-    const key_ranges unfetched =
-        key_ranges_common(record_ranges(k, STATES(RANGES_DOUBTFUL), a),
-                          ring_wholly_unstreamed_ranges(r, ring_replication(r, t->in), a), a);
-    const key_ranges orphaned = record_ranges(k, STATES(RANGE_ORPHANED), a);
-    return key_ranges_union(key_ranges_union(orphaned, unfetched, a), record_ranges(k, &recent, a),
-                            a);
+    schema *s = coordinator_newest_schema(c);
+    const keyspace *ks = schema_keyspace(s, name);
+    const table_list tables = ks ? keyspace_stored_tables(s, ks, a) : (table_list){0};
+    bool found = false;
+    for (unsigned i = 0; i < tables.n && !found; i++)
+        found = storage_has_rows(c->storage, &tables.p[i]->id);
+    schema_unref(s);
+    return found;
 }
 
 /* ---- describing ---- */
@@ -199,12 +191,13 @@ static void hold_table(coordinator *c, const uuid *table)
 }
 
 /* A tombstone must stay while older rows may still arrive. In a change of replication, they may
- * also come to a replica that stays. No repair is expected for the system keyspaces. */
+ * also come to a replica that stays. No repair is expected for an expendable keyspace. */
 static void hold_keyspace(coordinator *c, const schema *s, const keyspace_holdings *k, arena *a)
 {
     const keyspace *ks = schema_keyspace(s, k->name);
     const ring *r = c->holdings->ring;
-    const unsigned causes = CAUSES_OWED | (keyspace_is_system(k->name) ? 0 : CAUSES_MANUAL);
+    const unsigned causes =
+        CAUSES_FETCHED | (coordinator_is_expendable(c, k->name) ? 0 : CAUSES_MANUAL);
     bool holds_all = ks && r && r->change.step == STEP_STREAMING &&
                      ring_replication(r, ks) != ring_replication(ring_after(r), ks);
     for (const holding *x = k->all.p; x < k->all.p + k->all.n; x++) {
@@ -252,9 +245,12 @@ void holdings_changed(coordinator *c)
     const keyspace_holdings *k;
     must(env_here() == c->home);
     h->causes = (unsigned)h->record.view.new_causes;
-    for (size_t at = 0; (k = record_walk(&h->record, &at));)
+    for (size_t at = 0; (k = record_walk(&h->record, &at));) {
         for (size_t i = 0; i < k->all.n; i++)
             h->causes |= k->all.p[i].state == RANGE_INCOMPLETE ? k->all.p[i].causes : 0;
+        if (h->ring) /* the first update has corrected what was loaded */
+            record_check(k);
+    }
     c->refuses_reads = h->expected || h->causes & CAUSES_REFUSING;
     hold_purges(c);
     if (h->announce && h->causes != before)
@@ -306,7 +302,7 @@ void holdings_itemize(coordinator *c, const keyspace *ks, table_list tables, uns
         x.ranges = key_ranges_copy(x.ranges, &a);
         record_remove_exactly(record, k, &x);
         x.part = PART_PAXOS;
-        if (x.causes & CAUSES_OWED)
+        if (x.causes & (CAUSES_OWED | CAUSE_ALTERED))
             record_add(record, k, &x);
         for (unsigned t = 0; t < tables.n; t++) {
             x.table = tables.p[t]->id;
@@ -327,6 +323,58 @@ void holdings_complete(coordinator *c, const keyspace *ks, const table *t, unsig
         return;
     record_remove(&c->holdings->record, holdings_of(c, ks->name), &f, ranges);
     holdings_changed(c);
+}
+
+/* It follows from the work that is running, and so does not cancel that (holdings_version). */
+void holdings_note_unsourced(coordinator *c, const char *keyspace, const uuid *table,
+                             key_ranges ranges)
+{
+    keyspace_holdings *k = record_open(&c->holdings->record, keyspace);
+    const uint64_t additions = k->additions;
+    if (ranges.n)
+        REACHED("a node gains ranges whose rows are on nodes that are no replicas");
+    holding x = {RANGE_INCOMPLETE, table ? PART_ROWS : PART_ALL, .causes = CAUSE_UNSOURCED,
+                 .ranges = ranges};
+    if (table)
+        x.table = *table;
+    record_add(&c->holdings->record, k, &x);
+    k->additions = additions;
+}
+
+/* Imported rows of other nodes' ranges are leftovers. recovery/leftovers.c forgets the ranges
+ * without any. */
+static void co_fn keep_foreign_ranges(coordinator *c, const uuid *id)
+{
+    const table *t = schema_table_by_id(current_schema(c, c->home), id);
+    keyspace_holdings *k = t ? holdings_of(c, t->keyspace) : NULL;
+    if (!k)
+        return;
+    arena a;
+    arena_init_shared(&a, 4096);
+    const key_ranges own = key_ranges_subtract(record_ranges(k, STATES(RANGE_OWNED), &a),
+                                               record_ranges(k, STATES(RANGE_STALE), &a), &a);
+    record_keep(&c->holdings->record, k, key_ranges_complement(own, &a));
+    arena_done(&a);
+    holdings_changed(c);
+    holdings_save(c, &(err_info){0}); /* a failure is retried in the background */
+}
+
+void co_fn holdings_begin_import(coordinator *c, const uuid *table)
+{
+    holdings *h = c->holdings;
+    if (h->ring && h->ring->change.step == STEP_STREAMING)
+        log_info(c->home->log, "An import waits for the ring change, whose streams could miss it");
+    while (h->ring && h->ring->change.step == STEP_STREAMING &&
+           background_sleep_us(&c->tasks, IMPORT_POLL_US))
+        continue;
+    h->imports++;
+    keep_foreign_ranges(c, table);
+}
+
+void co_fn holdings_end_import(coordinator *c, const uuid *table)
+{
+    keep_foreign_ranges(c, table);
+    c->holdings->imports--;
 }
 
 /* ---- the stored row ---- */
@@ -353,15 +401,11 @@ int co_fn holdings_save(coordinator *c, err_info *err)
     if (!bytes_eq(buf_view(&now), buf_view(&h->saved))) {
         const int64_t now_us = env_now_us(c->home);
         h->saved_us = now_us > h->saved_us ? now_us : h->saved_us + 1;
-        mutation rows[1 + LEGACY_ROWS] = {
-            local_state_mutation(current_schema(c, c->home), KEY, buf_view(&now), h->saved_us, &a)};
-        const mutation *list[ARRAY_LEN(rows)];
-        holdings_encode_legacy(c, &a, rows + 1);
-        for (size_t i = 0; i < ARRAY_LEN(rows); i++)
-            list[i] = &rows[i];
+        const mutation row =
+            local_state_mutation(current_schema(c, c->home), KEY, buf_view(&now), h->saved_us, &a);
         r = storage_sync(c->storage, err);
         if (r == 0)
-            r = storage_apply(c->storage, REQUEST(c->home, &a, err), list, ARRAY_LEN(list),
+            r = storage_apply(c->storage, REQUEST(c->home, &a, err), &(const mutation *){&row}, 1,
                               WRITE_SYNCED);
         h->saved.n = 0; /* after a failure, either row may be on the disk */
         buf_bytes(&h->saved, r == 0 ? buf_view(&now) : BYTES_LIT("?"));
@@ -381,7 +425,6 @@ int co_fn holdings_load(coordinator *c, err_info *err)
     arena_init_shared(&a, 4096);
     request *rq = REQUEST(c->home, &a, err);
     int r = local_state_find(&from, rq, KEY, &found);
-    h->had_row = found;
     if (found) {
         h->saved_us = found->timestamp;
         buf_bytes(&h->saved, found->value);

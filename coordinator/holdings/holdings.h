@@ -1,16 +1,46 @@
 /* holdings.h: what this node holds of each table and token range. Reads, purges, streams, cleanup,
- * restarts, the health check and backups ask this module. docs/internals/life-of-a-range.md has its
- * rules.
+ * restarts and backups ask this module, and coordinator/recovery/ does the work that it calls for.
  *
- *   record.h    the states of a range, and their encoding
- *   follow.c    derives the states from the ring and the schema
- *   holdings.c  the answers, and the stored row
- *   proofs.h    up to when a range was compared with all of its replicas
- *   legacy.c    reads and updates the rows of earlier releases
+ * States
  *
- * The states are derived from the difference between the record and the present ring. So a record
- * that is older than the data only makes the node fetch or hand over a range again.
- * coordinator/recovery/ does the work that the states ask for.
+ *   PENDING     The node becomes a replica in the ring change that is streaming.
+ *   OWNED       It is a replica.
+ *   INCOMPLETE  Beside PENDING or OWNED: acknowledged writes may be missing, for a range_cause.
+ *   STALE       Beside PENDING or OWNED: it has gained the range, and has yet to judge its old
+ * rows. COPIED      It has leftovers, which the owners have streamed. Automatic cleanup deletes
+ * them. KEPT        It has leftovers that the owners may lack. They stay on disk, unread.
+ *
+ * Transitions
+ *
+ *   From        Event                                            To                 In
+ *   any other   a ring change begins to stream it here           PENDING, STALE     follow.c
+ *   PENDING     the change switches after its stream             OWNED              follow.c
+ *   PENDING     the change fails                                 KEPT (a)           follow.c
+ *   any other   it is gained without a stream                    OWNED, INCOMPLETE, follow.c
+ *                                                                STALE
+ *   OWNED       the node sees a change switch that streamed it   COPIED             follow.c
+ *   OWNED       it is lost in any other way                      KEPT               follow.c
+ *   COPIED      an owner may be lost, or files are imported      KEPT               follow.c
+ *   STALE       a sound source exists: the old rows are deleted  not STALE          discard.c
+ *   STALE       none exists or may return: they are served       not STALE          discard.c
+ *   INCOMPLETE  a fetch, a repair or a rebuild ends              not INCOMPLETE     fetch.c
+ *   COPIED      automatic cleanup                                nothing            cleanup.c
+ *   KEPT        no rows are left, as after nodetool cleanup      nothing            leftovers.c
+ *
+ *   (a) COPIED on a node that is not a member, so that a second join needs no space for a snapshot.
+ *
+ * Invariants, which are asserted after each update
+ *
+ *   1. No range is both OWNED and PENDING.
+ *   2. No range is both COPIED and KEPT.
+ *   3. A STALE range is OWNED or PENDING.
+ *   4. An OWNED range with leftovers is STALE.
+ *   5. The node refuses reads of an OWNED range that is STALE. So leftovers are never read.
+ *   6. A COPIED range has an owner.
+ *
+ * The transitions of follow.c are derived from the difference between the record (record.h) and the
+ * present ring. So a record that is older than the data only makes the node fetch or keep a range
+ * needlessly. docs/internals/life-of-a-range.md has the reasons.
  *
  * Thread: the checks on any worker, the rest on worker 0. Suspend: functions marked co_fn.
  */
@@ -26,9 +56,9 @@ typedef struct holdings {
     uint64_t changes;  /* the number of holdings_changed calls */
     int64_t ring_change_us; /* when the ring or a replication last changed, by env_mono_us */
     /* Private. */
-    atomic_uint withheld;
+    atomic_uint withheld, imports;
     ring *ring; /* of the last update; a reference */
-    bool is_current, had_row, holds_all;
+    bool is_current, holds_all;
     uint64_t ring_inputs, inputs; /* hashes of what the last update has depended on */
     int64_t started_s, last_up_s;
     vec(uuid) held_tables; /* tables whose tombstone purges are suspended */
@@ -90,8 +120,14 @@ void holdings_itemize(coordinator *c, const keyspace *ks, table_list tables, uns
  * keyspace. */
 void holdings_complete(coordinator *c, const keyspace *ks, const table *t, unsigned causes,
                        key_ranges ranges);
-/* Call it before and after a table's rows are imported as files, which no other replica gets. */
-void co_fn holdings_note_import(coordinator *c, const uuid *table);
+/* Records that ranges have no sound source, although another node has rows there. A NULL table
+ * means all tables of the keyspace. Call holdings_changed afterwards. */
+void holdings_note_unsourced(coordinator *c, const char *keyspace, const uuid *table,
+                             key_ranges ranges);
+/* Call them before and after a table's rows are imported as files, which no other replica gets. The
+ * first waits while a ring change streams. One that begins later waits for the second. */
+void co_fn holdings_begin_import(coordinator *c, const uuid *table);
+void co_fn holdings_end_import(coordinator *c, const uuid *table);
 
 /* A node whose data cannot be trusted refuses all requests of its peers that need rows. */
 typedef enum withhold_reason {
@@ -108,9 +144,8 @@ static inline bool holdings_are_withheld(const coordinator *c)
 
 /* ---- answers ---- */
 
-/* The leftovers of a table that may join the owners' rows: the orphaned ones, and those of the
- * given states that are too recent to have missed a deletion whose tombstone is purged. */
-key_ranges holdings_usable(const coordinator *c, const table *t, unsigned states, arena *a);
+/* Whether the node stores any row of the keyspace. */
+bool holdings_have_rows(coordinator *c, const char *keyspace, arena *a);
 /* Returns a short description of why ranges must be fetched (CAUSES_OWED), or "" if none must. */
 const char *holdings_causes_text(const coordinator *c, arena *a);
 /* Returns a message for the operator that says which ranges must be fetched, why, and what the node
@@ -128,7 +163,7 @@ static inline bool holdings_refuse_any(const coordinator *c)
  * is the start of the ring. */
 bool holdings_lack_rows(const coordinator *c, const env *e, const uuid *table, key_range k);
 bool holdings_lack_paxos(const coordinator *c, const keyspace *ks, key_range k);
-/* Returns ERR_BOOTSTRAPPING if the range has leftovers that must reach no other replica. */
+/* Returns ERR_BOOTSTRAPPING if the range is stale, or a ring change must wait for an import. */
 int holdings_check_source(const coordinator *c, request *rq, const uuid *table, key_range k);
 
 int holdings_refuse_read(const coordinator *c, request *rq, const read_command *cmd);
@@ -153,6 +188,3 @@ static inline int holdings_check_vote(const coordinator *c, request *rq, const k
 
 /* Adds what release 0.4.0 or 0.5.0 has stored since the record was last saved. */
 int co_fn holdings_load_legacy(coordinator *c, request *rq);
-/* The writes that bring those releases' rows up to the record. */
-enum { LEGACY_ROWS = 4 };
-void holdings_encode_legacy(const coordinator *c, arena *a, mutation ret[LEGACY_ROWS]);

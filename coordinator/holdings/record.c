@@ -6,6 +6,9 @@
 #include "base/must.h"
 
 enum { FORMAT = 1 };
+/* Release 0.6.0 has two more states of leftovers, which are loaded as kept. The causes that it does
+ * not know are stored together with CAUSE_UNMOVED, so that it asks for a repair. */
+enum { STATES_OF_0_6 = 32 | 64, CAUSES_AFTER_0_6 = CAUSE_ALTERED | CAUSE_UNSOURCED };
 
 /* Keyspaces with the same replication have the same ranges, and so have a keyspace's tables. */
 typedef struct shared_ranges {
@@ -114,7 +117,7 @@ bool holding_matches(const holding *x, const holding_filter *f)
 {
     return (!f->states || x->state & f->states) && (!f->causes || x->causes & f->causes) &&
            (!f->part || !x->part || (x->part == f->part && uuid_eq(x->table, f->table))) &&
-           (!f->until_s || (x->since_s > f->after_s && x->since_s <= f->until_s));
+           x->epoch >= f->first_epoch;
 }
 
 key_ranges record_ranges(const keyspace_holdings *k, const holding_filter *f, arena *a)
@@ -139,7 +142,7 @@ bool record_overlaps(const keyspace_holdings *k, const holding_filter *f, key_ra
 static bool differ_only_in_ranges(const holding *x, const holding *y)
 {
     return x->state == y->state && x->part == y->part && uuid_eq(x->table, y->table) &&
-           x->causes == y->causes && x->since_s == y->since_s;
+           x->causes == y->causes && x->since_s == y->since_s && x->epoch == y->epoch;
 }
 
 void record_add(holdings_record *r, keyspace_holdings *k, const holding *x)
@@ -152,7 +155,8 @@ void record_add(holdings_record *r, keyspace_holdings *k, const holding *x)
         i++;
     if (i == k->all.n) {
         pthread_mutex_lock(&r->lock);
-        vec_push(&k->all, ((holding){x->state, x->part, x->table, x->causes, x->since_s}));
+        vec_push(&k->all, ((holding){x->state, x->part, x->table, x->causes, x->since_s,
+                                     .epoch = x->epoch}));
         pthread_mutex_unlock(&r->lock);
     }
     arena a;
@@ -181,23 +185,33 @@ void record_remove(holdings_record *r, keyspace_holdings *k, const holding_filte
     arena_done(&a);
 }
 
-void record_move(holdings_record *r, keyspace_holdings *k, const holding_filter *f,
-                 key_ranges ranges, range_state to)
+void record_keep(holdings_record *r, keyspace_holdings *k, key_ranges ranges)
 {
+    record_remove(r, k, STATES(RANGE_COPIED), ranges);
+    record_add(r, k, &(holding){RANGE_KEPT, .ranges = ranges});
+}
+
+/* ---- invariants ---- */
+
+void record_check(const keyspace_holdings *k)
+{
+    if (!record_overlaps(k, STATES(RANGE_PENDING | RANGE_STALE | RANGES_LEFT_OVER), KEY_RANGE_ALL))
+        return;
     arena a;
     arena_init_shared(&a, 4096);
-    holding *moved = arena_array(&a, holding, k->all.n);
-    size_t n = 0;
-    for (size_t i = 0; i < k->all.n; i++) {
-        const holding *x = &k->all.p[i];
-        if (holding_matches(x, f))
-            moved[n++] =
-                (holding){to, .causes = x->causes, .since_s = x->since_s,
-                          .ranges = key_ranges_copy(key_ranges_common(x->ranges, ranges, &a), &a)};
-    }
-    record_remove(r, k, f, ranges);
-    for (size_t i = 0; i < n; i++)
-        record_add(r, k, &moved[i]);
+    const key_ranges owned = record_ranges(k, STATES(RANGE_OWNED), &a),
+                     pending = record_ranges(k, STATES(RANGE_PENDING), &a),
+                     stale = record_ranges(k, STATES(RANGE_STALE), &a),
+                     copied = record_ranges(k, STATES(RANGE_COPIED), &a),
+                     kept = record_ranges(k, STATES(RANGE_KEPT), &a),
+                     refused = record_ranges(k, REFUSED_RANGES, &a);
+    must(!key_ranges_common(owned, pending, &a).n);
+    must(!key_ranges_common(copied, kept, &a).n);
+    must(!key_ranges_subtract(stale, key_ranges_union(owned, pending, &a), &a).n);
+    must(!key_ranges_common(key_ranges_union(copied, kept, &a),
+                            key_ranges_subtract(owned, stale, &a), &a)
+              .n);
+    must(!key_ranges_subtract(key_ranges_common(stale, owned, &a), refused, &a).n);
     arena_done(&a);
 }
 
@@ -217,8 +231,8 @@ static void encode_holding(const holding *x, map *seen, buf *out)
     buf_u8(out, (uint8_t)x->part);
     if (x->part >= PART_ROWS)
         buf_bytes(out, uuid_bytes(&x->table));
-    buf_vint(out, x->causes);
-    buf_svint(out, x->since_s);
+    buf_vint(out, x->causes | (x->causes & CAUSES_AFTER_0_6 ? CAUSE_UNMOVED : 0));
+    buf_svint(out, x->state == RANGE_COPIED ? (int64_t)x->epoch : x->since_s);
     const size_t *earlier = map_get(seen, x->shared->encoded);
     buf_vint(out, earlier ? *earlier : 0);
     if (earlier)
@@ -263,6 +277,19 @@ static holding decode_holding(reader *in, range_lists *seen, arena *a)
     return x;
 }
 
+/* Release 0.6.0 also gave its leftovers a cause, and a time in place of the epoch. */
+static holding without_compatibility(holding x, const ring_view *v)
+{
+    if (x.state & (STATES_OF_0_6 | RANGE_KEPT))
+        return (holding){RANGE_KEPT, .ranges = x.ranges};
+    if (x.state == RANGE_COPIED)
+        return (holding){RANGE_COPIED,
+                         .epoch = (uint64_t)x.since_s > v->epoch ? 0 : (uint64_t)x.since_s,
+                         .ranges = x.ranges};
+    x.causes &= x.causes & CAUSES_AFTER_0_6 ? ~(unsigned)CAUSE_UNMOVED : ~0u;
+    return x;
+}
+
 bool record_decode(holdings_record *r, bytes encoded)
 {
     arena a;
@@ -278,7 +305,7 @@ bool record_decode(holdings_record *r, bytes encoded)
         buf_bytes(&k->replication, rd_vbytes(&in));
         k->placed_us = rd_svint(&in);
         for (uint64_t n = rd_vint(&in); n && !in.bad; n--) {
-            const holding x = decode_holding(&in, &seen, &a);
+            const holding x = without_compatibility(decode_holding(&in, &seen, &a), &r->view);
             if (!in.bad)
                 record_add(r, k, &x);
         }

@@ -18,14 +18,11 @@ typedef enum range_state {
     RANGE_OWNED = 1,      /* this node is a replica; complete unless RANGE_INCOMPLETE is also set */
     RANGE_INCOMPLETE = 2, /* acknowledged writes may be missing */
     RANGE_PENDING = 4,    /* it becomes a replica in the change that is streaming */
-    RANGE_STALE = 8,      /* it has gained the range, and must still discard the leftovers */
+    RANGE_STALE = 8,      /* it has gained the range, and has yet to judge its old rows there */
     /* Leftovers: rows from an earlier ownership, a failed change or an import. */
-    RANGE_COPIED = 16,   /* the owners have them */
-    RANGE_UNSHARED = 32, /* the owners may lack some */
-    RANGE_ORPHANED = 64, /* they may be the last copy */
-    RANGE_STRAY = 128,   /* as UNSHARED, but they stay until nodetool cleanup */
-    RANGES_DOUBTFUL = RANGE_UNSHARED | RANGE_STRAY,
-    RANGES_LEFT_OVER = RANGE_COPIED | RANGE_ORPHANED | RANGES_DOUBTFUL
+    RANGE_COPIED = 16, /* the owners have streamed them */
+    RANGE_KEPT = 128,  /* the owners may lack some */
+    RANGES_LEFT_OVER = RANGE_COPIED | RANGE_KEPT
 } range_state;
 
 /* Why a range is incomplete. */
@@ -39,12 +36,20 @@ typedef enum range_cause {
     CAUSE_UNMOVED = 64,    /* the replication was altered with auto_replication_change off */
     CAUSE_OLD_COPY = 128,  /* the node was started with allow_stale_data */
     CAUSE_SKIPPED = 256,   /* a scrub has given up corrupt rows that it could not restore */
+    CAUSE_ALTERED = 512,   /* the replication has changed without a stream to this node */
+    CAUSE_UNSOURCED = 1024, /* it had no sound source, and another node keeps rows of it */
     /* The node refuses reads of the range. */
     CAUSES_REFUSING = CAUSE_RING_CHANGE | CAUSE_SOURCES_DOWN | CAUSE_CORRUPTION | CAUSE_LOST_WRITES,
-    /* The node "owes" the range, which means that it fetches it automatically. The other causes
-     * wait for a repair or a rebuild. */
+    /* The node "owes" the range: it fetches it, and tells its peers so. */
     CAUSES_OWED = CAUSES_REFUSING | CAUSE_TORN_LOG | CAUSE_SKIPPED,
-    CAUSES_MANUAL = CAUSE_UNSTREAMED | CAUSE_UNMOVED | CAUSE_OLD_COPY
+    CAUSES_FETCHED = CAUSES_OWED | CAUSE_ALTERED | CAUSE_UNSOURCED,
+    /* The range waits for a repair or a rebuild. */
+    CAUSES_MANUAL = CAUSE_UNSTREAMED | CAUSE_UNMOVED | CAUSE_OLD_COPY,
+    /* The verdict reports that the node serves the range without its rows. */
+    CAUSES_LACKING = CAUSE_UNMOVED | CAUSE_OLD_COPY | CAUSE_UNSOURCED,
+    /* The node has gained the range without its rows, so it is no sound source. */
+    CAUSES_UNSOUND =
+        CAUSE_RING_CHANGE | CAUSE_SOURCES_DOWN | CAUSE_UNSTREAMED | CAUSE_UNMOVED | CAUSE_UNSOURCED
 } range_cause;
 
 /* The parts of a keyspace, in the order in which they are fetched. */
@@ -60,8 +65,9 @@ typedef struct holding {
     holding_part part; /* PART_ALL, unless it is incomplete */
     uuid table;        /* zeros, unless the part has one */
     unsigned causes;
-    int64_t since_s;   /* of leftovers: they have missed writes since then; 0: unknown */
+    int64_t since_s;   /* of an incomplete range; 0: unknown */
     key_ranges ranges; /* of whole partitions */
+    uint64_t epoch;    /* of a copied range: when it stopped being read here; 0: unknown */
     struct shared_ranges *shared;
 } holding;
 
@@ -70,7 +76,11 @@ typedef struct keyspace_holdings {
     buf replication;   /* the replication in force, encoded; empty until the first update */
     int64_t placed_us; /* of that replication */
     vec(holding) all;
-    uint64_t additions; /* not stored */
+    /* Not stored. */
+    uint64_t additions;
+    uint64_t inspected; /* the holdings_version at which the kept ranges were searched for rows */
+    bool keeps_rows;    /* the result */
+    uint64_t awaited;   /* the holdings_version at which stale ranges began to wait for a replica */
 } keyspace_holdings;
 
 /* The ring changes that a node has missed and has gained ranges by. */
@@ -105,9 +115,10 @@ typedef struct holding_filter {
     holding_part part; /* record_ranges also selects PART_ALL, which includes the others */
     uuid table;
     unsigned causes;
-    int64_t after_s, until_s; /* limits of since_s */
+    uint64_t first_epoch; /* of copied ranges */
 } holding_filter;
 #define STATES(x) (&(holding_filter){x})
+#define REFUSED_RANGES (&(holding_filter){RANGE_INCOMPLETE, .causes = CAUSES_REFUSING})
 
 bool holding_matches(const holding *x, const holding_filter *f);
 
@@ -128,9 +139,10 @@ void record_remove(holdings_record *r, keyspace_holdings *k, const holding_filte
 void record_add(holdings_record *r, keyspace_holdings *k, const holding *x);
 /* Removes the holding that differs from x in nothing but its ranges. */
 void record_remove_exactly(holdings_record *r, keyspace_holdings *k, const holding *x);
-/* Gives the selected holdings another state within the ranges. */
-void record_move(holdings_record *r, keyspace_holdings *k, const holding_filter *f,
-                 key_ranges ranges, range_state to);
+/* Makes the ranges kept leftovers, also those that were copied. */
+void record_keep(holdings_record *r, keyspace_holdings *k, key_ranges ranges);
+/* Asserts the invariants 1 to 5 of holdings.h. */
+void record_check(const keyspace_holdings *k);
 
 void record_encode(const holdings_record *r, buf *out);
 bool record_decode(holdings_record *r, bytes in); /* returns false if it is malformed */

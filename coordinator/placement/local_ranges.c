@@ -38,17 +38,35 @@ key_ranges ring_ranges_of(const ring *r, const replication *rep, const bool *end
     return ranges_where(r, rep, endpoints, is_any, a);
 }
 
-key_ranges ring_quorum_ranges(const ring *r, const replication *rep, const bool *endpoints,
-                              arena *a)
+key_ranges ring_replicated_ranges(const ring *r, const replication *rep, arena *a)
 {
-    return ranges_where(r, rep, endpoints, meets_every_quorum, a);
+    bool all[RING_NODES_MAX];
+    memset(all, true, sizeof all);
+    return ring_ranges_of(r, rep, all, a);
+}
+
+key_ranges ring_member_ranges(const ring *r, const replication *rep, unsigned member, arena *a)
+{
+    bool only[RING_NODES_MAX] = {0};
+    only[member] = true;
+    return ring_ranges_of(r, rep, only, a);
 }
 
 key_ranges ring_local_ranges(const ring *r, const replication *rep, arena *a)
 {
-    bool only_local[RING_NODES_MAX] = {0};
-    only_local[r->local] = true;
-    return ring_ranges_of(r, rep, only_local, a);
+    return ring_member_ranges(r, rep, r->local, a);
+}
+
+bool ring_keeps_replicas(const ring *r, const replication *old, const replication *new)
+{
+    uint16_t before[RING_NODES_MAX], after[RING_NODES_MAX];
+    for (const ring_token *t = r->tokens; t < r->tokens + r->n_tokens; t++) {
+        const unsigned n = ring_replicas(r, new, t->token, after);
+        for (unsigned i = ring_replicas(r, old, t->token, before); i-- > 0;)
+            if (!replicas_contain(after, n, before[i]))
+                return false;
+    }
+    return true;
 }
 
 bool replicas_mostly_unstreamed(const ring *r, const uint16_t *list, unsigned n)

@@ -6,8 +6,14 @@
 /* Returns the ranges in the arena. During a topology change, pass ring_before or ring_after to
  * choose a placement. */
 key_ranges ring_local_ranges(const ring *r, const replication *rep, arena *a);
+/* The same for the endpoint with this index. */
+key_ranges ring_member_ranges(const ring *r, const replication *rep, unsigned member, arena *a);
 /* The same for all endpoints that are flagged. */
 key_ranges ring_ranges_of(const ring *r, const replication *rep, const bool *endpoints, arena *a);
+/* The same for all endpoints: the ranges that have a replica. */
+key_ranges ring_replicated_ranges(const ring *r, const replication *rep, arena *a);
+/* Whether no node loses a range if the replication changes from old to new. */
+bool ring_keeps_replicas(const ring *r, const replication *old, const replication *new);
 /* Returns the range that ends at the token with this index. The index n_tokens gives the keys after
  * the last token, which belong to the first token. */
 key_range ring_range(const ring *r, unsigned token, arena *a);
@@ -22,9 +28,6 @@ static inline bool meets_every_quorum(unsigned sources, unsigned all)
  * former owners alone; and the ranges for which that holds. */
 bool replicas_mostly_unstreamed(const ring *r, const uint16_t *list, unsigned n);
 key_ranges ring_unstreamed_ranges(const ring *r, const replication *rep, arena *a);
-/* The ranges in which every quorum includes one of the chosen endpoints. */
-key_ranges ring_quorum_ranges(const ring *r, const replication *rep, const bool *endpoints,
-                              arena *a);
 /* The placement from which a node that has joined without streaming rebuilds. The caller releases
  * it. */
 ring *ring_without_unstreamed(const ring *r, arena *a);

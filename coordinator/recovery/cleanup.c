@@ -38,21 +38,6 @@ int cleanup_foreign_ranges(coordinator *c, request *rq, const uuid *table, const
     return (int)foreign.n;
 }
 
-/* The owners have the copied rows, but they may never return. */
-static int co_fn check_owners_are_up(const keyspace_work *w, const table *t)
-{
-    const ring *r = w->ring;
-    bool is_up[RING_NODES_MAX];
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        is_up[i] = r->endpoints[i].alive;
-    const key_ranges safe = ring_ranges_of(r, ring_replication(r, w->ks), is_up, w->rq->arena);
-    const key_ranges sole = key_ranges_subtract(work_ranges(w, RANGE_COPIED), safe, w->rq->arena);
-    const int found = keyspace_is_system(w->ks->name) ? 0 : work_find_rows(w, t, sole, false);
-    return found <= 0 ? found
-                      : err_set(w->rq->err, ERR_UNAVAILABLE,
-                                "all owners of some rows of %s.%s are down", t->keyspace, t->name);
-}
-
 /* Such a join is often a mistake, which the operator undoes by wiping that node. */
 static int co_fn keep_copy_for(coordinator *c, const table *t, const char *peer, err_info *err)
 {
@@ -68,44 +53,35 @@ static int co_fn keep_copy_for(coordinator *c, const table *t, const char *peer,
     return r;
 }
 
-/* Makes sure that deleting the foreign rows loses none. */
+/* Takes a snapshot unless live owners have the foreign rows. Those that are down may never return.
+ */
 static int co_fn secure_rows(const keyspace_work *w, const table *t, key_ranges foreign)
 {
     arena *a = w->rq->arena;
-    const char *unstreamed = recovery_unstreamed_peer(w->ring);
-    const key_ranges usable =
-        key_ranges_common(foreign, holdings_usable(w->c, t, RANGES_DOUBTFUL, a), a);
-    const key_ranges doubtful = key_ranges_common(foreign, work_ranges(w, RANGES_DOUBTFUL), a);
-    int r = check_owners_are_up(w, t);
-    if (r == 0)
-        r = hand_over_table(w, t, keyspace_is_system(t->keyspace) ? (key_ranges){0} : usable);
-    if (r == ERR_UNAVAILABLE)
-        return err_set(w->rq->err, r,
-                       "Cleanup would delete what may be the last copy, because %s. Start, replace "
-                       "or remove the nodes that are down",
-                       arena_strdup(a, w->rq->err->text));
-    if (r < 0)
-        return r;
-    if (unstreamed && foreign.n)
+    const ring *r = w->ring;
+    const char *unstreamed = recovery_unstreamed_peer(r);
+    if (unstreamed)
         return keep_copy_for(w->c, t, unstreamed, w->rq->err);
-    return work_keep_copy(w, t,
-                          keyspace_is_system(t->keyspace)
-                              ? key_ranges_union(doubtful, usable, a)
-                              : key_ranges_subtract(doubtful, usable, a));
+    bool is_up[RING_NODES_MAX];
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        is_up[i] = r->endpoints[i].alive;
+    const key_ranges safe = key_ranges_subtract(
+        ring_ranges_of(r, ring_replication(r, w->ks), is_up, a), work_ranges(w, RANGE_KEPT), a);
+    return work_keep_copy(w, t, key_ranges_subtract(foreign, safe, a));
 }
 
 /* The ring is checked again after the steps that suspend, because a range may be coming back. */
 static int co_fn clean_files(const keyspace_work *w, const table *t)
 {
-    err_info *err = w->rq->err;
-    const key_ranges own =
-        ring_local_ranges(w->ring, ring_replication(w->ring, w->ks), w->rq->arena);
+    arena *a = w->rq->arena;
+    const key_ranges foreign = work_spare_shared(
+        w, t,
+        key_ranges_complement(ring_local_ranges(w->ring, ring_replication(w->ring, w->ks), a), a));
+    const key_ranges own = key_ranges_complement(foreign, a);
     int r = 0;
-    if (!key_ranges_are_all(own) && (r = work_check(w)) == 0)
-        r = secure_rows(w, t, key_ranges_complement(own, w->rq->arena));
-    if (r == 0 && !key_ranges_are_all(own))
+    if (foreign.n && (r = work_check(w)) == 0 && (r = secure_rows(w, t, foreign)) == 0)
         r = work_check(w);
-    return r < 0 ? r : storage_cleanup(w->c->storage, &t->id, own.p, own.n, err);
+    return r < 0 ? r : storage_cleanup(w->c->storage, &t->id, own.p, own.n, w->rq->err);
 }
 
 /* If the flush finds no space, a first round over the SSTables may make some. */
@@ -132,6 +108,11 @@ static int co_fn try_cleanup(coordinator *c, request *rq, const table *t)
                 ? 1
                 : refuse_moving(rq->err);
     ring_unref(w.ring);
+    keyspace_holdings *k = holdings_of(c, t->keyspace);
+    if (r == 0 && k && k->keeps_rows) { /* until leftovers.c has looked again */
+        k->inspected = k->keeps_rows = false;
+        holdings_changed(c);
+    }
     return r;
 }
 
@@ -187,7 +168,7 @@ static int co_fn clean_in_steps(const keyspace_work *w, const table *t, key_rang
     return storage_was_dropped(s, &t->id) ? 0 : r == ERR_OVERLOADED ? ERR_CANCELLED : r;
 }
 
-/* Streaming skips the ranges of system keyspaces whose replicas are down, so those stay. */
+/* A copied range that the node has regained is left to discard.c. */
 static int co_fn clean_keyspace(const keyspace_work *w, void *arg)
 {
     (void)arg;
@@ -195,26 +176,15 @@ static int co_fn clean_keyspace(const keyspace_work *w, void *arg)
     const key_ranges due =
         key_ranges_subtract(work_ranges(w, RANGE_COPIED), work_ranges(w, RANGE_OWNED), a);
     int worst = 0;
-    if (keyspace_is_system(w->ks->name))
-        return 0;
-    must(!key_ranges_common(due, work_ranges(w, RANGES_DOUBTFUL | RANGE_ORPHANED), a).n);
     for (unsigned i = 0; i < w->tables.n; i++) {
-        const int r = clean_in_steps(w, w->tables.p[i], key_ranges_complement(due, a));
+        const table *t = w->tables.p[i];
+        const int r = clean_in_steps(w, t, key_ranges_complement(work_spare_shared(w, t, due), a));
         worst = r < 0 && (worst == 0 || worst == ERR_CANCELLED) ? r : worst;
     }
     if (worst == 0 && (worst = work_check(w)) == 0)
         record_remove(&w->c->holdings->record, holdings_of(w->c, w->ks->name), STATES(RANGE_COPIED),
                       due);
     return worst == ERR_OVERLOADED ? ERR_CANCELLED : worst;
-}
-
-static bool has_leftovers(const coordinator *c, unsigned states)
-{
-    const keyspace_holdings *k;
-    for (size_t at = 0; (k = record_walk(&c->holdings->record, &at));)
-        if (!keyspace_is_system(k->name) && record_overlaps(k, STATES(states), KEY_RANGE_ALL))
-            return true;
-    return false;
 }
 
 /* Returns how long to pause afterwards. */
@@ -231,7 +201,7 @@ static int64_t co_fn clean(coordinator *c, bool *is_announced)
         log_warn(c->home->log, "Automatic cleanup failed and will be retried: %s", err.text);
         return r == ERR_NO_SPACE ? NO_SPACE_US : FAILED_US;
     }
-    if (has_leftovers(c, RANGE_COPIED))
+    if (recovery_has_any(c, RANGE_COPIED))
         return BUSY_US;
     *is_announced = false;
     log_info(c->home->log, "Automatic cleanup completed");
@@ -252,13 +222,13 @@ void co_fn cleanup_loop(void *arg)
     bool is_announced = false, has_warned = false;
     while (!background_is_stopping(&c->tasks)) {
         const char *unstreamed = recovery_unstreamed_peer(holdings_ring(c));
-        if (unstreamed && !has_warned && has_leftovers(c, RANGES_LEFT_OVER))
+        if (unstreamed && !has_warned && recovery_has_any(c, RANGES_LEFT_OVER))
             log_warn(c->home->log,
                      "Skipping automatic cleanup, because /%s joined without streaming. Run "
                      "nodetool rebuild there",
                      unstreamed);
-        has_warned = unstreamed && has_leftovers(c, RANGES_LEFT_OVER);
-        if (unstreamed || !has_leftovers(c, RANGE_COPIED))
+        has_warned = unstreamed && recovery_has_any(c, RANGES_LEFT_OVER);
+        if (unstreamed || !recovery_has_any(c, RANGE_COPIED))
             background_wait_for(&c->tasks, &c->holdings->changed, NO_DEADLINE);
         else if (is_settled(c) && !may_get_old_reads(c))
             background_sleep_us(&c->tasks, clean(c, &is_announced));

@@ -1,56 +1,52 @@
-/* Deletes what this node has in a range that it gains. Such rows have missed deletions whose
- * tombstones may be purged by now, so they must not become visible. Rows that the owners may lack
- * stay, unless they are too old for that; those get a snapshot. */
-#include "base/must.h"
+/* Judges the old rows that this node has in a range that it gains. They have missed deletions whose
+ * tombstones may be purged by now, so they go if a replica can supply the range. Otherwise they are
+ * the best copy that the cluster has, and the node serves them. */
 #include "coordinator/placement/local_ranges.h"
 #include "coordinator/recovery/recovery_internal.h"
+#include "coordinator/stream/survey.h"
 #include "runtime/rare_path.h"
 #include "storage/maintenance/maintenance.h"
 
-/* Streaming skips the ranges of system keyspaces whose replicas are down, and old roles are better
- * than none. */
-static key_ranges find_irreplaceable(const keyspace_work *w)
-{
-    bool is_down[RING_NODES_MAX];
-    const ring *r = w->ring;
-    if (!keyspace_is_system(w->ks->name) || r->change.kind == TRANSITION_REPLICATION)
-        return (key_ranges){0};
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        is_down[i] = !r->endpoints[i].alive;
-    return ring_ranges_of(r, ring_replication(r, w->ks), is_down, w->rq->arena);
-}
-
-/* An owned range has taken writes that no other replica may have, so recent copies stay there too.
- * Without recorded leftovers, only a table of counters can have old rows there. */
-static key_ranges find_unusable(const keyspace_work *w, const table *t)
+/* Where the table can have old rows. Outside the recorded leftovers, an owned range has only the
+ * counters that automatic cleanup leaves. */
+static key_ranges narrow_to_table(const keyspace_work *w, const table *t, key_ranges r)
 {
     arena *a = w->rq->arena;
-    key_ranges old = key_ranges_subtract(work_ranges(w, RANGE_STALE), find_irreplaceable(w), a);
-    old = key_ranges_subtract(old, holdings_usable(w->c, t, RANGES_DOUBTFUL, a), a);
-    if (!table_is_counter(t))
-        old = key_ranges_subtract(
-            old,
-            key_ranges_subtract(work_ranges(w, RANGE_OWNED), work_ranges(w, RANGES_LEFT_OVER), a),
-            a);
-    return key_ranges_subtract(old,
-                               key_ranges_common(holdings_usable(w->c, t, RANGE_COPIED, a),
-                                                 work_ranges(w, RANGE_OWNED), a),
-                               a);
+    const key_ranges unrecorded =
+        key_ranges_subtract(work_ranges(w, RANGE_OWNED), work_ranges(w, RANGES_LEFT_OVER), a);
+    return table_is_counter(t) ? r : key_ranges_subtract(r, unrecorded, a);
 }
 
 /* The writes of a pending range are not in SSTables yet. So without recorded leftovers, only those
- * are searched: for the tables that automatic cleanup leaves, and for late writes. Returns 1 if it
- * has deleted rows. */
-static int co_fn discard_table(const keyspace_work *w, const table *t)
+ * are searched: for the tables that automatic cleanup leaves, and for late writes. */
+static int co_fn find_in_table(const keyspace_work *w, const table *t, key_ranges r)
+{
+    r = narrow_to_table(w, t, r);
+    return work_find_rows(w, t, r,
+                          key_ranges_common(r, work_ranges(w, RANGES_LEFT_OVER), w->rq->arena).n);
+}
+
+/* Returns 1 if a table has old rows in the ranges. */
+static int co_fn find_old_rows(const keyspace_work *w, key_ranges r)
+{
+    int found = 0;
+    for (unsigned i = 0; i < w->tables.n && found == 0; i++)
+        found = find_in_table(w, w->tables.p[i], r);
+    return found;
+}
+
+/* ---- with a sound source ---- */
+
+/* An owned range has taken writes that no other replica may have, so it gets a snapshot too.
+ * Returns 1 if it has deleted rows. */
+static int co_fn discard_table(const keyspace_work *w, const table *t, key_ranges sourced)
 {
     coordinator *c = w->c;
     arena *a = w->rq->arena;
-    const key_ranges old = find_unusable(w, t), keep = key_ranges_complement(old, a);
-    const bool is_recorded = key_ranges_common(old, work_ranges(w, RANGES_LEFT_OVER), a).n;
-    int r = work_find_rows(w, t, old, is_recorded);
+    const key_ranges old = narrow_to_table(w, t, sourced), keep = key_ranges_complement(old, a);
+    int r = find_in_table(w, t, old);
     if (r <= 0)
         return r;
-    must(!key_ranges_common(old, work_ranges(w, RANGE_ORPHANED), a).n || work_check(w) < 0);
     REACHED("a node deletes old rows before it gains their range");
     log_info(c->home->log, "Deleting old rows of %s.%s from the ranges that this node gains",
              t->keyspace, t->name);
@@ -59,8 +55,8 @@ static int co_fn discard_table(const keyspace_work *w, const table *t)
     if (r == 0)
         r = storage_flush(c->storage, &t->id, w->rq->err);
     if (r == 0)
-        r = work_keep_copy(
-            w, t, key_ranges_common(old, work_ranges(w, RANGES_DOUBTFUL | RANGE_OWNED), a));
+        r = work_keep_copy(w, t,
+                           key_ranges_common(old, work_ranges(w, RANGE_KEPT | RANGE_OWNED), a));
     if (r == 0)
         r = work_check(w);
     if (r == 0)
@@ -70,32 +66,125 @@ static int co_fn discard_table(const keyspace_work *w, const table *t)
 
 /* A write that was deleted from an owned range may still be on its way to the other replicas, from
  * which this node then fetches it. */
-static int co_fn discard_keyspace(const keyspace_work *w, void *arg)
+static int co_fn discard(const keyspace_work *w, key_ranges sourced)
 {
-    (void)arg;
-    coordinator *c = w->c;
-    const key_ranges stale = work_ranges(w, RANGE_STALE);
-    const key_ranges owned = key_ranges_common(stale, work_ranges(w, RANGE_OWNED), w->rq->arena);
     int r = 0, deleted = 0;
     for (unsigned i = 0; i < w->tables.n && r >= 0; i++)
-        deleted |= r = discard_table(w, w->tables.p[i]);
-    if (r >= 0 && deleted && owned.n)
-        background_sleep_us(&c->tasks, c->timeouts.write_us);
-    if (r < 0 || (r = work_check(w)) < 0)
-        return r;
-    keyspace_holdings *k = holdings_of(c, w->ks->name);
-    record_remove(&c->holdings->record, k, STATES(RANGE_STALE), stale);
-    record_remove(&c->holdings->record, k, STATES(RANGE_COPIED | RANGE_STRAY), owned);
-    return 0;
+        deleted |= r = discard_table(w, w->tables.p[i], sourced);
+    if (r >= 0 && deleted &&
+        key_ranges_common(sourced, work_ranges(w, RANGE_OWNED), w->rq->arena).n)
+        background_sleep_us(&w->c->tasks, w->c->timeouts.write_us);
+    return r < 0 ? r : 0;
 }
 
-int co_fn discard_stale(coordinator *c, err_info *err)
+/* ---- without one ---- */
+
+/* The ranges in which this node and a dead node that is being removed are both replicas. That
+ * removal streams from this node, so it must not wait for a further dead one. */
+static key_ranges find_needed_by_removal(const keyspace_work *w)
+{
+    const ring *r = w->ring;
+    bool is_removed[RING_NODES_MAX];
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        is_removed[i] = transition_is_removing(&r->change) &&
+                        uuid_eq(r->endpoints[i].host_id, r->change.old_host);
+    return key_ranges_common(
+        ring_ranges_of(r, ring_replication(r, w->ks), is_removed, w->rq->arena),
+        work_ranges(w, RANGE_OWNED), w->rq->arena);
+}
+
+/* ---- one keyspace ---- */
+
+/* What becomes of the stale ranges. Those in none of the lists have no old rows. */
+typedef struct judgment {
+    key_ranges sourced; /* the old rows go */
+    key_ranges awaited; /* they stay stale, until a replica returns or is removed */
+    key_ranges served;  /* the old rows stay */
+} judgment;
+
+/* While ranges wait, this runs every second. It then only asks, because a search flushes. */
+static int co_fn judge(const keyspace_work *w, key_ranges stale, judgment *ret)
+{
+    arena *a = w->rq->arena;
+    const bool has_waited = holdings_of(w->c, w->ks->name)->awaited == w->version;
+    int found = has_waited ? 1 : find_old_rows(w, stale);
+    if (found <= 0)
+        return found;
+    const survey s = survey_keyspace(w->c, w->rq, w->ring, w->ks);
+    const key_ranges others = key_ranges_subtract(stale, s.sourced, a);
+    key_ranges awaited = key_ranges_common(others, s.awaited, a);
+    if (coordinator_is_expendable(w->c, w->ks->name))
+        awaited.n = 0;
+    awaited = key_ranges_subtract(awaited, find_needed_by_removal(w), a);
+    const key_ranges served = key_ranges_subtract(others, awaited, a);
+    ret->sourced = key_ranges_common(stale, s.sourced, a);
+    if (has_waited || (found = find_old_rows(w, awaited)) > 0)
+        ret->awaited = awaited;
+    if (found >= 0 && (found = find_old_rows(w, served)) > 0)
+        ret->served = served;
+    return found < 0 ? found : 0;
+}
+
+/* Rows that stay in a pending range are still leftovers, because the change may fail. A removal
+ * does not wait for a dead replica, so the ranges that do are fetched after it. */
+static void record_judgment(const keyspace_work *w, key_ranges stale, const judgment *j)
+{
+    arena *a = w->rq->arena;
+    holdings_record *record = &w->c->holdings->record;
+    keyspace_holdings *k = holdings_of(w->c, w->ks->name);
+    const key_ranges judged = key_ranges_subtract(stale, j->awaited, a);
+    const key_ranges pending = work_ranges(w, RANGE_PENDING);
+    record_remove(record, k, STATES(RANGE_STALE | RANGES_LEFT_OVER), judged);
+    record_keep(record, k, key_ranges_common(j->served, pending, a));
+    const key_ranges unrefused =
+        key_ranges_subtract(pending, record_ranges(k, REFUSED_RANGES, a), a);
+    if (transition_is_removing(&w->ring->change))
+        record_add(record, k,
+                   &(holding){RANGE_INCOMPLETE, .causes = CAUSE_SOURCES_DOWN,
+                              .ranges = key_ranges_common(j->awaited, unrefused, a)});
+    k->awaited = j->awaited.n ? holdings_version(w->c, w->ks->name) : 0;
+}
+
+static void log_judgment(const keyspace_work *w, const judgment *j)
+{
+    if (j->awaited.n && holdings_of(w->c, w->ks->name)->awaited != w->version)
+        log_warn(w->c->home->log,
+                 "This node has old rows in some ranges of keyspace %s that it gains, and waits "
+                 "for their replicas, which are down. Start, replace or remove those nodes",
+                 w->ks->name);
+    if (!j->served.n)
+        return;
+    REACHED("a node serves the rows that it has kept");
+    log_warn(w->c->home->log,
+             "No other replica has some ranges of keyspace %s that this node gains, so it serves "
+             "the rows that it has kept there. They lack the writes and deletions that only other "
+             "nodes have received",
+             w->ks->name);
+}
+
+/* With a true *arg, returns ERR_CANCELLED if a pending range stays stale. */
+static int co_fn judge_keyspace(const keyspace_work *w, void *arg)
+{
+    const key_ranges stale = work_ranges(w, RANGE_STALE);
+    judgment j = {0};
+    int r = judge(w, stale, &j);
+    if (r == 0)
+        r = discard(w, j.sourced);
+    if (r < 0 || (r = work_check(w)) < 0)
+        return r;
+    log_judgment(w, &j);
+    record_judgment(w, stale, &j);
+    const bool blocks = *(const bool *)arg &&
+                        key_ranges_common(j.awaited, work_ranges(w, RANGE_PENDING), w->rq->arena).n;
+    return blocks ? err_set(w->rq->err, ERR_CANCELLED, "A replica is down") : 0;
+}
+
+int co_fn discard_stale(coordinator *c, bool needs_pending, err_info *err)
 {
     co_lock(c->home, &c->recovery->discarding);
-    int r = recovery_each_keyspace(c, RANGE_STALE, discard_keyspace, NULL, err);
+    int r = recovery_each_keyspace(c, RANGE_STALE, judge_keyspace, &needs_pending, err);
     co_unlock(c->home, &c->recovery->discarding);
-    if (r != ERR_CANCELLED)
-        holdings_changed(c);
+    holdings_changed(c);
     return r;
 }
 
@@ -104,7 +193,7 @@ int co_fn recovery_prepare_stream(coordinator *c, uint64_t change, err_info *err
 {
     const ring_view *v = &c->holdings->record.view;
     int r = c->holdings->is_current && v->streaming == change
-                ? discard_stale(c, err)
+                ? discard_stale(c, !transition_is_removing(&holdings_ring(c)->change), err)
                 : err_set(err, ERR_CANCELLED, "The topology change has ended");
     if (r == 0)
         r = holdings_save(c, err);

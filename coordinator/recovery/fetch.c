@@ -12,6 +12,7 @@
 #include "coordinator/recovery/recovery_internal.h"
 #include "coordinator/repair/repair_compare.h"
 #include "coordinator/stream/sources.h"
+#include "coordinator/stream/survey.h"
 #include "runtime/rare_path.h"
 
 enum {
@@ -31,6 +32,7 @@ typedef struct fetcher {
     /* Its current keyspace. */
     const keyspace_work *w;
     const source_state *states;
+    const survey *survey; /* NULL: none of its ranges needs one */
 } fetcher;
 
 /* ---- progress ---- */
@@ -100,6 +102,7 @@ static int co_fn filter_paxos_rows(void *arg, request *rq, mutation *m)
 
 /* ---- one holding ---- */
 
+/* After CAUSE_ALTERED, the other replicas may be the ones that lack rows, so that is a repair. */
 static int co_fn pull(fetcher *x, const holding *h, const table *t, const ring_piece *p,
                       err_info *err)
 {
@@ -111,7 +114,7 @@ static int co_fn pull(fetcher *x, const holding *h, const table *t, const ring_p
                         .n_others = sources_list(x->w->ring, p, x->states, others),
                         .from = p->range.from,
                         .to = p->range.to,
-                        .pull = true,
+                        .pull = h->causes != CAUSE_ALTERED || h->part == PART_PAXOS,
                         .pause_factor = h->causes & CAUSES_REFUSING ? 0 : SERVING_PAUSE_FACTOR,
                         .stop = &c->tasks.stopping,
                         .filter = h->part == PART_PAXOS ? filter_paxos_rows : NULL,
@@ -129,14 +132,14 @@ static void note_failure(fetcher *x, const table *t, const err_info *why)
             t->keyspace, t->name, why->text);
 }
 
-/* As in a ring change, a system keyspace does not wait for its few replicas, unless rows were
+/* As in a ring change, an expendable keyspace does not wait for its few replicas, unless rows were
  * discarded here. */
 static bool may_pull(fetcher *x, const holding *h, const ring_piece *p)
 {
     const keyspace *ks = x->w->ks;
-    bool waits = !keyspace_is_system(ks->name) || (h->causes & CAUSE_CORRUPTION);
+    bool waits = !coordinator_is_expendable(x->c, ks->name) || (h->causes & CAUSE_CORRUPTION);
     const endpoint *missing = waits ? sources_find_missing(x->w->ring, p, x->states) : NULL;
-    if (missing && !x->obstacle.code)
+    if (missing && !x->obstacle.code && h->causes & CAUSES_OWED)
         err_set(&x->obstacle, ERR_UNAVAILABLE,
                 "it waits for /%s, which is down. Start that node, or replace or remove it",
                 missing->address);
@@ -155,22 +158,50 @@ static bool needs_operator(const fetcher *x, const holding *h, const ring_piece 
     return h->causes & CAUSE_UNSTREAMED || has_other;
 }
 
+/* Whether the replicas allow a range that was gained without its rows to be fetched now. Until a
+ * replica knows that it owns the range, it would send its leftovers. */
+static bool are_replicas_ready(const fetcher *x, const holding *h, key_range k)
+{
+    const survey *s = x->survey;
+    if (!s || !(h->causes & CAUSES_UNSOUND))
+        return true;
+    const bool may_be_stranded =
+        key_ranges_find(s->stranded, k) || (!s->is_whole && !key_ranges_contain(s->sourced, k));
+    return !key_ranges_find(s->unready, k) && !key_ranges_find(s->awaited, k) &&
+           !(h->causes & CAUSE_UNSOURCED && may_be_stranded);
+}
+
+/* The replicas have given what they have. That proves nothing if the rows are on other nodes. */
+static void end_fetch(fetcher *x, const holding *h, key_range k, arena *a)
+{
+    if (x->survey && h->causes & CAUSES_UNSOUND && h->part == PART_ROWS && is_current(x))
+        holdings_note_unsourced(x->c, x->w->ks->name, &h->table,
+                                key_ranges_intersect(x->survey->stranded, k, a));
+    complete(x, h, k);
+}
+
 /* The node streams a foreign range if it ever gains it, so that needs no record. */
+static void co_fn fetch_piece(fetcher *x, const holding *h, const table *t, const ring_piece *p,
+                              arena *a)
+{
+    err_info why = {0};
+    const bool pulls = h->causes & CAUSES_FETCHED;
+    if (!p->is_replica[x->w->ring->local] && !p->is_pending)
+        complete(x, h, p->range);
+    else if (!(pulls ? may_pull(x, h, p) : !needs_operator(x, h, p)) ||
+             !are_replicas_ready(x, h, p->range))
+        return;
+    else if (pulls && pull(x, h, t, p, &why) < 0)
+        note_failure(x, t, &why);
+    else
+        end_fetch(x, h, p->range, a);
+}
+
 static void co_fn fetch_ranges(fetcher *x, const holding *h, const table *t, arena *a)
 {
-    const ring *r = x->w->ring;
-    const ring_pieces all = sources_cut(r, x->w->ks, h->ranges, a);
-    for (const ring_piece *p = all.p; p < all.p + all.n && is_current(x); p++) {
-        err_info why = {0};
-        const bool is_own = p->is_replica[r->local] || p->is_pending;
-        const bool pulls = is_own && h->causes & CAUSES_OWED;
-        if (pulls ? !may_pull(x, h, p) : is_own && needs_operator(x, h, p))
-            continue;
-        if (pulls && pull(x, h, t, p, &why) < 0)
-            note_failure(x, t, &why);
-        else
-            complete(x, h, p->range);
-    }
+    const ring_pieces all = sources_cut(x->w->ring, x->w->ks, h->ranges, a);
+    for (const ring_piece *p = all.p; p < all.p + all.n && is_current(x); p++)
+        fetch_piece(x, h, t, p, a);
 }
 
 static void co_fn fetch_holding(fetcher *x, const holding *h)
@@ -191,6 +222,13 @@ static void co_fn fetch_holding(fetcher *x, const holding *h)
 
 /* ---- a pass ---- */
 
+/* Writes that were routed by the old replication may still reach its replicas. */
+static bool awaits_writes(const coordinator *c, const holding *h)
+{
+    return h->causes & CAUSE_ALTERED &&
+           env_mono_us(c->home) < c->holdings->ring_change_us + c->timeouts.write_us;
+}
+
 /* Copies the incomplete holdings of a part, because they change while they are fetched. */
 static unsigned list_holdings(const keyspace_work *w, holding_part part, holding **ret)
 {
@@ -199,7 +237,8 @@ static unsigned list_holdings(const keyspace_work *w, holding_part part, holding
     *ret = k ? arena_array(w->rq->arena, holding, k->all.n) : NULL;
     for (size_t i = 0; k && i < k->all.n; i++) {
         holding h = k->all.p[i];
-        if (h.state != RANGE_INCOMPLETE || h.part != part || heal_holds(w->c, &h))
+        if (h.state != RANGE_INCOMPLETE || h.part != part || heal_holds(w->c, &h) ||
+            awaits_writes(w->c, &h))
             continue;
         h.ranges = key_ranges_copy(h.ranges, w->rq->arena);
         (*ret)[n++] = h;
@@ -213,6 +252,11 @@ static int co_fn fetch_keyspace(const keyspace_work *w, void *arg)
     holding *list;
     x->w = w;
     x->states = sources_of(w->ring, w->rq->arena);
+    const holding_filter gained = {RANGE_INCOMPLETE, .causes = CAUSES_UNSOUND & ~CAUSE_UNSTREAMED};
+    const bool surveys = !coordinator_is_expendable(w->c, w->ks->name) &&
+                         record_overlaps(holdings_of(w->c, w->ks->name), &gained, KEY_RANGE_ALL);
+    const survey s = surveys ? survey_keyspace(w->c, w->rq, w->ring, w->ks) : (survey){0};
+    x->survey = surveys ? &s : NULL;
     for (holding_part part = PART_PAXOS; part < PARTS; part++)
         for (unsigned i = 0, n = list_holdings(w, part, &list); i < n && is_current(x); i++)
             fetch_holding(x, &list[i]);
@@ -222,7 +266,7 @@ static int co_fn fetch_keyspace(const keyspace_work *w, void *arg)
 static int co_fn itemize(const keyspace_work *w, void *arg)
 {
     (void)arg;
-    holdings_itemize(w->c, w->ks, w->tables, CAUSES_OWED | CAUSES_MANUAL);
+    holdings_itemize(w->c, w->ks, w->tables, CAUSES_FETCHED | CAUSES_MANUAL);
     return 0;
 }
 
@@ -276,31 +320,40 @@ static bool co_fn run_pass(fetcher *x)
     if (x->obstacle.code && !h->obstacle.code)
         x->next_log_us = 0;
     h->obstacle = x->obstacle;
-    return r < 0 || h->causes & CAUSES_OWED || awaits_tables(c);
+    return r < 0 || h->causes & CAUSES_FETCHED || awaits_tables(c);
 }
 
-/* Returns when nothing is owed, or the node stops. */
+static void co_fn announce_repaired(fetcher *x)
+{
+    REACHED("a node has repaired the ranges that it owed");
+    holdings_save(x->c, &(err_info){0}); /* a failure is retried in the background */
+    log_task(x->c->home->log, "repair", LOG_INFO,
+             "This node has repaired the ranges that it owed (%llu rows fetched), and serves all "
+             "reads again",
+             (unsigned long long)x->sums.rows);
+    x->sums = (repair_sums){0};
+}
+
+/* Returns when nothing is left to fetch, or the node stops. Unsourced ranges can wait for days, so
+ * the pause grows for them as after a failure. */
 static void co_fn fetch_all(coordinator *c)
 {
     fetcher x = {c};
-    bool has_owed = false;
-    for (int64_t pause_us = RETRY_US;;) {
+    bool has_owed = false, goes_on = true;
+    for (int64_t pause_us = RETRY_US; goes_on;) {
         has_owed |= c->holdings->causes & CAUSES_OWED;
         log_progress(&x);
-        if (!run_pass(&x))
-            break;
-        pause_us = !x.failed ? RETRY_US : pause_us < RETRY_MAX_US ? 2 * pause_us : pause_us;
-        if (!background_wait_for(&c->tasks, &c->holdings->changed, env_mono_us(c->home) + pause_us))
-            return;
+        goes_on = run_pass(&x);
+        if (has_owed && !(c->holdings->causes & CAUSES_OWED)) {
+            has_owed = false;
+            announce_repaired(&x);
+        }
+        const unsigned causes = c->holdings->causes & CAUSES_FETCHED;
+        const bool backs_off = x.failed || causes == CAUSE_UNSOURCED;
+        pause_us = !backs_off ? RETRY_US : pause_us < RETRY_MAX_US ? 2 * pause_us : pause_us;
+        goes_on = goes_on && background_wait_for(&c->tasks, &c->holdings->changed,
+                                                 env_mono_us(c->home) + pause_us);
     }
-    if (!has_owed)
-        return;
-    REACHED("a node has repaired the ranges that it owed");
-    holdings_save(c, &(err_info){0}); /* a failure is retried in the background */
-    log_task(c->home->log, "repair", LOG_INFO,
-             "This node has repaired the ranges that it owed (%llu rows fetched), and serves all "
-             "reads again",
-             (unsigned long long)x.sums.rows);
 }
 
 void co_fn fetch_loop(void *arg)

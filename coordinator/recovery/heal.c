@@ -94,8 +94,6 @@ int heal_handle_corrupt_times(void *arg, request *rq, const message *q, buf *rep
 /* Whether the corrupt files of another replica have lost other writes than this node's. */
 static bool co_fn has_lost_other_writes(const healing *h, ring *r, uint16_t other)
 {
-    if (r->endpoints[other].release < RELEASE_0_6)
-        return false;
     gather *g = gather_new(h->c, h->rq, r, env_mono_us(h->rq->env) + h->c->timeouts.read_us);
     buf body = {0};
     buf_bytes(&body, uuid_bytes(&h->id));
@@ -184,7 +182,7 @@ static int co_fn check_replicas(healing *h)
     int code = h->owes == PART_ROWS ? check_keyspace(h, r, h->table->in) : 0;
     for (unsigned i = 0; h->owes == PART_ALL && i < h->schema->n_keyspaces && !code; i++) {
         const keyspace *ks = h->schema->keyspaces[i];
-        if (keyspace_is_replicated(ks) && !keyspace_is_system(ks->name))
+        if (keyspace_is_replicated(ks) && !coordinator_is_expendable(c, ks->name))
             code = check_keyspace(h, r, ks);
     }
     if (code == 0 && sources_have_changed(r, current_ring(c, c->home)))

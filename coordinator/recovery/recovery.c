@@ -1,24 +1,28 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/log_history.h"
 #include "coordinator/maintenance/auto_snapshot.h"
+#include "coordinator/recovery/cleanup.h"
 #include "coordinator/recovery/recovery_internal.h"
 #include "runtime/rare_path.h"
 #include "storage/maintenance/maintenance.h"
 
-enum {
-    SAVE_PAUSE_US = 1000000,
-    RETRY_US = 1000000,
-    RETRY_MAX_US = 64000000,
-    STOP_POLL_US = 10000,
-};
+enum { SAVE_PAUSE_US = 1000000, STOP_POLL_US = 10000 };
 
 /* ---- the work on one keyspace ---- */
 
 key_ranges work_ranges(const keyspace_work *w, unsigned states)
 {
     return record_ranges(holdings_of(w->c, w->ks->name), STATES(states), w->rq->arena);
+}
+
+key_ranges work_spare_shared(const keyspace_work *w, const table *t, key_ranges r)
+{
+    if (strcmp(t->keyspace, "system_auth") != 0 || strcmp(t->name, "roles") != 0)
+        return r;
+    key_range k =
+        key_range_of_partition(w->ring->partitioner, BYTES_LIT(DEFAULT_ROLE), w->rq->arena);
+    return key_ranges_subtract(r, (key_ranges){&k, 1}, w->rq->arena);
 }
 
 int work_check(const keyspace_work *w)
@@ -51,7 +55,7 @@ int co_fn work_keep_copy(const keyspace_work *w, const table *t, key_ranges r)
     int code = work_find_rows(w, t, r, false);
     if (code <= 0)
         return code;
-    REACHED("rows that are too old to be handed over get a snapshot");
+    REACHED("rows that their owners may lack get a snapshot");
     code = coordinator_auto_snapshot(w->c, (auto_snapshot){"cleanup", t->id, t->name, 0, true},
                                      w->rq->err);
     if (code == 0)
@@ -103,91 +107,13 @@ int co_fn recovery_each_keyspace(coordinator *c, unsigned states, keyspace_step 
     return worst;
 }
 
-/* ---- leftovers ---- */
-
-static bool has_any(const coordinator *c, unsigned states, bool of_system)
+bool recovery_has_any(const coordinator *c, unsigned states)
 {
     const keyspace_holdings *k;
     for (size_t at = 0; (k = record_walk(&c->holdings->record, &at));)
-        if ((of_system || !keyspace_is_system(k->name)) &&
-            record_overlaps(k, STATES(states), KEY_RANGE_ALL))
+        if (record_overlaps(k, STATES(states), KEY_RANGE_ALL))
             return true;
     return false;
-}
-
-/* Forgets the foreign leftovers of a keyspace that turn out to have no rows. */
-static int co_fn forget_if_empty(const keyspace_work *w, void *arg)
-{
-    (void)arg;
-    const unsigned states = RANGES_DOUBTFUL | RANGE_ORPHANED;
-    const key_ranges foreign = key_ranges_subtract(
-        work_ranges(w, states), work_ranges(w, RANGE_OWNED | RANGE_PENDING), w->rq->arena);
-    int found = 0;
-    for (unsigned i = 0; i < w->tables.n && found == 0; i++)
-        found = work_find_rows(w, w->tables.p[i], foreign, true);
-    if (found == 0 && (found = work_check(w)) == 0)
-        record_remove(&w->c->holdings->record, holdings_of(w->c, w->ks->name), STATES(states),
-                      foreign);
-    return found < 0 ? found : 0;
-}
-
-/* Of all keyspaces. It changes when there may be new leftovers. */
-static uint64_t sum_versions(const coordinator *c)
-{
-    const keyspace_holdings *k;
-    uint64_t sum = 0;
-    for (size_t at = 0; (k = record_walk(&c->holdings->record, &at));)
-        if (record_overlaps(k, STATES(RANGES_DOUBTFUL | RANGE_ORPHANED), KEY_RANGE_ALL))
-            sum += holdings_version(c, k->name);
-    return sum;
-}
-
-/* Returns 1 if it must wait: for a ring change to end, and then for the writes that were routed by
- * the old ring. *inspected is the sum_versions of the last inspection. */
-static int co_fn tend_leftovers(coordinator *c, uint64_t *inspected, err_info *err)
-{
-    const ring *r = holdings_ring(c);
-    const unsigned states = hand_over_states(r);
-    const uint64_t versions = sum_versions(c);
-    if (has_any(c, RANGE_STALE, true))
-        return discard_stale(c, err) < 0 ? err->code : 1;
-    if ((versions == *inspected && !has_any(c, states, false)) || !c->holdings->is_current ||
-        r->other || !r->endpoints[r->local].placed)
-        return 0;
-    if (env_mono_us(c->home) < c->holdings->ring_change_us + c->timeouts.write_us)
-        return 1;
-    int code = 0;
-    if (versions != *inspected)
-        code =
-            recovery_each_keyspace(c, RANGES_DOUBTFUL | RANGE_ORPHANED, forget_if_empty, NULL, err);
-    *inspected = code == 0 ? versions : 0;
-    if (code == 0)
-        code = recovery_each_keyspace(c, states, hand_over_keyspace, NULL, err);
-    holdings_changed(c);
-    return code < 0 ? code : has_any(c, hand_over_states(holdings_ring(c)), false);
-}
-
-static void co_fn leftovers_loop(void *arg)
-{
-    coordinator *c = arg;
-    err_info *why = &c->recovery->obstacle;
-    uint64_t inspected = 0;
-    for (int64_t pause_us = RETRY_US;;) {
-        const uint64_t changes = c->holdings->changes;
-        err_info err = {0};
-        const int r = tend_leftovers(c, &inspected, &err);
-        const bool has_failed = r < 0 && r != ERR_CANCELLED;
-        if (has_failed && r != why->code)
-            log_task(c->home->log, "repair", LOG_WARN,
-                     "Rows that their owners may lack stay on this node for now: %s", err.text);
-        *why = has_failed ? err : (err_info){0};
-        const bool backs_off = has_failed && r != ERR_UNAVAILABLE && r != ERR_BOOTSTRAPPING;
-        pause_us = !backs_off ? RETRY_US : pause_us < RETRY_MAX_US ? 2 * pause_us : pause_us;
-        const bool goes_on = r != 0 || changes != c->holdings->changes;
-        if (!background_wait_for(&c->tasks, &c->holdings->changed,
-                                 goes_on ? env_mono_us(c->home) + pause_us : NO_DEADLINE))
-            return;
-    }
 }
 
 /* ---- the record ---- */

@@ -7,7 +7,6 @@ typedef struct recovery {
     bool auto_cleanup;
     co_mutex discarding;
     bool is_cleaning;
-    err_info obstacle; /* of the last hand-over */
 } recovery;
 
 /* The work on one keyspace's leftovers, by the ring and the schema as they were at its start. */
@@ -26,7 +25,11 @@ typedef int co_fn keyspace_step(const keyspace_work *w, void *arg);
  * Returns the most serious result. ERR_CANCELLED: the ring has changed, or the node stops. */
 int co_fn recovery_each_keyspace(coordinator *c, unsigned states, keyspace_step *step, void *arg,
                                  err_info *err);
+/* Whether any keyspace has a range in one of the states. */
+bool recovery_has_any(const coordinator *c, unsigned states);
 key_ranges work_ranges(const keyspace_work *w, unsigned states);
+/* The ranges without the partition that every node stores of the table, if there is one. */
+key_ranges work_spare_shared(const keyspace_work *w, const table *t, key_ranges r);
 /* Returns ERR_CANCELLED unless the conclusions that the work has drawn still hold. */
 int work_check(const keyspace_work *w);
 /* Returns 1 if the table's SSTables have a key in the ranges. With `flushes`, it first flushes the
@@ -40,10 +43,8 @@ const char *recovery_unstreamed_peer(const ring *r);
 
 /* ---- the steps and loops of the other files ---- */
 void co_fn fetch_loop(void *arg);
-int co_fn discard_stale(coordinator *c, err_info *err);
-/* Writes a table's rows of the ranges to the owners that lack them, and syncs them there. */
-int co_fn hand_over_table(const keyspace_work *w, const table *t, key_ranges r);
-/* Returns the range states that are handed over automatically in this ring. */
-unsigned hand_over_states(const ring *r);
-int co_fn hand_over_keyspace(const keyspace_work *w, void *arg);
+/* Judges the stale ranges. With needs_pending, returns ERR_CANCELLED if a pending one must wait.
+ */
+int co_fn discard_stale(coordinator *c, bool needs_pending, err_info *err);
+void co_fn leftovers_loop(void *arg);
 void co_fn cleanup_loop(void *arg);

@@ -1,41 +1,31 @@
-/* A keyspace without rows on any node changes its replication at once. Rows that were written
- * beside the change are then handed over to their new replicas. */
+/* A keyspace without rows on any node changes its replication at once, if no node loses a range.
+ * The new replicas then pull the rows that were written beside the change from the old ones. */
 #include "coordinator/cluster/versions.h"
-#include "coordinator/holdings/record.h"
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/hooks.h"
+#include "coordinator/placement/local_ranges.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/schema/schema_manager.h"
+#include "coordinator/stream/rebuild_scope.h"
 
 enum { ASK_US = 2000000 };
 
-static bool has_rows_here(coordinator *c, const char *name, arena *a)
+/* The background fetch repeats this after a write timeout. */
+static void co_fn place_rows_here(coordinator *c, const char *name)
 {
-    const schema *s = current_schema(c, c->home);
-    const keyspace *ks = schema_keyspace(s, name);
-    const table_list tables = ks ? keyspace_stored_tables(s, ks, a) : (table_list){0};
-    for (unsigned i = 0; i < tables.n; i++)
-        if (storage_has_rows(c->storage, &tables.p[i]->id))
-            return true;
-    return false;
-}
-
-/* Recovery repeats a hand-over that fails. */
-static void co_fn place_rows_here(coordinator *c, const char *name, arena *a)
-{
-    if (has_rows_here(c, name, a))
-        c->hooks->hand_over(c, RANGE_ORPHANED, &(err_info){0});
+    c->hooks->pull_held(c, &(rebuild_scope){.keyspace = name}, CAUSE_ALTERED, &(err_info){0});
 }
 
 int co_fn schema_handle_has_rows(void *arg, request *rq, const message *q, buf *reply)
 {
-    buf_u8(reply, has_rows_here(arg, arena_str(rq->arena, q->body), rq->arena));
+    buf_u8(reply, holdings_have_rows(arg, arena_str(rq->arena, q->body), rq->arena));
     return 0;
 }
 
 int co_fn schema_handle_place_rows(void *arg, request *rq, const message *q, buf *reply)
 {
     (void)reply;
-    place_rows_here(arg, arena_str(rq->arena, q->body), rq->arena);
+    place_rows_here(arg, arena_str(rq->arena, q->body));
     return 0;
 }
 
@@ -52,10 +42,13 @@ static gather *co_fn ask_others(coordinator *c, request *rq, verb question, cons
     return g;
 }
 
-bool co_fn coordinator_keyspace_is_empty(coordinator *c, request *rq, const char *name)
+bool co_fn coordinator_may_alter_at_once(coordinator *c, request *rq, const keyspace *ks,
+                                         const replication *wanted)
 {
-    if (has_rows_here(c, name, rq->arena) ||
-        ring_find_earlier(current_ring(c, c->home), RELEASE_0_6))
+    const ring *r = current_ring(c, c->home);
+    const char *name = ks->name;
+    if (holdings_have_rows(c, name, rq->arena) ||
+        !ring_keeps_replicas(r, ring_replication(r, ks), wanted))
         return false;
     bool is_empty = true;
     gather *g = ask_others(c, rq, VERB_SCHEMA_HAS_ROWS, name);
@@ -73,9 +66,8 @@ void co_fn schema_place_late_rows(coordinator *c, request *rq, int64_t change_us
         const keyspace *ks = s->keyspaces[i];
         if (ks->placed_by != PLACED_EMPTY || ks->placed_us != change_us)
             continue;
-        place_rows_here(c, ks->name, rq->arena);
-        if (!ring_find_earlier(current_ring(c, c->home), RELEASE_0_6))
-            gather_leave(ask_others(c, rq, VERB_SCHEMA_PLACE_ROWS, ks->name));
+        place_rows_here(c, ks->name);
+        gather_leave(ask_others(c, rq, VERB_SCHEMA_PLACE_ROWS, ks->name));
     }
     schema_unref(s);
 }

@@ -7,6 +7,7 @@
 #include "coordinator/holdings/holdings.h"
 #include "coordinator/hooks.h"
 #include "coordinator/stream/sources.h"
+#include "coordinator/stream/survey.h"
 #include "runtime/rare_path.h"
 #include "storage/maintenance/maintenance.h"
 
@@ -73,15 +74,15 @@ static void release_lists(round_plan *p)
     p->plan.n = 0;
 }
 
-/* System keyspaces such as system_traces have few replicas, and must not block a topology change,
- * unless it is the change of their own replication. */
+/* Expendable keyspaces such as system_traces have few replicas, and must not block a topology
+ * change, unless it is the change of their own replication. */
 static stream_plan_input input_for(const stream_session *x, const keyspace *ks)
 {
     stream_plan_input q = {x->ring, ring_replication(x->ring, ks), x->goal, x->scope,
                            x->wait_for_down};
     const replication *after = ring_replication(ring_after(x->ring), ks);
     q.altered = x->goal == STREAM_GAINED && after != q.replication ? after : NULL;
-    q.optional = keyspace_is_system(ks->name) && !q.altered;
+    q.optional = coordinator_is_expendable(x->c, ks->name) && !q.altered;
     return q;
 }
 
@@ -362,26 +363,55 @@ static int co_fn run_round(stream_session *x, err_info *err)
     return r < 0 ? r : has_jobs || waiting;
 }
 
+/* The ranges of a keyspace whose stream may have missed acknowledged writes. */
+typedef struct stream_gaps {
+    key_ranges waiting;  /* a replica that is needed is down */
+    key_ranges doubtful; /* by gossip, no replica is sound */
+} stream_gaps;
+
 /* A new replica that takes the place of a sound one needs only that one. */
-static key_ranges find_unsourced(const stream_session *x, const ring *r, const keyspace *ks,
-                                 arena *a)
+static stream_gaps find_gaps(const stream_session *x, const ring *r, const keyspace *ks, arena *a)
 {
     const bool is_lost = x->goal == STREAM_LOST;
     const bool removes = transition_is_removing(&r->change);
     const source_state *states = sources_of(r, a);
     const ring_pieces all = sources_cut(r, ks, KEY_RANGES_ALL, a);
-    key_ranges found = {0};
+    stream_gaps found = {0};
     for (const ring_piece *p = all.p; p < all.p + all.n; p++) {
-        int n = 0;
-        for (unsigned i = 0; i < r->n_endpoints; i++)
+        int n = 0, sound = 0;
+        for (unsigned i = 0; i < r->n_endpoints; i++) {
             n += p->is_replica[i];
+            sound += p->is_replica[i] && i != r->local && states[i] == SOURCE_SOUND;
+        }
         const bool needs_all =
             is_lost || removes || x->doubts_senders || n < replication_total(p->replication);
-        if (needs_all && (is_lost ? p->is_replica[r->local] : p->is_pending) &&
-            sources_find_missing(r, p, states))
-            key_ranges_add(&found, p->range, a);
+        if (!(is_lost ? p->is_replica[r->local] : p->is_pending))
+            continue;
+        if (needs_all && sources_find_missing(r, p, states))
+            key_ranges_add(&found.waiting, p->range, a);
+        else if (!sound)
+            key_ranges_add(&found.doubtful, p->range, a);
     }
     return found;
+}
+
+static void co_fn record_gaps(const stream_session *x, ring *r, const keyspace *ks)
+{
+    coordinator *c = x->c;
+    holdings_record *record = &c->holdings->record;
+    arena a;
+    arena_init(&a, 4096);
+    const stream_gaps gaps = find_gaps(x, r, ks, &a);
+    if (gaps.waiting.n)
+        REACHED("a stream ends without enough sources");
+    record_add(record, record_open(record, ks->name),
+               &(holding){RANGE_INCOMPLETE, .causes = CAUSE_SOURCES_DOWN, .ranges = gaps.waiting});
+    if (gaps.doubtful.n) {
+        const survey s = survey_keyspace(c, REQUEST(c->home, &a, &(err_info){0}), r, ks);
+        holdings_note_unsourced(c, ks->name, NULL,
+                                key_ranges_common(gaps.doubtful, s.stranded, &a));
+    }
+    arena_done(&a);
 }
 
 /* The last round found nothing left to stream from the replicas that are up in this ring. The
@@ -389,27 +419,18 @@ static key_ranges find_unsourced(const stream_session *x, const ring *r, const k
 static int co_fn record_arrival(const stream_session *x, err_info *err)
 {
     coordinator *c = x->c;
-    holdings_record *record = &c->holdings->record;
-    const ring *r = current_ring(c, c->home);
-    const schema *s = current_schema(c, c->home);
-    bool all_are_up = true;
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        all_are_up &= i == r->local || !sources_is_missing(r, &r->endpoints[i]);
-    for (unsigned i = 0; i < s->n_keyspaces && !all_are_up; i++) {
+    ring *r = coordinator_ring(c, c->home);
+    schema *s = coordinator_schema(c, c->home);
+    for (unsigned i = 0; i < s->n_keyspaces; i++) {
         const keyspace *ks = s->keyspaces[i];
-        if (!keyspace_is_replicated(ks) || keyspace_is_system(ks->name))
-            continue;
-        arena a;
-        arena_init(&a, 4096);
-        const key_ranges unsourced = find_unsourced(x, r, ks, &a);
-        if (unsourced.n)
-            REACHED("a stream ends without enough sources");
-        record_add(record, record_open(record, ks->name),
-                   &(holding){RANGE_INCOMPLETE, .causes = CAUSE_SOURCES_DOWN, .ranges = unsourced});
-        arena_done(&a);
+        if (keyspace_is_replicated(ks) && !coordinator_is_expendable(c, ks->name))
+            record_gaps(x, r, ks);
+        env_yield_if_due(c->home);
     }
+    schema_unref(s);
+    ring_unref(r);
     if (x->goal == STREAM_GAINED)
-        record->view.received = x->change;
+        c->holdings->record.view.received = x->change;
     holdings_changed(c);
     return holdings_save(c, err);
 }
@@ -593,6 +614,8 @@ int co_fn stream_rebuild(coordinator *c, const rebuild_scope *scope, err_info *e
         .c = c, .env = c->home, .goal = STREAM_REBUILD, .scope = scope, .received = &received};
     r = run_session(&x, err);
     received_done(&received);
+    if (r == 0)
+        r = c->hooks->pull_held(c, scope, CAUSE_UNSTREAMED | CAUSE_UNSOURCED, err);
     c->streams->rebuilding = false;
     if (r == 0 && c->holdings->causes & CAUSE_UNSTREAMED)
         coordinator_build_views_again(c, scope->keyspace);

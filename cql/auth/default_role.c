@@ -6,10 +6,10 @@
  * which repairs those that lack it. The role is created only if no node has any trace of any role.
  */
 #include "base/hash.h"
+#include "coordinator/recovery/cleanup.h"
 #include "cql/auth/auth.h"
 #include "model/read/repair.h"
 
-#define DEFAULT_ROLE "cassandra"
 #define DEFAULT_PASSWORD "cassandra"
 
 enum { POLL_US = 1000000, STOP_POLL_US = 1000 };

@@ -184,12 +184,13 @@ static int settle_known(const ddl_step *s, keyspace_draft *k, options old)
 }
 
 /* How an altered replication comes into force. It needs no ring change if no row must move. */
-static placed_by co_fn choose_placement(const ddl_step *s, const keyspace *ks)
+static placed_by co_fn choose_placement(const ddl_step *s, const keyspace *ks,
+                                        const replication *wanted)
 {
     if (!ks->placed || s->d->ring->n_endpoints == 1)
         return PLACED_BY_STATEMENT;
     if (s->now->reach.all && (!keyspace_tables(s->now->schema, ks).n ||
-                              coordinator_keyspace_is_empty(s->d->q->c, s->rq, ks->name)))
+                              coordinator_may_alter_at_once(s->d->q->c, s->rq, ks, wanted)))
         return PLACED_EMPTY;
     return cql_changes_replication(s->d->q) ? PLACED_BY_CHANGE : PLACED_UNMOVED;
 }
@@ -202,7 +203,7 @@ int keyspace_put_altered(ddl_step *s, const keyspace *old, const keyspace_draft 
     if (r < 0)
         return r;
     schema_put_keyspace(e.schema, k, e.timestamp, e.arena, e.out);
-    const placed_by how = choose_placement(s, old);
+    const placed_by how = choose_placement(s, old, &wanted.replication);
     if (how != PLACED_BY_CHANGE) {
         if (how != PLACED_BY_STATEMENT ||
             old->placed != old->wanted) /* or that would stay in force */

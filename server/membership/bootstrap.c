@@ -76,7 +76,7 @@ static void gossip_causes(const node *n)
     arena_init(&a, 256);
     if (is_unstreamed || member_value(gossip_self(gossiper_state(n->gossiper)), STATE_UNSTREAMED).n)
         gossiper_set(n->gossiper, STATE_UNSTREAMED, bytes_str(is_unstreamed ? "true" : "false"));
-    const bool is_unrepaired = n->coordinator->holdings->causes & (CAUSE_UNMOVED | CAUSE_OLD_COPY);
+    const bool is_unrepaired = n->coordinator->holdings->causes & CAUSES_LACKING;
     if (is_unrepaired || member_value(gossip_self(gossiper_state(n->gossiper)), STATE_UNREPAIRED).n)
         gossiper_set(n->gossiper, STATE_UNREPAIRED, bytes_str(is_unrepaired ? "true" : ""));
     gossiper_set(n->gossiper, STATE_OWED, bytes_str(holdings_causes_text(n->coordinator, &a)));

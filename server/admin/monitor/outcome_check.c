@@ -143,15 +143,16 @@ static void check_ranges(admin_request *q, buf *out)
     for (unsigned i = 0; i < all->n_keyspaces && out->n < most; i++) {
         const keyspace *ks = all->keyspaces[i];
         const keyspace_holdings *k = holdings_of(c, ks->name);
-        const err_info *why = recovery_awaits_hand_over(c, ks);
+        if (!k || coordinator_is_expendable(c, ks->name))
+            continue;
         symptom s = {SYMPTOM_LACKING, .key = bytes_str(ks->name),
                      .text = q->node->config->broadcast_address};
-        for (size_t x = 0; k && x < k->all.n && !keyspace_is_system(ks->name); x++)
-            s.lacking.causes |= k->all.p[x].causes & (CAUSE_UNMOVED | CAUSE_OLD_COPY);
+        for (size_t x = 0; x < k->all.n; x++)
+            s.lacking.causes |= k->all.p[x].causes & CAUSES_LACKING;
         if (s.lacking.causes)
             symptom_encode(&s, out);
-        if (why)
-            symptom_encode(&(symptom){SYMPTOM_UNSHARED, .key = s.key, .text = why->text}, out);
+        if (recovery_keeps_rows(c, ks->name))
+            symptom_encode(&(symptom){SYMPTOM_UNSHARED, .key = s.key}, out);
     }
     const err_info *obstacle = stream_gained_obstacle(c);
     if (obstacle && obstacle->code == ERR_CORRUPT)

@@ -28,7 +28,7 @@ typedef enum symptom_kind {
     SYMPTOM_BATCHES,
     SYMPTOM_BUILD,          /* text: the index; empty: the table is a materialized view */
     SYMPTOM_LACKING,        /* text: the address of the replica; key: the keyspace */
-    SYMPTOM_UNSHARED,       /* key: the keyspace; text: why its rows are not handed over yet */
+    SYMPTOM_UNSHARED,       /* key: the keyspace, of which the node has kept leftovers */
     SYMPTOM_CORRUPT_SOURCE, /* text: the error of this node's stream */
     SYMPTOM_KINDS
 } symptom_kind;

@@ -3,7 +3,7 @@ small_ring = declare_dependency(link_with: static_library('small_ring', 'small_r
 
 unit_programs += {'coordinator': {
   'dependencies': [small_ring, cql_node, declare_dependency(link_with: twins)],
-  'support': files('moving_rows.c'),
+  'support': files('moving_rows.c', 'ring_events.c'),
   'tests': {
     'counter-shards': ['test_counter_shards.c'],
     'failed-joins': ['test_failed_joins.c'],
@@ -13,6 +13,7 @@ unit_programs += {'coordinator': {
     'held-writes': ['test_held_writes.c'],
     'hints': ['test_hints.c'],
     'incomplete-replicas': ['test_incomplete_replicas.c'],
+    'kept-rows': ['test_kept_rows.c'],
     'last-copies': ['test_last_copies.c'],
     'lost-writes': ['test_lost_writes.c'],
     'old-data': ['test_old_data.c'],

@@ -1,6 +1,7 @@
-/* Ring changes, repair and cleanup together: no row that was acknowledged is lost, none that was
- * deleted returns, and nothing waits for an operator. */
+/* Ring changes, repair and cleanup together: no automatic step deletes a last copy, and no deleted
+ * row returns. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/hints/hints.h"
@@ -16,7 +17,7 @@
 #include "storage/maintenance/import.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/snapshot/snapshot.h"
-#include "tests/unit/coordinator/moving_rows.h"
+#include "tests/unit/coordinator/ring_events.h"
 #include "tests/unit/test_main.h"
 
 #define DELETE "DELETE FROM m.t WHERE k = %u"
@@ -30,53 +31,11 @@
 #define SLOW_LINK_MS 300
 #define DAY_US (86400 * INT64_C(1000000))
 
-static void co_fn run(small_ring *r, unsigned member, const char *text)
-{
-    check(small_ring_query(r, member, CL_ONE, text) == 0);
-}
-
-static void co_fn take_down(small_ring *r, unsigned member)
-{
-    sim_member_crash(&r->members[member], SIM_KILL);
-    small_ring_sleep_ms(r, OUTAGE_MS);
-}
-
-static void co_fn bring_up(small_ring *r, unsigned member)
-{
-    small_ring_start(r, member);
-    small_ring_sleep_ms(r, 5000);
-}
-
 static void isolate(small_ring *r, unsigned member, bool cut)
 {
     for (unsigned i = 0; i < 3; i++)
         if (i != member)
             sim_cut(r->members[i].host, r->members[member].host, cut);
-}
-
-static char dead_host[UUID_TEXT];
-static const char *dead_address;
-
-static void co_fn lose(small_ring *r, unsigned member)
-{
-    uuid_format(r->members[member].node->host_id, dead_host);
-    dead_address = r->members[member].address;
-    take_down(r, member);
-}
-
-static int co_fn remove_dead(node *n, err_info *err)
-{
-    return leaving_remove(n, dead_host, err);
-}
-
-static int co_fn assassinate(node *n, err_info *err)
-{
-    return leaving_assassinate(n, dead_address, err);
-}
-
-static int co_fn await_in_force(node *n, err_info *err)
-{
-    return membership_await_replication(cluster_membership(n), NULL, err);
 }
 
 static int co_fn repair(node *n, err_info *err)
@@ -124,6 +83,7 @@ static void co_fn assassinate_the_only_owner(small_ring *r)
     check(moving_call(r, 0, assassinate) == 0);
     small_ring_sleep_ms(r, 2 * CLEANUP_MS);
     check(moving_count(r, 1, CL_ONE) == ROWS);
+    check(moving_call(r, 0, clean_up) == 0 && moving_call(r, 1, clean_up) == 0);
     check(moving_stored(r, 0) + moving_stored(r, 1) == ROWS);
 }
 
@@ -138,8 +98,8 @@ static void co_fn replace_the_only_owner(small_ring *r)
     m->config->replace_address_first_boot = m->address;
     small_ring_start(r, 2);
     small_ring_sleep_ms(r, 2 * CLEANUP_MS);
-    check(moving_count(r, 1, CL_ONE) == ROWS);
-    check(moving_stored(r, 0) + moving_stored(r, 1) + moving_stored(r, 2) == ROWS);
+    check(moving_stored(r, 0) == ROWS && moving_stored(r, 2) == 0);
+    check(moving_call(r, 2, rebuild_all) == 0 && moving_count(r, 1, CL_ONE) == ROWS);
 }
 
 /* Only the node that is away during the join has the rows. */
@@ -159,8 +119,8 @@ static void co_fn miss_a_join_with_rows(small_ring *r)
     check(sim_member_serves(&r->members[3]));
     small_ring_start(r, 0);
     small_ring_sleep_ms(r, 2 * CLEANUP_MS);
-    check(moving_stored(r, 0) < ROWS && moving_snapshots(r, 0) == 0);
-    check(moving_count(r, 1, CL_ALL) == ROWS);
+    check(moving_stored(r, 0) == ROWS && moving_call(r, 0, keeps_rows));
+    check(moving_count(r, 1, CL_ALL) < ROWS);
 }
 
 static char snapshot_directory[300];
@@ -190,6 +150,11 @@ static int co_fn import_snapshot(node *n, err_info *err)
     return r;
 }
 
+static void co_fn import_main(void *n)
+{
+    check(import_snapshot(n, &(err_info){0}) == 0);
+}
+
 /* The stream has passed the table when the rows arrive. */
 static void co_fn import_during_a_join(small_ring *r)
 {
@@ -210,12 +175,14 @@ static void co_fn import_during_a_join(small_ring *r)
     moving_await_step(r, 0, STEP_STREAMING);
     small_ring_sleep_ms(r, 20000);
     for (unsigned i = 0; i < 3; i++)
-        check(moving_call(r, i, import_snapshot) == 0);
-    check(r->members[0].node->ring->change.step == STEP_STREAMING);
+        sim_node_run(r->members[i].host, import_main, r->members[i].node);
+    small_ring_sleep_ms(r, 5000);
+    check(r->members[0].node->ring->change.step == STEP_STREAMING && moving_stored(r, 0) == 0);
     moving_limit_streams(r, 0);
     moving_await_step(r, 0, STEP_DONE);
     small_ring_sleep_ms(r, 2 * CLEANUP_MS);
-    check(moving_count(r, 0, CL_ONE) == ROWS);
+    check(moving_stored(r, 0) + moving_stored(r, 1) + moving_stored(r, 2) == ROWS);
+    check(moving_call(r, 0, keeps_rows) || moving_call(r, 1, keeps_rows));
 }
 
 static int co_fn clean_counters(node *n, err_info *err)
@@ -294,7 +261,7 @@ static void co_fn create_on_both_sides(small_ring *r, unsigned first, unsigned s
     small_ring_sleep_ms(r, OUTAGE_MS);
     check(written > 0);
     check(moving_stored(r, 0) + moving_stored(r, 1) + moving_stored(r, 2) == second * written);
-    check(moving_count(r, 1, CL_ONE) == written);
+    check(second > first ? moving_count(r, 1, CL_ONE) == written : moving_call(r, 0, keeps_rows));
 }
 
 static void co_fn merge_into_a_higher_factor(small_ring *r)
@@ -326,11 +293,6 @@ static void co_fn join_after_a_removal(small_ring *r)
     check(moving_call(r, 0, remove_dead) == 0);
     bring_up(r, 3);
     check(moving_stored(r, 3) == ROWS);
-}
-
-static int co_fn decommission(node *n, err_info *err)
-{
-    return leaving_decommission(n, true, err);
 }
 
 static void co_fn miss_the_rows(small_ring *r)
@@ -431,6 +393,7 @@ static void co_fn leave_to_an_absent_node(small_ring *r)
     bring_up(r, 3);
     snprintf(text, sizeof text, alter, 2);
     run(r, 0, text);
+    check(moving_call(r, 0, await_in_force) == 0);
     run(r, 0, "INSERT INTO ks.t (k, c) VALUES (1, 1)");
     moving_create(r, 1);
     moving_insert(r, CL_ONE);
@@ -526,11 +489,6 @@ static int co_fn rebuild(node *n, err_info *err)
     return stream_rebuild(n->coordinator, &(rebuild_scope){.keyspace = "m"}, err);
 }
 
-static int co_fn rebuild_all(node *n, err_info *err)
-{
-    return stream_rebuild(n->coordinator, &(rebuild_scope){0}, err);
-}
-
 static int co_fn rebuild_from_other(node *n, err_info *err)
 {
     return stream_rebuild(n->coordinator, &(rebuild_scope){.dc = "other"}, err);
@@ -582,14 +540,30 @@ static void co_fn fill_two_nodes(small_ring *r)
     moving_insert(r, CL_ONE);
 }
 
-/* The second node streams some of its ranges from the first, which does not have their rows. */
+/* Gives member 3 the tokens just before those of member 2, and so nearly all of its ranges. */
+static void precede_member_2(small_ring *r)
+{
+    config *c = r->members[3].config;
+    const ring *now = r->members[2].node->ring;
+    const endpoint *e = &now->endpoints[now->local];
+    const char **tokens = arena_array(&c->mem, const char *, e->n_tokens);
+    for (unsigned i = 0; i < e->n_tokens; i++)
+        tokens[i] = arena_printf(
+            &c->mem, "%lld",
+            strtoll(token_to_text(now->partitioner, e->tokens[i], &c->mem), NULL, 10) - 1);
+    c->initial_token = (config_list){.n = e->n_tokens, .p = tokens};
+}
+
+/* The second node streams its ranges from the first, which does not have their rows. */
 static void co_fn join_beside_an_unstreamed_node(small_ring *r)
 {
     fill_two_nodes(r);
     r->members[2].config->auto_bootstrap = false;
     bring_up(r, 2);
+    precede_member_2(r);
     bring_up(r, 3);
-    check(moving_call(r, 2, rebuild_all) == 0);
+    check(r->members[3].node->coordinator->holdings->causes == CAUSE_UNSOURCED);
+    check(moving_call(r, 2, rebuild_all) == 0 && moving_call(r, 3, rebuild_all) == 0);
     small_ring_sleep_ms(r, CLEANUP_MS);
     check(moving_count(r, 0, CL_ONE) == ROWS);
 }
@@ -660,8 +634,8 @@ static void co_fn purge_early_and_remove(small_ring *r)
     check(moving_count(r, 0, CL_ALL) == 0);
 }
 
-/* The rows of the lowered factor are orphaned while one of their owners is down. */
-static void co_fn delete_beside_orphans(small_ring *r)
+/* The factor is lowered while one of the owners is down. */
+static void co_fn delete_beside_leftovers(small_ring *r)
 {
     bring_up(r, 3);
     moving_create(r, 3);
@@ -827,18 +801,7 @@ static void co_fn miss_an_alter(small_ring *r)
     check(moving_stored(r, 2) == ROWS);
 }
 
-/* Returns the size of the row in which release 0.5.0 keeps its owed ranges. */
-static int co_fn measure_owed_row(node *n, err_info *err)
-{
-    arena a;
-    bytes row;
-    arena_init(&a, 4096);
-    const int r = state_get(n, "owed", &a, &row, err);
-    arena_done(&a);
-    return r < 0 ? r : (int)row.n;
-}
-
-/* As that release does: the indexes of a table (part 3), and everything (part 0) after a missed
+/* As release 0.5.0 does: the indexes of a table (part 3), and everything (part 0) after a missed
  * change (cause 1), each for the whole ring. */
 static int co_fn owe_everything(node *n, err_info *err)
 {
@@ -858,14 +821,6 @@ static void co_fn downgrade_and_upgrade(small_ring *r)
 {
     moving_create(r, 2);
     moving_insert(r, CL_ALL);
-    take_down(r, 2);
-    moving_alter(r, 0, 3);
-    check(moving_call(r, 0, await_in_force) == 0);
-    take_down(r, 1);
-    bring_up(r, 2);
-    check(moving_call(r, 2, measure_owed_row) > 0);
-    bring_up(r, 1);
-    check(moving_call(r, 2, measure_owed_row) == 0);
     take_down(r, 1);
     check(moving_call(r, 2, owe_everything) == 0);
     take_down(r, 2);
@@ -1055,30 +1010,30 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
 
 #define TESTS(X)                                                                                   \
     X(pending_replicas_keep_the_rows_of_a_removed_owner, NO_HINTS, remove_the_only_owner)          \
-    X(they_hand_over_the_rows_of_an_assassinated_owner, NO_HINTS, assassinate_the_only_owner)      \
-    X(they_hand_over_the_rows_of_a_replaced_owner, NO_HINTS, replace_the_only_owner)               \
-    X(a_node_that_missed_a_join_hands_its_rows_over, NO_HINTS, miss_a_join_with_rows)              \
-    X(rows_imported_during_a_join_reach_the_new_node, NO_HINTS, import_during_a_join)              \
-    X(an_import_does_not_make_old_counters_recent, NO_HINTS, import_beside_old_counters)           \
+    X(they_serve_the_rows_of_an_assassinated_owner, NO_HINTS, assassinate_the_only_owner)          \
+    X(a_rebuild_finds_the_rows_of_a_replaced_owner, NO_HINTS, replace_the_only_owner)              \
+    X(a_node_that_missed_a_join_keeps_its_rows, NO_HINTS, miss_a_join_with_rows)                   \
+    X(an_import_waits_for_a_join, NO_HINTS, import_during_a_join)                                  \
+    X(an_import_revives_no_old_counters, NO_HINTS, import_beside_old_counters)                     \
     X(nor_does_an_assassination_revive_them, NO_HINTS, regain_old_counters)                        \
     X(a_conflicting_create_that_raises_moves_the_rows, NO_HINTS, merge_into_a_higher_factor)       \
-    X(a_conflicting_create_that_lowers_moves_the_rows, NO_HINTS, merge_into_a_lower_factor)        \
+    X(a_conflicting_create_that_lowers_keeps_the_rows, NO_HINTS, merge_into_a_lower_factor)        \
     X(an_additional_replica_gets_the_rows_of_all, NO_HINTS, join_after_a_removal)                  \
     X(survivors_of_a_removal_compare, NO_HINTS, remove_without_a_successor)                        \
     X(so_do_those_of_a_forced_decommission, NO_HINTS, leave_without_a_successor)                   \
     X(a_decommission_passes_on_no_obsolete_hints, NULL, leave_with_hints_of_truncated_rows)        \
     X(a_second_join_revives_no_rows_of_the_first, NO_HINTS, join_again_at_factor_3)                \
-    X(nor_does_it_take_them_for_recent, NO_HINTS, join_again_at_factor_2)                          \
+    X(nor_at_factor_2, NO_HINTS, join_again_at_factor_2)                                           \
     X(a_decommission_waits_for_a_node_that_missed_an_alter, NO_HINTS, leave_to_an_absent_node)     \
     X(the_successor_of_an_old_copy_compares, NO_HINTS, succeed_an_unrepaired_replica)              \
     X(it_owes_the_range_if_the_other_holder_is_down, NO_HINTS, join_beside_an_old_copy)            \
     X(a_join_beside_an_unstreamed_node_loses_no_row, NO_HINTS, join_beside_an_unstreamed_node)     \
     X(rebuilds_in_turn_lose_no_row, NO_HINTS, rebuild_two_unstreamed_nodes)                        \
-    X(nothing_is_handed_over_after_a_rebuild, NO_HINTS, purge_after_a_rebuild)                     \
-    X(a_factor_lowered_by_hand_orphans_nothing, BY_HAND, lower_by_hand_without_a_node)             \
+    X(no_row_returns_after_a_rebuild, NO_HINTS, purge_after_a_rebuild)                             \
+    X(a_factor_lowered_by_hand_revives_nothing, BY_HAND, lower_by_hand_without_a_node)             \
     X(copies_stay_put_while_a_quorum_survives, NO_HINTS "auto_cleanup: false\n",                   \
       purge_early_and_remove)                                                                      \
-    X(orphans_do_not_wait_for_a_dead_owner, BY_HAND, delete_beside_orphans)                        \
+    X(nor_does_the_removal_that_follows_it, BY_HAND, delete_beside_leftovers)                      \
     X(an_assassination_needs_no_repair, NO_HINTS, assassinate_a_replica)                           \
     X(also_for_a_node_that_was_down, NO_HINTS, miss_a_keyspace_and_an_assassination)               \
     X(a_repair_completes_unmoved_ranges_at_once, BY_HAND, repair_right_after_a_raise)              \
@@ -1096,7 +1051,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(a_data_center_fetches_without_the_others, NO_HINTS, fetch_with_a_local_majority)             \
     X(an_empty_keyspace_changes_at_once, NO_HINTS, raise_an_empty_keyspace)                        \
     X(rows_written_meanwhile_move_at_once, NO_HINTS, write_beside_a_raise)                         \
-    X(release_0_5_finds_what_is_owed_and_adds_to_it, NO_HINTS, downgrade_and_upgrade)              \
+    X(what_release_0_5_has_stored_as_owed_is_owed, NO_HINTS, downgrade_and_upgrade)                \
     X(a_record_from_before_a_downgrade_deletes_nothing, NO_HINTS, upgrade_all_nodes_again)         \
     X(a_revoked_factor_never_comes_into_force, NO_HINTS, revoke_one_of_two)                        \
     X(dead_nodes_that_share_ranges_are_removed_in_turn, NO_HINTS, remove_two_dead_nodes)

@@ -1,33 +1,15 @@
 /* Rows that a node has from an earlier ownership or a failed change, and rows that only it has. */
-#include "coordinator/recovery/cleanup.h"
 #include "coordinator/recovery/recovery.h"
-#include "coordinator/stream/rebuild_scope.h"
-#include "coordinator/stream/stream.h"
 #include "server/core/state.h"
 #include "server/membership/leaving.h"
-#include "tests/unit/coordinator/moving_rows.h"
+#include "tests/unit/coordinator/ring_events.h"
 #include "tests/unit/test_main.h"
 
 #define NO_CLEANUP NO_HINTS "auto_cleanup: false\n"
 
-static int co_fn decommission(node *n, err_info *err)
-{
-    return leaving_decommission(n, true, err);
-}
-
 static void co_fn decommission_main(void *n)
 {
     decommission(n, &(err_info){0});
-}
-
-static int co_fn clean_up(node *n, err_info *err)
-{
-    arena a;
-    arena_init(&a, 4096);
-    const uuid id = moving_table_id(n);
-    int r = cleanup_table(n->coordinator, REQUEST(n->home, &a, err), &id);
-    arena_done(&a);
-    return r;
 }
 
 static void co_fn delete_half(small_ring *r)
@@ -67,14 +49,17 @@ static void co_fn decommission_twice(small_ring *r)
     fail_a_decommission(r);
     delete_half(r);
     check(moving_call(r, 2, decommission) == 0);
-    check(moving_count(r, 0, CL_QUORUM) == ROWS / 2 && sum(r, 2, moving_snapshots) == 0);
+    check(moving_count(r, 0, CL_QUORUM) == ROWS / 2 && sum(r, 2, moving_snapshots) > 0);
 }
 
 static void co_fn clean_up_a_failed_decommission(small_ring *r)
 {
     fail_a_decommission(r);
     small_ring_sleep_ms(r, CLEANUP_MS);
-    check(sum(r, 3, moving_stored) == ROWS && sum(r, 3, moving_snapshots) == 0);
+    check(sum(r, 3, moving_stored) > ROWS);
+    check(moving_call(r, 0, keeps_rows) || moving_call(r, 1, keeps_rows));
+    check(moving_call(r, 0, clean_up) == 0 && moving_call(r, 1, clean_up) == 0);
+    check(sum(r, 3, moving_stored) == ROWS && sum(r, 3, moving_snapshots) > 0);
 }
 
 static void co_fn delete_during_a_join(small_ring *r)
@@ -116,11 +101,15 @@ static void co_fn clean_up_after_an_absence(small_ring *r)
 {
     miss_a_join(r);
     small_ring_sleep_ms(r, 2 * CLEANUP_MS);
-    check(sum(r, 4, moving_stored) == 3 * ROWS && sum(r, 4, moving_snapshots) == 0);
+    check(moving_stored(r, 2) == ROWS && moving_call(r, 2, keeps_rows));
+    check(!moving_call(r, 0, keeps_rows) && moving_call(r, 2, clean_up) == 0);
+    small_ring_sleep_ms(r, 5000);
+    check(sum(r, 4, moving_stored) == 3 * ROWS && sum(r, 4, moving_snapshots) == 1);
+    check(!moving_call(r, 2, keeps_rows));
 }
 
 /* The owners lack rows that this node has, and may have purged their tombstones. */
-static void co_fn keep_rows_that_are_too_old(small_ring *r)
+static void co_fn keep_rows_that_the_owners_lack(small_ring *r)
 {
     join_without_a_member(r);
     moving_each(r, CL_QUORUM, "DELETE FROM m.t WHERE k = %u", 0, 1);
@@ -139,7 +128,7 @@ static void co_fn regain_after_an_absence(small_ring *r)
     small_ring_sleep_ms(r, 5000);
     delete_half(r);
     check(moving_call(r, 3, decommission) == 0);
-    check(moving_stored(r, 2) == ROWS / 2 && moving_snapshots(r, 2) == 0);
+    check(moving_stored(r, 2) == ROWS / 2 && moving_snapshots(r, 2) == 1);
 }
 
 /* Leaves only a malformed ledger of release 0.5.0. */
@@ -169,11 +158,6 @@ static void co_fn regain_without_a_ledger(small_ring *r)
 
 /* ---- a join without streaming ---- */
 
-static int co_fn rebuild(node *n, err_info *err)
-{
-    return stream_rebuild(n->coordinator, &(rebuild_scope){0}, err);
-}
-
 static void co_fn join_without_streaming(small_ring *r)
 {
     r->members[3].config->auto_bootstrap = false;
@@ -191,7 +175,7 @@ static void co_fn rebuild_the_only_replica(small_ring *r)
     sim_member_crash(&r->members[3], SIM_KILL);
     small_ring_start(r, 3); /* it compacts before it knows the ring */
     small_ring_sleep_ms(r, 5000);
-    check(moving_call(r, 3, rebuild) == 0);
+    check(moving_call(r, 3, rebuild_all) == 0);
     for (unsigned i = 0; i < 3; i++)
         check(moving_call(r, i, clean_up) == 0);
     check(moving_count(r, 0, CL_ONE) == ROWS / 2 && sum(r, 4, moving_stored) == ROWS / 2);
@@ -216,7 +200,7 @@ static void co_fn leave_before_a_rebuild(small_ring *r)
     while (owner < 3 && moving_call(r, owner, check_leaving) == 0)
         owner++;
     check(owner < 3 && moving_call(r, owner, decommission_if_safe) == ERR_INVALID);
-    check(moving_call(r, 3, rebuild) == 0);
+    check(moving_call(r, 3, rebuild_all) == 0);
     small_ring_sleep_ms(r, 5000);
     check(moving_call(r, owner, decommission_if_safe) == 0);
     check(moving_count(r, 3, CL_ONE) == ROWS);
@@ -231,18 +215,19 @@ static void co_fn rebuild_beside_a_stale_replica(small_ring *r)
     join_without_streaming(r);
     sim_member_crash(&r->members[1], SIM_KILL);
     small_ring_sleep_ms(r, OUTAGE_MS);
-    check(moving_call(r, 3, rebuild) == ERR_UNAVAILABLE);
+    check(moving_call(r, 3, rebuild_all) == ERR_UNAVAILABLE);
     small_ring_start(r, 1);
     small_ring_sleep_ms(r, 5000);
-    check(moving_call(r, 3, rebuild) == 0);
+    check(moving_call(r, 3, rebuild_all) == 0);
     check(moving_count(r, 3, CL_QUORUM) == ROWS);
 }
 
 RING_TEST(a_failed_decommission_revives_no_row, NO_CLEANUP, decommission_twice)
-RING_TEST(the_rows_of_a_failed_change_are_cleaned_up, NO_HINTS, clean_up_a_failed_decommission)
+RING_TEST(the_rows_of_a_failed_change_wait_for_a_cleanup, NO_HINTS, clean_up_a_failed_decommission)
 RING_TEST(a_joining_node_purges_no_tombstone, NO_HINTS, delete_during_a_join)
-RING_TEST(a_node_that_was_away_cleans_up_after_a_comparison, NO_HINTS, clean_up_after_an_absence)
-RING_TEST(only_a_command_gives_up_rows_that_are_too_old, NO_HINTS, keep_rows_that_are_too_old)
+RING_TEST(a_node_that_was_away_names_its_leftovers, NO_HINTS, clean_up_after_an_absence)
+RING_TEST(only_a_command_gives_up_rows_that_the_owners_lack, NO_HINTS,
+          keep_rows_that_the_owners_lack)
 RING_TEST(a_node_that_was_away_revives_no_row, NO_CLEANUP, regain_after_an_absence)
 RING_TEST(rows_of_unknown_origin_go_to_a_snapshot, NO_CLEANUP, regain_without_a_ledger)
 RING_TEST(a_rebuild_asks_the_former_owners, NO_HINTS, rebuild_the_only_replica)
@@ -253,10 +238,10 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_failed_decommission_revives_no_row),
-        cmocka_unit_test(the_rows_of_a_failed_change_are_cleaned_up),
+        cmocka_unit_test(the_rows_of_a_failed_change_wait_for_a_cleanup),
         cmocka_unit_test(a_joining_node_purges_no_tombstone),
-        cmocka_unit_test(a_node_that_was_away_cleans_up_after_a_comparison),
-        cmocka_unit_test(only_a_command_gives_up_rows_that_are_too_old),
+        cmocka_unit_test(a_node_that_was_away_names_its_leftovers),
+        cmocka_unit_test(only_a_command_gives_up_rows_that_the_owners_lack),
         cmocka_unit_test(a_node_that_was_away_revives_no_row),
         cmocka_unit_test(rows_of_unknown_origin_go_to_a_snapshot),
         cmocka_unit_test(a_rebuild_asks_the_former_owners),

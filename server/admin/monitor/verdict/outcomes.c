@@ -97,19 +97,29 @@ static void put_lacking(const group *g)
     const char *name = key_text_of(g->a, s);
     if (!schema_keyspace(g->f->schema, name))
         return;
+    const bool is_unsourced = s->lacking.causes & CAUSE_UNSOURCED;
+    const char *why = is_unsourced ? "has gained ranges whose rows only former replicas have"
+                      : s->lacking.causes & CAUSE_OLD_COPY
+                          ? "was started with old data, and lacks the writes since"
+                          : "has not got the rows from before the last ALTER KEYSPACE";
+    const char *advice =
+        is_unsourced
+            ? arena_printf(g->a,
+                           "If you are renaming a data center or a rack, finish that first. Then "
+                           "run nodetool rebuild -ks %s on each of these nodes, while all others "
+                           "are up. It takes the former replicas' rows, which can include some "
+                           "that were deleted since. To do without them, run nodetool cleanup %s "
+                           "on all nodes instead.",
+                           name, name)
+            : arena_printf(g->a,
+                           "Run nodetool repair %s on each of these nodes. Until then, do not "
+                           "lower the replication, remove a node or run nodetool cleanup.",
+                           name);
     json_t *reason = put(
-        g,
-        &(reason_words){
-            "replicas_lack_data", LEVEL_CRITICAL,
-            arena_printf(g->a, "The data of keyspace %s is missing on %s.", name, g->where),
-            arena_printf(g->a, "Node %s %s. Reads can miss such rows.", s->text,
-                         s->lacking.causes & CAUSE_OLD_COPY
-                             ? "was started with old data, and lacks the writes since"
-                             : "has not got the rows from before the last ALTER KEYSPACE"),
-            arena_printf(g->a,
-                         "Run nodetool repair %s on each of these nodes. Until then, do not lower "
-                         "the replication, remove a node or run nodetool cleanup.",
-                         name)});
+        g, &(reason_words){
+               "replicas_lack_data", LEVEL_CRITICAL,
+               arena_printf(g->a, "The data of keyspace %s is missing on %s.", name, g->where),
+               arena_printf(g->a, "Node %s %s. Reads can miss such rows.", s->text, why), advice});
     json_object_set_new(reason, "keyspaces", json_pack("[s]", name));
 }
 
@@ -121,11 +131,16 @@ static void put_unshared(const group *g)
         g,
         &(reason_words){
             "rows_unshared", LEVEL_WARNING,
-            arena_printf(g->a, "Rows of keyspace %s are being handed over by %s.", name, g->where),
-            arena_printf(g->a, "Node %s has rows that their owners may lack%s%s.", s->node,
-                         *s->text ? ", and waits: " : "", s->text),
-            "This ends by itself. Start, replace or remove the nodes that are down, and keep "
-            "the data of these nodes meanwhile."});
+            arena_printf(g->a, "Leftover rows of keyspace %s are kept on %s.", name, g->where),
+            arena_printf(g->a,
+                         "Node %s has rows of ranges that it does not own and has not streamed to "
+                         "their owners. It does not read them.",
+                         s->node),
+            arena_printf(g->a,
+                         "If you have renamed a data center, name it in ALTER KEYSPACE %s. If no "
+                         "other problem is reported, run nodetool cleanup %s on each of these "
+                         "nodes, which moves the rows to a snapshot.",
+                         name, name)});
     json_object_set_new(reason, "keyspaces", json_pack("[s]", name));
 }
 

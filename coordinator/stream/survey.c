@@ -1,0 +1,100 @@
+#include "coordinator/stream/survey.h"
+
+#include "coordinator/cluster/versions.h"
+#include "coordinator/holdings/holdings.h"
+#include "coordinator/placement/local_ranges.h"
+#include "coordinator/replicas/gather.h"
+#include "coordinator/stream/sources.h"
+
+enum { ASK_US = 2000000 };
+
+/* ---- the member's side ---- */
+
+int survey_handle(void *arg, request *rq, const message *q, buf *reply)
+{
+    coordinator *c = arg;
+    arena *a = rq->arena;
+    const char *name = arena_str(a, q->body);
+    const keyspace_holdings *k = holdings_of(c, name);
+    if (!holdings_version(c, name) || holdings_are_withheld(c))
+        return err_set(rq->err, ERR_BOOTSTRAPPING, "this node does not know its ranges yet");
+    const key_ranges ready = key_ranges_subtract(record_ranges(k, STATES(RANGE_OWNED), a),
+                                                 record_ranges(k, STATES(RANGE_STALE), a), a);
+    const holding_filter unsound = {RANGE_INCOMPLETE, .causes = CAUSES_UNSOUND};
+    key_ranges_encode(ready, reply);
+    key_ranges_encode(key_ranges_subtract(ready, record_ranges(k, &unsound, a), a), reply);
+    key_ranges_encode(holdings_have_rows(c, name, a)
+                          ? record_ranges(k, STATES(RANGE_OWNED | RANGES_LEFT_OVER), a)
+                          : (key_ranges){0},
+                      reply);
+    return 0;
+}
+
+/* ---- asking ---- */
+
+static bool decode_answer(bytes body, arena *a, held_ranges *ret)
+{
+    reader in = reader_of(body);
+    held_ranges x = {.ready = key_ranges_decode(&in, a)};
+    x.sound = key_ranges_decode(&in, a);
+    x.held = key_ranges_decode(&in, a);
+    if (!in.bad)
+        *ret = x;
+    return !in.bad;
+}
+
+/* Fills s->of, and flags the members that have answered. Gossip answers for release 0.6.0. */
+static void co_fn ask_members(coordinator *c, request *rq, ring *r, const keyspace *ks, survey *s,
+                              bool *ret_answered)
+{
+    gather *g = gather_new(c, rq, r, env_mono_us(c->home) + ASK_US);
+    const bytes name = arena_copy(&g->memory, bytes_str(ks->name));
+    const key_ranges all = key_ranges_complement((key_ranges){0}, rq->arena);
+    for (uint16_t i = 0; i < r->n_endpoints; i++) {
+        const endpoint *e = &r->endpoints[i];
+        if (i == r->local || !e->placed || !e->alive)
+            continue;
+        ret_answered[i] = e->release < RELEASE_0_7;
+        if (!ret_answered[i])
+            gather_ask(g, i, VERB_RANGES_HELD, name);
+        else
+            s->of[i] =
+                (held_ranges){all, e->unstreamed || e->is_unrepaired ? (key_ranges){0} : all};
+    }
+    gather_wait_all(g);
+    for (unsigned i = 0; i < g->n; i++) {
+        const gather_reply *x = g->replies[i];
+        ret_answered[x->endpoint] =
+            x->state == REPLY_ANSWERED && decode_answer(x->body, rq->arena, &s->of[x->endpoint]);
+    }
+    gather_leave(g);
+}
+
+static void add(key_ranges *to, key_ranges more, arena *a)
+{
+    *to = key_ranges_union(*to, more, a);
+}
+
+survey co_fn survey_keyspace(coordinator *c, request *rq, ring *r, const keyspace *ks)
+{
+    arena *a = rq->arena;
+    survey s = {arena_array(a, held_ranges, r->n_endpoints), .is_whole = true};
+    bool *answered = arena_array(a, bool, r->n_endpoints);
+    ask_members(c, rq, r, ks, &s, answered);
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        const endpoint *e = &r->endpoints[i];
+        if (i == r->local || !e->placed || !(e->alive || sources_is_missing(r, e)))
+            continue;
+        const key_ranges replicated = ring_member_ranges(r, ring_replication(r, ks), i, a);
+        s.is_whole &= answered[i];
+        add(&s.sourced, key_ranges_common(replicated, s.of[i].sound, a), a);
+        add(&s.stranded, key_ranges_subtract(s.of[i].held, replicated, a), a);
+        if (!answered[i])
+            add(&s.awaited, replicated, a);
+        if (e->alive)
+            add(&s.unready, key_ranges_subtract(replicated, s.of[i].ready, a), a);
+    }
+    s.awaited = key_ranges_subtract(s.awaited, s.sourced, a);
+    s.stranded = key_ranges_subtract(s.stranded, s.sourced, a);
+    return s;
+}
