@@ -2,8 +2,10 @@
  * peer knows a higher number than the data directory holds, the directory is an older copy. So it
  * is if the commit log has a checkpoint with a later edition of the manifest (storage/losses.h).
  *
- * A checkpoint also records for how long this node has run without each peer that is down. Time in
- * which this node was down itself does not count, so a cluster may be switched off for any time. */
+ * A checkpoint also records the last checkpoint that this node has seen of each peer, because
+ * gossip forgets those when all nodes stop. It records for how long this node has run without each
+ * peer that is down. Time in which this node was down itself does not count, so a cluster may be
+ * switched off for any time. */
 #include <sys/param.h>
 
 #include "coordinator/cluster/versions.h"
@@ -32,6 +34,13 @@ static int decode(safeguards *s, bytes stored, err_info *err)
     }
     s->logged_edition = rd_left(&in) ? rd_vint(&in) : 0;
     s->oldest_safe_us = rd_left(&in) ? rd_svint(&in) : 0;
+    for (uint64_t n = rd_left(&in) ? rd_vint(&in) : 0; n && !in.bad; n--) {
+        seen_position x = {.host = rd_uuid(&in)};
+        x.position.generation = (int32_t)rd_be32(&in);
+        x.position.checkpoint = rd_vint(&in);
+        if (!in.bad)
+            vec_push(&s->seen, x);
+    }
     return in.bad ? err_set(err, ERR_CORRUPT, "system.ilion_state: the checkpoint is malformed")
                   : 0;
 }
@@ -82,6 +91,21 @@ int64_t checkpoint_absence_s(const safeguards *s, const member *m)
     return seconds;
 }
 
+static data_position later_below(data_position a, data_position b, int64_t limit)
+{
+    return b.generation < limit && position_is_after(b, a) ? b : a;
+}
+
+data_position checkpoint_last_seen(const safeguards *s, const member *m, int64_t limit)
+{
+    data_position last = later_below((data_position){0}, member_position(m), limit);
+    last = later_below(last, m->previous, limit);
+    for (size_t i = 0; i < s->seen.n; i++)
+        if (uuid_eq(s->seen.p[i].host, member_host(m)))
+            return later_below(last, s->seen.p[i].position, limit);
+    return last;
+}
+
 static bool is_absent(const member *m)
 {
     return !m->alive && m->has_tokens;
@@ -97,11 +121,34 @@ static int64_t find_oldest_safe_us(const safeguards *s)
     for (unsigned i = 0; i < all->n_tables; i++) {
         const table *t = all->tables[i];
         const int64_t purged_us = env_now_us(n->home) - t->options.gc_grace_s * INT64_C(1000000);
-        if (purged_us > us && keyspace_is_replicated(t->in) && !keyspace_is_system(t->keyspace) &&
-            !table_is_cdc_log(t) && storage_has_rows(n->storage, &t->id))
+        if (purged_us > us && safeguards_protect(n, t) && storage_has_rows(n->storage, &t->id))
             us = purged_us;
     }
     return us;
+}
+
+static bool is_peer_with_data(const gossip *g, const member *m)
+{
+    return m != gossip_self(g) && m->has_tokens;
+}
+
+static void encode_seen(const safeguards *s, buf *out)
+{
+    const gossip *g = gossiper_state(s->node->gossiper);
+    size_t n = 0;
+    for (size_t i = 0; i < gossip_size(g); i++)
+        n += is_peer_with_data(g, gossip_member(g, i));
+    buf_vint(out, n);
+    for (size_t i = 0; i < gossip_size(g); i++) {
+        const member *m = gossip_member(g, i);
+        if (!is_peer_with_data(g, m))
+            continue;
+        const uuid host = member_host(m);
+        const data_position last = checkpoint_last_seen(s, m, INT64_MAX);
+        buf_bytes(out, uuid_bytes(&host));
+        buf_be32(out, (uint32_t)last.generation);
+        buf_vint(out, last.checkpoint);
+    }
 }
 
 static void encode(const safeguards *s, buf *out)
@@ -124,6 +171,7 @@ static void encode(const safeguards *s, buf *out)
     }
     buf_vint(out, storage_edition(s->node->storage));
     buf_svint(out, s->oldest_safe_us);
+    encode_seen(s, out);
 }
 
 static uint64_t commitlog_size(const safeguards *s)

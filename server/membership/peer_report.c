@@ -27,12 +27,6 @@ static bool share_a_range(const ring *r, const keyspace *ks, const endpoint *pee
     return false;
 }
 
-/* Deleted roles and permissions must not return either; traces and histories may. */
-static bool holds_user_data(const keyspace *ks)
-{
-    return !ks->virtual_ && (!keyspace_is_system(ks->name) || !strcmp(ks->name, "system_auth"));
-}
-
 static void put_overdue_tables(const node *n, const member *m, int64_t absence_s, buf *reply)
 {
     const uuid host = member_host(m);
@@ -44,7 +38,7 @@ static void put_overdue_tables(const node *n, const member *m, int64_t absence_s
     for (unsigned i = 0; i < s->n_tables && peer; i++) {
         const table *t = s->tables[i];
         storage_table_stats stats;
-        if (absence_s < t->options.gc_grace_s || !holds_user_data(t->in) || table_is_cdc_log(t))
+        if (absence_s < t->options.gc_grace_s || !safeguards_protect(n, t))
             continue;
         if (t->in != checked)
             shared = share_a_range(n->ring, checked = t->in, peer);
@@ -56,13 +50,6 @@ static void put_overdue_tables(const node *n, const member *m, int64_t absence_s
         buf_svint(reply, m->updated_us && stats.purged_s >= heard_s ? stats.purged_s : 0);
     }
     schema_unref(s);
-}
-
-static data_position position_before(const member *m, int32_t generation)
-{
-    if (m->generation < generation)
-        return member_position(m);
-    return m->previous.generation < generation ? m->previous : (data_position){0};
 }
 
 int peer_report_handle(void *arg, request *rq, const message *q, buf *reply)
@@ -79,9 +66,8 @@ int peer_report_handle(void *arg, request *rq, const message *q, buf *reply)
     const gossip *g = gossiper_state(n->gossiper);
     const member *m = gossip_find_host(g, host);
     bool known = m && m != gossip_self(g);
-    data_position position = !known     ? (data_position){0}
-                             : starting ? member_position(m)
-                                        : position_before(m, generation);
+    data_position position =
+        known ? checkpoint_last_seen(s, m, starting ? INT64_MAX : generation) : (data_position){0};
     int64_t absence_s = known && starting ? checkpoint_absence_s(s, m) : 0;
     buf_bytes(reply, uuid_bytes(&n->host_id));
     buf_svint(reply, env_now_us(n->home));

@@ -235,6 +235,7 @@ safeguards *safeguards_free(safeguards *s)
     if (!s)
         return NULL;
     vec_done(&s->absences);
+    vec_done(&s->seen);
     vec_done(&s->clocks);
     free(s);
     return NULL;

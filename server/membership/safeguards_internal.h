@@ -22,6 +22,12 @@ typedef struct absence {
     int64_t seconds;
 } absence;
 
+/* The last checkpoint of a host that this node has seen. */
+typedef struct seen_position {
+    uuid host;
+    data_position position;
+} seen_position;
+
 typedef struct clock_sample {
     uuid host;
     int32_t generation;
@@ -37,6 +43,7 @@ struct safeguards {
     data_position position;
     int64_t last_up_us;      /* the last time at which the node is known to have run */
     vec(absence) absences;   /* counted by earlier runs */
+    vec(seen_position) seen; /* by earlier runs */
     uint64_t logged_edition; /* the manifest's edition, as of the last checkpoint */
     /* A copy from before this time may contain truncated or deleted rows. As of the last
      * checkpoint. */
@@ -65,6 +72,18 @@ struct safeguards {
     err_info why;
 };
 
+/* Whether the checks keep a table's deleted rows from returning. */
+static inline bool safeguards_protect(const node *n, const table *t)
+{
+    return keyspace_is_replicated(t->in) && !table_is_cdc_log(t) &&
+           !coordinator_is_expendable(n->coordinator, t->keyspace);
+}
+
+static inline bool position_is_after(data_position a, data_position b)
+{
+    return a.generation != b.generation ? a.generation > b.generation : a.checkpoint > b.checkpoint;
+}
+
 /* ---- checkpoint.c: durable marks by which peers recognize an older copy of this node ---- */
 bool checkpoint_is_due(const safeguards *s);
 /* A checkpoint that cannot be written is not announced. */
@@ -73,6 +92,9 @@ void co_fn checkpoint_write(safeguards *s, bool last);
 bool checkpoint_shows_rollback(const safeguards *s);
 /* How long this node has run without a heartbeat from a peer, in this run and in earlier ones. */
 int64_t checkpoint_absence_s(const safeguards *s, const member *m);
+/* The latest position of a peer that this node has seen, in this run or an earlier one, of the
+ * generations below `limit`. Zeros: there is none. */
+data_position checkpoint_last_seen(const safeguards *s, const member *m, int64_t limit);
 
 /* ---- peer_report.c: what a peer knows of this node ---- */
 /* A table that both nodes replicate, and whose gc_grace_seconds the absence exceeds. */

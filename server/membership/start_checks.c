@@ -1,4 +1,5 @@
 /* The checks that a node passes before it announces itself. */
+#include "base/map.h"
 #include "coordinator/holdings/holdings.h"
 #include "coordinator/holdings/proofs.h"
 #include "coordinator/replicas/truncations.h"
@@ -8,8 +9,9 @@
 #include "storage/restore/restore.h"
 #include "storage/storage.h"
 
-/* An absence of up to this length is ordinary maintenance, however short gc_grace_seconds is. */
-enum { MAINTENANCE_S = 3 * 3600 };
+/* The default gc_grace_seconds. The owner of a table with less has accepted that deleted rows can
+ * return after a shorter absence. */
+enum { ORDINARY_GRACE_S = 10 * 86400 };
 
 /* Turns a refusal into a warning if the operator has overridden it. */
 static int unless_overridden(const safeguards *s, refusal_kind kind, int r, const err_info *err)
@@ -96,8 +98,7 @@ static int check_position(const safeguards *s, data_position known, const char *
                           err_info *err)
 {
     const data_position *own = &s->position;
-    if (s->knows_loss || known.generation < own->generation ||
-        (known.generation == own->generation && known.checkpoint <= own->checkpoint))
+    if (s->knows_loss || !position_is_after(known, *own))
         return 0;
     return refusal_set(s, REFUSAL_STALE, err,
                        "The data directory is an older copy: it ends at generation %d, checkpoint "
@@ -118,46 +119,73 @@ int start_check_generation(const safeguards *s, const char *source, err_info *er
     return check_position(s, known, source, err);
 }
 
-/* A gc_grace_seconds of 0 accepts that any restart can bring rows back. */
-static bool is_unsafe(const overdue_table *t, bool purged, int64_t absence_s)
+/* An absence of this node that exceeds a table's gc_grace_seconds. */
+typedef struct overrun {
+    const char *peer; /* that has run for longest without this node */
+    int64_t absence_s;
+    int32_t gc_grace_s;
+    bool is_purged; /* some peer has purged a tombstone of that time */
+} overrun;
+
+/* Returns the overruns that the peers report, by table id. */
+static map find_overruns(const safeguards *s, const peer_report *reports, unsigned n, arena *a)
 {
-    bool is_long = absence_s > MAINTENANCE_S;
-    return t->gc_grace_s ? purged || is_long : purged && is_long;
+    const int64_t down_s = (env_now_us(s->node->home) - s->last_up_us) / 1000000;
+    map found = {.arena = a};
+    for (const peer_report *p = reports; p < reports + n; p++) {
+        if (p->result < 0 || p->position.generation != s->position.generation)
+            continue; /* the peer has missed the last run of this node */
+        const int64_t absence_s = p->absence_s < down_s ? p->absence_s : down_s;
+        for (const overdue_table *t = p->tables; t < p->tables + p->n_tables; t++) {
+            if (absence_s < t->gc_grace_s)
+                continue;
+            overrun *x = map_get(&found, uuid_bytes(&t->id));
+            if (!x)
+                map_put(&found, uuid_bytes(&t->id), x = arena_new(a, overrun));
+            if (absence_s >= x->absence_s)
+                *x = (overrun){p->address, absence_s, t->gc_grace_s, x->is_purged};
+            x->is_purged |= t->purged_s >= s->last_up_us / 1000000;
+        }
+    }
+    return found;
 }
 
-/* Leaves a warning in *warning if the absence calls for a repair but not for a refusal. */
-static int check_absence(const safeguards *s, const peer_report *p, err_info *warning,
-                         err_info *err)
+static void warn_of_overrun(const node *n, const table *t, const overrun *x)
+{
+    if (x->is_purged)
+        log_warn(n->home->log,
+                 "This node was down for %lld s, and %s.%s has a gc_grace_seconds of %d. Rows that "
+                 "were deleted meanwhile can return, and a repair would spread them, because "
+                 "their tombstones are purged. Delete them again, and then run nodetool repair %s",
+                 (long long)x->absence_s, t->keyspace, t->name, x->gc_grace_s, t->keyspace);
+    else
+        log_warn(n->home->log,
+                 "This node was down for %lld s, and %s.%s has a gc_grace_seconds of %d. Rows that "
+                 "were deleted meanwhile can return. Run nodetool repair %s now",
+                 (long long)x->absence_s, t->keyspace, t->name, x->gc_grace_s, t->keyspace);
+}
+
+/* Refuses the start if the absence exceeds both a table's gc_grace_seconds and the default, and
+ * otherwise warns of each table whose deleted rows can return. A table with a gc_grace_seconds of 0
+ * counts only if tombstones were purged, because every absence exceeds that. */
+static int check_absence(const safeguards *s, const map *overruns, err_info *err)
 {
     const node *n = s->node;
-    if (p->result < 0 || p->position.generation != s->position.generation)
-        return 0; /* the peer has missed the last run of this node */
-    int64_t down_s = (env_now_us(n->home) - s->last_up_us) / 1000000;
-    int64_t absence_s = p->absence_s < down_s ? p->absence_s : down_s;
     schema *tables = coordinator_schema(n->coordinator, n->home);
     int r = 0;
-    for (const overdue_table *x = p->tables; x < p->tables + p->n_tables && r == 0; x++) {
-        const table *t = schema_table_by_id(tables, &x->id);
-        bool purged = x->purged_s >= s->last_up_us / 1000000;
-        if (!t || absence_s < x->gc_grace_s || !storage_has_rows(n->storage, &t->id))
+    for (unsigned i = 0; i < tables->n_tables && r == 0; i++) {
+        const table *t = tables->tables[i];
+        const overrun *x = map_get(overruns, uuid_bytes(&t->id));
+        if (!x || !(x->gc_grace_s || x->is_purged) || !storage_has_rows(n->storage, &t->id))
             continue;
-        if (is_unsafe(x, purged, absence_s))
+        if (x->absence_s < ORDINARY_GRACE_S)
+            warn_of_overrun(n, t, x);
+        else
             r = refusal_set(s, REFUSAL_STALE, err,
                             "This node was down for longer than gc_grace_seconds: /%s ran without "
                             "it for %lld s, and %s.%s keeps tombstones for %d s. Deleted rows "
                             "would return",
-                            p->address, (long long)absence_s, t->keyspace, t->name, x->gc_grace_s);
-        else if (purged)
-            err_set(warning, ERR_INVALID,
-                    "This node was down for %lld s, and %s.%s has a gc_grace_seconds of 0. Rows "
-                    "that were deleted meanwhile can return, and a repair would spread them, "
-                    "because their tombstones are purged. Delete them again",
-                    (long long)absence_s, t->keyspace, t->name);
-        else if (x->gc_grace_s)
-            err_set(warning, ERR_INVALID,
-                    "This node was down for %lld s, and %s.%s has a gc_grace_seconds of %d. Rows "
-                    "that were deleted meanwhile can return. Run nodetool repair %s now",
-                    (long long)absence_s, t->keyspace, t->name, x->gc_grace_s, t->keyspace);
+                            x->peer, (long long)x->absence_s, t->keyspace, t->name, x->gc_grace_s);
     }
     schema_unref(tables);
     return r;
@@ -179,7 +207,6 @@ static int co_fn check_data(safeguards *s, arena *a, err_info *err)
 {
     const gossip *g = gossiper_state(s->node->gossiper);
     peer_report *reports = arena_array(a, peer_report, gossip_size(g));
-    err_info warning = {0};
     unsigned n = 0;
     for (size_t i = 0; i < gossip_size(g); i++) {
         const member *m = gossip_member(g, i);
@@ -194,24 +221,11 @@ static int co_fn check_data(safeguards *s, arena *a, err_info *err)
         r = start_check_position(s, &reports[i], err);
     if (r == 0)
         r = start_check_generation(s, "a seed", err);
-    for (unsigned i = 0; i < n && r == 0; i++)
-        r = check_absence(s, &reports[i], &warning, err);
-    if (r == 0 && warning.code)
-        log_warn(s->node->home->log, "%s", warning.text);
-    return r;
+    const map overruns = find_overruns(s, reports, n, a);
+    return r < 0 ? r : check_absence(s, &overruns, err);
 }
 
 /* ---- writes that are lost on the disk ---- */
-
-/* Whether no other replica has the later writes of a table. Of the system keyspaces, only roles and
- * permissions matter, and only if they are in use. */
-static bool is_only_replica(const node *n, const table *t)
-{
-    const bool matters = !keyspace_is_system(t->keyspace) ||
-                         (strcmp(t->keyspace, "system_auth") == 0 &&
-                          strcmp(n->config->authenticator, "AllowAllAuthenticator") != 0);
-    return matters && replication_total(t->in->placed) == 1;
-}
 
 /* A table that a fetch cannot bring up to date in an older data directory: it has no other replica,
  * or its rows may have been truncated since, or deleted by tombstones that are purged. NULL: there
@@ -223,12 +237,12 @@ static const table *find_unsafe_table(const safeguards *s, const schema *tables)
     const int64_t age_s = (env_now_us(n->home) - copied_us) / 1000000;
     for (unsigned i = 0; i < tables->n_tables; i++) {
         const table *t = tables->tables[i];
-        if (!keyspace_is_replicated(t->in) || table_is_cdc_log(t))
+        if (!safeguards_protect(n, t))
             continue;
         const bool may_revive = age_s >= t->options.gc_grace_s ||
                                 truncations_ballot_floor(n->coordinator, &t->id) > copied_us;
-        if (is_only_replica(n, t) || (may_revive && !keyspace_is_system(t->keyspace) &&
-                                      storage_has_rows(n->storage, &t->id)))
+        if (replication_total(t->in->placed) == 1 ||
+            (may_revive && storage_has_rows(n->storage, &t->id)))
             return t;
     }
     return NULL;

@@ -63,7 +63,7 @@ sim_workloads = {
   'repairs': '60',
   'incremental-repair': '20',
   'truncations': '20',
-  'operator-mistakes': '27',
+  'operator-mistakes': '33',
   'cas': '100',
   'cas-contention-faults': '40',
   'cas-contention': '10',

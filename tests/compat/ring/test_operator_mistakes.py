@@ -18,6 +18,7 @@ from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
+from cassandra.query import SimpleStatement  # noqa: E402
 
 ROWS = set(range(50))
 MANUAL = pathlib.Path(__file__).parents[3] / 'docs/operate/troubleshooting.md'
@@ -146,18 +147,19 @@ def test_an_older_copy_returns(ring, tmp_path):
 
 def test_a_node_returns_after_its_tombstones_are_purged(ring):
     seed, node, _ = ring.nodes
-    execute(ring, seed, 'ALTER TABLE ks.t WITH gc_grace_seconds = 1')
+    execute(ring, seed, 'ALTER TABLE ks.t WITH gc_grace_seconds = 1',
+            'CREATE TABLE ks.maps (k int PRIMARY KEY, m map<int, int>) WITH gc_grace_seconds = 1')
+    with ring.cluster(node) as c:
+        c.connect().execute(SimpleStatement('UPDATE ks.maps SET m[1] = 1 WHERE k = 1', consistency_level=CL.ALL))
     ring.nodetool(seed, 'flush')
     node.stop()
     execute(ring, seed, 'DELETE FROM ks.t WHERE k = 1')
     time.sleep(2.1)
     ring.nodetool(seed, 'flush')
     ring.nodetool(seed, 'compact', 'ks')
-    message = refusal(node, 'was down for longer than gc_grace_seconds')
-    assert 'ks.t' in message
-    lose_disk(node)
-    start_with(node, message, 'replace_address')
-    assert own_rows(ring, node, 'ks.t') == ROWS - {1}
+    node.start()
+    assert len(node.log_lines('WARN', 'ks.t has a gc_grace_seconds of 1', 'Delete them again', 'nodetool repair ks')) == 1
+    assert len(node.log_lines('WARN', 'ks.maps has a gc_grace_seconds of 1', 'Run nodetool repair ks now')) == 1
 
 
 def test_tokens_that_are_taken(ring):

@@ -8,6 +8,7 @@
 #include "tests/sim/story.h"
 
 enum { NODES = 3, SPARE = 3, SECOND_US = 1000000, START_US = 120 * SECOND_US, GRACE_S = 7200 };
+enum { DAY_S = 86400 };
 #define HOUR_US (3600LL * SECOND_US)
 
 static sim_member *member_of(const story *x, unsigned i)
@@ -191,14 +192,40 @@ static void co_fn old_copy(story *x)
     expect_retired(x, i, false);
 }
 
-/* The peers restart meanwhile: neither of their runs is longer than the absence that is refused. */
-static void co_fn long_absence(story *x)
+/* The copy is from the node's last run, so only a checkpoint tells it from the real directory. */
+static void co_fn old_copy_after_all_have_stopped(story *x)
+{
+    const bool starts_first = sim_choose(x->s, 2);
+    sim_disk *copy = sim_node_copy_disk(member_of(x, 2)->host);
+    story_await(x, 0, CL_ALL, "TRUNCATE ks.t", 0);
+    wait_s(x, 90);
+    for (unsigned i = 0; i < NODES; i++)
+        end_somehow(x, i);
+    restore_disk(x, 2, copy);
+    if (starts_first)
+        must_start(x, 2);
+    for (unsigned i = 0; i < 2; i++)
+        must_start(x, i);
+    if (starts_first) {
+        expect_retired(x, 2, true);
+        sim_member_crash(member_of(x, 2), SIM_KILL);
+    }
+    wait_s(x, 90); /* the peers' next checkpoints must still have the position */
+    for (unsigned i = 0; i < 2; i++) {
+        end_somehow(x, i);
+        must_start(x, i);
+    }
+    must_refuse(x, 2, "older copy");
+}
+
+/* The peers restart meanwhile, so each of their runs is only half as long as the absence. */
+static void co_fn stay_away(story *x, int64_t absence_s)
 {
     sim_member_stop(member_of(x, 2));
     for (unsigned i = 0; i < 2; i++) { /* a paused node costs nothing, and its time passes */
         for (unsigned k = 0; k < 2; k++)
             sim_node_pause(member_of(x, k)->host, true);
-        wait_s(x, GRACE_S);
+        wait_s(x, absence_s / 2);
         for (unsigned k = 0; k < 2; k++)
             sim_node_pause(member_of(x, k)->host, false);
         wait_s(x, 5);
@@ -207,9 +234,21 @@ static void co_fn long_absence(story *x)
             must_start(x, k);
         }
     }
+}
+
+static void co_fn long_absence(story *x)
+{
+    stay_away(x, 11 * DAY_S);
     must_refuse(x, 2, "longer than gc_grace_seconds");
     member_of(x, 2)->config->allow_stale_data = true;
     must_start(x, 2);
+}
+
+static void co_fn absence_beyond_a_short_grace(story *x)
+{
+    stay_away(x, 9 * DAY_S);
+    must_start(x, 2);
+    expect_retired(x, 2, false);
 }
 
 static void co_fn cluster_switched_off(story *x)
@@ -313,9 +352,17 @@ static void co_fn begin(story *x)
 
 static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 {
-    static void (*const stories[])(story *) = {
-        wiped_seed,   copied_directory,     changed_address,   same_token,  old_copy,
-        long_absence, cluster_switched_off, ordinary_restarts, clock_is_off};
+    static void (*const stories[])(story *) = {wiped_seed,
+                                               copied_directory,
+                                               changed_address,
+                                               same_token,
+                                               old_copy,
+                                               long_absence,
+                                               cluster_switched_off,
+                                               ordinary_restarts,
+                                               clock_is_off,
+                                               absence_beyond_a_short_grace,
+                                               old_copy_after_all_have_stopped};
     sim_cluster_options o = {
         .n = NODES + 1, .sync_ms = 500, .memtable_mib = 1, .num_tokens = 1, .ring = true};
     story x = {.s = s, .c = sim_cluster_new(s, &o), .report = report};
