@@ -113,3 +113,10 @@ key_ranges ring_wholly_unstreamed_ranges(const ring *r, const replication *rep, 
     return mostly.n ? key_ranges_subtract(mostly, ring_ranges_of(r, rep, has_streamed, a), a)
                     : mostly;
 }
+
+/* Every range has as many replicas as the first. */
+bool ring_places_replicas(const ring *r, const replication *rep)
+{
+    uint16_t replicas[RING_NODES_MAX];
+    return r->n_tokens && ring_replicas(r, rep, r->tokens[0].token, replicas);
+}

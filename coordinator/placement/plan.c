@@ -42,8 +42,8 @@ unsigned plan_need(const replication *rep, consistency cl, const char *local_dc)
         return quorum(replication_in_dc(rep, local_dc));
     case CL_EACH_QUORUM:
         return each_quorum(rep);
-    case CL_ALL:
-        return (unsigned)replication_total(rep);
+    case CL_ALL: /* with a factor of 0, a write would succeed that no node has */
+        return replication_total(rep) ? (unsigned)replication_total(rep) : 1;
     }
     return 1;
 }

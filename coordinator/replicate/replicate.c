@@ -377,6 +377,14 @@ int co_fn replicate(coordinator *c, request *rq, const write_request *w,
 
 /* ---- a write to every replica ---- */
 
+static bool all_have_replicas(const outgoing *x)
+{
+    for (size_t i = 0; i < x->w->n; i++)
+        if (!x->plans[i].n)
+            return false;
+    return true;
+}
+
 static bool are_all_up(const outgoing *x)
 {
     for (size_t i = 0; i < x->w->n; i++)
@@ -410,7 +418,7 @@ static bool co_fn store_hints(const outgoing *x)
 static delivery_reach co_fn deliver(outgoing *x, const delivery_order *o)
 {
     bool only_here;
-    if (plan_all(x, &only_here) < 0 || (o->all_up && !are_all_up(x)))
+    if (plan_all(x, &only_here) < 0 || !all_have_replicas(x) || (o->all_up && !are_all_up(x)))
         return REACHED_FEW;
     gather *g = x->replies =
         gather_new(x->c, x->rq, x->ring, coordinator_deadline(x->rq, x->c->timeouts.write_us));

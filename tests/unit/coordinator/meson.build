@@ -16,6 +16,7 @@ unit_programs += {'coordinator': {
     'kept-rows': ['test_kept_rows.c'],
     'last-copies': ['test_last_copies.c'],
     'lost-writes': ['test_lost_writes.c'],
+    'no-replicas': ['test_no_replicas.c'],
     'old-data': ['test_old_data.c'],
     'owed': ['test_owed.c'],
     'plan': ['test_plan.c'],
