@@ -3,6 +3,7 @@
 
 #include <strings.h>
 
+#include "coordinator/placement/local_ranges.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/membership/cluster.h"
 #include "server/membership/leaving.h"
@@ -98,6 +99,42 @@ static int co_fn await_replicas(admin_request *q, const repair_request *wanted)
     return r == ERR_UNAVAILABLE && (wanted->force || wanted->dcs.n || wanted->hosts.n) ? 0 : r;
 }
 
+static bool shares_a_range(const ring *r, const replication *rep)
+{
+    uint16_t replicas[RING_NODES_MAX];
+    for (unsigned i = 0; i < r->n_tokens; i++) {
+        const unsigned n = ring_replicas(r, rep, r->tokens[i].token, replicas);
+        if (n > 1 && replicas_contain(replicas, n, r->local))
+            return true;
+    }
+    return false;
+}
+
+/* Call it for a repair that has found no range to compare. That is a success if this node is the
+ * only replica of its ranges, or has none of them, but not if the rows are out of reach. */
+static int check_nothing_to_repair(admin_request *q, const repair_request *wanted)
+{
+    const ring *r = request_ring(q);
+    const schema *s = request_schema(q);
+    const keyspace *ks = schema_keyspace(s, wanted->keyspace);
+    const replication *rep = ks ? ring_replication(r, ks) : NULL;
+    if (!rep || !keyspace_tables(s, ks).n || wanted->ignore_unreplicated ||
+        coordinator_is_expendable(q->node->coordinator, ks->name))
+        return 0;
+    if (!ring_places_replicas(r, rep))
+        return err_set(&q->err, ERR_INVALID,
+                       "Keyspace %s has no replica on any node, so nothing was repaired. Correct "
+                       "its replication with ALTER KEYSPACE; nodetool diagnose has the statement",
+                       ks->name);
+    const bool narrows = wanted->primary_range || wanted->start.p || wanted->dcs.n;
+    if (!narrows && (wanted->force || wanted->hosts.n) && shares_a_range(r, rep))
+        return err_set(&q->err, ERR_INVALID,
+                       "Nothing was repaired in keyspace %s: all other replicas of this node's "
+                       "ranges are down, or not among the given hosts",
+                       ks->name);
+    return 0;
+}
+
 int co_fn admin_repair(admin_request *q)
 {
     repair_request wanted;
@@ -109,6 +146,8 @@ int co_fn admin_repair(admin_request *q)
         r = await_replicas(q, &wanted);
     if (r == 0)
         r = repair_begin(q->node->coordinator, &wanted, &number, &q->err);
+    if (r == 0 && !number)
+        r = check_nothing_to_repair(q, &wanted);
     if (r == 0)
         q->json = json_pack("{s:i}", "number", (int)number);
     return r;

@@ -95,7 +95,7 @@ static void co_fn check_tables(admin_request *q, const schema *s, buf *out)
     uint64_t of_node = traffic_requests(q->node->coordinator, q->rq.env);
     for (unsigned i = 0; i < s->n_tables && out->n < TABLE_SYMPTOMS_BYTES; i++) {
         const table *t = s->tables[i];
-        if (keyspace_is_system(t->keyspace))
+        if (coordinator_is_expendable(q->node->coordinator, t->keyspace))
             continue;
         check_hot(q, t, TRAFFIC_READS, of_node, out);
         check_hot(q, t, TRAFFIC_WRITES, of_node, out);
@@ -134,7 +134,7 @@ static void co_fn survey_tables(void *arg)
     const schema *s = request_schema(&q);
     for (unsigned i = 0; i < s->n_tables && found.n < TABLE_SYMPTOMS_BYTES && !m->admin->stopping;
          i++)
-        if (!keyspace_is_system(s->tables[i]->keyspace))
+        if (!coordinator_is_expendable(q.node->coordinator, s->tables[i]->keyspace))
             survey_table(&q, s->tables[i], &found);
     request_done(&q);
     buf_done(&m->huge_partitions);

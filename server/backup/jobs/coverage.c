@@ -73,6 +73,7 @@ typedef struct census {
     int replicas; /* of each range */
     int unknown;  /* nodes without a part, which may have been replicas of any range */
     int empty;    /* nodes whose part lacks the table, likewise */
+    bool has_files;
     int at[STATES];
 } census;
 
@@ -95,6 +96,7 @@ static void add_replica(census *s, const backup_part *p, const uuid *table, aren
         return;
     }
     key_ranges held = p->lists[x->ranges];
+    s->has_files |= x->n_files > 0;
     add_edges(s, held, REPLICA_ANY);
     if (!x->damaged.n && !x->behind.n)
         return;
@@ -133,6 +135,11 @@ table_coverage coverage_compute(const backup_contents *c, const uuid *table, uns
     bytes from = BYTES_EMPTY;
     for (unsigned i = 0; i < c->n_parts; i++)
         add_replica(&s, &c->parts[i], table, a);
+    if (!s.edges.n && s.has_files && !s.unknown) {
+        found.has_no_owner = true;
+        key_ranges_add(&found.lost, KEY_RANGE_ALL, a);
+        return found;
+    }
     if (s.edges.n)
         qsort(s.edges.p, s.edges.n, sizeof *s.edges.p, by_key);
     for (size_t i = 0; i < s.edges.n; i++) {
@@ -149,11 +156,12 @@ table_coverage coverage_compute(const backup_contents *c, const uuid *table, uns
 
 /* ---- all tables ---- */
 
+/* A node that has files of a table but none of its ranges may have the only rows. */
 static bool is_complete(const backup_contents *c)
 {
     for (const backup_part *p = c->parts; p < c->parts + c->n_parts; p++)
-        for (unsigned i = 0; i < p->n_tables; i++)
-            if (p->tables[i].damaged.n || p->tables[i].behind.n)
+        for (const part_table *x = p->tables; x < p->tables + p->n_tables; x++)
+            if (x->damaged.n || x->behind.n || (x->n_files && !p->lists[x->ranges].n))
                 return false;
     return c->n_parts == c->manifest->n_hosts;
 }
@@ -246,7 +254,12 @@ static const char *ranges_text(partitioner p, key_ranges r, unsigned most, arena
 static void report_gap(job *j, partitioner p, const table_coverage *x)
 {
     arena *a = &j->task.arena;
-    if (x->lost.n)
+    if (x->has_no_owner)
+        job_list(j, arena_printf(a,
+                                 "Rows of %s are missing: its keyspace had no replica on any node. "
+                                 "Correct the replication with ALTER KEYSPACE, and back up again",
+                                 x->name));
+    else if (x->lost.n)
         job_list(j,
                  arena_printf(a, "Rows of %s are missing: the backup has no intact replica of %s",
                               x->name, ranges_text(p, x->lost, RANGES_LISTED, a)));

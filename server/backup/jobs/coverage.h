@@ -15,6 +15,7 @@ typedef struct table_coverage {
     const char *name;    /* keyspace.table */
     key_ranges lost;     /* every replica is damaged or missing */
     key_ranges doubtful; /* some replicas are intact, but too few to have every write at QUORUM */
+    bool has_no_owner;   /* nodes stored rows, but none was a replica, so all ranges are lost */
 } table_coverage;
 
 typedef struct backup_contents {

@@ -179,6 +179,8 @@ def test_a_replica_that_is_down(ring):
     assert f'Cannot proceed on repair because a neighbor (/{third.host}) is dead: session failed' in failure.stdout
     assert 'error: Repair job has failed with the error message: ' in failure.stderr
     assert 'Repair completed successfully' in ring.nodetool(first, 'repair', '--force', 'lonely')
+    alone = refused(ring, first, 'repair', '--force', '-hosts', first.host, '-hosts', third.host, 'lonely')
+    assert 'Nothing was repaired' in alone.stderr
     up(ring, third)
 
 

@@ -16,7 +16,8 @@ static bool has_tables(const schema *s, const keyspace *ks)
     return false;
 }
 
-/* NULL: the keyspace does not count. */
+/* NULL: the keyspace does not count. Uneven shares matter by their load, and system_auth has none
+ * to speak of. */
 static const replication *replication_of(const keyspace *ks)
 {
     return keyspace_is_system(ks->name) || !keyspace_is_replicated(ks) ? NULL : ks->placed;

@@ -1,7 +1,10 @@
 /* verdict.c: applies the table of rules to what the nodes have reported. */
 #include <math.h>
+#include <sys/param.h>
 
 #include "base/must.h"
+#include "base/text.h"
+#include "coordinator/placement/local_ranges.h"
 #include "server/admin/monitor/monitor.h"
 #include "server/admin/monitor/verdict/findings.h"
 #include "server/backup/backup.h"
@@ -9,6 +12,7 @@
 
 enum { DISK_CRITICAL_PERCENT = 95 };
 enum { EVIDENCE_NODES = 3 };
+enum { USUAL_FACTOR = 3 };
 enum { DISAGREEMENTS_MIN = 2 }; /* samples; a schema change takes a moment to spread */
 
 /* text: a sentence without its period. */
@@ -334,7 +338,7 @@ static void check_range(const ring *r, const replication *rep, bytes token, doub
 {
     uint16_t replicas[RING_NODES_MAX];
     unsigned n = ring_replicas(r, rep, token, replicas);
-    if (!has_quorum(r, replicas, n, NULL, replication_total(rep), s))
+    if (!n || !has_quorum(r, replicas, n, NULL, replication_total(rep), s))
         s->quorum += share;
     for (unsigned i = 0; rep->strategy == STRATEGY_NETWORK_TOPOLOGY && i < rep->n_dcs; i++)
         if (!has_quorum(r, replicas, n, rep->dcs[i].dc, rep->dcs[i].factor, s)) {
@@ -361,7 +365,45 @@ static shortfall co_fn find_shortfall(const findings *f, const replication *rep)
     return s;
 }
 
-static void report_shortfall(const findings *f, const shortfall *s, json_t *keyspaces)
+/* The replication that gives each data center the highest factor of `rep`, as far as it has nodes.
+ */
+static const char *suggest_replication(const ring *r, const replication *rep, arena *a)
+{
+    int highest = 0;
+    for (unsigned i = 0; i < rep->n_dcs; i++)
+        highest = MAX(highest, rep->dcs[i].factor);
+    const char *text = "{'class': 'NetworkTopologyStrategy'";
+    for (const ring_dc *dc = r->dcs; dc < r->dcs + r->n_dcs; dc++)
+        if (dc->nodes)
+            text = arena_printf(a, "%s, %s: %d", text, text_quote(a, dc->name, '\''),
+                                MIN(highest ? highest : USUAL_FACTOR, (int)dc->nodes));
+    return arena_printf(a, "%s}", text);
+}
+
+static const char *advise_on_shortfall(const findings *f, const replication *rep,
+                                       const shortfall *s, const char *keyspace)
+{
+    arena *a = &f->q->arena;
+    if (!ring_places_replicas(f->ring, rep))
+        return arena_printf(a,
+                            "The replication places no replica on any node, as after the renaming "
+                            "of a data center. Do not run nodetool cleanup. Alter each such "
+                            "keyspace, for example: ALTER KEYSPACE %s WITH replication = %s.",
+                            text_quote(a, keyspace, '"'), suggest_replication(f->ring, rep, a));
+    if (s->dc && !ring_has_dc(f->ring, s->dc))
+        return arena_printf(a,
+                            "Data center %s has no nodes. Use ALTER KEYSPACE to give its new name "
+                            "in the replication factors, or to remove it from them.",
+                            s->dc);
+    return s->too_few_nodes
+               ? "The replication factor exceeds the number of nodes. Add nodes, or lower it with "
+                 "ALTER KEYSPACE."
+               : "Start the nodes that are down. Until then, requests that need a quorum of these "
+                 "ranges fail.";
+}
+
+static void report_shortfall(const findings *f, const replication *rep, const shortfall *s,
+                             json_t *keyspaces)
 {
     arena *a = &f->q->arena;
     size_t n = json_array_size(keyspaces);
@@ -372,12 +414,7 @@ static void report_shortfall(const findings *f, const shortfall *s, json_t *keys
                : arena_printf(a, "%zu keyspaces have", n),
         s->quorum ? "quorum" : arena_printf(a, "local quorum in data center %s", s->dc),
         fmax(1, 100 * (s->quorum ? s->quorum : s->local_quorum)));
-    const char *advice =
-        s->too_few_nodes
-            ? "The replication factor exceeds the number of nodes. Add nodes, or lower it with "
-              "ALTER KEYSPACE."
-            : "Start the nodes that are down. Until then, requests that need a quorum of these "
-              "ranges fail.";
+    const char *advice = advise_on_shortfall(f, rep, s, first);
     json_t *reason =
         add_reason(f, s->quorum ? LEVEL_CRITICAL : LEVEL_WARNING, "no_quorum", text, advice);
     json_object_set(reason, "keyspaces", keyspaces);
@@ -386,8 +423,9 @@ static void report_shortfall(const findings *f, const shortfall *s, json_t *keys
 /* NULL: clients do not depend on a quorum of the keyspace. */
 static const replication *replication_of(const findings *f, const keyspace *ks)
 {
-    bool logins = strcmp(ks->name, "system_auth") == 0 && node_requires_login(f->q->node);
-    return keyspace_is_system(ks->name) && !logins ? NULL : ring_replication(f->q->node->ring, ks);
+    const node *n = f->q->node;
+    return coordinator_is_expendable(n->coordinator, ks->name) ? NULL
+                                                               : ring_replication(n->ring, ks);
 }
 
 /* Keyspaces with the same replication share one reason. */
@@ -409,7 +447,7 @@ static void co_fn check_quorums(const findings *f)
         }
         shortfall found = find_shortfall(f, rep);
         if (found.quorum || found.local_quorum)
-            report_shortfall(f, &found, keyspaces);
+            report_shortfall(f, rep, &found, keyspaces);
         json_decref(keyspaces);
     }
 }
