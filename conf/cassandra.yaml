@@ -121,7 +121,7 @@ rpc_port: 9160
 # overrides it.
 # admin_port: 7199
 # With an authenticator, the callers that must log in to the management port
-# (docs/operate/management-port.md): never, remote (other machines, except for /metrics and /health),
+# (docs/operate/management-port.md): never, remote (other machines, except for the monitoring routes),
 # except_monitoring (this machine too) or always.
 # admin_login: remote
 # Whether other nodes may relay management requests to this one, as the dashboard does: always, never,
@@ -143,7 +143,7 @@ rpc_port: 9160
 # port is free there.
 # admin_address:
 # DNS names under which the dashboard and the HTTP API may be opened, besides localhost and this
-# machine's host name, such as [db1.example.org]. /metrics and /health answer under any name.
+# machine's host name, such as [db1.example.org]. The monitoring routes answer under any name.
 # admin_host_names:
 # Whether /metrics has figures for each table, up to 56 series each (docs/operate/monitoring.md).
 # table_metrics_enabled: true

@@ -48,7 +48,7 @@ spec:
       labels: {app: ilion}
     spec:
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 300 # SIGTERM drains the node
+      terminationGracePeriodSeconds: 3600 # the preStop hook may wait, and then SIGTERM drains the node
       securityContext:
         runAsNonRoot: true
         runAsUser: 999
@@ -88,11 +88,27 @@ spec:
             failureThreshold: 900
           livenessProbe:
             tcpSocket: {port: management}
+            terminationGracePeriodSeconds: 300
             periodSeconds: 20
           readinessProbe:
             httpGet: {path: /health, port: management}
             periodSeconds: 5
             timeoutSeconds: 5
+          # A node that fetches ranges is ready, so the disruption budget does not wait for it. This
+          # hook does, unless it is the pod's own node.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - bash
+                  - -c
+                  - |
+                    own=$CASSANDRA_LISTEN_ADDRESS
+                    while ((SECONDS < 3300)); do
+                        answer=`curl -s -m 60 "http://$own:7199/safe-to-stop"`
+                        [[ $answer == *" is fetching "* && $answer != *"Node $own is"* ]] || exit 0
+                        sleep 2
+                    done
           resources:
             requests: {cpu: 500m, memory: 1Gi}
             limits: {memory: 1Gi}

@@ -36,7 +36,7 @@ def exchange(channel: socket.socket, request: str, encrypt: Encrypt | None, logi
         headers['Authorization'] = 'Basic ' + base64.b64encode(':'.join(login).encode()).decode()
     connection = http.client.HTTPConnection('localhost')
     with channel, encrypt(channel) if encrypt else channel as connection.sock:
-        connection.request(method, f'/api/v1/{route}', headers=headers)
+        connection.request(method, route if route.startswith('/') else f'/api/v1/{route}', headers=headers)
         with connection.getresponse() as response:
             if not isinstance(body := json.load(response), dict):
                 raise ValueError('the answer is not a JSON object')

@@ -44,6 +44,18 @@ def request_restart(cluster: Cluster, node: Node, request: str) -> None:
     retry(lambda: cluster.ask(node, request), lambda error: is_refusal(error, HTTPStatus.CONFLICT) and cluster.may_recover(error))
 
 
+def await_safe_to_stop(cluster: Cluster, node: Node) -> None:
+    """Waits until the cluster can do without a node that runs. POST restart makes the same check by itself."""
+    def check() -> None:
+        if not cluster.runs(node) or cluster.ask(node, 'GET /safe-to-stop', tolerate=(HTTPStatus.NOT_FOUND,)):
+            return
+        members = cluster.ask(node, 'GET status')['nodes']  # releases before 0.7.0 lack the route
+        for member in members:
+            if member.get('owes_ranges') and len(members) > 1:
+                raise Failure(f'{node.name}: Node {member["address"]} is fetching rows that it lacks')
+    retry(check, cluster.may_recover)
+
+
 # ---- Led by the tool ----
 
 class Restart:
@@ -152,6 +164,7 @@ class Upgrade(Restart):
 
     def stop(self, node: Node) -> None:
         self.check_peers(node, self.cluster.fetch_upgrade(node))
+        await_safe_to_stop(self.cluster, node)
         self.cluster.stop([node])
         self.cluster.install_upgrade(node)
 

@@ -300,6 +300,16 @@ await_operations() {
     [[ $running ]] && say "Waiting for: $running"
 }
 
+# Whether the cluster can do without a pod. A pod may restart during its own fetch, because an upgrade
+# may be the remedy. Release 0.6.0 lacks the route, and its pods are not ready while they owe ranges.
+is_safe_to_stop() { # POD
+    local answer
+    answer=$(curl -sS -m 60 -w ' %{http_code}' "http://${address[$1]}:7199/safe-to-stop" 2>&1) || true
+    [[ $answer == *' 200' || $answer == *' 404' || $answer == *"Node ${address[$1]} is fetching"* ]] && return
+    say "Waiting until a node is safe to stop: ${answer//$'\n'/ }"
+    return 1
+}
+
 # The highest number first, which keeps the racks even.
 decommission() {
     local pod last=''
@@ -307,7 +317,7 @@ decommission() {
         if is_surplus "$pod" && [[ ! $last || ${pod##*-} -gt ${last##*-} ]]; then last=$pod; fi
     done
     [[ $last ]] || return 1
-    [[ ${state[$last]} == ready ]] || return 0
+    [[ ${state[$last]} == ready ]] && is_safe_to_stop "$last" || return 0
     say "Decommissioning $last"
     node "$last" decommission -X POST -m 0 && return
     [[ $error != *"replication factor"* ]] ||
@@ -317,15 +327,16 @@ decommission() {
 
 # An eviction respects the disruption budget, so it waits while a machine is being drained.
 restart_pod() {
-    local pod
+    local pod due=''
     for pod in "${ready[@]}"; do
         [[ ${outdated[$pod]:-} ]] || continue
-        ((SECONDS >= restart_at)) || return 0
+        due=yes
+        ((SECONDS >= restart_at)) && is_safe_to_stop "$pod" || continue
         change "Restarting $pod" POST "$core/pods/$pod/eviction" \
             "{\"apiVersion\": \"policy/v1\", \"kind\": \"Eviction\", \"metadata\": {\"name\": \"$pod\"}}"
         return 0
     done
-    return 1
+    [[ $due ]]
 }
 
 run_script() {

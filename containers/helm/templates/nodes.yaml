@@ -39,7 +39,7 @@ spec:
     spec:
       {{- include "ilion.pod" . | nindent 6 }}
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 300 # SIGTERM drains the node
+      terminationGracePeriodSeconds: 3600 # the preStop hook may wait, and then SIGTERM drains the node
       nodeSelector: {{ toJson $machines }}
       affinity:
         podAntiAffinity:
@@ -76,12 +76,28 @@ spec:
             failureThreshold: 1800
           livenessProbe:
             tcpSocket: {port: management}
+            terminationGracePeriodSeconds: 300
             periodSeconds: 20
             timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /health, port: management}
             periodSeconds: 2
             timeoutSeconds: 5
+          # A node that fetches ranges is ready, so the disruption budget does not wait for it. This
+          # hook does, unless it is the pod's own node.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - bash
+                  - -c
+                  - |
+                    own=$CASSANDRA_LISTEN_ADDRESS
+                    while ((SECONDS < 3300)); do
+                        answer=`curl -s -m 60 "http://$own:7199/safe-to-stop"`
+                        [[ $answer == *" is fetching "* && $answer != *"Node $own is"* ]] || exit 0
+                        sleep 2
+                    done
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/cassandra}

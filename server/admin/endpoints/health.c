@@ -1,13 +1,11 @@
 /* health.c: the health check for load balancers and readiness probes. */
-#include "coordinator/holdings/holdings.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/inspect/metrics/figures.h"
 
+/* A node that owes ranges passes, because it coordinates their reads with the other replicas. */
 int co_fn admin_health(admin_request *q)
 {
     const char *why = node_why_not_serving(q->node);
-    if (!why && q->node->coordinator->holdings->causes & CAUSES_REFUSING)
-        why = holdings_describe_owed(q->node->coordinator, &q->arena);
     if (why) {
         q->status = HTTP_STATUS_SERVICE_UNAVAILABLE;
         return err_set(&q->err, ERR_UNAVAILABLE, "%s", why);

@@ -7,6 +7,11 @@
 
 enum { ASK_US = 5000000 };
 
+bool readiness_is_fetching(const node *n)
+{
+    return n->ring->n_endpoints > 1 && n->coordinator->holdings->causes & CAUSES_OWED;
+}
+
 /* NULL: the node is a working member, and sees all others as such. */
 static const char *find_obstacle(const admin *a, arena *mem)
 {
@@ -20,7 +25,7 @@ static const char *find_obstacle(const admin *a, arena *mem)
         if (!n->ring->endpoints[i].alive)
             return arena_printf(mem, "Node %s sees %s as down", self,
                                 n->ring->endpoints[i].address);
-    if (n->coordinator->holdings->causes & CAUSES_OWED)
+    if (readiness_is_fetching(n))
         return arena_printf(mem, "Node %s is fetching rows that it lacks, after %s", self,
                             holdings_causes_text(n->coordinator, mem));
     if (transition_is_active(&n->ring->change) && n->ring->change.kind != TRANSITION_REPLICATION)

@@ -1,4 +1,4 @@
-/* one_node.c: a node checks that it may restart, and asks main to do so. */
+/* one_node.c: a node checks that it may stop or restart, and asks main to restart it. */
 #include <sys/stat.h>
 
 #include "server/admin/restart/preflight.h"
@@ -89,24 +89,44 @@ int co_fn restart_check_process(admin_request *q)
 
 /* ---- the other nodes ---- */
 
-/* Gossip alone vouches for a node that has no management port. */
+static bool gossips_owed_ranges(const ring *r, const char *address)
+{
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (strcmp(r->endpoints[i].address, address) == 0)
+            return r->endpoints[i].is_owed;
+    return false;
+}
+
+/* Fails if the node reports an obstacle or does not answer. Gossip alone vouches for a node that
+ * answers that it has no management port. */
+static int co_fn check_node(admin_request *q, const char *address, bool is_self)
+{
+    readiness found;
+    int r = readiness_ask(q, address, &found);
+    if (r == ERR_NOT_SUPPORTED)
+        return gossips_owed_ranges(q->node->ring, address)
+                   ? err_set(&q->err, ERR_EXISTS, "Node %s is fetching rows that it lacks", address)
+                   : 0;
+    if (r < 0)
+        return r;
+    if (found.obstacle)
+        return err_set(&q->err, ERR_EXISTS, "%s", found.obstacle);
+    if (found.restarts && !is_self)
+        return err_set(&q->err, ERR_EXISTS, "Node %s is restarting", address);
+    return 0;
+}
+
+/* Fails with the first obstacle that a node reports. This node's own fetch comes last, so that it
+ * is named only if the other nodes are sound. The scripts in containers/ rely on that. */
 static int co_fn check_cluster(admin_request *q)
 {
     unsigned n;
     const char **addresses = restart_list_nodes(q, &n);
-    for (unsigned i = n; i-- > 0;) {
-        readiness other;
-        int r = readiness_ask(q, addresses[i], &other);
-        if (r == ERR_NOT_SUPPORTED)
-            continue;
-        if (r < 0)
-            return r;
-        if (other.obstacle)
-            return err_set(&q->err, ERR_EXISTS, "%s", other.obstacle);
-        if (other.restarts && i < n - 1)
-            return err_set(&q->err, ERR_EXISTS, "Node %s is restarting", addresses[i]);
-    }
-    return 0;
+    const char *self = addresses[n - 1];
+    int r = readiness_is_fetching(q->node) ? 0 : check_node(q, self, true);
+    for (unsigned i = 0; i < n && r == 0; i++)
+        r = check_node(q, addresses[i], addresses[i] == self);
+    return r;
 }
 
 /* The cluster already does without such a node, so it may restart at any time. */
@@ -114,6 +134,18 @@ static bool is_out_of_service(const node *n)
 {
     return node_get_state(n) == NODE_DRAINED ||
            (node_is_steady(n) && !gossiper_running(n->gossiper));
+}
+
+int co_fn admin_safe_to_stop(admin_request *q)
+{
+    const bool has_left = node_get_state(q->node) == NODE_DECOMMISSIONED;
+    int r = has_left || is_out_of_service(q->node) ? 0 : check_cluster(q);
+    if (r < 0) {
+        q->status = HTTP_STATUS_SERVICE_UNAVAILABLE;
+        return r;
+    }
+    q->json = json_pack("{s:s}", "status", "ok");
+    return 0;
 }
 
 /* The leases outlast the stop, and end when gossip reports the node's return. It does not report

@@ -3,6 +3,7 @@
  * A node restarts itself (one_node.c): it stops as on SIGTERM, and main runs the program again in
  * the same process, so no supervisor is needed. It first marks itself as restarting and then asks
  * all others (monitor/readiness.c), so two nodes never both go ahead.
+ * GET /safe-to-stop asks the same question for a caller that stops the node by other means.
  * Both kinds of restart then claim the nodes (server/operations/operation.h).
  *
  * In a rolling restart (rolling.c), the node that got the request asks each other node in turn to

@@ -7,7 +7,7 @@ import importlib
 import pathlib
 
 PUBLIC = {'GET /', 'GET /web/*'}
-ANYONE = {'GET /health', 'GET /metrics'}
+ANYONE = {'GET /health', 'GET /metrics', 'GET /safe-to-stop'}
 
 
 def api(method, names):

@@ -69,8 +69,10 @@ def test_a_node_that_owes_ranges_says_so():
         second.stop()
         third.start()
         eventually(lambda: f'Note: /{third.host} is fetching rows that it lacks' in ring.nodetool(first, 'status'))
-        health = ask(third, 'GET /health')
-        assert health.status == 503 and 'serves no reads of some ranges' in health.text
+        assert ask(third, 'GET /health').status == 200
+        for node in first, third:
+            refusal = ask(node, 'GET /safe-to-stop')
+            assert refusal.status == 503 and second.host in refusal.text
         second.start()
-        eventually(lambda: ask(third, 'GET /health').status == 200)
+        eventually(lambda: ask(first, 'GET /safe-to-stop').status == 200)
         assert own_rows(ring, third, 'ks.t') == set(KEYS)
