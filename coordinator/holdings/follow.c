@@ -157,15 +157,6 @@ static void note_losses(const step *x)
     keep(x, key_ranges_subtract(lost, copied, x->a));
 }
 
-/* The copied ranges that have no owner, as after their data center was renamed. */
-static key_ranges find_unowned_copies(const step *x)
-{
-    const key_ranges copied = ranges_in(x, RANGE_COPIED);
-    return copied.n ? key_ranges_subtract(
-                          copied, ring_replicated_ranges(x->u->ring, x->now.in_force, x->a), x->a)
-                    : copied;
-}
-
 /* ---- gains ---- */
 
 /* The pending ranges whose rows have arrived. Only a removal can switch before they have. */
@@ -297,8 +288,10 @@ static void settle_keyspace(const step *x)
     record_remove(record, x->k, STATES(RANGES_LEFT_OVER),
                   key_ranges_subtract(x->now.owned, stale, x->a));
     add(x, RANGE_INCOMPLETE, CAUSE_RING_CHANGE, key_ranges_subtract(stale, refused, x->a));
-    keep(x, x->u->doubts_copies ? ranges_in(x, RANGE_COPIED) : find_unowned_copies(x));
-    must(!find_unowned_copies(x).n);
+    const bool has_owners = ring_places_replicas(x->u->ring, x->now.in_force);
+    if (x->u->doubts_copies || !has_owners)
+        keep(x, ranges_in(x, RANGE_COPIED));
+    must(has_owners || !ranges_in(x, RANGE_COPIED).n);
 }
 
 /* A node that has missed a DROP and a CREATE has the record of another keyspace by this name. */

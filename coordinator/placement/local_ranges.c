@@ -38,13 +38,6 @@ key_ranges ring_ranges_of(const ring *r, const replication *rep, const bool *end
     return ranges_where(r, rep, endpoints, is_any, a);
 }
 
-key_ranges ring_replicated_ranges(const ring *r, const replication *rep, arena *a)
-{
-    bool all[RING_NODES_MAX];
-    memset(all, true, sizeof all);
-    return ring_ranges_of(r, rep, all, a);
-}
-
 key_ranges ring_member_ranges(const ring *r, const replication *rep, unsigned member, arena *a)
 {
     bool only[RING_NODES_MAX] = {0};

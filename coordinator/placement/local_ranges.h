@@ -10,8 +10,6 @@ key_ranges ring_local_ranges(const ring *r, const replication *rep, arena *a);
 key_ranges ring_member_ranges(const ring *r, const replication *rep, unsigned member, arena *a);
 /* The same for all endpoints that are flagged. */
 key_ranges ring_ranges_of(const ring *r, const replication *rep, const bool *endpoints, arena *a);
-/* The same for all endpoints: the ranges that have a replica. */
-key_ranges ring_replicated_ranges(const ring *r, const replication *rep, arena *a);
 /* Whether no node loses a range if the replication changes from old to new. */
 bool ring_keeps_replicas(const ring *r, const replication *old, const replication *new);
 /* Whether any node is a replica. None is if the replication names only data centers that have no

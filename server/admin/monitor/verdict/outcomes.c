@@ -137,10 +137,10 @@ static void put_unshared(const group *g)
                          "their owners. It does not read them.",
                          s->node),
             arena_printf(g->a,
-                         "If you have renamed a data center, name it in ALTER KEYSPACE %s. If no "
-                         "other problem is reported, run nodetool cleanup %s on each of these "
-                         "nodes, which moves the rows to a snapshot.",
-                         name, name)});
+                         "Solve the other problems of this keyspace first, because they may need "
+                         "these rows. Then run nodetool cleanup %s on each of these nodes, which "
+                         "moves the rows to a snapshot.",
+                         name)});
     json_object_set_new(reason, "keyspaces", json_pack("[s]", name));
 }
 
