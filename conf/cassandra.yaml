@@ -21,7 +21,7 @@ initial_token:
 # Choose them for the replication factor of this keyspace.
 # allocate_tokens_for_keyspace:
 
-# After a ring change, remove the data that this node has handed over. If false, run nodetool
+# After a ring change, remove the data that this node has streamed away. If false, run nodetool
 # cleanup.
 # auto_cleanup: true
 # After an ALTER KEYSPACE on this node, stream the data to the new replicas before they answer
