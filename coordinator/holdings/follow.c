@@ -188,7 +188,7 @@ static range_cause find_cause_of_staying(const step *x)
 {
     const uint64_t missed = x->u->last.missed;
     if (!missed && x->is_at_once && x->ks->placed_by == PLACED_BY_STATEMENT)
-        return x->u->ring->n_endpoints > 1 ? CAUSE_ALTERED : 0; /* its CREATE KEYSPACE has lost */
+        return CAUSE_ALTERED; /* its CREATE KEYSPACE has lost */
     if (!(missed & MISSED_SEVERAL && (x->is_altered || missed & MISSED_REMOVAL)) &&
         !(missed && x->is_lowered))
         return 0;
@@ -215,11 +215,18 @@ static key_ranges find_stale(const step *x, key_ranges gained)
                : gained;
 }
 
+/* A node that is alone has no other source, so an ALTER KEYSPACE takes effect before it returns. */
 static void note_gains(const step *x)
 {
     const range_cause staying = find_cause_of_staying(x), gaining = find_cause_of_gaining(x);
     key_ranges gained = key_ranges_subtract(x->now.owned, x->was_owned, x->a);
     gained = key_ranges_subtract(gained, find_streamed(x), x->a);
+    if (x->is_at_once && x->u->ring->n_endpoints == 1) {
+        if (key_ranges_common(gained, ranges_in(x, RANGE_KEPT), x->a).n &&
+            holdings_have_rows(x->u->c, x->ks->name, x->a))
+            holdings_log_served(x->u->c, x->ks->name);
+        return;
+    }
     if (gained.n)
         REACHED("a node gains ranges without their stream");
     if (staying)

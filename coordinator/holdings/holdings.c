@@ -123,6 +123,16 @@ bool holdings_have_rows(coordinator *c, const char *name, arena *a)
 
 /* ---- describing ---- */
 
+void holdings_log_served(const coordinator *c, const char *keyspace)
+{
+    REACHED("a node serves the rows that it has kept");
+    log_warn(c->home->log,
+             "No other replica has some ranges of keyspace %s that this node gains, so it serves "
+             "the rows that it has kept there. They lack the writes and deletions that only other "
+             "nodes have received",
+             keyspace);
+}
+
 const char *holdings_causes_text(const coordinator *c, arena *a)
 {
     static const struct {

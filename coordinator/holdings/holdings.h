@@ -146,6 +146,8 @@ static inline bool holdings_are_withheld(const coordinator *c)
 
 /* Whether the node stores any row of the keyspace. */
 bool holdings_have_rows(coordinator *c, const char *keyspace, arena *a);
+/* Warns that the node serves leftovers of the keyspace, because no replica has their ranges. */
+void holdings_log_served(const coordinator *c, const char *keyspace);
 /* Returns a short description of why ranges must be fetched (CAUSES_OWED), or "" if none must. */
 const char *holdings_causes_text(const coordinator *c, arena *a);
 /* Returns a message for the operator that says which ranges must be fetched, why, and what the node

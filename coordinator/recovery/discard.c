@@ -152,14 +152,8 @@ static void log_judgment(const keyspace_work *w, const judgment *j)
                  "This node has old rows in some ranges of keyspace %s that it gains, and waits "
                  "for their replicas, which are down. Start, replace or remove those nodes",
                  w->ks->name);
-    if (!j->served.n)
-        return;
-    REACHED("a node serves the rows that it has kept");
-    log_warn(w->c->home->log,
-             "No other replica has some ranges of keyspace %s that this node gains, so it serves "
-             "the rows that it has kept there. They lack the writes and deletions that only other "
-             "nodes have received",
-             w->ks->name);
+    if (j->served.n)
+        holdings_log_served(w->c, w->ks->name);
 }
 
 /* With a true *arg, returns ERR_CANCELLED if a pending range stays stale. */
