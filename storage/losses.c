@@ -20,7 +20,7 @@ int losses_note_log(storage *s, int result)
 
 storage_losses storage_get_losses(const storage *s)
 {
-    return (storage_losses){s->had_damaged_log, s->has_torn_log};
+    return (storage_losses){s->had_damaged_log, s->has_torn_log, s->torn_since_s};
 }
 
 uint64_t storage_edition(const storage *s)

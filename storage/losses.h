@@ -13,6 +13,8 @@ typedef struct storage_losses {
     /* A damaged log stopped an earlier start, so a segment may have been moved away. */
     bool had_damaged_log;
     bool has_torn_log; /* a segment ends with bytes that are not a record */
+    /* With has_torn_log: every write from before this time has survived. 0: it is unknown. */
+    int64_t torn_since_s;
 } storage_losses;
 
 storage_losses storage_get_losses(const storage *s);

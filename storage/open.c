@@ -319,6 +319,7 @@ static int open_parts(storage *s, err_info *err)
     commitlog_replay_result replayed = {0};
     r = losses_note_log(s, replay_log(s, &replayed, err));
     s->has_torn_log = replayed.cut > 0;
+    s->torn_since_s = replayed.durable_ms / 1000;
     if (r == 0)
         r = start_log(s, &replayed, err);
     vec_done(&replayed.ids);

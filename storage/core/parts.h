@@ -44,7 +44,8 @@ struct storage {
     } spare;                            /* files/spare.c */
     uint64_t replayed;                  /* the mutations that were replayed at startup */
     bool had_damaged_log, has_torn_log; /* losses.h */
-    atomic_int purge_holds;             /* storage_hold_purges, for all tables */
+    int64_t torn_since_s;
+    atomic_int purge_holds; /* storage_hold_purges, for all tables */
 };
 
 /* Asserts, on entry to a function, that it runs on a coroutine of worker 0. */

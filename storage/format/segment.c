@@ -231,6 +231,25 @@ bool record_time_mark(const record *r, int64_t *ret_ms)
     return true;
 }
 
+/* Release 0.6.0 skips a record of this table id, and takes it for no time mark at this length. */
+void segment_put_sync_mark(buf *out, uint64_t segment, uint64_t offset, uint64_t synced,
+                           int64_t durable_ms)
+{
+    uint8_t mark[SYNC_MARK_BYTES] = {0};
+    memcpy(mark + RECORD_HEADER, time_marks.b, sizeof time_marks.b);
+    put_be64(mark + sizeof mark - sizeof durable_ms, (uint64_t)durable_ms);
+    record_frame(mark, segment, offset, SYNC_MARK_BYTES - RECORD_HEADER, synced);
+    buf_put(out, mark, sizeof mark);
+}
+
+bool record_sync_mark(const record *r, int64_t *ret_durable_ms)
+{
+    if (r->content.n != 1 + sizeof *ret_durable_ms || !uuid_eq(r->table, time_marks))
+        return false;
+    *ret_durable_ms = (int64_t)get_be64(r->content.p + 1);
+    return true;
+}
+
 int record_next(const record *r, size_t *at, uuid *ret_table, bytes *ret_mutation, err_info *e)
 {
     reader in = reader_of(bytes_of(r->content.p + *at, r->content.n - *at));

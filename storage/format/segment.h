@@ -8,6 +8,8 @@
  *            written or none. The table id is the first one's
  *   mark     a record of the table id "ilion:time stamp" with the content be64 milliseconds since
  *            1970: when the records up to the next mark were written. It has no mutations
+ *   sync mark  the same with the content u8 0 | be64 milliseconds since 1970: all that the node had
+ *            logged before that time, in any stream, was durable when the mark was made
  *   end      a record of body length 0, written after the last sync: the segment was finished
  *
  * `synced`: when the record was made, the file was known to be durable up to this offset.
@@ -41,6 +43,7 @@ enum {
     RECORD_HEADER = 16,
     RECORD_BODY_MIN = 17,
     TIME_MARK_BYTES = RECORD_HEADER + 24,
+    SYNC_MARK_BYTES = TIME_MARK_BYTES + 1,
     RECORD_GROUP = 0,                         /* begins the content of several mutations */
     SEGMENT_FILE_MAX = (1 << 30) + (1 << 20), /* whatever commitlog_segment_size says */
 };
@@ -51,6 +54,8 @@ void record_frame(uint8_t *header, uint64_t segment, uint64_t offset, uint32_t b
                   uint64_t synced);
 void segment_put_time_mark(buf *out, uint64_t segment, uint64_t offset, uint64_t synced,
                            int64_t now_ms);
+void segment_put_sync_mark(buf *out, uint64_t segment, uint64_t offset, uint64_t synced,
+                           int64_t durable_ms);
 
 typedef struct record {
     uint64_t segment, offset, end; /* end: offset behind it */
@@ -62,6 +67,8 @@ typedef struct record {
 int record_next(const record *r, size_t *at, uuid *ret_table, bytes *ret_mutation, err_info *e);
 /* False: it is no time mark. */
 bool record_time_mark(const record *r, int64_t *ret_ms);
+/* False: it is no sync mark. */
+bool record_sync_mark(const record *r, int64_t *ret_durable_ms);
 
 typedef struct segment_reader {
     bytes file;

@@ -241,6 +241,17 @@ void commitlog_positions(const commitlog *l, log_position *ret)
     }
 }
 
+int64_t commitlog_durable_ms(const commitlog *l, env *e)
+{
+    int64_t least_ms = env_now_us(e) / 1000;
+    for (unsigned i = 0; i < l->n_streams; i++) {
+        const log_stream *s = stream_at(l, i);
+        const int64_t own_ms = s ? atomic_load(&s->durable_ms) : least_ms;
+        least_ms = MIN(least_ms, own_ms);
+    }
+    return least_ms;
+}
+
 /* The greatest id per stream among the finished segments. */
 static void closed_horizon(commitlog *l, uint64_t *ret)
 {

@@ -135,6 +135,8 @@ bool commitlog_is_newly_full(const commitlog *l, const env *e);
 /* ---- commitlog_replay.c ---- */
 typedef struct commitlog_replay_result {
     uint64_t max_segment, records, bytes, cut;
+    /* With `cut`: the lost writes were logged after this time. 0: it is unknown. */
+    int64_t durable_ms;
     vec(uint64_t) ids;   /* of all segments, ascending */
     vec(uint64_t) sizes; /* with the records from buffer files */
 } commitlog_replay_result;

@@ -33,6 +33,7 @@ typedef struct log_segment {
     uint64_t size;       /* with what is still in the buffer */
     uint64_t written;    /* accepted by the file */
     uint64_t synced;     /* known to be durable */
+    uint64_t mark_bytes; /* of its sync marks, which the log's size includes once it is closed */
     uint64_t reserved;   /* space is set aside up to here; 0: this file system cannot */
     bool fills;          /* with zeros: syncs are waited for */
 } log_segment;
@@ -52,7 +53,9 @@ typedef struct log_stream {
     /* Marks: bytes appended to the stream in all; of them in the file; being synced; durable. */
     uint64_t appended, handed, claimed, synced;
     uint64_t lost_from, lost_to; /* marks given up under POLICY_IGNORE */
-    int64_t marked_ms;           /* the last time mark */
+    uint64_t vouched;            /* the records up to this mark need no further sync mark */
+    _Atomic int64_t durable_ms;  /* all that it took before this time is durable */
+    int64_t marked_ms;           /* the last time mark of the current segment */
     _Atomic log_position position;
     env_hook hook;
     list waiters;       /* log_waiter, by mark: for a sync */
@@ -67,7 +70,7 @@ typedef struct log_stream {
     int failed;
     err_info why;
     background tasks;
-    co_event sync_due; /* periodic: need not wait for the period */
+    co_event sync_due; /* an ended segment need not wait for the period */
     co_event turn_ended;
 } log_stream;
 
@@ -94,6 +97,8 @@ struct commitlog {
 };
 
 void commitlog_note_closed(commitlog *l, closed_segment c);
+/* Returns a time before which all records of all streams are durable. Any worker. */
+int64_t commitlog_durable_ms(const commitlog *l, env *e);
 /* Whether commitlog_is_over would hold with `more` bytes. */
 bool commitlog_lacks_room(commitlog *l, uint64_t more);
 
@@ -116,6 +121,8 @@ void log_segment_remove(commitlog *l, env *e, log_segment *g);
 log_stream *log_stream_new(commitlog *l, env *e);
 /* On success the record survives a kill: it is in the buffer file or in the segment. */
 int log_stream_append(log_stream *s, logged_write *w, err_info *err);
+/* Writes a sync mark (segment.h), if no mark covers the records that were synced last. */
+void log_stream_vouch(log_stream *s);
 /* Waits until the kernel has it: the end of the turn. Does not wait when it has space for it
  * already, for then only a dead file system could refuse. */
 int co_fn log_stream_wait_handed(log_stream *s, uint64_t mark, err_info *err);
@@ -144,5 +151,5 @@ void log_stream_close_segment(log_stream *s, log_segment *g);
 int co_fn log_stream_end_rotated(log_stream *s, err_info *err);
 /* Ends and syncs the current segment; the next append starts another. */
 int co_fn log_stream_end_segment(log_stream *s, err_info *err);
-/* The coroutine of periodic mode. */
+/* The coroutine that syncs the stream in each period, and writes its sync marks. */
 void log_stream_sync_periodically(void *stream);

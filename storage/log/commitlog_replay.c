@@ -132,6 +132,7 @@ typedef struct lane {
     bool opened, finished;
     segment_reader reader;
     size_t extended;         /* bytes of `content` that are from a buffer file */
+    int64_t durable_ms;      /* of the last sync mark before the first gap; 0: there is none */
     uint64_t records, bytes; /* since the last stop */
     int result;
     err_info err;
@@ -202,6 +203,12 @@ static int apply(lane *l, const record *rec, err_info *err)
 {
     const replayer *to = l->replay->to;
     err_info why = {0};
+    int64_t durable_ms;
+    if (record_sync_mark(rec, &durable_ms)) {
+        l->durable_ms = l->reader.gap ? l->durable_ms : durable_ms;
+        return 0;
+    }
+    l->records++;
     int r = to->apply(to->arg, l->number, rec, &why);
     if (r == ERR_CORRUPT) {
         autofree char *text = xstrdup(why.text);
@@ -247,7 +254,6 @@ static int read_on(lane *l, err_info *err)
             l->finished = true;
             return l->reader.ended ? 0 : make_durable(l, err);
         }
-        l->records++;
         l->bytes += rec.end - rec.offset;
         if ((r = apply(l, &rec, err)) < 0)
             return r;
@@ -292,6 +298,7 @@ static void replay_segment(lane *l)
     l->opened = l->finished = false;
     l->result = 0;
     l->extended = 0;
+    l->durable_ms = 0;
     while (l->result == 0 && p->result == 0 && !l->finished) {
         env_offload(p->env, POOL_IO, run_lane, l);
         p->ret->records += l->records;
@@ -310,6 +317,8 @@ static void replay_segment(lane *l)
                  "Commit log segment %s: %" PRIu64 " bytes from offset %" PRIu64
                  " on are unfinished or damaged, and are skipped",
                  l->path, l->reader.cut, l->reader.gap);
+    if (l->reader.cut && (!p->ret->cut || l->durable_ms < p->ret->durable_ms))
+        p->ret->durable_ms = l->durable_ms;
     p->ret->cut += l->reader.cut;
     p->ret->sizes.p[l->segment] = MAX(p->ret->sizes.p[l->segment], l->reader.end);
     free(l->path);

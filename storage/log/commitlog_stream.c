@@ -218,6 +218,20 @@ static void note_appended(log_stream *s, size_t n)
     atomic_store(&s->position, log_position_of(s->current->id, s->current->size));
 }
 
+/* The mark does not raise the log's size, by which the node tells whether it is idle. If the buffer
+ * file is full, it also refuses the next record, whose append then writes both. */
+static void put_sync_mark(log_stream *s)
+{
+    log_segment *g = s->current;
+    const size_t at = s->pending.n;
+    segment_put_sync_mark(&s->pending, g->id, g->size, g->synced,
+                          commitlog_durable_ms(s->log, s->env));
+    buffer_file_put(&s->copy, bytes_from(buf_view(&s->pending), at));
+    g->size += SYNC_MARK_BYTES;
+    g->mark_bytes += SYNC_MARK_BYTES;
+    s->appended += SYNC_MARK_BYTES;
+}
+
 int log_stream_retire_current(log_stream *s, err_info *err)
 {
     if (!s->current || s->current->size == SEGMENT_HEADER)
@@ -263,6 +277,7 @@ static int rotate(log_stream *s, err_info *err)
         return r;
     s->current = s->next;
     s->next = NULL;
+    s->marked_ms = 0;
     if (!s->copy.capacity)
         open_copy(s);
     buffer_file_reset(&s->copy, s->current->id, s->current->size);
@@ -279,6 +294,31 @@ static bool fits_spare(const log_stream *s, size_t n)
     return g && g->reserved && g->size + n + RECORD_HEADER <= g->reserved;
 }
 
+/* A mark needs no mark of its own, so an idle stream stops writing. An ended segment has its end
+ * mark. */
+void log_stream_vouch(log_stream *s)
+{
+    const log_segment *g = s->current;
+    if (s->vouched >= s->synced || !g || g->synced == SEGMENT_HEADER || s->failed || s->torn ||
+        (g->reserved && !fits_spare(s, SYNC_MARK_BYTES)))
+        return;
+    const bool covers_all = s->synced == s->appended;
+    put_sync_mark(s);
+    s->vouched = covers_all ? s->appended : s->synced;
+    log_stream_hand_over(s, NULL);
+}
+
+/* Prepares a new segment for its first record of n bytes. It begins with a sync mark, which dates
+ * what a power failure may take from it before its first sync. */
+static int begin_segment(log_stream *s, size_t n, err_info *err)
+{
+    const size_t marks = 2 * SYNC_MARK_BYTES + RECORD_HEADER;
+    int r = log_segment_reserve_more(s->current, SEGMENT_HEADER + n + marks, err);
+    if (r == 0)
+        put_sync_mark(s);
+    return r;
+}
+
 static int make_room(log_stream *s, size_t n, bool urgent, err_info *err)
 {
     log_segment *g = s->current;
@@ -289,7 +329,7 @@ static int make_room(log_stream *s, size_t n, bool urgent, err_info *err)
         int r = rotate(s, err);
         if (r == ERR_NO_SPACE && urgent && fits_spare(s, n))
             return 0;
-        return r == 0 ? log_segment_reserve_more(s->current, SEGMENT_HEADER + n, err) : r;
+        return r == 0 ? begin_segment(s, n, err) : r;
     }
     if (g->size > limit / 2 && !s->next && !s->preparing)
         background_spawn(&s->tasks, prepare_next, s);
@@ -337,7 +377,7 @@ static int encode_record(log_stream *s, const logged_write *w, err_info *err)
 static void mark_time(log_stream *s)
 {
     int64_t now_ms = env_now_us(s->env) / 1000;
-    if (now_ms == s->marked_ms && s->current->size > SEGMENT_HEADER)
+    if (now_ms == s->marked_ms)
         return;
     s->marked_ms = now_ms;
     segment_put_time_mark(&s->pending, s->current->id, s->current->size, s->current->synced,
@@ -402,6 +442,7 @@ log_stream *log_stream_new(commitlog *l, env *e)
     s->log = l;
     s->env = e;
     s->index = e->worker;
+    s->durable_ms = env_now_us(e) / 1000;
     list_init(&s->waiters);
     co_mutex_init(&s->end_lock);
     background_init(&s->tasks, e);
@@ -409,8 +450,7 @@ log_stream *log_stream_new(commitlog *l, env *e)
     co_event_init(&s->turn_ended);
     s->hook = (env_hook){.fn = at_end_of_turn, .arg = s};
     env_hook_turn(e, &s->hook);
-    if (l->o.sync == SYNC_PERIODIC)
-        background_spawn(&s->tasks, log_stream_sync_periodically, s);
+    background_spawn(&s->tasks, log_stream_sync_periodically, s);
     return s;
 }
 

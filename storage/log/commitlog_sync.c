@@ -6,6 +6,9 @@
  * that is in the file by then. One is under way at a time; the worker has time for other things
  * meanwhile, and those who wait can tell that it has begun. The ended segments before the current
  * one are synced first.
+ *
+ * Replay knows that a record was synced only from a later record. So a sync mark follows the last
+ * records within a period, in every sync mode.
  */
 #include <sys/param.h>
 
@@ -13,6 +16,7 @@
 #include "storage/log/commitlog_internal.h"
 
 enum { GATHER_TURNS = 8, WAITING_MAX = 256 << 10, SLOW_SYNC_S = 10 };
+enum { MARK_PERIOD_MS = 10000 }; /* in batch and group mode */
 
 typedef struct log_waiter {
     list link;
@@ -128,6 +132,7 @@ void log_stream_close_segment(log_stream *s, log_segment *g)
 {
     must(!g->closed);
     const commitlog_options *o = &s->log->o;
+    atomic_fetch_add(&s->log->bytes, g->mark_bytes);
     commitlog_note_closed(s->log, (closed_segment){.id = g->id,
                                                    .size = g->size,
                                                    .unused = MAX(g->reserved, g->size) - g->size,
@@ -260,16 +265,33 @@ int log_stream_end_segment(log_stream *s, err_info *err)
     return r;
 }
 
+/* Syncs all that the stream has taken so far, and says so in the segment. */
+static void co_fn sync_and_vouch(log_stream *s)
+{
+    const int64_t began_ms = env_now_us(s->env) / 1000;
+    const uint64_t target = s->appended;
+    if (s->synced < target)
+        log_stream_sync(s, target, NULL);
+    if (s->synced < target)
+        return;
+    atomic_store(&s->durable_ms, began_ms);
+    log_stream_vouch(s);
+}
+
 void log_stream_sync_periodically(void *arg)
 {
     log_stream *s = arg;
-    int64_t period_us = (int64_t)s->log->o.sync_period_ms * 1000;
+    const commitlog_options *o = &s->log->o;
+    const int64_t period_ms = o->sync == SYNC_PERIODIC ? MAX(o->sync_period_ms, 1) : MARK_PERIOD_MS;
+    int64_t due_us = env_mono_us(s->env) + period_ms * 1000;
     while (!background_is_stopping(&s->tasks)) {
-        int64_t next = env_mono_us(s->env) + (period_us > 0 ? period_us : 1000);
-        bool is_time = co_wait(s->env, &s->sync_due, next) == ERR_TIMEOUT;
+        const bool is_time =
+            co_wait(s->env, &s->sync_due, due_us) == ERR_TIMEOUT || env_mono_us(s->env) >= due_us;
         if (s->rotated.n && !background_is_stopping(&s->tasks) && !s->failed)
             log_stream_end_rotated(s, NULL);
-        if (is_time && s->synced < s->appended && !background_is_stopping(&s->tasks))
-            log_stream_sync(s, s->appended, NULL);
+        if (!is_time || background_is_stopping(&s->tasks))
+            continue;
+        sync_and_vouch(s);
+        due_us = env_mono_us(s->env) + period_ms * 1000;
     }
 }

@@ -1,4 +1,5 @@
 /* Starts with a commit log: one that does not fit into the memtables, or that a crash has left. */
+#include "storage/losses.h"
 #include "tests/unit/storage/small_node.h"
 #include "tests/unit/test_main.h"
 
@@ -233,6 +234,85 @@ static void pairs_stay_together(void **state)
     check(kept > 0 && kept < 200 * ROWS);
 }
 
+/* ---- sync marks ---- */
+
+#define SEGMENT "/n/log/CommitLog-1.log"
+enum { PERIOD_US = 10000000, VALUE_PART = 20 };
+
+/* Flips a bit in the value of row i. */
+static void damage_row(node *n, int i)
+{
+    uint8_t value[VALUE_PART];
+    arena a;
+    bytes all;
+    memset(value, i, sizeof value);
+    arena_init(&a, 4096);
+    check(env_read_file(n->e, SEGMENT, SIZE_MAX / 2, &a, &all, NULL) == 0);
+    const uint8_t *at = memmem(all.p, all.n, value, sizeof value);
+    check(at && sim_corrupt(n->sim, SEGMENT, (uint64_t)(at - all.p), 0) == 0);
+    env_unlink(n->e, "/n/log/Buffer-1.map", NULL); /* a power failure may have taken it */
+    arena_done(&a);
+}
+
+static void write_and_rest_main(void *arg)
+{
+    node *n = arg;
+    open_main(n);
+    check(n->result == 0 && write_row(n, &TABLE, 1) == 0 && write_row(n, &TABLE, 2) == 0);
+    const uint64_t size = totals(n).commitlog_bytes;
+    env_sleep_us(n->e, 5 * PERIOD_US / 2);
+    const uint64_t operations = sim_disk_ops(n->sim);
+    env_sleep_us(n->e, 10 * PERIOD_US);
+    check(sim_disk_ops(n->sim) == operations && totals(n).commitlog_bytes == size);
+}
+
+static void write_and_rest(node *n, commitlog_sync sync)
+{
+    node_init(n, 1);
+    n->o.sync = sync;
+    n->o.sync_period_ms = sync == SYNC_PERIODIC ? PERIOD_US / 1000 : 1;
+    check(sim_run_main(n->sim, write_and_rest_main, n));
+}
+
+static void damage_before_an_idle_period_is_reported(void **state)
+{
+    (void)state;
+    const commitlog_sync modes[] = {SYNC_PERIODIC, SYNC_BATCH, SYNC_GROUP};
+    for (size_t i = 0; i < ARRAY_LEN(modes); i++) {
+        node n;
+        write_and_rest(&n, modes[i]);
+        sim_node_crash(sim_home(n.sim), SIM_LOSE_UNSYNCED);
+        damage_row(&n, 2);
+        check(sim_run_main(n.sim, open_main, &n));
+        check(n.result == ERR_CORRUPT && strstr(n.err.text, "although it had been synced"));
+        sim_free(n.sim);
+    }
+}
+
+static void write_last_main(void *arg)
+{
+    node *n = arg;
+    check(write_row(n, &TABLE, 3) == 0);
+    env_sleep_us(n->e, 1000);
+}
+
+/* Damage without a mark after it is a torn write, and the mark before it tells its age. */
+static void a_torn_write_is_dated(void **state)
+{
+    (void)state;
+    node n;
+    write_and_rest(&n, SYNC_PERIODIC);
+    const int64_t began_s = (env_now_us(n.e) - 25LL * PERIOD_US / 2) / 1000000;
+    check(sim_run_main(n.sim, write_last_main, &n));
+    sim_node_crash(sim_home(n.sim), SIM_KILL);
+    damage_row(&n, 3);
+    check(sim_run_main(n.sim, open_main, &n) && n.result == 0);
+    const storage_losses losses = storage_get_losses(n.s);
+    check(losses.has_torn_log && losses.torn_since_s > began_s &&
+          losses.torn_since_s <= began_s + 2 * PERIOD_US / 1000000);
+    sim_free(n.sim);
+}
+
 /* ---- a kill before the end of the loop iteration ---- */
 
 /* In periodic mode no write suspends, so the kill precedes the hook that appends the buffer. */
@@ -419,6 +499,8 @@ TEST_MAIN()
         cmocka_unit_test(full_disk),
         cmocka_unit_test(truncated),
         cmocka_unit_test(pairs_stay_together),
+        cmocka_unit_test(damage_before_an_idle_period_is_reported),
+        cmocka_unit_test(a_torn_write_is_dated),
         cmocka_unit_test(visible_rows_survive_a_kill),
         cmocka_unit_test(an_extended_segment_counts_whole),
         cmocka_unit_test(visible_rows_survive_without_a_buffer_file),
