@@ -1,4 +1,4 @@
-/* Incremental repair of a key range. See repair_round.h.
+/* Repairs what has changed in a key range since a round or a time. See repair_round.h.
  *
  * Each replica lists its changed partitions with a digest of their new data alone, which reads no
  * older file. A partition that all of them list alike is equal. Any other is compared in full, and
@@ -7,6 +7,7 @@
 
 #include "coordinator/cluster/versions.h"
 #include "coordinator/repair/repair_round.h"
+#include "coordinator/repair/repaired.h"
 #include "coordinator/replicas/gather.h"
 #include "runtime/rare_path.h"
 #include "storage/maintenance/changes.h"
@@ -18,26 +19,34 @@ enum {
     PARTITION_COST_BYTES = 16 << 10,
     PARTITION_COST_US = 100,
     FEW_PARTITIONS = 16,
+    /* A write may reach another replica this much earlier, and a clock may be set by as much. */
+    ARRIVAL_MARGIN_S = 60,
 };
+
+typedef struct listed_partition {
+    bytes prefix;
+    uint64_t digest;
+    bool is_own; /* this node has listed it */
+} listed_partition;
 
 /* One page of all replicas. */
 typedef struct change_step {
     repair_context *x;
     request *rq;
-    change_query query;      /* its `to` moves down to where the shortest page ends */
-    changed_partition *seen; /* by any replica */
+    change_query query;     /* its `to` moves down to where the shortest page ends */
+    listed_partition *seen; /* by any replica */
     uint32_t n_seen;
 } change_step;
 
 /* ---- listing ---- */
 
-static void add_page(change_step *s, const change_page *page)
+static void add_page(change_step *s, const change_page *page, bool is_own)
 {
     arena *a = s->rq->arena;
     for (uint32_t i = 0; i < page->n; i++) {
         s->seen = arena_grow(a, s->seen, s->n_seen, sizeof *s->seen);
         s->seen[s->n_seen++] =
-            (changed_partition){arena_copy(a, page->p[i].prefix), page->p[i].digest};
+            (listed_partition){arena_copy(a, page->p[i].prefix), page->p[i].digest, is_own};
     }
     if (page->next.p && (!s->query.to.p || bytes_cmp(page->next, s->query.to) < 0))
         s->query.to = arena_copy(a, page->next);
@@ -50,7 +59,7 @@ static int add_reply(change_step *s, const change_query *asked, const gather_rep
     if (r == 0)
         r = change_page_decode(reply->body, asked, s->rq->arena, &page, s->rq->err);
     if (r == 0)
-        add_page(s, &page);
+        add_page(s, &page, false);
     return r;
 }
 
@@ -81,7 +90,7 @@ static int co_fn list_all(change_step *s)
         return r;
     repair_pause(s->x->part, s->x->env, env_mono_us(s->x->env) - began_us);
     s->x->sums->entries += own.n;
-    add_page(s, &own);
+    add_page(s, &own, true);
     return list_others(s);
 }
 
@@ -89,23 +98,27 @@ static int co_fn list_all(change_step *s)
 
 static int by_prefix(const void *a, const void *b)
 {
-    return bytes_cmp(((const changed_partition *)a)->prefix,
-                     ((const changed_partition *)b)->prefix);
+    return bytes_cmp(((const listed_partition *)a)->prefix, ((const listed_partition *)b)->prefix);
 }
 
-/* Leaves one entry of each partition that the replicas have not all listed alike. */
+/* Leaves one entry of each partition that the replicas have not all listed alike. A pull ignores
+ * the replicas that have not listed it, because they have nothing new to give. */
 static void keep_differing(change_step *s)
 {
     uint32_t kept = 0;
     if (s->n_seen)
         qsort(s->seen, s->n_seen, sizeof *s->seen, by_prefix);
     for (uint32_t i = 0; i < s->n_seen;) {
-        const changed_partition first = s->seen[i];
-        unsigned alike = 0;
-        for (; i < s->n_seen && bytes_eq(s->seen[i].prefix, first.prefix); i++)
+        const listed_partition first = s->seen[i];
+        unsigned listed = 0, alike = 0;
+        bool has_own = false;
+        for (; i < s->n_seen && bytes_eq(s->seen[i].prefix, first.prefix); i++, listed++) {
             alike += s->seen[i].digest == first.digest;
-        if (alike <= s->x->part->n_others &&
-            (!s->query.to.p || bytes_cmp(first.prefix, s->query.to) < 0))
+            has_own |= s->seen[i].is_own;
+        }
+        const bool is_equal =
+            s->x->part->pull ? has_own && alike == listed : alike > s->x->part->n_others;
+        if (!is_equal && (!s->query.to.p || bytes_cmp(first.prefix, s->query.to) < 0))
             s->seen[kept++] = first;
     }
     s->n_seen = kept;
@@ -146,20 +159,20 @@ static int co_fn run_step(change_step *s)
     return compare_keys(s, q->from, q->to);
 }
 
-int co_fn repair_changes(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err)
+static int co_fn run_steps(coordinator *c, const repair_part *p, int64_t since_s, repair_sums *sums,
+                           err_info *err)
 {
     repair_context x = {.c = c, .env = c->home, .part = p, .sums = sums};
     uint32_t limit = SURPRISE("a repair lists few changes at a time") ? 2 : PAGE_PARTITIONS;
     arena a;
     buf at = {0};
     int r = 0;
-    REACHED("a repair is incremental");
     buf_bytes(&at, p->from);
     arena_init(&a, 64 << 10);
     for (bool more = true; r == 0 && more; arena_reset(&a)) {
         change_step s = {&x, REQUEST(x.env, &a, err)};
-        s.query = (change_query){p->table->id, p->since, at.n ? buf_view(&at) : BYTES_EMPTY, p->to,
-                                 limit};
+        s.query = (change_query){p->table->id, p->since, at.n ? buf_view(&at) : BYTES_EMPTY,
+                                 p->to,        limit,    since_s};
         r = run_step(&s);
         more = s.query.to.p != p->to.p;
         at.n = 0;
@@ -168,6 +181,45 @@ int co_fn repair_changes(coordinator *c, const repair_part *p, repair_sums *sums
     arena_done(&a);
     buf_done(&at);
     return r;
+}
+
+int co_fn repair_changes(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err)
+{
+    REACHED("a repair is incremental");
+    return run_steps(c, p, 0, sums, err);
+}
+
+/* ---- since a time ---- */
+
+/* A table without the commit log may have lost older writes too. A time in the future shows that
+ * the clock was wrong. Release 0.6.0 lists changes only by rounds. */
+static bool may_rely_on_time(const coordinator *c, const repair_part *p, int64_t since_s)
+{
+    bool may = since_s && since_s <= env_now_us(c->home) / 1000000 && p->table->in->durable_writes;
+    for (unsigned i = 0; i < p->n_others; i++)
+        may &= p->ring->endpoints[p->others[i]].release >= RELEASE_0_7;
+    return may;
+}
+
+/* Returns how far the slowest clock of the other replicas is behind this node's. */
+static int64_t co_fn measure_lag_s(coordinator *c, const repair_part *p)
+{
+    arena a;
+    arena_init(&a, 4096);
+    const repair_session replicas = {.others = (uint16_t *)p->others, .n_others = p->n_others};
+    const int64_t earliest_us =
+        repaired_read_clocks(c, REQUEST(c->home, &a, &(err_info){0}), p->ring, &replicas);
+    arena_done(&a);
+    return (env_now_us(c->home) - earliest_us) / 1000000;
+}
+
+int co_fn repair_recent(coordinator *c, const repair_part *p, int64_t since_s, repair_sums *sums,
+                        err_info *err)
+{
+    if (!may_rely_on_time(c, p, since_s))
+        return repair_compare(c, p, sums, err);
+    REACHED("a node fetches only recent writes");
+    return run_steps(c, p, since_s - measure_lag_s(c, p) - ARRIVAL_MARGIN_S, sums, err);
 }
 
 /* ---- the replica's side ---- */

@@ -6,6 +6,8 @@
  * needs to compare only the partitions with data from that round or a later one. In any other case
  * it is a full repair, so a missing or stale mark costs only time.
  *
+ * A node that has lost only its latest writes lists the changes by time instead (repair_recent).
+ *
  * Thread:  worker 0, but the handlers on any. Suspend: all.
  */
 #pragma once
@@ -34,6 +36,10 @@ int co_fn repair_sync_replica(coordinator *c, request *rq, const endpoint *e, co
 
 /* repair_changes.c: like repair_compare, for the partitions that have changed since p->since. */
 int co_fn repair_changes(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);
+/* Like repair_compare, for the partitions that any replica may have received since this time by
+ * this node's clock. It compares all of them if since_s is 0, or if a replica cannot tell. */
+int co_fn repair_recent(coordinator *c, const repair_part *p, int64_t since_s, repair_sums *sums,
+                        err_info *err);
 
 /* The handlers of REPAIR_ROUND, REPAIR_MARK and REPAIR_CHANGES. */
 int co_fn repair_handle_round(void *arg, request *rq, const struct message *q, buf *reply);

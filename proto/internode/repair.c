@@ -53,6 +53,8 @@ void change_query_encode(const change_query *q, buf *out)
     buf_vbytes(out, q->from);
     buf_nullable(out, q->to);
     buf_be32(out, q->limit);
+    if (q->since_s)
+        buf_be64(out, (uint64_t)q->since_s);
 }
 
 int change_query_decode(bytes in, change_query *ret, err_info *e)
@@ -63,6 +65,7 @@ int change_query_decode(bytes in, change_query *ret, err_info *e)
     q.from = rd_vbytes(&r);
     q.to = rd_nullable(&r);
     q.limit = rd_be32(&r);
+    q.since_s = rd_left(&r) ? (int64_t)rd_be64(&r) : 0;
     if (r.bad || rd_left(&r))
         return err_set(e, ERR_PROTOCOL, "malformed request for changed partitions");
     *ret = q;

@@ -82,11 +82,18 @@ void storage_set_compared(storage *s, const uuid *table, uint64_t at_ms)
 
 /* ---- sizes ---- */
 
-static uint64_t changed_bytes(const table_version *v, uint64_t round)
+/* A file is created after its rows have arrived. One of format 1 does not say when. */
+static bool may_have_changes(const sstable *x, const change_query *q)
+{
+    const int64_t created_s = sstable_get_stats(x)->created_s;
+    return sstable_get_origin(x).round >= q->round && (!created_s || created_s >= q->since_s);
+}
+
+static uint64_t changed_bytes(const table_version *v, const change_query *q)
 {
     uint64_t changed = 0;
     for (unsigned i = 0; i < v->n_sstables; i++)
-        if (sstable_get_origin(v->sstables[i]).round >= round)
+        if (may_have_changes(v->sstables[i], q))
             changed += sstable_size(v->sstables[i]);
     return changed;
 }
@@ -94,7 +101,7 @@ static uint64_t changed_bytes(const table_version *v, uint64_t round)
 bool storage_has_mostly_changed(storage *s, const uuid *table, uint64_t round)
 {
     const table_version *v = table_get(s, table)->version;
-    uint64_t changed = changed_bytes(v, round);
+    uint64_t changed = changed_bytes(v, &(change_query){.round = round});
     return changed > LARGE_BYTES && changed > v->bytes / 2;
 }
 
@@ -182,11 +189,11 @@ int storage_list_changes(storage *s, request *rq, const change_query *q, change_
     table_version *v = table_version_ref(t);
     scan_init(&x.scan, s->o.partitioner, rq->arena);
     /* Hundreds of small token ranges would each read the same few blocks again. */
-    x.scan.keeps_blocks = changed_bytes(v, q->round) <= LARGE_BYTES;
+    x.scan.keeps_blocks = changed_bytes(v, q) <= LARGE_BYTES;
     for (unsigned i = 0; i < v->n_memtables; i++)
         scan_add_memtable(&x.scan, v->memtables[i]);
     for (unsigned i = 0; i < v->n_sstables; i++)
-        if (sstable_get_origin(v->sstables[i]).round >= q->round &&
+        if (may_have_changes(v->sstables[i], q) &&
             (!q->to.p || bytes_cmp(sstable_get_stats(v->sstables[i])->min_key, q->to) < 0))
             scan_add_sstable(&x.scan, v->sstables[i]);
     r = env_offload_job(rq->env, POOL_LONG, list_changes, &x, rq->err);

@@ -5,6 +5,9 @@
  * latest round of its inputs. So a file with a round below r has only data from before round r
  * began here.
  *
+ * A query by time needs no round. It reads the files that were created since then, which may also
+ * have older data.
+ *
  * The epoch is a random number that changes whenever the table may have lost rows: when files are
  * removed by anything but a compaction, and with a manifest that has no epoch. What a repair has
  * established holds only within one epoch.
