@@ -142,7 +142,7 @@ const char *holdings_causes_text(const coordinator *c, arena *a)
                  {CAUSE_SOURCES_DOWN, "a stream without enough replicas"},
                  {CAUSE_CORRUPTION, "a corrupt SSTable"},
                  {CAUSE_LOST_WRITES, "a loss of writes on its disk"},
-                 {CAUSE_TORN_LOG, "an unreadable end of its commit log"},
+                 {CAUSE_TORN_LOG, TORN_LOG_TEXT},
                  {CAUSE_SKIPPED, "a scrub that skipped corrupt rows"}};
     const char *text = "";
     for (unsigned i = 0; i < ARRAY_LEN(names); i++)
@@ -277,16 +277,27 @@ void holdings_announce_with(coordinator *c, void (*fn)(void *arg), void *arg)
 
 /* ---- events ---- */
 
-void holdings_lack_all(coordinator *c, range_cause cause, key_ranges ranges)
+static void lack_everywhere(coordinator *c, const holding *x)
 {
     holdings_record *r = &c->holdings->record;
     keyspace_holdings *k;
     pthread_mutex_lock(&r->lock);
-    r->view.new_causes |= cause;
+    r->view.new_causes |= x->causes;
     pthread_mutex_unlock(&r->lock);
     for (size_t at = 0; (k = record_walk(r, &at));)
-        record_add(r, k, &(holding){RANGE_INCOMPLETE, .causes = cause, .ranges = ranges});
+        record_add(r, k, x);
     holdings_changed(c);
+}
+
+void holdings_lack_all(coordinator *c, range_cause cause, key_ranges ranges)
+{
+    lack_everywhere(c, &(holding){RANGE_INCOMPLETE, .causes = cause, .ranges = ranges});
+}
+
+void holdings_lack_recent(coordinator *c, int64_t since_s)
+{
+    lack_everywhere(c, &(holding){RANGE_INCOMPLETE, .causes = CAUSE_TORN_LOG, .since_s = since_s,
+                                  .ranges = KEY_RANGES_ALL});
 }
 
 void holdings_know_all_keyspaces(coordinator *c)

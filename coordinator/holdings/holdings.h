@@ -111,6 +111,8 @@ uint64_t holdings_version(const coordinator *c, const char *keyspace);
 
 /* Makes ranges of all keyspaces incomplete, also of those that the node does not know yet. */
 void holdings_lack_all(coordinator *c, range_cause cause, key_ranges ranges);
+/* The same for CAUSE_TORN_LOG, which has lost only writes from after this time. 0: any. */
+void holdings_lack_recent(coordinator *c, int64_t since_s);
 /* The node has caught up with the ring's schema, so further keyspaces are new, and complete. */
 void holdings_know_all_keyspaces(coordinator *c);
 /* Replaces the incomplete ranges of a whole keyspace, of these causes, by those of each part, which
@@ -148,6 +150,7 @@ static inline bool holdings_are_withheld(const coordinator *c)
 bool holdings_have_rows(coordinator *c, const char *keyspace, arena *a);
 /* Warns that the node serves leftovers of the keyspace, because no replica has their ranges. */
 void holdings_log_served(const coordinator *c, const char *keyspace);
+#define TORN_LOG_TEXT "an unreadable end of its commit log" /* in holdings_causes_text */
 /* Returns a short description of why ranges must be fetched (CAUSES_OWED), or "" if none must. */
 const char *holdings_causes_text(const coordinator *c, arena *a);
 /* Returns a message for the operator that says which ranges must be fetched, why, and what the node

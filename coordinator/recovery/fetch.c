@@ -10,7 +10,7 @@
 #include "coordinator/proposals/uncommitted.h"
 #include "coordinator/recovery/heal.h"
 #include "coordinator/recovery/recovery_internal.h"
-#include "coordinator/repair/repair_compare.h"
+#include "coordinator/repair/repair_round.h"
 #include "coordinator/stream/sources.h"
 #include "coordinator/stream/survey.h"
 #include "runtime/rare_path.h"
@@ -102,6 +102,22 @@ static int co_fn filter_paxos_rows(void *arg, request *rq, mutation *m)
 
 /* ---- one holding ---- */
 
+/* Returns the time after which writes may be missing, or 0 for any time. It holds for all the
+ * holdings that the pull completes, such as those of two power failures. */
+static int64_t find_missing_since_s(const fetcher *x, const holding *h)
+{
+    const keyspace_holdings *k = holdings_of(x->c, x->w->ks->name);
+    const holding_filter completed = {RANGE_INCOMPLETE, h->part, h->table, h->causes};
+    int64_t since_s = h->causes == CAUSE_TORN_LOG ? h->since_s : 0;
+    for (size_t i = 0; k && i < k->all.n; i++) {
+        const holding *other = &k->all.p[i];
+        const int64_t other_s = other->causes == CAUSE_TORN_LOG ? other->since_s : 0;
+        if (other_s < since_s && holding_matches(other, &completed))
+            since_s = other_s;
+    }
+    return since_s;
+}
+
 /* After CAUSE_ALTERED, the other replicas may be the ones that lack rows, so that is a repair. */
 static int co_fn pull(fetcher *x, const holding *h, const table *t, const ring_piece *p,
                       err_info *err)
@@ -120,7 +136,7 @@ static int co_fn pull(fetcher *x, const holding *h, const table *t, const ring_p
                         .filter = h->part == PART_PAXOS ? filter_paxos_rows : NULL,
                         .filter_arg = x};
     uint64_t before = x->sums.rows;
-    int r = part.n_others ? repair_compare(c, &part, &x->sums, err) : 0;
+    int r = part.n_others ? repair_recent(c, &part, find_missing_since_s(x, h), &x->sums, err) : 0;
     bool is_volatile = x->sums.rows != before && !x->w->ks->durable_writes;
     return r == 0 && is_volatile ? storage_flush(c->storage, &t->id, err) : r;
 }
