@@ -289,9 +289,11 @@ static int co_fn record_losses(const safeguards *s, range_cause cause, err_info 
     coordinator *c = s->node->coordinator;
     if (!cause)
         return 0;
+    if (cause == CAUSE_TORN_LOG) {
+        holdings_lack_recent(c, storage_get_losses(s->node->storage).torn_since_s);
+        return 0; /* a full disk must not prevent this start */
+    }
     holdings_lack_all(c, cause, KEY_RANGES_ALL);
-    if (cause == CAUSE_TORN_LOG) /* a full disk must not prevent this start */
-        return 0;
     int r = proofs_forget(c, err);
     return r < 0 ? r : holdings_save(c, err);
 }
