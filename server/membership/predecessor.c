@@ -1,5 +1,6 @@
 #include "server/membership/predecessor.h"
 
+#include "coordinator/holdings/holdings.h"
 #include "coordinator/stream/stream_plan.h"
 #include "server/membership/cluster_internal.h"
 
@@ -127,11 +128,20 @@ static int check_keyspace(const node *n, const ring *r, const keyspace *ks, cons
     return 0;
 }
 
+/* A power failure may lose the writes that were not synced, and mostly leaves no sign of that. So a
+ * torn commit log is no reason to refuse, and its member waits for this replacement. */
+static bool lacks_synced_rows(const node *n, const endpoint *e)
+{
+    const member *m = gossip_find_host(gossiper_state(n->gossiper), e->host_id);
+    const bool is_only_torn = m && bytes_eq_str(member_value(m, STATE_OWED), TORN_LOG_TEXT);
+    return (e->is_owed && !is_only_torn) || e->is_unrepaired || e->unstreamed;
+}
+
 /* The rows that a member lacks may be on the old disk alone, even outside its own ranges. */
 static int check_complete(const node *n, const ring *r, const endpoint *old, err_info *err)
 {
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
-        if (e != old && e->placed && (e->is_owed || e->is_unrepaired || e->unstreamed))
+        if (e != old && e->placed && lacks_synced_rows(n, e))
             return err_set(
                 err, ERR_INVALID,
                 "Cannot replace the member named %s now: too few replicas remain, "
