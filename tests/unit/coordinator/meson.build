@@ -20,6 +20,7 @@ unit_programs += {'coordinator': {
     'old-data': ['test_old_data.c'],
     'owed': ['test_owed.c'],
     'plan': ['test_plan.c'],
+    'power-failures': ['test_power_failures.c'],
     'proposer': ['test_proposer.c'],
     'proximity': ['test_proximity.c'],
     'repair': ['test_repair.c'],
