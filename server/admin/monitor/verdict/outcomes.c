@@ -296,8 +296,9 @@ static void find_owed(const findings *f)
                                  nodes_text(g.a, g.nodes)),
                     arena_printf(g.a, "Node %s: %s.", first->address,
                                  owed_text(f->q->node, first, g.a)),
-                    "This ends by itself. Start the replicas that are down, and stop no other node "
-                    "meanwhile."});
+                    "Start the replicas that are down, and stop no other node meanwhile. If this "
+                    "lasts, run nodetool netstats on that node: it says what the fetch waits for, "
+                    "or why it fails."});
     json_decref(g.nodes);
 }
 
