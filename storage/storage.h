@@ -48,7 +48,7 @@ int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size
 /* Takes the pause of a throttled write now. Call it on a copy of the request before locking a key,
  * so that the pauses of that key's writes do not add up. */
 void co_fn storage_pause(storage *s, request *rq);
-/* The size of the largest mutation that the commit log takes, apart from 64 KiB for its key. */
+/* The size of the largest value that the commit log takes, apart from a margin of 64 KiB. */
 size_t storage_mutation_max(const storage *s);
 /* How many of them this worker holds up, for flushes or compactions are behind. */
 unsigned storage_held_writes(const storage *s, const env *e);

@@ -77,7 +77,7 @@ typedef struct storage_options {
     partitioner partitioner;  /* also kept there; another partitioner is refused */
     commitlog_sync sync;
     uint32_t sync_period_ms;        /* periodic: how often; batch/group: window */
-    uint64_t segment_bytes;         /* a mutation over half of it is ERR_TOO_LARGE */
+    uint64_t segment_bytes;         /* a value over half of it is ERR_TOO_LARGE */
     uint64_t commitlog_total_bytes; /* flush the oldest when exceeded */
     uint64_t memtable_bytes;        /* global budget, not exceeded */
     /* The fraction of the budget at which the largest memtable is flushed; 0: default. */

@@ -336,16 +336,36 @@ static int make_room(log_stream *s, size_t n, bool urgent, err_info *err)
     return 0;
 }
 
+static bool has_value_over(const row *r, uint64_t most)
+{
+    for (uint32_t i = 0; r && i < r->n_cells; i++)
+        if (r->cells[i].value.n > most)
+            return true;
+    return false;
+}
+
+/* The coordinator limits the size of a client's write. But a row or a partition grows by many
+ * writes, and a repair or a view update carries all of them at once. So the log takes a mutation
+ * that smaller ones could add up to, and keeps it in one record, as it does a batch. */
+__attribute__((cold)) static int check_values(const mutation *m, size_t size, uint64_t most,
+                                              err_info *err)
+{
+    bool is_over = has_value_over(m->static_row, most);
+    for (uint32_t i = 0; i < m->n_rows; i++)
+        is_over |= has_value_over(&m->rows[i], most);
+    return is_over ? err_set(err, ERR_TOO_LARGE,
+                             "Mutation of %zu bytes is too large for the maximum size of %llu",
+                             size, (unsigned long long)most)
+                   : 0;
+}
+
 static int encode_mutation(log_stream *s, const mutation *m, err_info *err)
 {
     size_t begin = s->scratch.n;
     uint64_t most = s->log->o.segment_bytes / 2 + BESIDE_VALUE;
     mutation_encode(m, &s->scratch);
     size_t size = sizeof m->table + s->scratch.n - begin;
-    return size > most ? err_set(err, ERR_TOO_LARGE,
-                                 "Mutation of %zu bytes is too large for the maximum size of %llu",
-                                 size, (unsigned long long)most)
-                       : 0;
+    return size > most ? check_values(m, size, most, err) : 0;
 }
 
 /* Several, each after its length. */

@@ -14,6 +14,7 @@ unit_programs += {'coordinator': {
     'hints': ['test_hints.c'],
     'incomplete-replicas': ['test_incomplete_replicas.c'],
     'kept-rows': ['test_kept_rows.c'],
+    'large-rows': ['test_large_rows.c'],
     'last-copies': ['test_last_copies.c'],
     'lost-writes': ['test_lost_writes.c'],
     'no-replicas': ['test_no_replicas.c'],
