@@ -24,8 +24,9 @@ typedef struct update {
     const schema *schema;
     ring_view last;
     arena *arena;
-    bool switches;      /* the change that was streaming has switched */
-    bool doubts_copies; /* the owners of a copied range may no longer have its rows */
+    bool switches;       /* the change that was streaming has switched */
+    bool may_be_renamed; /* neither a ring change nor an assassination has come */
+    bool doubts_copies;  /* the owners of a copied range may no longer have its rows */
     vec(placement) placements;
 } update;
 
@@ -177,6 +178,20 @@ static bool has_several_dcs(const ring *r)
     return false;
 }
 
+/* Whether a new name has left so few replicas that a write at QUORUM may be on former ones alone.
+ */
+static bool is_left_in_minority(const step *x)
+{
+    const update *u = x->u;
+    const ring *before = u->c->holdings->ring;
+    const replication *rep = x->now.in_force;
+    if (!before || x->is_altered || !u->may_be_renamed)
+        return false;
+    const unsigned n = ring_count_replicas(u->ring, rep);
+    return n < ring_count_replicas(before, rep) &&
+           !meets_every_quorum(n, (unsigned)replication_total(rep));
+}
+
 /* Why the ranges that the node still owns are incomplete; 0: they are not. A replica that stays
  * must compare with one that a lowered factor drops. After several missed changes, the node may
  * have been without any of its ranges in between.
@@ -187,6 +202,8 @@ static bool has_several_dcs(const ring *r)
 static range_cause find_cause_of_staying(const step *x)
 {
     const uint64_t missed = x->u->last.missed;
+    if (is_left_in_minority(x))
+        return CAUSE_UNSOURCED;
     if (!missed && x->is_at_once && x->ks->placed_by == PLACED_BY_STATEMENT)
         return CAUSE_ALTERED; /* its CREATE KEYSPACE has lost */
     if (!(missed & MISSED_SEVERAL && (x->is_altered || missed & MISSED_REMOVAL)) &&
@@ -295,7 +312,7 @@ static void settle_keyspace(const step *x)
     record_remove(record, x->k, STATES(RANGES_LEFT_OVER),
                   key_ranges_subtract(x->now.owned, stale, x->a));
     add(x, RANGE_INCOMPLETE, CAUSE_RING_CHANGE, key_ranges_subtract(stale, refused, x->a));
-    const bool has_owners = ring_places_replicas(x->u->ring, x->now.in_force);
+    const bool has_owners = ring_count_replicas(x->u->ring, x->now.in_force);
     if (x->u->doubts_copies || !has_owners)
         keep(x, ranges_in(x, RANGE_COPIED));
     must(has_owners || !ranges_in(x, RANGE_COPIED).n);
@@ -379,6 +396,7 @@ static void update_record(coordinator *c, const ring *r, const schema *s)
     arena_init_shared(&scratch, 16 << 10);
     update u = {c, &h->record, r, t, s, h->record.view, &a};
     u.switches = t->first_epoch == u.last.streaming && t->step >= STEP_SWITCHED;
+    u.may_be_renamed = now.epoch == u.last.epoch && now.members == u.last.members;
     u.doubts_copies = may_have_lost_owner(t, &u.last, &now) || (now.members && !u.last.members);
     if (has_missed_assassination(&u, &now)) /* it may have gained ranges of unknown keyspaces */
         now.new_causes = u.last.new_causes |= CAUSE_RING_CHANGE;

@@ -75,6 +75,23 @@ int holdings_refuse_read(const coordinator *c, request *rq, const read_command *
                : 0;
 }
 
+int holdings_refuse_write(const coordinator *c, request *rq, const mutation *const *ms, size_t n)
+{
+    bool refuses = false;
+    for (size_t i = 0; i < n && !refuses; i++) {
+        const table *t = schema_table_by_id(current_schema(c, rq->env), &ms[i]->table);
+        const key_range key = key_range_of_partition(c->info->partitioner, ms[i]->key, rq->arena);
+        pthread_mutex_lock(&c->holdings->record.lock);
+        const keyspace_holdings *k = t ? holdings_of(c, t->keyspace) : NULL;
+        refuses = record_overlaps(k, STATES(RANGES_LEFT_OVER), key) &&
+                  record_overlaps(k, STATES(RANGE_OWNED), key);
+        pthread_mutex_unlock(&c->holdings->record.lock);
+    }
+    return refuses ? err_set(rq->err, ERR_BOOTSTRAPPING,
+                             "this node has yet to delete its old rows of this range")
+                   : 0;
+}
+
 int holdings_refuse_vote(const coordinator *c, request *rq, const keyspace *ks, bytes key)
 {
     return holdings_lack_paxos(c, ks, key_range_of_partition(c->info->partitioner, key, rq->arena))

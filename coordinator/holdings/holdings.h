@@ -36,6 +36,7 @@
  *   3. A STALE range is OWNED or PENDING.
  *   4. An OWNED range with leftovers is STALE.
  *   5. The node refuses reads of an OWNED range that is STALE. So leftovers are never read.
+ *      It refuses writes among such leftovers too.
  *   6. A COPIED range has an owner.
  *
  * The transitions of follow.c are derived from the difference between the record (record.h) and the
@@ -172,6 +173,7 @@ bool holdings_lack_paxos(const coordinator *c, const keyspace *ks, key_range k);
 int holdings_check_source(const coordinator *c, request *rq, const uuid *table, key_range k);
 
 int holdings_refuse_read(const coordinator *c, request *rq, const read_command *cmd);
+int holdings_refuse_write(const coordinator *c, request *rq, const mutation *const *ms, size_t n);
 int holdings_refuse_vote(const coordinator *c, request *rq, const keyspace *ks, bytes key);
 
 /* Returns ERR_BOOTSTRAPPING if the read needs an incomplete range, so the coordinator must ask
@@ -180,6 +182,14 @@ int holdings_refuse_vote(const coordinator *c, request *rq, const keyspace *ks, 
 static inline int holdings_check_read(const coordinator *c, request *rq, const read_command *cmd)
 {
     return holdings_refuse_any(c) ? holdings_refuse_read(c, rq, cmd) : 0;
+}
+
+/* Returns ERR_BOOTSTRAPPING if a write falls among the leftovers of an owned range, with which the
+ * node may yet delete it. */
+static inline int holdings_check_write(const coordinator *c, request *rq, const mutation *const *ms,
+                                       size_t n)
+{
+    return holdings_refuse_any(c) ? holdings_refuse_write(c, rq, ms, n) : 0;
 }
 
 /* Returns ERR_BOOTSTRAPPING if the partition's Paxos state is incomplete. */

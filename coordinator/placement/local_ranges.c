@@ -108,8 +108,8 @@ key_ranges ring_wholly_unstreamed_ranges(const ring *r, const replication *rep, 
 }
 
 /* Every range has as many replicas as the first. */
-bool ring_places_replicas(const ring *r, const replication *rep)
+unsigned ring_count_replicas(const ring *r, const replication *rep)
 {
     uint16_t replicas[RING_NODES_MAX];
-    return r->n_tokens && ring_replicas(r, rep, r->tokens[0].token, replicas);
+    return r->n_tokens ? ring_replicas(r, rep, r->tokens[0].token, replicas) : 0;
 }

@@ -12,9 +12,9 @@ key_ranges ring_member_ranges(const ring *r, const replication *rep, unsigned me
 key_ranges ring_ranges_of(const ring *r, const replication *rep, const bool *endpoints, arena *a);
 /* Whether no node loses a range if the replication changes from old to new. */
 bool ring_keeps_replicas(const ring *r, const replication *old, const replication *new);
-/* Whether any node is a replica. None is if the replication names only data centers that have no
- * nodes, or has a factor of 0. */
-bool ring_places_replicas(const ring *r, const replication *rep);
+/* The number of replicas of each range. It is 0 if the replication names only data centers that
+ * have no nodes, or has a factor of 0. */
+unsigned ring_count_replicas(const ring *r, const replication *rep);
 /* Returns the range that ends at the token with this index. The index n_tokens gives the keys after
  * the last token, which belong to the first token. */
 key_range ring_range(const ring *r, unsigned token, arena *a);

@@ -35,10 +35,21 @@ static int co_fn find_old_rows(const keyspace_work *w, key_ranges r)
     return found;
 }
 
-/* ---- with a sound source ---- */
+/* ---- deleting them ---- */
 
-/* An owned range has taken writes that no other replica may have, so it gets a snapshot too.
- * Returns 1 if it has deleted rows. */
+/* The ranges whose old rows may be the last copy: all but those that live owners have streamed. */
+static key_ranges find_irreplaceable(const keyspace_work *w)
+{
+    const ring *r = w->ring;
+    bool is_down[RING_NODES_MAX];
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        is_down[i] = !r->endpoints[i].alive;
+    return key_ranges_union(work_ranges(w, RANGE_KEPT | RANGE_OWNED),
+                            ring_ranges_of(r, ring_replication(r, w->ks), is_down, w->rq->arena),
+                            w->rq->arena);
+}
+
+/* Returns 1 if it has deleted rows. */
 static int co_fn discard_table(const keyspace_work *w, const table *t, key_ranges sourced)
 {
     coordinator *c = w->c;
@@ -55,8 +66,7 @@ static int co_fn discard_table(const keyspace_work *w, const table *t, key_range
     if (r == 0)
         r = storage_flush(c->storage, &t->id, w->rq->err);
     if (r == 0)
-        r = work_keep_copy(w, t,
-                           key_ranges_common(old, work_ranges(w, RANGE_KEPT | RANGE_OWNED), a));
+        r = work_keep_copy(w, t, key_ranges_common(old, find_irreplaceable(w), a));
     if (r == 0)
         r = work_check(w);
     if (r == 0)
@@ -75,22 +85,6 @@ static int co_fn discard(const keyspace_work *w, key_ranges sourced)
         key_ranges_common(sourced, work_ranges(w, RANGE_OWNED), w->rq->arena).n)
         background_sleep_us(&w->c->tasks, w->c->timeouts.write_us);
     return r < 0 ? r : 0;
-}
-
-/* ---- without one ---- */
-
-/* The ranges in which this node and a dead node that is being removed are both replicas. That
- * removal streams from this node, so it must not wait for a further dead one. */
-static key_ranges find_needed_by_removal(const keyspace_work *w)
-{
-    const ring *r = w->ring;
-    bool is_removed[RING_NODES_MAX];
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        is_removed[i] = transition_is_removing(&r->change) &&
-                        uuid_eq(r->endpoints[i].host_id, r->change.old_host);
-    return key_ranges_common(
-        ring_ranges_of(r, ring_replication(r, w->ks), is_removed, w->rq->arena),
-        work_ranges(w, RANGE_OWNED), w->rq->arena);
 }
 
 /* ---- one keyspace ---- */
@@ -112,10 +106,11 @@ static int co_fn judge(const keyspace_work *w, key_ranges stale, judgment *ret)
         return found;
     const survey s = survey_keyspace(w->c, w->rq, w->ring, w->ks);
     const key_ranges others = key_ranges_subtract(stale, s.sourced, a);
-    key_ranges awaited = key_ranges_common(others, s.awaited, a);
+    /* Owners do not wait for each other's fetches, which wait for them. */
+    const key_ranges fetching = key_ranges_common(s.fetching, work_ranges(w, RANGE_PENDING), a);
+    key_ranges awaited = key_ranges_common(others, key_ranges_union(s.awaited, fetching, a), a);
     if (coordinator_is_expendable(w->c, w->ks->name))
         awaited.n = 0;
-    awaited = key_ranges_subtract(awaited, find_needed_by_removal(w), a);
     const key_ranges served = key_ranges_subtract(others, awaited, a);
     ret->sourced = key_ranges_common(stale, s.sourced, a);
     if (has_waited || (found = find_old_rows(w, awaited)) > 0)
@@ -150,7 +145,7 @@ static void log_judgment(const keyspace_work *w, const judgment *j)
     if (j->awaited.n && holdings_of(w->c, w->ks->name)->awaited != w->version)
         log_warn(w->c->home->log,
                  "This node has old rows in some ranges of keyspace %s that it gains, and waits "
-                 "for their replicas, which are down. Start, replace or remove those nodes",
+                 "for their replicas. Start, replace or remove those that are down",
                  w->ks->name);
     if (j->served.n)
         holdings_log_served(w->c, w->ks->name);
@@ -170,7 +165,7 @@ static int co_fn judge_keyspace(const keyspace_work *w, void *arg)
     record_judgment(w, stale, &j);
     const bool blocks = *(const bool *)arg &&
                         key_ranges_common(j.awaited, work_ranges(w, RANGE_PENDING), w->rq->arena).n;
-    return blocks ? err_set(w->rq->err, ERR_CANCELLED, "A replica is down") : 0;
+    return blocks ? err_set(w->rq->err, ERR_CANCELLED, "A replica cannot supply a range yet") : 0;
 }
 
 int co_fn discard_stale(coordinator *c, bool needs_pending, err_info *err)

@@ -181,10 +181,8 @@ static bool are_replicas_ready(const fetcher *x, const holding *h, key_range k)
     const survey *s = x->survey;
     if (!s || !(h->causes & CAUSES_UNSOUND))
         return true;
-    const bool may_be_stranded =
-        key_ranges_find(s->stranded, k) || (!s->is_whole && !key_ranges_contain(s->sourced, k));
     return !key_ranges_find(s->unready, k) && !key_ranges_find(s->awaited, k) &&
-           !(h->causes & CAUSE_UNSOURCED && may_be_stranded);
+           !(h->causes & CAUSE_UNSOURCED && key_ranges_find(s->stranded, k));
 }
 
 /* The replicas have given what they have. That proves nothing if the rows are on other nodes. */

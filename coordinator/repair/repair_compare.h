@@ -27,7 +27,6 @@ typedef struct repair_part {
     repair_order order;
     bool preview;            /* compare, but do not write */
     bool pull;               /* write only to this node */
-    bool push;               /* write only to the others */
     bool force;              /* skipping view rows with a down replica is not an error */
     unsigned pause_factor;   /* pause for this multiple of the time spent working; 0: no pauses */
     const atomic_bool *stop; /* the repair ends soon after this becomes true */

@@ -182,7 +182,7 @@ static int co_fn send_diffs(exchange *e)
     int r = 0;
     g->retry = true;
     g->since_us = e->since_us;
-    for (unsigned i = e->x->part->push; i < (e->x->part->pull ? 1 : e->n) && r == 0; i++)
+    for (unsigned i = 0; i < (e->x->part->pull ? 1 : e->n) && r == 0; i++)
         r = send_diff(e, g, i);
     if (gather_wait_all(g) == ERR_TIMEOUT && r == 0)
         r = ERR_TIMEOUT;

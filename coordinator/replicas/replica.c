@@ -121,6 +121,8 @@ int co_fn replica_apply(coordinator *c, request *rq, const mutation *const *ms, 
 {
     must_be(c, COORDINATOR_MAGIC);
     replica_worker *w = &c->replica->workers[rq->env->worker];
+    if (holdings_check_write(c, rq, ms, n) < 0)
+        return ERR_BOOTSTRAPPING;
     unsigned epoch = w->epoch;
     w->writes[epoch]++;
     int r = w->has_views ? c->hooks->write_with_views(c, rq, ms, n) : replica_write(c, rq, ms, n);

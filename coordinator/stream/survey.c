@@ -22,6 +22,7 @@ int survey_handle(void *arg, request *rq, const message *q, buf *reply)
                                                  record_ranges(k, STATES(RANGE_STALE), a), a);
     const holding_filter unsound = {RANGE_INCOMPLETE, .causes = CAUSES_UNSOUND};
     key_ranges_encode(ready, reply);
+    key_ranges_encode(key_ranges_subtract(ready, record_ranges(k, REFUSED_RANGES, a), a), reply);
     key_ranges_encode(key_ranges_subtract(ready, record_ranges(k, &unsound, a), a), reply);
     key_ranges_encode(holdings_have_rows(c, name, a)
                           ? record_ranges(k, STATES(RANGE_OWNED | RANGES_LEFT_OVER), a)
@@ -36,6 +37,7 @@ static bool decode_answer(bytes body, arena *a, held_ranges *ret)
 {
     reader in = reader_of(body);
     held_ranges x = {.ready = key_ranges_decode(&in, a)};
+    x.served = key_ranges_decode(&in, a);
     x.sound = key_ranges_decode(&in, a);
     x.held = key_ranges_decode(&in, a);
     if (!in.bad)
@@ -59,7 +61,7 @@ static void co_fn ask_members(coordinator *c, request *rq, ring *r, const keyspa
             gather_ask(g, i, VERB_RANGES_HELD, name);
         else
             s->of[i] =
-                (held_ranges){all, e->unstreamed || e->is_unrepaired ? (key_ranges){0} : all};
+                (held_ranges){all, all, e->unstreamed || e->is_unrepaired ? (key_ranges){0} : all};
     }
     gather_wait_all(g);
     for (unsigned i = 0; i < g->n; i++) {
@@ -79,6 +81,7 @@ survey co_fn survey_keyspace(coordinator *c, request *rq, ring *r, const keyspac
 {
     arena *a = rq->arena;
     survey s = {arena_array(a, held_ranges, r->n_endpoints), .is_whole = true};
+    const key_ranges all = key_ranges_complement((key_ranges){0}, a);
     bool *answered = arena_array(a, bool, r->n_endpoints);
     ask_members(c, rq, r, ks, &s, answered);
     for (unsigned i = 0; i < r->n_endpoints; i++) {
@@ -88,13 +91,16 @@ survey co_fn survey_keyspace(coordinator *c, request *rq, ring *r, const keyspac
         const key_ranges replicated = ring_member_ranges(r, ring_replication(r, ks), i, a);
         s.is_whole &= answered[i];
         add(&s.sourced, key_ranges_common(replicated, s.of[i].sound, a), a);
-        add(&s.stranded, key_ranges_subtract(s.of[i].held, replicated, a), a);
+        add(&s.stranded, key_ranges_subtract(answered[i] ? s.of[i].held : all, replicated, a), a);
         if (!answered[i])
             add(&s.awaited, replicated, a);
-        if (e->alive)
-            add(&s.unready, key_ranges_subtract(replicated, s.of[i].ready, a), a);
+        if (!e->alive)
+            continue;
+        add(&s.unready, key_ranges_subtract(replicated, s.of[i].ready, a), a);
+        add(&s.fetching, key_ranges_subtract(replicated, s.of[i].served, a), a);
     }
     s.awaited = key_ranges_subtract(s.awaited, s.sourced, a);
+    s.fetching = key_ranges_subtract(s.fetching, s.sourced, a);
     s.stranded = key_ranges_subtract(s.stranded, s.sourced, a);
     return s;
 }

@@ -10,9 +10,10 @@
 
 /* What one member has answered. */
 typedef struct held_ranges {
-    key_ranges ready; /* it owns them, and they are not stale */
-    key_ranges sound; /* of those, the ones that it has not gained without their rows */
-    key_ranges held;  /* it may have rows there, as an owner or as leftovers */
+    key_ranges ready;  /* it owns them, and they are not stale */
+    key_ranges served; /* of those, the ones whose reads it does not refuse */
+    key_ranges sound;  /* of the ready ones, those that it has not gained without their rows */
+    key_ranges held;   /* it may have rows there, as an owner or as leftovers */
 } held_ranges;
 
 /* "Replicas" are the other nodes of the placement that reads use. */
@@ -21,8 +22,9 @@ typedef struct survey {
     bool is_whole;       /* every member that may return has answered */
     key_ranges sourced;  /* a replica is sound */
     key_ranges awaited;  /* none is, but one that may return has not answered */
+    key_ranges fetching; /* none is, but a live one has yet to fetch them */
     key_ranges unready;  /* a live replica cannot be read yet */
-    key_ranges stranded; /* none is sound, and a node that is no replica may have rows */
+    key_ranges stranded; /* none is sound, and a node that is no replica has rows, or is silent */
 } survey;
 
 survey co_fn survey_keyspace(coordinator *c, request *rq, ring *r, const keyspace *ks);

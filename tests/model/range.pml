@@ -38,7 +38,8 @@
  * here, and so does a node that was an owner when it went down.
  *
  * Not modeled: other consistency levels, failed writes, hints, gossip delays, several nodes in one
- * ring change, joins without streaming, imports, and whether a wait ever ends.
+ * ring change, joins without streaming, imports, replicas that stay through several missed changes,
+ * and whether a wait ever ends.
  */
 
 /* ---- parameters: -DBUDGET=NUMBER, and -DEVENTS with a sum of these ---- */

@@ -121,7 +121,7 @@ static int check_nothing_to_repair(admin_request *q, const repair_request *wante
     if (!rep || !keyspace_tables(s, ks).n || wanted->ignore_unreplicated ||
         coordinator_is_expendable(q->node->coordinator, ks->name))
         return 0;
-    if (!ring_places_replicas(r, rep))
+    if (!ring_count_replicas(r, rep))
         return err_set(&q->err, ERR_INVALID,
                        "Keyspace %s has no replica on any node, so nothing was repaired. Correct "
                        "its replication with ALTER KEYSPACE; nodetool diagnose has the statement",

@@ -146,6 +146,34 @@ static void co_fn correct_a_mistyped_name(small_ring *r)
     check(moving_count(r, 0, CL_ALL) == ROWS);
 }
 
+/* The one replica that keeps the old name has missed the writes. */
+static void co_fn undo_half_a_renaming(small_ring *r)
+{
+    moving_create(r, 3);
+    place(r, "datacenter1", 3);
+    take_down(r, 2);
+    moving_insert(r, CL_QUORUM);
+    bring_up(r, 2);
+    for (unsigned i = 0; i < 2; i++)
+        stop_for_renaming(r, i, "DC1");
+    for (unsigned i = 0; i < 2; i++)
+        bring_up(r, i);
+    rename_in_turn(r, 0, 2, "datacenter1");
+    check(moving_count(r, 2, CL_QUORUM) == ROWS);
+}
+
+/* Member 2 stands in for member 1, and cannot ask it what it has. */
+static void co_fn stop_a_mistyped_node(small_ring *r)
+{
+    fill(r, 1);
+    sim_member_stop(&r->members[2]);
+    rename_in_turn(r, 1, 2, "datacenter!");
+    take_down(r, 1);
+    bring_up(r, 2);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check(causes_of(r, 2) == CAUSE_UNSOURCED);
+}
+
 static void co_fn rename_a_rack(small_ring *r)
 {
     fill(r, 2);
@@ -211,6 +239,21 @@ static void co_fn get_the_dead_owner_back(small_ring *r)
     bring_up(r, 2);
     small_ring_sleep_ms(r, CLEANUP_MS);
     check(moving_count(r, 0, CL_ALL) == ROWS / 2);
+}
+
+/* No write is acknowledged that the old rows would take with them. */
+static void co_fn write_beside_waiting_rows(small_ring *r)
+{
+    unsigned written = 0;
+    lose_one_owner_beside_a_dead_one(r);
+    for (unsigned k = 0; k < ROWS; k += 2) {
+        char text[80];
+        snprintf(text, sizeof text, "INSERT INTO m.t (k, v) VALUES (%u, 0x00)", k);
+        written += small_ring_query(r, 0, CL_ONE, text) == 0;
+    }
+    bring_up(r, 2);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check(written && moving_count(r, 0, CL_ALL) == ROWS / 2 + written);
 }
 
 static void co_fn lose_the_dead_owner_too(small_ring *r)
@@ -323,10 +366,13 @@ static void co_fn miss_two_alters(small_ring *r)
     X(also_with_one_replica, NO_HINTS, roll_at_factor_1)                                           \
     X(a_rebuild_finds_the_writes_during_a_renaming, NO_HINTS, write_during_a_roll)                 \
     X(a_replica_without_a_source_is_no_source, NO_HINTS, correct_a_mistyped_name)                  \
+    X(nor_is_one_that_cannot_ask_every_member, NO_HINTS, stop_a_mistyped_node)                     \
+    X(nor_is_a_minority_that_a_renaming_leaves, NO_HINTS, undo_half_a_renaming)                    \
     X(a_renamed_rack_keeps_every_row, NO_HINTS, rename_a_rack)                                     \
     X(old_rows_yield_to_a_sound_source, NO_CLEANUP, lose_one_of_two_owners)                        \
     X(they_are_served_without_one, NO_CLEANUP, lose_the_only_owner)                                \
     X(they_wait_for_a_dead_one_and_yield, NO_CLEANUP, get_the_dead_owner_back)                     \
+    X(they_take_no_new_write_with_them, NO_CLEANUP, write_beside_waiting_rows)                     \
     X(they_wait_for_a_dead_one_and_are_served, NO_CLEANUP, lose_the_dead_owner_too)                \
     X(only_a_rebuild_moves_them_to_another_node, NO_CLEANUP, rebuild_from_old_copies)              \
     X(a_cleanup_gives_them_up, NO_CLEANUP, give_up_old_copies)                                     \

@@ -98,14 +98,15 @@ static void put_lacking(const group *g)
     if (!schema_keyspace(g->f->schema, name))
         return;
     const bool is_unsourced = s->lacking.causes & CAUSE_UNSOURCED;
-    const char *why = is_unsourced ? "has gained ranges whose rows only former replicas have"
+    const char *why = is_unsourced ? "has ranges of which former replicas may have further rows"
                       : s->lacking.causes & CAUSE_OLD_COPY
                           ? "was started with old data, and lacks the writes since"
                           : "has not got the rows from before the last ALTER KEYSPACE";
     const char *advice =
         is_unsourced
             ? arena_printf(g->a,
-                           "If you are renaming a data center or a rack, finish that first. Then "
+                           "Start the nodes that are down, and finish any renaming of a data "
+                           "center or a rack. If this remains, "
                            "run nodetool rebuild -ks %s on each of these nodes, while all others "
                            "are up. It takes the former replicas' rows, which can include some "
                            "that were deleted since. To do without them, run nodetool cleanup %s "

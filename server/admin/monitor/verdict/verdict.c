@@ -384,7 +384,7 @@ static const char *advise_on_shortfall(const findings *f, const replication *rep
                                        const shortfall *s, const char *keyspace)
 {
     arena *a = &f->q->arena;
-    if (!ring_places_replicas(f->ring, rep))
+    if (!ring_count_replicas(f->ring, rep))
         return arena_printf(a,
                             "The replication places no replica on any node, as after the renaming "
                             "of a data center. Do not run nodetool cleanup. Alter each such "
