@@ -36,28 +36,33 @@ static void put_current(const hints *h, request *rq, bytes content, buf *out)
     buf_done(&encoded);
 }
 
-static int co_fn send_block(hints *h, request *rq, bytes body)
+/* Each attempt drops the hints that have become obsolete since the last one. */
+static int co_fn send_block(hints *h, const request *rq, const uuid *host, bytes content)
 {
+    arena a;
+    buf body = {0};
     bytes reply;
+    arena_init(&a, 64 << 10);
+    request attempt = {.env = rq->env, .arena = &a, .err = rq->err, .deadline = rq->deadline};
+    buf_bytes(&body, uuid_bytes(host));
+    put_current(h, &attempt, content, &body);
     ring *r = coordinator_ring(h->c, rq->env);
-    message q = {find_target(r), VERB_HINTS_TAKE, body};
-    int code = q.peer ? messaging_ask(h->c->messaging, rq, &q, &reply)
+    message q = {find_target(r), VERB_HINTS_TAKE, buf_view(&body)};
+    int code = q.peer ? messaging_ask(h->c->messaging, &attempt, &q, &reply)
                       : err_set(rq->err, ERR_UNAVAILABLE, "no other node is up");
     ring_unref(r);
+    buf_done(&body);
+    arena_done(&a);
     return code;
 }
 
 /* The others refuse a node that has just left until they hear that it knows. */
-static int co_fn send_patiently(hints *h, request *rq, const uuid *host, bytes content)
+static int co_fn send_patiently(hints *h, const request *rq, const uuid *host, bytes content)
 {
-    buf body = {0};
     int r;
-    buf_bytes(&body, uuid_bytes(host));
-    put_current(h, rq, content, &body);
-    while ((r = send_block(h, rq, buf_view(&body))) < 0 && !background_is_stopping(&h->c->tasks) &&
+    while ((r = send_block(h, rq, host, content)) < 0 && !background_is_stopping(&h->c->tasks) &&
            env_mono_us(rq->env) + RETRY_US < rq->deadline)
         env_sleep_us(rq->env, RETRY_US);
-    buf_done(&body);
     return r;
 }
 

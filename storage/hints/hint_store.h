@@ -78,8 +78,8 @@ typedef struct hint_owed {
 unsigned co_fn hint_store_list(hint_store *s, arena *a, const hint_owed **ret);
 
 /* ---- truncations.c: tables whose older hints are void ---- */
-/* Records the time of a truncation, which is kept in <dir>/TRUNCATED as long as there are hints. If
- * that file cannot be written, the time applies only until the next start. */
+/* Records the time of a truncation, which is kept in <dir>/TRUNCATED. If that file
+ * cannot be written, the time applies only until the next start. */
 int co_fn hint_store_note_truncated(hint_store *s, const uuid *table, int64_t now_us,
                                     err_info *err);
 /* Forgets the table's truncation time. It is removed from the file when the next truncation is

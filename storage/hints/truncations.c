@@ -51,14 +51,13 @@ static void read_lines(hint_store *s, const char *path, bytes text)
     }
 }
 
-/* Without hints it has nothing to say any more. */
+/* Also without hints: a node that has left the ring misses truncations, and may hand older hints to
+ * this one. */
 int truncations_load(hint_store *s, err_info *err)
 {
     arena a;
     bytes text;
     autofree char *path = truncations_path(s);
-    if (!s->targets.n)
-        env_unlink(s->env, path, NULL);
     arena_init(&a, 1024);
     int r = env_read_file(s->env, path, LARGEST_BYTES, &a, &text, err);
     if (r == 0)

@@ -197,8 +197,8 @@ static void co_fn truncations_main(void *arg)
     check(hint_store_truncated_us(w->s, &SECOND) == 5);
     check(take_all(w, &FIRST, UINT32_MAX) == 1);
     w->s = hint_store_close(w->s);
-    open_store(w); /* no hints: nothing to remember */
-    check(hint_store_truncated_us(w->s, &TABLE) == INT64_MIN);
+    open_store(w); /* without hints: another node may still hand some over */
+    check(hint_store_truncated_us(w->s, &TABLE) == 1234567890123456);
     w->s = hint_store_close(w->s);
 }
 
