@@ -227,6 +227,27 @@ static void assign_predecessor(planner *x, const replicas *current, const replic
         endpoint_may_lack_rows(&r->endpoints[sender]) || (position >= losing.n && current->n > 1);
 }
 
+static bool is_abandoned(const ring *r, const replication *to, const char *dc)
+{
+    if (to->strategy != STRATEGY_NETWORK_TOPOLOGY || replication_in_dc(to, dc))
+        return false;
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
+        if (e->alive && e->placed && !strcmp(e->dc, dc))
+            return false;
+    return true;
+}
+
+unsigned stream_omit_abandoned(const ring *r, const replication *to, uint16_t *old, unsigned n)
+{
+    unsigned kept = 0;
+    for (unsigned i = 0; i < n; i++) {
+        const endpoint *e = &r->endpoints[old[i]];
+        if (e->alive || !is_abandoned(r, to, e->dc))
+            old[kept++] = old[i];
+    }
+    return kept ? kept : n;
+}
+
 bool stream_has_altered_sources(const ring *r, const uint16_t *old, unsigned n, uint16_t receiver,
                                 const bool *missing)
 {
@@ -243,8 +264,10 @@ static void assign_altered(planner *x, const replicas *current, const replicas *
         has_loser |= !has(future, current->list[i]);
     if (!has(future, self) || !current->n || !(gains || has_loser))
         return;
+    replicas sources = *current;
+    sources.n = stream_omit_abandoned(r, x->q->altered, sources.list, sources.n);
     x->missing[self] = false;
-    bool enough = stream_has_altered_sources(r, current->list, current->n, self, x->missing);
+    bool enough = stream_has_altered_sources(r, sources.list, sources.n, self, x->missing);
     x->missing[self] = true;
     x->plan.lacks_quorum |= !enough;
     if (enough && gains)

@@ -59,6 +59,10 @@ stream_plan stream_plan_make(const stream_plan_input *q, arena *a);
  * that can send the range. `missing` flags the endpoints that cannot. */
 bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n, const char *dc,
                                 const bool *missing);
+/* In a change of replication: removes from the old replicas of a range those in abandoned data
+ * centers, which are down as a whole and have no replicas in `to`. The change does not wait for
+ * them, unless they are the only replicas. Returns the new length. */
+unsigned stream_omit_abandoned(const ring *r, const replication *to, uint16_t *old, unsigned n);
 /* In a change of replication: whether the old replicas of a range that are not missing have every
  * write that was acknowledged by a quorum, of all of them or of those in the receiver's data
  * center. */

@@ -1,4 +1,5 @@
 /* CREATE, ALTER and DROP KEYSPACE. */
+#include "coordinator/stream/readiness.h"
 #include "cql/schema/ddl_foreign.h"
 
 int ddl_keyspace_exists(ddl_step *s, const char *name)
@@ -189,10 +190,37 @@ static placed_by co_fn choose_placement(const ddl_step *s, const keyspace *ks,
 {
     if (!ks->placed || s->d->ring->n_endpoints == 1)
         return PLACED_BY_STATEMENT;
-    if (s->now->reach.all && (!keyspace_tables(s->now->schema, ks).n ||
-                              coordinator_may_alter_at_once(s->d->q->c, s->rq, ks, wanted)))
+    /* A minority may not know of all tables. */
+    if ((s->now->reach.all || s->now->reach.majority) && !keyspace_tables(s->now->schema, ks).n)
+        return PLACED_EMPTY;
+    if (s->now->reach.all && coordinator_may_alter_at_once(s->d->q->c, s->rq, ks, wanted))
         return PLACED_EMPTY;
     return cql_changes_replication(s->d->q) ? PLACED_BY_CHANGE : PLACED_UNMOVED;
+}
+
+/* Tells the client if the ring change that it has asked for must wait for nodes. */
+static void warn_of_waiting(ddl_step *s, const keyspace *ks, const replication *to)
+{
+    const ring *r = s->d->ring;
+    const char *down = readiness_list_down(r, s->rq->arena);
+    err_info why = {0};
+    if (readiness_check_majority(r, &why) < 0 ||
+        readiness_check_replicas(r, ks, to, NULL, &why) < 0) {
+        ddl_warn(s->d, "The new replication cannot come into force yet: %s", why.text);
+        if (down)
+            ddl_warn(
+                s->d,
+                "Keyspace %s keeps its old replication until enough of the nodes that are down "
+                "are started or removed: %s",
+                ks->name, down);
+    } else if (down) {
+        ddl_warn(s->d,
+                 "The new replication of keyspace %s is not in force yet. The change first waits, "
+                 "for up to cassandra.ring_delay_ms, for the nodes that are down: %s. It then goes "
+                 "on without the writes that only they have. nodetool operations lists it until it "
+                 "is done",
+                 ks->name, down);
+    }
 }
 
 int keyspace_put_altered(ddl_step *s, const keyspace *old, const keyspace_draft *k)
@@ -216,8 +244,10 @@ int keyspace_put_altered(ddl_step *s, const keyspace *old, const keyspace_draft 
                        "is limited to %d bytes",
                        TRANSITION_ALTERED_BYTES);
     e.timestamp = old->placed_us;
-    if (!replication_equal(old->placed, &wanted.replication))
+    if (!replication_equal(old->placed, &wanted.replication)) {
         schema_put_placed(&e, k->name, old->placed, old->placed_by);
+        warn_of_waiting(s, old, &wanted.replication);
+    }
     return 0;
 }
 

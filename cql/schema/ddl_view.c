@@ -1,5 +1,6 @@
 /* CREATE, ALTER and DROP MATERIALIZED VIEW, and what ALTER TABLE changes in views. */
 #include "coordinator/cluster/features.h"
+#include "coordinator/stream/readiness.h"
 #include "cql/schema/ddl_foreign.h"
 #include "cql/schema/schema_text.h"
 #include "cql/terms/term.h"
@@ -461,6 +462,12 @@ int ddl_create_view(ddl_step *s)
         return r;
     schema_put_table(s->now->schema, &w.draft, NULL, s->now->timestamp_us, s->now->now_s,
                      s->rq->arena, s->out);
+    const char *down = readiness_list_down(s->d->ring, s->rq->arena);
+    if (down)
+        ddl_warn(s->d,
+                 "These nodes are down: %s. Until they have built their parts, materialized view "
+                 "%s.%s may lack existing rows",
+                 down, ks->name, w.name);
     ddl_report(s, "CREATED", "TABLE", ks->name, w.name);
     return 0;
 }

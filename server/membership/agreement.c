@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/cluster/leases.h"
+#include "coordinator/stream/readiness.h"
 #include "runtime/rare_path.h"
 #include "server/core/state.h"
 #include "server/listen/listen.h"
@@ -256,42 +257,9 @@ static void count_vote(poll *p, bytes answer)
         p->best.promised = b.promised;
 }
 
-/* The voters are the nodes that own tokens now, except a dead node that the change removes. */
-static bool has_vote(const endpoint *e, const uuid *removed)
-{
-    return e->placed && e->n_tokens && !(removed && uuid_eq(*removed, e->host_id));
-}
-
 static const uuid *removed_by(const transition *t)
 {
     return transition_removes_dead_node(t) ? &t->old_host : NULL;
-}
-
-bool agreement_has_majority(const ring *r)
-{
-    int lead = 0;
-    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
-        lead += !has_vote(e, NULL) ? 0 : e->alive ? 1 : -1;
-    return lead > 0;
-}
-
-const char *agreement_advice(const ring *r, const uuid *removed, arena *a)
-{
-    unsigned up = 0, down = 0;
-    const char *example = NULL;
-    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++) {
-        if (!has_vote(e, removed))
-            continue;
-        *(e->alive ? &up : &down) += 1;
-        example = e->alive ? example : e->address;
-    }
-    if (down < up || !up)
-        return "";
-    return arena_printf(a,
-                        ". Start the nodes that are down. If they are lost for good, run nodetool "
-                        "assassinate for %u of them (such as: nodetool assassinate %s), then "
-                        "nodetool removenode for the rest, and then nodetool repair",
-                        down - up + 1, example);
 }
 
 static void co_fn poll_one(void *arg, unsigned i)
@@ -300,7 +268,7 @@ static void co_fn poll_one(void *arg, unsigned i)
     const endpoint *e = &p->ring->endpoints[i];
     arena a;
     bytes answer = BYTES_NULL;
-    if (!has_vote(e, removed_by(&p->vote.value)))
+    if (!readiness_has_vote(e, removed_by(&p->vote.value)))
         return;
     p->voters++;
     if (!e->alive)
@@ -379,7 +347,7 @@ static int lacks_majority(const poll *p, const transition *next, err_info *err)
     const ring *r = p->m->node->ring;
     err_set(err, ERR_UNAVAILABLE,
             "The ring cannot change: only %u of its %u nodes respond, and a majority is required%s",
-            p->yes, p->voters, agreement_advice(r, removed_by(next), &a));
+            p->yes, p->voters, readiness_majority_advice(r, removed_by(next), &a));
     arena_done(&a);
     return ERR_UNAVAILABLE;
 }

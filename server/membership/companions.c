@@ -59,24 +59,60 @@ static int check_replication_factor(const ring *r, const transition *t, const ch
                    ks->name, factor, remaining + 1);
 }
 
+static bool has_replica_on(const replication *rep, const endpoint *e)
+{
+    return rep->strategy != STRATEGY_NETWORK_TOPOLOGY || replication_in_dc(rep, e->dc);
+}
+
+/* If no replica remains, the change has no receivers, and would succeed without streaming a row. */
+static int check_replica_remains(const ring *r, const transition *t, const keyspace *ks,
+                                 const replication *rep, err_info *err)
+{
+    bool has_replica = false;
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++) {
+        if (!e->placed || !has_replica_on(rep, e))
+            continue;
+        if (!transition_drops(t, &e->host_id))
+            return 0;
+        has_replica = true;
+    }
+    return !has_replica
+               ? 0
+               : err_set(err, ERR_INVALID,
+                         "This node has the last replica of keyspace %s, and no other node "
+                         "would get its rows. Replicate the keyspace to another data "
+                         "center with ALTER KEYSPACE, or drop it",
+                         ks->name);
+}
+
+/* A system keyspace may keep a factor that is too high, because logins in a data center need
+ * system_auth there until its last node has left. */
+static int check_keyspace(const node *n, const schema *s, const keyspace *ks, const transition *t,
+                          bool force, err_info *err)
+{
+    const ring *r = n->ring;
+    const replication *rep = ring_replication(r, ks);
+    const char *dc = ring_host(r, transition_host(t, t->n_companions))->dc;
+    const bool keeps_factor = !force && !keyspace_is_system(ks->name);
+    if (!rep || coordinator_is_expendable(n->coordinator, ks->name))
+        return 0;
+    int code = keeps_factor ? check_replication_factor(r, t, dc, ks, rep, err) : 0;
+    if (code == 0 && keeps_factor && keyspace_awaits_replication(ks))
+        code = check_replication_factor(r, t, dc, ks, ks->wanted, err);
+    return code < 0 || !keyspace_tables(s, ks).n ? code : check_replica_remains(r, t, ks, rep, err);
+}
+
 /* Checks the last host of the change, as if the others had left before it. */
 static int check_leaving(const node *n, const transition *t, bool force, err_info *err)
 {
     const ring *r = n->ring;
     schema *s = coordinator_schema(n->coordinator, n->home);
-    const endpoint *last = ring_host(r, transition_host(t, t->n_companions));
     int code = count_remaining(r, t, NULL)
                    ? 0
                    : err_set(err, ERR_INVALID,
                              "no other normal nodes in the ring; decommission would be pointless");
-    for (unsigned i = 0; i < s->n_keyspaces && code == 0 && !force; i++) {
-        const keyspace *ks = s->keyspaces[i];
-        const replication *rep = keyspace_is_system(ks->name) ? NULL : ring_replication(r, ks);
-        if (rep)
-            code = check_replication_factor(r, t, last->dc, ks, rep, err);
-        if (rep && code == 0 && keyspace_awaits_replication(ks))
-            code = check_replication_factor(r, t, last->dc, ks, ks->wanted, err);
-    }
+    for (unsigned i = 0; i < s->n_keyspaces && code == 0; i++)
+        code = check_keyspace(n, s, s->keyspaces[i], t, force, err);
     schema_unref(s);
     return code;
 }

@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "coordinator/derived/builder.h"
+#include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/hints/hints.h"
 #include "coordinator/recovery/recovery.h"
 #include "coordinator/replicate/batchlog.h"
@@ -138,6 +140,40 @@ static int check_leaving(node *n, bool force, err_info *err)
     return membership_check_leaving(n->cluster->membership, force, err);
 }
 
+static void log_view_builds(node *n)
+{
+    view_progress p;
+    uint64_t failures;
+    const err_info *why = builder_failure(n->coordinator, &failures);
+    coordinator_get_view_progress(n->coordinator, &p);
+    if (failures)
+        log_warn(n->home->log,
+                 "LEAVING: waiting for the build of a materialized view, which fails: %s",
+                 why->text);
+    else if (*p.keyspace)
+        log_info(n->home->log,
+                 "LEAVING: waiting for the build of materialized view %s.%s: %llu of %llu bytes",
+                 p.keyspace, p.view, (unsigned long long)p.done, (unsigned long long)p.total);
+    else
+        log_info(n->home->log, "LEAVING: waiting for the build of a materialized view");
+}
+
+/* Waits until this node has built all views, or changes its state. No other node would build them
+ * from its rows: the receivers may have ended their builds before those rows arrive. */
+static void co_fn await_view_builds(node *n)
+{
+    const node_state state = node_get_state(n);
+    int64_t next_log_us = env_mono_us(n->home) + FIRST_LOG_US;
+    uuid view;
+    while (node_get_state(n) == state && build_queue_first(n->coordinator, &view) &&
+           background_sleep_us(&n->cluster_tasks, RETRY_US)) {
+        if (env_mono_us(n->home) >= next_log_us) {
+            log_view_builds(n);
+            next_log_us += LOG_EVERY_US;
+        }
+    }
+}
+
 /* Leaves together with the other nodes that are leaving, or waits for its turn after them. A change
  * of another kind that is already running is an error. */
 static int co_fn leave(node *n, bool force, err_info *err)
@@ -167,11 +203,13 @@ static int co_fn leave(node *n, bool force, err_info *err)
     return r;
 }
 
-/* Hands over batches and hints, and stops serving. The other nodes have its data by now. */
+/* Builds the views that were created during the change, hands over batches and hints, and stops
+ * serving. The other nodes have its data by now. */
 static void co_fn finish_decommission(node *n)
 {
     err_info err = {0};
     node_stop_listeners_quietly(n, PORTS_ALL); /* it may have left just before they opened */
+    await_view_builds(n);
     if (batchlog_hand_over(n->coordinator, &err) < 0)
         log_warn(n->home->log, "Logged batches remain on this node, which has left the ring: %s",
                  err.text);
@@ -192,6 +230,8 @@ int co_fn leaving_decommission(node *n, bool force, err_info *err)
     if (r == 0 && !force && !cluster_has_left(n))
         r = recovery_check_leaving(n->coordinator, err);
     /* Also before the change, because a node that crashes after leaving does not start again. */
+    if (r == 0 && !cluster_has_left(n))
+        await_view_builds(n);
     if (r == 0 && !cluster_has_left(n))
         r = batchlog_hand_over(n->coordinator, err);
     if (r == 0)
@@ -266,6 +306,7 @@ int co_fn leaving_assassinate(node *n, const char *address, err_info *err)
                        "Endpoint still alive: /%s heartbeat changed while trying to assassinate it",
                        address);
     log_warn(n->home->log, "Assassinating /%s via gossip", address);
+    membership_log_lost_rows(n->cluster->membership, &m->host);
     gossiper_set_status(n->gossiper, member_host(m), "LEFT");
     return 0;
 }

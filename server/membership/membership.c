@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "coordinator/stream/readiness.h"
 #include "runtime/rare_path.h"
 #include "server/membership/membership_internal.h"
 
@@ -259,6 +260,8 @@ static int co_fn lead(membership *m, const transition *change, err_info *err)
     if (r != 0)
         return r < 0 ? r : 0;
     statuses_begin(m, t.kind, &t.old_host);
+    if (transition_removes_dead_node(&t))
+        membership_log_lost_rows(m, &t.old_host);
     /* More companions would cost a resumed change the data that it has streamed. */
     const bool gathers = m->intent != INTENT_NONE || t.kind == TRANSITION_REPLICATION;
     r = stream_change(m, &t, gathers && t.first_epoch == t.epoch, err);
@@ -332,7 +335,7 @@ static int refuse_force(const membership *m, err_info *err)
 {
     arena a;
     arena_init(&a, 512);
-    const char *advice = agreement_advice(m->node->ring, NULL, &a);
+    const char *advice = readiness_majority_advice(m->node->ring, NULL, &a);
     err_set(err, ERR_INVALID, "No nodes to force removal on, call 'removenode' first%s%s",
             *advice ? ". That needs a majority of the other nodes" : "", advice);
     arena_done(&a);

@@ -36,7 +36,8 @@ typedef enum intent { INTENT_NONE, INTENT_JOIN, INTENT_LEAVE, INTENT_LEAVE_FORCE
  * its tokens must not change. */
 void membership_set_intent(membership *m, intent what);
 intent membership_intent_of(const member *peer);
-/* ERR_INVALID: too few nodes would remain if this node left now. */
+/* ERR_INVALID: too few nodes would remain if this node left now. With `force`, one replica of each
+ * keyspace is enough. */
 int membership_check_leaving(const membership *m, bool force, err_info *err);
 
 /* Leads a change from its first step to its last, or waits for the one that has this node as a
@@ -68,6 +69,9 @@ int co_fn membership_force(membership *m, err_info *err);
 /* Before the coordinator gets a ring: updates the record of this node's ranges. Returns false if
  * the node has yet to learn the ring's change. */
 bool missed_ranges_see_ring(membership *m, ring *r);
+/* For a dead host that is removed or replaced: logs the keyspaces of which it had the only replica.
+ * Their streams have no source, and end without an error. */
+void membership_log_lost_rows(const membership *m, const uuid *host);
 /* The newest record that this node knows. */
 const transition *membership_newest(const membership *m);
 /* A message that says what the change led by this node is waiting for; "" if there is none. */

@@ -81,10 +81,6 @@ int co_fn agreement_handle_vote(void *arg, request *rq, const message *q, buf *r
 
 /* Stores and announces that this node has left, and disconnects its clients. */
 int co_fn agreement_leave_ring(node *n, err_info *err);
-bool agreement_has_majority(const ring *r);
-/* Returns advice for the case that most nodes are permanently lost, in the arena, or "" if a
- * majority is up. The `removed` host does not vote; it may be NULL. */
-const char *agreement_advice(const ring *r, const uuid *removed, arena *a);
 
 /* ---- companions.c: nodes that join or leave together ---- */
 /* Adds the nodes that are ready for the same change. Returns whether there were any. */
@@ -150,14 +146,9 @@ int co_fn transfers_wait(membership *m, const transition *t, err_info *err);
 int transfers_handle(void *arg, request *rq, const message *q, buf *reply);
 /* Whether the change may continue without the missing endpoints. Among the old replicas of a moving
  * range, the missing ones must not form a quorum that could acknowledge writes. During streaming, a
- * majority must be available as sources. A removal always may, because the missing nodes may be
- * lost too; its receivers then owe those ranges. */
+ * majority must be available as sources, or the node that leaves. A removal always may, because the
+ * missing nodes may be lost too; its receivers then owe those ranges. */
 bool transfers_have_enough_sources(const membership *m, const ring *r, const bool *missing);
-/* ERR_UNAVAILABLE unless a keyspace can change its replication with the nodes that are up. For each
- * range that needs streaming, they must include one of every quorum of its old replicas, and a
- * majority of its new ones. */
-int transfers_check_altered(const membership *m, const char *keyspace, const replication *old,
-                            const replication *new, err_info *err);
 /* Whether the change may not end without this host. A receiver also waits for the only replica in
  * its data center, which alone may have a write at LOCAL_QUORUM. */
 bool transfers_depend_on(const membership *m, const ring *r, const uuid *host);

@@ -82,13 +82,6 @@ static int co_fn check_silent(node *n, uuid host, err_info *err)
 
 /* ---- whether the survivors have its rows ---- */
 
-/* Of the system keyspaces, only roles matter, and only if they are in use. */
-static bool must_survive(const node *n, const keyspace *ks)
-{
-    return !ks->virtual_ && (!keyspace_is_system(ks->name) ||
-                             (!strcmp(ks->name, "system_auth") && node_requires_login(n)));
-}
-
 /* Whether each quorum that the old member was part of, of all replicas or of those in its data
  * center, includes a node that is not missing. */
 static bool quorums_survive(const ring *r, const replication *rep, const endpoint *old,
@@ -160,7 +153,8 @@ static int check_survivors(const node *n, uuid host, err_info *err)
     schema *s = coordinator_schema(n->coordinator, n->home);
     int code = old ? check_complete(n, r, old, err) : 0;
     for (unsigned i = 0; old && i < s->n_keyspaces && code == 0; i++)
-        if (must_survive(n, s->keyspaces[i]))
+        if (!s->keyspaces[i]->virtual_ &&
+            !coordinator_is_expendable(n->coordinator, s->keyspaces[i]->name))
             code = check_keyspace(n, r, s->keyspaces[i], old, err);
     schema_unref(s);
     return code;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "coordinator/cluster/leases.h"
+#include "coordinator/stream/readiness.h"
 #include "runtime/rare_path.h"
 #include "server/membership/membership_internal.h"
 
@@ -21,18 +22,22 @@ static bool is_replication_change(const transition *t)
 
 /* ---- keyspaces that wait ---- */
 
+/* The keyspace's change to a replication, without the receivers that this leader has skipped. */
+static int check_replicas(const membership *m, const keyspace *ks, const replication *to,
+                          err_info *err)
+{
+    const ring *r = m->node->ring;
+    bool is_skipped[RING_NODES_MAX];
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        is_skipped[i] = m->leading && acks_has_missed_ranges(m, &r->endpoints[i].host_id);
+    return readiness_check_replicas(r, ks, to, is_skipped, err);
+}
+
 /* ERR_UNAVAILABLE: too few nodes are up. */
 static int check_can_begin(const membership *m, const keyspace *ks, err_info *err)
 {
-    const ring *r = m->node->ring;
-    arena a;
-    arena_init(&a, 512);
-    const char *advice = agreement_advice(r, NULL, &a);
-    int code = *advice ? err_set(err, ERR_UNAVAILABLE,
-                                 "a majority of the nodes is required for a ring change%s", advice)
-                       : transfers_check_altered(m, ks->name, ks->placed, ks->wanted, err);
-    arena_done(&a);
-    return code;
+    const int r = readiness_check_majority(m->node->ring, err);
+    return r < 0 ? r : check_replicas(m, ks, ks->wanted, err);
 }
 
 /* Makes *ret a change of the keyspaces that can begin. Returns how many wait. *why has the reason
@@ -98,7 +103,7 @@ int replication_check_replicas(const membership *m, err_info *err)
     for (size_t at = 0; r == 0 && transition_next_altered(t, &at, &k);) {
         const keyspace *ks = schema_keyspace(s, k.name);
         if (ks && ks->placed && ks->placed_us < k.wanted_us)
-            r = transfers_check_altered(m, ks->name, ks->placed, &k.replication, err);
+            r = check_replicas(m, ks, &k.replication, err);
     }
     schema_unref(s);
     return r;
@@ -365,7 +370,7 @@ static bool goes_first(membership *m, const transition *change, int64_t *idle_si
     else if (transition_removes_dead_node(change) &&
              transfers_depend_on(m, m->node->ring, &change->old_host))
         return false;
-    return agreement_has_majority(m->node->ring);
+    return readiness_check_majority(m->node->ring, NULL) == 0;
 }
 
 void co_fn membership_yield_to_replication(membership *m, const transition *change)

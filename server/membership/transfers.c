@@ -18,7 +18,7 @@ enum { PREPARE_AGAIN_US = 2000000 };
 typedef struct moving_range {
     const ring *before, *after;
     const replication *old, *new;
-    bool system; /* a system keyspace: a change does not wait for its sources */
+    bool is_expendable; /* a change does not wait for its replicas */
     uint16_t old_replicas[RING_NODES_MAX], new_replicas[RING_NODES_MAX];
     unsigned n_old, n_new;
     bool all_receive; /* a change of replication drops a replica, which alone may have a write */
@@ -55,12 +55,12 @@ static void visit_ring(moving_range *x, const ring *ends, range_visitor *visit, 
 }
 
 /* Whether an earlier keyspace has the same replication, as most do. */
-static bool is_repeated(const schema *s, unsigned i, const moving_range *x)
+static bool is_repeated(const coordinator *c, const schema *s, unsigned i, const moving_range *x)
 {
     for (unsigned k = 0; k < i && x->old == x->new; k++) {
         const replication *other = ring_replication(x->before, s->keyspaces[k]);
         if (other && replication_equal(other, x->old) &&
-            keyspace_is_system(s->keyspaces[k]->name) == x->system)
+            coordinator_is_expendable(c, s->keyspaces[k]->name) == x->is_expendable)
             return true;
     }
     return false;
@@ -73,8 +73,9 @@ static void visit_moving(const node *n, const ring *r, range_visitor *visit, voi
     for (unsigned i = 0; i < s->n_keyspaces; i++) {
         x.old = ring_replication(x.before, s->keyspaces[i]);
         x.new = ring_replication(x.after, s->keyspaces[i]);
-        x.system = keyspace_is_system(s->keyspaces[i]->name) && x.old == x.new;
-        if (!x.old || is_repeated(s, i, &x))
+        x.is_expendable =
+            coordinator_is_expendable(n->coordinator, s->keyspaces[i]->name) && x.old == x.new;
+        if (!x.old || is_repeated(n->coordinator, s, i, &x))
             continue;
         visit_ring(&x, x.before, visit, arg);
         if (x.old == x.new)
@@ -96,23 +97,38 @@ static bool is_declared_dead(const source_check *s, const endpoint *e)
            (transition_removes_dead_node(s->change) && uuid_eq(e->host_id, s->change->old_host));
 }
 
+/* How many old replicas of a range may be missing. They must not form a quorum, which could
+ * acknowledge writes without the new replicas. Streaming also needs a majority of them, unless it
+ * compares all of them, as a change of replication does, or copies a live node that leaves. */
+static unsigned most_missing(const source_check *s, const moving_range *x, unsigned n_old)
+{
+    bool has_predecessors = s->change->kind == TRANSITION_LEAVE && x->n_new == x->n_old;
+    for (unsigned i = 0; i < x->n_old; i++)
+        has_predecessors &= !s->missing[x->old_replicas[i]] ||
+                            replicas_contain(x->new_replicas, x->n_new, x->old_replicas[i]);
+    const bool needs_majority =
+        s->change->step == STEP_STREAMING && x->old == x->new && !has_predecessors;
+    return needs_majority ? (n_old - 1) / 2 : n_old / 2;
+}
+
 /* A dead node that is being removed never blocks the change by itself: rows that only it had are
  * lost. */
 static void check_sources(void *arg, const moving_range *x)
 {
     source_check *s = arg;
-    unsigned missing = 0, others = 0;
-    if (x->system)
+    uint16_t old[RING_NODES_MAX];
+    unsigned n_old = x->n_old, missing = 0, others = 0;
+    if (x->is_expendable)
         return;
-    for (unsigned i = 0; i < x->n_old; i++) {
-        const endpoint *e = &x->before->endpoints[x->old_replicas[i]];
-        bool is_dead = is_declared_dead(s, e);
-        others += !is_dead && s->missing[x->old_replicas[i]];
-        missing += is_dead || s->missing[x->old_replicas[i]];
+    memcpy(old, x->old_replicas, n_old * sizeof *old);
+    if (x->old != x->new)
+        n_old = stream_omit_abandoned(x->before, x->new, old, n_old);
+    for (unsigned i = 0; i < n_old; i++) {
+        const bool is_dead = is_declared_dead(s, &x->before->endpoints[old[i]]);
+        others += !is_dead && s->missing[old[i]];
+        missing += is_dead || s->missing[old[i]];
     }
-    unsigned most =
-        s->change->step == STEP_STREAMING && x->old == x->new ? (x->n_old - 1) / 2 : x->n_old / 2;
-    s->enough &= !others || missing <= most;
+    s->enough &= !others || missing <= most_missing(s, x, n_old);
 }
 
 bool transfers_have_enough_sources(const membership *m, const ring *r, const bool *missing)
@@ -128,7 +144,7 @@ bool transfers_have_enough_sources(const membership *m, const ring *r, const boo
 static void check_local_sources(void *arg, const moving_range *x)
 {
     source_check *s = arg;
-    for (unsigned i = 0; i < x->n_new && !x->system; i++) {
+    for (unsigned i = 0; i < x->n_new && !x->is_expendable; i++) {
         const char *dc = x->after->endpoints[x->new_replicas[i]].dc;
         if (is_receiver(x, i))
             s->enough &=
@@ -149,49 +165,48 @@ bool transfers_depend_on(const membership *m, const ring *r, const uuid *host)
     return !s.enough || !transfers_have_enough_sources(m, r, missing);
 }
 
-typedef struct altered_check {
-    bool cannot_send[RING_NODES_MAX], cannot_receive[RING_NODES_MAX];
-    const char *lacking; /* which replicas are too few; NULL: none */
-} altered_check;
-
-static void check_altered_range(void *arg, const moving_range *x)
-{
-    altered_check *c = arg;
-    unsigned receivers = 0;
-    for (unsigned i = 0; i < x->n_new; i++) {
-        const uint16_t e = x->new_replicas[i];
-        receivers += !c->cannot_receive[e];
-        if (!c->cannot_receive[e] && is_receiver(x, i) &&
-            !stream_has_altered_sources(x->before, x->old_replicas, x->n_old, e, c->cannot_send))
-            c->lacking = "too many of its old replicas are down";
-    }
-    if (!x->n_new)
-        c->lacking = "its new replication puts no replica on any node";
-    else if (receivers <= x->n_new / 2)
-        c->lacking = "too many of its new replicas are down";
-}
-
-int transfers_check_altered(const membership *m, const char *keyspace, const replication *old,
-                            const replication *new, err_info *err)
-{
-    const ring *r = m->node->ring;
-    altered_check c = {0};
-    for (unsigned i = 0; i < r->n_endpoints; i++) {
-        const endpoint *e = &r->endpoints[i];
-        c.cannot_send[i] = !e->alive || e->is_owed;
-        c.cannot_receive[i] = !e->alive || (m->leading && acks_has_missed_ranges(m, &e->host_id));
-    }
-    visit_ring(&(moving_range){r, r, old, new}, r, check_altered_range, &c);
-    return c.lacking ? err_set(err, ERR_UNAVAILABLE, "keyspace %s cannot move, because %s",
-                               keyspace, c.lacking)
-                     : 0;
-}
+/* What a node gains in a change, by ascending importance. */
+typedef enum gain { GAINS_NOTHING, GAINS_EXPENDABLE, GAINS_DATA } gain;
 
 static void note_gains(void *arg, const moving_range *x)
 {
-    bool *gains = arg;
+    gain *gains = arg;
+    const gain here = x->is_expendable ? GAINS_EXPENDABLE : GAINS_DATA;
     for (unsigned i = 0; i < x->n_new; i++)
-        gains[x->new_replicas[i]] |= is_receiver(x, i);
+        if (is_receiver(x, i) && gains[x->new_replicas[i]] < here)
+            gains[x->new_replicas[i]] = here;
+}
+
+/* ---- ranges without a source ---- */
+
+static bool is_only_replica(const ring *r, const replication *rep, const endpoint *e)
+{
+    uint16_t replicas[RING_NODES_MAX];
+    for (unsigned i = 0; i < r->n_tokens; i++)
+        if (ring_replicas(r, rep, r->tokens[i].token, replicas) == 1 &&
+            &r->endpoints[replicas[0]] == e)
+            return true;
+    return false;
+}
+
+void membership_log_lost_rows(const membership *m, const uuid *host)
+{
+    const node *n = m->node;
+    const ring *r = ring_before(n->ring);
+    const endpoint *dead = ring_host(r, host);
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    for (unsigned i = 0; dead && i < s->n_keyspaces; i++) {
+        const keyspace *ks = s->keyspaces[i];
+        const replication *rep = ring_replication(r, ks);
+        if (rep && keyspace_tables(s, ks).n &&
+            !coordinator_is_expendable(n->coordinator, ks->name) && is_only_replica(r, rep, dead))
+            log_warn(
+                n->home->log,
+                "/%s had the only replica of some ranges of keyspace %s, so no node can stream "
+                "their rows. Restore them from a backup",
+                dead->address, ks->name);
+    }
+    schema_unref(s);
 }
 
 /* ---- streaming at the leader's request ---- */
@@ -311,7 +326,7 @@ typedef struct receivers {
     membership *m;
     ring *ring;
     arena arena;   /* of gains */
-    bool *gains;   /* by endpoint of the ring */
+    gain *gains;   /* by endpoint of the ring */
     bool asks_all; /* the other live members have work too, but are not waited for if they are down
                     */
     uint64_t change;
@@ -337,11 +352,14 @@ static void take_answer(receivers *x, const endpoint *e, bytes answer)
 
 /* The removal of a dead node and a change of replication go on if a receiver is down, because that
  * one may never return. If it does, it fetches those ranges before it answers reads. In any other
- * change, the sender may have the only copy, which no fetch would find later. */
+ * change, the sender may have the only copy, which no fetch would find later. So a decommission
+ * goes on only without a node that gains nothing but expendable keyspaces. */
 static bool skip_receiver(const receivers *x, const endpoint *e)
 {
     const transition *t = &x->ring->change;
-    if (!transition_removes_dead_node(t) && t->kind != TRANSITION_REPLICATION)
+    const bool is_expendable =
+        t->kind == TRANSITION_LEAVE && x->gains[e - x->ring->endpoints] == GAINS_EXPENDABLE;
+    if (!transition_removes_dead_node(t) && t->kind != TRANSITION_REPLICATION && !is_expendable)
         return false;
     acks_mark_missed_ranges(x->m, &e->host_id);
     return acks_has_missed_ranges(x->m, &e->host_id);
@@ -387,7 +405,7 @@ static void co_fn poll_receiver(void *arg, unsigned i)
     arena_done(&a);
 }
 
-/* Whether too few nodes remain for the factor of a user's keyspace. */
+/* Whether too few nodes remain for the factor of a keyspace that is not expendable. */
 static bool loses_replicas(const node *n, const ring *r)
 {
     uint16_t list[RING_NODES_MAX];
@@ -396,7 +414,7 @@ static bool loses_replicas(const node *n, const ring *r)
     for (unsigned i = 0; i < s->n_keyspaces && after->n_tokens; i++) {
         const replication *rep = ring_replication(before, s->keyspaces[i]);
         const bytes token = after->tokens[0].token;
-        if (rep && !keyspace_is_system(s->keyspaces[i]->name) &&
+        if (rep && !coordinator_is_expendable(n->coordinator, s->keyspaces[i]->name) &&
             ring_replicas(after, rep, token, list) < ring_replicas(before, rep, token, list))
             return true;
     }
@@ -412,7 +430,7 @@ static void find_receivers(receivers *x)
         return;
     x->ring = now;
     arena_reset(&x->arena);
-    x->gains = arena_array(&x->arena, bool, now->n_endpoints);
+    x->gains = arena_array(&x->arena, gain, now->n_endpoints);
     visit_moving(x->m->node, now, note_gains, x->gains);
     x->asks_all = now->change.kind == TRANSITION_LEAVE && loses_replicas(x->m->node, now);
 }

@@ -6,6 +6,8 @@ unit_programs += {'coordinator': {
   'support': files('moving_rows.c', 'ring_events.c'),
   'tests': {
     'counter-shards': ['test_counter_shards.c'],
+    'dead-nodes': ['test_dead_nodes.c'],
+    'decommission': ['test_decommission.c'],
     'failed-joins': ['test_failed_joins.c'],
     'full-leaders': ['test_full_leaders.c'],
     'gather': ['test_gather.c'],

@@ -85,12 +85,11 @@ int co_fn small_ring_call(small_ring *r, unsigned member, member_fn *fn, const v
 typedef struct ring_test {
     small_ring ring;
     void co_fn (*test)(small_ring *r);
+    bool is_prepared;
 } ring_test;
 
-static void co_fn test_main(void *arg)
+static void co_fn prepare(small_ring *r)
 {
-    ring_test *x = arg;
-    small_ring *r = &x->ring;
     for (unsigned i = 0; i < STARTED; i++)
         small_ring_start(r, i);
     check(small_ring_query(r, 0, CL_ONE,
@@ -100,24 +99,39 @@ static void co_fn test_main(void *arg)
                            "CREATE TABLE ks.t (k int, c int, v int, PRIMARY KEY (k, c))") == 0);
     for (unsigned i = 0; i < STARTED; i++)
         small_ring_select(r, i, CL_ALL, "SELECT * FROM ks.t");
-    x->test(r);
-    disconnect(r);
+}
+
+static void co_fn test_main(void *arg)
+{
+    ring_test *x = arg;
+    if (x->is_prepared)
+        prepare(&x->ring);
+    x->test(&x->ring);
+    disconnect(&x->ring);
+}
+
+static void run_on_cluster(sim_cluster_options o, ring_test x)
+{
+    test_allow_leaks();
+    o.sync = COMMITLOG_BATCH;
+    o.sync_ms = 2;
+    o.memtable_mib = 8;
+    o.ring = true;
+    sim *s = sim_new(1);
+    sim_cluster *c = sim_cluster_new(s, &o);
+    x.ring = (small_ring){s, c->members};
+    assert_true(sim_run_main(s, test_main, &x));
+    sim_free(s);
+    sim_cluster_free(c);
 }
 
 void small_ring_run(const char *config, void co_fn (*test)(small_ring *r))
 {
-    test_allow_leaks();
-    sim_cluster_options o = {.n = STARTED + 1,
-                             .sync = COMMITLOG_BATCH,
-                             .sync_ms = 2,
-                             .memtable_mib = 8,
-                             .num_tokens = 4,
-                             .config = config,
-                             .ring = true};
-    sim *s = sim_new(1);
-    sim_cluster *c = sim_cluster_new(s, &o);
-    ring_test x = {{s, c->members}, test};
-    assert_true(sim_run_main(s, test_main, &x));
-    sim_free(s);
-    sim_cluster_free(c);
+    run_on_cluster((sim_cluster_options){.n = STARTED + 1, .num_tokens = 4, .config = config},
+                   (ring_test){.test = test, .is_prepared = true});
+}
+
+void small_ring_run_unstarted(sim_cluster_options o, void co_fn (*test)(small_ring *r))
+{
+    run_on_cluster(o, (ring_test){.test = test});
 }

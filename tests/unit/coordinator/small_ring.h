@@ -20,6 +20,9 @@ typedef struct small_ring {
 
 /* Runs a test on a new ring. config: more lines of cassandra.yaml, or NULL. */
 void small_ring_run(const char *config, void co_fn (*test)(small_ring *r));
+/* The same with other members, of which none is started, and without ks.t. It sets the options of
+ * the commit log and the memtables. */
+void small_ring_run_unstarted(sim_cluster_options o, void co_fn (*test)(small_ring *r));
 void co_fn small_ring_start(small_ring *r, unsigned member);
 void co_fn small_ring_sleep_ms(small_ring *r, int64_t ms);
 

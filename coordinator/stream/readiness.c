@@ -1,0 +1,111 @@
+#include "coordinator/stream/readiness.h"
+
+#include "coordinator/placement/local_ranges.h"
+#include "coordinator/stream/stream_plan.h"
+
+/* ---- the majority ---- */
+
+bool readiness_has_vote(const endpoint *e, const uuid *removed)
+{
+    return e->placed && e->n_tokens && !(removed && uuid_eq(*removed, e->host_id));
+}
+
+const char *readiness_majority_advice(const ring *r, const uuid *removed, arena *a)
+{
+    unsigned up = 0, down = 0;
+    const char *example = NULL;
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++) {
+        if (!readiness_has_vote(e, removed))
+            continue;
+        *(e->alive ? &up : &down) += 1;
+        example = e->alive ? example : e->address;
+    }
+    if (down < up || !up)
+        return "";
+    return arena_printf(a,
+                        ". Start the nodes that are down. If they are lost for good, run nodetool "
+                        "assassinate for %u of them (such as: nodetool assassinate %s), then "
+                        "nodetool removenode for the rest, and then nodetool repair",
+                        down - up + 1, example);
+}
+
+int readiness_check_majority(const ring *r, err_info *err)
+{
+    int lead = 0;
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
+        lead += !readiness_has_vote(e, NULL) ? 0 : e->alive ? 1 : -1;
+    if (lead > 0)
+        return 0;
+    arena a;
+    arena_init(&a, 512);
+    err_set(err, ERR_UNAVAILABLE, "a majority of the nodes is required for a ring change%s",
+            readiness_majority_advice(r, NULL, &a));
+    arena_done(&a);
+    return ERR_UNAVAILABLE;
+}
+
+/* ---- the replicas of a keyspace ---- */
+
+typedef struct altered_check {
+    const ring *ring;
+    const replication *from, *to;
+    bool cannot_send[RING_NODES_MAX], cannot_receive[RING_NODES_MAX];
+} altered_check;
+
+/* Returns which replicas of the range are too few, or NULL. If the range loses a replica, which
+ * alone may have a write, those that stay receive too. */
+static const char *find_lacking(const altered_check *c, bytes token)
+{
+    uint16_t old[RING_NODES_MAX], new[RING_NODES_MAX];
+    unsigned n_old = ring_replicas(c->ring, c->from, token, old), n_live = 0;
+    const unsigned n_new = ring_replicas(c->ring, c->to, token, new);
+    bool has_loser = false, has_sources = true;
+    for (unsigned i = 0; i < n_old; i++)
+        has_loser |= !replicas_contain(new, n_new, old[i]);
+    if (!has_loser && n_new == n_old)
+        return NULL;
+    n_old = stream_omit_abandoned(c->ring, c->to, old, n_old);
+    for (unsigned i = 0; i < n_new; i++) {
+        if (c->cannot_receive[new[i]])
+            continue;
+        n_live++;
+        if (has_loser || !replicas_contain(old, n_old, new[i]))
+            has_sources &= stream_has_altered_sources(c->ring, old, n_old, new[i], c->cannot_send);
+    }
+    if (!n_new)
+        return "its new replication puts no replica on any node";
+    if (n_live <= n_new / 2)
+        return "too many of its new replicas are down";
+    return has_sources ? NULL : "too many of its old replicas are down";
+}
+
+int readiness_check_replicas(const ring *r, const keyspace *ks, const replication *to,
+                             const bool *is_skipped, err_info *err)
+{
+    altered_check c = {r, ks->placed, to};
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        const endpoint *e = &r->endpoints[i];
+        c.cannot_send[i] = !e->alive || e->is_owed;
+        c.cannot_receive[i] = !e->alive || (is_skipped && is_skipped[i]);
+    }
+    for (unsigned i = 0; i < r->n_tokens; i++) {
+        const char *lacking = find_lacking(&c, r->tokens[i].token);
+        if (lacking)
+            return err_set(err, ERR_UNAVAILABLE, "keyspace %s cannot move, because %s", ks->name,
+                           lacking);
+    }
+    return 0;
+}
+
+/* ---- for messages ---- */
+
+const char *readiness_list_down(const ring *r, arena *a)
+{
+    enum { NAMED_MAX = 5 };
+    const char *list = NULL;
+    unsigned n = 0;
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
+        if (!e->alive && ++n <= NAMED_MAX)
+            list = arena_printf(a, "%s%s/%s", list ? list : "", list ? ", " : "", e->address);
+    return n > NAMED_MAX ? arena_printf(a, "%s and %u more", list, n - NAMED_MAX) : list;
+}
