@@ -44,11 +44,11 @@ seed_provider:
       parameters:
           - seeds: "127.0.0.1"
 
-# Whether a new node streams its ranges from their replicas before it serves. Seeds never do. With
-# false, the node is empty until you run nodetool rebuild.
+# Whether a new node streams its ranges from their replicas before it serves. Seeds do so too,
+# except in a new cluster. With false, the node is empty until you run nodetool rebuild.
 # auto_bootstrap: true
 # Whether a seed without data starts a new cluster if no other seed answers. With false, it waits
-# for a member and bootstraps like any other node. Set it to false once the cluster exists.
+# for a member like any other node. Set it to false once the cluster exists.
 # may_found_cluster: true
 # A name that this node keeps when its address changes or its disk is lost, such as that of its
 # machine or pod. It must be unique in the cluster. A node without data does not join while a member

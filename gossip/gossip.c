@@ -165,6 +165,8 @@ void gossip_tick(gossip *g, int64_t now_us, gossip_output *out)
     must_be(g, GOSSIP_MAGIC);
     if (g->shadowing)
         leave_shadow(g, now_us, out);
+    if (!g->first_tick_us)
+        g->first_tick_us = now_us;
     member_beat(g->self, ++g->version);
     bytes syn = digests_of_all(g, out);
     const member *live = choose(g, true, &n_live), *dead = choose(g, false, &n_dead);
@@ -384,8 +386,8 @@ static void remember_own_address(gossip *g, const gossip_body *table, arena *a)
             gossip_remember_self(g, &table->nodes[i]);
 }
 
-/* The ACK that a node without peers gets is a whole table. Returns false if that has another token
- * owner at this node's address. */
+/* The ACK that a node gets while it has no peers, or from another ring, is a whole table. Returns
+ * false if that has another token owner at this node's address. */
 static bool check_first_ack(gossip *g, const char *from, gossip_body *ack, gossip_output *out)
 {
     if (!ack->ring.is_stated)
@@ -427,15 +429,27 @@ static void receive_ack(gossip *g, const char *from, const gossip_body *ack, int
         out_send(out, from, VERB_GOSSIP_ACK2, encoded(out, &answer));
 }
 
+/* Wiped members that start together confirm each other's addresses, and a client can give their
+ * ring a history before a surviving member reaches them. Live members do so within ring_delay.
+ * Later, the other ring is more likely the remains of an earlier cluster at these addresses. */
+static bool may_be_wiped_member(const gossip *g, int64_t now_us)
+{
+    return !g->was_member && !g->shadowing && gossip_has_history(g) &&
+           now_us - g->first_tick_us < g->ring_delay_us;
+}
+
 /* A SYN gets the whole table, from which the sender can tell what it has met. This node asks for
- * the other table first if it has no peers, because that ring may have a member at its address, and
- * if it may merge. */
-static void receive_from_other_ring(gossip *g, const gossip_message *m, const gossip_body *b,
+ * the other table first if it may merge, or if that ring may have a member at its address. */
+static void receive_from_other_ring(gossip *g, const gossip_message *m, gossip_body *b,
                                     int64_t now_us, gossip_output *out)
 {
     const bool merges = identity_is_overridden(g);
+    const bool may_be_wiped = !merges && b->ring.has_history && may_be_wiped_member(g, now_us);
     g->shadow_done |= m->verb == VERB_GOSSIP_ACK;
-    if (m->verb == VERB_GOSSIP_SYN && b->n_digests && (merges || is_unconfirmed(g))) {
+    if (m->verb == VERB_GOSSIP_ACK && may_be_wiped && !check_first_ack(g, m->from, b, out))
+        return;
+    if (m->verb == VERB_GOSSIP_SYN && b->n_digests &&
+        (merges || may_be_wiped || is_unconfirmed(g))) {
         out_send(out, m->from, VERB_GOSSIP_SYN, no_digests(g, out));
         return;
     }
@@ -477,5 +491,6 @@ int gossip_receive(gossip *g, const gossip_message *m, int64_t now_us, gossip_ou
         receive_nodes(g, &b, now_us, out);
     else
         return err_set(err, ERR_PROTOCOL, "verb %u is not a gossip verb", (unsigned)m->verb);
+    identity_share_history(g, &b.ring);
     return 0;
 }

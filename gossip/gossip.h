@@ -23,7 +23,8 @@
  * has a history: a schema change, a ring change, or a changed role.
  *
  * A node that knows no peer may be a wiped member. So it asks a peer what that peer knows of its
- * address before it announces itself.
+ * address before it announces itself. A new node also asks another ring that it meets within
+ * ring_delay, because its own peers may be wiped members too.
  *
  * Generations count seconds of a clock that may go back, and a wiped node has forgotten its last
  * one. So a node also asks each peer that comes up what it knows of the node's address, and reports

@@ -29,6 +29,7 @@ struct gossiper {
     co_event answered;
     void (*on_ring)(void *arg, ring *r);
     void (*on_change)(void *arg, const gossip_change *c);
+    bool (*has_history)(void *arg);
     double (*load_bytes)(void *arg);
     disk_usage (*disk)(void *arg);
     void *arg;
@@ -196,6 +197,8 @@ static void take_arrival(void *arg)
         return;
     }
     gossip_output_init(&out);
+    if (g->has_history && g->has_history(g->arg))
+        gossip_note_history(g->gossip);
     if (messaging_finds_other_host(g->messaging, a->from))
         gossip_found_other_host(g->gossip, a->from, &out);
     if (gossip_receive(g->gossip, &m, env_mono_us(g->env), &out, &err) < 0)
@@ -624,6 +627,7 @@ int gossiper_new(env *home, const gossiper_options *o, gossiper **ret, err_info 
                     .storage_port = o->self->storage_port,
                     .on_ring = o->on_ring,
                     .on_change = o->on_change,
+                    .has_history = o->has_history,
                     .load_bytes = o->load_bytes,
                     .disk = o->disk,
                     .arg = o->arg};

@@ -32,6 +32,8 @@ typedef struct gossiper_options {
     void (*on_ring)(void *arg, ring *r);
     /* Each change, after on_ring; may be NULL. For clients' events and schema pulls. */
     void (*on_change)(void *arg, const gossip_change *c);
+    /* Asked before each message is handled, so that the answer tells a new node; may be NULL. */
+    bool (*has_history)(void *arg);
     /* Asked once a minute; may be NULL. */
     double (*load_bytes)(void *arg);
     disk_usage (*disk)(void *arg);

@@ -29,9 +29,9 @@ struct gossip {
     map by_text;           /* the same, by how their addresses are written */
     vec(quarantined) removed;
     member *self;
-    int32_t version;      /* the last one given */
-    int64_t last_tick_us; /* 0: never */
-    int64_t paused_us;    /* when this process was found to have stood still */
+    int32_t version;                     /* the last one given */
+    int64_t first_tick_us, last_tick_us; /* 0: never */
+    int64_t paused_us;                   /* when this process was found to have stood still */
     bool shadowing, shadow_done;
     int32_t shadow_generation; /* of this address, as told by others; 0: unknown */
     uuid shadow_host_id;
@@ -125,8 +125,10 @@ ring_identity identity_of_own_ring(const gossip *g, arena *a);
 /* Derives it from a whole table, for a sender that states none. */
 ring_identity identity_of_table(const gossip *g, const gossip_body *table, arena *a);
 bool identity_has_owners(const gossip *g);
-/* Whether a sender of that ring is to be believed. If the ring is this node's, notes its history.
- */
-bool identity_compare(gossip *g, const ring_identity *theirs);
+/* Whether a sender of that ring is to be believed. */
+bool identity_compare(const gossip *g, const ring_identity *theirs);
+/* If the ring is this node's, notes its history. Call it after the sender's nodes are known,
+ * because a new node has no common owner before. */
+void identity_share_history(gossip *g, const ring_identity *theirs);
 /* Whether the operator lets this node merge with another ring. */
 bool identity_is_overridden(const gossip *g);

@@ -73,13 +73,14 @@ static bool has_common_owner(const gossip *g, bytes owners)
     return false;
 }
 
-bool identity_compare(gossip *g, const ring_identity *theirs)
+void identity_share_history(gossip *g, const ring_identity *theirs)
 {
-    if (has_common_owner(g, theirs->owners)) {
-        g->has_history |= theirs->has_history;
-        return true;
-    }
-    return !theirs->owners.n || !identity_has_owners(g) ||
+    g->has_history |= theirs->has_history && has_common_owner(g, theirs->owners);
+}
+
+bool identity_compare(const gossip *g, const ring_identity *theirs)
+{
+    return has_common_owner(g, theirs->owners) || !theirs->owners.n || !identity_has_owners(g) ||
            !(theirs->has_history || gossip_has_history(g));
 }
 

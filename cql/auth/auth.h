@@ -37,6 +37,7 @@ typedef struct paging_key { /* masked_select.c */
 
 typedef struct auth {
     auth_params params;
+    _Atomic bool has_written_roles;
     _Atomic unsigned changes; /* counts this node's statements; cached rights expire with each */
     /* The number of refreshes running on all workers. cql_stop_logins waits for them. */
     atomic_uint refreshes;

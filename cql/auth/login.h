@@ -52,5 +52,8 @@ void co_fn cql_stop_logins(cql *q, env *e);
  * runs bcrypt only when the stored hash has changed. Errors: those of the read; ERR_OVERLOADED. */
 int co_fn cql_default_password_is_valid(cql *q, request *rq, bool *ret);
 
+/* Whether a client has created, altered or dropped a role through this process. Any thread. */
+bool cql_has_written_roles(const cql *q);
+
 /* Empties the cache of passwords and expires that of roles and permissions. Any thread. */
 void cql_forget_rights(cql *q);

@@ -137,6 +137,7 @@ static int co_fn insert_role(exec *x, const ast_role *ast, const char *name, byt
                        "INSERT INTO system_auth.roles (role, is_superuser, can_login, salted_hash) "
                        "VALUES (?, ?, ?, ?)",
                        VALUES(values), NULL);
+    x->q->auth->has_written_roles = true;
     if (r < 0)
         return r;
     default_role_follow(x->q, &x->rq, name);
@@ -210,6 +211,7 @@ static int co_fn update_role(exec *x, const ast_role *ast, const char *name, byt
                        "salted_hash = ? WHERE role = ?",
                        VALUES(values), NULL);
     x->q->auth->changes++;
+    x->q->auth->has_written_roles = true;
     if (r < 0)
         return r;
     if (ast->password.p || (ast->has_login && !ast->login))
@@ -314,6 +316,7 @@ static int co_fn remove_role(exec *x, const role *old)
         r = auth_query(x->q, &x->rq, "DELETE FROM system_auth.roles WHERE role = ?", VALUE(key),
                        NULL);
     x->q->auth->changes++;
+    x->q->auth->has_written_roles = true;
     if (r < 0)
         return r;
     users_note_dropped(x->q->auth, x->rq.env, old->name);
@@ -508,4 +511,9 @@ int co_fn execute_role_statement(exec *x, cql_result *ret)
     default:
         return change_membership(x, ast->grant_role, ast->kind == AST_GRANT_ROLE);
     }
+}
+
+bool cql_has_written_roles(const cql *q)
+{
+    return q->auth->has_written_roles;
 }

@@ -21,26 +21,34 @@ enum {
 static bool has_other_member(const gossip *g)
 {
     for (size_t i = 0; i < gossip_size(g); i++)
-        if (gossip_member(g, i) != gossip_self(g) && member_is(gossip_member(g, i), "NORMAL"))
+        if (gossip_member(g, i) != gossip_self(g) && gossip_member(g, i)->has_tokens)
             return true;
     return false;
+}
+
+static bool replaces(const node *n)
+{
+    static const uuid no_host;
+    return !uuid_eq(n->cluster->replaces, no_host);
 }
 
 bool bootstrap_is_seed(const node *n)
 {
     if (!founding_is_allowed(n) || n->cluster->replaces_by_name)
         return false;
-    if (n->config->is_seed || !n->gossiper)
+    if (!n->gossiper)
         return n->config->is_seed;
+    const gossip *g = gossiper_state(n->gossiper);
+    if (has_other_member(g) && gossip_has_history(g))
+        return false;
     seed_role role = seeds_role(gossiper_seeds(n->gossiper), n->config->broadcast_address);
-    return role.named || (role.pooled && !has_other_member(gossiper_state(n->gossiper)));
+    return n->config->is_seed || role.named || (role.pooled && !has_other_member(g));
 }
 
 endpoint_status bootstrap_status(const node *n)
 {
-    return cluster_is_member(n) || bootstrap_is_seed(n) || !n->config->auto_bootstrap
-               ? ENDPOINT_NORMAL
-               : ENDPOINT_JOINING;
+    const bool streams = replaces(n) || (n->config->auto_bootstrap && !bootstrap_is_seed(n));
+    return streams && !cluster_is_member(n) ? ENDPOINT_JOINING : ENDPOINT_NORMAL;
 }
 
 /* ---- a node that joined without streaming ---- */
@@ -54,15 +62,18 @@ static bool has_tables(const schema *s)
 }
 
 /* A new node's schema differs from that of a ring that has tables, unless the node has already
- * pulled them as a coordinator. */
-static bool others_may_have_rows(const gossip *g, const schema *own)
+ * pulled them as a coordinator. Roles do not show in the schema, but count as a history. */
+static bool others_may_have_rows(const node *n, const schema *own)
 {
+    const gossip *g = gossiper_state(n->gossiper);
+    const bool may_have_roles = node_requires_login(n) && gossip_has_history(g);
     char version[UUID_TEXT];
     uuid_format(own->version, version);
     for (size_t i = 0; i < gossip_size(g); i++) {
         const member *m = gossip_member(g, i);
-        if (m != gossip_self(g) && member_is(m, "NORMAL") &&
-            (has_tables(own) || !bytes_eq_str(member_value(m, STATE_SCHEMA), version)))
+        if (m != gossip_self(g) && m->has_tokens &&
+            (may_have_roles || has_tables(own) ||
+             !bytes_eq_str(member_value(m, STATE_SCHEMA), version)))
             return true;
     }
     return false;
@@ -86,7 +97,7 @@ static void gossip_causes(const node *n)
 int co_fn bootstrap_skip(node *n, err_info *err)
 {
     schema *s = coordinator_schema(n->coordinator, n->home);
-    bool lacks_rows = others_may_have_rows(gossiper_state(n->gossiper), s);
+    bool lacks_rows = others_may_have_rows(n, s);
     schema_unref(s);
     if (lacks_rows)
         holdings_lack_all(n->coordinator, CAUSE_UNSTREAMED, KEY_RANGES_ALL);
@@ -165,12 +176,6 @@ static bool ring_is_empty(node *n)
     return empty && others;
 }
 
-static bool replaces(const node *n)
-{
-    static const uuid no_host;
-    return !uuid_eq(n->cluster->replaces, no_host);
-}
-
 /* The ring already lists this host, so peers must not use it as a replica until it has its rows. */
 static bool hide_if_replacing_own_address(node *n)
 {
@@ -193,8 +198,9 @@ bool bootstrap_is_needed(node *n)
                  bootstrap_is_seed(n) ? "it is configured to be a seed node"
                                       : "auto_bootstrap is false");
     bool needed = bootstrap_status(n) != ENDPOINT_NORMAL && !empty;
-    if (!needed && member_is(gossip_self(gossiper_state(n->gossiper)), "BOOT"))
-        gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
+    /* The node chose its first status before it knew the ring. */
+    if (member_is(gossip_self(gossiper_state(n->gossiper)), needed ? "NORMAL" : "BOOT"))
+        gossiper_set_status(n->gossiper, n->host_id, needed ? "BOOT" : "NORMAL");
     return needed;
 }
 
@@ -317,6 +323,8 @@ int co_fn bootstrap_run(node *n, err_info *err)
         return r;
     load_stream_checkpoint(n);
     log_info(n->home->log, "JOINING: Starting to bootstrap...");
+    if (n->cluster->same_address_replace)
+        membership_log_lost_rows(n->cluster->membership, &n->host_id);
     r = n->cluster->same_address_replace ? stream_lost_ranges(n->coordinator, err)
                                          : run_topology_change(n, err);
     if (!node_is_in_cluster(n))

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/stream/stream.h"
+#include "cql/auth/login.h"
 #include "server/core/encryption.h"
 #include "server/core/state.h"
 #include "server/listen/listen.h"
@@ -143,6 +144,13 @@ static void take_change(void *arg, const gossip_change *c)
 
 /* ---- opening ---- */
 
+/* founding_check_history finds the roles only once a second, and only on their replicas. */
+static bool has_history(void *arg)
+{
+    const node *n = arg;
+    return n->cql && cql_has_written_roles(n->cql);
+}
+
 static double load_bytes(void *arg)
 {
     node *n = arg;
@@ -221,6 +229,7 @@ static int open_gossip(node *n, const endpoint *self, err_info *err)
         .empty_schema = n->fixed->version,
         .on_ring = take_ring,
         .on_change = take_change,
+        .has_history = has_history,
         .load_bytes = load_bytes,
         .disk = measure_disk,
         .arg = n,

@@ -29,17 +29,18 @@ static int check_options(const node *n, err_info *err)
     if (c->replace_token || c->replace_node)
         return err_set(err, ERR_CONFIG,
                        "Replace method removed; use cassandra.replace_address instead.");
-    if (!c->auto_bootstrap)
+    if (!c->auto_bootstrap && !c->allow_unsafe_replace)
         return err_set(err, ERR_CONFIG,
                        "Replacing a node without bootstrapping risks invalidating consistency "
                        "guarantees as the expected data may not be present until repair is run: "
-                       "leave auto_bootstrap on");
+                       "leave auto_bootstrap on, or restart with "
+                       "-Dcassandra.allow_unsafe_replace=true");
     if (!c->join_ring)
         return refuse_without_join(err);
-    if (bootstrap_is_seed(n))
+    if (bootstrap_is_seed(n) && gossip_size(gossiper_state(n->gossiper)) == 1)
         return err_set(err, ERR_CONFIG,
-                       "A seed does not bootstrap, so this node cannot replace %s: remove its "
-                       "address from the seeds until it has joined",
+                       "This node is a seed and has found no other node, so it cannot replace %s: "
+                       "add a live member of its cluster to the seeds",
                        replaced_address(c));
     return 0;
 }

@@ -172,3 +172,27 @@ def test_the_default_role_of_a_founder_does_not_return(changes_roles):
         assert [row.role for row in run(first, 'boss', 'SELECT role FROM system_auth.roles')] == ['boss']
     finally:
         ring.remove()
+
+
+@pytest.mark.parametrize('streams', [True, False])
+def test_a_late_seed_in_a_ring_with_only_roles(streams):
+    ring = Ring(2, QUICK_CHANGES + 'authenticator: PasswordAuthenticator\n')
+    first, second = ring.nodes
+    names = {f'role{i}' for i in range(20)}
+    login = PlainTextAuthProvider('cassandra', 'cassandra')
+    try:
+        start_alone(ring, first)
+        with ring.cluster(first, auth_provider=login) as cluster:
+            session = cluster.connect()
+            for name in names:
+                session.execute(f'CREATE ROLE {name}')
+        set_seeds(second, first.host, second.host)
+        second.properties.append(f'-Dcassandra.auto_bootstrap={str(streams).lower()}')
+        second.start()
+        assert ('UNSTREAMED' in ring.nodetool(second, 'gossipinfo')) != streams
+        if not streams:
+            ring.nodetool(second, 'rebuild')
+        with ring.cluster(second, auth_provider=login) as cluster:
+            assert {row.role for row in cluster.connect().execute('SELECT role FROM system_auth.roles')} == names | {'cassandra'}
+    finally:
+        ring.remove()

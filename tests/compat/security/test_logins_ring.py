@@ -30,7 +30,7 @@ def http_status(node, name, password):
 
 @contextlib.contextmanager
 def nodes_in(*data_centers, config=''):
-    """Not started yet. They join without streaming, as seeds do."""
+    """Not started yet. They join without streaming."""
     ports = free_ports(3 + len(data_centers))
     nodes = [RingNode(require_program(), i + 1, (*ports[:3], ports[3 + i]), CONFIG + config)
              for i in range(len(data_centers))]

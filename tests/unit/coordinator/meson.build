@@ -29,6 +29,7 @@ unit_programs += {'coordinator': {
     'repair': ['test_repair.c'],
     'repair-pauses': ['test_repair_pauses.c'],
     'replication-changes': ['test_replication_changes.c'],
+    'seeds': ['test_seeds.c'],
     'starting': ['test_starting.c'],
     'stream': ['test_stream.c'],
     'votes': ['test_votes.c'],

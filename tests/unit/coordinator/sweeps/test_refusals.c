@@ -103,9 +103,12 @@ static void co_fn wrong_replacements(testbed *t)
     c->auto_bootstrap = true;
     c->join_ring = false;
     host_expect_refusal(h, "Cannot set both join_ring=false");
-    host_wipe(h); /* a seed that has met its cluster does bootstrap */
+    host_wipe(h); /* a seed that has met its cluster founds none */
+    const config_list seeds = c->seeds;
+    c->seeds = (config_list){&c->broadcast_address, 1};
     c->join_ring = c->is_seed = true;
-    host_expect_refusal(h, "A seed does not bootstrap");
+    host_expect_refusal(h, "is a seed and has found no other node");
+    c->seeds = seeds;
     c->is_seed = false;
     host_expect_refusal(h, "Cannot replace a live node");
     host_wipe(h);
