@@ -227,9 +227,11 @@ static void assign_predecessor(planner *x, const replicas *current, const replic
         endpoint_may_lack_rows(&r->endpoints[sender]) || (position >= losing.n && current->n > 1);
 }
 
+/* A receiver of release 0.6.0 would wait for such a data center, and the change would never end. */
 static bool is_abandoned(const ring *r, const replication *to, const char *dc)
 {
-    if (to->strategy != STRATEGY_NETWORK_TOPOLOGY || replication_in_dc(to, dc))
+    if (to->strategy != STRATEGY_NETWORK_TOPOLOGY || replication_in_dc(to, dc) ||
+        ring_find_earlier(r, RELEASE_0_7))
         return false;
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
         if (e->alive && e->placed && !strcmp(e->dc, dc))
