@@ -2,5 +2,5 @@ apiVersion: v2
 name: ilion
 description: A cluster of Ilion, a Cassandra-compatible database
 type: application
-version: 0.6.0
+version: 0.7.0
 kubeVersion: ">=1.28.0-0"
