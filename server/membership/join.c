@@ -110,16 +110,6 @@ static int co_fn ask_seeds(node *n, err_info *err)
         return err_set(err, ERR_CONFIG,
                        "This node has no data, and is its own only seed. Add a member of its "
                        "cluster to the seeds, or set may_found_cluster: true to start a new one");
-    const bool displaces = r == 0 && gossip_displaces_member(gossiper_state(n->gossiper));
-    if (displaces && !cluster_is_member(n))
-        r = ERR_EXISTS;
-    else if (displaces)
-        return err_set(err, ERR_CONFIG,
-                       "The address /%s belonged to another node of the ring, which has not "
-                       "appeared at a new one, and some nodes run an earlier release. Start that "
-                       "node first, or give this node another address. To start anyway, use "
-                       "-Dcassandra.allow_address_reuse=true",
-                       n->config->broadcast_address);
     if (r == ERR_EXISTS && initial_tokens_replaces_own_address(n)) {
         r = initial_tokens_adopt_host(n, err);
         if (r == 0)
