@@ -43,15 +43,3 @@ bool members_may_displace(const gossip *g, const gossip_node *holder)
     const bool are_named = member_value(g->self, STATE_NAME).n && told_value(holder, STATE_NAME).n;
     return g->has_recalled || (are_named && !g->adopts_address);
 }
-
-bool gossip_displaces_member(const gossip *g)
-{
-    const member *m = gossip_find_host(g, g->displaced);
-    bool has_old_release = false;
-    if (!m || !m->has_tokens || !address_is_placeholder(m->address) || g->reuse_address)
-        return false;
-    for (size_t i = 0; i < g->members.n; i++)
-        has_old_release |=
-            g->members.p[i]->has_tokens && member_release(g->members.p[i]) < RELEASE_CURRENT;
-    return has_old_release;
-}

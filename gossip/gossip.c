@@ -333,13 +333,6 @@ static void add_unheard(const gossip *g, const gossip_body *syn, gossip_body *an
     map_done(&heard);
 }
 
-/* Release 0.5.0 counts the nodes of an answer, so it gets none with a ring identity. */
-static gossip_body begin_answer(const gossip *g, const gossip_body *question, arena *a)
-{
-    return (gossip_body){.ring = question->ring.is_stated ? identity_of_own_ring(g, a)
-                                                          : (ring_identity){0}};
-}
-
 static void receive_syn(gossip *g, const char *from, const gossip_body *syn, gossip_output *out)
 {
     if (is_unconfirmed(g) && syn->n_digests) {
@@ -347,7 +340,7 @@ static void receive_syn(gossip *g, const char *from, const gossip_body *syn, gos
         return;
     }
     arena *a = &out->arena;
-    gossip_body answer = begin_answer(g, syn, a);
+    gossip_body answer = {.ring = identity_of_own_ring(g, a)};
     size_t known = 0;
     answer.digests = arena_array(a, gossip_digest, syn->n_digests);
     answer.nodes = arena_array(a, gossip_node, syn->n_digests + g->members.n);
@@ -368,7 +361,7 @@ static void receive_syn(gossip *g, const char *from, const gossip_body *syn, gos
  * could take a member's place, and two empty nodes would each take the other for its cluster. */
 static void receive_nodes(gossip *g, const gossip_body *b, int64_t now_us, gossip_output *out)
 {
-    if (b->ring.is_stated && !b->ring.owners.n)
+    if (!b->ring.owners.n)
         return;
     for (uint32_t i = 0; i < b->n_nodes; i++)
         gossip_believe(g, &b->nodes[i], now_us, out);
@@ -388,10 +381,8 @@ static void remember_own_address(gossip *g, const gossip_body *table, arena *a)
 
 /* The ACK that a node gets while it has no peers, or from another ring, is a whole table. Returns
  * false if that has another token owner at this node's address. */
-static bool check_first_ack(gossip *g, const char *from, gossip_body *ack, gossip_output *out)
+static bool check_first_ack(gossip *g, const char *from, const gossip_body *ack, gossip_output *out)
 {
-    if (!ack->ring.is_stated)
-        ack->ring = identity_of_table(g, ack, &out->arena);
     if (!g->shadowing || !member_value(g->self, STATE_NAME).n) /* else it may have to restart */
         remember_own_address(g, ack, &out->arena);
     g->address_taken = !g->shadowing && is_address_taken(g, g->self->host);
@@ -412,7 +403,7 @@ static void receive_first_ack(gossip *g, const char *from, const gossip_body *ac
 static void receive_ack(gossip *g, const char *from, const gossip_body *ack, int64_t now_us,
                         gossip_output *out)
 {
-    gossip_body answer = begin_answer(g, ack, &out->arena);
+    gossip_body answer = {.ring = identity_of_own_ring(g, &out->arena)};
     answer.nodes = arena_array(&out->arena, gossip_node, ack->n_digests);
     /* A member that is starting sends no table. A new node waits for one. */
     g->shadow_done |= ack->n_nodes || !ack->ring.owners.n || identity_has_owners(g);
@@ -440,7 +431,7 @@ static bool may_be_wiped_member(const gossip *g, int64_t now_us)
 
 /* A SYN gets the whole table, from which the sender can tell what it has met. This node asks for
  * the other table first if it may merge, or if that ring may have a member at its address. */
-static void receive_from_other_ring(gossip *g, const gossip_message *m, gossip_body *b,
+static void receive_from_other_ring(gossip *g, const gossip_message *m, const gossip_body *b,
                                     int64_t now_us, gossip_output *out)
 {
     const bool merges = identity_is_overridden(g);
@@ -454,7 +445,7 @@ static void receive_from_other_ring(gossip *g, const gossip_message *m, gossip_b
         return;
     }
     if (m->verb == VERB_GOSSIP_SYN)
-        receive_syn(g, m->from, &(gossip_body){.ring = b->ring}, out);
+        receive_syn(g, m->from, &(gossip_body){0}, out);
     else if (merges)
         receive_nodes(g, b, now_us, out);
     if (b->ring.has_history && !merges)

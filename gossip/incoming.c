@@ -175,9 +175,8 @@ static int answer_hello(incoming *c, const internode_hello *h)
                           .address = bytes_str(m->broadcast_address),
                           .generation = m->generation,
                           .reason = bytes_str(why.text),
-                          .is_compressed = verdict == VERDICT_WELCOME && wants_compression(m, h)};
-    if (h->version_max >= INTERNODE_VERSION_MAX) /* release 0.5.0 does not read it */
-        a.host = c->lane->host;
+                          .is_compressed = verdict == VERDICT_WELCOME && wants_compression(m, h),
+                          .host = c->lane->host};
     if (a.verdict != VERDICT_WELCOME)
         a.version = INTERNODE_VERSION_MAX;
     internode_put_answer(stream_output(c->channel.stream), &a);

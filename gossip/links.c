@@ -128,7 +128,7 @@ static int judge_answer(peer_link *p, const internode_answer *a, err_info *err)
         p->needs_tls = true;
         return err_set(err, ERR_REFUSED, "/%s requires TLS", p->address);
     }
-    /* A node of 0.4.0 answers like one of 0.5.0. Its own hellos are refused (incoming.c). */
+    /* A refusal by 0.4.0 looks like one by 0.5.0, so the message names the later release. */
     const release_number release = release_of_handshake(a->version, true);
     const bool is_too_old = a->verdict == VERDICT_VERSION && release_is_too_old(release);
     if (is_too_old) {

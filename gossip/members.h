@@ -41,7 +41,6 @@ struct gossip {
     uuid empty_schema;
     bool has_history, address_taken;
     bool has_recalled; /* this node has started with saved peers */
-    uuid displaced;    /* the host that had this node's address; zeros: none */
     /* The latest run of this node's host id at another address; generation 0: none. */
     char other_address[INTERNODE_ADDRESS_MAX + 1]; /* "": it owned no tokens there */
     int32_t other_generation;
@@ -122,8 +121,6 @@ bool members_may_displace(const gossip *g, const gossip_node *holder);
 
 /* ---- other_rings.c ---- */
 ring_identity identity_of_own_ring(const gossip *g, arena *a);
-/* Derives it from a whole table, for a sender that states none. */
-ring_identity identity_of_table(const gossip *g, const gossip_body *table, arena *a);
 bool identity_has_owners(const gossip *g);
 /* Whether a sender of that ring is to be believed. */
 bool identity_compare(const gossip *g, const ring_identity *theirs);

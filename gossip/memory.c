@@ -28,8 +28,6 @@ static member *add_recalled(gossip *g, uuid host, const char *address)
         return NULL;
     if (!holder)
         return members_add(g, address);
-    if (holder == g->self)
-        g->displaced = host;
     placeholder_format(host, placeholder);
     return members_find(g, placeholder) ? NULL : members_add(g, placeholder);
 }

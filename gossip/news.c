@@ -371,8 +371,6 @@ static void take_former_holder(gossip *g, uuid host, const gossip_node *n, int64
     const bool is_kept = g->shadowing && told_has_tokens(n) && members_may_displace(g, n);
     if (!is_kept && !gossip_find_host(g, host))
         return;
-    if (is_kept)
-        g->displaced = host;
     take_host(g, host, under_placeholder(n, host, &out->arena), now_us, out);
 }
 

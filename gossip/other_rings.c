@@ -8,12 +8,11 @@ static bool is_owner(const gossip *g, const member *m)
     return m->has_tokens && (m != g->self || g->was_member || !g->shadowing);
 }
 
-static bool shows_history(const gossip *g, bytes schema_version, bytes last_change)
+static bool shows_history(const gossip *g, const member *m)
 {
-    uuid version = {0};
-    if (schema_version.n)
-        uuid_parse(schema_version, &version);
-    return last_change.n || (!uuid_eq(version, (uuid){0}) && !uuid_eq(version, g->empty_schema));
+    const uuid version = member_uuid(m, STATE_SCHEMA);
+    return member_value(m, STATE_TRANSITION).n ||
+           (!uuid_eq(version, (uuid){0}) && !uuid_eq(version, g->empty_schema));
 }
 
 void gossip_note_history(gossip *g)
@@ -24,10 +23,8 @@ void gossip_note_history(gossip *g)
 bool gossip_has_history(const gossip *g)
 {
     bool found = g->has_history;
-    for (size_t i = 0; i < g->members.n && !found; i++) {
-        const member *m = g->members.p[i];
-        found = shows_history(g, member_value(m, STATE_SCHEMA), member_value(m, STATE_TRANSITION));
-    }
+    for (size_t i = 0; i < g->members.n && !found; i++)
+        found = shows_history(g, g->members.p[i]);
     return found;
 }
 
@@ -39,20 +36,6 @@ ring_identity identity_of_own_ring(const gossip *g, arena *a)
         if (is_owner(g, g->members.p[i]))
             owners[n++] = g->members.p[i]->host;
     return (ring_identity){true, gossip_has_history(g), bytes_of(owners, n * sizeof *owners)};
-}
-
-ring_identity identity_of_table(const gossip *g, const gossip_body *table, arena *a)
-{
-    uuid *owners = arena_array(a, uuid, table->n_nodes);
-    ring_identity found = {0};
-    size_t n = 0;
-    for (const gossip_node *x = table->nodes; x < table->nodes + table->n_nodes; x++) {
-        n += told_has_tokens(x) && told_host_id(x, &owners[n]);
-        found.has_history |=
-            shows_history(g, told_value(x, STATE_SCHEMA), told_value(x, STATE_TRANSITION));
-    }
-    found.owners = bytes_of(owners, n * sizeof *owners);
-    return found;
 }
 
 bool identity_has_owners(const gossip *g)

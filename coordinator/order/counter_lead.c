@@ -99,7 +99,7 @@ static int outcome(lead *x, int code)
 }
 
 /* Asks the replicas in turn until one may have done something. ERR_REFUSED: none has, and another
- * round is worthwhile. Release 0.5.0 reports a full disk also after it has written. */
+ * round is worthwhile. */
 static int co_fn ask_each_leader(lead *x, bytes body)
 {
     bytes reply;
@@ -110,8 +110,6 @@ static int co_fn ask_each_leader(lead *x, bytes body)
         message q = {leader->address, VERB_COUNTER_MUTATION, body, .host = &leader->host_id};
         int code = is_local ? lead_here(x->c, x->rq, x->w, &x->plan)
                             : messaging_ask(x->c->messaging, x->rq, &q, &reply);
-        if (code == ERR_NO_SPACE && !is_local && leader->release < RELEASE_0_6)
-            return counter_fail_for_space(x->c, x->rq, x->w);
         if (code == ERR_NO_SPACE && ++n_full < x->n_order)
             continue;
         if (code != ERR_REFUSED && code != ERR_OVERLOADED)

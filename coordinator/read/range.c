@@ -404,8 +404,8 @@ static int co_fn range_read_all(range_read *x)
 int co_fn read_ring_range(coordinator *c, request *rq, const read_request *q, read_result **ret)
 {
     must(!q->command->key.p);
-    range_read x = {.c = c, .rq = rq, .q = q, .ring = coordinator_ring(c, rq->env)};
-    x.may_group = !ring_find_earlier(x.ring, RELEASE_0_6);
+    range_read x = {
+        .c = c, .rq = rq, .q = q, .ring = coordinator_ring(c, rq->env), .may_group = true};
     x.used_before = rq->arena->used;
     x.pieces = arena_array(rq->arena, piece, READS_AT_ONCE);
     x.out = *ret = arena_new(rq->arena, read_result);

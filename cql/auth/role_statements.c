@@ -2,7 +2,6 @@
  * are declared in access_statements.c; the rules here hold without an authorizer too. */
 #include <stdlib.h>
 
-#include "coordinator/cluster/features.h"
 #include "cql/auth/access.h"
 #include "cql/auth/users.h"
 
@@ -74,8 +73,7 @@ static int check_hash(exec *x, bytes hash)
                       : "Invalid hashed password value. Its SHA-512 rounds take as long as a "
                         "bcrypt cost of %u, which is above the limit of %u (auth_max_bcrypt_cost).",
             cost, max);
-    return is_bcrypt ? 0
-                     : coordinator_require_release(x->q->c, &x->rq, RELEASE_0_6, "SHA-512 hashes");
+    return 0;
 }
 
 static int co_fn check_options(exec *x, const ast_role *ast)

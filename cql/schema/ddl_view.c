@@ -1,5 +1,4 @@
 /* CREATE, ALTER and DROP MATERIALIZED VIEW, and what ALTER TABLE changes in views. */
-#include "coordinator/cluster/features.h"
 #include "coordinator/stream/readiness.h"
 #include "cql/schema/ddl_foreign.h"
 #include "cql/schema/schema_text.h"
@@ -236,11 +235,8 @@ static int check_relation(wanted_view *w, const ast_relation *r)
             ast_relation_text(r, w->s->rq->arena));
     for (uint32_t i = 0; i < r->columns.n; i++) {
         const column *c = table_column(w->base, r->columns.at[i].name);
-        if (!c || is_key(c) || r->op == AST_IS_NOT)
+        if (!c || is_key(c) || r->op == AST_IS_NOT || in_key(w, c))
             continue;
-        if (in_key(w, c))
-            return coordinator_require_release(w->s->d->q->c, w->s->rq, RELEASE_0_6,
-                                               "Conditions on a view's additional key column");
         return err_set(w->s->rq->err, ERR_INVALID,
                        "Non-primary key columns can only be restricted with 'IS NOT NULL' "
                        "(got: %s restricted illegally)",

@@ -77,7 +77,7 @@ static int collect(sweep *s, const uuid *host, const map *dead)
     return r;
 }
 
-/* The arguments of STEP_PURGE. A leader of release 0.5.0 sends none. */
+/* The arguments of STEP_PURGE. */
 typedef struct purge_order {
     bool skips_grace;
     map dead; /* names of records that are unused, but may still exist */
@@ -98,7 +98,7 @@ static int purge_own(backup_task *t, void *arg)
 
 int co_fn step_purge(backup_task *t, reader *args, buf *answer)
 {
-    purge_order o = {rd_left(args) && rd_u8(args), {.arena = &t->arena}};
+    purge_order o = {rd_u8(args), {.arena = &t->arena}};
     (void)answer;
     while (!args->bad && rd_left(args))
         map_put(&o.dead, rd_vbytes(args), &o);

@@ -30,7 +30,8 @@ static int receive(net *w, verb v, bytes body)
 static void tell(net *w, gossip_node n)
 {
     buf b = {0};
-    gossip_body_encode(&(gossip_body){.n_nodes = 1, .nodes = &n}, &b);
+    const ring_identity same = {true, false, uuid_bytes(&gossip_self(w->nodes[0])->host)};
+    gossip_body_encode(&(gossip_body){.n_nodes = 1, .nodes = &n, .ring = same}, &b);
     receive(w, VERB_GOSSIP_ACK2, buf_view(&b));
     buf_done(&b);
 }
@@ -197,7 +198,7 @@ static void saved_peer_lists(void **state)
     for (size_t cut = 0; cut <= saved.n; cut++) {
         bool whole = cut == saved.n;
         gossip *g = recall_at(&w, 0, bytes_of(saved.p, cut), whole ? 0 : ERR_CORRUPT);
-        check(gossip_size(g) == (whole ? MEMBERS : 1) && !gossip_displaces_member(g));
+        check(gossip_size(g) == (whole ? MEMBERS : 1));
         gossip_free(g);
     }
     /* The data directory of node 0 starts at the address of node 1. */

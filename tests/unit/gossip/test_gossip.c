@@ -385,11 +385,14 @@ static gossip_body told(const char *address, int32_t generation, const char *hos
     return (gossip_body){0, 1, NULL, node};
 }
 
+/* The sender is in the receiver's ring. */
 static void receive(net *w, unsigned i, verb v, const gossip_body *b)
 {
     buf text = {0};
     gossip_output out;
-    gossip_body_encode(b, &text);
+    gossip_body sent = *b;
+    sent.ring = (ring_identity){true, false, uuid_bytes(&gossip_self(w->nodes[i])->host)};
+    gossip_body_encode(&sent, &text);
     gossip_output_init(&out);
     assert_int_equal(gossip_receive(w->nodes[i], &(gossip_message){"10.0.0.9", v, buf_view(&text)},
                                     w->now_us, &out, NULL),

@@ -156,32 +156,6 @@ static void a_push_does_not_reach_another_ring(void **state)
     net_done(&w);
 }
 
-static void no_member_is_displaced_beside_the_previous_release(void **state)
-{
-    (void)state;
-    for (release_number release = RELEASE_PREVIOUS; release <= RELEASE_CURRENT; release++) {
-        net w;
-        buf saved = {0};
-        gossip_output out;
-        net_init(&w, 3, 1);
-        for (unsigned i = 0; i < 3; i++)
-            net_start(&w, i, 1000, ENDPOINT_NORMAL);
-        gossip_output_init(&out);
-        gossip_set_text(w.nodes[2], STATE_NET_VERSION,
-                        arena_printf(&out.arena, "%u", release_net_version(release)), &out);
-        gossip_output_done(&out);
-        net_run(&w, S(5));
-        gossip_save(w.nodes[0], &saved);
-        net_kill(&w, 1);
-        w.hosts[1] = 0;
-        net_start(&w, 1, 2000, ENDPOINT_NORMAL);
-        assert_int_equal(gossip_recall(w.nodes[1], buf_view(&saved), NULL), 0);
-        assert_int_equal(gossip_displaces_member(w.nodes[1]), release == RELEASE_PREVIOUS);
-        buf_done(&saved);
-        net_done(&w);
-    }
-}
-
 static void start_admitted(net *w, unsigned i, int32_t generation, const char *admitted)
 {
     gossip_output out;
@@ -233,7 +207,6 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_node_loses_a_member_while_addresses_change),
         cmocka_unit_test(a_push_does_not_reach_another_ring),
-        cmocka_unit_test(no_member_is_displaced_beside_the_previous_release),
         cmocka_unit_test(a_removed_host_returns_only_if_it_was_admitted_again),
         cmocka_unit_test(rings_merge_only_without_a_history)};
     return cmocka_run_group_tests(tests, NULL, NULL);
