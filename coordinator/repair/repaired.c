@@ -22,8 +22,7 @@ int64_t co_fn repaired_read_clocks(coordinator *c, request *rq, ring *r, const r
     int64_t earliest_us = env_now_us(rq->env);
     gather *g = gather_new(c, rq, r, env_mono_us(rq->env) + ASK_US);
     for (unsigned i = 0; i < s->n_others; i++)
-        if (r->endpoints[s->others[i]].release >= RELEASE_0_6)
-            gather_ask(g, s->others[i], VERB_REPAIR_CLOCK, BYTES_EMPTY);
+        gather_ask(g, s->others[i], VERB_REPAIR_CLOCK, BYTES_EMPTY);
     gather_wait_all(g);
     for (unsigned i = 0; i < g->n; i++) {
         const gather_reply *x = g->replies[i];
@@ -88,8 +87,7 @@ static int complete_ranges(void *arg, err_info *err)
     return 0;
 }
 
-/* A node of release 0.5.0 reports a repair also without the pending replicas, and by its own clock
- * alone. */
+/* Records a repair, unless a ring change has begun since or its time is in this node's future. */
 static int co_fn record_here(coordinator *c, request *rq, const repaired_body *b)
 {
     if (current_ring(c, rq->env)->other || b->at_us > env_now_us(rq->env) + PROOF_CLOCK_SKEW_US)
