@@ -60,7 +60,7 @@ int peer_report_handle(void *arg, request *rq, const message *q, buf *reply)
     uuid host = rd_uuid(&in);
     int32_t generation = (int32_t)rd_be32(&in); /* with which the asker started */
     bool starting = rd_u8(&in);
-    bool asks_if_up = !starting && rd_left(&in) && rd_u8(&in); /* release 0.5.0 does not */
+    bool asks_if_up = rd_u8(&in) && !starting;
     if (in.bad)
         return err_set(rq->err, ERR_CORRUPT, "a malformed body: peer report");
     const gossip *g = gossiper_state(n->gossiper);
@@ -108,7 +108,7 @@ static int decode(const report_round *x, bytes body, peer_report *p)
     p->position.generation = (int32_t)rd_be32(&in);
     p->position.checkpoint = rd_vint(&in);
     p->absence_s = (uint32_t)rd_vint(&in);
-    p->n_up = rd_left(&in) == 1 ? rd_u8(&in) : 1; /* release 0.5.0 does not say */
+    p->n_up = rd_left(&in) == 1 ? rd_u8(&in) : 1; /* a starting node is not told */
     p->tables = arena_array(x->arena, overdue_table, rd_left(&in) / TABLE_BYTES_MIN + 1);
     while (rd_left(&in) && !in.bad) {
         overdue_table *t = &p->tables[p->n_tables++];
