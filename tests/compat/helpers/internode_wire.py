@@ -2,7 +2,7 @@
 import struct
 import zlib
 
-PREVIOUS = 8  # the protocol version of the previous release
+PREVIOUS = 9  # the protocol version of the previous release
 
 
 def greeting(kind, three, body):

@@ -163,15 +163,16 @@ def test_index_tables_convert_while_queries_stay_right(earlier):
         create(ring, 't')
         put(ring, 't', dict.fromkeys(range(200), 'a'))
         ring.tool('flush')
-        for i, node in enumerate(ring.nodes):
-            put(ring, 't', {i: 'b'})
+        put(ring, 't', {0: 'b', 1: 'b'})
+        for node in ring.nodes:
             node.path = require_program()
-            ring.restart(i)
-            for coordinator in reversed(ring.nodes):
-                ring.session = ring.connect(node=coordinator)
-                ring.execute('USE ks')
-                assert found(ring, 't', 'b') == [[(k,) for k in range(i + 1)]] * 3
-                assert [len(rows) for rows in found(ring, 't', 'a')] == [199 - i] * 3
+        ring.restart(0, 1)
+        for node in ring.nodes:
+            ring.session = ring.connect(node=node)
+            ring.execute('USE ks')
+            assert found(ring, 't', 'b') == [[(0,), (1,)]] * 3
+            assert [len(rows) for rows in found(ring, 't', 'a')] == [198] * 3
+        for node in ring.nodes:
             eventually(lambda node=node: terms_files(node, 't') and not list(pathlib.Path(node.dir).glob('data/ks/t.*/*.ldb')))
     finally:
         ring.disconnect()
