@@ -10,7 +10,6 @@ from conftest import TOOLS
 FOLDER = pathlib.Path(__file__).parents[1] / 'stored/leftovers'
 CONFIG = '''commitlog_segment_size: 1MiB
 hinted_handoff_enabled: false
-sasi_indexes_enabled: true
 auto_repair:
   enabled: false
 '''
