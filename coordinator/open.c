@@ -77,7 +77,6 @@ void coordinator_serve(coordinator *c, messaging *m)
         {VERB_READ_REPAIR, replica_handle_mutations},
         {VERB_READ, replica_handle_read},
         {VERB_RANGE_READ, replica_handle_read},
-        {VERB_READ_DIGEST, replica_handle_digest},
         {VERB_READ_HASH, replica_handle_digest},
         {VERB_TRUNCATE, truncate_handle},
         {VERB_COUNTER_MUTATION, counter_handle},

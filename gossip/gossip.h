@@ -238,10 +238,6 @@ int gossip_shadow_check(const gossip *g, uuid host_id, int32_t *ret_generation, 
 void gossip_save(const gossip *g, buf *out);
 int gossip_recall(gossip *g, bytes saved, err_info *err);
 
-/* Whether this node displaces a member in a ring with the previous release, whose nodes would
- * forget that member. */
-bool gossip_displaces_member(const gossip *g);
-
 /* Whether this node's ring has a history, as far as gossip shows or the node has noted. */
 bool gossip_has_history(const gossip *g);
 void gossip_note_history(gossip *g);

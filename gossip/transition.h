@@ -68,7 +68,7 @@ typedef struct transition_absent {
     uuid host;
     bool must_stream;  /* it gained ranges and has not streamed them yet */
     bool has_joined;   /* it joined in a change of several nodes, and may not know that */
-    bool only_altered; /* no removal gave it any of those ranges; release 0.5.0 clears this */
+    bool only_altered; /* no removal gave it any of those ranges */
 } transition_absent;
 
 typedef struct transition {

@@ -80,7 +80,7 @@ static void co_fn compare_digests(spread *x)
     const int64_t now_us = env_mono_us(x->rq->env);
     uint8_t digest[16];
     buf body = {0};
-    read_result_digest(cmd, x->of->result, DIGEST_XXH128, digest);
+    read_result_digest(cmd, x->of->result, digest);
     digest_body_encode(digest, &body);
     bytes expected = buf_finish(&body, x->rq->arena);
     read_command_encode(cmd, &body);

@@ -276,8 +276,7 @@ int co_fn replica_handle_digest(void *arg, request *rq, const message *q, buf *r
     uint8_t digest[16];
     int r = read_asked(arg, rq, q, &cmd, &result);
     if (r == 0) {
-        read_result_digest(&cmd, result, q->verb == VERB_READ_DIGEST ? DIGEST_MD5 : DIGEST_XXH128,
-                           digest);
+        read_result_digest(&cmd, result, digest);
         digest_body_encode(digest, reply);
     }
     return r;

@@ -164,17 +164,13 @@ void read_result_encode(const read_result *r, buf *out);
 void read_result_encode_counted(const read_result *r, buf *out);
 int read_result_decode(bytes encoded, arena *a, read_result *ret, err_info *e);
 
-/* MD5 costs more than the read itself. Only nodes of release 0.5.0 ask for it. */
-typedef enum digest_kind { DIGEST_XXH128, DIGEST_MD5 } digest_kind;
-
 /* A hash over what a reader could see, and the timestamps of deletions: two replicas with equal
  * digests need no repair of what was asked. Local deletion times do not count, nor how range
  * tombstones are cut and what they cover besides what was asked for and answered, nor rows and
  * partitions without content. Results must be as storage and read_result_merge give them to
  * the command: rows normalized, without what the partition's deletion and range tombstones cover,
  * purged (row_purge) with the same now and gc_before on every replica. */
-void read_result_digest(const read_command *c, const read_result *r, digest_kind kind,
-                        uint8_t ret[16]);
+void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16]);
 
 /* Ends the answer of one replica whose digest is also that of the others. They were compared up to
  * the last row; what follows one that filled the limit is for the next read to find out, whatever

@@ -135,8 +135,7 @@ static void digest_end(buf *out, const read_command *c, const read_result *r)
         buf_u8(out, r->partition_finished ? 'f' : 'm');
 }
 
-void read_result_digest(const read_command *c, const read_result *r, digest_kind kind,
-                        uint8_t ret[16])
+void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16])
 {
     buf content = {0};
     arena scratch;
@@ -145,7 +144,7 @@ void read_result_digest(const read_command *c, const read_result *r, digest_kind
         digest_partition(&content, c, &r->partitions[i],
                          r->more && !r->partition_finished && i + 1 == r->n_partitions, &scratch);
     digest_end(&content, c, r);
-    (kind == DIGEST_MD5 ? hash_md5 : hash_xxh128)(buf_view(&content), ret);
+    hash_xxh128(buf_view(&content), ret);
     buf_done(&content);
     arena_done(&scratch);
 }

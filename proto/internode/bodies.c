@@ -66,7 +66,7 @@ static void take_node(reader *r, arena *a, gossip_node *ret)
         take_value(r, &ret->values[i]);
 }
 
-/* The ring identity travels as a last node with this address, which release 0.5.0 ignores. */
+/* The ring identity travels as a last node with this address. */
 #define IDENTITY_ADDRESS "ring"
 
 static void put_identity(buf *out, const ring_identity *ring)

@@ -55,7 +55,7 @@ typedef enum verb_work {
 typedef enum verb_sender { FROM_CURRENT_RING, FROM_ANY_RING } verb_sender;
 
 /* X(name, number on the wire, name in logs and traces, verb_work, verb_sender). Numbers are never
- * reused; 32, 33 and 64 are retired. */
+ * reused; 19, 32, 33 and 64 are retired. */
 #define INTERNODE_VERBS(X)                                                                         \
     X(VERB_GOSSIP_SYN, 1, "GOSSIP_DIGEST_SYN", WORK_CONTROL, FROM_ANY_RING)                        \
     X(VERB_GOSSIP_ACK, 2, "GOSSIP_DIGEST_ACK", WORK_CONTROL, FROM_ANY_RING)                        \
@@ -65,7 +65,6 @@ typedef enum verb_sender { FROM_CURRENT_RING, FROM_ANY_RING } verb_sender;
     X(VERB_MUTATION, 16, "MUTATION", WORK_WRITE, FROM_CURRENT_RING)                                \
     X(VERB_READ_REPAIR, 17, "READ_REPAIR", WORK_WRITE, FROM_CURRENT_RING)                          \
     X(VERB_READ, 18, "READ", WORK_READ, FROM_CURRENT_RING)                                         \
-    X(VERB_READ_DIGEST, 19, "READ_DIGEST", WORK_READ, FROM_CURRENT_RING)                           \
     X(VERB_RANGE_READ, 20, "RANGE_SLICE", WORK_READ, FROM_CURRENT_RING)                            \
     X(VERB_TRUNCATE, 21, "TRUNCATE", WORK_WRITE, FROM_CURRENT_RING)                                \
     X(VERB_COUNTER_MUTATION, 22, "COUNTER_MUTATION", WORK_READ, FROM_CURRENT_RING)                 \
@@ -173,7 +172,7 @@ typedef struct internode_answer {
     int32_t generation;
     bytes reason;       /* a sentence, of a refusal */
     bool is_compressed; /* what follows, in both directions; only if the hello asked for it */
-    uuid host;          /* of the answering node; zeros: release 0.5.0 does not send it */
+    uuid host;          /* of the answering node; zeros: unknown */
 } internode_answer;
 
 void internode_put_hello(buf *out, const internode_hello *h);
@@ -213,7 +212,7 @@ void internode_put_frame(buf *out, const internode_frame *f);
 int internode_read_frame(bytes in, internode_frame *ret, size_t *ret_size, err_info *e);
 
 /* ---- bodies ----
- * READ, RANGE_READ, READ_DIGEST, READ_HASH, STREAM_READ: a read command (model/read/read.h);
+ * READ, RANGE_READ, READ_HASH, STREAM_READ: a read command (model/read/read.h);
  * replies: a read result, or a digest. ECHO, GOSSIP_SHUTDOWN: empty. MUTATION, READ_REPAIR:
  * mutations; replies are empty. */
 
@@ -239,7 +238,7 @@ typedef struct gossip_node {
 
 /* The ring of a gossip message's sender. */
 typedef struct ring_identity {
-    bool is_stated; /* release 0.5.0 does not send it */
+    bool is_stated; /* false in a saved peer list */
     bool has_history;
     bytes owners; /* the host ids of the token owners that the sender knows, 16 bytes each */
 } ring_identity;
@@ -405,7 +404,7 @@ typedef struct pause_body {
 void pause_body_encode(const pause_body *b, buf *out);
 int pause_body_decode(bytes in, pause_body *ret, err_info *e);
 
-/* Reply of READ_DIGEST (MD5) and READ_HASH (XXH128). */
+/* Reply of READ_HASH (XXH128). */
 void digest_body_encode(const uint8_t digest[16], buf *out);
 int digest_body_decode(bytes in, uint8_t ret[16], err_info *e);
 

@@ -80,14 +80,14 @@ static void try_result(bytes input, arena *a)
 {
     read_result r, again;
     buf out = {0};
-    uint8_t md5[16];
+    uint8_t digest[16];
     if (read_result_decode(input, a, &r, NULL) == 0) {
         read_result_encode(&r, &out);
         must(read_result_decode(buf_view(&out), a, &again, NULL) == 0);
         read_command c = {.limit = 3, .partition_limit = 2, .now_s = 1000, .with_static = true};
         const read_result *both[2] = {&r, &again};
         read_result_merge(&c, both, 2, a);
-        read_result_digest(&c, &r, DIGEST_MD5, md5);
+        read_result_digest(&c, &r, digest);
     }
     buf_done(&out);
 }

@@ -164,17 +164,6 @@ static void put_result(buf *out)
     read_result_encode(&r, out);
 }
 
-/* Not only how a digest is sent, but which one: nodes that disagree would repair what is the same.
- */
-static void put_digest_of_result(buf *out)
-{
-    uint8_t digest[16];
-    read_command c = one_partition();
-    read_result r = two_partitions();
-    read_result_digest(&c, &r, DIGEST_MD5, digest);
-    buf_put(out, digest, 16);
-}
-
 static void put_gossip(buf *out)
 {
     gossip_value values[] = {{0, 3, S("NORMAL,-5")},
@@ -448,7 +437,6 @@ static void verbs_keep_their_numbers(void **state)
         {VERB_MUTATION, 16},
         {VERB_READ_REPAIR, 17},
         {VERB_READ, 18},
-        {VERB_READ_DIGEST, 19},
         {VERB_RANGE_READ, 20},
         {VERB_TRUNCATE, 21},
         {VERB_COUNTER_MUTATION, 22},
@@ -481,15 +469,20 @@ static void verbs_keep_their_numbers(void **state)
         assert_int_equal(all[i].verb, all[i].number);
 }
 
-/* Of an answer without content: what xxHash publishes for no bytes. */
+/* Nodes that disagree on a hash would repair equal rows. That of an answer without content is what
+ * xxHash publishes for no bytes. */
 static void hashes_of_results_stay(void **state)
 {
     (void)state;
     uint8_t digest[16];
     read_command c = one_partition();
-    read_result_digest(&c, &(read_result){0}, DIGEST_XXH128, digest);
+    read_result_digest(&c, &(read_result){0}, digest);
     assert_int_equal(get_be64(digest), 0x99aa06d3014798d8);
     assert_int_equal(get_be64(digest + 8), 0x6001c324468d497f);
+    const read_result r = two_partitions();
+    read_result_digest(&c, &r, digest);
+    assert_int_equal(get_be64(digest), 0xc42a941ae74e303d);
+    assert_int_equal(get_be64(digest + 8), 0x58fc09ed4aaaf24e);
 }
 
 TEST_MAIN()

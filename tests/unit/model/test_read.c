@@ -207,9 +207,9 @@ static void see_row(buf *out, const row *r)
 static bool all_agree(const read_command *c, const read_result *const *answers, size_t n)
 {
     uint8_t first[16], other[16];
-    read_result_digest(c, answers[0], DIGEST_XXH128, first);
+    read_result_digest(c, answers[0], first);
     for (size_t i = 1; i < n; i++) {
-        read_result_digest(c, answers[i], DIGEST_XXH128, other);
+        read_result_digest(c, answers[i], other);
         if (memcmp(first, other, 16))
             return false;
     }
@@ -341,9 +341,9 @@ static void test_digest(void **state)
         const read_result *half[2] = {replica_read(replica_new(w, m1), &c),
                                       replica_read(replica_new(w, m2), &c)};
         uint8_t x[16], y[16], z[16];
-        read_result_digest(&c, all, DIGEST_XXH128, x);
-        read_result_digest(&c, read_result_merge(&c, half, 2, &A), DIGEST_XXH128, y);
-        read_result_digest(&c, half[0], DIGEST_XXH128, z);
+        read_result_digest(&c, all, x);
+        read_result_digest(&c, read_result_merge(&c, half, 2, &A), y);
+        read_result_digest(&c, half[0], z);
         assert_memory_equal(x, y, 16);
         differed += memcmp(x, z, 16) != 0;
         arena_reset(&g.arena);
@@ -376,7 +376,7 @@ static void digest_of_ranges(const read_command *c, const range_tombstone *r, ui
         if (touches(&r[i], c))
             p.ranges[p.n_ranges++] = r[i];
     read_result x = {.n_partitions = 1, .partitions = &p, .more = open};
-    read_result_digest(c, &x, DIGEST_XXH128, ret);
+    read_result_digest(c, &x, ret);
 }
 
 /* Cut in whatever way, told or not where nobody asked: it is what they cover that counts. */
@@ -463,12 +463,12 @@ static void test_diff_repairs(void **state)
                                      replica_read(replica_new(w, gen_below(&g, 1 << WRITES)), &c)};
         const read_result *merged = read_result_merge(&c, two, 2, &A);
         uint8_t want[16], got[16];
-        read_result_digest(&c, merged, DIGEST_XXH128, want);
+        read_result_digest(&c, merged, want);
         mutations lacking = {0}, none = {0};
         read_result_diff(&c, merged, two[0], &A, &lacking);
         const read_result *repaired[2] = {two[0], result_of(&lacking)};
         const read_result *after = lacking.n ? read_result_merge(&c, repaired, 2, &A) : two[0];
-        read_result_digest(&c, after, DIGEST_XXH128, got);
+        read_result_digest(&c, after, got);
         assert_memory_equal(want, got, 16);
         read_result_diff(&c, merged, merged, &A, &none);
         assert_int_equal(none.n, 0);

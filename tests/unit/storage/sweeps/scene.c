@@ -159,7 +159,7 @@ int scene_read(scene *x, read_command c, buf *out)
     int r = storage_read(x->n.s, &x->rq, &c, &result);
     if (r < 0)
         return r;
-    read_result_digest(&c, result, DIGEST_XXH128, digest);
+    read_result_digest(&c, result, digest);
     buf_put(out, digest, sizeof digest);
     return 0;
 }
