@@ -52,24 +52,22 @@ typedef struct altered_check {
     bool cannot_send[RING_NODES_MAX], cannot_receive[RING_NODES_MAX];
 } altered_check;
 
-/* Returns which replicas of the range are too few, or NULL. If the range loses a replica, which
- * alone may have a write, those that stay receive too. */
+/* Returns which replicas of the range are too few, or NULL. */
 static const char *find_lacking(const altered_check *c, bytes token)
 {
     uint16_t old[RING_NODES_MAX], new[RING_NODES_MAX];
     unsigned n_old = ring_replicas(c->ring, c->from, token, old), n_live = 0;
     const unsigned n_new = ring_replicas(c->ring, c->to, token, new);
-    bool has_loser = false, has_sources = true;
-    for (unsigned i = 0; i < n_old; i++)
-        has_loser |= !replicas_contain(new, n_new, old[i]);
-    if (!has_loser && n_new == n_old)
+    const bool all_compare = stream_compares_all(c->from, old, n_old, new, n_new);
+    bool has_sources = true;
+    if (!all_compare && n_new == n_old)
         return NULL;
     n_old = stream_omit_abandoned(c->ring, c->to, old, n_old);
     for (unsigned i = 0; i < n_new; i++) {
         if (c->cannot_receive[new[i]])
             continue;
         n_live++;
-        if (has_loser || !replicas_contain(old, n_old, new[i]))
+        if (all_compare || !replicas_contain(old, n_old, new[i]))
             has_sources &= stream_has_altered_sources(c->ring, old, n_old, new[i], c->cannot_send);
     }
     if (!n_new)

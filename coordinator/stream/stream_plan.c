@@ -250,6 +250,15 @@ unsigned stream_omit_abandoned(const ring *r, const replication *to, uint16_t *o
     return kept ? kept : n;
 }
 
+bool stream_compares_all(const replication *from, const uint16_t *old, unsigned n_old,
+                         const uint16_t *new, unsigned n_new)
+{
+    bool must = n_old < (unsigned)replication_total(from);
+    for (unsigned i = 0; i < n_old; i++)
+        must |= !replicas_contain(new, n_new, old[i]);
+    return must;
+}
+
 bool stream_has_altered_sources(const ring *r, const uint16_t *old, unsigned n, uint16_t receiver,
                                 const bool *missing)
 {
@@ -261,10 +270,10 @@ static void assign_altered(planner *x, const replicas *current, const replicas *
 {
     const ring *r = x->q->ring;
     const uint16_t self = (uint16_t)r->local;
-    bool gains = !has(current, self), has_loser = false;
-    for (unsigned i = 0; i < current->n; i++)
-        has_loser |= !has(future, current->list[i]);
-    if (!has(future, self) || !current->n || !(gains || has_loser))
+    const bool gains = !has(current, self),
+               compares = stream_compares_all(x->q->replication, current->list, current->n,
+                                              future->list, future->n);
+    if (!has(future, self) || !current->n || !(gains || compares))
         return;
     replicas sources = *current;
     sources.n = stream_omit_abandoned(r, x->q->altered, sources.list, sources.n);

@@ -59,6 +59,10 @@ stream_plan stream_plan_make(const stream_plan_input *q, arena *a);
  * that can send the range. `missing` flags the endpoints that cannot. */
 bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n, const char *dc,
                                 const bool *missing);
+/* In a change of replication: whether the replicas of a range that stay must compare too. They must
+ * if one goes, which alone may have a write, or if some were missing from the old factor. */
+bool stream_compares_all(const replication *from, const uint16_t *old, unsigned n_old,
+                         const uint16_t *new, unsigned n_new);
 /* In a change of replication: removes from the old replicas of a range those in abandoned data
  * centers, which are down as a whole and have no replicas in `to`. The change does not wait for
  * them, unless they are the only replicas. Returns the new length. */

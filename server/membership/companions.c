@@ -81,19 +81,19 @@ static int check_replica_remains(const ring *r, const transition *t, const keysp
                : err_set(err, ERR_INVALID,
                          "This node has the last replica of keyspace %s, and no other node "
                          "would get its rows. Replicate the keyspace to another data "
-                         "center with ALTER KEYSPACE, or drop it",
+                         "center with ALTER KEYSPACE, or drop it. To leave anyway, use --force",
                          ks->name);
 }
 
 /* A system keyspace may keep a factor that is too high, because logins in a data center need
  * system_auth there until its last node has left. */
 static int check_keyspace(const node *n, const schema *s, const keyspace *ks, const transition *t,
-                          bool force, err_info *err)
+                          err_info *err)
 {
     const ring *r = n->ring;
     const replication *rep = ring_replication(r, ks);
     const char *dc = ring_host(r, transition_host(t, t->n_companions))->dc;
-    const bool keeps_factor = !force && !keyspace_is_system(ks->name);
+    const bool keeps_factor = !keyspace_is_system(ks->name);
     if (!rep || coordinator_is_expendable(n->coordinator, ks->name))
         return 0;
     int code = keeps_factor ? check_replication_factor(r, t, dc, ks, rep, err) : 0;
@@ -111,8 +111,8 @@ static int check_leaving(const node *n, const transition *t, bool force, err_inf
                    ? 0
                    : err_set(err, ERR_INVALID,
                              "no other normal nodes in the ring; decommission would be pointless");
-    for (unsigned i = 0; i < s->n_keyspaces && code == 0; i++)
-        code = check_keyspace(n, s, s->keyspaces[i], t, force, err);
+    for (unsigned i = 0; i < s->n_keyspaces && code == 0 && !force; i++)
+        code = check_keyspace(n, s, s->keyspaces[i], t, err);
     schema_unref(s);
     return code;
 }

@@ -36,8 +36,7 @@ typedef enum intent { INTENT_NONE, INTENT_JOIN, INTENT_LEAVE, INTENT_LEAVE_FORCE
  * its tokens must not change. */
 void membership_set_intent(membership *m, intent what);
 intent membership_intent_of(const member *peer);
-/* ERR_INVALID: too few nodes would remain if this node left now. With `force`, one replica of each
- * keyspace is enough. */
+/* ERR_INVALID: too few nodes would remain if this node left now. */
 int membership_check_leaving(const membership *m, bool force, err_info *err);
 
 /* Leads a change from its first step to its last, or waits for the one that has this node as a

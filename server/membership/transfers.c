@@ -21,7 +21,7 @@ typedef struct moving_range {
     bool is_expendable; /* a change does not wait for its replicas */
     uint16_t old_replicas[RING_NODES_MAX], new_replicas[RING_NODES_MAX];
     unsigned n_old, n_new;
-    bool all_receive; /* a change of replication drops a replica, which alone may have a write */
+    bool all_receive; /* in a change of replication, those that stay compare too */
 } moving_range;
 
 typedef void range_visitor(void *arg, const moving_range *x);
@@ -37,9 +37,8 @@ static bool find_moving(moving_range *x, bytes token)
 {
     x->n_old = ring_replicas(x->before, x->old, token, x->old_replicas);
     x->n_new = ring_replicas(x->after, x->new, token, x->new_replicas);
-    x->all_receive = false;
-    for (unsigned i = 0; i < x->n_old && x->old != x->new; i++)
-        x->all_receive |= !replicas_contain(x->new_replicas, x->n_new, x->old_replicas[i]);
+    x->all_receive = x->old != x->new &&stream_compares_all(x->old, x->old_replicas, x->n_old,
+                                                            x->new_replicas, x->n_new);
     for (unsigned i = 0; i < x->n_new; i++)
         if (is_receiver(x, i))
             return true;

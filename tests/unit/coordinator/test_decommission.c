@@ -1,6 +1,7 @@
 /* What a decommission waits for, and what it refuses. */
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/hints/hints.h"
+#include "coordinator/internal.h"
 #include "server/membership/leaving.h"
 #include "tests/unit/coordinator/moving_rows.h"
 #include "tests/unit/test_main.h"
@@ -13,11 +14,6 @@ static void co_fn run(small_ring *r, const char *statement)
 static int co_fn decommission(node *n, err_info *err)
 {
     return leaving_decommission(n, false, err);
-}
-
-static int co_fn force_decommission(node *n, err_info *err)
-{
-    return leaving_decommission(n, true, err);
 }
 
 /* ---- beside a dead node ---- */
@@ -60,20 +56,25 @@ static void co_fn leave_beside_a_dead_receiver(small_ring *r)
 
 static const unsigned TWO_AND_ONE[] = {0, 0, 1};
 
+/* As with an authenticator, which the test's client cannot log in to. */
+static int require_login(node *n, err_info *err)
+{
+    (void)err;
+    n->coordinator->requires_login = true;
+    return 0;
+}
+
 static void co_fn leave_with_the_only_replicas(small_ring *r)
 {
     for (unsigned i = 0; i < 3; i++)
         small_ring_start(r, i);
-    run(r,
-        "CREATE KEYSPACE unused WITH replication = {'class': 'NetworkTopologyStrategy', '1': 1}");
-    run(r, "CREATE KEYSPACE m WITH replication = {'class': 'NetworkTopologyStrategy', '1': 1}");
-    run(r, "CREATE TABLE m.t (k int PRIMARY KEY, v blob)");
-    moving_insert(r, CL_ONE);
-    check(moving_call(r, 2, force_decommission) == ERR_INVALID);
-    run(r, "ALTER KEYSPACE m WITH replication = "
+    run(r, "ALTER KEYSPACE system_auth WITH replication = "
+           "{'class': 'NetworkTopologyStrategy', '1': 1}");
+    moving_call(r, 2, require_login);
+    check(moving_call(r, 2, decommission) == ERR_INVALID);
+    run(r, "ALTER KEYSPACE system_auth WITH replication = "
            "{'class': 'NetworkTopologyStrategy', '0': 1, '1': 1}");
-    check(moving_call(r, 2, force_decommission) == 0);
-    check(moving_count(r, 0, CL_ONE) == ROWS);
+    check(moving_call(r, 2, decommission) == 0);
 }
 
 /* ---- views ---- */
@@ -201,7 +202,7 @@ static void co_fn hand_over_after_a_truncation(small_ring *r)
 
 CLUSTER_TEST(a_dead_replica_does_not_block_it, leave_beside_a_dead_replica, .n = 4)
 CLUSTER_TEST(a_dead_receiver_blocks_it, leave_beside_a_dead_receiver, .n = 4)
-CLUSTER_TEST(the_last_replica_cannot_leave, leave_with_the_only_replicas, .n = 3,
+CLUSTER_TEST(the_last_replica_of_the_roles_cannot_leave, leave_with_the_only_replicas, .n = 3,
              .region_of = TWO_AND_ONE)
 RING_TEST(it_begins_after_the_view_builds, VIEWS, leave_during_a_build)
 RING_TEST(it_ends_after_the_build_of_a_later_view, VIEWS, build_during_a_leave)
@@ -213,7 +214,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_dead_replica_does_not_block_it),
         cmocka_unit_test(a_dead_receiver_blocks_it),
-        cmocka_unit_test(the_last_replica_cannot_leave),
+        cmocka_unit_test(the_last_replica_of_the_roles_cannot_leave),
         cmocka_unit_test(it_begins_after_the_view_builds),
         cmocka_unit_test(it_ends_after_the_build_of_a_later_view),
         cmocka_unit_test(its_hints_do_not_revive_truncated_rows),

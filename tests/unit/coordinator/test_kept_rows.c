@@ -162,6 +162,19 @@ static void co_fn undo_half_a_renaming(small_ring *r)
     check(moving_count(r, 2, CL_QUORUM) == ROWS);
 }
 
+/* One of the two replicas that keep the old name has missed the writes. */
+static void co_fn lower_after_a_renaming(small_ring *r)
+{
+    moving_create(r, 3);
+    place(r, "datacenter1", 3);
+    take_down(r, 2);
+    moving_insert(r, CL_QUORUM);
+    bring_up(r, 2);
+    rename_in_turn(r, 1, 2, "DC1");
+    place(r, "datacenter1", 2);
+    check(moving_stored(r, 2) == ROWS);
+}
+
 /* Member 2 stands in for member 1, and cannot ask it what it has. */
 static void co_fn stop_a_mistyped_node(small_ring *r)
 {
@@ -368,6 +381,7 @@ static void co_fn miss_two_alters(small_ring *r)
     X(a_replica_without_a_source_is_no_source, NO_HINTS, correct_a_mistyped_name)                  \
     X(nor_is_one_that_cannot_ask_every_member, NO_HINTS, stop_a_mistyped_node)                     \
     X(nor_is_a_minority_that_a_renaming_leaves, NO_HINTS, undo_half_a_renaming)                    \
+    X(too_few_replicas_compare_in_an_alter, NO_HINTS, lower_after_a_renaming)                      \
     X(a_renamed_rack_keeps_every_row, NO_HINTS, rename_a_rack)                                     \
     X(old_rows_yield_to_a_sound_source, NO_CLEANUP, lose_one_of_two_owners)                        \
     X(they_are_served_without_one, NO_CLEANUP, lose_the_only_owner)                                \
