@@ -91,7 +91,7 @@ typedef struct symptom {
             uint64_t idle_s;
         } build;
         struct {
-            uint64_t rows, of_sample; /* only from release 0.5.0 */
+            uint64_t unused[2]; /* they keep the position of the next one in the format */
             uint64_t causes;
         } lacking;
     };

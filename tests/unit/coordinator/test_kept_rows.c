@@ -360,6 +360,7 @@ static void co_fn truncate_between_two_joins(small_ring *r)
 static void co_fn miss_two_alters(small_ring *r)
 {
     moving_create(r, 3);
+    bring_up(r, 3);
     moving_insert(r, CL_ALL);
     take_down(r, 2);
     for (unsigned factor = 4; factor >= 3; factor--) {
