@@ -2,7 +2,7 @@
  *
  * A command groups the ranges that this node replicates by their other replicas. Each group is a
  * session, which compares one table after another (repair_compare.h). When a range is in sync on
- * all its replicas, each of them records the time (holdings/proofs.h).
+ * all its replicas, each of them records the time (repair/proofs.h).
  *
  * A materialized view is also compared with its base table (repair_view.h). A command that names
  * either of them repairs both.

@@ -1,10 +1,10 @@
 /* repaired.h: what follows from a complete repair. The node that ran it records a proof
- * (holdings/proofs.h), and has the other replicas do so.
+ * (repair/proofs.h), and has the other replicas do so.
  *
  * Thread: worker 0, but the handlers on any. Suspend: functions marked co_fn.
  */
 #pragma once
-#include "coordinator/holdings/proofs.h"
+#include "coordinator/repair/proofs.h"
 #include "coordinator/repair/repair_sessions.h"
 
 typedef struct repaired_update {

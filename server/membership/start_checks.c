@@ -1,7 +1,7 @@
 /* The checks that a node passes before it announces itself. */
 #include "base/map.h"
 #include "coordinator/holdings/holdings.h"
-#include "coordinator/holdings/proofs.h"
+#include "coordinator/repair/proofs.h"
 #include "coordinator/replicas/truncations.h"
 #include "server/core/state.h"
 #include "server/membership/safeguards_internal.h"

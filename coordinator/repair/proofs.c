@@ -1,4 +1,4 @@
-#include "coordinator/holdings/proofs.h"
+#include "coordinator/repair/proofs.h"
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
