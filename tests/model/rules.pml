@@ -68,7 +68,7 @@ inline judge()
 
 /* ---- fetching it (recovery/fetch.c, stream/survey.c) ---- */
 
-#define keepers (members & up & ~owners & ~s & (copied | kept))
+#define keepers (members & up & ~owners & ~s & kept)
 #define has_all_answers within(members, up | being_removed)
 #define may_fetch (!(s & unsourced) || is_sourced || (!keepers && has_all_answers))
 
