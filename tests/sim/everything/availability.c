@@ -4,8 +4,6 @@
 
 /* Longer than the timeouts, the pauses between reconnections, and a cached failure. */
 #define CALM_US (30 * SECOND)
-/* TCP backs off during a cut, so a connection can stall for as long again. */
-#define CUT_US (64 * SECOND)
 
 static bool refuses_reads(const host *h, const space *k)
 {
@@ -21,10 +19,25 @@ static bool may_lack_rows(const world *w, const space *k)
            w->losing_data || report_has_circumstance(w->report, "disk-error");
 }
 
+/* TCP backs off during a cut, so a connection can stall for as long again. A cut during that stall
+ * continues the backoff. */
+static void watch_cuts(world *w)
+{
+    static int64_t since_us;
+    const int64_t now_us = world_now(w);
+    bool is_cut = false;
+    for (unsigned i = 0; i < HOSTS * HOSTS; i++)
+        is_cut |= w->cuts[i / HOSTS][i % HOSTS];
+    if (!is_cut)
+        return;
+    since_us = now_us > w->stalled_us + SECOND ? now_us : since_us;
+    w->stalled_us = now_us + (now_us - since_us);
+}
+
 static bool is_troubled(world *w)
 {
-    bool found = w->faults.running || w->losing_data || w->lacks_nodes || w->has_surprises ||
-                 w->has_small_disks;
+    bool found = world_now(w) <= w->stalled_us || w->faults.running || w->losing_data ||
+                 w->lacks_nodes || w->has_surprises || w->has_small_disks;
     EACH_HOST (w, h) {
         const ring *r = host_serves(h) ? host_ring(h) : NULL;
         found |= r && node_get_state(h->member->node) >= NODE_DRAIN_CLIENTS;
@@ -38,6 +51,7 @@ static bool is_troubled(world *w)
 void co_fn availability_watch(void *arg)
 {
     for (world *w = arg;; world_sleep(w, SECOND / 5)) {
+        watch_cuts(w);
         w->troubled_us = is_troubled(w) ? world_now(w) : w->troubled_us;
         EACH_HOST (w, h)
             EACH_SPACE (w, k)
@@ -49,6 +63,5 @@ void co_fn availability_watch(void *arg)
 
 bool availability_is_promised(world *w, int64_t begin_us)
 {
-    const int64_t calm_us = CALM_US + (report_has_circumstance(w->report, "cut") ? CUT_US : 0);
-    return !is_troubled(w) && (!w->troubled_us || w->troubled_us + calm_us < begin_us);
+    return !is_troubled(w) && (!w->troubled_us || w->troubled_us + CALM_US < begin_us);
 }

@@ -193,6 +193,7 @@ struct world {
     int64_t power_us;    /* the last loss of unsynced data */
     int64_t log_lost_us; /* of a segment, whose tombstones the others may have purged */
     int64_t troubled_us; /* when a fault last excused refusals */
+    int64_t stalled_us;  /* until when a connection may stall after a cut */
     unsigned cleanups;   /* that are running */
     /* How many run now, and when the last one ended. */
     struct activity {
