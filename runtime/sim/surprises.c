@@ -17,6 +17,8 @@ static struct {
     bool surprising;
     uint8_t *one_in; /* for each path, how rarely it happens in this run; 0: never */
     random_state random;
+    void (*watcher)(void *arg, const rare_path *p);
+    void *watcher_arg;
 } state;
 
 const rare_path *rare_paths_list(size_t *ret_n)
@@ -45,6 +47,8 @@ static bool meet(const rare_path *p)
     if (p->is_surprise && !happens(p))
         return false;
     state.hits[p - first_path]++;
+    if (p->is_surprise && state.watcher)
+        state.watcher(state.watcher_arg, p);
     return true;
 }
 
@@ -76,4 +80,10 @@ void surprises_start(uint64_t seed)
 void surprises_stop(void)
 {
     state.surprising = false;
+}
+
+void surprises_watch(void (*fn)(void *arg, const rare_path *p), void *arg)
+{
+    state.watcher = fn;
+    state.watcher_arg = arg;
 }

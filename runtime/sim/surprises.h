@@ -21,3 +21,5 @@ uint64_t rare_path_hits(const rare_path *p);
 /* Call rare_paths_count before either of these. */
 void surprises_start(uint64_t seed);
 void surprises_stop(void);
+/* Calls fn whenever a surprise happens, on the stack of the surprised code. It must not suspend. */
+void surprises_watch(void (*fn)(void *arg, const rare_path *p), void *arg);

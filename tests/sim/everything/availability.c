@@ -1,6 +1,7 @@
 /* availability.c: judges the refusals of nodes while the clients run. */
 #include "coordinator/holdings/holdings.h"
-#include "tests/sim/everything/world.h"
+#include "runtime/sim/surprises.h"
+#include "tests/sim/everything/driver.h"
 
 /* Longer than the timeouts, the pauses between reconnections, and a cached failure. */
 #define CALM_US (30 * SECOND)
@@ -37,7 +38,7 @@ static void watch_cuts(world *w)
 static bool is_troubled(world *w)
 {
     bool found = world_now(w) <= w->stalled_us || w->faults.running || w->losing_data ||
-                 w->lacks_nodes || w->has_surprises || w->has_small_disks;
+                 w->lacks_nodes || w->has_small_disks;
     EACH_HOST (w, h) {
         const ring *r = host_serves(h) ? host_ring(h) : NULL;
         found |= r && node_get_state(h->member->node) >= NODE_DRAIN_CLIENTS;
@@ -48,8 +49,18 @@ static bool is_troubled(world *w)
     return found;
 }
 
+/* The other surprises change only how a plain read or write is served. */
+static void note_surprise(void *arg, const rare_path *p)
+{
+    world *w = arg;
+    if (!strcmp(p->text, "a write times out early") ||
+        !strcmp(p->text, "the reply to an idempotent request is lost"))
+        w->surprised_us = world_now(w);
+}
+
 void co_fn availability_watch(void *arg)
 {
+    surprises_watch(note_surprise, arg);
     for (world *w = arg;; world_sleep(w, SECOND / 5)) {
         watch_cuts(w);
         w->troubled_us = is_troubled(w) ? world_now(w) : w->troubled_us;
@@ -61,7 +72,24 @@ void co_fn availability_watch(void *arg)
     }
 }
 
-bool availability_is_promised(world *w, int64_t begin_us)
+/* ---- failed requests ---- */
+
+static bool has_timed_out(const sim_query *q)
 {
-    return !is_troubled(w) && (!w->troubled_us || w->troubled_us + CALM_US < begin_us);
+    return q->error.code == ERR_WRITE_TIMEOUT || q->error.code == ERR_READ_TIMEOUT;
+}
+
+static bool follows_fault(world *w, const sim_query *q)
+{
+    return is_troubled(w) || (w->troubled_us && w->troubled_us + CALM_US >= q->begin_us);
+}
+
+static bool has_met_surprise(const world *w, const sim_query *q)
+{
+    return has_timed_out(q) && w->surprised_us >= q->begin_us;
+}
+
+bool availability_is_promised(world *w, const sim_query *q)
+{
+    return !follows_fault(w, q) && !has_met_surprise(w, q);
 }

@@ -157,7 +157,7 @@ static query_outcome co_fn judge_error(world *w, const sim_query *q, const char 
         (is_refusal(code) && !q->may_be_invalid && !may_lack_schema))
         world_fail(w, "bad-answer", "%s answers \"%s\" to %s", q->via->name, q->error.text, text);
     if (q->must_be_served && q->via->role == HOST_MEMBER && w->clients_run &&
-        availability_is_promised(w, q->begin_us))
+        availability_is_promised(w, q))
         world_fail(w, "needless-refusal", "without a fault, %s answers \"%s\" to %.200s",
                    q->via->name, q->error.text, text);
     return is_refusal(code) || code == ERR_UNAVAILABLE || code == ERR_REFUSED ||

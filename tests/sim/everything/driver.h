@@ -37,6 +37,9 @@ bool co_fn query_run(world *w, sim_query *q, const char *fmt, ...)
 void co_fn query_insist(world *w, sim_query *q, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* Whether nothing explains the failure of this query (availability.c). */
+bool availability_is_promised(world *w, const sim_query *q);
+
 bytes query_cell(const sim_query *q, size_t row, unsigned column);
 /* A column of type int, bigint, counter or boolean; 0 if it is null. */
 int64_t query_number(const sim_query *q, size_t row, unsigned column);

@@ -187,14 +187,15 @@ struct world {
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus;     /* of the last step */
     unsigned cuts[HOSTS][HOSTS];
-    bool losing_data;    /* one replica's data is gone, and not replaced yet */
-    bool lacks_nodes;    /* a removal has left fewer members than a keyspace has replicas */
-    int64_t lost_us;     /* the last such loss; earlier writes below QUORUM may be gone */
-    int64_t power_us;    /* the last loss of unsynced data */
-    int64_t log_lost_us; /* of a segment, whose tombstones the others may have purged */
-    int64_t troubled_us; /* when a fault last excused refusals */
-    int64_t stalled_us;  /* until when a connection may stall after a cut */
-    unsigned cleanups;   /* that are running */
+    bool losing_data;     /* one replica's data is gone, and not replaced yet */
+    bool lacks_nodes;     /* a removal has left fewer members than a keyspace has replicas */
+    int64_t lost_us;      /* the last such loss; earlier writes below QUORUM may be gone */
+    int64_t power_us;     /* the last loss of unsynced data */
+    int64_t log_lost_us;  /* of a segment, whose tombstones the others may have purged */
+    int64_t troubled_us;  /* when a fault last excused refusals */
+    int64_t stalled_us;   /* until when a connection may stall after a cut */
+    int64_t surprised_us; /* the last surprise that can make a request time out */
+    unsigned cleanups;    /* that are running */
     /* How many run now, and when the last one ended. */
     struct activity {
         unsigned running;
@@ -239,7 +240,5 @@ bool world_members_are_up(world *w);
 
 /* Runs beside the clients (availability.c). Its argument is the world. */
 void co_fn availability_watch(void *arg);
-/* Whether no fault can explain the refusal of a request that began then. */
-bool availability_is_promised(world *w, int64_t begin_us);
 
 void co_fn ending_run(world *w);
