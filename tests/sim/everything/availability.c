@@ -1,6 +1,7 @@
 /* availability.c: judges the refusals of nodes while the clients run. */
 #include "coordinator/holdings/holdings.h"
 #include "runtime/sim/surprises.h"
+#include "storage/flush/space.h"
 #include "tests/sim/everything/driver.h"
 
 /* Longer than the timeouts, the pauses between reconnections, and a cached failure. */
@@ -37,8 +38,8 @@ static void watch_cuts(world *w)
 
 static bool is_troubled(world *w)
 {
-    bool found = world_now(w) <= w->stalled_us || w->faults.running || w->losing_data ||
-                 w->lacks_nodes || w->has_small_disks;
+    bool found =
+        world_now(w) <= w->stalled_us || w->faults.running || w->losing_data || w->lacks_nodes;
     EACH_HOST (w, h) {
         const ring *r = host_serves(h) ? host_ring(h) : NULL;
         found |= r && node_get_state(h->member->node) >= NODE_DRAIN_CLIENTS;
@@ -47,6 +48,13 @@ static bool is_troubled(world *w)
             found |= !r->endpoints[i].alive || r->endpoints[i].is_owed;
     }
     return found;
+}
+
+static void watch_space(world *w)
+{
+    EACH_HOST (w, h)
+        if (host_serves(h) && space_get(h->member->node->storage)->admitted != PRIORITY_DATA)
+            w->full_us = world_now(w);
 }
 
 /* The other surprises change only how a plain read or write is served. */
@@ -63,6 +71,7 @@ void co_fn availability_watch(void *arg)
     surprises_watch(note_surprise, arg);
     for (world *w = arg;; world_sleep(w, SECOND / 5)) {
         watch_cuts(w);
+        watch_space(w);
         w->troubled_us = is_troubled(w) ? world_now(w) : w->troubled_us;
         EACH_HOST (w, h)
             EACH_SPACE (w, k)
@@ -89,7 +98,15 @@ static bool has_met_surprise(const world *w, const sim_query *q)
     return has_timed_out(q) && w->surprised_us >= q->begin_us;
 }
 
+/* A write waits for space before it is refused, and so does a read that must repair a replica. */
+static bool lacks_space(const world *w, const sim_query *q)
+{
+    return w->has_small_disks &&
+           (strstr(q->error.text, "no space left") || strstr(q->error.text, " is full, ") ||
+            (has_timed_out(q) && w->full_us >= q->begin_us));
+}
+
 bool availability_is_promised(world *w, const sim_query *q)
 {
-    return !follows_fault(w, q) && !has_met_surprise(w, q);
+    return !follows_fault(w, q) && !has_met_surprise(w, q) && !lacks_space(w, q);
 }

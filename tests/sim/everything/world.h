@@ -195,6 +195,7 @@ struct world {
     int64_t troubled_us;  /* when a fault last excused refusals */
     int64_t stalled_us;   /* until when a connection may stall after a cut */
     int64_t surprised_us; /* the last surprise that can make a request time out */
+    int64_t full_us;      /* when writes last had to wait for space on a node */
     unsigned cleanups;    /* that are running */
     /* How many run now, and when the last one ended. */
     struct activity {
