@@ -110,7 +110,8 @@ static void draw_config(world *w, random_state *dice, buf *yaml)
     const unsigned smallest = w->auto_repairs ? 2048 : 512;
     if (dice_one_in(dice, 2) || w->has_small_disks)
         buf_printf(yaml, "compaction_shard_size: %uB\n", ONE_OF(dice, smallest, 2048, 8192));
-    if (w->has_small_disks) /* they are far smaller than the least automatic reserve */
+    w->has_default_reserve = w->has_small_disks && dice_one_in(dice, 3);
+    if (w->has_small_disks && !w->has_default_reserve)
         buf_printf(yaml, "disk_reserve: %uKiB\n", ONE_OF(dice, 0, 2, 8));
     buf_printf(yaml, "max_open_sstables: %u\n", ONE_OF(dice, 4, 2048));
 }

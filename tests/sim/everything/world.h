@@ -180,9 +180,10 @@ struct world {
     bool has_surprises;
     bool has_names;       /* each node has a node_name */
     bool has_small_disks; /* `everything-small-disks`, also with tiny shards and power failures */
-    bool syncs_writes;    /* a power failure or a disk error loses no acknowledged write */
-    bool auto_repairs;    /* so a repair can run at any time */
-    bool moves_replicas;  /* auto_replication_change */
+    bool has_default_reserve; /* on small disks; the other runs have a tiny one, or none */
+    bool syncs_writes;        /* a power failure or a disk error loses no acknowledged write */
+    bool auto_repairs;        /* so a repair can run at any time */
+    bool moves_replicas;      /* auto_replication_change */
     bool clients_run;
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus;     /* of the last step */
