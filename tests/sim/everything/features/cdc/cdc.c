@@ -57,8 +57,9 @@ static void co_fn create(world *w, space *k, random_state *dice)
 static void co_fn alter(step *s)
 {
     char *cdc autofree = draw_cdc_option(&s->dice);
-    const char *column = dice_one_in(&s->dice, 2) ? "ADD extra list<text>" : "DROP extra";
-    bool of_option = dice_one_in(&s->dice, 2);
+    const bool adds = dice_one_in(&s->dice, 2), of_option = dice_one_in(&s->dice, 2);
+    const char *column = adds ? "ADD extra list<text>" : "DROP extra";
+    model.has_dropped_column |= !adds && !of_option;
     QUERY(q, CL_ONE, .may_be_invalid = true);
     step_say(s, "ALTER TABLE cdc %s%s", of_option ? "WITH " : "", of_option ? cdc : column);
     query_run(s->world, &q, "ALTER TABLE %s.cdc %s%s", model.space->name, of_option ? "WITH " : "",

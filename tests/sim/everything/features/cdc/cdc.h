@@ -55,8 +55,9 @@ typedef struct cdc_model {
     space *space;
     int first_key; /* of partition 0 */
     bool is_transactional, has_post_images, has_client_timestamps, takes_snapshot;
-    int64_t clock_error_us; /* between two nodes, at most */
-    int64_t epoch_us;       /* the true clock minus world_now() */
+    bool has_dropped_column; /* perhaps; the consumer then begins again */
+    int64_t clock_error_us;  /* between two nodes, at most */
+    int64_t epoch_us;        /* the true clock minus world_now() */
 
     vec(client_write *) writes;
 

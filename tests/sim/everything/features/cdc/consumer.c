@@ -5,6 +5,7 @@
 
 #include "base/must.h"
 #include "tests/sim/everything/features/cdc/cdc.h"
+#include "tests/sim/everything/nodetool.h"
 #include "tools/cdc/follower.h"
 
 typedef struct consumer {
@@ -97,7 +98,10 @@ static void co_fn take_line(cdc_model *m, bytes text)
         world_fail(m->world, "bad-answer", "ilion-cdc prints %.*s", (int)text.n,
                    (const char *)text.p);
     const char *operation = json_string_value(json_object_get(line, "operation"));
-    const bool is_reset = !strcmp(operation, "truncate"); /* after a column was dropped */
+    const bool is_reset = !strcmp(operation, "truncate");
+    if (is_reset && (!m->has_dropped_column || strcmp(json_text_of(line, "cause"), "schema") != 0))
+        world_fail(m->world, "bad-answer", "without a cause, ilion-cdc prints %.*s", (int)text.n,
+                   (const char *)text.p);
     if (is_reset)
         m->copy = (table_state){0};
     else
