@@ -32,6 +32,7 @@ typedef struct change {
     unsigned values[COLUMNS];          /* 0: null */
     int64_t begin_us;                  /* NEVER: it was refused */
     int64_t acknowledged_us;
+    bool has_met_alter; /* so it may have gone to pending replicas */
 } change;
 
 typedef struct picture {
@@ -46,6 +47,7 @@ typedef struct condition {
     unsigned values; /* a bit for each that meets it */
     unsigned partitions;
     char text[80];
+    unsigned doubtful_rows[PARTITIONS]; /* a bit for each that find_difference ignores */
 } condition;
 
 static vec(change) changes;
@@ -267,7 +269,7 @@ static void co_fn write_row(world *w, const space *k, unsigned partition)
     size_t at = changes.n;
     int64_t now_us = env_now_us(w->env), least_us = at ? changes.p[at - 1].version + 2 : 0;
     change x = {now_us > least_us ? now_us : least_us, partition, .begin_us = world_now(w),
-                .acknowledged_us = NEVER};
+                .acknowledged_us = NEVER, .has_met_alter = k->is_being_altered};
     buf text = {0};
     draw_change(w, k, &x, &text);
     vec_push(&changes, x);
@@ -276,6 +278,7 @@ static void co_fn write_row(world *w, const space *k, unsigned partition)
         changes.p[at].acknowledged_us = q.end_us;
     else if (q.outcome == QUERY_NOT_APPLIED)
         changes.p[at].begin_us = NEVER;
+    changes.p[at].has_met_alter |= k->is_being_altered;
     buf_done(&text);
 }
 
@@ -337,14 +340,18 @@ static void co_fn read_table(world *w, const inspection *i, picture *ret)
 /* NULL: the answer has exactly the table's rows that meet the condition. */
 static char *find_difference(const picture *table, const sim_query *q, const condition *wanted)
 {
-    size_t n = 0;
+    size_t n = 0, found = 0;
     for (unsigned p = 0; p < PARTITIONS; p++)
         for (unsigned c = 0; c < ROWS; c++) {
             const struct picture_row *row = &table->rows[p][c];
-            n += row->exists && wanted->values >> row->values[wanted->column] & 1;
+            n += row->exists && wanted->values >> row->values[wanted->column] & 1 &&
+                 !(wanted->doubtful_rows[p] >> c & 1);
         }
     for (size_t r = 0; r < q->rows.n_rows; r++) {
         uint64_t p = (uint64_t)query_number(q, r, 0), c = (uint64_t)query_number(q, r, 1);
+        if (wanted->doubtful_rows[p % PARTITIONS] >> c % ROWS & 1)
+            continue;
+        found++;
         const struct picture_row *row = &table->rows[p % PARTITIONS][c % ROWS];
         bool same = row->exists && wanted->values >> row->values[wanted->column] & 1;
         for (unsigned column = 0; column < COLUMNS; column++)
@@ -352,7 +359,7 @@ static char *find_difference(const picture *table, const sim_query *q, const con
         if (!same)
             return xprintf("a row (%d, %d) that the table does not have", (int)p, (int)c);
     }
-    return n == q->rows.n_rows ? NULL : xprintf("%zu rows in place of %zu", q->rows.n_rows, n);
+    return n == found ? NULL : xprintf("%zu rows in place of %zu", found, n);
 }
 
 /* Waits until `source`, which is what follows FROM, gives the same rows as the table. */
@@ -391,21 +398,31 @@ static void co_fn inspect_index(world *w, const inspection *i, const picture *ta
     }
 }
 
+/* A failed write that has reached only the pending replicas of a cancelled change of replication
+ * stays in the view until a repair. */
+static void find_doubtful_rows(const world *w, condition *ret)
+{
+    if (!report_has_circumstance(w->report, "cancelled-change"))
+        return;
+    for (const change *x = changes.p; x < changes.p + changes.n; x++)
+        if (x->has_met_alter && x->begin_us != NEVER && x->acknowledged_us == NEVER)
+            ret->doubtful_rows[x->partition] |= x->rows;
+}
+
 /* Without a repair, a view only has to catch up if all replicas have kept their ranges and their
- * data. A read at ALL makes the table's replicas equal. A failed write that has reached only the
- * pending replicas of a cancelled change stays in the view. */
+ * data. A read at ALL makes the table's replicas equal. */
 static void co_fn inspect_view(world *w, const space *k, const inspection *i)
 {
     const inspection whole = {i->keyspace, CL_ALL};
-    const condition all = {.values = view_is_by_number ? ~1u : ~0u};
+    condition all = {.values = view_is_by_number ? ~1u : ~0u};
     picture table;
     if (i->is_repaired) {
         await_equality(w, i, "derived_view", &all, "wrong-view");
         return;
     }
-    if (w->ring_changes.ended_us || w->rebuilds.ended_us || k->disturbed_us ||
-        report_has_circumstance(w->report, "cancelled-change"))
+    if (w->ring_changes.ended_us || w->rebuilds.ended_us || k->disturbed_us)
         return;
+    find_doubtful_rows(w, &all);
     read_table(w, &whole, &table);
     EACH_HOST (w, h) /* before a read at ALL repairs the view */
         if (h->role == HOST_MEMBER && !w->lost_us)
