@@ -1,6 +1,7 @@
 /* hosts.c: each host's service manager, and what an operator does when a node refuses to start. */
 #include "base/alloc.h"
 #include "base/must.h"
+#include "coordinator/holdings/holdings.h"
 #include "storage/storage.h"
 #include "tests/sim/everything/world.h"
 
@@ -28,6 +29,11 @@ host *host_first_serving(world *w)
 const ring *host_ring(const host *h)
 {
     return host_is_alive(h) ? h->member->process->ring : NULL;
+}
+
+unsigned host_owed_causes(const host *h)
+{
+    return host_serves(h) ? h->member->node->coordinator->holdings->causes & CAUSES_OWED : 0;
 }
 
 /* ---- starting ---- */

@@ -52,6 +52,8 @@ bool host_is_alive(const host *h);
 bool host_serves(const host *h);
 host *host_first_serving(world *w);   /* NULL if none serves */
 const ring *host_ring(const host *h); /* as it sees it now; NULL: it is not running */
+/* The CAUSES_OWED that it reports; 0 unless it serves. */
+unsigned host_owed_causes(const host *h);
 
 /* Keeps the data directory of each host nearly full while the clients run (small_disks.c). */
 void small_disks_start(world *w);

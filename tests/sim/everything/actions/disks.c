@@ -2,7 +2,6 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "coordinator/holdings/holdings.h"
 #include "tests/sim/disk_files.h"
 #include "tests/sim/everything/actions/actions.h"
 #include "tests/sim/everything/nodetool.h"
@@ -29,8 +28,7 @@ static void co_fn await_recovery(step *s, host *h)
 {
     world *w = s->world;
     step_say(s, "%s repairs what it owes", h->name);
-    AWAIT(w, h->is_refused || (host_serves(h) &&
-                               !(h->member->node->coordinator->holdings->causes & CAUSES_OWED)));
+    AWAIT(w, h->is_refused || (host_serves(h) && !host_owed_causes(h)));
     w->lost_us = world_now(w);
     if (h->is_refused)
         topology_replace(s, h);

@@ -11,6 +11,7 @@
 typedef enum condition {
     PAST_TROUBLE,   /* a fault is going on, or a member does not serve */
     PAST_SHRINKING, /* a node leaves, or a replica's data is lost */
+    PAST_OWING,     /* a replica's data is lost, or a member still fetches rows after a loss */
     PAST_EXCUSE,    /* the first keyspace promises nothing; the others follow */
     PAST_ABSENCE = PAST_EXCUSE + SPACES, /* the first host is no member; the others follow */
     PAST_CONDITIONS = PAST_ABSENCE + HOSTS
@@ -34,7 +35,8 @@ enum { BACKUP_NAME = 32 };
 
 typedef struct command {
     bool has_answer;
-    bool warns_of_gaps;       /* the backup has too few complete replicas of some ranges */
+    bool warns_of_gaps; /* the backup has too few complete replicas of some ranges */
+    unsigned gaps;      /* a bit for each of the world's features whose tables have such ranges */
     char backup[BACKUP_NAME]; /* that the job has used */
     char error[600];
 } command;
@@ -83,6 +85,7 @@ typedef struct source {
 typedef struct content {
     int64_t from_us, to_us;
     bool is_excused;
+    unsigned gaps; /* as in `command`; those tables are excused */
 } content;
 
 typedef struct copy {

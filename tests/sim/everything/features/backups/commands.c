@@ -39,6 +39,20 @@ static bool co_fn may_lead_job(host *h)
     return !status;
 }
 
+/* The features whose tables a job's warnings name. Any table may be that of a feature with several.
+ */
+static unsigned find_gaps(const world *w, const char *text)
+{
+    unsigned gaps = 0;
+    for (unsigned i = 0; i < w->n_features; i++) {
+        const used_feature *u = &w->features[i];
+        char *warning autofree = xprintf("Warning: %s.%s", u->space->name,
+                                         u->feature->changes_tables ? "" : u->feature->name);
+        gaps |= strstr(text, warning) ? 1u << i : 0;
+    }
+    return gaps;
+}
+
 /* A job outlives the connection that has started it. */
 static bool co_fn lead(host *h, const char *path, command *ret)
 {
@@ -49,6 +63,7 @@ static bool co_fn lead(host *h, const char *path, command *ret)
     char *text autofree = job ? json_dumps(job, 0) : NULL;
     ret->has_answer = job != NULL;
     ret->warns_of_gaps = text && strstr(text, "too few complete replicas");
+    ret->gaps = ret->warns_of_gaps ? find_gaps(h->world, text) : 0;
     snprintf(ret->backup, sizeof ret->backup, "%s", json_text_of(job, "name"));
     snprintf(ret->error, sizeof ret->error, "%s", job ? json_text_of(job, "error") : "no result");
     return strcmp(json_text_of(job, "state"), "succeeded") == 0;

@@ -1,5 +1,6 @@
 /* copies.c: a restore makes a keyspace of its own, which the models of its tables then inspect. */
 #include <stdio.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "coordinator/cluster/versions.h"
@@ -74,7 +75,7 @@ static void co_fn inspect(step *s, const copy *c, const source *from)
     inspection i = {c->keyspace, dice_one_in(&s->dice, 2) ? CL_ONE : CL_QUORUM,
                     .from_us = c->content.from_us, .to_us = c->content.to_us};
     for (const used_feature *u = w->features; u < w->features + w->n_features; u++)
-        if (can_inspect(u, c, from))
+        if (can_inspect(u, c, from) && world_checks(w, !(c->content.gaps >> (u - w->features) & 1)))
             u->feature->inspect(w, u->space, &i);
     w->inspects_copy = false;
 }
@@ -121,7 +122,8 @@ bool co_fn copy_restore(step *s, command *ret, copy *c, const source *from, cons
     else /* the node has chosen a backup that the last listing did not have */
         c->content.is_excused = true;
     /* A replica that still owes its lost rows and one that is down leave a gap. */
-    c->content.is_excused |= ret->warns_of_gaps && (s->world->lost_us || s->world->losing_data);
+    if (base && past_had(s->world, PAST_OWING, base->from_us, MAX(base->to_us, from->at_us)))
+        c->content.gaps |= ret->gaps;
     inspect(s, c, from);
     return true;
 }
