@@ -82,6 +82,23 @@ static void co_fn write_row(story *x, unsigned i)
 
 /* ---- addresses, host ids and tokens ---- */
 
+/* A node that has founded a ring by mistake forgets it when it stops. If it dies before that, it is
+ * still a founder at its next start, and must again refuse or retire. Returns whether it has died.
+ */
+static bool co_fn end_mistaken_founder(story *x, unsigned i)
+{
+    sim_member *m = member_of(x, i);
+    const bool dies = sim_choose(x->s, 2);
+    expect_retired(x, i, true);
+    if (dies)
+        sim_member_crash(m, sim_choose(x->s, 2) ? SIM_KILL : SIM_POWER);
+    if (dies && sim_member_start(m, START_US) == 0)
+        expect_retired(x, i, true);
+    sim_member_stop(m);
+    sim_member_crash(m, SIM_KILL); /* a refused start has left its process */
+    return dies;
+}
+
 static void co_fn wiped_seed(story *x)
 {
     sim_member *seed = member_of(x, 0);
@@ -92,9 +109,10 @@ static void co_fn wiped_seed(story *x)
     must_start(x, 0);
     for (unsigned i = 1; i < NODES && all_down; i++)
         must_start(x, i);
-    expect_retired(x, 0, true);
-    sim_member_stop(seed);
+    const bool has_died = end_mistaken_founder(x, 0);
     must_refuse(x, 0, "already exists");
+    if (has_died) /* the refusal says to move the directories aside */
+        restore_disk(x, 0, sim_node_copy_disk(member_of(x, SPARE)->host));
     seed->config->seeds.p[0] = member_of(x, 1)->address;
     seed->config->is_seed = false;
     seed->config->replace_address_first_boot = seed->address;
@@ -145,9 +163,7 @@ static void co_fn same_token(story *x)
         isolate(x, SPARE, true);
         must_start(x, SPARE);
         isolate(x, SPARE, false);
-        expect_retired(x, SPARE, true);
-        sim_member_stop(
-            m); /* as the daemon does, which then forgets the ring that it has founded */
+        end_mistaken_founder(x, SPARE);
     }
     must_refuse(x, SPARE, "existing token");
     if (as_seed)
