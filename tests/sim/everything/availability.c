@@ -36,18 +36,47 @@ static void watch_cuts(world *w)
     w->stalled_us = now_us + (now_us - since_us);
 }
 
+/* A host with a damaged disk is no such trouble while it runs: lacks_sound_replicas judges that. */
 static bool is_troubled(world *w)
 {
-    bool found =
-        world_now(w) <= w->stalled_us || w->faults.running || w->losing_data || w->lacks_nodes;
+    bool found = world_now(w) <= w->stalled_us || w->faults.running || w->lacks_nodes;
     EACH_HOST (w, h) {
         const ring *r = host_serves(h) ? host_ring(h) : NULL;
+        found |= w->losing_data & host_bit(h) && !h->is_damaged;
         found |= r && node_get_state(h->member->node) >= NODE_DRAIN_CLIENTS;
         found |= h->role == HOST_MEMBER ? !r : h->role != HOST_SPARE && !host_is_alive(h);
         for (unsigned i = 0; r && i < r->n_endpoints; i++)
-            found |= !r->endpoints[i].alive || r->endpoints[i].is_owed;
+            found |= !r->endpoints[i].alive;
     }
     return found;
+}
+
+static bool follows_fault(world *w, int64_t us)
+{
+    return is_troubled(w) || (w->troubled_us && w->troubled_us + CALM_US >= us);
+}
+
+/* A replica may lack rows if its disk is damaged, or if ranges have moved during a fault: it may
+ * have missed the change, or its sources. The latter cause lasts until no node refuses reads. A
+ * replica that refuses without one of these causes counts as sound, so its refusals are judged. */
+static void watch_replicas(world *w)
+{
+    static bool has_troubled_change;
+    const int64_t now_us = world_now(w);
+    bool moves_ranges = w->ring_changes.running, any_refuses = false;
+    EACH_SPACE (w, k) {
+        moves_ranges |= k->is_being_altered;
+        EACH_HOST (w, h)
+            any_refuses |= host_serves(h) && refuses_reads(h, k);
+    }
+    const bool is_calm = !follows_fault(w, now_us) && !w->losing_data;
+    has_troubled_change = is_calm ? has_troubled_change && (any_refuses || moves_ranges)
+                                  : has_troubled_change || moves_ranges;
+    const bool may_refuse = has_troubled_change || report_has_circumstance(w->report, "disk-error");
+    EACH_HOST (w, h)
+        EACH_SPACE (w, k)
+            if (h->is_damaged || (may_refuse && host_serves(h) && refuses_reads(h, k)))
+                h->unsound_us = now_us;
 }
 
 static void watch_space(world *w)
@@ -71,8 +100,9 @@ void co_fn availability_watch(void *arg)
     surprises_watch(note_surprise, arg);
     for (world *w = arg;; world_sleep(w, SECOND / 5)) {
         watch_cuts(w);
-        watch_space(w);
         w->troubled_us = is_troubled(w) ? world_now(w) : w->troubled_us;
+        watch_replicas(w);
+        watch_space(w);
         EACH_HOST (w, h)
             EACH_SPACE (w, k)
                 if (host_serves(h) && !may_lack_rows(w, k) && refuses_reads(h, k))
@@ -88,11 +118,6 @@ static bool has_timed_out(const sim_query *q)
     return q->error.code == ERR_WRITE_TIMEOUT || q->error.code == ERR_READ_TIMEOUT;
 }
 
-static bool follows_fault(world *w, const sim_query *q)
-{
-    return is_troubled(w) || (w->troubled_us && w->troubled_us + CALM_US >= q->begin_us);
-}
-
 static bool has_met_surprise(const world *w, const sim_query *q)
 {
     return has_timed_out(q) && w->surprised_us >= q->begin_us;
@@ -106,7 +131,24 @@ static bool lacks_space(const world *w, const sim_query *q)
             (has_timed_out(q) && w->full_us >= q->begin_us));
 }
 
+/* A replica that lacks rows takes writes, and leaves reads to the others. All such hosts may be
+ * replicas of one range. */
+static bool lacks_sound_replicas(world *w, const sim_query *q)
+{
+    const space *k = q->reads;
+    unsigned unsound = 0;
+    if (!k)
+        return false;
+    watch_replicas(w);
+    EACH_HOST (w, h)
+        unsound += h->unsound_us && h->unsound_us + SECOND >= q->begin_us;
+    const unsigned replicas = space_replicas(k);
+    const unsigned needed = q->cl == CL_ONE ? 1 : q->cl == CL_ALL ? replicas : replicas / 2 + 1;
+    return unsound && (k->is_being_altered || needed + unsound > replicas);
+}
+
 bool availability_is_promised(world *w, const sim_query *q)
 {
-    return !follows_fault(w, q) && !has_met_surprise(w, q) && !lacks_space(w, q);
+    return !follows_fault(w, q->begin_us) && !lacks_sound_replicas(w, q) &&
+           !has_met_surprise(w, q) && !lacks_space(w, q);
 }

@@ -196,13 +196,10 @@ static int co_fn fetch_page(sim_query *q, const char *text)
 static bool co_fn run_text(world *w, sim_query *q, const char *text)
 {
     query_done(q);
-    *q = (sim_query){q->cl,
-                     q->via ? q->via : any_host(w),
-                     q->page_size,
-                     q->may_be_invalid,
-                     q->timeout_us,
-                     q->must_be_served,
-                     .begin_us = world_now(w),
+    *q = (sim_query){q->cl,          q->via ? q->via : any_host(w),
+                     q->page_size,   q->may_be_invalid,
+                     q->timeout_us,  q->must_be_served,
+                     q->reads,       .begin_us = world_now(w),
                      .has_run = true};
     q->ring_epoch = host_ring(q->via) ? host_ring(q->via)->change.epoch : 0;
     arena_init(&q->arena, 4096);

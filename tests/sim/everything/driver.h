@@ -16,6 +16,7 @@ typedef struct sim_query {
     bool may_be_invalid; /* ERR_INVALID and the like are expected */
     int64_t timeout_us;  /* of each page; 0: longer than those of the nodes */
     bool must_be_served; /* unless a fault explains why replicas are missing or refuse */
+    const space *reads;  /* of a read that must be served: its keyspace */
     /* The answer. It lives until query_done or the next query_run. */
     query_outcome outcome;
     err_info error;

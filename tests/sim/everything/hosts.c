@@ -5,6 +5,11 @@
 #include "storage/storage.h"
 #include "tests/sim/everything/world.h"
 
+unsigned host_bit(const host *h)
+{
+    return 1u << h->member->index;
+}
+
 bool host_is_alive(const host *h)
 {
     return h->member->process && sim_node_lives(h->member->host) == h->member->life;

@@ -129,6 +129,16 @@ bool world_tolerates_loss(world *w)
            (world_count_members(w, DCS) > 2 || !w->ring_changes.running);
 }
 
+void world_begin_loss(const host *h)
+{
+    h->world->losing_data |= host_bit(h);
+}
+
+void world_end_loss(const host *h)
+{
+    h->world->losing_data &= ~host_bit(h);
+}
+
 bool world_ring_is_calm(world *w)
 {
     const ring *first = NULL;

@@ -37,6 +37,8 @@ typedef struct host {
     bool is_founder;       /* while it is alone in its ring, clients and operators stay away */
     bool reserved;         /* an operator's procedure is about it */
     bool attacked;         /* a fault is going on */
+    bool is_damaged;       /* its disk has lost rows, which it has not fetched yet */
+    int64_t unsound_us;    /* when it last had a cause to refuse reads */
     struct session *session;
     co_event request_sent; /* by a client to it */
 } host;
@@ -48,6 +50,7 @@ void host_install(host *h);
 void host_kill(host *h);
 /* The same, and it becomes a spare host with an empty disk. */
 void host_wipe(host *h);
+unsigned host_bit(const host *h); /* in a set of hosts */
 bool host_is_alive(const host *h);
 bool host_serves(const host *h);
 host *host_first_serving(world *w);   /* NULL if none serves */
@@ -190,7 +193,7 @@ struct world {
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus;     /* of the last step */
     unsigned cuts[HOSTS][HOSTS];
-    bool losing_data;     /* one replica's data is gone, and not replaced yet */
+    unsigned losing_data; /* a bit for each host whose data is gone, and not replaced yet */
     bool lacks_nodes;     /* a removal has left fewer members than a keyspace has replicas */
     int64_t lost_us;      /* the last such loss; earlier writes below QUORUM may be gone */
     int64_t power_us;     /* the last loss of unsynced data */
@@ -233,6 +236,9 @@ bool activity_ran_since(const struct activity *a, int64_t since_us);
 unsigned world_count_members(world *w, unsigned dc);
 /* Whether the manual promises that all data survives the loss of one member's. */
 bool world_tolerates_loss(world *w);
+/* These bracket the time in which a host lacks its data. */
+void world_begin_loss(const host *h);
+void world_end_loss(const host *h);
 /* Whether all nodes that serve know the same ring, in which no change is going on. */
 bool world_ring_is_calm(world *w);
 /* Whether no node that serves waits for a change of replication. */

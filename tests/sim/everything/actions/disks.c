@@ -19,7 +19,8 @@ static void begin_loss(host *h, const char *circumstance)
     world *w = h->world;
     w->report->faults++;
     world_note(w, circumstance);
-    w->losing_data = h->reserved = true;
+    world_begin_loss(h);
+    h->is_damaged = h->reserved = true;
     w->lost_us = NEVER;
 }
 
@@ -30,9 +31,11 @@ static void co_fn await_recovery(step *s, host *h)
     step_say(s, "%s repairs what it owes", h->name);
     AWAIT(w, h->is_refused || (host_serves(h) && !host_owed_causes(h)));
     w->lost_us = world_now(w);
+    h->is_damaged = false;
     if (h->is_refused)
         topology_replace(s, h);
-    w->losing_data = h->reserved = false;
+    h->reserved = false;
+    world_end_loss(h);
 }
 
 /* Flips a bit among the first bytes of a file. Returns its path, which the caller frees; NULL:

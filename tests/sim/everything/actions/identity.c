@@ -141,7 +141,7 @@ static void co_fn replace_by_name(step *s)
     await_replacement(s, h);
     step_say(s, "%s has replaced itself", h->name);
     h->role = HOST_MEMBER;
-    w->losing_data = false;
+    world_end_loss(h);
     topology_end_change(h);
 }
 

@@ -92,7 +92,8 @@ static void co_fn join_without_streaming(step *s)
         w->ring_changes.running || w->cleanups)
         return;
     host_wipe(h);
-    w->losing_data = h->reserved = true;
+    h->reserved = true;
+    world_begin_loss(h);
     world_note(w, "unstreamed");
     EACH_SPACE (w, k)
         space_begin_disturbance(w, k, true);
@@ -109,7 +110,7 @@ static void co_fn join_without_streaming(step *s)
         space_end_disturbance(w, k);
     EACH_SPACE (w, k)
         space_repair(w, k);
-    w->losing_data = false;
+    world_end_loss(h);
 }
 
 /* ---- leaving ---- */
@@ -233,7 +234,7 @@ void topology_lose_host(step *s, host *h, const char *remedy)
     begin_change(h);
     host_kill(h);
     h->role = HOST_LEAVING;
-    w->losing_data = true;
+    world_begin_loss(h);
     w->lost_us = world_now(w);
 }
 
@@ -254,7 +255,7 @@ void co_fn topology_remove(step *s, host *h)
         removed = via && (nodetool_run(via, "removenode?host_id=%s", id) ||
                           (world_schema_agrees(w) && world_ring_is_calm(w) && !is_in_ring(h)));
     }
-    w->losing_data = false;
+    world_end_loss(h);
     retire_host(s, h);
     topology_end_change(h);
 }
@@ -304,7 +305,8 @@ void co_fn topology_replace(step *s, host *dead)
     AWAIT(w, host_serves(h));
     step_say(s, "%s has replaced %s", h->name, dead->name);
     h->role = HOST_MEMBER;
-    h->reserved = w->losing_data = false;
+    h->reserved = false;
+    world_end_loss(dead);
     if (h != dead)
         retire_host(s, dead);
     topology_end_change(dead);

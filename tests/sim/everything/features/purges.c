@@ -143,7 +143,7 @@ static void co_fn inspect(world *w, const space *k, const inspection *i)
 
 static void co_fn send_request(world *w, space *k)
 {
-    QUERY(q, CL_QUORUM, .page_size = 100, .must_be_served = true);
+    QUERY(q, CL_QUORUM, .page_size = 100, .must_be_served = true, .reads = k);
     unsigned choice = world_choose(w, 40);
     if (choice >= 15)
         delete_row(w, k);

@@ -234,6 +234,7 @@ static void co_fn read_rows(world *w, const space *k)
     } else {
         snprintf(where, sizeof where, "WHERE k = %u%s", p, shape == 2 ? " ORDER BY c DESC" : "");
     }
+    q.reads = k;
     q.must_be_served = q.cl != CL_LOCAL_QUORUM && q.cl != CL_EACH_QUORUM;
     if (query_run(w, &q, "SELECT k, c, v FROM %s.rows %s", k->name, where) &&
         world_checks(w, space_promises(k, q.begin_us)))
