@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/must.h"
+#include "coordinator/holdings/holdings.h"
 
 int64_t world_now(const world *w)
 {
@@ -115,17 +116,38 @@ unsigned world_count_members(world *w, unsigned dc)
     return n;
 }
 
+/* The gossip of the others also covers a host that is down. A torn log or a start with old data
+ * costs no acknowledged write, unless the simulator has damaged the host. */
+static bool lacks_writes(const host *h)
+{
+    if (h->world->losing_data & host_bit(h))
+        return true;
+    if (host_serves(h))
+        return host_owed_causes(h) & ~(unsigned)CAUSE_TORN_LOG;
+    EACH_HOST (h->world, other) {
+        const ring *r = host_serves(other) ? host_ring(other) : NULL;
+        for (unsigned i = 0; r && i < r->n_endpoints; i++)
+            if (r->endpoints[i].is_owed && !strcmp(r->endpoints[i].address, h->member->address))
+                return true;
+    }
+    return false;
+}
+
+static unsigned find_losses(world *w)
+{
+    unsigned hosts = 0;
+    EACH_HOST (w, h)
+        hosts |= lacks_writes(h) ? host_bit(h) : 0;
+    return hosts;
+}
+
 bool world_tolerates_loss(world *w)
 {
     EACH_SPACE (w, k)
         if (k->owes_repair || k->was_single || space_replicas(k) < 2)
             return false;
-    EACH_HOST (w, h) /* a replica that owes ranges is the one loss */
-        for (unsigned i = 0; host_serves(h) && i < host_ring(h)->n_endpoints; i++)
-            if (host_ring(h)->endpoints[i].is_owed || host_ring(h)->endpoints[i].is_unrepaired)
-                return false;
     /* A running change needs a majority to end. */
-    return !w->losing_data && !w->lacks_nodes && !w->inspects_copy &&
+    return !find_losses(w) && !w->lacks_nodes && !w->inspects_copy &&
            (world_count_members(w, DCS) > 2 || !w->ring_changes.running);
 }
 

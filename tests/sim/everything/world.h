@@ -193,16 +193,16 @@ struct world {
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus;     /* of the last step */
     unsigned cuts[HOSTS][HOSTS];
-    unsigned losing_data; /* a bit for each host whose data is gone, and not replaced yet */
-    bool lacks_nodes;     /* a removal has left fewer members than a keyspace has replicas */
-    int64_t lost_us;      /* the last such loss; earlier writes below QUORUM may be gone */
-    int64_t power_us;     /* the last loss of unsynced data */
-    int64_t log_lost_us;  /* of a segment, whose tombstones the others may have purged */
-    int64_t troubled_us;  /* when a fault last excused refusals */
-    int64_t stalled_us;   /* until when a connection may stall after a cut */
-    int64_t surprised_us; /* the last surprise that can make a request time out */
-    int64_t full_us;      /* when writes last had to wait for space on a node */
-    unsigned cleanups;    /* that are running */
+    unsigned losing_data;       /* a bit for each host whose data is gone, and not replaced yet */
+    bool lacks_nodes;           /* a removal has left fewer members than a keyspace has replicas */
+    int64_t lost_us;            /* the last such loss; earlier writes below QUORUM may be gone */
+    int64_t power_us;           /* the last loss of unsynced data */
+    int64_t tombstones_lost_us; /* by a replica, while the others may have purged theirs */
+    int64_t troubled_us;        /* when a fault last excused refusals */
+    int64_t stalled_us;         /* until when a connection may stall after a cut */
+    int64_t surprised_us;       /* the last surprise that can make a request time out */
+    int64_t full_us;            /* when writes last had to wait for space on a node */
+    unsigned cleanups;          /* that are running */
     /* How many run now, and when the last one ended. */
     struct activity {
         unsigned running;

@@ -74,6 +74,17 @@ static bool co_fn await_healing(world *w, host *h, const space *k, const char *p
     return !env_exists(disk, path);
 }
 
+/* Such a replica is no sound source, so a healing may have to keep the rows that the purgeable
+ * tombstones of a corrupt block have deleted. */
+static bool any_replica_is_incomplete(world *w)
+{
+    EACH_HOST (w, h)
+        for (unsigned i = 0; host_serves(h) && i < host_ring(h)->n_endpoints; i++)
+            if (endpoint_may_lack_rows(&host_ring(h)->endpoints[i]))
+                return true;
+    return false;
+}
+
 /* Other replicas answer meanwhile. The node heals by itself, unless the operator scrubs first. */
 static void co_fn corrupt_sstable(step *s)
 {
@@ -86,6 +97,8 @@ static void co_fn corrupt_sstable(step *s)
     char *path autofree = flip_bit(s, h, directory, "-Data.ldb", UINT64_MAX);
     if (!path)
         return;
+    if (any_replica_is_incomplete(w))
+        w->tombstones_lost_us = world_now(w);
     begin_loss(h, "corruption");
     world_sleep(w, dice_duration(&s->dice, 8 * SECOND, 64 * SECOND));
     if (dice_one_in(&s->dice, 4) || !await_healing(w, h, k, path)) {
@@ -107,7 +120,7 @@ static void co_fn corrupt_log(step *s)
     sim_member_crash(h->member, SIM_KILL);
     free(flip_bit(s, h, "/var/ilion/commitlog", "/CommitLog-", 20000));
     begin_loss(h, "damaged-log");
-    s->world->log_lost_us = world_now(s->world);
+    s->world->tombstones_lost_us = world_now(s->world);
     await_recovery(s, h);
 }
 

@@ -99,8 +99,8 @@ static void co_fn check_row(world *w, const space *k, const sim_query *read, con
     const life l = lives.p[key];
     if (l.may_be_lost)
         return;
-    const bool may_return =
-        l.deleting_us <= k->uncleaned_us || (!has_long_grace && l.deleting_us <= w->log_lost_us);
+    const bool may_return = l.deleting_us <= k->uncleaned_us ||
+                            (!has_long_grace && l.deleting_us <= w->tombstones_lost_us);
     if (is_there && l.deleted_us < read->begin_us && !may_return) {
         world_note(w, l.was_streaming ? "deleted-while-streaming" : "deleted-in-calm");
         world_fail(w, "deleted-row-returns",
