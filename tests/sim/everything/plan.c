@@ -49,11 +49,15 @@ static const theme themes[] = {{70, 70, 20, 20, 70}, {35, 35, 10, 10, 35}, {70, 
 
 static const theme single_replica_theme = {10, 35, 200, 0, 10};
 
+static const hazard hazards[12] = {HAZARD_CLOCK_JUMPS, HAZARD_SOLE_LOSS, HAZARD_SECOND_LOSS};
+
 /* ---- the cluster ---- */
 
 static void draw_hosts(world *w, const theme *t, random_state *dice)
 {
     unsigned founders = ONE_OF(dice, 1, 2, 3, 3, 3, 4, 4, 4, 4, 5, 5, 6);
+    if (w->hazard == HAZARD_SECOND_LOSS && founders < 3)
+        founders = 3;
     bool adds_dc = dice_below(dice, 100) < t->dcs;
     w->n_dcs = dice_one_in(dice, 4) || adds_dc ? 2 : 1;
     bool founds_both = !dice_one_in(dice, 4) && w->n_dcs == 2 && !adds_dc;
@@ -71,6 +75,14 @@ static unsigned draw_factor(random_state *dice, unsigned nodes)
     return factor < nodes ? factor : nodes;
 }
 
+static void raise_to_three(world *w, space *k)
+{
+    for (unsigned dc = 0; dc < DCS; dc++)
+        while (space_replicas(k) < 3 &&
+               k->factors[dc] < world_count_members(w, k->by_dc ? dc : DCS))
+            k->factors[dc]++;
+}
+
 static void draw_spaces(world *w, const theme *t, random_state *dice)
 {
     static const char *const names[SPACES] = {"first", "second"};
@@ -81,6 +93,8 @@ static void draw_spaces(world *w, const theme *t, random_state *dice)
         k->factors[1] = k->by_dc ? draw_factor(dice, world_count_members(w, 1)) : 0;
         if (dice_below(dice, 200) < t->factors && t->topology) /* there is room to raise it */
             k->factors[0] = 1;
+        if (w->hazard == HAZARD_SECOND_LOSS)
+            raise_to_three(w, k);
         if (i && !dice_one_in(dice, 3))
             *k = (space){names[i], k[-1].by_dc, {k[-1].factors[0], k[-1].factors[1]}};
     }
@@ -222,6 +236,7 @@ static void draw_steps(world *w, uint64_t seed, const theme *t, actions *from)
     draw_actions(&dice, clock_actions, w->hazard == HAZARD_CLOCK_JUMPS ? 100 : 0, from);
     draw_actions(&dice, small_disk_actions, w->has_small_disks ? 100 : 0, from);
     draw_actions(&dice, identity_actions, t->topology, from);
+    draw_actions(&dice, second_loss_actions, w->hazard == HAZARD_SECOND_LOSS ? 100 : 0, from);
     dice = dice_for(seed, DICE_STEPS);
     unsigned n = ONE_OF(&dice, 6, 10, 14, 20, STEPS_MAX),
              give_up_one_in = ONE_OF(&dice, 2, 4, 1000);
@@ -242,8 +257,7 @@ void plan_draw(world *w, uint64_t seed, plan *ret)
     actions enabled = {0};
     random_state cluster = dice_for(seed, DICE_CLUSTER), settings = dice_for(seed, DICE_CONFIG);
     w->has_surprises = !dice_one_in(&cluster, 4) && takes_part(w, PART_SURPRISES);
-    const unsigned odds = (unsigned)dice_below(&cluster, 12);
-    w->hazard = odds == 0 ? HAZARD_CLOCK_JUMPS : odds == 1 ? HAZARD_SOLE_LOSS : 0;
+    w->hazard = hazards[dice_below(&cluster, ARRAY_LEN(hazards))];
     const theme *t = w->hazard == HAZARD_SOLE_LOSS
                          ? &single_replica_theme
                          : &themes[dice_below(&cluster, ARRAY_LEN(themes))];

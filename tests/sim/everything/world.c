@@ -141,24 +141,45 @@ static unsigned find_losses(world *w)
     return hosts;
 }
 
+/* A third replica must keep the writes at ALL, and the ring its majority. */
+static bool tolerates_second_loss(world *w)
+{
+    EACH_SPACE (w, k)
+        if (k->is_being_altered || space_replicas(k) < 3)
+            return false;
+    return w->hazard == HAZARD_SECOND_LOSS && w->twice_lost_us != NEVER && !w->ring_changes.running;
+}
+
 bool world_tolerates_loss(world *w)
 {
+    const int losses = __builtin_popcount(find_losses(w));
+    if (losses > tolerates_second_loss(w))
+        return false;
     EACH_SPACE (w, k)
         if (k->owes_repair || k->was_single || space_replicas(k) < 2)
             return false;
     /* A running change needs a majority to end. */
-    return !find_losses(w) && !w->lacks_nodes && !w->inspects_copy &&
+    return !w->lacks_nodes && !w->inspects_copy &&
            (world_count_members(w, DCS) > 2 || !w->ring_changes.running);
 }
 
 void world_begin_loss(const host *h)
 {
-    h->world->losing_data |= host_bit(h);
+    world *w = h->world;
+    if (w->hazard == HAZARD_SECOND_LOSS && find_losses(w) & ~host_bit(h)) {
+        sim_say(w->sim, "that is a second loss, which only writes at ALL must survive");
+        world_note(w, "second-loss");
+        w->twice_lost_us = NEVER;
+    }
+    w->losing_data |= host_bit(h);
 }
 
 void world_end_loss(const host *h)
 {
-    h->world->losing_data &= ~host_bit(h);
+    world *w = h->world;
+    w->losing_data &= ~host_bit(h);
+    if (!w->losing_data && w->twice_lost_us == NEVER)
+        w->twice_lost_us = world_now(w);
 }
 
 bool world_ring_is_calm(world *w)

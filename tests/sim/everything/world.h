@@ -138,7 +138,8 @@ typedef struct inspection {
 /* What a few runs do beyond the manual's promises. They use only the features that can judge it. */
 typedef enum hazard {
     HAZARD_CLOCK_JUMPS = 1, /* of up to two days */
-    HAZARD_SOLE_LOSS = 2    /* a node dies although it is the only replica of some rows */
+    HAZARD_SOLE_LOSS = 2,   /* a node dies although it is the only replica of some rows */
+    HAZARD_SECOND_LOSS = 4, /* a replica loses data while another owes ranges */
 } hazard;
 
 typedef struct feature {
@@ -193,9 +194,11 @@ struct world {
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus;     /* of the last step */
     unsigned cuts[HOSTS][HOSTS];
-    unsigned losing_data;       /* a bit for each host whose data is gone, and not replaced yet */
-    bool lacks_nodes;           /* a removal has left fewer members than a keyspace has replicas */
-    int64_t lost_us;            /* the last such loss; earlier writes below QUORUM may be gone */
+    unsigned losing_data; /* a bit for each host whose data is gone, and not replaced yet */
+    bool lacks_nodes;     /* a removal has left fewer members than a keyspace has replicas */
+    int64_t lost_us;      /* the last such loss; earlier writes below QUORUM may be gone */
+    /* Until when two replicas have lacked data at once; earlier writes below ALL may be gone. */
+    int64_t twice_lost_us;
     int64_t power_us;           /* the last loss of unsynced data */
     int64_t tombstones_lost_us; /* by a replica, while the others may have purged theirs */
     int64_t troubled_us;        /* when a fault last excused refusals */
@@ -234,7 +237,8 @@ bool activity_ran_since(const struct activity *a, int64_t since_us);
 
 /* Members that will stay; dc DCS: in all data centers. */
 unsigned world_count_members(world *w, unsigned dc);
-/* Whether the manual promises that all data survives the loss of one member's. */
+/* Whether the manual promises that all data survives the loss of one member's. With
+ * HAZARD_SECOND_LOSS, it suffices that the writes at ALL do. */
 bool world_tolerates_loss(world *w);
 /* These bracket the time in which a host lacks its data. */
 void world_begin_loss(const host *h);

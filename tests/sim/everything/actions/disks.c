@@ -152,6 +152,51 @@ static void co_fn roll_back(step *s)
     await_recovery(s, h);
 }
 
+/* ---- two losses ---- */
+
+static void co_fn damage_disk(void *arg)
+{
+    step *s = arg;
+    (dice_one_in(&s->dice, 2) ? corrupt_sstable : corrupt_log)(s);
+    s->running = false;
+}
+
+static bool any_damage_is_owed(world *w)
+{
+    EACH_HOST (w, h)
+        if (h->is_damaged && host_owed_causes(h))
+            return true;
+    return false;
+}
+
+static void co_fn lose_host(step *s)
+{
+    host *h = step_pick_host(s, may_lose_data);
+    if (h && topology_may_leave(h) && dice_one_in(&s->dice, 2))
+        topology_remove(s, h);
+    else if (h)
+        topology_replace(s, h);
+}
+
+/* A fetch takes only moments, so two independent steps would seldom meet. */
+static void co_fn lose_two_replicas(step *s)
+{
+    world *w = s->world;
+    step first = {w, s->action, .running = true};
+    random_seed(&first.dice, random_next(&s->dice));
+    env_spawn(w->env, damage_disk, &first);
+    while (first.running && !any_damage_is_owed(w))
+        world_sleep(w, SECOND / 200);
+    if (first.running && w->clients_run) {
+        const uint64_t kind = dice_below(&s->dice, 3);
+        (kind == 0 ? corrupt_sstable : kind == 1 ? corrupt_log : lose_host)(s);
+    }
+    AWAIT(w, !first.running);
+}
+
+/* Of the runs with HAZARD_SECOND_LOSS. */
+const action second_loss_actions[] = {{"second-loss", 16, lose_two_replicas}, {0}};
+
 const action disk_actions[] = {{"corrupt", 2, corrupt_sstable},
                                {"corrupt-log", 1, corrupt_log},
                                {"roll-back", 2, roll_back},

@@ -93,15 +93,21 @@ static bool co_fn is_on_any_node(world *w, const space *k, size_t key)
     return false;
 }
 
+/* Two losses can take a deletion at QUORUM, or one whose tombstone the third replica has purged. */
+static bool may_return(const world *w, const space *k, const life *l)
+{
+    return l->deleting_us <= k->uncleaned_us ||
+           (!has_long_grace && l->deleting_us <= w->tombstones_lost_us) ||
+           ((!has_long_grace || waits_for_repair) && l->deleting_us <= w->twice_lost_us);
+}
+
 static void co_fn check_row(world *w, const space *k, const sim_query *read, const inspection *i,
                             size_t key, bool is_there)
 {
     const life l = lives.p[key];
     if (l.may_be_lost)
         return;
-    const bool may_return = l.deleting_us <= k->uncleaned_us ||
-                            (!has_long_grace && l.deleting_us <= w->tombstones_lost_us);
-    if (is_there && l.deleted_us < read->begin_us && !may_return) {
+    if (is_there && l.deleted_us < read->begin_us && !may_return(w, k, &l)) {
         world_note(w, l.was_streaming ? "deleted-while-streaming" : "deleted-in-calm");
         world_fail(w, "deleted-row-returns",
                    "row %zu of purges is back at %s through %s at %.3f s; it was deleted at %.3f s",
@@ -239,6 +245,7 @@ const feature feature_purges = {"purges",
                                 .create = create,
                                 .request = send_request,
                                 .gap_us = SECOND / 4,
-                                .hazards = HAZARD_CLOCK_JUMPS | HAZARD_SOLE_LOSS,
+                                .hazards =
+                                    HAZARD_CLOCK_JUMPS | HAZARD_SOLE_LOSS | HAZARD_SECOND_LOSS,
                                 .inspect = inspect,
                                 .actions = actions};

@@ -110,13 +110,14 @@ static bool may_use_former_replicas(const event *e, const sim_query *read)
     return !(kind_of_read(read) & (BY_ALL | BY_QUORUM)) && read->ring_epoch + 1 < e->ring_epoch;
 }
 
-/* A write below QUORUM may have been only on a replica that lost its data. A read may have seen
- * what a power failure then took. */
+/* A write below QUORUM may have been only on a replica that lost its data, and one below ALL only
+ * on two. A read may have seen what a power failure then took. */
 static bool binds(const world *w, const event *e, const sim_query *read)
 {
     bool is_fragile = e->is_read || !(e->seen_by & BY_QUORUM);
     return e->seen_by & kind_of_read(read) && e->end_us < read->begin_us &&
            !may_use_former_replicas(e, read) && !(is_fragile && e->begin_us <= w->lost_us) &&
+           !(e->cl != CL_ALL && e->begin_us <= w->twice_lost_us) &&
            !(e->is_read && e->begin_us <= w->power_us);
 }
 
@@ -298,5 +299,5 @@ const feature feature_rows = {"rows",
                               .create = create,
                               .request = send_request,
                               .gap_us = SECOND / 10,
-                              .hazards = HAZARD_CLOCK_JUMPS,
+                              .hazards = HAZARD_CLOCK_JUMPS | HAZARD_SECOND_LOSS,
                               .inspect = inspect};
