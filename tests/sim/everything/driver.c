@@ -10,6 +10,7 @@
 
 enum { VERSION = 4, PORT = 9042, STARTUP_STREAM = 0 };
 #define TIMEOUT_US (20 * SECOND)
+#define LOGIN_US (10 * SECOND)
 #define PATIENCE_US (120 * SECOND)
 
 typedef struct session {
@@ -63,16 +64,67 @@ static int co_fn receive_frame(session *s)
     return 0;
 }
 
+static void put_startup(buf *out)
+{
+    size_t at = native_begin(
+        out, &(native_header){.version = VERSION, .opcode = OP_STARTUP, .stream = STARTUP_STREAM});
+    native_put_startup(out, NATIVE_PLAIN);
+    native_end(out, at);
+}
+
+/* Sends the stream's output, and discards the answer. ERR_REFUSED: it has another opcode. */
+static int co_fn expect_answer(stream *s, native_opcode opcode, int64_t deadline_us)
+{
+    native_header h;
+    stream_kick(s);
+    int r = stream_wait(s, NATIVE_HEADER, deadline_us);
+    if (r < 0 || (r = native_read_header(stream_input(s), &h, &(err_info){0})) < 0 ||
+        (r = stream_wait(s, NATIVE_HEADER + (size_t)h.length, deadline_us)) < 0)
+        return r;
+    stream_consume(s, NATIVE_HEADER + (size_t)h.length);
+    return h.opcode == opcode ? 0 : ERR_REFUSED;
+}
+
+/* As the default superuser. */
+static int co_fn log_in(world *w, stream *s)
+{
+    const int64_t deadline_us = world_now(w) + LOGIN_US;
+    const int r = expect_answer(s, OP_AUTHENTICATE, deadline_us);
+    if (r < 0)
+        return r;
+    buf *out = stream_output(s);
+    size_t at = native_begin(
+        out,
+        &(native_header){.version = VERSION, .opcode = OP_AUTH_RESPONSE, .stream = STARTUP_STREAM});
+    native_put_bytes(out, BYTES_LIT("\0cassandra\0" SUPERUSER_PASSWORD));
+    native_end(out, at);
+    return expect_answer(s, OP_AUTH_SUCCESS, deadline_us);
+}
+
+static int co_fn connect_to(host *h, stream **ret)
+{
+    world *w = h->world;
+    stream *s;
+    int r = env_connect(w->env, h->member->address, PORT, world_now(w) + 5 * SECOND, &s,
+                        &(err_info){0});
+    if (r < 0)
+        return r;
+    put_startup(stream_output(s));
+    if (w->role_replicas && (r = log_in(w, s)) < 0) {
+        stream_close(s);
+        return r;
+    }
+    *ret = s;
+    return 0;
+}
+
 static void co_fn run_session(void *arg)
 {
     session *s = arg;
     world *w = s->host->world;
-    stream *connected = NULL;
     world_sleep(w, 1); /* the first call is not listed yet */
-    int r = env_connect(w->env, s->host->member->address, PORT, world_now(w) + 5 * SECOND,
-                        &connected, &(err_info){0});
+    int r = connect_to(s->host, &s->stream);
     if (r == 0) {
-        s->stream = connected;
         buf_put(stream_output(s->stream), s->unsent.p, s->unsent.n);
         stream_kick(s->stream);
         while (receive_frame(s) == 0)
@@ -98,11 +150,6 @@ static session *session_of(host *h)
     h->session = s = xzalloc(sizeof *s);
     *s = (session){h, sim_node_lives(h->member->host)};
     list_init(&s->calls);
-    size_t at = native_begin(
-        &s->unsent,
-        &(native_header){.version = VERSION, .opcode = OP_STARTUP, .stream = STARTUP_STREAM});
-    native_put_startup(&s->unsent, NATIVE_PLAIN);
-    native_end(&s->unsent, at);
     env_spawn(h->world->env, run_session, s);
     return s;
 }

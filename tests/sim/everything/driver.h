@@ -7,6 +7,8 @@
 #include "proto/native/native.h"
 #include "tests/sim/everything/world.h"
 
+#define SUPERUSER_PASSWORD "simulated" /* in the runs whose clients log in */
+
 typedef enum query_outcome { QUERY_DONE, QUERY_NOT_APPLIED, QUERY_UNKNOWN } query_outcome;
 
 typedef struct sim_query {

@@ -13,6 +13,7 @@ everything_sim = files(
   'features/features.c',
   'features/lists.c',
   'features/purges.c',
+  'features/roles.c',
   'features/rows.c',
   'features/schema/contents.c', 'features/schema/descriptions.c', 'features/schema/schema.c',
   'features/schema/statements.c', 'features/schema/types.c',

@@ -150,7 +150,7 @@ static bool tolerates_second_loss(world *w)
     return w->hazard == HAZARD_SECOND_LOSS && w->twice_lost_us != NEVER && !w->ring_changes.running;
 }
 
-bool world_tolerates_loss(world *w)
+bool world_spaces_tolerate_loss(world *w)
 {
     const int losses = __builtin_popcount(find_losses(w));
     if (losses > tolerates_second_loss(w))
@@ -161,6 +161,11 @@ bool world_tolerates_loss(world *w)
     /* A running change needs a majority to end. */
     return !w->lacks_nodes && !w->inspects_copy &&
            (world_count_members(w, DCS) > 2 || !w->ring_changes.running);
+}
+
+bool world_tolerates_loss(world *w)
+{
+    return w->role_replicas != 1 && world_spaces_tolerate_loss(w);
 }
 
 void world_begin_loss(const host *h)

@@ -190,6 +190,7 @@ struct world {
     bool syncs_writes;        /* a power failure or a disk error loses no acknowledged write */
     bool auto_repairs;        /* so a repair can run at any time */
     bool moves_replicas;      /* auto_replication_change */
+    unsigned role_replicas;   /* the factor of system_auth; 0: clients do not log in */
     bool clients_run;
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus;     /* of the last step */
@@ -240,6 +241,8 @@ unsigned world_count_members(world *w, unsigned dc);
 /* Whether the manual promises that all data survives the loss of one member's. With
  * HAZARD_SECOND_LOSS, it suffices that the writes at ALL do. */
 bool world_tolerates_loss(world *w);
+/* The same for the keyspaces alone, without the roles. */
+bool world_spaces_tolerate_loss(world *w);
 /* These bracket the time in which a host lacks its data. */
 void world_begin_loss(const host *h);
 void world_end_loss(const host *h);

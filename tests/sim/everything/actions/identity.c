@@ -89,7 +89,8 @@ static bool has_second_replicas(const host *h)
         if (k->is_being_altered || (k->by_dc && k->factors[h->dc] == 1) ||
             (!k->by_dc && h->world->n_dcs > 1))
             return false;
-    return world_count_members(h->world, h->dc) > 1;
+    return world_count_members(h->world, h->dc) > 1 &&
+           !(h->world->role_replicas && h->world->n_dcs > 1);
 }
 
 static bool co_fn verdict_says(world *w, const char *text)

@@ -122,7 +122,8 @@ bool topology_may_leave(const host *h)
         if (k->disturbances || (k->by_dc ? world_count_members(w, h->dc) <= k->factors[h->dc]
                                          : world_count_members(w, DCS) <= k->factors[0]))
             return false;
-    return host_is_free_member(h) && !w->inspects_copy;
+    return host_is_free_member(h) && !w->inspects_copy &&
+           world_count_members(w, DCS) > w->role_replicas;
 }
 
 static bool has_left(const host *h)
