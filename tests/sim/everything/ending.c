@@ -91,18 +91,11 @@ static void co_fn settle(ending *e)
 
 /* ---- the data ---- */
 
-static void co_fn inspect_all(world *w, consistency cl, host *via, bool is_repaired)
-{
-    for (const used_feature *u = w->features; u < w->features + w->n_features; u++)
-        if (u->feature->inspect && world_checks(w, space_promises(u->space, world_now(w) + 1)))
-            u->feature->inspect(w, u->space, &(inspection){u->space->name, cl, via, is_repaired});
-}
-
 static void co_fn inspect_replicas(world *w)
 {
     EACH_HOST (w, h)
         if (h->role == HOST_MEMBER)
-            inspect_all(w, CL_ONE, h, true);
+            world_inspect(w, CL_ONE, h, true);
 }
 
 /* Automatic repair alone makes the replicas equal, before any read has repaired them. */
@@ -115,11 +108,11 @@ static void co_fn check_data(ending *e)
         inspect_replicas(w);
     }
     expect(e, "stuck", PATIENCE_US, "the data is read, and a repair succeeds");
-    inspect_all(w, CL_QUORUM, NULL, false);
+    world_inspect(w, CL_QUORUM, NULL, false);
     EACH_SPACE (w, k)
         space_repair(w, k);
     world_sleep(w, 1);
-    inspect_all(w, CL_ALL, NULL, true);
+    world_inspect(w, CL_ALL, NULL, true);
     inspect_replicas(w);
     for (const used_feature *u = w->features; u < w->features + w->n_features; u++) {
         expect(e, "stuck", PATIENCE_US, u->feature->name);

@@ -6,6 +6,7 @@
 #include "tests/sim/everything/plan.h"
 
 enum { REQUESTS_MAX = 48 /* in flight, of each feature */ };
+#define ALONE_US (900 * SECOND) /* a step that takes longer is stuck, which the ending reports */
 
 static void co_fn found_cluster(world *w, plan *p)
 {
@@ -14,7 +15,8 @@ static void co_fn found_cluster(world *w, plan *p)
     hosts_start(w);
     AWAIT(w, world_schema_agrees(w) && world_ring_is_calm(w) && world_members_are_up(w));
     EACH_SPACE (w, k) {
-        sim_say(w->sim, "the keyspace %s has %s", k->name, space_replication(k, text, sizeof text));
+        sim_say(w->sim, "the keyspace %s has %s", k->name,
+                space_replication(w, k, text, sizeof text));
         query_insist(w, &q, "CREATE KEYSPACE IF NOT EXISTS %s WITH replication = %s", k->name,
                      text);
     }
@@ -48,7 +50,8 @@ static void co_fn clients_main(void *arg)
     used_feature *u = arg;
     world *w = u->world;
     while (w->clients_run) {
-        bool must_wait = u->feature->uses_paxos && !space_promises(u->space, world_now(w));
+        const bool must_wait =
+            w->clients_pause || (u->feature->uses_paxos && !space_promises(u->space, world_now(w)));
         if (u->requests < REQUESTS_MAX && !must_wait)
             env_spawn(w->env, request_main, u);
         world_sleep(w, world_choose(w, 3) ? world_choose(w, 3 * (unsigned)u->feature->gap_us)
@@ -94,6 +97,7 @@ static void co_fn run_steps(world *w)
         random_next(&s->dice);
         env_spawn(w->env, step_main, s);
         int64_t until_us = world_now(w) + (dice_one_in(&pacer.dice, 3) ? 40 * SECOND : 0);
+        until_us += s->action->runs_alone ? ALONE_US : 0;
         if (!s->running && !s->doing[0])
             continue;
         AWAIT(w, !s->running || world_now(w) > until_us);
@@ -105,7 +109,7 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report, bool has_small_
 {
     static world w;
     plan p;
-    w = (world){s, sim_env(s), report, .has_small_disks = has_small_disks};
+    w = (world){s, sim_env(s), report, .dc_names = {"0", "1"}, .has_small_disks = has_small_disks};
     plan_draw(&w, seed, &p);
     found_cluster(&w, &p);
     if (w.has_surprises) {

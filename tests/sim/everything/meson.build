@@ -2,7 +2,7 @@ everything_sim = files(
   'availability.c', 'driver.c', 'ending.c', 'everything.c', 'hosts.c', 'nodetool.c', 'plan.c', 'small_disks.c',
   'spaces.c', 'world.c',
   'actions/actions.c', 'actions/disks.c', 'actions/faults.c', 'actions/identity.c', 'actions/maintenance.c',
-  'actions/replication.c', 'actions/topology.c',
+  'actions/renames.c', 'actions/replication.c', 'actions/topology.c',
   'features/cdc/cdc.c', 'features/cdc/clients.c', 'features/cdc/consumer.c', 'features/cdc/delivery.c',
   'features/cdc/log.c',
   'features/backups/backups.c', 'features/backups/inventory.c', 'features/backups/commands.c',

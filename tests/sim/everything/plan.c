@@ -49,7 +49,8 @@ static const theme themes[] = {{70, 70, 20, 20, 70}, {35, 35, 10, 10, 35}, {70, 
 
 static const theme single_replica_theme = {10, 35, 200, 0, 10};
 
-static const hazard hazards[12] = {HAZARD_CLOCK_JUMPS, HAZARD_SOLE_LOSS, HAZARD_SECOND_LOSS};
+static const hazard hazards[12] = {HAZARD_CLOCK_JUMPS, HAZARD_SOLE_LOSS, HAZARD_SECOND_LOSS,
+                                   HAZARD_RENAMES};
 
 /* ---- the cluster ---- */
 
@@ -89,6 +90,7 @@ static void draw_spaces(world *w, const theme *t, random_state *dice)
     for (unsigned i = 0; i < SPACES; i++) {
         space *k = &w->spaces[i];
         *k = (space){names[i], w->n_dcs == 2 ? !dice_one_in(dice, 5) : dice_one_in(dice, 3)};
+        k->by_dc |= w->hazard == HAZARD_RENAMES;
         k->factors[0] = draw_factor(dice, world_count_members(w, k->by_dc ? 0 : DCS));
         k->factors[1] = k->by_dc ? draw_factor(dice, world_count_members(w, 1)) : 0;
         if (dice_below(dice, 200) < t->factors && t->topology) /* there is room to raise it */
@@ -237,6 +239,7 @@ static void draw_steps(world *w, uint64_t seed, const theme *t, actions *from)
     draw_actions(&dice, small_disk_actions, w->has_small_disks ? 100 : 0, from);
     draw_actions(&dice, identity_actions, t->topology, from);
     draw_actions(&dice, second_loss_actions, w->hazard == HAZARD_SECOND_LOSS ? 100 : 0, from);
+    draw_actions(&dice, rename_actions, w->hazard == HAZARD_RENAMES ? 100 : 0, from);
     dice = dice_for(seed, DICE_STEPS);
     unsigned n = ONE_OF(&dice, 6, 10, 14, 20, STEPS_MAX),
              give_up_one_in = ONE_OF(&dice, 2, 4, 1000);

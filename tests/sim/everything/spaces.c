@@ -4,16 +4,16 @@
 #include "base/must.h"
 #include "tests/sim/everything/nodetool.h"
 
-const char *space_replication(const space *k, char *ret, size_t size)
+const char *space_replication(const world *w, const space *k, char *ret, size_t size)
 {
     if (!k->by_dc)
         snprintf(ret, size, "{'class': 'SimpleStrategy', 'replication_factor': %u}", k->factors[0]);
     else if (!k->factors[0] || !k->factors[1])
-        snprintf(ret, size, "{'class': 'NetworkTopologyStrategy', '%d': %u}", !k->factors[0],
-                 space_replicas(k));
+        snprintf(ret, size, "{'class': 'NetworkTopologyStrategy', '%s': %u}",
+                 w->dc_names[!k->factors[0]], space_replicas(k));
     else
-        snprintf(ret, size, "{'class': 'NetworkTopologyStrategy', '0': %u, '1': %u}", k->factors[0],
-                 k->factors[1]);
+        snprintf(ret, size, "{'class': 'NetworkTopologyStrategy', '%s': %u, '%s': %u}",
+                 w->dc_names[0], k->factors[0], w->dc_names[1], k->factors[1]);
     return ret;
 }
 

@@ -108,6 +108,13 @@ host *step_pick_host(step *s, bool (*fits)(const host *h))
 
 /* ---- the cluster ---- */
 
+void co_fn world_inspect(world *w, consistency cl, host *via, bool is_repaired)
+{
+    for (const used_feature *u = w->features; u < w->features + w->n_features; u++)
+        if (u->feature->inspect && world_checks(w, space_promises(u->space, world_now(w) + 1)))
+            u->feature->inspect(w, u->space, &(inspection){u->space->name, cl, via, is_repaired});
+}
+
 unsigned world_count_members(world *w, unsigned dc)
 {
     unsigned n = 0;

@@ -83,7 +83,7 @@ typedef struct space {
     unsigned transactions; /* in flight, lightweight ones included */
 } space;
 
-const char *space_replication(const space *k, char *ret, size_t size);
+const char *space_replication(const world *w, const space *k, char *ret, size_t size);
 unsigned space_replicas(const space *k);
 /* Whether a read that began then must keep its level's guarantee. */
 bool space_promises(const space *k, int64_t begin_us);
@@ -109,7 +109,8 @@ typedef struct action {
     const char *name;
     unsigned weight;
     void co_fn (*run)(step *s);
-    bool is_fault; /* it ends by itself; other steps must end once no fault is left */
+    bool is_fault;   /* it ends by itself; other steps must end once no fault is left */
+    bool runs_alone; /* the next step waits for it */
 } action;
 
 uint64_t dice_below(random_state *dice, uint64_t n);
@@ -135,11 +136,13 @@ typedef struct inspection {
     int64_t from_us, to_us;
 } inspection;
 
-/* What a few runs do beyond the manual's promises. They use only the features that can judge it. */
+/* What only a few runs do, mostly beyond the manual's promises. They use only the features that can
+ * judge it. */
 typedef enum hazard {
     HAZARD_CLOCK_JUMPS = 1, /* of up to two days */
     HAZARD_SOLE_LOSS = 2,   /* a node dies although it is the only replica of some rows */
     HAZARD_SECOND_LOSS = 4, /* a replica loses data while another owes ranges */
+    HAZARD_RENAMES = 8      /* of data centers and racks, while the clients pause */
 } hazard;
 
 typedef struct feature {
@@ -182,6 +185,8 @@ struct world {
     step steps[STEPS_MAX];
     unsigned n_features, n_steps, n_dcs;
 
+    const char *dc_names[DCS];
+
     hazard hazard; /* 0: none */
     bool has_surprises;
     bool has_names;       /* each node has a node_name */
@@ -191,7 +196,7 @@ struct world {
     bool auto_repairs;        /* so a repair can run at any time */
     bool moves_replicas;      /* auto_replication_change */
     unsigned role_replicas;   /* the factor of system_auth; 0: clients do not log in */
-    bool clients_run;
+    bool clients_run, clients_pause;
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus;     /* of the last step */
     unsigned cuts[HOSTS][HOSTS];
@@ -235,6 +240,9 @@ _Noreturn void co_fn world_fail(world *w, const char *symptom, const char *fmt, 
 void activity_end(const world *w, struct activity *a);
 /* Whether one has run at some time since then. */
 bool activity_ran_since(const struct activity *a, int64_t since_us);
+
+/* Compares the tables with their models, in the keyspaces that keep their promises now. */
+void co_fn world_inspect(world *w, consistency cl, host *via, bool is_repaired);
 
 /* Members that will stay; dc DCS: in all data centers. */
 unsigned world_count_members(world *w, unsigned dc);

@@ -7,7 +7,7 @@
 
 extern const action fault_actions[], topology_actions[], factor_actions[], dc_actions[],
     maintenance_actions[], disk_actions[], small_disk_actions[], clock_actions[],
-    identity_actions[], second_loss_actions[];
+    identity_actions[], second_loss_actions[], rename_actions[];
 
 /* A node misses some writes, and gets no hints. Many runs begin with it. */
 extern const action action_lapse;

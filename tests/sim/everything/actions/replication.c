@@ -1,4 +1,5 @@
 /* replication.c: the procedures of docs/operate/data-centers.md. */
+#include "base/alloc.h"
 #include "base/must.h"
 #include "tests/sim/everything/actions/actions.h"
 #include "tests/sim/everything/driver.h"
@@ -28,7 +29,7 @@ static host *co_fn alter(step *s, space *k, unsigned dc, unsigned factor, host *
     k->factors[dc] = factor;
     k->was_single |= space_replicas(k) < 2;
     step_say(s, "ALTER KEYSPACE %s WITH replication = %s", k->name,
-             space_replication(k, text, sizeof text));
+             space_replication(w, k, text, sizeof text));
     while (!query_run(w, &q, "ALTER KEYSPACE %s WITH replication = %s", k->name, text)) {
         AWAIT(w, !q.via || !q.via->attacked); /* a paused node would run it after later ones */
         q.via = NULL;
@@ -56,9 +57,10 @@ static void co_fn raise_by_hand(step *s, space *k, unsigned dc, unsigned factor)
     await_in_force(s, k);
     if (activity_ran_since(&w->ring_changes, 1))
         k->uncleaned_us = world_now(w);
+    char *source autofree = xprintf("datacenter=%s", w->dc_names[0]);
     EACH_HOST (w, h)
         if (adds_dc && h->dc == dc && h->role == HOST_MEMBER)
-            maintenance_rebuild(s, h, "datacenter=0");
+            maintenance_rebuild(s, h, source);
     space_end_disturbance(w, k);
     if (s->gives_up)
         return;

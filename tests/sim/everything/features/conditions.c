@@ -115,7 +115,11 @@ static void co_fn send_request(world *w, space *k)
         observe_row(w, &q, NULL, key);
 }
 
-const feature feature_conditions = {"conditions",         40,
-                                    .create = create,     .request = send_request,
-                                    .gap_us = SECOND / 4, .uses_paxos = true,
+const feature feature_conditions = {"conditions",
+                                    40,
+                                    .create = create,
+                                    .request = send_request,
+                                    .gap_us = SECOND / 4,
+                                    .uses_paxos = true,
+                                    .hazards = HAZARD_RENAMES,
                                     .inspect = inspect};

@@ -77,4 +77,5 @@ static void co_fn send_request(world *w, space *k)
 
 const feature feature_counters = {"counters",           35,
                                   .create = create,     .request = send_request,
-                                  .gap_us = SECOND / 3, .inspect = inspect};
+                                  .gap_us = SECOND / 3, .hazards = HAZARD_RENAMES,
+                                  .inspect = inspect};

@@ -457,5 +457,6 @@ const feature feature_derived = {"derived",
                                  .create = create,
                                  .request = send_request,
                                  .gap_us = SECOND / 2,
+                                 .hazards = HAZARD_RENAMES,
                                  .inspect = inspect,
                                  .actions = actions};

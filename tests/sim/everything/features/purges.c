@@ -245,7 +245,7 @@ const feature feature_purges = {"purges",
                                 .create = create,
                                 .request = send_request,
                                 .gap_us = SECOND / 4,
-                                .hazards =
-                                    HAZARD_CLOCK_JUMPS | HAZARD_SOLE_LOSS | HAZARD_SECOND_LOSS,
+                                .hazards = HAZARD_CLOCK_JUMPS | HAZARD_SOLE_LOSS |
+                                           HAZARD_SECOND_LOSS | HAZARD_RENAMES,
                                 .inspect = inspect,
                                 .actions = actions};

@@ -169,5 +169,6 @@ const feature feature_roles = {"roles",
                                .create = create,
                                .request = send_request,
                                .gap_us = SECOND,
+                               .hazards = HAZARD_RENAMES,
                                .finish = finish,
                                .actions = actions};

@@ -299,5 +299,5 @@ const feature feature_rows = {"rows",
                               .create = create,
                               .request = send_request,
                               .gap_us = SECOND / 10,
-                              .hazards = HAZARD_CLOCK_JUMPS | HAZARD_SECOND_LOSS,
+                              .hazards = HAZARD_CLOCK_JUMPS | HAZARD_SECOND_LOSS | HAZARD_RENAMES,
                               .inspect = inspect};
