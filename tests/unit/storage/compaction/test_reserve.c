@@ -151,6 +151,31 @@ static void freed_memory_does_not_count_as_disk_space(void **state)
     run_with_reserve(write_after_a_memtable_is_freed);
 }
 
+static void write_inside_the_reserve(dense_node *n)
+{
+    err_info e = {0};
+    row r = {.clustering = CLUSTERING_EMPTY, .live = LIVENESS_NONE, .deletion = DELETION_NONE};
+    r.live.timestamp = 1;
+    const mutation m = {.table = TABLE,
+                        .key = bytes_str("k"),
+                        .deletion = DELETION_NONE,
+                        .n_rows = 1,
+                        .rows = &r},
+                   *list = &m;
+    dense_fill(n, 0, KEYS);
+    set_free_space(n, (uint64_t)2 * MIB);
+    env_sleep_us(n->e, SECOND_US);
+    check(storage_apply(n->s, REQUEST(n->e, NULL, &e), &list, 1, WRITE_VOLATILE) == ERR_NO_SPACE);
+    set_free_space(n, (uint64_t)4 * MIB);
+    ok(storage_apply(n->s, REQUEST(n->e, NULL, &e), &list, 1, WRITE_VOLATILE));
+}
+
+static void even_a_small_write_is_refused_inside_the_reserve(void **state)
+{
+    (void)state;
+    run_with_reserve(write_inside_the_reserve);
+}
+
 /* ---- the commit log ---- */
 
 static void run_short_after_a_flush(dense_node *n)
@@ -179,6 +204,7 @@ TEST_MAIN()
         cmocka_unit_test(a_deletion_outlasts_a_brief_shortage),
         cmocka_unit_test(deletions_free_space_after_the_first_have_relieved_the_disk),
         cmocka_unit_test(freed_memory_does_not_count_as_disk_space),
+        cmocka_unit_test(even_a_small_write_is_refused_inside_the_reserve),
         cmocka_unit_test(a_flushed_segment_gives_its_space_back)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
