@@ -1,8 +1,10 @@
 /* ending.c: what must hold once the faults have stopped. */
 #include <stdio.h>
 
+#include "base/alloc.h"
 #include "coordinator/stream/stream.h"
 #include "runtime/sim/surprises.h"
+#include "tests/sim/everything/actions/actions.h"
 #include "tests/sim/everything/driver.h"
 #include "tests/sim/everything/nodetool.h"
 
@@ -172,6 +174,33 @@ static void co_fn check_owed_verdict(world *w)
                        k->name);
 }
 
+/* Only a node that has lost ranges without streaming them, or has seen an owner lost since, keeps
+ * leftovers. Any fault during a ring change can bring that about. */
+static bool may_keep_leftovers(const world *w)
+{
+    bool has_moved = activity_ran_since(&w->ring_changes, 1);
+    for (const space *k = w->spaces; k < w->spaces + SPACES; k++)
+        has_moved |= k->was_altered;
+    return has_moved && (w->troubled_us || w->has_small_disks || !w->moves_replicas ||
+                         report_has_circumstance(w->report, "cancelled-change"));
+}
+
+/* The operator follows the verdict's advice, which must cost no row. */
+static void co_fn clean_up_leftovers(ending *e)
+{
+    world *w = e->world;
+    char summary[200];
+    expect(e, "stuck", PATIENCE_US, "the leftovers are cleaned up");
+    if (!may_keep_leftovers(w) || verdict_becomes(w, true, summary))
+        return;
+    json_auto_t *overview = nodetool_get(host_first_serving(w), "overview");
+    char *verdict autofree = json_dumps(json_object_get(overview, "verdict"), 0);
+    if (!verdict || !strstr(verdict, "rows_unshared"))
+        return;
+    maintenance_run_everywhere(&(step){w}, "cleanup");
+    inspect_replicas(w);
+}
+
 static void co_fn check_verdict(world *w, bool healthy)
 {
     char summary[200];
@@ -206,6 +235,7 @@ void co_fn ending_run(world *w)
     settle(&e);
     check_owed_verdict(w);
     check_data(&e);
+    clean_up_leftovers(&e);
     check_verdict(w, true);
     stop_all(&e);
 }
