@@ -7,6 +7,9 @@
 #include "tests/unit/test_main.h"
 
 #define NO_CLEANUP NO_HINTS "auto_cleanup: false\n"
+#define OFTEN                                                                                      \
+    NO_HINTS                                                                                       \
+        "auto_repair: {enabled: true, initial_scheduler_delay: 1s, repair_check_interval: 2s}\n"
 #define DELETE "DELETE FROM m.t WHERE k = %u"
 
 static unsigned co_fn sum(small_ring *r, unsigned members,
@@ -185,6 +188,28 @@ static void co_fn stop_a_mistyped_node(small_ring *r)
     bring_up(r, 2);
     small_ring_sleep_ms(r, CLEANUP_MS);
     check(causes_of(r, 2) == CAUSE_UNSOURCED);
+}
+
+/* No repair has brought the deletions to the third replica, and none can between the renaming and
+ * the ALTER KEYSPACE. */
+static void co_fn compact_without_replicas(small_ring *r)
+{
+    moving_create(r, 3);
+    place(r, "datacenter1", 3);
+    run(r, 0,
+        "ALTER TABLE m.t WITH tombstone_gc = {'mode': 'repair', 'propagation_delay_in_seconds': "
+        "1}");
+    moving_insert(r, CL_ALL);
+    take_down(r, 2);
+    moving_each(r, CL_QUORUM, DELETE, 0, 1);
+    for (unsigned i = 0; i < 3; i++)
+        stop_for_renaming(r, i, "DC1");
+    for (unsigned i = 0; i < 3; i++)
+        bring_up(r, i);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    moving_compact(r);
+    place(r, "DC1", 3);
+    check(moving_count(r, 0, CL_ALL) == 0);
 }
 
 static void co_fn rename_a_rack(small_ring *r)
@@ -384,6 +409,7 @@ static void co_fn miss_two_alters(small_ring *r)
     X(nor_is_a_minority_that_a_renaming_leaves, NO_HINTS, undo_half_a_renaming)                    \
     X(too_few_replicas_compare_in_an_alter, NO_HINTS, lower_after_a_renaming)                      \
     X(a_renamed_rack_keeps_every_row, NO_HINTS, rename_a_rack)                                     \
+    X(a_keyspace_without_replicas_is_not_repaired, OFTEN, compact_without_replicas)                \
     X(old_rows_yield_to_a_sound_source, NO_CLEANUP, lose_one_of_two_owners)                        \
     X(they_are_served_without_one, NO_CLEANUP, lose_the_only_owner)                                \
     X(they_wait_for_a_dead_one_and_yield, NO_CLEANUP, get_the_dead_owner_back)                     \
