@@ -25,7 +25,7 @@ int survey_handle(void *arg, request *rq, const message *q, buf *reply)
     key_ranges_encode(key_ranges_subtract(ready, record_ranges(k, REFUSED_RANGES, a), a), reply);
     key_ranges_encode(key_ranges_subtract(ready, record_ranges(k, &unsound, a), a), reply);
     key_ranges_encode(holdings_have_rows(c, name, a)
-                          ? record_ranges(k, STATES(RANGE_OWNED | RANGES_LEFT_OVER), a)
+                          ? record_ranges(k, STATES(RANGE_OWNED | RANGE_KEPT), a)
                           : (key_ranges){0},
                       reply);
     return 0;

@@ -13,7 +13,7 @@ typedef struct held_ranges {
     key_ranges ready;  /* it owns them, and they are not stale */
     key_ranges served; /* of those, the ones whose reads it does not refuse */
     key_ranges sound;  /* of the ready ones, those that it has not gained without their rows */
-    key_ranges held;   /* it may have rows there, as an owner or as leftovers */
+    key_ranges held;   /* it may have rows there, as an owner or as kept leftovers */
 } held_ranges;
 
 /* "Replicas" are the other nodes of the placement that reads use. */

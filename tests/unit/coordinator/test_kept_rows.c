@@ -9,7 +9,7 @@
 #define NO_CLEANUP NO_HINTS "auto_cleanup: false\n"
 #define OFTEN                                                                                      \
     NO_HINTS                                                                                       \
-        "auto_repair: {enabled: true, initial_scheduler_delay: 1s, repair_check_interval: 2s}\n"
+    "auto_repair: {enabled: true, initial_scheduler_delay: 1s, repair_check_interval: 2s}\n"
 #define DELETE "DELETE FROM m.t WHERE k = %u"
 
 static unsigned co_fn sum(small_ring *r, unsigned members,
@@ -210,6 +210,20 @@ static void co_fn compact_without_replicas(small_ring *r)
     moving_compact(r);
     place(r, "DC1", 3);
     check(moving_count(r, 0, CL_ALL) == 0);
+}
+
+/* Without automatic cleanup, the ranges that a lower factor has taken stay in the record as copied.
+ */
+static void co_fn give_up_beside_copies(small_ring *r)
+{
+    fill(r, 3);
+    place(r, "datacenter1", 1);
+    rename_in_turn(r, 1, 2, "DC1");
+    check(sum(r, 4, causes_of) != 0);
+    for (unsigned i = 0; i < 4; i++)
+        check(moving_call(r, i, clean_up) == 0);
+    small_ring_sleep_ms(r, 4 * CLEANUP_MS);
+    check(sum(r, 4, causes_of) == 0);
 }
 
 static void co_fn rename_a_rack(small_ring *r)
@@ -417,6 +431,7 @@ static void co_fn miss_two_alters(small_ring *r)
     X(they_wait_for_a_dead_one_and_are_served, NO_CLEANUP, lose_the_dead_owner_too)                \
     X(only_a_rebuild_moves_them_to_another_node, NO_CLEANUP, rebuild_from_old_copies)              \
     X(a_cleanup_gives_them_up, NO_CLEANUP, give_up_old_copies)                                     \
+    X(also_beside_copied_ranges, NO_CLEANUP, give_up_beside_copies)                                \
     X(a_cleanup_saves_what_only_a_dead_owner_has, NO_CLEANUP, clean_up_beside_a_dead_owner)        \
     X(a_second_join_revives_no_truncated_row, NO_HINTS, truncate_between_two_joins)                \
     X(missed_alters_cost_no_range_that_stays, NO_HINTS, miss_two_alters)
