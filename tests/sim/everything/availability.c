@@ -7,6 +7,13 @@
 /* Longer than the timeouts, the pauses between reconnections, and a cached failure. */
 #define CALM_US (30 * SECOND)
 
+/* It refuses writes too, until it has deleted its old rows of a range that it has gained. */
+static bool has_stale_ranges(const host *h, const space *k)
+{
+    return record_overlaps(holdings_of(h->member->node->coordinator, k->name), STATES(RANGE_STALE),
+                           KEY_RANGE_ALL);
+}
+
 static bool refuses_reads(const host *h, const space *k)
 {
     return record_overlaps(holdings_of(h->member->node->coordinator, k->name),
@@ -74,9 +81,11 @@ static void watch_replicas(world *w)
                                   : has_troubled_change || moves_ranges;
     const bool may_refuse = has_troubled_change || report_has_circumstance(w->report, "disk-error");
     EACH_HOST (w, h)
-        EACH_SPACE (w, k)
-            if (h->is_damaged || (may_refuse && host_serves(h) && refuses_reads(h, k)))
-                h->unsound_us = now_us;
+        EACH_SPACE (w, k) {
+            const bool refuses = may_refuse && host_serves(h) && refuses_reads(h, k);
+            h->unsound_us = refuses || h->is_damaged ? now_us : h->unsound_us;
+            w->stale_us = refuses && has_stale_ranges(h, k) ? now_us : w->stale_us;
+        }
 }
 
 static void watch_space(world *w)
@@ -131,15 +140,15 @@ static bool lacks_space(const world *w, const sim_query *q)
             (has_timed_out(q) && w->full_us >= q->begin_us));
 }
 
-/* A replica that lacks rows takes writes, and leaves reads to the others. All such hosts may be
+/* A replica that lacks rows leaves reads to the others. All such hosts may be
  * replicas of one range. */
 static bool lacks_sound_replicas(world *w, const sim_query *q)
 {
     const space *k = q->reads;
     unsigned unsound = 0;
-    if (!k)
-        return false;
     watch_replicas(w);
+    if (!k)
+        return w->stale_us && w->stale_us + SECOND >= q->begin_us;
     EACH_HOST (w, h)
         unsound += h->unsound_us && h->unsound_us + SECOND >= q->begin_us;
     const unsigned replicas = space_replicas(k);

@@ -194,6 +194,14 @@ void world_end_loss(const host *h)
         w->twice_lost_us = world_now(w);
 }
 
+bool world_owes_ranges(world *w)
+{
+    EACH_HOST (w, h)
+        if (host_owed_causes(h))
+            return true;
+    return false;
+}
+
 bool world_ring_is_calm(world *w)
 {
     const ring *first = NULL;

@@ -211,6 +211,7 @@ struct world {
     int64_t stalled_us;         /* until when a connection may stall after a cut */
     int64_t surprised_us;       /* the last surprise that can make a request time out */
     int64_t full_us;            /* when writes last had to wait for space on a node */
+    int64_t stale_us;           /* when a replica last had a cause to refuse writes */
     unsigned cleanups;          /* that are running */
     /* How many run now, and when the last one ended. */
     struct activity {
@@ -254,6 +255,8 @@ bool world_spaces_tolerate_loss(world *w);
 /* These bracket the time in which a host lacks its data. */
 void world_begin_loss(const host *h);
 void world_end_loss(const host *h);
+/* Whether any node that serves says so. */
+bool world_owes_ranges(world *w);
 /* Whether all nodes that serve know the same ring, in which no change is going on. */
 bool world_ring_is_calm(world *w);
 /* Whether no node that serves waits for a change of replication. */

@@ -16,10 +16,8 @@ static bool is_quiet(const step *s)
     EACH_SPACE (w, k)
         if (k->owes_repair)
             return false;
-    EACH_HOST (w, h)
-        if (host_owed_causes(h))
-            return false;
-    return !w->faults.running && world_members_are_up(w) && world_ring_is_calm(w);
+    return !w->faults.running && !world_owes_ranges(w) && world_members_are_up(w) &&
+           world_ring_is_calm(w);
 }
 
 /* Returns a member, or NULL if the cluster has not become quiet. */

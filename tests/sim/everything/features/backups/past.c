@@ -20,14 +20,6 @@ static bool any_host_is(world *w, host_role role, bool only_down)
     return false;
 }
 
-static bool any_host_owes(world *w)
-{
-    EACH_HOST (w, h)
-        if (host_owed_causes(h))
-            return true;
-    return false;
-}
-
 static bool has_held_since(world *w, condition c, int64_t us)
 {
     switch (c) {
@@ -37,7 +29,7 @@ static bool has_held_since(world *w, condition c, int64_t us)
     case PAST_SHRINKING:
         return w->losing_data || any_host_is(w, HOST_LEAVING, false);
     case PAST_OWING:
-        return w->losing_data || (w->lost_us && any_host_owes(w));
+        return w->losing_data || (w->lost_us && world_owes_ranges(w));
     default:
         return c >= PAST_ABSENCE ? w->hosts[c - PAST_ABSENCE].role != HOST_MEMBER
                                  : !space_promises(&w->spaces[c - PAST_EXCUSE], us);
