@@ -132,12 +132,15 @@ static bool has_met_surprise(const world *w, const sim_query *q)
     return has_timed_out(q) && w->surprised_us >= q->begin_us;
 }
 
-/* A write waits for space before it is refused, and so does a read that must repair a replica. */
-static bool lacks_space(const world *w, const sim_query *q)
+/* A write waits for space before it is refused, and so does a read that must repair a replica. The
+ * coordinator names the cause only if the replica has given up waiting for space. */
+static bool lacks_space(world *w, const sim_query *q)
 {
+    const bool has_failed = q->error.code == ERR_WRITE_FAILURE || q->error.code == ERR_READ_FAILURE;
+    watch_space(w);
     return w->has_small_disks &&
            (strstr(q->error.text, "no space left") || strstr(q->error.text, " is full, ") ||
-            (has_timed_out(q) && w->full_us >= q->begin_us));
+            ((has_timed_out(q) || has_failed) && w->full_us && w->full_us + SECOND >= q->begin_us));
 }
 
 /* A replica that lacks rows leaves reads to the others. All such hosts may be
