@@ -109,8 +109,8 @@ static int co_fn try_cleanup(coordinator *c, request *rq, const table *t)
                 : refuse_moving(rq->err);
     ring_unref(w.ring);
     keyspace_holdings *k = holdings_of(c, t->keyspace);
-    if (r == 0 && k && k->keeps_rows) { /* until leftovers.c has looked again */
-        k->inspected = k->keeps_rows = false;
+    if (r == 0 && record_overlaps(k, STATES(RANGE_KEPT), KEY_RANGE_ALL)) {
+        k->inspected = k->keeps_rows = false; /* until leftovers.c has looked again */
         holdings_changed(c);
     }
     return r;

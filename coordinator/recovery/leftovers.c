@@ -24,12 +24,14 @@ static int co_fn inspect(const keyspace_work *w, void *arg)
         work_ranges(w, RANGE_KEPT), work_ranges(w, RANGE_OWNED | RANGE_PENDING), w->rq->arena);
     if (holdings_of(w->c, w->ks->name)->inspected == w->version)
         return 0;
+    const uint64_t changes = w->c->holdings->changes;
     const int found = find_leftovers(w, foreign);
     const int r = found < 0 ? found : work_check(w);
     if (r < 0)
         return r;
     keyspace_holdings *k = holdings_of(w->c, w->ks->name);
-    k->inspected = w->version;
+    /* A cleanup may have deleted the rows since they were found. */
+    k->inspected = changes == w->c->holdings->changes ? w->version : 0;
     k->keeps_rows = found;
     if (!found) {
         record_remove(&w->c->holdings->record, k, STATES(RANGE_KEPT), foreign);
