@@ -33,43 +33,38 @@ int survey_handle(void *arg, request *rq, const message *q, buf *reply)
 
 /* ---- asking ---- */
 
-static bool decode_answer(bytes body, arena *a, held_ranges *ret)
+static held_ranges decode_answer(bytes body, arena *a)
 {
     reader in = reader_of(body);
-    held_ranges x = {.ready = key_ranges_decode(&in, a)};
+    held_ranges x = {true, .ready = key_ranges_decode(&in, a)};
     x.served = key_ranges_decode(&in, a);
     x.sound = key_ranges_decode(&in, a);
     x.held = key_ranges_decode(&in, a);
-    if (!in.bad)
-        *ret = x;
-    return !in.bad;
+    return in.bad ? (held_ranges){0} : x;
 }
 
-/* Fills s->of, and flags the members that have answered. Gossip answers for release 0.6.0. */
-static void co_fn ask_members(coordinator *c, request *rq, ring *r, const keyspace *ks, survey *s,
-                              bool *ret_answered)
+/* Returns what each endpoint holds. Gossip answers for release 0.6.0. */
+static held_ranges *co_fn ask_members(coordinator *c, request *rq, ring *r, const keyspace *ks)
 {
+    held_ranges *of = arena_array(rq->arena, held_ranges, r->n_endpoints);
     gather *g = gather_new(c, rq, r, env_mono_us(c->home) + ASK_US);
     const bytes name = arena_copy(&g->memory, bytes_str(ks->name));
-    const key_ranges all = key_ranges_complement((key_ranges){0}, rq->arena);
-    for (uint16_t i = 0; i < r->n_endpoints; i++) {
+    const key_ranges none = {0}, all = key_ranges_complement(none, rq->arena);
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
         const endpoint *e = &r->endpoints[i];
         if (i == r->local || !e->placed || !e->alive)
             continue;
-        ret_answered[i] = e->release < RELEASE_0_7;
-        if (!ret_answered[i])
-            gather_ask(g, i, VERB_RANGES_HELD, name);
+        if (e->release >= RELEASE_0_7)
+            gather_ask(g, (uint16_t)i, VERB_RANGES_HELD, name);
         else
-            s->of[i] =
-                (held_ranges){all, all, e->unstreamed || e->is_unrepaired ? (key_ranges){0} : all};
+            of[i] = (held_ranges){true, all, all, e->unstreamed || e->is_unrepaired ? none : all};
     }
     gather_wait_all(g);
-    for (unsigned i = 0; i < g->n; i++) {
-        const gather_reply *x = g->replies[i];
-        ret_answered[x->endpoint] =
-            x->state == REPLY_ANSWERED && decode_answer(x->body, rq->arena, &s->of[x->endpoint]);
-    }
+    for (unsigned i = 0; i < g->n; i++)
+        if (g->replies[i]->state == REPLY_ANSWERED)
+            of[g->replies[i]->endpoint] = decode_answer(g->replies[i]->body, rq->arena);
     gather_leave(g);
+    return of;
 }
 
 static void add(key_ranges *to, key_ranges more, arena *a)
@@ -80,19 +75,18 @@ static void add(key_ranges *to, key_ranges more, arena *a)
 survey co_fn survey_keyspace(coordinator *c, request *rq, ring *r, const keyspace *ks)
 {
     arena *a = rq->arena;
-    survey s = {arena_array(a, held_ranges, r->n_endpoints), .is_whole = true};
+    survey s = {ask_members(c, rq, r, ks), .is_whole = true};
     const key_ranges all = key_ranges_complement((key_ranges){0}, a);
-    bool *answered = arena_array(a, bool, r->n_endpoints);
-    ask_members(c, rq, r, ks, &s, answered);
     for (unsigned i = 0; i < r->n_endpoints; i++) {
         const endpoint *e = &r->endpoints[i];
         if (i == r->local || !e->placed || !(e->alive || sources_is_missing(r, e)))
             continue;
         const key_ranges replicated = ring_member_ranges(r, ring_replication(r, ks), i, a);
-        s.is_whole &= answered[i];
+        s.is_whole &= s.of[i].has_answered;
         add(&s.sourced, key_ranges_common(replicated, s.of[i].sound, a), a);
-        add(&s.stranded, key_ranges_subtract(answered[i] ? s.of[i].held : all, replicated, a), a);
-        if (!answered[i])
+        add(&s.stranded,
+            key_ranges_subtract(s.of[i].has_answered ? s.of[i].held : all, replicated, a), a);
+        if (!s.of[i].has_answered)
             add(&s.awaited, replicated, a);
         if (!e->alive)
             continue;

@@ -10,6 +10,7 @@
 
 /* What one member has answered. */
 typedef struct held_ranges {
+    bool has_answered;
     key_ranges ready;  /* it owns them, and they are not stale */
     key_ranges served; /* of those, the ones whose reads it does not refuse */
     key_ranges sound;  /* of the ready ones, those that it has not gained without their rows */
