@@ -42,7 +42,7 @@ coordinator_lib = static_library('coordinator',
   'repair/repair_changes.c', 'repair/repair_round.c', 'repair/repair_streamed.c',
   'repair/repair_summary.c', 'repair/repair_table.c', 'repair/repair_view.c', 'repair/proofs.c', 'repair/repaired.c',
   'recovery/cleanup.c', 'recovery/discard.c', 'recovery/fetch.c', 'recovery/heal.c',
-  'recovery/leftovers.c', 'recovery/pull_held.c', 'recovery/recovery.c',
+  'recovery/import.c', 'recovery/leftovers.c', 'recovery/pull_held.c', 'recovery/recovery.c',
   'backlog.c', 'open.c',
   include_directories: inc, dependencies: [storage, gossip])
 coordinator = declare_dependency(link_with: coordinator_lib, dependencies: [storage, gossip],

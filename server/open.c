@@ -8,7 +8,7 @@
 #include "base/must.h"
 #include "config/cgroup.h"
 #include "coordinator/hints/hints.h"
-#include "coordinator/holdings/holdings.h"
+#include "coordinator/recovery/recovery.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
 #include "server/backup/backup.h"
@@ -78,7 +78,7 @@ static const char *schema_of(void *arg, const uuid *id, arena *a)
 static void co_fn on_import(void *arg, const uuid *table, bool done)
 {
     node *n = arg;
-    (done ? holdings_end_import : holdings_begin_import)(n->coordinator, table);
+    (done ? recovery_end_import : recovery_begin_import)(n->coordinator, table);
     backups_note_import(n->backups, table);
     coordinator_import_into_views(n->coordinator, table, done);
 }

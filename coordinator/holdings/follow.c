@@ -137,7 +137,7 @@ static void note_ended_stream(const step *x)
         ended = key_ranges_subtract(ended, x->now.pending, x->a);
     if (!u->last.missed)
         ended = key_ranges_subtract(ended, x->now.owned, x->a);
-    (u->last.members ? keep : add_copies)(x, ended);
+    (u->last.members && !goes_on_streaming(u) ? keep : add_copies)(x, ended);
 }
 
 /* A removal can switch without its streams, and no receiver has asked a node that was absent. A
@@ -397,7 +397,7 @@ static void update_record(coordinator *c, const ring *r, const schema *s)
     update u = {c, &h->record, r, t, s, h->record.view, &a};
     u.switches = t->first_epoch == u.last.streaming && t->step >= STEP_SWITCHED;
     u.may_be_renamed = now.epoch == u.last.epoch && now.members == u.last.members;
-    u.doubts_copies = may_have_lost_owner(t, &u.last, &now) || (now.members && !u.last.members);
+    u.doubts_copies = may_have_lost_owner(t, &u.last, &now);
     if (has_missed_assassination(&u, &now)) /* it may have gained ranges of unknown keyspaces */
         now.new_causes = u.last.new_causes |= CAUSE_RING_CHANGE;
     for (unsigned i = 0; i < s->n_keyspaces; i++, arena_reset(&scratch))

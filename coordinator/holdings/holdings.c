@@ -12,7 +12,7 @@
 
 #define KEY BYTES_LIT("holdings")
 
-enum { NAMES_LISTED = 3, IMPORT_POLL_US = 100000 };
+enum { NAMES_LISTED = 3 };
 
 /* ---- checks ---- */
 
@@ -103,8 +103,6 @@ int holdings_refuse_vote(const coordinator *c, request *rq, const keyspace *ks, 
 int holdings_check_source(const coordinator *c, request *rq, const uuid *id, key_range k)
 {
     const table *t = schema_table_by_id(current_schema(c, rq->env), id);
-    if (c->holdings->imports && current_ring(c, rq->env)->change.step == STEP_STREAMING)
-        return err_set(rq->err, ERR_BOOTSTRAPPING, "this node is importing SSTables");
     pthread_mutex_lock(&c->holdings->record.lock);
     const bool is_stale = t && record_overlaps(holdings_of(c, t->keyspace), STATES(RANGE_STALE), k);
     pthread_mutex_unlock(&c->holdings->record.lock);
@@ -377,42 +375,6 @@ void holdings_note_unsourced(coordinator *c, const char *keyspace, const uuid *t
         x.table = *table;
     record_add(&c->holdings->record, k, &x);
     k->additions = additions;
-}
-
-/* Imported rows of other nodes' ranges are leftovers. recovery/leftovers.c forgets the ranges
- * without any. */
-static void co_fn keep_foreign_ranges(coordinator *c, const uuid *id)
-{
-    const table *t = schema_table_by_id(current_schema(c, c->home), id);
-    keyspace_holdings *k = t ? holdings_of(c, t->keyspace) : NULL;
-    if (!k)
-        return;
-    arena a;
-    arena_init_shared(&a, 4096);
-    const key_ranges own = key_ranges_subtract(record_ranges(k, STATES(RANGE_OWNED), &a),
-                                               record_ranges(k, STATES(RANGE_STALE), &a), &a);
-    record_keep(&c->holdings->record, k, key_ranges_complement(own, &a));
-    arena_done(&a);
-    holdings_changed(c);
-    holdings_save(c, &(err_info){0}); /* a failure is retried in the background */
-}
-
-void co_fn holdings_begin_import(coordinator *c, const uuid *table)
-{
-    holdings *h = c->holdings;
-    if (h->ring && h->ring->change.step == STEP_STREAMING)
-        log_info(c->home->log, "An import waits for the ring change, whose streams could miss it");
-    while (h->ring && h->ring->change.step == STEP_STREAMING &&
-           background_sleep_us(&c->tasks, IMPORT_POLL_US))
-        continue;
-    h->imports++;
-    keep_foreign_ranges(c, table);
-}
-
-void co_fn holdings_end_import(coordinator *c, const uuid *table)
-{
-    keep_foreign_ranges(c, table);
-    c->holdings->imports--;
 }
 
 /* ---- the stored row ---- */

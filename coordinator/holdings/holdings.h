@@ -20,14 +20,16 @@
  *                                                                STALE
  *   OWNED       the node sees a change switch that streamed it   COPIED             follow.c
  *   OWNED       it is lost in any other way                      KEPT               follow.c
- *   COPIED      an owner may be lost, or files are imported      KEPT               follow.c
+ *   COPIED      an owner may be lost                             KEPT               follow.c
+ *   not OWNED   files are imported                               KEPT               import.c
  *   STALE       a sound source exists: the old rows are deleted  not STALE          discard.c
  *   STALE       none exists or may return: they are served       not STALE          discard.c
  *   INCOMPLETE  a fetch, a repair or a rebuild ends              not INCOMPLETE     fetch.c
  *   COPIED      automatic cleanup                                nothing            cleanup.c
  *   KEPT        no rows are left, as after nodetool cleanup      nothing            leftovers.c
  *
- *   (a) COPIED on a node that is not a member, so that a second join needs no space for a snapshot.
+ *   (a) COPIED if it only starts again with more nodes, or if this node is not a member yet. Such
+ * rows are duplicates of the owners', and a second join needs no space for a snapshot.
  *
  * Invariants, which are asserted after each update
  *
@@ -57,7 +59,7 @@ typedef struct holdings {
     uint64_t changes;  /* the number of holdings_changed calls */
     int64_t ring_change_us; /* when the ring or a replication last changed, by env_mono_us */
     /* Private. */
-    atomic_uint withheld, imports;
+    atomic_uint withheld;
     ring *ring; /* of the last update; a reference */
     bool is_current, holds_all;
     uint64_t ring_inputs, inputs; /* hashes of what the last update has depended on */
@@ -127,10 +129,6 @@ void holdings_complete(coordinator *c, const keyspace *ks, const table *t, unsig
  * means all tables of the keyspace. Call holdings_changed afterwards. */
 void holdings_note_unsourced(coordinator *c, const char *keyspace, const uuid *table,
                              key_ranges ranges);
-/* Call them before and after a table's rows are imported as files, which no other replica gets. The
- * first waits while a ring change streams. One that begins later waits for the second. */
-void co_fn holdings_begin_import(coordinator *c, const uuid *table);
-void co_fn holdings_end_import(coordinator *c, const uuid *table);
 
 /* A node whose data cannot be trusted refuses all requests of its peers that need rows. */
 typedef enum withhold_reason {
@@ -169,7 +167,7 @@ static inline bool holdings_refuse_any(const coordinator *c)
  * is the start of the ring. */
 bool holdings_lack_rows(const coordinator *c, const env *e, const uuid *table, key_range k);
 bool holdings_lack_paxos(const coordinator *c, const keyspace *ks, key_range k);
-/* Returns ERR_BOOTSTRAPPING if the range is stale, or a ring change must wait for an import. */
+/* Returns ERR_BOOTSTRAPPING if the range is stale. */
 int holdings_check_source(const coordinator *c, request *rq, const uuid *table, key_range k);
 
 int holdings_refuse_read(const coordinator *c, request *rq, const read_command *cmd);

@@ -139,7 +139,7 @@ static bool is_settled(const coordinator *c)
     const ring *r = holdings_ring(c);
     const endpoint *self = &r->endpoints[r->local];
     bool settled = c->holdings->is_current && !r->other && self->status == ENDPOINT_NORMAL &&
-                   self->placed && !recovery_unstreamed_peer(r);
+                   self->placed && !recovery_unstreamed_peer(r) && !c->recovery->imports;
     for (unsigned i = 0; i < r->n_endpoints; i++)
         settled &= r->endpoints[i].alive || !r->endpoints[i].placed;
     return settled;

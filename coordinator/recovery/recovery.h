@@ -3,12 +3,13 @@
  *   fetch.c      pulls incomplete ranges from the other replicas
  *   pull_held.c  pulls them from all members, on request
  *   discard.c    deletes or serves the old rows of a range that the node gains
+ *   import.c     brings imported rows to the replicas that a ring change adds
  *   leftovers.c  finds out which kept ranges have rows
  *   cleanup.h    deletes leftovers
  *   heal.h       makes the damaged ranges of a corrupt SSTable incomplete
  *
- * None of them sends rows to another node. None waits for a replica that is up, so recovery cannot
- * wait for itself.
+ * None of them sends leftovers to another node. None waits for a replica that is up, so recovery
+ * cannot wait for itself.
  *
  * Thread: worker 0. Suspend: functions marked co_fn.
  */
@@ -36,6 +37,11 @@ bool recovery_is_discarding(const coordinator *c);
  * from its leftovers. Only a rebuild and a keyspace that was just empty may ask for that. */
 int co_fn recovery_pull_held(coordinator *c, const struct rebuild_scope *scope, unsigned causes,
                              err_info *err);
+
+/* Call them before and after a table's rows are imported as files. During a ring change, the second
+ * returns when the new replicas have them. */
+void co_fn recovery_begin_import(coordinator *c, const uuid *table);
+void co_fn recovery_end_import(coordinator *c, const uuid *table);
 
 /* Whether the node has found rows of the keyspace in its kept ranges. */
 bool recovery_keeps_rows(const coordinator *c, const char *keyspace);

@@ -7,6 +7,7 @@ typedef struct recovery {
     bool auto_cleanup;
     co_mutex discarding;
     bool is_cleaning;
+    unsigned imports; /* that are running; automatic cleanup waits for them */
 } recovery;
 
 /* The work on one keyspace's leftovers, by the ring and the schema as they were at its start. */

@@ -107,8 +107,9 @@ static bool lacks_range(const coordinator *c, const env *e, const uuid *table, k
 int stream_check_sending(coordinator *c, request *rq, const char *peer, const uuid *table,
                          key_ranges ranges)
 {
-    const bool sends_all =
-        !holdings_refuse_any(c) || restores_dead_node(current_ring(c, rq->env), peer);
+    if (!holdings_refuse_any(c))
+        return 0;
+    const bool sends_all = restores_dead_node(current_ring(c, rq->env), peer);
     int r = 0;
     for (unsigned i = 0; i < ranges.n && r == 0; i++)
         r = !sends_all && lacks_range(c, rq->env, table, ranges.p[i])

@@ -394,6 +394,26 @@ static void co_fn truncate_between_two_joins(small_ring *r)
     check(sum(r, 4, moving_stored) == 0);
 }
 
+/* The first of two nodes takes writes of ranges that go to the second when that comes along. */
+static void co_fn join_together_under_writes(small_ring *r)
+{
+    sim_member *second = &r->members[2];
+    sim_disk *empty = sim_node_copy_disk(r->members[3].host);
+    check(moving_call(r, 2, decommission) == 0);
+    sim_member_stop(second);
+    sim_node_restore_disk(second->host, empty);
+    sim_disk_free(empty);
+    small_ring_sleep_ms(r, 2 * OUTAGE_MS);
+    moving_create(r, 2);
+    check(sim_member_start(&r->members[3], 0) == ERR_TIMEOUT);
+    moving_await_step(r, 0, STEP_STREAMING);
+    moving_insert(r, CL_ALL);
+    bring_up(r, 2);
+    check(r->members[0].node->ring->change.n_companions == 1);
+    small_ring_sleep_ms(r, 2 * CLEANUP_MS);
+    check(sum(r, 4, moving_stored) == 2 * ROWS && !moving_call(r, 3, keeps_rows));
+}
+
 /* ---- missed changes of replication ---- */
 
 static void co_fn miss_two_alters(small_ring *r)
@@ -433,6 +453,7 @@ static void co_fn miss_two_alters(small_ring *r)
     X(a_cleanup_gives_them_up, NO_CLEANUP, give_up_old_copies)                                     \
     X(also_beside_copied_ranges, NO_CLEANUP, give_up_beside_copies)                                \
     X(a_cleanup_saves_what_only_a_dead_owner_has, NO_CLEANUP, clean_up_beside_a_dead_owner)        \
+    X(nodes_that_join_together_keep_nothing, NO_HINTS, join_together_under_writes)                 \
     X(a_second_join_revives_no_truncated_row, NO_HINTS, truncate_between_two_joins)                \
     X(missed_alters_cost_no_range_that_stays, NO_HINTS, miss_two_alters)
 

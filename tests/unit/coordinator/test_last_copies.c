@@ -150,11 +150,6 @@ static int co_fn import_snapshot(node *n, err_info *err)
     return r;
 }
 
-static void co_fn import_main(void *n)
-{
-    check(import_snapshot(n, &(err_info){0}) == 0);
-}
-
 /* The stream has passed the table when the rows arrive. */
 static void co_fn import_during_a_join(small_ring *r)
 {
@@ -174,15 +169,14 @@ static void co_fn import_during_a_join(small_ring *r)
     check(sim_member_start(&r->members[3], 0) == ERR_TIMEOUT); /* it goes on joining */
     moving_await_step(r, 0, STEP_STREAMING);
     small_ring_sleep_ms(r, 20000);
-    for (unsigned i = 0; i < 3; i++)
-        sim_node_run(r->members[i].host, import_main, r->members[i].node);
-    small_ring_sleep_ms(r, 5000);
-    check(r->members[0].node->ring->change.step == STEP_STREAMING && moving_stored(r, 0) == 0);
-    moving_limit_streams(r, 0);
+    for (unsigned i = 0; i < 3; i++) { /* the limit applies to the import's repair too */
+        coordinator_limit_streams(r->members[i].node->coordinator, STREAM_LIMIT_ALL, 0);
+        check(moving_call(r, i, import_snapshot) == 0);
+    }
+    check(r->members[0].node->ring->change.step == STEP_STREAMING);
     moving_await_step(r, 0, STEP_DONE);
     small_ring_sleep_ms(r, 2 * CLEANUP_MS);
-    check(moving_stored(r, 0) + moving_stored(r, 1) + moving_stored(r, 2) == ROWS);
-    check(moving_call(r, 0, keeps_rows) || moving_call(r, 1, keeps_rows));
+    check(moving_count(r, 0, CL_ONE) == ROWS && !moving_call(r, 0, keeps_rows));
 }
 
 static int co_fn clean_counters(node *n, err_info *err)
@@ -1013,7 +1007,7 @@ static void co_fn remove_two_dead_nodes(small_ring *r)
     X(they_serve_the_rows_of_an_assassinated_owner, NO_HINTS, assassinate_the_only_owner)          \
     X(a_rebuild_finds_the_rows_of_a_replaced_owner, NO_HINTS, replace_the_only_owner)              \
     X(a_node_that_missed_a_join_keeps_its_rows, NO_HINTS, miss_a_join_with_rows)                   \
-    X(an_import_waits_for_a_join, NO_HINTS, import_during_a_join)                                  \
+    X(rows_imported_during_a_join_reach_the_new_node, NO_HINTS, import_during_a_join)              \
     X(an_import_revives_no_old_counters, NO_HINTS, import_beside_old_counters)                     \
     X(nor_does_an_assassination_revive_them, NO_HINTS, regain_old_counters)                        \
     X(a_conflicting_create_that_raises_moves_the_rows, NO_HINTS, merge_into_a_higher_factor)       \
