@@ -178,18 +178,27 @@ static bool has_several_dcs(const ring *r)
     return false;
 }
 
-/* Whether a new name has left so few replicas that a write at QUORUM may be on former ones alone.
- */
+static unsigned count_nodes(const ring *r, const char *dc)
+{
+    for (unsigned i = 0; i < r->n_dcs; i++)
+        if (!strcmp(r->dcs[i].name, dc))
+            return r->dcs[i].nodes;
+    return 0;
+}
+
+/* Whether a new name has left a data center so few nodes that a write at LOCAL_QUORUM, and perhaps
+ * at QUORUM, may be on former replicas alone. */
 static bool is_left_in_minority(const step *x)
 {
-    const update *u = x->u;
-    const ring *before = u->c->holdings->ring;
+    const ring *before = x->u->c->holdings->ring;
     const replication *rep = x->now.in_force;
-    if (!before || x->is_altered || !u->may_be_renamed)
-        return false;
-    const unsigned n = ring_count_replicas(u->ring, rep);
-    return n < ring_count_replicas(before, rep) &&
-           !meets_every_quorum(n, (unsigned)replication_total(rep));
+    for (unsigned i = 0; before && x->u->may_be_renamed && i < rep->n_dcs; i++) {
+        const unsigned n = count_nodes(x->u->ring, rep->dcs[i].dc);
+        if (n < count_nodes(before, rep->dcs[i].dc) &&
+            !meets_every_quorum(n, (unsigned)rep->dcs[i].factor))
+            return true;
+    }
+    return false;
 }
 
 /* Why the ranges that the node still owns are incomplete; 0: they are not. A replica that stays
@@ -223,13 +232,14 @@ static range_cause find_cause_of_gaining(const step *x)
 }
 
 /* The counters that automatic cleanup has left are not in the record. They count as old rows only
- * if the node certainly has not streamed the range, because a record can be older than the data. */
+ * if the node certainly has not streamed the range, because a record can be older than the data. A
+ * statement that acts at once makes no client wait for kept ranges in which no rows were found. */
 static key_ranges find_stale(const step *x, key_ranges gained)
 {
     const bool may_have_streamed = x->u->change->epoch != x->u->last.epoch && !x->u->last.missed;
-    return x->is_at_once || may_have_streamed
-               ? key_ranges_common(gained, ranges_in(x, RANGES_LEFT_OVER), x->a)
-               : gained;
+    const bool seems_empty = x->is_at_once && !x->u->last.missed && !x->k->keeps_rows;
+    const key_ranges old = ranges_in(x, seems_empty ? RANGE_COPIED : RANGES_LEFT_OVER);
+    return x->is_at_once || may_have_streamed ? key_ranges_common(gained, old, x->a) : gained;
 }
 
 /* A node that is alone has no other source, so an ALTER KEYSPACE takes effect before it returns. */

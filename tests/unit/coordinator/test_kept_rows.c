@@ -165,6 +165,33 @@ static void co_fn undo_half_a_renaming(small_ring *r)
     check(moving_count(r, 2, CL_QUORUM) == ROWS);
 }
 
+/* The other data center has missed the writes, so it is no source for the renamed one. */
+static void co_fn rename_beside_a_lagging_data_center(small_ring *r)
+{
+    static const char *const alter = "ALTER KEYSPACE m WITH replication = {'class': "
+                                     "'NetworkTopologyStrategy', '%s': 1, 'other': 1}";
+    char text[120];
+    r->members[3].config->dc = "other";
+    bring_up(r, 3);
+    moving_create(r, 1);
+    snprintf(text, sizeof text, alter, "datacenter1");
+    run(r, 0, text);
+    check(moving_call(r, 0, await_in_force) == 0);
+    take_down(r, 3);
+    moving_insert(r, CL_LOCAL_QUORUM);
+    bring_up(r, 3);
+    for (unsigned i = 0; i < 3; i++)
+        stop_for_renaming(r, i, "DC1");
+    for (unsigned i = 0; i < 3; i++)
+        bring_up(r, i);
+    snprintf(text, sizeof text, alter, "DC1");
+    run(r, 0, text);
+    check(moving_call(r, 0, await_in_force) == 0);
+    small_ring_sleep_ms(r, 2 * CLEANUP_MS);
+    check(moving_count(r, 0, CL_LOCAL_QUORUM) == ROWS && moving_stored(r, 3) == ROWS);
+    check(sum(r, 4, moving_snapshots) == 0 && sum(r, 4, causes_of) == 0);
+}
+
 /* One of the two replicas that keep the old name has missed the writes. */
 static void co_fn lower_after_a_renaming(small_ring *r)
 {
@@ -414,7 +441,20 @@ static void co_fn join_together_under_writes(small_ring *r)
     check(sum(r, 4, moving_stored) == 2 * ROWS && !moving_call(r, 3, keeps_rows));
 }
 
-/* ---- missed changes of replication ---- */
+/* ---- changes of replication ---- */
+
+/* Without a ring change, the rows of a lowered factor yield to the owner too. */
+static void co_fn raise_again_by_hand(small_ring *r)
+{
+    moving_create(r, 3);
+    moving_insert(r, CL_ALL);
+    moving_alter(r, 0, 1);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    delete_and_purge_half(r);
+    moving_alter(r, 0, 3);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check(moving_count(r, 0, CL_ALL) == ROWS / 2);
+}
 
 static void co_fn miss_two_alters(small_ring *r)
 {
@@ -442,6 +482,7 @@ static void co_fn miss_two_alters(small_ring *r)
     X(nor_is_one_that_cannot_ask_every_member, NO_HINTS, stop_a_mistyped_node)                     \
     X(nor_is_a_minority_that_a_renaming_leaves, NO_HINTS, undo_half_a_renaming)                    \
     X(too_few_replicas_compare_in_an_alter, NO_HINTS, lower_after_a_renaming)                      \
+    X(nor_is_the_data_center_that_remains, NO_HINTS, rename_beside_a_lagging_data_center)          \
     X(a_renamed_rack_keeps_every_row, NO_HINTS, rename_a_rack)                                     \
     X(a_keyspace_without_replicas_is_not_repaired, OFTEN, compact_without_replicas)                \
     X(old_rows_yield_to_a_sound_source, NO_CLEANUP, lose_one_of_two_owners)                        \
@@ -455,6 +496,8 @@ static void co_fn miss_two_alters(small_ring *r)
     X(a_cleanup_saves_what_only_a_dead_owner_has, NO_CLEANUP, clean_up_beside_a_dead_owner)        \
     X(nodes_that_join_together_keep_nothing, NO_HINTS, join_together_under_writes)                 \
     X(a_second_join_revives_no_truncated_row, NO_HINTS, truncate_between_two_joins)                \
+    X(a_factor_raised_by_hand_revives_no_row, NO_HINTS "auto_replication_change: false\n",         \
+      raise_again_by_hand)                                                                         \
     X(missed_alters_cost_no_range_that_stays, NO_HINTS, miss_two_alters)
 
 TESTS(RING_TEST)
