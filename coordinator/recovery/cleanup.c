@@ -5,6 +5,7 @@
 #include "coordinator/placement/local_ranges.h"
 #include "coordinator/recovery/recovery_internal.h"
 #include "coordinator/restore.h"
+#include "storage/maintenance/excise.h"
 #include "storage/maintenance/maintenance.h"
 
 enum { POLL_US = 1000000, BUSY_US = 5000000, NO_SPACE_US = 10000000, FAILED_US = 300000000 };
@@ -70,7 +71,8 @@ static int co_fn secure_rows(const keyspace_work *w, const table *t, key_ranges 
     return work_keep_copy(w, t, key_ranges_subtract(foreign, safe, a));
 }
 
-/* The ring is checked again after the steps that suspend, because a range may be coming back. */
+/* The ring is checked again after the steps that suspend, because a range may be coming back. It
+ * fails if a file could not be opened, because that still has its foreign rows. */
 static int co_fn clean_files(const keyspace_work *w, const table *t)
 {
     arena *a = w->rq->arena;
@@ -81,7 +83,9 @@ static int co_fn clean_files(const keyspace_work *w, const table *t)
     int r = 0;
     if (foreign.n && (r = work_check(w)) == 0 && (r = secure_rows(w, t, foreign)) == 0)
         r = work_check(w);
-    return r < 0 ? r : storage_cleanup(w->c->storage, &t->id, own.p, own.n, w->rq->err);
+    if (r == 0)
+        r = storage_cleanup(w->c->storage, &t->id, own.p, own.n, w->rq->err);
+    return r < 0 || !foreign.n ? r : storage_check_opened(w->c->storage, &t->id, w->rq->err);
 }
 
 /* If the flush finds no space, a first round over the SSTables may make some. */

@@ -5,6 +5,7 @@
 #include "coordinator/recovery/cleanup.h"
 #include "coordinator/recovery/recovery_internal.h"
 #include "runtime/rare_path.h"
+#include "storage/maintenance/excise.h"
 #include "storage/maintenance/maintenance.h"
 
 enum { SAVE_PAUSE_US = 1000000, STOP_POLL_US = 10000 };
@@ -33,8 +34,11 @@ int work_check(const keyspace_work *w)
     return holds ? 0 : err_set(w->rq->err, ERR_CANCELLED, "The ring has changed");
 }
 
+/* A file that could not be opened may have any key. */
 static int co_fn find_in_sstables(const keyspace_work *w, const table *t, key_ranges r)
 {
+    if (storage_check_opened(w->c->storage, &t->id, &(err_info){0}) < 0)
+        return 1;
     const key_ranges others = key_ranges_complement(r, w->rq->arena);
     return storage_has_keys_outside(w->c->storage, &t->id, others.p, others.n, w->rq->err);
 }

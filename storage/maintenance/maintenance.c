@@ -108,6 +108,21 @@ static bool has_what_goes(const storage_table *t, const compaction_plan *p, cons
     return true;
 }
 
+/* A rewrite leaves out the files that could not be read, so their rows are still there. */
+static int check_suspects(storage *s, storage_table *t, const compaction_plan *p, err_info *err)
+{
+    table_version *v = table_files_ref(t);
+    int r = 0;
+    for (unsigned i = 0; i < v->n_sstables && r == 0; i++)
+        if (sstable_is_suspect(v->sstables[i]) && has_what_goes(t, p, v->sstables[i]))
+            r = err_set(err, ERR_CORRUPT,
+                        "%s is corrupt, and was not cleaned up. Run nodetool scrub, and then "
+                        "cleanup again",
+                        sstable_path(v->sstables[i]));
+    table_version_release(s, v);
+    return r;
+}
+
 int storage_cleanup(storage *s, const uuid *table, const key_range *keep, unsigned n_keep,
                     err_info *err)
 {
@@ -116,7 +131,8 @@ int storage_cleanup(storage *s, const uuid *table, const key_range *keep, unsign
     TABLE_HOLD(t, s->env);
     compaction_plan p = {
         .kind = COMPACTION_CLEANUP, .keep_only = true, .keep = keep, .n_keep = n_keep};
-    return t ? rewrite_each(s, t, &p, (rewrite_choice){has_what_goes}, err) : 0;
+    const int r = t ? rewrite_each(s, t, &p, (rewrite_choice){has_what_goes}, err) : 0;
+    return r < 0 || !t ? r : check_suspects(s, t, &p, err);
 }
 
 /* Seeks from the end of each kept range, so it reads at most one block for each. Returns 1 if so.

@@ -44,7 +44,7 @@ void storage_hold_purges(storage *s, const uuid *table);
 void storage_release_purges(storage *s, const uuid *table);
 
 /* Drops the partitions outside of the ranges (sorted, disjoint), file by file; files that have none
- * are left alone. */
+ * are left alone. ERR_CORRUPT, after the others: one that may have some is corrupt. */
 int co_fn storage_cleanup(storage *s, const uuid *table, const key_range *keep, unsigned n_keep,
                           err_info *err);
 /* Returns 1 if an SSTable has a partition outside of the ranges, or is corrupt and may have one. */

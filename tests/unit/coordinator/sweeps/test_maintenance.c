@@ -135,8 +135,7 @@ static void co_fn cleanup(testbed *t)
     query_await(t->hosts, CL_ONE, "SELECT count(*) FROM ks.t WHERE v = 3", "2");
     query_define(t->hosts, SET_FACTOR(3));
     query_insist(t->hosts, CL_ONE, DATA_QUERY);
-    /* It has only its own rows, unless cleanup has left out a corrupt file. */
-    EXPECT(t, !testbed_answer_is(t, DATA_ANSWER) || testbed_has_logged(t, "is corrupt"));
+    EXPECT(t, !testbed_answer_is(t, DATA_ANSWER)); /* it has only its own rows */
 }
 
 /* ---- what a node has missed ---- */
