@@ -26,14 +26,18 @@ def place(ring, dc):
         ring.nodetool(node, 'cleanup', 'ks')  # waits until the replication is in force
 
 
+def rename(node, dc):
+    pathlib.Path(node.dir, 'conf/cassandra-rackdc.properties').write_text(f'dc={dc}\nrack=rack1\n')
+    node.properties.append('-Dcassandra.ignore_dc=true')
+
+
 def test_a_renamed_data_center_keeps_every_row():
     with a_ring(3, 3, config=QUICK) as ring:
         place(ring, 'datacenter1')
         for node in ring.nodes:
             node.stop()
             configure(node, 'endpoint_snitch: GossipingPropertyFileSnitch\n')
-            pathlib.Path(node.dir, 'conf/cassandra-rackdc.properties').write_text('dc=DC1\nrack=rack1\n')
-            node.properties.append('-Dcassandra.ignore_dc=true')
+            rename(node, 'DC1')
         ring.start()
         first = ring.nodes[0]
         eventually(lambda: len(reasons(first).get('rows_unshared', {}).get('nodes', [])) == 3)
@@ -72,3 +76,19 @@ def test_dropped_roles_stay_dropped_when_their_only_replica_is_removed():
             run_as(ring, roles[0])
         assert all(isinstance(error, AuthenticationFailed) for error in refused.value.errors.values())
         assert 'rows_unshared' not in reasons(first)
+
+
+def test_the_verdict_has_the_way_out_of_a_renaming_that_locks_all_roles_out():
+    with stopped_ring(1, QUICK + 'authenticator: PasswordAuthenticator\n') as ring:
+        node = ring.nodes[0]
+        node.start()
+        run_as(ring, 'cassandra',
+               "ALTER KEYSPACE system_auth WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 1}")
+        configure(node, 'endpoint_snitch: GossipingPropertyFileSnitch\n')
+        rename(node, 'DC1')
+        node.restart()
+        assert 'the old name' in reasons(node)['no_quorum']['advice']
+        rename(node, 'datacenter1')
+        node.restart()
+        eventually(lambda: not {'no_quorum', 'data_owed'} & set(reasons(node)))
+        assert [row.role for row in run_as(ring, 'cassandra', 'LIST ROLES')[0]] == ['cassandra']

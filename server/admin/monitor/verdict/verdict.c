@@ -380,10 +380,24 @@ static const char *suggest_replication(const ring *r, const replication *rep, ar
     return arena_printf(a, "%s}", text);
 }
 
+/* NULL: clients do not depend on a quorum of the keyspace. */
+static const replication *replication_of(const findings *f, const keyspace *ks)
+{
+    const node *n = f->q->node;
+    return coordinator_is_expendable(n->coordinator, ks->name) ? NULL
+                                                               : ring_replication(n->ring, ks);
+}
+
 static const char *advise_on_shortfall(const findings *f, const replication *rep,
                                        const shortfall *s, const char *keyspace)
 {
     arena *a = &f->q->arena;
+    const replication *roles = replication_of(f, schema_keyspace(f->schema, "system_auth"));
+    if (!ring_count_replicas(f->ring, rep) && roles && !ring_count_replicas(f->ring, roles))
+        return "The replication places no replica on any node, also of system_auth, so no role can "
+               "log in to alter it. Do not run nodetool cleanup. Start the nodes with the old name "
+               "of their data center, and alter system_auth to SimpleStrategy before you rename "
+               "it.";
     if (!ring_count_replicas(f->ring, rep))
         return arena_printf(a,
                             "The replication places no replica on any node, as after the renaming "
@@ -418,14 +432,6 @@ static void report_shortfall(const findings *f, const replication *rep, const sh
     json_t *reason =
         add_reason(f, s->quorum ? LEVEL_CRITICAL : LEVEL_WARNING, "no_quorum", text, advice);
     json_object_set(reason, "keyspaces", keyspaces);
-}
-
-/* NULL: clients do not depend on a quorum of the keyspace. */
-static const replication *replication_of(const findings *f, const keyspace *ks)
-{
-    const node *n = f->q->node;
-    return coordinator_is_expendable(n->coordinator, ks->name) ? NULL
-                                                               : ring_replication(n->ring, ks);
 }
 
 /* Keyspaces with the same replication share one reason. */
