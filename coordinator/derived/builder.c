@@ -103,8 +103,8 @@ static key_ranges find_unpaired(const building *b, const table *t, arena *a)
     if (!b->is_resumed && !ring_changed_since(c, c->home, c->builder->epoch))
         return (key_ranges){0};
     const keyspace_holdings *k = holdings_of(c, t->keyspace);
-    const holding_filter taken = {
-        RANGE_COPIED, .first_epoch = b->is_resumed ? 0 : c->builder->epoch + 1};
+    const holding_filter taken = {RANGE_COPIED,
+                                  .first_epoch = b->is_resumed ? 0 : c->builder->epoch + 1};
     return key_ranges_union(record_ranges(k, STATES(RANGE_OWNED), a), record_ranges(k, &taken, a),
                             a);
 }
