@@ -206,7 +206,9 @@ static void assign_predecessor(planner *x, const replicas *current, const replic
     const ring *r = x->q->ring;
     const replicas losing = difference(x, current, future),
                    gaining = difference(x, future, current);
-    if (future->n < current->n && has(future, (uint16_t)r->local) && !x->q->optional) {
+    const bool shrinks =
+        future->n < current->n && has(future, (uint16_t)r->local) && !x->q->optional;
+    if (shrinks) {
         compare_with_live(x, current, k);
         x->plan.must_compare = true;
     }
@@ -221,7 +223,7 @@ static void assign_predecessor(planner *x, const replicas *current, const replic
         return;
     }
     assign_range(x, sender, true, k);
-    if (current->n > 1)
+    if (current->n > 1 && !shrinks)
         compare_with_live(x, current, k);
     x->plan.must_compare |=
         endpoint_may_lack_rows(&r->endpoints[sender]) || (position >= losing.n && current->n > 1);

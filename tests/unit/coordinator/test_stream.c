@@ -182,7 +182,8 @@ static void others_give_together_what_a_dead_one_had(void **state)
 }
 
 /* Node i has the token i, and is in the data center that dcs[i] names. A capital letter marks a
- * host of the change. Returns the senders of the local node. */
+ * host of the change. Returns the senders of the local node, and checks that its plan lists no
+ * range twice. */
 static const char *senders_in_group(const char *dcs, transition_kind kind, unsigned local,
                                     const replication *rep)
 {
@@ -208,6 +209,9 @@ static const char *senders_in_group(const char *dcs, transition_kind kind, unsig
     const char *text = "";
     for (unsigned i = 0; i < p.n; i++)
         text = arena_printf(&A, "%s%u%s", text, p.sources[i].sender, p.sources[i].whole ? "" : "*");
+    for (const stream_source *s = p.compared; s && s < p.compared + p.n_compared; s++)
+        for (unsigned i = 1; i < s->ranges.n; i++)
+            assert_true(bytes_cmp(s->ranges.p[i - 1].from, s->ranges.p[i].from) < 0);
     ring_unref(r);
     return text;
 }
@@ -226,6 +230,10 @@ static void nodes_that_change_together_have_different_predecessors(void **state)
     assert_string_equal(senders_in_group("ABab", TRANSITION_JOIN, 0, &by_dc), "2");
     assert_string_equal(senders_in_group("ABab", TRANSITION_JOIN, 1, &by_dc), "3");
     assert_string_equal(senders_in_group("AAAa", TRANSITION_LEAVE, 3, &three), "0*1*2*");
+    /* Node 1 succeeds a replica, while the other data center loses its own. */
+    const replication one_each = {
+        .strategy = STRATEGY_NETWORK_TOPOLOGY, .n_dcs = 2, .dcs = {{"a", 1}, {"b", 1}}};
+    assert_string_equal(senders_in_group("AaB", TRANSITION_LEAVE, 1, &one_each), "0");
 }
 
 /* Traces and the like. */
