@@ -260,7 +260,8 @@ static void note_gains(const step *x)
         add(x, RANGE_INCOMPLETE, staying, key_ranges_subtract(x->now.owned, gained, x->a));
     if (gaining)
         add(x, RANGE_INCOMPLETE, gaining, gained);
-    add(x, RANGE_STALE, 0, find_stale(x, gained));
+    if (gaining & CAUSES_UNSOUND) /* otherwise the keyspace had no rows */
+        add(x, RANGE_STALE, 0, find_stale(x, gained));
 }
 
 /* Only before the stream of a change has begun may its ranges be emptied. */
