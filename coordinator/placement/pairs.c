@@ -45,6 +45,15 @@ unsigned pairs_find_all_replicas(const ring *r, const keyspace *ks, bytes token,
     return all.n;
 }
 
+/* A replica that has yet to fetch a row cannot derive the updates that remove it from a view. */
+static bool may_lack_rows(const ring *r, const replicas *all)
+{
+    for (unsigned i = 0; i < all->n; i++)
+        if (r->endpoints[all->list[i]].is_owed)
+            return true;
+    return false;
+}
+
 unsigned pairs_find_view_replicas(const ring *r, const keyspace *ks, bytes row_token,
                                   bytes view_token, uint16_t *out)
 {
@@ -55,8 +64,9 @@ unsigned pairs_find_view_replicas(const ring *r, const keyspace *ks, bytes row_t
     if (!has(&rows, self))
         return 0;
     find_all(r, ks, view_token, &views);
+    const bool is_paired = !r->other && !may_lack_rows(r, &rows);
     *out = self;
-    if (!r->other && has(&views, self))
+    if (is_paired && has(&views, self))
         return 1;
     unsigned i = next_unpaired(r, rep, &rows, &views, 0),
              k = next_unpaired(r, rep, &views, &rows, 0);
@@ -64,7 +74,7 @@ unsigned pairs_find_view_replicas(const ring *r, const keyspace *ks, bytes row_t
         i = next_unpaired(r, rep, &rows, &views, i + 1);
         k = next_unpaired(r, rep, &views, &rows, k + 1);
     }
-    if (!r->other && i < rows.n && k < views.n) {
+    if (is_paired && i < rows.n && k < views.n) {
         *out = views.list[k];
         return 1;
     }
