@@ -221,6 +221,8 @@ commitlog *commitlog_close(commitlog *l, env *e)
         return NULL;
     must_be(l, MAGIC);
     for_each_stream(l, e, close_stream, NULL);
+    for (unsigned i = 0; i < l->n_streams; i++)
+        free(l->streams[i]);
     log_segment_remove_idle(l, e);
     vec_done(&l->idle);
     pthread_mutex_destroy(&l->lock);

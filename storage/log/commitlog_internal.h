@@ -126,7 +126,9 @@ void log_stream_vouch(log_stream *s);
 /* Waits until the kernel has it: the end of the turn. Does not wait when it has space for it
  * already, for then only a dead file system could refuse. */
 int co_fn log_stream_wait_handed(log_stream *s, uint64_t mark, err_info *err);
-log_stream *log_stream_close(log_stream *s); /* co_fn; returns NULL */
+/* Releases all but the structure. The caller frees it after it has closed all streams, because each
+ * reads the durable_ms of the others. */
+void co_fn log_stream_close(log_stream *s);
 bool log_stream_is_newly_full(const log_stream *s);
 /* What is buffered goes to the file, or the reason why not. */
 int log_stream_hand_over(log_stream *s, err_info *err);

@@ -474,7 +474,7 @@ log_stream *log_stream_new(commitlog *l, env *e)
     return s;
 }
 
-log_stream *log_stream_close(log_stream *s)
+void log_stream_close(log_stream *s)
 {
     log_stream_end_segment(s, NULL);
     co_signal(s->env, &s->sync_due);
@@ -492,6 +492,4 @@ log_stream *log_stream_close(log_stream *s)
     vec_done(&s->rotated);
     buf_done(&s->pending);
     buf_done(&s->scratch);
-    free(s);
-    return NULL;
 }
