@@ -6,9 +6,9 @@
  *   PENDING     The node becomes a replica in the ring change that is streaming.
  *   OWNED       It is a replica.
  *   INCOMPLETE  Beside PENDING or OWNED: acknowledged writes may be missing, for a range_cause.
- *   STALE       Beside PENDING or OWNED: it has gained the range, and has yet to judge its old
- * rows. COPIED      It has leftovers, which the owners have streamed. Automatic cleanup deletes
- * them. KEPT        It has leftovers that the owners may lack. They stay on disk, unread.
+ *   STALE       Beside PENDING or OWNED: old rows from before the gain may still be on disk.
+ *   COPIED      It has leftovers that the owners have streamed. Automatic cleanup deletes them.
+ *   KEPT        It has leftovers that the owners may lack. They stay on disk, unread.
  *
  * Transitions
  *
@@ -28,8 +28,8 @@
  *   COPIED      automatic cleanup                                nothing            cleanup.c
  *   KEPT        no rows are left, as after nodetool cleanup      nothing            leftovers.c
  *
- *   (a) COPIED if it only starts again with more nodes, or if this node is not a member yet. Such
- * rows are duplicates of the owners', and a second join needs no space for a snapshot.
+ *   (a) COPIED if it only starts again with more nodes, or if this node is not a member yet.
+ *       Such rows are duplicates of the owners', and a second join needs no space for a snapshot.
  *
  * Invariants, which are asserted after each update
  *
