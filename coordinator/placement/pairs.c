@@ -7,10 +7,7 @@ typedef struct replicas {
 
 static bool has(const replicas *all, uint16_t endpoint)
 {
-    for (unsigned i = 0; i < all->n; i++)
-        if (all->list[i] == endpoint)
-            return true;
-    return false;
+    return replicas_contain(all->list, all->n, endpoint);
 }
 
 /* The index of the next replica, from i on, that is not also in `others`. With
@@ -25,16 +22,19 @@ static unsigned next_unpaired(const ring *r, const replication *rep, const repli
     return i;
 }
 
-/* During a topology change, lists the replicas of both placements. */
-static void find_all(const ring *r, const keyspace *ks, bytes token, replicas *ret)
+/* During a ring change, lists the replicas of both placements. Returns whether these differ. */
+static bool find_all(const ring *r, const keyspace *ks, bytes token, replicas *ret)
 {
     uint16_t later[RING_NODES_MAX];
-    unsigned n =
-        r->other ? ring_replicas(r->other, ring_replication(r->other, ks), token, later) : 0;
     ret->n = ring_replicas(r, ring_replication(r, ks), token, ret->list);
+    if (!r->other)
+        return false;
+    const unsigned n = ring_replicas(r->other, ring_replication(r->other, ks), token, later);
+    const bool differ = n != ret->n || memcmp(later, ret->list, n * sizeof *later) != 0;
     for (unsigned i = 0; i < n && ret->n < RING_NODES_MAX; i++)
         if (!has(ret, later[i]))
             ret->list[ret->n++] = later[i];
+    return differ;
 }
 
 unsigned pairs_find_all_replicas(const ring *r, const keyspace *ks, bytes token, uint16_t *out)
@@ -60,11 +60,11 @@ unsigned pairs_find_view_replicas(const ring *r, const keyspace *ks, bytes row_t
     replicas rows, views;
     const replication *rep = ring_replication(r, ks);
     uint16_t self = (uint16_t)r->local;
-    find_all(r, ks, row_token, &rows);
+    const bool row_moves = find_all(r, ks, row_token, &rows);
     if (!has(&rows, self))
         return 0;
-    find_all(r, ks, view_token, &views);
-    const bool is_paired = !r->other && !may_lack_rows(r, &rows);
+    const bool view_moves = find_all(r, ks, view_token, &views);
+    const bool is_paired = !row_moves && !view_moves && !may_lack_rows(r, &rows);
     *out = self;
     if (is_paired && has(&views, self))
         return 1;

@@ -7,6 +7,7 @@
 /* cmocka needs the above first */
 #include <cmocka.h>
 
+#include "coordinator/placement/pairs.h"
 #include "coordinator/placement/plan.h"
 #include "tests/unit/test_main.h"
 
@@ -138,6 +139,26 @@ static void both_owners_of_a_moving_range(void **state)
     arena_init(&a, 1024);
     r = make_growing_ring(STEP_DONE, &a);
     assert_null(r->other);
+    ring_unref(r);
+    arena_done(&a);
+}
+
+/* An update that went to all view replicas would outlast a later deletion that only the paired
+ * replica derives. So a change of other ranges leaves the pairs alone. */
+static void view_replicas_stay_paired_unless_a_token_moves(void **state)
+{
+    (void)state;
+    const replication rep = {.strategy = STRATEGY_SIMPLE, .factor = 3};
+    const keyspace ks = {.name = "ks", .wanted = &rep, .placed = &rep};
+    uint8_t room[2][TOKEN_FIXED_MAX];
+    uint16_t to[RING_NODES_MAX];
+    const bytes moves = token_of_int(5, room[0]), stays = token_of_int(75, room[1]);
+    arena a;
+    arena_init(&a, 1024);
+    ring *r = make_growing_ring(STEP_STREAMING, &a);
+    assert_int_equal(pairs_find_view_replicas(r, &ks, stays, stays, to), 1);
+    assert_int_equal(pairs_find_view_replicas(r, &ks, moves, stays, to), 3);
+    assert_int_equal(pairs_find_view_replicas(r, &ks, stays, moves, to), 4);
     ring_unref(r);
     arena_done(&a);
 }
@@ -322,6 +343,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_node_of_three),
         cmocka_unit_test(both_owners_of_a_moving_range),
+        cmocka_unit_test(view_replicas_stay_paired_unless_a_token_moves),
         cmocka_unit_test(each_quorum_counts_each),
         cmocka_unit_test(two_data_centres),
         cmocka_unit_test(each_quorum_counts_every_data_centre),
