@@ -49,6 +49,24 @@ static bool is_enough(const spread *x)
     return plan_set_enough(&x->of->read->plan, &x->other, x->have, x->n, &counted);
 }
 
+/* Whether every quorum of the other placement includes a replica that has the partition. */
+static bool meets_every_quorum(const spread *x)
+{
+    uint16_t *lack = arena_array(x->rq->arena, uint16_t, x->other.n);
+    unsigned n = 0, counted;
+    for (const uint16_t *e = x->other.list; e < x->other.list + x->other.n; e++)
+        if (!replicas_contain(x->have, x->n, *e))
+            lack[n++] = *e;
+    return !plan_set_enough(&x->of->read->plan, &x->other, lack, n, &counted);
+}
+
+/* The end of a wait that the read can do without. */
+static int64_t brief_deadline(const spread *x)
+{
+    const int64_t now_us = env_mono_us(x->rq->env);
+    return now_us + (x->of->deadline - now_us) / 20;
+}
+
 /* Sends the request to the live replicas that may lack the partition. Those that answer with
  * `expected` (null: with anything) have it. */
 static void co_fn ask_others(spread *x, verb v, buf *body, bytes expected, int64_t until_us)
@@ -77,14 +95,13 @@ static void co_fn ask_others(spread *x, verb v, buf *body, bytes expected, int64
 static void co_fn compare_digests(spread *x)
 {
     const read_command *cmd = x->of->read->command;
-    const int64_t now_us = env_mono_us(x->rq->env);
     uint8_t digest[16];
     buf body = {0};
     read_result_digest(cmd, x->of->result, digest);
     digest_body_encode(digest, &body);
     bytes expected = buf_finish(&body, x->rq->arena);
     read_command_encode(cmd, &body);
-    ask_others(x, VERB_READ_HASH, &body, expected, now_us + (x->of->deadline - now_us) / 20);
+    ask_others(x, VERB_READ_HASH, &body, expected, brief_deadline(x));
 }
 
 /* At replication factor 1, the failure of a pending replica must not stop the reads. */
@@ -107,8 +124,9 @@ static int co_fn store_partition(coordinator *c, request *rq, const answered_rea
         return 0;
     REACHED("a read stores its result on a pending replica");
     mutations_encode(&m, 1, &body);
-    ask_others(&x, VERB_READ_REPAIR, &body, BYTES_NULL, a->deadline);
-    if (is_enough(&x))
+    ask_others(&x, VERB_READ_REPAIR, &body, BYTES_NULL,
+               meets_every_quorum(&x) ? brief_deadline(&x) : a->deadline);
+    if (is_enough(&x) || meets_every_quorum(&x))
         return 0;
     rq->err->data_present = true;
     return coordinator_timeout(rq->err, ERR_READ_TIMEOUT,

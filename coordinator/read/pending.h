@@ -4,6 +4,8 @@
  * had already streamed its range. A read in the other placement would then miss what an earlier
  * read has returned. So a read prefers the replicas that are in both placements. If those that
  * answered are no quorum of the other placement, it stores its result there before it returns.
+ * A pending replica that does not answer fails the read only if a quorum could lack the result. So
+ * at replication factor 2, the replica that stays is enough.
  *
  * A scan does that only if its replicas differed, because it would otherwise copy every row.
  *

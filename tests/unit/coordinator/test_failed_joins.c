@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "server/membership/leaving.h"
-#include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/coordinator/moving_rows.h"
 #include "tests/unit/test_main.h"
 
 enum {
@@ -100,9 +100,25 @@ static void a_node_that_never_joined_brings_no_departed_node_back(void **state)
     small_ring_run(NULL, return_with_an_old_peer_list);
 }
 
+/* At factor 2, the pending placement has no quorum without the joiner. */
+static void co_fn read_beside_a_dead_joiner(small_ring *r)
+{
+    moving_create(r, 2);
+    moving_insert(r, CL_ALL);
+    moving_limit_streams(r, 16);
+    begin_join(r, JOINER);
+    await_step(r, 0, STEP_STREAMING);
+    sim_member_crash(&r->members[JOINER], SIM_KILL);
+    moving_each(r, CL_QUORUM, "SELECT v FROM m.t WHERE k = %u", 0, 3);
+    check(ring_of(r, 0)->other);
+}
+
+RING_TEST(quorum_reads_do_not_need_a_dead_joiner, NULL, read_beside_a_dead_joiner)
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(quorum_reads_do_not_need_a_dead_joiner),
         cmocka_unit_test(truncate_fails_if_it_would_miss_a_joining_node),
         cmocka_unit_test(a_node_that_never_joined_brings_no_departed_node_back)};
     return cmocka_run_group_tests(tests, NULL, NULL);
