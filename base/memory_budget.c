@@ -1,6 +1,7 @@
 #include "base/memory_budget.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
@@ -17,7 +18,7 @@ static size_t beyond_allowance(size_t n)
 /* Brings the budget's counters up to date with what the account holds. */
 static void settle(memory_account *a)
 {
-    size_t shared = a->has_reserve ? 0 : beyond_allowance(a->held);
+    size_t shared = a->has_reserve ? 0 : beyond_allowance(MAX(a->held, a->promised));
     if (a->has_reserve)
         atomic_store_explicit(&a->budget->reserve_used, a->held, memory_order_relaxed);
     if (shared == a->shared)
@@ -127,7 +128,10 @@ static bool stays_below_ceiling(memory_account *a, size_t n)
 
 bool account_try_large(memory_account *a, size_t n)
 {
-    if (!account_exceeds(a, n) && stays_below_ceiling(a, n)) {
+    const size_t cap = a->cap;
+    if (a->held + n <= a->promised)
+        return true;
+    if ((!cap || a->held + n <= cap) && !account_exceeds(a, n) && stays_below_ceiling(a, n)) {
         if (account_fits(a, n)) {
             return_reserve(a);
             return true;
@@ -138,6 +142,28 @@ bool account_try_large(memory_account *a, size_t n)
     a->wanted = a->held + n;
     a->refusals++;
     return false;
+}
+
+bool account_promise(memory_account *a, size_t n)
+{
+    if (n && !account_try(a, n))
+        return false;
+    a->promised = MIN(a->held + n, a->budget->request_max);
+    settle(a);
+    return true;
+}
+
+void account_end_promise(memory_account *a)
+{
+    a->promised = 0;
+    settle(a);
+}
+
+void account_count_waiter(memory_account *a, int change)
+{
+    a->budget->waits += change > 0;
+    a->budget->waiting += (unsigned)change;
+    a->connection->waiting += (unsigned)change;
 }
 
 account_mark account_mark_now(const memory_account *a)

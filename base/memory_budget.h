@@ -23,6 +23,10 @@
  * it. So the limit of an account is extended for that work (account_extend). It still waits for the
  * reserve and the ceiling.
  *
+ * The admission of reads (coordinator/read/read_queue.h) uses two more limits. An account with a
+ * cap refuses to grow beyond it. Memory that was promised to an account counts as held, and is
+ * granted.
+ *
  * Owner:  a budget embeds and outlives its accounts; accounts are reference counted.
  * Thread: any, because parts of a request may run on several threads at once.
  */
@@ -32,7 +36,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { ACCOUNT_ALLOWANCE = 32 << 10, ACCOUNT_EXTENSION = 4 /* times request_max */ };
+enum {
+    ACCOUNT_ALLOWANCE = 32 << 10,
+    ACCOUNT_SMALL_READ = 64 << 10, /* what a read may take without admission */
+    ACCOUNT_EXTENSION = 4          /* times request_max */
+};
 
 typedef struct memory_budget {
     size_t shared_max, request_max; /* the reserve is request_max */
@@ -61,6 +69,7 @@ typedef struct memory_account {
     _Atomic size_t wanted;
     /* The part of `held` that was spent on earlier Paxos proposals, including the request's own. */
     size_t for_others;
+    _Atomic size_t cap, promised; /* values of `held`; 0: none */
     _Atomic unsigned refusals;
     _Atomic unsigned extensions;
     _Atomic unsigned refs;
@@ -100,6 +109,15 @@ static inline bool account_exceeds(const memory_account *a, size_t n)
     size_t limit = a->budget->request_max * (a->extensions ? ACCOUNT_EXTENSION : 1);
     return n > limit || a->held > limit - n;
 }
+static inline void account_set_cap(memory_account *a, size_t cap)
+{
+    atomic_store_explicit(&a->cap, cap, memory_order_relaxed);
+}
+/* Like account_try, but also sets the n bytes aside until account_end_promise. */
+bool account_promise(memory_account *a, size_t n);
+void account_end_promise(memory_account *a);
+/* Adds 1 or -1 to the requests that wait for memory, in the budget and in a's connection. */
+void account_count_waiter(memory_account *a, int change);
 /* Extends the account's limit until account_retract, or else until the request ends. The calls
  * nest. NULL is fine for both. */
 static inline void account_extend(memory_account *a)

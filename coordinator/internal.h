@@ -57,6 +57,7 @@ struct coordinator {
     struct request_stats *stats; /* request paths */
     struct write_rules *write_rules;
     struct rate_limiter *rate_limiter;
+    struct read_queue *read_queues;
     struct rmw *rmw;
     struct cas_queues *cas_queues;
     struct contention *contentions;
@@ -88,10 +89,11 @@ static inline int64_t coordinator_deadline(const request *rq, int64_t timeout_us
     return own < rq->deadline ? own : rq->deadline;
 }
 
-/* The same for a step that USING TIMEOUT may also lengthen. */
+/* The same for a step that USING TIMEOUT may also lengthen, and that earlier waits shorten. */
 static inline int64_t coordinator_client_deadline(const request *rq, int64_t timeout_us)
 {
-    return rq->has_timeout ? rq->deadline : coordinator_deadline(rq, timeout_us);
+    return rq->has_timeout ? rq->deadline
+                           : coordinator_deadline(rq, request_time_left_us(rq, timeout_us));
 }
 
 /* Has the time that the client chose passed? Checked where a step may not have to wait at all. */

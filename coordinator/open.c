@@ -23,6 +23,7 @@
 #include "coordinator/paxos/sweep.h"
 #include "coordinator/paxos/turns.h"
 #include "coordinator/proposals/paxos_table.h"
+#include "coordinator/read/read_queue.h"
 #include "coordinator/recovery/heal.h"
 #include "coordinator/recovery/recovery.h"
 #include "coordinator/repair/repair_compare.h"
@@ -184,6 +185,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->stats = request_stats_new(e);
     c->write_rules = write_rules_new(e);
     c->rate_limiter = rate_limiter_new();
+    c->read_queues = read_queues_new(e);
     c->rmw = rmw_new(e);
     c->cas_queues = cas_queues_new(e);
     c->contentions = contentions_new();
@@ -244,6 +246,7 @@ coordinator *coordinator_close(coordinator *c)
     free(c->contentions);
     free(c->cas_queues);
     rmw_free(c->rmw);
+    free(c->read_queues);
     free(c->rate_limiter);
     write_rules_free(c->write_rules, e);
     request_stats_free(c->stats, e);

@@ -39,6 +39,7 @@ static internode_frame frame_of(const request *rq, const message *q)
                              .since_us = q->since_us,
                              .cl = q->cl,
                              .may_use_reserve = rq->may_use_reserve,
+                             .is_capped = q->is_capped,
                              .body = q->body};
 }
 

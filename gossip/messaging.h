@@ -77,6 +77,7 @@ typedef struct message {
     /* The host that the sender's ring has at that address. If another has taken the address since,
      * the message is refused. NULL: the host that gossip has there now. */
     const uuid *host;
+    bool is_capped; /* see internode_frame */
 } message;
 
 /* ---- what others ask ---- */

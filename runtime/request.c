@@ -25,35 +25,58 @@ int request_check_size(const request *rq, size_t n)
     return rq->account && n > rq->account->budget->request_max ? request_refuse_too_large(rq) : 0;
 }
 
+int64_t request_wait_deadline(const request *rq)
+{
+    const request_limit *l = rq->work ? &rq->work->limit : NULL;
+    const bool is_timed = l && l->only_reads && !rq->has_timeout;
+    const int64_t own =
+        env_mono_us(rq->env) + (is_timed ? l->timeout_us - l->waited_us : WAIT_MAX_US);
+    return rq->deadline < own ? rq->deadline : own;
+}
+
+void request_end_wait(const request *rq, int64_t mark_us)
+{
+    const int64_t waited_us = env_mono_us(rq->env) - mark_us;
+    if (rq->work && rq->work->limit.only_reads && waited_us > rq->work->limit.waited_us)
+        rq->work->limit.waited_us = waited_us;
+}
+
 /* Other workers free memory, too, so a waiter polls. */
 static int co_fn wait_for_memory(const request *rq, size_t n)
 {
     memory_account *a = rq->account, *connection = account_ref(a->connection);
-    int64_t deadline = env_mono_us(rq->env) + WAIT_MAX_US, pause_us = POLL_FIRST_US;
-    deadline = rq->deadline < deadline ? rq->deadline : deadline;
+    const int64_t deadline = request_wait_deadline(rq), mark_us = request_begin_wait(rq);
+    int64_t pause_us = POLL_FIRST_US;
     bool granted = false;
-    a->budget->waits++;
-    a->budget->waiting++;
-    connection->waiting++;
+    account_count_waiter(connection, 1);
     while (!granted && env_mono_us(rq->env) < deadline) {
         env_sleep_us(rq->env, pause_us);
         pause_us = pause_us < POLL_MAX_US ? 2 * pause_us : pause_us;
         granted = account_try(a, n);
     }
-    connection->waiting--;
-    a->budget->waiting--;
+    account_count_waiter(connection, -1);
     account_unref(connection);
+    request_end_wait(rq, mark_us);
     return granted ? 0
                    : err_set(rq->err, ERR_OVERLOADED,
                              "Other requests hold the node's memory for requests "
                              "(request_memory_budget): retry later");
 }
 
+/* After the account has refused n bytes. */
+static int co_fn reserve_slowly(const request *rq, size_t n)
+{
+    if (rq->account->cap && rq->is_replica_read)
+        return err_set(rq->err, ERR_OVERLOADED, "the read is large, and needs admission");
+    account_set_cap(rq->account, 0);
+    return account_try(rq->account, n) ? 0 : wait_for_memory(rq, n);
+}
+
 int co_fn request_reserve(const request *rq, size_t n)
 {
     if (rq->account && account_exceeds(rq->account, n))
         return request_refuse_too_large(rq);
-    return account_try(rq->account, n) ? 0 : wait_for_memory(rq, n);
+    return account_try(rq->account, n) ? 0 : reserve_slowly(rq, n);
 }
 
 int co_fn request_reserve_refused(const request *rq)

@@ -28,6 +28,9 @@ typedef struct request_limit {
     /* Set by coordinator_limit_request. */
     int64_t timeout_us; /* of one step; 0: the request is never ended */
     bool only_reads;
+    /* How long a read has waited for admission or memory, or has spent on attempts that it had to
+     * repeat. That shortens each later timeout of the request. */
+    _Atomic int64_t waited_us;
     /* The state of request_checkpoint, which samples the processor time now and then. */
     unsigned samples;
     int64_t resumed_ns, iteration_us; /* when the last checkpoint returned */
@@ -37,6 +40,27 @@ typedef struct request_limit {
     uint64_t progress; /* the progress of the request's reads when the step began */
 } request_limit;
 
+/* The admission of a request's reads, which coordinator/read/read_queue.h explains and owns. */
+typedef enum turn_state {
+    TURN_EARLY,
+    TURN_CAPPED,
+    TURN_WAITING,
+    TURN_ADMITTED,
+    TURN_EXPIRED
+} turn_state;
+
+typedef struct request_turn {
+    unsigned readers; /* running reads; the other members are valid while there is one */
+    turn_state state;
+    size_t held_before; /* by the account, when the first of them began */
+    /* While it waits. */
+    list link;
+    co_event changed;
+    memory_account *account;
+    size_t bytes; /* to be promised */
+    bool lacks_memory;
+} request_turn;
+
 /* What a client's request has cost so far, for the statistics of its statement and its limit. */
 typedef struct request_work {
     const struct statement_shape *shape; /* what it runs (cql/cql.h); NULL: not known */
@@ -45,6 +69,7 @@ typedef struct request_work {
     uint64_t rows_scanned, tombstones, sstables;
     int64_t ns; /* time spent in the coordinator's reads and writes */
     request_limit limit;
+    request_turn turn;
 } request_work;
 
 typedef struct request {
@@ -63,15 +88,41 @@ typedef struct request {
     bool may_use_reserve;
     bool has_paused;   /* storage_pause has throttled it, so its writes do not pause again */
     bool has_fallback; /* another node can take its write, so it does not wait for disk space */
+    /* It reads on a replica for a coordinator, so it ends at its deadline, and fails with
+     * ERR_OVERLOADED at its account's cap. Any other work lifts the cap. */
+    bool is_replica_read;
 } request;
 
 /* Creates an internal request in place: storage_read(s, REQUEST(e, &a, &err), ...). */
 #define REQUEST(e, a, why)                                                                         \
     (&(request){.env = (e), .arena = (a), .err = (why), .deadline = NO_DEADLINE})
 
+/* ---- waiting ---- */
+
+/* What is left of a step's timeout after the time that the request has waited. */
+static inline int64_t request_time_left_us(const request *rq, int64_t timeout_us)
+{
+    const int64_t waited_us = rq->work ? rq->work->limit.waited_us : 0;
+    if (__builtin_expect(!waited_us, 1))
+        return timeout_us;
+    const int64_t own_us = rq->work->limit.timeout_us;
+    const int64_t left_us = (own_us > timeout_us ? own_us : timeout_us) - waited_us;
+    return left_us < timeout_us ? left_us : timeout_us;
+}
+/* When a wait that begins now has to end. A client's read has the rest of its timeout. Other
+ * requests have a minute, so that a bulk load is slowed instead of failed. */
+int64_t request_wait_deadline(const request *rq);
+/* These two surround a wait, which then counts against the timeout of a client's read. The first
+ * returns a mark for the second. Waits that overlap count once. */
+static inline int64_t request_begin_wait(const request *rq)
+{
+    return env_mono_us(rq->env) - (rq->work ? rq->work->limit.waited_us : 0);
+}
+void request_end_wait(const request *rq, int64_t mark_us);
+
 /* ---- memory and time ----
  * These fail with ERR_TOO_LARGE when the request would pass its own limit. While other requests
- * hold the node's budget they wait, and fail with ERR_OVERLOADED at the deadline or after a minute.
+ * hold the node's budget they wait, and fail with ERR_OVERLOADED at request_wait_deadline.
  */
 
 /* Call right before allocating n bytes, where input decides n. Allocates nothing itself. */

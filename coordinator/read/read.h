@@ -17,3 +17,9 @@ typedef struct replicated_read {
 int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q, read_result **ret);
 /* Reads a token range, split where its replicas change (range.c). */
 int co_fn read_ring_range(coordinator *c, request *rq, const read_request *q, read_result **ret);
+
+/* Reads once, within the command's limits, as soon as the read is admitted (read.c). */
+int co_fn read_admitted(coordinator *c, request *rq, const read_request *q, read_result **ret);
+int read_fail_for_tombstones(coordinator *c, request *rq, consistency cl);
+/* For a result of read_admitted that has `more`: reads on if it is short (short_read.c). */
+int co_fn read_protect_short(coordinator *c, request *rq, const read_request *q, read_result **ret);

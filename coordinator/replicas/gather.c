@@ -191,6 +191,10 @@ static void reply_arrived(gather_reply *r, int code)
     gather *g = r->of;
     must_be(g, GATHER_MAGIC);
     r->code = code;
+    if (code == ERR_OVERLOADED && r->is_capped && !g->left) {
+        g->needs_admission = true;
+        g->memory.account->refusals++;
+    }
     if ((code == 0 && g->timed) || (code == ERR_TIMEOUT && !r->through))
         gather_time(r);
     if ((code == 0 || code == ERR_TIMEOUT) && (g->timed || r->verb == VERB_MUTATION))
@@ -328,6 +332,11 @@ static bool is_writing(verb v)
     return v == VERB_MUTATION || v == VERB_PAXOS_PREPARE || v == VERB_PAXOS_PROPOSE;
 }
 
+static bool is_reading(verb v)
+{
+    return v == VERB_READ || v == VERB_READ_HASH || v == VERB_RANGE_READ;
+}
+
 /* If this node lags far behind the other replicas, it misses writes like a peer whose send queue is
  * full. */
 static void reply_send(gather_reply *r)
@@ -336,6 +345,11 @@ static void reply_send(gather_reply *r)
     err_info err;
     r->state = REPLY_PENDING;
     r->asked_us = env_mono_us(g->env);
+    r->is_capped = is_reading(r->verb) && g->memory.account && g->memory.account->cap;
+    if (g->needs_admission) {
+        reply_settle(r, REPLY_MISSED);
+        return;
+    }
     if (r->endpoint == g->ring->local) {
         if (g->c->gathers[g->env->worker].unawaited_bytes > UNAWAITED_MAX_BYTES &&
             is_writing(r->verb))
@@ -346,7 +360,7 @@ static void reply_send(gather_reply *r)
     }
     request rq = request_of(g, &g->memory, &err);
     const endpoint *to = &g->ring->endpoints[r->endpoint];
-    message q = {to->address, r->verb, r->question, since_of(r), g->cl, &to->host_id};
+    message q = {to->address, r->verb, r->question, since_of(r), g->cl, &to->host_id, r->is_capped};
     int code = messaging_request(g->c->messaging, &rq, &q, &r->wait);
     if (code < 0) /* also what waits to be sent to it may be too much, for now */
         reply_settle(r, state_after(g, code == ERR_OVERLOADED ? ERR_REFUSED : code));
@@ -481,7 +495,7 @@ static int64_t next_try(const gather *g)
 int co_fn gather_wait(gather *g, int64_t until)
 {
     for (;;) {
-        if (!g->pending)
+        if (!g->pending || g->needs_admission)
             return ERR_CLOSED;
         int64_t next = next_try(g);
         int r = co_wait(g->env, &g->changed, next < until ? next : until);

@@ -10,6 +10,9 @@
  * request must be idempotent, and a caller that needs a dead node waits for the full timeout. A
  * replica that responds with an error is not asked again.
  *
+ * While the request's account has a cap, so have the reads that it asks for. If one of them is too
+ * large, the gather ends at once, and the account counts a refusal (read/read_queue.h).
+ *
  * Owner:   the caller, until gather_leave. Thread: one worker. Suspend: functions marked co_fn.
  */
 #pragma once
@@ -33,7 +36,8 @@ typedef struct gather_reply {
     int64_t asked_us;
     const struct gather_reply *through; /* the replica that forwards it; NULL: sent directly */
     int code;                           /* why it has failed */
-    bool hinted;                        /* hints.h */
+    bool is_capped;
+    bool hinted; /* hints.h */
     bytes question;
     bytes body;        /* what a replica answered */
     read_result *data; /* this node's response to a read; lives as long as `here` */
@@ -56,6 +60,7 @@ typedef struct gather {
     void (*settled)(struct gather *g); /* NULL at first; must not suspend */
     void *settled_arg;                 /* in the gather's memory; NULL at first */
     bool repeated;                     /* a replica may have got its request twice */
+    bool needs_admission;              /* a capped read was too large */
     bool left;                         /* the caller has left */
     int64_t retry_until_us; /* a long USING TIMEOUT must not delay a drain for a dead node */
     int64_t again_us;       /* when the lost ones are retried */
@@ -85,7 +90,7 @@ bytes gather_keep(gather *g, buf *question);
 /* Gives the dynamic snitch the time that a replica has taken so far. */
 void gather_time(const gather_reply *r);
 /* Waits for a response, a loss or a failure since the last call. Returns ERR_TIMEOUT once `until`
- * has passed, and ERR_CLOSED at once if nothing is pending. */
+ * has passed, and ERR_CLOSED at once if nothing is pending or a capped read was too large. */
 int co_fn gather_wait(gather *g, int64_t until);
 /* Waits until nothing is pending. Returns ERR_TIMEOUT at the deadline. */
 int co_fn gather_wait_all(gather *g);

@@ -167,6 +167,12 @@ void replica_apply_thresholds(coordinator *c, request *rq, read_command *cmd)
     cmd->max_tombstones = t && keyspace_has_no_thresholds(t->keyspace) ? 0 : c->tombstones_max;
 }
 
+/* Whether a read has ended at its deadline or its cap. Its coordinator deals with that. */
+static bool is_shed(const request *rq, int r)
+{
+    return rq->is_replica_read && (r == ERR_TIMEOUT || r == ERR_OVERLOADED);
+}
+
 static void log_failure(coordinator *c, const request *rq, const read_command *cmd, int r)
 {
     const table *t = schema_table_by_id(current_schema(c, rq->env), &cmd->table);
@@ -201,7 +207,7 @@ int co_fn replica_read(coordinator *c, request *rq, const read_command *cmd, rea
           table_name(c, rq, &cmd->table));
     int r = cmd->index.value.p ? read_by_index(c, rq, cmd, ret)
                                : storage_read(c->storage, rq, cmd, ret);
-    if (r < 0)
+    if (r < 0 && !is_shed(rq, r))
         log_failure(c, rq, cmd, r);
     if (r == 0 ? (*ret)->tombstones >= c->tombstones_warn : r == ERR_READ_FAILURE)
         traffic_count_tombstones(c, rq, cmd, r == 0 ? (*ret)->tombstones : c->tombstones_max);
@@ -216,7 +222,12 @@ int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *
     int r = uncommitted_resolve(c, rq, &cmd->table, cmd->key, cl);
     if (r == 0)
         r = holdings_check_read(c, rq, cmd);
-    return r < 0 ? r : replica_read(c, rq, cmd, ret);
+    if (r < 0)
+        return r;
+    rq->is_replica_read = true;
+    r = replica_read(c, rq, cmd, ret);
+    rq->is_replica_read = false;
+    return r;
 }
 
 /* ---- what coordinators ask ---- */

@@ -33,12 +33,13 @@ enum {
     CONTEXT_SINCE = 3,
     CONTEXT_LEVEL = 4,
     CONTEXT_RESERVE = 5,
+    CONTEXT_CAPPED = 6,
     TRACE_BYTES = 16,
     SINCE_BYTES = 8,
     LEVEL_BYTES = 1,
-    RESERVE_BYTES = 1,
+    FLAG_BYTES = 1,
     CLIENT_MAX = INTERNODE_CONTEXT_MAX - 2 - (2 + TRACE_BYTES) - (2 + SINCE_BYTES) -
-                 (2 + LEVEL_BYTES) - (2 + RESERVE_BYTES),
+                 (2 + LEVEL_BYTES) - 2 * (2 + FLAG_BYTES),
 };
 
 static void put_item(buf *out, uint8_t kind, bytes value)
@@ -59,7 +60,8 @@ static void put_context(buf *out, const internode_frame *f)
     put_item(out, CONTEXT_SINCE, bytes_of(since, f->since_us ? SINCE_BYTES : 0));
     uint8_t level = (uint8_t)f->cl;
     put_item(out, CONTEXT_LEVEL, bytes_of(&level, f->cl != CL_ANY ? LEVEL_BYTES : 0));
-    put_item(out, CONTEXT_RESERVE, bytes_of("\1", f->may_use_reserve ? RESERVE_BYTES : 0));
+    put_item(out, CONTEXT_RESERVE, bytes_of("\1", f->may_use_reserve ? FLAG_BYTES : 0));
+    put_item(out, CONTEXT_CAPPED, bytes_of("\1", f->is_capped ? FLAG_BYTES : 0));
 }
 
 static int read_context(bytes in, internode_frame *ret, err_info *e)
@@ -75,6 +77,7 @@ static int read_context(bytes in, internode_frame *ret, err_info *e)
         if (in.p[0] == CONTEXT_LEVEL && value.n == LEVEL_BYTES)
             consistency_from_native(value.p[0], &ret->cl);
         ret->may_use_reserve |= in.p[0] == CONTEXT_RESERVE;
+        ret->is_capped |= in.p[0] == CONTEXT_CAPPED;
         in = bytes_of(value.p + value.n, in.n - 2 - value.n);
     }
     return in.n ? err_set(e, ERR_CORRUPT, "a frame with a malformed context") : 0;

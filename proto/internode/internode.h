@@ -204,6 +204,7 @@ typedef struct internode_frame {
     consistency cl; /* of a read: the level; ANY: the sender does not say */
     bytes body;
     bool may_use_reserve; /* as in a request */
+    bool is_capped;       /* of a read: it fails with ERR_OVERLOADED unless it is small */
 } internode_frame;
 
 /* Appends a frame. */

@@ -1,11 +1,15 @@
 #include "server/clients/client_io.h"
 
+#include <sys/param.h>
+
+#include "coordinator/timeouts.h"
 #include "server/clients/tasks.h"
 
 enum {
-    STALL_BYTES = 256 << 10,
-    STALL_US = 10000000,
-    CHECK_US = 500000,
+    STALL_BYTES_PER_S = 25 << 10,
+    STALL_MIN_US = 1000000,
+    STALL_MAX_US = 10000000,
+    CHECK_US = 250000,
     TURN_POLL_US = 1000,
     TURN_POLLS = 5,
     CONNECTION_INPUT = 128 << 10, /* the most that a stream buffers unless it is limited */
@@ -27,14 +31,21 @@ void co_fn client_io_end(connection *c)
     worker_remove(c->worker, c);
 }
 
+/* The reads that wait for a stalled client's memory must still have time when it is closed. */
+static int64_t stall_limit_us(const connection *c)
+{
+    const int64_t read_us = coordinator_timeout_us(c->worker->node->coordinator, "read");
+    return MIN(MAX(read_us / 2, STALL_MIN_US), STALL_MAX_US);
+}
+
 /* Logs why the connection has to be closed, if it has to. */
 static bool is_stalled(const connection *c, transfer *t, uint64_t moved, const char *what)
 {
     env *e = c->worker->env;
-    int64_t now_us = env_mono_us(e);
-    if (!t->since_us || moved - t->bytes >= STALL_BYTES)
+    const int64_t now_us = env_mono_us(e), limit_us = stall_limit_us(c);
+    if (!t->since_us || moved - t->bytes >= (uint64_t)limit_us * STALL_BYTES_PER_S / 1000000)
         *t = (transfer){now_us, moved};
-    if (now_us - t->since_us < STALL_US || c->account->budget->waiting <= c->account->waiting)
+    if (now_us - t->since_us < limit_us || c->account->budget->waiting <= c->account->waiting)
         return false;
     log_warn(e->log,
              "Closing the connection of %s: the client stopped %s, and other clients are waiting "

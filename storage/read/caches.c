@@ -171,6 +171,7 @@ static bool co_fn warm(storage *s, cache_kind kind, bytes key)
     bytes prefix = bytes_of(key.p + sizeof id.b, key.n - sizeof id.b);
     table_version *whole = table_version_ref(t);
     reading r = {.storage = s,
+                 .deadline = NO_DEADLINE,
                  .table = t,
                  .version = table_version_slice(whole, prefix),
                  .counters = table_counters_of(t, s->env->worker),

@@ -164,20 +164,27 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
 
 /* ---- limits ---- */
 
-/* Called for each row and partition. The scan may suspend here as it does for the disk. */
-static void co_fn yield_if_due(reading *r)
+/* Called for each row and partition. The scan may suspend here as it does for the disk, and ends
+ * with ERR_TIMEOUT after its deadline. */
+static int co_fn checkpoint(reading *r)
 {
-    if (++r->steps % YIELD_EVERY == 0)
-        env_yield_if_due(env_here());
+    if (++r->steps % YIELD_EVERY)
+        return 0;
+    env_yield_if_due(env_here());
+    return env_mono_us(env_here()) < r->deadline
+               ? 0
+               : err_set(r->err, ERR_TIMEOUT, "the read has passed its deadline");
 }
 
-/* A page that may end by its size also ends before an entry for which there is no memory now. */
+/* A page that may end by its size also ends before an entry for which there is no memory now. A
+ * capped read fails there instead, or it would pass the admission of large reads in small pages. */
 static bool page_is_full(reading *r)
 {
     const read_command *c = r->command;
     if (r->result->live_rows >= c->limit || (c->max_bytes && r->bytes >= c->max_bytes))
         return true;
-    return c->max_bytes && r->bytes >= SHORT_PAGE_BYTES && read_reserve(r, r->scan.value.n) < 0;
+    return c->max_bytes && r->bytes >= SHORT_PAGE_BYTES && read_reserve(r, r->scan.value.n) < 0 &&
+           !arena_account(r->arena)->cap;
 }
 
 static bool partition_is_full(const reading *r, const partition *p)
@@ -242,7 +249,8 @@ static int read_scanned_rows(range_walk *w, bytes from, bytes to)
             return 0;
         }
         int result = read_scanned_row(w, behind_part(s->key, w->prefix));
-        yield_if_due(r);
+        if (result == 0)
+            result = checkpoint(r);
         if (result == 0)
             result = scan_next(s, r->err);
         if (result < 0)
@@ -463,9 +471,9 @@ static int read_by_key(reading *r, bytes key, bytes prefix)
     own.limit -= out->live_rows;
     if (own.resume_key.p && !bytes_eq(own.resume_key, key))
         own.resume_key = own.resume_clustering = BYTES_NULL;
-    reading one = {r->storage,  r->table, table_version_slice(r->version, prefix),
-                   r->counters, &own,     r->arena,
-                   r->err,      prefix};
+    reading one = {r->storage,  r->table,    table_version_slice(r->version, prefix),
+                   r->counters, &own,        r->arena,
+                   r->err,      r->deadline, prefix};
     int result = read_unchanged(&one);
     if (result < 0)
         return result;
@@ -508,7 +516,8 @@ static int read_next_partition(reading *r, const uint32_t **moments)
         return read_corrupt_entry(r, "key");
     bytes prefix = arena_copy(r->arena, bytes_of(r->scan.key.p, n));
     int result = read_isolated(r, moments, prefix);
-    yield_if_due(r);
+    if (result == 0)
+        result = checkpoint(r);
     if (result < 0 || r->result->more)
         return result;
     bool is_inside = r->scan.backward || (r->scan.valid && starts_with(r->scan.key, prefix));
@@ -678,6 +687,7 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
     r.command = c;
     r.arena = rq->arena;
     r.err = rq->err;
+    r.deadline = rq->is_replica_read ? rq->deadline : NO_DEADLINE;
     if (c->key.p) {
         r.prefix = key_partition_prefix(c->partitioner, c->key, r.arena);
         r.version = table_version_slice(whole, r.prefix);

@@ -12,6 +12,7 @@ typedef struct reading {
     const read_command *command;
     arena *arena;
     err_info *err;
+    int64_t deadline; /* of the scan; NO_DEADLINE: none */
     bytes prefix;     /* of the one partition that is read; or null */
     places *places;   /* of the partition, from the key cache; NULL: ask the filters */
     const head *head; /* of the partition, from the row cache; NULL: none, or no use */

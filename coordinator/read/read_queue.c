@@ -1,0 +1,186 @@
+#include "coordinator/read/read_queue.h"
+
+#include <sys/param.h>
+
+#include "base/alloc.h"
+#include "base/must.h"
+#include "runtime/rare_path.h"
+#include "runtime/trace.h"
+
+enum {
+    WINDOW_MAX_BYTES = 16 << 20, /* more reads at a time would only delay each other */
+    FIRST_USUAL_BYTES = 1 << 20,
+    USUAL_SAMPLES = 8, /* the length of the moving average */
+    SLOTS_MIN = 4,
+    POLL_US = 2000, /* other workers and slow clients free memory without a signal */
+};
+
+struct read_queue {
+    list waiting; /* of request_turn */
+    unsigned slots;
+    unsigned running, early; /* requests that hold a slot, and those of them that are TURN_EARLY */
+    size_t usual_bytes;      /* what recent large reads have held at their end */
+} __attribute__((aligned(64)));
+
+read_queue *read_queues_new(const env *home)
+{
+    read_queue *all = xzalloc_apart(home->workers * sizeof *all);
+    for (unsigned i = 0; i < home->workers; i++) {
+        list_init(&all[i].waiting);
+        all[i].slots = SLOTS_MIN;
+        all[i].usual_bytes = FIRST_USUAL_BYTES;
+    }
+    return all;
+}
+
+/* ---- slots ---- */
+
+/* Half of the shared memory is left for the answers that are being sent. */
+static size_t window_bytes(const request *rq)
+{
+    return MIN(rq->account->budget->shared_max / 2 / rq->env->workers, WINDOW_MAX_BYTES);
+}
+
+static void learn_size(read_queue *q, const request *rq, size_t bytes)
+{
+    q->usual_bytes = (q->usual_bytes * (USUAL_SAMPLES - 1) + bytes) / USUAL_SAMPLES;
+    q->slots = (unsigned)MAX(window_bytes(rq) / q->usual_bytes, SLOTS_MIN);
+}
+
+/* A scan is seldom small, so it may take any free slot. */
+static bool may_start_early(const read_queue *q, const request *rq, const read_command *cmd)
+{
+    return q->running < q->slots && (q->early < q->slots / 2 || !cmd->key.p) &&
+           list_empty(&q->waiting) &&
+           !atomic_load_explicit(&rq->account->budget->waiting, memory_order_relaxed);
+}
+
+/* ---- the queue ---- */
+
+static void set_lacks_memory(request_turn *t, bool lacks)
+{
+    if (t->lacks_memory != lacks)
+        account_count_waiter(t->account, lacks ? 1 : -1);
+    t->lacks_memory = lacks;
+}
+
+static request_turn *first_waiter(const read_queue *q)
+{
+    return list_empty(&q->waiting) ? NULL : container_of(q->waiting.next, request_turn, link);
+}
+
+/* Wakes the request, and its successor if that has to take over the polling. */
+static void dequeue(read_queue *q, env *e, request_turn *t, turn_state next)
+{
+    const bool was_first = first_waiter(q) == t;
+    list_remove(&t->link);
+    set_lacks_memory(t, false);
+    t->state = next;
+    co_signal(e, &t->changed);
+    if (was_first && first_waiter(q))
+        co_signal(e, &first_waiter(q)->changed);
+}
+
+/* Gives the free slots to the first requests whose memory is available. */
+static void admit_waiters(read_queue *q, env *e)
+{
+    for (list *l = q->waiting.next; l != &q->waiting && q->running < q->slots;) {
+        request_turn *t = container_of(l, request_turn, link);
+        memory_account *a = t->account;
+        l = l->next;
+        set_lacks_memory(t, true);
+        if (!account_fits(a, t->bytes) && a->budget->reserve_taken && !a->has_reserve)
+            continue;
+        if (!account_promise(a, t->bytes))
+            break; /* the process is at its ceiling, which holds for the others too */
+        q->running++;
+        dequeue(q, e, t, TURN_ADMITTED);
+    }
+}
+
+/* A few very large reads must not make every other one wait for as much memory. */
+static void enqueue(read_queue *q, const request *rq, request_turn *t)
+{
+    memory_account *a = rq->account;
+    const size_t held = a->held, most = a->budget->request_max;
+    const size_t usual = MIN(q->usual_bytes, window_bytes(rq) / SLOTS_MIN);
+    const size_t goal = MIN(MAX(a->wanted, held + usual), most);
+    t->bytes = goal > held ? goal - held : 0;
+    t->account = a;
+    t->state = TURN_WAITING;
+    account_set_cap(a, 0);
+    co_event_init(&t->changed);
+    list_push(&q->waiting, &t->link);
+    admit_waiters(q, rq->env);
+}
+
+static void co_fn await_slot(read_queue *q, const request *rq, request_turn *t)
+{
+    env *e = rq->env;
+    const int64_t mark_us = request_begin_wait(rq), now_us = env_mono_us(e);
+    const int64_t until_us = now_us + (request_wait_deadline(rq) - now_us) / 4 * 3;
+    while (t->state == TURN_WAITING && env_mono_us(e) < until_us) {
+        const bool polls = first_waiter(q) == t;
+        co_wait(e, &t->changed, polls ? MIN(until_us, env_mono_us(e) + POLL_US) : until_us);
+        if (polls)
+            admit_waiters(q, e);
+    }
+    if (t->state == TURN_WAITING)
+        dequeue(q, e, t, TURN_EXPIRED);
+    request_end_wait(rq, mark_us);
+}
+
+int co_fn read_queue_wait(coordinator *c, const request *rq)
+{
+    read_queue *q = &c->read_queues[rq->env->worker];
+    request_turn *t = &rq->work->turn;
+    if (t->state == TURN_EARLY || t->state == TURN_ADMITTED)
+        return request_reserve_refused(rq);
+    *rq->err = (err_info){0};
+    REACHED("a large read asks for admission");
+    TRACE(rq, "Waiting for the admission of a large read");
+    if (t->state == TURN_CAPPED)
+        enqueue(q, rq, t);
+    await_slot(q, rq, t);
+    return t->state == TURN_ADMITTED ? 0 : ERR_TIMEOUT;
+}
+
+/* ---- a request's reads ---- */
+
+void read_queue_enter(coordinator *c, const request *rq, const read_command *cmd)
+{
+    read_queue *q = &c->read_queues[rq->env->worker];
+    request_turn *t = &rq->work->turn;
+    memory_account *a = rq->account;
+    if (t->readers++ == 0) {
+        const bool is_early =
+            may_start_early(q, rq, cmd) && !SURPRISE("a read starts without a slot");
+        t->state = is_early ? TURN_EARLY : TURN_CAPPED;
+        t->held_before = a->held;
+        q->running += is_early;
+        q->early += is_early;
+    }
+    if (t->state == TURN_CAPPED)
+        account_set_cap(a, MAX(a->cap, a->held) + ACCOUNT_SMALL_READ);
+}
+
+void read_queue_leave(coordinator *c, const request *rq)
+{
+    read_queue *q = &c->read_queues[rq->env->worker];
+    request_turn *t = &rq->work->turn;
+    memory_account *a = rq->account;
+    if (--t->readers)
+        return;
+    if (t->state != TURN_EARLY && t->state != TURN_ADMITTED) {
+        account_set_cap(a, 0);
+        return;
+    }
+    if (t->state == TURN_ADMITTED)
+        account_end_promise(a);
+    if (a->held > t->held_before + ACCOUNT_SMALL_READ)
+        learn_size(q, rq, a->held - t->held_before);
+    q->early -= t->state == TURN_EARLY;
+    q->running--;
+    if (!list_empty(&q->waiting))
+        admit_waiters(q, rq->env);
+}

@@ -1,0 +1,38 @@
+/* read_queue.h: admits the large reads of clients in the order of their arrival.
+ *
+ * The size of a read is not known before it runs, so a request reads in one of three ways:
+ *   early     Few reads are running and none waits. The request takes a slot without asking whether
+ *             it needs one. Such requests get at most half of the slots.
+ *   capped    Otherwise it starts at once without a slot, and each of its reads may take
+ *             ACCOUNT_SMALL_READ bytes here and on each replica. So small reads pass large ones. A
+ *             read that needs more fails early, and its caller enters the queue.
+ *   admitted  It has left the queue with a slot, and with memory for a read of the usual size.
+ *
+ * A worker has as many slots as reads of the usual size fit into a window of memory. So an overload
+ * waits here, where it costs nothing, and not on the replicas. A request that has used three
+ * quarters of its time gives up, because its answer would come too late. One whose connection
+ * holds too much memory is passed over, so a slow client delays only itself.
+ *
+ * The reads of one request that run at the same time share its slot.
+ *
+ * Owner:  the coordinator has a queue for each worker. Thread: the request's worker.
+ */
+#pragma once
+#include "coordinator/internal.h"
+
+typedef struct read_queue read_queue;
+
+/* Returns an array, which free() releases. */
+read_queue *read_queues_new(const env *home);
+
+/* Whether the request is a client's read, for which the next three functions may be called. */
+static inline bool read_queue_applies(const request *rq)
+{
+    return rq->work && rq->work->limit.only_reads && rq->account;
+}
+/* These two surround a read with all its attempts. */
+void read_queue_enter(coordinator *c, const request *rq, const read_command *cmd);
+void read_queue_leave(coordinator *c, const request *rq);
+/* After the request's account has refused memory: waits until the read can be repeated. Errors:
+ * ERR_TIMEOUT, and those of request_reserve. */
+int co_fn read_queue_wait(coordinator *c, const request *rq);
