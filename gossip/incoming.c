@@ -4,12 +4,14 @@
 #include "base/hash.h"
 #include "base/must.h"
 #include "gossip/lanes.h"
+#include "gossip/parked.h"
 #include "runtime/trace.h"
 
 enum {
     INCOMING_MAX = 4096,
-    GREETING_MAX = 512, /* of these, before the end of their handshake */
-    IN_FLIGHT_MAX = 1024,
+    GREETING_MAX = 512,   /* of these, before the end of their handshake */
+    IN_FLIGHT_MAX = 1024, /* of writes, and of other requests */
+    PARKED_PATIENCE_US = 100000,
     INCREMENTS_MAX = 4096, /* more are refused */
     UNSENT_MAX = 1 << 20,
     TASK_ARENA = 8 << 10,
@@ -17,6 +19,14 @@ enum {
 };
 #define HELLO_TIMEOUT_US 10000000
 #define SAID_AGAIN_US 600000000LL
+
+/* Each has its own limit, so that one kind does not wait for another. */
+typedef enum task_kind {
+    TASK_WRITE,     /* storage may hold it for seconds */
+    TASK_INCREMENT, /* of a counter; these may wait for each other for long */
+    TASK_OTHER,
+    TASK_KINDS
+} task_kind;
 
 typedef struct incoming {
     lane *lane;
@@ -26,10 +36,10 @@ typedef struct incoming {
     bool greeting;
     bool moved;                           /* here from another worker, which has secured it */
     char peer[INTERNODE_ADDRESS_MAX + 1]; /* broadcast address; "": before the handshake */
-    unsigned in_flight;                   /* requests that are worked on, but for */
-    unsigned increments;                  /* of counters, which may wait for each other for long */
-    size_t bytes;                         /* of the requests that are worked on */
-    bool gone;                            /* nobody reads replies any more */
+    message_volume running[TASK_KINDS];
+    parked_frames parked;
+    bool is_unparking; /* a coroutine starts the parked writes */
+    bool gone;         /* nobody reads replies any more */
     message_volume received;
     co_event settled;
 } incoming;
@@ -38,7 +48,8 @@ typedef struct task {
     list link;
     incoming *from;
     internode_frame frame;
-    const char *to; /* who is to answer it; NULL: this node */
+    const char *to;  /* who is to answer it; NULL: this node */
+    bool is_refused; /* a write for which there is no room */
     arena arena;
     buf reply;
 } task;
@@ -381,8 +392,10 @@ static int co_fn call_handler(task *t, err_info *err)
     if (!h || !h->fn)
         return err_set(err, ERR_NOT_SUPPORTED, "verb %u is not supported yet by /%s", f->verb,
                        l->m->broadcast_address);
-    if (f->verb == VERB_COUNTER_MUTATION && c->increments > INCREMENTS_MAX)
+    if (f->verb == VERB_COUNTER_MUTATION && c->running[TASK_INCREMENT].n > INCREMENTS_MAX)
         return err_set(err, ERR_OVERLOADED, "too many counter updates are pending");
+    if (t->is_refused)
+        return err_set(err, ERR_REFUSED, "too many writes are pending");
     int64_t now = env_mono_us(l->env);
     request rq = {
         .env = l->env,
@@ -399,6 +412,8 @@ static int co_fn call_handler(task *t, err_info *err)
         TRACE(&rq, "Enqueuing forwarded write to /%s", t->to);
     else
         TRACE(&rq, "%s message received from /%s", verb_name(f->verb), c->peer);
+    if (rq.account)
+        account_set_cap(rq.account, f->is_capped ? rq.account->held + ACCOUNT_SMALL_READ : 0);
     int r = l->m->guard ? l->m->guard(l->m->guard_arg, &rq, &q) : 0;
     if (r == 0)
         r = t->to ? pass_on(t, &rq) : h->fn(h->arg, &rq, &q, &t->reply);
@@ -408,9 +423,29 @@ static int co_fn call_handler(task *t, err_info *err)
     return r;
 }
 
-static unsigned *count_of(incoming *c, const internode_frame *f)
+static task_kind kind_of(const internode_frame *f)
 {
-    return f->verb == VERB_COUNTER_MUTATION ? &c->increments : &c->in_flight;
+    switch (f->verb) {
+    case VERB_MUTATION:
+    case VERB_READ_REPAIR:
+    case VERB_FORWARD:
+    case VERB_PAXOS_PREPARE:
+    case VERB_PAXOS_PROPOSE:
+    case VERB_TRUNCATE:
+        return TASK_WRITE;
+    case VERB_COUNTER_MUTATION:
+        return TASK_INCREMENT;
+    default:
+        return TASK_OTHER;
+    }
+}
+
+static message_volume total_running(const incoming *c)
+{
+    message_volume all = {0};
+    for (task_kind k = 0; k < TASK_KINDS; k++)
+        volume_add(&all, c->running[k]);
+    return all;
 }
 
 /* A large reply stays on its request's account until the peer has read those before it. */
@@ -423,10 +458,23 @@ static void co_fn wait_for_reader(task *t)
     account_release(t->arena.account, t->reply.n);
 }
 
-static bool has_room(const incoming *c)
+static bool is_within_limits(const incoming *c, message_volume v)
 {
     const memory_budget *b = c->lane->m->memory;
-    return c->in_flight < IN_FLIGHT_MAX && (!b || c->bytes <= b->shared_max / 8);
+    return v.n < IN_FLIGHT_MAX && (!b || v.bytes <= b->shared_max / 8);
+}
+
+static bool has_room_for_write(const incoming *c)
+{
+    return is_within_limits(c, c->running[TASK_WRITE]);
+}
+
+/* Without room for the other requests, the connection is not read. */
+static bool has_room(const incoming *c)
+{
+    const message_volume *other = &c->running[TASK_OTHER];
+    return is_within_limits(
+        c, (message_volume){other->n, other->bytes + c->running[TASK_INCREMENT].bytes});
 }
 
 static void co_fn task_main(void *arg)
@@ -442,26 +490,28 @@ static void co_fn task_main(void *arg)
         wait_for_reader(t);
     if (!(t->frame.flags & FRAME_ONE_WAY))
         put_reply(t, r, &err);
-    bool was_full = !has_room(c);
-    (*count_of(c, &t->frame))--;
-    c->bytes -= t->frame.body.n;
+    const bool is_awaited = c->gone || c->is_unparking || !has_room(c);
+    message_volume *running = &c->running[kind_of(&t->frame)];
+    running->n--;
+    running->bytes -= t->frame.body.n;
     task_put(l, t);
     stat_add(&l->stats.replying, -1);
-    if (c->in_flight + c->increments == 0 || was_full)
+    if (is_awaited)
         co_signal(l->env, &c->settled);
 }
 
-static void start_task(incoming *c, const internode_frame *f, bytes to)
+static void start_task(incoming *c, const internode_frame *f, bytes to, bool is_refused)
 {
-    (*count_of(c, f))++;
-    c->bytes += f->body.n;
+    task *t = task_get(c, f, to);
+    t->is_refused = is_refused;
+    volume_add(&c->running[kind_of(f)], (message_volume){1, f->body.n});
     volume_add(&c->received, (message_volume){1, f->body.n});
     stat_add(&c->lane->stats.replying, 1);
-    env_spawn(c->lane->env, task_main, task_get(c, f, to));
+    env_spawn(c->lane->env, task_main, t);
 }
 
 /* Those for others first: their way is longer. */
-static int start_forwarded(incoming *c, internode_frame *f, err_info *e)
+static int start_forwarded(incoming *c, const internode_frame *f, bool is_refused, err_info *e)
 {
     forward_body b;
     arena a;
@@ -472,31 +522,99 @@ static int start_forwarded(incoming *c, internode_frame *f, err_info *e)
         copy.verb = b.verb;
         copy.body = b.question;
         copy.id = i < b.n ? b.copies[i].id : f->id;
-        start_task(c, &copy, i < b.n ? b.copies[i].address : BYTES_NULL);
+        start_task(c, &copy, i < b.n ? b.copies[i].address : BYTES_NULL, is_refused);
     }
     arena_done(&a);
     return r;
 }
 
-/* Starts every whole frame that has arrived; returns how many bytes of input the next one needs, or
+static int start_request(incoming *c, const internode_frame *f, bool is_refused, err_info *e)
+{
+    if (f->verb == VERB_FORWARD)
+        return start_forwarded(c, f, is_refused, e);
+    start_task(c, f, BYTES_NULL, is_refused);
+    return 0;
+}
+
+/* ---- parked writes ---- */
+
+/* Starts the parked writes as others end. It drops those that are past their deadline, for which
+ * the coordinator has stored hints. */
+static void co_fn unpark(void *arg)
+{
+    incoming *c = arg;
+    env *e = c->lane->env;
+    while (parked_first(&c->parked) && !c->gone) {
+        internode_frame f;
+        if (!has_room_for_write(c) || stream_unsent(c->channel.stream) > UNSENT_MAX) {
+            co_wait(e, &c->settled, env_mono_us(e) + PARKED_PATIENCE_US);
+            continue;
+        }
+        if (!parked_decode_first(&c->parked, env_mono_us(e), &f))
+            stat_add(&c->lane->stats.replies[class_of(&f)].dropped, 1);
+        else if (start_request(c, &f, false, NULL) < 0)
+            stream_shut(c->channel.stream);
+        parked_pop(&c->parked);
+        co_signal(e, &c->settled);
+        env_yield_if_due(e);
+    }
+    c->is_unparking = false;
+    co_signal(e, &c->settled);
+}
+
+static bool can_park(const incoming *c)
+{
+    return !parked_first(&c->parked) || c->lane->parked_bytes < c->lane->m->queue_bytes;
+}
+
+/* While the parked writes start without much delay, those behind them wait in the socket. Otherwise
+ * they are refused, and the coordinator sends them again or stores hints. */
+static void co_fn await_parking_space(incoming *c)
+{
+    env *e = c->lane->env;
+    while (!can_park(c)) {
+        const int64_t until_us = parked_first(&c->parked)->arrived_us + PARKED_PATIENCE_US;
+        if (env_mono_us(e) >= until_us)
+            return;
+        co_wait(e, &c->settled, until_us);
+    }
+}
+
+static int take_request(incoming *c, const internode_frame *f, bytes encoded, err_info *e)
+{
+    if (kind_of(f) != TASK_WRITE || (!c->is_unparking && has_room_for_write(c)))
+        return start_request(c, f, false, e);
+    if (!can_park(c))
+        return start_request(c, f, true, e);
+    parked_push(&c->parked, encoded, env_mono_us(c->lane->env));
+    if (!c->is_unparking) {
+        c->is_unparking = true;
+        env_spawn(c->lane->env, unpark, c);
+    }
+    return 0;
+}
+
+/* ---- the connection ---- */
+
+/* Takes every whole frame that has arrived; returns how many bytes of input the next one needs, or
  * an error that ends the connection. */
-static int64_t take_frames(incoming *c, err_info *e)
+static int64_t co_fn take_frames(incoming *c, err_info *e)
 {
     for (;;) {
         internode_frame f;
         size_t size;
+        await_parking_space(c);
         if (!has_room(c) || stream_unsent(c->channel.stream) > UNSENT_MAX ||
             background_is_stopping(&c->lane->tasks))
             return INTERNODE_HEADER;
-        int r = internode_read_frame(channel_input(&c->channel), &f, &size, e);
+        const bytes in = channel_input(&c->channel);
+        int r = internode_read_frame(in, &f, &size, e);
         if (r == ERR_EOF)
             return (int64_t)size;
         if (r == 0 && (f.flags & FRAME_REPLY))
             r = err_set(e, ERR_PROTOCOL, "a reply where requests are expected");
-        if (r == 0 && f.verb == VERB_FORWARD)
-            r = start_forwarded(c, &f, e);
-        else if (r == 0)
-            start_task(c, &f, BYTES_NULL);
+        if (r == 0)
+            r = take_request(c, &f, bytes_of(in.p, size), e);
         if (r < 0)
             return r;
         stat_add(&c->lane->stats.received, 1);
@@ -534,6 +652,7 @@ static void co_fn run_connection(void *arg)
     lane *l = c->lane;
     l->n_incoming++;
     co_event_init(&c->settled);
+    parked_init(&c->parked, &l->parked_bytes);
     list_push(&l->incoming, &c->link);
     err_info e = {0};
     if (greet_bounded(c) == 0)
@@ -541,8 +660,9 @@ static void co_fn run_connection(void *arg)
     if (e.code)
         log_warn(l->env->log, "Closing the connection of /%s, which sent %s", c->peer, e.text);
     c->gone = true;
-    while (c->in_flight + c->increments)
+    while (total_running(c).n || c->is_unparking)
         co_wait(l->env, &c->settled, NO_DEADLINE);
+    parked_done(&c->parked);
     list_remove(&c->link);
     l->n_incoming--;
 }
@@ -585,7 +705,7 @@ void incoming_add_traffic(const lane *l, const map *by_address)
         if (!t)
             continue;
         volume_add(&t->received, c->received);
-        volume_add(&t->running, (message_volume){c->in_flight + c->increments, c->bytes});
+        volume_add(&t->running, total_running(c));
     }
 }
 

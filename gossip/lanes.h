@@ -66,7 +66,8 @@ struct lane {
     peer_link *recent[RECENT_LINKS]; /* by where the caller had the address; saves hashing it */
     list incoming;                   /* of struct incoming */
     unsigned n_incoming;
-    list greeting; /* those of them before the end of their handshake, the oldest first */
+    size_t parked_bytes; /* of their writes (parked.h) */
+    list greeting;       /* those of them before the end of their handshake, the oldest first */
     unsigned n_greeting;
     listener *listener;
     background tasks; /* the coroutines that use the lane */

@@ -101,11 +101,15 @@ static int native_check_header(native_connection *c, const native_header *h)
     return r;
 }
 
-/* Starts the whole message at the beginning of the input, or hands it off with those that follow.
- * ERR_OVERLOADED: it has to wait for others. */
+/* Starts or parks the whole message at the beginning of the input, or hands it off with those that
+ * follow. ERR_OVERLOADED: it has to wait for others. */
 static int take_message(native_connection *c, const native_header *h, bytes in)
 {
-    if (handoff_is_due(c, NATIVE_HEADER + (size_t)h->length) || SURPRISE("a worker is saturated")) {
+    if (native_parks_writes(c)) {
+        if (native_park(c, h, in))
+            return 0;
+    } else if (handoff_is_due(c, NATIVE_HEADER + (size_t)h->length) ||
+               SURPRISE("a worker is saturated")) {
         int handed = handoff_try(c);
         if (handed)
             return handed < 0 ? handed : 0;
@@ -131,6 +135,8 @@ static int take_message(native_connection *c, const native_header *h, bytes in)
 static int co_fn admit_large(native_connection *c, const native_header *h, task *t)
 {
     request rq = t->rq;
+    while (native_parks_writes(c))
+        co_wait(rq.env, &c->settled, NO_DEADLINE);
     while (native_is_overload(c, h->length, &c->refused)) {
         if (c->throw_on_overload)
             return (t->err = c->refused).code;
@@ -178,12 +184,17 @@ static int64_t judge_message(native_connection *c, bytes in, native_header *ret)
     return r < 0 ? r : NATIVE_HEADER + (int64_t)ret->length;
 }
 
+static bool can_take_message(const native_connection *c)
+{
+    return native_has_room(c) && (!native_parks_writes(c) || native_can_park(c));
+}
+
 /* Starts every whole message that has arrived. Returns how many bytes of the stream the next one
  * needs (0: it waits for requests in flight), or an error: ERR_OVERLOADED passes, others end the
  * connection. */
 static int64_t co_fn native_take_messages(native_connection *c)
 {
-    for (unsigned taken = 1; !c->base.closing && native_has_room(c); taken++) {
+    for (unsigned taken = 1; !c->base.closing && can_take_message(c); taken++) {
         if (tasks_burst_is_full(c->worker) && !native_has_few_requests(c)) {
             tasks_wait_for_next_burst(c->worker);
             continue;
@@ -220,7 +231,7 @@ static void co_fn native_run(native_connection *c)
         }
         if (need < 0 || c->base.closing)
             return;
-        while (!native_has_room(c))
+        while (!can_take_message(c))
             co_wait(c->worker->env, &c->settled, NO_DEADLINE);
         if (stream_input(c->stream).n >= (size_t)need)
             continue;
@@ -243,7 +254,7 @@ void co_fn native_serve(worker *w, stream *s, client_port port)
     client_io_begin(w, &c.base, s, port);
     native_run(&c);
     list_remove(&c.listening);
-    while (c.in_flight)
+    while (c.in_flight || c.n_parked)
         co_wait(w->env, &c.settled, NO_DEADLINE);
     client_io_end(&c.base);
     buf_done(&c.deferred);

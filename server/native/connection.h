@@ -47,6 +47,8 @@ typedef struct native_connection {
     uint64_t last_waiting; /* the number of the last request that suspended without yielding */
     char peer[64];         /* "ip:port" */
     unsigned in_flight;
+    unsigned n_parked; /* whole messages that wait in `parked` (parked_writes.c) */
+    buf parked;
     atomic_int large_answers; /* unsent ones, with those of its proxies, which change it too */
     request_load *of_ip;      /* bytes of requests of this client's address */
     bool throw_on_overload, knows_rate_limit_error;
@@ -88,6 +90,9 @@ bool native_is_overload(const native_connection *c, uint32_t bytes, err_info *e)
 bool native_fits_in_flight(const native_connection *c, uint32_t bytes);
 /* Whether another request may start. If not, one is in flight, and `settled` tells its end. */
 bool native_has_room(const native_connection *c);
+/* Whether storage delays so many writes that the connection may start no further one. If so, a
+ * request is in flight. */
+bool native_delays_writes(const native_connection *c);
 /* Both count n requests, whose bodies have `bytes` together. The second sends their answers. */
 void native_begin_requests(native_connection *c, unsigned n, size_t bytes);
 void native_end_requests(native_connection *c, unsigned n, size_t bytes);
@@ -110,6 +115,16 @@ static inline void co_fn native_pace(native_connection *c, uint64_t started)
 
 /* Such a client may join a full burst, so that it does not queue behind the others' pipelines. */
 bool native_has_few_requests(native_connection *c);
+
+/* ---- delayed writes (parked_writes.c) ---- */
+static inline bool native_parks_writes(const native_connection *c)
+{
+    return c->n_parked || native_delays_writes(c);
+}
+/* Whether there is space for another parked message. If not, `settled` tells when to ask again. */
+bool native_can_park(const native_connection *c);
+/* Parks and consumes the whole message at the beginning of the input, unless it is no write. */
+bool native_park(native_connection *c, const native_header *h, bytes in);
 
 /* ---- pipelined messages (look_ahead.c) ---- */
 /* Prefetches for the first EXPECTED_ROWS_MAX. Returns false if none of them reads a row by its key.

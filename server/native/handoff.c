@@ -125,7 +125,7 @@ static void co_fn wait_for_room(handoff *h)
         h->awaits_reader = true;
         env_spawn(c->worker->env, await_reader, h);
     }
-    while (h->awaits_reader || !native_has_room(c))
+    while (h->awaits_reader || !native_has_room(c) || native_delays_writes(c))
         wait_for_an_end(h);
     while (tasks_burst_is_full(c->worker))
         tasks_wait_for_next_burst(c->worker);

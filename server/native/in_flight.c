@@ -46,9 +46,8 @@ bool native_fits_in_flight(const native_connection *c, uint32_t bytes)
            request_load_bytes(c->of_ip, w->env, most_of_ip) <= most_of_ip;
 }
 
-/* Further requests would only hold memory while a large answer is unsent, storage delays many
- * writes, or the worker runs as many requests as its memory allows. They wait in the socket then.
- * Delayed writes do not stop a connection with few requests. */
+/* Further requests would only hold memory while a large answer is unsent, or the worker runs as
+ * many requests as its memory allows. They wait in the socket then. */
 bool native_has_room(const native_connection *c)
 {
     const worker *w = c->worker;
@@ -57,9 +56,14 @@ bool native_has_room(const native_connection *c)
     if (!c->ready || atomic_load_explicit(&c->large_answers, memory_order_relaxed) ||
         tasks_allowance_bytes(w) > w->memory_share)
         return false;
-    return c->in_flight < REQUESTS_IN_FLIGHT_MIN ||
-           (c->in_flight < REQUESTS_IN_FLIGHT_MAX &&
-            storage_held_writes(w->node->storage, w->env) < HELD_WRITES_MAX);
+    return c->in_flight < REQUESTS_IN_FLIGHT_MAX;
+}
+
+/* Delayed writes do not stop a connection with few requests. */
+bool native_delays_writes(const native_connection *c)
+{
+    return c->in_flight >= REQUESTS_IN_FLIGHT_MIN &&
+           storage_held_writes(c->worker->node->storage, c->worker->env) >= HELD_WRITES_MAX;
 }
 
 /* The origin counts the bytes of a proxy's requests. */

@@ -5,6 +5,7 @@ unit_programs += {'coordinator': {
   'dependencies': [small_ring, cql_node, declare_dependency(link_with: twins)],
   'support': files('moving_rows.c', 'ring_events.c'),
   'tests': {
+    'bursts': ['test_bursts.c'],
     'counter-shards': ['test_counter_shards.c'],
     'dead-nodes': ['test_dead_nodes.c'],
     'decommission': ['test_decommission.c'],

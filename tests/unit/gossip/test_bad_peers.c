@@ -8,6 +8,7 @@
 #define NODE "10.0.0.1"
 #define PEER "10.0.0.2"
 enum { PORT = 7000, GENERATION = 100, SECOND_US = 1000000, LARGE_BYTES = 300 << 10 };
+enum { QUEUE_BYTES = 256 << 10 };
 
 /* The node and the peer share one env. */
 typedef struct world {
@@ -226,6 +227,53 @@ static void floods(world *w)
     check(flood(w, VERB_COUNTER_MUTATION, "slow", 4500) > 0 && w->most_running <= 4096);
 }
 
+/* Sends slow writes, and then a read, whose reply must come first. */
+static stream *read_behind_writes(world *w, unsigned n, uint32_t timeout_ms)
+{
+    stream *s = open_session(w);
+    for (unsigned i = 0; i < n; i++)
+        internode_put_frame(stream_output(s), &(internode_frame){.verb = VERB_MUTATION,
+                                                                 .timeout_ms = timeout_ms,
+                                                                 .body = bytes_str("slow")});
+    put_request(stream_output(s), VERB_READ, "fail");
+    check(take_reply(w, s) == ERR_UNAVAILABLE);
+    return s;
+}
+
+static void reads_pass_held_writes(world *w)
+{
+    enum { WRITES = 3000 };
+    stream *s = read_behind_writes(w, WRITES, UINT32_MAX);
+    for (unsigned i = 0; i < WRITES; i++)
+        check(take_reply(w, s) == 0);
+    check(w->most_running == 1024 + 1);
+    stream_close(s);
+}
+
+static void parked_writes_expire(world *w)
+{
+    stream *s = read_behind_writes(w, 3000, 500);
+    env_sleep_us(w->env, 10 * SECOND_US);
+    check(w->handled == 1024 + 1);
+    stream_close(s);
+}
+
+static void too_many_parked_writes_are_refused(world *w)
+{
+    enum { WRITES = 1024 + 2 * QUEUE_BYTES / 64 };
+    unsigned refused = 0;
+    stream *s = open_session(w);
+    for (unsigned i = 0; i < WRITES; i++)
+        put_request(stream_output(s), VERB_MUTATION, "slow");
+    for (unsigned i = 0; i < WRITES; i++) {
+        const int r = take_reply(w, s);
+        check(r == 0 || r == ERR_REFUSED);
+        refused += r < 0;
+    }
+    check(refused && w->handled == WRITES - refused && w->handled > 1024);
+    stream_close(s);
+}
+
 static void slow_reader(world *w)
 {
     enum { REQUESTS = 60 };
@@ -369,9 +417,11 @@ static void run_scenario(void *arg)
     scenario *x = arg;
     world *w = &x->w;
     err_info e = {0};
-    const messaging_options o = {"test", PARTITIONER_MURMUR3, NODE, NODE, PORT, GENERATION};
+    const messaging_options o = {"test",     PARTITIONER_MURMUR3,       NODE, NODE, PORT,
+                                 GENERATION, .queue_bytes = QUEUE_BYTES};
     w->node = messaging_new(w->env, &o);
     messaging_handle(w->node, VERB_READ, handle, w);
+    messaging_handle(w->node, VERB_MUTATION, handle, w);
     messaging_handle(w->node, VERB_COUNTER_MUTATION, handle, w);
     ok(messaging_start(w->node, &e));
     x->fn(w);
@@ -402,10 +452,19 @@ static void run(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        SCENARIO(refused_hellos),      SCENARIO(truncated_hellos),  SCENARIO(stalled_hellos),
-        SCENARIO(damaged_requests),    SCENARIO(unexpected_frames), SCENARIO(floods),
-        SCENARIO(slow_reader),         SCENARIO(wrong_answers),     SCENARIO(wrong_replies),
+        SCENARIO(refused_hellos),
+        SCENARIO(truncated_hellos),
+        SCENARIO(stalled_hellos),
+        SCENARIO(damaged_requests),
+        SCENARIO(unexpected_frames),
+        SCENARIO(floods),
+        SCENARIO(slow_reader),
+        SCENARIO(wrong_answers),
+        SCENARIO(wrong_replies),
         SCENARIO(unsendable_messages),
+        SCENARIO(reads_pass_held_writes),
+        SCENARIO(parked_writes_expire),
+        SCENARIO(too_many_parked_writes_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,187 @@
+/* More requests than a ring can serve at once: large reads wait for their turn and end in time, and
+ * small reads pass both them and delayed writes. All times are virtual. */
+#include "coordinator/internal.h"
+#include "storage/flush/pressure.h"
+#include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
+
+enum { SECOND_US = 1000000, READ_TIMEOUT_US = 5 * SECOND_US, PATIENCE_US = 600 * SECOND_US };
+enum { CONNECTIONS = 6, VALUE_BYTES = 16 << 10, ROWS = 16 };
+
+#define CONFIG                                                                                     \
+    "request_memory_budget: 32MiB\nmax_request_memory: 8MiB\nread_request_timeout: 5s\n"           \
+    "request_handoff: false\n"
+#define LARGE_READ "SELECT v FROM ks.b WHERE k = 1"
+#define SMALL_READ "SELECT v FROM ks.b WHERE k = 2"
+
+typedef struct burst {
+    env *env;
+    client clients[CONNECTIONS];
+    unsigned results, timeouts;
+    int64_t began_us, ended_us;
+} burst;
+
+/* Partition 1 is large, and partition 2 is small. */
+static void co_fn fill(small_ring *r)
+{
+    check(small_ring_query(r, 0, CL_ONE,
+                           "CREATE TABLE ks.b (k int, c int, v text, PRIMARY KEY (k, c))") == 0);
+    small_ring_select(r, 0, CL_ALL, SMALL_READ);
+    for (int c = 0; c < ROWS; c++) {
+        autofree char *text =
+            xprintf("INSERT INTO ks.b (k, c, v) VALUES (1, %d, '%0*d')", c, VALUE_BYTES, c);
+        check(small_ring_query(r, 0, CL_ALL, text) == 0);
+    }
+    check(small_ring_query(r, 0, CL_ALL, "INSERT INTO ks.b (k, c, v) VALUES (2, 0, 'v')") == 0);
+}
+
+static void co_fn open_burst(small_ring *r, burst *b)
+{
+    err_info err = {0};
+    *b = (burst){.env = sim_env(r->sim)};
+    for (client *c = b->clients; c < b->clients + CONNECTIONS; c++)
+        check(client_open(c, b->env, r->members[0].address, 9042, PATIENCE_US, &err) == 0);
+}
+
+static void send_burst(burst *b, const char *text, consistency cl, unsigned per_connection)
+{
+    const native_params p = client_params(cl);
+    b->began_us = env_mono_us(b->env);
+    for (client *c = b->clients; c < b->clients + CONNECTIONS; c++)
+        for (unsigned i = 0; i < per_connection; i++)
+            client_ask(c, text, &p);
+}
+
+static void co_fn read_answers(void *arg, unsigned connection)
+{
+    burst *b = arg;
+    client *c = &b->clients[connection];
+    while (c->asked) {
+        native_response answer;
+        err_info err = {0};
+        int id;
+        check(client_receive(c, env_mono_us(b->env) + PATIENCE_US, &id, &answer, &err) == 0);
+        check(answer.opcode == OP_RESULT || answer.error.code == ERR_READ_TIMEOUT);
+        b->results += answer.opcode == OP_RESULT;
+        b->timeouts += answer.opcode != OP_RESULT;
+        b->ended_us = env_mono_us(b->env);
+    }
+    client_close(c);
+}
+
+static void co_fn finish_burst(burst *b)
+{
+    env_each(b->env, CONNECTIONS, CONNECTIONS, read_answers, b);
+}
+
+static int co_fn count_rows_read(coordinator *c, request *rq, const table *t, const void *sum)
+{
+    (void)t;
+    schema *s = coordinator_schema(c, rq->env);
+    storage_table_stats figures;
+    storage_stats(c->storage, &schema_table(s, "ks", "b")->id, &figures);
+    *(uint64_t *)sum += figures.entries_examined;
+    schema_unref(s);
+    return 0;
+}
+
+static uint64_t co_fn rows_read(small_ring *r)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < 3; i++)
+        small_ring_call(r, i, count_rows_read, &sum);
+    return sum;
+}
+
+/* Together the answers are four times the shared budget. Each read takes two replicas. */
+static void co_fn burst_on_a_sound_ring(small_ring *r)
+{
+    burst b;
+    fill(r);
+    open_burst(r, &b);
+    const uint64_t before = rows_read(r);
+    send_burst(&b, LARGE_READ, CL_QUORUM, CLIENT_STREAMS);
+    finish_burst(&b);
+    check(b.results == CONNECTIONS * CLIENT_STREAMS);
+    check(rows_read(r) - before < 2ull * b.results * ROWS * 3 / 2);
+}
+
+static void a_burst_of_large_reads_repeats_little_work(void **state)
+{
+    (void)state;
+    small_ring_run(CONFIG, burst_on_a_sound_ring);
+}
+
+/* The reads at ALL keep their slots until they time out, so the queue does not move. */
+static void co_fn burst_behind_a_frozen_replica(small_ring *r)
+{
+    burst b;
+    fill(r);
+    open_burst(r, &b);
+    sim_node_pause(r->members[2].host, true);
+    send_burst(&b, LARGE_READ, CL_ALL, CLIENT_STREAMS);
+    small_ring_sleep_ms(r, 500);
+    check(small_ring_query(r, 0, CL_QUORUM, SMALL_READ) == 0);
+    check(env_mono_us(b.env) - b.began_us < SECOND_US);
+    finish_burst(&b);
+    check(b.timeouts == CONNECTIONS * CLIENT_STREAMS);
+    check(b.ended_us - b.began_us < READ_TIMEOUT_US + SECOND_US / 2);
+    check(small_ring_select(r, 0, CL_QUORUM, LARGE_READ) == ROWS);
+    sim_node_pause(r->members[2].host, false);
+}
+
+static void waiting_reads_end_within_one_timeout(void **state)
+{
+    (void)state;
+    small_ring_run(CONFIG, burst_behind_a_frozen_replica);
+}
+
+static int co_fn set_pause(coordinator *c, request *rq, const table *t, const void *pause_us)
+{
+    (void)rq;
+    (void)t;
+    gate_slow_down(c->storage, *(const int *)pause_us);
+    return 0;
+}
+
+static void co_fn read_behind_delayed_writes(small_ring *r)
+{
+    burst b;
+    native_response answer;
+    err_info err = {0};
+    int id;
+    for (unsigned i = 0; i < 3; i++)
+        small_ring_start(r, i);
+    check(client_make_table(sim_env(r->sim), r->members[0].address,
+                            "CREATE TABLE sim.t (k int PRIMARY KEY, v int)"));
+    small_ring_select(r, 0, CL_ALL, "SELECT v FROM sim.t");
+    open_burst(r, &b);
+    small_ring_call(r, 0, set_pause, &(int){SECOND_US});
+    send_burst(&b, "INSERT INTO sim.t (k, v) VALUES (1, 1)", CL_ALL, CLIENT_STREAMS - 1);
+    client *last = &b.clients[CONNECTIONS - 1];
+    const native_params p = client_params(CL_QUORUM);
+    small_ring_sleep_ms(r, 100);
+    const int read_id = client_ask(last, "SELECT v FROM sim.t WHERE k = 2", &p);
+    check(client_receive(last, env_mono_us(b.env) + PATIENCE_US, &id, &answer, &err) == 0);
+    check(id == read_id && answer.opcode == OP_RESULT);
+    small_ring_call(r, 0, set_pause, &(int){0});
+    finish_burst(&b);
+    check(b.results == CONNECTIONS * (CLIENT_STREAMS - 1));
+}
+
+static void a_read_passes_the_delayed_writes_of_its_connection(void **state)
+{
+    (void)state;
+    small_ring_run_unstarted((sim_cluster_options){.n = 3, .num_tokens = 4, .workers = 1},
+                             read_behind_delayed_writes);
+}
+
+TEST_MAIN()
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_burst_of_large_reads_repeats_little_work),
+        cmocka_unit_test(waiting_reads_end_within_one_timeout),
+        cmocka_unit_test(a_read_passes_the_delayed_writes_of_its_connection),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
