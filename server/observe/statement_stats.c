@@ -194,6 +194,7 @@ int64_t statement_stats_record(statement_stats *s, const request *rq, int64_t be
     e->total.rows_scanned += work->rows_scanned;
     e->total.tombstones += work->tombstones;
     e->total.sstables += work->sstables;
+    e->total.delayed += work->limit.waited_us >= STATEMENT_DELAY_MS * 1000LL;
     estimated_histogram_add(&e->latency_us, ns / 1000);
     if (__builtin_expect(rq->trace != NULL, 0))
         e->trace = *trace_session(rq->trace);
@@ -222,6 +223,7 @@ static void add_difference(statement_counts *to, const statement_counts *now,
     to->rows_scanned += now->rows_scanned - before->rows_scanned;
     to->tombstones += now->tombstones - before->tombstones;
     to->sstables += now->sstables - before->sstables;
+    to->delayed += now->delayed - before->delayed;
 }
 
 /* The entry's total when the window began. */

@@ -11,6 +11,7 @@
 #include "server/core/node.h"
 
 enum { STATEMENTS_MAX = 1024, STATEMENT_TEXT_MAX = 1024, STATEMENT_ID_TEXT = 17 };
+enum { STATEMENT_DELAY_MS = 500 };
 
 typedef struct statement_stats statement_stats;
 statement_stats *statement_stats_new(node *n);
@@ -24,6 +25,7 @@ int64_t statement_stats_record(statement_stats *s, const request *rq, int64_t be
 typedef struct statement_counts {
     uint64_t calls, errors, ns;
     uint64_t rows_returned, rows_scanned, tombstones, sstables;
+    uint64_t delayed; /* reads that have waited for admission or memory for STATEMENT_DELAY_MS */
 } statement_counts;
 
 typedef struct statement_figures {

@@ -11,7 +11,7 @@
 #include "server/membership/cluster.h"
 #include "server/membership/membership.h"
 
-enum { FAILURES_MIN = 5, FAILURES_PERCENT = 1 };
+enum { FAILURES_MIN = 5, FAILURES_PERCENT = 1, DELAYED_MIN = 5 };
 enum { BATCH_AGE_S = 120, BUILD_IDLE_S = 60, RING_CHANGE_IDLE_S = 30, OPERATION_IDLE_S = 60 };
 enum { CORRUPT_TABLES_SENT = 8, HINT_TARGETS_SENT = 32, STATEMENT_BYTES = 400 };
 enum { RANGES_SENT_BYTES = 4 << 10 };
@@ -105,6 +105,25 @@ static void check_requests(outcome_watch *w, const node *n, const statement_list
         s.failures.statement_id = f->shape.id;
     }
     symptom_encode(&s, out);
+}
+
+/* Only large reads wait, so the statement that waits most often is also the source of the load. */
+static void check_overload(const statement_list *recent, buf *out)
+{
+    const statement_figures *most = NULL;
+    uint64_t delayed = 0;
+    for (unsigned i = 0; i < recent->n; i++) {
+        const statement_figures *f = recent->at[i];
+        delayed += f->recent.delayed;
+        most = !most || f->recent.delayed > most->recent.delayed ? f : most;
+    }
+    if (!most || delayed < DELAYED_MIN)
+        return;
+    char text[STATEMENT_BYTES];
+    unicode_fit_string(text, sizeof text, most->shape.text);
+    symptom_encode(&(symptom){SYMPTOM_OVERLOAD, .key = bytes_str(most->client), .text = text,
+                              .overload = {delayed, most->recent.delayed, most->shape.id}},
+                   out);
 }
 
 /* ---- files ---- */
@@ -301,6 +320,7 @@ void co_fn outcomes_check(outcome_watch *w, admin_request *q, const statement_li
                           buf *out)
 {
     check_requests(w, q->node, recent, out);
+    check_overload(recent, out);
     check_files(q, out);
     if (!node_is_in_cluster(q->node))
         return;

@@ -30,6 +30,7 @@ typedef enum symptom_kind {
     SYMPTOM_LACKING,        /* text: the address of the replica; key: the keyspace */
     SYMPTOM_UNSHARED,       /* key: the keyspace, of which the node has kept leftovers */
     SYMPTOM_CORRUPT_SOURCE, /* text: the error of this node's stream */
+    SYMPTOM_OVERLOAD, /* text and key: the statement that was delayed most often, and its client */
     SYMPTOM_KINDS
 } symptom_kind;
 
@@ -75,6 +76,9 @@ typedef struct symptom {
         struct {
             uint64_t failed, requests, timeouts, unavailable, overloaded, statement_id;
         } failures;
+        struct {
+            uint64_t delayed, of_statement, statement_id;
+        } overload;
         struct {
             uint64_t blocks, unreadable;
         } corrupt;

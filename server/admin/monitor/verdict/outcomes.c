@@ -5,6 +5,7 @@
 #include "server/admin/monitor/verdict/findings.h"
 #include "server/membership/cluster.h"
 #include "server/membership/membership.h"
+#include "server/observe/statement_stats.h"
 
 enum { FAILURES_CRITICAL_PERCENT = 10 };
 enum { HINTS_IDLE_S = 60 };
@@ -70,6 +71,23 @@ static void put_failures(const group *g)
             "read the warnings in the logs of the node and of the statement's replicas."});
     if (*s->text)
         findings_set_statement(g->f, reason, s, s->failures.statement_id);
+}
+
+static void put_overload(const group *g)
+{
+    const symptom *s = g->worst;
+    json_t *reason =
+        put(g, &(reason_words){
+                   "overloaded", LEVEL_WARNING,
+                   arena_printf(g->a, "Large reads overload %s.", g->where),
+                   arena_printf(g->a,
+                                "On node %s, %s reads waited at least %d ms for their turn or for "
+                                "memory in the last %d s, %s of them for one statement.",
+                                s->node, count_text(g->a, s->overload.delayed), STATEMENT_DELAY_MS,
+                                WINDOW_S, count_text(g->a, s->overload.of_statement)),
+                   "Make the client send fewer of these reads at once, or use smaller pages. If it "
+                   "reads its answers slowly, raise request_memory_budget. Otherwise add nodes."});
+    findings_set_statement(g->f, reason, s, s->overload.statement_id);
 }
 
 static void put_corrupt(const group *g)
@@ -327,6 +345,7 @@ static void find_waiting_replication(const findings *f)
 void outcomes_find(const findings *f)
 {
     find_kind(f, SYMPTOM_FAILURES, put_failures);
+    find_kind(f, SYMPTOM_OVERLOAD, put_overload);
     find_kind(f, SYMPTOM_CORRUPT, put_corrupt);
     find_kind(f, SYMPTOM_LACKING, put_lacking);
     find_unstreamed(f);
