@@ -25,11 +25,12 @@ typedef struct request_limit {
     /* Set by the front end: whether the client can no longer get an answer. NULL: not known. */
     bool (*has_left)(void *connection);
     void *connection;
+    int64_t queued_us; /* set by the front end: how long the request has waited for its start */
     /* Set by coordinator_limit_request. */
     int64_t timeout_us; /* of one step; 0: the request is never ended */
     bool only_reads;
-    /* How long a read has waited for admission or memory, or has spent on attempts that it had to
-     * repeat. That shortens each later timeout of the request. */
+    /* How long a read has waited for its start, admission or memory, or has spent on attempts that
+     * it had to repeat. That shortens each later timeout of the request. */
     _Atomic int64_t waited_us;
     /* The state of request_checkpoint, which samples the processor time now and then. */
     unsigned samples;
@@ -53,6 +54,7 @@ typedef struct request_turn {
     unsigned readers; /* running reads; the other members are valid while there is one */
     turn_state state;
     size_t held_before; /* by the account, when the first of them began */
+    int64_t began_us;   /* when it got its slot */
     /* While it waits. */
     list link;
     co_event changed;
@@ -112,6 +114,11 @@ static inline int64_t request_time_left_us(const request *rq, int64_t timeout_us
 /* When a wait that begins now has to end. A client's read has the rest of its timeout. Other
  * requests have a minute, so that a bulk load is slowed instead of failed. */
 int64_t request_wait_deadline(const request *rq);
+static inline bool request_has_waited_too_long(const request *rq)
+{
+    return __builtin_expect(rq->work && rq->work->limit.waited_us, 0) &&
+           env_mono_us(rq->env) >= request_wait_deadline(rq);
+}
 /* These two surround a wait, which then counts against the timeout of a client's read. The first
  * returns a mark for the second. Waits that overlap count once. */
 static inline int64_t request_begin_wait(const request *rq)

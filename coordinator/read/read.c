@@ -1,5 +1,5 @@
 /* The coordinator's read path. Its stages:
- *   prepare  checks the level, and completes open Paxos proposals for a serial read
+ *   prepare  checks the level and the time, and completes open Paxos proposals for a serial read
  *   admit    lets a large read wait for its turn and its memory (read_queue.h)
  *   route    reads here, from one set of replicas (replica_read.c), or range by range (range.c)
  *   protect  goes on where deleted rows have filled the limit (short_read.c) */
@@ -144,6 +144,8 @@ int co_fn read_admitted(coordinator *c, request *rq, const read_request *q, read
 static int co_fn prepare_read(coordinator *c, request *rq, const read_request *q)
 {
     int r = plan_check_read(q->cl, rq->err);
+    if (r == 0 && request_has_waited_too_long(rq))
+        return time_out(rq, q->cl);
     if (r == 0 && !q->command->key.p) /* scans take turns */
         r = request_checkpoint(rq);
     return r == 0 && consistency_is_serial(q->cl) ? paxos_before_serial_read(c, rq, q) : r;

@@ -10,6 +10,7 @@
 enum {
     WINDOW_MAX_BYTES = 16 << 20, /* more reads at a time would only delay each other */
     FIRST_USUAL_BYTES = 1 << 20,
+    SLOW_PART = 8,     /* of its timeout: a read that runs longer has had too much company */
     USUAL_SAMPLES = 8, /* the length of the moving average */
     SLOTS_MIN = 4,
     POLL_US = 2000, /* other workers and slow clients free memory without a signal */
@@ -41,10 +42,23 @@ static size_t window_bytes(const request *rq)
     return MIN(rq->account->budget->shared_max / 2 / rq->env->workers, WINDOW_MAX_BYTES);
 }
 
-static void learn_size(read_queue *q, const request *rq, size_t bytes)
+/* After a large read. The slots follow the memory that such reads take, and grow by one at a time
+ * while they end soon. */
+static void adapt_slots(read_queue *q, const request *rq, size_t bytes)
 {
+    const int64_t took_us = env_mono_us(rq->env) - rq->work->turn.began_us;
+    const bool was_slow = took_us > rq->work->limit.timeout_us / SLOW_PART;
+    const unsigned wanted =
+        was_slow ? q->slots - 1 : q->slots + (q->early >= q->slots / 2 || q->running >= q->slots);
     q->usual_bytes = (q->usual_bytes * (USUAL_SAMPLES - 1) + bytes) / USUAL_SAMPLES;
-    q->slots = (unsigned)MAX(window_bytes(rq) / q->usual_bytes, SLOTS_MIN);
+    q->slots = (unsigned)MAX(MIN(wanted, window_bytes(rq) / q->usual_bytes), SLOTS_MIN);
+}
+
+/* When a large read that has no slot yet gives up. */
+static int64_t give_up_us(const request *rq)
+{
+    const int64_t deadline = request_wait_deadline(rq);
+    return deadline - (deadline - request_begin_wait(rq)) / 4;
 }
 
 /* A scan is seldom small, so it may take any free slot. */
@@ -52,7 +66,8 @@ static bool may_start_early(const read_queue *q, const request *rq, const read_c
 {
     return q->running < q->slots && (q->early < q->slots / 2 || !cmd->key.p) &&
            list_empty(&q->waiting) &&
-           !atomic_load_explicit(&rq->account->budget->waiting, memory_order_relaxed);
+           !atomic_load_explicit(&rq->account->budget->waiting, memory_order_relaxed) &&
+           (!rq->work->limit.waited_us || env_mono_us(rq->env) < give_up_us(rq));
 }
 
 /* ---- the queue ---- */
@@ -76,6 +91,7 @@ static void dequeue(read_queue *q, env *e, request_turn *t, turn_state next)
     list_remove(&t->link);
     set_lacks_memory(t, false);
     t->state = next;
+    t->began_us = env_mono_us(e);
     co_signal(e, &t->changed);
     if (was_first && first_waiter(q))
         co_signal(e, &first_waiter(q)->changed);
@@ -117,8 +133,7 @@ static void enqueue(read_queue *q, const request *rq, request_turn *t)
 static void co_fn await_slot(read_queue *q, const request *rq, request_turn *t)
 {
     env *e = rq->env;
-    const int64_t mark_us = request_begin_wait(rq), now_us = env_mono_us(e);
-    const int64_t until_us = now_us + (request_wait_deadline(rq) - now_us) / 4 * 3;
+    const int64_t mark_us = request_begin_wait(rq), until_us = give_up_us(rq);
     while (t->state == TURN_WAITING && env_mono_us(e) < until_us) {
         const bool polls = first_waiter(q) == t;
         co_wait(e, &t->changed, polls ? MIN(until_us, env_mono_us(e) + POLL_US) : until_us);
@@ -139,6 +154,8 @@ int co_fn read_queue_wait(coordinator *c, const request *rq)
     *rq->err = (err_info){0};
     REACHED("a large read asks for admission");
     TRACE(rq, "Waiting for the admission of a large read");
+    if (env_mono_us(rq->env) >= give_up_us(rq))
+        return ERR_TIMEOUT;
     if (t->state == TURN_CAPPED)
         enqueue(q, rq, t);
     await_slot(q, rq, t);
@@ -157,6 +174,7 @@ void read_queue_enter(coordinator *c, const request *rq, const read_command *cmd
             may_start_early(q, rq, cmd) && !SURPRISE("a read starts without a slot");
         t->state = is_early ? TURN_EARLY : TURN_CAPPED;
         t->held_before = a->held;
+        t->began_us = env_mono_us(rq->env);
         q->running += is_early;
         q->early += is_early;
     }
@@ -178,7 +196,7 @@ void read_queue_leave(coordinator *c, const request *rq)
     if (t->state == TURN_ADMITTED)
         account_end_promise(a);
     if (a->held > t->held_before + ACCOUNT_SMALL_READ)
-        learn_size(q, rq, a->held - t->held_before);
+        adapt_slots(q, rq, a->held - t->held_before);
     q->early -= t->state == TURN_EARLY;
     q->running--;
     if (!list_empty(&q->waiting))

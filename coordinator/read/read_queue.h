@@ -8,10 +8,11 @@
  *             read that needs more fails early, and its caller enters the queue.
  *   admitted  It has left the queue with a slot, and with memory for a read of the usual size.
  *
- * A worker has as many slots as reads of the usual size fit into a window of memory. So an overload
- * waits here, where it costs nothing, and not on the replicas. A request that has used three
- * quarters of its time gives up, because its answer would come too late. One whose connection
- * holds too much memory is passed over, so a slow client delays only itself.
+ * A worker has as many slots as reads of the usual size fit into a window of memory, or fewer while
+ * they run slowly. So an overload waits here, where it costs nothing, and not on the replicas. A
+ * request that has used three quarters of its time gives up, because its answer would come too
+ * late. One whose connection holds too much memory is passed over, so a slow client delays only
+ * itself.
  *
  * The reads of one request that run at the same time share its slot.
  *

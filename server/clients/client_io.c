@@ -10,6 +10,7 @@ enum {
     STALL_MIN_US = 1000000,
     STALL_MAX_US = 10000000,
     CHECK_US = 250000,
+    PROMPT_US = 1000, /* the kernel takes an answer within this time unless its buffer is full */
     TURN_POLL_US = 1000,
     TURN_POLLS = 5,
     CONNECTION_INPUT = 128 << 10, /* the most that a stream buffers unless it is limited */
@@ -139,18 +140,36 @@ void client_watch_output(connection *c)
     env_spawn(c->worker->env, watch_output, c);
 }
 
+/* Waits until fewer than `below` bytes are unsent, and stops the client's clock if that is slow. */
+static int co_fn await_reader(connection *c, size_t below)
+{
+    env *e = c->worker->env;
+    int r = stream_drain(c->stream, below, env_mono_us(e) + PROMPT_US);
+    if (r != ERR_TIMEOUT)
+        return r;
+    const bool stops_clock = !c->unread_since_us;
+    if (stops_clock)
+        c->unread_since_us = env_mono_us(e);
+    r = stream_drain(c->stream, below, NO_DEADLINE);
+    if (stops_clock) {
+        c->unread_us += env_mono_us(e) - c->unread_since_us;
+        c->unread_since_us = 0;
+    }
+    return r;
+}
+
 int co_fn client_wait_for_reader_slow(connection *c, bool trusted)
 {
     size_t most = !trusted                               ? BEFORE_LOGIN_MAX
                   : account_fits(c->account, UNSENT_MAX) ? UNSENT_MAX
                                                          : ACCOUNT_ALLOWANCE;
-    return stream_unsent(c->stream) <= most ? 0 : stream_drain(c->stream, most / 2, NO_DEADLINE);
+    return stream_unsent(c->stream) <= most ? 0 : await_reader(c, most / 2);
 }
 
 int co_fn client_send_piece(connection *c)
 {
     client_send(c);
-    int r = stream_drain(c->stream, ACCOUNT_ALLOWANCE, NO_DEADLINE);
+    int r = await_reader(c, ACCOUNT_ALLOWANCE);
     env_yield_if_due(c->worker->env);
     return r;
 }

@@ -1,8 +1,8 @@
 /* client_io.h: waiting for a client, within the node's memory budget. Both protocols use it.
  *
  * Unsent answers are charged to the connection's account. A client may be as slow as it likes until
- * other connections wait for memory. Then a connection that holds memory, and has moved less than
- * STALL_BYTES in STALL_US, is closed.
+ * other connections wait for memory. Then a connection that holds memory, and has moved almost
+ * nothing for half of the read timeout, is closed.
  *
  * Thread: the connection's worker.
  * Errors: those of stream_wait and stream_drain; any of them ends the connection.
@@ -36,6 +36,12 @@ typedef struct transfer {
 int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t received);
 
 /* ---- output ---- */
+/* A clock that stands while the client leaves answers unread. Requests wait by this clock, so those
+ * of a slow client do not time out behind each other. */
+static inline int64_t client_clock_us(const connection *c)
+{
+    return (c->unread_since_us ? c->unread_since_us : env_mono_us(c->worker->env)) - c->unread_us;
+}
 void client_watch_output(connection *c);
 /* Call it after appending answers to the stream's output. */
 static inline void client_send(connection *c)

@@ -38,6 +38,7 @@ typedef struct connection {
     bool requires_login;
     bool watched; /* a coroutine monitors its unsent responses */
     size_t unsent_charged;
+    int64_t unread_us, unread_since_us; /* see client_clock_us; the second is 0 unless it stands */
     memory_account *account;
 } connection;
 

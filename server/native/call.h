@@ -7,6 +7,7 @@ typedef struct native_call {
     const native_header *h;
     request *rq;
     native_request q;
+    int64_t queued_us;           /* in the connection's input */
     request_work work;           /* of a QUERY, an EXECUTE or a BATCH */
     struct audit_request *audit; /* NULL: neither audited nor traced */
     bytes new_metadata_id; /* of an EXECUTE whose client has outdated result metadata; else null */

@@ -128,7 +128,9 @@ static int take_message(native_connection *c, const native_header *h, bytes in)
         native_answer_error(c, h->stream, &c->refused);
         return 0;
     }
+    c->queued_us = native_queued_us(c);
     native_start_copy(c, h, in.p + NATIVE_HEADER);
+    c->queued_us = 0;
     return 0;
 }
 
@@ -195,6 +197,7 @@ static bool can_take_message(const native_connection *c)
 static int64_t co_fn native_take_messages(native_connection *c)
 {
     for (unsigned taken = 1; !c->base.closing && can_take_message(c); taken++) {
+        native_note_input(c);
         if (tasks_burst_is_full(c->worker) && !native_has_few_requests(c)) {
             tasks_wait_for_next_burst(c->worker);
             continue;
@@ -231,8 +234,10 @@ static void co_fn native_run(native_connection *c)
         }
         if (need < 0 || c->base.closing)
             return;
-        while (!can_take_message(c))
-            co_wait(c->worker->env, &c->settled, NO_DEADLINE);
+        while (!can_take_message(c)) {
+            native_note_input(c);
+            co_wait(c->worker->env, &c->settled, env_mono_us(c->worker->env) + ARRIVALS_PERIOD_US);
+        }
         if (stream_input(c->stream).n >= (size_t)need)
             continue;
         int r = client_wait(&c->base, (size_t)need, native_is_trusted(c));

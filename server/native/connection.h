@@ -16,6 +16,7 @@
 #include "server/clients/client_io.h"
 #include "server/clients/request_load.h"
 #include "server/clients/tasks.h"
+#include "server/native/arrivals.h"
 
 enum { REQUESTS_IN_FLIGHT_MAX = 1024 };
 
@@ -59,6 +60,10 @@ typedef struct native_connection {
     size_t ended_bytes;               /* of a proxy: the bodies of the requests to report */
     uint64_t request_ns;              /* how long a request runs until it first waits, on average */
     uint64_t stay_until;              /* no worker was idle: ask again at this number of requests */
+    /* For the deadlines of reads. */
+    uint64_t consumed; /* bytes of the stream */
+    int64_t queued_us; /* how long the request that starts now has waited in the input */
+    arrivals arrivals; /* by client_clock_us */
 } native_connection;
 
 enum native_event { EVENT_TOPOLOGY_CHANGE, EVENT_STATUS_CHANGE, EVENT_SCHEMA_CHANGE };
@@ -135,6 +140,20 @@ bool native_look_ahead(const worker *w, bytes messages);
 /* Messages, of which the last may not be all there. */
 bytes native_input(const native_connection *c);
 void native_consume(native_connection *c, size_t n);
+/* Call it whenever the reader has been suspended. */
+static inline void native_note_input(native_connection *c)
+{
+    const int64_t now_us = client_clock_us(&c->base);
+    if (__builtin_expect(now_us >= c->arrivals.next_note_us, 0))
+        arrivals_note(&c->arrivals, c->consumed + stream_input(c->stream).n, now_us);
+}
+/* How long the message that was consumed last has waited. */
+static inline int64_t native_queued_us(native_connection *c)
+{
+    return __builtin_expect(c->arrivals.n, 0)
+               ? arrivals_wait_us(&c->arrivals, c->consumed, client_clock_us(&c->base))
+               : 0;
+}
 /* The first message needs so many bytes. 0: there is more of it now. Else how many bytes of the
  * stream must have come for that, or an error that was answered. */
 int64_t native_unwrap(native_connection *c, size_t need);

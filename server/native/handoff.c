@@ -249,6 +249,7 @@ int handoff_try(native_connection *c)
     REACHED("requests are handed to another worker");
     handoff *h = handoff_new(c, &c->worker->node->workers[idle->worker]);
     int r = take_messages(c, full < room ? full : room, &h->messages, &n);
+    h->proxy.queued_us = native_queued_us(c);
     size_t request_bytes = h->messages.n - (size_t)n * NATIVE_HEADER;
     native_begin_requests(c, n, request_bytes);
     account_charge(c->base.account, request_bytes);

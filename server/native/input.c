@@ -10,12 +10,18 @@ bytes native_input(const native_connection *c)
     return c->checked ? bytes_of(b->p + c->taken, b->n - c->taken) : stream_input(c->stream);
 }
 
+static void consume_stream(native_connection *c, size_t n)
+{
+    c->consumed += n;
+    stream_consume(c->stream, n);
+}
+
 void native_consume(native_connection *c, size_t n)
 {
     if (c->checked)
         c->taken += n;
     else
-        stream_consume(c->stream, n);
+        consume_stream(c, n);
 }
 
 /* A large message comes in frames of its own. */
@@ -61,7 +67,7 @@ int64_t native_unwrap(native_connection *c, size_t need)
         r = check_order(c, open, f.whole);
     if (r < 0)
         return refuse_frame(c, r);
-    stream_consume(c->stream, f.bytes);
+    consume_stream(c, f.bytes);
     return 0;
 }
 

@@ -281,7 +281,7 @@ static bool co_fn has_left(void *arg)
  * prepared statement. The first returns the time of the start. */
 static inline int64_t begin_statement(native_call *r)
 {
-    r->work = (request_work){.limit = {has_left, r->c}};
+    r->work = (request_work){.limit = {has_left, r->c, r->queued_us}};
     r->rq->work = &r->work;
     return env_mono_us(r->rq->env);
 }
@@ -571,6 +571,7 @@ void co_fn native_handle(native_connection *c, const native_header *h, bytes bod
     r.c = c;
     r.h = h;
     r.rq = rq;
+    r.queued_us = c->queued_us;
     r.audit = NULL;
     r.new_metadata_id = BYTES_NULL;
     rq->user = c->base.user;
