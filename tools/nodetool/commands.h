@@ -74,6 +74,7 @@ int run_clear_snapshot(session *s, err_info *err);
 int run_list_snapshots(session *s, err_info *err);
 /* commands_files.c */
 int run_verify(session *s, err_info *err);
+int run_cleanup(session *s, err_info *err);
 int run_scrub(session *s, err_info *err);
 int run_collect_garbage(session *s, err_info *err);
 int run_upgrade(session *s, err_info *err);

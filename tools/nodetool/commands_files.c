@@ -1,6 +1,7 @@
 /* commands_files.c: commands that check, mend and load the files of tables. */
 #include <string.h>
 
+#include "base/unicode.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
@@ -87,7 +88,21 @@ int run_scrub(session *s, err_info *err)
     return 0;
 }
 
-/* ---- upgradesstables, garbagecollect ---- */
+/* ---- cleanup, upgradesstables, garbagecollect ---- */
+
+int run_cleanup(session *s, err_info *err)
+{
+    json_t *answer, *table;
+    size_t i;
+    buf query = query_of_tables(API "cleanup", s->options);
+    int r = session_send(s, "POST", &query, &answer, err);
+    if (r < 0)
+        return r;
+    json_array_foreach(json_object_get(answer, "tables"), i, table) unicode_fprintf(
+        stderr, "Warning: table %s.%s is now empty. %s.\n", field_str(table, "keyspace"),
+        field_str(table, "table"), field_str(table, "warning"));
+    return 0;
+}
 
 int run_collect_garbage(session *s, err_info *err)
 {

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "coordinator/order/resets.h"
+#include "coordinator/placement/local_ranges.h"
 #include "coordinator/recovery/cleanup.h"
 #include "coordinator/recovery/heal.h"
 #include "server/admin/endpoints/handlers.h"
@@ -149,14 +150,30 @@ int co_fn admin_scrub(admin_request *q)
 
 /* ---- cleanup, garbagecollect, upgradesstables ---- */
 
+/* Such a cleanup is most likely a mistake in the middle of the renaming of a data center. */
+static bool loses_all_rows(admin_request *q, const table *t)
+{
+    storage_table_stats stats;
+    storage_stats(q->node->storage, &t->id, &stats);
+    const ring *r = request_ring(q);
+    const replication *rep = ring_replication(r, t->in);
+    return rep && !ring_count_replicas(r, rep) && (stats.sstables || stats.memtable_rows);
+}
+
 static int co_fn cleanup_one(admin_request *q, const table *t, json_t **ret)
 {
-    (void)ret;
     node *n = q->node;
+    const bool warns = loses_all_rows(q, t);
     arena a;
     arena_init_shared(&a, 4096);
     int r = cleanup_table(n->coordinator, REQUEST(n->home, &a, &q->err), &t->id);
     arena_done(&a);
+    if (r == 0 && warns)
+        *ret = json_pack("{s:s}", "warning",
+                         "Its keyspace has no replica on any node, so all its rows on this node "
+                         "were moved to a snapshot (cleanup-...). If you need them, correct the "
+                         "replication with ALTER KEYSPACE, and load that snapshot with "
+                         "sstableloader");
     return r;
 }
 

@@ -3,6 +3,7 @@ import pathlib
 
 import pytest
 
+from admin_client import nodetool
 from hinted_rings import own_rows
 from joining import configure
 from monitor_client import reasons
@@ -49,6 +50,21 @@ def test_a_renamed_data_center_keeps_every_row():
         for node in ring.nodes:
             assert node.log_lines('keyspace ks', 'serves the rows that it has kept')
             assert own_rows(ring, node, 'ks.t') == set(range(ROWS))
+
+
+def test_a_cleanup_says_that_it_has_emptied_a_keyspace_without_replicas():
+    with a_ring(1, 1, factor=1, config=QUICK) as ring:
+        node = ring.nodes[0]
+        execute(ring, node, "ALTER KEYSPACE ks WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 1}")
+        assert nodetool(node, 'cleanup').stderr == ''
+        node.stop()
+        configure(node, 'endpoint_snitch: GossipingPropertyFileSnitch\n')
+        rename(node, 'DC1')
+        ring.start()
+        done = nodetool(node, 'cleanup')
+        assert done.returncode == 0 and 'table ks.t is now empty' in done.stderr
+        assert 'cleanup-' in nodetool(node, 'listsnapshots').stdout
+        assert nodetool(node, 'cleanup').stderr == ''
 
 
 def run_as(ring, role, *statements):
