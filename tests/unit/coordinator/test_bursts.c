@@ -136,6 +136,25 @@ static void waiting_reads_end_within_one_timeout(void **state)
     small_ring_run(CONFIG, burst_behind_a_frozen_replica);
 }
 
+/* The budget lets only a few dozen requests start, so the others wait on their connections. */
+static void co_fn burst_in_the_input(small_ring *r)
+{
+    burst b;
+    open_burst(r, &b);
+    sim_node_pause(r->members[2].host, true);
+    send_burst(&b, "SELECT v FROM ks.t WHERE k = 1", CL_ALL, CLIENT_STREAMS);
+    finish_burst(&b);
+    check(b.timeouts == CONNECTIONS * CLIENT_STREAMS);
+    check(b.ended_us - b.began_us < READ_TIMEOUT_US + SECOND_US);
+    sim_node_pause(r->members[2].host, false);
+}
+
+static void the_wait_on_a_connection_counts(void **state)
+{
+    (void)state;
+    small_ring_run("request_memory_budget: 4MiB\nread_request_timeout: 5s\n", burst_in_the_input);
+}
+
 static int co_fn set_pause(coordinator *c, request *rq, const table *t, const void *pause_us)
 {
     (void)rq;
@@ -181,6 +200,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_burst_of_large_reads_repeats_little_work),
         cmocka_unit_test(waiting_reads_end_within_one_timeout),
+        cmocka_unit_test(the_wait_on_a_connection_counts),
         cmocka_unit_test(a_read_passes_the_delayed_writes_of_its_connection),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
