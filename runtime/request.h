@@ -59,7 +59,8 @@ typedef struct request_turn {
     list link;
     co_event changed;
     memory_account *account;
-    size_t bytes; /* to be promised */
+    size_t bytes;  /* to be promised */
+    uint32_t hash; /* of the read that has asked for admission */
     bool lacks_memory;
 } request_turn;
 

@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "base/alloc.h"
+#include "base/hash.h"
 #include "base/must.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
@@ -13,6 +14,7 @@ enum {
     SLOW_PART = 8,     /* of its timeout: a read that runs longer has had too much company */
     USUAL_SAMPLES = 8, /* the length of the moving average */
     SLOTS_MIN = 4,
+    KNOWN_LARGE = 2048,
     POLL_US = 2000, /* other workers and slow clients free memory without a signal */
 };
 
@@ -21,6 +23,7 @@ struct read_queue {
     unsigned slots;
     unsigned running, early; /* requests that hold a slot, and those of them that are TURN_EARLY */
     size_t usual_bytes;      /* what recent large reads have held at their end */
+    uint32_t known_large[KNOWN_LARGE]; /* hashes of reads that were too large for their cap */
 } __attribute__((aligned(64)));
 
 read_queue *read_queues_new(const env *home)
@@ -68,6 +71,38 @@ static bool may_start_early(const read_queue *q, const request *rq, const read_c
            list_empty(&q->waiting) &&
            !atomic_load_explicit(&rq->account->budget->waiting, memory_order_relaxed) &&
            (!rq->work->limit.waited_us || env_mono_us(rq->env) < give_up_us(rq));
+}
+
+/* ---- reads that are known to be large ---- */
+
+static uint32_t hash_read(const read_command *cmd)
+{
+    const clustering_slice first = cmd->n_slices ? cmd->slices[0] : (clustering_slice){0};
+    const bytes parts[] = {uuid_bytes(&cmd->table),
+                           cmd->key,
+                           cmd->from,
+                           cmd->to,
+                           first.start,
+                           first.end,
+                           cmd->resume_key,
+                           cmd->resume_clustering,
+                           cmd->index.value};
+    uint64_t hash = cmd->limit;
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+        hash = hash * 31 + (parts[i].n ? hash_fast(parts[i]) : 0);
+    return (uint32_t)hash | 1;
+}
+
+static uint32_t *place_of(read_queue *q, uint32_t hash)
+{
+    return &q->known_large[hash / 2 % KNOWN_LARGE];
+}
+
+/* In an overload, the capped attempts of reads that will give up would take most of the time. */
+static bool is_known_large(read_queue *q, const read_command *cmd)
+{
+    const uint32_t hash = hash_read(cmd);
+    return *place_of(q, hash) == hash;
 }
 
 /* ---- the queue ---- */
@@ -145,13 +180,15 @@ static void co_fn await_slot(read_queue *q, const request *rq, request_turn *t)
     request_end_wait(rq, mark_us);
 }
 
-int co_fn read_queue_wait(coordinator *c, const request *rq)
+int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command *cmd)
 {
     read_queue *q = &c->read_queues[rq->env->worker];
     request_turn *t = &rq->work->turn;
     if (t->state == TURN_EARLY || t->state == TURN_ADMITTED)
         return request_reserve_refused(rq);
     *rq->err = (err_info){0};
+    t->hash = hash_read(cmd);
+    *place_of(q, t->hash) = t->hash;
     REACHED("a large read asks for admission");
     TRACE(rq, "Waiting for the admission of a large read");
     if (env_mono_us(rq->env) >= give_up_us(rq))
@@ -164,7 +201,7 @@ int co_fn read_queue_wait(coordinator *c, const request *rq)
 
 /* ---- a request's reads ---- */
 
-void read_queue_enter(coordinator *c, const request *rq, const read_command *cmd)
+int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command *cmd)
 {
     read_queue *q = &c->read_queues[rq->env->worker];
     request_turn *t = &rq->work->turn;
@@ -178,8 +215,14 @@ void read_queue_enter(coordinator *c, const request *rq, const read_command *cmd
         q->running += is_early;
         q->early += is_early;
     }
-    if (t->state == TURN_CAPPED)
-        account_set_cap(a, MAX(a->cap, a->held) + ACCOUNT_SMALL_READ);
+    if (t->state != TURN_CAPPED)
+        return 0;
+    if (q->running > q->early && is_known_large(q, cmd)) {
+        a->wanted = 0;
+        return read_queue_wait(c, rq, cmd);
+    }
+    account_set_cap(a, MAX(a->cap, a->held) + ACCOUNT_SMALL_READ);
+    return 0;
 }
 
 void read_queue_leave(coordinator *c, const request *rq)
@@ -197,6 +240,8 @@ void read_queue_leave(coordinator *c, const request *rq)
         account_end_promise(a);
     if (a->held > t->held_before + ACCOUNT_SMALL_READ)
         adapt_slots(q, rq, a->held - t->held_before);
+    else if (t->state == TURN_ADMITTED)
+        *place_of(q, t->hash) = 0;
     q->early -= t->state == TURN_EARLY;
     q->running--;
     if (!list_empty(&q->waiting))

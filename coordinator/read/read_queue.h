@@ -31,9 +31,10 @@ static inline bool read_queue_applies(const request *rq)
 {
     return rq->work && rq->work->limit.only_reads && rq->account;
 }
-/* These two surround a read with all its attempts. */
-void read_queue_enter(coordinator *c, const request *rq, const read_command *cmd);
+/* These two surround a read with all its attempts. The first waits if the same read was large
+ * before. ERR_TIMEOUT: it has given up, and must only leave. */
+int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command *cmd);
 void read_queue_leave(coordinator *c, const request *rq);
 /* After the request's account has refused memory: waits until the read can be repeated. Errors:
  * ERR_TIMEOUT, and those of request_reserve. */
-int co_fn read_queue_wait(coordinator *c, const request *rq);
+int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command *cmd);
