@@ -2,7 +2,7 @@ subdir('parse')
 subdir('java')
 
 cql_lib = static_library('cql',
-  'execute.c', 'planned.c', 'prepare.c', 'result.c', 'transaction.c',
+  'execute.c', 'planned.c', 'prepare.c', 'result.c', 'saved_statements.c', 'transaction.c',
   'modify/transaction_plan.c', 'statement/transact.c', 'terms/references.c', 'where/partitions.c',
   'auth/access.c', 'auth/access_statements.c',
   'auth/authorize.c', 'auth/grant_statements.c', 'auth/grants.c', 'auth/login.c', 'auth/password.c',

@@ -11,6 +11,7 @@
 #include "coordinator/recovery/recovery.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
+#include "cql/saved_statements.h"
 #include "server/backup/backup.h"
 #include "server/clients/admission.h"
 #include "server/clients/guardrails.h"
@@ -207,7 +208,7 @@ static int co_fn open_cluster(node *n, err_info *err)
     return r;
 }
 
-static void open_cql(node *n)
+static void co_fn open_cql(node *n)
 {
     const config *c = n->config;
     cql_limits limits = {
@@ -233,6 +234,7 @@ static void open_cql(node *n)
     cql_set_limits(n->cql, &limits);
     cql_set_auth(n->cql, &auth);
     cql_set_virtual_tables(n->cql, virtual_table_find, n);
+    n->saved_statements = saved_statements_open(n->cql, n->home, c->saved_caches_directory);
 }
 
 static hints_options hints_configured(const config *c)
@@ -483,6 +485,7 @@ void co_fn node_shut_down(node *n, admin **port, watchdog *dog)
     node_interrupt(n);
     bool ended = end_requests(n, *port, dog);
     watchdog_enter(dog, STOP_DRAIN);
+    n->saved_statements = saved_statements_close(n->saved_statements);
     if (ended)
         founding_undo(n);
     if (n->storage && storage_drain(n->storage, &err) < 0)

@@ -33,6 +33,7 @@ typedef struct shard {
 struct prepared_cache {
     size_t shard_max;               /* bytes */
     _Atomic(const schema *) schema; /* of the last statement that was put; only compared */
+    _Atomic uint64_t changes;
     shard shards[SHARDS];
 };
 
@@ -127,13 +128,15 @@ static void release_other_schemas(prepared_cache *c, const schema *current)
 
 bool prepared_cache_put(prepared_cache *c, bytes id, statement *s)
 {
-    const schema *current = schema_identity(s->schema);
-    if (atomic_exchange(&c->schema, current) != current)
+    const schema *current = s->schema ? schema_identity(s->schema) : NULL;
+    if (current && atomic_exchange(&c->schema, current) != current)
         release_other_schemas(c, current);
     shard *sh = cache_shard(c, id);
     pthread_mutex_lock(&sh->lock);
     entry *old = map_get(&sh->by_id, id);
     bool available = !old || bytes_eq(old->s->ast->text, s->ast->text);
+    if (!old || memcmp(old->s->promised, s->promised, sizeof s->promised) != 0)
+        c->changes++;
     if (old && available)
         entry_drop(sh, old);
     if (available)
@@ -177,9 +180,16 @@ void prepared_cache_drop(prepared_cache *c, bytes id)
     shard *sh = cache_shard(c, id);
     pthread_mutex_lock(&sh->lock);
     entry *en = map_get(&sh->by_id, id);
-    if (en)
+    if (en) {
         entry_drop(sh, en);
+        c->changes++;
+    }
     pthread_mutex_unlock(&sh->lock);
+}
+
+uint64_t prepared_cache_changes(const prepared_cache *c)
+{
+    return c->changes;
 }
 
 void prepared_cache_count(prepared_cache *c, uint64_t *ret_n, uint64_t *ret_evicted)

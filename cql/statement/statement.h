@@ -99,6 +99,8 @@ bool prepared_cache_put(prepared_cache *c, bytes id, statement *s);
  * statement. Returns false if another text has reserved the id. */
 bool prepared_cache_reserve(prepared_cache *c, uint32_t id, uint32_t fingerprint);
 void prepared_cache_drop(prepared_cache *c, bytes id);
+/* Grows when a statement is added or dropped, or its columns change. */
+uint64_t prepared_cache_changes(const prepared_cache *c);
 /* Returns the numbers of cached and of evicted statements. */
 void prepared_cache_count(prepared_cache *c, uint64_t *ret_n, uint64_t *ret_evicted);
 void prepared_cache_walk(prepared_cache *c, void (*fn)(void *arg, const statement *s), void *arg);

@@ -39,6 +39,7 @@ struct node {
     storage *storage;
     coordinator *coordinator;
     cql *cql;
+    struct saved_statements *saved_statements;
     messaging *messaging;
     gossiper *gossiper;
     /* The newest snapshot of the ring. It contains only this node until the node announces itself.

@@ -1,5 +1,6 @@
-"""A driver prepares a statement again after the node has forgotten it."""
+"""A driver prepares a statement again after the node has forgotten it. A restart forgets none."""
 import hashlib
+import pathlib
 import struct
 
 import pytest
@@ -123,6 +124,69 @@ def test_an_earlier_id_for_a_request_that_carries_a_keyspace(node, session):
         assert c.answer()[2][:4] == UNPREPARED
         c.send(wire.checked(wire.frame(wire.PREPARE, string(text, 'I') + b'\0\0\0\1' + string('more'), version=5)))
         assert c.answer()[2][6:22] == md5('more', text)
+
+
+@pytest.fixture
+def alone():
+    """A node of its own, with the table ks.t."""
+    ring = Ring(1)
+    try:
+        ring.start()
+        with wire.Connection(ring.nodes[0]) as c:
+            c.ask("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+            c.ask('CREATE TABLE ks.t (k int PRIMARY KEY, password text)')
+        yield ring.nodes[0]
+    finally:
+        ring.remove()
+
+
+def saved(node):
+    return pathlib.Path(node.dir, 'saved_caches', 'StatementCache.db')
+
+
+@pytest.mark.parametrize('how', ['stop', 'kill'])
+def test_statements_survive_a_restart(alone, how):
+    texts = ['SELECT * FROM t', 'SELECT key FROM system.local', 'BEGIN BATCH INSERT INTO t (k) VALUES (1) APPLY BATCH',
+             'SELECT k FROM ks.t']
+    bound = 'INSERT INTO ks.t (k, password) VALUES (?, ?)'
+    with wire.Connection(alone) as c:
+        c.ask('USE ks')
+        bound_id = prepare(c, bound)
+        ids = [prepare(c, text) for text in texts]
+    if how == 'kill':
+        eventually(lambda: saved(alone).exists() and texts[-1].encode() in saved(alone).read_bytes())
+    getattr(alone, how)()
+    alone.start()
+    alone.restart()  # also if they were not used in between
+    with wire.Connection(alone) as c:
+        assert [is_known(c, statement_id) for statement_id in ids] == [True] * len(ids)
+    with cql_session.connect(alone) as cluster:
+        listed = cluster.connect().execute('SELECT prepared_id FROM system.prepared_statements')
+        assert bound_id in [bytes(row[0]) for row in listed]
+
+
+def test_a_restart_keeps_no_outdated_statement_and_no_password(alone):
+    with wire.Connection(alone) as c:
+        c.ask('CREATE TABLE ks.dropped (k int PRIMARY KEY)')
+        c.ask('CREATE TABLE ks.altered (k int PRIMARY KEY)')
+        kept = prepare(c, 'SELECT * FROM ks.t')
+        lost = [prepare(c, text) for text in (
+            'SELECT * FROM ks.dropped', 'SELECT * FROM ks.altered', "CREATE ROLE r WITH PASSWORD = 'hunter2'",
+            "INSERT INTO ks.t (k, password) VALUES (1, 'hunter2')")]
+        c.ask('DROP TABLE ks.dropped')
+        c.ask('CREATE TABLE ks.dropped (k int PRIMARY KEY)')
+        c.ask('ALTER TABLE ks.altered ADD v int')
+    alone.restart()
+    assert b'hunter2' not in saved(alone).read_bytes()
+    with wire.Connection(alone) as c:
+        assert is_known(c, kept)
+        assert not any(is_known(c, statement_id) for statement_id in lost)
+    alone.stop()
+    saved(alone).write_bytes(saved(alone).read_bytes().replace(b'ks.t', b'ks.u'))
+    alone.start()
+    assert 'Ignoring the saved prepared statements' in alone.log()
+    with wire.Connection(alone) as c:
+        assert not is_known(c, kept)
 
 
 @with_release('0.4.0')
