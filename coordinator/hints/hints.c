@@ -11,6 +11,14 @@
 
 enum { MEMORY_BYTES = 32 << 20 };
 
+int hints_find_endpoint(const ring *r, const uuid *host)
+{
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (uuid_eq(r->endpoints[i].host_id, *host))
+            return (int)i;
+    return -1;
+}
+
 /* ---- nodes that are down ---- */
 
 static int64_t down_since(const hints *h, const uuid *host, int64_t otherwise)
@@ -73,21 +81,24 @@ static bool is_datacenter_in(const char *dc, const char *const *list, size_t n)
     return false;
 }
 
-static bool is_hint_wanted(hints *h, const endpoint *e, int64_t now)
+typedef enum hinting { HINTING_OFF, HINTING_ON, HINTING_PAST_WINDOW } hinting;
+
+static hinting hinting_of(hints *h, const endpoint *e, int64_t now)
 {
     pthread_mutex_lock(&h->lock);
     const hints_settings *s = &h->settings;
-    bool wanted = s->enabled && (!h->o.n_only || is_datacenter_in(e->dc, h->o.only, h->o.n_only)) &&
-                  !is_datacenter_in(e->dc, (const char *const *)h->disabled.p, h->disabled.n) &&
-                  (now - down_since(h, &e->host_id, now)) / 1000 <= s->window_ms;
+    const bool is_on = s->enabled &&
+                       (!h->o.n_only || is_datacenter_in(e->dc, h->o.only, h->o.n_only)) &&
+                       !is_datacenter_in(e->dc, (const char *const *)h->disabled.p, h->disabled.n);
+    const bool is_in_window = (now - down_since(h, &e->host_id, now)) / 1000 <= s->window_ms;
     pthread_mutex_unlock(&h->lock);
-    return wanted;
+    return !is_on ? HINTING_OFF : is_in_window ? HINTING_ON : HINTING_PAST_WINDOW;
 }
 
 int64_t hints_window_left_ms(hints *h, const endpoint *e)
 {
     int64_t now = env_mono_us(h->home), down_ms = (now - down_since(h, &e->host_id, now)) / 1000;
-    return is_hint_wanted(h, e, now) ? h->settings.window_ms - down_ms : 0;
+    return hinting_of(h, e, now) == HINTING_ON ? h->settings.window_ms - down_ms : 0;
 }
 
 static void log_full(hints *h, const endpoint *e)
@@ -107,13 +118,16 @@ bool hints_add(gather_reply *r)
     const endpoint *e = &g->ring->endpoints[r->endpoint];
     int64_t now = env_mono_us(g->env);
     bool permanent = r->state == REPLY_FAILED && hints_is_permanent_error(r->code);
-    if (r->hinted || !h || permanent || !is_hint_wanted(h, e, now))
+    const hinting state = r->hinted || !h || permanent ? HINTING_OFF : hinting_of(h, e, now);
+    if (state == HINTING_OFF)
         return r->hinted;
     hint kept = {env_now_us(g->env) - (now - g->begun_us), r->question};
-    r->hinted = hint_store_add(h->store, &e->host_id, &kept);
+    r->hinted = state == HINTING_ON && hint_store_add(h->store, &e->host_id, &kept);
     if (r->hinted)
         atomic_fetch_add(&h->kept, 1);
     else
+        hint_store_note_missed(h->store, &e->host_id, kept.begun_us);
+    if (!r->hinted && state == HINTING_ON)
         log_full(h, e);
     return r->hinted;
 }

@@ -6,6 +6,9 @@
  * table was dropped or truncated. If the node has left the ring or is no longer a replica, the hint
  * goes to the current replicas.
  *
+ * A write that gets no hint although hints are on, as after the hint window, is recorded as a gap.
+ * recovery/missed_writes.c then has the replica repaired.
+ *
  * Hints are flushed every hints_flush_period, and before the response to a write at ANY. A crash
  * loses the unflushed ones; the other replicas still have those writes.
  *

@@ -58,6 +58,9 @@ static inline bool hints_is_permanent_error(int code)
            code == ERR_PROTOCOL || code == ERR_WRITE_FAILURE;
 }
 
+/* Returns the node's index in the ring, or -1. */
+int hints_find_endpoint(const ring *r, const uuid *host);
+
 /* All on worker 0. */
 /* Returns how much longer hints are stored for a node that is down, or 0 if they no longer are. */
 int64_t hints_window_left_ms(hints *h, const endpoint *e);

@@ -216,13 +216,14 @@ static void hold_table(coordinator *c, const uuid *table)
 }
 
 /* A tombstone must stay while older rows may still arrive. In a change of replication, they may
- * also come to a replica that stays. No repair is expected for an expendable keyspace. */
+ * also come to a replica that stays. No repair is expected for an expendable keyspace. Unhinted
+ * writes are as safe as in any repair, and a node that missed them as it was full must purge. */
 static void hold_keyspace(coordinator *c, const schema *s, const keyspace_holdings *k, arena *a)
 {
     const keyspace *ks = schema_keyspace(s, k->name);
     const ring *r = c->holdings->ring;
-    const unsigned causes =
-        CAUSES_FETCHED | (coordinator_is_expendable(c, k->name) ? 0 : CAUSES_MANUAL);
+    const unsigned causes = (CAUSES_FETCHED & ~CAUSE_UNHINTED) |
+                            (coordinator_is_expendable(c, k->name) ? 0 : CAUSES_MANUAL);
     bool holds_all = ks && r && r->change.step == STEP_STREAMING &&
                      ring_replication(r, ks) != ring_replication(ring_after(r), ks);
     for (const holding *x = k->all.p; x < k->all.p + k->all.n; x++) {
@@ -313,6 +314,25 @@ void holdings_lack_recent(coordinator *c, int64_t since_s)
 {
     lack_everywhere(c, &(holding){RANGE_INCOMPLETE, .causes = CAUSE_TORN_LOG, .since_s = since_s,
                                   .ranges = KEY_RANGES_ALL});
+}
+
+/* Each coordinator reports an outage. One holding replaces those of the earlier reports, so that
+ * one fetch serves them all. */
+void holdings_lack_unhinted(coordinator *c, int64_t since_s)
+{
+    holdings_record *r = &c->holdings->record;
+    const holding_filter unhinted = {RANGE_INCOMPLETE, .causes = CAUSE_UNHINTED};
+    keyspace_holdings *k;
+    for (size_t at = 0; (k = record_walk(r, &at));) {
+        holding x = {RANGE_INCOMPLETE, .causes = CAUSE_UNHINTED, .since_s = since_s,
+                     .ranges = KEY_RANGES_ALL};
+        for (size_t i = 0; i < k->all.n; i++)
+            if (holding_matches(&k->all.p[i], &unhinted) && k->all.p[i].since_s < x.since_s)
+                x.since_s = k->all.p[i].since_s;
+        record_remove(r, k, &unhinted, KEY_RANGES_ALL);
+        record_add(r, k, &x);
+    }
+    holdings_changed(c);
 }
 
 void holdings_know_all_keyspaces(coordinator *c)

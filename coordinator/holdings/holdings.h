@@ -116,6 +116,8 @@ uint64_t holdings_version(const coordinator *c, const char *keyspace);
 void holdings_lack_all(coordinator *c, range_cause cause, key_ranges ranges);
 /* The same for CAUSE_TORN_LOG, which has lost only writes from after this time. 0: any. */
 void holdings_lack_recent(coordinator *c, int64_t since_s);
+/* Makes the known keyspaces incomplete for CAUSE_UNHINTED, since this time. 0: any. */
+void holdings_lack_unhinted(coordinator *c, int64_t since_s);
 /* The node has caught up with the ring's schema, so further keyspaces are new, and complete. */
 void holdings_know_all_keyspaces(coordinator *c);
 /* Replaces the incomplete ranges of a whole keyspace, of these causes, by those of each part, which

@@ -8,7 +8,10 @@
 enum { FORMAT = 1 };
 /* Release 0.6.0 has two more states of leftovers, which are loaded as kept. The causes that it does
  * not know are stored together with CAUSE_UNMOVED, so that it asks for a repair. */
-enum { STATES_OF_0_6 = 32 | 64, CAUSES_AFTER_0_6 = CAUSE_ALTERED | CAUSE_UNSOURCED };
+enum {
+    STATES_OF_0_6 = 32 | 64,
+    CAUSES_AFTER_0_6 = CAUSE_ALTERED | CAUSE_UNSOURCED | CAUSE_UNHINTED
+};
 
 /* Keyspaces with the same replication have the same ranges, and so have a keyspace's tables. */
 typedef struct shared_ranges {

@@ -38,11 +38,12 @@ typedef enum range_cause {
     CAUSE_SKIPPED = 256,   /* a scrub has given up corrupt rows that it could not restore */
     CAUSE_ALTERED = 512,   /* the replication has changed without a stream to this node */
     CAUSE_UNSOURCED = 1024, /* it had no sound source, and another node keeps rows of it */
+    CAUSE_UNHINTED = 2048,  /* it has missed writes for which a coordinator has no hints */
     /* The node refuses reads of the range. */
     CAUSES_REFUSING = CAUSE_RING_CHANGE | CAUSE_SOURCES_DOWN | CAUSE_CORRUPTION | CAUSE_LOST_WRITES,
     /* The node "owes" the range: it fetches it, and tells its peers so. */
     CAUSES_OWED = CAUSES_REFUSING | CAUSE_TORN_LOG | CAUSE_SKIPPED,
-    CAUSES_FETCHED = CAUSES_OWED | CAUSE_ALTERED | CAUSE_UNSOURCED,
+    CAUSES_FETCHED = CAUSES_OWED | CAUSE_ALTERED | CAUSE_UNSOURCED | CAUSE_UNHINTED,
     /* The range waits for a repair or a rebuild. */
     CAUSES_MANUAL = CAUSE_UNSTREAMED | CAUSE_UNMOVED | CAUSE_OLD_COPY,
     /* The verdict reports that the node serves the range without its rows. */

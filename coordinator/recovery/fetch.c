@@ -102,16 +102,21 @@ static int co_fn filter_paxos_rows(void *arg, request *rq, mutation *m)
 
 /* ---- one holding ---- */
 
-/* Returns the time after which writes may be missing, or 0 for any time. It holds for all the
- * holdings that the pull completes, such as those of two power failures. */
+/* Returns the time after which writes may be missing, or 0 for any time. */
+static int64_t missing_since_s(const holding *h)
+{
+    return h->causes == CAUSE_TORN_LOG || h->causes == CAUSE_UNHINTED ? h->since_s : 0;
+}
+
+/* The same for all the holdings that the pull completes, such as those of two power failures. */
 static int64_t find_missing_since_s(const fetcher *x, const holding *h)
 {
     const keyspace_holdings *k = holdings_of(x->c, x->w->ks->name);
     const holding_filter completed = {RANGE_INCOMPLETE, h->part, h->table, h->causes};
-    int64_t since_s = h->causes == CAUSE_TORN_LOG ? h->since_s : 0;
+    int64_t since_s = missing_since_s(h);
     for (size_t i = 0; k && i < k->all.n; i++) {
         const holding *other = &k->all.p[i];
-        const int64_t other_s = other->causes == CAUSE_TORN_LOG ? other->since_s : 0;
+        const int64_t other_s = missing_since_s(other);
         if (other_s < since_s && holding_matches(other, &completed))
             since_s = other_s;
     }
@@ -353,11 +358,17 @@ static void co_fn announce_repaired(fetcher *x)
 static void co_fn fetch_all(coordinator *c)
 {
     fetcher x = {c};
-    bool has_owed = false, goes_on = true;
+    bool has_owed = false, has_unhinted = false, goes_on = true;
     for (int64_t pause_us = RETRY_US; goes_on;) {
         has_owed |= c->holdings->causes & CAUSES_OWED;
+        has_unhinted |= c->holdings->causes & CAUSE_UNHINTED;
         log_progress(&x);
         goes_on = run_pass(&x);
+        if (has_unhinted && !(c->holdings->causes & CAUSE_UNHINTED)) {
+            has_unhinted = false;
+            log_task(c->home->log, "repair", LOG_INFO,
+                     "This node has fetched the writes for which there were no hints");
+        }
         if (has_owed && !(c->holdings->causes & CAUSES_OWED)) {
             has_owed = false;
             announce_repaired(&x);

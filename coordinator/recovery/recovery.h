@@ -1,12 +1,13 @@
 /* recovery.h: the background work that the states of this node's ranges ask for (holdings.h).
  *
- *   fetch.c      pulls incomplete ranges from the other replicas
- *   pull_held.c  pulls them from all members, on request
- *   discard.c    deletes or serves the old rows of a range that the node gains
- *   import.c     brings imported rows to the replicas that a ring change adds
- *   leftovers.c  finds out which kept ranges have rows
- *   cleanup.h    deletes leftovers
- *   heal.h       makes the damaged ranges of a corrupt SSTable incomplete
+ *   fetch.c          pulls incomplete ranges from the other replicas
+ *   pull_held.c      pulls them from all members, on request
+ *   missed_writes.c  makes a node fetch the writes for which there are no hints
+ *   discard.c        deletes or serves the old rows of a range that the node gains
+ *   import.c         brings imported rows to the replicas that a ring change adds
+ *   leftovers.c      finds out which kept ranges have rows
+ *   cleanup.h        deletes leftovers
+ *   heal.h           makes the damaged ranges of a corrupt SSTable incomplete
  *
  * None of them sends leftovers to another node. None waits for a replica that is up, so recovery
  * cannot wait for itself.
@@ -16,6 +17,7 @@
 #pragma once
 #include "coordinator/holdings/holdings.h"
 
+struct message;
 struct rebuild_scope;
 
 struct recovery *recovery_new(const coordinator_options *o);
@@ -42,6 +44,10 @@ int co_fn recovery_pull_held(coordinator *c, const struct rebuild_scope *scope, 
  * returns when the new replicas have them. */
 void co_fn recovery_begin_import(coordinator *c, const uuid *table);
 void co_fn recovery_end_import(coordinator *c, const uuid *table);
+
+/* The handler of WRITES_MISSED. */
+int co_fn recovery_handle_missed_writes(void *arg, request *rq, const struct message *q,
+                                        buf *reply);
 
 /* Whether the node has found rows of the keyspace in its kept ranges. */
 bool recovery_keeps_rows(const coordinator *c, const char *keyspace);

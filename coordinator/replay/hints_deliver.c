@@ -44,14 +44,6 @@ typedef struct delivery {
     write_request others; /* for the current replicas, because the target is not one */
 } delivery;
 
-static int hints_find_endpoint(const ring *r, const uuid *host)
-{
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (uuid_eq(r->endpoints[i].host_id, *host))
-            return (int)i;
-    return -1;
-}
-
 /* ---- routing the mutations of a block ---- */
 
 static bool is_replica(const delivery *d, const ring *r, const keyspace *ks, bytes key)

@@ -49,6 +49,8 @@ static void note_size(hint_store *s, hint_target *t)
 static int hint_store_load(void *store, err_info *err)
 {
     int r = hint_files_load(store, err);
+    if (r == 0)
+        r = notes_load(store, err);
     return r == 0 ? truncations_load(store, err) : r;
 }
 
@@ -92,6 +94,8 @@ hint_store *hint_store_close(hint_store *s)
 
 static hint_pressure pressure_of(const hint_store *s)
 {
+    if (s->has_unsaved_notes)
+        return HINTS_PRESS;
     return !s->waiting_bytes                ? HINTS_NONE_WAIT
            : s->waiting_bytes < PRESS_BYTES ? HINTS_WAIT
                                             : HINTS_PRESS;
@@ -198,6 +202,8 @@ int co_fn hint_store_flush(hint_store *s, err_info *err)
     hint_target *t;
     co_lock(s->env, &s->busy);
     int r = truncations_flush(s, err);
+    if (r == 0)
+        r = notes_flush(s, err);
     for (size_t i = 0; (t = target_at(s, i)); i++) {
         err_info why;
         int one = flush_target(s, t, &why);

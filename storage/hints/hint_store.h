@@ -64,7 +64,7 @@ void co_fn hint_store_delivered(hint_store *s, const uuid *host, const hint_batc
 /* Deletes the hints for a node, or for all nodes if host is NULL. */
 void co_fn hint_store_forget(hint_store *s, const uuid *host);
 
-/* Returns the i-th node for which hints were ever stored, and the size of its hints on disk.
+/* Returns the i-th node that has ever had hints or a gap, and the size of its hints on disk.
  * Returns false if there are no more nodes. Any thread; does not suspend. */
 bool hint_store_owes(hint_store *s, size_t i, uuid *ret_host, uint64_t *ret_bytes);
 
@@ -76,6 +76,17 @@ typedef struct hint_owed {
 } hint_owed;
 /* Lists every node that has hint files. */
 unsigned co_fn hint_store_list(hint_store *s, arena *a, const hint_owed **ret);
+
+/* ---- notes.c: writes that have no hints ---- any thread; the next flush makes a change durable */
+typedef struct hint_gap {
+    int64_t since_s; /* when the first of them began; 0: unknown */
+    uint64_t writes; /* grows with each; 0: there is no gap */
+} hint_gap;
+/* Records that a node has missed a write, which began at this time, and gets no hint for it. */
+void hint_store_note_missed(hint_store *s, const uuid *host, int64_t begun_us);
+hint_gap hint_store_get_gap(hint_store *s, const uuid *host);
+/* Forgets a gap that the node knows of, unless it has grown since. */
+void hint_store_close_gap(hint_store *s, const uuid *host, const hint_gap *reported);
 
 /* ---- truncations.c: tables whose older hints are void ---- */
 /* Records the time of a truncation, which is kept in <dir>/TRUNCATED. If that file

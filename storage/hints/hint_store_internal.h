@@ -15,6 +15,7 @@ typedef struct hint_target {
     uuid host;
     buf waiting;          /* guarded by store->lock */
     uint64_t disk_bytes;  /* guarded by store->lock */
+    hint_gap gap;         /* guarded by store->lock */
     vec(hint_file) files; /* guarded by store->busy; oldest first */
     file *open;           /* the newest, while it is written to */
     uint64_t at;          /* how far the oldest is delivered */
@@ -35,7 +36,8 @@ struct hint_store {
     atomic_bool may_fill_disk;
     pthread_mutex_t lock; /* guards what follows */
     uint64_t waiting_bytes;
-    vec(hint_target *) targets; /* grows only */
+    atomic_bool has_unsaved_notes; /* may be read without the lock */
+    vec(hint_target *) targets;    /* grows only */
 };
 
 /* Returns the node's target, which it creates if there is none. The caller holds store->lock. */
@@ -52,6 +54,10 @@ int hint_files_peek(hint_store *s, hint_target *t, arena *a, hint_batch *b, err_
 void hint_files_remove_first(hint_store *s, hint_target *t);
 /* Removes the oldest file from the list, but leaves it on the disk for the next start. */
 void hint_files_leave_first(hint_target *t);
+
+/* ---- notes.c ---- */
+int co_fn notes_flush(hint_store *s, err_info *err); /* the caller holds `busy` */
+int notes_load(hint_store *s, err_info *err);
 
 /* ---- truncations.c ---- */
 int co_fn truncations_flush(hint_store *s, err_info *err); /* the caller holds `busy` */

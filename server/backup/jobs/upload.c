@@ -45,7 +45,7 @@ static void add_known_gaps(const node *n, const table *source, part_table *x, ar
     const storage_table *stored = table_find(n->storage, &x->id);
     const keyspace_holdings *k = holdings_of(n->coordinator, source->keyspace);
     holding_filter f = {RANGE_INCOMPLETE, PART_ROWS, x->id,
-                        ~(unsigned)(CAUSE_CORRUPTION | CAUSE_ALTERED)};
+                        ~(unsigned)(CAUSE_CORRUPTION | CAUSE_ALTERED | CAUSE_UNHINTED)};
     x->behind = key_ranges_union(x->behind, record_ranges(k, &f, a), a);
     f.causes = CAUSE_CORRUPTION;
     x->damaged = key_ranges_union(x->damaged, record_ranges(k, &f, a), a);

@@ -20,6 +20,7 @@ unit_programs += {'coordinator': {
     'large-rows': ['test_large_rows.c'],
     'last-copies': ['test_last_copies.c'],
     'lost-writes': ['test_lost_writes.c'],
+    'missed-writes': ['test_missed_writes.c'],
     'no-replicas': ['test_no_replicas.c'],
     'old-data': ['test_old_data.c'],
     'owed': ['test_owed.c'],

@@ -1,0 +1,107 @@
+/* A node that has missed writes for which there are no hints fetches them when it is back. */
+#include "coordinator/hints/hints.h"
+#include "coordinator/holdings/holdings.h"
+#include "server/core/node.h"
+#include "tests/unit/coordinator/moving_rows.h"
+#include "tests/unit/test_main.h"
+
+/* No scheduled repair begins during a test. */
+#define LATE_REPAIR "auto_repair: {initial_scheduler_delay: 1d}\n"
+#define SHORT_WINDOW "max_hint_window: 5s\n"
+#define NOTES "/var/ilion/hints/NOTES"
+
+enum { MEMBERS = 3, ABSENT = 2, RECOVERY_MS = 30000 };
+
+static hints_stats stats(const small_ring *r)
+{
+    return hints_get_stats(coordinator_hints(r->members[0].node->coordinator));
+}
+
+static void co_fn begin_outage(small_ring *r)
+{
+    moving_create(r, MEMBERS);
+    check(small_ring_query(r, 0, CL_ONE, "ALTER TABLE m.t WITH gc_grace_seconds = 864000") == 0);
+    sim_member_stop(&r->members[ABSENT]);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+}
+
+static void co_fn restart_coordinator(small_ring *r)
+{
+    small_ring_sleep_ms(r, 1000);
+    sim_member_crash(&r->members[0], SIM_KILL | SIM_LOSE_UNSYNCED);
+    small_ring_start(r, 0);
+}
+
+/* Returns the rows of the absent node, when nothing is left to report or to fetch. */
+static unsigned co_fn end_outage(small_ring *r)
+{
+    small_ring_start(r, ABSENT);
+    small_ring_sleep_ms(r, RECOVERY_MS);
+    check(!r->members[ABSENT].node->coordinator->holdings->causes);
+    check(!env_exists(sim_node_env(r->members[0].host), NOTES));
+    return moving_stored(r, ABSENT);
+}
+
+/* The first write is much older than the last, and its SSTable too. */
+static void co_fn miss_writes(small_ring *r)
+{
+    begin_outage(r);
+    moving_each(r, CL_QUORUM, "INSERT INTO m.t (k) VALUES (%u) USING TIMESTAMP 1", 0, 2);
+    check(moving_call(r, 0, moving_flush) == 0 && moving_call(r, 1, moving_flush) == 0);
+    small_ring_sleep_ms(r, 5 * OUTAGE_MS);
+    moving_each(r, CL_QUORUM, "INSERT INTO m.t (k) VALUES (%u)", 1, 2);
+    check(!stats(r).kept);
+    restart_coordinator(r);
+}
+
+static void co_fn fetch_writes(small_ring *r)
+{
+    miss_writes(r);
+    check(end_outage(r) == ROWS);
+}
+
+static void co_fn fetch_nothing(small_ring *r)
+{
+    miss_writes(r);
+    check(end_outage(r) == 0);
+}
+
+static void co_fn miss_a_keyspace(small_ring *r)
+{
+    sim_member_stop(&r->members[ABSENT]);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+    check(small_ring_query(r, 0, CL_ONE,
+                           "CREATE KEYSPACE m WITH replication = "
+                           "{'class': 'SimpleStrategy', 'replication_factor': 3}") == 0);
+    check(small_ring_query(r, 0, CL_ONE, "CREATE TABLE m.t (k int PRIMARY KEY, v blob)") == 0);
+    moving_insert(r, CL_QUORUM);
+    check(end_outage(r) == ROWS);
+}
+
+static void co_fn exceed_limit(small_ring *r)
+{
+    begin_outage(r);
+    moving_insert(r, CL_QUORUM);
+    check(stats(r).kept && stats(r).refused);
+    check(end_outage(r) == ROWS);
+}
+
+RING_TEST(writes_after_the_hint_window_are_fetched, LATE_REPAIR SHORT_WINDOW, fetch_writes)
+RING_TEST(a_new_keyspace_is_fetched, LATE_REPAIR SHORT_WINDOW, miss_a_keyspace)
+RING_TEST(dropped_hints_are_fetched, LATE_REPAIR "max_hints_size_per_host: 1KiB\n", exceed_limit)
+RING_TEST(nothing_is_fetched_without_automatic_repair,
+          "auto_repair: {enabled: false}\n" SHORT_WINDOW, fetch_nothing)
+RING_TEST(nothing_is_fetched_if_hints_are_off, LATE_REPAIR "hinted_handoff_enabled: false\n",
+          fetch_nothing)
+
+TEST_MAIN()
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(writes_after_the_hint_window_are_fetched),
+        cmocka_unit_test(a_new_keyspace_is_fetched),
+        cmocka_unit_test(dropped_hints_are_fetched),
+        cmocka_unit_test(nothing_is_fetched_without_automatic_repair),
+        cmocka_unit_test(nothing_is_fetched_if_hints_are_off),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
