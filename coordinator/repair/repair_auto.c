@@ -1,5 +1,6 @@
 /* Automatic repair of this node's primary ranges. Each is repaired in time for a tombstone to reach
- * all replicas before one of them may purge it. Sessions run one at a time, with pauses.
+ * all replicas before one of them may purge it. Tables are taken by deadline. Sessions run one
+ * at a time, with pauses, but a table with a shorter interval is repaired beside a long session.
  * Materialized views are also due after a restart and after a topology change, because those can
  * make a view diverge from its base table. */
 #include <stdlib.h>
@@ -15,6 +16,7 @@
 #include "storage/maintenance/maintenance.h"
 
 #define WARN_PERIOD_US 3600000000LL
+enum { LEAST_WAIT_US = 1000000 }; /* between two checks of the tables */
 
 typedef struct auto_round {
     repairs *all;
@@ -24,7 +26,13 @@ typedef struct auto_round {
     const table *table;
     int64_t next_us; /* when the next repair is due, wall clock */
     int64_t *next_warning_us;
+    const struct auto_round *beside; /* the round whose session this one accompanies, or NULL */
+    /* The rounds that accompany the current session, and when the next one begins. */
+    background companion;
+    int64_t companion_at_us; /* env_mono_us */
 } auto_round;
+
+static int64_t co_fn check_all_tables(auto_round *x);
 
 /* A repair takes time and may need a retry, so it starts after three quarters of the interval. */
 static int64_t interval_of(const auto_round *x)
@@ -73,6 +81,16 @@ static int64_t full_interval_of(const auto_round *x)
                                            : x->all->options.full_interval_us;
 }
 
+/* A session can take hours, which a table with a short gc_grace_seconds cannot wait. */
+static void co_fn repair_urgent_tables(void *arg)
+{
+    auto_round *x = arg;
+    while (background_sleep(&x->companion, x->companion_at_us)) {
+        auto_round urgent = {x->all, x->env, .next_warning_us = x->next_warning_us, .beside = x};
+        x->companion_at_us = check_all_tables(&urgent);
+    }
+}
+
 static void co_fn repair_session_now(auto_round *x, const repair_session *s)
 {
     coordinator *c = x->all->c;
@@ -84,11 +102,16 @@ static void co_fn repair_session_now(auto_round *x, const repair_session *s)
                              .stop = &x->all->tasks.stopping,
                              .round = (uint64_t)round_start_us(x, env_now_us(x->env)) / 1000,
                              .full_interval_us = full_interval_of(x)};
-    x->all->automatic = x->table;
+    background_init(&x->companion, x->env);
+    background_spawn(&x->companion, repair_urgent_tables, x);
+    if (!x->all->automatic)
+        x->all->automatic = x->table;
     int r = s->down ? err_set(&why, ERR_UNAVAILABLE, "/%s is down", s->down)
                     : repair_table(c, &base_part, s, &sums, &why);
-    x->all->automatic = NULL;
+    if (x->all->automatic == x->table)
+        x->all->automatic = NULL;
     log_result(x, s, &sums, r, &why);
+    background_stop(&x->companion);
 }
 
 static void co_fn check_session(auto_round *x, const repair_session *s, const proofs *known)
@@ -110,7 +133,8 @@ static void co_fn check_session(auto_round *x, const repair_session *s, const pr
 
 static bool goes_on(const auto_round *x)
 {
-    return !background_is_stopping(&x->all->tasks) && x->all->options.enabled;
+    return !background_is_stopping(&x->all->tasks) && x->all->options.enabled &&
+           !(x->beside && background_is_stopping(&x->beside->companion));
 }
 
 static void co_fn check_table(auto_round *x)
@@ -164,40 +188,66 @@ static bool wants_repair(const auto_round *x)
 
 typedef struct ranked_table {
     int32_t priority;
+    int64_t deadline_us;
     unsigned index; /* in the schema */
 } ranked_table;
 
-static int by_priority(const void *a, const void *b)
+/* When the oldest range of the table may begin to purge tombstones that no repair has seen. Of the
+ * tables that were never repaired, that with the shortest gc_grace_seconds comes first. No repair
+ * is in time for a table without any, so it comes last. */
+static int64_t co_fn find_deadline_us(const auto_round *x)
+{
+    repair_summary summary = {0};
+    arena a;
+    arena_init(&a, 4096);
+    if (goes_on(x) && wants_repair(x))
+        repair_summarize(x->all->c, REQUEST(x->env, &a, &(err_info){0}), x->table, &summary);
+    arena_done(&a);
+    const int64_t grace_us = (int64_t)x->table->options.gc_grace_s * 1000000;
+    return grace_us ? summary.repaired_at_us + grace_us : INT64_MAX;
+}
+
+static int by_urgency(const void *a, const void *b)
 {
     const ranked_table *x = a, *y = b;
     if (x->priority != y->priority)
         return x->priority > y->priority ? -1 : 1;
+    if (x->deadline_us != y->deadline_us)
+        return x->deadline_us < y->deadline_us ? -1 : 1;
     return (x->index > y->index) - (x->index < y->index);
 }
 
-/* The tables in the order of their repair. The caller frees the list. */
-static ranked_table *rank_tables(const schema *s)
+/* Lists the round's tables in the order of their repair, and returns their number. */
+static unsigned co_fn rank_tables(auto_round *x, ranked_table *ret)
 {
-    ranked_table *all = xzalloc(s->n_tables * sizeof *all);
-    for (unsigned i = 0; i < s->n_tables; i++)
-        all[i] = (ranked_table){s->tables[i]->options.auto_repair.priority, i};
-    qsort(all, s->n_tables, sizeof *all, by_priority);
-    return all;
+    unsigned n = 0;
+    for (unsigned i = 0; i < x->schema->n_tables; i++) {
+        x->table = x->schema->tables[i];
+        if (!x->beside || interval_of(x) < interval_of(x->beside))
+            ret[n++] =
+                (ranked_table){x->table->options.auto_repair.priority, find_deadline_us(x), i};
+    }
+    qsort(ret, n, sizeof *ret, by_urgency);
+    return n;
 }
 
-/* Repairs nothing during a topology change, when ranges are being streamed anyway. */
-static void co_fn check_all_tables(auto_round *x)
+/* Repairs the tables that are due, and returns when to check again, by env_mono_us. Repairs nothing
+ * during a topology change, when ranges are being streamed anyway. */
+static int64_t co_fn check_all_tables(auto_round *x)
 {
     coordinator *c = x->all->c;
     x->schema = coordinator_schema(c, x->env);
     x->ring = coordinator_ring(c, x->env);
-    const int64_t now_us = env_now_us(x->env);
+    const int64_t now_us = env_now_us(x->env), check_us = x->all->options.check_us;
+    x->next_us = now_us + check_us;
+    x->companion_at_us = env_mono_us(x->env) + LEAST_WAIT_US;
     if (!x->all->views_due_us || x->all->views_due_us > now_us ||
         x->ring->change.epoch != x->all->epoch)
         x->all->views_due_us = now_us;
     x->all->epoch = x->ring->change.epoch;
-    ranked_table *order = rank_tables(x->schema);
-    for (unsigned i = 0; i < x->schema->n_tables && !x->ring->other; i++) {
+    ranked_table *order = xzalloc(x->schema->n_tables * sizeof *order);
+    const unsigned n = x->ring->other ? 0 : rank_tables(x, order);
+    for (unsigned i = 0; i < n; i++) {
         x->table = x->schema->tables[order[i].index];
         if (x->table->options.tombstone_gc.mode == TOMBSTONE_GC_REPAIR && is_current(x))
             release_tombstones(x);
@@ -207,6 +257,9 @@ static void co_fn check_all_tables(auto_round *x)
     free(order);
     schema_unref(x->schema);
     ring_unref(x->ring);
+    const bool knows_next = !x->beside || (n && goes_on(x)); /* not if it was cut short */
+    const int64_t left_us = MIN(x->next_us - env_now_us(x->env), check_us); /* if the clock jumps */
+    return env_mono_us(x->env) + MAX(knows_next ? left_us : 0, LEAST_WAIT_US);
 }
 
 /* It also runs while automatic repair is off, for release_tombstones. */
@@ -222,17 +275,8 @@ void co_fn repair_auto_loop(void *arg)
         all->options_changed = false;
         if (!background_wait_for(&all->tasks, &all->wake, o->check_us ? until : NO_DEADLINE))
             return;
-        if (all->options_changed)
-            continue;
-        int64_t now = env_now_us(e);
-        auto_round x = {.all = all,
-                        .env = e,
-                        .next_us = now + o->check_us,
-                        .next_warning_us = &next_warning_us};
-        check_all_tables(&x);
-        const int64_t left_us =
-            MIN(x.next_us - env_now_us(e), o->check_us); /* if the clock jumps */
-        until = env_mono_us(e) + MAX(left_us, 1000000);
+        if (!all->options_changed)
+            until = check_all_tables(&(auto_round){all, e, .next_warning_us = &next_warning_us});
     }
 }
 

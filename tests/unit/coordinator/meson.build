@@ -29,6 +29,7 @@ unit_programs += {'coordinator': {
     'proposer': ['test_proposer.c'],
     'proximity': ['test_proximity.c'],
     'repair': ['test_repair.c'],
+    'repair-order': ['test_repair_order.c'],
     'repair-pauses': ['test_repair_pauses.c'],
     'replication-changes': ['test_replication_changes.c'],
     'seeds': ['test_seeds.c'],
