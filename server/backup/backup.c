@@ -43,7 +43,7 @@ static int co_fn run_step(node *n, effort *e, unsigned step, reader *args, buf *
                           err_info *err)
 {
     static step_fn *const steps[STEP_KINDS] = {
-        [STEP_HOLD] = step_begin_backup, [STEP_UPLOAD] = step_upload,   [STEP_PURGE] = step_purge,
+        [STEP_HOLD] = step_hold,         [STEP_UPLOAD] = step_upload,   [STEP_PURGE] = step_purge,
         [STEP_SHIP_LOG] = step_ship_log, [STEP_INSPECT] = step_inspect, [STEP_FETCH] = step_fetch,
         [STEP_BEGIN] = step_begin,       [STEP_LOAD] = step_load,       [STEP_BUILD] = step_build,
         [STEP_CLEAN] = step_clean,

@@ -70,9 +70,7 @@ void presence_note_marks(backups *b);
 /* verify.c: whether this node is to start a scheduled verification now. */
 bool co_fn verification_is_due(backups *b);
 
-/* take.c: STEP_HOLD, which adds to step_hold what the manifest needs of each node. */
-step_fn step_begin_backup;
-/* Checks that the leader may write, and waits while that is not known. */
+/* take.c: checks that the leader may write, and waits while that is not known. */
 int co_fn job_check_writer(job *j);
 
 /* upload.c */

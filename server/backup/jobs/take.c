@@ -1,4 +1,4 @@
-/* take.c: the leader's side of a backup, and the step with which each node begins it. */
+/* take.c: the leader's side of a backup. */
 #include <sys/param.h>
 #include <time.h>
 
@@ -20,26 +20,6 @@ typedef struct taking {
     buf schema;    /* its object */
     bool replaces; /* an incomplete backup has its name */
 } taking;
-
-/* ---- on each node ---- */
-
-/* The arguments of step_hold are followed by the cluster's id, which is zeros when the step is
- * repeated. */
-int co_fn step_begin_backup(backup_task *t, reader *args, buf *answer)
-{
-    reader rest = *args;
-    rd_be64(&rest);
-    uuid cluster = rd_uuid(&rest);
-    int r = uuid_eq(cluster, (uuid){0}) ? 0 : writer_follow(t, &cluster);
-    if (r < 0)
-        return r;
-    shipper_observe(t->node->backups->shipper);
-    buf_vint(answer, (uint64_t)task_now_ms(t));
-    buf_vint(answer, shipper_next_number(t->node->backups->shipper));
-    r = step_hold(t, args, &(buf){0});
-    buf_vint(answer, (uint64_t)task_now_ms(t));
-    return r;
-}
 
 /* ---- before the upload ---- */
 
@@ -148,8 +128,8 @@ static int co_fn run_hold_step(taking *x, uuid cluster)
     return r;
 }
 
-/* Chooses the files again, so that they have each transaction whole or not at all. The first choice
- * has flushed the memtables, which keeps the pause short. */
+/* Chooses the files of the transactional tables again, so that they have each transaction whole or
+ * not at all. The first choice has flushed their memtables, which keeps the pause short. */
 static int co_fn hold_between_transactions(taking *x)
 {
     backup_task *t = &x->job->task;

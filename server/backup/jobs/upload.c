@@ -21,6 +21,8 @@ typedef struct held_files {
     arena arena;
     backup_part part;
     table_version **versions; /* of the part's tables; NULL: it has never had rows */
+    uuid schema_version;
+    uint64_t log_ms, log_number; /* the place in the log before the first table was held */
 } held_files;
 
 /* ---- holding ---- */
@@ -53,13 +55,14 @@ static void add_known_gaps(const node *n, const table *source, part_table *x, ar
         x->damaged = all;
 }
 
-/* A range may become complete during the flush, with rows that the flush lacks, so a gap counts
- * from before. */
-static int co_fn hold_table(backup_task *t, held_files *h, const table *source)
+/* Adds or replaces the part's table at this index. A range may become complete during the flush,
+ * with rows that the flush lacks, so a gap counts from before. */
+static int co_fn hold_table(backup_task *t, held_files *h, const table *source, unsigned at)
 {
     node *n = t->node;
-    table_version *v = NULL;
-    part_table x = {source->id, h->part.n_lists - 1};
+    table_version *v = NULL, *former = h->versions[at];
+    backup_part *p = &h->part;
+    part_table x = {source->id, at < p->n_tables ? p->tables[at].ranges : p->n_lists - 1};
     int r = task_check_stop(t);
     if (r == 0)
         r = uncommitted_resolve_recent(n->coordinator, TASK_REQUEST(t), &source->id);
@@ -75,8 +78,11 @@ static int co_fn hold_table(backup_task *t, held_files *h, const table *source)
     x.frozen_us = env_now_us(n->home);
     x.n_files = v ? v->n_sstables : 0;
     x.files = arena_array(&h->arena, part_file, x.n_files + 1);
-    h->versions[h->part.n_tables] = v;
-    h->part.tables[h->part.n_tables++] = x;
+    h->versions[at] = v;
+    p->tables[at] = x;
+    p->n_tables += at == p->n_tables;
+    if (former)
+        snapshot_release(n->storage, former);
     return 0;
 }
 
@@ -88,29 +94,52 @@ static int co_fn hold_keyspace(backup_task *t, held_files *h, const schema *s, c
     if (r == 0)
         h->part.lists[h->part.n_lists++] = ring_local_ranges(t->node->ring, rep, &h->arena);
     for (unsigned i = 0; i < tables.n && r == 0; i++)
-        r = table_is_backed_up(tables.p[i]) ? hold_table(t, h, tables.p[i]) : 0;
+        r = table_is_backed_up(tables.p[i]) ? hold_table(t, h, tables.p[i], h->part.n_tables) : 0;
     return r;
 }
 
-int co_fn step_hold(backup_task *t, reader *args, buf *answer)
+static int co_fn hold_all(backup_task *t, const schema *s)
 {
     node *n = t->node;
-    uint64_t version = rd_be64(args);
-    (void)answer;
-    int r = step_check_args(t, args);
-    if (r < 0 || (r = ring_check_version(t, version)) < 0)
-        return r;
+    int r = 0;
     held_files_release(n);
+    shipper_observe(n->backups->shipper);
     held_files *h = n->backups->held = xzalloc(sizeof *h);
-    schema *s = coordinator_schema(n->coordinator, n->home);
+    *h = (held_files){.part.host = n->host_id, .schema_version = s->version};
+    h->log_ms = (uint64_t)task_now_ms(t);
+    h->log_number = shipper_next_number(n->backups->shipper);
     arena_init_shared(&h->arena, 16 << 10);
-    h->part.host = n->host_id;
     h->part.lists = arena_array(&h->arena, key_ranges, s->n_keyspaces);
     h->part.tables = arena_array(&h->arena, part_table, s->n_tables);
     h->versions = arena_array(&h->arena, table_version *, s->n_tables);
     for (unsigned i = 0; i < s->n_keyspaces && r == 0; i++)
         r = keyspace_is_backed_up(s->keyspaces[i]) ? hold_keyspace(t, h, s, s->keyspaces[i]) : 0;
+    return r;
+}
+
+/* The cluster's id is zeros when the step is repeated while transactions are paused. The other
+ * tables then keep their files, unless the schema has changed. */
+int co_fn step_hold(backup_task *t, reader *args, buf *answer)
+{
+    const uint64_t version = rd_be64(args);
+    const uuid cluster = rd_uuid(args);
+    const bool is_repeated = uuid_eq(cluster, (uuid){0});
+    int r = step_check_args(t, args);
+    if (r < 0 || (!is_repeated && (r = writer_follow(t, &cluster)) < 0) ||
+        (r = ring_check_version(t, version)) < 0)
+        return r;
+    held_files *h = t->node->backups->held;
+    schema *s = coordinator_schema(t->node->coordinator, t->node->home);
+    const bool keeps = is_repeated && h && uuid_eq(h->schema_version, s->version);
+    r = keeps ? 0 : hold_all(t, s);
+    for (unsigned i = 0; keeps && i < h->part.n_tables && r == 0; i++) {
+        const table *source = schema_table_by_id(s, &h->part.tables[i].id);
+        r = source && table_is_transactional(source) ? hold_table(t, h, source, i) : 0;
+    }
     schema_unref(s);
+    buf_vint(answer, t->node->backups->held->log_ms);
+    buf_vint(answer, t->node->backups->held->log_number);
+    buf_vint(answer, (uint64_t)task_now_ms(t));
     return r < 0 ? r : ring_check_version(t, version);
 }
 

@@ -1,12 +1,17 @@
 """A point in time is right or refused."""
 import contextlib
 import datetime
+import itertools
+import pathlib
 import re
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import clients
+import cql_session
 from admin_client import ask
 from backup_clusters import CONTINUOUS, BackupCluster, changed, flipped, moment, objects, started
 from conftest import require_program
@@ -60,6 +65,36 @@ def test_timestamps_do_not_decide_in_a_transactional_table(tmp_path):
         at = moment()
         cluster.execute(f'INSERT INTO ks.t (k) VALUES (2) USING TIMESTAMP {now_us - 20000000}')
         assert restored(cluster, at) == [1]
+
+
+def test_the_pause_of_transactions_covers_no_flush_of_other_tables(tmp_path):
+    """Their files are chosen before the pause, so the log is replayed from before it too."""
+    def write():
+        for k in itertools.count():
+            for table in tables + ['txn']:
+                session.execute(f'INSERT INTO ks.{table} (k) VALUES ({k})')
+            written.append(k)
+            if done.is_set():
+                return
+
+    tables, written, done = [f't{i}' for i in range(8)], [], threading.Event()
+    with started(1, tmp_path.as_uri(), CONTINUOUS) as cluster, ThreadPoolExecutor() as pool:
+        cluster.execute(KEYSPACE % 1 + "; CREATE TABLE ks.txn (k int PRIMARY KEY) WITH transactional_mode = 'full'")
+        cluster.execute('; '.join(f'CREATE TABLE ks.{table} (k int PRIMARY KEY)' for table in tables))
+        node = cluster.nodes[0]
+        with cql_session.connect(node) as driver:
+            session = driver.connect()
+            writer = pool.submit(write)
+            try:
+                eventually(lambda: written)
+                cluster.tool('backup')
+            finally:
+                done.set()
+            writer.result()
+        assert [len(list(pathlib.Path(node.dir).glob(f'data/ks/{table}-*/*-Data.ldb'))) for table in tables] == [1] * 8
+        at = moment()
+        for table in 't0', 'txn':
+            assert sorted(restored(cluster, at, table=table)) == written
 
 
 def test_other_replicas_stand_in_for_a_segment(tmp_path):
