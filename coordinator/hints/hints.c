@@ -132,6 +132,16 @@ bool hints_add(gather_reply *r)
     return r->hinted;
 }
 
+bool hints_add_only_copy(gather_reply *r)
+{
+    if (!hints_add(r))
+        return false;
+    if (hint_store_pin(r->of->c->hints->store, &r->of->ring->endpoints[r->endpoint].host_id))
+        return true;
+    r->hinted = false; /* a second hint is harmless */
+    return hints_add(r);
+}
+
 void hints_add_missed(gather *g)
 {
     if (!g->missed && !g->failed)

@@ -13,7 +13,7 @@
  * loses the unflushed ones; the other replicas still have those writes.
  *
  * Owner:   the coordinator.
- * Thread:  hints_add, hints_add_missed and hints_flush on any worker; the rest on worker 0.
+ * Thread:  the functions hints_add* and hints_flush on any worker; the rest on worker 0.
  * Suspend: functions marked co_fn.
  */
 #pragma once
@@ -68,6 +68,8 @@ int co_fn hints_handle(void *arg, struct request *rq, const struct message *q, b
 /* Stores the request to this replica as a hint, at most once. Returns false if hints are off for
  * the replica, or too many are pending. */
 bool hints_add(struct gather_reply *r);
+/* The same for a write that no replica has, so that its hint is never given up for space. */
+bool hints_add_only_copy(struct gather_reply *r);
 /* Stores a hint for every replica that missed or refused the write. Usable as gather.settled. */
 void hints_add_missed(struct gather *g);
 /* Makes the hints that were added so far durable. */

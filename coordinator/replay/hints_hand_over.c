@@ -119,6 +119,7 @@ int co_fn hints_handle(void *arg, request *rq, const message *q, buf *reply)
     if (in.bad || !h)
         return err_set(rq->err, ERR_PROTOCOL, "the hints name no target node");
     memcpy(host.b, id.p, sizeof host.b);
+    hint_store_pin(h->store, &host); /* some may be the only copies of their writes */
     for (hint one; hint_next(&in, &one);)
         if (!hint_store_add(h->store, &host, &one))
             return err_set(rq->err, ERR_OVERLOADED, "too many hints are pending");

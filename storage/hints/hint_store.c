@@ -245,6 +245,7 @@ int co_fn hint_store_next(hint_store *s, const uuid *host, arena *a, hint_batch 
     co_lock(s->env, &s->busy);
     env_offload(s->env, POOL_IO, read_next, &x);
     note_size(s, x.t);
+    notes_unpin_if_empty(s, x.t);
     co_unlock(s->env, &s->busy);
     return x.result;
 }
@@ -294,6 +295,7 @@ void co_fn hint_store_forget(hint_store *s, const uuid *host)
         buf_done(&dropped.hints);
         env_offload(s->env, POOL_IO, remove_all, &x);
         note_size(s, t);
+        notes_unpin_if_empty(s, t);
     }
     co_unlock(s->env, &s->busy);
 }

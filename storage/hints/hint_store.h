@@ -77,7 +77,8 @@ typedef struct hint_owed {
 /* Lists every node that has hint files. */
 unsigned co_fn hint_store_list(hint_store *s, arena *a, const hint_owed **ret);
 
-/* ---- notes.c: writes that have no hints ---- any thread; the next flush makes a change durable */
+/* ---- notes.c: gaps and pins ---- any thread; the next flush makes a change durable */
+/* The writes that a node has missed, and that have no hints. */
 typedef struct hint_gap {
     int64_t since_s; /* when the first of them began; 0: unknown */
     uint64_t writes; /* grows with each; 0: there is no gap */
@@ -87,6 +88,11 @@ void hint_store_note_missed(hint_store *s, const uuid *host, int64_t begun_us);
 hint_gap hint_store_get_gap(hint_store *s, const uuid *host);
 /* Forgets a gap that the node knows of, unless it has grown since. */
 void hint_store_close_gap(hint_store *s, const uuid *host, const hint_gap *reported);
+
+/* Notes that a hint that was just added is the only copy of its write. The node's hints are then
+ * not discarded until all are delivered. Returns false if that hint may be gone already. */
+bool hint_store_pin(hint_store *s, const uuid *host);
+bool hint_store_is_pinned(hint_store *s, const uuid *host);
 
 /* ---- truncations.c: tables whose older hints are void ---- */
 /* Records the time of a truncation, which is kept in <dir>/TRUNCATED. If that file

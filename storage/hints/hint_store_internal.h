@@ -16,6 +16,8 @@ typedef struct hint_target {
     buf waiting;          /* guarded by store->lock */
     uint64_t disk_bytes;  /* guarded by store->lock */
     hint_gap gap;         /* guarded by store->lock */
+    bool is_pinned;       /* guarded by store->lock */
+    bool was_discarded;   /* guarded by store->lock; since the start */
     vec(hint_file) files; /* guarded by store->busy; oldest first */
     file *open;           /* the newest, while it is written to */
     uint64_t at;          /* how far the oldest is delivered */
@@ -56,7 +58,8 @@ void hint_files_remove_first(hint_store *s, hint_target *t);
 void hint_files_leave_first(hint_target *t);
 
 /* ---- notes.c ---- */
-int co_fn notes_flush(hint_store *s, err_info *err); /* the caller holds `busy` */
+int co_fn notes_flush(hint_store *s, err_info *err);      /* the caller holds `busy` */
+void notes_unpin_if_empty(hint_store *s, hint_target *t); /* the caller holds `busy` */
 int notes_load(hint_store *s, err_info *err);
 
 /* ---- truncations.c ---- */

@@ -47,6 +47,32 @@ void hint_store_close_gap(hint_store *s, const uuid *host, const hint_gap *repor
     unlock_notes(s, is_closed);
 }
 
+bool hint_store_pin(hint_store *s, const uuid *host)
+{
+    pthread_mutex_lock(&s->lock);
+    hint_target *t = hint_target_get(s, host);
+    const bool was_pinned = t->is_pinned, has_all = !t->was_discarded;
+    t->is_pinned = true;
+    unlock_notes(s, !was_pinned);
+    return has_all;
+}
+
+bool hint_store_is_pinned(hint_store *s, const uuid *host)
+{
+    pthread_mutex_lock(&s->lock);
+    const bool is_pinned = hint_target_get(s, host)->is_pinned;
+    pthread_mutex_unlock(&s->lock);
+    return is_pinned;
+}
+
+void notes_unpin_if_empty(hint_store *s, hint_target *t)
+{
+    pthread_mutex_lock(&s->lock);
+    const bool unpins = t->is_pinned && !t->files.n && !t->waiting.n;
+    t->is_pinned &= !unpins;
+    unlock_notes(s, unpins);
+}
+
 /* ---- the file ---- */
 
 static char *notes_path(const hint_store *s)
@@ -65,6 +91,8 @@ static bool read_line(hint_store *s, const char *line)
     hint_target *t = hint_target_get(s, &host);
     if (n == 3 && since_s >= 0 && !strcmp(kind, "missed"))
         t->gap = (hint_gap){since_s, 1};
+    else if (n == 2 && !strcmp(kind, "pinned"))
+        t->is_pinned = t->files.n;
     else
         return false;
     return true;
@@ -93,6 +121,8 @@ static void put_notes(const hint_target *t, buf *text)
     uuid_format(t->host, id);
     if (t->gap.writes)
         buf_printf(text, "%s missed %lld\n", id, (long long)t->gap.since_s);
+    if (t->is_pinned)
+        buf_printf(text, "%s pinned\n", id);
 }
 
 static int write_notes(void *arg, err_info *err)
