@@ -187,7 +187,7 @@ static bool co_fn hint_will_do(const outgoing *x, const replica_plan *p)
 {
     bool promised = false;
     for (unsigned i = 0; p->cl == CL_ANY && i < p->n; i++)
-        promised |= hints_add(x->reply_of[p->replicas[i]]);
+        promised |= hints_add_only_copy(x->reply_of[p->replicas[i]]);
     return promised && hints_flush(x->c->hints, x->rq->env, x->rq->err) == 0;
 }
 
