@@ -300,6 +300,25 @@ void co_fn hint_store_forget(hint_store *s, const uuid *host)
     co_unlock(s->env, &s->busy);
 }
 
+/* The files go even if the gap cannot be saved, because that may need their space. */
+bool co_fn hint_store_discard(hint_store *s, const uuid *host)
+{
+    reading x = {.s = s, .t = target_of(s, host)};
+    co_lock(s->env, &s->busy);
+    pthread_mutex_lock(&s->lock);
+    const bool discards = !x.t->is_pinned;
+    x.t->was_discarded |= discards;
+    pthread_mutex_unlock(&s->lock);
+    if (discards) {
+        hint_store_note_missed(s, host, 0);
+        notes_flush(s, NULL);
+        env_offload(s->env, POOL_IO, remove_all, &x);
+        note_size(s, x.t);
+    }
+    co_unlock(s->env, &s->busy);
+    return discards;
+}
+
 unsigned co_fn hint_store_list(hint_store *s, arena *a, const hint_owed **ret)
 {
     unsigned n = 0;

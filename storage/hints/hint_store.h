@@ -63,6 +63,8 @@ int co_fn hint_store_peek(hint_store *s, const uuid *host, arena *a, hint_batch 
 void co_fn hint_store_delivered(hint_store *s, const uuid *host, const hint_batch *b);
 /* Deletes the hints for a node, or for all nodes if host is NULL. */
 void co_fn hint_store_forget(hint_store *s, const uuid *host);
+/* Replaces a node's hint files by a gap. Returns false, and does nothing, if they are pinned. */
+bool co_fn hint_store_discard(hint_store *s, const uuid *host);
 
 /* Returns the i-th node that has ever had hints or a gap, and the size of its hints on disk.
  * Returns false if there are no more nodes. Any thread; does not suspend. */

@@ -86,6 +86,65 @@ static void co_fn exceed_limit(small_ring *r)
     check(end_outage(r) == ROWS);
 }
 
+/* ---- hints on a disk that fills ---- */
+
+enum { VALUE_BYTES = 12000, MANY = 500, MORE = 350, LITTLE_SPACE_BYTES = 5 << 20 };
+
+/* Each row must be acknowledged, and does not compress. */
+static void co_fn write_large_rows(small_ring *r, unsigned from, unsigned to)
+{
+    for (unsigned k = from; k < to; k++) {
+        buf text = {0};
+        buf_printf(&text, "INSERT INTO m.t (k, v) VALUES (%u, 0x", k);
+        for (unsigned i = 0; i < VALUE_BYTES / 8; i++)
+            buf_printf(&text, "%016llx", (unsigned long long)env_random(sim_env(r->sim)));
+        buf_printf(&text, ")%c", 0);
+        check(small_ring_query(r, 0, CL_QUORUM, (const char *)text.p) == 0);
+        buf_done(&text);
+        small_ring_sleep_ms(r, 100);
+    }
+}
+
+/* The restart empties the commit log, whose space would be free for data too. */
+static void co_fn store_large_hints(small_ring *r)
+{
+    write_large_rows(r, 0, MANY);
+    sim_member_stop(&r->members[0]);
+    small_ring_start(r, 0);
+    check(stats(r).owed == 1);
+}
+
+/* The last rows fit only in the space of the hints. */
+static void co_fn fill_disk(small_ring *r)
+{
+    begin_outage(r);
+    store_large_hints(r);
+    sim_node_disk_space(r->members[0].host, LITTLE_SPACE_BYTES);
+    write_large_rows(r, MANY, MANY + MORE);
+    check(!stats(r).owed);
+    restart_coordinator(r);
+    sim_node_disk_space(r->members[0].host, UINT64_MAX);
+    check(end_outage(r) == MANY + MORE);
+}
+
+static void co_fn fill_disk_after_writes_at_any(small_ring *r)
+{
+    check(small_ring_query(r, 0, CL_ONE,
+                           "CREATE KEYSPACE one WITH replication = "
+                           "{'class': 'SimpleStrategy', 'replication_factor': 1}") == 0);
+    check(small_ring_query(r, 0, CL_ONE, "CREATE TABLE one.t (k int PRIMARY KEY)") == 0);
+    begin_outage(r);
+    moving_each(r, CL_ANY, "INSERT INTO one.t (k) VALUES (%u)", 0, 1);
+    store_large_hints(r);
+    sim_node_disk_space(r->members[0].host, LITTLE_SPACE_BYTES / 2);
+    small_ring_sleep_ms(r, RECOVERY_MS);
+    sim_node_disk_space(r->members[0].host, UINT64_MAX);
+    check(end_outage(r) == MANY);
+    check(small_ring_select(r, 0, CL_ONE, "SELECT * FROM one.t") == ROWS);
+}
+
+RING_TEST(hints_yield_their_space_to_writes, LATE_REPAIR, fill_disk)
+RING_TEST(only_copies_are_kept, LATE_REPAIR, fill_disk_after_writes_at_any)
 RING_TEST(writes_after_the_hint_window_are_fetched, LATE_REPAIR SHORT_WINDOW, fetch_writes)
 RING_TEST(a_new_keyspace_is_fetched, LATE_REPAIR SHORT_WINDOW, miss_a_keyspace)
 RING_TEST(dropped_hints_are_fetched, LATE_REPAIR "max_hints_size_per_host: 1KiB\n", exceed_limit)
@@ -100,6 +159,8 @@ TEST_MAIN()
         cmocka_unit_test(writes_after_the_hint_window_are_fetched),
         cmocka_unit_test(a_new_keyspace_is_fetched),
         cmocka_unit_test(dropped_hints_are_fetched),
+        cmocka_unit_test(hints_yield_their_space_to_writes),
+        cmocka_unit_test(only_copies_are_kept),
         cmocka_unit_test(nothing_is_fetched_without_automatic_repair),
         cmocka_unit_test(nothing_is_fetched_if_hints_are_off),
     };

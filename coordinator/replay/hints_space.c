@@ -1,0 +1,65 @@
+/* hints_space.c: gives up the hints for nodes that are down, before they take the space that this
+ * node needs for writes. Those nodes fetch the writes instead (recovery/missed_writes.c). */
+#include "base/log_history.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/hints/hints_internal.h"
+#include "runtime/rare_path.h"
+#include "storage/flush/space.h"
+
+/* Of the disk. Fewer hints would free too little to be worth a repair. */
+#define LEAST_SHARE 0.01
+
+/* Returns the node if it is down and a repair can replace its hints, or else NULL. */
+static const endpoint *find_expendable(const hints *h, const ring *r, const uuid *host)
+{
+    const int i = hints_find_endpoint(r, host);
+    return i < 0 || r->endpoints[i].alive || hint_store_is_pinned(h->store, host)
+               ? NULL
+               : &r->endpoints[i];
+}
+
+/* Whether space is tight, and those hints take more of it than is left for writes. */
+static bool are_in_the_way(const hints *h, const ring *r)
+{
+    uint64_t sum = 0, bytes;
+    uuid host;
+    for (size_t i = 0; hint_store_owes(h->store, i, &host, &bytes); i++)
+        sum += bytes && find_expendable(h, r, &host) ? bytes : 0;
+    const double left = space_slack_share(h->c->storage);
+    const double taken = left - space_slack_share_after(h->c->storage, sum);
+    return left < SPACE_TIGHT && taken > left && taken >= LEAST_SHARE;
+}
+
+/* Runs on a pool thread. */
+static int shares_data_disk(void *arg, err_info *err)
+{
+    const hints *h = arg;
+    (void)err;
+    return space_is_on_data_disk(h->c->storage, h->o.dir);
+}
+
+static void co_fn discard_expendable(hints *h, const ring *r)
+{
+    uint64_t bytes;
+    uuid host;
+    for (size_t i = 0; hint_store_owes(h->store, i, &host, &bytes); i++) {
+        const endpoint *e = bytes ? find_expendable(h, r, &host) : NULL;
+        if (!e || !hint_store_discard(h->store, &host))
+            continue;
+        REACHED("hints are given up for space");
+        log_task(h->home->log, "hints", LOG_WARN,
+                 "Deleted %llu bytes of hints for /%s, because the data disk is nearly full. That "
+                 "node will be repaired when it is up",
+                 (unsigned long long)bytes, e->address);
+    }
+    space_try_again(h->c->storage);
+}
+
+void co_fn hints_yield_space(void *arg)
+{
+    hints *h = arg;
+    ring *r = coordinator_ring(h->c, h->home);
+    if (are_in_the_way(h, r) && env_offload_job(h->home, POOL_IO, shares_data_disk, h, NULL))
+        discard_expendable(h, r);
+    ring_unref(r);
+}
