@@ -73,10 +73,13 @@ static void co_fn count_without_other_replicas(small_ring *r)
     check(count_into_the_reserve(r, 1, KEYS).succeeded < UPDATES);
 }
 
-/* The commit log takes the record, and then cannot write it to its file. */
+/* The commit log takes the record, and then cannot write it to its file. Each worker has a stream
+ * of its own, so these members have only one. */
 static void co_fn count_into_a_full_log(small_ring *r)
 {
     outcomes o = {0};
+    for (unsigned i = 0; i < 3; i++)
+        small_ring_start(r, i);
     create_counters(r, 3);
     increment(r, 1, &o);
     sim_node_fault(r->members[0].host, SIM_ENOSPC, SIM_APPEND, "commitlog", 1, -1);
@@ -102,7 +105,8 @@ static void a_partly_applied_batch_is_not_reported_as_refused(void **state)
 static void only_a_logged_increment_has_an_unknown_outcome(void **state)
 {
     (void)state;
-    small_ring_run(NULL, count_into_a_full_log);
+    small_ring_run_unstarted((sim_cluster_options){.n = 3, .num_tokens = 4, .workers = 1},
+                             count_into_a_full_log);
 }
 
 TEST_MAIN()

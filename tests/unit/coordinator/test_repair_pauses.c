@@ -6,11 +6,21 @@
 
 enum { SLOW_DISK = 100, STALL_MS = 60000, STOP_US = 30000000 };
 
-/* A repair writes to the manifest when it begins a round, and times that. */
-static void note_round(void *has_begun, sim_op op, const char *path)
+typedef struct stalling {
+    sim_node *host;
+    bool has_begun;
+} stalling;
+
+/* A repair writes to the manifest when it begins a round, and times that. The node stalls at once,
+ * because the write may take no more time. */
+static void stall_in_round(void *arg, sim_op op, const char *path)
 {
+    stalling *x = arg;
     (void)op;
-    *(bool *)has_begun |= strstr(path, "MANIFEST") != NULL;
+    if (x->has_begun || !strstr(path, "MANIFEST"))
+        return;
+    x->has_begun = true;
+    sim_node_pause(x->host, true);
 }
 
 /* The stall counts as work, so the longest pause follows. */
@@ -20,12 +30,11 @@ static void co_fn stall(small_ring *r)
     sim_node_slow(m->host, 1, SLOW_DISK);
     while (!repair_automatic_table(m->node->coordinator))
         small_ring_sleep_ms(r, 1);
-    bool has_begun = false;
-    sim_node_watch(m->host, SIM_ANY, note_round, &has_begun);
-    while (!has_begun)
+    stalling x = {m->host};
+    sim_node_watch(m->host, SIM_ANY, stall_in_round, &x);
+    while (!x.has_begun)
         small_ring_sleep_ms(r, 1);
     sim_node_watch(m->host, 0, NULL, NULL);
-    sim_node_pause(m->host, true);
     small_ring_sleep_ms(r, STALL_MS);
     sim_node_slow(m->host, 1, 1);
     sim_node_pause(m->host, false);
