@@ -185,7 +185,9 @@ static int put_all(storage *s, const request *rq, const mutation *const *ms, siz
     return r;
 }
 
-/* w->mark is set once the commit log has taken the write, even if a later step fails. */
+/* w->mark is set once the commit log has taken the write, even if a later step fails.
+ * COMMITLOG_AGAIN: the write has waited for a segment. It holds no memtable meanwhile, and starts
+ * again because the node may have been drained or the table dropped. */
 static int co_fn apply_logged(storage *s, const request *rq, logged_write *w)
 {
     const mutation *const *ms = w->mutations;
@@ -197,11 +199,11 @@ static int co_fn apply_logged(storage *s, const request *rq, logged_write *w)
     target few[FEW], *to = begin_writes(s, rq, ms, n, few);
     storage_table *first = to[0].table;
     TABLE_HOLD(first, rq->env); /* for its counters, after the wait */
-    TRACE(rq, "Appending to commitlog");
     r = check_targets(rq, ms, to, n);
     if (r == 0)
         r = commitlog_append(w, rq->err);
     if (r == 0) {
+        TRACE(rq, "Appending to commitlog");
         note_logged(to, n, rq->env->worker, w->end);
         commitlog_wait_begun(w); /* the worker has time while the disk is busy */
         if (__builtin_expect(rq->trace != NULL, 0))
@@ -210,8 +212,8 @@ static int co_fn apply_logged(storage *s, const request *rq, logged_write *w)
         r = put_all(s, rq, ms, n, to);
     }
     end_writes(rq, to, n);
-    if (r < 0)
-        return r;
+    if (__builtin_expect(r != 0, 0))
+        return r == COMMITLOG_AGAIN ? commitlog_wait_for_room(w, rq->err) : r;
     flusher_check(s, rq->env);
     r = commitlog_wait(w, rq->err);
     counters_add_latency(&table_counters_of(first, rq->env->worker)->writes,
@@ -244,6 +246,20 @@ static int co_fn apply(storage *s, request *rq, logged_write *w, write_way way)
     return r;
 }
 
+/* Repeats a write that has waited for a commit log segment. It is admitted again, because memory
+ * and disk may have filled meanwhile, but it is not throttled twice. */
+__attribute__((cold)) static int co_fn apply_again(storage *s, const request *rq, logged_write *w,
+                                                   write_way way)
+{
+    request paused = *rq;
+    paused.has_paused = true;
+    int r;
+    do
+        r = apply(s, &paused, w, way);
+    while (r == COMMITLOG_AGAIN);
+    return r;
+}
+
 /* If another program has filled the disk, the node gives up its spare file and shrinks the log. A
  * schema change may be a DROP, so it also gets the last part of that file. And a compaction that
  * has taken the reserve gives it back soon. */
@@ -268,9 +284,11 @@ int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size
     logged_write w = {
         .mutations = ms, .n = n, .urgent = way == WRITE_URGENT, .synced = way == WRITE_SYNCED};
     int r;
-    do
+    do {
         r = apply(s, rq, &w, way);
-    while (__builtin_expect(r == ERR_NO_SPACE, 0) && wait_to_retry(s, rq, way, &tries));
+        if (__builtin_expect(r == COMMITLOG_AGAIN, 0))
+            r = apply_again(s, rq, &w, way);
+    } while (__builtin_expect(r == ERR_NO_SPACE, 0) && wait_to_retry(s, rq, way, &tries));
     if (r < 0 && rq->err)
         rq->err->may_be_applied = w.mark != 0;
     return r;

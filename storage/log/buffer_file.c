@@ -14,17 +14,41 @@ char *buffer_file_path(const char *dir, uint64_t number)
     return xprintf("%s/Buffer-%" PRIu64 ".map", dir, number);
 }
 
+typedef struct file_job {
+    env *env;
+    file *file;
+    const char *path;
+    size_t bytes;
+    bool keep;
+} file_job;
+
 /* The zeros allocate the file's blocks, so that a store rarely meets a full disk. */
+static int create_file(void *arg, err_info *err)
+{
+    file_job *j = arg;
+    const int flags = FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE;
+    int r = env_open(j->env, j->path, flags, &j->file, err);
+    return r == 0 ? file_fill(j->file, j->bytes, err) : r;
+}
+
+static void close_file(void *arg)
+{
+    const file_job *j = arg;
+    if (!j->keep)
+        env_unlink(j->env, file_path(j->file), NULL);
+    file_close(j->file);
+}
+
 int buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity, err_info *err)
 {
     buffer_file_close(b, e, false);
-    int r = env_open(e, path, FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &b->file, err);
+    file_job j = {.env = e, .path = path, .bytes = BUFFER_HEADER + capacity};
+    int r = env_offload_job(e, POOL_IO, create_file, &j, err);
+    b->file = j.file;
     if (r == 0)
-        r = file_fill(b->file, BUFFER_HEADER + capacity, err);
+        r = file_map(b->file, j.bytes, err);
     if (r == 0)
-        r = file_map(b->file, BUFFER_HEADER + capacity, err);
-    if (r == 0)
-        b->capacity = capacity;
+        b->used = b->capacity = capacity;
     else
         buffer_file_close(b, e, false);
     return r;
@@ -32,10 +56,10 @@ int buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity, 
 
 void buffer_file_close(buffer_file *b, env *e, bool keep)
 {
-    if (b->file && !keep)
-        env_unlink(e, file_path(b->file), NULL);
-    file_close(b->file);
+    file_job j = {.env = e, .file = b->file, .keep = keep};
     *b = (buffer_file){0};
+    if (j.file)
+        env_offload(e, POOL_IO, close_file, &j);
 }
 
 static bool store(buffer_file *b, size_t offset, bytes what)

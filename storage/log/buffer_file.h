@@ -26,10 +26,12 @@ typedef struct buffer_file {
 /* Returns the path, which the caller frees. The number is the id of the first segment that the file
  * serves, so no name is reused. */
 char *buffer_file_path(const char *dir, uint64_t number);
-/* Creates a file in place of the one that `b` may have. */
-int buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity, err_info *err);
+/* Creates a file in place of the one that `b` may have. It accepts no records during the call, and
+ * is then full until it is reset. */
+int co_fn buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity,
+                           err_info *err);
 /* Set `keep` if the file has records that the segment lacks. Otherwise the file is deleted. */
-void buffer_file_close(buffer_file *b, env *e, bool keep);
+void co_fn buffer_file_close(buffer_file *b, env *e, bool keep);
 /* Empties it. The next records belong at this offset of the segment. */
 void buffer_file_reset(buffer_file *b, uint64_t segment, uint64_t offset);
 /* Adds the segment's next records. Returns false if they do not fit or the file has failed; the

@@ -116,6 +116,11 @@ int commitlog_append(logged_write *w, err_info *err)
     return r;
 }
 
+int commitlog_wait_for_room(logged_write *w, err_info *err)
+{
+    return log_stream_wait_for_room(w->stream, w, err);
+}
+
 encoded_mutations commitlog_encoded(const logged_write *w)
 {
     enum { CONTENT = RECORD_HEADER + sizeof(uuid) };

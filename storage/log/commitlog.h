@@ -76,13 +76,20 @@ typedef struct logged_write {
     struct log_stream *stream; /* the worker's */
     uint64_t mark;             /* how far the stream went with it */
     log_position end;          /* where it ends */
+    size_t record_bytes;       /* after COMMITLOG_AGAIN: the room that it needs */
+    bool takes_spare;          /* it is urgent, and the disk has no space for another segment */
 } logged_write;
+
+enum { COMMITLOG_AGAIN = 1 }; /* nothing was written; the write must start at commitlog_begin */
 
 /* May this worker write? 0 or the reason why not. Starts its stream if need be. */
 int commitlog_begin(commitlog *l, const request *rq, logged_write *w);
 /* Copies the mutations into the worker's buffer: all or none. From then on a kill cannot lose them,
- * so the caller may make them visible. */
+ * so the caller may make them visible. COMMITLOG_AGAIN: no segment has room for them yet. */
 int commitlog_append(logged_write *w, err_info *err);
+/* Follows COMMITLOG_AGAIN: waits while the next segment is made. Returns COMMITLOG_AGAIN, or the
+ * reason why there is none. */
+int co_fn commitlog_wait_for_room(logged_write *w, err_info *err);
 /* What mutation_encode made of its mutations; good until the worker appends again. */
 typedef struct encoded_mutations {
     reader left;

@@ -26,8 +26,8 @@ typedef struct log_segment {
     uint64_t id;
     char *path;
     file *file;
-    unsigned syncs;      /* under way, or about to be */
-    bool closed;         /* freed with the last of those */
+    unsigned jobs;       /* that use the file on other threads, such as syncs */
+    bool closed;         /* freed after the last of those */
     bool given_up;       /* POLICY_IGNORE: failed */
     uint64_t full_bytes; /* it ends at this size, unless its first record is larger */
     uint64_t size;       /* with what is still in the buffer */
@@ -43,7 +43,8 @@ typedef struct log_stream {
     env *env;
     unsigned index;
     log_segment *current, *next; /* next: made ahead, or NULL */
-    bool preparing;
+    bool preparing;              /* an I/O thread makes or enlarges the next one */
+    co_event prepared;
     vec(log_segment *) rotated; /* ended, not yet synced */
     buf pending;                /* not yet in the file */
     buffer_file copy;           /* of the latest records, and so of `pending` */
@@ -106,8 +107,8 @@ bool commitlog_lacks_room(commitlog *l, uint64_t more);
 /* A new file with its header, durable, and space for all of it. */
 int log_segment_create(commitlog *l, env *e, unsigned stream, log_segment **ret, err_info *err);
 log_segment *log_segment_free(log_segment *g); /* NULL is fine; returns NULL */
-/* A batch larger than a segment is to come. */
-int log_segment_reserve_more(log_segment *g, uint64_t bytes, err_info *err);
+/* Sets space aside for so many bytes in all, if the file system can. */
+int log_segment_reserve(log_segment *g, uint64_t bytes, err_info *err);
 bool log_segment_is_reusable(const commitlog *l, const log_segment *g);
 /* The file of a discarded segment may serve another one. False: there are enough. */
 bool log_segment_keep_file(commitlog *l, env *e, uint64_t id);
@@ -121,6 +122,8 @@ void log_segment_remove(commitlog *l, env *e, log_segment *g);
 log_stream *log_stream_new(commitlog *l, env *e);
 /* On success the record survives a kill: it is in the buffer file or in the segment. */
 int log_stream_append(log_stream *s, logged_write *w, err_info *err);
+/* See commitlog_wait_for_room. */
+int co_fn log_stream_wait_for_room(log_stream *s, logged_write *w, err_info *err);
 /* Writes a sync mark (segment.h), if no mark covers the records that were synced last. */
 void log_stream_vouch(log_stream *s);
 /* Waits until the kernel has it: the end of the turn. Does not wait when it has space for it
@@ -135,7 +138,7 @@ int log_stream_hand_over(log_stream *s, err_info *err);
 /* The file could not be written or synced: the policy acts. Returns the code. */
 int log_stream_fail(log_stream *s, int code, const err_info *why);
 bool log_stream_lost(const log_stream *s, uint64_t mark, err_info *err);
-/* Ends the current segment, unless it is empty; it waits in `rotated` for a sync. */
+/* Ends the current segment, if there is one; it waits in `rotated` for a sync. */
 int log_stream_retire_current(log_stream *s, err_info *err);
 /* Makes the next segment, then log_stream_end_segment. */
 int co_fn log_stream_rotate(log_stream *s, err_info *err);
@@ -149,6 +152,8 @@ void log_stream_serve(log_stream *s);
 void log_stream_wake(log_stream *s);
 /* Nobody writes it any more. */
 void log_stream_close_segment(log_stream *s, log_segment *g);
+/* Frees the segment on an I/O thread, if it is closed and no job uses it. */
+void log_stream_release_segment(log_stream *s, log_segment *g);
 /* Syncs and closes what is in `rotated`. */
 int co_fn log_stream_end_rotated(log_stream *s, err_info *err);
 /* Ends and syncs the current segment; the next append starts another. */

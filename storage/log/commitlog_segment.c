@@ -33,7 +33,7 @@ static uint64_t usual_bytes(const commitlog *l)
     return l->usual_full_bytes + SEGMENT_SPARE;
 }
 
-static int reserve(log_segment *g, uint64_t bytes, err_info *err)
+int log_segment_reserve(log_segment *g, uint64_t bytes, err_info *err)
 {
     int r = (g->fills ? file_fill : file_reserve)(g->file, bytes, err);
     if (r == 0)
@@ -136,7 +136,7 @@ static int begin_in_new(env *e, unsigned stream, log_segment *g, err_info *err)
 {
     int r = env_open(e, g->path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &g->file, err);
     if (r == 0)
-        r = reserve(g, g->full_bytes + SEGMENT_SPARE, err);
+        r = log_segment_reserve(g, g->full_bytes + SEGMENT_SPARE, err);
     return r == 0 ? log_segment_write_header(g, stream, false, err) : r;
 }
 
@@ -162,18 +162,13 @@ int log_segment_create(commitlog *l, env *e, unsigned stream, log_segment **ret,
     return 0;
 }
 
-int log_segment_reserve_more(log_segment *g, uint64_t bytes, err_info *err)
-{
-    return g->reserved && bytes > g->reserved ? reserve(g, bytes, err) : 0;
-}
-
 int log_segment_cut(log_segment *g, err_info *err)
 {
     must(g->written <= g->size);
     uint64_t reserved = g->reserved;
     int r = file_truncate(g->file, g->written, err);
     g->reserved = 0;
-    return r == 0 && reserved ? reserve(g, reserved, err) : r;
+    return r == 0 && reserved ? log_segment_reserve(g, reserved, err) : r;
 }
 
 void log_segment_remove(commitlog *l, env *e, log_segment *g)

@@ -1,8 +1,9 @@
 /* commitlog_stream.c: a worker appends to its stream of segments.
  *
  * An append frames its record in `pending`, and copies it to the buffer file. The end of the loop
- * iteration writes `pending` to the segment in one call. The next segment is made ahead on an I/O
- * thread.
+ * iteration writes `pending` to the segment in one call. That append is the only file
+ * operation of the worker. The next segment is made ahead on an I/O thread, and a write that needs
+ * it sooner suspends until it is there.
  */
 #include <sys/param.h>
 
@@ -22,39 +23,68 @@ enum {
     BESIDE_VALUE = 64 << 10 /* so that a value of half a segment fits a mutation */
 };
 
-/* ---- segments made ahead ---- */
+/* ---- the next segment ---- */
 
 typedef struct segment_job {
     log_stream *stream;
     log_segment *segment;
-    int result;
-    err_info err;
+    uint64_t bytes; /* to reserve */
 } segment_job;
 
-static void do_prepare(void *arg)
+static int create_segment(void *arg, err_info *err)
 {
     segment_job *j = arg;
-    log_stream *s = j->stream;
-    j->result = log_segment_create(s->log, s->env, s->index, &j->segment, &j->err);
+    return log_segment_create(j->stream->log, j->stream->env, j->stream->index, &j->segment, err);
 }
 
-static int make_next(log_stream *s)
+static int grow_segment(void *arg, err_info *err)
 {
-    segment_job j = {.stream = s};
+    const segment_job *j = arg;
+    return log_segment_reserve(j->segment, j->bytes, err);
+}
+
+/* Without a buffer file each record is written at once. Every new segment tries again, unless a
+ * failed file has records that the segment lacks. */
+static void co_fn open_copy(log_stream *s, uint64_t segment)
+{
+    if (s->copy.capacity || s->pending.n)
+        return;
+    err_info why;
+    size_t capacity = MIN(COPY_BYTES, s->log->usual_full_bytes);
+    autofree char *path = buffer_file_path(s->log->o.dir, segment);
+    if (buffer_file_open(&s->copy, s->env, path, capacity, &why) == 0 || s->copy_failure_logged)
+        return;
+    s->copy_failure_logged = true;
+    log_info(s->env->log, "Commit log: %s; writes are slower without this buffer file", why.text);
+}
+
+/* Runs the job, whose segment then is the next one. A stream runs one job at a time, so the ids of
+ * its segments ascend. */
+static int co_fn prepare(log_stream *s, env_job *fn, uint64_t bytes, err_info *err)
+{
+    must(!s->preparing);
+    segment_job j = {s, s->next, bytes};
+    s->next = NULL;
     s->preparing = true;
-    env_offload(s->env, POOL_IO, do_prepare, &j);
+    int r = env_offload_job(s->env, POOL_IO, fn, &j, err);
+    if (r == 0)
+        open_copy(s, j.segment->id);
+    s->next = j.segment;
     s->preparing = false;
-    if (j.segment && !s->next && (!s->current || j.segment->id > s->current->id))
-        s->next = j.segment;
-    else if (j.segment)
-        log_segment_remove(s->log, s->env, j.segment);
-    return j.result;
+    co_signal(s->env, &s->prepared);
+    return r;
 }
 
-static void prepare_next(void *arg)
+static int co_fn make_next(log_stream *s, err_info *err)
 {
-    log_stream *s = arg;
-    make_next(s);
+    must(!s->next);
+    return prepare(s, create_segment, 0, err);
+}
+
+/* A failure has no effect: the write that needs the segment tries again. */
+static void co_fn make_next_ahead(void *stream)
+{
+    make_next(stream, NULL);
 }
 
 /* ---- failures ---- */
@@ -71,6 +101,7 @@ static void give_up_segments(log_stream *s)
     s->lost_from = s->synced;
     s->lost_to = s->handed = s->appended;
     s->pending.n = 0;
+    s->torn = false;
     for (size_t i = 0; i < s->rotated.n; i++)
         give_up(s, s->rotated.p[i]);
     s->rotated.n = 0;
@@ -111,16 +142,36 @@ bool log_stream_lost(const log_stream *s, uint64_t mark, err_info *err)
 
 /* ---- no space ---- */
 
-/* What is buffered must get to the file, and the next segment must be there. */
-static int regain_space(log_stream *s)
+static int cut_segment(void *segment, err_info *err)
 {
-    int r = 0;
-    if (s->torn && (r = log_segment_cut(s->current, NULL)) == 0) {
-        s->torn = false;
-        r = log_stream_hand_over(s, NULL);
+    return log_segment_cut(segment, err);
+}
+
+/* Removes the part of `pending` that the file has taken, and writes it again. The job works on a
+ * copy of the segment, because urgent records are still appended meanwhile. */
+static int co_fn write_torn_again(log_stream *s)
+{
+    log_segment *g = s->current, cut = *g;
+    g->jobs++;
+    int r = env_offload_job(s->env, POOL_IO, cut_segment, &cut, NULL);
+    g->jobs--;
+    g->reserved = cut.reserved;
+    if (g->given_up) {
+        log_stream_release_segment(s, g);
+        return ERR_CLOSED;
     }
+    s->torn = r < 0;
+    return r < 0 ? r : log_stream_hand_over(s, NULL);
+}
+
+/* What is buffered must get to the file, and the next segment must be there. */
+static int co_fn regain_space(log_stream *s)
+{
+    int r = s->torn ? write_torn_again(s) : 0;
     if (r == 0 && s->wants_next && !s->next)
-        r = s->preparing ? ERR_NO_SPACE : make_next(s);
+        r = s->preparing ? ERR_NO_SPACE : make_next(s, NULL);
+    if (r == 0 && s->torn) /* again, while the segment was made */
+        r = ERR_NO_SPACE;
     if (r < 0)
         return r;
     s->wants_next = s->full = false;
@@ -164,18 +215,6 @@ static void run_out_of_space(log_stream *s, const err_info *why)
 static int no_space(log_stream *s, err_info *err)
 {
     return err_set(err, ERR_NO_SPACE, "no space left in %s: writes are refused", s->log->o.dir);
-}
-
-/* Without a buffer file each record is written at once. Every new segment tries again. */
-static void open_copy(log_stream *s)
-{
-    err_info why;
-    size_t capacity = MIN(COPY_BYTES, s->log->usual_full_bytes);
-    autofree char *path = buffer_file_path(s->log->o.dir, s->current->id);
-    if (buffer_file_open(&s->copy, s->env, path, capacity, &why) == 0 || s->copy_failure_logged)
-        return;
-    s->copy_failure_logged = true;
-    log_info(s->env->log, "Commit log: %s; writes are slower without this buffer file", why.text);
 }
 
 int log_stream_hand_over(log_stream *s, err_info *err)
@@ -234,7 +273,7 @@ static void put_sync_mark(log_stream *s)
 
 int log_stream_retire_current(log_stream *s, err_info *err)
 {
-    if (!s->current || s->current->size == SEGMENT_HEADER)
+    if (!s->current)
         return 0;
     int r = log_stream_hand_over(s, err);
     if (r < 0)
@@ -246,15 +285,16 @@ int log_stream_retire_current(log_stream *s, err_info *err)
 
 int log_stream_rotate(log_stream *s, err_info *err)
 {
-    if (s->current && s->current->size > SEGMENT_HEADER && !s->next && !s->preparing)
-        make_next(s);
+    if (s->current && !s->next && !s->preparing)
+        make_next(s, NULL);
     return log_stream_end_segment(s, err);
 }
 
-static int create_next(log_stream *s, err_info *err)
+/* Makes the next segment for a write that waits, so a failure stops the stream's writes. */
+static int co_fn create_next(log_stream *s, err_info *err)
 {
     err_info why;
-    int r = log_segment_create(s->log, s->env, s->index, &s->next, &why);
+    int r = make_next(s, &why);
     if (r == 0)
         return 0;
     if (err)
@@ -266,24 +306,22 @@ static int create_next(log_stream *s, err_info *err)
     return no_space(s, err);
 }
 
-/* Makes the next segment the current one. */
+/* Makes the next segment the current one. It begins with a sync mark, which dates what a power
+ * failure may take from it before its first sync. */
 static int rotate(log_stream *s, err_info *err)
 {
     commitlog *l = s->log;
-    int r = s->next ? 0 : create_next(s, err);
-    if (r == 0)
-        r = log_stream_retire_current(s, err);
+    int r = log_stream_retire_current(s, err);
     if (r < 0)
         return r;
     s->current = s->next;
     s->next = NULL;
     s->marked_ms = 0;
-    if (!s->copy.capacity)
-        open_copy(s);
     buffer_file_reset(&s->copy, s->current->id, s->current->size);
     co_signal(s->env, &s->sync_due); /* what is full need not wait: it can be discarded sooner */
     if (l->o.on_pressure && commitlog_is_over(l))
         l->o.on_pressure(l->o.pressure_arg, s->env);
+    put_sync_mark(s);
     return 0;
 }
 
@@ -308,32 +346,60 @@ void log_stream_vouch(log_stream *s)
     log_stream_hand_over(s, NULL);
 }
 
-/* Prepares a new segment for its first record of n bytes. It begins with a sync mark, which dates
- * what a power failure may take from it before its first sync. */
-static int begin_segment(log_stream *s, size_t n, err_info *err)
+static bool fits_current(const log_stream *s, size_t n)
 {
-    const size_t marks = 2 * SYNC_MARK_BYTES + RECORD_HEADER;
-    int r = log_segment_reserve_more(s->current, SEGMENT_HEADER + n + marks, err);
-    if (r == 0)
-        put_sync_mark(s);
-    return r;
+    return s->current && s->current->size + n + RECORD_HEADER <= s->current->full_bytes;
 }
 
-static int make_room(log_stream *s, size_t n, bool urgent, err_info *err)
+/* The size of a segment whose only record has n bytes, with its marks. */
+static uint64_t segment_bytes_for(size_t n)
+{
+    return SEGMENT_HEADER + n + 2 * (size_t)SYNC_MARK_BYTES + RECORD_HEADER;
+}
+
+static bool fits_next(const log_stream *s, size_t n)
+{
+    return s->next && (!s->next->reserved || segment_bytes_for(n) <= s->next->reserved);
+}
+
+/* Finds room for a record of n bytes that the current segment does not take. */
+static int change_segment(log_stream *s, logged_write *w, size_t n, err_info *err)
+{
+    if (fits_next(s, n)) {
+        int r = rotate(s, err);
+        return r == ERR_NO_SPACE && w->urgent && fits_spare(s, n) ? 0 : r;
+    }
+    w->record_bytes = n;
+    return w->takes_spare && fits_spare(s, n) ? 0 : COMMITLOG_AGAIN;
+}
+
+static int make_room(log_stream *s, logged_write *w, size_t n, err_info *err)
 {
     log_segment *g = s->current;
-    uint64_t limit = g ? g->full_bytes : 0;
-    bool fits = g && (g->size == SEGMENT_HEADER || g->size + n + RECORD_HEADER <= limit);
-    if (!fits || (g->size > limit / 256 && g->size > SEGMENT_HEADER &&
-                  SURPRISE("a commit log segment ends early"))) {
-        int r = rotate(s, err);
-        if (r == ERR_NO_SPACE && urgent && fits_spare(s, n))
-            return 0;
-        return r == 0 ? begin_segment(s, n, err) : r;
-    }
-    if (g->size > limit / 2 && !s->next && !s->preparing)
-        background_spawn(&s->tasks, prepare_next, s);
+    if (g && g->size > g->full_bytes / 256 && SURPRISE("a commit log segment ends early"))
+        g->full_bytes = g->size;
+    if (!g || !fits_current(s, n))
+        return change_segment(s, w, n, err);
+    if (g->size > g->full_bytes / 2 && !s->next && !s->preparing)
+        background_spawn(&s->tasks, make_next_ahead, s);
     return 0;
+}
+
+int log_stream_wait_for_room(log_stream *s, logged_write *w, err_info *err)
+{
+    const size_t n = w->record_bytes;
+    REACHED("a write waits for a commit log segment");
+    for (;;) {
+        const bool is_refused = s->failed || (s->full && !w->urgent);
+        if (is_refused || fits_current(s, n) || fits_next(s, n))
+            return COMMITLOG_AGAIN;
+        if (!s->preparing)
+            break;
+        co_wait(s->env, &s->prepared, NO_DEADLINE);
+    }
+    int r = s->next ? prepare(s, grow_segment, segment_bytes_for(n), err) : create_next(s, err);
+    w->takes_spare = r == ERR_NO_SPACE && w->urgent && fits_spare(s, n);
+    return r == 0 || w->takes_spare ? COMMITLOG_AGAIN : r;
 }
 
 static bool has_value_over(const row *r, uint64_t most)
@@ -415,8 +481,8 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err)
     bool marks = s->log->o.mark_times;
     int r = encode_record(s, w, err);
     if (r == 0)
-        r = make_room(s, s->scratch.n + (marks ? TIME_MARK_BYTES : 0), w->urgent, err);
-    if (r < 0)
+        r = make_room(s, w, s->scratch.n + (marks ? TIME_MARK_BYTES : 0), err);
+    if (r != 0)
         return r;
     size_t copied = s->pending.n;
     if (__builtin_expect(marks, 0))
@@ -466,6 +532,7 @@ log_stream *log_stream_new(commitlog *l, env *e)
     list_init(&s->waiters);
     co_mutex_init(&s->end_lock);
     background_init(&s->tasks, e);
+    co_event_init(&s->prepared);
     co_event_init(&s->sync_due);
     co_event_init(&s->turn_ended);
     s->hook = (env_hook){.fn = at_end_of_turn, .arg = s};
@@ -483,10 +550,7 @@ void log_stream_close(log_stream *s)
     buffer_file_close(&s->copy, s->env, s->pending.n > 0);
     if (s->next)
         log_segment_remove(s->log, s->env, s->next);
-    if (s->current && s->current->size == SEGMENT_HEADER)
-        log_segment_remove(s->log, s->env, s->current);
-    else
-        log_segment_free(s->current);
+    log_segment_free(s->current);
     for (size_t i = 0; i < s->rotated.n; i++)
         log_segment_free(s->rotated.p[i]);
     vec_done(&s->rotated);

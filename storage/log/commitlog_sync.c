@@ -98,21 +98,36 @@ static void warn_if_slow(const log_stream *s, int64_t began_us)
                  took_s, s->log->o.dir);
 }
 
+static void free_segment(void *segment)
+{
+    log_segment_free(segment);
+}
+
+static void co_fn free_on_io_thread(void *segment)
+{
+    env_offload(env_here(), POOL_IO, free_segment, segment);
+}
+
+void log_stream_release_segment(log_stream *s, log_segment *g)
+{
+    if (g->closed && !g->jobs)
+        background_spawn(&s->tasks, free_on_io_thread, g);
+}
+
 /* ERR_CLOSED: the segment was given up meanwhile. A failed sync is never retried (file_sync_co). */
 static int sync_segment(log_stream *s, log_segment *g, err_info *err)
 {
     uint64_t written = g->written;
     int64_t began_us = env_mono_us(s->env);
-    g->syncs++;
+    g->jobs++;
     int r = file_sync_co(s->env, g->file, err);
-    g->syncs--;
+    g->jobs--;
     warn_if_slow(s, began_us);
     if (r == 0 && written > g->synced)
         g->synced = written;
     if (g->given_up)
         r = ERR_CLOSED;
-    if (g->closed && !g->syncs)
-        log_segment_free(g);
+    log_stream_release_segment(s, g);
     return r;
 }
 
@@ -141,8 +156,7 @@ void log_stream_close_segment(log_stream *s, log_segment *g)
     if (o->archive)
         o->on_closed(o->closed_arg, s->env);
     g->closed = true;
-    if (!g->syncs)
-        log_segment_free(g);
+    log_stream_release_segment(s, g);
 }
 
 /* A failure only keeps the space until the segment is removed. */

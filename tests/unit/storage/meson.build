@@ -24,6 +24,7 @@ unit_programs += {'storage': {
     'storage-damaged-files': ['sweeps/test_damaged_files.c'],
     'storage-digest': ['test_digest.c'],
     'storage-disk-faults': ['sweeps/test_disk_faults.c'],
+    'storage-disk-waits': ['test_disk_waits.c'],
     'storage-export': ['maintenance/test_export.c'],
     'storage-export-window': ['maintenance/test_export_window.c'],
     'storage-faults': ['test_faults.c'],
