@@ -151,16 +151,35 @@ unsigned storage_leaving(storage *s, arena *a, const leaving_table **ret)
     return n;
 }
 
-/* Removes the keyspace's directory above that of a dropped table, if it is empty. It stays while
- * another table belongs there, because a flush may be creating that table's directory in it. */
-static void remove_keyspace_directory(storage *s, const char *directory)
+/* Whether a table belongs into the same keyspace's directory as this one. */
+static bool has_neighbor(storage *s, const char *directory)
 {
     size_t n = strcspn(directory, "/");
     for (storage_table *t = NULL; (t = table_next(s, t));)
         if (!t->dropped && t->directory && strncmp(t->directory, directory, n + 1) == 0)
-            return;
-    autofree char *path = xprintf("%s/%.*s", s->o.data_dir, (int)n, directory);
-    env_rmdir(s->env, path, NULL);
+            return true;
+    return false;
+}
+
+typedef struct dropped_directory {
+    storage *storage;
+    const char *directory;
+    bool has_neighbor;
+} dropped_directory;
+
+/* Removes the directory of a dropped table, and that of its keyspace, if they are empty. While a
+ * reader has a file of the table, the next start does that. The keyspace's stays for a neighbor,
+ * because a flush may be creating that table's directory in it. */
+static void remove_directories(void *arg)
+{
+    const dropped_directory *d = arg;
+    const storage *s = d->storage;
+    autofree char *table = xprintf("%s/%s", s->o.data_dir, d->directory);
+    autofree char *keyspace =
+        xprintf("%s/%.*s", s->o.data_dir, (int)strcspn(d->directory, "/"), d->directory);
+    folder_remove(s->env, table);
+    if (!d->has_neighbor)
+        env_rmdir(s->env, keyspace, NULL);
 }
 
 /* Marks the table as dropped, and removes its rows and its directory. */
@@ -169,9 +188,9 @@ static int co_fn drop_table(storage *s, storage_table *t, err_info *err)
     TABLE_HOLD(t, s->env);
     int r = truncate_table(s, t, true, err);
     if (r == 0 && t->directory) {
-        autofree char *path = xprintf("%s/%s", s->o.data_dir, t->directory);
-        folder_remove(s->env, path); /* while a reader has a file of it, the next start does */
-        remove_keyspace_directory(s, t->directory);
+        autofree char *directory = xstrdup(t->directory);
+        env_offload(s->env, POOL_IO, remove_directories,
+                    &(dropped_directory){s, directory, has_neighbor(s, directory)});
     }
     return r;
 }

@@ -8,6 +8,7 @@ struct attached *attached_new(void)
 {
     struct attached *all = xzalloc(sizeof *all);
     co_event_init(&all->changed);
+    co_event_init(&all->removed);
     return all;
 }
 
@@ -209,6 +210,7 @@ void co_fn attached_declare(storage *s, storage_table *t, const index_declaratio
     replace_declared(t, d);
     update_table(s, t);
     compactor_kick(s, t);
+    slots_await_removals(s);
 }
 
 /* ---- the background task ---- */

@@ -151,6 +151,8 @@ int co_fn attached_build(storage *s, const build_order *o, err_info *err)
 {
     job j;
     job_begin(&j, s, o);
+    if (o->reason == BUILD_MISSING)
+        slots_await_removals(s);
     int r = o->reason == BUILD_FLUSH ? env_offload_job(s->env, POOL_FLUSH, build_whole, &j, err)
                                      : build_as_work(&j, o, err);
     note_outcome(&j, o->reason, r, err);

@@ -42,6 +42,8 @@ struct attached {
     bool is_used;    /* a table has had an index or a file */
     bool is_running; /* the background task is running */
     co_event changed;
+    unsigned removals; /* files that are being deleted */
+    co_event removed;
     vec(found_file) found; /* their paths are owned */
     uint64_t built_bytes;  /* of the SSTables whose files the background task has built */
 };
@@ -57,8 +59,10 @@ slot *slots_find(const slots *all, const attached_kind *kind, uint64_t number);
 slot *slots_get(storage *s, sstable *of, const attached_kind *kind, uint64_t number);
 /* Takes the reference to f, which may be NULL. */
 void slots_set_file(storage *s, const sstable *of, slot *x, attached_file *f);
-/* Deletes the slot and its file. */
+/* Deletes the slot now, and its file in the background. */
 void slots_remove(storage *s, const sstable *of, slot *x);
+/* Waits until those files are gone, so that their names can be used again. */
+void co_fn slots_await_removals(storage *s);
 
 static inline bool slot_has_file_for(const slot *x, const storage_index *index)
 {

@@ -108,17 +108,44 @@ void slots_set_file(storage *s, const sstable *of, slot *x, attached_file *f)
         background_spawn(&s->tasks, close_file, &(closing){s, old});
 }
 
+typedef struct removal {
+    storage *storage;
+    char *path; /* owned */
+} removal;
+
+static void unlink_file(void *arg)
+{
+    const removal *r = arg;
+    env_unlink(r->storage->env, r->path, NULL);
+}
+
+static void co_fn remove_file(void *arg)
+{
+    removal r = *(removal *)arg; /* before it suspends */
+    struct attached *all = r.storage->attached;
+    all->removals++;
+    env_offload(r.storage->env, POOL_IO, unlink_file, &r);
+    all->removals--;
+    co_signal(r.storage->env, &all->removed);
+    free(r.path);
+}
+
+void slots_await_removals(storage *s)
+{
+    while (s->attached->removals)
+        co_wait(s->env, &s->attached->removed, NO_DEADLINE);
+}
+
 void slots_remove(storage *s, const sstable *of, slot *x)
 {
     slots *all = slots_of(of);
     size_t at = 0;
-    env_unlink(s->env, x->path, NULL);
+    background_spawn(&s->tasks, remove_file, &(removal){s, x->path});
     slots_set_file(s, of, x, NULL);
     while (all->all.p[at] != x)
         at++;
     pthread_mutex_lock(&all->lock);
     all->all.p[at] = all->all.p[--all->all.n];
     pthread_mutex_unlock(&all->lock);
-    free(x->path);
     free(x);
 }

@@ -5,6 +5,7 @@
 
 #include "storage/attached/attached.h"
 #include "storage/compaction/compaction.h"
+#include "storage/files/file_list.h"
 #include "storage/files/files.h"
 #include "storage/files/folder.h"
 #include "storage/files/new_file.h"
@@ -198,16 +199,28 @@ static int co_fn import_check(load_job *x, sstable *t, err_info *err)
     return o->quick && !known && o->check.columns ? import_verify(x, t, err) : 0;
 }
 
-static int import_check_all(load_job *x, err_info *err)
+typedef struct opened_file {
+    env *env;
+    const char *path;
+    sstable *table;
+} opened_file;
+
+static int open_file(void *arg, err_info *err)
+{
+    opened_file *f = arg;
+    return sstable_open(f->env, &(sstable_source){f->path}, &f->table, err);
+}
+
+static int co_fn import_check_all(load_job *x, err_info *err)
 {
     int r = 0;
     for (unsigned i = 0; i < x->n && r == 0; i++) {
-        sstable *t;
-        r = sstable_open(x->storage->env, &(sstable_source){import_path_of(x, i)}, &t, err);
+        opened_file f = {x->storage->env, import_path_of(x, i)};
+        r = env_offload_job(f.env, POOL_IO, open_file, &f, err);
         if (r < 0)
             return r;
-        r = import_check(x, t, err);
-        sstable_unref(t);
+        r = import_check(x, f.table, err);
+        file_list_release(x->storage, &f.table, 1);
     }
     return r;
 }

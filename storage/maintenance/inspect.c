@@ -34,14 +34,21 @@ static int inspect_file(storage *s, storage_table *t, sstable *x, const entry_ch
     return r;
 }
 
-/* Opening reads the footer, the statistics and the top of the index from the disk. */
-static int co_fn reopen_file(storage *s, const sstable *x, err_info *err)
+typedef struct reopening {
+    const storage *storage;
+    const sstable *file;
+} reopening;
+
+/* On a pool thread. Opening reads the footer, the statistics and the top of the index from the
+ * disk. */
+static int reopen_file(void *arg, err_info *err)
 {
+    const reopening *x = arg;
     sstable *again;
-    int r = sstable_open(s->env, &(sstable_source){sstable_path(x)}, &again, err);
+    int r = sstable_open(x->storage->env, &(sstable_source){sstable_path(x->file)}, &again, err);
     if (r < 0)
         return r;
-    r = verify_partitioner(again, s->o.partitioner, err);
+    r = verify_partitioner(again, x->storage->o.partitioner, err);
     sstable_unref(again);
     return r;
 }
@@ -65,7 +72,8 @@ static int co_fn check_ownership(sstable *x, const verify_options *o, err_info *
 static int co_fn check_file(storage *s, storage_table *t, sstable *x, const verify_options *o,
                             err_info *err)
 {
-    int r = o->quick ? reopen_file(s, x, err) : inspect_file(s, t, x, o->check, err);
+    int r = o->quick ? env_offload_job(s->env, POOL_IO, reopen_file, &(reopening){s, x}, err)
+                     : inspect_file(s, t, x, o->check, err);
     if (o->quick && r == ERR_CORRUPT)
         sstable_set_suspect(x, true);
     if (r < 0 && o->failure_policy && (o->quick || sstable_is_suspect(x)))

@@ -230,6 +230,18 @@ uint64_t snapshot_held_bytes(const storage *s)
     return sum;
 }
 
+typedef struct path_check {
+    env *env;
+    const char *path;
+    bool exists;
+} path_check;
+
+static void check_path(void *arg)
+{
+    path_check *c = arg;
+    c->exists = env_exists(c->env, c->path);
+}
+
 bool snapshot_exists(storage *s, const uuid *table, const char *tag)
 {
     must_be(s, STORAGE_MAGIC);
@@ -238,7 +250,9 @@ bool snapshot_exists(storage *s, const uuid *table, const char *tag)
         return false;
     autofree char *path =
         xprintf("%s/%s/%s/%s", s->o.data_dir, t->directory, SNAPSHOT_DIRECTORY, tag);
-    return env_exists(s->env, path);
+    path_check c = {s->env, path};
+    env_offload(s->env, POOL_IO, check_path, &c);
+    return c.exists;
 }
 
 /* ---- backups ---- */

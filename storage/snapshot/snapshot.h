@@ -28,7 +28,7 @@ typedef struct snapshot_options {
 } snapshot_options;
 int co_fn snapshot_take_with(storage *s, const uuid *table, const snapshot_options *o,
                              err_info *err);
-bool snapshot_exists(storage *s, const uuid *table, const char *tag);
+bool co_fn snapshot_exists(storage *s, const uuid *table, const char *tag);
 
 /* Takes a snapshot without links, which ends with the process: flushes the table and holds its
  * SSTables until snapshot_release. *ret is NULL if the table has no SSTables. Those that could not

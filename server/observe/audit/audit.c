@@ -348,6 +348,11 @@ static void drop_unwritten(audit_log *l)
     report_drops(l, l->home, true);
 }
 
+static void close_on_pool(void *files)
+{
+    audit_files_close(files);
+}
+
 static void co_fn switch_off(audit_log *l)
 {
     if (!l->open)
@@ -356,7 +361,7 @@ static void co_fn switch_off(audit_log *l)
     background_stop(&l->writer);
     write_queued(l, true);
     drop_unwritten(l);
-    audit_files_close(&l->files);
+    env_offload(l->home, POOL_IO, close_on_pool, &l->files);
     l->failing = false;
     l->archiver = audit_archiver_stop(l->archiver);
     log_info(l->home->log, "Audit log is disabled");
