@@ -5,15 +5,14 @@
 #include "base/hash.h"
 
 enum {
-    PARTITION_COUNTERS = 1 << 14,
-    REMOVED_ROWS_MAX = 8,    /* of one write */
-    MERGED_BYTES_MAX = 2048, /* a merge holds the lock of a shard */
-    MERGED_CELLS_MAX = 32,   /* a merge decodes them all, however small the write */
+    PARTITION_COUNTERS = 1 << 14, /* of each table that has hot rows */
+    REMOVED_ROWS_MAX = 8,         /* of one write */
+    MERGED_BYTES_MAX = 2048,      /* a merge holds the lock of a shard */
+    MERGED_CELLS_MAX = 32,        /* a merge decodes them all, however small the write */
 };
 
 struct hot_rows {
     fifo_cache *rows;
-    _Atomic uint32_t partition_writes[PARTITION_COUNTERS];
 };
 
 typedef struct __attribute__((packed)) stamp {
@@ -54,15 +53,20 @@ static uint64_t row_hash(uint64_t partition, bytes clustering)
     return bytes_eq(clustering, CLUSTERING_EMPTY) ? partition : partition + hash_fast(clustering);
 }
 
-static _Atomic uint32_t *writes_of(struct hot_rows *c, uint64_t partition)
+static _Atomic uint32_t *writes_of(const storage_table *t, uint64_t partition)
 {
-    return &c->partition_writes[partition % PARTITION_COUNTERS];
+    return &t->partition_writes[partition % PARTITION_COUNTERS];
 }
 
 /* ---- reading ---- */
 
+/* Gives the table its counters, and makes its writers update the cache. Several workers may do so
+ * at the same time. */
 static void tell_writers(storage_table *t)
 {
+    _Atomic uint32_t *none = NULL, *counters = xzalloc(PARTITION_COUNTERS * sizeof *counters);
+    if (!atomic_compare_exchange_strong(&t->partition_writes, &none, counters))
+        free(counters);
     for (unsigned i = 0; i < t->n_users; i++)
         atomic_exchange(&t->users[i].has_hot_rows, 1);
     t->has_hot_rows = true;
@@ -79,7 +83,7 @@ bytes hot_rows_get(struct hot_rows *c, hot_read *x)
         row_hash(partition, clustering)};
     if (!t->has_hot_rows)
         tell_writers(t);
-    x->partition_writes = key.hash == partition ? 0 : *writes_of(c, partition);
+    x->partition_writes = key.hash == partition ? 0 : *writes_of(t, partition);
     const bytes found = fifo_cache_get(c->rows, key, x->arena, &x->ticket);
     const stamp *s = (const stamp *)found.p;
     if (s && s->epoch == x->version->epoch && s->partition_writes == x->partition_writes &&
@@ -139,7 +143,7 @@ void hot_rows_write(struct hot_rows *c, const hot_write *w)
     for (const entry *e = first; e < end && !is_wide; e++)
         is_wide = e->part != PART_ROW;
     if (is_wide) {
-        ++*writes_of(c, partition);
+        ++*writes_of(w->table, partition);
         change_row(c, w, partition, CLUSTERING_EMPTY, BYTES_NULL);
         return;
     }

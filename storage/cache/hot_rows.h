@@ -7,8 +7,9 @@
  *   - The table's rows change without a write, as by an import, a truncation or a purge of
  *     tombstones (table_version.epoch).
  *   - A write of a few rows removes them, because merging them in turn would show a part of it.
- *   - A write concerns more of its partition than a few rows, and counts that in a table of
- *     partitions. A row without clustering columns is removed instead.
+ *   - A write concerns more of its partition than a few rows, and counts that for the partition.
+ *     Only partitions of the same table share a counter. A row without clustering columns is
+ *     removed instead.
  *   - It is not stored at all if its row is written between the miss and hot_rows_put.
  *
  * Owner:  one per storage; NULL is a cache that is off.

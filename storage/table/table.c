@@ -50,6 +50,7 @@ static void table_free(const struct tables *all, storage_table *t)
     release_indexers(t);
     table_users_done(t);
     table_version_unref(t->version);
+    free(t->partition_writes);
     free(t->directory);
     vec_done(&t->drops);
     t->magic = 0;

@@ -202,6 +202,48 @@ static void on_node(void (*fn)(void *arg))
     sim_free(n.sim);
 }
 
+static void delete_partition(node *n, const uuid *table, bytes key)
+{
+    const mutation m = {.table = *table, .key = key, .deletion = {.timestamp = 2, .local_s = 1}};
+    check(storage_apply(n->s, REQUEST(n->e, NULL, &n->err), &(const mutation *){&m}, 1,
+                        WRITE_VOLATILE) == 0);
+}
+
+/* Reads rows 0 to 9, and returns how many SSTables that has asked. */
+static uint64_t files_for_rows(node *n, const uuid *table)
+{
+    const table_counters *c = table_counters_of(table_find(n->s, table), 0);
+    const uint64_t before = c->files_read;
+    for (int i = 0; i < 10; i++)
+        check(count_row(n, table, i) == 1);
+    return c->files_read - before;
+}
+
+static void deletions_main(void *arg)
+{
+    node *n = arg;
+    n->o.hot_rows_bytes = 1 << 20;
+    n->o.memtable_bytes = 64 << 20;
+    open_main(n);
+    check(n->result == 0);
+    fill(n, &TABLE, 10);
+    fill(n, &OTHER, 10);
+    check(files_for_rows(n, &OTHER) == 10);
+    check(files_for_rows(n, &TABLE) == 10 && files_for_rows(n, &TABLE) == 0);
+    for (uint32_t i = 0; i < 20000; i++)
+        delete_partition(n, &OTHER, bytes_of(&i, sizeof i));
+    check(files_for_rows(n, &TABLE) == 0);
+    delete_partition(n, &TABLE, bytes_str("\1"));
+    check(count_row(n, &TABLE, 1) == 0 && count_row(n, &TABLE, 6) == 0);
+    close_main(n);
+}
+
+static void deletions_leave_the_hot_rows_of_other_tables(void **state)
+{
+    (void)state;
+    on_node(deletions_main);
+}
+
 static void rows_come_from_memory(void **state)
 {
     (void)state;
@@ -351,6 +393,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rows_come_from_memory),
+        cmocka_unit_test(deletions_leave_the_hot_rows_of_other_tables),
         cmocka_unit_test(first_rows_answer_limits),
         cmocka_unit_test(keys_tell_files),
         cmocka_unit_test(all_tables_are_warmed),
