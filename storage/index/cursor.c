@@ -47,7 +47,7 @@ static void source_done(const source *s)
     memtable_source_free(s->memtable);
 }
 
-/* With disk_failure_policy best_effort, an old answer is better than none. */
+/* After an I/O error: with disk_failure_policy best_effort, an old answer is better than none. */
 static bool is_left_out(const lookup *x, const sstable *of)
 {
     return x->storage->o.disk_failure == POLICY_BEST_EFFORT && sstable_is_unreadable(of);
@@ -59,7 +59,7 @@ static int co_fn seek_source(lookup *x, source *s, bytes from)
     s->is_sought = true;
     if (s->memtable)
         return memtable_source_seek(s->memtable, from, &s->key);
-    if (bytes_cmp(sstable_get_stats(s->sstable)->max_key, from) < 0 || is_left_out(x, s->sstable))
+    if (bytes_cmp(sstable_get_stats(s->sstable)->max_key, from) < 0)
         return 0;
     if (!s->file)
         s->file = file_source_new(x, s->sstable);

@@ -30,6 +30,8 @@ static int inspect_file(storage *s, storage_table *t, sstable *x, const entry_ch
     file_work_end(&w);
     if (r != ERR_CANCELLED) /* what turns out to be whole is compacted again */
         sstable_set_suspect(x, r < 0 && !v.unfit);
+    if (r == 0)
+        sstable_set_readable(x);
     verification_done(&v);
     return r;
 }

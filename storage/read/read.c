@@ -474,6 +474,7 @@ static int read_by_key(reading *r, bytes key, bytes prefix)
     reading one = {r->storage,  r->table,    table_version_slice(r->version, prefix),
                    r->counters, &own,        r->arena,
                    r->err,      r->deadline, prefix};
+    one.skips_unreadable = r->skips_unreadable;
     int result = read_unchanged(&one);
     if (result < 0)
         return result;
@@ -669,7 +670,8 @@ static int read_unchanged(reading *r)
     }
 }
 
-/* best_effort: again, without the file that could not be read. */
+/* Every read first asks all files, because an I/O error may pass. With best_effort, a read that
+ * meets one is repeated without the unreadable files. */
 int read_table(storage *s, storage_table *t, const request *rq, const read_command *c,
                read_result **ret)
 {
@@ -698,6 +700,7 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
          result == ERR_IO && s->o.disk_failure == POLICY_BEST_EFFORT && i < r.version->n_sstables;
          i++) {
         begin_anew(&r);
+        r.skips_unreadable = true;
         result = read_unchanged(&r);
     }
     if (result == 0) {

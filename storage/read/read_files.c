@@ -21,17 +21,7 @@ static bool has_slices(const read_command *c, const sstable_stats *st)
 /* disk_failure_policy best_effort: rather an old answer than none. */
 static bool is_left_out(const reading *r, const sstable *t)
 {
-    return r->storage->o.disk_failure == POLICY_BEST_EFFORT && sstable_is_unreadable(t);
-}
-
-bool read_leaves_files_out(const reading *r)
-{
-    if (r->storage->o.disk_failure != POLICY_BEST_EFFORT)
-        return false;
-    for (unsigned i = 0; i < r->version->n_sstables; i++)
-        if (is_left_out(r, r->version->sstables[i]))
-            return true;
-    return false;
+    return r->skips_unreadable && sstable_is_unreadable(t);
 }
 
 bool read_file_spans(const reading *r, unsigned i, bytes prefix)

@@ -155,11 +155,12 @@ static bool may_answer(const head *h, const read_command *c, size_t prefix_size)
                                  (begins_with_head(c) && rows_wanted(c) < h->live_rows)));
 }
 
-/* How many are cached of a partition. */
+/* How many are cached of a partition. A read that skips files must not fill the cache. */
 static uint32_t cached_rows(const reading *r)
 {
     uint32_t rows = atomic_load_explicit(&r->table->cached_rows, memory_order_relaxed);
-    bool on = rows && r->version->n_sstables && lru_cache_is_on(r->storage->caches[CACHE_ROWS]);
+    bool on = rows && r->version->n_sstables && !r->skips_unreadable &&
+              lru_cache_is_on(r->storage->caches[CACHE_ROWS]);
     return on ? rows : 0;
 }
 

@@ -23,6 +23,7 @@ typedef struct reading {
     uint32_t partition_live; /* live rows of this partition */
     uint32_t resumed_rows;   /* those of it on pages before */
     bool passing_covered;    /* a deletion covered all of the last row */
+    bool skips_unreadable;   /* best_effort, after an I/O error: the answer may be old */
     scan scan;               /* of a read that is not of one row; scan_init */
 } reading;
 
@@ -46,8 +47,6 @@ int read_corrupt_entry(reading *r, const char *what);
 /* Counts them (model/read/tombstones.h). ERR_READ_FAILURE: there were too many. */
 int read_met_tombstones(reading *r, uint32_t n);
 
-/* Returns whether best_effort skips an unreadable SSTable, so that the answer may be old. */
-bool read_leaves_files_out(const reading *r);
 /* Does the partition lie between the file's least and greatest? */
 static inline bool read_in_span(const sstable *t, bytes prefix)
 {

@@ -360,7 +360,7 @@ static int ask_hot_rows_or_sources(single *x)
         return 0;
     int result = ask_sources(x);
     if (result == 0 && x->value.p && deletion_is_none(x->p.deletion) && !x->p.n_ranges &&
-        !x->static_value.p && !read_leaves_files_out(r))
+        !x->static_value.p && !r->skips_unreadable)
         hot_rows_put(c, &hot, x->value);
     return result;
 }

@@ -504,6 +504,12 @@ bool sstable_is_unreadable(const sstable *t)
     return atomic_load_explicit(&t->unreadable, memory_order_relaxed);
 }
 
+void sstable_set_readable(sstable *t)
+{
+    must_be(t, MAGIC);
+    t->unreadable = false;
+}
+
 const sstable_stats *sstable_get_stats(const sstable *t)
 {
     return &t->stats;

@@ -110,6 +110,8 @@ void sstable_set_suspect(sstable *t, bool suspect);
 bool sstable_is_suspect(const sstable *t);
 /* A read of it failed as no corrupt block fails: the disk did. */
 bool sstable_is_unreadable(const sstable *t);
+/* Ends that state, after the whole file has been read. */
+void sstable_set_readable(sstable *t);
 /* What was found corrupt so far; into the arena, or (ret NULL) only how many. */
 typedef struct sstable_damage {
     bytes after, before; /* storage keys between which some may be lost; null: no bound */

@@ -52,6 +52,7 @@ static void world_main(void *arg)
                          .memtable_bytes = 8 << 20,
                          .block_cache_bytes = 1 << 20,
                          .hot_rows_bytes = 1 << 20,
+                         .caches[CACHE_ROWS] = {1 << 20},
                          .disk_failure = w->policy,
                          .on_failure = count_failure,
                          .failure_arg = w};
@@ -249,8 +250,8 @@ static void failing_reads(world *w)
     check(acts == (w->failures > 0));
     check(stats_of(w).unreadable_sstables == 1 && w->told == 1);
     sim_heal(w->sim);
-    if (w->policy == POLICY_IGNORE)
-        check(read_one(w, 5, true) == 1); /* it was nothing but that read */
+    if (!acts) /* it was nothing but that read */
+        check(read_one(w, 6, true) == 1 && read_rows(w, &all) == ROWS);
 }
 
 static void policies_of_a_failing_disk(void **state)
@@ -276,14 +277,47 @@ static void read_without_the_deletion(world *w)
     sim_fault(w->sim, SIM_EIO, SIM_READ, "/1-Data.ldb", 1, -1);
     check(read_one(w, 5, true) == 1);
     sim_heal(w->sim);
+    check(read_one(w, 5, true) == 0);
     ok(storage_compact(w->s, &TABLE, &e));
     check(read_one(w, 5, true) == 0);
+}
+
+static void read_with_the_row_cache(world *w)
+{
+    storage_table_options t = storage_table_defaults();
+    t.compaction.enabled = false;
+    t.caching.rows_per_partition = UINT32_MAX;
+    storage_set_table(w->s, &TABLE, &t);
+    read_without_the_deletion(w);
 }
 
 static void a_best_effort_answer_is_not_cached(void **state)
 {
     (void)state;
     run(read_without_the_deletion, POLICY_BEST_EFFORT, COMPRESSION_LZ4);
+    run(read_with_the_row_cache, POLICY_BEST_EFFORT, COMPRESSION_LZ4);
+}
+
+static void verify_after_an_error(world *w)
+{
+    arena a;
+    storage_verified found;
+    fill(w);
+    sim_fault(w->sim, SIM_EIO, SIM_READ, "/1-Data.ldb", 1, -1);
+    check(read_one(w, 5, true) == 0);
+    sim_heal(w->sim);
+    check(read_one(w, 5, true) == 1 && stats_of(w).unreadable_sstables == 1);
+    arena_init(&a, 4096);
+    request *rq = REQUEST(w->e, &a, &w->err);
+    check(storage_verify_with(w->s, rq, &TABLE, &(verify_options){0}, &found) == 0);
+    check(found.n_faults == 0 && stats_of(w).unreadable_sstables == 0);
+    arena_done(&a);
+}
+
+static void a_verified_file_is_no_longer_unreadable(void **state)
+{
+    (void)state;
+    run(verify_after_an_error, POLICY_BEST_EFFORT, COMPRESSION_LZ4);
 }
 
 /* The estimate reads the index of the new file, and has no error to return. */
@@ -315,6 +349,7 @@ TEST_MAIN()
         cmocka_unit_test(a_corrupt_index_is_told_once),
         cmocka_unit_test(policies_of_a_failing_disk),
         cmocka_unit_test(a_best_effort_answer_is_not_cached),
+        cmocka_unit_test(a_verified_file_is_no_longer_unreadable),
         cmocka_unit_test(the_policy_applies_although_no_request_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
