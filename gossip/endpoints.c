@@ -186,6 +186,7 @@ static bool endpoint_of(const gossip *g, member *m, arena *a, endpoint *ret)
         .unstreamed = bytes_eq_str(member_value(m, STATE_UNSTREAMED), "true"),
         .is_unrepaired = member_value(m, STATE_UNREPAIRED).n > 0,
         .is_owed = member_value(m, STATE_OWED).n > 0,
+        .refuses_writes = member_value(m, STATE_REFUSES_WRITES).n > 0,
         .is_replacing = strstr(text_of(m, STATE_REPLACED, "", a), ",streaming"),
         .replaced = (int32_t)(strtoul(text_of(m, STATE_REPLACED, "0", a), NULL, 10) & INT32_MAX),
         .status = status_of(m),

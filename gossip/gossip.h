@@ -73,7 +73,8 @@
     X(STATE_REPLACED, 49, "REPLACED")                                                              \
     X(STATE_UNREPAIRED, 50, "UNREPAIRED")                                                          \
     X(STATE_NAME, 51, "NAME")                                                                      \
-    X(STATE_ADMITTED, 52, "ADMITTED")
+    X(STATE_ADMITTED, 52, "ADMITTED")                                                              \
+    X(STATE_REFUSES_WRITES, 53, "REFUSES_WRITES")
 
 typedef enum application_state {
 #define X(name, number, text) name = number,

@@ -31,6 +31,7 @@ struct gossiper {
     void (*on_change)(void *arg, const gossip_change *c);
     bool (*has_history)(void *arg);
     double (*load_bytes)(void *arg);
+    bool (*refuses_writes)(void *arg);
     disk_usage (*disk)(void *arg);
     void *arg;
 };
@@ -251,9 +252,18 @@ static void tell_load(gossiper *g, gossip_output *out)
         gossip_set_text(g->gossip, STATE_DISK_USAGE, disks[usage], out);
 }
 
+/* Coordinators read from such a node only if they must, so a change is sent to all at once. */
+static void announce_refusal(gossiper *g)
+{
+    const bool refuses = g->refuses_writes && g->refuses_writes(g->arg);
+    if (refuses != (member_value(gossip_self(g->gossip), STATE_REFUSES_WRITES).n > 0))
+        gossiper_set(g, STATE_REFUSES_WRITES, bytes_str(refuses ? "true" : ""));
+}
+
 static void run_round(gossiper *g)
 {
     gossip_output out;
+    announce_refusal(g);
     gossip_output_init(&out);
     if (g->rounds % LOAD_EVERY == 0)
         tell_load(g, &out);
@@ -629,6 +639,7 @@ int gossiper_new(env *home, const gossiper_options *o, gossiper **ret, err_info 
                     .on_change = o->on_change,
                     .has_history = o->has_history,
                     .load_bytes = o->load_bytes,
+                    .refuses_writes = o->refuses_writes,
                     .disk = o->disk,
                     .arg = o->arg};
     background_init(&g->tasks, home);

@@ -37,6 +37,8 @@ typedef struct gossiper_options {
     /* Asked once a minute; may be NULL. */
     double (*load_bytes)(void *arg);
     disk_usage (*disk)(void *arg);
+    /* Asked in every round; may be NULL. */
+    bool (*refuses_writes)(void *arg);
     void *arg;
 } gossiper_options;
 

@@ -47,13 +47,14 @@ typedef struct endpoint {
     const char *release_version; /* Cassandra's, as clients see it */
     release_number release;      /* known also while the node is down */
     bool alive;
-    bool serves;        /* says that CQL clients can connect to it */
-    bool served;        /* has said so at some time since this node knows it */
-    bool unstreamed;    /* it joined without streaming, and was not rebuilt */
-    bool is_unrepaired; /* it serves ranges that are incomplete until a repair */
-    bool is_owed;       /* it lacks rows of some of its ranges, and is fetching them */
-    bool is_replacing;  /* it has lost its data, and appears down while it streams that back */
-    int32_t replaced;   /* the generation in which it last did so; 0: never */
+    bool serves;         /* says that CQL clients can connect to it */
+    bool served;         /* has said so at some time since this node knows it */
+    bool unstreamed;     /* it joined without streaming, and was not rebuilt */
+    bool is_unrepaired;  /* it serves ranges that are incomplete until a repair */
+    bool is_owed;        /* it lacks rows of some of its ranges, and is fetching them */
+    bool refuses_writes; /* its disk is full or has failed, so it misses new rows */
+    bool is_replacing;   /* it has lost its data, and appears down while it streams that back */
+    int32_t replaced;    /* the generation in which it last did so; 0: never */
     endpoint_status status;
     bool placed; /* its tokens count in this ring; ring_new decides */
     double load_bytes;

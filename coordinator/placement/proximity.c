@@ -2,12 +2,17 @@
 #include "coordinator/placement/proximity.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 
 enum {
     WEIGHT = 8, /* a new sample has the weight 1 / WEIGHT */
-    SILENT_US = 200000
+    SILENT_US = 200000,
+    /* A late write counts for this multiple of its duration, so a short hiccup is soon forgotten.
+     */
+    LAG_MEMORY = 4,
+    LAG_MEMORY_MAX_US = 10000000
 };
 
 /* Both rings have nearly the same endpoints in the same order, so the search begins where the last
@@ -35,6 +40,84 @@ void proximity_set_ring(proximity *p, const ring *r)
     p->scores = scores;
     p->ring = r;
 }
+
+/* ---- writes ---- */
+
+/* NULL: r is an older ring, and the endpoint has left since. */
+static proximity_score *find_score(const proximity *p, const ring *r, uint16_t endpoint)
+{
+    if (r == p->ring)
+        return &p->scores[endpoint];
+    for (unsigned i = 0; p->ring && i < p->ring->n_endpoints; i++)
+        if (!strcmp(p->ring->endpoints[i].address, r->endpoints[endpoint].address))
+            return &p->scores[i];
+    return NULL;
+}
+
+void proximity_begin_write(proximity *p, const ring *r, uint16_t endpoint, int64_t now)
+{
+    proximity_score *s = find_score(p, r, endpoint);
+    if (s && !s->watched_us)
+        s->watched_us = now;
+}
+
+void proximity_end_write(proximity *p, const ring *r, uint16_t endpoint, int64_t begun_us,
+                         int64_t now)
+{
+    proximity_score *s = find_score(p, r, endpoint);
+    if (!s)
+        return;
+    if (s->watched_us == begun_us)
+        s->watched_us = 0;
+    s->ended_us = now;
+    s->took_us = now - begun_us;
+    if (s->took_us < SILENT_US)
+        return;
+    s->lag_us = MAX(s->took_us, now < s->lags_until_us ? s->lag_us : 0);
+    s->lags_until_us = MAX(s->lags_until_us, now + MIN(LAG_MEMORY * s->took_us, LAG_MEMORY_MAX_US));
+}
+
+static int64_t watched_for_us(const proximity_score *s, int64_t now)
+{
+    return s->watched_us ? now - s->watched_us : 0;
+}
+
+int64_t proximity_lag_us(const proximity *p, const ring *r, uint16_t endpoint, int64_t now)
+{
+    if (r->endpoints[endpoint].refuses_writes)
+        return INT64_MAX;
+    const proximity_score *s = find_score(p, r, endpoint);
+    int64_t us = s ? MAX(watched_for_us(s, now), now < s->lags_until_us ? s->lag_us : 0) : 0;
+    return us < SILENT_US ? 0 : us;
+}
+
+bool proximity_is_stalled(const proximity *p, const ring *r, uint16_t endpoint, int64_t now,
+                          int64_t limit_us)
+{
+    const proximity_score *s = find_score(p, r, endpoint);
+    return s && MAX(watched_for_us(s, now), now < s->lags_until_us ? s->took_us : 0) >= limit_us;
+}
+
+bool proximity_is_current(const proximity *p, const ring *r, uint16_t endpoint, int64_t now)
+{
+    const proximity_score *s = find_score(p, r, endpoint);
+    return s && s->ended_us && now - s->ended_us < SILENT_US;
+}
+
+void proximity_demote_impaired(const proximity *p, const ring *r, int64_t now, uint16_t *list,
+                               unsigned n)
+{
+    for (unsigned i = 1; i < n; i++) {
+        const uint16_t moved = list[i];
+        const int64_t own = proximity_lag_us(p, r, moved, now);
+        unsigned k = i;
+        for (; k && proximity_lag_us(p, r, list[k - 1], now) > own; k--)
+            list[k] = list[k - 1];
+        list[k] = moved;
+    }
+}
+
+/* ---- reads ---- */
 
 void proximity_record(proximity *p, const ring *r, uint16_t endpoint, int64_t us)
 {
@@ -86,12 +169,16 @@ void proximity_sort(proximity *p, const ring *r, int64_t now, uint16_t *list, un
 {
     const char *dc = r->endpoints[r->local].dc;
     unsigned near = 0;
-    if (p->options.off || r != p->ring || n < 2)
+    if (p->options.off || n < 2)
         return;
-    if (now >= p->update_us)
-        proximity_update(p, now);
     while (near < n && !strcmp(r->endpoints[list[near]].dc, dc))
         near++;
-    sort_if_bad(p, list, near);
-    sort_if_bad(p, list + near, n - near);
+    if (r == p->ring) {
+        if (now >= p->update_us)
+            proximity_update(p, now);
+        sort_if_bad(p, list, near);
+        sort_if_bad(p, list + near, n - near);
+    }
+    proximity_demote_impaired(p, r, now, list, near);
+    proximity_demote_impaired(p, r, now, list + near, n - near);
 }

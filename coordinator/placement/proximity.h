@@ -5,6 +5,10 @@
  * than a later one by more than the badness threshold, so small differences do not send all reads
  * to one node. All scores are cleared once per reset_us, which gives a slow replica another chance.
  *
+ * A replica with a slow disk still answers reads quickly, so writes are timed too. A replica lags
+ * while a write to it is overdue, and for a while after a late one. Replicas that lag or refuse
+ * writes are impaired: they miss recent writes, and would hold up a request that chose them.
+ *
  * Owner:  cluster/versions.h; each worker has its own. Thread: that worker.
  */
 #pragma once
@@ -19,6 +23,10 @@ typedef struct proximity_options {
 typedef struct proximity_score {
     float mean_us;   /* weighted towards the latest; 0: no sample */
     float ranked_us; /* mean_us at the last update */
+    /* Of writes. One at a time is watched, so that a delay shows before the write times out. */
+    int64_t watched_us;            /* when it began; 0: there is none */
+    int64_t ended_us, took_us;     /* of the last write that ended */
+    int64_t lag_us, lags_until_us; /* the duration of the slowest late one, and when that expires */
 } proximity_score;
 
 typedef struct proximity {
@@ -34,5 +42,23 @@ void proximity_set_ring(proximity *p, const ring *r);
 void proximity_record(proximity *p, const ring *r, uint16_t endpoint, int64_t us);
 /* Whether the endpoint has recently been very slow to respond. */
 bool proximity_is_silent(const proximity *p, const ring *r, uint16_t endpoint);
-/* Sorts in place. The local data center's replicas come first, and stay first. */
+/* Sorts in place, by latency and with the impaired replicas last. The local data center's replicas
+ * come first, and stay first. Does nothing if the dynamic snitch is off. */
 void proximity_sort(proximity *p, const ring *r, int64_t now, uint16_t *list, unsigned n);
+
+/* ---- writes; these work also if the dynamic snitch is off, and with an older ring ---- */
+/* Each write that has begun must end, whatever its outcome. */
+void proximity_begin_write(proximity *p, const ring *r, uint16_t endpoint, int64_t now);
+void proximity_end_write(proximity *p, const ring *r, uint16_t endpoint, int64_t begun_us,
+                         int64_t now);
+/* How far the endpoint lags: 0 if it is not impaired, and INT64_MAX if it refuses writes. */
+int64_t proximity_lag_us(const proximity *p, const ring *r, uint16_t endpoint, int64_t now);
+/* Whether the endpoint lags, and its current or last write has taken at least limit_us. */
+bool proximity_is_stalled(const proximity *p, const ring *r, uint16_t endpoint, int64_t now,
+                          int64_t limit_us);
+/* Whether a write to the endpoint has ended so recently that it cannot have been silent for long.
+ */
+bool proximity_is_current(const proximity *p, const ring *r, uint16_t endpoint, int64_t now);
+/* Moves the impaired replicas to the end, the worst one last. The others keep their order. */
+void proximity_demote_impaired(const proximity *p, const ring *r, int64_t now, uint16_t *list,
+                               unsigned n);

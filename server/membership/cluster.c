@@ -163,6 +163,14 @@ static disk_usage measure_disk(void *arg)
     return n->cluster->disk = storage_guards_disk(n, n->cluster->disk);
 }
 
+static bool refuses_writes(void *arg)
+{
+    node *n = arg;
+    storage_totals totals;
+    storage_get_totals(n->storage, &totals);
+    return totals.refusing_writes;
+}
+
 /* For prefer_local: a node of the same data center is reached at its listen_address. */
 static const char *find_peer(void *arg, env *e, const char *peer)
 {
@@ -231,6 +239,7 @@ static int open_gossip(node *n, const endpoint *self, err_info *err)
         .on_change = take_change,
         .has_history = has_history,
         .load_bytes = load_bytes,
+        .refuses_writes = refuses_writes,
         .disk = measure_disk,
         .arg = n,
     };

@@ -62,8 +62,37 @@ static void the_quickest_first(void **state)
     ring_unref(grown);
 }
 
+static void impaired_replicas_come_last(void **state)
+{
+    (void)state;
+    static const char *const four[] = {"ea", "eb", "ec", "wd"};
+    static const char *const five[] = {"ea", "ex", "eb", "ec", "wd"};
+    ring *r = make_ring(four, 4), *grown = make_ring(five, 5);
+    proximity p = {.options = config};
+    const int64_t begun = 1, ended = begun + 1000 * MS;
+    proximity_set_ring(&p, r);
+    proximity_begin_write(&p, r, 1, begun);
+    assert_order(&p, r, begun + 100 * MS, "abcd");
+    proximity_begin_write(&p, r, 0, begun + 100 * MS);
+    assert_order(&p, r, begun + 300 * MS, "cabd"); /* before either write has ended */
+    proximity_end_write(&p, r, 0, begun + 100 * MS, begun + 300 * MS);
+    proximity_set_ring(&p, grown);
+    proximity_end_write(&p, r, 1, begun, ended);
+    assert_true(proximity_is_stalled(&p, grown, 2, ended, 1000 * MS));
+    proximity_end_write(&p, r, 1, ended, ended + MS);
+    assert_false(proximity_is_stalled(&p, grown, 2, ended + MS, 1000 * MS));
+    assert_order(&p, r, ended + 1000 * MS, "acbd"); /* the longer delay is remembered longer */
+    assert_order(&p, r, ended + 4000 * MS, "abcd");
+    r->endpoints[0].refuses_writes = true;
+    assert_order(&p, r, ended + 4000 * MS, "bcad");
+    proximity_set_ring(&p, NULL);
+    ring_unref(r);
+    ring_unref(grown);
+}
+
 TEST_MAIN()
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_quickest_first)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(the_quickest_first),
+                                       cmocka_unit_test(impaired_replicas_come_last)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
