@@ -176,6 +176,19 @@ void gather_time(const gather_reply *r)
                      env_mono_us(g->env) - r->asked_us);
 }
 
+static bool is_writing(verb v)
+{
+    return v == VERB_MUTATION || v == VERB_PAXOS_PREPARE || v == VERB_PAXOS_PROPOSE;
+}
+
+/* Whether the dynamic snitch times the request as a write. A forwarder's delay is not the
+ * replica's.
+ */
+static bool is_watched(const gather_reply *r)
+{
+    return (is_writing(r->verb) || r->verb == VERB_READ_REPAIR) && !r->through;
+}
+
 static bool is_new_write(const gather_reply *r)
 {
     return r->verb == VERB_MUTATION && !r->of->since_us;
@@ -195,6 +208,9 @@ static void reply_arrived(gather_reply *r, int code)
         g->needs_admission = true;
         g->memory.account->refusals++;
     }
+    if (is_watched(r))
+        proximity_end_write(current_proximity(g->c, g->env), g->ring, r->endpoint, r->asked_us,
+                            env_mono_us(g->env));
     if ((code == 0 && g->timed) || (code == ERR_TIMEOUT && !r->through))
         gather_time(r);
     if ((code == 0 || code == ERR_TIMEOUT) && (g->timed || r->verb == VERB_MUTATION))
@@ -327,9 +343,11 @@ static void co_fn answer_here(void *arg)
     reply_arrived(r, code == ERR_TIMEOUT || code == ERR_CLOSED ? ERR_IO : code);
 }
 
-static bool is_writing(verb v)
+static void begin_watch(const gather_reply *r)
 {
-    return v == VERB_MUTATION || v == VERB_PAXOS_PREPARE || v == VERB_PAXOS_PROPOSE;
+    const gather *g = r->of;
+    if (is_watched(r))
+        proximity_begin_write(current_proximity(g->c, g->env), g->ring, r->endpoint, r->asked_us);
 }
 
 static bool is_reading(verb v)
@@ -352,10 +370,12 @@ static void reply_send(gather_reply *r)
     }
     if (r->endpoint == g->ring->local) {
         if (g->c->gathers[g->env->worker].unawaited_bytes > UNAWAITED_MAX_BYTES &&
-            is_writing(r->verb))
+            is_writing(r->verb)) {
             reply_settle(r, state_after(g, ERR_REFUSED));
-        else
-            env_spawn(g->env, answer_here, r);
+            return;
+        }
+        begin_watch(r);
+        env_spawn(g->env, answer_here, r);
         return;
     }
     request rq = request_of(g, &g->memory, &err);
@@ -364,6 +384,8 @@ static void reply_send(gather_reply *r)
     int code = messaging_request(g->c->messaging, &rq, &q, &r->wait);
     if (code < 0) /* also what waits to be sent to it may be too much, for now */
         reply_settle(r, state_after(g, code == ERR_OVERLOADED ? ERR_REFUSED : code));
+    else
+        begin_watch(r);
 }
 
 static gather_reply *reply_new(gather *g, uint16_t endpoint, verb v, bytes question)

@@ -232,6 +232,17 @@ int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *
 
 /* ---- what coordinators ask ---- */
 
+/* The writes of other coordinators show this node that its own disk is slow. */
+static int co_fn apply_timed(coordinator *c, request *rq, const mutation *const *ms, size_t n)
+{
+    proximity *p = current_proximity(c, rq->env);
+    const int64_t begun_us = env_mono_us(rq->env);
+    proximity_begin_write(p, p->ring, (uint16_t)p->ring->local, begun_us);
+    int r = replica_apply(c, rq, ms, n);
+    proximity_end_write(p, p->ring, (uint16_t)p->ring->local, begun_us, env_mono_us(rq->env));
+    return r;
+}
+
 int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf *reply)
 {
     coordinator *c = arg;
@@ -247,7 +258,7 @@ int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf
     for (size_t i = 0; i < n; i++)
         if ((r = truncations_check_rows(c, rq, q, &list[i]->table)) <= 0)
             return r;
-    return replica_apply(c, rq, list, n);
+    return apply_timed(c, rq, list, n);
 }
 
 static int co_fn read_asked(coordinator *c, request *rq, const message *q, read_command *ret_cmd,
