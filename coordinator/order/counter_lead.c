@@ -1,10 +1,12 @@
 /* Chooses the leader of a counter update: this node if it is a replica, else a random replica of
  * its data center, else a remote one. An increment must not be applied twice, so the next one is
- * tried only if the last has certainly done nothing. */
+ * tried only if the last has certainly done nothing. That makes the first choice matter: impaired
+ * replicas come last, and one that has not been heard from lately must first answer an echo. */
 #include "coordinator/cluster/versions.h"
 #include "coordinator/order/counter.h"
+#include "coordinator/replicas/gather.h"
 
-enum { AGAIN_US = 100000 };
+enum { AGAIN_US = 100000, ECHO_PATIENCE = 10 /* an echo has this fraction of the time */ };
 
 typedef struct lead {
     coordinator *c;
@@ -48,8 +50,39 @@ static int plan_counter(coordinator *c, request *rq, ring *r, const write_reques
     return plan_for_key(p, rq, current_keyspace(c, rq, w->keyspaces[0]), w->mutations[0]->key);
 }
 
-/* Live replicas, this node first, then those of its data center, from a random one on. */
-static void order_leaders(lead *x)
+static bool is_impaired(const lead *x, uint16_t endpoint)
+{
+    env *e = x->rq->env;
+    return proximity_lag_us(current_proximity(x->c, e), x->plan.ring, endpoint, env_mono_us(e)) > 0;
+}
+
+static void put_first(lead *x, unsigned i)
+{
+    const uint16_t chosen = x->order[i];
+    memmove(x->order + 1, x->order, i * sizeof *x->order);
+    x->order[0] = chosen;
+}
+
+/* Puts that one of the first n leaders first which answers an echo soonest. */
+static void co_fn put_responsive_first(lead *x, unsigned n)
+{
+    gather *g = gather_new(x->c, x->rq, x->plan.ring, x->rq->deadline);
+    const int64_t until_us = g->begun_us + (g->deadline - g->begun_us) / ECHO_PATIENCE;
+    for (unsigned i = 0; i < n; i++)
+        if (x->order[i] != g->ring->local)
+            gather_ask(g, x->order[i], VERB_ECHO, BYTES_EMPTY);
+    while (!g->answered && gather_wait(g, until_us) == 0)
+        continue;
+    for (unsigned i = 0; i < n; i++)
+        for (unsigned k = 0; k < g->n; k++)
+            if (g->replies[k]->endpoint == x->order[i] && g->replies[k]->state == REPLY_ANSWERED)
+                put_first(x, i);
+    gather_leave(g);
+}
+
+/* Lists the live replicas: those of this data center, from a random one on, and then the others.
+ * In both parts the impaired ones come last. */
+static void co_fn order_leaders(lead *x)
 {
     const ring *r = x->plan.ring;
     const char *dc = r->endpoints[r->local].dc;
@@ -58,12 +91,17 @@ static void order_leaders(lead *x)
     x->n_order = plan_read_order(&any, x->order);
     while (x->n_near < x->n_order && !strcmp(r->endpoints[x->order[x->n_near]].dc, dc))
         x->n_near++;
-    if (x->n_near > 1) {
-        unsigned i = (unsigned)(env_random(x->rq->env) % x->n_near);
-        uint16_t first = x->order[0];
-        x->order[0] = x->order[i];
-        x->order[i] = first;
-    }
+    if (x->n_near > 1)
+        put_first(x, (unsigned)(env_random(x->rq->env) % x->n_near));
+    const proximity *p = current_proximity(x->c, x->rq->env);
+    const int64_t now = env_mono_us(x->rq->env);
+    proximity_demote_impaired(p, r, now, x->order, x->n_near);
+    proximity_demote_impaired(p, r, now, x->order + x->n_near, x->n_order - x->n_near);
+    unsigned n_sound = 0;
+    while (n_sound < (x->n_near ? x->n_near : x->n_order) && !is_impaired(x, x->order[n_sound]))
+        n_sound++;
+    if (n_sound > 1 && x->order[0] != r->local && !proximity_is_current(p, r, x->order[0], now))
+        put_responsive_first(x, n_sound);
 }
 
 /* Leads the update on this node, which waits for disk space only if no other replica is up. */
@@ -73,6 +111,22 @@ static int co_fn lead_here(coordinator *c, request *rq, const write_request *w,
     request own = *rq;
     own.has_fallback = p->alive > 1;
     return counter_add_here(c, &own, w);
+}
+
+/* Lets one replica lead the update, and tells the dynamic snitch how long that takes. */
+static int co_fn ask_leader(lead *x, uint16_t at, bytes body)
+{
+    const ring *r = x->plan.ring;
+    const endpoint *leader = &r->endpoints[at];
+    const message q = {leader->address, VERB_COUNTER_MUTATION, body, .host = &leader->host_id};
+    proximity *p = current_proximity(x->c, x->rq->env);
+    const int64_t begun_us = env_mono_us(x->rq->env);
+    bytes reply;
+    proximity_begin_write(p, r, at, begun_us);
+    int code = at == r->local ? lead_here(x->c, x->rq, x->w, &x->plan)
+                              : messaging_ask(x->c->messaging, x->rq, &q, &reply);
+    proximity_end_write(p, r, at, begun_us, env_mono_us(x->rq->env));
+    return code;
 }
 
 /* What the client may be told of; other errors are the leader's own. */
@@ -102,14 +156,9 @@ static int outcome(lead *x, int code)
  * round is worthwhile. */
 static int co_fn ask_each_leader(lead *x, bytes body)
 {
-    bytes reply;
     unsigned n_full = 0;
     for (unsigned i = 0; i < x->n_order; i++) {
-        const endpoint *leader = &x->plan.ring->endpoints[x->order[i]];
-        const bool is_local = x->order[i] == x->plan.ring->local;
-        message q = {leader->address, VERB_COUNTER_MUTATION, body, .host = &leader->host_id};
-        int code = is_local ? lead_here(x->c, x->rq, x->w, &x->plan)
-                            : messaging_ask(x->c->messaging, x->rq, &q, &reply);
+        int code = ask_leader(x, x->order[i], body);
         if (code == ERR_NO_SPACE && ++n_full < x->n_order)
             continue;
         if (code != ERR_REFUSED && code != ERR_OVERLOADED)
@@ -135,9 +184,12 @@ int co_fn counter_lead(coordinator *c, request *rq, const write_request *w)
     buf body = {0};
     ring *r = coordinator_ring(c, rq->env);
     int code = plan_counter(c, rq, r, w, &x.plan);
+    const uint16_t self = (uint16_t)r->local;
     if (code == 0)
-        code = x.plan.local ? lead_here(c, rq, w, &x.plan) : ERR_REFUSED;
-    /* This node is no replica, owes the counter, or is full. */
+        code = x.plan.local && (x.plan.alive == 1 || !is_impaired(&x, self))
+                   ? ask_leader(&x, self, BYTES_NULL)
+                   : ERR_REFUSED;
+    /* This node is no replica, owes the counter, or is impaired. */
     if (code == ERR_REFUSED || code == ERR_NO_SPACE) {
         order_leaders(&x);
         counter_body_encode(&b, &body);

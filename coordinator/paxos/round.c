@@ -150,8 +150,14 @@ static bool is_quorum_enough(const proposer *x, const phase *p)
            !SURPRISE("a Paxos phase asks all replicas at once");
 }
 
+static bool is_impaired(const gather *g, uint16_t endpoint)
+{
+    return proximity_lag_us(current_proximity(g->c, g->env), g->ring, endpoint,
+                            env_mono_us(g->env)) > 0;
+}
+
 /* Moves the replicas that are asked at first to the front of the order, and returns their number.
- */
+ * This node is one of them, unless it is impaired. */
 static unsigned choose_quorum(const proposer *x, phase *p)
 {
     const gather *g = p->replies;
@@ -159,7 +165,7 @@ static unsigned choose_quorum(const proposer *x, phase *p)
     p->speculate_us =
         g->begun_us + speculation_wait_us(x->c, g->env, paxos_table_id(x->c), most_us);
     if (p->verb == VERB_PAXOS_PREPARE) {
-        unsigned own = p->order[0] == g->ring->local;
+        unsigned own = p->order[0] == g->ring->local && !is_impaired(g, p->order[0]);
         proximity_sort(current_proximity(x->c, g->env), g->ring, g->begun_us, p->order + own,
                        p->n - own);
         return x->plan.need;
@@ -240,13 +246,24 @@ static bool is_quorum_possible(const proposer *x, const gather *g, const round *
     return plan_enough(&x->plan, voters, n, &ignored);
 }
 
+static bool awaits_sound_replica(const gather *g)
+{
+    for (unsigned i = 0; i < g->n; i++)
+        if (g->replies[i]->state == REPLY_PENDING && !is_impaired(g, g->replies[i]->endpoint))
+            return true;
+    return false;
+}
+
 /* Once a quorum has responded and some of it refused, a new round is better than a long wait for
- * the other replicas, which may be down. */
+ * the other replicas, which may be down. There is no wait for those that are known to be impaired.
+ */
 static int64_t wait_until(const proposer *x, const gather *g, const round *out)
 {
-    int64_t soon = env_mono_us(g->env) + PAUSE_US;
-    bool refused = out->refused && out->n + out->refused >= x->plan.need;
-    return refused && soon < g->deadline ? soon : g->deadline;
+    int64_t soon = env_mono_us(g->env);
+    if (!out->refused || out->n + out->refused < x->plan.need)
+        return g->deadline;
+    soon += awaits_sound_replica(g) ? PAUSE_US : 0;
+    return soon < g->deadline ? soon : g->deadline;
 }
 
 /* Asks the replicas up to the n-th of the order. This node is last, so the others work meanwhile.

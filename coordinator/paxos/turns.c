@@ -53,21 +53,17 @@ void turn_note_contention(const proposer *x)
         (uint32_t)least(LEASE_MIN_US + LEASE_PHASES * (now - x->begun_us), TURN_LEASE_MAX_US);
 }
 
-/* The first live replica that takes part. False: there is none. */
-static bool choose_arbiter(const proposer *x, uint16_t *ret)
+/* All coordinators should choose the same arbiter, so a replica is passed over only if its writes
+ * have timed out or nearly so, and not for a lag that others may not see. */
+static bool can_arbitrate(const proposer *x, uint16_t at)
 {
-    const ring *r = x->plan.ring;
-    bool found = false;
-    for (unsigned i = x->plan.n; i-- > 0;) {
-        uint16_t at = x->plan.replicas[i];
-        const endpoint *e = &r->endpoints[at];
-        if (!e->alive ||
-            (x->serial == CL_LOCAL_SERIAL && strcmp(e->dc, r->endpoints[r->local].dc) != 0))
-            continue;
-        *ret = at;
-        found = true;
-    }
-    return found;
+    const ring *r = x->turn.ring;
+    const endpoint *p = &r->endpoints[at];
+    env *e = x->rq->env;
+    return p->alive &&
+           (x->serial != CL_LOCAL_SERIAL || !strcmp(p->dc, r->endpoints[r->local].dc)) &&
+           proximity_lag_us(current_proximity(x->c, e), r, at, env_mono_us(e)) <
+               x->c->timeouts.write_us * 3 / 4;
 }
 
 /* A lease of 0 releases the turn. */
@@ -82,22 +78,38 @@ static gather *ask_arbiter(const proposer *x, uint32_t lease_us, int64_t deadlin
     return g;
 }
 
+/* Asks the first replica that can be the arbiter and is reachable. Returns whether it has granted
+ * the turn, and reports other nodes. */
+static bool co_fn request_turn(proposer *x, uint32_t lease_us)
+{
+    const int64_t deadline = least(env_mono_us(x->rq->env) + lease_us, x->until_us);
+    bool shared = false, is_reached = false;
+    for (unsigned i = 0; i < x->plan.n && !is_reached; i++) {
+        if (!can_arbitrate(x, x->plan.replicas[i]))
+            continue;
+        x->turn.arbiter = x->plan.replicas[i];
+        gather *g = ask_arbiter(x, lease_us, deadline);
+        gather_wait_all(g);
+        x->turn.held = g->answered;
+        shared = x->turn.held && bytes_eq_str(g->replies[0]->body, "\1");
+        is_reached = !g->missed || env_mono_us(g->env) >= deadline;
+        gather_leave(g);
+    }
+    return shared;
+}
+
 void co_fn turn_await(proposer *x)
 {
     env *e = x->rq->env;
     uint64_t partition = partition_of(x);
     contention *known = &x->c->contentions[partition % TURN_SLOTS];
     if (x->turn.ring || known->partition != partition || env_mono_us(e) >= known->until_us ||
-        proposer_plan(x) < 0 || !choose_arbiter(x, &x->turn.arbiter))
+        proposer_plan(x) < 0)
         return;
-    uint32_t lease_us = known->lease_us;
     x->turn.ring = ring_ref(x->plan.ring);
     x->turn.ticket = env_random(e) | 1;
-    gather *g = ask_arbiter(x, lease_us, least(env_mono_us(e) + lease_us, x->until_us));
-    gather_wait_all(g);
-    x->turn.held = g->answered;
-    bool shared = x->turn.held && bytes_eq_str(g->replies[0]->body, "\1");
-    gather_leave(g);
+    x->turn.arbiter = x->plan.replicas[0];
+    const bool shared = request_turn(x, known->lease_us);
     if (shared)
         traffic_count_contention(x->c, x->rq, &x->table->id, x->key);
     if (shared || !x->turn.held) /* without an arbiter, the next proposers do not wait for one */

@@ -1,6 +1,6 @@
 /* turns.h: the coordinators of a contended partition take turns, instead of preempting each other.
  *
- * The first live replica is the arbiter (replicas/arbiter.h). It grants the turn in the order of
+ * The first working replica is the arbiter (replicas/arbiter.h). It grants the turn in the order of
  * the requests, until the holder releases it or its lease ends. A turn is only advisory: Paxos is
  * just as safe if two proposers hold it, or if one goes on without it.
  *

@@ -53,6 +53,8 @@ bool ring_cover_is_local(const ring_cover *cover)
 {
     uint16_t self = (uint16_t)cover->ring->local;
     unsigned counted;
+    if (cover->ring->n_endpoints > 1 && cover->ring->endpoints[self].refuses_writes)
+        return false;
     for (unsigned i = 0; i < cover->n; i++)
         if (!cover->plans[i].local || !plan_enough(&cover->plans[i], &self, 1, &counted))
             return false;

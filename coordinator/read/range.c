@@ -3,12 +3,17 @@
  *
  * The pieces that are likely to be needed are read at the same time. If they are many, those with
  * the same replicas form a group, which is one read. So the number of requests depends on the
- * number of nodes, not on their tokens. */
+ * number of nodes, not on their tokens.
+ *
+ * Both kinds of merging can leave a read without a spare replica. That is allowed only if its
+ * replicas look sound. If one of them is slow or fails nevertheless, the rest of the range is cut
+ * again, so that every read keeps a spare. */
 #include <sys/param.h>
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/read/read.h"
+#include "gossip/messaging.h"
 #include "gossip/releases.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
@@ -24,6 +29,7 @@ enum {
 
 typedef struct piece {
     bytes from, to; /* storage keys; null: the ring's end */
+    unsigned token; /* that it begins with */
     read_command command;
     replicated_read read;
     read_result *result;
@@ -50,6 +56,7 @@ typedef struct range_read {
     size_t used_before; /* of the arena */
     unsigned read;      /* pieces so far */
     bool may_group;
+    bool keeps_spares; /* a read without a spare replica has given up */
 } range_read;
 
 /* ---- where to begin ---- */
@@ -86,21 +93,55 @@ static int plan_token(range_read *x, request *rq, unsigned token, replica_plan *
     return plan_make(ret, rq, r->n_tokens ? r->tokens[token % r->n_tokens].token : BYTES_EMPTY);
 }
 
-/* Leaves p with the live replicas that hold both, if they are enough. One that owes ranges does not
- * count, because it may refuse the read. */
-static bool hold_both(replica_plan *p, const replica_plan *other, arena *a)
+/* Lists the replicas that a read can rely on. One that owes ranges may refuse it. */
+static unsigned list_usable(const replica_plan *p, uint16_t *out)
 {
-    uint16_t both[RING_NODES_MAX];
+    unsigned all = plan_read_order(p, out), n = 0;
+    for (unsigned i = 0; i < all; i++)
+        if (!p->ring->endpoints[out[i]].is_owed)
+            out[n++] = out[i];
+    return n;
+}
+
+static bool are_sound(const range_read *x, const uint16_t *replicas, unsigned n)
+{
+    env *e = x->rq->env;
+    const proximity *p = current_proximity(x->c, e);
+    for (const uint16_t *at = replicas; at < replicas + n; at++)
+        if (proximity_lag_us(p, x->ring, *at, env_mono_us(e)) ||
+            proximity_is_silent(p, x->ring, *at) ||
+            (*at != x->ring->local &&
+             !messaging_is_connected(x->c->messaging, e, x->ring->endpoints[*at].address)))
+            return false;
+    return true;
+}
+
+/* Leaves the read with the usable replicas that hold both pieces. False: they are too few, or it
+ * would lose a spare replica that it may need. */
+static bool hold_both(const range_read *x, replicated_read *read, const replicated_read *with)
+{
+    replica_plan *p = &read->plan;
+    const replica_plan *other = &with->plan;
+    uint16_t both[RING_NODES_MAX], usable[RING_NODES_MAX];
     unsigned n = 0, counted;
-    for (unsigned i = 0; i < p->n; i++)
-        for (unsigned k = 0; k < other->n; k++)
-            if (p->replicas[i] == other->replicas[k] && p->ring->endpoints[p->replicas[i]].alive &&
-                !p->ring->endpoints[p->replicas[i]].is_owed)
-                both[n++] = p->replicas[i];
+    for (unsigned i = 0; i < p->n; i++) {
+        const endpoint *e = &p->ring->endpoints[p->replicas[i]];
+        if (e->alive && !e->is_owed && replicas_contain(other->replicas, other->n, p->replicas[i]))
+            both[n++] = p->replicas[i];
+    }
     if (!plan_enough(p, both, n, &counted))
         return false;
+    replica_plan merged = *p;
+    merged.replicas = both;
+    merged.n = n;
+    const unsigned most = MAX(list_usable(p, usable), list_usable(other, usable));
+    const unsigned kept = list_usable(&merged, usable);
+    const bool loses_spares = counted == p->need && kept < most;
+    if (loses_spares && (x->keeps_spares || !are_sound(x, usable, kept)))
+        return false;
+    read->omits_spares |= loses_spares || with->omits_spares;
     if (n < p->n) {
-        uint16_t *list = arena_array(a, uint16_t, n);
+        uint16_t *list = arena_array(x->rq->arena, uint16_t, n);
         memcpy(list, both, n * sizeof *list);
         p->replicas = list;
         p->n = n;
@@ -120,18 +161,20 @@ static int piece_next(range_read *x, piece *p)
     err_info ignored;
     request trial = *x->rq;
     trial.err = &ignored;
-    replica_plan *plan = &p->read.plan, more;
+    replica_plan *plan = &p->read.plan;
+    replicated_read more = {0};
     int r = plan_token(x, x->rq, x->next, plan);
     if (r < 0)
         return r;
     p->from = x->at;
+    p->token = x->next;
     p->to = ring_bound(x->ring, x->next++, x->rq->arena);
     if (plan->n == x->ring->n_endpoints) { /* everybody has everything */
         x->next = x->ring->n_tokens + 1;
         p->to = BYTES_NULL;
     }
     while (x->next <= x->ring->n_tokens && ends_before(p->to, x->q->command->to) &&
-           plan_token(x, &trial, x->next, &more) == 0 && hold_both(plan, &more, x->rq->arena))
+           plan_token(x, &trial, x->next, &more.plan) == 0 && hold_both(x, &p->read, &more))
         p->to = ring_bound(x->ring, x->next++, x->rq->arena);
     x->at = p->to;
     return 0;
@@ -268,6 +311,22 @@ static int range_cut(range_read *x, unsigned n)
     return x->n_pieces ? 0 : r;
 }
 
+/* Whether the first piece that has failed did so for lack of a spare replica. */
+static bool has_given_up(const range_read *x)
+{
+    return x->failed_at < x->n_pieces && x->failed == ERR_CANCELLED &&
+           x->pieces[x->failed_at].read.omits_spares;
+}
+
+/* Makes the scan go on at this piece, with a spare replica for every read. */
+static void cut_again(range_read *x, const piece *from)
+{
+    REACHED("a scan is cut again to have spare replicas");
+    x->keeps_spares = true;
+    x->next = from->token;
+    x->at = from->from;
+}
+
 static int co_fn range_read_some(range_read *x, unsigned n)
 {
     int r = range_cut(x, n);
@@ -276,7 +335,10 @@ static int co_fn range_read_some(range_read *x, unsigned n)
     for (unsigned i = 0; i < x->n_pieces && r == 0 && !range_is_full(x); i++)
         r = piece_take(x, i);
     x->read += x->n_pieces;
-    return r;
+    if (r == 0 || !has_given_up(x))
+        return r;
+    cut_again(x, &x->pieces[x->failed_at]);
+    return 0;
 }
 
 /* ---- groups ---- */
@@ -287,7 +349,7 @@ static bool join_group(range_read *x, const piece *p)
 {
     arena *a = x->rq->arena;
     piece *g = x->pieces;
-    while (g < x->pieces + x->n_pieces && !hold_both(&g->read.plan, &p->read.plan, a))
+    while (g < x->pieces + x->n_pieces && !hold_both(x, &g->read, &p->read))
         g++;
     if (g == x->pieces + x->n_pieces) {
         if (x->n_pieces == GROUPS_MAX)
@@ -309,13 +371,12 @@ static unsigned co_fn cut_groups(range_read *x, unsigned n)
     x->pieces = NULL;
     x->n_pieces = 0;
     for (; cut < n && !range_is_over(x); cut++) {
-        unsigned next = x->next;
         piece p = {.read.request = x->q};
         if (piece_next(x, &p) < 0)
             break;
         piece_narrow(x, &p);
         if (!join_group(x, &p)) {
-            x->next = next;
+            x->next = p.token;
             x->at = p.from;
             break;
         }
@@ -371,6 +432,10 @@ static int co_fn range_read_groups(range_read *x, unsigned n)
     if (groups.failed_at < groups.n_pieces && groups.failed == ERR_READ_TIMEOUT)
         return groups.failed;
     *x->rq->err = (err_info){0};
+    if (has_given_up(&groups)) {
+        cut_again(x, groups.pieces);
+        return 0;
+    }
     const read_result *merged = merge_groups(&groups);
     x->may_group = merged;
     if (!merged) {

@@ -11,6 +11,9 @@ typedef struct replicated_read {
     const read_request *request;
     const read_command *command; /* the request's, or a part of its range */
     replica_plan plan;           /* after plan_make */
+    /* The plan omits the range's spare replicas. If one that it has is slow or fails, the read ends
+     * with ERR_CANCELLED, so that the caller can use them. */
+    bool omits_spares;
 } replicated_read;
 
 /* Reads from one set of replicas, with read repair (replica_read.c). */

@@ -7,8 +7,8 @@
  * just died costs a delay, not a request.
  *
  * Quorum reads are monotonic: merged data is returned only when as many replicas have it as the
- * consistency level asks for. If a replica cannot be repaired (its disk is full, or it has just
- * died), the read starts again without it. */
+ * consistency level asks for. What a slow replica lacks is also written to those that were not
+ * read. If a replica refuses the repair, as on a full disk, the read starts again without it. */
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/read/pending.h"
@@ -21,10 +21,16 @@
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
+enum {
+    READ_PATIENCE = 20,   /* a replica's read is slow after at most this fraction of the timeout */
+    REPAIR_PATIENCE = 100 /* its repair is slow after this fraction of the time that is left */
+};
+
 typedef struct read_answer {
     uint16_t endpoint;
     uint8_t digest[16];
     read_result *data; /* NULL: only a digest */
+    mutations lacking; /* what read repair writes to it */
 } read_answer;
 
 typedef struct reading {
@@ -37,6 +43,7 @@ typedef struct reading {
     unsigned n_order, next; /* next: the first not asked yet */
     read_answer *answers;
     unsigned n_answers;
+    int64_t patience_us;    /* until one more replica is asked; 0: it is asked from the start */
     int64_t slowest_us;     /* of these */
     unsigned failures;      /* replicas that said that they cannot, or answered with garbage */
     bool *unable;           /* by endpoint: it has failed after a mismatch. NULL: none has */
@@ -186,6 +193,7 @@ static int co_fn reading_collect(reading *x, int64_t hurry)
     int64_t deadline = x->replies->deadline;
     /* Every replica is asked at most once, so there are never more replies than replicas. */
     reply_state *seen = arena_array(x->rq->arena, reply_state, x->n_order + 1);
+    bool has_speculated = false;
     for (;;) {
         bool enough;
         take_replies(x, seen);
@@ -194,12 +202,16 @@ static int co_fn reading_collect(reading *x, int64_t hurry)
             return 0;
         if (env_mono_us(x->rq->env) >= deadline)
             return read_too_few(x, false, received);
+        if (x->q->omits_spares && !x->tombstones_failed &&
+            (x->replies->lost || x->failures || has_speculated))
+            return ERR_CANCELLED;
         int r = gather_wait(x->replies, hurry < deadline ? hurry : deadline);
         if (r == ERR_CLOSED && !ask_next(x))
             return read_too_few(x, true, received);
         if (r == ERR_TIMEOUT && hurry < deadline) {
             speculate(x);
             hurry = deadline;
+            has_speculated = true;
         }
     }
 }
@@ -225,89 +237,141 @@ static void note_unable(reading *x, uint16_t endpoint)
     x->again = true;
 }
 
-static bool take_fetched(reading *x, gather_reply *r)
+static bool has_answered(const reading *x, uint16_t endpoint)
 {
-    read_result *data;
-    if (r->state != REPLY_ANSWERED || take_data(x, r, &data) < 0)
-        return false;
     for (unsigned i = 0; i < x->n_answers; i++)
-        if (x->answers[i].endpoint == r->endpoint)
-            x->answers[i].data = data;
-    return true;
+        if (x->answers[i].endpoint == endpoint)
+            return true;
+    return false;
 }
 
-/* Everybody who sent only a digest is asked for the data. */
+/* Leaves the replicas that have answered at the front of the order, and the others as not asked. */
+static void put_answered_first(reading *x)
+{
+    uint16_t others[RING_NODES_MAX];
+    unsigned n = 0;
+    for (unsigned i = 0; i < x->n_order; i++)
+        if (!has_answered(x, x->order[i]))
+            others[n++] = x->order[i];
+    for (x->next = 0; x->next < x->n_answers; x->next++)
+        x->order[x->next] = x->answers[x->next].endpoint;
+    memcpy(x->order + x->next, others, n * sizeof *others);
+}
+
+/* Asks those that sent only a digest for their data. Other replicas stand in for them as in the
+ * first round. */
 static int co_fn fetch_data(reading *x)
 {
-    unsigned asked = 0, taken = 0;
-    gather *g = open_gather(x, x->replies->deadline);
-    for (unsigned i = 0; i < x->n_answers; i++)
-        if (!x->answers[i].data)
-            gather_ask(g, x->answers[i].endpoint, VERB_READ, x->question);
-    int r = gather_wait_all(g);
-    for (; asked < g->n; asked++) {
-        if (take_fetched(x, g->replies[asked]))
-            taken++;
+    gather *first = x->replies;
+    const unsigned n = x->n_answers;
+    put_answered_first(x);
+    x->replies = open_gather(x, first->deadline);
+    gather_leave(first);
+    x->n_answers = x->failures = 0;
+    for (unsigned i = 0; i < n; i++)
+        if (x->answers[i].data)
+            x->answers[x->n_answers++] = x->answers[i];
         else
-            note_unable(x, g->replies[asked]->endpoint);
-    }
-    gather_leave(g);
-    x->failures = asked - taken;
-    return taken < asked ? read_too_few(x, r == 0, x->n_answers - x->failures) : 0;
+            reading_ask(x, i, true);
+    return reading_collect(x, env_mono_us(x->rq->env) + x->patience_us);
 }
 
-static void repair_one(reading *x, gather *g, const read_answer *a, const read_result *merged)
+static bytes encode_repair(const reading *x, gather *g, const mutations *ms)
 {
-    mutations ms = {0};
     buf body = {0};
-    read_result_diff(x->q->command, merged, a->data, x->rq->arena, &ms);
-    if (!ms.n)
-        return;
-    mutations_encode(mutations_list(&ms, x->rq->arena), ms.n, &body);
-    REACHED("a read repairs a replica");
-    gather_ask(g, a->endpoint, VERB_READ_REPAIR, gather_keep(g, &body));
+    mutations_encode(mutations_list(ms, x->rq->arena), ms->n, &body);
+    return gather_keep(g, &body);
 }
 
-/* Are these replicas enough without those whose repair is not done? */
-static bool enough_without(const reading *x, const gather *g, const uint16_t *replicas, unsigned n)
+static void repair_one(reading *x, gather *g, read_answer *a, const read_result *merged)
 {
-    uint16_t who[RING_NODES_MAX];
-    unsigned kept = 0, counted;
-    for (unsigned i = 0; i < n; i++) {
-        bool done = true;
-        for (unsigned k = 0; k < g->n; k++)
-            done &=
-                g->replies[k]->endpoint != replicas[i] || g->replies[k]->state == REPLY_ANSWERED;
-        if (done)
-            who[kept++] = replicas[i];
-    }
-    return plan_enough(&x->q->plan, who, kept, &counted);
+    read_result_diff(x->q->command, merged, a->data, x->rq->arena, &a->lacking);
+    if (!a->lacking.n)
+        return;
+    REACHED("a read repairs a replica");
+    gather_ask(g, a->endpoint, VERB_READ_REPAIR, encode_repair(x, g, &a->lacking));
 }
 
+/* The state of the repair that was sent to a replica, or `otherwise` if there is none. */
+static reply_state repair_state(const gather *g, uint16_t endpoint, reply_state otherwise)
+{
+    for (unsigned i = 0; i < g->n; i++)
+        if (g->replies[i]->endpoint == endpoint)
+            return g->replies[i]->state;
+    return otherwise;
+}
+
+/* Whether the replica has answered the read, and still lacks some of the result. */
+static bool is_unrepaired(const reading *x, const gather *g, uint16_t endpoint)
+{
+    return has_answered(x, endpoint) && repair_state(g, endpoint, REPLY_ANSWERED) != REPLY_ANSWERED;
+}
+
+/* Whether enough replicas have the result. One that was not read counts once it has stored what the
+ * unrepaired ones lack, because every other row is on all that were read. */
 static bool repaired_enough(const reading *x, const gather *g)
 {
     uint16_t who[RING_NODES_MAX];
-    for (unsigned i = 0; i < x->n_answers; i++)
-        who[i] = x->answers[i].endpoint;
-    return enough_without(x, g, who, x->n_answers);
+    unsigned n = 0, counted;
+    for (const uint16_t *e = x->order; e < x->order + x->n_order; e++)
+        if (repair_state(g, *e, has_answered(x, *e) ? REPLY_ANSWERED : REPLY_MISSED) ==
+            REPLY_ANSWERED)
+            who[n++] = *e;
+    return plan_enough(&x->q->plan, who, n, &counted);
 }
 
-/* A silent replica gets half of the remaining time if the read can do without it. */
+/* Whether the read could start again without the unrepaired replicas. */
+static bool has_other_replicas(const reading *x, const gather *g)
+{
+    uint16_t who[RING_NODES_MAX];
+    unsigned n = 0, counted;
+    for (unsigned i = 0; i < x->n_order; i++)
+        if (!is_unrepaired(x, g, x->order[i]))
+            who[n++] = x->order[i];
+    return plan_enough(&x->q->plan, who, n, &counted);
+}
+
+/* Sends what the unrepaired replicas lack to those that were not read. */
+static void repair_others(const reading *x, gather *g)
+{
+    mutations all = {0};
+    for (const read_answer *of = x->answers; of < x->answers + x->n_answers; of++)
+        for (unsigned i = 0; i < of->lacking.n && is_unrepaired(x, g, of->endpoint); i++)
+            *mutations_add(&all, x->rq->arena) = of->lacking.p[i];
+    REACHED("another replica takes the read repair of a slow one");
+    const bytes repair = encode_repair(x, g, &all);
+    for (unsigned i = 0; i < x->n_order; i++)
+        if (!has_answered(x, x->order[i]))
+            gather_ask(g, x->order[i], VERB_READ_REPAIR, repair);
+}
+
+/* Returns whether the repairs are still worth waiting for at `until`. */
+static bool co_fn repairs_outlast(const reading *x, gather *g, int64_t until)
+{
+    while (!repaired_enough(x, g))
+        if (gather_wait(g, until) < 0)
+            return g->pending > 0;
+    return false;
+}
+
+/* Other replicas soon stand in for a slow one. If they cannot, it gets half of the remaining time,
+ * or all of it if the read cannot start again without it. */
 static void co_fn await_repairs(const reading *x, gather *g)
 {
-    int64_t half = g->begun_us + (g->deadline - g->begun_us) / 2;
-    int r = 0;
-    while (r == 0)
-        r = gather_wait(g, half);
-    if (g->pending && !enough_without(x, g, x->order, x->n_order))
-        gather_wait_all(g);
+    const int64_t left_us = g->deadline - g->begun_us;
+    if (!repairs_outlast(x, g, g->begun_us + left_us / REPAIR_PATIENCE) || x->q->omits_spares)
+        return;
+    if (x->n_answers < x->n_order)
+        repair_others(x, g);
+    if (repairs_outlast(x, g, g->begun_us + left_us / 2) && !has_other_replicas(x, g))
+        repairs_outlast(x, g, g->deadline);
 }
 
 static int repair_failed(reading *x, const gather *g)
 {
-    for (unsigned i = 0; i < g->n; i++)
-        if (g->replies[i]->state != REPLY_ANSWERED)
-            note_unable(x, g->replies[i]->endpoint);
+    for (unsigned i = 0; i < x->n_answers; i++)
+        if (is_unrepaired(x, g, x->answers[i].endpoint))
+            note_unable(x, x->answers[i].endpoint);
     x->failures = g->failed;
     /* The number of answers is what Cassandra counts here. */
     read_too_few(x, !g->pending, x->q->plan.need - 1);
@@ -324,7 +388,7 @@ static int co_fn reading_repair(reading *x, const read_result *merged)
     x->unrepaired = arena_array(x->rq->arena, bool, g->ring->n_endpoints);
     for (unsigned i = 0; i < g->n; i++)
         x->unrepaired[g->replies[i]->endpoint] = g->replies[i]->state != REPLY_ANSWERED;
-    int r = repaired_enough(x, g) ? 0 : repair_failed(x, g);
+    int r = repaired_enough(x, g) ? 0 : x->q->omits_spares ? ERR_CANCELLED : repair_failed(x, g);
     gather_leave(g);
     return r;
 }
@@ -370,11 +434,12 @@ static int co_fn read_from_replicas(reading *x)
     unsigned first = p->cl == CL_EACH_QUORUM ? x->n_order : p->need;
     int64_t now = env_mono_us(e), deadline = x->replies->deadline;
     int64_t left = deadline - now, usual = read_timeout_us(x->c, c);
-    int64_t wait = (left < usual ? left : usual) / 20;
+    int64_t wait = (left < usual ? left : usual) / READ_PATIENCE;
     if (c->key.p)
         wait = speculation_wait_us(x->c, e, &c->table, wait);
     if (SURPRISE("a read speculates at once"))
         wait = 1;
+    x->patience_us = wait;
     x->answers = arena_array(x->rq->arena, read_answer, x->n_order + 1);
     ask_first(x, wait ? first : first + 1);
     int r = reading_collect(x, wait ? now + wait : deadline);
@@ -449,16 +514,15 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
     x->order = arena_array(rq->arena, uint16_t, q->plan.n);
     x->n_order = plan_read_order(&q->plan, x->order);
     int64_t deadline = coordinator_client_deadline(rq, read_timeout_us(c, q->command));
-    gather *before = NULL;
     int code;
     do {
+        gather *before = x->replies;
         proximity_sort(current_proximity(c, rq->env), q->plan.ring, env_mono_us(rq->env), x->order,
                        x->n_order);
         if (read_has_pending(&q->plan))
             pending_prefer_staying(rq, q, x->order, x->n_order);
         x->replies = open_gather(x, deadline);
         gather_leave(before); /* only now: it may hold the last reference to the plan's ring */
-        before = x->replies;
         code = read_and_compare(x, ret);
     } while (code < 0 && prepare_again(x, deadline));
     gather_leave(x->replies);

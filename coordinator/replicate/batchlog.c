@@ -84,6 +84,8 @@ int co_fn batchlog_store(coordinator *c, request *rq, const write_request *w, st
     ret->who = arena_array(rq->arena, uint16_t, ret->ring->n_endpoints);
     unsigned n = list_holders(rq->env, ret->ring, SAME_RACK, ret->who);
     ret->who[n++] = (uint16_t)ret->ring->local;
+    proximity_demote_impaired(current_proximity(c, rq->env), ret->ring, env_mono_us(rq->env),
+                              ret->who, n);
     const batchlog_entry e = {ret->id, now, w->mutations, w->n};
     gather *g = gather_new(c, rq, ret->ring, coordinator_client_deadline(rq, c->timeouts.write_us));
     g->retry = true;

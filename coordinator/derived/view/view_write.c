@@ -271,6 +271,17 @@ static void co_fn remove_batchlog_entry(view_write *x, request *rq, const batchl
     replica_write(x->c, rq, &list, 1); /* if this fails, the entry is replayed */
 }
 
+/* Whether a replica may still answer in time. One that has just failed to do so is not awaited. */
+static bool awaits_replica(const gather *g)
+{
+    for (unsigned i = 0; i < g->n; i++)
+        if (g->replies[i]->state == REPLY_PENDING &&
+            !proximity_is_stalled(current_proximity(g->c, g->env), g->ring, g->replies[i]->endpoint,
+                                  env_mono_us(g->env), g->c->timeouts.write_us / 2))
+            return true;
+    return false;
+}
+
 /* Waits for half of the write timeout, to leave time for the coordinator that waits for this
  * node. The batch log replays the updates unless all current view replicas have acknowledged. */
 static void co_fn write_remote(view_write *x, const batchlog_entry *entry)
@@ -291,7 +302,8 @@ static void co_fn write_remote(view_write *x, const batchlog_entry *entry)
         else
             gather_miss(g, (uint16_t)i, VERB_MUTATION, share);
     }
-    gather_wait_all(g);
+    while (awaits_replica(g) && gather_wait(g, g->deadline) == 0)
+        continue;
     bool done = g->answered == g->n && !ring_changed_since(x->c, own.env, x->ring->change.epoch);
     gather_leave(g);
     if (done)

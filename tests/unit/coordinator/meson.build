@@ -15,6 +15,7 @@ unit_programs += {'coordinator': {
     'healing': ['test_healing.c'],
     'held-writes': ['test_held_writes.c'],
     'hints': ['test_hints.c'],
+    'impaired-replicas': ['test_impaired_replicas.c'],
     'incomplete-replicas': ['test_incomplete_replicas.c'],
     'kept-rows': ['test_kept_rows.c'],
     'large-rows': ['test_large_rows.c'],
