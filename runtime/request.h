@@ -42,17 +42,17 @@ typedef struct request_limit {
 } request_limit;
 
 /* The admission of a request's reads, which coordinator/read/read_queue.h explains and owns. */
-typedef enum turn_state {
-    TURN_EARLY,
-    TURN_CAPPED,
-    TURN_WAITING,
-    TURN_ADMITTED,
-    TURN_EXPIRED
-} turn_state;
+typedef enum admission_state {
+    ADMISSION_EARLY,
+    ADMISSION_CAPPED,
+    ADMISSION_WAITING,
+    ADMISSION_GRANTED,
+    ADMISSION_EXPIRED
+} admission_state;
 
-typedef struct request_turn {
+typedef struct read_admission {
     unsigned readers; /* running reads; the other members are valid while there is one */
-    turn_state state;
+    admission_state state;
     size_t held_before; /* by the account, when the first of them began */
     int64_t began_us;   /* when it got its slot */
     /* While it waits. */
@@ -62,7 +62,7 @@ typedef struct request_turn {
     size_t bytes;  /* to be promised */
     uint32_t hash; /* of the read that has asked for admission */
     bool lacks_memory;
-} request_turn;
+} read_admission;
 
 /* What a client's request has cost so far, for the statistics of its statement and its limit. */
 typedef struct request_work {
@@ -72,7 +72,7 @@ typedef struct request_work {
     uint64_t rows_scanned, tombstones, sstables;
     int64_t ns; /* time spent in the coordinator's reads and writes */
     request_limit limit;
-    request_turn turn;
+    read_admission admission;
 } request_work;
 
 typedef struct request {

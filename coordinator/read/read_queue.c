@@ -19,10 +19,11 @@ enum {
 };
 
 struct read_queue {
-    list waiting; /* of request_turn */
+    list waiting; /* of read_admission */
     unsigned slots;
-    unsigned running, early; /* requests that hold a slot, and those of them that are TURN_EARLY */
-    size_t usual_bytes;      /* what recent large reads have held at their end */
+    unsigned running,
+        early;          /* requests that hold a slot, and those of them that are ADMISSION_EARLY */
+    size_t usual_bytes; /* what recent large reads have held at their end */
     uint32_t known_large[KNOWN_LARGE]; /* hashes of reads that were too large for their cap */
 } __attribute__((aligned(64)));
 
@@ -49,7 +50,7 @@ static size_t window_bytes(const request *rq)
  * while they end soon. */
 static void adapt_slots(read_queue *q, const request *rq, size_t bytes)
 {
-    const int64_t took_us = env_mono_us(rq->env) - rq->work->turn.began_us;
+    const int64_t took_us = env_mono_us(rq->env) - rq->work->admission.began_us;
     const bool was_slow = took_us > rq->work->limit.timeout_us / SLOW_PART;
     const unsigned wanted =
         was_slow ? q->slots - 1 : q->slots + (q->early >= q->slots / 2 || q->running >= q->slots);
@@ -107,20 +108,20 @@ static bool is_known_large(read_queue *q, const read_command *cmd)
 
 /* ---- the queue ---- */
 
-static void set_lacks_memory(request_turn *t, bool lacks)
+static void set_lacks_memory(read_admission *t, bool lacks)
 {
     if (t->lacks_memory != lacks)
         account_count_waiter(t->account, lacks ? 1 : -1);
     t->lacks_memory = lacks;
 }
 
-static request_turn *first_waiter(const read_queue *q)
+static read_admission *first_waiter(const read_queue *q)
 {
-    return list_empty(&q->waiting) ? NULL : container_of(q->waiting.next, request_turn, link);
+    return list_empty(&q->waiting) ? NULL : container_of(q->waiting.next, read_admission, link);
 }
 
 /* Wakes the request, and its successor if that has to take over the polling. */
-static void dequeue(read_queue *q, env *e, request_turn *t, turn_state next)
+static void dequeue(read_queue *q, env *e, read_admission *t, admission_state next)
 {
     const bool was_first = first_waiter(q) == t;
     list_remove(&t->link);
@@ -136,7 +137,7 @@ static void dequeue(read_queue *q, env *e, request_turn *t, turn_state next)
 static void admit_waiters(read_queue *q, env *e)
 {
     for (list *l = q->waiting.next; l != &q->waiting && q->running < q->slots;) {
-        request_turn *t = container_of(l, request_turn, link);
+        read_admission *t = container_of(l, read_admission, link);
         memory_account *a = t->account;
         l = l->next;
         set_lacks_memory(t, true);
@@ -145,12 +146,12 @@ static void admit_waiters(read_queue *q, env *e)
         if (!account_promise(a, t->bytes))
             break; /* the process is at its ceiling, which holds for the others too */
         q->running++;
-        dequeue(q, e, t, TURN_ADMITTED);
+        dequeue(q, e, t, ADMISSION_GRANTED);
     }
 }
 
 /* A few very large reads must not make every other one wait for as much memory. */
-static void enqueue(read_queue *q, const request *rq, request_turn *t)
+static void enqueue(read_queue *q, const request *rq, read_admission *t)
 {
     memory_account *a = rq->account;
     const size_t held = a->held, most = a->budget->request_max;
@@ -158,33 +159,33 @@ static void enqueue(read_queue *q, const request *rq, request_turn *t)
     const size_t goal = MIN(MAX(a->wanted, held + usual), most);
     t->bytes = goal > held ? goal - held : 0;
     t->account = a;
-    t->state = TURN_WAITING;
+    t->state = ADMISSION_WAITING;
     account_set_cap(a, 0);
     co_event_init(&t->changed);
     list_push(&q->waiting, &t->link);
     admit_waiters(q, rq->env);
 }
 
-static void co_fn await_slot(read_queue *q, const request *rq, request_turn *t)
+static void co_fn await_slot(read_queue *q, const request *rq, read_admission *t)
 {
     env *e = rq->env;
     const int64_t mark_us = request_begin_wait(rq), until_us = give_up_us(rq);
-    while (t->state == TURN_WAITING && env_mono_us(e) < until_us) {
+    while (t->state == ADMISSION_WAITING && env_mono_us(e) < until_us) {
         const bool polls = first_waiter(q) == t;
         co_wait(e, &t->changed, polls ? MIN(until_us, env_mono_us(e) + POLL_US) : until_us);
         if (polls)
             admit_waiters(q, e);
     }
-    if (t->state == TURN_WAITING)
-        dequeue(q, e, t, TURN_EXPIRED);
+    if (t->state == ADMISSION_WAITING)
+        dequeue(q, e, t, ADMISSION_EXPIRED);
     request_end_wait(rq, mark_us);
 }
 
 int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command *cmd)
 {
     read_queue *q = &c->read_queues[rq->env->worker];
-    request_turn *t = &rq->work->turn;
-    if (t->state == TURN_EARLY || t->state == TURN_ADMITTED)
+    read_admission *t = &rq->work->admission;
+    if (t->state == ADMISSION_EARLY || t->state == ADMISSION_GRANTED)
         return request_reserve_refused(rq);
     *rq->err = (err_info){0};
     t->hash = hash_read(cmd);
@@ -193,10 +194,10 @@ int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command 
     TRACE(rq, "Waiting for the admission of a large read");
     if (env_mono_us(rq->env) >= give_up_us(rq))
         return ERR_TIMEOUT;
-    if (t->state == TURN_CAPPED)
+    if (t->state == ADMISSION_CAPPED)
         enqueue(q, rq, t);
     await_slot(q, rq, t);
-    return t->state == TURN_ADMITTED ? 0 : ERR_TIMEOUT;
+    return t->state == ADMISSION_GRANTED ? 0 : ERR_TIMEOUT;
 }
 
 /* ---- a request's reads ---- */
@@ -204,18 +205,18 @@ int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command 
 int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command *cmd)
 {
     read_queue *q = &c->read_queues[rq->env->worker];
-    request_turn *t = &rq->work->turn;
+    read_admission *t = &rq->work->admission;
     memory_account *a = rq->account;
     if (t->readers++ == 0) {
         const bool is_early =
             may_start_early(q, rq, cmd) && !SURPRISE("a read starts without a slot");
-        t->state = is_early ? TURN_EARLY : TURN_CAPPED;
+        t->state = is_early ? ADMISSION_EARLY : ADMISSION_CAPPED;
         t->held_before = a->held;
         t->began_us = env_mono_us(rq->env);
         q->running += is_early;
         q->early += is_early;
     }
-    if (t->state != TURN_CAPPED)
+    if (t->state != ADMISSION_CAPPED)
         return 0;
     if (q->running > q->early && is_known_large(q, cmd)) {
         a->wanted = 0;
@@ -228,21 +229,21 @@ int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command
 void read_queue_leave(coordinator *c, const request *rq)
 {
     read_queue *q = &c->read_queues[rq->env->worker];
-    request_turn *t = &rq->work->turn;
+    read_admission *t = &rq->work->admission;
     memory_account *a = rq->account;
     if (--t->readers)
         return;
-    if (t->state != TURN_EARLY && t->state != TURN_ADMITTED) {
+    if (t->state != ADMISSION_EARLY && t->state != ADMISSION_GRANTED) {
         account_set_cap(a, 0);
         return;
     }
-    if (t->state == TURN_ADMITTED)
+    if (t->state == ADMISSION_GRANTED)
         account_end_promise(a);
     if (a->held > t->held_before + ACCOUNT_SMALL_READ)
         adapt_slots(q, rq, a->held - t->held_before);
-    else if (t->state == TURN_ADMITTED)
+    else if (t->state == ADMISSION_GRANTED)
         *place_of(q, t->hash) = 0;
-    q->early -= t->state == TURN_EARLY;
+    q->early -= t->state == ADMISSION_EARLY;
     q->running--;
     if (!list_empty(&q->waiting))
         admit_waiters(q, rq->env);
