@@ -94,6 +94,9 @@ typedef struct request {
     /* It reads on a replica for a coordinator, so it ends at its deadline, and fails with
      * ERR_OVERLOADED at its account's cap. Any other work lifts the cap. */
     bool is_replica_read;
+    /* It writes on a replica for a coordinator, which gives up at the deadline and stores a hint.
+     */
+    bool is_replica_write;
 } request;
 
 /* Creates an internal request in place: storage_read(s, REQUEST(e, &a, &err), ...). */
@@ -119,6 +122,14 @@ static inline bool request_has_waited_too_long(const request *rq)
 {
     return __builtin_expect(rq->work && rq->work->limit.waited_us, 0) &&
            env_mono_us(rq->env) >= request_wait_deadline(rq);
+}
+/* When a write that has not begun is dropped. That is after its coordinator has timed out, so that
+ * the client does not get a failure instead. */
+static inline int64_t request_write_expiry(const request *rq)
+{
+    enum { EXPIRY_GRACE_US = 100000 };
+    return rq->is_replica_write && rq->deadline != NO_DEADLINE ? rq->deadline + EXPIRY_GRACE_US
+                                                               : NO_DEADLINE;
 }
 /* These two surround a wait, which then counts against the timeout of a client's read. The first
  * returns a mark for the second. Waits that overlap count once. */

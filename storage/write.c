@@ -213,7 +213,8 @@ static int co_fn apply_logged(storage *s, const request *rq, logged_write *w)
     }
     end_writes(rq, to, n);
     if (__builtin_expect(r != 0, 0))
-        return r == COMMITLOG_AGAIN ? commitlog_wait_for_room(w, rq->err) : r;
+        return r == COMMITLOG_AGAIN ? commitlog_wait_for_room(w, request_write_expiry(rq), rq->err)
+                                    : r;
     flusher_check(s, rq->env);
     r = commitlog_wait(w, rq->err);
     counters_add_latency(&table_counters_of(first, rq->env->worker)->writes,

@@ -258,6 +258,7 @@ int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf
     for (size_t i = 0; i < n; i++)
         if ((r = truncations_check_rows(c, rq, q, &list[i]->table)) <= 0)
             return r;
+    rq->is_replica_write = true;
     return apply_timed(c, rq, list, n);
 }
 

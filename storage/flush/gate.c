@@ -46,13 +46,20 @@ static void co_fn gate_wait_for_space(write_gate *g)
     atomic_store(&g->waiting, false);
 }
 
+static int refuse_late(err_info *err)
+{
+    return err_set(err, ERR_OVERLOADED, "memtables are full and flushing cannot keep up");
+}
+
+/* Writes wait in order. One that has expired is dropped. */
 static int co_fn wait_for_memory(storage *s, const request *rq, const mutation *const *ms, size_t n)
 {
     env *e = rq->env;
     write_gate *g = &s->flushing->gates[e->worker];
-    int64_t deadline = env_mono_us(e) + GIVE_UP_US;
+    const int64_t deadline = MIN(env_mono_us(e) + GIVE_UP_US, request_write_expiry(rq));
     int r = 0;
-    co_lock(e, &g->gate);
+    if (co_lock_until(e, &g->gate, request_write_expiry(rq)) < 0)
+        return refuse_late(rq->err);
     while (r == 0 && pressure_is_full(s)) {
         r = atomic_load(&s->flushing->error) == ERR_NO_SPACE /* that is all tables' matter */
                 ? cannot_flush(s, ERR_NO_SPACE, rq->err)
@@ -60,7 +67,7 @@ static int co_fn wait_for_memory(storage *s, const request *rq, const mutation *
         if (r < 0)
             break;
         if (env_mono_us(e) >= deadline)
-            r = err_set(rq->err, ERR_OVERLOADED, "memtables are full and flushing cannot keep up");
+            r = refuse_late(rq->err);
         else
             gate_wait_for_space(g);
     }

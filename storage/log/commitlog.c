@@ -116,9 +116,9 @@ int commitlog_append(logged_write *w, err_info *err)
     return r;
 }
 
-int commitlog_wait_for_room(logged_write *w, err_info *err)
+int commitlog_wait_for_room(logged_write *w, int64_t deadline, err_info *err)
 {
-    return log_stream_wait_for_room(w->stream, w, err);
+    return log_stream_wait_for_room(w->stream, w, deadline, err);
 }
 
 encoded_mutations commitlog_encoded(const logged_write *w)

@@ -88,8 +88,8 @@ int commitlog_begin(commitlog *l, const request *rq, logged_write *w);
  * so the caller may make them visible. COMMITLOG_AGAIN: no segment has room for them yet. */
 int commitlog_append(logged_write *w, err_info *err);
 /* Follows COMMITLOG_AGAIN: waits while the next segment is made. Returns COMMITLOG_AGAIN, or the
- * reason why there is none. */
-int co_fn commitlog_wait_for_room(logged_write *w, err_info *err);
+ * reason why there is none: ERR_OVERLOADED after the deadline. */
+int co_fn commitlog_wait_for_room(logged_write *w, int64_t deadline, err_info *err);
 /* What mutation_encode made of its mutations; good until the worker appends again. */
 typedef struct encoded_mutations {
     reader left;

@@ -123,7 +123,7 @@ log_stream *log_stream_new(commitlog *l, env *e);
 /* On success the record survives a kill: it is in the buffer file or in the segment. */
 int log_stream_append(log_stream *s, logged_write *w, err_info *err);
 /* See commitlog_wait_for_room. */
-int co_fn log_stream_wait_for_room(log_stream *s, logged_write *w, err_info *err);
+int co_fn log_stream_wait_for_room(log_stream *s, logged_write *w, int64_t deadline, err_info *err);
 /* Writes a sync mark (segment.h), if no mark covers the records that were synced last. */
 void log_stream_vouch(log_stream *s);
 /* Waits until the kernel has it: the end of the turn. Does not wait when it has space for it

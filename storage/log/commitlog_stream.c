@@ -385,7 +385,7 @@ static int make_room(log_stream *s, logged_write *w, size_t n, err_info *err)
     return 0;
 }
 
-int log_stream_wait_for_room(log_stream *s, logged_write *w, err_info *err)
+int log_stream_wait_for_room(log_stream *s, logged_write *w, int64_t deadline, err_info *err)
 {
     const size_t n = w->record_bytes;
     REACHED("a write waits for a commit log segment");
@@ -395,7 +395,8 @@ int log_stream_wait_for_room(log_stream *s, logged_write *w, err_info *err)
             return COMMITLOG_AGAIN;
         if (!s->preparing)
             break;
-        co_wait(s->env, &s->prepared, NO_DEADLINE);
+        if (co_wait(s->env, &s->prepared, deadline) < 0)
+            return err_set(err, ERR_OVERLOADED, "the commit log's disk cannot keep up");
     }
     int r = s->next ? prepare(s, grow_segment, segment_bytes_for(n), err) : create_next(s, err);
     w->takes_spare = r == ERR_NO_SPACE && w->urgent && fits_spare(s, n);

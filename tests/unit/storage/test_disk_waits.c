@@ -55,7 +55,7 @@ static void co_fn write_one(void *arg, unsigned i)
 }
 
 /* A mutation that is larger than a segment with its spare room. */
-static int co_fn write_large(node *n)
+static int co_fn write_large(node *n, request *rq)
 {
     static const uint8_t value[LARGE_BYTES / 2];
     cell cells[2];
@@ -71,8 +71,7 @@ static int co_fn write_large(node *n)
              .cells = cells};
     const mutation m = {
         .table = OTHER, .key = bytes_str("k"), .deletion = DELETION_NONE, .n_rows = 1, .rows = &r};
-    return storage_apply(n->s, REQUEST(n->e, NULL, &n->err), &(const mutation *){&m}, 1,
-                         WRITE_LOGGED);
+    return storage_apply(n->s, rq, &(const mutation *){&m}, 1, WRITE_LOGGED);
 }
 
 static void co_fn change_segments(void *arg)
@@ -81,7 +80,7 @@ static void co_fn change_segments(void *arg)
     node *n = &w->node;
     open_watched(w);
     env_each(n->e, WRITERS, WRITERS, write_one, w);
-    check(write_large(n) == 0 && w->segments > 4);
+    check(write_large(n, REQUEST(n->e, NULL, &n->err)) == 0 && w->segments > 4);
     check(count_all(n, &TABLE) == WRITERS && count_all(n, &OTHER) == 1);
     check(storage_flush(n->s, &TABLE, &n->err) == 0);
     close_watched(w);
@@ -141,6 +140,24 @@ static void co_fn await_writers(watched *w)
         env_sleep_us(w->node.e, LATER_US);
 }
 
+static void co_fn expire_behind_writers(void *arg)
+{
+    watched *w = arg;
+    node *n = &w->node;
+    outrun_the_disk(w);
+    request rq = {n->e, NULL, &n->err, env_mono_us(n->e), .is_replica_write = true};
+    check(write_large(n, &rq) == ERR_OVERLOADED);
+    await_writers(w);
+    check(w->written == WRITERS && count_all(n, &OTHER) == 0);
+    close_watched(w);
+}
+
+static void a_replica_drops_a_write_that_has_expired(void **state)
+{
+    (void)state;
+    run_in_each_mode(expire_behind_writers);
+}
+
 static void co_fn read_beside_writers(void *arg)
 {
     watched *w = arg;
@@ -179,6 +196,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(segments_are_made_by_a_pool),
+        cmocka_unit_test(a_replica_drops_a_write_that_has_expired),
         cmocka_unit_test(a_failed_append_is_cut_by_a_pool),
         cmocka_unit_test(reads_pass_writes_that_wait_for_a_segment),
         cmocka_unit_test(a_drain_refuses_writes_that_wait_for_a_segment)};
