@@ -98,7 +98,7 @@ static void context_items_are_optional(void **state)
     (void)state;
     char long_name[300];
     memset(long_name, 'x', sizeof long_name);
-    const bytes clients[] = {BYTES_NULL, bytes_str("[::1]:9"), bytes_of(long_name, 219),
+    const bytes clients[] = {BYTES_NULL, bytes_str("[::1]:9"), bytes_of(long_name, 216),
                              bytes_of(long_name, sizeof long_name)};
     const bytes traces[] = {BYTES_NULL, bytes_str("sixteen bytes id")};
     for (unsigned i = 0; i < 8; i++) {
@@ -108,6 +108,7 @@ static void context_items_are_optional(void **state)
                               .since_us = i % 2 ? 0 : -5,
                               .cl = i % 2 ? CL_LOCAL_ONE : CL_ANY,
                               .may_use_reserve = i % 2,
+                              .is_capped = i % 2,
                               .body = bytes_str("the body")},
                         got;
         size_t size;
@@ -116,7 +117,7 @@ static void context_items_are_optional(void **state)
         assert_true(bytes_eq(got.client, i / 2 == 3 ? BYTES_NULL : in.client));
         assert_true(bytes_eq(got.trace, in.trace) && bytes_eq(got.body, in.body));
         assert_true(got.since_us == in.since_us && got.cl == in.cl);
-        assert_true(got.may_use_reserve == in.may_use_reserve);
+        assert_true(got.may_use_reserve == in.may_use_reserve && got.is_capped == in.is_capped);
         buf_done(&out);
     }
 }
