@@ -4,7 +4,8 @@
 #include "tests/unit/coordinator/moving_rows.h"
 #include "tests/unit/test_main.h"
 
-#define SOON "auto_repair: {initial_scheduler_delay: 60s, core_share: 0.01}\n"
+/* The first repairs begin early in a round of m.t, so its next one is several seconds later. */
+#define SOON "auto_repair: {initial_scheduler_delay: 63s, core_share: 0.01}\n"
 enum { GRACE_S = 20, SLOW_DISK = 1000 };
 
 static bool is_repairing(const small_ring *r, const char *keyspace)
@@ -46,7 +47,8 @@ static void co_fn by_priority(small_ring *r)
     check(is_repairing(r, "ks"));
 }
 
-/* The long pause that follows slow work stands in for a large table. */
+/* The long pause that follows slow work stands in for a large table. No session of m.t may run
+ * meanwhile, or it would get such a pause too. */
 static void co_fn beside_a_long_repair(small_ring *r)
 {
     sim_node *host = r->members[0].host;

@@ -4,9 +4,10 @@
 #include "server/membership/leaving.h"
 #include "server/membership/membership_internal.h"
 #include "tests/unit/coordinator/moving_rows.h"
+#include "tests/unit/coordinator/ring_events.h"
 #include "tests/unit/test_main.h"
 
-static int co_fn await_in_force(node *n, err_info *err)
+static int co_fn await_keyspace(node *n, err_info *err)
 {
     return membership_await_replication(cluster_membership(n), "m", err);
 }
@@ -25,7 +26,7 @@ static int is_listed(node *n, err_info *err)
 
 static void co_fn check_in_force(small_ring *r, unsigned member, int factor)
 {
-    check(moving_call(r, member, await_in_force) == 0);
+    check(moving_call(r, member, await_keyspace) == 0);
     check(moving_call(r, member, moving_factor) == factor);
 }
 
@@ -80,6 +81,7 @@ static void co_fn lower_the_factor(small_ring *r)
     check(moving_snapshots(r, 0) + moving_snapshots(r, 1) + moving_snapshots(r, 2) == 0);
 }
 
+/* Automatic cleanup keeps what a cancelled change has streamed, so the sum needs a manual one. */
 static void co_fn alter_again_and_again(small_ring *r)
 {
     static const unsigned factors[] = {3, 1, 2, 3, 2};
@@ -93,6 +95,8 @@ static void co_fn alter_again_and_again(small_ring *r)
     }
     check_in_force(r, 0, 2);
     small_ring_sleep_ms(r, CLEANUP_MS);
+    for (unsigned i = 0; i < 3; i++)
+        check(moving_call(r, i, clean_up) == 0);
     check_sum(r, 2 * ROWS);
 }
 
@@ -134,7 +138,7 @@ static void co_fn wait_for_the_only_replica(small_ring *r)
     sim_member_crash(&r->members[2], SIM_KILL);
     moving_alter(r, 0, 3);
     small_ring_sleep_ms(r, 2 * OUTAGE_MS);
-    check(moving_call(r, 1, await_in_force) == ERR_UNAVAILABLE);
+    check(moving_call(r, 1, await_keyspace) == ERR_UNAVAILABLE);
     check(moving_call(r, 1, moving_factor) == 1 && moving_call(r, 1, is_listed));
     small_ring_start(r, 2);
     small_ring_sleep_ms(r, 5000);
@@ -208,7 +212,7 @@ static void co_fn fill_the_disk_of_the_leader(small_ring *r)
 
 /* ---- other statements and commands ---- */
 
-static int co_fn decommission(node *n, err_info *err)
+static int co_fn decommission_unforced(node *n, err_info *err)
 {
     return leaving_decommission(n, false, err);
 }
@@ -219,7 +223,7 @@ static void co_fn decommission_at_once(small_ring *r)
     moving_insert(r, CL_ALL);
     check(small_ring_query(r, 0, CL_ONE, "DROP KEYSPACE ks") == 0);
     moving_alter(r, 0, 2);
-    check(moving_call(r, 0, decommission) == 0);
+    check(moving_call(r, 0, decommission_unforced) == 0);
     check(moving_stored(r, 1) == ROWS && moving_stored(r, 2) == ROWS);
 }
 
