@@ -52,6 +52,8 @@ void co_fn storage_pause(storage *s, request *rq);
 size_t storage_mutation_max(const storage *s);
 /* How many of them this worker holds up, for flushes or compactions are behind. */
 unsigned storage_held_writes(const storage *s, const env *e);
+/* For how long this worker has had writes that wait for a commit log segment; -1: it has none. */
+int64_t storage_segment_awaited_us(const storage *s, const env *e);
 /* Answers a read from local data. The result lives in the request's arena. */
 int co_fn storage_read(storage *s, request *rq, const read_command *c, read_result **ret);
 /* These rows of tables without clustering columns will be read or written soon. It only prefetches

@@ -309,3 +309,8 @@ unsigned storage_held_writes(const storage *s, const env *e)
 {
     return gate_held(s, e);
 }
+
+int64_t storage_segment_awaited_us(const storage *s, const env *e)
+{
+    return s->log ? commitlog_awaited_us(s->log, e) : -1;
+}

@@ -140,10 +140,12 @@ static void admit_waiters(read_queue *q, env *e)
         read_admission *t = container_of(l, read_admission, link);
         memory_account *a = t->account;
         l = l->next;
-        set_lacks_memory(t, true);
-        if (!account_fits(a, t->bytes) && a->budget->reserve_taken && !a->has_reserve)
+        const bool has_share =
+            account_fits(a, t->bytes) || !a->budget->reserve_taken || a->has_reserve;
+        set_lacks_memory(t, !has_share || !account_promise(a, t->bytes));
+        if (!has_share)
             continue;
-        if (!account_promise(a, t->bytes))
+        if (t->lacks_memory)
             break; /* the process is at its ceiling, which holds for the others too */
         q->running++;
         dequeue(q, e, t, ADMISSION_GRANTED);

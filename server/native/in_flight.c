@@ -6,7 +6,7 @@
 #include "server/native/handoff.h"
 
 enum { SMALL_REQUEST_BYTES = 4 << 10, HELD_WRITES_MAX = 256, REQUESTS_IN_FLIGHT_MIN = 16 };
-enum { TIME_EVERY = 16, TIME_ALL_NS = 16000 };
+enum { TIME_EVERY = 16, TIME_ALL_NS = 16000, SEGMENT_PATIENCE_US = 200000 };
 
 static void count_bytes(native_connection *c, int64_t bytes)
 {
@@ -46,6 +46,16 @@ bool native_fits_in_flight(const native_connection *c, uint32_t bytes)
            request_load_bytes(c->of_ip, w->env, most_of_ip) <= most_of_ip;
 }
 
+/* A write that waits for a commit log segment, as a worker's first one does, keeps its place before
+ * the requests behind it. If the disk is slow they pass it, unless the configuration asks for their
+ * order. */
+static bool awaits_segment(const native_connection *c)
+{
+    const worker *w = c->worker;
+    const int64_t us = c->origin ? -1 : storage_segment_awaited_us(w->node->storage, w->env);
+    return us >= 0 && (us < SEGMENT_PATIENCE_US || !w->node->config->request_handoff);
+}
+
 /* Further requests would only hold memory while a large answer is unsent, or the worker runs as
  * many requests as its memory allows. They wait in the socket then. */
 bool native_has_room(const native_connection *c)
@@ -56,7 +66,7 @@ bool native_has_room(const native_connection *c)
     if (!c->ready || atomic_load_explicit(&c->large_answers, memory_order_relaxed) ||
         tasks_allowance_bytes(w) > w->memory_share)
         return false;
-    return c->in_flight < REQUESTS_IN_FLIGHT_MAX;
+    return c->in_flight < REQUESTS_IN_FLIGHT_MAX && !awaits_segment(c);
 }
 
 /* Delayed writes do not stop a connection with few requests. */

@@ -118,7 +118,18 @@ int commitlog_append(logged_write *w, err_info *err)
 
 int commitlog_wait_for_room(logged_write *w, int64_t deadline, err_info *err)
 {
-    return log_stream_wait_for_room(w->stream, w, deadline, err);
+    log_stream *s = w->stream;
+    if (!s->waiting_writes++)
+        s->awaited_since_us = env_mono_us(s->env);
+    const int r = log_stream_wait_for_room(s, w, deadline, err);
+    s->waiting_writes--;
+    return r;
+}
+
+int64_t commitlog_awaited_us(const commitlog *l, const env *e)
+{
+    const log_stream *s = l->streams[e->worker];
+    return s && s->waiting_writes ? env_mono_us(s->env) - s->awaited_since_us : -1;
 }
 
 encoded_mutations commitlog_encoded(const logged_write *w)

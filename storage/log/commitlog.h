@@ -90,6 +90,8 @@ int commitlog_append(logged_write *w, err_info *err);
 /* Follows COMMITLOG_AGAIN: waits while the next segment is made. Returns COMMITLOG_AGAIN, or the
  * reason why there is none: ERR_OVERLOADED after the deadline. */
 int co_fn commitlog_wait_for_room(logged_write *w, int64_t deadline, err_info *err);
+/* For how long this worker has had writes that wait for a segment; -1: it has none. */
+int64_t commitlog_awaited_us(const commitlog *l, const env *e);
 /* What mutation_encode made of its mutations; good until the worker appends again. */
 typedef struct encoded_mutations {
     reader left;

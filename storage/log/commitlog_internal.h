@@ -45,6 +45,8 @@ typedef struct log_stream {
     log_segment *current, *next; /* next: made ahead, or NULL */
     bool preparing;              /* an I/O thread makes or enlarges the next one */
     co_event prepared;
+    unsigned waiting_writes;    /* for the next segment */
+    int64_t awaited_since_us;   /* while there are any */
     vec(log_segment *) rotated; /* ended, not yet synced */
     buf pending;                /* not yet in the file */
     buffer_file copy;           /* of the latest records, and so of `pending` */
