@@ -6,7 +6,8 @@
 #include "server/native/handoff.h"
 
 enum { SMALL_REQUEST_BYTES = 4 << 10, HELD_WRITES_MAX = 256, REQUESTS_IN_FLIGHT_MIN = 16 };
-enum { TIME_EVERY = 16, TIME_ALL_NS = 16000, SEGMENT_PATIENCE_US = 200000 };
+enum { TIME_EVERY = 16, TIME_ALL_NS = 16000 };
+enum { SEGMENT_WAIT_US = 200000, ORDERED_SEGMENT_WAIT_US = 2000000 };
 
 static void count_bytes(native_connection *c, int64_t bytes)
 {
@@ -47,13 +48,14 @@ bool native_fits_in_flight(const native_connection *c, uint32_t bytes)
 }
 
 /* A write that waits for a commit log segment, as a worker's first one does, keeps its place before
- * the requests behind it. If the disk is slow they pass it, unless the configuration asks for their
- * order. */
+ * the requests behind it. If the disk is slow they pass it, though later if the configuration asks
+ * for their order. */
 static bool awaits_segment(const native_connection *c)
 {
     const worker *w = c->worker;
     const int64_t us = c->origin ? -1 : storage_segment_awaited_us(w->node->storage, w->env);
-    return us >= 0 && (us < SEGMENT_PATIENCE_US || !w->node->config->request_handoff);
+    return us >= 0 &&
+           us < (w->node->config->request_handoff ? SEGMENT_WAIT_US : ORDERED_SEGMENT_WAIT_US);
 }
 
 /* Further requests would only hold memory while a large answer is unsent, or the worker runs as

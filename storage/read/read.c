@@ -171,7 +171,7 @@ static int co_fn checkpoint(reading *r)
     if (++r->steps % YIELD_EVERY)
         return 0;
     env_yield_if_due(env_here());
-    return env_mono_us(env_here()) < r->deadline
+    return r->deadline == NO_DEADLINE || env_mono_us(env_here()) < r->deadline
                ? 0
                : err_set(r->err, ERR_TIMEOUT, "the read has passed its deadline");
 }
