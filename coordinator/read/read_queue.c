@@ -152,7 +152,9 @@ static void admit_waiters(read_queue *q, env *e)
     }
 }
 
-/* A few very large reads must not make every other one wait for as much memory. */
+/* A few very large reads must not make every other one wait for as much memory. The holder of the
+ * budget's reserve does not wait for a slot, because the reads in the slots may be waiting for it.
+ */
 static void enqueue(read_queue *q, const request *rq, read_admission *t)
 {
     memory_account *a = rq->account;
@@ -165,6 +167,10 @@ static void enqueue(read_queue *q, const request *rq, read_admission *t)
     account_set_cap(a, 0);
     co_event_init(&t->changed);
     list_push(&q->waiting, &t->link);
+    if (a->has_reserve) {
+        q->running++;
+        dequeue(q, rq->env, t, ADMISSION_GRANTED);
+    }
     admit_waiters(q, rq->env);
 }
 

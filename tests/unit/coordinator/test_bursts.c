@@ -112,6 +112,24 @@ static void a_burst_of_large_reads_repeats_little_work(void **state)
     small_ring_run(CONFIG, burst_on_a_sound_ring);
 }
 
+/* Each read needs the budget's reserve, which a read that still waits for a slot may have taken. */
+static void co_fn burst_through_the_reserve(small_ring *r)
+{
+    burst b;
+    fill(r);
+    open_burst(r, &b);
+    send_burst(&b, LARGE_READ, CL_QUORUM, CLIENT_STREAMS / 4);
+    finish_burst(&b);
+    check(b.timeouts == 0);
+}
+
+static void the_holder_of_the_reserve_does_not_wait(void **state)
+{
+    (void)state;
+    small_ring_run("request_memory_budget: 4MiB\nmax_request_memory: 3MiB\n",
+                   burst_through_the_reserve);
+}
+
 /* The reads at ALL keep their slots until they time out, so the queue does not move. */
 static void co_fn burst_behind_a_frozen_replica(small_ring *r)
 {
@@ -199,6 +217,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_burst_of_large_reads_repeats_little_work),
+        cmocka_unit_test(the_holder_of_the_reserve_does_not_wait),
         cmocka_unit_test(waiting_reads_end_within_one_timeout),
         cmocka_unit_test(the_wait_on_a_connection_counts),
         cmocka_unit_test(a_read_passes_the_delayed_writes_of_its_connection),
