@@ -9,6 +9,7 @@ import thrift_client
 from admin_client import nodetool
 from cql_session import connect, in_threads, rows
 from driver import keyspace_of
+from waiting import eventually
 
 from cassandra import ConsistencyLevel, InvalidRequest, WriteTimeout  # noqa: E402
 from cassandra.protocol import ConfigurationException, SyntaxException  # noqa: E402
@@ -127,6 +128,7 @@ def test_generated_keys_indexes_and_views(s):
     s.execute(f'CREATE TABLE events (id uuid PRIMARY KEY, v int) {FULL}')
     s.execute('CREATE INDEX ON events (v)')
     s.execute('CREATE MATERIALIZED VIEW by_v AS SELECT * FROM events WHERE v IS NOT NULL AND id IS NOT NULL PRIMARY KEY (v, id)')
+    eventually(lambda: rows(s.execute("SELECT * FROM system.built_views WHERE keyspace_name = 'txn'")))
     run(s, 'INSERT INTO events (id, v) VALUES (uuid(), 1); INSERT INTO events (id, v) VALUES (uuid(), 1);')
     assert len(rows(s.execute('SELECT id FROM events WHERE v = 1'))) == len(rows(s.execute('SELECT id FROM by_v'))) == 2
     with pytest.raises(InvalidRequest, match='on a materialized view'):

@@ -18,7 +18,7 @@ from wire import CheckedConnection, Connection, frame
 
 BUDGET_MIB, REQUEST_MIB = 48, 24
 CONFIG = (f'request_memory_budget: {BUDGET_MIB}MiB\nmax_request_memory: {REQUEST_MIB}MiB\n'
-          'memtable_heap_space: 16MiB\nfile_cache_size: 4MiB\nworker_threads: 1\n'
+          'memtable_heap_space: 16MiB\nfile_cache_size: 4MiB\nworker_threads: 1\nread_request_timeout: 60s\n'
           'dynamic_data_masking_enabled: true\nmaterialized_views_enabled: true\n')
 TOO_MUCH = f'more than {REQUEST_MIB} MiB of memory (max_request_memory)'
 PARTITIONS, ROWS = 8, 60  # of 100 KB each
