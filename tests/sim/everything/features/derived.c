@@ -424,8 +424,11 @@ static void co_fn inspect_view(world *w, const space *k, const inspection *i)
         return;
     find_doubtful_rows(w, &all);
     read_table(w, &whole, &table);
+    /* A node that has gained base ranges while it was down may have missed the deletion of a view
+     * row. It fetches only the base row's tombstone, from which it cannot derive that. */
+    const bool may_differ = w->lost_us || report_has_circumstance(w->report, "missed-ranges");
     EACH_HOST (w, h) /* before a read at ALL repairs the view */
-        if (h->role == HOST_MEMBER && !w->lost_us)
+        if (h->role == HOST_MEMBER && !may_differ)
             await_equality(w, &(inspection){i->keyspace, CL_ONE, h}, "derived_view", &all,
                            "wrong-view");
     await_equality(w, &whole, "derived_view", &all, "wrong-view");
