@@ -90,8 +90,10 @@ static void watch_replicas(world *w)
 
 static void watch_space(world *w)
 {
-    EACH_HOST (w, h)
-        if (host_serves(h) && space_get(h->member->node->storage)->admitted != PRIORITY_DATA)
+    EACH_HOST (w, h) /* a joining node counts, because writes wait for pending replicas */
+        if ((host_serves(h) || (h->role == HOST_JOINING && host_ring(h))) &&
+            h->member->process->storage &&
+            space_get(h->member->process->storage)->admitted != PRIORITY_DATA)
             w->full_us = world_now(w);
 }
 
