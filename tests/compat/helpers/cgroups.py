@@ -118,9 +118,9 @@ def run_load(nodes, clients):
     assert all(node.running for node in nodes), [peak_mib(node) for node in nodes if node.running]
 
 
-def overload(nodes, tolerated=(0x1100, 0x1001)):
-    """Writes may time out when the disk is too slow, and greedy scans are refused."""
-    too_large = (*tolerated, 0x2200, 0x1200, 0x1300)
+def overload(nodes, tolerated=(0x1100, 0x1001, 0x1200)):
+    """Writes may time out when the disk is too slow, reads when they wait too long, and greedy scans are refused."""
+    too_large = (*tolerated, 0x2200, 0x1300)
     writes, large = cql_client(small_writes, tolerated), cql_client(large_writes, tolerated)
     reads, pages = cql_client(large_reads, tolerated), cql_client(scans, tolerated)
     greedy = cql_client(greedy_scans, too_large)

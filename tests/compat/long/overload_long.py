@@ -14,7 +14,7 @@ def test_overload_of_a_cluster_within_256_mib_each(own_allocator):
         try:
             ring.start()
             create_schema(ring.nodes[0], replicas=2)
-            overload(ring.nodes, tolerated=(0x1100, 0x1001, 0x1200))
+            overload(ring.nodes)
             ring.nodes[1].kill()  # now every write leaves a hint
             run_load(ring.nodes[:1], [cql_client(large_writes, (0x1100, 0x1001))] * 48)
         finally:
