@@ -8,7 +8,9 @@
  *
  * A line has the operation, the path and a stack of offsets in the program, separated by tabs. An
  * event loop is a thread that has called epoll. */
+#ifndef _GNU_SOURCE
 #define _GNU_SOURCE
+#endif
 #include <dirent.h>
 #include <dlfcn.h>
 #include <execinfo.h>
