@@ -3,6 +3,7 @@
 #include "base/log_history.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints_internal.h"
+#include "coordinator/repair/repair.h"
 #include "runtime/rare_path.h"
 #include "storage/flush/space.h"
 
@@ -13,9 +14,10 @@
 static const endpoint *find_expendable(const hints *h, const ring *r, const uuid *host)
 {
     const int i = hints_find_endpoint(r, host);
-    return i < 0 || r->endpoints[i].alive || hint_store_is_pinned(h->store, host)
-               ? NULL
-               : &r->endpoints[i];
+    const endpoint *e = i < 0 ? NULL : &r->endpoints[i];
+    const bool will_fetch =
+        e && e->release >= RELEASE_0_7 && repair_automatic_options(h->c).enabled;
+    return will_fetch && !e->alive && !hint_store_is_pinned(h->store, host) ? e : NULL;
 }
 
 /* Whether space is tight, and those hints take more of it than is left for writes. */

@@ -66,8 +66,11 @@ int co_fn hint_store_open(env *e, const hint_store_options *o, hint_store **ret,
         hint_store_close(s);
         return r;
     }
-    for (size_t i = 0; i < s->targets.n; i++)
-        note_size(s, s->targets.p[i]);
+    for (size_t i = 0; i < s->targets.n; i++) {
+        hint_target *t = s->targets.p[i];
+        t->is_pinned = t->files.n; /* a file does not say whether it has an only copy */
+        note_size(s, t);
+    }
     *ret = s;
     return 0;
 }

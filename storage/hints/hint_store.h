@@ -79,7 +79,7 @@ typedef struct hint_owed {
 /* Lists every node that has hint files. */
 unsigned co_fn hint_store_list(hint_store *s, arena *a, const hint_owed **ret);
 
-/* ---- notes.c: gaps and pins ---- any thread; the next flush makes a change durable */
+/* ---- notes.c: gaps and pins ---- any thread; the next flush makes a gap durable */
 /* The writes that a node has missed, and that have no hints. */
 typedef struct hint_gap {
     int64_t since_s; /* when the first of them began; 0: unknown */
@@ -92,7 +92,8 @@ hint_gap hint_store_get_gap(hint_store *s, const uuid *host);
 void hint_store_close_gap(hint_store *s, const uuid *host, const hint_gap *reported);
 
 /* Notes that a hint that was just added is the only copy of its write. The node's hints are then
- * not discarded until all are delivered. Returns false if that hint may be gone already. */
+ * not discarded until all are delivered. Returns false if that hint may be gone already. Hints from
+ * before the store was opened are pinned too. */
 bool hint_store_pin(hint_store *s, const uuid *host);
 bool hint_store_is_pinned(hint_store *s, const uuid *host);
 

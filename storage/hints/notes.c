@@ -51,9 +51,9 @@ bool hint_store_pin(hint_store *s, const uuid *host)
 {
     pthread_mutex_lock(&s->lock);
     hint_target *t = hint_target_get(s, host);
-    const bool was_pinned = t->is_pinned, has_all = !t->was_discarded;
+    const bool has_all = !t->was_discarded;
     t->is_pinned = true;
-    unlock_notes(s, !was_pinned);
+    pthread_mutex_unlock(&s->lock);
     return has_all;
 }
 
@@ -68,9 +68,8 @@ bool hint_store_is_pinned(hint_store *s, const uuid *host)
 void notes_unpin_if_empty(hint_store *s, hint_target *t)
 {
     pthread_mutex_lock(&s->lock);
-    const bool unpins = t->is_pinned && !t->files.n && !t->waiting.n;
-    t->is_pinned &= !unpins;
-    unlock_notes(s, unpins);
+    t->is_pinned &= t->files.n || t->waiting.n;
+    pthread_mutex_unlock(&s->lock);
 }
 
 /* ---- the file ---- */
@@ -82,19 +81,13 @@ static char *notes_path(const hint_store *s)
 
 static bool read_line(hint_store *s, const char *line)
 {
-    char id[UUID_TEXT], kind[8];
+    char id[UUID_TEXT];
     long long since_s = 0;
     uuid host;
-    const int n = sscanf(line, "%36s %7s %18lld", id, kind, &since_s);
-    if (n < 2 || uuid_parse(bytes_str(id), &host) < 0)
+    if (sscanf(line, "%36s missed %18lld", id, &since_s) != 2 || since_s < 0 ||
+        uuid_parse(bytes_str(id), &host) < 0)
         return false;
-    hint_target *t = hint_target_get(s, &host);
-    if (n == 3 && since_s >= 0 && !strcmp(kind, "missed"))
-        t->gap = (hint_gap){since_s, 1};
-    else if (n == 2 && !strcmp(kind, "pinned"))
-        t->is_pinned = t->files.n;
-    else
-        return false;
+    hint_target_get(s, &host)->gap = (hint_gap){since_s, 1};
     return true;
 }
 
@@ -121,8 +114,6 @@ static void put_notes(const hint_target *t, buf *text)
     uuid_format(t->host, id);
     if (t->gap.writes)
         buf_printf(text, "%s missed %lld\n", id, (long long)t->gap.since_s);
-    if (t->is_pinned)
-        buf_printf(text, "%s pinned\n", id);
 }
 
 static int write_notes(void *arg, err_info *err)

@@ -105,13 +105,22 @@ static void co_fn write_large_rows(small_ring *r, unsigned from, unsigned to)
     }
 }
 
-/* The restart empties the commit log, whose space would be free for data too. */
+/* The flush empties the commit log, whose space would be free for data too. */
 static void co_fn store_large_hints(small_ring *r)
 {
     write_large_rows(r, 0, MANY);
-    sim_member_stop(&r->members[0]);
-    small_ring_start(r, 0);
+    check(moving_call(r, 0, moving_flush) == 0);
+    small_ring_sleep_ms(r, RECOVERY_MS);
     check(stats(r).owed == 1);
+}
+
+static void co_fn keep_hints_on_a_full_disk(small_ring *r)
+{
+    sim_node_disk_space(r->members[0].host, LITTLE_SPACE_BYTES / 2);
+    small_ring_sleep_ms(r, RECOVERY_MS);
+    check(stats(r).owed == 1);
+    sim_node_disk_space(r->members[0].host, UINT64_MAX);
+    check(end_outage(r) == MANY);
 }
 
 /* The last rows fit only in the space of the hints. */
@@ -136,15 +145,31 @@ static void co_fn fill_disk_after_writes_at_any(small_ring *r)
     begin_outage(r);
     moving_each(r, CL_ANY, "INSERT INTO one.t (k) VALUES (%u)", 0, 1);
     store_large_hints(r);
-    sim_node_disk_space(r->members[0].host, LITTLE_SPACE_BYTES / 2);
-    small_ring_sleep_ms(r, RECOVERY_MS);
-    sim_node_disk_space(r->members[0].host, UINT64_MAX);
-    check(end_outage(r) == MANY);
+    keep_hints_on_a_full_disk(r);
     check(small_ring_select(r, 0, CL_ONE, "SELECT * FROM one.t") == ROWS);
+}
+
+/* The earlier run may have been one of release 0.6.0, and have taken writes at ANY. */
+static void co_fn fill_disk_after_a_restart(small_ring *r)
+{
+    begin_outage(r);
+    store_large_hints(r);
+    restart_coordinator(r);
+    keep_hints_on_a_full_disk(r);
+}
+
+static void co_fn fill_disk_without_repair(small_ring *r)
+{
+    begin_outage(r);
+    store_large_hints(r);
+    keep_hints_on_a_full_disk(r);
 }
 
 RING_TEST(hints_yield_their_space_to_writes, LATE_REPAIR, fill_disk)
 RING_TEST(only_copies_are_kept, LATE_REPAIR, fill_disk_after_writes_at_any)
+RING_TEST(hints_of_an_earlier_run_are_kept, LATE_REPAIR, fill_disk_after_a_restart)
+RING_TEST(hints_are_kept_without_automatic_repair, "auto_repair: {enabled: false}\n",
+          fill_disk_without_repair)
 RING_TEST(writes_after_the_hint_window_are_fetched, LATE_REPAIR SHORT_WINDOW, fetch_writes)
 RING_TEST(a_new_keyspace_is_fetched, LATE_REPAIR SHORT_WINDOW, miss_a_keyspace)
 RING_TEST(dropped_hints_are_fetched, LATE_REPAIR "max_hints_size_per_host: 1KiB\n", exceed_limit)
@@ -161,6 +186,8 @@ TEST_MAIN()
         cmocka_unit_test(dropped_hints_are_fetched),
         cmocka_unit_test(hints_yield_their_space_to_writes),
         cmocka_unit_test(only_copies_are_kept),
+        cmocka_unit_test(hints_of_an_earlier_run_are_kept),
+        cmocka_unit_test(hints_are_kept_without_automatic_repair),
         cmocka_unit_test(nothing_is_fetched_without_automatic_repair),
         cmocka_unit_test(nothing_is_fetched_if_hints_are_off),
     };
