@@ -235,7 +235,8 @@ static int apply_volatile(storage *s, const request *rq, const mutation *const *
 
 static int co_fn apply(storage *s, request *rq, logged_write *w, write_way way)
 {
-    const int booked = way == WRITE_URGENT ? 0 : gate_admit(s, rq, w->mutations, w->n);
+    const int booked =
+        way == WRITE_URGENT ? 0 : gate_admit(s, rq, w->mutations, w->n, &w->held_since_us);
     if (booked < 0)
         return booked;
     int r = writers_are_refused(s)
@@ -248,7 +249,7 @@ static int co_fn apply(storage *s, request *rq, logged_write *w, write_way way)
 }
 
 /* Repeats a write that has waited for a commit log segment. It is admitted again, because memory
- * and disk may have filled meanwhile, but it is not throttled twice. */
+ * and disk may have filled meanwhile, but it is not throttled twice and gets no more time. */
 __attribute__((cold)) static int co_fn apply_again(storage *s, const request *rq, logged_write *w,
                                                    write_way way)
 {

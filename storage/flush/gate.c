@@ -52,11 +52,12 @@ static int refuse_late(err_info *err)
 }
 
 /* Writes wait in order. One that has expired is dropped. */
-static int co_fn wait_for_memory(storage *s, const request *rq, const mutation *const *ms, size_t n)
+static int co_fn wait_for_memory(storage *s, const request *rq, const mutation *const *ms, size_t n,
+                                 int64_t since_us)
 {
     env *e = rq->env;
     write_gate *g = &s->flushing->gates[e->worker];
-    const int64_t deadline = MIN(env_mono_us(e) + GIVE_UP_US, request_write_expiry(rq));
+    const int64_t deadline = MIN(since_us + GIVE_UP_US, request_write_expiry(rq));
     int r = 0;
     if (co_lock_until(e, &g->gate, request_write_expiry(rq)) < 0)
         return refuse_late(rq->err);
@@ -132,27 +133,30 @@ void co_fn gate_pause(storage *s, request *rq)
 }
 
 /* Delays or refuses a write while flushes or compactions are behind. */
-static int co_fn admit_slowly(storage *s, const request *rq, const mutation *const *ms, size_t n)
+static int co_fn admit_slowly(storage *s, const request *rq, const mutation *const *ms, size_t n,
+                              int64_t *since_us)
 {
     const int64_t pause = current_pause_us(s, rq, backlog_pause_us(s, ms, n));
     int r = refuse_unflushed(s, ms, n, false, rq->err);
     if (r < 0)
         return r;
     write_gate *g = &s->flushing->gates[rq->env->worker];
+    *since_us = *since_us ? *since_us : env_mono_us(rq->env);
     g->held++;
     if (pause > 0 && space_priority_of(s, ms, n) < PRIORITY_ESSENTIAL)
         take_pause(g, pause);
     if (pressure_is_full(s) || g->gate.held)
-        r = wait_for_memory(s, rq, ms, n);
+        r = wait_for_memory(s, rq, ms, n, *since_us);
     if (r == 0)
-        r = space_admit(s, rq, ms, n);
+        r = space_admit(s, rq, ms, n, *since_us);
     g->held--;
     return r;
 }
 
-int gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n)
+int gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n,
+               int64_t *since_us)
 {
-    return __builtin_expect(is_open(s->flushing), 1) ? 0 : admit_slowly(s, rq, ms, n);
+    return __builtin_expect(is_open(s->flushing), 1) ? 0 : admit_slowly(s, rq, ms, n, since_us);
 }
 
 unsigned gate_held(const storage *s, const env *e)

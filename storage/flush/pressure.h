@@ -32,8 +32,10 @@ uint64_t pressure_unwritten_bytes(const storage *s);
 
 /* ---- the writers: gate.c ---- */
 /* Admits a write. When memory is short, delays or rejects it. A positive result comes from
- * space_admit. */
-int co_fn gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n);
+ * space_admit. The limits on waiting count from *since_us, which is 0 before the write's first
+ * admission and is set when the write is delayed. */
+int co_fn gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n,
+                     int64_t *since_us);
 void co_fn gate_pause(storage *s, request *rq); /* see storage_pause */
 /* Returns the number of this worker's writes that the gate is delaying. */
 unsigned gate_held(const storage *s, const env *e);

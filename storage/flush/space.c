@@ -349,15 +349,17 @@ void space_release(storage *s, int booked)
 
 /* Nothing suspends between the last look at the figures and the write, so writes that have waited
  * together do not all pass by the same figures. */
-int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, size_t n)
+int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, size_t n,
+                      int64_t since_us)
 {
     const struct space *x = s->space;
-    for (int64_t waited_us = 0;; waited_us += POLL_US) {
+    for (;;) {
         while (allocated_bytes(s) > x->measure_at)
             env_call(rq->env, s->env, measure_if_due, s);
         const int booked = book(s, rq, ms, n);
         if (booked >= 0)
             return booked;
+        const int64_t waited_us = env_mono_us(rq->env) - since_us;
         const bool is_worth_waiting =
             waited_us < PATIENCE_US &&
             (rq->may_use_reserve ||

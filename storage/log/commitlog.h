@@ -78,6 +78,7 @@ typedef struct logged_write {
     log_position end;          /* where it ends */
     size_t record_bytes;       /* after COMMITLOG_AGAIN: the room that it needs */
     bool takes_spare;          /* it is urgent, and the disk has no space for another segment */
+    int64_t held_since_us;     /* when gate_admit first delayed it; 0: never */
 } logged_write;
 
 enum { COMMITLOG_AGAIN = 1 }; /* nothing was written; the write must start at commitlog_begin */

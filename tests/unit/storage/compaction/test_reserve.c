@@ -1,6 +1,7 @@
 /* The reserve of a nearly full disk, beside work that takes space for a while. */
 #include "storage/compaction/garbage.h"
 #include "storage/files/spare.h"
+#include "storage/flush/pressure.h"
 #include "storage/flush/space.h"
 #include "storage/snapshot/snapshot.h"
 #include "tests/unit/storage/compaction/dense_node.h"
@@ -176,6 +177,30 @@ static void even_a_small_write_is_refused_inside_the_reserve(void **state)
     run_with_reserve(write_inside_the_reserve);
 }
 
+/* As a write that has also waited for a commit log segment is. */
+static void admit_a_write_again(dense_node *n)
+{
+    err_info e = {0};
+    row r = {.clustering = CLUSTERING_EMPTY, .live.timestamp = 1, .deletion = DELETION_NONE};
+    const mutation m = {.table = TABLE,
+                        .key = bytes_str("k"),
+                        .deletion = DELETION_NONE,
+                        .n_rows = 1,
+                        .rows = &r},
+                   *list = &m;
+    dense_fill(n, 0, KEYS);
+    int64_t held_since_us = env_mono_us(n->e);
+    env_sleep_us(n->e, (int64_t)5 * SECOND_US);
+    set_free_space(n, (uint64_t)2 * MIB);
+    check(gate_admit(n->s, REQUEST(n->e, NULL, &e), &list, 1, &held_since_us) == ERR_OVERLOADED);
+}
+
+static void a_write_waits_for_space_only_once(void **state)
+{
+    (void)state;
+    run_with_reserve(admit_a_write_again);
+}
+
 /* ---- the commit log ---- */
 
 static void run_short_after_a_flush(dense_node *n)
@@ -205,6 +230,7 @@ TEST_MAIN()
         cmocka_unit_test(deletions_free_space_after_the_first_have_relieved_the_disk),
         cmocka_unit_test(freed_memory_does_not_count_as_disk_space),
         cmocka_unit_test(even_a_small_write_is_refused_inside_the_reserve),
+        cmocka_unit_test(a_write_waits_for_space_only_once),
         cmocka_unit_test(a_flushed_segment_gives_its_space_back)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
