@@ -11,7 +11,8 @@ const uint8_t bytes_unset_mark[1] = {0};
 
 void buf_done(buf *b)
 {
-    free(b->p);
+    if (b->p) /* jemalloc takes its slow path for NULL */
+        free(b->p);
     *b = (buf){0};
 }
 

@@ -505,7 +505,8 @@ static void at_end_of_turn(void *arg)
         buf_done(&s->scratch);
         s->made = NULL;
     }
-    log_stream_hand_over(s, NULL);
+    if (s->pending.n)
+        log_stream_hand_over(s, NULL);
     co_signal(s->env, &s->turn_ended);
     log_stream_serve(s);
 }
