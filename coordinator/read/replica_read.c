@@ -9,6 +9,8 @@
  * Quorum reads are monotonic: merged data is returned only when as many replicas have it as the
  * consistency level asks for. What a slow replica lacks is also written to those that were not
  * read. If a replica refuses the repair, as on a full disk, the read starts again without it. */
+#include <sys/param.h>
+
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/read/pending.h"
@@ -23,6 +25,7 @@
 
 enum {
     READ_PATIENCE = 20,   /* a replica's read is slow after at most this fraction of the timeout */
+    QUEUED_PATIENCE = 4,  /* plus this fraction of the time that the request has queued */
     REPAIR_PATIENCE = 100 /* its repair is slow after this fraction of the time that is left */
 };
 
@@ -425,7 +428,19 @@ static int64_t read_timeout_us(coordinator *c, const read_command *cmd)
     return cmd->key.p ? c->timeouts.read_us : c->timeouts.range_us;
 }
 
-/* Asks as many as are needed, and waits for them. */
+/* How long the read waits before it asks one more replica. If it has queued, the replicas are
+ * overloaded and all slow, and a further read would only add to that. */
+static int64_t patience_us(const reading *x, int64_t left_us)
+{
+    const read_command *cmd = x->q->command;
+    const int64_t queued_us = x->rq->work ? x->rq->work->limit.waited_us : 0;
+    int64_t us = MIN(left_us, read_timeout_us(x->c, cmd)) / READ_PATIENCE;
+    if (cmd->key.p)
+        us = speculation_wait_us(x->c, x->rq->env, &cmd->table, us);
+    return us ? MIN(us + queued_us / QUEUED_PATIENCE, left_us / 2) : 0;
+}
+
+/* Asks as many replicas as are needed, and waits for them. */
 static int co_fn read_from_replicas(reading *x)
 {
     const replica_plan *p = &x->q->plan;
@@ -433,10 +448,7 @@ static int co_fn read_from_replicas(reading *x)
     env *e = x->rq->env;
     unsigned first = p->cl == CL_EACH_QUORUM ? x->n_order : p->need;
     int64_t now = env_mono_us(e), deadline = x->replies->deadline;
-    int64_t left = deadline - now, usual = read_timeout_us(x->c, c);
-    int64_t wait = (left < usual ? left : usual) / READ_PATIENCE;
-    if (c->key.p)
-        wait = speculation_wait_us(x->c, e, &c->table, wait);
+    int64_t wait = patience_us(x, deadline - now);
     if (SURPRISE("a read speculates at once"))
         wait = 1;
     x->patience_us = wait;
