@@ -31,7 +31,7 @@ static void settle(memory_account *a)
 static bool take_reserve(memory_account *a)
 {
     if (!a->has_reserve && !atomic_exchange(&a->budget->reserve_taken, true)) {
-        a->has_reserve = true;
+        a->has_reserve = a->connection->uses_reserve = true;
         settle(a);
     }
     return a->has_reserve;
@@ -42,6 +42,7 @@ static void return_reserve(memory_account *a)
     if (!a->has_reserve || !atomic_exchange(&a->has_reserve, false))
         return;
     settle(a);
+    a->connection->uses_reserve = false;
     atomic_store_explicit(&a->budget->reserve_used, 0, memory_order_relaxed);
     atomic_store(&a->budget->reserve_taken, false);
 }
@@ -113,6 +114,18 @@ bool account_fits(const memory_account *a, size_t n)
     int64_t used = atomic_load_explicit(&a->budget->shared_used, memory_order_relaxed) + more;
     return !shared ||
            (int64_t)a->connection->shared_all + more <= (int64_t)a->budget->shared_max - used;
+}
+
+size_t account_connection_bytes(const memory_account *connection)
+{
+    return connection->shared_all +
+           (connection->uses_reserve ? connection->budget->reserve_used : 0);
+}
+
+void account_yield_reserve(memory_account *a)
+{
+    if (a->has_reserve && account_fits(a, 0))
+        return_reserve(a);
 }
 
 static bool stays_below_ceiling(memory_account *a, size_t n)

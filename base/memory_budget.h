@@ -74,6 +74,7 @@ typedef struct memory_account {
     _Atomic unsigned extensions;
     _Atomic unsigned refs;
     atomic_bool has_reserve;
+    atomic_bool uses_reserve; /* of a connection: one of its requests has the reserve */
 } memory_account;
 
 /* The account of the request that this thread runs now; NULL during the node's own work. Each
@@ -101,6 +102,11 @@ void account_charge(memory_account *a, size_t n);
 void account_release(memory_account *a, size_t n);
 /* For a buffer outside any arena: changes its charge from *charged to n. */
 void account_resize(memory_account *a, size_t *charged, size_t n);
+
+/* The bytes of the budget that a connection and its requests hold. */
+size_t account_connection_bytes(const memory_account *connection);
+/* Gives the reserve back if the shared part has room for the account now. */
+void account_yield_reserve(memory_account *a);
 
 /* Whether the shared part has room for n more bytes. Changes nothing. */
 bool account_fits(const memory_account *a, size_t n);

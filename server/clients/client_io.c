@@ -3,16 +3,14 @@
 #include <sys/param.h>
 
 #include "coordinator/timeouts.h"
-#include "server/clients/tasks.h"
 
 enum {
     STALL_BYTES_PER_S = 25 << 10,
-    STALL_MIN_US = 1000000,
-    STALL_MAX_US = 10000000,
+    STALL_US = 10000000,
+    MUCH_BYTES = 1 << 20,
+    BLOCKING_MIN_US = 1000000,
     CHECK_US = 250000,
     PROMPT_US = 1000, /* the kernel takes an answer within this time unless its buffer is full */
-    TURN_POLL_US = 1000,
-    TURN_POLLS = 5,
     CONNECTION_INPUT = 128 << 10, /* the most that a stream buffers unless it is limited */
 };
 
@@ -32,21 +30,31 @@ void co_fn client_io_end(connection *c)
     worker_remove(c->worker, c);
 }
 
-/* The reads that wait for a stalled client's memory must still have time when it is closed. */
-static int64_t stall_limit_us(const connection *c)
+/* How long a connection that holds much may keep others waiting. */
+static int64_t blocking_limit_us(const connection *c)
 {
-    const int64_t read_us = coordinator_timeout_us(c->worker->node->coordinator, "read");
-    return MIN(MAX(read_us / 2, STALL_MIN_US), STALL_MAX_US);
+    return MAX(coordinator_timeout_us(c->worker->node->coordinator, "read") / 3, BLOCKING_MIN_US);
+}
+
+/* Moves the mark if enough bytes have followed it. Returns whether it is limit_us old. */
+static bool has_stopped(progress_mark *m, int64_t now_us, uint64_t moved, int64_t limit_us)
+{
+    if (!m->at_us || moved - m->bytes >= (uint64_t)limit_us * STALL_BYTES_PER_S / 1000000)
+        *m = (progress_mark){now_us, moved};
+    return now_us - m->at_us >= limit_us;
 }
 
 /* Logs why the connection has to be closed, if it has to. */
 static bool is_stalled(const connection *c, transfer *t, uint64_t moved, const char *what)
 {
     env *e = c->worker->env;
-    const int64_t now_us = env_mono_us(e), limit_us = stall_limit_us(c);
-    if (!t->since_us || moved - t->bytes >= (uint64_t)limit_us * STALL_BYTES_PER_S / 1000000)
-        *t = (transfer){now_us, moved};
-    if (now_us - t->since_us < limit_us || c->account->budget->waiting <= c->account->waiting)
+    const int64_t now_us = env_mono_us(e);
+    const bool is_awaited = c->account->budget->waiting > c->account->waiting;
+    const bool is_old = has_stopped(&t->last, now_us, moved, STALL_US);
+    if (!is_awaited || account_connection_bytes(c->account) < MUCH_BYTES)
+        t->last_while_awaited = (progress_mark){now_us, moved};
+    if (!is_awaited ||
+        !(is_old || has_stopped(&t->last_while_awaited, now_us, moved, blocking_limit_us(c))))
         return false;
     log_warn(e->log,
              "Closing the connection of %s: the client stopped %s, and other clients are waiting "
@@ -63,22 +71,6 @@ int64_t client_idle_deadline(const worker *w)
     return ms ? env_mono_us(w->env) + ms * 1000 : NO_DEADLINE;
 }
 
-/* Pipelines stop at half of this, so they alone never delay other connections. */
-static bool has_too_many_requests(const worker *w)
-{
-    return tasks_allowance_bytes(w) > 2 * w->memory_share;
-}
-
-/* No budget counts a request's stack and allowance. So when thousands of connections send at once,
- * they take turns. Each turn ends after some time, in case the running requests are stalled. */
-static void co_fn await_turn(worker *w)
-{
-    co_lock(w->env, &w->next_turn);
-    for (int i = 0; i < TURN_POLLS && has_too_many_requests(w); i++)
-        env_sleep_us(w->env, TURN_POLL_US);
-    co_unlock(w->env, &w->next_turn);
-}
-
 /* Buffered input is charged to no account, so the buffer is small when there are many
  * connections. */
 int co_fn client_wait(connection *c, size_t n, bool trusted)
@@ -86,17 +78,16 @@ int co_fn client_wait(connection *c, size_t n, bool trusted)
     worker *w = c->worker;
     bool crowded = w->stats.connections * CONNECTION_INPUT > w->memory_share;
     stream_limit_input(c->stream, trusted && !crowded ? 0 : BEFORE_LOGIN_MAX);
-    const int r = stream_wait(c->stream, n, client_idle_deadline(w));
-    if (r == 0 && (has_too_many_requests(w) || w->next_turn.held))
-        await_turn(w);
-    return r;
+    return stream_wait(c->stream, n, client_idle_deadline(w));
 }
 
+/* A message that took the reserve for want of shared memory does not keep it from large reads. */
 int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t received)
 {
     int64_t idle = client_idle_deadline(c->worker);
     stream_limit_input(c->stream, 0);
     while (!is_stalled(c, t, received, "sending its request")) {
+        account_yield_reserve(t->account);
         int64_t check = env_mono_us(c->worker->env) + CHECK_US;
         int r = stream_wait(c->stream, n, check < idle ? check : idle);
         if (r != ERR_TIMEOUT || check >= idle)

@@ -2,7 +2,8 @@
  *
  * Unsent answers are charged to the connection's account. A client may be as slow as it likes until
  * other connections wait for memory. Then a connection that holds memory, and has moved almost
- * nothing for half of the read timeout, is closed.
+ * nothing for ten seconds, is closed. One that holds much is closed sooner, so that the reads which
+ * wait for it can still finish.
  *
  * Thread: the connection's worker.
  * Errors: those of stream_wait and stream_drain; any of them ends the connection.
@@ -27,20 +28,27 @@ int64_t client_idle_deadline(const worker *w);
  * in, or needs no login. */
 int co_fn client_wait(connection *c, size_t n, bool trusted);
 
-/* The progress of a message that holds memory while it arrives. */
+typedef struct progress_mark {
+    int64_t at_us;  /* 0: there is none */
+    uint64_t bytes; /* moved until then */
+} progress_mark;
+
+/* The progress of a message or of answers that hold memory. It begins with zeros. */
 typedef struct transfer {
-    int64_t since_us; /* 0 at first */
-    uint64_t bytes;   /* moved until then */
+    memory_account *account;          /* of the request whose message arrives */
+    progress_mark last;               /* when it last advanced */
+    progress_mark last_while_awaited; /* or when others began to wait, if that is later */
 } transfer;
 /* Waits for n bytes of input, after `received` bytes of the message. */
 int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t received);
 
 /* ---- output ---- */
 /* A clock that stands while the client leaves answers unread. Requests wait by this clock, so those
- * of a slow client do not time out behind each other. */
-static inline int64_t client_clock_us(const connection *c)
+ * of a slow client do not time out behind each other. Any worker; e is the caller's. */
+static inline int64_t client_clock_us(const connection *c, env *e)
 {
-    return (c->unread_since_us ? c->unread_since_us : env_mono_us(c->worker->env)) - c->unread_us;
+    const int64_t since_us = c->unread_since_us;
+    return (since_us ? since_us : env_mono_us(e)) - c->unread_us;
 }
 void client_watch_output(connection *c);
 /* Call it after appending answers to the stream's output. */

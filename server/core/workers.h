@@ -38,7 +38,8 @@ typedef struct connection {
     bool requires_login;
     bool watched; /* a coroutine monitors its unsent responses */
     size_t unsent_charged;
-    int64_t unread_us, unread_since_us; /* see client_clock_us; the second is 0 unless it stands */
+    /* See client_clock_us. The second is 0 unless the clock stands. */
+    _Atomic int64_t unread_us, unread_since_us;
     memory_account *account;
 } connection;
 
@@ -66,7 +67,6 @@ typedef struct worker {
     co_mutex next_burst; /* the connections that wait for the next one, in order */
     list listeners;      /* connections that registered for events (native/events.c) */
     list connections;    /* of struct connection */
-    co_mutex next_turn;  /* orders the connections that wait to start a request (client_io.c) */
     unsigned receiving;  /* the tasks whose message has not arrived whole */
     size_t memory_share; /* its part of the shared memory budget */
     buf scratch;         /* compression */

@@ -159,7 +159,7 @@ static int co_fn take_large_message(native_connection *c, const native_header *h
     uint8_t *body = admit_large(c, h, t) == 0 ? arena_alloc(&t->arena, h->length) : NULL;
     if (!body)
         native_answer_error(c, h->stream, &t->err);
-    int r = native_receive(c, body, h->length);
+    int r = native_receive(c, t, body, h->length);
     c->worker->receiving--;
     t->message = bytes_of(body, h->length);
     if (body && r == 0)
@@ -191,6 +191,13 @@ static bool can_take_message(const native_connection *c)
     return native_has_room(c) && (!native_parks_writes(c) || native_can_park(c));
 }
 
+/* Whether there is nothing to do until the next header arrives. */
+static bool is_caught_up(const native_connection *c)
+{
+    return !stream_input(c->stream).n && !c->checked &&
+           stream_unsent(c->stream) <= BEFORE_LOGIN_MAX;
+}
+
 /* Starts every whole message that has arrived. Returns how many bytes of the stream the next one
  * needs (0: it waits for requests in flight), or an error: ERR_OVERLOADED passes, others end the
  * connection. */
@@ -219,6 +226,8 @@ static int64_t co_fn native_take_messages(native_connection *c)
         if (need)
             return need;
         native_pace(c, taken);
+        if (is_caught_up(c))
+            return NATIVE_HEADER;
     }
     return 0;
 }

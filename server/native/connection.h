@@ -143,7 +143,7 @@ void native_consume(native_connection *c, size_t n);
 /* Call it whenever the reader has been suspended. */
 static inline void native_note_input(native_connection *c)
 {
-    const int64_t now_us = client_clock_us(&c->base);
+    const int64_t now_us = client_clock_us(&c->base, c->worker->env);
     if (__builtin_expect(now_us >= c->arrivals.next_note_us, 0))
         arrivals_note(&c->arrivals, c->consumed + stream_input(c->stream).n, now_us);
 }
@@ -151,7 +151,8 @@ static inline void native_note_input(native_connection *c)
 static inline int64_t native_queued_us(native_connection *c)
 {
     return __builtin_expect(c->arrivals.n, 0)
-               ? arrivals_wait_us(&c->arrivals, c->consumed, client_clock_us(&c->base))
+               ? arrivals_wait_us(&c->arrivals, c->consumed,
+                                  client_clock_us(&c->base, c->worker->env))
                : 0;
 }
 /* The first message needs so many bytes. 0: there is more of it now. Else how many bytes of the
@@ -159,7 +160,7 @@ static inline int64_t native_queued_us(native_connection *c)
 int64_t native_unwrap(native_connection *c, size_t need);
 /* Takes the next n bytes of a large message as they come; `to` NULL discards them. An error ends
  * the connection. */
-int co_fn native_receive(native_connection *c, uint8_t *to, size_t n);
+int co_fn native_receive(native_connection *c, const task *t, uint8_t *to, size_t n);
 
 /* ---- events (events.c) ---- */
 /* Any worker: tell every registered connection of the node. A schema change, whichever node made

@@ -20,6 +20,7 @@ typedef struct handoff {
     size_t produced;  /* bytes of answers that were reported since the client was seen to read */
     int64_t reported_us;
     bool awaits_reader; /* no request starts until the client has read its answers */
+    int64_t arrived_us; /* of its last message, by the client's clock */
 } handoff;
 
 /* Requests that have ended on a proxy. */
@@ -146,6 +147,7 @@ static void co_fn run_handoff(void *arg)
         if (i++ % EXPECTED_ROWS_MAX == 0)
             native_look_ahead(c->worker, left);
         h->started++;
+        c->queued_us = MAX(client_clock_us(&c->origin->base, c->worker->env) - h->arrived_us, 0);
         native_start_copy(c, &header, left.p + NATIVE_HEADER);
         left = bytes_from(left, size);
         native_pace(c, i);
@@ -249,7 +251,7 @@ int handoff_try(native_connection *c)
     REACHED("requests are handed to another worker");
     handoff *h = handoff_new(c, &c->worker->node->workers[idle->worker]);
     int r = take_messages(c, full < room ? full : room, &h->messages, &n);
-    h->proxy.queued_us = native_queued_us(c);
+    h->arrived_us = client_clock_us(&c->base, c->worker->env) - native_queued_us(c);
     size_t request_bytes = h->messages.n - (size_t)n * NATIVE_HEADER;
     native_begin_requests(c, n, request_bytes);
     account_charge(c->base.account, request_bytes);

@@ -4,7 +4,7 @@
 
 #include "server/native/connection.h"
 
-enum { PARKED_MAX_BYTES = 1 << 20 };
+enum { PARKED_MAX_BYTES = 1 << 20, INSPECTED_MAX_BYTES = 8 << 10 };
 
 static bool begins_with_select(bytes query_body)
 {
@@ -32,12 +32,26 @@ static bool may_be_write(const worker *w, const native_header *h, bytes body)
 {
     switch (h->opcode) {
     case OP_QUERY:
-        return h->flags & (NATIVE_COMPRESSED | NATIVE_PAYLOAD) || !begins_with_select(body);
+        return h->flags & NATIVE_PAYLOAD || !begins_with_select(body);
     case OP_EXECUTE:
         return is_recent_write(w, h, body);
     default:
         return h->opcode == OP_BATCH || h->opcode == OP_LOAD;
     }
+}
+
+/* A body that expands beyond INSPECTED_MAX_BYTES counts as a write. */
+static bool may_be_compressed_write(const native_connection *c, native_header h, bytes body)
+{
+    err_info err;
+    arena a;
+    arena_init(&a, 1024);
+    h.flags &= ~NATIVE_COMPRESSED;
+    const bool result =
+        native_decompress(c->compression, &body, INSPECTED_MAX_BYTES, &a, &err) < 0 ||
+        may_be_write(c->worker, &h, body);
+    arena_done(&a);
+    return result;
 }
 
 static bool may_start_parked(const native_connection *c, const native_header *h)
@@ -77,7 +91,9 @@ bool native_can_park(const native_connection *c)
 bool native_park(native_connection *c, const native_header *h, bytes in)
 {
     const size_t size = NATIVE_HEADER + (size_t)h->length;
-    if (!may_be_write(c->worker, h, bytes_of(in.p + NATIVE_HEADER, h->length)))
+    const bytes body = bytes_of(in.p + NATIVE_HEADER, h->length);
+    if (!(h->flags & NATIVE_COMPRESSED ? may_be_compressed_write(c, *h, body)
+                                       : may_be_write(c->worker, h, body)))
         return false;
     buf_put(&c->parked, in.p, size);
     account_charge(c->base.account, size);

@@ -38,9 +38,9 @@ static int refuse_stranger(task *t)
 }
 
 /* Takes the next n bytes off the stream; `to` NULL discards them. */
-static int co_fn receive_bytes(thrift_session *s, uint8_t *to, size_t n)
+static int co_fn receive_bytes(thrift_session *s, const task *t, uint8_t *to, size_t n)
 {
-    transfer progress = {0};
+    transfer progress = {.account = t->rq.account};
     for (size_t at = 0; at < n;) {
         int r = to ? client_wait_more(&s->base, 1, &progress, at)
                    : client_wait(&s->base, 1, is_trusted(s));
@@ -67,7 +67,7 @@ static int co_fn receive_frame(thrift_session *s, task *t, size_t n)
         refuse_call(s, t);
     uint8_t *body = r < 0 ? NULL : arena_alloc(&t->arena, n);
     stream_consume(s->stream, FRAME_LENGTH);
-    r = receive_bytes(s, body, n);
+    r = receive_bytes(s, t, body, n);
     t->message = body && r == 0 ? bytes_of(body, n) : BYTES_NULL;
     return r;
 }
@@ -88,7 +88,7 @@ static int next_message(task *t, thrift_transport *transport, bytes in, bytes *r
 /* An unframed call tells no length: it is charged as it arrives, with room for its copy. */
 static int co_fn receive_unframed(thrift_session *s, task *t, thrift_transport *transport)
 {
-    transfer progress = {0};
+    transfer progress = {.account = t->rq.account};
     size_t charged = 0, used = 0;
     bytes message;
     int r = 0;

@@ -23,7 +23,9 @@ static int begin(client *c, native_opcode op, size_t *ret_at)
 
 static void end(client *c, size_t at)
 {
-    native_end(stream_output(c->s), at);
+    buf scratch = {0};
+    native_end_compressed(stream_output(c->s), at, c->compression, &scratch);
+    buf_done(&scratch);
     stream_kick(c->s);
 }
 
@@ -48,7 +50,9 @@ static int co_fn next_frame(client *c, int64_t deadline, native_header *ret, byt
         return r;
     *ret_body = arena_copy(&c->arena, bytes_of(stream_input(c->s).p + NATIVE_HEADER, ret->length));
     stream_consume(c->s, NATIVE_HEADER + (size_t)ret->length);
-    return 0;
+    return ret->flags & NATIVE_COMPRESSED
+               ? native_decompress(c->compression, ret_body, INT32_MAX, &c->arena, err)
+               : 0;
 }
 
 int co_fn client_receive(client *c, int64_t deadline, int *ret_stream, native_response *ret,
@@ -88,8 +92,8 @@ int co_fn client_query(client *c, const char *text, int64_t timeout_us, native_r
     return answer_of(c, timeout_us, ret, err);
 }
 
-int co_fn client_open(client *c, env *e, const char *ip, uint16_t port, int64_t timeout_us,
-                      err_info *err)
+static int co_fn open_with(client *c, env *e, const char *ip, uint16_t port, int64_t timeout_us,
+                           native_compression compression, err_info *err)
 {
     native_response ready;
     size_t at;
@@ -98,13 +102,26 @@ int co_fn client_open(client *c, env *e, const char *ip, uint16_t port, int64_t 
     int r = env_connect(e, ip, port, env_mono_us(e) + timeout_us, &c->s, err);
     if (r == 0) {
         begin(c, OP_STARTUP, &at);
-        native_put_startup(stream_output(c->s), NATIVE_PLAIN);
+        native_put_startup(stream_output(c->s), compression);
         end(c, at);
+        c->compression = compression;
         r = answer_of(c, timeout_us, &ready, err);
     }
     if (r < 0)
         client_close(c);
     return r;
+}
+
+int co_fn client_open(client *c, env *e, const char *ip, uint16_t port, int64_t timeout_us,
+                      err_info *err)
+{
+    return open_with(c, e, ip, port, timeout_us, NATIVE_PLAIN, err);
+}
+
+int co_fn client_open_lz4(client *c, env *e, const char *ip, uint16_t port, int64_t timeout_us,
+                          err_info *err)
+{
+    return open_with(c, e, ip, port, timeout_us, NATIVE_LZ4, err);
 }
 
 void client_close(client *c)

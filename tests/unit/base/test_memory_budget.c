@@ -67,6 +67,27 @@ static void one_connection_leaves_half_to_the_others(void **state)
     assert_false(b.reserve_taken);
 }
 
+static void the_reserve_is_given_back_once_the_shared_part_has_room(void **state)
+{
+    (void)state;
+    enum { OTHER = 6 * MIB, OWN = 7 * MIB };
+    memory_budget b = {.shared_max = SHARED, .request_max = REQUEST_MAX};
+    memory_account *other = account_new(&b), *connection = account_new(&b), *a = account_new(&b);
+    a->connection = connection;
+    account_charge(other, OTHER);
+    assert_true(account_try(a, OWN));
+    account_charge(a, OWN);
+    account_yield_reserve(a);
+    assert_true(b.reserve_taken);
+    assert_int_equal(account_connection_bytes(connection), OWN);
+    account_unref(other);
+    account_yield_reserve(a);
+    assert_false(b.reserve_taken);
+    assert_int_equal(account_connection_bytes(connection), OWN - ACCOUNT_ALLOWANCE);
+    account_unref(a);
+    account_unref(connection);
+}
+
 static void arenas_keep_their_accounts_exact(void **state)
 {
     (void)state;
@@ -193,6 +214,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(large_requests_wait_at_the_ceiling),
         cmocka_unit_test(one_connection_leaves_half_to_the_others),
+        cmocka_unit_test(the_reserve_is_given_back_once_the_shared_part_has_room),
         cmocka_unit_test(arenas_keep_their_accounts_exact),
         cmocka_unit_test(shared_arenas_are_not_charged),
         cmocka_unit_test(an_arena_that_outlives_its_request_keeps_the_account),

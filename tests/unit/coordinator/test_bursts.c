@@ -173,6 +173,41 @@ static void the_wait_on_a_connection_counts(void **state)
     small_ring_run("request_memory_budget: 4MiB\nread_request_timeout: 5s\n", burst_in_the_input);
 }
 
+/* Each connection may start one request, however many are running. */
+static void co_fn read_on_many_connections(small_ring *r)
+{
+    enum { MANY = 300 };
+    autofree client *clients = xzalloc(MANY * sizeof *clients);
+    const native_params p = client_params(CL_ALL);
+    env *e = sim_env(r->sim);
+    err_info err = {0};
+    uint64_t before = 0, after = 0;
+    fill(r);
+    for (client *c = clients; c < clients + MANY; c++)
+        check(client_open(c, e, r->members[0].address, 9042, PATIENCE_US, &err) == 0);
+    small_ring_call(r, 0, count_rows_read, &before);
+    sim_node_pause(r->members[2].host, true);
+    for (client *c = clients; c < clients + MANY; c++)
+        client_ask(c, SMALL_READ, &p);
+    small_ring_sleep_ms(r, 3000);
+    small_ring_call(r, 0, count_rows_read, &after);
+    check(after > before && after - before < MANY * 2 / 3);
+    sim_node_pause(r->members[2].host, false);
+    for (client *c = clients; c < clients + MANY; c++) {
+        native_response answer;
+        check(client_receive(c, env_mono_us(e) + PATIENCE_US, &(int){0}, &answer, &err) == 0);
+        check(answer.opcode == OP_RESULT);
+        client_close(c);
+    }
+}
+
+static void small_reads_of_many_connections_wait_in_the_queue(void **state)
+{
+    (void)state;
+    small_ring_run("request_memory_budget: 4MiB\nread_request_timeout: 5s\n",
+                   read_on_many_connections);
+}
+
 static int co_fn set_pause(coordinator *c, request *rq, const table *t, const void *pause_us)
 {
     (void)rq;
@@ -193,14 +228,19 @@ static void co_fn read_behind_delayed_writes(small_ring *r)
                             "CREATE TABLE sim.t (k int PRIMARY KEY, v int)"));
     small_ring_select(r, 0, CL_ALL, "SELECT v FROM sim.t");
     open_burst(r, &b);
+    client *last = &b.clients[CONNECTIONS - 1];
+    client_close(last);
+    check(client_open_lz4(last, b.env, r->members[0].address, 9042, PATIENCE_US, &err) == 0);
     small_ring_call(r, 0, set_pause, &(int){SECOND_US});
     send_burst(&b, "INSERT INTO sim.t (k, v) VALUES (1, 1)", CL_ALL, CLIENT_STREAMS - 1);
-    client *last = &b.clients[CONNECTIONS - 1];
     const native_params p = client_params(CL_QUORUM);
     small_ring_sleep_ms(r, 100);
-    const int read_id = client_ask(last, "SELECT v FROM sim.t WHERE k = 2", &p);
-    check(client_receive(last, env_mono_us(b.env) + PATIENCE_US, &id, &answer, &err) == 0);
-    check(id == read_id && answer.opcode == OP_RESULT);
+    for (int padding = 0; padding <= 200; padding += 200) { /* only the second is compressed */
+        autofree char *text = xprintf("SELECT v FROM sim.t WHERE k = 2%*s", padding, "");
+        const int read_id = client_ask(last, text, &p);
+        check(client_receive(last, env_mono_us(b.env) + PATIENCE_US, &id, &answer, &err) == 0);
+        check(id == read_id && answer.opcode == OP_RESULT);
+    }
     small_ring_call(r, 0, set_pause, &(int){0});
     finish_burst(&b);
     check(b.results == CONNECTIONS * (CLIENT_STREAMS - 1));
@@ -220,6 +260,7 @@ TEST_MAIN()
         cmocka_unit_test(the_holder_of_the_reserve_does_not_wait),
         cmocka_unit_test(waiting_reads_end_within_one_timeout),
         cmocka_unit_test(the_wait_on_a_connection_counts),
+        cmocka_unit_test(small_reads_of_many_connections_wait_in_the_queue),
         cmocka_unit_test(a_read_passes_the_delayed_writes_of_its_connection),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
