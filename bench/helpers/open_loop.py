@@ -21,6 +21,7 @@ class Outcome(NamedTuple):
     due_s: float
     ended_s: float
     has_result: bool
+    number: int  # of the request, in the order of sending
 
     @property
     def latency_s(self) -> float:
@@ -31,7 +32,7 @@ class Outcome(NamedTuple):
 class Link:
     socket: socket.socket
     unsent: bytearray = dataclasses.field(default_factory=bytearray)
-    due_s: dict[int, float] = dataclasses.field(default_factory=dict)  # by stream
+    asked: dict[int, tuple[float, int]] = dataclasses.field(default_factory=dict)  # due time and number, by stream
     header: bytes = b""
     body_left: int = 0
     next_stream: int = 0
@@ -52,6 +53,7 @@ class OpenLoop:
             self.selector.register(link.socket, selectors.EVENT_READ, link)
         self.discarded = bytearray(1 << 20)
         self.outcomes: list[Outcome] = []
+        self.numbers = itertools.count()
         self.began = time.monotonic()
 
     def close(self) -> None:
@@ -63,7 +65,7 @@ class OpenLoop:
         return time.monotonic() - self.began
 
     def pending(self) -> int:
-        return sum(len(link.due_s) for link in self.links)
+        return sum(len(link.asked) for link in self.links)
 
     def run_at(self, rate: float, seconds: float, bodies: Iterator[bytes]) -> None:
         start_s = self.now_s()
@@ -83,16 +85,18 @@ class OpenLoop:
             self.poll(end_s - self.now_s())
 
     def drain(self, seconds: float) -> None:
+        """Requests that are still unanswered then count as failed. The client must not be used afterwards."""
         end_s = self.now_s() + seconds
         while self.pending() and self.now_s() < end_s:
             self.poll(end_s - self.now_s())
+        self.outcomes += [Outcome(due_s, self.now_s(), False, n) for link in self.links for due_s, n in link.asked.values()]
 
     def send(self, body: bytes, due_s: float) -> None:
-        link = next(self.turns)
-        if link.next_stream in link.due_s or len(link.unsent) > self.UNSENT_MAX:
-            self.outcomes.append(Outcome(due_s, self.now_s(), False))
+        link, number = next(self.turns), next(self.numbers)
+        if link.next_stream in link.asked or len(link.unsent) > self.UNSENT_MAX:
+            self.outcomes.append(Outcome(due_s, self.now_s(), False, number))
             return
-        link.due_s[link.next_stream] = due_s
+        link.asked[link.next_stream] = due_s, number
         link.unsent += HEADER.pack(4, 0, link.next_stream, Connection.EXECUTE, len(body)) + body
         link.next_stream = (link.next_stream + 1) % STREAMS
         self.flush(link)
@@ -133,4 +137,5 @@ class OpenLoop:
             link.body_left -= n
         _, _, stream, opcode, _ = HEADER.unpack(link.header)
         link.header = b""
-        self.outcomes.append(Outcome(link.due_s.pop(stream), self.now_s(), opcode != Connection.ERROR))
+        due_s, number = link.asked.pop(stream)
+        self.outcomes.append(Outcome(due_s, self.now_s(), opcode != Connection.ERROR, number))
