@@ -1,15 +1,13 @@
-/* Connections that peers made: the handshake's other side, and requests, each on a coroutine. */
+/* The requests on a connection that a peer has made. Each runs on a coroutine. */
+#include "gossip/incoming.h"
+
 #include <stdlib.h>
 
-#include "base/hash.h"
 #include "base/must.h"
-#include "gossip/lanes.h"
-#include "gossip/parked.h"
 #include "runtime/trace.h"
 
 enum {
     INCOMING_MAX = 4096,
-    GREETING_MAX = 512,   /* of these, before the end of their handshake */
     IN_FLIGHT_MAX = 1024, /* of writes, and of other requests */
     PARKED_PATIENCE_US = 100000,
     INCREMENTS_MAX = 4096, /* more are refused */
@@ -17,32 +15,6 @@ enum {
     TASK_ARENA = 8 << 10,
     TASK_KEEP = 64 << 10, /* a task with a larger reply is not pooled */
 };
-#define HELLO_TIMEOUT_US 10000000
-#define SAID_AGAIN_US 600000000LL
-
-/* Each has its own limit, so that one kind does not wait for another. */
-typedef enum task_kind {
-    TASK_WRITE,     /* storage may hold it for seconds */
-    TASK_INCREMENT, /* of a counter; these may wait for each other for long */
-    TASK_OTHER,
-    TASK_KINDS
-} task_kind;
-
-typedef struct incoming {
-    lane *lane;
-    channel channel; /* without a stream: it has moved to another worker */
-    list link;
-    list greeting_link;
-    bool greeting;
-    bool moved;                           /* here from another worker, which has secured it */
-    char peer[INTERNODE_ADDRESS_MAX + 1]; /* broadcast address; "": before the handshake */
-    message_volume running[TASK_KINDS];
-    parked_frames parked;
-    bool is_unparking; /* a coroutine starts the parked writes */
-    bool gone;         /* nobody reads replies any more */
-    message_volume received;
-    co_event settled;
-} incoming;
 
 typedef struct task {
     list link;
@@ -53,240 +25,6 @@ typedef struct task {
     arena arena;
     buf reply;
 } task;
-
-/* ---- saying things once ---- */
-
-typedef struct refusal {
-    messaging *m;
-    char ip[INTERNODE_ADDRESS_MAX + 1];
-    int what; /* a verdict, or an error */
-    char text[480];
-} refusal;
-
-static bool said_already(messaging *m, const refusal *f)
-{
-    int64_t now = env_mono_us(m->home);
-    for (unsigned i = 0; i < SAID_MAX; i++)
-        if (m->said[i].until_us > now && m->said[i].what == f->what &&
-            !strcmp(m->said[i].ip, f->ip))
-            return true;
-    said *s = &m->said[m->next_said++ % SAID_MAX];
-    *s = (said){.what = f->what, .until_us = now + SAID_AGAIN_US};
-    memcpy(s->ip, f->ip, sizeof s->ip);
-    return false;
-}
-
-static void say(void *arg)
-{
-    refusal *f = arg;
-    if (!said_already(f->m, f))
-        log_warn(f->m->home->log, "Refused the connection of /%s to the storage port: %s", f->ip,
-                 f->text);
-    free(f);
-}
-
-/* Worker 0 remembers what was said, of all workers. */
-static void warn_once(incoming *c, int what, const char *text)
-{
-    refusal *f = xzalloc(sizeof *f);
-    stat_add(&c->lane->stats.refused, 1);
-    f->m = c->lane->m;
-    f->what = what;
-    strncpy(f->ip, stream_peer_ip(c->channel.stream), sizeof f->ip - 1);
-    memcpy(f->text, text, strnlen(text, sizeof f->text - 1));
-    env_post(f->m->home, say, f);
-}
-
-/* ---- handshake ---- */
-
-/* Whether the node that sent this hello may talk to this one. */
-static internode_verdict judge(const lane *l, const internode_hello *h, err_info *why)
-{
-    const messaging *m = l->m;
-    int len = (int)h->address.n;
-    const char *address = (const char *)h->address.p;
-    const release_number release = release_of_handshake(h->version_max, h->workers > 0);
-    if (release_is_too_old(release)) {
-        autofree char *peer = xprintf("%.*s", len, address);
-        release_refuse(release, peer, why);
-        return VERDICT_VERSION;
-    }
-    if (!internode_agree(h->version_min, h->version_max)) {
-        err_set(why, ERR_REFUSED,
-                "it supports protocol versions %u to %u; this node supports %u to %u",
-                h->version_min, h->version_max, INTERNODE_VERSION_MIN, INTERNODE_VERSION_MAX);
-        return VERDICT_VERSION;
-    }
-    if (!bytes_eq_str(h->cluster_name, m->cluster_name)) {
-        err_set(why, ERR_REFUSED, "/%.*s is of cluster \"%.*s\", this node of \"%s\"", len, address,
-                (int)h->cluster_name.n, (const char *)h->cluster_name.p, m->cluster_name);
-        return VERDICT_CLUSTER;
-    }
-    if (h->partitioner != m->partitioner) {
-        err_set(why, ERR_REFUSED, "/%.*s does not use this node's partitioner, %s", len, address,
-                partitioner_class(m->partitioner));
-        return VERDICT_PARTITIONER;
-    }
-    if (bytes_eq_str(h->address, m->broadcast_address)) {
-        err_set(why, ERR_REFUSED,
-                "another node claims this node's address /%s, with %s generation %d (this node's "
-                "is %d)",
-                m->broadcast_address, h->generation > m->generation ? "a newer" : "the",
-                h->generation, m->generation);
-        return VERDICT_ADDRESS;
-    }
-    if (h->purpose > PURPOSE_STREAM) {
-        err_set(why, ERR_REFUSED, "it requested the unknown connection type %u",
-                (unsigned)h->purpose);
-        return VERDICT_PURPOSE;
-    }
-    return VERDICT_WELCOME;
-}
-
-static internode_verdict judge_encryption(const incoming *c, const internode_hello *h,
-                                          err_info *why)
-{
-    const messaging *m = c->lane->m;
-    const char *protocol, *cipher;
-    char peer[INTERNODE_ADDRESS_MAX + 1] = "";
-    memcpy(peer, h->address.p, h->address.n);
-    bool secure = stream_is_secure(c->channel.stream, &protocol, &cipher);
-    if (secure && m->tls.verify_address && !stream_is_certified_for(c->channel.stream, peer)) {
-        err_set(why, ERR_REFUSED,
-                "the certificate of /%s is not for that address (require_endpoint_verification)",
-                peer);
-        return VERDICT_CERTIFICATE;
-    }
-    if (!secure && m->tls.incoming && !m->tls.optional &&
-        m->tls.is_encrypted(m->arg, c->lane->env, peer)) {
-        err_set(why, ERR_REFUSED,
-                "/%s must use TLS: it is in another data center or rack, or not known yet", peer);
-        return VERDICT_NEEDS_TLS;
-    }
-    return VERDICT_WELCOME;
-}
-
-/* The node that connects decides. */
-static bool wants_compression(const messaging *m, const internode_hello *h)
-{
-    return h->compression == COMPRESS_ALL_LINKS ||
-           (h->compression == COMPRESS_REMOTE_LINKS && h->dc_checksum != m->dc_checksum);
-}
-
-/* Sends the answer to a hello. ERR_REFUSED: it is a refusal. */
-static int answer_hello(incoming *c, const internode_hello *h)
-{
-    const messaging *m = c->lane->m;
-    err_info why = {0};
-    internode_verdict verdict = judge_encryption(c, h, &why);
-    if (verdict == VERDICT_WELCOME)
-        verdict = judge(c->lane, h, &why);
-    internode_answer a = {.verdict = verdict,
-                          .version = internode_agree(h->version_min, h->version_max),
-                          .address = bytes_str(m->broadcast_address),
-                          .generation = m->generation,
-                          .reason = bytes_str(why.text),
-                          .is_compressed = verdict == VERDICT_WELCOME && wants_compression(m, h),
-                          .host = c->lane->host};
-    if (a.verdict != VERDICT_WELCOME)
-        a.version = INTERNODE_VERSION_MAX;
-    internode_put_answer(stream_output(c->channel.stream), &a);
-    stream_kick(c->channel.stream);
-    if (a.verdict != VERDICT_WELCOME) {
-        warn_once(c, (int)a.verdict, why.text);
-        return ERR_REFUSED;
-    }
-    memcpy(c->peer, h->address.p, h->address.n);
-    if (a.is_compressed)
-        channel_compress(&c->channel, c->lane->env, &c->lane->stats.compression);
-    lanes_forgive(c->lane, c->peer);
-    return 0;
-}
-
-static int co_fn secure(incoming *c, int64_t deadline)
-{
-    err_info e = {0};
-    const messaging_tls *t = &c->lane->m->tls;
-    int r =
-        t->incoming ? stream_secure(c->channel.stream, t->incoming, t->accepts, deadline, &e) : 0;
-    if (r < 0 && r != ERR_CLOSED && r != ERR_EOF)
-        warn_once(c, r, e.text);
-    return r;
-}
-
-static void co_fn incoming_moved(void *arg, stream *s);
-
-/* Each worker of a peer has a connection. If there are enough of them, they get this node's workers
- * in turn, because the peer may be the only one that is busy. Counting connections cannot ensure
- * that. */
-static bool move_to_its_worker(incoming *c, const internode_hello *h)
-{
-    messaging *m = c->lane->m;
-    lane *to = &m->lanes[(hash_fast(h->address) % m->n_lanes + h->worker) % m->n_lanes];
-    if (h->purpose != PURPOSE_MESSAGES || h->workers < m->n_lanes || to == c->lane ||
-        !stream_move(c->channel.stream, to->env, incoming_moved, to))
-        return false;
-    c->channel.stream = NULL;
-    return true;
-}
-
-/* Whoever connects and leaves without a word is a probe: nothing is said. */
-static int co_fn greet(incoming *c)
-{
-    int64_t deadline = env_mono_us(c->lane->env) + HELLO_TIMEOUT_US;
-    int secured = c->moved ? 0 : secure(c, deadline);
-    if (secured < 0)
-        return secured;
-    for (;;) {
-        internode_hello h;
-        size_t size;
-        err_info e = {0};
-        bytes in = stream_input(c->channel.stream);
-        int r = internode_read_hello(in, &h, &size, &e);
-        if (r == 0 && move_to_its_worker(c, &h))
-            return ERR_CLOSED;
-        if (r == 0) {
-            r = answer_hello(c, &h);
-            stream_consume(c->channel.stream, size);
-            return r;
-        }
-        if (r != ERR_EOF) {
-            warn_once(c, r, e.text);
-            return r;
-        }
-        r = stream_wait(c->channel.stream, size, deadline);
-        if (r < 0 && stream_input(c->channel.stream).n)
-            warn_once(c, r, "an incomplete handshake");
-        if (r < 0)
-            return r;
-    }
-}
-
-static void end_greeting(incoming *c)
-{
-    if (!c->greeting)
-        return;
-    c->greeting = false;
-    list_remove(&c->greeting_link);
-    c->lane->n_greeting--;
-}
-
-/* Connections that stall before their hello displace each other, not the nodes of the ring. */
-static int co_fn greet_bounded(incoming *c)
-{
-    lane *l = c->lane;
-    if (l->n_greeting == GREETING_MAX) {
-        incoming *oldest = container_of(l->greeting.next, incoming, greeting_link);
-        end_greeting(oldest);
-        stream_shut(oldest->channel.stream);
-    }
-    c->greeting = true;
-    list_push(&l->greeting, &c->greeting_link);
-    l->n_greeting++;
-    int r = greet(c);
-    end_greeting(c);
-    return r;
-}
 
 /* ---- requests ---- */
 
@@ -655,7 +393,7 @@ static void co_fn run_connection(void *arg)
     parked_init(&c->parked, &l->parked_bytes);
     list_push(&l->incoming, &c->link);
     err_info e = {0};
-    if (greet_bounded(c) == 0)
+    if (incoming_greet(c) == 0)
         serve(c, &e);
     if (e.code)
         log_warn(l->env->log, "Closing the connection of /%s, which sent %s", c->peer, e.text);
@@ -683,7 +421,7 @@ void co_fn incoming_main(void *arg, stream *s)
     run_and_close(&(incoming){.lane = arg, .channel.stream = s});
 }
 
-static void co_fn incoming_moved(void *arg, stream *s)
+void co_fn incoming_moved(void *arg, stream *s)
 {
     run_and_close(&(incoming){.lane = arg, .channel.stream = s, .moved = true});
 }

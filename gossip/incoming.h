@@ -1,0 +1,37 @@
+/* incoming.h: a connection that a peer has made. greeting.c has its handshake, and incoming.c its
+ * requests.
+ *
+ * Thread: its lane's worker.
+ */
+#pragma once
+#include "gossip/lanes.h"
+#include "gossip/parked.h"
+
+/* Each has its own limit, so that one kind does not wait for another. */
+typedef enum task_kind {
+    TASK_WRITE,     /* storage may hold it for seconds */
+    TASK_INCREMENT, /* of a counter; these may wait for each other for long */
+    TASK_OTHER,
+    TASK_KINDS
+} task_kind;
+
+typedef struct incoming {
+    lane *lane;
+    channel channel; /* without a stream: it has moved to another worker */
+    list link;
+    list greeting_link;
+    bool greeting;
+    bool moved;                           /* here from another worker, which has secured it */
+    char peer[INTERNODE_ADDRESS_MAX + 1]; /* broadcast address; "": before the handshake */
+    message_volume running[TASK_KINDS];
+    parked_frames parked;
+    bool is_unparking; /* a coroutine starts the parked writes */
+    bool gone;         /* nobody reads replies any more */
+    message_volume received;
+    co_event settled;
+} incoming;
+
+/* Answers the peer's hello. After an error the connection must end, unless its stream has moved to
+ * another worker, which goes on with incoming_moved. */
+int co_fn incoming_greet(incoming *c);
+void co_fn incoming_moved(void *arg, stream *s); /* arg: the lane */
