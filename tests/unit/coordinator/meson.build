@@ -29,6 +29,7 @@ unit_programs += {'coordinator': {
     'power-failures': ['test_power_failures.c'],
     'proposer': ['test_proposer.c'],
     'proximity': ['test_proximity.c'],
+    'refused-writes': ['test_refused_writes.c'],
     'repair': ['test_repair.c'],
     'repair-order': ['test_repair_order.c'],
     'repair-pauses': ['test_repair_pauses.c'],
