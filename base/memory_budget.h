@@ -62,7 +62,8 @@ typedef struct memory_account {
     _Atomic size_t shared; /* the part of `held` that the shared budget counts */
     /* For a connection: `shared`, plus that of its requests. */
     _Atomic size_t shared_all;
-    _Atomic unsigned waiting; /* of a connection: its requests that wait for memory */
+    _Atomic unsigned waiting;        /* of a connection: its requests that wait for memory */
+    _Atomic unsigned waiting_writes; /* those of them that are no reads */
     /* The bytes that the account was allowed to hold when the ceiling was last checked. */
     _Atomic size_t cleared;
     /* The bytes that it would have held if the last refused account_try had succeeded. */

@@ -48,12 +48,15 @@ static int co_fn wait_for_memory(const request *rq, size_t n)
     const int64_t deadline = request_wait_deadline(rq), mark_us = request_begin_wait(rq);
     int64_t pause_us = POLL_FIRST_US;
     bool granted = false;
+    const bool is_write = !rq->work || !rq->work->limit.only_reads;
     account_count_waiter(connection, 1);
+    connection->waiting_writes += is_write;
     while (!granted && env_mono_us(rq->env) < deadline) {
         env_sleep_us(rq->env, pause_us);
         pause_us = pause_us < POLL_MAX_US ? 2 * pause_us : pause_us;
         granted = account_try(a, n);
     }
+    connection->waiting_writes -= is_write;
     account_count_waiter(connection, -1);
     account_unref(connection);
     request_end_wait(rq, mark_us);

@@ -95,8 +95,8 @@ bool native_is_overload(const native_connection *c, uint32_t bytes, err_info *e)
 bool native_fits_in_flight(const native_connection *c, uint32_t bytes);
 /* Whether another request may start. If not, one is in flight, and `settled` tells its end. */
 bool native_has_room(const native_connection *c);
-/* Whether storage delays so many writes that the connection may start no further one. If so, a
- * request is in flight. */
+/* Whether so many writes wait for storage or memory that the connection may start no further one.
+ * If so, a request is in flight. */
 bool native_delays_writes(const native_connection *c);
 /* Both count n requests, whose bodies have `bytes` together. The second sends their answers. */
 void native_begin_requests(native_connection *c, unsigned n, size_t bytes);

@@ -71,11 +71,13 @@ bool native_has_room(const native_connection *c)
     return c->in_flight < REQUESTS_IN_FLIGHT_MAX && !awaits_segment(c);
 }
 
-/* Delayed writes do not stop a connection with few requests. */
+/* Delayed writes do not stop a connection with few requests. Writes that wait for memory keep what
+ * they have, so further ones would leave them only the budget's reserve, one at a time. */
 bool native_delays_writes(const native_connection *c)
 {
     return c->in_flight >= REQUESTS_IN_FLIGHT_MIN &&
-           storage_held_writes(c->worker->node->storage, c->worker->env) >= HELD_WRITES_MAX;
+           (storage_held_writes(c->worker->node->storage, c->worker->env) >= HELD_WRITES_MAX ||
+            c->base.account->waiting_writes >= REQUESTS_IN_FLIGHT_MIN);
 }
 
 /* The origin counts the bytes of a proxy's requests. */

@@ -1,6 +1,7 @@
 /* More requests than a ring can serve at once: large reads wait for their turn and end in time, and
  * small reads pass both them and delayed writes. All times are virtual. */
 #include "coordinator/internal.h"
+#include "server/core/node.h"
 #include "storage/flush/pressure.h"
 #include "tests/unit/coordinator/small_ring.h"
 #include "tests/unit/test_main.h"
@@ -208,6 +209,38 @@ static void small_reads_of_many_connections_wait_in_the_queue(void **state)
                    read_on_many_connections);
 }
 
+/* The first writes wait for the frozen replica, and hold all that their connection may. */
+static void co_fn load_beyond_the_budget(small_ring *r)
+{
+    buf batch = {0};
+    buf_printf(&batch, "BEGIN UNLOGGED BATCH ");
+    for (int c = 0; c < 100; c++)
+        buf_printf(&batch, "INSERT INTO ks.b (k, c, v) VALUES (3, %d, 'v'); ", c);
+    buf_printf(&batch, "APPLY BATCH%c", 0);
+    const native_params p = client_params(CL_ALL);
+    burst b;
+    fill(r);
+    open_burst(r, &b);
+    sim_node_pause(r->members[2].host, true);
+    while (~b.clients->asked)
+        client_ask(b.clients, (const char *)batch.p, &p);
+    buf_done(&batch);
+    small_ring_sleep_ms(r, 500);
+    const unsigned waiting = r->members[0].node->client_memory.waiting;
+    check(waiting > 0 && waiting <= CLIENT_STREAMS / 4);
+    sim_node_pause(r->members[2].host, false);
+    finish_burst(&b);
+    check(b.results == CLIENT_STREAMS);
+}
+
+static void writes_start_no_faster_than_they_get_memory(void **state)
+{
+    (void)state;
+    small_ring_run(
+        "request_memory_budget: 8MiB\nmax_request_memory: 4MiB\nrequest_handoff: false\n",
+        load_beyond_the_budget);
+}
+
 static int co_fn set_pause(coordinator *c, request *rq, const table *t, const void *pause_us)
 {
     (void)rq;
@@ -261,6 +294,7 @@ TEST_MAIN()
         cmocka_unit_test(waiting_reads_end_within_one_timeout),
         cmocka_unit_test(the_wait_on_a_connection_counts),
         cmocka_unit_test(small_reads_of_many_connections_wait_in_the_queue),
+        cmocka_unit_test(writes_start_no_faster_than_they_get_memory),
         cmocka_unit_test(a_read_passes_the_delayed_writes_of_its_connection),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
