@@ -550,6 +550,7 @@ node *node_new(const config *c, env *home, err_info *err)
         list_init(&w->tasks);
         list_init(&w->idle_tasks);
         co_mutex_init(&w->next_burst);
+        co_mutex_init(&w->next_start);
         list_init(&w->listeners);
         list_init(&w->connections);
     }

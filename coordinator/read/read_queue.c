@@ -22,11 +22,8 @@ struct read_queue {
     list waiting; /* of read_admission */
     unsigned slots;
     unsigned running,
-        early;       /* requests that hold a slot, and those of them that are ADMISSION_EARLY */
-    unsigned capped; /* requests that are ADMISSION_CAPPED */
-    co_mutex next_capped; /* orders the requests that wait to become that */
-    co_event capped_ended;
-    size_t usual_bytes;                /* what recent large reads have held at their end */
+        early;          /* requests that hold a slot, and those of them that are ADMISSION_EARLY */
+    size_t usual_bytes; /* what recent large reads have held at their end */
     uint32_t known_large[KNOWN_LARGE]; /* hashes of reads that were too large for their cap */
 } __attribute__((aligned(64)));
 
@@ -35,8 +32,6 @@ read_queue *read_queues_new(const env *home)
     read_queue *all = xzalloc_apart(home->workers * sizeof *all);
     for (unsigned i = 0; i < home->workers; i++) {
         list_init(&all[i].waiting);
-        co_mutex_init(&all[i].next_capped);
-        co_event_init(&all[i].capped_ended);
         all[i].slots = SLOTS_MIN;
         all[i].usual_bytes = FIRST_USUAL_BYTES;
     }
@@ -77,36 +72,6 @@ static bool may_start_early(const read_queue *q, const request *rq, const read_c
            list_empty(&q->waiting) &&
            !atomic_load_explicit(&rq->account->budget->waiting, memory_order_relaxed) &&
            (!rq->work->limit.waited_us || env_mono_us(rq->env) < give_up_us(rq));
-}
-
-/* ---- reads without a slot ---- */
-
-/* No budget counts their allowances. Pipelines stop at half of this number, so it takes thousands
- * of connections to reach it. */
-static bool has_too_many_capped(const read_queue *q, const request *rq)
-{
-    return q->capped > 2 * rq->account->budget->shared_max / rq->env->workers / ACCOUNT_ALLOWANCE;
-}
-
-static int co_fn await_fewer_capped(read_queue *q, const request *rq)
-{
-    env *e = rq->env;
-    const int64_t mark_us = request_begin_wait(rq), until_us = request_wait_deadline(rq);
-    REACHED("a small read waits for admission");
-    int r = co_lock_until(e, &q->next_capped, until_us);
-    if (r == 0) {
-        while (r == 0 && has_too_many_capped(q, rq))
-            r = co_wait(e, &q->capped_ended, until_us);
-        co_unlock(e, &q->next_capped);
-    }
-    request_end_wait(rq, mark_us);
-    return r;
-}
-
-static void end_capped(read_queue *q, const request *rq)
-{
-    q->capped--;
-    co_signal(rq->env, &q->capped_ended);
 }
 
 /* ---- reads that are known to be large ---- */
@@ -199,7 +164,6 @@ static void enqueue(read_queue *q, const request *rq, read_admission *t)
     t->bytes = goal > held ? goal - held : 0;
     t->account = a;
     t->state = ADMISSION_WAITING;
-    end_capped(q, rq);
     account_set_cap(a, 0);
     co_event_init(&t->changed);
     list_push(&q->waiting, &t->link);
@@ -251,9 +215,6 @@ int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command
     read_queue *q = &c->read_queues[rq->env->worker];
     read_admission *t = &rq->work->admission;
     memory_account *a = rq->account;
-    const int r = !t->readers && q->capped && (q->next_capped.held || has_too_many_capped(q, rq))
-                      ? await_fewer_capped(q, rq)
-                      : 0;
     if (t->readers++ == 0) {
         const bool is_early =
             may_start_early(q, rq, cmd) && !SURPRISE("a read starts without a slot");
@@ -262,10 +223,9 @@ int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command
         t->began_us = env_mono_us(rq->env);
         q->running += is_early;
         q->early += is_early;
-        q->capped += !is_early;
     }
-    if (r < 0 || t->state != ADMISSION_CAPPED)
-        return r;
+    if (t->state != ADMISSION_CAPPED)
+        return 0;
     if (q->running > q->early && is_known_large(q, cmd)) {
         a->wanted = 0;
         return read_queue_wait(c, rq, cmd);
@@ -283,8 +243,6 @@ void read_queue_leave(coordinator *c, const request *rq)
         return;
     if (t->state != ADMISSION_EARLY && t->state != ADMISSION_GRANTED) {
         account_set_cap(a, 0);
-        if (t->state == ADMISSION_CAPPED)
-            end_capped(q, rq);
         return;
     }
     if (t->state == ADMISSION_GRANTED)

@@ -5,8 +5,7 @@
  *             it needs one. Such requests get at most half of the slots.
  *   capped    Otherwise it starts at once without a slot, and each of its reads may take
  *             ACCOUNT_SMALL_READ bytes here and on each replica. So small reads pass large ones. A
- *             read that needs more fails early, and its caller enters the queue. If thousands are
- *             running, further ones wait in order.
+ *             read that needs more fails early, and its caller enters the queue.
  *   admitted  It has left the queue with a slot, and with memory for a read of the usual size.
  *
  * A worker has as many slots as reads of the usual size fit into a window of memory, or fewer while
@@ -33,7 +32,7 @@ static inline bool read_queue_applies(const request *rq)
     return rq->work && rq->work->limit.only_reads && rq->account;
 }
 /* These two surround a read with all its attempts. The first waits if the same read was large
- * before, or too many are running. ERR_TIMEOUT: it has given up, and must only leave. */
+ * before. ERR_TIMEOUT: it has given up, and must only leave. */
 int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command *cmd);
 void read_queue_leave(coordinator *c, const request *rq);
 /* After the request's account has refused memory: waits until the read can be repeated. Errors:

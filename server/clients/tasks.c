@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/stream/stream.h"
+#include "coordinator/timeouts.h"
 
 enum { IDLE_MAX = 3 * BURST_REQUESTS, ARENA_BYTES = 4 << 10 };
 /* What a pooled task keeps counts against the allowance of its next request. */
@@ -86,6 +87,20 @@ void tasks_done(worker *w)
     while ((l = list_pop(&w->idle_tasks)))
         task_destroy(container_of(l, task, link));
     w->n_idle_tasks = 0;
+}
+
+/* The first waiter goes on after a few polls, in case the running requests are stalled. */
+int64_t co_fn tasks_wait_for_start(worker *w)
+{
+    enum { POLL_US = 1000, POLLS = 5 };
+    const int64_t began_us = env_mono_us(w->env);
+    const int64_t deadline = began_us + coordinator_timeout_us(w->node->coordinator, "read");
+    if (co_lock_until(w->env, &w->next_start, deadline) == 0) {
+        for (int i = 0; i < POLLS && tasks_are_too_many(w); i++)
+            env_sleep_us(w->env, POLL_US);
+        co_unlock(w->env, &w->next_start);
+    }
+    return env_mono_us(w->env) - began_us;
 }
 
 void co_fn tasks_wait_for_next_burst(worker *w)

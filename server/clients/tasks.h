@@ -33,6 +33,21 @@ static inline size_t tasks_allowance_bytes(const worker *w)
     return (w->stats.active - w->receiving) * ACCOUNT_ALLOWANCE;
 }
 
+/* No budget counts a request's stack either, and even one that waits in the read queue has it. So
+ * when thousands of connections send at once, their requests wait before they start. Pipelines stop
+ * at half of this limit, so they alone never delay other connections. */
+static inline bool tasks_are_too_many(const worker *w)
+{
+    return tasks_allowance_bytes(w) > 2 * w->memory_share;
+}
+static inline bool tasks_have_to_wait(const worker *w)
+{
+    return tasks_are_too_many(w) || w->next_start.held;
+}
+/* Waits in the order of arrival, for at most the read timeout, against which the caller counts the
+ * wait. Returns its length. */
+int64_t co_fn tasks_wait_for_start(worker *w);
+
 /* ---- bursts ----
  * A request that waits for replicas keeps a stack and arenas, and thousands of them exceed the
  * CPU's caches. So a worker starts requests in bursts. When BURST_REQUESTS of them have suspended,

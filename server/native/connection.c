@@ -252,6 +252,11 @@ static void co_fn native_run(native_connection *c)
         int r = client_wait(&c->base, (size_t)need, native_is_trusted(c));
         if (r < 0 && !(r == ERR_TIMEOUT && c->in_flight))
             return;
+        if (tasks_have_to_wait(c->worker)) {
+            c->arrivals.next_note_us = 0; /* so that the wait counts */
+            native_note_input(c);
+            tasks_wait_for_start(c->worker);
+        }
     }
 }
 

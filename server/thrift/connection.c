@@ -172,6 +172,7 @@ static int co_fn run_message(thrift_session *s, task *t)
 
 static int co_fn serve_message(thrift_session *s, thrift_transport *transport)
 {
+    s->queued_us = tasks_have_to_wait(s->worker) ? tasks_wait_for_start(s->worker) : 0;
     task *t = task_new(&s->base, s->peer);
     account_enter(t->rq.account);
     s->worker->receiving++;

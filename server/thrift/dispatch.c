@@ -153,7 +153,7 @@ static int co_fn run_call(thrift_context *x)
     int r = access_is_checked(x->node->cql) ? thrift_check_access(x) : 0;
     if (r < 0)
         return r;
-    request_work work = {.limit = {has_left, x->session->stream}};
+    request_work work = {.limit = {has_left, x->session->stream, x->session->queued_us}};
     x->rq.work = &work;
     limit_call(x);
     int64_t began_us = env_mono_us(x->rq.env);

@@ -27,6 +27,7 @@ typedef struct thrift_session {
     bool traces_next;  /* trace_next_query: the next call that reads or writes */
     uuid next_trace;
     cql2_prepared prepared; /* CQL 2; statements of CQL 3 are the node's */
+    int64_t queued_us;      /* how long the current call has waited for its start */
 } thrift_session;
 
 typedef struct thrift_context {

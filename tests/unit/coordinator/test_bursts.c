@@ -174,35 +174,30 @@ static void the_wait_on_a_connection_counts(void **state)
     small_ring_run("request_memory_budget: 4MiB\nread_request_timeout: 5s\n", burst_in_the_input);
 }
 
-/* Each connection may start one request, however many are running. */
+/* The first reads wait for the frozen replica, so the others start only one by one. */
 static void co_fn read_on_many_connections(small_ring *r)
 {
-    enum { MANY = 300 };
+    enum { MANY = 1000 };
     autofree client *clients = xzalloc(MANY * sizeof *clients);
     const native_params p = client_params(CL_ALL);
     env *e = sim_env(r->sim);
     err_info err = {0};
-    uint64_t before = 0, after = 0;
-    fill(r);
     for (client *c = clients; c < clients + MANY; c++)
         check(client_open(c, e, r->members[0].address, 9042, PATIENCE_US, &err) == 0);
-    small_ring_call(r, 0, count_rows_read, &before);
     sim_node_pause(r->members[2].host, true);
+    const int64_t deadline = env_mono_us(e) + READ_TIMEOUT_US + SECOND_US / 2;
     for (client *c = clients; c < clients + MANY; c++)
-        client_ask(c, SMALL_READ, &p);
-    small_ring_sleep_ms(r, 3000);
-    small_ring_call(r, 0, count_rows_read, &after);
-    check(after > before && after - before < MANY * 2 / 3);
-    sim_node_pause(r->members[2].host, false);
+        client_ask(c, "SELECT v FROM ks.t WHERE k = 1", &p);
     for (client *c = clients; c < clients + MANY; c++) {
         native_response answer;
-        check(client_receive(c, env_mono_us(e) + PATIENCE_US, &(int){0}, &answer, &err) == 0);
-        check(answer.opcode == OP_RESULT);
+        check(client_receive(c, deadline, &(int){0}, &answer, &err) == 0);
+        check(answer.error.code == ERR_READ_TIMEOUT);
         client_close(c);
     }
+    sim_node_pause(r->members[2].host, false);
 }
 
-static void small_reads_of_many_connections_wait_in_the_queue(void **state)
+static void the_wait_behind_other_connections_counts(void **state)
 {
     (void)state;
     small_ring_run("request_memory_budget: 4MiB\nread_request_timeout: 5s\n",
@@ -293,7 +288,7 @@ TEST_MAIN()
         cmocka_unit_test(the_holder_of_the_reserve_does_not_wait),
         cmocka_unit_test(waiting_reads_end_within_one_timeout),
         cmocka_unit_test(the_wait_on_a_connection_counts),
-        cmocka_unit_test(small_reads_of_many_connections_wait_in_the_queue),
+        cmocka_unit_test(the_wait_behind_other_connections_counts),
         cmocka_unit_test(writes_start_no_faster_than_they_get_memory),
         cmocka_unit_test(a_read_passes_the_delayed_writes_of_its_connection),
     };
