@@ -70,5 +70,3 @@ size_t hints_decode_current(const hints *h, request *rq, const schema *s, const 
                             const mutation *const **ret);
 void hints_update_down_nodes(hints *h);
 int co_fn hints_flush_here(hints *h, err_info *err);
-/* Deletes hints if the data needs their space (hints_space.c). */
-void co_fn hints_yield_space(void *arg);

@@ -150,8 +150,10 @@ void recovery_start(coordinator *c)
     background_spawn(&c->tasks, save_loop, c);
     background_spawn(&c->tasks, fetch_loop, c);
     background_spawn(&c->tasks, leftovers_loop, c);
-    if (c->hints)
+    if (c->hints) {
         background_spawn(&c->tasks, missed_writes_loop, c);
+        background_spawn(&c->tasks, hints_space_loop, c);
+    }
     if (c->recovery->auto_cleanup)
         background_spawn(&c->tasks, cleanup_loop, c);
 }

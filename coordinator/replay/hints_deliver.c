@@ -22,7 +22,6 @@
 
 enum {
     RETRY_US = 2000000,
-    SPACE_CHECK_US = 1000000,
     GONE_US = 60000000, /* a node that is missing from the ring for this long has left */
     /* The first bytes of a delivery are not throttled, so a node catches up at once after a short
      * outage. */
@@ -366,7 +365,6 @@ void hints_start(hints *h)
     coordinator_watch(h->c, &h->watch);
     hints_update_down_nodes(h);
     background_spawn(&h->tasks, hints_loop, h);
-    background_every(&h->tasks, SPACE_CHECK_US, hints_yield_space, h);
 }
 
 void co_fn hints_stop(hints *h)

@@ -1,14 +1,17 @@
 /* hints_space.c: gives up the hints for nodes that are down, before they take the space that this
- * node needs for writes. Those nodes fetch the writes instead (recovery/missed_writes.c). */
+ * node needs for writes. Those nodes fetch the writes instead (missed_writes.c). */
 #include "base/log_history.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints_internal.h"
+#include "coordinator/recovery/recovery_internal.h"
 #include "coordinator/repair/repair.h"
 #include "runtime/rare_path.h"
 #include "storage/flush/space.h"
 
 /* Of the disk. Fewer hints would free too little to be worth a repair. */
 #define LEAST_SHARE 0.01
+
+enum { CHECK_US = 1000000 };
 
 /* Returns the node if it is down and a repair can replace its hints, or else NULL. */
 static const endpoint *find_expendable(const hints *h, const ring *r, const uuid *host)
@@ -57,11 +60,14 @@ static void co_fn discard_expendable(hints *h, const ring *r)
     space_try_again(h->c->storage);
 }
 
-void co_fn hints_yield_space(void *arg)
+void co_fn hints_space_loop(void *arg)
 {
-    hints *h = arg;
-    ring *r = coordinator_ring(h->c, h->home);
-    if (are_in_the_way(h, r) && env_offload_job(h->home, POOL_IO, shares_data_disk, h, NULL))
-        discard_expendable(h, r);
-    ring_unref(r);
+    coordinator *c = arg;
+    hints *h = c->hints;
+    while (background_sleep_us(&c->tasks, CHECK_US)) {
+        ring *r = coordinator_ring(c, c->home);
+        if (are_in_the_way(h, r) && env_offload_job(c->home, POOL_IO, shares_data_disk, h, NULL))
+            discard_expendable(h, r);
+        ring_unref(r);
+    }
 }
