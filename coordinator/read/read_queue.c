@@ -14,16 +14,21 @@ enum {
     SLOW_PART = 8,     /* of its timeout: a read that runs longer has had too much company */
     USUAL_SAMPLES = 8, /* the length of the moving average */
     SLOTS_MIN = 4,
+    STUCK_FACTOR = 8, /* times the usual duration: such a read waits for something else */
+    USUAL_MIN_US = 2500,
+    FIRST_USUAL_US = 25000,
     KNOWN_LARGE = 2048,
     POLL_US = 2000, /* other workers and slow clients free memory without a signal */
 };
 
 struct read_queue {
     list waiting; /* of read_admission */
+    list holders; /* of the slots, the oldest first */
     unsigned slots;
     unsigned running,
         early;          /* requests that hold a slot, and those of them that are ADMISSION_EARLY */
     size_t usual_bytes; /* what recent large reads have held at their end */
+    int64_t usual_us;   /* and how long the successful ones have run */
     uint32_t known_large[KNOWN_LARGE]; /* hashes of reads that were too large for their cap */
 } __attribute__((aligned(64)));
 
@@ -32,7 +37,9 @@ read_queue *read_queues_new(const env *home)
     read_queue *all = xzalloc_apart(home->workers * sizeof *all);
     for (unsigned i = 0; i < home->workers; i++) {
         list_init(&all[i].waiting);
+        list_init(&all[i].holders);
         all[i].slots = SLOTS_MIN;
+        all[i].usual_us = FIRST_USUAL_US;
         all[i].usual_bytes = FIRST_USUAL_BYTES;
     }
     return all;
@@ -46,8 +53,36 @@ static size_t window_bytes(const request *rq)
     return MIN(rq->account->budget->shared_max / 2 / rq->env->workers, WINDOW_MAX_BYTES);
 }
 
-/* After a large read. The slots follow the memory that such reads take, and grow by one at a time
- * while they end soon. */
+static void take_slot(read_queue *q, read_admission *t)
+{
+    list_push(&q->holders, &t->link);
+    q->running++;
+    q->early += t->state == ADMISSION_EARLY;
+}
+
+static void return_slot(read_queue *q, read_admission *t)
+{
+    list_remove(&t->link);
+    q->running--;
+    q->early -= t->state == ADMISSION_EARLY;
+    if (t->state == ADMISSION_GRANTED)
+        account_end_promise(t->account);
+}
+
+/* In an overload all reads are slow. One that is far slower than the others waits for a silent
+ * replica or a disk, and goes on without its slot. */
+static void reclaim_slots(read_queue *q, int64_t now_us)
+{
+    while (!list_empty(&q->holders)) {
+        read_admission *t = container_of(q->holders.next, read_admission, link);
+        if (now_us - t->began_us < STUCK_FACTOR * MAX(q->usual_us, USUAL_MIN_US))
+            return;
+        return_slot(q, t);
+    }
+}
+
+/* After a large read that has succeeded. The slots follow the memory that such reads take, and grow
+ * by one at a time while they end soon. */
 static void adapt_slots(read_queue *q, const request *rq, size_t bytes)
 {
     const int64_t took_us = env_mono_us(rq->env) - rq->work->admission.began_us;
@@ -55,6 +90,7 @@ static void adapt_slots(read_queue *q, const request *rq, size_t bytes)
     const unsigned wanted =
         was_slow ? q->slots - 1 : q->slots + (q->early >= q->slots / 2 || q->running >= q->slots);
     q->usual_bytes = (q->usual_bytes * (USUAL_SAMPLES - 1) + bytes) / USUAL_SAMPLES;
+    q->usual_us = (q->usual_us * (USUAL_SAMPLES - 1) + took_us) / USUAL_SAMPLES;
     q->slots = (unsigned)MAX(MIN(wanted, window_bytes(rq) / q->usual_bytes), SLOTS_MIN);
 }
 
@@ -128,6 +164,8 @@ static void dequeue(read_queue *q, env *e, read_admission *t, admission_state ne
     set_lacks_memory(t, false);
     t->state = next;
     t->began_us = env_mono_us(e);
+    if (next == ADMISSION_GRANTED)
+        take_slot(q, t);
     co_signal(e, &t->changed);
     if (was_first && first_waiter(q))
         co_signal(e, &first_waiter(q)->changed);
@@ -136,6 +174,7 @@ static void dequeue(read_queue *q, env *e, read_admission *t, admission_state ne
 /* Gives the free slots to the first requests whose memory is available. */
 static void admit_waiters(read_queue *q, env *e)
 {
+    reclaim_slots(q, env_mono_us(e));
     for (list *l = q->waiting.next; l != &q->waiting && q->running < q->slots;) {
         read_admission *t = container_of(l, read_admission, link);
         memory_account *a = t->account;
@@ -147,7 +186,6 @@ static void admit_waiters(read_queue *q, env *e)
             continue;
         if (t->lacks_memory)
             break; /* the process is at its ceiling, which holds for the others too */
-        q->running++;
         dequeue(q, e, t, ADMISSION_GRANTED);
     }
 }
@@ -167,10 +205,8 @@ static void enqueue(read_queue *q, const request *rq, read_admission *t)
     account_set_cap(a, 0);
     co_event_init(&t->changed);
     list_push(&q->waiting, &t->link);
-    if (a->has_reserve) {
-        q->running++;
+    if (a->has_reserve)
         dequeue(q, rq->env, t, ADMISSION_GRANTED);
-    }
     admit_waiters(q, rq->env);
 }
 
@@ -216,13 +252,15 @@ int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command
     read_admission *t = &rq->work->admission;
     memory_account *a = rq->account;
     if (t->readers++ == 0) {
+        if (t->state == ADMISSION_GRANTED) /* an earlier page has had its turn, and its wait */
+            rq->work->limit.waited_us = 0;
         const bool is_early =
             may_start_early(q, rq, cmd) && !SURPRISE("a read starts without a slot");
         t->state = is_early ? ADMISSION_EARLY : ADMISSION_CAPPED;
         t->held_before = a->held;
         t->began_us = env_mono_us(rq->env);
-        q->running += is_early;
-        q->early += is_early;
+        if (is_early)
+            take_slot(q, t);
     }
     if (t->state != ADMISSION_CAPPED)
         return 0;
@@ -245,14 +283,13 @@ void read_queue_leave(coordinator *c, const request *rq)
         account_set_cap(a, 0);
         return;
     }
-    if (t->state == ADMISSION_GRANTED)
-        account_end_promise(a);
-    if (a->held > t->held_before + ACCOUNT_SMALL_READ)
+    const bool is_large = a->held > t->held_before + ACCOUNT_SMALL_READ;
+    if (is_large && !rq->err->code)
         adapt_slots(q, rq, a->held - t->held_before);
-    else if (t->state == ADMISSION_GRANTED)
+    if (!is_large && !rq->err->code && t->state == ADMISSION_GRANTED)
         *place_of(q, t->hash) = 0;
-    q->early -= t->state == ADMISSION_EARLY;
-    q->running--;
+    if (!list_empty(&t->link))
+        return_slot(q, t);
     if (!list_empty(&q->waiting))
         admit_waiters(q, rq->env);
 }

@@ -14,6 +14,9 @@
  * late. One whose connection holds too much memory is passed over, so a slow client delays only
  * itself.
  *
+ * A read that runs far longer than the others loses its slot, so those that wait for a frozen
+ * replica delay no other. Each page of an aggregate or a filter has its own time to wait.
+ *
  * The reads of one request that run at the same time share its slot.
  *
  * Owner:  the coordinator has a queue for each worker. Thread: the request's worker.

@@ -131,7 +131,7 @@ static void the_holder_of_the_reserve_does_not_wait(void **state)
                    burst_through_the_reserve);
 }
 
-/* The reads at ALL keep their slots until they time out, so the queue does not move. */
+/* The reads at ALL wait until they time out. */
 static void co_fn burst_behind_a_frozen_replica(small_ring *r)
 {
     burst b;
@@ -153,6 +153,61 @@ static void waiting_reads_end_within_one_timeout(void **state)
 {
     (void)state;
     small_ring_run(CONFIG, burst_behind_a_frozen_replica);
+}
+
+static void co_fn read_beside_stuck_reads(small_ring *r)
+{
+    burst b;
+    fill(r);
+    open_burst(r, &b);
+    sim_node_pause(r->members[2].host, true);
+    send_burst(&b, LARGE_READ, CL_ALL, 4);
+    small_ring_sleep_ms(r, 100);
+    send_burst(&b, LARGE_READ, CL_QUORUM, 4);
+    finish_burst(&b);
+    check(b.results == 4 * CONNECTIONS);
+    sim_node_pause(r->members[2].host, false);
+}
+
+static void reads_that_need_a_frozen_replica_fail_no_other(void **state)
+{
+    (void)state;
+    small_ring_run(CONFIG, read_beside_stuck_reads);
+}
+
+/* A count reads a few partitions at a time, and its waits for them add up to several timeouts. */
+static void co_fn count_in_many_steps(small_ring *r)
+{
+    enum { PARTITIONS = 20, EACH = 3, DELAY_US = 700000 };
+    burst b;
+    buf count = {0};
+    fill(r);
+    buf_printf(&count, "SELECT count(v) FROM ks.b WHERE k IN (1");
+    for (int k = 3; k < PARTITIONS; k++) {
+        autofree char *text =
+            xprintf("INSERT INTO ks.b (k, c, v) VALUES (%d, 0, '%0*d')", k, 5 * VALUE_BYTES, k);
+        check(small_ring_query(r, 0, CL_ALL, text) == 0);
+        buf_printf(&count, ", %d", k);
+    }
+    buf_printf(&count, ")%c", 0);
+    open_burst(r, &b);
+    send_burst(&b, SMALL_READ, CL_ALL, 1); /* connects each worker to the replicas */
+    finish_burst(&b);
+    for (unsigned i = 1; i < 3; i++)
+        sim_link_get(r->members[i].host, r->members[0].host)->delay_us = DELAY_US;
+    open_burst(r, &b);
+    send_burst(&b, (const char *)count.p, CL_ALL, EACH);
+    finish_burst(&b);
+    check(b.timeouts == 0);
+    buf_done(&count);
+}
+
+static void aggregates_take_turns_and_all_finish(void **state)
+{
+    (void)state;
+    small_ring_run(
+        "request_memory_budget: 2GiB\nmax_request_memory: 128MiB\nread_request_timeout: 5s\n",
+        count_in_many_steps);
 }
 
 /* The budget lets only a few dozen requests start, so the others wait on their connections. */
@@ -287,6 +342,8 @@ TEST_MAIN()
         cmocka_unit_test(a_burst_of_large_reads_repeats_little_work),
         cmocka_unit_test(the_holder_of_the_reserve_does_not_wait),
         cmocka_unit_test(waiting_reads_end_within_one_timeout),
+        cmocka_unit_test(reads_that_need_a_frozen_replica_fail_no_other),
+        cmocka_unit_test(aggregates_take_turns_and_all_finish),
         cmocka_unit_test(the_wait_on_a_connection_counts),
         cmocka_unit_test(the_wait_behind_other_connections_counts),
         cmocka_unit_test(writes_start_no_faster_than_they_get_memory),
