@@ -246,14 +246,20 @@ int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command 
 
 /* ---- a request's reads ---- */
 
+/* After a page that has had its turn. What remains shows the statistics that it was delayed. */
+static void forgive_waits(request_limit *l)
+{
+    l->waited_us = MIN(l->waited_us, l->timeout_us / SLOW_PART);
+}
+
 int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command *cmd)
 {
     read_queue *q = &c->read_queues[rq->env->worker];
     read_admission *t = &rq->work->admission;
     memory_account *a = rq->account;
     if (t->readers++ == 0) {
-        if (t->state == ADMISSION_GRANTED) /* an earlier page has had its turn, and its wait */
-            rq->work->limit.waited_us = 0;
+        if (t->state == ADMISSION_GRANTED)
+            forgive_waits(&rq->work->limit);
         const bool is_early =
             may_start_early(q, rq, cmd) && !SURPRISE("a read starts without a slot");
         t->state = is_early ? ADMISSION_EARLY : ADMISSION_CAPPED;
