@@ -9,7 +9,7 @@ enum { GREETING_MAX = 512 /* connections before the end of their handshake */ };
 #define HELLO_TIMEOUT_US 10000000
 #define SAID_AGAIN_US 600000000LL
 
-/* ---- saying things once ---- */
+/* ---- logging a refusal once ---- */
 
 typedef struct refusal {
     messaging *m;
@@ -40,7 +40,7 @@ static void say(void *arg)
     free(f);
 }
 
-/* Worker 0 remembers what was said, of all workers. */
+/* Worker 0 logs the refusals of all workers, and suppresses repeated ones. */
 static void warn_once(incoming *c, int what, const char *text)
 {
     refusal *f = xzalloc(sizeof *f);
@@ -183,7 +183,7 @@ static bool move_to_its_worker(incoming *c, const internode_hello *h)
     return true;
 }
 
-/* Whoever connects and leaves without a word is a probe: nothing is said. */
+/* Reads and answers the hello. A port probe, which sends nothing, is not logged. */
 static int co_fn greet(incoming *c)
 {
     int64_t deadline = env_mono_us(c->lane->env) + HELLO_TIMEOUT_US;

@@ -246,7 +246,7 @@ int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command 
 
 /* ---- a request's reads ---- */
 
-/* After a page that has had its turn. What remains shows the statistics that it was delayed. */
+/* Gives the next page most of its timeout. The rest still marks the request as delayed. */
 static void forgive_waits(request_limit *l)
 {
     l->waited_us = MIN(l->waited_us, l->timeout_us / SLOW_PART);
