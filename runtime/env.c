@@ -27,6 +27,11 @@ int64_t env_cpu_ns(env *e)
     return e->ops->cpu_ns ? e->ops->cpu_ns() : 0;
 }
 
+uint64_t env_blocked_count(env *e)
+{
+    return e->ops->blocked_count ? e->ops->blocked_count() : 0;
+}
+
 void env_give_way(env *e, bool hurried)
 {
     if (e->ops->give_way)

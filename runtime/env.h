@@ -53,6 +53,8 @@ int64_t env_mono_us(env *e); /* never runs back; read once per loop turn, so che
                               * computation does not see its own time pass */
 int64_t env_tick_ns(env *e); /* asks the clock each time: to measure how long something took */
 int64_t env_cpu_ns(env *e);  /* the processor time of the calling thread; costs a system call */
+/* How often the calling thread has blocked in the kernel; costs a system call. */
+uint64_t env_blocked_count(env *e);
 uint64_t env_random(env *e);
 
 /* ---- coroutines ---- */

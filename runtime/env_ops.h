@@ -54,8 +54,9 @@ struct file {
 struct env_ops {
     int64_t (*now_us)(env *e);
     int64_t (*mono_us)(env *e);
-    int64_t (*tick_ns)(env *e); /* NULL: no time passes within a turn */
-    int64_t (*cpu_ns)(void);    /* NULL: computing takes no time */
+    int64_t (*tick_ns)(env *e);      /* NULL: no time passes within a turn */
+    int64_t (*cpu_ns)(void);         /* NULL: computing takes no time */
+    uint64_t (*blocked_count)(void); /* NULL: a thread never blocks */
     uint64_t (*random)(env *e);
     uint64_t (*secret)(void); /* NULL: `random` will do */
     void (*post)(env *to, void (*fn)(void *arg), void *arg);

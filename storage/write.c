@@ -205,7 +205,9 @@ static int co_fn apply_logged(storage *s, const request *rq, logged_write *w)
     if (r == 0) {
         TRACE(rq, "Appending to commitlog");
         note_logged(to, n, rq->env->worker, w->end);
-        commitlog_wait_begun(w); /* the worker has time while the disk is busy */
+        r = commitlog_wait_visible(w, rq->err);
+    }
+    if (r == 0) {
         if (__builtin_expect(rq->trace != NULL, 0))
             tell_memtables(s, rq, ms, n);
         take_encoded(to, n, w);

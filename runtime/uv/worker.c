@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -57,6 +58,12 @@ static int64_t tick_ns(env *e)
 static int64_t cpu_ns(void)
 {
     return clock_ns(CLOCK_THREAD_CPUTIME_ID);
+}
+
+static uint64_t blocked_count(void)
+{
+    struct rusage usage;
+    return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_nvcsw : 0;
 }
 
 static uint64_t seed(void)
@@ -332,6 +339,7 @@ const struct env_ops uv_ops = {
     .mono_us = mono_us,
     .tick_ns = tick_ns,
     .cpu_ns = cpu_ns,
+    .blocked_count = blocked_count,
     .random = random_u64,
     .secret = seed,
     .post = post,

@@ -129,7 +129,7 @@ int commitlog_wait_for_room(logged_write *w, int64_t deadline, err_info *err)
 int64_t commitlog_awaited_us(const commitlog *l, const env *e)
 {
     const log_stream *s = l->streams[e->worker];
-    return s && s->waiting_writes ? env_mono_us(s->env) - s->awaited_since_us : -1;
+    return s && s->waiting_writes && !s->is_slow ? env_mono_us(s->env) - s->awaited_since_us : -1;
 }
 
 encoded_mutations commitlog_encoded(const logged_write *w)
@@ -151,10 +151,14 @@ bytes commitlog_next_encoded(encoded_mutations *x)
     return rd_take(&x->left, x->group ? rd_be32(&x->left) : rd_left(&x->left));
 }
 
-void commitlog_wait_begun(const logged_write *w)
+int commitlog_wait_visible(const logged_write *w, err_info *err)
 {
-    if (w->stream->log->o.sync == SYNC_BATCH)
-        log_stream_wait_begun(w->stream, w->mark);
+    log_stream *s = w->stream;
+    if (__builtin_expect(s->is_slow, 0))
+        return log_stream_wait_handed(s, w->mark, err);
+    if (s->log->o.sync == SYNC_BATCH)
+        log_stream_wait_begun(s, w->mark);
+    return 0;
 }
 
 int commitlog_wait(const logged_write *w, err_info *err)

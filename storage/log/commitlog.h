@@ -85,13 +85,14 @@ enum { COMMITLOG_AGAIN = 1 }; /* nothing was written; the write must start at co
 
 /* May this worker write? 0 or the reason why not. Starts its stream if need be. */
 int commitlog_begin(commitlog *l, const request *rq, logged_write *w);
-/* Copies the mutations into the worker's buffer: all or none. From then on a kill cannot lose them,
- * so the caller may make them visible. COMMITLOG_AGAIN: no segment has room for them yet. */
+/* Copies the mutations into the worker's buffer: all or none. COMMITLOG_AGAIN: no segment can take
+ * them yet. */
 int commitlog_append(logged_write *w, err_info *err);
-/* Follows COMMITLOG_AGAIN: waits while the next segment is made. Returns COMMITLOG_AGAIN, or the
- * reason why there is none: ERR_OVERLOADED after the deadline. */
+/* Follows COMMITLOG_AGAIN: waits for the next segment or a slow append. Returns COMMITLOG_AGAIN, or
+ * the reason why there is no room: ERR_OVERLOADED after the deadline. */
 int co_fn commitlog_wait_for_room(logged_write *w, int64_t deadline, err_info *err);
-/* For how long this worker has had writes that wait for a segment; -1: it has none. */
+/* For how long this worker has had writes that wait for a segment; -1: it has none, or its disk
+ * is known to be slow. */
 int64_t commitlog_awaited_us(const commitlog *l, const env *e);
 /* What mutation_encode made of its mutations; good until the worker appends again. */
 typedef struct encoded_mutations {
@@ -101,8 +102,9 @@ typedef struct encoded_mutations {
 encoded_mutations commitlog_encoded(const logged_write *w);
 /* One after the other; null: it has to be encoded anew. */
 bytes commitlog_next_encoded(encoded_mutations *x);
-/* SYNC_BATCH: waits until a sync that covers it has begun, for what can be done beside it. */
-void co_fn commitlog_wait_begun(const logged_write *w);
+/* Follows commitlog_append: waits until a kill cannot lose the write, so that the caller may make
+ * it visible. In batch mode it waits until the sync has begun, beside which the worker has time. */
+int co_fn commitlog_wait_visible(const logged_write *w, err_info *err);
 /* Waits until it may be acknowledged. */
 int co_fn commitlog_wait(const logged_write *w, err_info *err);
 /* Makes all streams durable now. */

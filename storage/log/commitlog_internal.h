@@ -1,6 +1,6 @@
 /* commitlog_internal.h: what the log's own files share: commitlog.c (the log as a whole),
- * commitlog_segment.c (files), commitlog_stream.c (a worker appends), commitlog_sync.c (and makes
- * durable). */
+ * commitlog_segment.c (files), commitlog_stream.c (a worker buffers records), commitlog_handover.c
+ * (appends them to a segment), commitlog_sync.c (and makes them durable). */
 #pragma once
 #include <pthread.h>
 
@@ -12,6 +12,7 @@
 
 /* Room behind a full segment for urgent records. */
 enum { SEGMENT_SPARE = 64 << 10 };
+enum { KEPT_MAX = 2 << 20 }; /* larger buffers are freed after use */
 
 /* A segment that nobody writes any more. */
 typedef struct closed_segment {
@@ -51,6 +52,10 @@ typedef struct log_stream {
     buf pending;                /* not yet in the file */
     buffer_file copy;           /* of the latest records, and so of `pending` */
     bool copy_failure_logged;
+    bool is_slow;   /* an I/O thread appends `pending`, and `copy` is not used */
+    bool appending; /* it does so now, and `pending` must not change */
+    int64_t slow_until_us;
+    co_event append_ended;
     buf scratch;              /* the record made last */
     const logged_write *made; /* whose that is */
     /* Marks: bytes appended to the stream in all; of them in the file; being synced; durable. */
@@ -122,28 +127,36 @@ void log_segment_remove(commitlog *l, env *e, log_segment *g);
 
 /* ---- commitlog_stream.c ---- (the stream's worker) */
 log_stream *log_stream_new(commitlog *l, env *e);
-/* On success the record survives a kill: it is in the buffer file or in the segment. */
+/* On success the record is in the buffer file or in the segment, and so survives a kill, unless the
+ * stream is slow. */
 int log_stream_append(log_stream *s, logged_write *w, err_info *err);
 /* See commitlog_wait_for_room. */
 int co_fn log_stream_wait_for_room(log_stream *s, logged_write *w, int64_t deadline, err_info *err);
 /* Writes a sync mark (segment.h), if no mark covers the records that were synced last. */
-void log_stream_vouch(log_stream *s);
-/* Waits until the kernel has it: the end of the turn. Does not wait when it has space for it
- * already, for then only a dead file system could refuse. */
-int co_fn log_stream_wait_handed(log_stream *s, uint64_t mark, err_info *err);
+void co_fn log_stream_vouch(log_stream *s);
 /* Releases all but the structure. The caller frees it after it has closed all streams, because each
  * reads the durable_ms of the others. */
 void co_fn log_stream_close(log_stream *s);
 bool log_stream_is_newly_full(const log_stream *s);
-/* What is buffered goes to the file, or the reason why not. */
-int log_stream_hand_over(log_stream *s, err_info *err);
+/* Refuses writes until there is space again. Both return ERR_NO_SPACE, with the client's message.
+ */
+int log_stream_run_out_of_space(log_stream *s, const err_info *why, err_info *err);
+int log_stream_no_space(const log_stream *s, err_info *err);
 /* The file could not be written or synced: the policy acts. Returns the code. */
 int log_stream_fail(log_stream *s, int code, const err_info *why);
 bool log_stream_lost(const log_stream *s, uint64_t mark, err_info *err);
-/* Ends the current segment, if there is one; it waits in `rotated` for a sync. */
+/* Ends the current segment, if there is one; it waits in `rotated` for a sync. Suspends like
+ * log_stream_hand_over. */
 int log_stream_retire_current(log_stream *s, err_info *err);
 /* Makes the next segment, then log_stream_end_segment. */
 int co_fn log_stream_rotate(log_stream *s, err_info *err);
+
+/* ---- commitlog_handover.c ---- (the stream's worker) */
+/* Appends the buffered records to the segment. Suspends only if the stream is slow and has any. */
+int log_stream_hand_over(log_stream *s, err_info *err);
+/* Waits until the kernel has the records up to the mark. Returns at once if the worker will append
+ * them in this loop iteration into reserved space, which only a failing file system refuses. */
+int co_fn log_stream_wait_handed(log_stream *s, uint64_t mark, err_info *err);
 
 /* ---- commitlog_sync.c ---- (the stream's worker) */
 void co_fn log_stream_wait_begun(log_stream *s, uint64_t mark);

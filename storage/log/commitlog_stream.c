@@ -1,9 +1,8 @@
 /* commitlog_stream.c: a worker appends to its stream of segments.
  *
  * An append frames its record in `pending`, and copies it to the buffer file. The end of the loop
- * iteration writes `pending` to the segment in one call. That append is the only file
- * operation of the worker. The next segment is made ahead on an I/O thread, and a write that needs
- * it sooner suspends until it is there.
+ * iteration writes `pending` to the segment in one call (commitlog_handover.c). The next segment is
+ * made ahead on an I/O thread, and a write that needs it sooner suspends until it is there.
  */
 #include <sys/param.h>
 
@@ -14,7 +13,6 @@
 
 enum {
     COPY_BYTES = (64 << 10) - BUFFER_HEADER, /* a record beyond them is written at once */
-    KEPT_MAX = 2 << 20,                      /* larger buffers are freed after use */
     RETRY_US = 1000000,
     FIRST_RETRY_US = 50000,
     NEWLY_FULL_US = 500000,
@@ -195,11 +193,16 @@ static void log_stream_wait_for_space(void *arg)
     atomic_fetch_sub(&s->log->full, 1);
 }
 
-static void run_out_of_space(log_stream *s, const err_info *why)
+int log_stream_no_space(const log_stream *s, err_info *err)
+{
+    return err_set(err, ERR_NO_SPACE, "no space left in %s: writes are refused", s->log->o.dir);
+}
+
+int log_stream_run_out_of_space(log_stream *s, const err_info *why, err_info *err)
 {
     s->full = true;
     if (s->waits_for_space)
-        return;
+        return log_stream_no_space(s, err);
     log_error(s->env->log, "Commit log: %s; writes are refused until there is space", why->text);
     REACHED("the commit log runs out of space");
     s->waits_for_space = true;
@@ -208,45 +211,10 @@ static void run_out_of_space(log_stream *s, const err_info *why)
     if (s->log->o.on_pressure)
         s->log->o.on_pressure(s->log->o.pressure_arg, s->env);
     background_spawn(&s->tasks, log_stream_wait_for_space, s);
+    return log_stream_no_space(s, err);
 }
 
 /* ---- writing ---- */
-
-static int no_space(log_stream *s, err_info *err)
-{
-    return err_set(err, ERR_NO_SPACE, "no space left in %s: writes are refused", s->log->o.dir);
-}
-
-int log_stream_hand_over(log_stream *s, err_info *err)
-{
-    if (s->failed) {
-        if (err)
-            *err = s->why;
-        return s->failed;
-    }
-    if (s->pending.n == 0)
-        return 0;
-    if (s->torn)
-        return no_space(s, err);
-    err_info why;
-    int r = file_append(s->current->file, s->pending.p, s->pending.n, &why);
-    if (r == 0) {
-        s->current->written += s->pending.n;
-        s->handed += s->pending.n;
-        s->pending.n = 0;
-        buffer_file_written(&s->copy, s->current->id, s->current->size);
-        if (s->pending.cap > KEPT_MAX)
-            buf_done(&s->pending);
-        return 0;
-    }
-    if (err)
-        *err = why;
-    if (r != ERR_NO_SPACE)
-        return log_stream_fail(s, r, &why);
-    s->torn = true;
-    run_out_of_space(s, &why);
-    return no_space(s, err);
-}
 
 static void note_appended(log_stream *s, size_t n)
 {
@@ -265,7 +233,8 @@ static void put_sync_mark(log_stream *s)
     const size_t at = s->pending.n;
     segment_put_sync_mark(&s->pending, g->id, g->size, g->synced,
                           commitlog_durable_ms(s->log, s->env));
-    buffer_file_put(&s->copy, bytes_from(buf_view(&s->pending), at));
+    if (!s->is_slow)
+        buffer_file_put(&s->copy, bytes_from(buf_view(&s->pending), at));
     g->size += SYNC_MARK_BYTES;
     g->mark_bytes += SYNC_MARK_BYTES;
     s->appended += SYNC_MARK_BYTES;
@@ -273,10 +242,8 @@ static void put_sync_mark(log_stream *s)
 
 int log_stream_retire_current(log_stream *s, err_info *err)
 {
-    if (!s->current)
-        return 0;
-    int r = log_stream_hand_over(s, err);
-    if (r < 0)
+    int r = s->current ? log_stream_hand_over(s, err) : 0;
+    if (r < 0 || !s->current)
         return r;
     vec_push(&s->rotated, s->current);
     s->current = NULL;
@@ -302,8 +269,7 @@ static int co_fn create_next(log_stream *s, err_info *err)
     if (r != ERR_NO_SPACE)
         return log_stream_fail(s, r, &why);
     s->wants_next = true;
-    run_out_of_space(s, &why);
-    return no_space(s, err);
+    return log_stream_run_out_of_space(s, &why, err);
 }
 
 /* Makes the next segment the current one. It begins with a sync mark, which dates what a power
@@ -317,7 +283,8 @@ static int rotate(log_stream *s, err_info *err)
     s->current = s->next;
     s->next = NULL;
     s->marked_ms = 0;
-    buffer_file_reset(&s->copy, s->current->id, s->current->size);
+    if (!s->is_slow)
+        buffer_file_reset(&s->copy, s->current->id, s->current->size);
     co_signal(s->env, &s->sync_due); /* what is full need not wait: it can be discarded sooner */
     if (l->o.on_pressure && commitlog_is_over(l))
         l->o.on_pressure(l->o.pressure_arg, s->env);
@@ -336,6 +303,8 @@ static bool fits_spare(const log_stream *s, size_t n)
  * mark. */
 void log_stream_vouch(log_stream *s)
 {
+    while (s->appending)
+        co_wait(s->env, &s->append_ended, NO_DEADLINE);
     const log_segment *g = s->current;
     if (s->vouched >= s->synced || !g || g->synced == SEGMENT_HEADER || s->failed || s->torn ||
         (g->reserved && !fits_spare(s, SYNC_MARK_BYTES)))
@@ -362,10 +331,16 @@ static bool fits_next(const log_stream *s, size_t n)
     return s->next && (!s->next->reserved || segment_bytes_for(n) <= s->next->reserved);
 }
 
+/* Whether log_stream_hand_over would suspend. */
+static bool has_slow_append(const log_stream *s)
+{
+    return s->is_slow && s->pending.n && !s->torn && !s->failed;
+}
+
 /* Finds room for a record of n bytes that the current segment does not take. */
 static int change_segment(log_stream *s, logged_write *w, size_t n, err_info *err)
 {
-    if (fits_next(s, n)) {
+    if (fits_next(s, n) && !has_slow_append(s)) {
         int r = rotate(s, err);
         return r == ERR_NO_SPACE && w->urgent && fits_spare(s, n) ? 0 : r;
     }
@@ -376,6 +351,10 @@ static int change_segment(log_stream *s, logged_write *w, size_t n, err_info *er
 static int make_room(log_stream *s, logged_write *w, size_t n, err_info *err)
 {
     log_segment *g = s->current;
+    if (__builtin_expect(s->appending, 0)) {
+        w->record_bytes = n;
+        return COMMITLOG_AGAIN;
+    }
     if (g && g->size > g->full_bytes / 256 && SURPRISE("a commit log segment ends early"))
         g->full_bytes = g->size;
     if (!g || !fits_current(s, n))
@@ -390,12 +369,14 @@ int log_stream_wait_for_room(log_stream *s, logged_write *w, int64_t deadline, e
     const size_t n = w->record_bytes;
     REACHED("a write waits for a commit log segment");
     for (;;) {
+        if (!s->appending && !fits_current(s, n) && has_slow_append(s))
+            log_stream_hand_over(s, NULL);
         const bool is_refused = s->failed || (s->full && !w->urgent);
-        if (is_refused || fits_current(s, n) || fits_next(s, n))
+        if (!s->appending && (is_refused || fits_current(s, n) || fits_next(s, n)))
             return COMMITLOG_AGAIN;
-        if (!s->preparing)
+        if (!s->appending && !s->preparing)
             break;
-        if (co_wait(s->env, &s->prepared, deadline) < 0)
+        if (co_wait(s->env, s->appending ? &s->append_ended : &s->prepared, deadline) < 0)
             return err_set(err, ERR_OVERLOADED, "the commit log's disk cannot keep up");
     }
     int r = s->next ? prepare(s, grow_segment, segment_bytes_for(n), err) : create_next(s, err);
@@ -493,7 +474,8 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err)
     buf_bytes(&s->pending, buf_view(&s->scratch));
     note_appended(s, s->scratch.n);
     w->mark = s->appended;
-    if (buffer_file_put(&s->copy, bytes_of(s->pending.p + copied, s->pending.n - copied)))
+    if (s->is_slow ||
+        buffer_file_put(&s->copy, bytes_of(s->pending.p + copied, s->pending.n - copied)))
         return 0;
     return log_stream_hand_over(s, err);
 }
@@ -505,21 +487,10 @@ static void at_end_of_turn(void *arg)
         buf_done(&s->scratch);
         s->made = NULL;
     }
-    if (s->pending.n)
+    if (s->pending.n && !s->is_slow)
         log_stream_hand_over(s, NULL);
     co_signal(s->env, &s->turn_ended);
     log_stream_serve(s);
-}
-
-int log_stream_wait_handed(log_stream *s, uint64_t mark, err_info *err)
-{
-    bool sure = s->current && s->current->reserved && !s->failed && !s->torn;
-    if (sure || s->handed >= mark)
-        return 0;
-    co_wait(s->env, &s->turn_ended, NO_DEADLINE);
-    if (log_stream_lost(s, mark, err))
-        return ERR_IO;
-    return s->handed < mark ? log_stream_hand_over(s, err) : 0; /* says why it is not there */
 }
 
 /* ---- life ---- */
@@ -535,6 +506,7 @@ log_stream *log_stream_new(commitlog *l, env *e)
     co_mutex_init(&s->end_lock);
     background_init(&s->tasks, e);
     co_event_init(&s->prepared);
+    co_event_init(&s->append_ended);
     co_event_init(&s->sync_due);
     co_event_init(&s->turn_ended);
     s->hook = (env_hook){.fn = at_end_of_turn, .arg = s};

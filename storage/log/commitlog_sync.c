@@ -131,18 +131,6 @@ static int sync_segment(log_stream *s, log_segment *g, err_info *err)
     return r;
 }
 
-/* Says in the file that all of it was synced; whether that gets to the disk does not matter. */
-static void put_end_mark(log_stream *s, log_segment *g)
-{
-    must(g->synced <= g->size);
-    uint8_t h[RECORD_HEADER];
-    record_frame(h, g->id, g->size, 0, g->synced);
-    if (file_append(g->file, h, sizeof h, NULL) < 0)
-        return;
-    g->size += sizeof h;
-    atomic_fetch_add(&s->log->bytes, sizeof h);
-}
-
 void log_stream_close_segment(log_stream *s, log_segment *g)
 {
     must(!g->closed);
@@ -159,11 +147,26 @@ void log_stream_close_segment(log_stream *s, log_segment *g)
     log_stream_release_segment(s, g);
 }
 
-/* A failure only keeps the space until the segment is removed. */
-static void release_unused_space(void *arg)
+typedef struct end_job {
+    commitlog *log;
+    log_segment *segment;
+} end_job;
+
+/* Appends the mark that says that all of the segment was synced, and releases its unused space.
+ * Neither has to succeed, or to reach the disk. */
+static void finish_segment(void *arg)
 {
-    log_segment *g = arg;
-    if (file_truncate(g->file, g->size, NULL) == 0)
+    const end_job *j = arg;
+    log_segment *g = j->segment;
+    must(g->synced <= g->size);
+    uint8_t h[RECORD_HEADER];
+    record_frame(h, g->id, g->size, 0, g->synced);
+    if (file_append(g->file, h, sizeof h, NULL) == 0) {
+        g->size += sizeof h;
+        atomic_fetch_add(&j->log->bytes, sizeof h);
+    }
+    if (!log_segment_is_reusable(j->log, g) && g->reserved > g->size + SEGMENT_SPARE * 3 / 2 &&
+        file_truncate(g->file, g->size, NULL) == 0)
         g->reserved = g->size;
 }
 
@@ -183,9 +186,7 @@ static int end_rotated(log_stream *s, err_info *err)
         if (r < 0)
             break;
         memmove(s->rotated.p, s->rotated.p + 1, --s->rotated.n * sizeof *s->rotated.p);
-        put_end_mark(s, g);
-        if (!log_segment_is_reusable(s->log, g) && g->reserved > g->size + SEGMENT_SPARE * 3 / 2)
-            env_offload(s->env, POOL_IO, release_unused_space, g);
+        env_offload(s->env, POOL_IO, finish_segment, &(end_job){s->log, g});
         log_stream_close_segment(s, g);
     }
     co_unlock(s->env, &s->end_lock);

@@ -5,6 +5,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import time
 
 import pytest
 
@@ -119,6 +120,28 @@ def test_reads_go_on_while_a_write_waits_for_a_segment(own_allocator, make_node,
         for answer in answers:
             answer.result()
         assert len(list(reader.execute('SELECT k FROM ks.t'))) == 8
+
+
+def test_reads_go_on_once_the_kernel_has_blocked_an_append(own_allocator, make_node, tmp_path):
+    gate = tmp_path / 'hold'
+    node = make_node(config='worker_threads: 1\nwrite_request_timeout: 10m\n',
+                     environment=preloaded('held_appends.c', tmp_path) | {'HOLD_APPENDS': str(gate)})
+    with connected(node) as session:
+        keyspace_of(session, 'ks')
+        session.execute('CREATE TABLE t (k int PRIMARY KEY)')
+        for k in 1, 2:
+            gate.touch()
+            answer = session.execute_async(f'INSERT INTO t (k) VALUES ({k})', timeout=None)
+            assert eventually(lambda: gate.stat().st_size)
+            if k == 1:
+                time.sleep(1)  # the worker waits, and leaves its appends to an I/O thread for 100 times as long
+            else:
+                assert [row.k for row in session.execute('SELECT k FROM t')] == [1]
+            gate.unlink()
+            answer.result()
+    node.kill()
+    with connected(node.start()) as session:
+        assert len(list(session.execute('SELECT k FROM ks.t'))) == 2
 
 
 def fill(session, keys):
