@@ -128,9 +128,10 @@ static int take_message(native_connection *c, const native_header *h, bytes in)
         native_answer_error(c, h->stream, &c->refused);
         return 0;
     }
-    c->queued_us = native_queued_us(c);
+    const int64_t queued_us = native_queued_us(c);
+    if (queued_us > c->queued_us)
+        c->queued_us = queued_us;
     native_start_copy(c, h, in.p + NATIVE_HEADER);
-    c->queued_us = 0;
     return 0;
 }
 
@@ -217,12 +218,12 @@ static int64_t co_fn native_take_messages(native_connection *c)
         need = judge_message(c, in, &h);
         if (need < 0)
             return need;
-        if (need > ACCOUNT_ALLOWANCE)
-            need = take_large_message(c, &h);
-        else if (in.n < (size_t)need)
+        if (need <= ACCOUNT_ALLOWANCE && in.n < (size_t)need) {
             need = native_unwrap(c, (size_t)need);
-        else
-            need = take_message(c, &h, in);
+        } else {
+            need = need > ACCOUNT_ALLOWANCE ? take_large_message(c, &h) : take_message(c, &h, in);
+            c->queued_us = 0;
+        }
         if (need)
             return need;
         native_pace(c, taken);
@@ -255,7 +256,7 @@ static void co_fn native_run(native_connection *c)
         if (tasks_have_to_wait(c->worker)) {
             c->arrivals.next_note_us = 0; /* so that the wait counts */
             native_note_input(c);
-            tasks_wait_for_start(c->worker);
+            c->queued_us += tasks_wait_for_start(c->worker); /* also if only a part has arrived */
         }
     }
 }

@@ -62,7 +62,7 @@ typedef struct native_connection {
     uint64_t stay_until;              /* no worker was idle: ask again at this number of requests */
     /* For the deadlines of reads. */
     uint64_t consumed; /* bytes of the stream */
-    int64_t queued_us; /* how long the request that starts now has waited in the input */
+    int64_t queued_us; /* how long the request that starts next has waited in the input */
     arrivals arrivals; /* by client_clock_us */
 } native_connection;
 
