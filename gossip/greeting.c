@@ -18,7 +18,7 @@ typedef struct refusal {
     char text[480];
 } refusal;
 
-static bool said_already(messaging *m, const refusal *f)
+static bool was_logged(messaging *m, const refusal *f)
 {
     int64_t now = env_mono_us(m->home);
     for (unsigned i = 0; i < SAID_MAX; i++)
@@ -31,10 +31,10 @@ static bool said_already(messaging *m, const refusal *f)
     return false;
 }
 
-static void say(void *arg)
+static void log_refusal(void *arg)
 {
     refusal *f = arg;
-    if (!said_already(f->m, f))
+    if (!was_logged(f->m, f))
         log_warn(f->m->home->log, "Refused the connection of /%s to the storage port: %s", f->ip,
                  f->text);
     free(f);
@@ -49,7 +49,7 @@ static void warn_once(incoming *c, int what, const char *text)
     f->what = what;
     strncpy(f->ip, stream_peer_ip(c->channel.stream), sizeof f->ip - 1);
     memcpy(f->text, text, strnlen(text, sizeof f->text - 1));
-    env_post(f->m->home, say, f);
+    env_post(f->m->home, log_refusal, f);
 }
 
 /* ---- handshake ---- */

@@ -60,14 +60,17 @@ static void co_fn discard_expendable(hints *h, const ring *r)
     space_try_again(h->c->storage);
 }
 
-void co_fn hints_space_loop(void *arg)
+static void co_fn check_space(void *arg)
 {
     coordinator *c = arg;
     hints *h = c->hints;
-    while (background_sleep_us(&c->tasks, CHECK_US)) {
-        ring *r = coordinator_ring(c, c->home);
-        if (are_in_the_way(h, r) && env_offload_job(c->home, POOL_IO, shares_data_disk, h, NULL))
-            discard_expendable(h, r);
-        ring_unref(r);
-    }
+    ring *r = coordinator_ring(c, c->home);
+    if (are_in_the_way(h, r) && env_offload_job(c->home, POOL_IO, shares_data_disk, h, NULL))
+        discard_expendable(h, r);
+    ring_unref(r);
+}
+
+void hints_space_start(coordinator *c)
+{
+    background_every(&c->tasks, CHECK_US, check_space, c);
 }

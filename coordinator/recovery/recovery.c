@@ -152,7 +152,7 @@ void recovery_start(coordinator *c)
     background_spawn(&c->tasks, leftovers_loop, c);
     if (c->hints) {
         background_spawn(&c->tasks, missed_writes_loop, c);
-        background_spawn(&c->tasks, hints_space_loop, c);
+        hints_space_start(c);
     }
     if (c->recovery->auto_cleanup)
         background_spawn(&c->tasks, cleanup_loop, c);

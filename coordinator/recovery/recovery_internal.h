@@ -46,7 +46,7 @@ const char *recovery_unstreamed_peer(const ring *r);
 void co_fn fetch_loop(void *arg);
 void co_fn missed_writes_loop(void *arg);
 /* Deletes hints when the data needs their space (hints_space.c). */
-void co_fn hints_space_loop(void *arg);
+void hints_space_start(coordinator *c);
 /* Judges the stale ranges. With needs_pending, returns ERR_CANCELLED if a pending one must wait.
  */
 int co_fn discard_stale(coordinator *c, bool needs_pending, err_info *err);

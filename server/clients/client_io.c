@@ -53,8 +53,9 @@ static bool is_stalled(const connection *c, transfer *t, uint64_t moved, const c
     const bool is_old = has_stopped(&t->last, now_us, moved, STALL_US);
     if (!is_awaited || account_connection_bytes(c->account) < MUCH_BYTES)
         t->last_while_awaited = (progress_mark){now_us, moved};
-    if (!is_awaited ||
-        !(is_old || has_stopped(&t->last_while_awaited, now_us, moved, blocking_limit_us(c))))
+    if (!is_awaited)
+        return false;
+    if (!is_old && !has_stopped(&t->last_while_awaited, now_us, moved, blocking_limit_us(c)))
         return false;
     log_warn(e->log,
              "Closing the connection of %s: the client stopped %s, and other clients are waiting "
