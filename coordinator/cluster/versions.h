@@ -81,3 +81,9 @@ static inline proximity *current_proximity(const coordinator *c, const env *e)
 {
     return &c->versions->workers[e->worker].proximity;
 }
+
+static inline bool replica_is_impaired(const coordinator *c, env *e, const ring *r,
+                                       uint16_t endpoint)
+{
+    return proximity_lag_us(current_proximity(c, e), r, endpoint, env_mono_us(e)) > 0;
+}

@@ -50,12 +50,6 @@ static int plan_counter(coordinator *c, request *rq, ring *r, const write_reques
     return plan_for_key(p, rq, current_keyspace(c, rq, w->keyspaces[0]), w->mutations[0]->key);
 }
 
-static bool is_impaired(const lead *x, uint16_t endpoint)
-{
-    env *e = x->rq->env;
-    return proximity_lag_us(current_proximity(x->c, e), x->plan.ring, endpoint, env_mono_us(e)) > 0;
-}
-
 static void put_first(lead *x, unsigned i)
 {
     const uint16_t chosen = x->order[i];
@@ -98,7 +92,8 @@ static void co_fn order_leaders(lead *x)
     proximity_demote_impaired(p, r, now, x->order, x->n_near);
     proximity_demote_impaired(p, r, now, x->order + x->n_near, x->n_order - x->n_near);
     unsigned n_sound = 0;
-    while (n_sound < (x->n_near ? x->n_near : x->n_order) && !is_impaired(x, x->order[n_sound]))
+    while (n_sound < (x->n_near ? x->n_near : x->n_order) &&
+           !replica_is_impaired(x->c, x->rq->env, r, x->order[n_sound]))
         n_sound++;
     if (n_sound > 1 && x->order[0] != r->local && !proximity_is_current(p, r, x->order[0], now))
         put_responsive_first(x, n_sound);
@@ -186,7 +181,8 @@ int co_fn counter_lead(coordinator *c, request *rq, const write_request *w)
     int code = plan_counter(c, rq, r, w, &x.plan);
     const uint16_t self = (uint16_t)r->local;
     if (code == 0)
-        code = x.plan.local && (x.plan.alive == 1 || !is_impaired(&x, self))
+        code = x.plan.local &&
+                       (x.plan.alive == 1 || !replica_is_impaired(c, rq->env, x.plan.ring, self))
                    ? ask_leader(&x, self, BYTES_NULL)
                    : ERR_REFUSED;
     /* This node is no replica, owes the counter, or is impaired. */

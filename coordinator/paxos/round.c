@@ -150,12 +150,6 @@ static bool is_quorum_enough(const proposer *x, const phase *p)
            !SURPRISE("a Paxos phase asks all replicas at once");
 }
 
-static bool is_impaired(const gather *g, uint16_t endpoint)
-{
-    return proximity_lag_us(current_proximity(g->c, g->env), g->ring, endpoint,
-                            env_mono_us(g->env)) > 0;
-}
-
 /* Moves the replicas that are asked at first to the front of the order, and returns their number.
  * This node is one of them, unless it is impaired. */
 static unsigned choose_quorum(const proposer *x, phase *p)
@@ -165,7 +159,8 @@ static unsigned choose_quorum(const proposer *x, phase *p)
     p->speculate_us =
         g->begun_us + speculation_wait_us(x->c, g->env, paxos_table_id(x->c), most_us);
     if (p->verb == VERB_PAXOS_PREPARE) {
-        unsigned own = p->order[0] == g->ring->local && !is_impaired(g, p->order[0]);
+        unsigned own = p->order[0] == g->ring->local &&
+                       !replica_is_impaired(g->c, g->env, g->ring, p->order[0]);
         proximity_sort(current_proximity(x->c, g->env), g->ring, g->begun_us, p->order + own,
                        p->n - own);
         return x->plan.need;
@@ -249,7 +244,8 @@ static bool is_quorum_possible(const proposer *x, const gather *g, const round *
 static bool awaits_sound_replica(const gather *g)
 {
     for (unsigned i = 0; i < g->n; i++)
-        if (g->replies[i]->state == REPLY_PENDING && !is_impaired(g, g->replies[i]->endpoint))
+        if (g->replies[i]->state == REPLY_PENDING &&
+            !replica_is_impaired(g->c, g->env, g->ring, g->replies[i]->endpoint))
             return true;
     return false;
 }

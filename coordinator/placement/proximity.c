@@ -87,7 +87,11 @@ int64_t proximity_lag_us(const proximity *p, const ring *r, uint16_t endpoint, i
     if (r->endpoints[endpoint].refuses_writes)
         return INT64_MAX;
     const proximity_score *s = find_score(p, r, endpoint);
-    int64_t us = s ? MAX(watched_for_us(s, now), now < s->lags_until_us ? s->lag_us : 0) : 0;
+    if (!s)
+        return 0;
+    int64_t us = MAX(watched_for_us(s, now), now < s->lags_until_us ? s->lag_us : 0);
+    if (s->unanswered_us)
+        us = MAX(us, now - s->unanswered_us);
     return us < SILENT_US ? 0 : us;
 }
 
@@ -125,6 +129,20 @@ void proximity_record(proximity *p, const ring *r, uint16_t endpoint, int64_t us
         return;
     float *mean = &p->scores[endpoint].mean_us, took = us > 0 ? (float)us : 1;
     *mean = *mean > 0 ? *mean + (took - *mean) / WEIGHT : took;
+}
+
+void proximity_note_overdue(proximity *p, const ring *r, uint16_t endpoint, int64_t asked_us)
+{
+    proximity_score *s = find_score(p, r, endpoint);
+    if (s && !s->unanswered_us)
+        s->unanswered_us = asked_us;
+}
+
+void proximity_note_ended(proximity *p, const ring *r, uint16_t endpoint)
+{
+    proximity_score *s = find_score(p, r, endpoint);
+    if (s)
+        s->unanswered_us = 0;
 }
 
 bool proximity_is_silent(const proximity *p, const ring *r, uint16_t endpoint)

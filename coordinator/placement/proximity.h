@@ -6,7 +6,8 @@
  * to one node. All scores are cleared once per reset_us, which gives a slow replica another chance.
  *
  * A replica with a slow disk still answers reads quickly, so writes are timed too. A replica lags
- * while a write to it is overdue, and for a while after a late one. Replicas that lag or refuse
+ * while a write to it is overdue, and for a while after a late one. It also lags while a read is
+ * overdue and it answers nothing else. Replicas that lag or refuse
  * writes are impaired: they miss recent writes, and would hold up a request that chose them.
  *
  * Owner:  cluster/versions.h; each worker has its own. Thread: that worker.
@@ -21,8 +22,9 @@ typedef struct proximity_options {
 } proximity_options;
 
 typedef struct proximity_score {
-    float mean_us;   /* weighted towards the latest; 0: no sample */
-    float ranked_us; /* mean_us at the last update */
+    float mean_us;         /* weighted towards the latest; 0: no sample */
+    float ranked_us;       /* mean_us at the last update */
+    int64_t unanswered_us; /* when an overdue read was sent, if no answer has followed; else 0 */
     /* Of writes. One at a time is watched, so that a delay shows before the write times out. */
     int64_t watched_us;            /* when it began; 0: there is none */
     int64_t ended_us, took_us;     /* of the last write that ended */
@@ -40,6 +42,10 @@ typedef struct proximity {
 void proximity_set_ring(proximity *p, const ring *r);
 /* Records a response time, or how long an endpoint has been silent. */
 void proximity_record(proximity *p, const ring *r, uint16_t endpoint, int64_t us);
+/* Reports that a read which was sent at asked_us is overdue. */
+void proximity_note_overdue(proximity *p, const ring *r, uint16_t endpoint, int64_t asked_us);
+/* Reports that any request to the endpoint has ended. */
+void proximity_note_ended(proximity *p, const ring *r, uint16_t endpoint);
 /* Whether the endpoint has recently been very slow to respond. */
 bool proximity_is_silent(const proximity *p, const ring *r, uint16_t endpoint);
 /* Sorts in place, by latency and with the impaired replicas last. The local data center's replicas

@@ -108,8 +108,7 @@ static bool are_sound(const range_read *x, const uint16_t *replicas, unsigned n)
     env *e = x->rq->env;
     const proximity *p = current_proximity(x->c, e);
     for (const uint16_t *at = replicas; at < replicas + n; at++)
-        if (proximity_lag_us(p, x->ring, *at, env_mono_us(e)) ||
-            proximity_is_silent(p, x->ring, *at) ||
+        if (replica_is_impaired(x->c, e, x->ring, *at) || proximity_is_silent(p, x->ring, *at) ||
             (*at != x->ring->local &&
              !messaging_is_connected(x->c->messaging, e, x->ring->endpoints[*at].address)))
             return false;

@@ -80,13 +80,19 @@ static bool ask_next(reading *x)
     return true;
 }
 
-/* Somebody is slow. What is known of that by now tells whom to ask next time. */
+/* Asks one more replica, and tells the dynamic snitch which ones are slow. */
 static void speculate(reading *x)
 {
     const gather *g = x->replies;
-    for (unsigned i = 0; i < g->n; i++)
-        if (g->replies[i]->state == REPLY_PENDING)
-            gather_time(g->replies[i]);
+    for (unsigned i = 0; i < g->n; i++) {
+        const gather_reply *r = g->replies[i];
+        if (r->state != REPLY_PENDING)
+            continue;
+        gather_time(r);
+        if (r->endpoint != g->ring->local)
+            proximity_note_overdue(current_proximity(g->c, g->env), g->ring, r->endpoint,
+                                   r->asked_us);
+    }
     if (!ask_next(x))
         return;
     request_stats_count_speculation(x->c, x->rq->env, &x->q->command->table);

@@ -208,6 +208,7 @@ static void reply_arrived(gather_reply *r, int code)
         g->needs_admission = true;
         g->memory.account->refusals++;
     }
+    proximity_note_ended(current_proximity(g->c, g->env), g->ring, r->endpoint);
     if (is_watched(r))
         proximity_end_write(current_proximity(g->c, g->env), g->ring, r->endpoint, r->asked_us,
                             env_mono_us(g->env));

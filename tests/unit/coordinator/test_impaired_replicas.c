@@ -5,6 +5,7 @@
 #include "tests/unit/test_main.h"
 
 #define FIXED_ORDER "dynamic_snitch: false\nhinted_handoff_enabled: false\n"
+enum { WORKERS = 2 }; /* each notices an impaired replica by itself */
 enum { KEYS = 8, ROWS = 64, COUNTERS = 64, SLOW_DISK_FACTOR = 20000, PROMPT_US = 500000 };
 
 static int co_fn query_key(small_ring *r, unsigned member, consistency cl, const char *format,
@@ -95,6 +96,27 @@ static void co_fn scan_beside_killed_node(small_ring *r)
 static void co_fn scan_beside_silent_node(small_ring *r)
 {
     scan_after(r, SIM_HANG);
+}
+
+/* Only the first reads may wait for the node, although no write shows that it is frozen. */
+static void co_fn read_beside_frozen_nodes(small_ring *r)
+{
+    env *e = sim_env(r->sim);
+    small_ring_start(r, 3);
+    small_ring_select(r, 0, CL_ALL, "SELECT * FROM ks.t");
+    check(small_ring_query(r, 0, CL_ONE, "ALTER TABLE ks.t WITH speculative_retry = 'NONE'") == 0);
+    for (unsigned frozen = 1; frozen < 4; frozen++) {
+        small_ring_sleep_ms(r, 2000);
+        sim_node_pause(r->members[frozen].host, true);
+        unsigned delayed = 0;
+        for (int k = 0; k < ROWS; k++) {
+            const int64_t begun_us = env_mono_us(e);
+            check(query_key(r, 0, CL_QUORUM, "SELECT * FROM ks.t WHERE k = %d", k) == 0);
+            delayed += env_mono_us(e) - begun_us > PROMPT_US / 5;
+        }
+        check(delayed <= WORKERS);
+        sim_node_pause(r->members[frozen].host, false);
+    }
 }
 
 /* ---- counters ---- */
@@ -235,6 +257,12 @@ static void the_next_replica_stands_in_for_the_arbiter(void **state)
     small_ring_run(NULL, take_turns_beside_killed_node);
 }
 
+static void an_unanswered_read_shows_a_frozen_node(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, read_beside_frozen_nodes);
+}
+
 static void a_full_node_searches_other_replicas_until_it_has_space(void **state)
 {
     (void)state;
@@ -247,6 +275,7 @@ TEST_MAIN()
         cmocka_unit_test(another_replica_takes_the_repair_of_a_slow_one),
         cmocka_unit_test(a_replica_may_freeze_between_its_digest_and_its_data),
         cmocka_unit_test(a_scan_of_four_nodes_does_without_one),
+        cmocka_unit_test(an_unanswered_read_shows_a_frozen_node),
         cmocka_unit_test(a_node_that_froze_unnoticed_leads_no_counter_update),
         cmocka_unit_test(a_refused_proposer_does_not_wait_for_a_frozen_node),
         cmocka_unit_test(the_next_replica_stands_in_for_the_arbiter),
