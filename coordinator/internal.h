@@ -58,6 +58,7 @@ struct coordinator {
     struct write_rules *write_rules;
     struct rate_limiter *rate_limiter;
     struct read_queue *read_queues;
+    struct write_queue *write_queues;
     struct rmw *rmw;
     struct cas_queues *cas_queues;
     struct contention *contentions;

@@ -5,6 +5,7 @@
 #include "base/must.h"
 #include "coordinator/admit/admit.h"
 #include "coordinator/admit/rate_limiter.h"
+#include "coordinator/admit/write_queue.h"
 #include "coordinator/cluster/leases.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/builder.h"
@@ -187,6 +188,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->write_rules = write_rules_new(e);
     c->rate_limiter = rate_limiter_new();
     c->read_queues = read_queues_new(e);
+    c->write_queues = write_queues_new(e);
     c->rmw = rmw_new(e);
     c->cas_queues = cas_queues_new(e);
     c->contentions = contentions_new();
@@ -248,6 +250,7 @@ coordinator *coordinator_close(coordinator *c)
     free(c->cas_queues);
     rmw_free(c->rmw);
     free(c->read_queues);
+    free(c->write_queues);
     free(c->rate_limiter);
     write_rules_free(c->write_rules, e);
     request_stats_free(c->stats, e);

@@ -37,8 +37,11 @@ int64_t request_wait_deadline(const request *rq)
 void request_end_wait(const request *rq, int64_t mark_us)
 {
     const int64_t waited_us = env_mono_us(rq->env) - mark_us;
-    if (rq->work && rq->work->limit.only_reads && waited_us > rq->work->limit.waited_us)
-        rq->work->limit.waited_us = waited_us;
+    request_work *w = rq->work;
+    if (w && waited_us > w->delay_us)
+        w->delay_us = waited_us;
+    if (w && w->limit.only_reads && waited_us > w->limit.waited_us)
+        w->limit.waited_us = waited_us;
 }
 
 /* Other workers free memory, too, so a waiter polls. */

@@ -55,6 +55,7 @@ typedef struct read_admission {
     admission_state state;
     size_t held_before; /* by the account, when the first of them began */
     int64_t began_us;   /* when it got its slot */
+    size_t read_bytes;  /* by the request's earlier large reads; always valid */
     /* While it waits. */
     list link;
     co_event changed;
@@ -70,7 +71,8 @@ typedef struct request_work {
     uint64_t rows_returned;
     /* Summed over all reads: what the replica that returned the data scanned. */
     uint64_t rows_scanned, tombstones, sstables;
-    int64_t ns; /* time spent in the coordinator's reads and writes */
+    int64_t ns;               /* time spent in the coordinator's reads and writes */
+    _Atomic int64_t delay_us; /* the longest that it has waited for admission or memory */
     request_limit limit;
     read_admission admission;
 } request_work;
@@ -131,8 +133,8 @@ static inline int64_t request_write_expiry(const request *rq)
     return rq->is_replica_write && rq->deadline != NO_DEADLINE ? rq->deadline + EXPIRY_GRACE_US
                                                                : NO_DEADLINE;
 }
-/* These two surround a wait, which then counts against the timeout of a client's read. The first
- * returns a mark for the second. Waits that overlap count once. */
+/* These two surround a wait, which then counts as a delay, and against the timeout of a client's
+ * read. The first returns a mark for the second. Waits that overlap count once. */
 static inline int64_t request_begin_wait(const request *rq)
 {
     return env_mono_us(rq->env) - (rq->work ? rq->work->limit.waited_us : 0);

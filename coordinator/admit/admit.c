@@ -39,7 +39,8 @@ static int refuse_mutation(const coordinator *c, request *rq, size_t size)
 
 /* Rows may share their values, so a small request can describe a huge write. The commit log and
  * messages need it encoded. */
-int co_fn admit_size(const coordinator *c, request *rq, const mutation *const *ms, size_t n)
+static int co_fn check_size(const coordinator *c, request *rq, const mutation *const *ms, size_t n,
+                            size_t *ret_size)
 {
     size_t all = 0;
     for (size_t i = 0; i < n; i++) {
@@ -53,7 +54,14 @@ int co_fn admit_size(const coordinator *c, request *rq, const mutation *const *m
                            "bytes (%d times max_mutation_size)",
                            WRITE_MUTATIONS_MAX * c->mutation_max, WRITE_MUTATIONS_MAX);
     }
+    *ret_size = all;
     return all > ACCOUNT_ALLOWANCE ? request_reserve(rq, all) : 0;
+}
+
+int co_fn admit_size(const coordinator *c, request *rq, const mutation *const *ms, size_t n)
+{
+    size_t size;
+    return check_size(c, rq, ms, n, &size);
 }
 
 /* ---- the rules of tables ---- */
@@ -93,18 +101,20 @@ static int co_fn count_writes(coordinator *c, request *rq, const write_request *
 
 /* ---- the kinds of writes ---- */
 
-int co_fn admit_write(coordinator *c, request *rq, const write_request *w)
+int co_fn admit_write(coordinator *c, request *rq, const write_request *w, size_t *ret_size)
 {
-    int r = rq->account ? admit_size(c, rq, w->mutations, w->n) : 0;
+    *ret_size = 0;
+    int r = rq->account ? check_size(c, rq, w->mutations, w->n, ret_size) : 0;
     if (r < 0 || !has_rules(c, rq))
         return r;
     r = check_values(c, rq, w->mutations, w->n, true);
     return r == 0 && c->write_rules[rq->env->worker].limits_rates ? count_writes(c, rq, w) : r;
 }
 
-int co_fn admit_load(coordinator *c, request *rq, const write_request *w)
+int co_fn admit_load(coordinator *c, request *rq, const write_request *w, size_t *ret_size)
 {
-    int r = rq->account ? admit_size(c, rq, w->mutations, w->n) : 0;
+    *ret_size = 0;
+    int r = rq->account ? check_size(c, rq, w->mutations, w->n, ret_size) : 0;
     return r < 0 || !has_rules(c, rq) ? r : check_values(c, rq, w->mutations, w->n, false);
 }
 

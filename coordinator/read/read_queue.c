@@ -18,17 +18,19 @@ enum {
     USUAL_MIN_US = 2500,
     FIRST_USUAL_US = 25000,
     KNOWN_LARGE = 2048,
-    POLL_US = 2000, /* other workers and slow clients free memory without a signal */
+    LONG_REQUEST_BYTES = 1 << 20, /* a request that has read as much, and goes on, is long */
+    POLL_US = 2000,               /* other workers and slow clients free memory without a signal */
 };
 
 struct read_queue {
     list waiting; /* of read_admission */
     list holders; /* of the slots, the oldest first */
     unsigned slots;
-    unsigned running,
-        early;          /* requests that hold a slot, and those of them that are ADMISSION_EARLY */
-    size_t usual_bytes; /* what recent large reads have held at their end */
-    int64_t usual_us;   /* and how long the successful ones have run */
+    unsigned running;                  /* requests that hold a slot */
+    unsigned early;                    /* those of them that are ADMISSION_EARLY */
+    unsigned long_running;             /* those of them that are long */
+    size_t usual_bytes;                /* what recent large reads have held at their end */
+    int64_t usual_us;                  /* and how long the successful ones have run */
     uint32_t known_large[KNOWN_LARGE]; /* hashes of reads that were too large for their cap */
 } __attribute__((aligned(64)));
 
@@ -53,10 +55,17 @@ static size_t window_bytes(const request *rq)
     return MIN(rq->account->budget->shared_max / 2 / rq->env->workers, WINDOW_MAX_BYTES);
 }
 
+/* Whether the request is an aggregate, a filter or the like, which has had its turn before. */
+static bool is_long(const read_admission *t)
+{
+    return t->read_bytes >= LONG_REQUEST_BYTES;
+}
+
 static void take_slot(read_queue *q, read_admission *t)
 {
     list_push(&q->holders, &t->link);
     q->running++;
+    q->long_running += is_long(t);
     q->early += t->state == ADMISSION_EARLY;
 }
 
@@ -64,6 +73,7 @@ static void return_slot(read_queue *q, read_admission *t)
 {
     list_remove(&t->link);
     q->running--;
+    q->long_running -= is_long(t);
     q->early -= t->state == ADMISSION_EARLY;
     if (t->state == ADMISSION_GRANTED)
         account_end_promise(t->account);
@@ -171,14 +181,18 @@ static void dequeue(read_queue *q, env *e, read_admission *t, admission_state ne
         co_signal(e, &first_waiter(q)->changed);
 }
 
-/* Gives the free slots to the first requests whose memory is available. */
+/* Gives the free slots to the first requests whose memory is available. If long requests hold all
+ * slots, one other request runs beside them. */
 static void admit_waiters(read_queue *q, env *e)
 {
     reclaim_slots(q, env_mono_us(e));
-    for (list *l = q->waiting.next; l != &q->waiting && q->running < q->slots;) {
+    for (list *l = q->waiting.next;
+         l != &q->waiting && (q->running < q->slots || q->running == q->long_running);) {
         read_admission *t = container_of(l, read_admission, link);
         memory_account *a = t->account;
         l = l->next;
+        if (q->running >= q->slots && is_long(t))
+            continue;
         const bool has_share =
             account_fits(a, t->bytes) || !a->budget->reserve_taken || a->has_reserve;
         set_lacks_memory(t, !has_share || !account_promise(a, t->bytes));
@@ -236,8 +250,10 @@ int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command 
     *place_of(q, t->hash) = t->hash;
     REACHED("a large read asks for admission");
     TRACE(rq, "Waiting for the admission of a large read");
-    if (env_mono_us(rq->env) >= give_up_us(rq))
+    if (env_mono_us(rq->env) >= give_up_us(rq)) {
+        request_end_wait(rq, request_begin_wait(rq)); /* its earlier wait counts as a delay */
         return ERR_TIMEOUT;
+    }
     if (t->state == ADMISSION_CAPPED)
         enqueue(q, rq, t);
     await_slot(q, rq, t);
@@ -246,20 +262,14 @@ int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command 
 
 /* ---- a request's reads ---- */
 
-/* Gives the next page most of its timeout. The rest still marks the request as delayed. */
-static void forgive_waits(request_limit *l)
-{
-    l->waited_us = MIN(l->waited_us, l->timeout_us / SLOW_PART);
-}
-
 int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command *cmd)
 {
     read_queue *q = &c->read_queues[rq->env->worker];
     read_admission *t = &rq->work->admission;
     memory_account *a = rq->account;
     if (t->readers++ == 0) {
-        if (t->state == ADMISSION_GRANTED)
-            forgive_waits(&rq->work->limit);
+        if (t->state == ADMISSION_GRANTED) /* the next page has its own time to wait */
+            rq->work->limit.waited_us = 0;
         const bool is_early =
             may_start_early(q, rq, cmd) && !SURPRISE("a read starts without a slot");
         t->state = is_early ? ADMISSION_EARLY : ADMISSION_CAPPED;
@@ -296,6 +306,8 @@ void read_queue_leave(coordinator *c, const request *rq)
         *place_of(q, t->hash) = 0;
     if (!list_empty(&t->link))
         return_slot(q, t);
+    if (is_large)
+        t->read_bytes += a->held - t->held_before;
     if (!list_empty(&q->waiting))
         admit_waiters(q, rq->env);
 }

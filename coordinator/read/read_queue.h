@@ -16,6 +16,7 @@
  *
  * A read that runs far longer than the others loses its slot, so those that wait for a frozen
  * replica delay no other. Each page of an aggregate or a filter has its own time to wait.
+ * Such requests never keep all others waiting.
  *
  * The reads of one request that run at the same time share its slot.
  *

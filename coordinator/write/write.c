@@ -1,12 +1,13 @@
 /* The path of a write without a condition. It passes three stages, each of which calls only
  * downward (docs/internals/life-of-a-write.md):
  *
- *     admit/      checks sizes, constraints and rate limits.
+ *     admit/      checks sizes, constraints and rate limits, and queues large writes.
  *     order/      orders it among other writes: by timestamp, at a counter's leader, or by Paxos.
  *     replicate/  sends it to the replicas.
  */
 #include "base/must.h"
 #include "coordinator/admit/admit.h"
+#include "coordinator/admit/write_queue.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/order/counter.h"
 #include "coordinator/order/plain.h"
@@ -23,11 +24,27 @@ static bool changes_transactional(const schema *s, const write_request *w)
     return false;
 }
 
-/* For a write that was admitted, and is not a transaction. */
-static inline int co_fn order_and_count(coordinator *c, request *rq, const write_request *w,
-                                        int64_t start_ns)
+static inline int co_fn order_write(coordinator *c, request *rq, const write_request *w)
 {
-    int r = w->kind == WRITE_COUNTER ? counter_write(c, rq, w) : plain_write(c, rq, w, NULL);
+    return w->kind == WRITE_COUNTER ? counter_write(c, rq, w) : plain_write(c, rq, w, NULL);
+}
+
+__attribute__((noinline)) static int co_fn order_large_write(coordinator *c, request *rq,
+                                                             const write_request *w, size_t size)
+{
+    write_ticket ticket;
+    write_queue_enter(c, rq, size, &ticket);
+    const int r = order_write(c, rq, w);
+    write_queue_leave(c, rq, &ticket, r);
+    return r;
+}
+
+/* For a write that has passed its checks, and is not a transaction. A single node sends nothing. */
+static inline int co_fn order_and_count(coordinator *c, request *rq, const write_request *w,
+                                        size_t size, int64_t start_ns)
+{
+    const bool is_queued = size >= LARGE_WRITE_BYTES && current_ring(c, rq->env)->n_endpoints > 1;
+    int r = is_queued ? order_large_write(c, rq, w, size) : order_write(c, rq, w);
     latency_add_write(c, rq, w, start_ns);
     return r;
 }
@@ -41,13 +58,15 @@ int co_fn coordinate_write(coordinator *c, request *rq, const write_request *w)
         changes_transactional(current_schema(c, rq->env), w))
         return transaction_write(c, rq, w); /* which admits it under its own limits */
     int64_t start_ns = env_tick_ns(rq->env);
-    int r = admit_write(c, rq, w);
-    return r < 0 ? r : order_and_count(c, rq, w, start_ns);
+    size_t size;
+    int r = admit_write(c, rq, w, &size);
+    return r < 0 ? r : order_and_count(c, rq, w, size, start_ns);
 }
 
 int co_fn coordinate_load(coordinator *c, request *rq, const write_request *w)
 {
     int64_t start_ns = env_tick_ns(rq->env);
-    int r = admit_load(c, rq, w);
-    return r < 0 ? r : order_and_count(c, rq, w, start_ns);
+    size_t size;
+    int r = admit_load(c, rq, w, &size);
+    return r < 0 ? r : order_and_count(c, rq, w, size, start_ns);
 }

@@ -177,14 +177,6 @@ static uint64_t elapsed_ns(const request *rq, int64_t began_us, int64_t now_us)
     return (uint64_t)(env_tick_ns(rq->env) - began_us * 1000);
 }
 
-/* A small read that has only waited on its connection is no source of an overload. */
-static bool was_delayed(const request_work *work)
-{
-    const int64_t delay_us = STATEMENT_DELAY_MS * 1000LL, waited_us = work->limit.waited_us;
-    return waited_us >= delay_us &&
-           (work->admission.hash || waited_us - work->limit.queued_us >= delay_us);
-}
-
 int64_t statement_stats_record(statement_stats *s, const request *rq, int64_t began_us, bool failed)
 {
     const request_work *work = rq->work;
@@ -202,7 +194,7 @@ int64_t statement_stats_record(statement_stats *s, const request *rq, int64_t be
     e->total.rows_scanned += work->rows_scanned;
     e->total.tombstones += work->tombstones;
     e->total.sstables += work->sstables;
-    e->total.delayed += was_delayed(work);
+    e->total.delayed += work->delay_us >= STATEMENT_DELAY_MS * 1000LL;
     estimated_histogram_add(&e->latency_us, ns / 1000);
     if (__builtin_expect(rq->trace != NULL, 0))
         e->trace = *trace_session(rq->trace);

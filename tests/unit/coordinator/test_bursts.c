@@ -175,39 +175,67 @@ static void reads_that_need_a_frozen_replica_fail_no_other(void **state)
     small_ring_run(CONFIG, read_beside_stuck_reads);
 }
 
-/* A count reads a few partitions at a time, and its waits for them add up to several timeouts. */
-static void co_fn count_in_many_steps(small_ring *r)
+enum { ROUND_TRIP_US = 700000 };
+#define LARGE_BUDGET                                                                               \
+    "request_memory_budget: 2GiB\nmax_request_memory: 128MiB\nread_request_timeout: 5s\n"
+
+/* Starts counts of large partitions on a slow network. Each reads a few of them at a time. */
+static void co_fn start_counts(small_ring *r, burst *b, int partitions)
 {
-    enum { PARTITIONS = 20, EACH = 3, DELAY_US = 700000 };
-    burst b;
+    enum { EACH = 3 };
     buf count = {0};
     fill(r);
     buf_printf(&count, "SELECT count(v) FROM ks.b WHERE k IN (1");
-    for (int k = 3; k < PARTITIONS; k++) {
+    for (int k = 3; k < partitions; k++) {
         autofree char *text =
             xprintf("INSERT INTO ks.b (k, c, v) VALUES (%d, 0, '%0*d')", k, 5 * VALUE_BYTES, k);
         check(small_ring_query(r, 0, CL_ALL, text) == 0);
         buf_printf(&count, ", %d", k);
     }
     buf_printf(&count, ")%c", 0);
-    open_burst(r, &b);
-    send_burst(&b, SMALL_READ, CL_ALL, 1); /* connects each worker to the replicas */
-    finish_burst(&b);
+    open_burst(r, b);
+    send_burst(b, SMALL_READ, CL_ALL, 1); /* connects each worker to the replicas */
+    finish_burst(b);
     for (unsigned i = 1; i < 3; i++)
-        sim_link_get(r->members[i].host, r->members[0].host)->delay_us = DELAY_US;
-    open_burst(r, &b);
-    send_burst(&b, (const char *)count.p, CL_ALL, EACH);
+        sim_link_get(r->members[i].host, r->members[0].host)->delay_us = ROUND_TRIP_US;
+    open_burst(r, b);
+    send_burst(b, (const char *)count.p, CL_ALL, EACH);
+    buf_done(&count);
+}
+
+/* The waits of a count for its steps add up to several timeouts. */
+static void co_fn count_in_many_steps(small_ring *r)
+{
+    burst b;
+    start_counts(r, &b, 20);
     finish_burst(&b);
     check(b.timeouts == 0);
-    buf_done(&count);
 }
 
 static void aggregates_take_turns_and_all_finish(void **state)
 {
     (void)state;
-    small_ring_run(
-        "request_memory_budget: 2GiB\nmax_request_memory: 128MiB\nread_request_timeout: 5s\n",
-        count_in_many_steps);
+    small_ring_run(LARGE_BUDGET, count_in_many_steps);
+}
+
+static void co_fn read_beside_long_counts(small_ring *r)
+{
+    burst b;
+    start_counts(r, &b, 50);
+    small_ring_sleep_ms(r, 10000);
+    for (int i = 0; i < 4; i++) {
+        const int64_t began_us = env_mono_us(b.env);
+        check(small_ring_query(r, 0, CL_ALL, LARGE_READ) == 0);
+        check(env_mono_us(b.env) - began_us < ROUND_TRIP_US * 5 / 4);
+    }
+    finish_burst(&b);
+    check(b.timeouts == 0);
+}
+
+static void a_short_read_passes_aggregates(void **state)
+{
+    (void)state;
+    small_ring_run(LARGE_BUDGET "dynamic_snitch: false\n", read_beside_long_counts);
 }
 
 /* The budget lets only a few dozen requests start, so the others wait on their connections. */
@@ -291,6 +319,66 @@ static void writes_start_no_faster_than_they_get_memory(void **state)
         load_beyond_the_budget);
 }
 
+/* The simulator's tiny commit log segments would limit the rate of large writes. */
+static void co_fn fill_without_commit_log(small_ring *r)
+{
+    check(small_ring_query(r, 0, CL_ONE, "ALTER KEYSPACE ks WITH durable_writes = false") == 0);
+    fill(r);
+}
+
+static void send_large_writes(burst *b, consistency cl, unsigned per_connection)
+{
+    autofree char *text =
+        xprintf("INSERT INTO ks.b (k, c, v) VALUES (3, 0, '%0*d')", 5 * VALUE_BYTES, 0);
+    send_burst(b, text, cl, per_connection);
+}
+
+/* The connections between the nodes need several write timeouts for the load. */
+static void co_fn load_beyond_the_network(small_ring *r)
+{
+    enum { BYTES_PER_S = 2 << 20, EACH = 40 };
+    burst b;
+    fill_without_commit_log(r);
+    open_burst(r, &b);
+    for (unsigned i = 1; i < 3; i++)
+        sim_link_get(r->members[0].host, r->members[i].host)->bytes_per_s = BYTES_PER_S;
+    send_large_writes(&b, CL_QUORUM, EACH);
+    for (int i = 0; i < 8; i++) {
+        small_ring_sleep_ms(r, 200);
+        check(small_ring_query(r, 0, CL_QUORUM, "INSERT INTO ks.t (k, c) VALUES (1, 1)") == 0);
+    }
+    finish_burst(&b);
+    check(b.results == CONNECTIONS * EACH);
+}
+
+static void large_writes_are_slowed_and_fail_no_small_one(void **state)
+{
+    (void)state;
+    small_ring_run(LARGE_BUDGET, load_beyond_the_network);
+}
+
+static void co_fn write_beside_stuck_writes(small_ring *r)
+{
+    burst stuck, b;
+    fill_without_commit_log(r);
+    open_burst(r, &stuck);
+    open_burst(r, &b);
+    sim_node_pause(r->members[2].host, true);
+    send_large_writes(&stuck, CL_ALL, 8);
+    small_ring_sleep_ms(r, 100);
+    send_large_writes(&b, CL_QUORUM, 1);
+    finish_burst(&b);
+    check(b.results == CONNECTIONS && b.ended_us - b.began_us < SECOND_US);
+    sim_node_pause(r->members[2].host, false);
+    finish_burst(&stuck);
+}
+
+static void writes_that_need_a_frozen_replica_hold_up_no_other(void **state)
+{
+    (void)state;
+    small_ring_run(LARGE_BUDGET, write_beside_stuck_writes);
+}
+
 static int co_fn set_pause(coordinator *c, request *rq, const table *t, const void *pause_us)
 {
     (void)rq;
@@ -344,9 +432,12 @@ TEST_MAIN()
         cmocka_unit_test(waiting_reads_end_within_one_timeout),
         cmocka_unit_test(reads_that_need_a_frozen_replica_fail_no_other),
         cmocka_unit_test(aggregates_take_turns_and_all_finish),
+        cmocka_unit_test(a_short_read_passes_aggregates),
         cmocka_unit_test(the_wait_on_a_connection_counts),
         cmocka_unit_test(the_wait_behind_other_connections_counts),
         cmocka_unit_test(writes_start_no_faster_than_they_get_memory),
+        cmocka_unit_test(large_writes_are_slowed_and_fail_no_small_one),
+        cmocka_unit_test(writes_that_need_a_frozen_replica_hold_up_no_other),
         cmocka_unit_test(a_read_passes_the_delayed_writes_of_its_connection),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -76,17 +76,17 @@ static void put_failures(const group *g)
 static void put_overload(const group *g)
 {
     const symptom *s = g->worst;
-    json_t *reason =
-        put(g, &(reason_words){
-                   "overloaded", LEVEL_WARNING,
-                   arena_printf(g->a, "Large reads overload %s.", g->where),
-                   arena_printf(g->a,
-                                "On node %s, %s reads waited at least %d ms for their turn or for "
-                                "memory in the last %d s, %s of them for one statement.",
-                                s->node, count_text(g->a, s->overload.delayed), STATEMENT_DELAY_MS,
-                                WINDOW_S, count_text(g->a, s->overload.of_statement)),
-                   "Make the client send fewer of these reads at once, or use smaller pages. If it "
-                   "reads its answers slowly, raise request_memory_budget. Otherwise add nodes."});
+    json_t *reason = put(
+        g, &(reason_words){
+               "overloaded", LEVEL_WARNING,
+               arena_printf(g->a, "Large requests overload %s.", g->where),
+               arena_printf(g->a,
+                            "On node %s, %s requests waited at least %d ms for their turn or for "
+                            "memory in the last %d s, %s of them for one statement.",
+                            s->node, count_text(g->a, s->overload.delayed), STATEMENT_DELAY_MS,
+                            WINDOW_S, count_text(g->a, s->overload.of_statement)),
+               "Make the client send fewer of these requests at once, or use smaller pages. If it "
+               "reads its answers slowly, raise request_memory_budget. Otherwise add nodes."});
     findings_set_statement(g->f, reason, s, s->overload.statement_id);
 }
 
