@@ -331,16 +331,17 @@ static bool fits_next(const log_stream *s, size_t n)
     return s->next && (!s->next->reserved || segment_bytes_for(n) <= s->next->reserved);
 }
 
-/* Whether log_stream_hand_over would suspend. */
-static bool has_slow_append(const log_stream *s)
+/* Whether an I/O thread has to append the buffered records before the stream takes n more bytes. */
+static bool needs_slow_append(const log_stream *s, size_t n)
 {
-    return s->is_slow && s->pending.n && !s->torn && !s->failed;
+    return s->is_slow && s->pending.n && !s->torn && !s->failed &&
+           (s->pending.n > UNAPPLIED_MAX || !fits_current(s, n));
 }
 
 /* Finds room for a record of n bytes that the current segment does not take. */
 static int change_segment(log_stream *s, logged_write *w, size_t n, err_info *err)
 {
-    if (fits_next(s, n) && !has_slow_append(s)) {
+    if (fits_next(s, n)) {
         int r = rotate(s, err);
         return r == ERR_NO_SPACE && w->urgent && fits_spare(s, n) ? 0 : r;
     }
@@ -351,12 +352,12 @@ static int change_segment(log_stream *s, logged_write *w, size_t n, err_info *er
 static int make_room(log_stream *s, logged_write *w, size_t n, err_info *err)
 {
     log_segment *g = s->current;
-    if (__builtin_expect(s->appending, 0)) {
+    if (g && g->size > g->full_bytes / 256 && SURPRISE("a commit log segment ends early"))
+        g->full_bytes = g->size;
+    if (__builtin_expect(s->is_slow, 0) && (s->appending || needs_slow_append(s, n))) {
         w->record_bytes = n;
         return COMMITLOG_AGAIN;
     }
-    if (g && g->size > g->full_bytes / 256 && SURPRISE("a commit log segment ends early"))
-        g->full_bytes = g->size;
     if (!g || !fits_current(s, n))
         return change_segment(s, w, n, err);
     if (g->size > g->full_bytes / 2 && !s->next && !s->preparing)
@@ -369,7 +370,7 @@ int log_stream_wait_for_room(log_stream *s, logged_write *w, int64_t deadline, e
     const size_t n = w->record_bytes;
     REACHED("a write waits for a commit log segment");
     for (;;) {
-        if (!s->appending && !fits_current(s, n) && has_slow_append(s))
+        if (!s->appending && needs_slow_append(s, n))
             log_stream_hand_over(s, NULL);
         const bool is_refused = s->failed || (s->full && !w->urgent);
         if (!s->appending && (is_refused || fits_current(s, n) || fits_next(s, n)))

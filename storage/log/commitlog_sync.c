@@ -15,7 +15,7 @@
 #include "base/must.h"
 #include "storage/log/commitlog_internal.h"
 
-enum { GATHER_TURNS = 8, WAITING_MAX = 256 << 10, SLOW_SYNC_S = 10 };
+enum { GATHER_TURNS = 8, SLOW_SYNC_S = 10 };
 enum { MARK_PERIOD_MS = 10000 }; /* in batch and group mode */
 
 typedef struct log_waiter {
@@ -72,13 +72,16 @@ static void wait_until_over(log_stream *s, log_waiter w)
 
 void log_stream_wait_begun(log_stream *s, uint64_t mark)
 {
-    if (mark > s->claimed + WAITING_MAX) /* who waits is not counted as memory yet */
+    if (mark > s->claimed + UNAPPLIED_MAX)
         return;
     wait_until_over(s, (log_waiter){.mark = mark, .begun_suffices = true});
 }
 
 int log_stream_sync(log_stream *s, uint64_t mark, err_info *err)
 {
+    const int r = s->is_slow ? log_stream_wait_handed(s, mark, err) : 0;
+    if (r < 0)
+        return r;
     wait_until_over(s, (log_waiter){.mark = mark});
     if (log_stream_lost(s, mark, err))
         return ERR_IO;

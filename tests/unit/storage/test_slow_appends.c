@@ -59,17 +59,28 @@ static void co_fn write_next(void *arg, unsigned unused)
 
 /* ---- the thread that appends ---- */
 
+static int ship_nothing(void *arg, const char *path, uint64_t size, err_info *err)
+{
+    (void)arg;
+    (void)path;
+    (void)size;
+    (void)err;
+    return 0;
+}
+
 static void co_fn stall_and_recover(void *arg)
 {
     slow_log *l = arg;
     node *n = &l->node;
+    n->o.archiving = (archiving){.ship = ship_nothing, .restore_until = INT64_MAX};
     open_main(n);
-    write_next(l, 0);
+    check(write_row(n, &OTHER, 0) == 0);
     env_sleep_us(n->e, STEP_US);
     sim_node_watch(sim_home(n->sim), SIM_APPEND, count_append, l);
     env_each(n->e, ROWS / 2, WRITERS, write_next, l);
     check(storage_flush(n->s, &TABLE, &n->err) == 0);
-    check(l->worker_appends == 0 && l->pool_appends > 0);
+    check(storage_truncate(n->s, &OTHER, &n->err) == 0); /* an archive needs a record of it */
+    check(l->worker_appends == 0 && l->pool_appends > 0 && l->pool_appends < ROWS / 2);
 
     l->stall_percent = 0;
     env_sleep_us(n->e, SECOND_US);
