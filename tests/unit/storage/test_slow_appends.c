@@ -12,7 +12,7 @@ typedef struct slow_log {
     unsigned stall_percent;
     bool is_seen[ROWS]; /* the row was acknowledged or read */
     int next_row;
-    unsigned worker_appends, pool_appends;
+    unsigned appends;
 } slow_log;
 
 static slow_log *running;
@@ -27,8 +27,7 @@ static void count_append(void *arg, sim_op op, const char *path)
 {
     slow_log *l = arg;
     (void)op;
-    if (strstr(path, "/CommitLog-"))
-        *(co_self() ? &l->worker_appends : &l->pool_appends) += 1;
+    l->appends += strstr(path, "/CommitLog-") != NULL;
 }
 
 static void begin(slow_log *l, uint64_t seed, unsigned stall_percent)
@@ -68,24 +67,40 @@ static int ship_nothing(void *arg, const char *path, uint64_t size, err_info *er
     return 0;
 }
 
+static void co_fn write_one(void *arg)
+{
+    write_next(arg, 0);
+}
+
+static bool co_fn is_visible_at_once(slow_log *l)
+{
+    const int i = l->next_row;
+    env_spawn(l->node.e, write_one, l);
+    const bool is_visible = count_row(&l->node, &TABLE, i);
+    env_sleep_us(l->node.e, STEP_US);
+    check(l->is_seen[i]);
+    return is_visible;
+}
+
 static void co_fn stall_and_recover(void *arg)
 {
     slow_log *l = arg;
     node *n = &l->node;
-    n->o.archiving = (archiving){.ship = ship_nothing, .restore_until = INT64_MAX};
     open_main(n);
     check(write_row(n, &OTHER, 0) == 0);
     env_sleep_us(n->e, STEP_US);
+    check(!is_visible_at_once(l));
+
     sim_node_watch(sim_home(n->sim), SIM_APPEND, count_append, l);
     env_each(n->e, ROWS / 2, WRITERS, write_next, l);
-    check(storage_flush(n->s, &TABLE, &n->err) == 0);
-    check(storage_truncate(n->s, &OTHER, &n->err) == 0); /* an archive needs a record of it */
-    check(l->worker_appends == 0 && l->pool_appends > 0 && l->pool_appends < ROWS / 2);
+    check(l->appends < ROWS / 4);                        /* the writers share them */
+    check(storage_truncate(n->s, &OTHER, &n->err) == 0); /* which an archive needs a record of */
 
     l->stall_percent = 0;
     env_sleep_us(n->e, SECOND_US);
-    env_each(n->e, ROWS / 4, WRITERS, write_next, l);
-    check(l->worker_appends > 0 && count_all(n, &TABLE) == l->next_row);
+    write_next(l, 0);
+    check(is_visible_at_once(l) || n->o.sync == SYNC_BATCH);
+    check(count_all(n, &TABLE) == l->next_row);
     close_main(n);
 }
 
@@ -95,6 +110,9 @@ static void a_pool_appends_until_the_disk_has_recovered(void **state)
     for (uint64_t seed = 0; seed < 3; seed++) {
         slow_log l;
         begin(&l, seed, 100);
+        l.node.o.segment_bytes = 1 << 20;
+        l.node.o.commitlog_total_bytes = 16 << 20;
+        l.node.o.archiving = (archiving){.ship = ship_nothing, .restore_until = INT64_MAX};
         assert_true(sim_run_main(l.node.sim, stall_and_recover, &l));
         end(&l);
     }
@@ -111,7 +129,6 @@ static void co_fn keep_writing(void *arg)
     }
 }
 
-/* The first append is over, so each later one is slow if all of them stall. */
 static void start_trouble(slow_log *l)
 {
     sim *s = l->node.sim;
@@ -157,6 +174,7 @@ static void what_was_seen_survives_a_kill(void **state)
     for (uint64_t seed = 0; seed < SEEDS; seed++) {
         slow_log l;
         const trouble t = (trouble)(seed / 3 % TROUBLES);
+        /* A worker's own append that fails can lose writes that periodic mode has acknowledged. */
         begin(&l, seed, t == NO_TROUBLE || t == FULL_DISK ? 10 : 100);
         l.trouble = t;
         l.node.o.commit_failure = seed / 12 % 2 ? POLICY_IGNORE : POLICY_STOP_COMMIT;
