@@ -13,7 +13,6 @@ typedef struct choice {
     /* Of this cluster. */
     bool has_tables, has_failed_backup;
     bytes restored_leader; /* see RESTORED_KEY */
-    bool is_own;
 } choice;
 
 /* The same whenever the command is repeated. */
@@ -105,7 +104,7 @@ static int choose(backup_task *t, void *arg)
     if (r < 0 || (r = catalog_read_manifest(t, e ? e->manifest.id.name : o->name, m)) < 0)
         return r;
     e = catalog_find(&c, m->id.name);
-    x->is_own = e && e->is_own;
+    x->plan->is_own = e && e->is_own;
     x->plan->keeps_pin = e && e->pinned_until_ms;
     if (o->at_ms && o->at_ms < m->frozen_ms)
         return err_set(&t->err, ERR_INVALID,
@@ -167,11 +166,11 @@ int co_fn restore_choose_backup(restore_plan *p)
         return r;
     job_set_name(j, p->manifest.id.name);
     p->order.id = identify(&j->order, &p->manifest.id);
-    if (!x.is_own)
+    if (!p->is_own)
         job_say(j, "Backup %s is of another cluster, '%.100s'", j->name, p->manifest.cluster_name);
     if (!j->order.is_dry_run && task_run(t, put_pin, p) < 0)
         job_say(j, "%s backup_retention may delete it during the download: %s",
-                x.is_own ? "This cluster's" : "That cluster's", t->err.text);
+                p->is_own ? "This cluster's" : "That cluster's", t->err.text);
     return 0;
 }
 

@@ -181,6 +181,7 @@ int co_fn lead_restore(job *j)
         restore_unpin(&p);
     schema_unref(p.at_backup);
     schema_unref(p.source);
+    schema_unref(p.before);
     j->aftermath = changed ? "Run the same command again to resume" : "Nothing was changed";
     if (r < 0 || is_dry)
         return r;

@@ -22,10 +22,12 @@ typedef struct begun_table {
 typedef struct restore_plan {
     job *job;
     backup_manifest manifest;
+    bool is_own; /* this cluster has taken the backup */
     saved_schema saved;
     int64_t roles_ms; /* the time of saved.roles: from the backup's up to the point in time */
     /* References to the schema at the time of the backup, and at the point in time. */
     schema *at_backup, *source;
+    schema *before; /* a reference to this cluster's, before the first statement */
     unsigned n_keyspaces;
     planned_keyspace *keyspaces;
     restore_order order;
