@@ -105,14 +105,14 @@ static bytes key_of(const role_fact *f, arena *a)
     return buf_finish(&key, a);
 }
 
-const role_fact *role_set_find(const role_set *all, const role_fact *like)
+role_fact *role_set_find(const role_set *all, const role_fact *like)
 {
     return map_get(&all->facts_by_key, key_of(like, all->facts_by_key.arena));
 }
 
-/* Facts that differ only in their masks become one. */
-static void add_fact(role_set *all, role_fact fact, arena *a)
+void role_set_add(role_set *all, role_fact fact)
 {
+    arena *a = all->facts_by_key.arena;
     bytes key = key_of(&fact, a);
     role_fact *known = map_get(&all->facts_by_key, key);
     if (known) {
@@ -151,7 +151,7 @@ static void add_role(role_set *all, const bytes *row, arena *a)
     all->roles = arena_grow(a, all->roles, all->n_roles, sizeof *all->roles);
     all->roles[all->n_roles++] = r;
     for (unsigned i = 0; i < n; i++)
-        add_fact(all, (role_fact){FACT_MEMBERSHIP, r->name, held[i], IN_ROLES}, a);
+        role_set_add(all, (role_fact){FACT_MEMBERSHIP, r->name, held[i], IN_ROLES});
 }
 
 /* The columns are the key, and then the others by name. */
@@ -165,13 +165,13 @@ static void add_row(role_set *all, size_t kind, const table *x, const bytes *row
     if (kind == ROLES)
         add_role(all, row, a);
     else if (kind == GRANTS)
-        add_fact(all, (role_fact){FACT_PERMISSIONS, key, second, grant_mask_of(row[2], a)}, a);
+        role_set_add(all, (role_fact){FACT_PERMISSIONS, key, second, grant_mask_of(row[2], a)});
     else if (kind == MEMBERS)
-        add_fact(all, (role_fact){FACT_MEMBERSHIP, second, key, IN_ROLE_MEMBERS}, a);
+        role_set_add(all, (role_fact){FACT_MEMBERSHIP, second, key, IN_ROLE_MEMBERS});
     else if (kind == IDENTITIES)
-        add_fact(all, (role_fact){FACT_IDENTITY, second, key, 1}, a);
+        role_set_add(all, (role_fact){FACT_IDENTITY, second, key, 1});
     else if (kind == CIDR_GROUPS)
-        add_fact(all, (role_fact){FACT_CIDR_GROUP, "", key, 1, set_text(x, row, a)}, a);
+        role_set_add(all, (role_fact){FACT_CIDR_GROUP, "", key, 1, set_text(x, row, a)});
     else if (kind != RESOURCES && limited)
         *(kind == NETWORKS ? &limited->networks : &limited->datacenters) = set_text(x, row, a);
 }

@@ -42,8 +42,8 @@ typedef struct role_fact {
 
 typedef struct role_set {
     unsigned n_roles, n_facts;
-    const saved_role **roles;
-    const role_fact **facts;
+    saved_role **roles;
+    role_fact **facts;
     map roles_by_name, facts_by_key;
 } role_set;
 
@@ -51,7 +51,9 @@ typedef struct role_set {
 role_set roles_decode(backup_task *t, bytes saved);
 int co_fn roles_read_current(backup_task *t, role_set *ret);
 /* Returns the fact with the same kind, role and object, or NULL if there is none. */
-const role_fact *role_set_find(const role_set *all, const role_fact *like);
+role_fact *role_set_find(const role_set *all, const role_fact *like);
+/* Facts that differ only in their masks become one. */
+void role_set_add(role_set *all, role_fact fact);
 static inline const saved_role *role_set_role(const role_set *all, const char *name)
 {
     return map_get(&all->roles_by_name, bytes_str(name));

@@ -37,7 +37,6 @@ int co_fn definitions_find(restore_plan *p)
 static int co_fn plan_schema(planner *p)
 {
     const restore_order *o = &p->plan->order;
-    grants_find_resources(p);
     for (unsigned i = 0; i < o->n && o->mode == RESTORE_REPLACE; i++)
         tables_plan_drop(p, &o->targets[i]);
     for (unsigned i = 0; i < p->plan->n_keyspaces && p->script->result == 0; i++)
@@ -53,16 +52,17 @@ int co_fn definitions_plan(restore_plan *plan, restore_scripts *ret)
     const job_order *o = &j->order;
     *ret = (restore_scripts){{j}, {j}};
     int r = script_begin_rehearsal(&ret->schema);
-    schema *before = r == 0 ? schema_ref(ret->schema.rehearsal.schema) : NULL;
-    planner p = {plan, &ret->schema, &j->task.arena, before,
+    schema_unref(plan->before);
+    plan->before = r == 0 ? schema_ref(ret->schema.rehearsal.schema) : NULL;
+    planner p = {plan, &ret->schema, &j->task.arena,
                  o->table ? schema_table(plan->source, o->keyspace, o->table) : NULL};
     if (r == 0 && (r = grants_begin(&p)) == 0)
         r = plan_schema(&p);
     plan->findings = buf_finish(&p.findings, p.arena);
     p.script = &ret->roles;
-    if (r == 0 && !o->keyspace)
-        grants_plan_roles(&p, ret->schema.rehearsal.schema);
-    schema_unref(before);
+    p.after = ret->schema.rehearsal.schema;
+    if (r == 0)
+        grants_plan(&p);
     script_end_rehearsal(&ret->schema);
     return r;
 }

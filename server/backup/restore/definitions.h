@@ -26,9 +26,7 @@ int co_fn definitions_apply(restore_plan *p, const restore_script *script);
  * merge could give a counter a value that it never had. */
 int co_fn counters_check(restore_plan *p);
 
-/* grants.c: warns if the backup has no roles, or if this cluster ignores its permissions. */
-void grants_warn(restore_plan *p);
-/* grants.c: the last step of a restore of the whole backup; otherwise it does nothing. */
+/* grants.c: the last step, which also names the roles that can read the result. */
 int co_fn grants_restore_roles(restore_plan *p);
 
 /* ---- between these files ---- */
@@ -37,9 +35,10 @@ typedef struct planner {
     restore_plan *plan;
     restore_script *script;
     arena *arena;
-    const schema *before; /* the schema before the first statement */
-    const table *only;    /* the one table of the backup that is restored; NULL: all */
+    const table *only;   /* the one table of the backup that is restored; NULL: all */
+    const schema *after; /* for grants_plan: the schema after the last statement */
     role_set saved, current;
+    bool is_restricted;        /* permissions limit the requester */
     bool has_default_password; /* the role `cassandra` can log in with it */
     buf findings;              /* for the plan */
 } planner;
@@ -52,6 +51,12 @@ static inline const schema *planner_schema(const planner *p)
 
 /* keyspaces.c: the keyspace with its types and functions. */
 void co_fn keyspaces_plan(planner *p, const planned_keyspace *k);
+typedef struct routine {
+    const char *signature, *definition, *returns; /* as text */
+    const signature *as;
+} routine;
+/* The function or aggregate that a resource names. Zeros: the schema lacks it. */
+routine keyspaces_find_routine(const schema *s, const resource *on, arena *a);
 
 /* tables.c */
 void co_fn tables_plan_drop(planner *p, const restore_target *x);
@@ -62,16 +67,7 @@ bool table_is_restored_from(const restore_plan *p, const restore_target *x, cons
 /* grants.c */
 /* Reads `saved` and `current`, if the restore needs them, and checks who may restore roles. */
 int co_fn grants_begin(planner *p);
-/* Sets the plan's `grantable` from the schema `before`, and adds it to the findings. */
-void grants_find_resources(planner *p);
-/* ERR_UNAUTHORIZED: the requester may read a table of that name, but not the backup's. */
-int co_fn grants_check_source(planner *p, const table *source);
-/* Warns of the roles that gain access to the backup's rows through another table or keyspace of the
- * same name. ERR_INVALID: its creator would. */
-int grants_check_namesakes(planner *p, const table *source);
-/* Whether this cluster has granted anything on exactly this resource. */
-bool grants_exist(const planner *p, resource on);
-/* The backup's grants on a resource that the restore creates under its old name. */
-void grants_plan(planner *p, resource on);
-/* The roles of a whole backup, for the schema `after`. Returns how many it restores. */
-unsigned grants_plan_roles(planner *p, const schema *after);
+/* Refuses a requester that is no superuser, if it or an owner of the target would gain access. */
+int grants_check_source(planner *p, const table *source, bool keeps_name);
+/* The grants, and for a whole backup the roles. Returns how many roles it restores. */
+unsigned grants_plan(planner *p);

@@ -1,17 +1,30 @@
-/* grants.c: the statements for roles and permissions.
+/* grants.c: the statements for roles and permissions, which are the last step of a restore.
+ *
+ * A grant of the backup is run if the restore brings back its role or its resource, and the other
+ * one is not in doubt. If both have lasted since the backup, it was revoked. Any other grant that
+ * the cluster lacks is printed, and the operator decides.
  *
  * A role and its grants are one unit: it stays as it is, or becomes exactly the backup's. A new
  * role is created without a login and with UNFINISHED as its hash, and altered once it has its
  * grants. Until then, any restore of the whole backup treats it as missing.
  */
-#include "base/hash.h"
+#include <sys/param.h>
+
 #include "cql/auth/access.h"
-#include "cql/auth/auth.h"
 #include "cql/auth/login.h"
 #include "cql/schema/schema_text.h"
 #include "server/backup/restore/definitions.h"
 
 #define UNFINISHED "unfinished restore"
+
+/* What this cluster has under the name of a role or a resource of the backup. */
+typedef enum origin {
+    MISSING,
+    DOUBTFUL,
+    COPIED,   /* not the backup's own, but made from it */
+    LASTING,  /* the backup's own, which was never dropped */
+    RESTORED, /* this restore brings it back */
+} origin;
 
 static bool is_whole(const planner *p)
 {
@@ -23,46 +36,23 @@ static bool has_authorizer(const node *n)
     return node_requires_login(n) && strcmp(n->config->authorizer, "AllowAllAuthorizer") != 0;
 }
 
-void grants_warn(restore_plan *p)
-{
-    job *j = p->job;
-    if (!j->order.keyspace && !p->saved.roles.n && node_requires_login(j->task.node))
-        job_say(j, "Warning: backup %s has no roles and permissions, so none are restored",
-                j->name);
-    if (has_authorizer(j->task.node))
-        return;
-    const role_set saved = roles_decode(&j->task, p->saved.roles);
-    bool has_grants = false;
-    for (unsigned i = 0; i < saved.n_facts; i++)
-        has_grants |= saved.facts[i]->kind == FACT_PERMISSIONS;
-    if (has_grants)
-        job_say(j, "Warning: this cluster checks no permissions, so the backup's grants and masks "
-                   "have no effect. Set authenticator and authorizer as in the backup's cluster");
-}
-
 int co_fn grants_begin(planner *p)
 {
     backup_task *t = &p->plan->job->task;
     request rq = script_request(p->plan->job, p->arena, &t->err);
     const need superuser = {NEED_SUPERUSER, .refusal = "only superusers can restore the roles"};
-    int r = is_whole(p) ? access_check(t->node->cql, &rq, &superuser, 1) : 0;
-    if (r < 0 || !p->plan->saved.roles.n || !(is_whole(p) || has_authorizer(t->node)))
-        return r;
+    int r = access_check(t->node->cql, &rq, is_whole(p) ? &superuser : &(need){NEED_LOGIN}, 1);
     p->saved = roles_decode(t, p->plan->saved.roles);
+    p->current = roles_decode(t, BYTES_EMPTY);
+    if (r < 0 || !((is_whole(p) && p->plan->saved.roles.n) || has_authorizer(t->node)))
+        return r;
+    p->is_restricted = rq.user && access_is_restricted(t->node->cql, &rq);
     if (is_whole(p) && node_requires_login(t->node))
         r = cql_default_password_is_valid(t->node->cql, &rq, &p->has_default_password);
     return r < 0 ? r : roles_read_current(t, &p->current);
 }
 
-static bool is_own_backup(const restore_plan *p)
-{
-    const ring *now = p->job->op.ring;
-    const uuid cluster = p->manifest.cluster;
-    bool is_own = !uuid_eq(cluster, (uuid){0}) && uuid_eq(cluster, p->job->task.node->cluster_id);
-    for (unsigned i = 0; i < now->n_endpoints && !is_own; i++)
-        is_own = manifest_host(&p->manifest, &now->endpoints[i].host_id);
-    return is_own;
-}
+/* ---- the origin of a role ---- */
 
 /* Every cluster begins with this role. The backup may have its default password. */
 static bool stays_dropped(const planner *p, const char *name)
@@ -81,500 +71,395 @@ static bool is_restored(const planner *p, const char *name)
              (strcmp(here->hash, saved->hash) != 0 || !saved->login || !saved->superuser)));
 }
 
-/* Whether this cluster's role only has the name of the backup's: it is younger than the saved roles
- * or the backup is another cluster's, and no password shows that it was restored. */
-static bool is_namesake(const planner *p, const char *name)
+/* Before the restore. A hash is salted, so only a copy of a role has the same one. */
+static origin present_role(const planner *p, const char *name)
 {
-    const saved_role *saved = role_set_role(&p->saved, name),
-                     *here = role_set_role(&p->current, name);
-    return !saved || !here ||
-           ((here->created_us / 1000 > p->plan->roles_ms || !is_own_backup(p->plan)) &&
-            (!*here->hash || strcmp(here->hash, saved->hash) != 0));
+    const saved_role *saved = role_set_role(&p->saved, name);
+    const saved_role *here = role_set_role(&p->current, name);
+    if (!here || !saved)
+        return here ? DOUBTFUL : MISSING;
+    if (here->created_us / 1000 <= p->plan->roles_ms && p->plan->is_own)
+        return LASTING;
+    return *here->hash && !strcmp(here->hash, saved->hash) ? COPIED : DOUBTFUL;
 }
 
-static bool will_exist(const planner *p, const char *role)
+static origin role_origin(const planner *p, const char *name)
 {
-    return role_set_role(&p->current, role) || is_restored(p, role);
+    return is_restored(p, name) ? RESTORED : present_role(p, name);
 }
 
-static bool will_be_namesake(const planner *p, const char *role)
+/* As the restore leaves it. */
+static bool is_superuser(const planner *p, const char *name)
 {
-    return !is_restored(p, role) && is_namesake(p, role);
+    const saved_role *r = role_set_role(is_restored(p, name) ? &p->saved : &p->current, name);
+    return r && r->superuser;
 }
 
-/* ---- resources ---- */
+/* ---- the origin of a resource ---- */
 
-static const signature *find_signature(const keyspace *ks, const char *text, arena *a)
+static bool is_table(const resource *on)
 {
-    for (unsigned i = 0; ks && i < ks->n_functions + ks->n_aggregates; i++) {
-        const signature *as =
-            i < ks->n_functions ? &ks->functions[i]->as : &ks->aggregates[i - ks->n_functions]->as;
-        if (!strcmp(signature_text(as, a), text))
-            return as;
+    return on->root == ON_DATA && on->name && strcmp(on->name, ALL_TABLES) != 0;
+}
+
+/* The table that a resource names, or else all tables of its keyspace. */
+static table_list tables_in(const schema *s, const resource *on, arena *a)
+{
+    const keyspace *ks = schema_keyspace(s, on->keyspace);
+    if (!is_table(on))
+        return ks ? keyspace_tables(s, ks) : (table_list){0};
+    const table **t = arena_new(a, const table *);
+    *t = schema_table(s, on->keyspace, on->name);
+    return (table_list){.n = *t != NULL, .p = t};
+}
+
+/* Only tables have ids, so a keyspace has lasted if one of its tables has. */
+static bool has_lasted(const schema *from, const schema *to, const resource *on, arena *a)
+{
+    const table_list tables = tables_in(from, on, a);
+    for (unsigned i = 0; i < tables.n; i++)
+        if (schema_table_by_id(to, &tables.p[i]->id))
+            return true;
+    return false;
+}
+
+static bool exists_in(const schema *s, const resource *on, arena *a)
+{
+    if (on->root == ON_FUNCTIONS && on->name)
+        return keyspaces_find_routine(s, on, a).as;
+    return is_table(on) ? schema_table(s, on->keyspace, on->name) != NULL
+                        : schema_keyspace(s, on->keyspace) != NULL;
+}
+
+static origin resource_origin(const planner *p, const resource *on)
+{
+    const restore_plan *plan = p->plan;
+    if (on->root == ON_ROLES && on->name) /* a role that stays does not join one that returns */
+        return is_restored(p, on->name) ? COPIED : present_role(p, on->name);
+    if (!on->keyspace || keyspace_is_system(on->keyspace))
+        return LASTING;
+    if (!exists_in(p->after, on, p->arena))
+        return MISSING;
+    /* If the roles are older than the point in time, a DROP in between may have ended the grant. */
+    if (plan->roles_ms < plan->job->order.at_ms &&
+        !has_lasted(plan->at_backup, plan->source, on, p->arena))
+        return DOUBTFUL;
+    /* An interrupted run may have created it, or else dropped it and kept its grants. */
+    const bool was_replaced = plan->resumes && plan->order.mode == RESTORE_REPLACE;
+    if (!exists_in(plan->before, on, p->arena))
+        return was_replaced ? COPIED : RESTORED;
+    if (has_lasted(plan->source, plan->before, on, p->arena))
+        return on->root == ON_FUNCTIONS && on->name ? COPIED : LASTING;
+    const table_list tables = tables_in(p->after, on, p->arena);
+    for (unsigned i = 0; i < tables.n; i++) {
+        const table *t = access_owner(p->after, tables.p[i]);
+        const table *saved = schema_table(plan->source, t->keyspace, t->name);
+        if (!saved || !table_is_restored_from(plan, &(restore_target){saved->id}, &t->id))
+            return DOUBTFUL;
     }
-    return NULL;
+    return plan->resumes && !was_replaced ? RESTORED : COPIED;
 }
 
-static const char *data_text(const planner *p, const resource *on)
-{
-    if (!on->keyspace)
-        return "ALL KEYSPACES";
-    const char *ks = script_name(p->script, on->keyspace);
-    if (!on->name || !strcmp(on->name, ALL_TABLES))
-        return arena_printf(p->arena, "%sKEYSPACE %s", on->name ? "ALL TABLES IN " : "", ks);
-    return arena_printf(p->arena, "TABLE %s.%s", ks, script_name(p->script, on->name));
-}
+/* ---- who can read a table ---- */
 
-/* NULL: the schema lacks the function. */
-static const char *functions_text(const planner *p, const schema *s, const resource *on)
-{
-    if (!on->keyspace)
-        return "ALL FUNCTIONS";
-    if (!on->name)
-        return arena_printf(p->arena, "ALL FUNCTIONS IN KEYSPACE %s",
-                            script_name(p->script, on->keyspace));
-    const signature *as = find_signature(schema_keyspace(s, on->keyspace), on->name, p->arena);
-    return as ? arena_printf(p->arena, "FUNCTION %s",
-                             signature_definition(on->keyspace, as, p->arena))
-              : NULL;
-}
-
-/* As GRANT names it, or NULL. */
-static const char *resource_cql(const planner *p, const schema *s, const resource *on)
-{
-    if (on->root == ON_DATA)
-        return data_text(p, on);
-    if (on->root == ON_FUNCTIONS)
-        return functions_text(p, s, on);
-    const char *noun = on->root == ON_ROLES ? "ROLE" : "MBEAN";
-    return on->name ? arena_printf(p->arena, "%s %s", noun, script_string(p->script, on->name))
-                    : arena_printf(p->arena, "ALL %sS", noun);
-}
-
-static void change_permissions(planner *p, const schema *s, const role_fact *f, unsigned mask,
-                               bool grants)
-{
-    resource on;
-    const char *text = resource_parse(f->object, p->arena, &on) ? resource_cql(p, s, &on) : NULL;
-    if (text && (mask &= resource_permissions(&on)))
-        script_add(p->script, SCRIPT_GRANT, "%s %s ON %s %s %s;", grants ? "GRANT" : "REVOKE",
-                   permission_names(mask, p->arena), text, grants ? "TO" : "FROM",
-                   script_string(p->script, f->role));
-}
-
-/* The part of a fact's mask that another set lacks. */
-static unsigned lacking(const role_set *other, const role_fact *f)
-{
-    const role_fact *known = role_set_find(other, f);
-    return f->mask & ~(known ? known->mask : 0);
-}
-
-/* ---- the right to read a table of the backup ---- */
-
-/* What the requester's roles had on the table when the backup was taken. They do not count for a
- * point in time, which the requester could set to a moment before a REVOKE. */
-static unsigned saved_rights(const planner *p, const request *rq, const resource *on)
+/* The names of the roles that have a permission by one of these grants, and of their members. */
+static map find_holders(const planner *p, const role_set *grants, permission wanted,
+                        const resource *on)
 {
     const resource_chain chain = resource_chain_of(on, p->arena);
-    unsigned mask = 0;
-    for (unsigned i = 0; i < p->saved.n_facts && !p->plan->job->order.at_ms; i++) {
-        const role_fact *f = p->saved.facts[i];
-        if (f->kind == FACT_PERMISSIONS && user_has_role(rq, f->role) && !is_namesake(p, f->role) &&
-            resource_chain_has(&chain, f->object))
-            mask |= f->mask;
+    map found = {.arena = p->arena};
+    for (unsigned i = 0; i < grants->n_facts; i++) {
+        role_fact *f = grants->facts[i];
+        if (f->kind == FACT_PERMISSIONS && f->mask & wanted &&
+            resource_chain_has(&chain, f->object) &&
+            (grants == &p->current || present_role(p, f->role) > DOUBTFUL))
+            map_put(&found, bytes_str(f->role), f);
     }
-    return mask;
+    for (bool grew = true; grew;) {
+        grew = false;
+        for (unsigned i = 0; i < p->current.n_facts; i++) {
+            role_fact *f = p->current.facts[i];
+            if (f->kind == FACT_MEMBERSHIP && f->mask & IN_ROLES &&
+                (map_get(&found, bytes_str(f->object)) || is_superuser(p, f->object)))
+                grew |= !map_put(&found, bytes_str(f->role), f);
+        }
+    }
+    return found;
 }
 
-/* The narrowest resource that is still the backup's. Anyone who creates a table or a keyspace gets
- * all rights on it, so those on one that only has the same name do not count. */
-static resource lasting_resource(const planner *p, const request *rq, const table *source)
+static void name_readers(planner *p, const restore_target *x)
 {
-    if (schema_table_by_id(p->before, &source->id))
-        return (resource){ON_DATA, source->keyspace, source->name};
-    const resource all = {ON_DATA};
-    const table_list siblings = keyspace_tables(p->plan->source, source->in);
-    bool keeps_keyspace = !access_has(p->plan->job->task.node->cql, rq, MAY_CREATE, &all);
-    for (unsigned i = 0; i < siblings.n; i++)
-        keeps_keyspace |= schema_table_by_id(p->before, &siblings.p[i]->id) != NULL;
-    return keeps_keyspace ? (resource){ON_DATA, source->keyspace, ALL_TABLES} : all;
+    const map readers =
+        find_holders(p, &p->current, MAY_SELECT, &(resource){ON_DATA, x->keyspace, x->name});
+    buf names = {0};
+    const map_slot *s;
+    for (size_t i = 0; (s = map_next(&readers, &i));) {
+        const role_fact *f = s->value;
+        if (role_origin(p, f->role) != MISSING && !is_superuser(p, f->role))
+            buf_printf(&names, ", %s", f->role);
+    }
+    script_add(p->script, SCRIPT_NOTE, "Roles that can read %s.%s: the superusers%s", x->keyspace,
+               x->name, buf_finish_str(&names, p->arena));
+}
+
+/* The narrowest resource that has lasted. A role that creates a table or a keyspace gets all
+ * permissions on it, so those on one that only has the same name prove nothing. */
+static resource lasting_resource(const planner *p, const resource *on, bytes requester)
+{
+    const resource tables = {ON_DATA, on->keyspace, ALL_TABLES}, all = {ON_DATA};
+    const map creators = find_holders(p, &p->current, MAY_CREATE, &all);
+    if (has_lasted(p->plan->source, p->plan->before, on, p->arena))
+        return *on;
+    return !map_get(&creators, requester) ||
+                   has_lasted(p->plan->source, p->plan->before, &tables, p->arena)
+               ? tables
+               : all;
+}
+
+/* The requester, and with `has_owners` each owner of the target, must have the permission on what
+ * has lasted, or have had it in the backup. The latter does not count for a point in time, which
+ * the requester could set to a moment before a REVOKE. */
+static int check_access(planner *p, permission needed, const resource *on, bool has_owners)
+{
+    job *j = p->plan->job;
+    const bytes requester = bytes_str(j->requester);
+    const resource lasting = lasting_resource(p, on, requester);
+    const map has = find_holders(p, &p->current, needed, &lasting);
+    const map had = find_holders(p, &p->saved, needed, on);
+    const map gets = find_holders(p, &p->current, needed, on);
+    const map owners = find_holders(p, &p->current, MAY_AUTHORIZE, on);
+    if (!map_get(&has, requester) && (j->order.at_ms || !map_get(&had, requester)))
+        return err_set(&j->task.err, ERR_UNAUTHORIZED,
+                       "table %s.%s of the backup was dropped or replaced, and the role had no "
+                       "%s on it%s. Ask a superuser, or for that permission on %s",
+                       on->keyspace, on->name, permission_name(needed),
+                       j->order.at_ms ? " that covers a point in time" : "",
+                       resource_text(&lasting, p->arena));
+    const map_slot *s;
+    for (size_t i = 0; has_owners && (s = map_next(&owners, &i));) {
+        const role_fact *f = s->value;
+        if (map_get(&gets, s->key) && !map_get(&has, s->key) && !map_get(&had, s->key) &&
+            !is_superuser(p, f->role))
+            return err_set(&j->task.err, ERR_INVALID,
+                           "role %s had no %s on the backup's table %s.%s, and would get it. Ask a "
+                           "superuser, or restore into another keyspace with --as",
+                           f->role, permission_name(needed), on->keyspace, on->name);
+    }
+    return 0;
 }
 
 /* A restore that is resumed has passed this check before it replaced the table. */
-int co_fn grants_check_source(planner *p, const table *source)
+int grants_check_source(planner *p, const table *source, bool keeps_name)
 {
-    backup_task *t = &p->plan->job->task;
-    request rq = script_request(p->plan->job, p->arena, &t->err);
-    int r = access_check(t->node->cql, &rq, &(need){NEED_LOGIN}, 1);
-    bool has_passed = p->plan->resumes && p->plan->order.mode == RESTORE_REPLACE;
-    if (r < 0 || has_passed || !access_is_restricted(t->node->cql, &rq))
-        return r;
-    const resource lasting = lasting_resource(p, &rq, source);
-    const unsigned saved =
-        saved_rights(p, &rq, &(resource){ON_DATA, source->keyspace, source->name});
-    const permission needed[] = {MAY_SELECT, MAY_UNMASK};
-    for (size_t i = 0; i < ARRAY_LEN(needed); i++)
-        if (!(saved & needed[i]) && !access_has(t->node->cql, &rq, needed[i], &lasting))
-            return err_set(&t->err, ERR_UNAUTHORIZED,
-                           "table %s.%s of the backup was dropped or replaced, and the role had no "
-                           "%s on it%s. Ask a superuser, or for that permission on %s",
-                           source->keyspace, source->name, permission_name(needed[i]),
-                           p->plan->job->order.at_ms ? " that covers a point in time" : "",
-                           resource_text(&lasting, p->arena));
-    return 0;
-}
-
-/* What a role and those granted to it may do with a resource. */
-static unsigned rights_in(const role_set *all, const char *role, const resource *on, map *seen)
-{
-    const saved_role *r = role_set_role(all, role);
-    const resource_chain chain = resource_chain_of(on, seen->arena);
-    if (!r || map_put(seen, bytes_str(role), seen))
-        return 0;
-    unsigned mask = r->superuser ? ~0u : 0;
-    for (const role_fact **f = all->facts; f < all->facts + all->n_facts; f++)
-        if ((*f)->kind == FACT_MEMBERSHIP && !strcmp((*f)->role, role))
-            mask |= rights_in(all, (*f)->object, on, seen);
-        else if ((*f)->kind == FACT_PERMISSIONS && !strcmp((*f)->role, role) &&
-                 resource_chain_has(&chain, (*f)->object))
-            mask |= (*f)->mask;
-    return mask;
-}
-
-/* A keyspace has no id, so the time of its definition or the id of a table must prove it. */
-static bool is_saved_keyspace(const planner *p, const keyspace *here)
-{
-    const keyspace *saved = schema_keyspace(p->plan->source, here->name);
-    const table_list tables = keyspace_tables(p->before, here);
-    bool is_saved = saved && saved->wanted_us == here->wanted_us;
-    for (unsigned i = 0; i < tables.n && !is_saved; i++) {
-        const table *t = schema_table_by_id(p->plan->source, &tables.p[i]->id);
-        is_saved = t && !strcmp(t->keyspace, here->name);
-    }
-    return is_saved;
-}
-
-/* The part of `mask` that the role had neither on the backup's table, nor has on `lasting`. */
-static unsigned gained_rights(const planner *p, const char *role, unsigned mask, const resource *on,
-                              const resource *lasting)
-{
-    mask &= ~rights_in(&p->current, role, lasting, &(map){.arena = p->arena});
-    return is_namesake(p, role) ? mask
-                                : mask & ~rights_in(&p->saved, role, on, &(map){.arena = p->arena});
-}
-
-/* A creator can log in, and has all permissions on its table or keyspace. Any other grant may be
- * the operator's preparation for this restore. */
-int grants_check_namesakes(planner *p, const table *source)
-{
-    const keyspace *ks = schema_keyspace(p->before, source->keyspace);
     const resource on = {ON_DATA, source->keyspace, source->name};
-    const resource lasting = ks && is_saved_keyspace(p, ks)
-                                 ? (resource){ON_DATA, ks->name, ALL_TABLES}
-                                 : (resource){ON_DATA};
-    const resource_chain chain = resource_chain_of(&on, p->arena),
-                         trusted = resource_chain_of(&lasting, p->arena);
-    unsigned needed = MAY_SELECT;
-    for (unsigned i = 0; i < source->n_columns; i++)
-        needed |= source->columns[i].mask.call ? MAY_UNMASK : 0;
-    for (unsigned i = 0; i < p->current.n_facts; i++) {
-        const role_fact *f = p->current.facts[i];
-        const saved_role *r = role_set_role(&p->current, f->role);
-        resource by;
-        if (!r || f->kind != FACT_PERMISSIONS || !resource_chain_has(&chain, f->object) ||
-            resource_chain_has(&trusted, f->object) || is_restored(p, f->role) ||
-            !resource_parse(f->object, p->arena, &by))
-            continue;
-        const unsigned gained = gained_rights(p, f->role, f->mask & needed, &on, &lasting);
-        if (!gained)
-            continue;
-        const char *text = arena_printf(
-            p->arena,
-            "role %s had no %s on the backup's table %s.%s, and gets it by its permissions on %s, "
-            "which may only have the name of the backup's",
-            f->role, permission_names(gained, p->arena), on.keyspace, on.name, data_text(p, &by));
-        if (r->login && f->mask == resource_permissions(&by))
-            return err_set(&p->plan->job->task.err, ERR_INVALID,
-                           "%s. Revoke them, or restore into another keyspace with --as", text);
-        script_add(p->script, SCRIPT_NOTE, "Warning: %s", text);
-    }
-    return 0;
+    if (!p->is_restricted || (p->plan->resumes && p->plan->order.mode == RESTORE_REPLACE))
+        return 0;
+    int r = check_access(p, MAY_SELECT, &on, keeps_name);
+    return r < 0 ? r : check_access(p, MAY_UNMASK, &on, keeps_name && source->n_masked);
 }
 
-/* ---- which resources are the backup's ---- */
+/* ---- granting and revoking ---- */
 
-static bool becomes_saved_table(const planner *p, const table *here)
+/* What a fact is about. A membership is about the granted role, and an identity about no role. */
+static bool parse_object(const planner *p, const role_fact *f, resource *ret)
 {
-    const restore_order *o = &p->plan->order;
-    const table *saved = schema_table(p->plan->source, here->keyspace, here->name);
-    const char *base = here->view ? here->view->base_name : here->name;
-    for (const restore_target *x = o->targets; x < o->targets + o->n; x++)
-        if (!strcmp(x->keyspace, here->keyspace) && !strcmp(x->name, base) &&
-            (o->mode == RESTORE_REPLACE || table_is_restored_from(p->plan, x, &here->id)))
-            return true;
-    return saved && uuid_eq(saved->id, here->id);
+    *ret = (resource){ON_ROLES, .name = f->kind == FACT_MEMBERSHIP ? f->object : NULL};
+    return f->kind == FACT_PERMISSIONS ? resource_parse(f->object, p->arena, ret)
+                                       : f->kind != FACT_CIDR_GROUP;
 }
 
-/* NULL: the keyspace lacks it. */
-static const char *routine_text(const keyspace *ks, const char *name, arena *a)
+/* As GRANT names it. NULL: the schema lacks the function. */
+static const char *resource_cql(const planner *p, const resource *on)
 {
-    for (unsigned i = 0; ks && i < ks->n_functions; i++)
-        if (!strcmp(signature_text(&ks->functions[i]->as, a), name))
-            return function_definition(ks->name, ks->functions[i], a);
-    for (unsigned i = 0; ks && i < ks->n_aggregates; i++)
-        if (!strcmp(signature_text(&ks->aggregates[i]->as, a), name))
-            return aggregate_definition(ks->name, ks->aggregates[i], a);
-    return NULL;
-}
-
-/* An operator may create the keyspace first, to choose its replication. */
-static bool becomes_saved_keyspace(const planner *p, const keyspace *here)
-{
-    const bool is_empty =
-        !keyspace_tables(p->before, here).n && !here->n_functions && !here->n_aggregates;
-    return is_empty || is_saved_keyspace(p, here);
-}
-
-/* Whether the resource is missing, will be replaced, or is provably the backup's. */
-static bool is_grantable(const planner *p, const resource *on)
-{
-    const keyspace *ks = schema_keyspace(p->before, on->keyspace);
-    if (!ks || schema_keyspace(p->plan->job->task.node->fixed, on->keyspace))
-        return true;
-    if (!on->name || (on->root == ON_DATA && !strcmp(on->name, ALL_TABLES)))
-        return becomes_saved_keyspace(p, ks);
-    if (on->root == ON_DATA) {
-        const table *t = schema_table(p->before, on->keyspace, on->name);
-        return !t || becomes_saved_table(p, t);
-    }
-    const char *here = routine_text(ks, on->name, p->arena);
-    const char *saved =
-        routine_text(schema_keyspace(p->plan->source, ks->name), on->name, p->arena);
-    return !here || (saved && (p->plan->order.mode == RESTORE_REPLACE ||
-                               (!strcmp(here, saved) && is_saved_keyspace(p, ks))));
-}
-
-/* A resumed restore finds what it has created itself. So each result is saved as a begun_table,
- * with a hash of the resource's name in place of the source. */
-void grants_find_resources(planner *p)
-{
-    restore_plan *plan = p->plan;
-    plan->grantable = (map){.arena = p->arena};
-    for (unsigned i = 0; i < p->saved.n_facts; i++) {
-        const role_fact *f = p->saved.facts[i];
-        resource on;
-        uuid key;
-        if (f->kind != FACT_PERMISSIONS || map_get(&plan->grantable, bytes_str(f->object)) ||
-            !resource_parse(f->object, p->arena, &on) || !on.keyspace)
-            continue;
-        hash_xxh128(bytes_str(f->object), key.b);
-        if (!is_grantable(p, &on) && !(plan->resumes && map_get(&plan->begun, uuid_bytes(&key))))
-            continue;
-        map_put(&plan->grantable, bytes_str(f->object), plan);
-        buf_bytes(&p->findings, uuid_bytes(&key));
-        buf_bytes(&p->findings, uuid_bytes(&(uuid){0}));
-        buf_vbytes(&p->findings, BYTES_EMPTY);
-    }
-}
-
-/* ---- the grants on what was dropped ---- */
-
-bool grants_exist(const planner *p, resource on)
-{
-    const char *name = resource_name(&on, p->arena);
-    for (unsigned i = 0; i < p->current.n_facts; i++)
-        if (p->current.facts[i]->kind == FACT_PERMISSIONS &&
-            !strcmp(p->current.facts[i]->object, name))
-            return true;
-    return false;
-}
-
-/* The rehearsed schema lacks the virtual tables, whose keyspaces the backup lacks too. */
-static bool resource_exists(const planner *p, const schema *after, const resource *on)
-{
+    static const char *const nouns[] = {[ON_DATA] = "KEYSPACE",
+                                        [ON_FUNCTIONS] = "FUNCTION",
+                                        [ON_MBEANS] = "MBEAN",
+                                        [ON_ROLES] = "ROLE"};
+    arena *a = p->arena;
     if (!on->keyspace)
-        return on->root != ON_ROLES || !on->name || will_exist(p, on->name);
-    const keyspace *ks = schema_keyspace(after, on->keyspace);
-    if (ddl_check_writable(on->keyspace, NULL) < 0 || (ks && !on->name))
-        return true;
-    if (!ks || on->root == ON_FUNCTIONS)
-        return ks && find_signature(ks, on->name, p->arena);
-    return !strcmp(on->name, ALL_TABLES) || schema_table(after, on->keyspace, on->name);
+        return on->name
+                   ? arena_printf(a, "%s %s", nouns[on->root], script_string(p->script, on->name))
+                   : arena_printf(a, "ALL %sS", nouns[on->root]);
+    const char *ks = script_name(p->script, on->keyspace);
+    if (is_table(on))
+        return arena_printf(a, "TABLE %s.%s", ks, script_name(p->script, on->name));
+    if (on->root == ON_DATA)
+        return arena_printf(a, "%sKEYSPACE %s", on->name ? "ALL TABLES IN " : "", ks);
+    if (!on->name)
+        return arena_printf(a, "ALL FUNCTIONS IN KEYSPACE %s", ks);
+    const signature *as = keyspaces_find_routine(p->after, on, a).as;
+    return as ? arena_printf(a, "FUNCTION %s", signature_definition(on->keyspace, as, a)) : NULL;
 }
 
-/* If the roles are older than the point in time, a DROP may have ended their grants on any resource
- * that has not lasted since the backup. A keyspace has no id, but its DROP deletes its partition of
- * system_schema.keyspaces. */
-static bool may_be_replaced(const restore_plan *p, const resource *on)
+/* The statement that grants or revokes a fact, or NULL if there is none. */
+static const char *statement_of(const planner *p, const role_fact *f, const resource *on,
+                                bool grants)
 {
-    if (!on->keyspace || p->roles_ms >= p->job->order.at_ms ||
-        ddl_check_writable(on->keyspace, NULL) < 0)
-        return false;
-    const keyspace *ks = schema_keyspace(p->at_backup, on->keyspace);
-    if (!ks)
-        return true;
-    if (on->root == ON_DATA && on->name && strcmp(on->name, ALL_TABLES) != 0) {
-        const table *t = schema_table(p->at_backup, ks->name, on->name);
-        return !t || !schema_table_by_id(p->source, &t->id);
+    const char *role = script_string(p->script, f->role),
+               *what = script_string(p->script, f->object);
+    if (f->kind == FACT_IDENTITY)
+        return grants ? arena_printf(p->arena, "ADD IDENTITY %s TO ROLE %s;", what, role)
+                      : arena_printf(p->arena, "DROP IDENTITY IF EXISTS %s;", what);
+    if (f->kind == FACT_PERMISSIONS) {
+        const char *text = resource_cql(p, on);
+        const unsigned mask = f->mask & resource_permissions(on);
+        if (!text || !mask)
+            return NULL;
+        what = arena_printf(p->arena, "%s ON %s", permission_names(mask, p->arena), text);
     }
-    const table *keyspaces = schema_table(p->job->task.node->fixed, "system_schema", "keyspaces");
-    for (const mutation *m = p->saved.rows.p; m < p->saved.rows.p + p->saved.rows.n; m++)
-        if (uuid_eq(m->table, keyspaces->id) && bytes_eq_str(m->key, ks->name) &&
-            m->deletion.timestamp >= ks->wanted_us)
-            return true;
-    return false;
+    return arena_printf(p->arena, grants ? "GRANT %s TO %s;" : "REVOKE %s FROM %s;", what, role);
 }
 
-/* Why a grant of the backup does not apply to its role and its resource here; NULL: it does. */
-static const char *find_obstacle(const planner *p, const schema *after, const role_fact *f,
-                                 const resource *on)
+/* A fact in the words of a note. */
+static const char *describe(const planner *p, const role_fact *f, const resource *on)
 {
-    if (!will_exist(p, f->role))
-        return "the role does not exist";
-    if (will_be_namesake(p, f->role))
-        return "this cluster has another role of that name";
-    if (may_be_replaced(p->plan, on))
-        return "the resource was dropped or created after the backup";
-    if (!resource_exists(p, after, on))
-        return "the resource does not exist";
-    bool is_other = on->keyspace
-                        ? !map_get(&p->plan->grantable, bytes_str(f->object))
-                        : on->root == ON_ROLES && on->name && will_be_namesake(p, on->name);
-    return is_other ? "this cluster has another resource of that name" : NULL;
+    if (f->kind == FACT_PERMISSIONS)
+        return arena_printf(p->arena, "%s on %s for role %s", permission_names(f->mask, p->arena),
+                            resource_text(on, p->arena), f->role);
+    return arena_printf(p->arena,
+                        f->kind == FACT_MEMBERSHIP ? "the membership of role %s in %s"
+                                                   : "for role %s, the identity %s",
+                        f->role, f->object);
 }
 
-static void add_permissions(planner *p, const schema *after, const role_fact *f)
+/* Plans the statement, and applies it to p->current. */
+static void change_fact(planner *p, const role_fact *f, const resource *on, bool grants)
+{
+    const char *text = statement_of(p, f, on, grants);
+    if (text)
+        script_add(p->script, SCRIPT_GRANT, "%s", text);
+    if (grants)
+        role_set_add(&p->current, *f);
+    else
+        role_set_find(&p->current, f)->mask &= ~f->mask;
+}
+
+static unsigned mask_in(const role_set *all, const role_fact *like)
+{
+    const role_fact *f = role_set_find(all, like);
+    return f ? f->mask : 0;
+}
+
+/* For a membership, the role's own row decides; role_members is only an index. */
+static unsigned saved_mask(const planner *p, const role_fact *f)
+{
+    const unsigned mask = mask_in(&p->saved, f);
+    if (f->kind != FACT_MEMBERSHIP)
+        return mask;
+    return mask & IN_ROLES && role_origin(p, f->object) != MISSING ? IN_ROLES | IN_ROLE_MEMBERS : 0;
+}
+
+/* Whether the grants on a resource belong to this restore. A copy under another name has none. */
+static bool is_selected(const planner *p, const resource *on)
+{
+    const job_order *o = &p->plan->job->order;
+    if (is_whole(p) || !on->keyspace || strcmp(on->keyspace, o->keyspace) != 0)
+        return is_whole(p);
+    return (!o->as_keyspace || !strcmp(o->as_keyspace, o->keyspace)) &&
+           (!o->as_table || !strcmp(o->as_table, o->table)) &&
+           (!o->table || !is_table(on) || !strcmp(on->name, o->table));
+}
+
+/* Whether a fact would add to the role's grants on the parents of the resource. Superusers have
+ * grants on all that they created, and need none of them. */
+static bool is_missed(const planner *p, role_fact f, const resource *on)
+{
+    const saved_role *saved = role_set_role(&p->saved, f.role);
+    if (role_origin(p, f.role) == MISSING)
+        return saved && !saved->superuser;
+    const resource_chain chain = resource_chain_of(on, p->arena);
+    for (unsigned i = 0; i < chain.n && f.kind == FACT_PERMISSIONS; i++) {
+        f.object = arena_str(p->arena, chain.names[i]);
+        f.mask &= ~mask_in(&p->current, &f);
+    }
+    return f.mask && (f.kind == FACT_IDENTITY || !is_superuser(p, f.role));
+}
+
+/* Applies the rule at the top of this file. The statements for the operator go to `offered`. */
+static void add_fact(planner *p, role_fact f, restore_script *offered)
 {
     resource on;
-    unsigned mask = lacking(&p->current, f);
-    if (!mask || !resource_parse(f->object, p->arena, &on))
+    f.mask = saved_mask(p, &f) & ~mask_in(&p->current, &f);
+    if (!f.mask || !parse_object(p, &f, &on) || !is_selected(p, &on) ||
+        !(is_restored(p, f.role) || has_authorizer(p->plan->job->task.node)))
         return;
-    const char *why = find_obstacle(p, after, f, &on);
-    if (why)
-        script_add(p->script, SCRIPT_NOTE, "Left out: %s on %s for role %s, because %s",
-                   permission_names(f->mask, p->arena), resource_text(&on, p->arena), f->role, why);
-    else
-        change_permissions(p, after, f, mask, true);
-}
-
-void grants_plan(planner *p, resource on)
-{
-    const char *name = resource_name(&on, p->arena);
-    for (unsigned i = 0; i < p->saved.n_facts && has_authorizer(p->plan->job->task.node); i++) {
-        const role_fact *f = p->saved.facts[i];
-        if (f->kind == FACT_PERMISSIONS && !strcmp(f->object, name) && !is_restored(p, f->role))
-            add_permissions(p, planner_schema(p), f);
+    const origin role = role_origin(p, f.role), object = resource_origin(p, &on);
+    const origin least = MIN(role, object), most = MAX(role, object);
+    if (least > DOUBTFUL && most == RESTORED) {
+        change_fact(p, &f, &on, true);
+        return;
     }
-}
-
-/* ---- what the restored roles have ---- */
-
-/* The role's own row decides; role_members is only an index. */
-static bool holds(const planner *p, const role_fact *f)
-{
-    const role_fact *saved = role_set_find(&p->saved, f);
-    return saved && (saved->mask & IN_ROLES) && will_exist(p, f->object);
+    if (least == LASTING || (least == MISSING && most != RESTORED) || !is_missed(p, f, &on))
+        return;
+    const char *const reasons[][2] = {
+        [MISSING] = {"the resource does not exist", "the role does not exist"},
+        [DOUBTFUL] = {"this cluster may have another resource of that name",
+                      "this cluster may have another role of that name"},
+        [COPIED] = {"it may have been revoked", "it may have been revoked"}};
+    script_add(p->script, SCRIPT_NOTE, "Left out: %s, because %s", describe(p, &f, &on),
+               reasons[least][role == least || on.root == ON_ROLES]);
+    const char *text = least == MISSING ? NULL : statement_of(p, &f, &on, true);
+    if (text)
+        script_add(offered, SCRIPT_NOTE, "%s", text);
 }
 
 static void add_cidr_group(planner *p, const role_fact *f)
 {
     const role_fact *here = role_set_find(&p->current, f);
-    if (*f->value && *f->object &&
+    if (is_whole(p) && *f->value && *f->object &&
         (!here || (p->plan->order.mode == RESTORE_REPLACE && strcmp(here->value, f->value) != 0)))
         script_add(p->script, SCRIPT_ROLE_CHANGE,
                    "UPDATE system_auth.cidr_groups SET cidrs = %s WHERE cidr_group = %s;", f->value,
                    script_string(p->script, f->object));
 }
 
-/* A membership that exists widens no access, and an interrupted run may have granted it. */
-static void add_membership(planner *p, const role_fact *f, const role_fact *here)
+/* Whether --replace gives more rights to a role that may only have the name of the backup's. */
+static bool is_promoted(const planner *p, const char *name)
 {
-    if (!(here && (here->mask & IN_ROLES)) && will_be_namesake(p, f->object))
-        script_add(p->script, SCRIPT_NOTE,
-                   "Left out: the membership of role %s in %s, because this cluster has another "
-                   "role of that name",
-                   f->role, f->object);
-    else if (!here || here->mask != (IN_ROLES | IN_ROLE_MEMBERS))
-        script_add(p->script, SCRIPT_GRANT, "GRANT %s TO %s;", script_string(p->script, f->object),
-                   script_string(p->script, f->role));
-}
-
-static void add_fact(planner *p, const schema *after, const role_fact *f)
-{
-    const role_fact *here = role_set_find(&p->current, f);
-    const char *role = script_string(p->script, f->role);
-    if (f->kind == FACT_PERMISSIONS)
-        add_permissions(p, after, f);
-    else if (f->kind == FACT_IDENTITY && !here)
-        script_add(p->script, SCRIPT_GRANT, "ADD IDENTITY %s TO ROLE %s;",
-                   script_string(p->script, f->object), role);
-    else if (f->kind == FACT_MEMBERSHIP && holds(p, f))
-        add_membership(p, f, here);
-}
-
-static void remove_fact(planner *p, const schema *after, const role_fact *f)
-{
-    const char *object = script_string(p->script, f->object);
-    if (f->kind == FACT_PERMISSIONS)
-        change_permissions(p, after, f, lacking(&p->saved, f), false);
-    else if (f->kind == FACT_IDENTITY && !role_set_find(&p->saved, f))
-        script_add(p->script, SCRIPT_GRANT, "DROP IDENTITY IF EXISTS %s;", object);
-    else if (f->kind == FACT_MEMBERSHIP && !holds(p, f))
-        script_add(p->script, SCRIPT_GRANT, "REVOKE %s FROM %s;", object,
-                   script_string(p->script, f->role));
-}
-
-/* Whether a role that only has the name of the backup's is replaced, and gets rights by that. */
-static bool is_promoted_namesake(const planner *p, const char *name)
-{
-    const saved_role *here = role_set_role(&p->current, name);
-    if (!here || !is_restored(p, name) || !is_namesake(p, name))
+    if (present_role(p, name) != DOUBTFUL || !is_restored(p, name) ||
+        role_set_role(&p->current, name)->superuser)
         return false;
-    bool gains = role_set_role(&p->saved, name)->superuser;
-    for (const role_fact **f = p->saved.facts; f < p->saved.facts + p->saved.n_facts && !gains; f++)
-        gains = !strcmp((*f)->role, name) && lacking(&p->current, *f);
+    bool gains = is_superuser(p, name);
+    for (role_fact **f = p->saved.facts; f < p->saved.facts + p->saved.n_facts && !gains; f++)
+        gains = !strcmp((*f)->role, name) && (*f)->mask & ~mask_in(&p->current, *f);
     return gains;
 }
 
-/* The members of such a role, and those who may alter or grant it, lose that, as if it was dropped.
- * Superusers gain nothing, and the requester must remain one. */
-static void detach_namesakes(planner *p, const schema *after)
+/* The members of such a role, and the roles that may alter or grant it, lose that, as if it was
+ * dropped. Superusers gain nothing, and the requester must remain one. */
+static void detach_promoted(planner *p)
 {
+    const char *requester = p->plan->job->requester;
     for (unsigned i = 0; i < p->current.n_facts; i++) {
-        const role_fact *f = p->current.facts[i];
-        resource on = {.root = ON_ROLES, .name = f->kind == FACT_MEMBERSHIP ? f->object : NULL};
-        if ((f->kind == FACT_PERMISSIONS && !resource_parse(f->object, p->arena, &on)) ||
-            on.root != ON_ROLES || !on.name || is_restored(p, f->role) ||
-            !is_promoted_namesake(p, on.name) ||
-            rights_in(&p->current, f->role, &on, &(map){.arena = p->arena}) == ~0u)
+        const role_fact f = *p->current.facts[i];
+        resource on;
+        if (!parse_object(p, &f, &on) || on.root != ON_ROLES || !on.name ||
+            is_restored(p, f.role) || !is_promoted(p, on.name) || is_superuser(p, f.role) ||
+            (requester && !strcmp(requester, f.role)))
             continue;
         script_add(p->script, SCRIPT_NOTE,
-                   "Role %s loses its %s role %s, which only had the name of the backup's", f->role,
-                   f->kind == FACT_MEMBERSHIP ? "membership in" : "permissions on", on.name);
-        remove_fact(p, after, f);
+                   "Role %s loses its %s role %s, which may only have had the name of the backup's",
+                   f.role, f.kind == FACT_MEMBERSHIP ? "membership in" : "permissions on", on.name);
+        change_fact(p, &f, &on, false);
     }
 }
 
-/* The requester may be a superuser through a membership, so those of existing roles go last. */
-static void remove_facts(planner *p, const schema *after, bool last)
+/* Takes from the restored roles what the backup lacks. The requester may be a superuser through a
+ * membership, so those of existing roles go last. */
+static void remove_facts(planner *p, bool last)
 {
     for (unsigned i = 0; i < p->current.n_facts; i++) {
-        const role_fact *f = p->current.facts[i];
-        const saved_role *here = role_set_role(&p->current, f->role);
-        bool waits = f->kind == FACT_MEMBERSHIP && here && strcmp(here->hash, UNFINISHED) != 0;
-        if (waits == last && is_restored(p, f->role))
-            remove_fact(p, after, f);
-    }
-}
-
-static void add_facts(planner *p, const schema *after)
-{
-    for (unsigned i = 0; i < p->saved.n_facts; i++) {
-        const role_fact *f = p->saved.facts[i];
-        if (f->kind == FACT_CIDR_GROUP)
-            add_cidr_group(p, f);
-        else if (is_restored(p, f->role))
-            add_fact(p, after, f);
+        role_fact f = *p->current.facts[i];
+        const saved_role *here = role_set_role(&p->current, f.role);
+        bool waits = f.kind == FACT_MEMBERSHIP && here && strcmp(here->hash, UNFINISHED) != 0;
+        resource on;
+        if (waits != last || !is_restored(p, f.role) || !(f.mask &= ~saved_mask(p, &f)) ||
+            !parse_object(p, &f, &on))
+            continue;
+        if (f.kind != FACT_PERMISSIONS || !is_superuser(p, f.role))
+            script_add(p->script, SCRIPT_NOTE, "Removed: %s, which the backup lacks",
+                       describe(p, &f, &on));
+        change_fact(p, &f, &on, false);
     }
 }
 
@@ -597,15 +482,19 @@ static void alter_role(planner *p, const saved_role *r)
     here = here ? here : &created;
     const char *dcs = access_clause(p, "TO", "DATACENTERS", r->datacenters, here->datacenters);
     const char *cidrs = access_clause(p, "FROM", "CIDRS", r->networks, here->networks);
-    if (r->login && (!here->login || strcmp(r->hash, here->hash) != 0) && is_own_backup(p->plan))
+    if (r->login && (!here->login || strcmp(r->hash, here->hash) != 0) && p->plan->is_own)
         script_add(p->script, SCRIPT_NOTE,
                    "Warning: role %s can log in with the backup's password again", r->name);
-    if (*dcs || *cidrs || strcmp(r->hash, here->hash) != 0 || r->login != here->login ||
-        r->superuser != here->superuser)
-        script_add(p->script, SCRIPT_ROLE_CHANGE,
-                   "ALTER ROLE %s WITH HASHED PASSWORD = %s AND LOGIN = %s AND SUPERUSER = %s%s%s;",
-                   script_string(p->script, r->name), script_string(p->script, r->hash),
-                   r->login ? "true" : "false", r->superuser ? "true" : "false", dcs, cidrs);
+    if (!*dcs && !*cidrs && !strcmp(r->hash, here->hash) && r->login == here->login &&
+        r->superuser == here->superuser)
+        return;
+    if (strcmp(here->hash, UNFINISHED) != 0)
+        script_add(p->script, SCRIPT_NOTE, "Role %s gets the backup's password and options",
+                   r->name);
+    script_add(p->script, SCRIPT_ROLE_CHANGE,
+               "ALTER ROLE %s WITH HASHED PASSWORD = %s AND LOGIN = %s AND SUPERUSER = %s%s%s;",
+               script_string(p->script, r->name), script_string(p->script, r->hash),
+               r->login ? "true" : "false", r->superuser ? "true" : "false", dcs, cidrs);
 }
 
 /* At any moment, either the requester or the backup's superusers can run the restore again. */
@@ -637,12 +526,12 @@ static unsigned create_roles(planner *p)
 }
 
 /* Without a ring change, the new replicas would lack the roles, and logins would fail. */
-static void plan_replication(planner *p, const schema *after)
+static void plan_replication(planner *p)
 {
     job *j = p->plan->job;
     keyspace wanted = *schema_keyspace(p->plan->source, "system_auth");
     const replication *usual = schema_keyspace(j->task.node->fixed, wanted.name)->wanted;
-    const replication *here = schema_keyspace(after, wanted.name)->wanted;
+    const replication *here = schema_keyspace(p->after, wanted.name)->wanted;
     if (!wanted.placed || wanted.placed->strategy == STRATEGY_LOCAL || !here ||
         !replication_equal(here, usual))
         return;
@@ -660,12 +549,6 @@ static void plan_replication(planner *p, const schema *after)
                    text);
 }
 
-static bool will_be_superuser(const planner *p, const char *name)
-{
-    const saved_role *r = role_set_role(is_restored(p, name) ? &p->saved : &p->current, name);
-    return r && r->superuser;
-}
-
 /* A new cluster's default role must not outlive the restore of a cluster that had dropped it. */
 static void drop_default_role(planner *p)
 {
@@ -675,7 +558,7 @@ static void drop_default_role(planner *p)
         role_set_role(&p->saved, here->name))
         return;
     for (unsigned i = 0; i < p->saved.n_roles; i++)
-        has_other_superuser |= will_be_superuser(p, p->saved.roles[i]->name);
+        has_other_superuser |= is_superuser(p, p->saved.roles[i]->name);
     if (has_other_superuser)
         script_add(p->script, SCRIPT_ROLE_CHANGE, "DROP ROLE IF EXISTS cassandra;");
     script_add(p->script, SCRIPT_NOTE, "%s",
@@ -698,35 +581,79 @@ static void warn_of_data_centers(planner *p, const saved_role *r)
                r->name, r->datacenters);
 }
 
-unsigned grants_plan_roles(planner *p, const schema *after)
+/* ---- the plan ---- */
+
+static void alter_roles(planner *p)
 {
-    plan_replication(p, after);
-    unsigned restored = create_roles(p);
-    detach_namesakes(p, after);
-    remove_facts(p, after, false);
-    add_facts(p, after);
     for (unsigned turn = 0; turn < TURNS; turn++)
         for (unsigned i = 0; i < p->saved.n_roles; i++)
             if (is_restored(p, p->saved.roles[i]->name) && turn_of(p, p->saved.roles[i]) == turn) {
                 alter_role(p, p->saved.roles[i]);
                 warn_of_data_centers(p, p->saved.roles[i]);
             }
-    remove_facts(p, after, true);
-    drop_default_role(p);
+}
+
+/* Says who can read the result. */
+static void describe_access(planner *p)
+{
+    const job *j = p->plan->job;
+    bool has_grants = false;
+    for (unsigned i = 0; i < p->saved.n_facts; i++)
+        has_grants |= p->saved.facts[i]->kind == FACT_PERMISSIONS;
+    if (is_whole(p) && !p->plan->saved.roles.n && node_requires_login(j->task.node))
+        script_add(p->script, SCRIPT_NOTE,
+                   "Warning: backup %s has no roles and permissions, so none are restored",
+                   j->name);
+    if (has_grants && !has_authorizer(j->task.node))
+        script_add(p->script, SCRIPT_NOTE,
+                   "Warning: this cluster checks no permissions, so the backup's grants and masks "
+                   "have no effect. Set authenticator and authorizer as in the backup's cluster");
+    for (unsigned i = 0; i < p->plan->order.n && has_authorizer(j->task.node) && !p->is_restricted;
+         i++)
+        name_readers(p, &p->plan->order.targets[i]);
+}
+
+unsigned grants_plan(planner *p)
+{
+    restore_script offered = {p->plan->job};
+    unsigned restored = 0;
+    if (is_whole(p)) {
+        plan_replication(p);
+        restored = create_roles(p);
+        detach_promoted(p);
+        remove_facts(p, false);
+    }
+    for (unsigned i = 0; i < p->saved.n_facts; i++)
+        if (p->saved.facts[i]->kind == FACT_CIDR_GROUP)
+            add_cidr_group(p, p->saved.facts[i]);
+        else
+            add_fact(p, *p->saved.facts[i], &offered);
+    if (is_whole(p)) {
+        alter_roles(p);
+        remove_facts(p, true);
+        drop_default_role(p);
+    }
+    describe_access(p);
+    if (offered.n)
+        script_add(p->script, SCRIPT_NOTE,
+                   "To grant what was left out, check these statements and run them:");
+    for (unsigned i = 0; i < offered.n; i++)
+        script_add(p->script, SCRIPT_NOTE, "%s", offered.steps[i].statement.text);
     return restored;
 }
 
-/* The node runs the statements for a superuser, whose own role may be among those that change. */
+/* The node restores the roles for a superuser, whose own role may be among those that change. */
 int co_fn grants_restore_roles(restore_plan *plan)
 {
     job *j = plan->job;
-    restore_script script = {j, .as_node = true};
+    restore_script script = {j, .as_node = !j->order.keyspace};
     planner p = {plan, &script, &j->task.arena};
-    int r = is_whole(&p) ? grants_begin(&p) : 0;
-    if (r < 0 || !is_whole(&p))
+    int r = grants_begin(&p);
+    if (r < 0)
         return r;
     schema *now = coordinator_schema(j->task.node->coordinator, j->task.node->home);
-    unsigned restored = grants_plan_roles(&p, now);
+    p.after = now;
+    unsigned restored = grants_plan(&p);
     schema_unref(now);
     if ((r = script_execute(&script)) == 0 && restored)
         job_say(j, "Restored %u role%s", restored, restored == 1 ? "" : "s");

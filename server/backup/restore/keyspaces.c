@@ -53,7 +53,7 @@ static annotation_list annotations_in(const keyspace *ks, const type *udt, arena
  * interrupted run may have created it. Those of a table come with its definition. */
 static void co_fn plan_annotations(planner *p, const planned_keyspace *k, const type *udt)
 {
-    const keyspace *before = schema_keyspace(p->before, k->name);
+    const keyspace *before = schema_keyspace(p->plan->before, k->name);
     const bool is_new = !before || (udt && !keyspace_type(before, udt->name));
     const bool replaces = p->plan->order.mode == RESTORE_REPLACE && !p->only;
     const annotation_list wanted = annotations_in(k->source, udt, p->arena);
@@ -107,11 +107,6 @@ static void co_fn plan_type(planner *p, const planned_keyspace *k, const type *u
 
 /* ---- functions and aggregates ---- */
 
-typedef struct routine {
-    const char *signature, *definition, *returns; /* as text; NULL: there is none */
-    const signature *as;
-} routine;
-
 /* The functions of a keyspace and then its aggregates, as if the keyspace had this name. */
 static routine routine_at(const keyspace *ks, unsigned i, const char *name, arena *a)
 {
@@ -127,15 +122,16 @@ static routine routine_at(const keyspace *ks, unsigned i, const char *name, aren
 
 /* By the text of the signature, as their rows are named. A user type may be in another keyspace
  * than in the backup, or have other fields. */
-static map routines_of(const keyspace *ks, arena *a)
+routine keyspaces_find_routine(const schema *s, const resource *on, arena *a)
 {
-    map all = {.arena = a};
+    const keyspace *ks = schema_keyspace(s, on->keyspace);
     for (unsigned i = 0; ks && i < ks->n_functions + ks->n_aggregates; i++) {
-        routine *r = arena_new(a, routine);
-        *r = routine_at(ks, i, ks->name, a);
-        map_put(&all, bytes_str(r->signature), r);
+        const signature *as =
+            i < ks->n_functions ? &ks->functions[i]->as : &ks->aggregates[i - ks->n_functions]->as;
+        if (!strcmp(signature_text(as, a), on->name))
+            return routine_at(ks, i, ks->name, a);
     }
-    return all;
+    return (routine){0};
 }
 
 /* CREATE OR REPLACE cannot change the return type of a function. */
@@ -143,6 +139,8 @@ static void co_fn replace_routine(planner *p, const planned_keyspace *k, const r
                                   const routine *here)
 {
     static const char function[] = "CREATE FUNCTION";
+    script_add(p->script, SCRIPT_NOTE, "Function %s.%s is replaced by the backup's", k->name,
+               wanted->signature);
     if (!strncmp(here->definition, function, strlen(function)) &&
         strcmp(here->returns, wanted->returns) != 0) {
         const char *name = signature_definition(k->name, here->as, p->arena);
@@ -156,21 +154,19 @@ static void co_fn replace_routine(planner *p, const planned_keyspace *k, const r
 static void co_fn plan_routines(planner *p, const planned_keyspace *k)
 {
     const keyspace *source = k->source;
-    map existing = routines_of(schema_keyspace(p->before, k->name), p->arena);
     for (unsigned i = 0; i < source->n_functions + (p->only ? 0 : source->n_aggregates); i++) {
         const routine wanted = routine_at(source, i, k->name, p->arena);
-        const routine *here = map_get(&existing, bytes_str(wanted.signature));
+        const routine here = keyspaces_find_routine(
+            p->plan->before, &(resource){ON_FUNCTIONS, k->name, wanted.signature}, p->arena);
         if ((i < source->n_functions && !wants_function(p, source->functions[i])) ||
-            (here && !strcmp(here->definition, wanted.definition)))
+            (here.as && !strcmp(here.definition, wanted.definition)))
             continue;
-        if (!here) {
+        if (!here.as) {
             script_change_schema(
                 p->script,
                 (planned_statement){wanted.definition, .is_derived = i >= source->n_functions});
-            if (!strcmp(k->name, source->name))
-                grants_plan(p, (resource){ON_FUNCTIONS, k->name, wanted.signature});
         } else if (p->plan->order.mode == RESTORE_REPLACE && !p->only) {
-            replace_routine(p, k, &wanted, here);
+            replace_routine(p, k, &wanted, &here);
         } else {
             script_add(p->script, SCRIPT_NOTE,
                        "Function %s.%s differs from the backup's, and stays", k->name,
@@ -195,28 +191,15 @@ static void note_replication(planner *p, const planned_keyspace *k)
                k->name, factors);
 }
 
-/* The grants precede the tables, so a keyspace with tables has got them in an interrupted run. */
-static void co_fn plan_keyspace(planner *p, const planned_keyspace *k)
-{
-    const keyspace *existing = schema_keyspace(p->before, k->name);
-    if (!existing) {
-        const keyspace wanted = {k->name, k->source->durable_writes, .replication = k->replication};
-        note_replication(p, k);
-        change(p, keyspace_definition(&wanted, p->arena));
-    }
-    bool is_unfinished = existing && p->plan->resumes && !keyspace_tables(p->before, existing).n;
-    if ((existing && !is_unfinished) || strcmp(k->name, k->source->name) != 0)
-        return;
-    grants_plan(p, (resource){ON_DATA, k->name});
-    grants_plan(p, (resource){ON_DATA, k->name, ALL_TABLES});
-    grants_plan(p, (resource){ON_FUNCTIONS, k->name});
-}
-
 void co_fn keyspaces_plan(planner *p, const planned_keyspace *k)
 {
     const type **types;
     unsigned n = types_in_order(k->source, p->arena, &types);
-    plan_keyspace(p, k);
+    if (!schema_keyspace(p->plan->before, k->name)) {
+        const keyspace wanted = {k->name, k->source->durable_writes, .replication = k->replication};
+        note_replication(p, k);
+        change(p, keyspace_definition(&wanted, p->arena));
+    }
     plan_annotations(p, k, NULL);
     for (unsigned i = 0; i < n && p->script->result == 0; i++) {
         if (!wants_type(p, k->source, types[i]))

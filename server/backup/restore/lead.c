@@ -104,7 +104,6 @@ static int co_fn prepare(restore_plan *p, restore_scripts *ret)
     int r = job_claim(j);
     if (r < 0 || (r = restore_plan_make(p)) < 0 || (r = check_targets(p, ret)) < 0)
         return r;
-    grants_warn(p);
     if (j->order.is_dry_run)
         return restore_download(p);
     job_say(j, "%s the restore of backup %s: downloading and checking %u table%s",

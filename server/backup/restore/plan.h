@@ -35,7 +35,6 @@ typedef struct restore_plan {
     bool resumes;   /* the same command was interrupted after it had begun to change the cluster */
     map begun;      /* maps each source table id to its begun_table from the interrupted run */
     bytes findings; /* of this run; see restore_order */
-    map grantable;  /* the names of the resources in keyspaces that are, or become, the backup's */
 } restore_plan;
 
 /* lead.c */

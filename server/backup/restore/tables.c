@@ -3,7 +3,7 @@
  * A new table gets a new id, so hints and writes for the one that it replaces cannot reach it. The
  * id ends with a mark, by which any node knows the tables that an interrupted run has created:
  *
- *   u8    1 + the restore_mode; 0: it replaced a table, whose grants it has kept
+ *   u8    1 + the restore_mode; 0: it replaced a table
  *   be32  a checksum of the backup, the point in time and the backup's table
  */
 #include "base/hash.h"
@@ -194,7 +194,7 @@ static int check_other_mask(planner *p, const restore_target *x, const table *t,
 static int keep_masks(planner *p, const restore_target *x, table *t, const table *old)
 {
     const table *source = source_of(p, x);
-    const table *original = schema_table(p->before, source->keyspace, source->name);
+    const table *original = schema_table(p->plan->before, source->keyspace, source->name);
     const begun_table *begun = old ? NULL : map_get(&p->plan->begun, uuid_bytes(&x->source));
     reader planned = reader_of(begun ? begun->masks : BYTES_EMPTY);
     column *all = arena_array(p->arena, column, t->n_columns);
@@ -227,7 +227,7 @@ static int keep_masks(planner *p, const restore_target *x, table *t, const table
 static int check_masks(planner *p, const restore_target *x, const table *existing)
 {
     const table *source = source_of(p, x);
-    const table *original = schema_table(p->before, source->keyspace, source->name);
+    const table *original = schema_table(p->plan->before, source->keyspace, source->name);
     if (has_had_rows(p, x, existing) && (keeps_name(p, x) || p->plan->resumes))
         return 0;
     for (const column *c = source->columns; c < source->columns + source->n_columns; c++) {
@@ -339,7 +339,7 @@ static void note_missing_derived(planner *p, const table *source, const table *e
     for (unsigned i = 0; i < source->n_indexes; i++)
         lacks |= !table_index(existing, source->indexes[i].name);
     for (unsigned i = 0; i < views.n; i++) {
-        const table *t = schema_table(p->before, existing->keyspace, views.p[i]->name);
+        const table *t = schema_table(p->plan->before, existing->keyspace, views.p[i]->name);
         lacks |= !is_view_of(t, existing->name);
     }
     if (lacks)
@@ -378,22 +378,47 @@ static void co_fn plan_view_drop(planner *p, const restore_target *x, const tabl
                    "Materialized view %s is dropped, because the backup lacks it", name);
 }
 
+/* Names what a table has beyond the backup's table that replaces it. */
+static void note_losses(planner *p, const table *source, const table *t)
+{
+    const char *name = arena_printf(p->arena, "%s.%s", t->keyspace, t->name);
+    for (const column *c = t->columns; c < t->columns + t->n_columns; c++) {
+        if (table_column(source, c->name_bytes))
+            continue;
+        if (c->mask.call && c->kind >= COLUMN_STATIC)
+            script_add(p->script, SCRIPT_NOTE,
+                       "Warning: %s loses column %s with its mask. Add it with its mask again "
+                       "before you restore a later backup",
+                       name, c->name);
+        else
+            script_add(p->script, SCRIPT_NOTE, "Removed: column %s of %s, which the backup lacks",
+                       c->name, name);
+    }
+    for (const index_def *ix = t->indexes; ix < t->indexes + t->n_indexes; ix++) {
+        const index_def *saved = table_index(source, ix->name);
+        if (!saved || (ix->column && saved->column &&
+                       strcmp(index_definition(t, ix, 0, p->arena),
+                              index_definition(t, saved, 0, p->arena)) != 0))
+            script_add(p->script, SCRIPT_NOTE, "Removed: index %s of %s, which the backup lacks",
+                       ix->name, name);
+    }
+    if (schema_cdc_log(p->plan->before, t))
+        script_add(p->script, SCRIPT_NOTE, "Removed: the change log of %s", name);
+    table reverted = *t;
+    reverted.options = source->options;
+    if (strcmp(table_definition(t, 0, p->arena), table_definition(&reverted, 0, p->arena)) != 0)
+        script_add(p->script, SCRIPT_NOTE, "The options of %s are replaced by the backup's", name);
+}
+
 void co_fn tables_plan_drop(planner *p, const restore_target *x)
 {
     const ddl_additions additions = {.keeps_grants = true};
-    const table *t = schema_table(p->before, x->keyspace, x->name);
+    const table *t = schema_table(p->plan->before, x->keyspace, x->name);
     if (!t)
         return;
-    table_list views = schema_views(p->before, &t->id);
+    table_list views = schema_views(p->plan->before, &t->id);
     for (unsigned i = 0; i < views.n; i++)
         plan_view_drop(p, x, views.p[i]);
-    for (const column *c = t->columns; c < t->columns + t->n_columns; c++)
-        if (c->mask.call && c->kind >= COLUMN_STATIC &&
-            !table_column(source_of(p, x), c->name_bytes))
-            script_add(p->script, SCRIPT_NOTE,
-                       "Warning: %s.%s loses column %s with its mask. Add it with its mask again "
-                       "before you restore a later backup",
-                       x->keyspace, x->name, c->name);
     const char *text = arena_printf(p->arena, "DROP TABLE %s;", full_name(p, x->keyspace, x->name));
     script_change_schema(p->script, (planned_statement){text, additions});
 }
@@ -408,40 +433,30 @@ static void co_fn plan_creation(planner *p, const restore_target *x, const table
     script_change_schema(p->script, (planned_statement){text, additions});
 }
 
-/* Grants on a missing table show that an interrupted run has dropped it to replace it. */
 void co_fn tables_plan(planner *p, const restore_target *x)
 {
-    const table *source = source_of(p, x), *old = schema_table(p->before, x->keyspace, x->name);
-    const resource on = {ON_DATA, x->keyspace, x->name};
+    const table *source = source_of(p, x);
+    const table *old = schema_table(p->plan->before, x->keyspace, x->name);
     bool creates = !old || p->plan->order.mode == RESTORE_REPLACE;
-    bool is_new = old ? is_unfinished(p, x, old) : !(p->plan->resumes && grants_exist(p, on));
     table *t = renamed(p, source, x->keyspace, x->name);
-    if ((p->script->result = grants_check_source(p, source)) < 0)
-        return;
-    if (keeps_name(p, x) && (old ? !has_had_rows(p, x, old) : is_new) &&
-        (p->script->result = grants_check_namesakes(p, source)) < 0)
+    if ((p->script->result = grants_check_source(p, source, keeps_name(p, x))) < 0)
         return;
     name_indexes(p, t);
     if (creates && (p->script->result = keep_masks(p, x, t, old)) < 0)
         return;
-    if (!old && grants_exist(p, on) && !map_get(&p->plan->begun, uuid_bytes(&x->source)))
-        script_add(p->script, SCRIPT_NOTE,
-                   "Warning: another restore has dropped %s.%s and kept its grants. Its masks are "
-                   "now those of the backup",
-                   x->keyspace, x->name);
     note_findings(p, x, t);
+    if (creates && old)
+        note_losses(p, t, old);
     if (creates)
-        plan_creation(p, x, t, is_new);
+        plan_creation(p, x, t, !old);
     if (p->script->result < 0 || (p->script->result = check_fit(p, x)) < 0)
         return;
     if (!creates)
         plan_merge(p, x, old);
-    if (!creates && !is_new)
+    if (!creates && !is_unfinished(p, x, old))
         return;
     table_list views = schema_views(p->plan->source, &x->source);
     plan_indexes(p, t);
     for (unsigned i = 0; i < views.n; i++)
         plan_view(p, t, views.p[i]);
-    if (is_new && keeps_name(p, x))
-        grants_plan(p, on);
 }

@@ -1,4 +1,5 @@
 """A restore gives nobody more access than the lost cluster, or this one, did."""
+import re
 import time
 
 import pytest
@@ -7,7 +8,7 @@ from admin_client import PERMISSIONS, ROOT_LOGIN, ask
 from backup_clusters import CONTINUOUS, started
 from rings import change_config
 
-SECURED = PERMISSIONS + 'dynamic_data_masking_enabled: true\n'
+SECURED = PERMISSIONS + 'dynamic_data_masking_enabled: true\nauth_bcrypt_cost: 4\n'
 DATA = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
     CREATE TABLE ks.t (k int PRIMARY KEY, v text); INSERT INTO ks.t (k, v) VALUES (1, 'secret');
     CREATE ROLE reader WITH PASSWORD = 'a' AND LOGIN = true; GRANT SELECT ON ks.t TO reader'''
@@ -122,32 +123,40 @@ def test_an_older_role_of_another_cluster_is_a_namesake(tmp_path):
         assert [row[0] for row in cluster.execute('LIST ROLES OF reader')] == ['reader']
 
 
-@pytest.mark.parametrize('mode', ['--merge', '--replace'])
-def test_the_creator_of_a_namesake_gets_no_rows(tmp_path, mode):
+OPERATOR = """CREATE ROLE op WITH PASSWORD = 'a' AND LOGIN = true; GRANT EXECUTE ON MBEAN 'restore' TO op;
+    GRANT ALL ON ALL KEYSPACES TO op; CREATE ROLE maker WITH PASSWORD = 'a' AND LOGIN = true"""
+
+
+def restore_as_operator(cluster, query):
+    return ask(cluster.nodes[0], f'POST /api/v1/backups/restore?name=b&{query}', ('op', 'a')).json
+
+
+@pytest.mark.parametrize('mode', ['merge', 'replace'])
+def test_only_a_superuser_gives_rows_to_the_creator_of_a_namesake(tmp_path, mode):
     with started(1, tmp_path.as_uri(), SECURED) as cluster:
-        cluster.execute(DATA + """; CREATE ROLE maker WITH PASSWORD = 'a' AND LOGIN = true;
-            GRANT CREATE ON KEYSPACE ks TO maker; GRANT CREATE ON KEYSPACE ks TO reader""")
+        cluster.execute(f'{DATA}; {OPERATOR}; GRANT CREATE ON KEYSPACE ks TO maker; GRANT CREATE ON KEYSPACE ks TO reader')
         cluster.tool('backup', '--name', 'b')
-        restore = 'restore', 'b', '--table', 'ks.t', mode
         for creator in 'reader', 'maker':
             cluster.execute('DROP TABLE ks.t')
             cluster.connect((creator, 'a')).execute(DATA.split(';')[1])
-            if creator == 'maker':
-                assert 'role maker' in cluster.refusal(*restore) and not cluster.execute('SELECT * FROM ks.t')
-                cluster.execute('REVOKE ALL ON ks.t FROM maker')
-            cluster.tool(*restore)
+            job = restore_as_operator(cluster, f'table=ks.t&mode={mode}')
+            assert (job['state'] == 'succeeded') == bool(cluster.execute('SELECT * FROM ks.t')) == (creator == 'reader')
+            assert 'Roles that can read' not in str(job['lines'])
+        assert 'role maker had no SELECT' in job['error']
+        assert re.search('Roles that can read ks.t: .*maker', cluster.tool('restore', 'b', '--table', 'ks.t', f'--{mode}'))
 
 
-def test_the_creator_of_a_namesake_keyspace_gets_no_rows(tmp_path):
+def test_only_a_superuser_gives_rows_to_the_creator_of_a_namesake_keyspace(tmp_path):
     with started(1, tmp_path.as_uri(), SECURED) as cluster:
-        cluster.execute(DATA + "; CREATE ROLE maker WITH PASSWORD = 'a' AND LOGIN = true; GRANT CREATE ON ALL KEYSPACES TO maker")
+        cluster.execute(f'{DATA}; {OPERATOR}; GRANT CREATE ON ALL KEYSPACES TO maker')
         cluster.tool('backup', '--name', 'b')
         cluster.execute('DROP KEYSPACE ks; CREATE ROLE friend')
         for statement in *DATA.split(';')[:2], 'GRANT SELECT ON ks.t TO friend':
             cluster.connect(('maker', 'a')).execute(statement)
-            assert 'role maker' in cluster.refusal('restore', 'b', '--keyspace', 'ks')
+            assert 'role maker' in restore_as_operator(cluster, 'keyspace=ks')['error']
         cluster.execute('REVOKE ALL ON KEYSPACE ks FROM maker; REVOKE ALL ON ks.t FROM maker')
-        assert 'Warning: role friend had no SELECT' in cluster.tool('restore', 'b', '--keyspace', 'ks')
+        assert restore_as_operator(cluster, 'keyspace=ks&dry_run=true')['state'] == 'succeeded'
+        assert re.search('Roles that can read ks.t: .*friend', cluster.tool('restore', 'b', '--keyspace', 'ks'))
 
 
 def test_a_replaced_namesake_role_loses_its_members(tmp_path):

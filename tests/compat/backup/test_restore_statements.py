@@ -258,6 +258,36 @@ def test_a_resumed_restore_completes_its_tables(cluster):
     assert grants(cluster, 'app') == {('<table shop.u>', 'MODIFY')}
 
 
+def test_a_resumed_replacement_revives_no_grant(cluster):
+    """The second run cannot tell whether the first has dropped a table, and kept its present grants."""
+    cluster.execute(f'{TABLE}; GRANT SELECT ON shop.t TO app; GRANT SELECT ON shop.u TO app')
+    backup(cluster)
+    cluster.execute('REVOKE SELECT ON shop.t FROM app; REVOKE SELECT ON shop.u FROM app; DROP KEYSPACE shop')
+    with failing_load(cluster, 'shop'):
+        assert 'again to resume' in restore(cluster, 'keyspace=shop&mode=replace', ROOT_LOGIN)
+    cluster.execute('DROP TABLE shop.t')
+    output = restore(cluster, 'keyspace=shop&mode=replace', ROOT_LOGIN)
+    assert 'Resuming' in output and "\nGRANT SELECT ON TABLE shop.t TO 'app';" in output and not grants(cluster, 'app')
+
+
+def test_the_printed_statements_grant_all_that_is_left_out(cluster):
+    cluster.session.execute(HIDE.format('shop', 'text', 'x').replace('hide', '"Hide"'))
+    cluster.execute('''CREATE TABLE shop."select" (k int PRIMARY KEY); CREATE ROLE "it's"; GRANT app TO "it's";
+        GRANT SELECT, UNMASK ON shop."select" TO "it's"; GRANT MODIFY ON ALL TABLES IN KEYSPACE shop TO "it's";
+        GRANT EXECUTE ON FUNCTION shop."Hide"(text) TO "it's"; GRANT DROP ON ALL FUNCTIONS IN KEYSPACE shop TO "it's";
+        GRANT ALTER ON KEYSPACE mine TO "it's"; GRANT CREATE ON ALL KEYSPACES TO "it's"; GRANT ALTER ON ROLE op TO "it's";
+        GRANT DESCRIBE ON ALL ROLES TO "it's"; GRANT EXECUTE ON MBEAN 'backup' TO "it's"; GRANT SELECT ON ALL MBEANS TO "it's";
+        GRANT ALTER ON ALL FUNCTIONS TO "it's"; ADD IDENTITY 'spiffe://a' TO ROLE "it's"''')
+    backup(cluster)
+    saved = auth(cluster)
+    cluster.execute('''DROP ROLE "it's"; CREATE ROLE "it's"''')
+    output = restore(cluster, 'mode=merge', ROOT_LOGIN)
+    assert not grants(cluster, '''"it's"''')
+    for statement in re.findall('(?m)^.*;$', output):
+        cluster.session.execute(statement)
+    assert auth(cluster) == saved
+
+
 def test_a_later_restore_ends_an_interrupted_one(cluster):
     cluster.execute(TABLE)
     backup(cluster)
