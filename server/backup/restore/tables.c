@@ -167,26 +167,16 @@ static bool has_had_rows(const planner *p, const restore_target *x, const table 
     return uuid_eq(t->id, x->source) || table_is_restored_from(p->plan, x, &t->id);
 }
 
-static const char *call_text(const table *t, const column *c, const char *call, arena *a)
+/* The mask that a present table passes on. Unless it is the backup's table, a different mask may
+ * show more than the backup's, so the column gets one that shows nothing. */
+static const char *mask_from(const planner *p, const restore_target *x, const table *t,
+                             const column *c)
 {
-    const mask m = mask_decode(t->in, c->type, call, a);
-    return mask_text(&m, a);
-}
-
-/* The mask of a table that is not the backup's may replace the backup's only if it shows nothing.
- */
-static int check_other_mask(planner *p, const restore_target *x, const table *t, const column *c)
-{
-    if (!masks_differ(mask_in(t, c), c->mask.call) || has_had_rows(p, x, t))
-        return 0;
-    const char *present = call_text(t, c, mask_in(t, c), p->arena);
-    if (!strcmp(present, "system.mask_default()") || !strcmp(present, "system.mask_null()"))
-        return 0;
-    return err_set(
-        &p->plan->job->task.err, ERR_INVALID,
-        "%s.%s is not the backup's table, and its mask of column %s may show more "
-        "than %s. For the restore, give it that mask or the default one with ALTER TABLE",
-        t->keyspace, t->name, c->name, call_text(source_of(p, x), c, c->mask.call, p->arena));
+    const char *call = mask_in(t, c);
+    if (!masks_differ(call, c->mask.call) || has_had_rows(p, x, t) ||
+        !strcmp(call, mask_encode(&(mask){.as.name = "mask_null"}, p->arena)))
+        return call;
+    return mask_encode(&(mask){.as.name = "mask_default"}, p->arena);
 }
 
 /* The present grants apply to the restored rows, so the present masks do too: those of the table
@@ -202,21 +192,19 @@ static int keep_masks(planner *p, const restore_target *x, table *t, const table
         column *c = &all[i];
         *c = t->columns[i];
         const char *earlier = arena_str(p->arena, rd_vbytes(&planned));
-        const char *own = mask_in(old, c), *inherited = mask_in(original, c);
+        const char *own = mask_from(p, x, old, c), *inherited = mask_from(p, x, original, c);
         if (masks_differ(own, inherited))
             return err_set(&p->plan->job->task.err, ERR_INVALID,
                            "column %s has different masks in %s.%s and %s.%s. Give it the same one "
                            "with ALTER TABLE, or choose another name with --as",
                            c->name, t->keyspace, t->name, source->keyspace, source->name);
-        int r = check_other_mask(p, x, inherited ? original : old, c);
-        if (r < 0)
-            return r;
         const char *kept = own ? own : inherited ? inherited : *earlier ? earlier : NULL;
         if (!kept || (c->mask.call && !masks_differ(kept, c->mask.call)))
             continue;
-        script_add(p->script, SCRIPT_NOTE,
-                   "Column %s of %s.%s keeps its mask, which the backup lacks", c->name,
-                   t->keyspace, t->name);
+        script_add(p->script, SCRIPT_NOTE, "Column %s of %s.%s %s", c->name, t->keyspace, t->name,
+                   masks_differ(kept, mask_in(own ? old : original, c))
+                       ? "gets the default mask, because its mask differs from the backup's"
+                       : "keeps its mask, which the backup lacks");
         c->mask = (column_mask){arena_strdup(p->arena, kept), c->mask.version + 1};
     }
     t->columns = all;

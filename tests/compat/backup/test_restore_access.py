@@ -182,16 +182,19 @@ def test_a_dropped_default_role_stays_dropped(tmp_path):
 
 def test_other_tables_weaken_no_mask(tmp_path):
     with started(1, tmp_path.as_uri(), SECURED) as cluster:
-        cluster.execute(DATA + '; ALTER TABLE ks.t ALTER v MASKED WITH DEFAULT')
+        cluster.execute(DATA + '; ALTER TABLE ks.t ALTER v MASKED WITH mask_inner(1, 1)')
         cluster.tool('backup', '--name', 'b')
         restore = 'restore', 'b', '--table', 'ks.t'
         cluster.tool(*restore, '--as', 'ks.copy')
         cluster.execute('TRUNCATE ks.copy; ALTER TABLE ks.copy ALTER v DROP MASKED')
         assert 'has no mask' in cluster.refusal(*restore, '--as', 'ks.copy')
         cluster.execute('DROP TABLE ks.t; CREATE TABLE ks.t (k int PRIMARY KEY, v text MASKED WITH mask_inner(9, 9))')
-        assert 'may show more than system.mask_default()' in cluster.refusal(*restore, '--replace')
+        cluster.execute('GRANT SELECT ON ks.t TO reader')
+        assert 'Column v of ks.t gets the default mask' in cluster.tool(*restore, '--replace')
+        assert cluster.connect(('reader', 'a')).execute('SELECT v FROM ks.t').one().v == '****'
+        cluster.execute('DROP TABLE ks.t; CREATE TABLE ks.t (k int PRIMARY KEY, v text)')
         cluster.execute('ALTER TABLE ks.t ALTER v MASKED WITH mask_null()')
-        cluster.tool(*restore, '--replace')
+        assert 'keeps its mask' in cluster.tool(*restore, '--replace')
 
 
 def test_what_a_replaced_table_loses(tmp_path):
