@@ -5,7 +5,7 @@ import re
 import pytest
 from cassandra import Unauthorized
 
-from admin_client import PERMISSIONS
+from admin_client import PERMISSIONS, ask
 from backup_clusters import CONTINUOUS, started
 
 SETTINGS = PERMISSIONS + 'dynamic_data_masking_enabled: true\nauth_bcrypt_cost: 4\nauto_snapshot: false\n'
@@ -19,6 +19,7 @@ ROWS = '''INSERT INTO shop."Orders" (k, v) VALUES (1, 'one'); INSERT INTO shop.c
     UPDATE shop.visits SET n = n + 3 WHERE k = 1'''
 VIEW = '''CREATE MATERIALIZED VIEW shop.by_v AS SELECT * FROM shop."Orders" WHERE k IS NOT NULL AND v IS NOT NULL
     PRIMARY KEY (v, k)'''
+REMARK = '(?m)^(?:Warning|Left out|Removed|Materialized view|Role .* loses|The options|Column).*'
 
 
 def login(name):
@@ -71,9 +72,10 @@ def restore(cluster, *arguments, expected=()):
     """The output. It and the dry run's have just one remark for each expected text."""
     for dry_run in ['--dry-run'], []:
         output = cluster.tool('-u', 'admin', '-pw', 'a', 'restore', *arguments, *dry_run)
-        remarks = re.findall(r'(?m)^(?:Warning|Left out|Removed|Materialized view|Role .* loses|The options).*', output)
+        remarks = re.findall(REMARK, output)
         assert len(remarks) == len(expected) and all(text in '\n'.join(remarks) for text in expected), output
-        cluster.readers = {table: set(names.split(', ')[1:]) for table, names in re.findall('Roles that can read (.*?): (.*)', output)}
+        lines = re.findall('Roles that can read (.*?): (.*)', output)
+        cluster.readers = {table: set(names.split(', ')[1:]) for table, names in lines}
         if dry_run:
             planned = cluster.readers
     assert cluster.readers == planned != {}
@@ -115,6 +117,16 @@ def test_a_table_that_the_application_has_created_again(production, mode):
     assert grants(production) == before
 
 
+def test_the_application_restores_its_own_table(production):
+    production.execute("GRANT EXECUTE ON MBEAN 'restore' TO app")
+    before = grants(production)
+    run_as(production, 'app', 'DROP TABLE shop.cards')
+    for mode in '', '&mode=replace':
+        job = ask(production.nodes[0], f'POST /api/v1/backups/restore?name={production.last}&table=shop.cards{mode}', ('app', 'a'))
+        assert job.json['state'] == 'succeeded' and not re.search(REMARK, '\n'.join(job.json['lines'])), job.text
+        assert grants(production) == before and orders(production, table='cards') == [(1, '****')]
+
+
 def test_replace_names_what_it_removes(production):
     production.execute('REVOKE SELECT ON shop.cards FROM analysts')
     restore(production, production.last, '--keyspace', 'shop', '--replace')
@@ -126,6 +138,13 @@ def test_replace_names_what_it_removes(production):
         'column note of shop.Orders', 'index by_note', 'view shop.by_v is dropped', 'options of shop.Orders',
         'loses column pin with its mask', 'Removed: MODIFY on <table shop.cards> for role analysts'])
     assert production.readers['shop.cards'] == {'app', 'analysts', ODD} and orders(production) == [(1, 'one')]
+
+
+def test_replace_after_a_change_of_columns(production):
+    run_as(production, 'app', '''ALTER TABLE shop."Orders" DROP v; ALTER TABLE shop."Orders" ADD (v text, n int);
+        DROP INDEX shop.cards_v_idx; ALTER TABLE shop.cards ADD w text; CREATE INDEX cards_v_idx ON shop.cards (w)''')
+    restore(production, production.last, '--keyspace', 'shop', '--replace', expected=['column n', 'column w', 'index cards_v_idx'])
+    assert orders(production) == [(1, 'one')]
 
 
 def test_a_copy(production):
