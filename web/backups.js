@@ -22,7 +22,7 @@ function statusCard(status) {
     status.log_behind && notice('warning', 'This node is behind with its continuous backup.'),
     facts([
       ['Destination', status.destination, 'wide'],
-      ['Last backup', format.time(status.succeeded_ms)],
+      ['Last complete backup', format.time(status.succeeded_ms)],
       ['Schedule', status.schedule ?? 'None'],
       status.schedule && ['Next backup', format.time(status.next_ms)],
       ['Retention', status.retention ?? 'Keep all'],

@@ -176,9 +176,8 @@ int co_fn backups_list(backups *b, request *rq, catalog *ret)
     co_unlock(rq->env, &b->listing_lock);
     if (r < 0)
         *rq->err = t.err;
-    const catalog_entry *newest = r == 0 ? catalog_newest_own(ret) : NULL;
-    if (newest)
-        outcome_note_success(b, newest->manifest.id.started_ms);
+    else
+        outcome_note_catalog(b, ret);
     arena_adopt(rq->arena, &t.arena);
     task_done(&t);
     return r;

@@ -6,7 +6,7 @@
 typedef struct backups backups;
 
 typedef struct backup_health {
-    int64_t succeeded_ms; /* when the newest backup began; 0: none is known */
+    int64_t succeeded_ms; /* when the newest complete backup began; 0: none is known */
     int64_t next_ms;      /* the next scheduled backup; 0 if there is none */
     /* Why the last backup failed, or NULL if it succeeded. Valid until the caller suspends. */
     const char *failure;

@@ -6,7 +6,8 @@
 
 /* What this node knows of the cluster's backups. Leaders pass it on when they release a claim. */
 typedef struct outcome {
-    int64_t succeeded_ms, failed_ms;
+    int64_t stored_ms, succeeded_ms; /* when the newest backup began, and the newest complete one */
+    int64_t failed_ms;
     char failure[sizeof((err_info *)0)->text];
     bool unsaved;
 } outcome;
@@ -15,8 +16,7 @@ typedef struct outcome {
 typedef struct presence {
     bool is_running;
     int64_t checked_us; /* env_mono_us */
-    /* outcome.succeeded_ms at the time of the check; a newer backup makes the check stale. */
-    int64_t succeeded_ms;
+    int64_t stored_ms;  /* of the outcome at that time; a newer backup makes the check stale */
     char problem[sizeof((err_info *)0)->text]; /* empty: none */
     char damage[sizeof((err_info *)0)->text];  /* of any backup of the cluster; empty: none */
     bool is_damage_stale;                      /* the marks may have changed since */
@@ -50,15 +50,19 @@ struct backups {
 /* schedule.c */
 void co_fn outcome_load(backups *b);
 void co_fn outcome_save(backups *b); /* if it has changed */
-void outcome_note_success(backups *b, int64_t started_ms);
+/* Notes a backup of this cluster that is in the destination. Only a complete one is a success. */
+void outcome_note_backup(backups *b, const backup_manifest *m);
+void outcome_note_catalog(backups *b, const catalog *c);
 void outcome_note_failure(backups *b, const char *message);
 void outcome_encode(node *n, buf *out);
 void outcome_merge(node *n, reader *in);
 /* ERR_UNAVAILABLE for some hours after the clock has jumped ahead: ages cannot be trusted. It
  * notices a jump only if it is called regularly. */
 int schedule_check_clock(backups *b, err_info *err);
-/* Whether the schedule asks for a backup that is newer than the last one. */
+/* Whether the schedule asks for a backup that is newer than the last complete one. */
 bool schedule_is_due(const backups *b);
+/* Whether an incomplete backup is already stored for the present time of the schedule. */
+bool schedule_is_repeating(const backups *b);
 /* Whether this node is to start that backup now. */
 bool schedule_is_my_turn(const backups *b);
 

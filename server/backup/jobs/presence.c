@@ -67,7 +67,7 @@ static void co_fn check(void *arg)
 {
     backups *b = arg;
     presence *p = &b->presence;
-    int64_t succeeded_ms = b->outcome.succeeded_ms;
+    int64_t stored_ms = b->outcome.stored_ms;
     bool was_changing = is_changing(b);
     const char *damage = NULL;
     backup_task t;
@@ -76,7 +76,7 @@ static void co_fn check(void *arg)
     int result = task_run(&t, check_newest, &damage);
     co_unlock(b->node->home, &b->listing_lock);
     if (result != ERR_CANCELLED && !was_changing && !is_changing(b)) {
-        p->succeeded_ms = succeeded_ms;
+        p->stored_ms = stored_ms;
         unicode_fit_string(p->problem, sizeof p->problem, result < 0 ? t.err.text : "");
     }
     if (damage)
@@ -89,7 +89,7 @@ static void co_fn check(void *arg)
 static void start_check(backups *b)
 {
     presence *p = &b->presence;
-    if (!b->outcome.succeeded_ms || p->is_running || !operations_may_work(b->node->operations))
+    if (!b->outcome.stored_ms || p->is_running || !operations_may_work(b->node->operations))
         return;
     p->is_running = true;
     p->is_damage_stale = false;
@@ -111,7 +111,7 @@ void presence_note_marks(backups *b)
 void presence_tick(backups *b)
 {
     presence *p = &b->presence;
-    if (!b->outcome.succeeded_ms || !p->checked_us)
+    if (!b->outcome.stored_ms || !p->checked_us)
         p->checked_us = env_mono_us(b->node->home);
     if (p->is_damage_stale)
         start_check(b);

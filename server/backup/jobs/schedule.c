@@ -47,12 +47,26 @@ static int64_t last_failure_ms(const backups *b)
     return time_if_past(b->node, b->outcome.failed_ms);
 }
 
-void outcome_note_success(backups *b, int64_t started_ms)
+/* Raises a time of the outcome. A time in the future yields to any other. */
+static void advance(backups *b, int64_t *known_ms, int64_t ms)
 {
-    if (time_if_past(b->node, started_ms) <= last_success_ms(b))
+    if (time_if_past(b->node, ms) <= time_if_past(b->node, *known_ms))
         return;
-    b->outcome.succeeded_ms = started_ms;
+    *known_ms = ms;
     b->outcome.unsaved = true;
+}
+
+void outcome_note_backup(backups *b, const backup_manifest *m)
+{
+    advance(b, &b->outcome.stored_ms, m->id.started_ms);
+    advance(b, &b->outcome.succeeded_ms, m->n_incomplete ? 0 : m->id.started_ms);
+}
+
+void outcome_note_catalog(backups *b, const catalog *c)
+{
+    for (const catalog_entry *e = c->entries; e < c->entries + c->n; e++)
+        if (e->is_own)
+            outcome_note_backup(b, &e->manifest);
 }
 
 static void set_failure(outcome *o, int64_t failed_ms, bytes message)
@@ -70,19 +84,23 @@ void outcome_note_failure(backups *b, const char *message)
 void outcome_encode(node *n, buf *out)
 {
     const backups *b = n->backups;
-    buf_vint(out, (uint64_t)b->outcome.succeeded_ms);
+    buf_vint(out, (uint64_t)b->outcome.stored_ms);
     buf_vint(out, (uint64_t)b->outcome.failed_ms);
     buf_vbytes(out, bytes_str(b->outcome.failure));
+    buf_vint(out, (uint64_t)b->outcome.succeeded_ms);
 }
 
+/* Release 0.6.0 omits the last success. Its newest backup is complete if no failure follows it. */
 void outcome_merge(node *n, reader *in)
 {
     backups *b = n->backups;
-    int64_t succeeded_ms = rd_time_ms(in), failed_ms = rd_time_ms(in);
+    int64_t stored_ms = rd_time_ms(in), failed_ms = rd_time_ms(in);
     bytes failure = rd_vbytes(in);
+    int64_t succeeded_ms = rd_left(in) ? rd_time_ms(in) : stored_ms > failed_ms ? stored_ms : 0;
     if (in->bad)
         return;
-    outcome_note_success(b, succeeded_ms);
+    advance(b, &b->outcome.stored_ms, stored_ms);
+    advance(b, &b->outcome.succeeded_ms, succeeded_ms);
     b->presence.is_damage_stale |= *b->presence.damage; /* the job may have cured it */
     if (time_if_past(n, failed_ms) > last_failure_ms(b))
         set_failure(&b->outcome, failed_ms, failure);
@@ -121,7 +139,7 @@ static const backup_schedule *schedule_of(const backups *b)
     return s ? s->schedule : NULL;
 }
 
-/* Whether the newest backup is older than a gap in this node's log. */
+/* Whether the newest complete backup is older than a gap in this node's log. */
 static bool log_needs_backup(const backups *b)
 {
     return shipper_discarded_ms(b->shipper) > last_success_ms(b);
@@ -139,6 +157,12 @@ static int64_t due_ms(const backups *b)
 bool schedule_is_due(const backups *b)
 {
     return schedule_of(b) && now_ms(b) >= due_ms(b);
+}
+
+bool schedule_is_repeating(const backups *b)
+{
+    int64_t stored_ms = time_if_past(b->node, b->outcome.stored_ms);
+    return stored_ms >= due_ms(b) && now_ms(b) < backup_schedule_next(schedule_of(b), stored_ms);
 }
 
 /* After a failure, the next attempt waits for a while or for the next scheduled time. */
@@ -186,7 +210,7 @@ backup_health backups_get_health(const backups *b)
         .next_ms = schedule_of(b) ? next_attempt_ms(b) : 0,
         .failure = last_failure_ms(b) > last_success_ms(b) ? o->failure : writer_problem(b->writer),
         .overdue = is_overdue(b),
-        .missing = *p->problem && p->succeeded_ms == o->succeeded_ms ? p->problem : NULL,
+        .missing = *p->problem && p->stored_ms == o->stored_ms ? p->problem : NULL,
         .damaged = *p->damage ? p->damage : NULL,
         .is_checking = p->is_running,
     };

@@ -17,8 +17,8 @@ typedef struct taking {
     job *job;
     backup_manifest manifest;
     shortfall shortfall;
-    buf schema;    /* its object */
-    bool replaces; /* an incomplete backup has its name */
+    buf schema;                 /* its object */
+    const char *needs_complete; /* why it is not stored if it is incomplete; NULL: it is stored */
 } taking;
 
 /* ---- before the upload ---- */
@@ -49,7 +49,7 @@ int co_fn job_check_writer(job *j)
 }
 
 /* SKIPPED: another node has taken the scheduled backup. An incomplete backup yields its name, so
- * that the command can be repeated. */
+ * that the command can be repeated. A repeated attempt is stored only if it is complete. */
 static int co_fn choose_name(taking *x)
 {
     job *j = x->job;
@@ -58,29 +58,28 @@ static int co_fn choose_name(taking *x)
     int r = task_run(t, catalog_read, &c);
     if (r < 0)
         return r;
-    const catalog_entry *newest = catalog_newest_own(&c);
     const catalog_entry *namesake = j->order.name ? catalog_find(&c, j->order.name) : NULL;
-    if (newest)
-        outcome_note_success(t->node->backups, newest->manifest.id.started_ms);
+    outcome_note_catalog(t->node->backups, &c);
     if (j->order.scheduled && !schedule_is_due(t->node->backups))
         return SKIPPED;
     if (namesake && !(namesake->is_own && namesake->manifest.n_incomplete))
         return err_set(&t->err, ERR_EXISTS,
                        "a backup of this name already exists. Choose another name");
-    x->replaces = namesake;
+    if (namesake) /* two incomplete backups may lack different ranges, even of one keyspace */
+        x->needs_complete = "only a complete backup can replace the incomplete one of this name, "
+                            "which stays. Choose another name";
+    else if (j->order.scheduled && schedule_is_repeating(t->node->backups))
+        x->needs_complete = "it is incomplete again, so it is not stored";
     job_set_name(j, j->order.name ? j->order.name : default_name(t, &c));
     return 0;
 }
 
-/* Two incomplete backups may lack different ranges, even of one keyspace. */
-static int check_replacement(taking *x)
+static int check_repetition(taking *x)
 {
-    if (!x->replaces || !x->manifest.n_incomplete)
+    if (!x->needs_complete || !x->manifest.n_incomplete)
         return 0;
-    return err_set(&x->job->task.err, ERR_UNAVAILABLE,
-                   "only a complete backup can replace the incomplete one of this name, which "
-                   "stays. Choose another name. Keyspace %s is incomplete%s%s",
-                   x->manifest.incomplete[0], x->shortfall.text ? ": " : "",
+    return err_set(&x->job->task.err, ERR_UNAVAILABLE, "%s. Keyspace %s is incomplete%s%s",
+                   x->needs_complete, x->manifest.incomplete[0], x->shortfall.text ? ": " : "",
                    x->shortfall.text ? x->shortfall.text : "");
 }
 
@@ -89,7 +88,7 @@ static int find_shortfall(taking *x)
     int r = job_find_shortfall(x->job, &x->shortfall);
     x->manifest.n_incomplete = x->shortfall.n;
     x->manifest.incomplete = x->shortfall.keyspaces;
-    return r < 0 ? r : check_replacement(x);
+    return r < 0 ? r : check_repetition(x);
 }
 
 static int change_nothing(void *arg, request *rq, const schema_moment *now, mutations *ret)
@@ -303,7 +302,7 @@ static int co_fn upload_files(taking *x)
     describe(x);
     r = task_each(t, x->manifest.n_hosts, check_host, &x->manifest);
     if (r == 0 && (r = check_completeness(x)) == 0)
-        r = check_replacement(x);
+        r = check_repetition(x);
     if (r == 0) /* the upload may have taken hours */
         r = writer_check(t);
     return r < 0 ? r : task_run(t, write_manifest, &x->manifest);
@@ -335,7 +334,7 @@ int co_fn lead_backup(job *j)
     buf_done(&x.schema);
     if (r != 0)
         return r == SKIPPED ? 0 : r;
-    outcome_note_success(t->node->backups, x.manifest.id.started_ms);
+    outcome_note_backup(t->node->backups, &x.manifest);
     job_say(j, "Backup %s is %s: %llu SSTable%s with %s, of which %s were new", j->name,
             x.manifest.n_incomplete ? "incomplete" : "complete",
             (unsigned long long)x.manifest.files, x.manifest.files == 1 ? "" : "s",

@@ -313,7 +313,7 @@ bool co_fn verification_is_due(backups *b)
     if (!v->is_loaded)
         load_times(n, v);
     int64_t now_ms = env_now_us(n->home) / 1000;
-    if (v->is_running || !b->outcome.succeeded_ms || node_get_state(n) != NODE_NORMAL ||
+    if (v->is_running || !b->outcome.stored_ms || node_get_state(n) != NODE_NORMAL ||
         !is_verifier(n->ring))
         return false;
     int64_t every_ms = interval_ms(n->config->backup, v);

@@ -1,5 +1,5 @@
 /* Preloaded into a daemon. Its wall clock is ahead by as many days as the file $CLOCK_SHIFT has
- * bytes, so a test can set it while the daemon runs. */
+ * bytes, so a test can set it while the daemon runs. With $CLOCK_IN_SECONDS, a byte is a second. */
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -13,6 +13,6 @@ int clock_gettime(clockid_t clock, struct timespec *ret)
     int r = (int)syscall(SYS_clock_gettime, clock, ret);
     if ((clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) && path &&
         stat(path, &shift) == 0)
-        ret->tv_sec += shift.st_size * 86400;
+        ret->tv_sec += shift.st_size * (getenv("CLOCK_IN_SECONDS") ? 1 : 86400);
     return r;
 }
