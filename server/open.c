@@ -40,6 +40,7 @@
 #include "server/thrift/calls/column_moves.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/read/caches.h"
+#include "storage/restore/restore.h"
 #include "storage/storage.h"
 
 enum { KEY_CACHE_BYTES = 8 << 20 }; /* unless said */
@@ -80,8 +81,17 @@ static void co_fn on_import(void *arg, const uuid *table, bool done)
 {
     node *n = arg;
     (done ? recovery_end_import : recovery_begin_import)(n->coordinator, table);
-    backups_note_import(n->backups, table);
+    backups_note_unlogged(n->backups, table);
     coordinator_import_into_views(n->coordinator, table, done);
+}
+
+/* The storage keeps its list until restore_finish, so an interrupted start reports them again. */
+static void co_fn note_restored_tables(node *n)
+{
+    const restored_table *t;
+    for (size_t i = 0; (t = storage_restored_at(n->storage, i)); i++)
+        if (t->kinds & (RESTORED_FOLDER | RESTORED_REWOUND))
+            backups_note_unlogged(n->backups, &t->id);
 }
 
 /* Any thread; called again with every request that fails. */
@@ -320,6 +330,7 @@ static int co_fn open_coordinator(node *n, err_info *err)
                                               c->entire_sstable_inter_dc_stream_bytes_per_s));
         storage_name_tables(n->storage);
         coordinator_finish_drops(n->coordinator);
+        note_restored_tables(n);
         r = restore_finish(n, err);
     }
     if (r == 0) {

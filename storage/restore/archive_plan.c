@@ -182,7 +182,7 @@ static void co_fn plan_edits(storage *s, const logged_table *t, buf *edits)
 {
     const manifest_table *saved = manifest_find(manifest_now(s->manifest), &t->id);
     bool again = saved && starts_over(s, t);
-    restore_add(s, &t->id, RESTORED_LOG);
+    restore_add(s, &t->id, again || !saved ? RESTORED_LOG | RESTORED_REWOUND : RESTORED_LOG);
     if (again && saved->dropped) {
         manifest_edit_revive(edits, &t->id);
         if (saved->directory)

@@ -82,6 +82,11 @@ unsigned storage_restored(const storage *s, const uuid *table)
     return t ? t->kinds : 0;
 }
 
+const restored_table *storage_restored_at(const storage *s, size_t i)
+{
+    return i < s->restore->tables.n ? &s->restore->tables.p[i] : NULL;
+}
+
 /* It described the restored files only. */
 static void remove_schema_file(storage *s, const restored_table *x)
 {

@@ -15,8 +15,9 @@
 #include "storage/table/table.h"
 
 typedef enum restore_kind {
-    RESTORED_FOLDER = 1, /* its directory was replaced */
-    RESTORED_LOG = 2,    /* it receives mutations from the commit log archive */
+    RESTORED_FOLDER = 1,  /* its directory was replaced */
+    RESTORED_LOG = 2,     /* it receives mutations from the commit log archive */
+    RESTORED_REWOUND = 4, /* with RESTORED_LOG: also those that it had flushed or discarded */
 } restore_kind;
 
 typedef struct restored_table {
@@ -29,6 +30,8 @@ bool storage_was_restored(const storage *s);
 /* Returns the restore_kind bits of a table, or 0 if the table is not affected or
  * storage_end_restore was called. */
 unsigned storage_restored(const storage *s, const uuid *table);
+/* Returns the i-th of the affected tables, or NULL if there is no such table. */
+const restored_table *storage_restored_at(const storage *s, size_t i);
 /* Call this once everything that depends on the restored tables is durably scheduled for a
  * rebuild. */
 int co_fn storage_end_restore(storage *s, err_info *err);

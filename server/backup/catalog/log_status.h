@@ -16,7 +16,7 @@ typedef enum gap_kind {
     GAP_REPLACED,  /* another data directory has continued the log */
     GAP_CLOCK,     /* the records are there, but their times cannot be trusted */
     /* The log is complete, but the cluster has changed. Only the listing uses these. */
-    GAP_UNLOGGED,       /* a table got rows without the log: by an import, or not durably */
+    GAP_UNLOGGED,       /* a table of the backup has changed outside the log */
     GAP_FEWER_REPLICAS, /* a keyspace tolerates fewer holes than any did before */
     GAP_KINDS
 } gap_kind;

@@ -72,6 +72,17 @@ static void observe_schema(log_history *h)
     if (before && before != now && schema_tolerance(now) < schema_tolerance(before))
         log_history_add_gap(h, (log_gap){GAP_FEWER_REPLICAS, h->clock.seen_ms, now_ms(h)});
     schema_unref(before);
+    h->backed_up = h->backed_up ? h->backed_up : schema_ref(h->schema);
+}
+
+void log_history_note_unlogged(log_history *h, const uuid *id)
+{
+    schema *s = coordinator_schema(h->node->coordinator, h->node->home);
+    const table *t = schema_table_by_id(s, id);
+    if (t && (table_is_backed_up(t) || strcmp(t->keyspace, "system_schema") == 0) &&
+        (!h->backed_up || schema_table(h->backed_up, t->keyspace, t->name)))
+        log_history_add_gap(h, (log_gap){GAP_UNLOGGED, now_ms(h), now_ms(h)});
+    schema_unref(s);
 }
 
 /* ---- the clock ---- */
@@ -175,6 +186,8 @@ void co_fn log_history_load(log_history *h, node *n)
     bytes saved = BYTES_NULL;
     log_status s;
     arena a;
+    if (h->node)
+        return;
     arena_init(&a, 4096);
     h->node = n;
     h->status = (log_status){.members = h->members, .gaps = h->gaps};

@@ -16,7 +16,8 @@ typedef struct log_history {
     int64_t
         replaced_ms; /* when it took the place of a data directory whose status it has not read */
     bool is_saved;
-    schema *schema; /* a reference to the schema as observed at clock.seen_ms */
+    /* References to the schema at clock.seen_ms, and when the last backup or this run began. */
+    schema *schema, *backed_up;
     struct {
         bool is_doubtful;                 /* it differs from those of most peers */
         int64_t compared_ms;              /* when that was last known */
@@ -26,13 +27,15 @@ typedef struct log_history {
     } clock;
 } log_history;
 
-void co_fn log_history_load(log_history *h, node *n);
+void co_fn log_history_load(log_history *h, node *n);      /* unless it is loaded */
 int co_fn log_history_save(log_history *h, err_info *err); /* if it has changed */
 
 /* Looks at the ring, the schema and the clocks. Call it every second, and before a status is
  * written. */
 void log_history_observe(log_history *h);
 void log_history_add_gap(log_history *h, log_gap gap);
+/* Ends the listed period, unless a restore of everything goes on without this table. */
+void log_history_note_unlogged(log_history *h, const uuid *id);
 /* Takes account of the status that the destination has for this host id. */
 void log_history_continue(log_history *h, const log_status *found);
 /* Returns the end of the last GAP_DISCARDED gap, or 0 if there is none. */

@@ -316,6 +316,7 @@ void co_fn shipper_observe(shipper *s)
 {
     if (!s || !s->started)
         return;
+    s->history.backed_up = schema_unref(s->history.backed_up);
     observe(s);
     env_sleep_us(s->node->home, 1000);
 }
@@ -354,15 +355,18 @@ int64_t shipper_discarded_ms(const shipper *s)
     return s ? log_history_discarded_ms(&s->history) : 0;
 }
 
-void co_fn backups_note_import(backups *b, const uuid *table)
+/* A restore finds the row in the commit log. The listing reads no segments, and needs the gap. */
+void co_fn backups_note_unlogged(backups *b, const uuid *table)
 {
     char id[UUID_TEXT];
     err_info why = {0};
     autofree char *key = xprintf(IMPORT_KEY "%s", uuid_format(*table, id));
-    int64_t now_ms = env_now_us(b->node->home) / 1000;
-    if (b->shipper && b->shipper->started)
-        log_history_add_gap(&b->shipper->history, (log_gap){GAP_UNLOGGED, now_ms, now_ms});
-    if (b->shipper && state_put(b->node, key, BYTES_EMPTY, &why) < 0)
+    if (!b->shipper)
+        return;
+    log_history_load(&b->shipper->history, b->node);
+    log_history_note_unlogged(&b->shipper->history, table);
+    if (state_put(b->node, key, BYTES_EMPTY, &why) < 0 ||
+        log_history_save(&b->shipper->history, &why) < 0)
         log_warn(b->node->home->log, "Failed to record an import for the continuous backup: %s",
                  why.text);
 }
@@ -430,6 +434,7 @@ void co_fn shipper_stop(shipper *s)
     s->effort.stop = true;
     background_join(&s->tasks);
     s->history.schema = schema_unref(s->history.schema);
+    s->history.backed_up = schema_unref(s->history.backed_up);
 }
 
 void shipper_get_health(const shipper *s, backup_health *into)

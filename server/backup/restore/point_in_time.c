@@ -95,11 +95,11 @@ static int check_logs(restore_plan *p, const log_survey *s, unsigned tolerated)
                        "backup_continuous on every node, without a pause since the backup began%s",
                        holes);
     if (end_ms < s->plan->at_ms)
-        return err_set(
-            &t->err, ERR_INVALID,
-            "the commit logs in the destination reach only to %s. Choose that time or an "
-            "earlier one%s",
-            task_time_text(t, end_ms), holes);
+        return err_set(&t->err, ERR_INVALID,
+                       "the commit logs in the destination reach only to %s. Choose a time up to "
+                       "then, or a later one: after the next backup or, if a clock was wrong, "
+                       "after that period%s",
+                       task_time_text(t, end_ms), holes);
     for (unsigned i = 0, n = 0; i < s->holes.n && n < HOLES_LISTED; i++)
         if (s->holes.p[i].from_ms < s->plan->at_ms && ++n)
             job_say(p->job, "%s. Other replicas have its writes at QUORUM",
@@ -131,16 +131,58 @@ static bool has_doubtful_time(const log_survey *s, const table_event *e)
     return log_status_clock_gap(&cluster_log_find(&s->logs, &e->host)->status, e->time_us / 1000);
 }
 
+/* A later truncation makes the logs complete again. */
+static int check_unlogged(backup_task *t, const replay_plan *p, const table *source)
+{
+    int64_t imported_us = replay_last_event_us(p, &source->id, false);
+    if (imported_us <= replay_last_event_us(p, &source->id, true))
+        return 0;
+    return err_set(&t->err, ERR_INVALID,
+                   "SSTables were imported or restored into %s.%s at %s, and the commit logs lack "
+                   "their rows. Choose an earlier time, or a later backup",
+                   source->keyspace, source->name, task_time_text(t, imported_us / 1000));
+}
+
+/* Such rows in a table that the backup lacks, like a restored copy, must not keep the others from
+ * being restored. The table stays in the plan if the command asks for it or its new keyspace. */
+static void leave_out_unlogged(restore_plan *p)
+{
+    job *j = p->job;
+    unsigned kept = 0;
+    if (j->order.table || j->order.allows_missing ||
+        (j->order.keyspace && !schema_keyspace(p->at_backup, j->order.keyspace)))
+        return;
+    for (const restore_target *x = p->order.targets; x < p->order.targets + p->order.n; x++) {
+        const table *t = schema_table_by_id(p->source, &x->source);
+        if (schema_table(p->at_backup, t->keyspace, t->name) ||
+            check_unlogged(&j->task, &p->order.replay, t) == 0)
+            p->order.targets[kept++] = *x;
+        else
+            job_say(j,
+                    "Warning: table %s.%s is left out. It is newer than the backup, and got "
+                    "imported or restored rows, which the commit logs lack",
+                    t->keyspace, t->name);
+    }
+    p->order.n = kept;
+}
+
+/* Returns a table of this system keyspace that was truncated or got SSTables after the backup. */
+static const table *find_changed(const restore_plan *p, const char *name)
+{
+    const replay_plan *replay = &p->order.replay;
+    for (const table_event *e = replay->events; e < replay->events + replay->n_events; e++) {
+        const table *changed = schema_table_by_id(p->job->task.node->fixed, &e->table);
+        if (changed && !e->precedes_backup && strcmp(changed->keyspace, name) == 0)
+            return changed;
+    }
+    return NULL;
+}
+
 static int check_table(backup_task *t, const log_survey *s, const table *source)
 {
     const replay_plan *p = s->plan;
-    int64_t imported_us = replay_last_event_us(p, &source->id, false);
-    if (imported_us > replay_last_event_us(p, &source->id, true))
-        return err_set(
-            &t->err, ERR_INVALID,
-            "SSTables were imported or restored into %s.%s at %s, and the commit logs lack "
-            "their rows. Choose an earlier time, or a later backup",
-            source->keyspace, source->name, task_time_text(t, imported_us / 1000));
+    if (check_unlogged(t, p, source) < 0)
+        return ERR_INVALID;
     for (const table_event *e = p->events; e < p->events + p->n_events; e++)
         if (uuid_eq(e->table, source->id) && !e->precedes_backup && has_doubtful_time(s, e))
             return err_set(&t->err, ERR_INVALID,
@@ -157,13 +199,9 @@ static int check_table(backup_task *t, const log_survey *s, const table *source)
 static int64_t find_roles_end_ms(const restore_plan *p, const log_survey *s)
 {
     const keyspace_history h = history_of(p, s, "system_auth");
-    for (unsigned i = 0; i < s->plan->n_events; i++) {
-        const table_event *e = &s->plan->events[i];
-        const table *changed = schema_table_by_id(p->job->task.node->fixed, &e->table);
-        if (changed && !e->precedes_backup && !strcmp(changed->keyspace, "system_auth"))
-            return 0;
-    }
-    return h.was_not_durable ? 0 : MIN(s->plan->at_ms, log_holes_end(&s->holes, h.least_tolerance));
+    if (h.was_not_durable || find_changed(p, "system_auth"))
+        return 0;
+    return MIN(s->plan->at_ms, log_holes_end(&s->holes, h.least_tolerance));
 }
 
 /* The saved rows have no timestamps. A logged write that is older than the backup is usually a hint
@@ -216,7 +254,11 @@ int co_fn point_in_time_plan(restore_plan *p, log_survey *s)
     job *j = p->job;
     must(s->plan == &p->order.replay);
     must(j->order.at_ms >= p->manifest.frozen_ms); /* restore_choose_backup has checked it */
+    leave_out_unlogged(p);
+    const table *definitions = find_changed(p, "system_schema"); /* that concerns every table */
     int r = waive(j, check_logs(p, s, find_tolerance(p, s)));
+    if (r == 0 && definitions)
+        r = waive(j, check_unlogged(&j->task, s->plan, definitions));
     for (unsigned i = 0; i < p->n_keyspaces && r == 0; i++)
         r = waive(j, check_durability(p, s, p->keyspaces[i].source));
     for (unsigned i = 0; i < p->order.n && r == 0; i++)

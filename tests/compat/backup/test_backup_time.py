@@ -236,7 +236,7 @@ def test_the_listed_window_ends_at_an_unlogged_change(tmp_path, change):
         cluster.tool('backup', '--name', 'b')
         time.sleep(3)
         if change == 'restore':
-            cluster.tool('restore', 'b', '--table', 'ks.t', '--as', 'copy')
+            cluster.tool('restore', 'b', '--table', 'ks.t', '--replace')
         else:
             cluster.execute('ALTER KEYSPACE ks WITH durable_writes = false')
         time.sleep(2)
