@@ -82,7 +82,7 @@ static void add_part(backup_task *t, verifying *v, const backup_part *p)
 static void add_log(backup_task *t, verifying *v, log_holes *holes, const host_log *l)
 {
     log_start start = host_log_start(l, &v->manifest);
-    if (!l->status.next || l->status.since_ms > start.at_ms)
+    if (l->status.since_ms > start.at_ms)
         return;
     unsigned end = log_holes_select(holes, l, v->next_backup_ms);
     v->n_segments += end - start.first;

@@ -195,6 +195,7 @@ def test_another_partitioner_and_no_destination(source, make_node):
 
 def test_points_in_time(source, target):
     cluster = source.cluster
+    previous = list(cluster.backups())[-1]  # a verification reads the logs only up to the next backup
     cluster.execute(f'''CREATE KEYSPACE late {SIMPLE % 2}; CREATE TABLE late.t (k int PRIMARY KEY, v int);
         INSERT INTO late.t (k, v) VALUES (1, 1); UPDATE shop.visits SET n = n + 7 WHERE page = 1''')
     cluster.tool('backup', '--name', 'second')
@@ -213,10 +214,10 @@ def test_points_in_time(source, target):
     target.tool('restore', 'first', '--at', at)  # the keyspace is only in the logs
     assert target.shop() == cluster.shop() != source.shop and target.rows('SELECT * FROM late.t') == states[at]
 
-    segment = next(path for path in objects(source.directory, 'log/*/0*[0-9]') if b'late' in path.read_bytes())
+    segment = next(path for path in objects(source.directory, 'log/*/0*[0-9]') if b'\4late' in path.read_bytes())
     for damage in flipped(segment), changed(segment, None):
         with damage:
-            assert f'{segment.parent.name}/{segment.name[:13]}' in target.refusal('verifybackup', 'first')
+            assert f'{segment.parent.name}/{segment.name[:13]}' in target.refusal('verifybackup', previous)
     assert 'imported or restored into late.t0' in cluster.refusal('restore', '--at', moment(), '--table', 'late.t0', '--as', 'u')
     cluster.execute('DROP KEYSPACE late')
 

@@ -118,3 +118,14 @@ def test_a_refusal_says_that_later_times_can_be_restored(tmp_path):
             assert 'or a later one: after the next backup' in cluster.refusal('restore', '--at', at, '--replace')
             cluster.tool('backup')
             assert restored(cluster, moment(), 't') == [1]
+
+
+def test_a_verification_reads_the_segments_of_a_log_without_a_status(tmp_path):
+    with started(1, tmp_path.as_uri(), CONTINUOUS) as cluster:
+        cluster.execute(SCHEMA)
+        cluster.tool('backup', '--name', 'b')
+        write(cluster, 1)
+    objects(tmp_path, 'log/*/status')[0].unlink()
+    segment = objects(tmp_path, 'log/*/0*[0-9]')[-1]
+    with started(1, tmp_path.as_uri()) as other, flipped(segment):
+        assert segment.name in other.refusal('verifybackup', 'b')
