@@ -12,8 +12,9 @@ enum {
     STEP_US = 3000000, /* for a node's own work, so that it reports a failure in time */
     RESPONSE_US = 5000000,
     POLL_US = 5000,
-    PAUSE_WHOLE_KEYSPACE = 1 /* in pause_body.mode of PAUSE_BEGIN */
 };
+/* For pause_body.mode of PAUSE_BEGIN. Release 0.6.0 gives a brief pause the full lease. */
+enum { PAUSE_WHOLE_KEYSPACE = 1, PAUSE_BRIEF = 2 };
 
 static const uuid ALL_TABLES;
 
@@ -22,13 +23,18 @@ bool transactions_are_used(const coordinator *c)
     return c->has_transactional;
 }
 
+static int64_t lease_us(const pause_body *b)
+{
+    return b->mode == PAUSE_BRIEF ? PAUSE_BRIEF_US : PAUSE_LEASE_US;
+}
+
 /* ---- each node ---- */
 
 /* A node that does not know the keyspace's tables yet pauses all tables. */
 static void begin_pause(coordinator *c, env *e, const char *leader, const pause_body *b)
 {
     lease l = lease_make(c, e, OPERATION_PAUSE, b->ticket, leader);
-    l.until_us = env_mono_us(e) + PAUSE_LEASE_US;
+    l.until_us = env_mono_us(e) + lease_us(b);
     const table *t = schema_table_by_id(current_schema(c, e), &b->table);
     if (b->mode != PAUSE_WHOLE_KEYSPACE)
         l.table = b->table;
@@ -151,8 +157,9 @@ static int co_fn collect(request *rq, gather *g, int here, bool all)
 int co_fn transactions_pause(coordinator *c, request *rq, bool all, transaction_pause *p)
 {
     p->ticket = env_random(rq->env) | 1;
-    p->until_us = env_mono_us(rq->env) + PAUSE_LEASE_US;
-    pause_body b = {PAUSE_BEGIN, p->ticket, p->table, p->whole_keyspace ? PAUSE_WHOLE_KEYSPACE : 0};
+    const uint8_t mode = p->whole_keyspace ? PAUSE_WHOLE_KEYSPACE : p->is_brief ? PAUSE_BRIEF : 0;
+    pause_body b = {PAUSE_BEGIN, p->ticket, p->table, mode};
+    p->until_us = env_mono_us(rq->env) + lease_us(&b);
     gather *g = ask_peers(c, rq, &b);
     int r = collect(rq, g, act_here(c, rq, NULL, &b), all);
     if (r < 0) {

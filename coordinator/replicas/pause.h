@@ -4,7 +4,7 @@
  * transaction must be wholly before or after them. So each node first stops accepting new
  * decisions that write the affected tables, and completes those that it has accepted. The
  * transactions that use those tables wait at their coordinators meanwhile; the others go on. A node
- * resumes by itself after PAUSE_LEASE_US.
+ * resumes by itself at the end of its lease.
  *
  * Owner:  a pause is its caller's, and has a lease on each node (cluster/leases.h).
  * Thread: any worker. Suspend: functions marked co_fn.
@@ -12,12 +12,14 @@
 #pragma once
 #include "coordinator/coordinator.h"
 
-enum { PAUSE_LEASE_US = 10000000 };
+/* A brief pause takes half of a transaction's default timeout. */
+enum { PAUSE_LEASE_US = 10000000, PAUSE_BRIEF_US = 1500000 };
 
 typedef struct transaction_pause {
     /* The affected tables, which the caller sets. */
     uuid table;          /* zeros: all tables */
     bool whole_keyspace; /* all tables in that table's keyspace */
+    bool is_brief;       /* the lease is PAUSE_BRIEF_US; not with whole_keyspace */
     /* State. */
     uint64_t ticket; /* 0: not paused */
     int64_t until_us;

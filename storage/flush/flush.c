@@ -222,27 +222,37 @@ static void free_memtable(void *memtable)
     memtable_unref(memtable);
 }
 
-static int co_fn flush_memtables(storage *s, storage_table *t, err_info *err)
+static int co_fn flush_memtables(storage *s, storage_table *t, const flush_observer *o,
+                                 err_info *err)
 {
     int r = 0;
     flush_lock(s, t);
     flush_switch(s, t);
+    if (o)
+        o->switched(o->arg);
     while (r == 0 && t->version->n_memtables > 1) {
         memtable *m = memtable_ref(t->version->memtables[t->version->n_memtables - 1]);
         r = retire_memtable(s, t, m, err);
         env_offload(s->env, POOL_FLUSH, free_memtable, m); /* it has many blocks to give back */
     }
+    if (o && r == 0)
+        o->written(o->arg);
     flush_unlock(s, t);
     return r;
 }
 
 int flush_table(storage *s, storage_table *t, err_info *err)
 {
+    return flush_observed(s, t, NULL, err);
+}
+
+int flush_observed(storage *s, storage_table *t, const flush_observer *o, err_info *err)
+{
     struct flushing *f = s->flushing;
     err_info why;
     must_be_home(s);
     atomic_fetch_add(&f->pending, 1);
-    int r = flush_memtables(s, t, &why);
+    int r = flush_memtables(s, t, o, &why);
     atomic_fetch_sub(&f->pending, 1);
     atomic_store(&f->error, r);
     atomic_store(&t->flushing->error, r);

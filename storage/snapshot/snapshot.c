@@ -190,16 +190,64 @@ int snapshot_take_with(storage *s, const uuid *table, const snapshot_options *o,
     return r;
 }
 
-int snapshot_hold(storage *s, const uuid *table, table_version **ret, err_info *err)
+struct snapshot_cut {
+    storage *storage;
+    storage_table *table;
+    bool is_switched, has_ended;
+    co_event changed;
+    table_version *held;
+    int result;
+    err_info err;
+};
+
+static void note_switch(void *arg)
+{
+    snapshot_cut *c = arg;
+    c->is_switched = true;
+    co_signal(c->storage->env, &c->changed);
+}
+
+static void hold_cut(void *arg)
+{
+    snapshot_cut *c = arg;
+    c->held = hold_files(c->storage, c->table);
+}
+
+static void co_fn flush_cut(void *arg)
+{
+    snapshot_cut *c = arg;
+    storage *s = c->storage;
+    const flush_observer observer = {note_switch, hold_cut, c};
+    TABLE_HOLD(c->table, s->env);
+    c->result = c->table ? flush_observed(s, c->table, &observer, &c->err) : 0;
+    c->has_ended = true;
+    co_signal(s->env, &c->changed);
+}
+
+snapshot_cut *snapshot_cut_begin(storage *s, const uuid *table)
 {
     must_be_home(s);
-    storage_table *t = table_find(s, table);
-    TABLE_HOLD(t, s->env);
-    int r = t ? flush_table(s, t, err) : 0;
-    if (r < 0)
-        return r;
-    *ret = t ? hold_files(s, t) : NULL;
-    return 0;
+    snapshot_cut *c = xzalloc(sizeof *c);
+    *c = (snapshot_cut){s, table_find(s, table)};
+    co_event_init(&c->changed);
+    background_spawn(&s->tasks, flush_cut, c);
+    while (!c->is_switched && !c->has_ended)
+        co_wait(s->env, &c->changed, NO_DEADLINE);
+    return c;
+}
+
+int snapshot_hold(snapshot_cut *c, table_version **held, err_info *err)
+{
+    while (!c->has_ended)
+        co_wait(c->storage->env, &c->changed, NO_DEADLINE);
+    if (*held)
+        snapshot_release(c->storage, *held);
+    *held = c->held;
+    const int r = c->result;
+    if (r < 0 && err)
+        *err = c->err;
+    free(c);
+    return r;
 }
 
 void co_fn snapshot_release(storage *s, table_version *v)

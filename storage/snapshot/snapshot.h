@@ -30,11 +30,16 @@ int co_fn snapshot_take_with(storage *s, const uuid *table, const snapshot_optio
                              err_info *err);
 bool co_fn snapshot_exists(storage *s, const uuid *table, const char *tag);
 
-/* Takes a snapshot without links, which ends with the process: flushes the table and holds its
- * SSTables until snapshot_release. *ret is NULL if the table has no SSTables. Those that could not
- * be opened are omitted. */
+/* Fixes the rows of a table, and begins to flush them. It waits for the disk only if the table is
+ * being flushed already. Pass the result to snapshot_hold. */
+typedef struct snapshot_cut snapshot_cut;
+snapshot_cut *co_fn snapshot_cut_begin(storage *s, const uuid *table);
+/* Waits for the flush, and frees the cut. Returns SSTables with the rows of the cut and no later
+ * writes, which stay on the disk until snapshot_release. They replace *held, which is released
+ * unless it is NULL. *held becomes NULL after an error, or if the table is unknown. Files that
+ * could not be opened are omitted. */
 struct table_version;
-int co_fn snapshot_hold(storage *s, const uuid *table, struct table_version **ret, err_info *err);
+int co_fn snapshot_hold(snapshot_cut *c, struct table_version **held, err_info *err);
 void co_fn snapshot_release(storage *s, struct table_version *v);
 /* Grows whenever this node has taken or cleared a snapshot. */
 uint64_t snapshot_count_changes(const storage *s);

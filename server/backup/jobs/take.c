@@ -11,7 +11,8 @@
 #include "server/backup/jobs/placement.h"
 #include "server/backup/jobs/roles.h"
 
-enum { RING_ATTEMPTS = 30, RING_PAUSE_US = 500000, SKIPPED = 1, WRITER_PAUSE_US = 1000000 };
+enum { ATTEMPTS = 30, BRIEF_ATTEMPTS = 10, RETRY_US = 500000, WRITER_PAUSE_US = 1000000 };
+enum { SKIPPED = 1, PAUSE_FAILED };
 
 typedef struct taking {
     job *job;
@@ -127,19 +128,21 @@ static int co_fn run_hold_step(taking *x, uuid cluster)
     return r;
 }
 
-/* Chooses the files of the transactional tables again, so that they have each transaction whole or
- * not at all. The first choice has flushed their memtables, which keeps the pause short. */
-static int co_fn hold_between_transactions(taking *x)
+/* Chooses the rows of the transactional tables again, so that they have each transaction whole or
+ * not at all. A brief pause ends before the waiting transactions time out, and may be repeated. */
+static int co_fn hold_between_transactions(taking *x, bool is_brief)
 {
     backup_task *t = &x->job->task;
     REACHED("a backup pauses transactions");
-    transaction_pause pause = {0};
+    transaction_pause pause = {.is_brief = is_brief};
     int r = transactions_pause(t->node->coordinator, TASK_REQUEST(t), false, &pause);
     if (r < 0)
-        return r;
+        return is_brief ? PAUSE_FAILED : r;
     r = run_hold_step(x, (uuid){0});
     if (transactions_resume(t->node->coordinator, TASK_REQUEST(t), &pause) || r < 0)
         return r;
+    if (is_brief)
+        return PAUSE_FAILED;
     return err_set(&t->err, ERR_TIMEOUT,
                    "the nodes did not flush their tables within the %d seconds for which "
                    "transactions can be paused. Try again",
@@ -160,7 +163,7 @@ static int co_fn check_destination(taking *x)
     return err_set(&t->err, ERR_EXISTS, "a backup of this name already exists, and %s", why.text);
 }
 
-static int co_fn hold_files(taking *x)
+static int co_fn hold_files(taking *x, int attempt)
 {
     job *j = x->job;
     backup_task *t = &j->task;
@@ -172,7 +175,9 @@ static int co_fn hold_files(taking *x)
     if ((r = align_schemas(t)) < 0 || (r = find_shortfall(x)) < 0)
         return r;
     r = run_hold_step(x, x->manifest.cluster);
-    return r == 0 && transactions_are_used(t->node->coordinator) ? hold_between_transactions(x) : r;
+    if (r < 0 || !transactions_are_used(t->node->coordinator))
+        return r;
+    return hold_between_transactions(x, attempt < BRIEF_ATTEMPTS);
 }
 
 /* The schema is read after the files were chosen, so it describes all that they hold. */
@@ -320,11 +325,11 @@ int co_fn lead_backup(job *j)
 {
     backup_task *t = &j->task;
     taking x = {j};
-    int r = hold_files(&x);
-    for (int i = 1; r == ERR_SCHEMA_DISAGREEMENT && i < RING_ATTEMPTS; i++) {
-        REACHED("a backup starts again because the nodes disagree");
-        env_sleep_us(t->node->home, RING_PAUSE_US);
-        r = hold_files(&x);
+    int r = hold_files(&x, 0);
+    for (int i = 1; (r == ERR_SCHEMA_DISAGREEMENT || r == PAUSE_FAILED) && i < ATTEMPTS; i++) {
+        REACHED("a backup starts again because the nodes disagree or are slow");
+        env_sleep_us(t->node->home, RETRY_US);
+        r = hold_files(&x, i);
     }
     if (r == 0 && (r = upload_files(&x)) == ERR_NO_SPACE) {
         const err_info why = t->err;

@@ -19,9 +19,11 @@ enum { PROBED_BYTES = 32 << 20, PROBED_FILES = 128 };
 
 typedef struct held_files {
     arena arena;
+    schema *schema;
     backup_part part;
-    table_version **versions; /* of the part's tables; NULL: it has never had rows */
-    uuid schema_version;
+    /* For each table of the part: a flush that is yet to be awaited, and its files, or NULL. */
+    snapshot_cut **cuts;
+    table_version **versions;
     uint64_t log_ms, log_number; /* the place in the log before the first table was held */
 } held_files;
 
@@ -33,16 +35,21 @@ void co_fn held_files_release(node *n)
     if (!h)
         return;
     n->backups->held = NULL;
-    for (unsigned i = 0; i < h->part.n_tables; i++)
+    for (unsigned i = 0; i < h->part.n_tables; i++) {
+        if (h->cuts[i])
+            snapshot_hold(h->cuts[i], &h->versions[i], NULL);
         if (h->versions[i])
             snapshot_release(n->storage, h->versions[i]);
+    }
+    schema_unref(h->schema);
     arena_done(&h->arena);
     free(h);
 }
 
 /* Adds the ranges in which this node knows that it lacks rows. */
-static void add_known_gaps(const node *n, const table *source, part_table *x, arena *a)
+static void add_known_gaps(const node *n, const schema *s, part_table *x, arena *a)
 {
+    const table *source = schema_table_by_id(s, &x->id);
     const key_ranges all = key_ranges_complement((key_ranges){0}, a);
     const storage_table *stored = table_find(n->storage, &x->id);
     const keyspace_holdings *k = holdings_of(n->coordinator, source->keyspace);
@@ -55,35 +62,43 @@ static void add_known_gaps(const node *n, const table *source, part_table *x, ar
         x->damaged = all;
 }
 
-/* Adds or replaces the part's table at this index. A range may become complete during the flush,
- * with rows that the flush lacks, so a gap counts from before. */
-static int co_fn hold_table(backup_task *t, held_files *h, const table *source, unsigned at)
+/* Adds the table's name to an error. A table that was dropped meanwhile has no error. */
+static int table_result(backup_task *t, const held_files *h, const part_table *x, int r)
+{
+    const table *source = schema_table_by_id(h->schema, &x->id);
+    if (r == 0 || storage_was_dropped(t->node->storage, &x->id))
+        return 0;
+    return err_set(&t->err, r, "%s.%s: %s", source->keyspace, source->name,
+                   arena_strdup(&t->arena, t->err.text));
+}
+
+/* Fixes the rows of the part's table at this index, and begins its flush. A range may become
+ * complete during the flush, with rows that the flush lacks, so a gap counts from before. */
+static int co_fn cut_table(backup_task *t, held_files *h, unsigned at)
 {
     node *n = t->node;
-    table_version *v = NULL, *former = h->versions[at];
-    backup_part *p = &h->part;
-    part_table x = {source->id, at < p->n_tables ? p->tables[at].ranges : p->n_lists - 1};
+    part_table *x = &h->part.tables[at];
     int r = task_check_stop(t);
     if (r == 0)
-        r = uncommitted_resolve_recent(n->coordinator, TASK_REQUEST(t), &source->id);
-    add_known_gaps(n, source, &x, &h->arena);
-    if (r == 0)
-        r = snapshot_hold(n->storage, &source->id, &v, &t->err);
-    if (r < 0 && storage_was_dropped(n->storage, &source->id))
-        return 0;
-    if (r < 0)
-        return err_set(&t->err, r, "%s.%s: %s", source->keyspace, source->name,
-                       arena_strdup(&t->arena, t->err.text));
-    add_known_gaps(n, source, &x, &h->arena);
-    x.frozen_us = env_now_us(n->home);
-    x.n_files = v ? v->n_sstables : 0;
-    x.files = arena_array(&h->arena, part_file, x.n_files + 1);
-    h->versions[at] = v;
-    p->tables[at] = x;
-    p->n_tables += at == p->n_tables;
-    if (former)
-        snapshot_release(n->storage, former);
+        r = uncommitted_resolve_recent(n->coordinator, TASK_REQUEST(t), &x->id);
+    if ((r = table_result(t, h, x, r)) < 0)
+        return r;
+    add_known_gaps(n, h->schema, x, &h->arena);
+    h->cuts[at] = snapshot_cut_begin(n->storage, &x->id);
+    x->frozen_us = env_now_us(n->home);
     return 0;
+}
+
+/* Waits for the flush of a cut, and holds the table's files in place of any earlier ones. */
+static int co_fn hold_table(backup_task *t, held_files *h, unsigned at)
+{
+    part_table *x = &h->part.tables[at];
+    int r = snapshot_hold(h->cuts[at], &h->versions[at], &t->err);
+    h->cuts[at] = NULL;
+    add_known_gaps(t->node, h->schema, x, &h->arena);
+    x->n_files = h->versions[at] ? h->versions[at]->n_sstables : 0;
+    x->files = arena_array(&h->arena, part_file, x->n_files + 1);
+    return table_result(t, h, x, r);
 }
 
 static int co_fn hold_keyspace(backup_task *t, held_files *h, const schema *s, const keyspace *ks)
@@ -93,32 +108,39 @@ static int co_fn hold_keyspace(backup_task *t, held_files *h, const schema *s, c
     int r = ring_find_replication(t->node->ring, ks, &rep, &t->err);
     if (r == 0)
         h->part.lists[h->part.n_lists++] = ring_local_ranges(t->node->ring, rep, &h->arena);
-    for (unsigned i = 0; i < tables.n && r == 0; i++)
-        r = table_is_backed_up(tables.p[i]) ? hold_table(t, h, tables.p[i], h->part.n_tables) : 0;
+    for (unsigned i = 0; i < tables.n && r == 0; i++) {
+        if (!table_is_backed_up(tables.p[i]))
+            continue;
+        const unsigned at = h->part.n_tables++;
+        h->part.tables[at] = (part_table){tables.p[i]->id, h->part.n_lists - 1};
+        if ((r = cut_table(t, h, at)) == 0)
+            r = hold_table(t, h, at);
+    }
     return r;
 }
 
-static int co_fn hold_all(backup_task *t, const schema *s)
+static int co_fn hold_all(backup_task *t, schema *s)
 {
     node *n = t->node;
     int r = 0;
     held_files_release(n);
     shipper_observe(n->backups->shipper);
     held_files *h = n->backups->held = xzalloc(sizeof *h);
-    *h = (held_files){.part.host = n->host_id, .schema_version = s->version};
+    *h = (held_files){.schema = schema_ref(s), .part.host = n->host_id};
     h->log_ms = (uint64_t)task_now_ms(t);
     h->log_number = shipper_next_number(n->backups->shipper);
     arena_init_shared(&h->arena, 16 << 10);
     h->part.lists = arena_array(&h->arena, key_ranges, s->n_keyspaces);
     h->part.tables = arena_array(&h->arena, part_table, s->n_tables);
+    h->cuts = arena_array(&h->arena, snapshot_cut *, s->n_tables);
     h->versions = arena_array(&h->arena, table_version *, s->n_tables);
     for (unsigned i = 0; i < s->n_keyspaces && r == 0; i++)
         r = keyspace_is_backed_up(s->keyspaces[i]) ? hold_keyspace(t, h, s, s->keyspaces[i]) : 0;
     return r;
 }
 
-/* The cluster's id is zeros when the step is repeated while transactions are paused. The other
- * tables then keep their files, unless the schema has changed. */
+/* The cluster's id is zeros when the step is repeated while transactions are paused. Unless the
+ * schema has changed, it then only cuts the transactional tables, and step_upload holds them. */
 int co_fn step_hold(backup_task *t, reader *args, buf *answer)
 {
     const uint64_t version = rd_be64(args);
@@ -130,11 +152,11 @@ int co_fn step_hold(backup_task *t, reader *args, buf *answer)
         return r;
     held_files *h = t->node->backups->held;
     schema *s = coordinator_schema(t->node->coordinator, t->node->home);
-    const bool keeps = is_repeated && h && uuid_eq(h->schema_version, s->version);
+    const bool keeps = is_repeated && h && uuid_eq(h->schema->version, s->version);
     r = keeps ? 0 : hold_all(t, s);
     for (unsigned i = 0; keeps && i < h->part.n_tables && r == 0; i++) {
-        const table *source = schema_table_by_id(s, &h->part.tables[i].id);
-        r = source && table_is_transactional(source) ? hold_table(t, h, source, i) : 0;
+        const table *source = schema_table_by_id(h->schema, &h->part.tables[i].id);
+        r = table_is_transactional(source) && !h->cuts[i] ? cut_table(t, h, i) : 0;
     }
     schema_unref(s);
     buf_vint(answer, t->node->backups->held->log_ms);
@@ -382,6 +404,8 @@ int co_fn step_upload(backup_task *t, reader *args, buf *answer)
                 .random = env_random(t->node->home)};
     args->bad |= !u.held;
     int r = step_check_args(t, args);
+    for (unsigned i = 0; r == 0 && i < u.held->part.n_tables; i++)
+        r = u.held->cuts[i] ? hold_table(t, u.held, i) : 0;
     if (r == 0)
         r = store_files(t, &u);
     totals sum = sum_up(&u);

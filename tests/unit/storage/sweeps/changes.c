@@ -205,8 +205,8 @@ static int let_snapshot_expire(scene *x)
 
 static int hold_files(scene *x)
 {
-    table_version *held;
-    int r = snapshot_hold(x->n.s, &TABLE, &held, &x->n.err);
+    table_version *held = NULL;
+    int r = snapshot_hold(snapshot_cut_begin(x->n.s, &TABLE), &held, &x->n.err);
     if (r < 0)
         return r;
     check(held->n_sstables >= 4);
