@@ -30,11 +30,12 @@ const char *log_status_name(const uuid *host, arena *a)
     return arena_printf(a, FOLDER "%s/status", uuid_text(*host, a));
 }
 
-int log_status_write(backup_task *t, const uuid *host, const log_status *s)
+int host_log_write_status(backup_task *t, void *arg)
 {
+    const host_log *l = arg;
     buf out = {0};
-    log_status_encode(s, &out);
-    return catalog_put(t, log_status_name(host, &t->arena), &out);
+    log_status_encode(&l->status, &out);
+    return catalog_put(t, log_status_name(&l->host, &t->arena), &out);
 }
 
 /* A status that is damaged, or has another key, proves nothing. The node's next one replaces it. */
@@ -74,11 +75,10 @@ static int list_objects(backup_task *t, host_log *l)
     return 0;
 }
 
-int host_log_read(backup_task *t, const uuid *host, host_log *ret)
+int host_log_read(backup_task *t, void *arg)
 {
-    *ret = (host_log){*host};
-    int r = read_status(t, ret);
-    return r < 0 ? r : list_objects(t, ret);
+    int r = read_status(t, arg);
+    return r < 0 ? r : list_objects(t, arg);
 }
 
 /* ---- the cluster ---- */
@@ -121,8 +121,7 @@ int cluster_log_read_all(backup_task *t, cluster_log *ret)
     }
     arena_done(&scratch);
     for (unsigned i = 0; r == 0 && i < ret->n; i++)
-        if ((r = read_status(t, &ret->hosts[i])) == 0)
-            r = list_objects(t, &ret->hosts[i]);
+        r = host_log_read(t, &ret->hosts[i]);
     return r;
 }
 

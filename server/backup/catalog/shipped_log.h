@@ -21,7 +21,6 @@ const char *log_prefix(const uuid *host, arena *a);
 const char *log_object_name(const uuid *host, const log_object *o, arena *a);
 const char *log_number_prefix(const uuid *host, uint64_t number, arena *a);
 const char *log_status_name(const uuid *host, arena *a);
-int log_status_write(backup_task *t, const uuid *host, const log_status *s);
 
 typedef struct host_log {
     uuid host;
@@ -31,7 +30,9 @@ typedef struct host_log {
     const char *unreadable;     /* why its status cannot be used, if it has one */
     int64_t joined_ms, left_ms; /* in a cluster_log_of: when it was in the ring */
 } host_log;
-int host_log_read(backup_task *t, const uuid *host, host_log *ret);
+/* Each is a task_fn of a host_log. The first needs only its host, and fills in the rest. */
+int host_log_read(backup_task *t, void *arg);
+int host_log_write_status(backup_task *t, void *arg);
 
 typedef struct cluster_log {
     unsigned n;

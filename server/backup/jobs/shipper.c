@@ -55,13 +55,6 @@ shipper *shipper_free(shipper *s)
 
 /* ---- uploads ---- */
 
-static int read_own_log(backup_task *t, void *arg)
-{
-    host_log *log = arg;
-    uuid host = log->host;
-    return host_log_read(t, &host, log);
-}
-
 /* A replacement at the same address adopts the host id of the dead node while it runs. */
 static bool knows_next_number(const shipper *s)
 {
@@ -74,7 +67,7 @@ static int co_fn find_next_number(shipper *s)
     if (knows_next_number(s))
         return 0;
     s->next = 0;
-    int r = task_run(&s->task, read_own_log, &log);
+    int r = task_run(&s->task, host_log_read, &log);
     if (r < 0)
         return r;
     log_history_continue(&s->history, &log.status);
@@ -92,7 +85,7 @@ static int co_fn run_locked(shipper *s, int co_fn (*fn)(shipper *s, void *arg), 
 {
     co_lock(s->node->home, &s->lock);
     arena_reset(&s->task.arena);
-    int r = writer_check(&s->task);
+    int r = writer_check(&s->task, INTENT_CLAIM, NULL);
     if (r == 0 && (r = find_next_number(s)) == 0)
         r = fn(s, arg);
     if (r < 0) {
@@ -209,17 +202,6 @@ bool co_fn backups_give_up_segment(void *arg, uint64_t waiting_bytes)
 
 /* ---- the status ---- */
 
-typedef struct status_upload {
-    uuid host;
-    log_status status;
-} status_upload;
-
-static int put_status(backup_task *t, void *arg)
-{
-    const status_upload *u = arg;
-    return log_status_write(t, &u->host, &u->status);
-}
-
 /* arg: the time up to which the segments are uploaded. An earlier round may end after a later one,
  * but the time also goes back with the clock. */
 static int co_fn upload_status(shipper *s, void *arg)
@@ -236,7 +218,7 @@ static int co_fn upload_status(shipper *s, void *arg)
     x.members = (void *)arena_copy(a, bytes_of(x.members, x.n_members * sizeof *x.members)).p;
     x.gaps = (void *)arena_copy(a, bytes_of(x.gaps, x.n_gaps * sizeof *x.gaps)).p;
     x.has_left = s->left_ms && s->left_ms <= until_ms + 1;
-    int r = task_run(&s->task, put_status, &(status_upload){s->host, x});
+    int r = task_run(&s->task, host_log_write_status, &(host_log){s->host, x});
     if (r == 0)
         s->until_ms = until_ms;
     return r;

@@ -38,13 +38,12 @@ static const char *default_name(backup_task *t, const catalog *c)
 int co_fn job_check_writer(job *j)
 {
     backup_task *t = &j->task;
-    int co_fn (*check)(backup_task *) = j->order.takes_over                 ? writer_take_over
-                                        : j->order.kind == OPERATION_DELETE ? writer_check_deletion
-                                                                            : writer_check;
-    int r = check(t);
+    writer_intent intent = j->order.kind == OPERATION_DELETE ? INTENT_DELETE : INTENT_CLAIM;
+    intent = j->order.takes_over ? INTENT_TAKE_OVER : intent;
+    int r = writer_check(t, intent, NULL);
     if (r == ERR_TIMEOUT)
         job_say(j, "Waiting, because %s", t->err.text);
-    for (; r == ERR_TIMEOUT; r = check(t))
+    for (; r == ERR_TIMEOUT; r = writer_check(t, intent, NULL))
         env_sleep_us(t->node->home, WRITER_PAUSE_US);
     return r;
 }
@@ -309,7 +308,7 @@ static int co_fn upload_files(taking *x)
     if (r == 0 && (r = check_completeness(x)) == 0)
         r = check_repetition(x);
     if (r == 0) /* the upload may have taken hours */
-        r = writer_check(t);
+        r = writer_check(t, INTENT_CLAIM, NULL);
     return r < 0 ? r : task_run(t, write_manifest, &x->manifest);
 }
 

@@ -147,7 +147,7 @@ int co_fn step_hold(backup_task *t, reader *args, buf *answer)
     const uuid cluster = rd_uuid(args);
     const bool is_repeated = uuid_eq(cluster, (uuid){0});
     int r = step_check_args(t, args);
-    if (r < 0 || (!is_repeated && (r = writer_follow(t, &cluster)) < 0) ||
+    if (r < 0 || (!is_repeated && (r = writer_check(t, INTENT_FOLLOW, &cluster)) < 0) ||
         (r = ring_check_version(t, version)) < 0)
         return r;
     held_files *h = t->node->backups->held;

@@ -137,16 +137,8 @@ void co_fn writer_load(writer *w)
 
 /* ---- one check ---- */
 
-typedef enum intent {
-    INTENT_RENEW,
-    INTENT_CLAIM,
-    INTENT_DELETE,
-    INTENT_TAKE_OVER,
-    INTENT_FOLLOW
-} intent;
-
 typedef struct check {
-    intent intent;
+    writer_intent intent;
     writer_state state;   /* becomes the state after a success */
     bool is_replacement;  /* the node has adopted the host id of a dead one */
     writer_record record; /* that it writes */
@@ -348,7 +340,7 @@ static void co_fn note_rival(writer *w, int64_t seen_ms)
 
 /* Judges the destination, and renews the record of this node. Returns 1 if another claim has won.
  */
-static int co_fn check_once(writer *w, backup_task *t, intent i, const uuid *cluster)
+static int co_fn check_once(writer *w, backup_task *t, writer_intent i, const uuid *cluster)
 {
     node *n = w->node;
     check x = {i,
@@ -375,7 +367,7 @@ static int co_fn check_once(writer *w, backup_task *t, intent i, const uuid *clu
 
 /* Jobs, the continuous backup and the renewal check in turn. Otherwise two of them could claim an
  * empty destination with different cluster ids. */
-static int co_fn run_check(backup_task *t, intent i, const uuid *cluster)
+int co_fn writer_check(backup_task *t, writer_intent i, const uuid *cluster)
 {
     writer *w = t->node->backups->writer;
     env *e = t->node->home;
@@ -392,26 +384,6 @@ static int co_fn run_check(backup_task *t, intent i, const uuid *cluster)
     }
     co_unlock(e, &w->checking);
     return r > 0 ? refuse_cluster(t, "it has just claimed it") : r;
-}
-
-int co_fn writer_check(backup_task *t)
-{
-    return run_check(t, INTENT_CLAIM, NULL);
-}
-
-int co_fn writer_check_deletion(backup_task *t)
-{
-    return run_check(t, INTENT_DELETE, NULL);
-}
-
-int co_fn writer_take_over(backup_task *t)
-{
-    return run_check(t, INTENT_TAKE_OVER, NULL);
-}
-
-int co_fn writer_follow(backup_task *t, const uuid *cluster)
-{
-    return run_check(t, INTENT_FOLLOW, cluster);
 }
 
 /* ---- renewal ---- */
@@ -432,7 +404,7 @@ static void co_fn keep_renewing(void *arg)
         n_endpoints = n->ring->n_endpoints;
         generation = n->generation;
         task_init(&t, n, &n->backups->listing);
-        int r = run_check(&t, INTENT_RENEW, NULL);
+        int r = writer_check(&t, INTENT_RENEW, NULL);
         task_done(&t);
         next_us = env_mono_us(n->home) + 1000LL * (r < 0 && !w->is_refused ? RETRY_MS : RENEW_MS);
     } while (background_sleep_us(w->tasks, POLL_US));

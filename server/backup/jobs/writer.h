@@ -18,15 +18,15 @@ void co_fn writer_load(writer *w); /* before any check */
 /* Starts the coroutine that renews this node's record. */
 void writer_start(writer *w, background *tasks);
 
-/* Claims a destination that has no owner. */
-int co_fn writer_check(backup_task *t);
-/* Like writer_check, but also succeeds if the destination has no space for this node's record. */
-int co_fn writer_check_deletion(backup_task *t);
-/* Like writer_check, but also claims a destination that has another owner, and a host id that
- * another data directory has used. */
-int co_fn writer_take_over(backup_task *t);
-/* For a node in the ring of a leader that has passed its check as a writer of this cluster. */
-int co_fn writer_follow(backup_task *t, const uuid *cluster);
+typedef enum writer_intent {
+    INTENT_RENEW,     /* only renews this node's record */
+    INTENT_CLAIM,     /* also claims a destination that has no owner */
+    INTENT_DELETE,    /* the same, but succeeds if there is no space for this node's record */
+    INTENT_TAKE_OVER, /* also displaces another owner, or another data directory of this host id */
+    INTENT_FOLLOW     /* the leader of a backup has passed its check as a writer of `cluster` */
+} writer_intent;
+/* `cluster` is NULL, except with INTENT_FOLLOW. */
+int co_fn writer_check(backup_task *t, writer_intent i, const uuid *cluster);
 /* Whether the last check has passed, or has found another writer. */
 bool writer_is_accepted(const writer *w);
 bool writer_is_refused(const writer *w);
