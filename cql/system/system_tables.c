@@ -133,6 +133,7 @@ static const column_draft column_masks[] = {P("keyspace_name", t_text),
                                             R("function_name", t_text)};
 static const type *const blob_arg[] = {&t_blob};
 COLLECTION(t_set_blob, TYPE_SET, blob_arg);
+static const column_draft cdc_clocks[] = {P("address", t_text), R("clock", t_timestamp)};
 static const column_draft cdc_generations[] = {
     P("key", t_text),
     {{(const uint8_t *)"time", 4}, &t_timestamp, COLUMN_CLUSTERING, 0, .desc = true},
@@ -368,6 +369,7 @@ static const virtual_table virtuals[] = {
                   scylla_keyspaces, NULL),
     VIRTUAL_TABLE("system_schema", "scylla_tables", "table options, for ScyllaDB's drivers",
                   scylla_tables, provide_scylla_tables),
+    VIRTUAL_TABLE("system_distributed", "cdc_clocks", "", cdc_clocks, NULL),
     VIRTUAL_TABLE("system_distributed", "cdc_generation_timestamps",
                   "the generation of CDC streams", cdc_generations, virtual_cdc_generations),
     VIRTUAL_TABLE("system_distributed", "cdc_streams_descriptions_v2", "the CDC streams",

@@ -25,7 +25,9 @@ static clock_skew skew_of_sample(const node *n, const clock_sample *x)
 {
     int64_t offset_us = x->offset_us - (clock_epoch_us(n) - x->epoch_us);
     int64_t threshold_us = n->config->clock_skew_warn_threshold_ms * 1000;
-    return (clock_skew){offset_us, llabs(offset_us) - x->round_trip_us / 2 > threshold_us};
+    int64_t least_us = llabs(offset_us) - x->round_trip_us / 2;
+    int64_t certain_us = least_us <= 0 ? 0 : offset_us < 0 ? -least_us : least_us;
+    return (clock_skew){offset_us, least_us > threshold_us, certain_us};
 }
 
 bool clock_skew_of(const node *n, const endpoint *peer, clock_skew *ret)

@@ -9,8 +9,9 @@
 #include "server/core/node.h"
 
 typedef struct clock_skew {
-    int64_t offset_us; /* positive: the peer's clock is ahead */
-    bool excessive;    /* above clock_skew_warn_threshold, whatever the error of the measurement */
+    int64_t offset_us;  /* positive: the peer's clock is ahead */
+    bool excessive;     /* above clock_skew_warn_threshold, whatever the error of the measurement */
+    int64_t certain_us; /* the part of offset_us that this error cannot explain */
 } clock_skew;
 
 /* The wall clock less the monotonic one. It changes when the wall clock is set. */

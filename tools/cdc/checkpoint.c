@@ -43,6 +43,8 @@ static bool parse_line(const char *name, char **rest, checkpoint *to)
         return parse_item(rest, to->rows, CDC_STREAMS, INT64_MAX / 2);
     if (!strcmp(name, "columns"))
         return (to->columns = next_number(rest, INT64_MAX)) >= 0;
+    if (!strcmp(name, "skew"))
+        return (to->skew_ms = next_number(rest, INT64_MAX)) >= 0;
     if (!strcmp(name, "unsettled"))
         return (to->unsettled_ms = next_number(rest, to->position_ms)) >= 0;
     return (to->owes_snapshot = !strcmp(name, "snapshot"));
@@ -100,6 +102,8 @@ int checkpoint_save(const char *path, const checkpoint *at, err_info *e)
     fprintf(f, "ilion-cdc 1 %s %" PRId64 " %d columns %" PRId64 "\n", uuid_format(at->log_id, id),
             at->position_ms, at->ttl_s, at->columns);
     fputs(at->owes_snapshot ? "snapshot\n" : "", f);
+    if (at->skew_ms)
+        fprintf(f, "skew %" PRId64 "\n", at->skew_ms);
     if (at->unsettled_ms)
         fprintf(f, "unsettled %" PRId64 "\n", at->unsettled_ms);
     put_list(f, "ahead", at->ahead, KEY_GROUPS);

@@ -4,6 +4,7 @@
  * Format: the line "ilion-cdc 1 LOG_ID POSITION_MS TTL_S columns HASH", whose last two words
  *         release 0.5.0 did not write. The lines "snapshot", "unsettled MS",
  *         "ahead GROUP TIMESTAMP" and "rows STREAM COUNT" follow for the fields that are not zero.
+ *         So does "skew MS", which release 0.6.0 refuses.
  */
 #pragma once
 #include "base/errors.h"
@@ -20,6 +21,7 @@ typedef struct checkpoint {
     int32_t ttl_s;       /* of the log at that time */
     bool owes_snapshot;  /* the table's rows are not all delivered yet */
     int64_t columns;     /* layout.history of the delivered rows; 0: release 0.5.0 wrote it */
+    int64_t skew_ms;     /* between the clocks at that time, if it was more than a second */
     /* The greatest delivered timestamp of each group of partitions, unless it is before the
      * position. */
     int64_t ahead[KEY_GROUPS];

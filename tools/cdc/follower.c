@@ -2,6 +2,7 @@
 #include "tools/cdc/follower.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 
 #include "base/must.h"
@@ -18,7 +19,11 @@ enum {
     WINDOW_MAX_MS = 3600000,
     SETTLE_PAUSE_MS = 10000,
     CLOCK_ERROR_MIN_MS = (CDC_READER_DELAY_US - CDC_LATE_US) / 1000,
-    CLOCK_ERROR_MAX_MS = 60000
+    CLOCK_ERROR_MAX_MS = 60000,
+    /* A node measures one peer's clock in each round, which takes up to this long. */
+    MEASUREMENT_ROUND_MS = 2000,
+    /* A node that has started can take writes for this long before the others see it as up. */
+    UNSEEN_MS = 5000
 };
 
 static int64_t clamp(int64_t n, int64_t least, int64_t most)
@@ -32,6 +37,18 @@ static int64_t clock_error_ms(const follower *f)
     return clamp(f->plan.delay_ms - CDC_LATE_US / 1000, CLOCK_ERROR_MIN_MS, CLOCK_ERROR_MAX_MS);
 }
 
+/* The same, with the difference that was measured. */
+static int64_t clock_span_ms(const follower *f)
+{
+    return clock_error_ms(f) + clamp(clocks_skew_ms(&f->clocks), 0, CLOCK_ERROR_MAX_MS);
+}
+
+/* The log is complete before this time. */
+static int64_t complete_until_ms(const follower *f)
+{
+    return f->clocks.slowest.now_ms - f->plan.delay_ms;
+}
+
 static window window_of(const follower *f, int64_t from_ms, int64_t to_ms)
 {
     return (window){(const char *)f->streams.p, from_ms, to_ms, FROM_MOST};
@@ -42,6 +59,92 @@ static int mark(follower *f, err_info *e)
     tracker_advance(&f->reader.tracker, &f->at);
     return !f->owed_from_ms && !f->awaits_start ? f->reader.sink->mark(f->reader.sink, &f->at, e)
                                                 : 0;
+}
+
+/* Passes a warning to the sink. */
+__attribute__((format(printf, 2, 3))) static void report(follower *f, const char *format, ...)
+{
+    char text[512];
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(text, sizeof text, format, ap);
+    va_end(ap);
+    f->reader.sink->warn(f->reader.sink, text);
+}
+
+/* ---- clocks ---- */
+
+/* Also adapts the tracker. A post-image is read up to CDC_LATE_US before its time. A change that it
+ * has missed is stored later than that, and up to CDC_LATE_US after its own time. Both times may be
+ * by other clocks. */
+static int read_status(follower *f, err_info *e)
+{
+    log_reader *x = &f->reader;
+    int r = status_read(x->source, &x->status, e);
+    if (r == 0)
+        r = clocks_read(x->source, &x->status, &f->clocks, e);
+    x->tracker.span_us = 2 * (CDC_LATE_US + 1000 * clock_span_ms(f));
+    return r;
+}
+
+static void warn_of_clocks(follower *f)
+{
+    const cluster_clocks *c = &f->clocks;
+    if (!c->n && !f->lacks_clocks)
+        report(f, "the node runs a release before 0.7.0, which does not report clock skew. "
+                  "If the clocks differ by more than --delay minus 2 seconds, changes can be lost");
+    f->lacks_clocks |= !c->n;
+    const bool had_skew = f->has_skew;
+    f->has_skew = clocks_skew_ms(c) > CLOCK_ERROR_MIN_MS / (had_skew ? 2 : 1);
+    if (f->has_skew && !had_skew)
+        report(f,
+               "the clock of %s is %.1f s behind that of %s, which delays the changes. "
+               "Synchronize the clocks of all nodes",
+               c->slowest.address, (double)clocks_skew_ms(c) / 1000, c->fastest.address);
+}
+
+/* A node may have logged changes before the position since its clock was last measured. The copy
+ * keeps the later changes, so the tracker doubts all that are read again. */
+static void move_back(follower *f, int64_t setback_ms)
+{
+    checkpoint *at = &f->at;
+    const int64_t back_ms = setback_ms + UNSEEN_MS + MEASUREMENT_ROUND_MS * (int64_t)f->clocks.n;
+    report(f,
+           "a node's clock has fallen behind by %.1f s, so the last %.0f s of the log "
+           "are read again",
+           (double)setback_ms / 1000, (double)back_ms / 1000);
+    const int64_t reached_us = at->position_ms * 1000;
+    for (unsigned i = 0; i < KEY_GROUPS; i++)
+        at->ahead[i] = clamp(at->ahead[i], reached_us, INT64_MAX);
+    at->position_ms = clamp(at->position_ms - back_ms, 1, INT64_MAX);
+    at->unsettled_ms = clamp(at->unsettled_ms, 0, at->position_ms);
+    memset(at->rows, 0, sizeof at->rows);
+    tracker_resume(&f->reader.tracker, at);
+}
+
+/* Saves an earlier position if the slowest clock has fallen back by more than the delay covers. */
+static int allow_for_setback(follower *f, int64_t setback_ms, err_info *e)
+{
+    const int64_t skew_ms = clocks_skew_ms(&f->clocks);
+    f->at.skew_ms = skew_ms > CLOCK_ERROR_MIN_MS ? skew_ms : 0;
+    /* check_continuity refuses a position that no clock has reached. */
+    if (setback_ms <= clock_error_ms(f) || f->awaits_start ||
+        f->at.position_ms - setback_ms > f->clocks.fastest.now_ms + clock_error_ms(f))
+        return 0;
+    move_back(f, setback_ms);
+    return mark(f, e);
+}
+
+/* Fails rather than stall for a clock that is far off. */
+static int check_skew(const follower *f, err_info *e)
+{
+    const cluster_clocks *c = &f->clocks;
+    if (clocks_skew_ms(c) <= CLOCK_ERROR_MAX_MS + f->plan.delay_ms)
+        return 0;
+    return err_set(e, ERR_INVALID,
+                   "the clock of %s is %" PRId64 " s behind that of %s, which is too long to wait "
+                   "for. Synchronize the clocks of all nodes, and start again",
+                   c->slowest.address, clocks_skew_ms(c) / 1000, c->fastest.address);
 }
 
 /* ---- lost changes ---- */
@@ -93,16 +196,20 @@ static void warn_of_missing_values(follower *f)
     const bool lacked_values = f->lacks_values;
     f->lacks_values = o->keys_only && !o->postimage;
     if (f->lacks_values && !lacked_values)
-        fputs("ilion-cdc: the log has 'delta': 'keys' and no post-images, so the lines lack the "
-              "written values, and a copy that applies them gets stale\n",
-              stderr);
+        report(f, "the log has 'delta': 'keys' and no post-images, so the lines lack the "
+                  "written values, and a copy that applies them gets stale");
 }
 
 static int update_status(follower *f, err_info *e)
 {
-    int r = status_read(f->reader.source, &f->reader.status, e);
+    const cluster_clocks before = f->clocks;
+    int r = read_status(f, e);
+    if (r < 0 || (r = allow_for_setback(f, clocks_setback_ms(&before, &f->clocks), e)) < 0 ||
+        (r = check_skew(f, e)) < 0)
+        return r;
+    warn_of_clocks(f);
     warn_of_missing_values(f);
-    return r < 0 ? r : check_continuity(f, e);
+    return check_continuity(f, e);
 }
 
 /* ---- the first position ---- */
@@ -111,8 +218,8 @@ static int update_status(follower *f, err_info *e)
 static int find_oldest(follower *f, err_info *e)
 {
     int64_t now_ms = f->reader.status.now_ms;
-    window w = window_of(f, f->at.ttl_s ? now_ms - 1000 * (int64_t)f->at.ttl_s : 0,
-                         now_ms - f->plan.delay_ms);
+    window w =
+        window_of(f, f->at.ttl_s ? now_ms - 1000 * (int64_t)f->at.ttl_s : 0, complete_until_ms(f));
     int r = window_find_first(&f->reader, &w, e);
     f->at.position_ms = w.to_ms;
     f->owed_from_ms = now_ms; /* the oldest rows are about to expire */
@@ -149,7 +256,7 @@ static checkpoint first_checkpoint(const follower *f)
 {
     const log_status *status = &f->reader.status;
     return (checkpoint){status->options.log_id,
-                        f->plan.start == START_TIME ? f->plan.start_ms : status->now_ms,
+                        f->plan.start == START_TIME ? f->plan.start_ms : f->clocks.slowest.now_ms,
                         status->options.ttl_s, f->plan.start == START_SNAPSHOT};
 }
 
@@ -158,13 +265,15 @@ static void doubt_earlier_bare_writes(follower *f)
 {
     log_reader *x = &f->reader;
     if (!x->status.options.keys_only)
-        x->tracker.unwatched_until_us = status_now_ms(&x->status, x->source) * 1000 + CDC_CLOSE_US;
+        x->tracker.unwatched_until_us =
+            (status_now_ms(&x->status, x->source) + clocks_skew_ms(&f->clocks)) * 1000 +
+            CDC_CLOSE_US;
 }
 
 static int begin(follower *f, const checkpoint *resumed, err_info *e)
 {
     source *s = f->reader.source;
-    int r = status_read(s, &f->reader.status, e);
+    int r = read_status(f, e);
     if (r < 0)
         return r;
     f->at = resumed ? *resumed : first_checkpoint(f);
@@ -176,6 +285,9 @@ static int begin(follower *f, const checkpoint *resumed, err_info *e)
     doubt_earlier_bare_writes(f);
     f->awaits_start = !resumed && f->plan.start == START_TIME;
     s->asks_all = s->cl == CL_QUORUM && !f->at.unsettled_ms;
+    const int64_t new_skew_ms = resumed ? clocks_skew_ms(&f->clocks) - resumed->skew_ms : 0;
+    if ((r = allow_for_setback(f, new_skew_ms, e)) < 0 || (r = check_skew(f, e)) < 0)
+        return r;
     if (!resumed && f->plan.start == START_OLDEST)
         return find_oldest(f, e);
     if ((r = check_continuity(f, e)) < 0 || (f->awaits_start && f->plan.once))
@@ -283,7 +395,7 @@ static int print_reset(follower *f, const window_resets *x, err_info *e)
  */
 static int find_reset(follower *f, window *w, window_resets *ret, err_info *e)
 {
-    int64_t margin_ms = CDC_CLOSE_US / 1000 + clock_error_ms(f);
+    int64_t margin_ms = CDC_CLOSE_US / 1000 + clock_span_ms(f);
     int r = window_find_resets(&f->reader, w, margin_ms, ret, e);
     if (r == 0 && ret->previous_ms)
         f->reader.tracker.reset_until_us = (ret->previous_ms + margin_ms) * 1000;
@@ -303,7 +415,7 @@ static int read_window(follower *f, window *w, err_info *e)
         (resets.first_ms && (r = print_reset(f, &resets, e)) < 0) ||
         (r = follow_schema(f, w->to_ms, e)) < 0)
         return r;
-    bool caught_up = w->to_ms >= status->now_ms - f->plan.delay_ms;
+    bool caught_up = w->to_ms >= complete_until_ms(f);
     note_unsettled(f, w);
     f->at.position_ms = w->to_ms;
     if (caught_up || !f->at.ttl_s)
@@ -327,7 +439,7 @@ static int follow(follower *f, err_info *e)
     int64_t window_ms = WINDOW_MIN_MS;
     int r;
     while ((r = update_status(f, e)) == 0 && (r = settle(f, e)) == 0) {
-        int64_t safe_ms = f->reader.status.now_ms - f->plan.delay_ms, from_ms = f->at.position_ms;
+        int64_t safe_ms = complete_until_ms(f), from_ms = f->at.position_ms;
         window w =
             window_of(f, from_ms, safe_ms - from_ms > window_ms ? from_ms + window_ms : safe_ms);
         if (safe_ms > from_ms)
@@ -345,19 +457,17 @@ static int follow(follower *f, err_info *e)
 int follower_run(follower *f, const checkpoint *resumed, err_info *e)
 {
     int r = begin(f, resumed, e);
-    /* A change made before this run can have a cdc$time up to CDC_CLOSE_US ahead of the clock. */
-    f->last_ms = f->plan.once ? f->reader.status.now_ms + CDC_CLOSE_US / 1000 + 1 : INT64_MAX;
+    /* A change made before this run can have a cdc$time up to CDC_CLOSE_US ahead of a clock. */
+    f->last_ms = f->plan.once ? f->clocks.fastest.now_ms + CDC_CLOSE_US / 1000 + 1 : INT64_MAX;
     return r < 0 ? r : follow(f, e);
 }
 
 /* ---- life cycle ---- */
 
-/* A post-image is read up to CDC_LATE_US before its time. A change that it has missed is stored
- * later than that, and up to CDC_LATE_US after its own time. Both times may be by other clocks. */
 void follower_init(follower *f, const follow_plan *plan, source *from, sink *to)
 {
     *f = (follower){*plan, {from, to}};
-    tracker_init(&f->reader.tracker, 2 * (CDC_LATE_US + 1000 * clock_error_ms(f)));
+    tracker_init(&f->reader.tracker);
     lines_init(&f->reader.lines, &f->reader.tracker);
     arena_init(&f->reader.arena, 32 << 10);
     for (unsigned i = 0; i < CDC_STREAMS && !plan->streams; i++)

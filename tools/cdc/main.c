@@ -23,7 +23,10 @@ static int run(follower *f, output *out, err_info *e)
     r = out->path ? checkpoint_load(out->path, &at, e) : ERR_NOT_FOUND;
     if (r == 0 || r == ERR_NOT_FOUND)
         r = follower_run(f, r == 0 ? &at : NULL, e);
-    return r == 0 || r == ERR_CANCELLED ? output_finish(out, e) : r;
+    if (r == 0 || r == ERR_CANCELLED)
+        return output_finish(out, e);
+    output_finish(out, &(err_info){0}); /* the position may have moved back for a clock */
+    return r;
 }
 
 int main(int argc, char **argv)

@@ -26,7 +26,7 @@ static const char usage[] =
     "  --from WHEN             begin at oldest (the default), now, or a time such as\n"
     "                          2026-05-01T12:00:00Z\n"
     "  --once                  exit after the changes that were made before the start\n"
-    "  --delay SECONDS         stay so far behind the node's clock (default 3)\n"
+    "  --delay SECONDS         stay so far behind the slowest node's clock (default 3)\n"
     "  --consistency LEVEL     of the reads (default QUORUM)\n"
     "  --host HOST[:PORT],...  the nodes to try in turn (default 127.0.0.1)\n"
     "  --port PORT             their native transport port (default 9042)\n"

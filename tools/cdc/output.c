@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/must.h"
+#include "base/unicode.h"
 
 enum { FINISH_MS = 5000, POLL_MS = 10 };
 
@@ -206,6 +207,12 @@ static int forget_columns(sink *s, err_info *e)
     return r;
 }
 
+static void warn(sink *s, const char *text)
+{
+    (void)s;
+    unicode_fprintf(stderr, "ilion-cdc: %s\n", text);
+}
+
 int output_finish(output *o, err_info *e)
 {
     int r = save_any(o, e);
@@ -227,7 +234,7 @@ void output_init(output *o, const char *path, const volatile sig_atomic_t *inter
 {
     struct stat st = {0};
     fstat(STDOUT_FILENO, &st);
-    *o = (output){{.flush = flush, .mark = mark, .forget_columns = forget_columns},
+    *o = (output){{.flush = flush, .mark = mark, .forget_columns = forget_columns, .warn = warn},
                   path,
                   interrupted,
                   S_ISFIFO(st.st_mode),

@@ -11,6 +11,7 @@ typedef struct sink {
     /* The next lines reset the copy for another schema. That change may be taken back, so a restart
      * from any earlier checkpoint must reset it again. */
     int (*forget_columns)(struct sink *s, err_info *e);
+    void (*warn)(struct sink *s, const char *text);
 } sink;
 
 typedef struct log_reader {

@@ -384,10 +384,10 @@ void tracker_clear(tracker *t, int64_t end_us)
 
 /* ---- life cycle ---- */
 
-void tracker_init(tracker *t, int64_t span_us)
+void tracker_init(tracker *t)
 {
-    *t = (tracker){span_us, .newest = xmalloc(SLOTS * sizeof *t->newest), .sweep_at = SWEEP_ROWS,
-                   .change = 1};
+    *t = (tracker){
+        .newest = xmalloc(SLOTS * sizeof *t->newest), .sweep_at = SWEEP_ROWS, .change = 1};
     for (unsigned i = 0; i < SLOTS; i++)
         t->newest[i] = INT64_MIN;
 }

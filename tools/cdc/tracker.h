@@ -76,7 +76,8 @@ typedef struct tracker {
     vec(tracked_row *) listed;  /* by whole changes, since tracker_clear */
 } tracker;
 
-void tracker_init(tracker *t, int64_t span_us);
+/* The caller sets span_us. */
+void tracker_init(tracker *t);
 void tracker_done(tracker *t);
 /* The copy may have any timestamp before the checkpoint's position, and those that it lists. */
 void tracker_resume(tracker *t, const checkpoint *at);

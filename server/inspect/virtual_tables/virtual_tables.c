@@ -18,6 +18,7 @@ virtual_fn *virtual_table_find(const char *table)
     } all[] = {
         {"batch_metrics", fill_batch_metrics},
         {"caches", fill_caches},
+        {"cdc_clocks", fill_cdc_clocks},
         {"cidr_filtering_metrics_counts", fill_cidr_counts},
         {"cidr_filtering_metrics_latencies", fill_cidr_latencies},
         {"clients", fill_clients},

@@ -34,6 +34,8 @@ virtual_fn fill_repairs, fill_repair_jobs, fill_repair_participates, fill_repair
 virtual_fn fill_sai_column_indexes, fill_sai_sstable_index_segments, fill_sai_sstable_indexes;
 virtual_fn fill_cidr_counts, fill_cidr_latencies, fill_credentials_cache_keys,
     fill_network_permissions_cache_keys, fill_permissions_cache_keys, fill_roles_cache_keys;
+/* clocks.c */
+virtual_fn fill_cdc_clocks;
 /* estimates.c */
 virtual_fn fill_size_estimates, fill_table_estimates;
 /* diagnosis.c and slow.c */

@@ -1,4 +1,6 @@
-/* Preloaded into a daemon: its wall clock is CLOCK_BEHIND_S seconds behind. */
+/* Preloaded into a daemon: its wall clock is CLOCK_BEHIND_S seconds behind. A test that sets the
+ * clock while the daemon runs names a symbolic link in CLOCK_BEHIND_LINK, whose target is that
+ * number. */
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -6,7 +8,10 @@
 
 int clock_gettime(clockid_t clock, struct timespec *t)
 {
-    const char *behind_s = getenv("CLOCK_BEHIND_S");
+    char target[24] = "";
+    const char *behind_s = getenv("CLOCK_BEHIND_S"), *link = getenv("CLOCK_BEHIND_LINK");
+    if (link && clock == CLOCK_REALTIME && readlink(link, target, sizeof target - 1) > 0)
+        behind_s = target;
     long r = syscall(SYS_clock_gettime, clock, t);
     if (r == 0 && clock == CLOCK_REALTIME && behind_s)
         t->tv_sec -= strtol(behind_s, NULL, 10);

@@ -147,6 +147,11 @@ static int forget_columns(sink *s, err_info *e)
     return 0;
 }
 
+static void warn(sink *s, const char *text)
+{
+    sim_say_detail(container_of(s, consumer, sink)->model->world->sim, "ilion-cdc warns: %s", text);
+}
+
 /* ---- queries ---- */
 
 /* The operator stops the consumer while the keyspace promises nothing. */
@@ -243,7 +248,7 @@ static void co_fn run_once(consumer *c, const follow_plan *plan)
     c->via = NULL;
 }
 
-/* The manual adds the clocks' error to the delay. */
+/* A skew can end before any node has measured it, so the delay covers the clocks' error. */
 void co_fn cdc_run_consumer(void *model)
 {
     static const source_driver driver = {fetch, pause_ms, mono_ms};
@@ -253,7 +258,7 @@ void co_fn cdc_run_consumer(void *model)
         m->takes_snapshot ? START_SNAPSHOT : START_TIME, (m->epoch_us + m->position_us) / 1000,
         (CDC_READER_DELAY_US + m->clock_error_us) / 1000, .streams = list_streams(m)};
     c = (consumer){{&driver, m->space->name, "cdc", CL_QUORUM},
-                   {.flush = flush, .mark = mark, .forget_columns = forget_columns},
+                   {.flush = flush, .mark = mark, .forget_columns = forget_columns, .warn = warn},
                    m};
     world_sleep(m->world, m->takes_snapshot ? world_choose(m->world, 30 * SECOND) : 0);
     for (;; world_sleep(m->world, world_choose(m->world, 3 * SECOND)))
