@@ -45,6 +45,8 @@ static bool parse_line(const char *name, char **rest, checkpoint *to)
         return (to->columns = next_number(rest, INT64_MAX)) >= 0;
     if (!strcmp(name, "skew"))
         return (to->skew_ms = next_number(rest, INT64_MAX)) >= 0;
+    if (!strcmp(name, "written-decimals"))
+        return (to->has_written_decimals = true);
     if (!strcmp(name, "unsettled"))
         return (to->unsettled_ms = next_number(rest, to->position_ms)) >= 0;
     return (to->owes_snapshot = !strcmp(name, "snapshot"));
@@ -61,6 +63,7 @@ static bool parse(char *text, size_t n, checkpoint *to)
                     (to->ttl_s = (int32_t)next_number(&text, INT32_MAX)) >= 0;
     for (const char *name; is_valid && *(name = next_word(&text));)
         is_valid = parse_line(name, &text, to);
+    to->has_written_decimals |= !to->columns;
     return is_valid;
 }
 
@@ -102,6 +105,7 @@ int checkpoint_save(const char *path, const checkpoint *at, err_info *e)
     fprintf(f, "ilion-cdc 1 %s %" PRId64 " %d columns %" PRId64 "\n", uuid_format(at->log_id, id),
             at->position_ms, at->ttl_s, at->columns);
     fputs(at->owes_snapshot ? "snapshot\n" : "", f);
+    fputs(at->has_written_decimals ? "written-decimals\n" : "", f);
     if (at->skew_ms)
         fprintf(f, "skew %" PRId64 "\n", at->skew_ms);
     if (at->unsettled_ms)

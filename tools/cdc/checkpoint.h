@@ -2,9 +2,9 @@
  *
  * Errors: ERR_IO and others of errno; ERR_CORRUPT.
  * Format: the line "ilion-cdc 1 LOG_ID POSITION_MS TTL_S columns HASH", whose last two words
- *         release 0.5.0 did not write. The lines "snapshot", "unsettled MS",
+ *         releases 0.4.0 and 0.5.0 did not write. The lines "snapshot", "unsettled MS",
  *         "ahead GROUP TIMESTAMP" and "rows STREAM COUNT" follow for the fields that are not zero.
- *         So does "skew MS", which release 0.6.0 refuses.
+ *         So do "skew MS" and "written-decimals", which release 0.6.0 refuses.
  */
 #pragma once
 #include "base/errors.h"
@@ -20,8 +20,11 @@ typedef struct checkpoint {
     int64_t position_ms; /* the changes before it are delivered */
     int32_t ttl_s;       /* of the log at that time */
     bool owes_snapshot;  /* the table's rows are not all delivered yet */
-    int64_t columns;     /* layout.history of the delivered rows; 0: release 0.5.0 wrote it */
+    int64_t columns;     /* layout.history of the delivered rows; 0: from before 0.6.0 */
     int64_t skew_ms;     /* between the clocks at that time, if it was more than a second */
+    /* The copy has decimal clustering keys as they were written, because it began before release
+     * 0.6.0. */
+    bool has_written_decimals;
     /* The greatest delivered timestamp of each group of partitions, unless it is before the
      * position. */
     int64_t ahead[KEY_GROUPS];

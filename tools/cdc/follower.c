@@ -270,6 +270,23 @@ static void doubt_earlier_bare_writes(follower *f)
             CDC_CLOSE_US;
 }
 
+/* Completes a new checkpoint, or one from before release 0.6.0. */
+static int adopt_layout(follower *f, err_info *e)
+{
+    log_reader *x = &f->reader;
+    int r = layout_read(x->source, &x->status, &x->arena, &x->layout, e);
+    if (r < 0)
+        return r;
+    f->at.columns = x->layout.history;
+    f->at.has_written_decimals &= x->layout.has_decimal_key;
+    if (f->at.has_written_decimals)
+        report(f, "the copy began before release 0.6.0, so decimal clustering keys keep their "
+                  "former spelling, in which "
+                  "one key can be both 100.00 and 1E+2. If your consumer compares keys as text, "
+                  "empty your copy, delete the checkpoint file, and begin again with --snapshot");
+    return 0;
+}
+
 static int begin(follower *f, const checkpoint *resumed, err_info *e)
 {
     source *s = f->reader.source;
@@ -277,11 +294,9 @@ static int begin(follower *f, const checkpoint *resumed, err_info *e)
     if (r < 0)
         return r;
     f->at = resumed ? *resumed : first_checkpoint(f);
-    if (!f->at.columns) {
-        if ((r = layout_read(s, &f->reader.status, &f->reader.arena, &f->reader.layout, e)) < 0)
-            return r;
-        f->at.columns = f->reader.layout.history;
-    }
+    if (!f->at.columns && (r = adopt_layout(f, e)) < 0)
+        return r;
+    f->reader.keeps_decimals = f->at.has_written_decimals;
     doubt_earlier_bare_writes(f);
     f->awaits_start = !resumed && f->plan.start == START_TIME;
     s->asks_all = s->cl == CL_QUORUM && !f->at.unsettled_ms;

@@ -50,7 +50,9 @@ static void take_base_column(schema_reader *to, const bytes *v)
     map_put(&to->base, arena_copy(to->arena, v[NAME]), c);
     buf_bytes(&to->types, v[TYPE]);
     buf_u8(&to->types, ' ');
-    if (c->in_partition_key || bytes_eq_str(v[KIND], "clustering"))
+    const bool is_clustering = bytes_eq_str(v[KIND], "clustering");
+    to->found.has_decimal_key |= is_clustering && bytes_eq_str(v[TYPE], "decimal");
+    if (c->in_partition_key || is_clustering)
         add_history(to, v + NAME, TYPE - NAME);
 }
 

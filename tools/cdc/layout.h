@@ -38,6 +38,8 @@ typedef struct layout {
     int64_t history;
     /* The last drop of a column that was added again, which hides older cells; 0: none. */
     int64_t readded_ms;
+    bool has_decimal_key; /* a clustering column is a decimal */
+    bool keeps_decimals;  /* the caller wants those printed as they were written */
     selection_text log, table;
     /* Release 0.4.0 cannot show row markers, element ids and undeclared columns. Here they are
      * null. */

@@ -97,7 +97,7 @@ static void put_member(const row_printer *p, unsigned i, part which)
     else if (c->is_list && t->kind == TYPE_MAP && which != PART_ADDED && p->row.values[i].p)
         put_list(p, t, p->row.values[i], which != PART_IDS);
     else if (which == PART_KEY && t->kind == TYPE_DECIMAL && i >= p->row.layout->n_partition &&
-             p->row.values[i].n)
+             p->row.values[i].n && !p->row.layout->keeps_decimals)
         print_value(p, t, plain_decimal(p->row.values[i], p->arena));
     else
         print_value(p, t, p->row.values[i]);

@@ -58,6 +58,7 @@ static int with_layout(window_read *read, step_fn *step, err_info *e)
         int r = layout_read(x->source, &x->status, &x->arena, &x->layout, e);
         if (r < 0)
             return r;
+        x->layout.keeps_decimals = x->keeps_decimals;
         repeats = x->layout.hash == refused ? repeats + 1 : 0;
         x->is_current = repeats > 1;
         x->is_of_0_4 = false;
