@@ -35,6 +35,16 @@ static bool parse_item(char **rest, int64_t *list, unsigned n, int64_t most)
     return i >= 0 && (list[i] = next_number(rest, most)) >= 0;
 }
 
+/* The previous number, if there was one, was a trait. */
+static bool parse_columns(char **rest, checkpoint *to)
+{
+    if (to->columns && to->n_traits == TRAITS_MAX)
+        return false;
+    if (to->columns)
+        to->traits[to->n_traits++] = (uint32_t)to->columns;
+    return (to->columns = next_number(rest, INT64_MAX)) >= 0;
+}
+
 static bool parse_line(const char *name, char **rest, checkpoint *to)
 {
     if (!strcmp(name, "ahead"))
@@ -42,7 +52,7 @@ static bool parse_line(const char *name, char **rest, checkpoint *to)
     if (!strcmp(name, "rows"))
         return parse_item(rest, to->rows, CDC_STREAMS, INT64_MAX / 2);
     if (!strcmp(name, "columns"))
-        return (to->columns = next_number(rest, INT64_MAX)) >= 0;
+        return parse_columns(rest, to);
     if (!strcmp(name, "skew"))
         return (to->skew_ms = next_number(rest, INT64_MAX)) >= 0;
     if (!strcmp(name, "written-decimals"))
@@ -102,8 +112,11 @@ int checkpoint_save(const char *path, const checkpoint *at, err_info *e)
     FILE *f = fopen(temporary, "we");
     if (!f)
         return err_set_errno(e, errno, "cannot create %s", temporary);
-    fprintf(f, "ilion-cdc 1 %s %" PRId64 " %d columns %" PRId64 "\n", uuid_format(at->log_id, id),
-            at->position_ms, at->ttl_s, at->columns);
+    fprintf(f, "ilion-cdc 1 %s %" PRId64 " %d", uuid_format(at->log_id, id), at->position_ms,
+            at->ttl_s);
+    for (unsigned i = 0; i < at->n_traits; i++)
+        fprintf(f, " columns %" PRIu32, at->traits[i]);
+    fprintf(f, " columns %" PRId64 "\n", at->columns);
     fputs(at->owes_snapshot ? "snapshot\n" : "", f);
     fputs(at->has_written_decimals ? "written-decimals\n" : "", f);
     if (at->skew_ms)

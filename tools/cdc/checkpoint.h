@@ -5,13 +5,15 @@
  *         releases 0.4.0 and 0.5.0 did not write. The lines "snapshot", "unsettled MS",
  *         "ahead GROUP TIMESTAMP" and "rows STREAM COUNT" follow for the fields that are not zero.
  *         So do "skew MS" and "written-decimals", which release 0.6.0 refuses.
+ *         The words "columns TRAIT" precede "columns HASH" for each trait. Release 0.6.0 reads
+ *         only the last such pair.
  */
 #pragma once
 #include "base/errors.h"
 #include "base/uuid.h"
 #include "model/cdc/streams.h"
 
-enum { KEY_GROUPS = 256 };
+enum { KEY_GROUPS = 256, TRAITS_MAX = 768 };
 
 #define COLUMNS_UNKNOWN INT64_MAX /* matches no layout */
 
@@ -21,7 +23,10 @@ typedef struct checkpoint {
     int32_t ttl_s;       /* of the log at that time */
     bool owes_snapshot;  /* the table's rows are not all delivered yet */
     int64_t columns;     /* layout.history of the delivered rows; 0: from before 0.6.0 */
-    int64_t skew_ms;     /* between the clocks at that time, if it was more than a second */
+    /* Their layout.traits. There are none if they are too many, or release 0.6.0 wrote it. */
+    uint32_t traits[TRAITS_MAX];
+    unsigned n_traits;
+    int64_t skew_ms; /* between the clocks at that time, if it was more than a second */
     /* The copy has decimal clustering keys as they were written, because it began before release
      * 0.6.0. */
     bool has_written_decimals;

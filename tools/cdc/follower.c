@@ -270,6 +270,13 @@ static void doubt_earlier_bare_writes(follower *f)
             CDC_CLOSE_US;
 }
 
+static void note_layout(checkpoint *at, const layout *l)
+{
+    at->columns = l->history;
+    at->n_traits = l->n_traits <= TRAITS_MAX ? l->n_traits : 0;
+    memcpy(at->traits, l->traits, at->n_traits * sizeof *at->traits);
+}
+
 /* Completes a new checkpoint, or one from before release 0.6.0. */
 static int adopt_layout(follower *f, err_info *e)
 {
@@ -277,7 +284,7 @@ static int adopt_layout(follower *f, err_info *e)
     int r = layout_read(x->source, &x->status, &x->arena, &x->layout, e);
     if (r < 0)
         return r;
-    f->at.columns = x->layout.history;
+    note_layout(&f->at, &x->layout);
     f->at.has_written_decimals &= x->layout.has_decimal_key;
     if (f->at.has_written_decimals)
         report(f, "the copy began before release 0.6.0, so decimal clustering keys keep their "
@@ -379,17 +386,25 @@ static void print_truncation(follower *f, int64_t time_ms, const char *cause)
                time_ms * 1000, cause);
 }
 
+/* Whether the delivered rows fit the layout, because it is theirs or has only additions. */
+static bool fits_layout(const checkpoint *at, const layout *l)
+{
+    return l->history == at->columns || (at->columns != COLUMNS_UNKNOWN && at->n_traits &&
+                                         layout_has_traits(l, at->traits, at->n_traits));
+}
+
 /* The log has no record of a change of the schema. It compares the layout of the last window. */
 static int follow_schema(follower *f, int64_t time_ms, err_info *e)
 {
-    if (f->reader.layout.history == f->at.columns)
+    const bool fits = fits_layout(&f->at, &f->reader.layout);
+    note_layout(&f->at, &f->reader.layout);
+    if (fits)
         return 0;
     int r = f->reader.sink->forget_columns(f->reader.sink, e);
     if (r < 0)
         return r;
     print_truncation(f, time_ms, "schema");
     doubt_earlier_bare_writes(f);
-    f->at.columns = f->reader.layout.history;
     return window_print_snapshot(&f->reader, e);
 }
 

@@ -25,6 +25,7 @@ typedef struct schema_reader {
     map log_types; /* name -> text */
     layout found;  /* so far only the names of the log's columns */
     buf types;     /* those of the table's columns, and of the fields of its user types */
+    buf key_types; /* the same for the key columns */
     uint32_t history;
 } schema_reader;
 
@@ -33,10 +34,23 @@ static bool begins_with(const char *text, const char *prefix)
     return text && strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-static void add_history(schema_reader *to, const bytes *values, size_t n)
+static uint32_t hash_values(uint32_t hash, const bytes *values, size_t n)
 {
     for (size_t i = 0; i < n; i++)
-        to->history = hash_crc32(to->history, values[i]);
+        hash = hash_crc32(hash, values[i]);
+    return hash;
+}
+
+static void add_history(schema_reader *to, const bytes *values, size_t n)
+{
+    to->history = hash_values(to->history, values, n);
+}
+
+static void add_trait(schema_reader *to, uint32_t hash)
+{
+    layout *l = &to->found;
+    l->traits = arena_grow(to->arena, l->traits, l->n_traits, sizeof *l->traits);
+    l->traits[l->n_traits++] = hash ? hash : 1;
 }
 
 static void take_base_column(schema_reader *to, const bytes *v)
@@ -52,8 +66,11 @@ static void take_base_column(schema_reader *to, const bytes *v)
     buf_u8(&to->types, ' ');
     const bool is_clustering = bytes_eq_str(v[KIND], "clustering");
     to->found.has_decimal_key |= is_clustering && bytes_eq_str(v[TYPE], "decimal");
-    if (c->in_partition_key || is_clustering)
-        add_history(to, v + NAME, TYPE - NAME);
+    if (!c->in_partition_key && !is_clustering)
+        return;
+    add_history(to, v + NAME, TYPE - NAME);
+    buf_bytes(&to->key_types, v[TYPE]);
+    buf_u8(&to->key_types, ' ');
 }
 
 static void take_log_column(schema_reader *to, const bytes *v)
@@ -134,7 +151,14 @@ static int take_drops(void *arg, const native_rows *page, err_info *e)
 static int take_masks(void *arg, const native_rows *page, err_info *e)
 {
     (void)e;
-    add_history(arg, page->values, page->n_rows * MASK_COLUMNS);
+    schema_reader *to = arg;
+    add_history(to, page->values, page->n_rows * MASK_COLUMNS);
+    for (size_t i = 0; i < page->n_rows; i++) {
+        const bytes *v = page->values + i * MASK_COLUMNS;
+        layout_column *c = map_get(&to->base, v[0]);
+        if (c)
+            c->mask = hash_values(0, v, MASK_COLUMNS);
+    }
     return 0;
 }
 
@@ -185,16 +209,40 @@ static bool has_word(bytes text, const char *word)
     return false;
 }
 
-/* The field names are part of the lines, also those of a type within another. */
-static void add_used_types(schema_reader *to, user_type *all, size_t n)
+/* A field that is added leaves the values as they are, so each field is a trait of its own. */
+static void take_used_type(schema_reader *to, const user_type *t)
 {
+    uint32_t hash = hash_crc32(0, bytes_str(t->name));
+    reader names = reader_of(t->field_names);
+    add_history(to, &t->field_names, 1);
+    for (uint32_t n = rd_be32(&names); n && !names.bad; n--) {
+        const uint32_t length = rd_be32(&names);
+        hash = hash_crc32(hash + length, rd_take(&names, length));
+        add_trait(to, hash);
+    }
+}
+
+/* In a key, a field that is added changes the spelling of all keys. */
+static void take_key_type(schema_reader *to, const user_type *t)
+{
+    add_trait(to, hash_crc32(hash_crc32(0, bytes_str(t->name)), t->field_names));
+}
+
+/* Calls fn for each user type that `types` names, also within another, and extends `types`. */
+static void each_used_type(schema_reader *to, const type_reader *known, buf *types,
+                           void (*fn)(schema_reader *to, const user_type *t))
+{
+    user_type *all = known->all.p;
+    const size_t n = known->all.n;
+    for (size_t i = 0; i < n; i++)
+        all[i].is_used = false;
     for (bool has_more = true; has_more;) {
         has_more = false;
         for (size_t i = 0; i < n; i++)
-            if (!all[i].is_used && has_word(buf_view(&to->types), all[i].name)) {
+            if (!all[i].is_used && has_word(buf_view(types), all[i].name)) {
                 has_more = all[i].is_used = true;
-                buf_str(&to->types, all[i].field_types);
-                add_history(to, &all[i].field_names, 1);
+                buf_str(types, all[i].field_types);
+                fn(to, &all[i]);
             }
     }
 }
@@ -208,6 +256,7 @@ static int read_history(source *s, schema_reader *to, err_info *e)
                      "keyspace_name = '%s' AND table_name = '%s'",
                      s->keyspace, s->table);
     int r = source_read(s, &(paged_query){text, DROP_COLUMNS, FROM_NODE, take_drops, to}, e);
+    add_trait(to, to->history); /* the key columns and the drops */
     text =
         arena_printf(to->arena,
                      "SELECT column_name, function_name, function_argument_values FROM "
@@ -221,7 +270,11 @@ static int read_history(source *s, schema_reader *to, err_info *e)
                         s->keyspace);
     if (r == 0)
         r = source_read(s, &(paged_query){text, TYPE_COLUMNS, FROM_NODE, take_types, &types}, e);
-    add_used_types(to, types.all.p, types.all.n);
+    each_used_type(to, &types, &to->types, take_used_type);
+    each_used_type(to, &types, &to->key_types, take_key_type);
+    const map_slot *column;
+    for (size_t i = 0; (column = map_next(&to->base, &i));)
+        add_trait(to, hash_crc32(((const layout_column *)column->value)->mask, column->key));
     vec_done(&types.all);
     return r;
 }
@@ -324,6 +377,7 @@ int layout_read(source *s, const log_status *status, arena *a, layout *ret, err_
     if (r == 0)
         r = read_history(s, &to, e);
     buf_done(&to.types);
+    buf_done(&to.key_types);
     if (r < 0)
         return r;
     if (!to.found.n || !to.base.n)
@@ -331,6 +385,18 @@ int layout_read(source *s, const log_status *status, arena *a, layout *ret, err_
                        s->keyspace, s->table);
     *ret = arrange(&to, status);
     return 0;
+}
+
+bool layout_has_traits(const layout *l, const uint32_t *traits, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++) {
+        unsigned k = 0;
+        while (k < l->n_traits && l->traits[k] != traits[i])
+            k++;
+        if (k == l->n_traits)
+            return false;
+    }
+    return true;
 }
 
 /* ---- rows ---- */

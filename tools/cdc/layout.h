@@ -13,6 +13,7 @@ typedef struct layout_column {
     bool in_partition_key, is_key, is_static, is_descending;
     bool is_list, has_elements; /* it is not frozen */
     bool is_undeclared;         /* column1 or value, see log_status.has_undeclared */
+    uint32_t mask;              /* a hash of it; 0: none */
     int position;               /* in its part of the key */
     /* The indexes of its other values. Key columns have none. */
     unsigned deleted, deleted_elements; /* in the log */
@@ -34,8 +35,12 @@ typedef struct layout {
     unsigned n, n_partition, n_key;
     uint64_t hash; /* it changes with the columns */
     /* A hash of the key columns, the dropped columns, the masks and the table's user types. It is
-     * positive, and changes when the rows that were printed before no longer fit the table. */
+     * positive. Checkpoints depend on how it is computed. */
     int64_t history;
+    /* The same as separate hashes, none of which is 0. An addition to the schema only adds some. If
+     * one is gone, the rows that were printed before no longer fit the table. */
+    uint32_t *traits;
+    unsigned n_traits;
     /* The last drop of a column that was added again, which hides older cells; 0: none. */
     int64_t readded_ms;
     bool has_decimal_key; /* a clustering column is a decimal */
@@ -48,6 +53,7 @@ typedef struct layout {
 
 /* ERR_NOT_FOUND: the node does not know the log. */
 int layout_read(source *s, const log_status *status, arena *a, layout *ret, err_info *e);
+bool layout_has_traits(const layout *l, const uint32_t *traits, unsigned n);
 
 /* A row of a page of either query. */
 typedef struct page_row {

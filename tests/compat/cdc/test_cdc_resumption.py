@@ -6,6 +6,7 @@ import pytest
 
 from cdc_tool import ON, run_once
 from cql_session import session  # noqa: F401
+from driver import connected
 
 # flake8: noqa: F811
 
@@ -42,3 +43,52 @@ def test_decimal_keys_keep_their_spelling(node, session, tmp_path, release, writ
         lines = resume(node, path, table)
         assert [line['operation'] for line in lines] == operations
         assert {line['key']['c'] for line in lines if line['key']} == {deleted if operations == ['delete'] else written}
+
+
+def resets(node, session, path, table, *alterations):
+    for text in alterations:
+        session.execute(f'ALTER {text}')
+    return [line['operation'] for line in resume(node, path, table)] == ['truncate', 'snapshot']
+
+
+def test_additions_to_the_schema_send_nothing(node, session, tmp_path):
+    for text in (*(f'CREATE TYPE {name} (a int)' for name in ('core', 'loose', 'fresh')), 'CREATE TYPE shell (c frozen<core>)',
+                 f'CREATE TABLE grown (k int PRIMARY KEY, v loose, s set<frozen<shell>>) {ON}',
+                 'INSERT INTO grown (k, v) VALUES (1, {a: 1})'):
+        session.execute(text)
+    time.sleep(0.5)
+    path = tmp_path / 'at'
+    resume(node, path, 'more.grown')
+    rewrite_as('0.6.0', path)
+    for alterations in ([], ['TYPE loose ADD b int', 'TYPE core ADD b int'],
+                        ['TYPE shell ADD f frozen<fresh>', 'TABLE grown ADD c core']):
+        for text in alterations:
+            session.execute(f'ALTER {text}')
+        assert resume(node, path, 'more.grown') == []
+    session.execute('UPDATE grown SET v.b = 2 WHERE k = 1')
+    assert [line['added'] for line in resume(node, path, 'more.grown')] == [{'v': {'a': None, 'b': 2}}]
+    assert resets(node, session, path, 'more.grown', 'TYPE loose RENAME b TO z', 'TYPE loose ADD b int')
+    assert resets(node, session, path, 'more.grown', 'TABLE grown ADD w int', 'TABLE grown DROP c')
+
+
+def test_a_field_of_a_key_changes_its_spelling(node, session, tmp_path):
+    for text in ('CREATE TYPE part (a int)', 'CREATE TYPE whole (p frozen<part>)',
+                 f'CREATE TABLE keyed (k int, c frozen<whole>, PRIMARY KEY (k, c)) {ON}',
+                 'INSERT INTO keyed (k, c) VALUES (1, {p: {a: 1}})'):
+        session.execute(text)
+    time.sleep(0.5)
+    resume(node, tmp_path / 'at', 'more.keyed')
+    assert resets(node, session, tmp_path / 'at', 'more.keyed', 'TYPE part ADD b int')
+
+
+def test_only_a_mask_on_an_existing_column_sends_the_table(make_node, tmp_path):
+    node, path = make_node(config='dynamic_data_masking_enabled: true\n'), tmp_path / 'at'
+    with connected(node) as session:
+        for text in ("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+                     f'CREATE TABLE ks.t (k int PRIMARY KEY, v text) {ON}', "INSERT INTO ks.t (k, v) VALUES (1, 'a')"):
+            session.execute(text)
+        time.sleep(0.5)
+        resume(node, path, 'ks.t')
+        session.execute('ALTER TABLE ks.t ADD w text MASKED WITH DEFAULT')
+        assert resume(node, path, 'ks.t') == []
+        assert resets(node, session, path, 'ks.t', 'TABLE ks.t ALTER v MASKED WITH DEFAULT')
