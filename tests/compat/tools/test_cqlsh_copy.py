@@ -133,6 +133,13 @@ def test_round_trip(run, tmp_path):  # noqa: F811
     assert first[:2] == second[:2] and first[1]
 
 
+def test_numbers_as_python_writes_them(run, tmp_path):  # noqa: F811
+    (tmp_path / 'x.csv').write_text('1_000,inf,-INF,"[+Inf, nan, 1_0.5, 1e+16]"\n2,1__0,1,[1]\n3,infi,1,[1]\ninf,1,1,[1]\n')
+    run('CREATE TABLE floats (k int PRIMARY KEY, d double, f float, l list<double>);')
+    assert '\n1 rows imported' in run("COPY floats FROM 'x.csv' WITH HEADER=false;", status=2)
+    assert '1000,Infinity,-Infinity,"[Infinity, NaN, 10.5, 1e+16]"' in run('COPY floats TO STDOUT;')
+
+
 def test_counters_and_patterns(run, tmp_path):  # noqa: F811
     run('CREATE TABLE c (k text PRIMARY KEY, n counter, m counter);')
     for name in 'ab':

@@ -1,5 +1,7 @@
 #include "tools/cqlsh/copy/value.h"
 
+#include <ctype.h>
+
 #include "base/vec.h"
 #include "tools/cqlsh/format/clock.h"
 
@@ -72,6 +74,22 @@ static bytes without_fraction(const type *t, bytes s)
     return n && zeros == n && n != 3 ? bytes_of(s.p, (size_t)(point - s.p)) : s;
 }
 
+/* Cassandra's COPY reads numbers with Python, which accepts inf, and underscores between digits. */
+static bytes without_python_forms(arena *a, bytes s)
+{
+    const size_t sign = s.n && (s.p[0] == '-' || s.p[0] == '+');
+    if (bytes_eq_str_nocase(bytes_from(s, sign), "inf"))
+        return arena_join(a, s, BYTES_LIT("inity"));
+    if (!s.n || !memchr(s.p, '_', s.n))
+        return s;
+    uint8_t *to = arena_alloc(a, s.n);
+    size_t n = 0;
+    for (size_t i = 0; i < s.n; i++)
+        if (s.p[i] != '_' || i == 0 || i + 1 == s.n || !isdigit(s.p[i - 1]) || !isdigit(s.p[i + 1]))
+            to[n++] = s.p[i];
+    return bytes_of(to, n);
+}
+
 static const char *hint_for_number(bytes text)
 {
     bool digits = false;
@@ -95,6 +113,7 @@ static int parse_number(arena *a, const type *t, bytes text, const value_form *f
         plain = fine ? arena_copy(a, buf_view(&out)) : BYTES_LIT("?");
         buf_done(&out);
     }
+    plain = without_python_forms(a, plain);
     if (type_from_text(a, t, without_fraction(t, plain), ret, NULL) == 0)
         return 0;
     return complain(t, text, hint_for_number(text), e);
