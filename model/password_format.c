@@ -16,6 +16,15 @@ static bool is_base64(bytes text)
     return true;
 }
 
+/* The characters that libcrypt accepts in the salt of a SHA-512 hash. */
+static bool is_salt(bytes text)
+{
+    for (size_t i = 0; i < text.n; i++)
+        if (text.p[i] <= ' ' || text.p[i] > '~' || strchr("!$*:;\\", text.p[i]))
+            return false;
+    return true;
+}
+
 static bool take_prefix(bytes *text, const char *prefix)
 {
     const size_t n = strlen(prefix);
@@ -56,7 +65,7 @@ static unsigned sha_cost(bytes text)
     const size_t salt = text.n - SHA_DIGEST_CHARS - 1;
     unsigned cost = COST_MIN;
     if (!rounds || text.n <= SHA_DIGEST_CHARS || salt > SHA_SALT_CHARS_MAX || text.p[salt] != '$' ||
-        !is_base64(bytes_of(text.p, salt)) || !is_base64(bytes_from(text, salt + 1)))
+        !is_salt(bytes_of(text.p, salt)) || !is_base64(bytes_from(text, salt + 1)))
         return 0;
     while ((uint64_t)SHA_ROUNDS_PER_BCRYPT_ROUND << cost < rounds)
         cost++;

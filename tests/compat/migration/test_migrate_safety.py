@@ -309,7 +309,7 @@ def test_nothing_to_compare(pair):
 def test_sha512_passwords(pair):
     long = 'x' * 100
     hashes = {name: subprocess.check_output(['openssl', 'passwd', '-6', '-salt', salt, password], text=True).strip()
-              for name, salt, password in [('plain', 'abcdefghijklmnop', long), ('rounds', 'rounds=2000$ab', 'secret')]}
+              for name, salt, password in [('plain', 'abcdefghijklmnop', long), ('rounds', 'rounds=2000$a-+_=b', 'secret')]}
     pair.source(*(f"CREATE ROLE {name} WITH LOGIN = true AND HASHED PASSWORD = '{text}'" for name, text in hashes.items()))
     pair.run('copy')
     for name, password in ('plain', long), ('rounds', 'secret'):
@@ -319,7 +319,7 @@ def test_sha512_passwords(pair):
             with pytest.raises(Exception, match='password are incorrect'), login(pair.new, name, wrong):
                 pass
     for text, message in [(hashes['rounds'].replace('=2000', '=999999999'), 'SHA-512 rounds .* above the limit'),
-                          (hashes['plain'][:-1], 'Invalid hashed')]:
+                          (hashes['plain'][:-1], 'Invalid hashed'), (hashes['plain'].replace('abc', 'a:c'), 'Invalid hashed')]:
         with pytest.raises(Exception, match=message):
             pair.target(f"CREATE ROLE costly WITH HASHED PASSWORD = '{text}'")
 
