@@ -47,14 +47,14 @@ static bool is_accepted(const char *value, const char *accepted, arena *a)
 static int compare_with_target(migration *m, const char *name, const char *value, err_info *e)
 {
     arena *a = &m->arena;
-    cursor c;
-    cursor_open_system(&c, &m->sides[TARGET],
-                       "SELECT value FROM system_views.settings WHERE name = ?", name, NULL, a);
-    const char *here = cursor_next(&c) ? short_value(cursor_text(&c, "value", a), a) : "";
-    if (!c.error.code && !is_accepted(value, here, a) && !strstr(value, "AllowAll"))
+    const char *here = side_setting(&m->sides[TARGET], name, a, e);
+    if (!here)
+        return e->code;
+    here = short_value(here, a);
+    if (!is_accepted(value, here, a) && !strstr(value, "AllowAll"))
         migrate_problem(m, "Setting %s is %s on the source and %s on the target", name, value,
                         *here ? here : "not set");
-    return cursor_close(&c, e);
+    return 0;
 }
 
 static int check_setting(migration *m, const char *name, const char *value, err_info *e)

@@ -63,14 +63,6 @@ static int read_kinds(layout *l, const source_table *t, err_info *e)
     return cursor_close(&c, e);
 }
 
-static bool has_flag(const cursor *c, const char *flag, arena *a)
-{
-    const char **flags = cursor_texts(c, "flags", a);
-    while (*flags && strcmp(*flags, flag) != 0)
-        flags++;
-    return *flags;
-}
-
 static int read_options(layout *l, const source_table *t, err_info *e)
 {
     arena *a = &l->arena;
@@ -80,7 +72,8 @@ static int read_options(layout *l, const source_table *t, err_info *e)
                        a);
     if (cursor_next(&c) && cursor_value(&c, "id", NULL).n == sizeof(uuid)) {
         l->id = type_to_text(a, type_native(TYPE_UUID), cursor_value(&c, "id", NULL), false);
-        l->is_compact = !has_flag(&c, "compound", a) || has_flag(&c, "dense", a);
+        l->is_compact =
+            !cursor_has_table_flag(&c, "compound", a) || cursor_has_table_flag(&c, "dense", a);
     }
     if (cursor_close(&c, e) < 0)
         return e->code;

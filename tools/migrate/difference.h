@@ -26,6 +26,11 @@ static inline unsigned key_length(const layout *l, row_part part)
  * and then has null static columns. */
 const char *difference_of_row(const layout *l, row_part part, const bytes *source,
                               const bytes *target, arena *a);
+/* Whether such a difference is that of a write time. */
+static inline bool difference_is_of_time(const char *difference)
+{
+    return strncmp(difference, "the write time", strlen("the write time")) == 0;
+}
 /* Whether the first n values of a key are valid on the target, which otherwise refuses the query.
  */
 bool target_takes_key(const layout *l, const bytes *key, unsigned n);

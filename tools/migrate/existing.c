@@ -1,20 +1,11 @@
 /* existing.c: compares what copy leaves as it is in a table that the target already has: masks, the
  * default TTL, and the indexes and views that have the source's names. */
-#include "tools/migrate/migrate.h"
+#include "tools/migrate/layout.h"
 
 typedef struct property {
     const char *name, *value;
 } property;
 typedef vec(property) properties;
-
-/* The value of one key in a map of texts, or "". */
-static const char *option_of(const cursor *c, const char *column, const char *key, arena *a)
-{
-    for (const char **x = cursor_texts(c, column, a); x[0] && x[1]; x += 2)
-        if (!strcmp(x[0], key))
-            return x[1];
-    return "";
-}
 
 static property mask_of(const cursor *c, arena *a)
 {
@@ -33,15 +24,15 @@ static property mask_arguments_of(const cursor *c, arena *a)
 
 static property ttl_of(const cursor *c, arena *a)
 {
-    bytes seconds = cursor_value(c, "default_time_to_live", NULL);
-    return (property){"default_time_to_live",
-                      arena_printf(a, "%u", seconds.n == 4 ? get_be32(seconds.p) : 0)};
+    const int seconds = (int)number_of(cursor_value(c, "default_time_to_live", NULL), 0);
+    return (property){"default_time_to_live", arena_printf(a, "%d", seconds)};
 }
 
 static property index_of(const cursor *c, arena *a)
 {
+    const char *target = cursor_map_value(c, "options", "target", a);
     return (property){arena_printf(a, "the target of index %s", cursor_text(c, "index_name", a)),
-                      option_of(c, "options", "target", a)};
+                      target ? target : ""};
 }
 
 static property key_part_of(const cursor *c, arena *a)
@@ -52,11 +43,9 @@ static property key_part_of(const cursor *c, arena *a)
 
 static property key_order_of(const cursor *c, arena *a)
 {
-    bytes position = cursor_value(c, "position", NULL);
+    const int position = (int)number_of(cursor_value(c, "position", NULL), -1);
     return (property){arena_printf(a, "the position and order of %s", key_part_of(c, a).name),
-                      arena_printf(a, "%d, %s",
-                                   position.n == 4 ? (int32_t)get_be32(position.p) : -1,
-                                   cursor_text(c, "clustering_order", a))};
+                      arena_printf(a, "%d, %s", position, cursor_text(c, "clustering_order", a))};
 }
 
 typedef struct comparison {

@@ -223,13 +223,15 @@ bool layout_is_first_report(layout *l, const char *key)
     return true;
 }
 
-void layout_put_key(const layout *l, const bytes *key, unsigned n, buf *out)
+const char *layout_key_text(const layout *l, const bytes *key, unsigned n, arena *a)
 {
+    buf out = {0};
     for (unsigned i = 0; i < n && key[i].p; i++) {
         buf value = {0};
-        buf_printf(out, "%s%s = ", i ? " AND " : "", l->columns[i].name);
+        buf_printf(&out, "%s%s = ", i ? " AND " : "", l->columns[i].name);
         type_print(&value, l->columns[i].type, key[i], true);
-        unicode_put_printable(out, buf_view(&value), "");
+        unicode_put_printable(&out, buf_view(&value), "");
         buf_done(&value);
     }
+    return buf_finish_str(&out, a);
 }

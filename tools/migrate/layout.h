@@ -45,7 +45,8 @@ typedef struct layout {
     uint64_t refusals;     /* like `refused`, but a row counts each time that it is read */
     map reported;          /* the keys of layout_is_first_report() */
     size_t reported_bytes;
-    unsigned unreadable; /* partitions that were left out (ranges.h) */
+    unsigned unreadable;  /* partitions that were left out (ranges.h) */
+    bool has_other_times; /* verify has reported an equal value for its write time */
     mask_state masks[SIDES];
     double started_s, printed_s;
 } layout;
@@ -103,8 +104,8 @@ unsigned layout_put_where(const layout *l, const bytes *key, unsigned n, buf *ou
 /* Counts a row of the span: limits the rate and prints the progress. */
 void layout_count_row(layout *l, span s);
 /* "k = 1 AND c = 'a'" */
-void layout_put_key(const layout *l, const bytes *key, unsigned n, buf *out);
-/* Whether no problem was reported yet for this text of layout_put_key(). A range may be read twice
+const char *layout_key_text(const layout *l, const bytes *key, unsigned n, arena *a);
+/* Whether no problem was reported yet for this text of layout_key_text(). A range may be read twice
  * (ranges.h). Only the first 16 MiB of keys are remembered. */
 bool layout_is_first_report(layout *l, const char *key);
 /* A bigint or an int; `absent` for null. */

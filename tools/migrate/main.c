@@ -31,7 +31,7 @@ static product product_of(const cursor *local)
                                                                        : PRODUCT_CASSANDRA;
 }
 
-static int connect_side(migration *m, int which, bytes *ret_host_id, err_info *e)
+static int connect_side(migration *m, int which, err_info *e)
 {
     side *s = &m->sides[which];
     cursor c;
@@ -39,76 +39,68 @@ static int connect_side(migration *m, int which, bytes *ret_host_id, err_info *e
     if (r < 0)
         return r;
     m->partitioners[which] = s->data_center = "";
+    vec_push(&m->hosts[which], BYTES_NULL);
     cursor_open_system(&c, s, "SELECT * FROM system.local", NULL, NULL, &m->arena);
     if (cursor_next(&c)) {
         s->product = product_of(&c);
         s->data_center = cursor_text(&c, "data_center", &m->arena);
         m->partitioners[which] = text_short_class(cursor_text(&c, "partitioner", &m->arena));
-        *ret_host_id = arena_copy(&m->arena, cursor_value(&c, "host_id", NULL));
+        m->hosts[which].p[0] = arena_copy(&m->arena, cursor_value(&c, "host_id", NULL));
     }
     return cursor_close(&c, e);
 }
 
-static int identify_target(migration *m, bytes own_id, err_info *e)
+static int list_peers(migration *m, int which, err_info *e)
 {
     cursor c;
-    vec_push(&m->target_hosts, own_id);
-    cursor_open_system(&c, &m->sides[TARGET], "SELECT host_id FROM system.peers", NULL, NULL,
+    cursor_open_system(&c, &m->sides[which], "SELECT host_id FROM system.peers", NULL, NULL,
                        &m->arena);
     while (cursor_next(&c))
         if (c.row[0].n)
-            vec_push(&m->target_hosts, arena_copy(&m->arena, c.row[0]));
+            vec_push(&m->hosts[which], arena_copy(&m->arena, c.row[0]));
     return cursor_close(&c, e);
 }
 
 bool migrate_target_has_host(const migration *m, bytes host_id)
 {
-    for (size_t i = 0; i < m->target_hosts.n; i++)
-        if (bytes_eq(m->target_hosts.p[i], host_id))
+    for (size_t i = 0; i < m->hosts[TARGET].n; i++)
+        if (bytes_eq(m->hosts[TARGET].p[i], host_id))
             return true;
     return false;
 }
 
 /* Names and table ids do not tell a cluster from one that was restored from it. */
-static int identify_source(migration *m, bytes least, err_info *e)
+static void identify_source(migration *m)
 {
-    cursor c;
-    cursor_open_system(&c, &m->sides[SOURCE], "SELECT host_id FROM system.peers", NULL, NULL,
-                       &m->arena);
-    while (cursor_next(&c))
-        if (c.row[0].n && bytes_cmp(c.row[0], least) < 0)
-            least = arena_copy(&m->arena, c.row[0]);
-    m->source_id = arena_printf(&m->arena, "%016llx", (unsigned long long)hash_seeded(least, 0));
-    return cursor_close(&c, e);
+    bytes *ids = m->hosts[SOURCE].p;
+    qsort(ids, m->hosts[SOURCE].n, sizeof *ids, bytes_order);
+    m->source_id = arena_printf(&m->arena, "%016llx", (unsigned long long)hash_seeded(ids[0], 0));
 }
 
 /* A role may lack the permission to read the setting. The target then judges each write. */
 static int64_t read_max_expiry(migration *m)
 {
-    cursor c;
-    cursor_open_system(&c, &m->sides[TARGET],
-                       "SELECT value FROM system_views.settings WHERE name = ?",
-                       "storage_compatibility_mode", NULL, &m->arena);
-    bool limited = cursor_next(&c) && !strcmp(cursor_text(&c, "value", &m->arena), "CASSANDRA_4");
-    cursor_close(&c, &(err_info){0});
-    return limited ? LATE_TIME_S - 1 : INT64_MAX;
+    const char *mode =
+        side_setting(&m->sides[TARGET], "storage_compatibility_mode", &m->arena, &(err_info){0});
+    return mode && !strcmp(mode, "CASSANDRA_4") ? LATE_TIME_S - 1 : INT64_MAX;
 }
 
 static int connect_sides(migration *m, err_info *e)
 {
-    bytes ids[SIDES] = {0};
     int r = 0;
     for (int i = 0; r == 0 && i < SIDES; i++)
-        r = connect_side(m, i, &ids[i], e);
-    if (r == 0 && (r = identify_target(m, ids[TARGET], e)) == 0)
+        if ((r = connect_side(m, i, e)) == 0)
+            r = list_peers(m, i, e);
+    if (r == 0)
         m->max_expiry_s = read_max_expiry(m);
     if (r < 0 || m->options.command == MIGRATE_UNDO)
         return r;
-    if (bytes_eq(ids[SOURCE], ids[TARGET]))
+    if (bytes_eq(m->hosts[SOURCE].p[0], m->hosts[TARGET].p[0]))
         return err_set(e, ERR_INVALID, "the source and the target are the same node");
-    if (migrate_target_has_host(m, ids[SOURCE]))
+    if (migrate_target_has_host(m, m->hosts[SOURCE].p[0]))
         return err_set(e, ERR_INVALID, "the source and the target are the same cluster");
-    return identify_source(m, ids[SOURCE], e);
+    identify_source(m);
+    return 0;
 }
 
 /* The keyspaces of a product's features are selected only by name. */
@@ -299,7 +291,7 @@ int main(int argc, char **argv)
     arena_init(&m.arena, 4096);
     m.warnings.arena = &m.arena;
     options_parse(&m.options, argc, argv, &m.arena);
-    m.undo.path = m.options.undo_file;
+    m.undo = (undo_file){m.options.undo_paths[0], m.options.undo_paths};
     const bool undoes = m.options.command == MIGRATE_UNDO;
     side_init(&m.sides[SOURCE], undoes ? "target" : "source", &m.options.sides[SOURCE],
               m.options.cl);

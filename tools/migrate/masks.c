@@ -26,13 +26,8 @@ static bool is_still_masked(mask_check *x, const char *column)
     const char *name = text_quote(a, column, '"');
     const char *text = arena_printf(a, "SELECT %s FROM %s WHERE %s = ? LIMIT 1 ALLOW FILTERING",
                                     name, x->table->quoted, name);
-    const native_params params = {.cl = x->side->cl,
-                                  .serial_cl = CL_SERIAL,
-                                  .n_values = 1,
-                                  .values = (bytes[]){BYTES_NULL},
-                                  .timestamp_us = NO_TIMESTAMP};
-    return side_send(x->side, text, &params, a, &(native_response){0}, &(err_info){0}) ==
-           ERR_UNAUTHORIZED;
+    return side_send(x->side, text, (bytes[]){BYTES_NULL}, 1, NO_TIMESTAMP, a,
+                     &(native_response){0}, &(err_info){0}) == ERR_UNAUTHORIZED;
 }
 
 static int has_grant(mask_check *x, const char *permission, err_info *e)
@@ -45,13 +40,9 @@ static int has_grant(mask_check *x, const char *permission, err_info *e)
 /* A role may lack the permission to read the setting. */
 static double validity_s(mask_check *x, const char *setting)
 {
-    cursor c;
+    const char *value = side_setting(x->side, setting, &x->arena, &(err_info){0});
     char *unit = "";
-    cursor_open_system(&c, x->side, "SELECT value FROM system_views.settings WHERE name = ?",
-                       setting, NULL, &x->arena);
-    double n =
-        cursor_next(&c) ? strtod(cursor_text(&c, "value", &x->arena), &unit) : DEFAULT_VALIDITY_S;
-    cursor_close(&c, &(err_info){0});
+    double n = value && *value ? strtod(value, &unit) : DEFAULT_VALIDITY_S;
     return n * (!strcmp(unit, "ms") ? 0.001
                 : *unit == 'm'      ? 60
                 : *unit == 'h'      ? 3600

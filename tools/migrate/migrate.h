@@ -27,7 +27,7 @@ typedef struct migration {
     refused_file refused;
     repair_log repairs;
     undo_file undo;
-    vec(bytes) target_hosts; /* its host ids */
+    vec(bytes) hosts[SIDES]; /* their ids */
     const char *source_id;   /* the least host id of the source */
     struct {
         uint64_t tables, rows;

@@ -1,6 +1,7 @@
 #include "tools/migrate/options.h"
 
 #include <getopt.h>
+#include <libgen.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
@@ -221,7 +222,7 @@ static migrate_command command_of(const char *word)
 }
 
 /* A read below a quorum can miss a row, which the repair would then delete from the target. */
-static void complete_repair(migrate_options *o, arena *a)
+static void complete_repair(migrate_options *o)
 {
     const bool writes = o->repair || o->command == MIGRATE_UNDO;
     const bool saves = o->repair || o->command == MIGRATE_COPY;
@@ -237,9 +238,21 @@ static void complete_repair(migrate_options *o, arena *a)
         o->settle_ms = SETTLE_MS;
     if (!o->max_changes_percent)
         o->max_changes_percent = MAX_CHANGES_PERCENT;
-    if (saves && !o->undo_file)
-        o->undo_file =
-            arena_printf(a, "ilion-migrate.%lld-%d.undo", (long long)time(NULL), getpid());
+}
+
+/* The working directory may be read-only. Then the user has put the other files elsewhere, or the
+ * command needs none. */
+static void choose_undo_paths(migrate_options *o, arena *a)
+{
+    const char *name =
+        arena_printf(a, "ilion-migrate.%lld-%d.undo", (long long)time(NULL), getpid());
+    char *other = arena_strdup(a, o->repair ? o->repair_log : o->state_file);
+    const char *temporary = getenv("TMPDIR");
+    o->undo_paths[0] = o->undo_file ? o->undo_file : name;
+    if (o->undo_file)
+        return;
+    o->undo_paths[1] = arena_printf(a, "%s/%s", dirname(other), name);
+    o->undo_paths[2] = arena_printf(a, "%s/%s", temporary && *temporary ? temporary : "/tmp", name);
 }
 
 /* The target is also read as the source, whose place the saved rows take (undo.c). */
@@ -282,7 +295,8 @@ void options_parse(migrate_options *o, int argc, char **argv, arena *a)
         refuse("--%s does not apply with --no-rows", o->refused_file ? "refused-rows"
                                                      : o->undo_file  ? "undo-file"
                                                                      : "max-changes");
-    complete_repair(o, a);
+    complete_repair(o);
+    choose_undo_paths(o, a);
     o->names = argv + optind + 1;
     o->n_names = argc - optind - 1;
     if (o->command != MIGRATE_UNDO)

@@ -10,11 +10,6 @@
 
 enum { SINGLE_STEPS = 32, CLOCK_LEAD_MAX_S = 86400 };
 
-static int64_t later(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static int64_t after(int64_t timestamp)
 {
     return timestamp + (timestamp < INT64_MAX);
@@ -26,7 +21,7 @@ static int64_t after(int64_t timestamp)
 static int64_t next_horizon(const overwrite *o, int64_t timestamp)
 {
     for (int64_t unit_us = 1000000; unit_us > 1; unit_us /= 1000)
-        for (int64_t lead_s = 0; lead_s < CLOCK_LEAD_MAX_S; lead_s = later(2 * lead_s, 1)) {
+        for (int64_t lead_s = 0; lead_s < CLOCK_LEAD_MAX_S; lead_s = MAX(2 * lead_s, 1)) {
             const int64_t horizon = o->horizon_us / unit_us + lead_s * 1000000 / unit_us;
             if (horizon > timestamp)
                 return MIN(horizon, o->horizon_us);
@@ -40,10 +35,11 @@ static int64_t next_horizon(const overwrite *o, int64_t timestamp)
  * because each writer of a table may have its own unit. */
 bool overwrite_raise(overwrite *o)
 {
-    const int64_t tried = later(later(o->latest_us, o->floor_us), UNKNOWN_TIMESTAMP);
+    const int64_t tried = MAX(MAX(o->latest_us, o->floor_us), UNKNOWN_TIMESTAMP);
     if (o->error.code || o->latest_us == INT64_MIN || o->floor_us >= o->horizon_us)
         return false;
-    const int64_t step = tried < VERSION_MAX ? 1LL << later(o->raises++ - SINGLE_STEPS, 0) : 0;
+    const int64_t step = tried < VERSION_MAX ? 1LL << MAX(o->raises - SINGLE_STEPS, 0) : 0;
+    o->raises += step != 0;
     const int64_t limit = next_horizon(o, tried);
     o->floor_us = !step || tried + step > limit ? limit : tried + step;
     return true;
@@ -81,15 +77,10 @@ static void send_statement(overwrite *o, const char *text, const bytes *values, 
                            int64_t timestamp)
 {
     side *target = &o->table->m->sides[TARGET];
-    const native_params params = {.cl = target->cl,
-                                  .serial_cl = CL_SERIAL,
-                                  .n_values = n,
-                                  .values = (bytes *)values,
-                                  .timestamp_us = timestamp};
     native_response response;
     if (!o->error.code)
-        side_send(target, text, &params, o->scratch, &response, &o->error);
-    o->latest_us = later(o->latest_us, timestamp);
+        side_send(target, text, values, n, timestamp, o->scratch, &response, &o->error);
+    o->latest_us = MAX(o->latest_us, timestamp);
 }
 
 /* Adds the WHERE clause to the statement, and the key to its n values. */
@@ -108,7 +99,8 @@ static void send_for_key(overwrite *o, const char *head, const bytes *values, un
 /* A cell that has expired since the read is still written, so that it replaces the target's. */
 static long long ttl_to_write(const overwrite *o, stamp s)
 {
-    return s.ttl_s ? later(remaining_ttl_s(o->table, s.ttl_s, o->read_s), 1) : 0;
+    const int64_t left_s = remaining_ttl_s(o->table, s.ttl_s, o->read_s);
+    return s.ttl_s ? MAX(left_s, 1) : 0;
 }
 
 /* A table with a transactional_mode ignores the timestamp of a request, but not this one. */
@@ -234,9 +226,9 @@ static void replace_cell(overwrite *o, const layout_column *c, const piece *want
     stamp s = want->stamp;
     /* Another write would only make a cell that is too new newer still. */
     bool stays = equal && ttls_match(s, have->stamp) && have->stamp.timestamp >= s.timestamp;
-    s.timestamp = stays ? have->stamp.timestamp : later(s.timestamp, o->floor_us);
+    s.timestamp = stays ? have->stamp.timestamp : MAX(s.timestamp, o->floor_us);
     if (have && !stays)
-        s.timestamp = later(s.timestamp, after(have->stamp.timestamp));
+        s.timestamp = MAX(s.timestamp, after(have->stamp.timestamp));
     if (timed && s.timestamp != want->stamp.timestamp && !o->error.code && l->m->options.repair)
         stamps_log_repair(l, c, o->rows[SOURCE], want->stamp.timestamp, s.timestamp, &o->error);
     if (!stays)
@@ -264,7 +256,7 @@ static bool delete_old_elements(overwrite *o, const layout_column *c, piece_list
         if (map_get(wanted, x->path)) {
             kept_us = MIN(kept_us, x->stamp.timestamp);
         } else {
-            deleted_us = later(deleted_us, x->stamp.timestamp);
+            deleted_us = MAX(deleted_us, x->stamp.timestamp);
             n++;
         }
     if (n < COVERED_MIN || deleted_us < VERSION_MAX || deleted_us >= kept_us)
@@ -280,7 +272,7 @@ static void replace_cells(overwrite *o, const layout_column *c, piece_list want,
     const bool has_deleted = delete_old_elements(o, c, want, have, &wanted);
     for (const piece *x = have.p; !has_deleted && x < have.p + have.n; x++)
         if (!map_get(&wanted, x->path))
-            put_cell(o, c, x->path, BYTES_NULL, (stamp){later(x->stamp.timestamp, o->floor_us), 0});
+            put_cell(o, c, x->path, BYTES_NULL, (stamp){MAX(x->stamp.timestamp, o->floor_us), 0});
     for (const piece *x = want.p; x < want.p + want.n; x++)
         replace_cell(o, c, x, map_get(&had, x->path));
 }
@@ -291,7 +283,7 @@ static void replace_list(overwrite *o, const layout_column *c, piece_list want, 
 {
     int64_t deleted_us = o->floor_us - (o->floor_us != INT64_MIN);
     if (have.n)
-        deleted_us = later(deleted_us, whole_stamp(o, c, TARGET).timestamp);
+        deleted_us = MAX(deleted_us, whole_stamp(o, c, TARGET).timestamp);
     if (deleted_us >= o->horizon_us)
         return;
     if (deleted_us != INT64_MIN)
@@ -304,7 +296,7 @@ static void replace_list(overwrite *o, const layout_column *c, piece_list want, 
         if (i > 0 && stamps_equal(want.p[i - 1].stamp, s))
             continue;
         bytes run = elements_build(o->scratch, c->type, items + i, end - i);
-        update(o, prepend, &run, 1, (stamp){later(s.timestamp, deleted_us + 1), s.ttl_s});
+        update(o, prepend, &run, 1, (stamp){MAX(s.timestamp, deleted_us + 1), s.ttl_s});
         end = i;
     }
 }
@@ -334,7 +326,7 @@ static void insert_marker(overwrite *o)
     const layout *l = o->table;
     stamp s = guess_stamp(o, false);
     o->has_inserted = true;
-    s.timestamp = later(s.timestamp, o->floor_us);
+    s.timestamp = MAX(s.timestamp, o->floor_us);
     buf text = {0};
     unsigned n = 0;
     buf_printf(&text, "INSERT INTO %s (", l->quoted);
@@ -349,10 +341,10 @@ static void insert_marker(overwrite *o)
 static void delete_row(overwrite *o)
 {
     const layout *l = o->table;
-    int64_t newest_us = later(o->floor_us, UNKNOWN_TIMESTAMP);
+    int64_t newest_us = MAX(o->floor_us, UNKNOWN_TIMESTAMP);
     for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++)
         if (!c->is_static && layout_value(c, TARGET, o->rows[TARGET]).p)
-            newest_us = later(newest_us, whole_stamp(o, c, TARGET).timestamp);
+            newest_us = MAX(newest_us, whole_stamp(o, c, TARGET).timestamp);
     if (o->key[l->n_key - 1].p)
         delete_at(o, "", newest_us < o->horizon_us ? newest_us : o->horizon_us);
 }

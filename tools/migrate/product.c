@@ -64,15 +64,6 @@ const char *product_table_purpose(side *s, const char *keyspace, const char *tab
     return is_cdc_log(s, keyspace, table, a) ? "a change data capture log" : NULL;
 }
 
-/* The value of a key in a map of the current row; NULL: there is none. */
-static const char *map_value(const cursor *c, const char *column, const char *key, arena *a)
-{
-    for (const char **pair = cursor_texts(c, column, a); pair[0] && pair[1]; pair += 2)
-        if (!strcmp(pair[0], key))
-            return pair[1];
-    return NULL;
-}
-
 int product_restricts_rows(side *s, const char *keyspace, const char *table, arena *a, err_info *e)
 {
     cursor c;
@@ -82,7 +73,7 @@ int product_restricts_rows(side *s, const char *keyspace, const char *table, are
         &c, s,
         "SELECT extensions FROM system_schema.tables WHERE keyspace_name = ? AND table_name = ?",
         keyspace, table, a);
-    bool restricts = cursor_next(&c) && map_value(&c, "extensions", "DSE_RLACA", a);
+    bool restricts = cursor_next(&c) && cursor_map_value(&c, "extensions", "DSE_RLACA", a);
     return cursor_close(&c, e) < 0 ? e->code : restricts;
 }
 
@@ -94,9 +85,9 @@ int product_require_replicas(side *s, const char *keyspace, arena *a, err_info *
     cursor_open_system(&c, s,
                        "SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?",
                        keyspace, NULL, a);
-    const char *class = cursor_next(&c) ? map_value(&c, "replication", "class", a) : NULL;
+    const char *class = cursor_next(&c) ? cursor_map_value(&c, "replication", "class", a) : NULL;
     bool by_center = class && !strcmp(text_short_class(class), "NetworkTopologyStrategy");
-    const char *factor = by_center ? map_value(&c, "replication", s->data_center, a) : "1";
+    const char *factor = by_center ? cursor_map_value(&c, "replication", s->data_center, a) : "1";
     int r = cursor_close(&c, e);
     if (r < 0 || (factor && strcmp(factor, "0") != 0))
         return r;

@@ -29,15 +29,11 @@ static const char *name_partition(layout *l, span s)
         cursor_open(&c, &l->m->sides[which], text);
         c.is_probe = true;
         c.n_columns = l->n_partition;
-        if (cursor_next(&c)) {
-            buf key = {0};
-            buf_str(&key, " WHERE ");
-            layout_put_key(l, c.row, l->n_partition, &key);
-            name = buf_finish_str(&key, &l->arena);
-        }
+        if (cursor_next(&c))
+            name = layout_key_text(l, c.row, l->n_partition, &l->arena);
         cursor_close(&c, &(err_info){0});
     }
-    return name ? name : where;
+    return name ? arena_printf(&l->arena, " WHERE %s", name) : where;
 }
 
 static int run_readable(const range_work *w, span s, err_info *e)

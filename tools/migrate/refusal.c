@@ -7,11 +7,6 @@
 
 enum { PRINTED_MAX = 10 };
 
-static unsigned key_length(const layout *l, bool statics)
-{
-    return statics ? l->n_partition : l->n_key;
-}
-
 static bool has_value(const layout_column *c, const bytes *row, bool statics)
 {
     return c->is_static == statics && row[c->at[SOURCE]].p;
@@ -63,7 +58,7 @@ const char *refusal_cause(const layout *l, const bytes *row, bool statics, stamp
 {
     const char *cause = NULL;
     bool has_values = false;
-    for (unsigned i = 0; !cause && i < key_length(l, statics); i++)
+    for (unsigned i = 0; !cause && i < (statics ? l->n_partition : l->n_key); i++)
         cause = value_cause(&l->columns[i], row[i], a);
     for (unsigned i = l->n_key; !cause && i < l->n_columns; i++) {
         const layout_column *c = &l->columns[i];
@@ -96,10 +91,8 @@ static void add_column(refused_file *f, const layout_column *c, const bytes *row
 int refusal_report(layout *l, const refusal *r, arena *a, err_info *e)
 {
     refused_file *f = &l->m->refused;
-    unsigned n_key = key_length(l, r->statics);
-    buf text = {0};
-    layout_put_key(l, r->key, n_key, &text);
-    const char *key = buf_finish_str(&text, a);
+    unsigned n_key = r->statics ? l->n_partition : l->n_key;
+    const char *key = layout_key_text(l, r->key, n_key, a);
     l->refusals++;
     if (f->file && !layout_is_first_report(l, key))
         return 0;

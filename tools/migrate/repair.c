@@ -11,6 +11,9 @@
 
 enum { QUEUE_ROWS = 4096, QUEUE_BYTES = 16 << 20, ROUNDS = 6, DRIVER_PAGE_ROWS = 5000 };
 
+/* What the repair of a row takes from the target. */
+typedef enum row_loss { LOSS_NONE, LOSS_VALUES, LOSS_ROW } row_loss;
+
 /* A row that has differed. */
 typedef struct suspect {
     const bytes *key;
@@ -21,8 +24,8 @@ typedef struct suspect {
     int64_t began_us; /* by the wall clock */
     double ended_s;
     const char *difference;
-    const char *cause;  /* why it is not repaired yet */
-    bool exists[SIDES]; /* at the last read */
+    const char *cause; /* why it is not repaired yet */
+    row_loss loss;     /* as of the last read */
     bool written, future, done;
     bool shares_row; /* it is the static part of the previous suspect's row */
     uint64_t saved;  /* its number in the undo file, if it is written */
@@ -48,7 +51,7 @@ struct repairer {
     const bytes *thinned;   /* the key of a partition that check_thinned has yet to read, or NULL */
     arena thinned_arena;
     repair_counts counts;
-    uint64_t scanned[SIDES];     /* rows */
+    uint64_t scanned;            /* rows of the target */
     uint64_t run;                /* of the next row */
     uint64_t deletions, changes; /* of rows that the target has; a deletion is also a change */
 };
@@ -147,25 +150,35 @@ static bool any_settled(const repairer *p)
     return memchr(p->settled, true, p->table->n_columns + 1);
 }
 
+/* A value that the target lacks, or has with another write time or TTL, is no loss. */
+static row_loss loss_of(const layout *l, const reading *x, row_part part)
+{
+    const bytes *source = x->sides[SOURCE].row, *target = x->sides[TARGET].row;
+    if (target && !source)
+        return LOSS_ROW;
+    for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++) {
+        const bytes value = layout_value(c, TARGET, target);
+        if (part_has(part, c) && value.p &&
+            !values_equal(c->type, layout_value(c, SOURCE, source), value))
+            return LOSS_VALUES;
+    }
+    return LOSS_NONE;
+}
+
 static void remember(repairer *p, suspect *s, const reading *x)
 {
     for (unsigned i = 0; i <= p->table->n_columns; i++)
         s->digests[i] = digest_of(p->table, x, s->part, i);
-    for (int which = 0; which < SIDES; which++)
-        s->exists[which] = x->sides[which].row;
+    s->loss = loss_of(p->table, x, s->part);
     s->began_us = x->began_us;
     s->ended_s = clock_mono_s();
 }
 
 /* ---- verdicts ---- */
 
-static const char *describe(repairer *p, const suspect *s)
+static const char *key_text(repairer *p, const suspect *s)
 {
-    buf text = {0};
-    buf_printf(&text, "%s WHERE ", p->table->name);
-    layout_put_key(p->table, s->key, key_length(p->table, s->part), &text);
-    buf_printf(&text, ": %s", s->difference);
-    return buf_finish_str(&text, &p->scratch);
+    return layout_key_text(p->table, s->key, key_length(p->table, s->part), &p->scratch);
 }
 
 /* The sides are equal. Without a write of the repair, that was one of the application in flight. */
@@ -174,20 +187,22 @@ static void succeed(repairer *p, suspect *s)
     s->done = true;
     if (!s->written)
         return;
-    unicode_fprintf(stdout, "Repaired %s\n", describe(p, s));
+    unicode_fprintf(stdout, "Repaired %s WHERE %s: %s\n", p->table->name, key_text(p, s),
+                    s->difference);
     p->counts.repaired++;
     p->counts.future += s->future;
+    p->table->has_other_times |= difference_is_of_time(s->difference);
     p->table->m->repaired++;
 }
 
 static void fail(repairer *p, suspect *s, const char *cause)
 {
-    buf key = {0};
-    layout_put_key(p->table, s->key, key_length(p->table, s->part), &key);
+    const char *key = key_text(p, s);
     s->done = true;
-    if (!layout_is_first_report(p->table, buf_finish_str(&key, &p->scratch)))
+    if (!layout_is_first_report(p->table, key))
         return;
-    migrate_problem(p->table->m, "Cannot repair %s; %s", describe(p, s), cause);
+    migrate_problem(p->table->m, "Cannot repair %s WHERE %s: %s; %s", p->table->name, key,
+                    s->difference, cause);
     p->counts.failed++;
 }
 
@@ -235,7 +250,7 @@ static int repair_cells(repairer *p, suspect *s, const reading *x, overwrite *o,
             r = undo_save_outcome(p->table, s->saved, o->latest_us, next.sides[TARGET].row, e);
         reading_close(&next);
         if (r < 0)
-            return ERR_CANCELLED;
+            return r;
     }
     if (o->error.code)
         s->cause = arena_strdup(&p->arena, o->error.text);
@@ -323,7 +338,7 @@ static int repair_row(repairer *p, suspect *s, const reading *x, err_info *e)
         return 0;
     }
     if (!s->written && undo_save(&o, x->began_us, &s->saved, e) < 0)
-        return ERR_CANCELLED;
+        return e->code;
     s->written = true;
     overwrite_defer_signals(true);
     int r = p->table->has_counters ? repair_counters(p, s, x, &o, quiet, e)
@@ -363,24 +378,23 @@ static int visit(repairer *p, suspect *s, err_info *e)
 static int check_share(repairer *p, err_info *e)
 {
     const int percent = p->table->m->options.max_changes_percent;
-    const uint64_t share = p->scanned[TARGET] * (unsigned)percent / 100;
     for (const suspect *s = p->queue.p; s < p->queue.p + p->queue.n; s++) {
-        if (s->shares_row && !s[-1].done && s[-1].exists[TARGET])
+        if (s->shares_row && s[-1].loss)
             continue;
-        p->changes += !s->done && s->exists[TARGET];
-        p->deletions += !s->done && s->exists[TARGET] && !s->exists[SOURCE];
+        p->changes += s->loss != LOSS_NONE;
+        p->deletions += s->loss == LOSS_ROW;
     }
-    const bool is_few = p->changes <= FEW_CHANGES && p->deletions <= FEW_DELETIONS &&
-                        (p->scanned[SOURCE] || !p->deletions);
-    if (percent == 100 || p->changes <= share || is_few)
+    const bool is_few =
+        p->changes <= FEW_CHANGES && p->deletions <= MAX(FEW_DELETIONS, p->scanned / 2);
+    if (percent == 100 || p->changes <= p->scanned * (unsigned)percent / 100 || is_few)
         return 0;
-    return err_set(e, ERR_CANCELLED,
+    return err_set(e, ERR_INVALID,
                    "the repair would delete %llu and overwrite %llu of the %llu rows that it has "
                    "read on the target, which is more than %d %%. Check that --source and --target "
                    "are not exchanged. To allow it, raise --max-changes, up to 100",
                    (unsigned long long)p->deletions,
-                   (unsigned long long)(p->changes - p->deletions),
-                   (unsigned long long)p->scanned[TARGET], percent);
+                   (unsigned long long)(p->changes - p->deletions), (unsigned long long)p->scanned,
+                   percent);
 }
 
 static int visit_all(repairer *p, bool is_last, err_info *e)
@@ -408,7 +422,7 @@ static int cover_range(repairer *p, const suspect **rows, size_t n, unsigned lev
         newest_us = MAX(newest_us, MIN(rows[i]->deleted_us, rows[i]->began_us));
     for (size_t i = 0; i < n; i++)
         if (undo_save_outcome(p->table, rows[i]->saved, newest_us, NULL, e) < 0)
-            return ERR_CANCELLED;
+            return e->code;
     arena_reset(&p->scratch);
     overwrite_range(&o, level, rows[n - 1]->key[level], newest_us);
     return o.error.code ? err_set(e, o.error.code, "%s", o.error.text) : 0;
@@ -434,10 +448,11 @@ static int cover_run(repairer *p, const suspect **rows, size_t n, unsigned level
     return r < 0 ? r : cover_run(p, rows + to, n - to, level + 1, e);
 }
 
-static bool is_same_partition(const layout *l, const suspect *a, const suspect *b)
+/* The first key may be NULL. */
+static bool is_same_partition(const layout *l, const bytes *a, const bytes *b)
 {
     for (unsigned i = 0; i < l->n_partition; i++)
-        if (!bytes_eq(a->key[i], b->key[i]))
+        if (!a || !bytes_eq(a[i], b[i]))
             return false;
     return true;
 }
@@ -453,7 +468,8 @@ static int cover_deletions(repairer *p, err_info *e)
         if (s->part == ROW_STATICS)
             continue;
         const bool is_coverable = s->key[l->n_key - 1].p && s->deleted_us >= VERSION_MAX;
-        if (n && !(is_coverable && s->run == run[0]->run && is_same_partition(l, run[0], s))) {
+        if (n &&
+            !(is_coverable && s->run == run[0]->run && is_same_partition(l, run[0]->key, s->key))) {
             r = cover_run(p, run, n, l->n_partition, e);
             n = 0;
         }
@@ -471,7 +487,7 @@ static void check_thinned(repairer *p)
         return;
     p->thinned = NULL;
     layout *l = p->table;
-    buf query = {0}, name = {0};
+    buf query = {0};
     cursor c;
     err_info e;
     arena_reset(&p->scratch);
@@ -485,18 +501,17 @@ static void check_thinned(repairer *p)
     cursor_next(&c);
     if (cursor_close(&c, &e) != ERR_READ_FAILURE)
         return;
-    layout_put_key(l, key, l->n_partition, &name);
     migrate_problem(
         l->m,
         "Cannot read %s WHERE %s after its repair: %s. Raise tombstone_failure_threshold "
         "on the target until the tombstones are purged",
-        l->name, buf_finish_str(&name, &p->scratch), e.text);
+        l->name, layout_key_text(l, key, l->n_partition, &p->scratch), e.text);
 }
 
 /* A partition may span many queues, so it is read only after its last one. */
 static void note_thinned(repairer *p, const suspect *s)
 {
-    if (p->thinned && is_same_partition(p->table, &(suspect){.key = p->thinned}, s))
+    if (is_same_partition(p->table, p->thinned, s->key))
         return;
     check_thinned(p);
     arena_reset(&p->thinned_arena);
@@ -511,7 +526,7 @@ static void find_thinned_partitions(repairer *p)
 {
     size_t n = 0;
     for (const suspect *s = p->queue.p; s < p->queue.p + p->queue.n; s++) {
-        n = n && is_same_partition(p->table, s - 1, s) ? n : 0;
+        n = n && is_same_partition(p->table, s[-1].key, s->key) ? n : 0;
         if (s->deleted_us && ++n == COVERED_MIN)
             note_thinned(p, s);
     }
@@ -560,19 +575,10 @@ static const bytes *enqueue(repairer *p, const bytes *row, row_part part)
     return key;
 }
 
-static bool has_partition(const repairer *p, const bytes *row)
-{
-    for (unsigned i = 0; i < p->table->n_partition; i++)
-        if (!p->partition || !bytes_eq(p->partition[i], row[i]))
-            return false;
-    return true;
-}
-
 void repairer_observe(repairer *p, const bytes *source, const bytes *target)
 {
     p->run += source != NULL;
-    p->scanned[SOURCE] += source != NULL;
-    p->scanned[TARGET] += target != NULL;
+    p->scanned += target != NULL;
 }
 
 int repairer_add(repairer *p, const bytes *source, const bytes *target, err_info *e)
@@ -585,7 +591,8 @@ int repairer_add(repairer *p, const bytes *source, const bytes *target, err_info
     if ((!l->has_static || row[l->n_partition].p) &&
         difference_of_row(l, ROW_REGULARS, source, target, &p->scratch))
         enqueue(p, row, ROW_REGULARS);
-    if (!has_partition(p, row) && difference_of_row(l, ROW_STATICS, source, target, &p->scratch))
+    if (!is_same_partition(l, p->partition, row) &&
+        difference_of_row(l, ROW_STATICS, source, target, &p->scratch))
         p->partition = enqueue(p, row, ROW_STATICS);
     if (p->queue.n == queued + 2)
         p->queue.p[queued + 1].shares_row = true;

@@ -10,8 +10,8 @@
  *
  * Owner:  repairer_free().
  * Errors: a row that stays different is reported with migrate_problem(). A call fails if a read
- *         does, or after --max-differences such rows. ERR_CANCELLED: no table may be repaired,
- *         because this one exceeds --max-changes, or its rows cannot be saved (undo.h).
+ *         does, after --max-differences such rows, if the table exceeds --max-changes, and if a
+ *         row cannot be saved (undo.h).
  */
 #pragma once
 #include "tools/migrate/difference.h"

@@ -44,13 +44,11 @@ int replacement_admit(const overwrite *o, uint64_t *count, err_info *e)
         }
     if (loses && ++*count > FEW_CHANGES && percent < 100 &&
         *count > l->rows * (unsigned)percent / 100)
-        return err_set(e, ERR_CANCELLED,
+        return err_set(e, ERR_INVALID,
                        "in more than %d %% of the rows, the target has increments or list elements "
                        "that the source lacks. Check that --source and --target are not exchanged. "
                        "If they are right, as when dual writes decrement counters, raise "
                        "--max-changes, up to 100",
                        percent);
-    if (replaces && undo_save(o, clock_wall_us(), &(uint64_t){0}, e) < 0)
-        return e->code = ERR_CANCELLED;
-    return 0;
+    return replaces ? undo_save(o, clock_wall_us(), &(uint64_t){0}, e) : 0;
 }

@@ -4,7 +4,7 @@
  * the source's increments and elements. If it has more, the sides may be exchanged, so the number
  * of such rows is limited as in a repair.
  *
- * Errors: ERR_CANCELLED if the limit is reached, or the undo file cannot be written.
+ * Errors: ERR_INVALID if the limit is reached; those of the undo file.
  */
 #pragma once
 #include "tools/migrate/overwrite.h"

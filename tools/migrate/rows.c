@@ -142,17 +142,16 @@ int rows_copy(migration *m, err_info *e)
     if (!state)
         return err_set_errno(e, errno, "cannot open the progress file %s (see --state)", path);
     int r = check_state(state, path, e);
-    bool complete = r == 0, is_stopped = false;
+    bool complete = r == 0;
     if (r == 0)
         puts("Note: CQL reveals neither tombstones nor row markers. Deletions are not copied, and "
              "each row gets a marker with the oldest write time and the longest TTL of its cells.");
-    for (size_t i = 0; r == 0 && !is_stopped && i < m->tables.n; i++) {
+    for (size_t i = 0; r == 0 && i < m->tables.n; i++) {
         layout l;
         if (layout_init(&l, m, &m->tables.p[i], e) < 0 || copy_table(&l, state, e) < 0) {
             migrate_problem(m, "Cannot copy %s: %s", l.name, e->text);
             complete = false;
-            is_stopped = e->code == ERR_CANCELLED;
-            m->done.incomplete_tables += is_stopped ? m->tables.n - i : 1;
+            m->done.incomplete_tables++;
         }
         m->done.tables++;
         layout_done(&l);
@@ -162,7 +161,9 @@ int rows_copy(migration *m, err_info *e)
         unlink(path);
     else if (r == 0)
         printf("Run the same command again to resume%s.\n",
-               m->undo.stream ? ", with a new --undo-file if you have named one" : "");
+               m->undo.stream && m->options.undo_file
+                   ? ", with a new --undo-file if you have named one"
+                   : "");
     fclose(state);
     return r;
 }

@@ -39,11 +39,9 @@ int creation_run(const creation *c, const char *statement, err_info *e)
 {
     arena *a = &c->m->arena;
     side *target = &c->m->sides[TARGET];
-    const native_params params = {
-        .cl = target->cl, .serial_cl = CL_SERIAL, .timestamp_us = NO_TIMESTAMP};
     native_response response;
-    int r = side_send(target, ddl_rewrite(statement, c->keyspace, c->into, a), &params, a,
-                      &response, e);
+    int r = side_send(target, ddl_rewrite(statement, c->keyspace, c->into, a), NULL, 0,
+                      NO_TIMESTAMP, a, &response, e);
     for (unsigned i = 0; r == 0 && i < response.n_warnings; i++)
         migrate_warning(c->m, arena_printf(a, "%s: %s", subject(c),
                                            renamed(c, arena_str(a, response.warnings[i]))));

@@ -222,18 +222,11 @@ static void put_key_and_options(builder *b, const declared_list *list, const cha
     put_options(b, *text(b, "view_name") ? options + 1 : options); /* a view has no default TTL */
 }
 
-static bool has_flag(builder *b, const char *flag)
-{
-    for (const char **f = cursor_texts(&b->row, "flags", b->arena); *f; f++)
-        if (!strcmp(*f, flag))
-            return true;
-    return false;
-}
-
 static void put_table(builder *b)
 {
-    bool dense = has_flag(b, "dense"), compound = has_flag(b, "compound");
-    if (has_flag(b, "super"))
+    bool dense = cursor_has_table_flag(&b->row, "dense", b->arena),
+         compound = cursor_has_table_flag(&b->row, "compound", b->arena);
+    if (cursor_has_table_flag(&b->row, "super", b->arena))
         return;
     declared_list list = read_columns(b, !dense && !compound);
     buf_printf(&b->out, "CREATE TABLE %s (", full_name(b));

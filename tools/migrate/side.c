@@ -62,14 +62,19 @@ static int exchange(side *s, const char *text, const native_params *params, aren
     return r;
 }
 
-int side_send(side *s, const char *text, const native_params *params, arena *a,
-              native_response *ret, err_info *e)
+int side_send(side *s, const char *text, const bytes *values, unsigned n, int64_t timestamp,
+              arena *a, native_response *ret, err_info *e)
 {
+    const native_params params = {.cl = s->cl,
+                                  .serial_cl = CL_SERIAL,
+                                  .n_values = n,
+                                  .values = (bytes *)values,
+                                  .timestamp_us = timestamp};
     size_t n_bytes;
     int r = side_connect(s, e);
     if (r < 0)
         return r;
-    for (int attempt = 1; (r = exchange(s, text, params, a, ret, &n_bytes, e)) < 0 &&
+    for (int attempt = 1; (r = exchange(s, text, &params, a, ret, &n_bytes, e)) < 0 &&
                           error_is_rate_limit(e) && attempt < RATE_LIMITED_MAX;
          attempt++)
         clock_sleep_s(0.1);
@@ -241,7 +246,32 @@ const char **cursor_texts(const cursor *c, const char *name, arena *a)
     return texts;
 }
 
-/* ---- roles ---- */
+const char *cursor_map_value(const cursor *c, const char *name, const char *key, arena *a)
+{
+    for (const char **pair = cursor_texts(c, name, a); pair[0] && pair[1]; pair += 2)
+        if (!strcmp(pair[0], key))
+            return pair[1];
+    return NULL;
+}
+
+bool cursor_has_table_flag(const cursor *c, const char *flag, arena *a)
+{
+    const char **flags = cursor_texts(c, "flags", a);
+    while (*flags && strcmp(*flags, flag) != 0)
+        flags++;
+    return *flags;
+}
+
+/* ---- settings and roles ---- */
+
+const char *side_setting(side *s, const char *name, arena *a, err_info *e)
+{
+    cursor c;
+    cursor_open_system(&c, s, "SELECT value FROM system_views.settings WHERE name = ?", name, NULL,
+                       a);
+    const char *value = cursor_next(&c) ? cursor_text(&c, "value", a) : "";
+    return cursor_close(&c, e) < 0 ? NULL : value;
+}
 
 int side_has_row(side *s, const char *query, const char *flag, arena *a, err_info *e)
 {

@@ -45,8 +45,8 @@ void side_init(side *s, const char *name, const client_options *o, consistency c
 int side_connect(side *s, err_info *e); /* unless it is connected */
 /* Runs a statement once, or until a rate limit admits it. The response, which has the warnings, is
  * in the arena. */
-int side_send(side *s, const char *text, const native_params *params, arena *a,
-              native_response *ret, err_info *e);
+int side_send(side *s, const char *text, const bytes *values, unsigned n, int64_t timestamp,
+              arena *a, native_response *ret, err_info *e);
 /* Runs a statement without a result, once. */
 int side_execute(side *s, const char *text, err_info *e);
 int side_prepare(side *s, const char *text, unsigned n_markers, arena *a, native_prepared *ret,
@@ -54,6 +54,8 @@ int side_prepare(side *s, const char *text, unsigned n_markers, arena *a, native
 /* The version of Cassandra that the node reports, as 100 * major + minor. ScyllaDB reports
  * 3.0. DSE 6 reports 4.0 but lacks its system tables, and counts as 3.11. */
 int side_version(const side *s);
+/* "": the side lacks the setting. NULL: an error. */
+const char *side_setting(side *s, const char *name, arena *a, err_info *e);
 /* Returns 1 if the query has a row in which the column `flag` is true. If `flag` is NULL, any row
  * counts. */
 int side_has_row(side *s, const char *query, const char *flag, arena *a, err_info *e);
@@ -73,6 +75,9 @@ const char *cursor_text(const cursor *c, const char *name, arena *a);
 bool cursor_flag(const cursor *c, const char *name);
 /* The items of a collection of texts, followed by NULL. */
 const char **cursor_texts(const cursor *c, const char *name, arena *a);
+/* NULL: the map of texts lacks the key. */
+const char *cursor_map_value(const cursor *c, const char *name, const char *key, arena *a);
+bool cursor_has_table_flag(const cursor *c, const char *flag, arena *a); /* in its column `flags` */
 
 /* "keyspace"."name" */
 const char *qualified(arena *a, const char *keyspace, const char *name);

@@ -68,7 +68,7 @@ int undo_save(const overwrite *o, int64_t read_us, uint64_t *ret_number, err_inf
         {o->rows[TARGET] ? 3 * n : 0, before},
         {o->rows[SOURCE] ? n : 0, wanted},
         {o->rows[SOURCE] ? n : 0, ttls},
-        {l->m->undo.rows ? 0 : (unsigned)l->m->target_hosts.n, l->m->target_hosts.p}};
+        {l->m->undo.rows ? 0 : (unsigned)l->m->hosts[TARGET].n, l->m->hosts[TARGET].p}};
     *ret_number = l->m->undo.rows;
     return undo_file_add_row(&l->m->undo, &r, e);
 }
@@ -120,8 +120,7 @@ static bool age_ttl(bytes ttl, int64_t age_s)
 static void put_item(buf *out, bytes item)
 {
     buf_be32(out, item.p ? (uint32_t)item.n : UINT32_MAX);
-    if (item.n)
-        buf_bytes(out, item);
+    buf_bytes(out, item);
 }
 
 /* Keeps the living cells of a value or a list of times. A field that has expired becomes null. */
@@ -499,9 +498,7 @@ static void undo_one(undoer *u, const undo_row *r, const undo_outcome *outcome)
     overwrite_defer_signals(true);
     const char *cause = put_back(l, &s, &u->scratch);
     overwrite_defer_signals(false);
-    buf key = {0};
-    layout_put_key(l, r->key.p, r->key.n, &key);
-    const char *text = buf_finish_str(&key, &u->scratch);
+    const char *text = layout_key_text(l, r->key.p, r->key.n, &u->scratch);
     if (cause)
         migrate_problem(u->m, "Cannot put back %s WHERE %s: %s", l->name, text, cause);
     u->m->done.rows += !cause;

@@ -2,7 +2,7 @@
 #pragma once
 #include "tools/migrate/overwrite.h"
 
-/* So many rows of a table may be deleted, and be replaced at all, whatever its size. */
+/* So many rows of a table may always be deleted, and be replaced at all. */
 enum { FEW_DELETIONS = 20, FEW_CHANGES = 100 };
 
 /* Call it before the first write to a row. read_us: when the rows were read, by the wall clock. */

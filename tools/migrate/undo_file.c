@@ -36,7 +36,9 @@ static bool sync_directory(const char *path)
 /* Only its owner may read it, because it has the values of masked columns. */
 static bool create(undo_file *f)
 {
-    int fd = open(f->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int fd = -1;
+    for (const char *const *p = f->candidates; fd < 0 && *p; p++)
+        fd = open(f->path = *p, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     f->stream = fd < 0 ? NULL : fdopen(fd, "w");
     return f->stream && fputs(title, f->stream) >= 0 && sync_directory(f->path);
 }
@@ -79,8 +81,9 @@ int undo_file_add_row(undo_file *f, const undo_row *r, err_info *e)
     put_values(r->wanted, &body);
     put_values(r->ttls, &body);
     put_values(r->hosts, &body);
-    f->rows++;
-    return append(f, &body, true, e);
+    const int result = append(f, &body, true, e);
+    f->rows += f->stream != NULL;
+    return result;
 }
 
 int undo_file_add_outcome(undo_file *f, const undo_outcome *o, err_info *e)

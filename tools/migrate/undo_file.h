@@ -53,8 +53,9 @@ typedef struct undo_record {
 
 typedef struct undo_file {
     const char *path;
-    FILE *stream;  /* NULL: nothing is written or read yet */
-    uint64_t rows; /* written */
+    const char *const *candidates; /* for a new file: the first that works becomes `path` */
+    FILE *stream;                  /* NULL: nothing is written or read yet */
+    uint64_t rows;                 /* written */
 } undo_file;
 
 /* Returns when the row is on disk. The first one creates the file, which must not exist. */

@@ -113,10 +113,9 @@ static int confirm(verifier *v, const bytes *key, bool counts, err_info *e)
         if (r < 0 || !difference)
             return r;
     }
-    buf text = {0};
-    layout_put_key(&v->table, key, v->table.n_key, &text);
-    const char *where = buf_finish_str(&text, &v->scratch);
+    const char *where = layout_key_text(&v->table, key, v->table.n_key, &v->scratch);
     v->confirmed++;
+    v->table.has_other_times |= difference_is_of_time(difference);
     if (!layout_is_first_report(&v->table, where))
         return 0;
     migrate_problem(v->table.m, "%s WHERE %s: %s", v->table.name, where, difference);
@@ -202,8 +201,7 @@ static void print_verdict(const verifier *v)
                         name, (unsigned long long)v->unknown.times);
 }
 
-/* Returns whether the other tables may follow. */
-static bool verify_table(migration *m, const source_table *t)
+static void verify_table(migration *m, const source_table *t)
 {
     verifier v = {0};
     err_info e;
@@ -225,6 +223,11 @@ static bool verify_table(migration *m, const source_table *t)
     }
     if (r < 0)
         migrate_problem(m, "Cannot verify all of %s: %s", v.table.name, e.text);
+    if (v.table.has_other_times)
+        unicode_fprintf(stdout,
+                        "Note: %s: equal values have different write times, as after conditional "
+                        "writes. To ignore that, use --no-write-times.\n",
+                        v.table.name);
     m->uncompared += v.unknown.uncompared;
     m->done.rows += v.table.rows;
     m->done.tables += r == 0 || v.table.rows;
@@ -232,7 +235,6 @@ static bool verify_table(migration *m, const source_table *t)
     repairer_free(v.repairer);
     layout_done(&v.table);
     arena_done(&v.scratch);
-    return r != ERR_CANCELLED;
 }
 
 int verify_run(migration *m, err_info *e)
@@ -245,10 +247,7 @@ int verify_run(migration *m, err_info *e)
     if (r == 0 && !m->tables.n)
         r = err_set(e, ERR_INVALID, "the source has no table to compare; check --source");
     for (size_t i = 0; r == 0 && i < m->tables.n; i++)
-        if (!verify_table(m, &m->tables.p[i])) {
-            m->done.incomplete_tables += m->tables.n - i - 1;
-            break;
-        }
+        verify_table(m, &m->tables.p[i]);
     repair_log_close(&m->repairs);
     undo_end_saving(m);
     return r;

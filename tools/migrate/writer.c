@@ -93,10 +93,9 @@ static void failed(void *user, const pipeline_request *request, unsigned attempt
         vec_push(&w->rejections, (rejection){arena_copy(a, request->source), request->position,
                                              arena_printf(a, "%s%s", why, advice)});
     } else if (w->failed++ < REPORTED_MAX) {
-        buf key = {0};
-        layout_put_key(l, decode_key(w, request->source), l->n_key, &key);
+        const bytes *key = decode_key(w, request->source);
         migrate_problem(l->m, "Cannot write %s WHERE %s (attempts: %u): %s", l->name,
-                        buf_finish_str(&key, &w->scratch), attempts, why);
+                        layout_key_text(l, key, l->n_key, &w->scratch), attempts, why);
     }
 }
 

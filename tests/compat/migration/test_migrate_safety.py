@@ -26,7 +26,7 @@ def undo(pair, path, status=0, node=None):
     return done.stdout
 
 
-@pytest.mark.parametrize('rows, on_source', [(300, 0), (5, 0), (30, 1), (300, 300)], ids=['300', '5', '30', 'all'])
+@pytest.mark.parametrize('rows, on_source', [(300, 0), (21, 0), (30, 1), (300, 300)], ids=['300', '21', '30', 'all'])
 def test_sides_exchanged(pair, rows, on_source):
     pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)')
     pair.copy()
@@ -466,9 +466,9 @@ def test_undo_of_a_half_written_collection(pair):
 def test_a_stopped_repair_has_a_last_line(pair):
     pair.source('CREATE TABLE @.a (k int PRIMARY KEY)', 'CREATE TABLE @.b (k int PRIMARY KEY)')
     pair.copy()
-    pair.target('INSERT INTO @.a (k) VALUES (1)')
+    pair.target(*(f'INSERT INTO @.a (k) VALUES ({k})' for k in range(21)))
     last = pair.run(*REPAIR, status=1).splitlines()[-1]
-    assert 'Compared 1 rows of 1 tables' in last and '2 tables are incomplete' in last
+    assert 'Compared 21 rows of 2 tables' in last and '1 tables are incomplete' in last
 
 
 def test_verify_names_tables_that_only_the_target_has(pair):

@@ -1,0 +1,68 @@
+"""The safeguards of ilion-migrate stop a mistake, and neither an ordinary repair nor a script for release 0.5.0."""
+import os
+import re
+import subprocess
+
+import pytest
+
+from migration_drift import REPAIR
+from migration_pairs import nodes, pair  # noqa: F401: fixtures
+
+# flake8: noqa: F811
+
+
+def batch(text, keys):
+    return f"BEGIN UNLOGGED BATCH {''.join(text.replace('#', str(k)) + ';' for k in keys)} APPLY BATCH"
+
+
+def test_equal_and_missing_values_do_not_count(pair):
+    """Each cluster assigns its own timestamp to a conditional write."""
+    pair.source(*(f'CREATE TABLE @.{t} (k int, c int, v int, PRIMARY KEY (k, c))' for t in ('conditional', 'expiring', 'sparse')))
+    pair.copy()
+    for side, ttl, v in (pair.source, 9000, 1), (pair.target, 0, 'null'):
+        side(*(batch(f'INSERT INTO @.{table} (k, c, v) VALUES (0, #, {rest}', range(110)) for table, rest in [
+            ('conditional', '1) IF NOT EXISTS'), ('expiring', f'1) USING TTL {ttl}'), ('sparse', f'{v})')]))
+    for command, status in (('verify', '--max-differences', '1'), 1), (REPAIR, 0):
+        output = pair.run(*command, status=status)
+        assert re.search(r'Note: \w+\.conditional: .*--no-write-times', output) and not re.search(r'Note: \w+\.sparse', output)
+    assert 'Repaired rows: 330.' in output and '--no-write-times' not in pair.run('verify')
+
+
+@pytest.mark.parametrize('rows, on_source', [(5, 0), (60, 35)])
+def test_a_few_rows_are_deleted(pair, rows, on_source):
+    pair.source('CREATE TABLE @.t (k int, c int, PRIMARY KEY (k, c))', batch('INSERT INTO @.t (k, c) VALUES (0, #)', range(rows)))
+    pair.copy()
+    pair.source(f'DELETE FROM @.t WHERE k = 0 AND c >= {on_source}')
+    pair.run(*REPAIR)
+    assert pair.target('SELECT count(*) FROM @.t') == [(on_source,)]
+
+
+@pytest.mark.parametrize('command', [REPAIR, ('copy', '--no-roles')], ids=['repair', 'copy'])
+def test_the_other_tables_follow(pair, command):
+    pair.source('CREATE TABLE @.a (k int, c int, l list<int>, PRIMARY KEY (k, c))', 'CREATE TABLE @.b (k int PRIMARY KEY)')
+    pair.copy()
+    for side, v in (pair.source, 1), (pair.target, 2):
+        side(batch(f'UPDATE @.a SET l = [{v}] WHERE k = 0 AND c = #', range(110)))
+    pair.source('INSERT INTO @.b (k) VALUES (1)')
+    output = pair.run(*command, status=1)
+    assert '--max-changes' in output and '1 tables are incomplete' in output.splitlines()[-1]
+    assert pair.target('SELECT l FROM @.a WHERE k = 0 AND c = 109') == [([2],)] and pair.target('SELECT k FROM @.b') == [(1,)]
+    assert command == REPAIR or '\nRun the same command again to resume.\n' in output
+
+
+@pytest.mark.parametrize('words, option', [(REPAIR, None), (REPAIR, '--repair-log'), (('copy', '--no-roles'), '--state')],
+                         ids=['temporary', 'log', 'state'])
+def test_a_read_only_folder(pair, tmp_path, words, option):
+    """Not even root can create a file in /proc."""
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY, n counter)', 'UPDATE @.t SET n = n + 1 WHERE k = 1')
+    pair.copy()
+    pair.source('UPDATE @.t SET n = n + 1 WHERE k = 1')
+    command = pair.command(*words, *([option, tmp_path / 'file'] if option else []))
+    command.update(args=[tmp_path / word if word == 'password' else word for word in command['args']], cwd='/proc',
+                   env=dict(os.environ, TMPDIR='/proc' if option else str(tmp_path)))
+    named = subprocess.run(**dict(command, args=[*command['args'], '--undo-file', 'named']))
+    assert named.returncode == 1 and pair.target('SELECT n FROM @.t') == [(1,)]
+    done = subprocess.run(**command)
+    assert done.returncode == 0 and pair.target('SELECT n FROM @.t') == [(2,)], done.stdout
+    [path] = tmp_path.glob('*.undo')
+    assert f'--undo-file {path} ' in done.stdout
