@@ -66,3 +66,12 @@ def test_a_read_only_folder(pair, tmp_path, words, option):
     assert done.returncode == 0 and pair.target('SELECT n FROM @.t') == [(2,)], done.stdout
     [path] = tmp_path.glob('*.undo')
     assert f'--undo-file {path} ' in done.stdout
+
+
+def test_the_last_line_of_a_success_has_only_the_verdict(pair):
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY)')
+    assert pair.copy().endswith('\nThe copy is complete.\n')
+    assert pair.run('verify').endswith('\nNo differences.\n')
+    pair.source('INSERT INTO @.t (k) VALUES (1)')
+    pair.copy()
+    assert pair.run('verify').endswith('\nNo differences. 1 rows could not be compared in full.\n')
