@@ -5,12 +5,12 @@ import time
 import pytest
 
 from cdc_tool import ON, run_once
+from conftest import Node
 from cql_session import session  # noqa: F401
 from driver import connected
+from releases import PREVIOUS, with_release
 
 # flake8: noqa: F811
-
-pytestmark = pytest.mark.rings
 
 
 def resume(node, path, table):
@@ -27,6 +27,7 @@ def rewrite_as(release, path):
     path.write_text(' '.join(words[:5] + (words[-2:] if release == '0.6.0' else [])) + '\n')
 
 
+@pytest.mark.rings
 @pytest.mark.parametrize('release, written, deleted', [('0.5.0', '100.00', '1E+2'), ('0.6.0', 100, 100)])
 def test_decimal_keys_keep_their_spelling(node, session, tmp_path, release, written, deleted):
     table, path = f'more.prices{release[2]}', tmp_path / 'at'
@@ -51,6 +52,7 @@ def resets(node, session, path, table, *alterations):
     return [line['operation'] for line in resume(node, path, table)] == ['truncate', 'snapshot']
 
 
+@pytest.mark.rings
 def test_additions_to_the_schema_send_nothing(node, session, tmp_path):
     for text in (*(f'CREATE TYPE {name} (a int)' for name in ('core', 'loose', 'fresh')), 'CREATE TYPE shell (c frozen<core>)',
                  f'CREATE TABLE grown (k int PRIMARY KEY, v loose, s set<frozen<shell>>) {ON}',
@@ -71,6 +73,7 @@ def test_additions_to_the_schema_send_nothing(node, session, tmp_path):
     assert resets(node, session, path, 'more.grown', 'TABLE grown ADD w int', 'TABLE grown DROP c')
 
 
+@pytest.mark.rings
 def test_a_field_of_a_key_changes_its_spelling(node, session, tmp_path):
     for text in ('CREATE TYPE part (a int)', 'CREATE TYPE whole (p frozen<part>)',
                  f'CREATE TABLE keyed (k int, c frozen<whole>, PRIMARY KEY (k, c)) {ON}',
@@ -81,6 +84,7 @@ def test_a_field_of_a_key_changes_its_spelling(node, session, tmp_path):
     assert resets(node, session, tmp_path / 'at', 'more.keyed', 'TYPE part ADD b int')
 
 
+@pytest.mark.rings
 def test_only_a_mask_on_an_existing_column_sends_the_table(make_node, tmp_path):
     node, path = make_node(config='dynamic_data_masking_enabled: true\n'), tmp_path / 'at'
     with connected(node) as session:
@@ -92,3 +96,19 @@ def test_only_a_mask_on_an_existing_column_sends_the_table(make_node, tmp_path):
         session.execute('ALTER TABLE ks.t ADD w text MASKED WITH DEFAULT')
         assert resume(node, path, 'ks.t') == []
         assert resets(node, session, path, 'ks.t', 'TABLE ks.t ALTER v MASKED WITH DEFAULT')
+
+
+@with_release(PREVIOUS)
+def test_a_node_that_reports_no_clocks(earlier):
+    node = Node(earlier)
+    try:
+        node.start()
+        with connected(node) as session:
+            for text in ("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+                         f'CREATE TABLE ks.t (k int PRIMARY KEY) {ON}', 'INSERT INTO ks.t (k) VALUES (1)'):
+                session.execute(text)
+        done = run_once(node, 'ks.t')
+        assert done.returncode == 0 and json.loads(done.stdout)['key'] == {'k': 1}
+        assert done.stderr.count('does not report clock skew') == 1
+    finally:
+        node.remove()
