@@ -5,6 +5,7 @@
  *         true. After an error an output file may be incomplete.
  */
 #pragma once
+#include "base/map.h"
 #include "model/key.h"
 #include "model/mutation.h"
 #include "storage/sstable/sstable.h"
@@ -19,9 +20,35 @@ typedef struct staging {
 } staging;
 
 bool staging_wants(const staging *s, bytes storage_key);
+/* Returns 1 if all entries of the SSTable are wanted, and otherwise 0. */
+int staging_wants_all(const staging *s, sstable *t, err_info *err);
 /* Copies the wanted entries of an SSTable to the new file `to`, which is empty if there are none.
  * Returns 1, and writes nothing, if all entries are wanted. */
 int staging_trim(const staging *s, const char *from, const char *to, err_info *err);
+
+/* Rewrites these SSTables of a directory, in this order, without the entries that add nothing to
+ * its other SSTables and to the earlier ones. So all of them together still merge to the same rows.
+ * An SSTable that keeps no entry becomes the empty file <generation>.empty. One that is missing is
+ * skipped, and so is one with several names, whose rewrite would free no space. */
+int staging_reduce(const staging *s, const char *directory, const uint64_t *generations, size_t n,
+                   err_info *err);
+
+/* The files below a directory, except in hidden folders. What cannot be read is left out. */
+typedef struct file_census {
+    uint64_t bytes;
+    unsigned n;
+    const char **sstables; /* their paths */
+    map by_generation;     /* from a uint64_t to one of those paths */
+} file_census;
+file_census staging_count_files(env *e, const char *directory, arena *a);
+/* Deletes those SSTables below a directory that have no other name, as far as possible. */
+void staging_remove_unshared(env *e, const char *directory);
+/* On worker 0: deletes the SSTables of a directory that are links to those of the table. A table
+ * with two names of one file would take it for a snapshot's, and never compact it on a tight disk.
+ */
+struct storage;
+int co_fn staging_remove_loaded(struct storage *s, const uuid *table, const char *directory,
+                                err_info *err);
 
 /* Sorts and merges mutations of one table in memory. */
 typedef struct staged_rows staged_rows;

@@ -47,6 +47,7 @@ unit_programs += {'storage': {
     'storage-scrub': ['maintenance/test_scrub.c'],
     'storage-shards': ['compaction/test_shards.c'],
     'storage-snapshot': ['maintenance/test_snapshot.c'],
+    'storage-staging': ['maintenance/test_staging.c'],
     'storage-unopened': ['test_unopened.c'],
     'storage-vector': ['test_vector.c'],
     'storage-vector-long': ['test_vector.c', 'long'],
