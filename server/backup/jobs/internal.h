@@ -79,6 +79,8 @@ int co_fn job_check_writer(job *j);
 
 /* upload.c */
 void co_fn held_files_release(node *n);
+struct sstable;
+part_file describe_file(backup_task *t, struct sstable *x); /* it blocks */
 
 /* purge.c: applies backup_retention, and deletes what no backup needs. The job holds its claims.
  * deleted: the name of a backup whose manifest the job has deleted, or NULL. */

@@ -188,7 +188,7 @@ typedef struct upload {
 /* Generations can repeat after a node was restored from directories. The end of a file has a
  * checksum of its statistics, which tells such files apart. If it cannot be read, the name matches
  * no object, and the upload finds the damage. */
-static part_file describe_file(backup_task *t, sstable *x)
+part_file describe_file(backup_task *t, sstable *x)
 {
     uint8_t tail[TAIL_BYTES + sizeof(uint64_t)];
     uint64_t size = sstable_size(x);
