@@ -57,8 +57,14 @@ static int co_fn run_step(node *n, effort *e, unsigned step, reader *args, buf *
     return r;
 }
 
-static const operation_steps job_steps = {check_destination, run_step, held_files_release,
-                                          outcome_encode, outcome_merge};
+static void co_fn end_claim(node *n)
+{
+    held_files_release(n);
+    pieces_end_claim(n);
+}
+
+static const operation_steps job_steps = {check_destination, run_step, end_claim, outcome_encode,
+                                          outcome_merge};
 
 /* ---- jobs ---- */
 

@@ -7,6 +7,7 @@
 #include "server/backup/restore/fetch.h"
 
 #include "server/backup/jobs/damage.h"
+#include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/placement.h"
 #include "server/backup/restore/pieces.h"
 #include "storage/maintenance/staging.h"
@@ -501,6 +502,6 @@ int co_fn fetch_run(backup_task *t, const restore_order *o, const fetch_work *w,
     if (r == 0)
         r = w->phase == FETCH_FILES ? fetch_files(&f) : fetch_logs(&f);
     if (r == ERR_NO_SPACE)
-        task_run(t, staging_remove_files, NULL);
+        t->node->backups->lacks_space = true;
     return r;
 }

@@ -93,10 +93,3 @@ const char *staging_directory(backup_task *t, const uuid *folder)
     return arena_printf(&t->arena, "%s/%s", staging_path(t, "files"),
                         uuid_text(*folder, &t->arena));
 }
-
-int staging_remove_files(backup_task *t, void *arg)
-{
-    (void)arg;
-    env_remove_tree(t->node->home, staging_path(t, "files"), NULL);
-    return 0;
-}

@@ -47,5 +47,3 @@ step_fn step_inspect, step_fetch, step_begin, step_load, step_build, step_clean;
 /* A folder below .restore/. */
 const char *staging_path(backup_task *t, const char *folder);
 const char *staging_directory(backup_task *t, const uuid *folder);
-/* A task_fn, without an argument: deletes the staged files of all tables. */
-int staging_remove_files(backup_task *t, void *arg);

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "runtime/rare_path.h"
 #include "server/backup/jobs/damage.h"
+#include "server/backup/jobs/internal.h"
 #include "storage/sstable/checked_file.h"
 
 enum {
@@ -110,6 +111,20 @@ int pieces_check(backup_task *t, const restore_target *x)
     return r < 0 ? r : corrupt;
 }
 
+static void remove_files(void *arg)
+{
+    backup_task t;
+    task_init(&t, arg, NULL);
+    env_remove_tree(t.node->home, staging_path(&t, "files"), NULL);
+    task_done(&t);
+}
+
+void co_fn pieces_end_claim(node *n)
+{
+    if (atomic_exchange(&n->backups->lacks_space, false))
+        env_offload(n->home, POOL_STREAM, remove_files, n);
+}
+
 /* ---- receiving ---- */
 
 /* A question whether the piece is there, or some of its bytes. Each can be repeated. */
@@ -147,7 +162,7 @@ static int store(const arrival *x)
     if (r == 0 && !x->whole)
         r = append_chunk(x, path, &t->err);
     if (r == ERR_NO_SPACE)
-        staging_remove_files(t, NULL);
+        t->node->backups->lacks_space = true;
     if (r < 0 || (!x->whole && x->offset + x->chunk.n < x->size))
         return r;
     return env_rename(t->node->home, path, piece_path(t, x->piece, x->size ? LOADED : ".empty"),

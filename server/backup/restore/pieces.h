@@ -31,6 +31,9 @@ int pieces_set_aside(backup_task *t, const restore_target *x);
 /* Syncs the pieces that will be loaded, and checks their blocks. Deletes the corrupt ones, and
  * returns their number; t->err describes the last. */
 int pieces_check(backup_task *t, const restore_target *x);
+/* Deletes all staged files if the restore has run out of space. That waits for the end of the
+ * claim, because it fails the transfers under way, whose errors would hide the cause. */
+void co_fn pieces_end_claim(node *n);
 
 /* In the functions below, a NULL peer means this node. */
 /* Whether the node has the piece, which it will then load. */
