@@ -1,10 +1,17 @@
 #include "server/backup/restore/download.h"
 
+#include <sys/param.h>
+
+#include "base/hash.h"
+#include "runtime/rare_path.h"
 #include "server/backup/jobs/coverage.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/restore/fetch.h"
 
 enum { STAGING_ATTEMPTS = 3, FILE_COST_BYTES = 256 << 10 };
+#define EASY_SHARE 0.8    /* of a node's room; space is tight if all copies take more */
+#define WITH_RESERVE 1.03 /* a node's reserve grows with its data */
+#define ONE_COPY 1.001    /* with rounding errors */
 
 /* An SSTable of the backup that belongs to one of the restored tables. */
 typedef struct source {
@@ -15,16 +22,28 @@ typedef struct source {
     bool is_lost;
 } source;
 
+typedef struct table_weight {
+    double copies;      /* the average number of replicas that the backup has of a key */
+    unsigned n_derived; /* its indexes and views */
+} table_weight;
+
 typedef struct download {
     backup_task *task;
     job *job;
-    const restore_order *order;
+    restore_order *order;
     backup_contents contents;
     map judged; /* the ids of the tables whose rows come from the parts */
     unsigned n_sources;
-    source *sources; /* the largest first */
+    source *sources; /* the largest first; if space is tight, by host */
     fetch_work work;
-    source **planned; /* for each file of the work */
+    source **planned;      /* for each file of the work */
+    table_weight *weights; /* by target */
+    double most_copies;
+    double logged; /* the bytes of the replayed writes, for each node of this ring */
+    /* From the last measurement. */
+    bool is_tight, may_lack_space; /* the second: for the replayed writes */
+    const char *shortage;          /* says which node lacks how much; NULL: the files fit */
+    uint64_t **costs; /* by node and file: the bytes that it takes until its round ends */
 } download;
 
 /* ---- the plan ---- */
@@ -33,6 +52,9 @@ static void add_sources(download *d, const backup_part *p, part_table *x, const 
 {
     if (!to || replay_truncates_part(&d->order->replay, &p->host, x))
         return;
+    table_weight *w = &d->weights[to - d->order->targets];
+    w->copies += part_file_overlap(&(part_file){.last = UINT64_MAX}, p->lists[x->ranges]) / 0x1p64;
+    d->most_copies = MAX(d->most_copies, w->copies);
     for (const part_file *f = x->files; f < x->files + x->n_files; f++) {
         d->sources = arena_grow(&d->task->arena, d->sources, d->n_sources, sizeof(source));
         d->sources[d->n_sources++] = (source){p, x, f, (unsigned)(to - d->order->targets)};
@@ -43,6 +65,13 @@ static int largest_first(const void *a, const void *b)
 {
     uint64_t x = ((const source *)a)->file->size, y = ((const source *)b)->file->size;
     return (x < y) - (x > y);
+}
+
+/* A node then keeps the files of one replica, and of the others only what that one lacks. */
+static int by_host(const void *a, const void *b)
+{
+    const backup_part *x = ((const source *)a)->part, *y = ((const source *)b)->part;
+    return x != y ? (x > y) - (x < y) : largest_first(a, b);
 }
 
 static int find_sources(backup_task *t, void *arg)
@@ -100,7 +129,7 @@ static int plan_files(backup_task *t, void *arg)
     d->planned = arena_array(&t->arena, source *, d->n_sources + 1);
     for (source *s = d->sources; r == 0 && s < d->sources + d->n_sources; s++) {
         key_ranges wanted = trusted_ranges(d, s, &known);
-        if (s->is_lost || !part_file_may_overlap(s->file, wanted))
+        if (s->is_lost || part_file_overlap(s->file, wanted) == 0)
             continue;
         d->planned[w->n_files] = s;
         w->files[w->n_files++] = (fetch_file){s->part->host, s->target, *s->file, wanted,
@@ -138,16 +167,87 @@ static int check_coverage(download *d)
                    lost->n ? lost->p->why : "", lost->n ? ", and " : "", gaps);
 }
 
+/* ---- space ---- */
+
+/* By the node's answer to the last phase. */
+static uint64_t room_of(const download *d, unsigned node)
+{
+    const bytes answer = d->job->op.nodes[node].answer;
+    return answer.n < sizeof(uint64_t) ? 0 : get_be64(answer.p + answer.n - sizeof(uint64_t));
+}
+
+/* Reads a node's answer to FETCH_MEASURE. An index or a view may be as large as its table, and the
+ * logged writes may replace each other. So both can make space tight, but cause no refusal. */
+static void judge_space(download *d, unsigned node)
+{
+    const fetch_work *w = &d->work;
+    backup_task *t = d->task;
+    reader in = reader_of(d->job->op.nodes[node].answer);
+    const uint64_t room = room_of(d, node);
+    uint64_t *costs = d->costs[node] = arena_array(&t->arena, uint64_t, w->n_files + 1);
+    double all = d->logged * MAX(d->most_copies, 1), kept = 0;
+    for (unsigned i = 0; i < w->n_files; i++) {
+        const table_weight *x = &d->weights[w->files[i].target];
+        const uint64_t piece = rd_vint(&in);
+        const double one_copy = (double)piece / MAX(x->copies, 1);
+        costs[i] = rd_u8(&in) ? 0 : piece;
+        all += (double)piece + one_copy * x->n_derived;
+        kept += one_copy * WITH_RESERVE - (double)(piece - costs[i]);
+    }
+    double needed = kept = MAX(kept, 0), arrived = 0;
+    for (unsigned i = 0; i < w->n_files; i++) {
+        const uint64_t download = w->files[i].downloader == node ? w->files[i].file.size : 0;
+        needed = MAX(needed, MIN(arrived, kept) + (double)MAX(costs[i], 2 * download));
+        arrived += (double)costs[i];
+        costs[i] += download;
+    }
+    d->is_tight |= all + needed - kept > EASY_SHARE * (double)room;
+    d->may_lack_space |= kept + d->logged > (double)room;
+    if (needed > (double)room && !d->shortage)
+        d->shortage =
+            arena_printf(&t->arena, "node %s needs about %s, and has %s above its reserve",
+                         d->job->op.nodes[node].endpoint->address,
+                         task_size_text(t, (uint64_t)needed), task_size_text(t, room));
+}
+
+/* How many files, from the first on, the next round takes. It leaves half of each node's room
+ * for the files that the node cuts or rewrites, and for its clients. */
+static unsigned count_files(const download *d, unsigned first)
+{
+    unsigned end = d->work.n_files;
+    for (unsigned node = 0; d->is_tight && node < d->work.n_nodes; node++) {
+        uint64_t left = room_of(d, node) / 2;
+        for (unsigned i = first; i < end; left -= d->costs[node][i++])
+            end = d->costs[node][i] > left ? MAX(i, first + 1) : end;
+    }
+    return end - first;
+}
+
+/* How many of n segments the next round takes. */
+static unsigned count_segments(const download *d, unsigned n)
+{
+    const uint64_t segment_bytes = (uint64_t)d->task->node->config->commitlog_segment_size_bytes;
+    for (unsigned node = 0; d->is_tight && node < d->work.n_nodes; node++)
+        n = (unsigned)MIN(n, MAX(room_of(d, node) / 2 / segment_bytes, 1));
+    return n;
+}
+
 /* ---- the phases ---- */
 
-/* Returns the answers of all nodes, one behind the other. */
-static int co_fn run_phase(download *d, fetch_phase phase, bytes *ret)
+/* Runs a phase for n files from the first on; FETCH_LOGS for such segments. Returns the answers of
+ * all nodes, one behind the other. */
+static int co_fn run_phase(download *d, fetch_phase phase, unsigned first, unsigned n, bytes *ret)
 {
     buf encoded = {0}, args = {0}, answers = {0};
-    fetch_work w = d->work;
+    fetch_work w = {phase, d->work.n_nodes, .nodes = d->work.nodes};
     restore_order order = *d->order;
-    w.phase = phase;
-    w.n_files = phase == FETCH_FILES ? w.n_files : 0;
+    order.replay.n_segments = phase == FETCH_LOGS ? n : 0;
+    if (phase == FETCH_LOGS) {
+        order.replay.segments += first;
+    } else {
+        w.files = d->work.files + first;
+        w.n_files = n;
+    }
     fetch_work_encode(&w, &encoded);
     order.fetch = buf_view(&encoded);
     restore_order_encode(&order, &args);
@@ -159,22 +259,88 @@ static int co_fn run_phase(download *d, fetch_phase phase, bytes *ret)
     return r;
 }
 
+/* Plans the files, and refuses them if they lack ranges. Then has the nodes measure them, unless
+ * one runs a release that cannot. */
+static int co_fn measure(download *d)
+{
+    bytes answers;
+    int r = task_run(d->task, plan_files, d);
+    if (r < 0 || (r = check_coverage(d)) < 0 || ring_find_earlier(d->job->op.ring, RELEASE_0_7))
+        return r;
+    r = run_phase(d, FETCH_MEASURE, 0, d->work.n_files, &answers);
+    d->is_tight = SURPRISE("a restore has little space");
+    d->may_lack_space = false;
+    d->shortage = NULL;
+    for (unsigned i = 0; r == 0 && i < d->work.n_nodes; i++)
+        judge_space(d, i);
+    return r;
+}
+
+/* Refuses a plan that does not fit. The order of the files changes what a node needs. */
+static int co_fn make_plan(download *d)
+{
+    int r = measure(d);
+    if (r == 0 && d->is_tight && d->n_sources) {
+        qsort(d->sources, d->n_sources, sizeof *d->sources, by_host);
+        r = measure(d);
+    }
+    if (r == 0 && d->shortage)
+        return err_set(&d->task->err, ERR_NO_SPACE,
+                       "no space left for the backup: %s. Free some with nodetool clearsnapshot, "
+                       "or restore fewer tables. A table that is replaced keeps its space: to free "
+                       "that too, verify the backup, truncate the table, and clear its snapshot",
+                       d->shortage);
+    uint8_t hash[16];
+    buf plan = {0};
+    fetch_work_encode(&d->work, &plan);
+    hash_xxh128(buf_view(&plan), hash);
+    d->order->tight_plan = d->is_tight ? get_be64(hash) : 0;
+    buf_done(&plan);
+    return r;
+}
+
+static int co_fn fetch_round(download *d, unsigned first, unsigned n)
+{
+    bytes faults;
+    int r = run_phase(d, FETCH_FILES, first, n, &faults);
+    for (reader in = reader_of(faults); r == 0 && rd_left(&in);) {
+        uint64_t i = rd_vint(&in);
+        bytes why = rd_vbytes(&in);
+        if (in.bad || i >= n)
+            return err_set(&d->task->err, ERR_PROTOCOL, "a malformed body: step of a restore");
+        lose(d, d->planned[first + i], arena_str(&d->task->arena, why));
+    }
+    return r == 0 && d->is_tight
+               ? run_phase(d, FETCH_REDUCE, first, d->most_copies > ONE_COPY ? n : 0, &faults)
+               : r;
+}
+
 /* 1: more objects are lost, so the plan has to change. */
 static int co_fn try_files(download *d)
 {
-    bytes faults;
-    int r = task_run(d->task, plan_files, d);
-    if (r < 0 || (r = check_coverage(d)) < 0 || (r = run_phase(d, FETCH_PREPARE, &faults)) < 0 ||
-        (r = run_phase(d, FETCH_FILES, &faults)) < 0)
-        return r;
-    for (reader in = reader_of(faults); rd_left(&in);) {
-        uint64_t i = rd_vint(&in);
-        bytes why = rd_vbytes(&in);
-        if (in.bad || i >= d->work.n_files)
-            return err_set(&d->task->err, ERR_PROTOCOL, "a malformed body: step of a restore");
-        lose(d, d->planned[i], arena_str(&d->task->arena, why));
+    const unsigned n_lost = d->contents.lost.n;
+    bytes answers;
+    int r = make_plan(d);
+    if (r == 0)
+        r = run_phase(d, FETCH_PREPARE, 0, d->is_tight ? d->work.n_files : 0, &answers);
+    for (unsigned first = 0, n; r == 0 && first < d->work.n_files; first += n) {
+        n = count_files(d, first);
+        r = fetch_round(d, first, n);
     }
-    return faults.n > 0;
+    return r < 0 ? r : d->contents.lost.n > n_lost;
+}
+
+/* A node's last segments come first, so that the writes which they replace are dropped. */
+static int co_fn fetch_logs(download *d)
+{
+    bytes answers;
+    int r = 0;
+    for (unsigned end = d->order->replay.n_segments, n; r == 0 && end > 0; end -= n) {
+        n = count_segments(d, end);
+        if ((r = run_phase(d, FETCH_LOGS, end - n, n, &answers)) == 0 && d->is_tight)
+            r = run_phase(d, FETCH_REDUCE, 0, 0, &answers);
+    }
+    return r;
 }
 
 /* A file that was corrupted between the nodes or on their disks is staged again. */
@@ -186,9 +352,8 @@ static int co_fn stage(download *d)
         do
             r = try_files(d);
         while (r > 0);
-        if (r == 0 && d->order->replay.n_segments)
-            r = run_phase(d, FETCH_LOGS, &corrupt);
-        if (r < 0 || (r = run_phase(d, FETCH_CHECK, &corrupt)) < 0 || !corrupt.n)
+        if (r < 0 || (r = fetch_logs(d)) < 0 ||
+            (r = run_phase(d, FETCH_CHECK, 0, 0, &corrupt)) < 0 || !corrupt.n)
             return r;
     }
     return err_set(&d->task->err, ERR_IO, "the files keep being corrupted on a node's disk: %.*s",
@@ -228,7 +393,12 @@ static int co_fn rehearse(download *d)
     job_say(d->job, "The restore would download %u SSTable%s with %s, and %u commit log segment%s",
             d->work.n_files, d->work.n_files == 1 ? "" : "s", task_size_text(d->task, bytes),
             segments, segments == 1 ? "" : "s");
-    return check_coverage(d);
+    if ((r = make_plan(d)) == 0 && d->may_lack_space)
+        job_say(d->job,
+                "Warning: the logged writes have about %s for each node. They fit only if they "
+                "compress well or replace each other",
+                task_size_text(d->task, (uint64_t)d->logged));
+    return r;
 }
 
 int co_fn restore_download(restore_plan *p)
@@ -239,6 +409,14 @@ int co_fn restore_download(restore_plan *p)
     d.work.nodes = arena_array(&t->arena, uuid, j->op.n);
     for (unsigned i = 0; i < j->op.n; i++)
         d.work.nodes[i] = j->op.nodes[i].endpoint->host_id;
+    d.costs = arena_array(&t->arena, uint64_t *, j->op.n);
+    d.weights = arena_array(&t->arena, table_weight, p->order.n + 1);
+    for (unsigned i = 0; i < p->order.n; i++) {
+        const table *x = schema_table_by_id(p->source, &p->order.targets[i].source);
+        const uint64_t *logged = map_get(&p->order.replay.bytes, uuid_bytes(&x->id));
+        d.logged += logged ? (double)*logged / j->op.n : 0;
+        d.weights[i].n_derived = x->n_indexes + schema_views(p->source, &x->id).n;
+    }
     int r = task_run(t, find_sources, &d);
     if (r == 0)
         r = j->order.is_dry_run ? rehearse(&d) : stage(&d);

@@ -6,11 +6,14 @@
  */
 #include "server/backup/restore/fetch.h"
 
+#include <sys/param.h>
+
 #include "server/backup/jobs/damage.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/placement.h"
 #include "server/backup/restore/pieces.h"
-#include "storage/maintenance/staging.h"
+#include "storage/flush/space.h"
+#include "storage/sstable/checked_file.h"
 
 enum { LANES = 4, ROWS_IN_MEMORY = 16 << 20, FILE_MIN_BYTES = 40 };
 
@@ -29,7 +32,8 @@ typedef struct fetching {
     unsigned self;
     const char **peers; /* the address of each node; NULL: this one */
     fetched_table *tables;
-    unsigned next; /* the file that a lane takes next */
+    unsigned next;         /* the file that a lane takes next */
+    uint64_t staged_bytes; /* by earlier attempts */
     int result;
 } fetching;
 
@@ -80,8 +84,7 @@ static unsigned rd_index(reader *in, unsigned n)
 
 static void read_files(reader *in, unsigned n_targets, fetch_work *w, arena *a)
 {
-    key_ranges *lists = arena_array(a, key_ranges, w->n_files + 1);
-    unsigned n_lists = 0;
+    range_lists lists = {0};
     for (fetch_file *x = w->files; x < w->files + w->n_files; x++) {
         x->host = rd_uuid(in);
         x->target = rd_index(in, n_targets);
@@ -91,10 +94,7 @@ static void read_files(reader *in, unsigned n_targets, fetch_work *w, arena *a)
         x->file.fingerprint = rd_be64(in);
         x->file.first = rd_be64(in);
         x->file.last = rd_be64(in);
-        unsigned number = rd_index(in, n_lists + 1);
-        if (!number)
-            lists[n_lists++] = key_ranges_decode(in, a);
-        x->wanted = lists[(number ? number : n_lists) - 1];
+        x->wanted = key_ranges_decode_shared(in, &lists, a);
     }
 }
 
@@ -112,13 +112,15 @@ int fetch_work_decode(backup_task *t, const restore_order *o, fetch_work *w)
     return step_check_args(t, &in);
 }
 
-bool part_file_may_overlap(const part_file *f, key_ranges r)
+double part_file_overlap(const part_file *f, key_ranges r)
 {
-    for (unsigned i = 0; i < r.n; i++)
-        if (key_head(r.p[i].from, 0) <= f->last &&
-            (!r.p[i].to.p || key_head(r.p[i].to, 0) >= f->first))
-            return true;
-    return false;
+    double sum = 0;
+    for (const key_range *k = r.p; k < r.p + r.n; k++) {
+        const uint64_t from = key_head(k->from, 0), to = k->to.p ? key_head(k->to, 0) : UINT64_MAX;
+        if (from <= f->last && to >= f->first)
+            sum += (double)(MIN(to, f->last) - MAX(from, f->first)) + 1;
+    }
+    return sum;
 }
 
 /* ---- from one SSTable to the nodes ---- */
@@ -145,16 +147,23 @@ static sharing sharing_of(backup_task *t, const fetching *f, const fetched_table
                      piece_path(t, p, ".whole"), piece_path(t, p, ".cut")};
 }
 
+/* Wants the keys that a node gets of a file. */
+static staging staging_for(const fetched_table *x, unsigned node, key_ranges wanted, arena *a)
+{
+    key_ranges kept = key_ranges_common(x->ranges[node], wanted, a);
+    staging s = x->staging;
+    s.ranges = kept.p;
+    s.n_ranges = kept.n;
+    return s;
+}
+
 /* 1: the piece is the whole file. */
 static int cut_piece(backup_task *t, void *arg)
 {
     const sharing *s = arg;
     arena a;
     arena_init_shared(&a, 4096);
-    key_ranges kept = key_ranges_common(s->table->ranges[s->node], s->wanted, &a);
-    staging staged = s->table->staging;
-    staged.ranges = kept.p;
-    staged.n_ranges = kept.n;
+    const staging staged = staging_for(s->table, s->node, s->wanted, &a);
     env_unlink(t->node->home, s->cut, NULL);
     int r = staging_trim(&staged, s->whole, s->cut, &t->err);
     arena_done(&a);
@@ -199,7 +208,7 @@ static int name_pieces(backup_task *t, void *arg)
     (void)t;
     for (unsigned i = 0; i < s->fetching->work->n_nodes; i++) {
         key_ranges held = s->table->ranges[i];
-        s->shares[i] = (share){part_file_may_overlap(&d->file->file, held),
+        s->shares[i] = (share){part_file_overlap(&d->file->file, held) > 0,
                                {s->table->target, piece_number(d->object, s->wanted, held)}};
     }
     return 0;
@@ -308,7 +317,7 @@ static int write_rows(backup_task *t, void *arg)
             continue;
         sharing s = sharing_of(t, f, x, l->written.n);
         vec_push(&l->written, s);
-        r = task_check_space(t, ROWS_IN_MEMORY);
+        r = task_check_space(t, staged_rows_bytes(x->rows));
         if (r == 0)
             r = staged_rows_write(x->rows, &x->staging, s.whole, &t->err);
         x->rows = staged_rows_free(x->rows);
@@ -382,6 +391,94 @@ static int co_fn fetch_logs(fetching *f)
     return r;
 }
 
+/* ---- space ---- */
+
+static piece own_piece(const fetching *f, const fetch_file *x, arena *a)
+{
+    const fetched_table *of = &f->tables[x->target];
+    const char *object = data_object(&x->host, &of->target->source, &x->file, a);
+    return (piece){of->target, piece_number(object, x->wanted, of->ranges[f->self])};
+}
+
+/* Returns the path of the very SSTable that this node has uploaded, if a table or a snapshot still
+ * has it, and if all of it is this node's piece. Otherwise NULL. */
+static const char *find_original(const fetching *f, const file_census *here, const fetch_file *x,
+                                 const staging *s)
+{
+    const char *path =
+        map_get(&here->by_generation, bytes_of(&x->file.generation, sizeof(uint64_t)));
+    sstable *found;
+    if (!path || !uuid_eq(x->host, f->work->nodes[f->self]) ||
+        sstable_open(s->env, &(sstable_source){path}, &found, NULL) < 0)
+        return NULL;
+    bool is_piece = describe_file(f->task, found).fingerprint == x->file.fingerprint &&
+                    staging_wants_all(s, found, NULL) > 0;
+    sstable_unref(found);
+    return is_piece ? path : NULL;
+}
+
+/* If the original is corrupt or gone, the object is downloaded like any other. */
+static void link_original(backup_task *t, const char *path, piece p)
+{
+    file *f;
+    if (env_open(t->node->home, path, FILE_READ, &f, NULL) < 0)
+        return;
+    if (sstable_check_file(t->node->home, f, &t->effort->stop, &t->err) == 0 &&
+        env_link(t->node->home, path, piece_path(t, p, "-Data.ldb"), NULL) == 0)
+        env_unlink(t->node->home, piece_path(t, p, ".kept"), NULL); /* it may be reduced */
+    file_close(f);
+}
+
+/* A piece's size is estimated from the share of the file's tokens that it has. What an earlier
+ * attempt has staged counts as free, except for its links to the originals. */
+static int measure_pieces(backup_task *t, void *arg)
+{
+    fetching *f = arg;
+    env *e = t->node->home;
+    const file_census here =
+        staging_count_files(e, t->node->config->data_file_directories.p[0], &t->arena);
+    f->staged_bytes = staging_count_files(e, staging_path(t, "files"), &t->arena).bytes;
+    arena a;
+    arena_init(&a, 16 << 10);
+    for (const fetch_file *x = f->work->files; x < f->work->files + f->work->n_files; x++) {
+        const staging s = staging_for(&f->tables[x->target], f->self, x->wanted, &a);
+        const char *original = find_original(f, &here, x, &s);
+        double kept = part_file_overlap(&x->file, (key_ranges){(key_range *)s.ranges, s.n_ranges});
+        double part = original ? 1 : kept / MAX(part_file_overlap(&x->file, x->wanted), 1);
+        buf_vint(f->answer, (uint64_t)(part * (double)x->file.size));
+        buf_u8(f->answer, original != NULL);
+        f->staged_bytes -= original ? MIN(f->staged_bytes, x->file.size) : 0;
+        if (original && f->work->phase == FETCH_PREPARE)
+            link_original(t, original, own_piece(f, x, &a));
+        arena_reset(&a);
+    }
+    arena_done(&a);
+    return 0;
+}
+
+static int reduce_pieces(backup_task *t, void *arg)
+{
+    const fetching *f = arg;
+    piece_numbers numbers = {0};
+    int r = 0;
+    for (unsigned i = 0; r == 0 && i < f->order->n; i++) {
+        numbers.n = 0;
+        for (const fetch_file *x = f->work->files; x < f->work->files + f->work->n_files; x++)
+            if (x->target == i)
+                vec_push(&numbers, own_piece(f, x, &t->arena).number);
+        r = pieces_reduce(t, f->tables[i].target, &f->tables[i].staging, &numbers);
+    }
+    vec_done(&numbers);
+    return r;
+}
+
+/* The slack includes the commit log, which the measurement makes yield to the staged files. */
+static uint64_t measure_room(const fetching *f)
+{
+    const space_figures *now = space_measure(f->task->node->storage);
+    return now->is_known ? (uint64_t)MAX(now->slack + (int64_t)f->staged_bytes, 0) : INT64_MAX;
+}
+
 /* ---- before and after ---- */
 
 static void remove_if_unused(void *arg, const char *name)
@@ -402,7 +499,7 @@ static int prepare_directories(backup_task *t, void *arg)
     env_list(t->node->home, staging_path(t, "files"), remove_if_unused, arg, NULL);
     for (unsigned i = 0; r == 0 && i < f->order->n; i++)
         r = pieces_set_aside(t, &f->order->targets[i]);
-    return r;
+    return r == 0 && f->order->tight_plan ? measure_pieces(t, arg) : r;
 }
 
 static int check_directories(backup_task *t, void *arg)
@@ -495,12 +592,18 @@ static int co_fn place(fetching *f)
 
 int co_fn fetch_run(backup_task *t, const restore_order *o, const fetch_work *w, buf *answer)
 {
+    static task_fn *const blocking[FETCH_PHASES] = {[FETCH_PREPARE] = prepare_directories,
+                                                    [FETCH_CHECK] = check_directories,
+                                                    [FETCH_MEASURE] = measure_pieces,
+                                                    [FETCH_REDUCE] = reduce_pieces};
     fetching f = {t, o, w, answer};
-    if (w->phase == FETCH_PREPARE || w->phase == FETCH_CHECK)
-        return task_run(t, w->phase == FETCH_PREPARE ? prepare_directories : check_directories, &f);
     int r = place(&f);
-    if (r == 0)
+    if (r == 0 && blocking[w->phase])
+        r = task_run(t, blocking[w->phase], &f);
+    else if (r == 0)
         r = w->phase == FETCH_FILES ? fetch_files(&f) : fetch_logs(&f);
+    if (r == 0 && blocking[w->phase] && w->phase != FETCH_CHECK)
+        buf_be64(answer, measure_room(&f));
     if (r == ERR_NO_SPACE)
         t->node->backups->lacks_space = true;
     return r;

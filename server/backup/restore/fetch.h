@@ -5,12 +5,15 @@
 #pragma once
 #include "server/backup/restore/order.h"
 
-/* The numbers are part of the internode protocol. */
+/* The numbers are part of the internode protocol. The last two phases are new in 0.7.0. Their
+ * answers, and that of the first, end with the node's room: the bytes that it can still stage. */
 typedef enum fetch_phase {
-    FETCH_PREPARE, /* sets aside what earlier attempts have staged */
+    FETCH_PREPARE, /* sets aside earlier attempts' pieces; if space is tight, links the originals */
     FETCH_FILES,   /* answers with the index and the fault of each file that is lost */
     FETCH_LOGS,
-    FETCH_CHECK, /* answers with a message if it has deleted a corrupt staged file */
+    FETCH_CHECK,   /* answers with a message if it has deleted a corrupt staged file */
+    FETCH_MEASURE, /* answers with the size of each piece, and whether the node has its original */
+    FETCH_REDUCE,  /* drops the rows of these files, and of the logs, that other pieces have too */
     FETCH_PHASES
 } fetch_phase;
 
@@ -33,5 +36,6 @@ void fetch_work_encode(const fetch_work *w, buf *out);
 int fetch_work_decode(backup_task *t, const restore_order *o, fetch_work *ret);
 int co_fn fetch_run(backup_task *t, const restore_order *o, const fetch_work *w, buf *answer);
 
-/* Whether an SSTable may have keys of the ranges. */
-bool part_file_may_overlap(const part_file *f, key_ranges r);
+/* How many values of key_head an SSTable may share with the ranges; 0: it has none of their keys.
+ */
+double part_file_overlap(const part_file *f, key_ranges r);

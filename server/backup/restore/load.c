@@ -11,7 +11,7 @@
 #include "server/core/state.h"
 #include "storage/maintenance/import.h"
 
-enum { POLL_US = 20000, SCHEMA_WAIT_US = 60000000, BUILD_FAILURES_MAX = 20 };
+enum { POLL_US = 20000, SWEEP_POLLS = 10, SCHEMA_WAIT_US = 60000000, BUILD_FAILURES_MAX = 20 };
 
 /* ---- the mark of a restore that has begun ---- */
 
@@ -165,7 +165,11 @@ int co_fn step_load(backup_task *t, reader *args, buf *answer)
     for (unsigned i = 0; r == 0 && i < o.n; i++) {
         restore_target *x = &o.targets[i];
         imported done;
-        if ((r = await_definition(t, x)) == 0 && (r = task_run(t, check_staged, x)) == 0)
+        if ((r = await_definition(t, x)) == 0)
+            r = task_run(t, check_staged, x);
+        if (r == 0 && o.tight_plan && x->had_rows)
+            r = staging_remove_loaded(t->node->storage, &x->id, x->directory, &t->err);
+        if (r == 0)
             r = storage_import(t->node->storage, TASK_REQUEST(t), &x->id,
                                &(import_options){x->directory, .quick = true}, &done);
         if (r == 0)
@@ -193,13 +197,23 @@ static bool is_building(backup_task *t, const uuid *id)
     return building;
 }
 
+/* A staged file that compaction has replaced takes space of its own, which the builds may need. */
+static int remove_replaced(backup_task *t, void *arg)
+{
+    (void)arg;
+    staging_remove_unshared(t->node->home, staging_path(t, "files"));
+    return 0;
+}
+
 /* The builder repeats a failed build for ever, so the wait ends after some failures in a row. */
 static int co_fn await_builds(backup_task *t, const restore_target *x)
 {
     uint64_t before, failures;
     int r = 0;
     builder_failure(t->node->coordinator, &before);
-    while (is_building(t, &x->id) && (r = task_check_stop(t)) == 0) {
+    for (unsigned polls = 1; is_building(t, &x->id) && (r = task_check_stop(t)) == 0; polls++) {
+        if (polls % SWEEP_POLLS == 0)
+            task_run(t, remove_replaced, NULL);
         const err_info *why = builder_failure(t->node->coordinator, &failures);
         before = failures < before ? 0 : before;
         if (failures - before >= BUILD_FAILURES_MAX)

@@ -43,6 +43,7 @@ void restore_order_encode(const restore_order *o, buf *out)
     }
     buf_vbytes(out, o->fetch);
     buf_vbytes(out, o->findings);
+    buf_be64(out, o->tight_plan);
 }
 
 bytes restore_origin(const restore_order *o, const restore_target *x, arena *a)
@@ -73,11 +74,15 @@ int restore_order_read(backup_task *t, reader *in, restore_order *o)
         x->compression = read_options(in, a);
         x->had_rows = rd_u8(in);
         x->is_transactional = rd_u8(in);
-        hash_xxh128(restore_origin(o, x, a), x->folder.b);
-        x->directory = staging_directory(t, &x->folder);
     }
     o->fetch = rd_vbytes(in);
     o->findings = rd_left(in) ? rd_vbytes(in) : BYTES_EMPTY;
+    o->tight_plan = rd_left(in) ? rd_be64(in) : 0;
+    for (restore_target *x = o->targets; x < o->targets + o->n; x++) {
+        hash_xxh128(restore_origin(o, x, a), x->folder.b);
+        put_be64(x->folder.b, get_be64(x->folder.b) ^ o->tight_plan);
+        x->directory = staging_directory(t, &x->folder);
+    }
     int r = step_check_args(t, in);
     return r < 0 ? r : ring_check_version(t, o->ring_version);
 }

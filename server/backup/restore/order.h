@@ -17,7 +17,7 @@ typedef struct restore_target {
     options replication, compression;
     bool had_rows, is_transactional;
     /* On a node, from restore_order_read. */
-    uuid folder;           /* a hash of its restore_origin */
+    uuid folder;           /* a hash of its restore_origin and the tight_plan */
     const char *directory; /* of the staged SSTables */
 } restore_target;
 
@@ -31,6 +31,9 @@ typedef struct restore_order {
     restore_target *targets;
     bytes fetch;    /* of STEP_FETCH: a fetch_work */
     bytes findings; /* of STEP_BEGIN: for each target, its source's id and a begun_table */
+    /* Not 0: space is tight (download.h). Staged files then depend on each other, so this hash of
+     * the plan gives them folders of their own. */
+    uint64_t tight_plan;
 } restore_order;
 
 /* Identifies the backup, the point in time and the source of a target. */

@@ -111,6 +111,28 @@ int pieces_check(backup_task *t, const restore_target *x)
     return r < 0 ? r : corrupt;
 }
 
+/* A piece from the logs gets a higher number, which marks it as reduced. After ERR_CORRUPT, the
+ * check deletes the corrupt pieces, so that the next attempt stages them again. */
+int pieces_reduce(backup_task *t, const restore_target *x, const staging *s, piece_numbers *numbers)
+{
+    names all = {&t->arena};
+    piece p = {x};
+    int r = env_list(t->node->home, x->directory, add_name, &all, &t->err);
+    for (unsigned i = 0; r == 0 && i < all.n; i++) {
+        if (!sstable_name_parse(all.p[i], &p.number) || p.number / FIRST_LOG_NUMBER != 1)
+            continue;
+        const piece reduced = {x, p.number + FIRST_LOG_NUMBER};
+        vec_push(numbers, reduced.number);
+        r = env_rename(t->node->home, piece_path(t, p, LOADED), piece_path(t, reduced, LOADED),
+                       &t->err);
+    }
+    if (r == 0 && numbers->n)
+        r = staging_reduce(s, x->directory, numbers->p, numbers->n, &t->err);
+    if (r == ERR_CORRUPT)
+        pieces_check(t, x);
+    return r;
+}
+
 static void remove_files(void *arg)
 {
     backup_task t;

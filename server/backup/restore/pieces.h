@@ -5,7 +5,7 @@
  *
  *   <number>-Data.ldb   it will be loaded
  *   <number>.kept       from an earlier attempt; it is loaded only if this attempt asks for it
- *   <number>.empty      it has no rows
+ *   <number>.empty      it has no rows, or none that the other pieces lack
  *   <number>.part       it is arriving
  *
  * Thread: functions marked co_fn on worker 0; the others block.
@@ -13,6 +13,7 @@
  */
 #pragma once
 #include "server/backup/restore/order.h"
+#include "storage/maintenance/staging.h"
 
 typedef struct piece {
     const restore_target *target;
@@ -31,6 +32,10 @@ int pieces_set_aside(backup_task *t, const restore_target *x);
 /* Syncs the pieces that will be loaded, and checks their blocks. Deletes the corrupt ones, and
  * returns their number; t->err describes the last. */
 int pieces_check(backup_task *t, const restore_target *x);
+/* Runs staging_reduce for these pieces, and for the new ones from the commit logs. */
+typedef vec(uint64_t) piece_numbers;
+int pieces_reduce(backup_task *t, const restore_target *x, const staging *s,
+                  piece_numbers *numbers);
 /* Deletes all staged files if the restore has run out of space. That waits for the end of the
  * claim, because it fails the transfers under way, whose errors would hide the cause. */
 void co_fn pieces_end_claim(node *n);

@@ -154,6 +154,14 @@ static void note_paxos(segment_summary *s, const paxos_state *state)
     s->newest_ballot_us = MAX(s->newest_ballot_us, us);
 }
 
+static void count_write(map *sizes, const logged_mutation *logged, arena *a)
+{
+    uint64_t *sum = map_get(sizes, uuid_bytes(&logged->table));
+    if (!sum)
+        map_put(sizes, arena_copy(a, uuid_bytes(&logged->table)), sum = arena_new(a, uint64_t));
+    *sum += logged->encoded.n;
+}
+
 static int survey_mutation(backup_task *t, void *arg, const logged_mutation *logged)
 {
     reading *x = arg;
@@ -172,6 +180,7 @@ static int survey_mutation(backup_task *t, void *arg, const logged_mutation *log
         return note_schema_change(t, x, logged);
     if (fixed && strcmp(fixed->keyspace, "system_auth") == 0)
         return logged->time_ms < x->segment.from_ms ? 0 : note_role_change(t, x, fixed, logged);
+    count_write(&x->survey->plan->bytes, logged, &t->arena);
     if (!is_truncation && fixed != x->state_table)
         return 0;
     if ((r = mutation_decode(logged->encoded, &x->scratch, &m, &t->err)) < 0 || is_truncation)
@@ -237,7 +246,7 @@ int survey_logs(backup_task *t, void *arg)
     s->holes = log_holes_find(&s->logs, s->backup, s->plan->at_ms, &t->arena);
     s->hosts = arena_array(&t->arena, surveyed_host, s->logs.n);
     s->skew_ms = 2 * t->node->config->clock_skew_warn_threshold_ms + SKEW_MARGIN_MS;
-    s->keyspaces = (map){.arena = &t->arena};
+    s->keyspaces = s->plan->bytes = (map){.arena = &t->arena};
     arena_init_shared(&x.scratch, 4096);
     for (unsigned i = 0; i < s->logs.n && r == 0; i++) {
         x.host = &s->hosts[i];
