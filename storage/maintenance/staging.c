@@ -438,7 +438,7 @@ static void remove_links(void *arg)
 int co_fn staging_remove_loaded(storage *s, const uuid *table, const char *directory, err_info *err)
 {
     comparison x = {s->env, directory};
-    int r = snapshot_hold(s, table, &x.loaded, err);
+    int r = snapshot_hold(snapshot_cut_begin(s, table), &x.loaded, err);
     if (r < 0 || !x.loaded)
         return r;
     env_offload(s->env, POOL_LONG, remove_links, &x);
