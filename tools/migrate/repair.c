@@ -373,6 +373,18 @@ static int visit(repairer *p, suspect *s, err_info *e)
 
 /* ---- the queue ---- */
 
+/* Whether a selected table has a row on the source, or cannot be read there. */
+static bool source_has_rows(migration *m, arena *a)
+{
+    for (const source_table *t = m->tables.p; t < m->tables.p + m->tables.n; t++) {
+        const char *name = qualified(a, t->keyspace, t->name);
+        if (side_has_row(&m->sides[SOURCE], arena_printf(a, "SELECT * FROM %s LIMIT 1", name), NULL,
+                         a, &(err_info){0}))
+            return true;
+    }
+    return false;
+}
+
 /* Runs after the first reads of a queue, which write nothing. The scans go by token, so the rows so
  * far are a fair sample of the table. */
 static int check_share(repairer *p, err_info *e)
@@ -384,8 +396,9 @@ static int check_share(repairer *p, err_info *e)
         p->changes += s->loss != LOSS_NONE;
         p->deletions += s->loss == LOSS_ROW;
     }
-    const bool is_few =
-        p->changes <= FEW_CHANGES && p->deletions <= MAX(FEW_DELETIONS, p->scanned / 2);
+    const bool is_few = p->changes <= FEW_CHANGES &&
+                        p->deletions <= MAX(FEW_DELETIONS, p->scanned / 2) &&
+                        (p->run || !p->deletions || source_has_rows(p->table->m, &p->scratch));
     if (percent == 100 || p->changes <= p->scanned * (unsigned)percent / 100 || is_few)
         return 0;
     return err_set(e, ERR_INVALID,

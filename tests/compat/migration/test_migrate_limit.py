@@ -31,6 +31,7 @@ def test_equal_and_missing_values_do_not_count(pair):
 @pytest.mark.parametrize('rows, on_source', [(5, 0), (60, 35)])
 def test_a_few_rows_are_deleted(pair, rows, on_source):
     pair.source('CREATE TABLE @.t (k int, c int, PRIMARY KEY (k, c))', batch('INSERT INTO @.t (k, c) VALUES (0, #)', range(rows)))
+    pair.source('CREATE TABLE @.u (k int PRIMARY KEY)', 'INSERT INTO @.u (k) VALUES (1)')
     pair.copy()
     pair.source(f'DELETE FROM @.t WHERE k = 0 AND c >= {on_source}')
     pair.run(*REPAIR)

@@ -26,7 +26,7 @@ def undo(pair, path, status=0, node=None):
     return done.stdout
 
 
-@pytest.mark.parametrize('rows, on_source', [(300, 0), (21, 0), (30, 1), (300, 300)], ids=['300', '21', '30', 'all'])
+@pytest.mark.parametrize('rows, on_source', [(300, 0), (5, 0), (30, 1), (300, 300)], ids=['300', '5', '30', 'all'])
 def test_sides_exchanged(pair, rows, on_source):
     pair.source('CREATE TABLE @.t (k int PRIMARY KEY, v int)')
     pair.copy()
