@@ -40,3 +40,12 @@ void co_fn reset_end(coordinator *c, const request *given, table_reset *x)
         batchlog_release(c, rq, &x->batch, true);
     schema_unref(s);
 }
+
+void co_fn reset_note_at_start(coordinator *c, request *rq, const table_reset *x)
+{
+    schema *s = coordinator_schema(c, rq->env);
+    const write_request w = record_of(s, rq, x);
+    if (w.n)
+        batchlog_store_here(c, rq, &w);
+    schema_unref(s);
+}

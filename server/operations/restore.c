@@ -1,5 +1,6 @@
 #include "server/operations/restore.h"
 
+#include "coordinator/order/resets.h"
 #include "coordinator/restore.h"
 #include "model/schema/table_entry.h"
 #include "proto/internode/internode.h"
@@ -103,12 +104,22 @@ static bool co_fn has_peers(node *n, arena *a)
     return saved.n && (gossip_body_decode(saved, a, &peers, &ignored) < 0 || peers.n_nodes);
 }
 
+static void co_fn note_reset(node *n, const uuid *id, cdc_reset_cause cause, arena *a)
+{
+    err_info ignored = {0};
+    reset_note_at_start(n->coordinator, REQUEST(n->home, a, &ignored), &(table_reset){*id, cause});
+}
+
+/* Checks the restored tables, and updates their indexes, views and change logs. */
 static int co_fn check_and_rebuild(node *n, const schema *s, arena *a, err_info *err)
 {
     int r = 0;
     for (unsigned i = 0; i < s->n_tables && r == 0; i++)
         if (storage_restored(n->storage, &s->tables[i]->id) & RESTORED_FOLDER)
             r = check_restored(n, s->tables[i], err);
+    for (unsigned i = 0; i < s->n_tables && r == 0; i++)
+        if (storage_restored(n->storage, &s->tables[i]->id))
+            note_reset(n, &s->tables[i]->id, CDC_RESTORED, a);
     return r < 0 ? r : coordinator_rebuild_restored(n->coordinator, !has_peers(n, a), err);
 }
 
@@ -121,6 +132,8 @@ static void co_fn import_found(node *n, const uuid *id, arena *a)
     if (storage_import(n->storage, REQUEST(n->home, a, &why), id, &o, &result) < 0)
         log_error(n->home->log, "SSTables that were put into %s are not loaded: %s",
                   storage_directory(n->storage, id, a), why.text);
+    else if (result.files)
+        note_reset(n, id, CDC_IMPORTED, a);
     schema_check_end(&c);
 }
 

@@ -1,5 +1,7 @@
 """ilion-cdc continues a copy across upgrades and additions to the schema, without sending the table again."""
 import json
+import pathlib
+import shutil
 import time
 
 import pytest
@@ -9,6 +11,8 @@ from conftest import Node
 from cql_session import session  # noqa: F401
 from driver import connected
 from releases import PREVIOUS, with_release
+from rings import nodetool
+from waiting import eventually
 
 # flake8: noqa: F811
 
@@ -112,3 +116,33 @@ def test_a_node_that_reports_no_clocks(earlier):
         assert done.stderr.count('does not report clock skew') == 1
     finally:
         node.remove()
+
+
+@pytest.mark.rings
+def test_files_that_a_starting_node_loads_reset_the_copy(make_node, tmp_path):
+    node, causes = make_node(), {'replaced': 'restore', 'added': 'import'}
+    with connected(node) as s:
+        s.execute("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+        for table in causes:
+            s.execute(f'CREATE TABLE ks.{table} (k int PRIMARY KEY) {ON}')
+            s.execute(f'INSERT INTO ks.{table} (k) VALUES (1)')
+            nodetool(node, 'snapshot', '-t', table, '--table', table, 'ks')
+            s.execute(f'TRUNCATE ks.{table}')
+            s.execute(f'INSERT INTO ks.{table} (k) VALUES (2)')
+            nodetool(node, 'flush')
+            time.sleep(0.5)  # as in resume()
+            resume(node, tmp_path / f'{table}.at', f'ks.{table}')
+    node.stop()
+    for table in causes:
+        [directory] = pathlib.Path(node.dir, 'data/ks').glob(f'{table}-*')
+        saved = pathlib.Path(shutil.move(directory / 'snapshots' / table, tmp_path))
+        if table == 'replaced':
+            shutil.rmtree(directory)
+            shutil.move(saved, directory)
+        else:
+            shutil.copy(*saved.glob('*-Data.ldb'), directory)
+    node.start()
+    for table, cause in causes.items():
+        lines = eventually(lambda table=table: resume(node, tmp_path / f'{table}.at', f'ks.{table}'))
+        assert lines[0]['cause'] == cause
+        assert {line['key']['k'] for line in lines if line['key']} == ({1} if table == 'replaced' else {1, 2})
