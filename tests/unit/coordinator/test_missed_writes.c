@@ -105,11 +105,16 @@ static void co_fn write_large_rows(small_ring *r, unsigned from, unsigned to)
     }
 }
 
+static int co_fn flush_all_tables(node *n, err_info *err)
+{
+    return storage_flush(n->storage, NULL, err);
+}
+
 /* The flush empties the commit log, whose space would be free for data too. */
 static void co_fn store_large_hints(small_ring *r)
 {
     write_large_rows(r, 0, MANY);
-    check(moving_call(r, 0, moving_flush) == 0);
+    check(moving_call(r, 0, flush_all_tables) == 0);
     small_ring_sleep_ms(r, RECOVERY_MS);
     check(stats(r).owed == 1);
 }
