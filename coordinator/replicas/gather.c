@@ -318,6 +318,15 @@ static size_t held_bytes(const gather_reply *r)
     return UNAWAITED_EACH_BYTES + r->question.n;
 }
 
+/* Work that this node has dropped at the deadline has timed out. Otherwise the node is there, so
+ * its error is a failure, and no reason to ask again. */
+static int own_outcome(const gather *g, int code)
+{
+    if ((code == ERR_TIMEOUT || code == ERR_OVERLOADED) && env_mono_us(g->env) >= g->deadline)
+        return ERR_TIMEOUT;
+    return code == ERR_TIMEOUT || code == ERR_CLOSED ? ERR_IO : code;
+}
+
 static void co_fn answer_here(void *arg)
 {
     gather_reply *r = arg;
@@ -340,8 +349,7 @@ static void co_fn answer_here(void *arg)
     if (g->left)
         g->c->gathers[g->env->worker].unawaited_bytes -= held_bytes(r);
     account_enter(NULL); /* the gather may end now, and its account with it */
-    /* Whatever it was, this node is there and has said so. */
-    reply_arrived(r, code == ERR_TIMEOUT || code == ERR_CLOSED ? ERR_IO : code);
+    reply_arrived(r, own_outcome(g, code));
 }
 
 static void begin_watch(const gather_reply *r)

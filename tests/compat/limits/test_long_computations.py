@@ -82,6 +82,13 @@ def test_a_write_times_out(client, statement):
     assert client.connection.ask('SELECT k FROM slow').endswith(bytes(4))
 
 
+def test_a_conditional_write_times_out_at_any_step(client):
+    """Some of these deadlines pass while the node's own replica works."""
+    for ms in [0, 1, 2, 3] * 10:
+        error = error_of(client, f'{INSERT} IF NOT EXISTS USING TIMEOUT {ms}ms')
+        assert error[0] == WRITE_TIMEOUT, error
+
+
 @pytest.mark.parametrize('statement', [
     PRODUCTS, f'SELECT {each(500, "max(mask_hash(x))")} FROM t', f'SELECT {each(100, "spin(c)")} FROM t',
     f'SELECT JSON {each(500, "i AS a#")} FROM t WHERE k = 1', f'SELECT {each(500, "CAST(i AS text)")} FROM t WHERE k = 1',
