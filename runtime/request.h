@@ -62,6 +62,7 @@ typedef struct read_admission {
     memory_account *account;
     size_t bytes;  /* to be promised */
     uint32_t hash; /* of the read that has asked for admission */
+    uint8_t flow;  /* coordinator/request/flow.h */
     bool lacks_memory;
 } read_admission;
 

@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "coordinator/request/flow.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
@@ -26,8 +27,9 @@ struct write_queue {
 
 write_queue *write_queues_new(const env *home)
 {
-    write_queue *all = xzalloc_apart(home->workers * sizeof *all);
-    for (write_queue *q = all; q < all + home->workers; q++) {
+    const size_t n = (size_t)home->workers * FLOWS;
+    write_queue *all = xzalloc_apart(n * sizeof *all);
+    for (write_queue *q = all; q < all + n; q++) {
         list_init(&q->waiting);
         list_init(&q->running);
         q->window_bytes = WINDOW_MIN_BYTES;
@@ -97,10 +99,12 @@ static void co_fn await_admission(write_queue *q, const request *rq, write_ticke
     request_end_wait(rq, mark_us);
 }
 
-void co_fn write_queue_enter(coordinator *c, const request *rq, size_t size, write_ticket *t)
+void co_fn write_queue_enter(coordinator *c, const request *rq, const write_request *w, size_t size,
+                             write_ticket *t)
 {
-    write_queue *q = &c->write_queues[rq->env->worker];
-    *t = (write_ticket){.bytes = size};
+    const unsigned flow = flow_of(&w->mutations[0]->table, w->cl, false);
+    write_queue *q = &c->write_queues[rq->env->worker * FLOWS + flow];
+    *t = (write_ticket){.queue = q, .bytes = size};
     co_event_init(&t->changed);
     list_push(&q->waiting, &t->link);
     admit_waiters(q, rq->env);
@@ -121,7 +125,7 @@ static void adapt_window(write_queue *q, size_t size, int64_t took_us, int64_t t
 
 void write_queue_leave(coordinator *c, const request *rq, write_ticket *t, int result)
 {
-    write_queue *q = &c->write_queues[rq->env->worker];
+    write_queue *q = t->queue;
     if (result == 0)
         adapt_window(q, t->bytes, env_mono_us(rq->env) - t->began_us, c->timeouts.write_us);
     if (!list_empty(&t->link))

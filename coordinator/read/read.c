@@ -111,8 +111,7 @@ __attribute__((cold)) static int co_fn await_next_attempt(coordinator *c, reques
     else if (r == RING_CHANGED)
         r = 0;
     else
-        r = read_queue_applies(rq) ? read_queue_wait(c, rq, q->command)
-                                   : request_reserve_refused(rq);
+        r = read_queue_applies(rq) ? read_queue_wait(c, rq, q) : request_reserve_refused(rq);
     return r == ERR_TIMEOUT ? time_out(rq, q->cl) : r;
 }
 
@@ -121,7 +120,7 @@ __attribute__((cold)) static int co_fn await_next_attempt(coordinator *c, reques
 int co_fn read_admitted(coordinator *c, request *rq, const read_request *q, read_result **ret)
 {
     const bool is_queued = read_queue_applies(rq);
-    int r = is_queued && read_queue_enter(c, rq, q->command) < 0 ? time_out(rq, q->cl) : 0;
+    int r = is_queued && read_queue_enter(c, rq, q) < 0 ? time_out(rq, q->cl) : 0;
     while (r == 0) {
         const unsigned refusals = count_refusals(rq);
         const int64_t mark_us = request_begin_wait(rq);

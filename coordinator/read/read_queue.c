@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/must.h"
+#include "coordinator/request/flow.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
@@ -26,9 +27,12 @@ struct read_queue {
     list waiting; /* of read_admission */
     list holders; /* of the slots, the oldest first */
     unsigned slots;
-    unsigned running;                  /* requests that hold a slot */
-    unsigned early;                    /* those of them that are ADMISSION_EARLY */
-    unsigned long_running;             /* those of them that are long */
+    unsigned running; /* requests that hold a slot */
+    unsigned early;   /* those of them that are ADMISSION_EARLY */
+    unsigned starved; /* flows that have waiting requests, and no admitted one in a slot */
+    struct flow {
+        unsigned waiting, admitted;
+    } flows[FLOWS];
     size_t usual_bytes;                /* what recent large reads have held at their end */
     int64_t usual_us;                  /* and how long the successful ones have run */
     uint32_t known_large[KNOWN_LARGE]; /* hashes of reads that were too large for their cap */
@@ -55,17 +59,24 @@ static size_t window_bytes(const request *rq)
     return MIN(rq->account->budget->shared_max / 2 / rq->env->workers, WINDOW_MAX_BYTES);
 }
 
-/* Whether the request is an aggregate, a filter or the like, which has had its turn before. */
-static bool is_long(const read_admission *t)
+static bool is_starved(const struct flow *f)
 {
-    return t->read_bytes >= LONG_REQUEST_BYTES;
+    return f->waiting && !f->admitted;
+}
+
+static void count_in_flow(read_queue *q, const read_admission *t, int waiting, int admitted)
+{
+    struct flow *f = &q->flows[t->flow];
+    q->starved -= is_starved(f);
+    f->waiting += (unsigned)waiting;
+    f->admitted += (unsigned)admitted;
+    q->starved += is_starved(f);
 }
 
 static void take_slot(read_queue *q, read_admission *t)
 {
     list_push(&q->holders, &t->link);
     q->running++;
-    q->long_running += is_long(t);
     q->early += t->state == ADMISSION_EARLY;
 }
 
@@ -73,10 +84,11 @@ static void return_slot(read_queue *q, read_admission *t)
 {
     list_remove(&t->link);
     q->running--;
-    q->long_running -= is_long(t);
     q->early -= t->state == ADMISSION_EARLY;
-    if (t->state == ADMISSION_GRANTED)
-        account_end_promise(t->account);
+    if (t->state != ADMISSION_GRANTED)
+        return;
+    account_end_promise(t->account);
+    count_in_flow(q, t, 0, -1);
 }
 
 /* In an overload all reads are slow. One that is far slower than the others waits for a silent
@@ -172,6 +184,7 @@ static void dequeue(read_queue *q, env *e, read_admission *t, admission_state ne
     const bool was_first = first_waiter(q) == t;
     list_remove(&t->link);
     set_lacks_memory(t, false);
+    count_in_flow(q, t, -1, next == ADMISSION_GRANTED);
     t->state = next;
     t->began_us = env_mono_us(e);
     if (next == ADMISSION_GRANTED)
@@ -181,17 +194,16 @@ static void dequeue(read_queue *q, env *e, read_admission *t, admission_state ne
         co_signal(e, &first_waiter(q)->changed);
 }
 
-/* Gives the free slots to the first requests whose memory is available. If long requests hold all
- * slots, one other request runs beside them. */
+/* Gives the free slots to the first requests whose memory is available. A flow that has no slot
+ * gets one more. */
 static void admit_waiters(read_queue *q, env *e)
 {
     reclaim_slots(q, env_mono_us(e));
-    for (list *l = q->waiting.next;
-         l != &q->waiting && (q->running < q->slots || q->running == q->long_running);) {
+    for (list *l = q->waiting.next; l != &q->waiting && (q->running < q->slots || q->starved);) {
         read_admission *t = container_of(l, read_admission, link);
         memory_account *a = t->account;
         l = l->next;
-        if (q->running >= q->slots && is_long(t))
+        if (q->running >= q->slots && q->flows[t->flow].admitted)
             continue;
         const bool has_share =
             account_fits(a, t->bytes) || !a->budget->reserve_taken || a->has_reserve;
@@ -219,6 +231,7 @@ static void enqueue(read_queue *q, const request *rq, read_admission *t)
     account_set_cap(a, 0);
     co_event_init(&t->changed);
     list_push(&q->waiting, &t->link);
+    count_in_flow(q, t, 1, 0);
     if (a->has_reserve)
         dequeue(q, rq->env, t, ADMISSION_GRANTED);
     admit_waiters(q, rq->env);
@@ -239,14 +252,14 @@ static void co_fn await_slot(read_queue *q, const request *rq, read_admission *t
     request_end_wait(rq, mark_us);
 }
 
-int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command *cmd)
+int co_fn read_queue_wait(coordinator *c, const request *rq, const read_request *asked)
 {
     read_queue *q = &c->read_queues[rq->env->worker];
     read_admission *t = &rq->work->admission;
     if (t->state == ADMISSION_EARLY || t->state == ADMISSION_GRANTED)
         return request_reserve_refused(rq);
     *rq->err = (err_info){0};
-    t->hash = hash_read(cmd);
+    t->hash = hash_read(asked->command);
     *place_of(q, t->hash) = t->hash;
     REACHED("a large read asks for admission");
     TRACE(rq, "Waiting for the admission of a large read");
@@ -254,16 +267,20 @@ int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command 
         request_end_wait(rq, request_begin_wait(rq)); /* its earlier wait counts as a delay */
         return ERR_TIMEOUT;
     }
-    if (t->state == ADMISSION_CAPPED)
+    if (t->state == ADMISSION_CAPPED) {
+        t->flow = (uint8_t)flow_of(&asked->command->table, asked->cl,
+                                   t->read_bytes >= LONG_REQUEST_BYTES);
         enqueue(q, rq, t);
+    }
     await_slot(q, rq, t);
     return t->state == ADMISSION_GRANTED ? 0 : ERR_TIMEOUT;
 }
 
 /* ---- a request's reads ---- */
 
-int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command *cmd)
+int co_fn read_queue_enter(coordinator *c, const request *rq, const read_request *asked)
 {
+    const read_command *cmd = asked->command;
     read_queue *q = &c->read_queues[rq->env->worker];
     read_admission *t = &rq->work->admission;
     memory_account *a = rq->account;
@@ -282,7 +299,7 @@ int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command
         return 0;
     if (q->running > q->early && is_known_large(q, cmd)) {
         a->wanted = 0;
-        return read_queue_wait(c, rq, cmd);
+        return read_queue_wait(c, rq, asked);
     }
     account_set_cap(a, MAX(a->cap, a->held) + ACCOUNT_SMALL_READ);
     return 0;

@@ -14,9 +14,9 @@
  * late. One whose connection holds too much memory is passed over, so a slow client delays only
  * itself.
  *
- * A read that runs far longer than the others loses its slot, so those that wait for a frozen
- * replica delay no other. Each page of an aggregate or a filter has its own time to wait.
- * Such requests never keep all others waiting.
+ * A read that runs far longer than the others loses its slot, and each flow (request/flow.h) may
+ * always run one read. So reads that wait for a frozen replica delay no others, and neither do
+ * aggregates and filters. Each page of those has its own time to wait.
  *
  * The reads of one request that run at the same time share its slot.
  *
@@ -37,8 +37,8 @@ static inline bool read_queue_applies(const request *rq)
 }
 /* These two surround a read with all its attempts. The first waits if the same read was large
  * before. ERR_TIMEOUT: it has given up, and must only leave. */
-int co_fn read_queue_enter(coordinator *c, const request *rq, const read_command *cmd);
+int co_fn read_queue_enter(coordinator *c, const request *rq, const read_request *asked);
 void read_queue_leave(coordinator *c, const request *rq);
 /* After the request's account has refused memory: waits until the read can be repeated. Errors:
  * ERR_TIMEOUT, and those of request_reserve. */
-int co_fn read_queue_wait(coordinator *c, const request *rq, const read_command *cmd);
+int co_fn read_queue_wait(coordinator *c, const request *rq, const read_request *asked);

@@ -33,7 +33,7 @@ __attribute__((noinline)) static int co_fn order_large_write(coordinator *c, req
                                                              const write_request *w, size_t size)
 {
     write_ticket ticket;
-    write_queue_enter(c, rq, size, &ticket);
+    write_queue_enter(c, rq, w, size, &ticket);
     const int r = order_write(c, rq, w);
     write_queue_leave(c, rq, &ticket, r);
     return r;

@@ -12,6 +12,8 @@ enum { CONNECTIONS = 6, VALUE_BYTES = 16 << 10, ROWS = 16 };
 #define CONFIG                                                                                     \
     "request_memory_budget: 32MiB\nmax_request_memory: 8MiB\nread_request_timeout: 5s\n"           \
     "request_handoff: false\n"
+#define LARGE_BUDGET                                                                               \
+    "request_memory_budget: 2GiB\nmax_request_memory: 128MiB\nread_request_timeout: 5s\n"
 #define LARGE_READ "SELECT v FROM ks.b WHERE k = 1"
 #define SMALL_READ "SELECT v FROM ks.b WHERE k = 2"
 
@@ -169,15 +171,30 @@ static void co_fn read_beside_stuck_reads(small_ring *r)
     sim_node_pause(r->members[2].host, false);
 }
 
+/* Stuck reads lose their slots more slowly than these arrive. */
+static void co_fn read_beside_a_stream_of_stuck_reads(small_ring *r)
+{
+    burst b;
+    fill(r);
+    open_burst(r, &b);
+    sim_node_pause(r->members[2].host, true);
+    send_burst(&b, LARGE_READ, CL_ALL, CLIENT_STREAMS);
+    small_ring_sleep_ms(r, 500);
+    for (int i = 0; i < 4; i++)
+        check(small_ring_query(r, 0, CL_QUORUM, LARGE_READ) == 0);
+    check(env_mono_us(b.env) - b.began_us < 3 * SECOND_US / 2);
+    finish_burst(&b);
+    sim_node_pause(r->members[2].host, false);
+}
+
 static void reads_that_need_a_frozen_replica_fail_no_other(void **state)
 {
     (void)state;
     small_ring_run(CONFIG, read_beside_stuck_reads);
+    small_ring_run(LARGE_BUDGET, read_beside_a_stream_of_stuck_reads);
 }
 
 enum { ROUND_TRIP_US = 700000 };
-#define LARGE_BUDGET                                                                               \
-    "request_memory_budget: 2GiB\nmax_request_memory: 128MiB\nread_request_timeout: 5s\n"
 
 /* Starts counts of large partitions on a slow network. Each reads a few of them at a time. */
 static void co_fn start_counts(small_ring *r, burst *b, int partitions)
@@ -373,10 +390,27 @@ static void co_fn write_beside_stuck_writes(small_ring *r)
     finish_burst(&stuck);
 }
 
-static void writes_that_need_a_frozen_replica_hold_up_no_other(void **state)
+static void co_fn write_beside_slow_writes(small_ring *r)
+{
+    enum { BYTES_PER_S = 2 << 20 };
+    burst slow, b;
+    fill_without_commit_log(r);
+    open_burst(r, &slow);
+    open_burst(r, &b);
+    sim_link_get(r->members[0].host, r->members[2].host)->bytes_per_s = BYTES_PER_S;
+    send_large_writes(&slow, CL_ALL, 40);
+    small_ring_sleep_ms(r, 1000);
+    send_large_writes(&b, CL_QUORUM, 1);
+    finish_burst(&b);
+    check(b.results == CONNECTIONS && b.ended_us - b.began_us < SECOND_US / 4);
+    finish_burst(&slow);
+}
+
+static void writes_that_need_an_impaired_replica_hold_up_no_other(void **state)
 {
     (void)state;
     small_ring_run(LARGE_BUDGET, write_beside_stuck_writes);
+    small_ring_run(LARGE_BUDGET, write_beside_slow_writes);
 }
 
 static int co_fn set_pause(coordinator *c, request *rq, const table *t, const void *pause_us)
@@ -437,7 +471,7 @@ TEST_MAIN()
         cmocka_unit_test(the_wait_behind_other_connections_counts),
         cmocka_unit_test(writes_start_no_faster_than_they_get_memory),
         cmocka_unit_test(large_writes_are_slowed_and_fail_no_small_one),
-        cmocka_unit_test(writes_that_need_a_frozen_replica_hold_up_no_other),
+        cmocka_unit_test(writes_that_need_an_impaired_replica_hold_up_no_other),
         cmocka_unit_test(a_read_passes_the_delayed_writes_of_its_connection),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
