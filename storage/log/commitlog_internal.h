@@ -12,7 +12,7 @@
 
 /* Room behind a full segment for urgent records. */
 enum { SEGMENT_SPARE = 64 << 10 };
-/* Bytes of records whose writes may wait outside a memtable, where its limit does not count them. */
+/* Bytes of records whose writes may wait outside a memtable, whose limit does not count them. */
 enum { UNAPPLIED_MAX = 256 << 10 };
 enum { KEPT_MAX = 2 << 20 }; /* larger buffers are freed after use */
 
