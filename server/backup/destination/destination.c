@@ -4,15 +4,14 @@
 
 #include "base/alloc.h"
 #include "runtime/secret.h"
-#include "server/backup/destination/driver.h"
+#include "server/backup/destination/s3_client.h"
 #include "server/backup/destination/seal.h"
 
 enum { KEY_FILE_MAX = 64 << 10, READ_ATTEMPTS = 4 };
 
 struct destination {
-    env *env;
+    driver driver;
     const char *key_file; /* NULL: none */
-    driver *driver;
     seal_keys keys;
 };
 
@@ -26,7 +25,7 @@ int destination_read_keys(destination *d, err_info *err)
     if (!path)
         return 0;
     arena_init_shared(&a, 1024);
-    int r = env_read_file(d->env, path, KEY_FILE_MAX, &a, &text, &why);
+    int r = env_read_file(d->driver.env, path, KEY_FILE_MAX, &a, &text, &why);
     if (r < 0)
         r = err_set(err, ERR_CONFIG, "Cannot read backup_key_file: %s", why.text);
     else if (seal_keys_parse(text, &a, &d->keys, &why) < 0)
@@ -38,14 +37,12 @@ int destination_read_keys(destination *d, err_info *err)
 int destination_open(env *e, const config *c, const atomic_bool *stop, destination **ret,
                      err_info *err)
 {
-    const driver base = {.env = e, .location = &c->backup->location, .stop = stop};
+    const backup_location *l = &c->backup->location;
     destination *d = xzalloc(sizeof *d);
-    *d = (destination){e, c->backup_key_file};
+    *d = (destination){{l->directory ? &directory_ops : &s3_ops, e, l, stop}, c->backup_key_file};
     int r = destination_read_keys(d, err);
-    if (r == 0 && base.location->directory)
-        d->driver = directory_driver_new(&base);
-    else if (r == 0)
-        r = s3_driver_open(&base, c->backup_credentials_file, &d->driver, err);
+    if (r == 0 && !l->directory)
+        r = s3_client_open(&d->driver, c->backup_credentials_file, &d->driver.client, err);
     if (r < 0)
         destination_close(d);
     else
@@ -57,8 +54,7 @@ destination *destination_close(destination *d)
 {
     if (!d)
         return NULL;
-    if (d->driver)
-        d->driver->ops->free(d->driver);
+    s3_client_close(d->driver.client);
     explicit_bzero(&d->keys, sizeof d->keys);
     free(d);
     return NULL;
@@ -99,9 +95,9 @@ int object_put(destination *d, const char *name, const object_source *from, err_
     uint8_t salt[SEAL_SALT_BYTES];
     object_source stored;
     err_info why = {0};
-    env_secret(d->driver->env, salt, sizeof salt);
+    env_secret(d->driver.env, salt, sizeof salt);
     sealer *s = sealer_new(&d->keys, name, salt, from, &stored);
-    int r = d->driver->ops->put(d->driver, name, &stored, &why);
+    int r = d->driver.ops->put(&d->driver, name, &stored, &why);
     sealer_free(s);
     return r < 0 ? err_set(err, r, "Cannot upload %s: %s", name, why.text) : 0;
 }
@@ -115,17 +111,17 @@ int object_put_bytes(destination *d, const char *name, bytes content, err_info *
 int object_remove(destination *d, const char *name, err_info *err)
 {
     err_info why = {0};
-    int r = driver_check_stop(d->driver, &why);
+    int r = driver_check_stop(&d->driver, &why);
     if (r == 0)
-        r = d->driver->ops->remove(d->driver, name, &why);
+        r = d->driver.ops->remove(&d->driver, name, &why);
     return r < 0 && r != ERR_NOT_FOUND ? err_set(err, r, "Cannot delete %s: %s", name, why.text)
                                        : 0;
 }
 
 void object_abort_uploads(destination *d, const char *prefix)
 {
-    if (d->driver->ops->abort_uploads)
-        d->driver->ops->abort_uploads(d->driver, prefix);
+    if (d->driver.ops->abort_uploads)
+        d->driver.ops->abort_uploads(&d->driver, prefix);
 }
 
 /* ---- reading ---- */
@@ -172,7 +168,7 @@ int object_get(destination *d, const char *name, const object_sink *to, err_info
     err_info why = {0};
     watched_sink sink = {to};
     unsealer *u = unsealer_new(&d->keys, name, &(object_sink){write_watched, &sink});
-    int r = read_sealed(d->driver, name, u, &sink, &why);
+    int r = read_sealed(&d->driver, name, u, &sink, &why);
     unsealer_free(u);
     if (r == ERR_NOT_FOUND)
         return err_set(err, r, "Object %s is missing from the destination", name);
@@ -227,7 +223,7 @@ int object_list(destination *d, const char *prefix, arena *a, object_listing *re
 {
     object_listing all = {0};
     err_info why = {0};
-    int r = d->driver->ops->list(d->driver, prefix, a, &all, &why);
+    int r = d->driver.ops->list(&d->driver, prefix, a, &all, &why);
     if (r < 0)
         return err_set(err, r == ERR_NOT_FOUND ? ERR_IO : r, "Cannot list backup_destination: %s",
                        why.text);

@@ -2,7 +2,6 @@
  *
  * The directory itself is never created: if it is missing, its file system may not be mounted. */
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "base/alloc.h"
 #include "runtime/secret.h"
@@ -186,17 +185,4 @@ static int directory_list(driver *d, const char *prefix, arena *a, object_listin
     return r == 0 ? w.result : r == ERR_NOT_FOUND ? 0 : r;
 }
 
-static void directory_free(driver *d)
-{
-    free(d);
-}
-
-driver *directory_driver_new(const driver *base)
-{
-    static const driver_ops ops = {directory_put,  directory_get, directory_remove,
-                                   directory_list, NULL,          directory_free};
-    driver *d = xmalloc(sizeof *d);
-    *d = *base;
-    d->ops = &ops;
-    return d;
-}
+const driver_ops directory_ops = {directory_put, directory_get, directory_remove, directory_list};

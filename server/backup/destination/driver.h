@@ -14,7 +14,6 @@ typedef struct driver_ops {
     int (*list)(driver *d, const char *prefix, arena *a, object_listing *to, err_info *err);
     /* NULL if interrupted uploads are listed as objects. */
     void (*abort_uploads)(driver *d, const char *prefix);
-    void (*free)(driver *d);
 } driver_ops;
 
 struct driver {
@@ -22,11 +21,10 @@ struct driver {
     env *env;
     const backup_location *location;
     const atomic_bool *stop;
+    struct s3_client *client; /* NULL for a directory */
 };
 
-/* These take all members of `base` but ops. */
-driver *directory_driver_new(const driver *base);
-int s3_driver_open(const driver *base, const char *credentials_file, driver **ret, err_info *err);
+extern const driver_ops directory_ops, s3_ops;
 
 static inline void listing_add(object_listing *l, object_info object, arena *a)
 {

@@ -1,31 +1,19 @@
 /* s3.c: a destination that is a bucket. Content is streamed, so no part is held in memory. */
 #include <stdlib.h>
 
-#include "base/alloc.h"
 #include "server/backup/destination/s3_client.h"
 
 enum { PART_MIN_BYTES = 16 << 20, PARTS_MAX = 10000, HEAD_BYTES = 32 };
 
-typedef struct s3_driver {
-    driver base; /* first */
-    s3_client *client;
-} s3_driver;
-
-static int ask(driver *d, const s3_request *q, s3_response *ret, err_info *err)
-{
-    s3_response ignored;
-    return s3_send(((s3_driver *)d)->client, q, ret ? ret : &ignored, err);
-}
-
 static int s3_get(driver *d, const char *name, uint64_t offset, const object_sink *to,
                   err_info *err)
 {
-    return ask(d, &(s3_request){"GET", name, .to = to, .offset = offset}, NULL, err);
+    return s3_send(d, &(s3_request){"GET", name, .to = to, .offset = offset}, NULL, err);
 }
 
 static int s3_remove(driver *d, const char *name, err_info *err)
 {
-    return ask(d, &(s3_request){"DELETE", name}, NULL, err);
+    return s3_send(d, &(s3_request){"DELETE", name}, NULL, err);
 }
 
 /* ---- listing ---- */
@@ -54,7 +42,7 @@ static int s3_list(driver *d, const char *prefix, arena *a, object_listing *to, 
         if (*token)
             q.query =
                 arena_printf(a, "continuation-token=%s&%s", s3_escape(token, false, a), query);
-        int r = ask(d, &q, &page, err);
+        int r = s3_send(d, &q, &page, err);
         if (r < 0)
             return r;
         const char *truncated = s3_xml_text(page.xml, "IsTruncated", a);
@@ -85,7 +73,7 @@ static int post(driver *d, const char *name, const char *query, bytes body, s3_r
                 err_info *err)
 {
     object_source source = object_source_of_bytes(&body);
-    return ask(d, &(s3_request){"POST", name, query, &source, 0, body.n}, ret, err);
+    return s3_send(d, &(s3_request){"POST", name, query, &source, 0, body.n}, ret, err);
 }
 
 static int collect_head(void *arg, bytes piece, err_info *err)
@@ -123,7 +111,7 @@ static int put_parts(driver *d, const char *name, const object_source *from, con
         s3_request q = {"PUT", name, arena_printf(a, "partNumber=%u&%s", number, upload), from, at};
         s3_response part = {0};
         q.body_bytes = from->size - at < part_bytes ? from->size - at : part_bytes;
-        r = ask(d, &q, &part, err);
+        r = s3_send(d, &q, &part, err);
         buf_printf(&parts, "<Part><PartNumber>%u</PartNumber><ETag>%s</ETag></Part>", number,
                    part.etag);
     }
@@ -145,7 +133,7 @@ static int s3_put(driver *d, const char *name, const object_source *from, err_in
     s3_response begun;
     arena a;
     if (from->size <= PART_MIN_BYTES)
-        return ask(d, &(s3_request){"PUT", name, NULL, from, 0, from->size}, NULL, err);
+        return s3_send(d, &(s3_request){"PUT", name, NULL, from, 0, from->size}, NULL, err);
     int r = post(d, name, "uploads=", BYTES_EMPTY, &begun, err);
     if (r < 0)
         return r;
@@ -153,7 +141,7 @@ static int s3_put(driver *d, const char *name, const object_source *from, err_in
     const char *upload = upload_query(begun.xml, &a);
     r = put_parts(d, name, from, upload, &a, err);
     if (r < 0)
-        ask(d, &(s3_request){"DELETE", name, upload}, NULL, &(err_info){0});
+        s3_send(d, &(s3_request){"DELETE", name, upload}, NULL, &(err_info){0});
     arena_done(&a);
     return r;
 }
@@ -166,34 +154,14 @@ static void s3_abort_uploads(driver *d, const char *prefix)
     arena a;
     arena_init_shared(&a, 4096);
     const char *query = arena_printf(&a, "prefix=%s&uploads=", prefix_parameter(d, prefix, &a));
-    bool listed = ask(d, &(s3_request){"GET", .query = query}, &page, &ignored) == 0;
+    bool listed = s3_send(d, &(s3_request){"GET", .query = query}, &page, &ignored) == 0;
     bytes xml = listed ? arena_copy(&a, page.xml) : BYTES_EMPTY;
     for (bytes entry; (entry = s3_xml_next(&xml, "Upload")).p;) {
         const char *name = name_in(d, entry, prefix, &a);
         if (name)
-            ask(d, &(s3_request){"DELETE", name, upload_query(entry, &a)}, NULL, &ignored);
+            s3_send(d, &(s3_request){"DELETE", name, upload_query(entry, &a)}, NULL, &ignored);
     }
     arena_done(&a);
 }
 
-/* ---- life cycle ---- */
-
-static void s3_free(driver *d)
-{
-    s3_client_close(((s3_driver *)d)->client);
-    free(d);
-}
-
-int s3_driver_open(const driver *base, const char *credentials_file, driver **ret, err_info *err)
-{
-    static const driver_ops ops = {s3_put, s3_get, s3_remove, s3_list, s3_abort_uploads, s3_free};
-    s3_driver *d = xmalloc(sizeof *d);
-    d->base = *base;
-    d->base.ops = &ops;
-    int r = s3_client_open(&d->base, credentials_file, &d->client, err);
-    if (r < 0)
-        free(d);
-    else
-        *ret = &d->base;
-    return r;
-}
+const driver_ops s3_ops = {s3_put, s3_get, s3_remove, s3_list, s3_abort_uploads};

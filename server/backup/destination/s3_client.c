@@ -329,11 +329,12 @@ static int send_with_retries(s3_client *c, const s3_request *q, arena *a, s3_res
     }
 }
 
-int s3_send(s3_client *c, const s3_request *q, s3_response *ret, err_info *err)
+int s3_send(driver *d, const s3_request *q, s3_response *ret, err_info *err)
 {
+    s3_response ignored;
     arena a;
     arena_init_shared(&a, 4096);
-    int r = send_with_retries(c, q, &a, ret, err);
+    int r = send_with_retries(d->client, q, &a, ret ? ret : &ignored, err);
     arena_done(&a);
     return r;
 }
@@ -374,6 +375,8 @@ int s3_client_open(const driver *d, const char *credentials_file, s3_client **re
 
 s3_client *s3_client_close(s3_client *c)
 {
+    if (!c)
+        return NULL;
     c->engine->close(c->session);
     arena_done(&c->secrets);
     buf_done(&c->xml);

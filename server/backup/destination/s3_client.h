@@ -15,7 +15,7 @@
 
 typedef struct s3_client s3_client;
 int s3_client_open(const driver *d, const char *credentials_file, s3_client **ret, err_info *err);
-s3_client *s3_client_close(s3_client *c); /* returns NULL */
+s3_client *s3_client_close(s3_client *c); /* NULL is fine; returns NULL */
 
 typedef struct s3_request {
     const char *method;
@@ -31,7 +31,8 @@ typedef struct s3_response {
     bytes xml; /* without a sink; valid until the next request */
     char etag[128];
 } s3_response;
-int s3_send(s3_client *c, const s3_request *q, s3_response *ret, err_info *err);
+/* Sends the request with the driver's client. ret may be NULL. */
+int s3_send(driver *d, const s3_request *q, s3_response *ret, err_info *err);
 
 /* Percent-encodes all but the unreserved characters, and the slashes of a path. */
 const char *s3_escape(const char *text, bool is_path, arena *a);
