@@ -131,31 +131,16 @@ static int write_stored(void *arg, bytes piece, err_info *err)
     return unsealer_write(arg, piece, err);
 }
 
-typedef struct watched_sink {
-    const object_sink *to;
-    bool has_failed;
-} watched_sink;
-
-static int write_watched(void *arg, bytes piece, err_info *err)
-{
-    watched_sink *s = arg;
-    int r = s->to->write(s->to->arg, piece, err);
-    s->has_failed = r < 0;
-    return r;
-}
-
 /* A chunk that fails its check may have been changed on its way, so it is read again. */
-static int read_sealed(driver *d, const char *name, unsealer *u, const watched_sink *sink,
-                       err_info *err)
+static int read_sealed(driver *d, const char *name, unsealer *u, err_info *err)
 {
-    uint64_t offset = 0;
+    uint64_t offset = 0, failed_at;
     for (unsigned attempts = 1;; attempts++) {
         int r = d->ops->get(d, name, offset, &(object_sink){write_stored, u}, err);
         if (r == 0)
             r = unsealer_finish(u, err);
-        if ((r != ERR_CORRUPT && r != ERR_CONFIG) || sink->has_failed)
+        if ((r != ERR_CORRUPT && r != ERR_CONFIG) || !unsealer_rewind(u, &failed_at))
             return r;
-        uint64_t failed_at = unsealer_rewind(u);
         attempts = failed_at > offset ? 1 : attempts;
         if (attempts == READ_ATTEMPTS)
             return r;
@@ -166,9 +151,8 @@ static int read_sealed(driver *d, const char *name, unsealer *u, const watched_s
 int object_get(destination *d, const char *name, const object_sink *to, err_info *err)
 {
     err_info why = {0};
-    watched_sink sink = {to};
-    unsealer *u = unsealer_new(&d->keys, name, &(object_sink){write_watched, &sink});
-    int r = read_sealed(&d->driver, name, u, &sink, &why);
+    unsealer *u = unsealer_new(&d->keys, name, to);
+    int r = read_sealed(&d->driver, name, u, &why);
     unsealer_free(u);
     if (r == ERR_NOT_FOUND)
         return err_set(err, r, "Object %s is missing from the destination", name);

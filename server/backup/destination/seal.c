@@ -223,7 +223,7 @@ struct unsealer {
     const char *name;
     object_sink content;
     cipher cipher;
-    bool has_header;
+    bool has_header, has_sink_failed;
     uint64_t number;
     size_t n; /* bytes of the header, or of the chunk with that number */
     uint8_t chunk[STORED_CHUNK_BYTES];
@@ -235,7 +235,7 @@ unsealer *unsealer_new(const seal_keys *k, const char *name, const object_sink *
     u->keys = k;
     u->name = name;
     u->content = *content;
-    u->has_header = false;
+    u->has_header = u->has_sink_failed = false;
     u->number = u->n = 0;
     return u;
 }
@@ -275,7 +275,9 @@ static int open_chunk(unsealer *u, err_info *err)
                        HEADER_BYTES + u->number * STORED_CHUNK_BYTES);
     u->number++;
     u->n = 0;
-    return n ? u->content.write(u->content.arg, bytes_of(u->chunk, n), err) : 0;
+    int r = n ? u->content.write(u->content.arg, bytes_of(u->chunk, n), err) : 0;
+    u->has_sink_failed = r < 0;
+    return r;
 }
 
 int unsealer_write(unsealer *u, bytes stored, err_info *err)
@@ -301,11 +303,12 @@ int unsealer_finish(unsealer *u, err_info *err)
 }
 
 /* Only the first chunk's tag proves the header. */
-uint64_t unsealer_rewind(unsealer *u)
+bool unsealer_rewind(unsealer *u, uint64_t *ret_offset)
 {
     u->n = 0;
     u->has_header = u->number > 0;
-    return u->has_header ? HEADER_BYTES + u->number * STORED_CHUNK_BYTES : 0;
+    *ret_offset = u->has_header ? HEADER_BYTES + u->number * STORED_CHUNK_BYTES : 0;
+    return !u->has_sink_failed;
 }
 
 unsealer *unsealer_free(unsealer *u)
