@@ -20,7 +20,9 @@ int catalog_get(backup_task *t, const char *object, bytes *ret)
 
 int catalog_put(backup_task *t, const char *object, buf *content)
 {
-    int r = object_put_bytes(t->destination, object, buf_view(content), &t->err);
+    const bytes all = buf_view(content);
+    const object_source from = object_source_of_bytes(&all);
+    int r = object_put(t->destination, object, &from, &t->err);
     buf_done(content);
     return r;
 }

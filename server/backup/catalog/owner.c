@@ -40,8 +40,9 @@ int owner_write(backup_task *t, const owner *o)
 {
     object_listing all = {0};
     owner claim;
-    int r = object_put_bytes(t->destination, claim_name(o, &t->arena),
-                             bytes_str(t->node->config->cluster_name), &t->err);
+    buf content = {0};
+    buf_str(&content, t->node->config->cluster_name);
+    int r = catalog_put(t, claim_name(o, &t->arena), &content);
     if (r == 0)
         r = object_list(t->destination, CLAIMS, &t->arena, &all, &t->err);
     for (unsigned i = 0; r == 0 && i < all.n; i++)

@@ -70,11 +70,6 @@ uint64_t destination_fingerprint(const destination *d, bytes content)
     return seal_fingerprint(&d->keys, content);
 }
 
-uint64_t object_stored_bytes(uint64_t content_bytes)
-{
-    return seal_stored_bytes(content_bytes);
-}
-
 /* ---- writing ---- */
 
 static int read_bytes(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
@@ -100,12 +95,6 @@ int object_put(destination *d, const char *name, const object_source *from, err_
     int r = d->driver.ops->put(&d->driver, name, &stored, &why);
     sealer_free(s);
     return r < 0 ? err_set(err, r, "Cannot upload %s: %s", name, why.text) : 0;
-}
-
-int object_put_bytes(destination *d, const char *name, bytes content, err_info *err)
-{
-    object_source from = object_source_of_bytes(&content);
-    return object_put(d, name, &from, err);
 }
 
 int object_remove(destination *d, const char *name, err_info *err)

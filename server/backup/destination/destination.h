@@ -39,7 +39,6 @@ typedef struct object_sink {
 } object_sink;
 
 int object_put(destination *d, const char *name, const object_source *from, err_info *err);
-int object_put_bytes(destination *d, const char *name, bytes content, err_info *err);
 /* The sink gets only pieces that have passed their check. One that fails it is read again. */
 int object_get(destination *d, const char *name, const object_sink *to, err_info *err);
 /* Appends the content to `out`. More than max_bytes is ERR_CORRUPT. */

@@ -128,9 +128,4 @@ static void *open_session(void)
     return curl_easy_init();
 }
 
-static void close_session(void *session)
-{
-    curl_easy_cleanup(session);
-}
-
-const http_engine ilion_http_engine = {open_session, close_session, perform};
+const http_engine ilion_http_engine = {open_session, curl_easy_cleanup, perform};

@@ -144,7 +144,7 @@ static void cipher_run(cipher *c, bool seals, uint64_t number, uint8_t *p, size_
 }
 
 /* The last chunk is never full, so an object that was cut between chunks is recognized. */
-uint64_t seal_stored_bytes(uint64_t content_bytes)
+uint64_t object_stored_bytes(uint64_t content_bytes)
 {
     return HEADER_BYTES + content_bytes + (content_bytes / CHUNK_BYTES + 1) * TAG_BYTES;
 }
@@ -205,7 +205,7 @@ sealer *sealer_new(const seal_keys *k, const char *name, const uint8_t salt[SEAL
     put_be64(s->header + KEY_ID_AT, k->n ? key_id(k->keys[0]) : 0);
     memcpy(s->header + SALT_AT, salt, SEAL_SALT_BYTES);
     cipher_init(&s->cipher, k->n ? k->keys[0] : NULL, s->header, name);
-    *ret_stored = (object_source){seal_stored_bytes(content->size), read_stored, s};
+    *ret_stored = (object_source){object_stored_bytes(content->size), read_stored, s};
     return s;
 }
 

@@ -18,7 +18,6 @@ typedef struct seal_keys {
  * the file's name. */
 int seal_keys_parse(bytes file, arena *a, seal_keys *ret, err_info *err);
 uint64_t seal_fingerprint(const seal_keys *k, bytes content);
-uint64_t seal_stored_bytes(uint64_t content_bytes);
 
 typedef struct sealer sealer;
 /* *ret_stored reads the stored form until sealer_free. The salt must be random. */

@@ -158,8 +158,7 @@ static int expire(backup_task *t, purging *p, catalog_entry *e)
         return 0;
     REACHED("a backup expires");
     int r = counts ? delete_reversibly(t, &e->manifest)
-                   : object_put_bytes(t->destination, expiry_object(id, &t->arena), BYTES_EMPTY,
-                                      &t->err);
+                   : catalog_put(t, expiry_object(id, &t->arena), &(buf){0});
     e->has_expired_logs = r == 0;
     if (r < 0 || !counts)
         return r;

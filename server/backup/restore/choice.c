@@ -138,8 +138,7 @@ static const char *pin_of(const restore_plan *p, int64_t until_ms, arena *a)
 
 static int put_pin(backup_task *t, void *arg)
 {
-    return object_put_bytes(t->destination, pin_of(arg, task_now_ms(t) + PIN_MS, &t->arena),
-                            BYTES_EMPTY, &t->err);
+    return catalog_put(t, pin_of(arg, task_now_ms(t) + PIN_MS, &t->arena), &(buf){0});
 }
 
 /* Also those of interrupted runs. */
