@@ -12,6 +12,7 @@
 #include "base/alloc.h"
 #include "base/list.h"
 #include "base/must.h"
+#include "base/text.h"
 #include "server/backup/destination/credentials.h"
 #include "server/backup/destination/http_engine.h"
 #include "server/backup/destination/s3_address.h"
@@ -234,11 +235,8 @@ static bool is_passing(const s3_client *c, long status, const char *code)
     static const char *const codes[] = {"RequestTimeout",   "IncompleteBody",
                                         "BadDigest",        "InvalidDigest",
                                         "OperationAborted", "ConditionalRequestConflict"};
-    for (size_t i = 0; i < ARRAY_LEN(codes); i++)
-        if (strcmp(code, codes[i]) == 0)
-            return true;
-    return (status >= 500 && status != 501) || status == 200 || status == 408 || status == 429 ||
-           (status == 307 && !c->endpoint);
+    return text_is_among(code, codes, ARRAY_LEN(codes)) || (status >= 500 && status != 501) ||
+           status == 200 || status == 408 || status == 429 || (status == 307 && !c->endpoint);
 }
 
 /* The outcome of an attempt. The completion of a multipart upload can report an error with the

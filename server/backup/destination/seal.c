@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/text.h"
 #include "base/unicode.h"
 
 enum {
@@ -76,10 +77,7 @@ static bool is_key_character(uint8_t c)
 /* A key that an editor has changed must be refused, not taken for another key. */
 static int add_line(seal_keys *k, bytes line, err_info *err)
 {
-    while (line.n && isspace(line.p[0]))
-        line = bytes_from(line, 1);
-    while (line.n && isspace(line.p[line.n - 1]))
-        line.n--;
+    line = text_trim(line, " \t\v\f");
     if (!line.n || line.p[0] == '#')
         return 0;
     for (size_t i = 0; i < line.n; i++)

@@ -10,6 +10,7 @@
  */
 #include <sys/param.h>
 
+#include "base/text.h"
 #include "cql/auth/access.h"
 #include "cql/auth/login.h"
 #include "cql/schema/schema_text.h"
@@ -278,7 +279,7 @@ static const char *resource_cql(const planner *p, const resource *on)
     arena *a = p->arena;
     if (!on->keyspace)
         return on->name
-                   ? arena_printf(a, "%s %s", nouns[on->root], script_string(p->script, on->name))
+                   ? arena_printf(a, "%s %s", nouns[on->root], text_quote(p->arena, on->name, '\''))
                    : arena_printf(a, "ALL %sS", nouns[on->root]);
     const char *ks = script_name(p->script, on->keyspace);
     if (is_table(on))
@@ -295,8 +296,8 @@ static const char *resource_cql(const planner *p, const resource *on)
 static const char *statement_of(const planner *p, const role_fact *f, const resource *on,
                                 bool grants)
 {
-    const char *role = script_string(p->script, f->role),
-               *what = script_string(p->script, f->object);
+    const char *role = text_quote(p->arena, f->role, '\''),
+               *what = text_quote(p->arena, f->object, '\'');
     if (f->kind == FACT_IDENTITY)
         return grants ? arena_printf(p->arena, "ADD IDENTITY %s TO ROLE %s;", what, role)
                       : arena_printf(p->arena, "DROP IDENTITY IF EXISTS %s;", what);
@@ -410,7 +411,7 @@ static void add_cidr_group(planner *p, const role_fact *f)
         (!here || (p->plan->order.mode == RESTORE_REPLACE && strcmp(here->value, f->value) != 0)))
         script_add(p->script, SCRIPT_ROLE_CHANGE,
                    "UPDATE system_auth.cidr_groups SET cidrs = %s WHERE cidr_group = %s;", f->value,
-                   script_string(p->script, f->object));
+                   text_quote(p->arena, f->object, '\''));
 }
 
 /* Whether --replace gives more rights to a role that may only have the name of the backup's. */
@@ -493,7 +494,7 @@ static void alter_role(planner *p, const saved_role *r)
                    r->name);
     script_add(p->script, SCRIPT_ROLE_CHANGE,
                "ALTER ROLE %s WITH HASHED PASSWORD = %s AND LOGIN = %s AND SUPERUSER = %s%s%s;",
-               script_string(p->script, r->name), script_string(p->script, r->hash),
+               text_quote(p->arena, r->name, '\''), text_quote(p->arena, r->hash, '\''),
                r->login ? "true" : "false", r->superuser ? "true" : "false", dcs, cidrs);
 }
 
@@ -520,7 +521,7 @@ static unsigned create_roles(planner *p)
         else if (!role_set_role(&p->current, name))
             script_add(p->script, SCRIPT_ROLE_CHANGE,
                        "CREATE ROLE %s WITH HASHED PASSWORD = '" UNFINISHED "';",
-                       script_string(p->script, name));
+                       text_quote(p->arena, name, '\''));
     }
     return restored;
 }
@@ -573,7 +574,8 @@ static void warn_of_data_centers(planner *p, const saved_role *r)
 {
     const ring *now = p->plan->job->op.ring;
     for (unsigned i = 0; i < now->n_dcs; i++)
-        if (!*r->datacenters || strstr(r->datacenters, script_string(p->script, now->dcs[i].name)))
+        if (!*r->datacenters ||
+            strstr(r->datacenters, text_quote(p->arena, now->dcs[i].name, '\'')))
             return;
     script_add(p->script, SCRIPT_NOTE,
                "Warning: role %s has access only to the data centers %s, which this cluster lacks. "

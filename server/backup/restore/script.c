@@ -11,11 +11,6 @@ const char *script_name(const restore_script *s, const char *name)
     return ast_ident_text(bytes_str(name), &s->job->task.arena);
 }
 
-const char *script_string(const restore_script *s, const char *text)
-{
-    return type_to_text(&s->job->task.arena, type_native(TYPE_TEXT), bytes_str(text), true);
-}
-
 /* A caller that the management port lets pass without a login has every permission. */
 request script_request(job *j, arena *a, err_info *err)
 {

@@ -49,6 +49,5 @@ int co_fn script_execute(const restore_script *s);
 
 /* A request with the permissions and the guardrails of the job's requester. */
 request script_request(job *j, arena *a, err_info *err);
-/* These format an identifier and a string literal for CQL. */
+/* Formats an identifier for CQL. */
 const char *script_name(const restore_script *s, const char *name);
-const char *script_string(const restore_script *s, const char *text);
