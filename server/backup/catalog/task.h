@@ -4,7 +4,7 @@
  * Errors: functions that take a task leave their message in task.err.
  */
 #pragma once
-#include "server/backup/destination/destination.h"
+#include "server/backup/destination/directory.h"
 #include "server/operations/member.h"
 
 typedef struct backup_task {

@@ -1,6 +1,8 @@
 /* directory.c: a destination that is a directory. An object is a file two levels below it.
  *
  * The directory itself is never created: if it is missing, its file system may not be mounted. */
+#include "server/backup/destination/directory.h"
+
 #include <inttypes.h>
 
 #include "base/alloc.h"
@@ -114,11 +116,10 @@ static int read_file(void *arg, uint64_t offset, void *p, size_t n, err_info *er
     return file_pread(arg, p, n, offset, err);
 }
 
-static int open_file(const driver *d, const char *name, object_source *ret, err_info *err)
+int object_source_of_file(env *e, const char *path, object_source *ret, err_info *err)
 {
-    autofree char *path = path_of(d, name);
     file *f;
-    int r = env_open(d->env, path, FILE_READ, &f, err);
+    int r = env_open(e, path, FILE_READ, &f, err);
     if (r < 0)
         return r;
     *ret = (object_source){0, read_file, f};
@@ -131,8 +132,9 @@ static int open_file(const driver *d, const char *name, object_source *ret, err_
 static int directory_get(driver *d, const char *name, uint64_t offset, const object_sink *to,
                          err_info *err)
 {
+    autofree char *path = path_of(d, name);
     object_source from;
-    int r = open_file(d, name, &from, err);
+    int r = object_source_of_file(d->env, path, &from, err);
     if (r < 0)
         return explain_absence(d, r, err);
     r = copy(d, &from, offset, to, err);
@@ -142,47 +144,48 @@ static int directory_get(driver *d, const char *name, uint64_t offset, const obj
 
 /* ---- listing ---- */
 
-typedef struct walk {
-    driver *driver;
-    const char *prefix;
-    arena *arena;
-    object_listing *listing;
-    err_info *err;
-    int result;
-} walk;
-
-static int directory_list(driver *d, const char *prefix, arena *a, object_listing *to,
-                          err_info *err);
-
-static void visit(void *arg, const char *entry)
+static void add_entry(void *arg, const char *name)
 {
-    walk *w = arg;
+    directory_entries *all = arg;
+    all->names = arena_grow(all->arena, all->names, all->n, sizeof *all->names);
+    all->names[all->n++] = arena_strdup(all->arena, name);
+}
+
+int directory_read(env *e, const char *path, arena *a, directory_entries *ret, err_info *err)
+{
+    *ret = (directory_entries){a};
+    return env_list(e, path, add_entry, ret, err);
+}
+
+static int list_file(driver *d, const char *name, arena *a, object_listing *to, err_info *err)
+{
+    autofree char *path = path_of(d, name);
     object_source file;
-    if (w->result < 0 || *entry == '.')
-        return;
-    bool is_folder = strchr(w->prefix, '/') == strrchr(w->prefix, '/');
-    const char *name = arena_printf(w->arena, "%s%s%s", w->prefix, entry, is_folder ? "/" : "");
-    if (is_folder) {
-        autofree char *path = path_of(w->driver, name);
-        if (env_exists(w->driver->env, path)) /* not a stray file */
-            w->result = directory_list(w->driver, name, w->arena, w->listing, w->err);
-        return;
-    }
-    int r = open_file(w->driver, name, &file, w->err);
-    if (r == 0) {
-        file_close(file.arg);
-        listing_add(w->listing, (object_info){name, file.size}, w->arena);
-    }
-    w->result = r == ERR_NOT_FOUND ? 0 : r; /* another node has renamed or deleted it */
+    int r = object_source_of_file(d->env, path, &file, err);
+    if (r < 0)
+        return r == ERR_NOT_FOUND ? 0 : r; /* another node has renamed or deleted it */
+    file_close(file.arg);
+    listing_add(to, (object_info){name, file.size}, a);
+    return 0;
 }
 
 static int directory_list(driver *d, const char *prefix, arena *a, object_listing *to,
                           err_info *err)
 {
     autofree char *path = path_of(d, prefix);
-    walk w = {d, prefix, a, to, err};
-    int r = explain_absence(d, env_list(d->env, path, visit, &w, err), err);
-    return r == 0 ? w.result : r == ERR_NOT_FOUND ? 0 : r;
+    const bool has_folders = strchr(prefix, '/') == strrchr(prefix, '/');
+    directory_entries all;
+    int r = explain_absence(d, directory_read(d->env, path, a, &all, err), err);
+    for (unsigned i = 0; r == 0 && i < all.n; i++) {
+        const char *entry = all.names[i];
+        if (*entry == '.')
+            continue;
+        if (!has_folders)
+            r = list_file(d, arena_printf(a, "%s%s", prefix, entry), a, to, err);
+        else if (env_exists(d->env, arena_printf(a, "%s%s/", path, entry))) /* not a stray file */
+            r = directory_list(d, arena_printf(a, "%s%s/", prefix, entry), a, to, err);
+    }
+    return r == ERR_NOT_FOUND ? 0 : r;
 }
 
 const driver_ops directory_ops = {directory_put, directory_get, directory_remove, directory_list};

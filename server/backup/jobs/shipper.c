@@ -103,24 +103,16 @@ typedef struct segment_upload {
     const char *name;
 } segment_upload;
 
-static int read_segment(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
-{
-    return file_pread(arg, p, n, offset, err);
-}
-
 static int put_segment(backup_task *t, void *arg)
 {
     const segment_upload *u = arg;
-    uint64_t size;
-    file *f;
-    int r = env_open(t->node->home, u->path, FILE_READ, &f, &t->err);
+    object_source from;
+    int r = object_source_of_file(t->node->home, u->path, &from, &t->err);
     if (r < 0)
         return r;
-    r = file_size(f, &size, &t->err); /* it is shorter after a failed write */
-    if (r == 0)
-        r = object_put(t->destination, u->name,
-                       &(object_source){MIN(size, u->size), read_segment, f}, &t->err);
-    file_close(f);
+    from.size = MIN(from.size, u->size); /* the file is shorter after a failed write */
+    r = object_put(t->destination, u->name, &from, &t->err);
+    file_close(from.arg);
     return r;
 }
 

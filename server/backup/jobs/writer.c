@@ -148,21 +148,15 @@ typedef struct check {
     int64_t rival_seen_ms;
 } check;
 
-static void count_entry(void *arg, const char *name)
-{
-    (void)name;
-    ++*(size_t *)arg;
-}
-
 /* An empty directory on the file system of its parent may be a mount point without its mount. */
 static bool may_be_unmounted(env *e, const char *path, arena *a)
 {
     file_id here, above;
-    size_t entries = 0;
+    directory_entries entries;
     return env_file_id(e, path, &here, NULL) < 0 ||
            env_file_id(e, arena_printf(a, "%s/..", path), &above, NULL) < 0 ||
-           env_list(e, path, count_entry, &entries, NULL) < 0 ||
-           (!entries && here.device == above.device);
+           directory_read(e, path, a, &entries, NULL) < 0 ||
+           (!entries.n && here.device == above.device);
 }
 
 /* Creates it only before its first use. */

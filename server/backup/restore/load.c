@@ -33,41 +33,30 @@ static int read_mark(backup_task *t, void *arg)
     return r == ERR_NOT_FOUND ? 0 : r;
 }
 
-typedef struct other_marks {
-    backup_task *task;
-    const char *kept;
-    int result;
-} other_marks;
-
-static void remove_other_mark(void *arg, const char *name)
-{
-    other_marks *x = arg;
-    backup_task *t = x->task;
-    const char *path = arena_printf(&t->arena, "%s/%s", staging_path(t, "begun"), name);
-    if (x->result == 0 && strcmp(path, x->kept) != 0)
-        x->result = env_unlink(t->node->home, path, &t->err);
-}
-
 /* Only the last restore that has begun can be resumed. The tables of an earlier one may have been
  * restored again since, and be in use. */
 static int write_mark(backup_task *t, void *arg)
 {
     const restore_order *o = arg;
     env *e = t->node->home;
-    int r = env_mkdirs(e, staging_path(t, "begun"), &t->err);
+    const char *folder = staging_path(t, "begun"), *own = mark_path(t, o->id);
+    directory_entries marks;
+    int r = env_mkdirs(e, folder, &t->err);
     if (r == 0)
         r = env_sync_dir(e, staging_path(t, ""), &t->err);
     if (r == 0)
         r = env_sync_dir(e, staging_path(t, ".."), &t->err);
-    other_marks others = {t, mark_path(t, o->id)};
-    if (r < 0 ||
-        (r = env_list(e, staging_path(t, "begun"), remove_other_mark, &others, &t->err)) < 0)
-        return r;
+    if (r == 0)
+        r = directory_read(e, folder, &t->arena, &marks, &t->err);
+    for (unsigned i = 0; r == 0 && i < marks.n; i++) {
+        const char *path = arena_printf(&t->arena, "%s/%s", folder, marks.names[i]);
+        r = strcmp(path, own) == 0 ? 0 : env_unlink(e, path, &t->err);
+    }
     buf content = {0};
     buf_u8(&content, o->mode);
     buf_bytes(&content, o->findings);
     bytes all = buf_finish(&content, &t->arena);
-    return others.result < 0 ? others.result : env_write_file(e, others.kept, all, &t->err);
+    return r < 0 ? r : env_write_file(e, own, all, &t->err);
 }
 
 static int remove_all(backup_task *t, void *arg)

@@ -43,19 +43,6 @@ const char *piece_path(backup_task *t, piece p, const char *ending)
 
 /* ---- all pieces of a table ---- */
 
-typedef struct names {
-    arena *arena;
-    unsigned n;
-    const char **p;
-} names;
-
-static void add_name(void *arg, const char *name)
-{
-    names *all = arg;
-    all->p = arena_grow(all->arena, all->p, all->n, sizeof *all->p);
-    all->p[all->n++] = arena_strdup(all->arena, name);
-}
-
 static int set_aside(backup_task *t, const restore_target *x, const char *name)
 {
     char *ending;
@@ -71,12 +58,12 @@ static int set_aside(backup_task *t, const restore_target *x, const char *name)
 
 int pieces_set_aside(backup_task *t, const restore_target *x)
 {
-    names all = {&t->arena};
+    directory_entries all;
     int r = env_mkdirs(t->node->home, x->directory, &t->err);
     if (r == 0)
-        r = env_list(t->node->home, x->directory, add_name, &all, &t->err);
+        r = directory_read(t->node->home, x->directory, &t->arena, &all, &t->err);
     for (unsigned i = 0; r == 0 && i < all.n; i++)
-        r = set_aside(t, x, all.p[i]);
+        r = set_aside(t, x, all.names[i]);
     return r;
 }
 
@@ -102,11 +89,11 @@ static int check_piece(backup_task *t, const char *path)
 
 int pieces_check(backup_task *t, const restore_target *x)
 {
-    names all = {&t->arena};
+    directory_entries all;
     uint64_t number;
-    int corrupt = 0, r = env_list(t->node->home, x->directory, add_name, &all, &t->err);
+    int corrupt = 0, r = directory_read(t->node->home, x->directory, &t->arena, &all, &t->err);
     for (unsigned i = 0; r >= 0 && i < all.n; i++)
-        if (sstable_name_parse(all.p[i], &number))
+        if (sstable_name_parse(all.names[i], &number))
             corrupt += r = check_piece(t, piece_path(t, (piece){x, number}, LOADED));
     return r < 0 ? r : corrupt;
 }
@@ -115,11 +102,11 @@ int pieces_check(backup_task *t, const restore_target *x)
  * check deletes the corrupt pieces, so that the next attempt stages them again. */
 int pieces_reduce(backup_task *t, const restore_target *x, const staging *s, piece_numbers *numbers)
 {
-    names all = {&t->arena};
+    directory_entries all;
     piece p = {x};
-    int r = env_list(t->node->home, x->directory, add_name, &all, &t->err);
+    int r = directory_read(t->node->home, x->directory, &t->arena, &all, &t->err);
     for (unsigned i = 0; r == 0 && i < all.n; i++) {
-        if (!sstable_name_parse(all.p[i], &p.number) || p.number / FIRST_LOG_NUMBER != 1)
+        if (!sstable_name_parse(all.names[i], &p.number) || p.number / FIRST_LOG_NUMBER != 1)
             continue;
         const piece reduced = {x, p.number + FIRST_LOG_NUMBER};
         vec_push(numbers, reduced.number);
