@@ -12,7 +12,7 @@ backups *backups_new(node *n)
 {
     backups *b = xzalloc(sizeof *b);
     b->node = n;
-    b->writer = writer_new(n);
+    writer_init(&b->writer, n);
     b->shipper = shipper_new(n);
     background_init(&b->tasks, n->home);
     co_mutex_init(&b->listing_lock);
@@ -25,7 +25,6 @@ backups *backups_free(backups *b)
         job_unref(b->jobs.p[i]);
     vec_done(&b->jobs);
     shipper_free(b->shipper);
-    writer_free(b->writer);
     free(b);
     return NULL;
 }
@@ -231,13 +230,13 @@ void co_fn backups_start(backups *b)
     operations_register(n->operations, OPERATION_RESTORE, &job_steps);
     operations_register(n->operations, OPERATION_DELETE, &job_steps);
     pieces_serve(n);
-    writer_load(b->writer);
+    writer_load(&b->writer);
     shipper_start(n);
     if (!n->config->backup)
         return;
     outcome_load(b);
     schedule_check_clock(b, NULL);
-    writer_start(b->writer, &b->tasks);
+    background_spawn(&b->tasks, writer_keep_renewing, &b->writer);
     background_every(&b->tasks, TICK_US, tick, b);
 }
 

@@ -201,7 +201,7 @@ void co_fn damage_remember(backup_task *t, damage_report d)
     const err_info outcome = t->err;
     for (unsigned i = 0; i < d.lost.n; i++)
         log_warn(t->node->home->log, "Backup %s: %s", d.manifest->id.name, d.lost.p[i].why);
-    if ((d.lost.n || d.is_all) && writer_is_accepted(t->node->backups->writer) &&
+    if ((d.lost.n || d.is_all) && t->node->backups->writer.is_accepted &&
         task_run(t, damage_mark, &d) < 0)
         log_warn(t->node->home->log, "Cannot record the damage of a backup: %s", t->err.text);
     if (d.lost.n)

@@ -39,7 +39,7 @@ struct backups {
     co_mutex listing_lock;
     struct held_files *held; /* from STEP_HOLD until the claim ends */
     atomic_bool lacks_space; /* for the files of a restore; see pieces_end_claim */
-    writer *writer;
+    writer writer;
     struct shipper *shipper;
     outcome outcome;
     presence presence;

@@ -176,7 +176,7 @@ static int64_t next_attempt_ms(const backups *b)
 bool schedule_is_my_turn(const backups *b)
 {
     const ring *r = b->node->ring;
-    int64_t wait_ms = writer_is_refused(b->writer) ? (r->n_endpoints - 1) * (int64_t)TURN_MS : 0;
+    int64_t wait_ms = b->writer.is_refused ? (r->n_endpoints - 1) * (int64_t)TURN_MS : 0;
     if (!schedule_is_due(b) || node_get_state(b->node) != NODE_NORMAL ||
         leases_check(b->node->coordinator, b->node->home, OPERATION_BACKUP, 0, NULL) != 0)
         return false;
@@ -205,10 +205,11 @@ backup_health backups_get_health(const backups *b)
 {
     const outcome *o = &b->outcome;
     const presence *p = &b->presence;
+    const char *problem = *b->writer.problem.text ? b->writer.problem.text : NULL;
     backup_health h = {
         .succeeded_ms = last_success_ms(b),
         .next_ms = schedule_of(b) ? next_attempt_ms(b) : 0,
-        .failure = last_failure_ms(b) > last_success_ms(b) ? o->failure : writer_problem(b->writer),
+        .failure = last_failure_ms(b) > last_success_ms(b) ? o->failure : problem,
         .overdue = is_overdue(b),
         .missing = *p->problem && p->stored_ms == o->stored_ms ? p->problem : NULL,
         .damaged = *p->damage ? p->damage : NULL,

@@ -278,7 +278,7 @@ int co_fn step_ship_log(backup_task *t, reader *args, buf *answer)
 {
     shipper *s = t->node->backups->shipper;
     (void)args, (void)answer;
-    if (!s || writer_is_refused(t->node->backups->writer))
+    if (!s || t->node->backups->writer.is_refused)
         return 0;
     /* The current millisecond is never complete, and the leader's clock may be ahead. */
     env_sleep_us(t->node->home, 2000 + 4000 * s->history.status.clock_error_ms);

@@ -10,56 +10,10 @@ enum { RENEW_MS = 60000, SILENT_MS = 150000, RETRY_MS = 5000, POLL_US = 250000 }
 #define STATE_KEY "backup writer"
 #define TAKE_OVER "nodetool backup --take-over"
 
-typedef struct writer_state {
-    uuid host, cluster;
-    uint64_t data_inode;
-    /* The token that the destination is known to have had, and that of this run. */
-    uint64_t confirmed, token;
-    /* A hash of the backup_destination last written to, and the inode of its directory. */
-    uint64_t destination, destination_inode;
-} writer_state;
-
-struct writer {
-    node *node;
-    background *tasks;
-    co_mutex checking;
-    writer_state state;
-    bool is_saved;
-    uint64_t site;
-    int64_t rival_seen_ms; /* in this node's record, while another site may still renew it */
-    bool is_accepted, is_refused;
-    err_info problem;
-};
-
-writer *writer_new(node *n)
+void writer_init(writer *w, node *n)
 {
-    if (!n->config->backup)
-        return NULL;
-    writer *w = xzalloc(sizeof *w);
-    w->node = n;
+    *w = (writer){n};
     co_mutex_init(&w->checking);
-    return w;
-}
-
-writer *writer_free(writer *w)
-{
-    free(w);
-    return NULL;
-}
-
-bool writer_is_accepted(const writer *w)
-{
-    return w && w->is_accepted;
-}
-
-bool writer_is_refused(const writer *w)
-{
-    return w && w->is_refused;
-}
-
-const char *writer_problem(const writer *w)
-{
-    return w && *w->problem.text ? w->problem.text : NULL;
 }
 
 /* ---- the stored state ---- */
@@ -118,9 +72,9 @@ static uint64_t site_of(node *n, arena *a)
  * confirmed may have reached the destination, so it is used again. */
 void co_fn writer_load(writer *w)
 {
-    if (!w)
-        return;
     node *n = w->node;
+    if (!n->config->backup)
+        return;
     file_id data = {0};
     arena a;
     arena_init(&a, 1024);
@@ -363,7 +317,7 @@ static int co_fn check_once(writer *w, backup_task *t, writer_intent i, const uu
  * empty destination with different cluster ids. */
 int co_fn writer_check(backup_task *t, writer_intent i, const uuid *cluster)
 {
-    writer *w = t->node->backups->writer;
+    writer *w = &t->node->backups->writer;
     env *e = t->node->home;
     while (co_lock_until(e, &w->checking, env_mono_us(e) + POLL_US) < 0)
         if (task_check_stop(t) < 0)
@@ -383,7 +337,7 @@ int co_fn writer_check(backup_task *t, writer_intent i, const uuid *cluster)
 /* ---- renewal ---- */
 
 /* A new node must learn the cluster's id while the nodes that know it are in the ring. */
-static void co_fn keep_renewing(void *arg)
+void co_fn writer_keep_renewing(void *arg)
 {
     writer *w = arg;
     node *n = w->node;
@@ -401,11 +355,5 @@ static void co_fn keep_renewing(void *arg)
         int r = writer_check(&t, INTENT_RENEW, NULL);
         task_done(&t);
         next_us = env_mono_us(n->home) + 1000LL * (r < 0 && !w->is_refused ? RETRY_MS : RENEW_MS);
-    } while (background_sleep_us(w->tasks, POLL_US));
-}
-
-void writer_start(writer *w, background *tasks)
-{
-    w->tasks = tasks;
-    background_spawn(tasks, keep_renewing, w);
+    } while (background_sleep_us(&n->backups->tasks, POLL_US));
 }

@@ -3,20 +3,38 @@
  * A destination belongs to one cluster, and a host id in it to one data directory. A node learns
  * its cluster's id from the destination, or from the leader of a backup, and stores it.
  *
- * Owner:  one per node with a backup_destination. Thread: worker 0.
+ * Owner:  embeds, one per node. Thread: worker 0.
  * Errors: ERR_UNAUTHORIZED says who the writer is; ERR_TIMEOUT: that is not known yet;
  *         ERR_CONFIG: the node lacks the destination's key, or has another destination.
  */
 #pragma once
 #include "server/backup/catalog/task.h"
 
-typedef struct writer writer;
-/* Returns NULL if there is no destination. The functions below accept a NULL writer. */
-writer *writer_new(node *n);
-writer *writer_free(writer *w);    /* returns NULL */
+typedef struct writer_state {
+    uuid host, cluster;
+    uint64_t data_inode;
+    /* The token that the destination is known to have had, and that of this run. */
+    uint64_t confirmed, token;
+    /* A hash of the backup_destination last written to, and the inode of its directory. */
+    uint64_t destination, destination_inode;
+} writer_state;
+
+typedef struct writer {
+    node *node;
+    co_mutex checking;
+    writer_state state;
+    bool is_saved;
+    uint64_t site;
+    int64_t rival_seen_ms; /* in this node's record, while another site may still renew it */
+    /* Other files may read these results of the last check. */
+    bool is_accepted, is_refused; /* it has passed; it has found another writer */
+    err_info problem;             /* why it has refused this node's key or settings, if it has */
+} writer;
+
+void writer_init(writer *w, node *n);
 void co_fn writer_load(writer *w); /* before any check */
-/* Starts the coroutine that renews this node's record. */
-void writer_start(writer *w, background *tasks);
+/* The background task that renews this node's record; arg is the writer. */
+void co_fn writer_keep_renewing(void *arg);
 
 typedef enum writer_intent {
     INTENT_RENEW,     /* only renews this node's record */
@@ -27,8 +45,3 @@ typedef enum writer_intent {
 } writer_intent;
 /* `cluster` is NULL, except with INTENT_FOLLOW. */
 int co_fn writer_check(backup_task *t, writer_intent i, const uuid *cluster);
-/* Whether the last check has passed, or has found another writer. */
-bool writer_is_accepted(const writer *w);
-bool writer_is_refused(const writer *w);
-/* Why the last check has refused this node's key or settings, or NULL. Valid until a suspension. */
-const char *writer_problem(const writer *w);
