@@ -83,17 +83,14 @@ typedef struct purge_order {
     map dead; /* names of records that are unused, but may still exist */
 } purge_order;
 
-static int collect_own(sweep *s, void *arg)
-{
-    return collect(s, &s->task->node->host_id, &((purge_order *)arg)->dead);
-}
-
 static int purge_own(backup_task *t, void *arg)
 {
+    const purge_order *o = arg;
     const uuid *host = &t->node->host_id;
+    sweep s;
     object_abort_uploads(t->destination, data_prefix(host, &t->arena));
-    return sweep_run(t, sweep_list_of_node(host, &t->arena), ((purge_order *)arg)->skips_grace,
-                     collect_own, arg);
+    int r = sweep_open(&s, t, sweep_list_of_node(host, &t->arena), o->skips_grace);
+    return r < 0 ? r : sweep_close(&s, collect(&s, host, &o->dead));
 }
 
 int co_fn step_purge(backup_task *t, reader *args, buf *answer)
@@ -334,24 +331,21 @@ static int delete_logs(sweep *s, const purging *p)
 
 /* ---- the job ---- */
 
-static int sweep_as_leader(sweep *s, void *arg)
-{
-    find_dead_records(s->task, arg);
-    object_abort_uploads(s->task->destination, "backups/");
-    int r = delete_records(s, arg);
-    return r < 0 || ((purging *)arg)->spares_deleted ? r : delete_logs(s, arg);
-}
-
 static int purge_as_leader(backup_task *t, void *arg)
 {
     purging *p = arg;
+    sweep s;
     int r = catalog_read_whole(t, &p->deleted, &p->catalog);
     /* Only a new backup displaces another. */
     if (r == 0 && p->job->order.kind == OPERATION_BACKUP && catalog_find(&p->catalog, p->job->name))
         r = apply_retention(t, p);
-    if (r < 0 || (p->n_expired && (r = catalog_read_whole(t, &p->deleted, &p->catalog)) < 0))
+    if (r < 0 || (p->n_expired && (r = catalog_read_whole(t, &p->deleted, &p->catalog)) < 0) ||
+        (r = sweep_open(&s, t, SWEEP_LIST_OF_CLUSTER, p->job->order.skips_grace)) < 0)
         return r;
-    return sweep_run(t, SWEEP_LIST_OF_CLUSTER, p->job->order.skips_grace, sweep_as_leader, p);
+    find_dead_records(t, p);
+    object_abort_uploads(t->destination, "backups/");
+    r = delete_records(&s, p);
+    return sweep_close(&s, r < 0 || p->spares_deleted ? r : delete_logs(&s, p));
 }
 
 static int co_fn purge_nodes(job *j, const purging *p)

@@ -11,11 +11,13 @@ const char *sweep_list_of_node(const uuid *host, arena *a)
 }
 
 /* Without a readable list, the grace period begins again. */
-static int read_list(sweep *s)
+int sweep_open(sweep *s, backup_task *t, const char *list, bool skips_grace)
 {
-    arena *a = &s->task->arena;
+    arena *a = &t->arena;
+    int64_t grace_ms = skips_grace ? 0 : t->node->config->backup_purge_grace_ms;
+    *s = (sweep){t, list, task_now_ms(t), grace_ms, {.arena = a}, {.arena = a}};
     bytes content = BYTES_EMPTY;
-    int r = catalog_get(s->task, s->list, &content);
+    int r = catalog_get(t, list, &content);
     for (reader in = reader_of(content); !in.bad && rd_left(&in);) {
         bytes object = rd_vbytes(&in);
         int64_t *since_ms = arena_new(a, int64_t);
@@ -38,15 +40,10 @@ int sweep_unused(sweep *s, const char *object)
     return 0;
 }
 
-int sweep_run(backup_task *t, const char *list, bool skips_grace, sweep_fn *fn, void *arg)
+int sweep_close(sweep *s, int result)
 {
-    int64_t grace_ms = skips_grace ? 0 : t->node->config->backup_purge_grace_ms;
-    sweep s = {t, list, task_now_ms(t), grace_ms, {.arena = &t->arena}, {.arena = &t->arena}};
-    int r = read_list(&s);
-    if (r == 0)
-        r = fn(&s, arg);
-    if (r == 0 && s.waiting.n)
-        return catalog_put(t, list, &s.waiting);
-    buf_done(&s.waiting);
-    return r < 0 ? r : object_remove(t->destination, list, &t->err);
+    if (result == 0 && s->waiting.n)
+        return catalog_put(s->task, s->list, &s->waiting);
+    buf_done(&s->waiting);
+    return result < 0 ? result : object_remove(s->task->destination, s->list, &s->task->err);
 }

@@ -27,8 +27,9 @@ typedef struct sweep {
 const char *sweep_list_of_node(const uuid *host, arena *a);
 #define SWEEP_LIST_OF_CLUSTER "unused/cluster/list"
 
-/* Calls fn, which reports all unused objects, and then replaces the list. */
-typedef int sweep_fn(sweep *s, void *arg);
-int sweep_run(backup_task *t, const char *list, bool skips_grace, sweep_fn *fn, void *arg);
+/* Reads the list. After a success, report all unused objects, and call sweep_close. */
+int sweep_open(sweep *s, backup_task *t, const char *list, bool skips_grace);
 /* Deletes the object, or keeps it in the list. */
 int sweep_unused(sweep *s, const char *object);
+/* Replaces the list, unless `result` is an error, which it then returns. */
+int sweep_close(sweep *s, int result);
