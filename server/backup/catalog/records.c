@@ -8,6 +8,7 @@
 enum { FORMAT = 1, NAME_MAX_BYTES = 100, UUID_CHARACTERS = UUID_TEXT - 1 };
 #define FOLDER "backups/"
 #define PIN "pin-"
+#define DAMAGE_MARK "damaged."
 
 /* ---- names ---- */
 
@@ -58,6 +59,19 @@ const char *deletion_object(const backup_id *id, arena *a)
 const char *pin_object(const char *name, int64_t until_ms, uint64_t restore, arena *a)
 {
     return arena_printf(a, FOLDER "%s/" PIN "%" PRId64 "-%016" PRIx64, name, until_ms, restore);
+}
+
+static char *replace(char *text, char from, char to)
+{
+    for (char *p = text; (p = strchr(p, from));)
+        *p = to;
+    return text;
+}
+
+const char *damage_object(const char *name, const char *damaged, arena *a)
+{
+    return arena_printf(a, FOLDER "%s/" DAMAGE_MARK "%s", name,
+                        replace(arena_strdup(a, damaged), '/', '='));
 }
 
 const char *data_prefix(const uuid *host, arena *a)
@@ -111,6 +125,8 @@ record_name record_name_parse(const char *object, arena *a)
         return x;
     x.id.name = name;
     x.kind = parse_file_name(slash + 1, &x);
+    if (x.kind == RECORD_DAMAGE)
+        x.damaged = replace(arena_strdup(a, slash + 1 + strlen(DAMAGE_MARK)), '=', '/');
     return x;
 }
 

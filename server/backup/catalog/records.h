@@ -6,6 +6,7 @@
  *   backups/<name>/<id>.expired      backup_retention has released its commit logs
  *   backups/<name>/<id>.deleted      the manifest of a deleted backup
  *   backups/<name>/pin-<until>-<restore>   a restore needs it
+ *   backups/<name>/damaged.<object, with '=' for '/'>   an empty mark (jobs/damage.h)
  *   data/<host id>/<file>            an SSTable, shared by all backups that have it
  *
  * Thread: pure; results are in the arena. Decoding returns false for malformed input.
@@ -16,7 +17,6 @@
 #include "coordinator/placement/key_ranges.h"
 
 enum { RECORD_MAX_BYTES = 256 << 20 };
-#define DAMAGE_MARK "damaged."         /* the name prefix of a damage mark (jobs/damage.h) */
 #define TIME_MAX_MS (INT64_MAX / 2000) /* does not overflow when converted to microseconds */
 
 /* One attempt at a backup. A name can be used again after a failure or a deletion. */
@@ -86,6 +86,7 @@ const char *part_object(const backup_id *id, const uuid *host, arena *a);
 const char *expiry_object(const backup_id *id, arena *a);
 const char *deletion_object(const backup_id *id, arena *a);
 const char *pin_object(const char *name, int64_t until_ms, uint64_t restore, arena *a);
+const char *damage_object(const char *name, const char *damaged, arena *a);
 const char *data_prefix(const uuid *host, arena *a);
 const char *data_object(const uuid *host, const uuid *table, const part_file *f, arena *a);
 
@@ -103,6 +104,7 @@ typedef struct record_name {
     record_kind kind;
     backup_id id; /* for a manifest, a pin or a damage mark, only the name is set */
     int64_t pinned_until_ms;
+    const char *damaged; /* the object that a damage mark names; otherwise NULL */
     uuid host;
 } record_name;
 /* Parses the name of an object below backups/. For RECORD_OTHER only id.name is set, and it is NULL

@@ -103,28 +103,6 @@ int sstable_object_check(backup_task *t, const char *name, uint64_t size, bool *
 
 /* ---- marks ---- */
 
-static char *replace(char *text, char from, char to)
-{
-    for (char *p = text; (p = strchr(p, from));)
-        *p = to;
-    return text;
-}
-
-const char *damage_marked_object(const char *name, const char **ret_backup, arena *a)
-{
-    record_name x = record_name_parse(name, a);
-    *ret_backup = x.id.name;
-    return x.kind == RECORD_DAMAGE
-               ? replace(arena_strdup(a, strrchr(name, '/') + 1 + strlen(DAMAGE_MARK)), '=', '/')
-               : NULL;
-}
-
-static const char *mark_of(const char *backup, const char *object, arena *a)
-{
-    return arena_printf(a, "backups/%s/" DAMAGE_MARK "%s", backup,
-                        replace(arena_strdup(a, object), '/', '='));
-}
-
 /* A listing can be incomplete, so an SSTable that it lacks is also requested. */
 static int mark_part(backup_task *t, const catalog *c, const backup_id *id, const uuid *host,
                      const object_listing *stored, const map *lost)
@@ -134,10 +112,11 @@ static int mark_part(backup_task *t, const catalog *c, const backup_id *id, cons
     unsigned n = 0;
     int r = catalog_read_part(t, id, host, &p);
     if (r == ERR_CORRUPT)
-        return catalog_put(t, mark_of(id->name, part_object(id, host, a), a), &(buf){0});
+        return catalog_put(t, damage_object(id->name, part_object(id, host, a), a), &(buf){0});
     for (const part_table *x = p.tables; r == 0 && x < p.tables + p.n_tables; x++)
         for (const part_file *f = x->files; r == 0 && f < x->files + x->n_files; f++) {
-            const char *name = data_object(host, &x->id, f, a), *mark = mark_of(id->name, name, a);
+            const char *name = data_object(host, &x->id, f, a),
+                       *mark = damage_object(id->name, name, a);
             const bool is_lost = map_get(lost, bytes_str(name));
             if ((is_lost || catalog_check_file(t, stored, name, f->size) < 0) && n++ < MARKS_MAX &&
                 !object_find(&c->objects, mark) &&
@@ -176,11 +155,11 @@ int damage_mark(backup_task *t, void *arg)
     arena *a = &t->arena;
     object_listing stored;
     map lost = {.arena = a};
-    const char *object, *owner;
+    const char *object;
     bool is_new = false;
     int r = catalog_list_backup(t, m->id.name, &stored);
     for (unsigned i = 0; r == 0 && i < d->lost.n; i++) {
-        const char *mark = mark_of(m->id.name, d->lost.p[i].name, a);
+        const char *mark = damage_object(m->id.name, d->lost.p[i].name, a);
         map_put(&lost, bytes_str(d->lost.p[i].name), &lost);
         if (i >= MARKS_MAX || object_find(&stored, mark))
             continue;
@@ -188,7 +167,7 @@ int damage_mark(backup_task *t, void *arg)
         is_new = true;
     }
     for (unsigned i = 0; r == 0 && d->is_all && i < stored.n; i++)
-        if ((object = damage_marked_object(stored.p[i].name, &owner, a)) &&
+        if ((object = record_name_parse(stored.p[i].name, a).damaged) &&
             !map_get(&lost, bytes_str(object)))
             r = object_remove(t->destination, stored.p[i].name, &t->err);
     if (r == 0 && is_new)

@@ -1,6 +1,4 @@
-/* damage.h: finds damaged objects, and remembers them in the destination.
- *
- *   backups/<name>/damaged.<object, with '=' for '/'>   an empty mark
+/* damage.h: finds damaged objects, and marks them in the destination (catalog/records.h).
  *
  * A verification or a restore marks what it finds, but only on a node that may write there. The
  * next backup uploads a marked SSTable again if the node still has it, and removes its marks. Other
@@ -48,6 +46,3 @@ void co_fn damage_remember(backup_task *t, damage_report d);
 /* Marks each backup in which an SSTable of these nodes is missing or is a key of `lost`. A failure
  * is only logged. */
 void damage_mark_sstables(backup_task *t, const backup_host *hosts, unsigned n, const map *lost);
-/* Returns the object that a name below backups/ marks as damaged, and sets *ret_backup to its
- * backup. Returns NULL if the name is not a mark. */
-const char *damage_marked_object(const char *name, const char **ret_backup, arena *a);

@@ -5,7 +5,6 @@
  * The same listing shows the marks of damaged objects (damage.h).
  */
 #include "base/unicode.h"
-#include "server/backup/jobs/damage.h"
 #include "server/backup/jobs/internal.h"
 
 enum { CHECK_US = 60000000, CHECK_MISSING_US = 20000000 };
@@ -29,13 +28,13 @@ static const char *find_damage(const catalog *c, const ring *r, arena *a)
 {
     for (const object_info *x = c->objects.p; x < c->objects.p + c->objects.n; x++) {
         record_name name = record_name_parse(x->name, a);
-        const char *backup, *marked = damage_marked_object(x->name, &backup, a);
         const catalog_entry *e = name.id.name ? catalog_find(c, name.id.name) : NULL;
         if (e && e->unreadable && !e->lacks_key && name.kind == RECORD_PART &&
             ring_host(r, &name.host))
             return arena_printf(a, "Backup %s cannot be read: %s", name.id.name, e->unreadable);
-        if (e && marked && e->is_own)
-            return arena_printf(a, "Object %s of backup %s is damaged or missing", marked, backup);
+        if (e && name.damaged && e->is_own)
+            return arena_printf(a, "Object %s of backup %s is damaged or missing", name.damaged,
+                                name.id.name);
     }
     return "";
 }

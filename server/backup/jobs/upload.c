@@ -245,9 +245,9 @@ static int write_part(backup_task *t, void *arg)
 static map find_marked(const upload *u, arena *a)
 {
     map marked = {.arena = a};
-    const char *object, *backup;
+    const char *object;
     for (unsigned i = 0; i < u->records.n; i++)
-        if ((object = damage_marked_object(u->records.p[i].name, &backup, a)))
+        if ((object = record_name_parse(u->records.p[i].name, a).damaged))
             map_put(&marked, bytes_str(object), a);
     return marked;
 }
@@ -360,12 +360,12 @@ static int update_marks(backup_task *t, void *arg)
 {
     const upload *u = arg;
     map uploaded = {.arena = &t->arena};
-    const char *object, *backup;
+    const char *object;
     for (held_file *f = u->files.p; f < u->files.p + u->files.n; f++)
         if (f->action == FILE_UPLOAD)
             map_put(&uploaded, bytes_str(f->name), f);
     for (const object_info *x = u->records.p; x < u->records.p + u->records.n; x++)
-        if ((object = damage_marked_object(x->name, &backup, &t->arena)) &&
+        if ((object = record_name_parse(x->name, &t->arena).damaged) &&
             map_get(&uploaded, bytes_str(object)))
             object_remove(t->destination, x->name, &t->err);
     damage_mark_sstables(t, &(backup_host){u->held->part.host}, 1, &(map){0});
