@@ -360,14 +360,6 @@ static int co_fn stage(download *d)
                    (int)corrupt.n, (const char *)corrupt.p);
 }
 
-int co_fn step_fetch(backup_task *t, reader *args, buf *answer)
-{
-    restore_order o;
-    fetch_work w;
-    int r = restore_order_read(t, args, &o);
-    return r < 0 || (r = fetch_work_decode(t, &o, &w)) < 0 ? r : fetch_run(t, &o, &w, answer);
-}
-
 /* ---- the leader ---- */
 
 static int find_unlisted(backup_task *t, void *arg)

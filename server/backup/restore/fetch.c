@@ -8,9 +8,9 @@
 
 #include <sys/param.h>
 
+#include "coordinator/placement/local_ranges.h"
 #include "server/backup/jobs/damage.h"
 #include "server/backup/jobs/internal.h"
-#include "server/backup/jobs/placement.h"
 #include "server/backup/restore/pieces.h"
 #include "storage/flush/space.h"
 #include "storage/sstable/checked_file.h"
@@ -31,6 +31,7 @@ typedef struct fetching {
     buf *answer;
     unsigned self;
     const char **peers; /* the address of each node; NULL: this one */
+    unsigned *nodes; /* for each endpoint, its index in the work's nodes plus 1; 0: it has none */
     fetched_table *tables;
     unsigned next;         /* the file that a lane takes next */
     uint64_t staged_bytes; /* by earlier attempts */
@@ -82,23 +83,7 @@ static unsigned rd_index(reader *in, unsigned n)
     return in->bad ? 0 : (unsigned)i;
 }
 
-static void read_files(reader *in, unsigned n_targets, fetch_work *w, arena *a)
-{
-    range_lists lists = {0};
-    for (fetch_file *x = w->files; x < w->files + w->n_files; x++) {
-        x->host = rd_uuid(in);
-        x->target = rd_index(in, n_targets);
-        x->downloader = rd_index(in, w->n_nodes);
-        x->file.generation = rd_vint(in);
-        x->file.size = rd_vint(in);
-        x->file.fingerprint = rd_be64(in);
-        x->file.first = rd_be64(in);
-        x->file.last = rd_be64(in);
-        x->wanted = key_ranges_decode_shared(in, &lists, a);
-    }
-}
-
-int fetch_work_decode(backup_task *t, const restore_order *o, fetch_work *w)
+static int fetch_work_decode(backup_task *t, const restore_order *o, fetch_work *w)
 {
     reader in = reader_of(o->fetch);
     w->phase = rd_index(&in, FETCH_PHASES);
@@ -108,7 +93,18 @@ int fetch_work_decode(backup_task *t, const restore_order *o, fetch_work *w)
         w->nodes[i] = rd_uuid(&in);
     w->n_files = rd_count(&in, FILE_MIN_BYTES);
     w->files = arena_array(&t->arena, fetch_file, w->n_files + 1);
-    read_files(&in, o->n, w, &t->arena);
+    range_lists lists = {0};
+    for (fetch_file *x = w->files; x < w->files + w->n_files; x++) {
+        x->host = rd_uuid(&in);
+        x->target = rd_index(&in, o->n);
+        x->downloader = rd_index(&in, w->n_nodes);
+        x->file.generation = rd_vint(&in);
+        x->file.size = rd_vint(&in);
+        x->file.fingerprint = rd_be64(&in);
+        x->file.first = rd_be64(&in);
+        x->file.last = rd_be64(&in);
+        x->wanted = key_ranges_decode_shared(&in, &lists, &t->arena);
+    }
     return step_check_args(t, &in);
 }
 
@@ -514,26 +510,36 @@ static int check_directories(backup_task *t, void *arg)
 
 /* ---- the nodes and their ranges ---- */
 
-typedef struct placing {
-    fetching *fetching;
-    ring *ring;
-    unsigned *nodes; /* for each endpoint, its index in the work's nodes plus 1; 0: it has none */
-} placing;
-
-static int place_keyspace(backup_task *t, const placing *p, fetched_table *x)
+static int find_nodes(backup_task *t, fetching *f)
 {
-    const ring *r = p->ring;
+    const ring *r = t->ring;
+    f->peers = arena_array(&t->arena, const char *, f->work->n_nodes + 1);
+    f->nodes = arena_array(&t->arena, unsigned, r->n_endpoints);
+    for (unsigned i = 0; i < f->work->n_nodes; i++) {
+        const endpoint *e = ring_host(r, &f->work->nodes[i]);
+        if (!e)
+            return err_set(&t->err, ERR_SCHEMA_DISAGREEMENT, "the ring has changed");
+        f->nodes[e - r->endpoints] = i + 1;
+        f->peers[i] = e == &r->endpoints[r->local] ? NULL : arena_strdup(&t->arena, e->address);
+    }
+    f->self = f->nodes[r->local] - 1;
+    return step_check_args(t, &(reader){.bad = !f->nodes[r->local]});
+}
+
+static int place_keyspace(backup_task *t, const fetching *f, fetched_table *x)
+{
+    const ring *r = t->ring;
     uint16_t replicas[RING_NODES_MAX];
     key_ranges all = {0};
     replication rep;
     int result = replication_parse(&x->target->replication, &rep, &t->err);
-    x->ranges = arena_array(&t->arena, key_ranges, p->fetching->work->n_nodes);
+    x->ranges = arena_array(&t->arena, key_ranges, f->work->n_nodes);
     for (unsigned i = 0; result == 0 && r->n_tokens && i <= r->n_tokens; i++) {
         key_range k = ring_range(r, i, &t->arena);
         unsigned n = ring_replicas(r, &rep, r->tokens[i % r->n_tokens].token, replicas), takers = 0;
         for (uint16_t *e = replicas; e < replicas + n; e++)
-            if (p->nodes[*e] && ++takers)
-                key_ranges_add(&x->ranges[p->nodes[*e] - 1], k, &t->arena);
+            if (f->nodes[*e] && ++takers)
+                key_ranges_add(&x->ranges[f->nodes[*e] - 1], k, &t->arena);
         if (takers)
             key_ranges_add(&all, k, &t->arena);
     }
@@ -541,11 +547,11 @@ static int place_keyspace(backup_task *t, const placing *p, fetched_table *x)
     return result;
 }
 
+/* A task_fn. No suspension may precede it after restore_order_read has checked the ring. */
 static int place_tables(backup_task *t, void *arg)
 {
-    const placing *p = arg;
-    fetching *f = p->fetching;
-    int r = 0;
+    fetching *f = arg;
+    int r = find_nodes(t, f);
     f->tables = arena_array(&t->arena, fetched_table, f->order->n + 1);
     for (unsigned i = 0; r == 0 && i < f->order->n; i++) {
         fetched_table *x = &f->tables[i];
@@ -554,7 +560,7 @@ static int place_tables(backup_task *t, void *arg)
         storage_table_options o = storage_table_defaults();
         *x = same_keyspace ? x[-1] : *x;
         x->target = target;
-        r = same_keyspace ? 0 : place_keyspace(t, p, x);
+        r = same_keyspace ? 0 : place_keyspace(t, f, x);
         compression_params_parse(target->compression, &o.compression, NULL);
         x->staging.options =
             (sstable_write_options){o.bloom_fp_chance, o.compression, .name = target->directory};
@@ -562,47 +568,23 @@ static int place_tables(backup_task *t, void *arg)
     return r;
 }
 
-static int find_nodes(backup_task *t, placing *p)
-{
-    fetching *f = p->fetching;
-    const ring *r = p->ring;
-    f->peers = arena_array(&t->arena, const char *, f->work->n_nodes + 1);
-    p->nodes = arena_array(&t->arena, unsigned, r->n_endpoints);
-    for (unsigned i = 0; i < f->work->n_nodes; i++) {
-        const endpoint *e = ring_host(r, &f->work->nodes[i]);
-        if (!e)
-            return err_set(&t->err, ERR_SCHEMA_DISAGREEMENT, "the ring has changed");
-        p->nodes[e - r->endpoints] = i + 1;
-        f->peers[i] = e == &r->endpoints[r->local] ? NULL : arena_strdup(&t->arena, e->address);
-    }
-    f->self = p->nodes[r->local] - 1;
-    return step_check_args(t, &(reader){.bad = !p->nodes[r->local]});
-}
-
-static int co_fn place(fetching *f)
-{
-    backup_task *t = f->task;
-    placing p = {f, ring_ref(t->node->ring)};
-    int r = ring_check_version(t, f->order->ring_version);
-    if (r == 0 && (r = find_nodes(t, &p)) == 0)
-        r = task_run(t, place_tables, &p);
-    ring_unref(p.ring);
-    return r;
-}
-
-int co_fn fetch_run(backup_task *t, const restore_order *o, const fetch_work *w, buf *answer)
+int co_fn step_fetch(backup_task *t, reader *args, buf *answer)
 {
     static task_fn *const blocking[FETCH_PHASES] = {[FETCH_PREPARE] = prepare_directories,
                                                     [FETCH_CHECK] = check_directories,
                                                     [FETCH_MEASURE] = measure_pieces,
                                                     [FETCH_REDUCE] = reduce_pieces};
-    fetching f = {t, o, w, answer};
-    int r = place(&f);
-    if (r == 0 && blocking[w->phase])
-        r = task_run(t, blocking[w->phase], &f);
-    else if (r == 0)
-        r = w->phase == FETCH_FILES ? fetch_files(&f) : fetch_logs(&f);
-    if (r == 0 && blocking[w->phase] && w->phase != FETCH_CHECK)
+    restore_order o;
+    fetch_work w;
+    fetching f = {t, &o, &w, answer};
+    int r = restore_order_read(t, args, &o);
+    if (r < 0 || (r = fetch_work_decode(t, &o, &w)) < 0 || (r = task_run(t, place_tables, &f)) < 0)
+        return r;
+    if (blocking[w.phase])
+        r = task_run(t, blocking[w.phase], &f);
+    else
+        r = w.phase == FETCH_FILES ? fetch_files(&f) : fetch_logs(&f);
+    if (r == 0 && blocking[w.phase] && w.phase != FETCH_CHECK)
         buf_be64(answer, measure_room(&f));
     if (r == ERR_NO_SPACE)
         t->node->backups->lacks_space = true;

@@ -33,8 +33,6 @@ typedef struct fetch_work {
 } fetch_work;
 
 void fetch_work_encode(const fetch_work *w, buf *out);
-int fetch_work_decode(backup_task *t, const restore_order *o, fetch_work *ret);
-int co_fn fetch_run(backup_task *t, const restore_order *o, const fetch_work *w, buf *answer);
 
 /* How many values of key_head an SSTable may share with the ranges; 0: it has none of their keys.
  */
