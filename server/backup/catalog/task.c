@@ -3,7 +3,7 @@
 #include "config/backup.h"
 #include "model/type/calendar.h"
 
-enum { DIRECTORY_LANES = 2, BUCKET_LANES = 4 };
+enum { DIRECTORY_LANES = 2, BUCKET_LANES = 4, COROUTINE_LANES = 4 };
 
 void task_init(backup_task *t, node *n, effort *e)
 {
@@ -74,6 +74,7 @@ typedef struct lanes {
     task_item_fn *fn;
     void *arg;
     size_t n;
+    bool blocks; /* the lanes run on pool threads */
     atomic_size_t next;
     int result;
 } lanes;
@@ -97,7 +98,7 @@ static void co_fn run_lane(void *arg, unsigned number)
     backup_task lane;
     (void)number;
     task_init(&lane, l->task->node, l->task->effort);
-    int r = task_run(&lane, run_items, l);
+    int r = l->blocks ? task_run(&lane, run_items, l) : run_items(&lane, l);
     if (r < 0 && l->result == 0) {
         atomic_store(&l->next, l->n);
         l->result = r;
@@ -108,10 +109,17 @@ static void co_fn run_lane(void *arg, unsigned number)
 
 int co_fn task_each(backup_task *t, size_t n, task_item_fn *fn, void *arg)
 {
-    lanes l = {t, fn, arg, n};
+    lanes l = {t, fn, arg, n, .blocks = true};
     unsigned most = t->node->config->backup->location.directory ? DIRECTORY_LANES : BUCKET_LANES;
     if (n)
         env_each(t->node->home, n < most ? (unsigned)n : most, most, run_lane, &l);
+    return l.result;
+}
+
+int co_fn task_each_co(backup_task *t, size_t n, task_item_fn *fn, void *arg)
+{
+    lanes l = {t, fn, arg, n};
+    env_each(t->node->home, COROUTINE_LANES, COROUTINE_LANES, run_lane, &l);
     return l.result;
 }
 

@@ -29,6 +29,8 @@ int co_fn task_run(backup_task *t, task_fn *fn, void *arg);
  * gets a lane: a separate task whose arena is reset after the call. */
 typedef int task_item_fn(backup_task *lane, void *arg, size_t i);
 int co_fn task_each(backup_task *t, size_t n, task_item_fn *fn, void *arg);
+/* The same for a function that suspends instead of blocking. It runs on worker 0. */
+int co_fn task_each_co(backup_task *t, size_t n, task_item_fn *fn, void *arg);
 
 /* ERR_CANCELLED if the task is to stop. */
 int task_check_stop(backup_task *t);

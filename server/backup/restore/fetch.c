@@ -15,7 +15,7 @@
 #include "storage/flush/space.h"
 #include "storage/sstable/checked_file.h"
 
-enum { LANES = 4, ROWS_IN_MEMORY = 16 << 20, FILE_MIN_BYTES = 40 };
+enum { ROWS_IN_MEMORY = 16 << 20, FILE_MIN_BYTES = 40 };
 
 typedef struct fetched_table {
     const restore_target *target;
@@ -33,9 +33,7 @@ typedef struct fetching {
     const char **peers; /* the address of each node; NULL: this one */
     unsigned *nodes; /* for each endpoint, its index in the work's nodes plus 1; 0: it has none */
     fetched_table *tables;
-    unsigned next;         /* the file that a lane takes next */
     uint64_t staged_bytes; /* by earlier attempts */
-    int result;
 } fetching;
 
 /* ---- the work ---- */
@@ -243,9 +241,12 @@ static int download_file(backup_task *t, void *arg)
     return catalog_read_manifest(t, d->sharing.fetching->order->backup.name, &m);
 }
 
-static int co_fn fetch_one(backup_task *t, const fetching *f, unsigned index)
+static int co_fn fetch_one(backup_task *t, void *arg, size_t index)
 {
+    const fetching *f = arg;
     const fetch_file *file = &f->work->files[index];
+    if (file->downloader != f->self)
+        return 0;
     const restore_target *x = &f->order->targets[file->target];
     download d = {sharing_of(t, f, &f->tables[file->target], index), file,
                   data_object(&file->host, &x->source, &file->file, &t->arena)};
@@ -266,30 +267,11 @@ static int co_fn fetch_one(backup_task *t, const fetching *f, unsigned index)
     return 0;
 }
 
-static void co_fn run_lane(void *arg, unsigned number)
-{
-    fetching *f = arg;
-    backup_task lane;
-    (void)number;
-    task_init(&lane, f->task->node, f->task->effort);
-    while (f->result == 0 && f->next < f->work->n_files) {
-        unsigned i = f->next++;
-        int r = f->work->files[i].downloader == f->self ? fetch_one(&lane, f, i) : 0;
-        if (r < 0 && f->result == 0) {
-            f->result = r;
-            f->task->err = lane.err;
-        }
-        arena_reset(&lane.arena);
-    }
-    task_done(&lane);
-}
-
 static int co_fn fetch_files(fetching *f)
 {
     for (const fetch_file *x = f->work->files; x < f->work->files + f->work->n_files; x++)
         f->task->effort->total += x->downloader == f->self ? x->file.size : 0;
-    env_each(f->task->node->home, LANES, LANES, run_lane, f);
-    return f->result;
+    return task_each_co(f->task, f->work->n_files, fetch_one, f);
 }
 
 /* ---- the commit logs ---- */
