@@ -40,6 +40,7 @@ typedef struct download {
     table_weight *weights; /* by target */
     double most_copies;
     double logged; /* the bytes of the replayed writes, for each node of this ring */
+    bytes answers; /* of all nodes to the last phase, one behind the other */
     /* From the last measurement. */
     bool is_tight, may_lack_space; /* the second: for the replayed writes */
     const char *shortage;          /* says which node lacks how much; NULL: the files fit */
@@ -234,9 +235,8 @@ static unsigned count_segments(const download *d, unsigned n)
 
 /* ---- the phases ---- */
 
-/* Runs a phase for n files from the first on; FETCH_LOGS for such segments. Returns the answers of
- * all nodes, one behind the other. */
-static int co_fn run_phase(download *d, fetch_phase phase, unsigned first, unsigned n, bytes *ret)
+/* Runs a phase for n files from the first on; FETCH_LOGS for such segments. */
+static int co_fn run_phase(download *d, fetch_phase phase, unsigned first, unsigned n)
 {
     buf encoded = {0}, args = {0}, answers = {0};
     fetch_work w = {phase, d->work.n_nodes, .nodes = d->work.nodes};
@@ -255,7 +255,7 @@ static int co_fn run_phase(download *d, fetch_phase phase, unsigned first, unsig
     int r = job_run_step(d->job, STEP_FETCH, &args);
     for (unsigned i = 0; r == 0 && i < d->job->op.n; i++)
         buf_bytes(&answers, d->job->op.nodes[i].answer);
-    *ret = buf_finish(&answers, &d->task->arena);
+    d->answers = buf_finish(&answers, &d->task->arena);
     return r;
 }
 
@@ -263,11 +263,10 @@ static int co_fn run_phase(download *d, fetch_phase phase, unsigned first, unsig
  * one runs a release that cannot. */
 static int co_fn measure(download *d)
 {
-    bytes answers;
     int r = task_run(d->task, plan_files, d);
     if (r < 0 || (r = check_coverage(d)) < 0 || ring_find_earlier(d->job->op.ring, RELEASE_0_7))
         return r;
-    r = run_phase(d, FETCH_MEASURE, 0, d->work.n_files, &answers);
+    r = run_phase(d, FETCH_MEASURE, 0, d->work.n_files);
     d->is_tight = SURPRISE("a restore has little space");
     d->may_lack_space = false;
     d->shortage = NULL;
@@ -301,9 +300,8 @@ static int co_fn make_plan(download *d)
 
 static int co_fn fetch_round(download *d, unsigned first, unsigned n)
 {
-    bytes faults;
-    int r = run_phase(d, FETCH_FILES, first, n, &faults);
-    for (reader in = reader_of(faults); r == 0 && rd_left(&in);) {
+    int r = run_phase(d, FETCH_FILES, first, n);
+    for (reader in = reader_of(d->answers); r == 0 && rd_left(&in);) {
         uint64_t i = rd_vint(&in);
         bytes why = rd_vbytes(&in);
         if (in.bad || i >= n)
@@ -311,7 +309,7 @@ static int co_fn fetch_round(download *d, unsigned first, unsigned n)
         lose(d, d->planned[first + i], arena_str(&d->task->arena, why));
     }
     return r == 0 && d->is_tight
-               ? run_phase(d, FETCH_REDUCE, first, d->most_copies > ONE_COPY ? n : 0, &faults)
+               ? run_phase(d, FETCH_REDUCE, first, d->most_copies > ONE_COPY ? n : 0)
                : r;
 }
 
@@ -319,10 +317,9 @@ static int co_fn fetch_round(download *d, unsigned first, unsigned n)
 static int co_fn try_files(download *d)
 {
     const unsigned n_lost = d->contents.lost.n;
-    bytes answers;
     int r = make_plan(d);
     if (r == 0)
-        r = run_phase(d, FETCH_PREPARE, 0, d->is_tight ? d->work.n_files : 0, &answers);
+        r = run_phase(d, FETCH_PREPARE, 0, d->is_tight ? d->work.n_files : 0);
     for (unsigned first = 0, n; r == 0 && first < d->work.n_files; first += n) {
         n = count_files(d, first);
         r = fetch_round(d, first, n);
@@ -333,12 +330,11 @@ static int co_fn try_files(download *d)
 /* A node's last segments come first, so that the writes which they replace are dropped. */
 static int co_fn fetch_logs(download *d)
 {
-    bytes answers;
     int r = 0;
     for (unsigned end = d->order->replay.n_segments, n; r == 0 && end > 0; end -= n) {
         n = count_segments(d, end);
-        if ((r = run_phase(d, FETCH_LOGS, end - n, n, &answers)) == 0 && d->is_tight)
-            r = run_phase(d, FETCH_REDUCE, 0, 0, &answers);
+        if ((r = run_phase(d, FETCH_LOGS, end - n, n)) == 0 && d->is_tight)
+            r = run_phase(d, FETCH_REDUCE, 0, 0);
     }
     return r;
 }
@@ -346,18 +342,17 @@ static int co_fn fetch_logs(download *d)
 /* A file that was corrupted between the nodes or on their disks is staged again. */
 static int co_fn stage(download *d)
 {
-    bytes corrupt = BYTES_EMPTY;
     for (unsigned attempt = 0; attempt < STAGING_ATTEMPTS; attempt++) {
         int r;
         do
             r = try_files(d);
         while (r > 0);
-        if (r < 0 || (r = fetch_logs(d)) < 0 ||
-            (r = run_phase(d, FETCH_CHECK, 0, 0, &corrupt)) < 0 || !corrupt.n)
+        if (r < 0 || (r = fetch_logs(d)) < 0 || (r = run_phase(d, FETCH_CHECK, 0, 0)) < 0 ||
+            !d->answers.n)
             return r;
     }
     return err_set(&d->task->err, ERR_IO, "the files keep being corrupted on a node's disk: %.*s",
-                   (int)corrupt.n, (const char *)corrupt.p);
+                   (int)d->answers.n, (const char *)d->answers.p);
 }
 
 /* ---- the leader ---- */

@@ -144,6 +144,7 @@ typedef struct arrival {
     uint64_t size, offset;
     bytes chunk;
     const char *whole; /* a file of this node that has all of it; or NULL */
+    file *file;        /* that file, while the sender has it open */
     bool is_there;
 } arrival;
 
@@ -276,14 +277,14 @@ int co_fn piece_reuse(backup_task *t, const char *peer, piece p, bool *ret_found
     return r;
 }
 
-static int co_fn send_chunks(const char *peer, arrival *x, file *f)
+static int co_fn send_chunks(const char *peer, arrival *x)
 {
     size_t most = SURPRISE("a piece of a restore is sent in small chunks") ? 1024 : CHUNK_BYTES;
     autofree uint8_t *chunk = xmalloc(most);
     int r;
     do {
         x->chunk = bytes_of(chunk, x->size - x->offset < most ? x->size - x->offset : most);
-        r = x->size ? file_pread_co(f, chunk, x->chunk.n, x->offset, &x->task->err) : 0;
+        r = x->size ? file_pread_co(x->file, chunk, x->chunk.n, x->offset, &x->task->err) : 0;
         if (r == 0)
             r = send_arrival(peer, x);
         x->offset += x->chunk.n;
@@ -291,26 +292,19 @@ static int co_fn send_chunks(const char *peer, arrival *x, file *f)
     return r;
 }
 
-typedef struct opening {
-    arrival *arrival;
-    const char *path;
-    file *file;
-} opening;
-
 static int open_piece(void *arg, err_info *err)
 {
-    opening *o = arg;
-    int r = env_open(o->arrival->task->node->home, o->path, FILE_READ, &o->file, err);
-    return r < 0 ? r : file_size(o->file, &o->arrival->size, err);
+    arrival *x = arg;
+    int r = env_open(x->task->node->home, x->whole, FILE_READ, &x->file, err);
+    return r < 0 ? r : file_size(x->file, &x->size, err);
 }
 
 int co_fn piece_deliver(backup_task *t, const char *peer, piece p, const char *path)
 {
-    arrival x = {t, p, .whole = peer ? NULL : path};
-    opening o = {&x, path};
-    int r = env_offload_job(t->node->home, POOL_STREAM, open_piece, &o, &t->err);
+    arrival x = {t, p, .whole = path};
+    int r = env_offload_job(t->node->home, POOL_STREAM, open_piece, &x, &t->err);
     if (r == 0)
-        r = peer ? send_chunks(peer, &x, o.file) : send_arrival(NULL, &x);
-    file_close(o.file);
+        r = peer ? send_chunks(peer, &x) : send_arrival(NULL, &x);
+    file_close(x.file);
     return r;
 }
