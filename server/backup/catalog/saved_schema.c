@@ -32,16 +32,11 @@ int saved_schema_read(backup_task *t, const backup_id *id, saved_schema *ret)
 
 /* ---- definitions ---- */
 
-/* The mutations of one partition. */
-typedef struct history {
-    size_t n;
-    const mutation **p;
-} history;
-
-static partition settle(const history *h, arena *a)
+/* Merges the mutations of one partition. */
+static partition settle(const mutations *h, arena *a)
 {
     uint32_t n_ranges;
-    const mutation *m = mutation_merge(h->p, h->n, a);
+    const mutation *m = mutation_merge(mutations_list(h, a), h->n, a);
     range_tombstone *ranges = ranges_normalize(m->ranges, m->n_ranges, m->deletion, a, &n_ranges);
     partition p = {m->key, DELETION_NONE, .n_rows = m->n_rows};
     p.rows = arena_array(a, row *, m->n_rows + 1);
@@ -63,11 +58,10 @@ read_result *saved_schema_merge(const table *t, const mutations *rows, arena *a)
         if (!uuid_eq(m->table, t->id) ||
             (is_schema && keyspace_is_system(arena_str(a, m->key)) && !is_auth))
             continue;
-        history *h = map_get(&by_key, m->key);
+        mutations *h = map_get(&by_key, m->key);
         if (!h)
-            map_put(&by_key, m->key, h = arena_new(a, history));
-        h->p = arena_grow(a, h->p, h->n, sizeof *h->p);
-        h->p[h->n++] = m;
+            map_put(&by_key, m->key, h = arena_new(a, mutations));
+        *mutations_add(h, a) = *m;
     }
     read_result *result = arena_new(a, read_result);
     const map_slot *slot;
@@ -79,15 +73,21 @@ read_result *saved_schema_merge(const table *t, const mutations *rows, arena *a)
     return result;
 }
 
-int saved_schema_build(const schema *fixed, const mutations *rows, arena *a, schema **ret,
-                       err_info *err)
+schema_rows saved_schema_rows(const schema *fixed, const mutations *rows, unsigned n, arena *a)
 {
-    schema_rows all = {.n_tables = SCHEMA_SOURCES};
-    err_info why = {0};
-    for (unsigned i = 0; i < SCHEMA_SOURCES; i++) {
+    schema_rows all = {.n_tables = n};
+    for (unsigned i = 0; i < n; i++) {
         all.tables[i].table = schema_table(fixed, "system_schema", schema_sources[i]);
         all.tables[i].result = saved_schema_merge(all.tables[i].table, rows, a);
     }
+    return all;
+}
+
+int saved_schema_build(const schema *fixed, const mutations *rows, arena *a, schema **ret,
+                       err_info *err)
+{
+    schema_rows all = saved_schema_rows(fixed, rows, SCHEMA_SOURCES, a);
+    err_info why = {0};
     return schema_build(PARTITIONER_MURMUR3, &all, NULL, 0, ret, &why) < 0
                ? err_set(err, ERR_CORRUPT, "The backup's schema cannot be read: %s", why.text)
                : 0;

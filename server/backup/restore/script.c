@@ -66,18 +66,6 @@ static int refuse(job *j, const script_step *step, int code, const err_info *why
 
 /* ---- rehearsing ---- */
 
-/* The first n tables of system_schema, as the mutations leave them. */
-static schema_rows merge_rows(const restore_script *s, const mutations *all, unsigned n, arena *a)
-{
-    schema_rows rows = {.n_tables = n};
-    for (unsigned i = 0; i < n; i++) {
-        const table *t = schema_table(s->job->task.node->fixed, "system_schema", schema_sources[i]);
-        rows.tables[i].table = t;
-        rows.tables[i].result = saved_schema_merge(t, all, a);
-    }
-    return rows;
-}
-
 /* The node has set the same definitions aside, and has logged them. */
 static void ignore_invalid(void *arg, const char *why)
 {
@@ -88,7 +76,8 @@ static int rebuild(restore_script *s, err_info *err)
 {
     arena scratch;
     arena_init(&scratch, 64 << 10);
-    schema_rows rows = merge_rows(s, &s->rows, SCHEMA_SOURCES, &scratch);
+    schema_rows rows =
+        saved_schema_rows(s->job->task.node->fixed, &s->rows, SCHEMA_SOURCES, &scratch);
     rows.aside = ignore_invalid;
     int r = schema_build(PARTITIONER_MURMUR3, &rows, NULL, 0, &s->rehearsal.schema, err);
     arena_done(&scratch);
@@ -129,7 +118,8 @@ static int apply_change(restore_script *s, const mutations *change, request *rq)
     for (unsigned i = 0; i < change->n; i++)
         *mutations_add(&s->rows, &s->arena) = change->p[i];
     if (schema_part_of(old, mutations_list(change, rq->arena), change->n, rq->arena, &part)) {
-        schema_rows rows = merge_rows(s, change, SCHEMA_TABLE_SOURCES, rq->arena);
+        schema_rows rows =
+            saved_schema_rows(s->job->task.node->fixed, change, SCHEMA_TABLE_SOURCES, rq->arena);
         r = schema_build_part(old, &part, &rows, &s->rehearsal.schema, rq->err);
     } else {
         r = rebuild(s, rq->err);
