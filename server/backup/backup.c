@@ -82,7 +82,7 @@ static int check_restore(const backups *b, const job_order *o, err_info *err)
 {
     if (!o->name && !o->at_ms)
         return err_set(err, ERR_INVALID, "A restore needs a backup's name or a point in time");
-    if (o->at_ms > env_now_us(b->node->home) / 1000)
+    if (o->at_ms > node_now_ms(b->node))
         return err_set(err, ERR_INVALID, "The point in time lies in the future");
     if (o->keyspace && keyspace_is_system(o->keyspace))
         return err_set(err, ERR_INVALID,

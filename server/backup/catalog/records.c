@@ -12,6 +12,11 @@ enum { FORMAT = 1, NAME_MAX_BYTES = 100, UUID_CHARACTERS = UUID_TEXT - 1 };
 
 /* ---- names ---- */
 
+const char *uuid_text(uuid id, arena *a)
+{
+    return uuid_format(id, arena_alloc(a, UUID_TEXT));
+}
+
 int backup_check_name(const char *name, err_info *err)
 {
     size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
@@ -30,9 +35,8 @@ const char *manifest_object(const char *name, arena *a)
 
 static const char *object_of(const backup_id *id, const char *ending, arena *a)
 {
-    char leader[UUID_TEXT];
     return arena_printf(a, FOLDER "%s/%" PRId64 "-%s.%s", id->name, id->started_ms,
-                        uuid_format(id->leader, leader), ending);
+                        uuid_text(id->leader, a), ending);
 }
 
 const char *schema_object(const backup_id *id, arena *a)
@@ -42,8 +46,7 @@ const char *schema_object(const backup_id *id, arena *a)
 
 const char *part_object(const backup_id *id, const uuid *host, arena *a)
 {
-    char text[UUID_TEXT];
-    return object_of(id, uuid_format(*host, text), a);
+    return object_of(id, uuid_text(*host, a), a);
 }
 
 const char *expiry_object(const backup_id *id, arena *a)
@@ -76,8 +79,7 @@ const char *damage_object(const char *name, const char *damaged, arena *a)
 
 const char *data_prefix(const uuid *host, arena *a)
 {
-    char text[UUID_TEXT];
-    return arena_printf(a, "data/%s/", uuid_format(*host, text));
+    return arena_printf(a, "data/%s/", uuid_text(*host, a));
 }
 
 const char *data_object(const uuid *host, const uuid *table, const part_file *f, arena *a)

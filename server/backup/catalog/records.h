@@ -79,6 +79,7 @@ typedef struct backup_part {
     part_table *tables;
 } backup_part;
 
+const char *uuid_text(uuid id, arena *a);
 int backup_check_name(const char *name, err_info *err); /* ERR_INVALID */
 const char *manifest_object(const char *name, arena *a);
 const char *schema_object(const backup_id *id, arena *a);

@@ -132,11 +132,6 @@ const char *time_text(int64_t ms, arena *a)
     return buf_finish_str(&b, a);
 }
 
-const char *task_time_text(backup_task *t, int64_t ms)
-{
-    return time_text(ms, &t->arena);
-}
-
 const char *task_size_text(backup_task *t, uint64_t bytes)
 {
     static const char *const units[] = {"KiB", "MiB", "GiB", "TiB"};
@@ -145,9 +140,4 @@ const char *task_size_text(backup_task *t, uint64_t bytes)
     for (; size >= 1024 && i + 1 < sizeof units / sizeof *units; i++)
         size /= 1024;
     return arena_printf(&t->arena, "%.1f %s", size, units[i]);
-}
-
-const char *uuid_text(uuid id, arena *a)
-{
-    return uuid_format(id, arena_alloc(a, UUID_TEXT));
 }

@@ -39,9 +39,14 @@ int step_check_args(backup_task *t, const reader *args);
 /* Counts transferred bytes, and lets the workers have the core. On a pool thread. */
 void task_count(backup_task *t, uint64_t bytes);
 
+static inline int64_t node_now_ms(const node *n)
+{
+    return env_now_us(n->home) / 1000;
+}
+
 static inline int64_t task_now_ms(const backup_task *t)
 {
-    return env_now_us(t->node->home) / 1000;
+    return node_now_ms(t->node);
 }
 
 /* Clocks that differ by more than this are not merely imprecise. */
@@ -49,11 +54,9 @@ enum { CLOCK_FAULT_MS = 600000 };
 /* A stored time, or 0 if it is so far in the future that a clock was or is wrong. */
 static inline int64_t time_if_past(const node *n, int64_t ms)
 {
-    return ms - CLOCK_FAULT_MS > env_now_us(n->home) / 1000 ? 0 : ms;
+    return ms - CLOCK_FAULT_MS > node_now_ms(n) ? 0 : ms;
 }
 
-/* For messages, in the task's arena: "2026-03-31T11:55:00.000Z", "1.5 GiB", a host id. */
-const char *task_time_text(backup_task *t, int64_t ms);
+/* For messages: "1.5 GiB", "2026-03-31T11:55:00.000Z". */
 const char *task_size_text(backup_task *t, uint64_t bytes);
 const char *time_text(int64_t ms, arena *a);
-const char *uuid_text(uuid id, arena *a);

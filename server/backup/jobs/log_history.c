@@ -10,11 +10,6 @@
 enum { DOUBT_GRAIN_MS = 5000 }; /* a lasting doubt is stored this often */
 #define STATE_KEY "backup log history"
 
-static int64_t now_ms(const log_history *h)
-{
-    return env_now_us(h->node->home) / 1000;
-}
-
 void log_history_add_gap(log_history *h, log_gap gap)
 {
     h->is_saved &= !log_status_add_gap(&h->status, gap);
@@ -50,12 +45,12 @@ static void observe_members(log_history *h)
         const endpoint *e = ring_host(r, &m->host);
         if ((e && e->placed) == !m->left_ms)
             continue;
-        m->left_ms = m->left_ms ? 0 : now_ms(h);
+        m->left_ms = m->left_ms ? 0 : node_now_ms(h->node);
         h->is_saved = false;
     }
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
         if (e->placed && !log_status_member(&h->status, &e->host_id))
-            add_member(h, (log_member){e->host_id, now_ms(h)});
+            add_member(h, (log_member){e->host_id, node_now_ms(h->node)});
 }
 
 /* ---- the schema ---- */
@@ -67,10 +62,11 @@ static void observe_schema(log_history *h)
     for (unsigned i = 0; before && before != now && i < now->n_keyspaces; i++) {
         const keyspace *ks = now->keyspaces[i], *was = schema_keyspace(before, ks->name);
         if (was && was->durable_writes != ks->durable_writes && keyspace_is_backed_up(ks))
-            log_history_add_gap(h, (log_gap){GAP_UNLOGGED, h->clock.seen_ms, now_ms(h)});
+            log_history_add_gap(h, (log_gap){GAP_UNLOGGED, h->clock.seen_ms, node_now_ms(h->node)});
     }
     if (before && before != now && schema_tolerance(now) < schema_tolerance(before))
-        log_history_add_gap(h, (log_gap){GAP_FEWER_REPLICAS, h->clock.seen_ms, now_ms(h)});
+        log_history_add_gap(h,
+                            (log_gap){GAP_FEWER_REPLICAS, h->clock.seen_ms, node_now_ms(h->node)});
     schema_unref(before);
     h->backed_up = h->backed_up ? h->backed_up : schema_ref(h->schema);
 }
@@ -81,7 +77,7 @@ void log_history_note_unlogged(log_history *h, const uuid *id)
     const table *t = schema_table_by_id(s, id);
     if (t && (table_is_backed_up(t) || strcmp(t->keyspace, "system_schema") == 0) &&
         (!h->backed_up || schema_table(h->backed_up, t->keyspace, t->name)))
-        log_history_add_gap(h, (log_gap){GAP_UNLOGGED, now_ms(h), now_ms(h)});
+        log_history_add_gap(h, (log_gap){GAP_UNLOGGED, node_now_ms(h->node), node_now_ms(h->node)});
     schema_unref(s);
 }
 
@@ -99,8 +95,8 @@ static void observe_steps(log_history *h)
     int64_t limit_ms = h->node->config->clock_skew_warn_threshold_ms;
     int64_t epoch_ms = clock_epoch_us(h->node) / 1000, step_ms = epoch_ms - h->clock.epoch_ms;
     int64_t earliest_ms = h->clock.seen_ms + MIN(step_ms, 0),
-            latest_ms = now_ms(h) - MIN(step_ms, 0);
-    h->clock.seen_ms = now_ms(h);
+            latest_ms = node_now_ms(h->node) - MIN(step_ms, 0);
+    h->clock.seen_ms = node_now_ms(h->node);
     h->clock.epoch_ms = epoch_ms;
     if (llabs(step_ms) <= limit_ms) {
         h->clock.first_epoch_ms += step_ms;
@@ -133,7 +129,8 @@ static void observe_peers(log_history *h)
     }
     if (agreeing + differing == 1 && (r->n_endpoints > 1 || !node_is_steady(h->node)))
         return;
-    int64_t now = now_ms(h), from_ms = MIN(h->clock.compared_ms, now + least_ms - DOUBT_GRAIN_MS);
+    int64_t now = node_now_ms(h->node),
+            from_ms = MIN(h->clock.compared_ms, now + least_ms - DOUBT_GRAIN_MS);
     if (h->clock.is_doubtful || differing >= agreeing)
         doubt_clock(h, from_ms, roundup(now + most_ms, DOUBT_GRAIN_MS));
     h->clock.is_doubtful = differing >= agreeing;
@@ -167,7 +164,7 @@ static void adopt(log_history *h, const log_status *s)
 void log_history_continue(log_history *h, const log_status *found)
 {
     const config *c = h->node->config;
-    if (found->until_ms > now_ms(h) + c->clock_skew_warn_threshold_ms)
+    if (found->until_ms > node_now_ms(h->node) + c->clock_skew_warn_threshold_ms)
         doubt_clock(h, h->node->info.started_us / 1000,
                     found->until_ms + c->backup_continuous_interval_ms);
     if (!h->replaced_ms)

@@ -16,11 +16,6 @@ enum { TURN_MS = 10000, RETRY_MS = 300000, GRACE_MIN_MS = 30000, AFTER_GAP_MS = 
 enum { CLOCK_DOUBT_HOURS = 12 };
 #define OUTCOME_KEY "backup"
 
-static int64_t now_ms(const backups *b)
-{
-    return env_now_us(b->node->home) / 1000;
-}
-
 int schedule_check_clock(backups *b, err_info *err)
 {
     int64_t mono_us = env_mono_us(b->node->home), offset_us = env_now_us(b->node->home) - mono_us;
@@ -78,7 +73,7 @@ static void set_failure(outcome *o, int64_t failed_ms, bytes message)
 
 void outcome_note_failure(backups *b, const char *message)
 {
-    set_failure(&b->outcome, now_ms(b), bytes_str(message));
+    set_failure(&b->outcome, node_now_ms(b->node), bytes_str(message));
 }
 
 void outcome_encode(node *n, buf *out)
@@ -156,13 +151,14 @@ static int64_t due_ms(const backups *b)
 
 bool schedule_is_due(const backups *b)
 {
-    return schedule_of(b) && now_ms(b) >= due_ms(b);
+    return schedule_of(b) && node_now_ms(b->node) >= due_ms(b);
 }
 
 bool schedule_is_repeating(const backups *b)
 {
     int64_t stored_ms = time_if_past(b->node, b->outcome.stored_ms);
-    return stored_ms >= due_ms(b) && now_ms(b) < backup_schedule_next(schedule_of(b), stored_ms);
+    return stored_ms >= due_ms(b) &&
+           node_now_ms(b->node) < backup_schedule_next(schedule_of(b), stored_ms);
 }
 
 /* After a failure, the next attempt waits for a while or for the next scheduled time. */
@@ -183,7 +179,7 @@ bool schedule_is_my_turn(const backups *b)
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
         if (e->alive && e->placed && strcmp(e->address, r->endpoints[r->local].address) < 0)
             wait_ms += TURN_MS;
-    return now_ms(b) - wait_ms >= next_attempt_ms(b);
+    return node_now_ms(b->node) - wait_ms >= next_attempt_ms(b);
 }
 
 /* ---- health ---- */
@@ -196,9 +192,9 @@ static bool is_overdue(const backups *b)
     if (!schedule_of(b)) /* the commit logs are of no use without a backup */
         return b->node->config->backup_continuous && !last_success_ms(b);
     int64_t due = due_ms(b);
-    if (now_ms(b) - GRACE_MIN_MS < due)
+    if (node_now_ms(b->node) - GRACE_MIN_MS < due)
         return false;
-    return now_ms(b) - due > (backup_schedule_next(schedule_of(b), due) - due) / 2;
+    return node_now_ms(b->node) - due > (backup_schedule_next(schedule_of(b), due) - due) / 2;
 }
 
 backup_health backups_get_health(const backups *b)

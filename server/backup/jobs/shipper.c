@@ -71,7 +71,7 @@ static int co_fn find_next_number(shipper *s)
     if (r < 0)
         return r;
     log_history_continue(&s->history, &log.status);
-    if (log.status.until_ms <= env_now_us(s->node->home) / 1000)
+    if (log.status.until_ms <= node_now_ms(s->node))
         s->until_ms = MAX(s->until_ms, log.status.until_ms);
     s->host = log.host;
     s->next = MAX(log.n ? log.objects[log.n - 1].number + 1 : 1, log.status.next);
@@ -187,8 +187,7 @@ bool co_fn backups_give_up_segment(void *arg, uint64_t waiting_bytes)
                   "and then take a backup, so that later points in time can be restored");
     int64_t *stored_ms = &s->history.status.until_ms;
     *stored_ms = s->until_ms ? s->until_ms : MIN(*stored_ms, n->info.started_us / 1000);
-    log_history_add_gap(&s->history,
-                        (log_gap){GAP_DISCARDED, *stored_ms, env_now_us(n->home) / 1000 + 1});
+    log_history_add_gap(&s->history, (log_gap){GAP_DISCARDED, *stored_ms, node_now_ms(n) + 1});
     return log_history_save(&s->history, &(err_info){0}) == 0;
 }
 
@@ -223,7 +222,7 @@ static void observe(shipper *s)
     if (!s->is_member || s->node->ring->endpoints[s->node->ring->local].placed)
         s->left_ms = 0;
     else if (!s->left_ms)
-        s->left_ms = env_now_us(s->node->home) / 1000;
+        s->left_ms = node_now_ms(s->node);
     log_history_observe(&s->history);
 }
 
@@ -241,7 +240,7 @@ static int co_fn ship_all(shipper *s, const atomic_bool *stop, int64_t wait_us, 
     node *n = s->node;
     uint64_t last;
     observe(s);
-    int64_t deadline = env_mono_us(n->home) + wait_us, until_ms = env_now_us(n->home) / 1000 - 1;
+    int64_t deadline = env_mono_us(n->home) + wait_us, until_ms = node_now_ms(n) - 1;
     if (!s->is_member)
         return 0;
     int r = archive_rotate(n->storage, &last, err);
@@ -319,7 +318,7 @@ int co_fn shipper_note_replacement(shipper *s, err_info *err)
 {
     if (!s)
         return 0;
-    s->history.replaced_ms = env_now_us(s->node->home) / 1000;
+    s->history.replaced_ms = node_now_ms(s->node);
     s->history.is_saved = false;
     return log_history_save(&s->history, err);
 }
@@ -416,7 +415,7 @@ void shipper_get_health(const shipper *s, backup_health *into)
     if (!s)
         return;
     int64_t until_ms = s->until_ms, started_ms = s->node->info.started_us / 1000;
-    int64_t lag_ms = env_now_us(s->node->home) / 1000 - (until_ms ? until_ms : started_ms);
+    int64_t lag_ms = node_now_ms(s->node) - (until_ms ? until_ms : started_ms);
     into->log_until_ms = until_ms;
     into->log_behind =
         s->failing || (node_is_steady(s->node) && s->is_member && lag_ms > BEHIND_MS);

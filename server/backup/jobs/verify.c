@@ -312,7 +312,7 @@ bool co_fn verification_is_due(backups *b)
     verifications *v = &b->verifications;
     if (!v->is_loaded)
         load_times(n, v);
-    int64_t now_ms = env_now_us(n->home) / 1000;
+    int64_t now_ms = node_now_ms(n);
     if (v->is_running || !b->outcome.stored_ms || node_get_state(n) != NODE_NORMAL ||
         !is_verifier(n->ring))
         return false;

@@ -84,7 +84,7 @@ static int find_by_time(backup_task *t, const choice *x, const catalog *c,
     if (*ret)
         return has_own ? 0 : check_on_purpose(t, x, c, *ret);
     return err_set(&t->err, ERR_NOT_FOUND, "the destination has no backup from before %s%s%s%s",
-                   task_time_text(t, o->at_ms),
+                   time_text(o->at_ms, &t->arena),
                    has_own ? " of this cluster and with its commit logs" : "",
                    has_unreadable ? ". " : "", has_unreadable ? c->entries->unreadable : "");
 }
@@ -110,7 +110,7 @@ static int choose(backup_task *t, void *arg)
         return err_set(&t->err, ERR_INVALID,
                        "the backup has writes up to %s, which is after the point in time. Name an "
                        "earlier backup, or none. For this backup's later state, leave out --at",
-                       task_time_text(t, m->frozen_ms));
+                       time_text(m->frozen_ms, &t->arena));
     if (o->at_ms && e && e->has_expired_logs)
         return err_set(&t->err, ERR_INVALID,
                        "backup_retention has deleted the commit logs that continued this backup. "

@@ -16,7 +16,7 @@ int co_fn point_in_time_read(restore_plan *p, log_survey *ret)
     backup_task *t = &j->task;
     *ret = (log_survey){&p->manifest, &p->order.replay, &p->saved.rows};
     job_say(j, "Reading the commit logs from backup %s up to %s", j->name,
-            task_time_text(t, j->order.at_ms));
+            time_text(j->order.at_ms, &t->arena));
     int r = job_run_step(j, STEP_SHIP_LOG, &(buf){0});
     return r < 0 ? r : task_run(t, survey_logs, ret);
 }
@@ -99,7 +99,7 @@ static int check_logs(restore_plan *p, const log_survey *s, unsigned tolerated)
                        "the commit logs in the destination reach only to %s. Choose a time up to "
                        "then, or a later one: after the next backup or, if a clock was wrong, "
                        "after that period%s",
-                       task_time_text(t, end_ms), holes);
+                       time_text(end_ms, &t->arena), holes);
     for (unsigned i = 0, n = 0; i < s->holes.n && n < HOLES_LISTED; i++)
         if (s->holes.p[i].from_ms < s->plan->at_ms && ++n)
             job_say(p->job, "%s. Other replicas have its writes at QUORUM",
@@ -140,7 +140,7 @@ static int check_unlogged(backup_task *t, const replay_plan *p, const table *sou
     return err_set(&t->err, ERR_INVALID,
                    "SSTables were imported or restored into %s.%s at %s, and the commit logs lack "
                    "their rows. Choose an earlier time, or a later backup",
-                   source->keyspace, source->name, task_time_text(t, imported_us / 1000));
+                   source->keyspace, source->name, time_text(imported_us / 1000, &t->arena));
 }
 
 /* Such rows in a table that the backup lacks, like a restored copy, must not keep the others from
@@ -188,7 +188,7 @@ static int check_table(backup_task *t, const log_survey *s, const table *source)
             return err_set(&t->err, ERR_INVALID,
                            "%s.%s was truncated at about %s, while the clock of a node was wrong. "
                            "Choose an earlier time, or a later backup",
-                           source->keyspace, source->name, task_time_text(t, e->time_us / 1000));
+                           source->keyspace, source->name, time_text(e->time_us / 1000, &t->arena));
     return 0;
 }
 
@@ -235,7 +235,7 @@ static void plan_roles(restore_plan *p, const log_survey *s)
                 "Warning: the commit logs may lack changes of system_auth, so the restored "
                 "%spermissions are those of %s. Repeat their later changes",
                 j->order.keyspace ? "" : "roles, passwords and ",
-                task_time_text(&j->task, p->roles_ms));
+                time_text(p->roles_ms, &j->task.arena));
 }
 
 /* ---- the plan ---- */
