@@ -61,24 +61,19 @@ static bool parse_object(const char *name, const uuid *host, arena *a, log_objec
            strcmp(log_object_name(host, o, a), name) == 0;
 }
 
-/* After the status, so that the listing has all that the status counts. */
-static int list_objects(backup_task *t, host_log *l)
+/* The listing follows the status, so that it has all that the status counts. */
+int host_log_read(backup_task *t, void *arg)
 {
+    host_log *l = arg;
     object_listing all;
     const char *prefix = log_prefix(&l->host, &t->arena);
-    int r = object_list(t->destination, prefix, &t->arena, &all, &t->err);
-    if (r < 0)
+    int r = read_status(t, l);
+    if (r < 0 || (r = object_list(t->destination, prefix, &t->arena, &all, &t->err)) < 0)
         return r;
     l->objects = arena_array(&t->arena, log_object, all.n + 1);
     for (unsigned i = 0; i < all.n; i++)
         l->n += parse_object(all.p[i].name, &l->host, &t->arena, &l->objects[l->n]);
     return 0;
-}
-
-int host_log_read(backup_task *t, void *arg)
-{
-    int r = read_status(t, arg);
-    return r < 0 ? r : list_objects(t, arg);
 }
 
 /* ---- the cluster ---- */

@@ -7,11 +7,6 @@
 #include "server/backup/jobs/internal.h"
 #include "server/observe/audit/audit.h"
 
-static env *home_of(const job *j)
-{
-    return j->task.node->home;
-}
-
 void job_list(job *j, const char *line)
 {
     vec_push(&j->lines, unicode_valid_copy(&j->texts, bytes_str(line)));
@@ -25,16 +20,16 @@ void job_say(job *j, const char *format, ...)
     va_end(ap);
     job_list(j, line);
     unicode_fit_string(j->op.lease.status, sizeof j->op.lease.status, line);
-    log_info(home_of(j)->log, "%s", line);
+    log_info(j->task.node->home->log, "%s", line);
 }
 
 void job_audit(job *j, const char *action, const char *backup)
 {
     audit_log *log = j->task.node->audit;
-    audit_entry e = {AUDIT_MANAGEMENT, env_now_us(home_of(j)),
+    audit_entry e = {AUDIT_MANAGEMENT, env_now_us(j->task.node->home),
                      .operation = arena_printf(&j->task.arena, "%s name=%s", action, backup)};
     if (audit_is_enabled(log) && audit_accepts(log, &e))
-        audit_append_now(log, home_of(j), &e);
+        audit_append_now(log, j->task.node->home, &e);
 }
 
 void job_set_name(job *j, const char *name)
@@ -70,7 +65,7 @@ static void note_failure(job *j, int code)
     operation_check_stop(&j->op, &j->task.err);
     j->error = arena_printf(&j->texts, "The %s failed: %s%s%s", j->op.lease.title, j->task.err.text,
                             aftermath ? ". " : "", aftermath ? aftermath : "");
-    log_error(home_of(j)->log, "%s", j->error);
+    log_error(j->task.node->home->log, "%s", j->error);
     if (code != ERR_EXISTS && j->order.kind == OPERATION_BACKUP)
         outcome_note_failure(j->task.node->backups, j->error);
 }
@@ -86,7 +81,7 @@ static void co_fn run_job(void *arg)
     task_done(&j->task);
     j->order.user = user_unref(j->order.user);
     j->running = false;
-    co_signal(home_of(j), &j->ended);
+    co_signal(j->task.node->home, &j->ended);
     job_unref(j);
 }
 
@@ -122,5 +117,5 @@ job *job_unref(job *j)
 void co_fn job_wait(job *j)
 {
     while (j->running)
-        co_wait(home_of(j), &j->ended, NO_DEADLINE);
+        co_wait(j->task.node->home, &j->ended, NO_DEADLINE);
 }

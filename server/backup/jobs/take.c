@@ -312,14 +312,6 @@ static int co_fn upload_files(taking *x)
     return r < 0 ? r : task_run(t, write_manifest, &x->manifest);
 }
 
-/* The job fails, although the other keyspaces can be restored. */
-static int report_shortfall(taking *x)
-{
-    backup_task *t = &x->job->task;
-    x->job->aftermath = "The rest is backed up under this name, and can be restored";
-    return err_set(&t->err, ERR_UNAVAILABLE, "%s", x->shortfall.text);
-}
-
 int co_fn lead_backup(job *j)
 {
     backup_task *t = &j->task;
@@ -347,5 +339,8 @@ int co_fn lead_backup(job *j)
         log_warn(t->node->home->log, "The purge after backup %s failed: %s", j->name, t->err.text);
         job_list(j, arena_printf(&t->arena, "The purge of older backups failed: %s", t->err.text));
     }
-    return x.manifest.n_incomplete ? report_shortfall(&x) : 0;
+    if (!x.manifest.n_incomplete)
+        return 0;
+    j->aftermath = "The rest is backed up under this name, and can be restored";
+    return err_set(&t->err, ERR_UNAVAILABLE, "%s", x.shortfall.text);
 }

@@ -31,14 +31,6 @@ typedef struct verifying {
     bool has_logs;
 } verifying;
 
-/* Returns the errors that end the verification. */
-static int note(backup_task *t, verifying *v, const char *object, int result)
-{
-    if (is_object_fault(result))
-        lost_objects_add(&v->contents.lost, (lost_object){object, t->err.text}, &t->arena);
-    return is_object_fault(result) ? 0 : result;
-}
-
 /* ---- which objects ---- */
 
 static int read_manifest(backup_task *t, verifying *v)
@@ -60,12 +52,18 @@ static int read_manifest(backup_task *t, verifying *v)
     return r;
 }
 
+/* A schema that is damaged or missing is no error, but a lost object. */
 static int read_schema(backup_task *t, verifying *v)
 {
     saved_schema saved;
     int r = saved_schema_read(t, &v->manifest.id, &saved);
-    return r < 0 ? r
-                 : saved_schema_build(t->node->fixed, &saved.rows, &t->arena, &v->schema, &t->err);
+    if (r == 0)
+        r = saved_schema_build(t->node->fixed, &saved.rows, &t->arena, &v->schema, &t->err);
+    if (!is_object_fault(r))
+        return r;
+    const lost_object lost = {schema_object(&v->manifest.id, &t->arena), t->err.text};
+    lost_objects_add(&v->contents.lost, lost, &t->arena);
+    return 0;
 }
 
 static void add_part(backup_task *t, verifying *v, const backup_part *p)
@@ -113,7 +111,7 @@ static int list_objects(backup_task *t, void *arg)
     int r = read_manifest(t, v);
     v->contents.manifest = &v->manifest;
     if (r == 0)
-        r = note(t, v, schema_object(&v->manifest.id, &t->arena), read_schema(t, v));
+        r = read_schema(t, v);
     if (r == 0)
         r = contents_read(t, &v->contents);
     for (unsigned i = 0; r == 0 && i < v->contents.n_parts; i++)

@@ -1,11 +1,5 @@
 #include "server/backup/restore/definitions.h"
 
-static schema *current_schema(const restore_plan *p)
-{
-    const node *n = p->job->task.node;
-    return coordinator_schema(n->coordinator, n->home);
-}
-
 /* As a schema change that changes nothing, so that all nodes first come to one schema. */
 static int find_targets(void *arg, request *rq, const schema_moment *now, mutations *ret)
 {
@@ -82,7 +76,8 @@ static int take_id(restore_plan *p, const schema *s, restore_target *x)
 int co_fn definitions_apply(restore_plan *p, const restore_script *script)
 {
     int r = script_execute(script);
-    schema *s = current_schema(p);
+    const node *n = p->job->task.node;
+    schema *s = coordinator_schema(n->coordinator, n->home);
     for (unsigned i = 0; i < p->order.n && r == 0; i++)
         r = take_id(p, s, &p->order.targets[i]);
     schema_unref(s);

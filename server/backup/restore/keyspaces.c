@@ -13,11 +13,6 @@ static void co_fn change(planner *p, const char *text)
     script_change_schema(p->script, (planned_statement){text});
 }
 
-static const keyspace *planned(const planner *p, const planned_keyspace *k)
-{
-    return schema_keyspace(planner_schema(p), k->name);
-}
-
 /* ---- what one table needs ---- */
 
 static bool wants_function(const planner *p, const function_def *f)
@@ -89,7 +84,7 @@ static int check_type(planner *p, const type *udt, const type *here)
 
 static void co_fn plan_type(planner *p, const planned_keyspace *k, const type *udt)
 {
-    const type *here = keyspace_type(planned(p, k), udt->name);
+    const type *here = keyspace_type(schema_keyspace(planner_schema(p), k->name), udt->name);
     type moved = *udt;
     moved.keyspace = k->name;
     if (!here) {

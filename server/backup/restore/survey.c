@@ -70,11 +70,6 @@ static void note_state(backup_task *t, reading *x, const mutation *m, int64_t ti
     }
 }
 
-static const column *keyspace_column(const reading *x, const char *name)
-{
-    return table_column(x->keyspaces_table, bytes_str(name));
-}
-
 /* The value that a mutation gives to a column; empty if it gives none. */
 static bytes value_set(const mutation *m, const column *c)
 {
@@ -102,8 +97,8 @@ static unsigned tolerance_of(const column *c, bytes value, arena *a)
 
 static void note_keyspace(backup_task *t, reading *x, const mutation *m)
 {
-    const column *replication_column = keyspace_column(x, "replication");
-    bytes durable = value_set(m, keyspace_column(x, "durable_writes"));
+    const column *replication_column = table_column(x->keyspaces_table, BYTES_LIT("replication"));
+    bytes durable = value_set(m, table_column(x->keyspaces_table, BYTES_LIT("durable_writes")));
     bytes wanted = value_set(m, replication_column);
     keyspace_history *h = map_get(&x->survey->keyspaces, m->key);
     if (!h) {
