@@ -31,6 +31,7 @@ static product product_of(const cursor *local)
                                                                        : PRODUCT_CASSANDRA;
 }
 
+/* Connects, and reads the node's product and partitioner, and the host ids of its cluster. */
 static int connect_side(migration *m, int which, err_info *e)
 {
     side *s = &m->sides[which];
@@ -47,14 +48,9 @@ static int connect_side(migration *m, int which, err_info *e)
         m->partitioners[which] = text_short_class(cursor_text(&c, "partitioner", &m->arena));
         m->hosts[which].p[0] = arena_copy(&m->arena, cursor_value(&c, "host_id", NULL));
     }
-    return cursor_close(&c, e);
-}
-
-static int list_peers(migration *m, int which, err_info *e)
-{
-    cursor c;
-    cursor_open_system(&c, &m->sides[which], "SELECT host_id FROM system.peers", NULL, NULL,
-                       &m->arena);
+    if ((r = cursor_close(&c, e)) < 0)
+        return r;
+    cursor_open_system(&c, s, "SELECT host_id FROM system.peers", NULL, NULL, &m->arena);
     while (cursor_next(&c))
         if (c.row[0].n)
             vec_push(&m->hosts[which], arena_copy(&m->arena, c.row[0]));
@@ -89,8 +85,7 @@ static int connect_sides(migration *m, err_info *e)
 {
     int r = 0;
     for (int i = 0; r == 0 && i < SIDES; i++)
-        if ((r = connect_side(m, i, e)) == 0)
-            r = list_peers(m, i, e);
+        r = connect_side(m, i, e);
     if (r == 0)
         m->max_expiry_s = read_max_expiry(m);
     if (r < 0 || m->options.command == MIGRATE_UNDO)
@@ -110,12 +105,13 @@ static bool is_selected(const migration *m, const char *keyspace, const char *na
            (m->options.n_names || !product_owns_keyspace(m->sides[SOURCE].product, keyspace));
 }
 
-static int list_keyspaces(migration *m, bool v2, err_info *e)
+static int list_keyspaces(migration *m, err_info *e)
 {
     cursor c;
     cursor_open_system(&c, &m->sides[SOURCE],
-                       v2 ? "SELECT keyspace_name FROM system.schema_keyspaces"
-                          : "SELECT keyspace_name FROM system_schema.keyspaces",
+                       side_version(&m->sides[SOURCE]) < 300
+                           ? "SELECT keyspace_name FROM system.schema_keyspaces"
+                           : "SELECT keyspace_name FROM system_schema.keyspaces",
                        NULL, NULL, &m->arena);
     while (cursor_next(&c)) {
         const char *keyspace = cursor_text(&c, "keyspace_name", &m->arena);
@@ -188,8 +184,7 @@ static int warn_of_extra_tables(migration *m, err_info *e)
 
 static int select_tables(migration *m, err_info *e)
 {
-    bool v2 = side_version(&m->sides[SOURCE]) < 300;
-    int r = list_keyspaces(m, v2, e);
+    int r = list_keyspaces(m, e);
     if (r == 0)
         r = list_tables(m, e);
     for (int i = 0; r == 0 && i < m->options.n_names; i++)

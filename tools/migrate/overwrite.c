@@ -349,14 +349,6 @@ static void delete_row(overwrite *o)
         delete_at(o, "", newest_us < o->horizon_us ? newest_us : o->horizon_us);
 }
 
-static void overwrite_row(overwrite *o)
-{
-    if (has_marker(o) && o->rows[SOURCE])
-        insert_marker(o);
-    else if (has_marker(o))
-        delete_row(o);
-}
-
 /* ---- ranges of rows ---- */
 
 void overwrite_range(overwrite *o, unsigned level, bytes last, int64_t timestamp)
@@ -448,6 +440,10 @@ void overwrite_chosen(overwrite *o, const bool *chosen)
         else if (chosen[i])
             overwrite_column(o, c);
     }
-    if (chosen[l->n_columns] && !l->has_counters)
-        overwrite_row(o);
+    if (!chosen[l->n_columns] || l->has_counters || !has_marker(o))
+        return;
+    if (o->rows[SOURCE])
+        insert_marker(o);
+    else
+        delete_row(o);
 }

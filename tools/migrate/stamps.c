@@ -1,6 +1,7 @@
 /* stamps.c: see stamps.h. */
 #include "tools/migrate/stamps.h"
 
+#include <sys/param.h>
 #include <time.h>
 
 #include "base/clock.h"
@@ -66,12 +67,9 @@ stamp_summary stamps_summarize(const layout_column *c, int which, const bytes *r
         stamp s = stamps_next(&it);
         all.uniform &= stamps_equal(s, first);
         all.whole.ttl_s = longer_ttl(s, all.whole);
-        if (s.timestamp > all.whole.timestamp)
-            all.whole.timestamp = s.timestamp;
-        if (s.timestamp < all.oldest_timestamp)
-            all.oldest_timestamp = s.timestamp;
-        if (s.ttl_s > all.longest_ttl_s)
-            all.longest_ttl_s = s.ttl_s;
+        all.whole.timestamp = MAX(all.whole.timestamp, s.timestamp);
+        all.oldest_timestamp = MIN(all.oldest_timestamp, s.timestamp);
+        all.longest_ttl_s = MAX(all.longest_ttl_s, s.ttl_s);
     }
     return all;
 }
@@ -86,8 +84,7 @@ stamp stamps_of_row(const layout *l, const bytes *source, bool statics)
         stamp s = stamps_summarize(c, SOURCE, source).whole;
         if (!known)
             oldest = s;
-        if (s.timestamp < oldest.timestamp)
-            oldest.timestamp = s.timestamp;
+        oldest.timestamp = MIN(oldest.timestamp, s.timestamp);
         oldest.ttl_s = longer_ttl(oldest, s);
         known = true;
     }

@@ -142,9 +142,7 @@ static bytes keep_living(const type *t, bytes all, bool is_value, const bool *li
     }
     if (has_count)
         put_be32(out.p, n / width);
-    const bytes kept = arena_copy(a, buf_view(&out));
-    buf_done(&out);
-    return kept;
+    return buf_finish(&out, a);
 }
 
 /* Ages a column's value, write times and TTLs. Returns whether any cell has expired. */
@@ -424,7 +422,7 @@ static void keep_outcome(undoer *u, const undo_outcome *o)
     undo_outcome **kept = &u->outcomes.p[o->number];
     bytes *times = arena_array(a, bytes, o->times.n + 1);
     for (unsigned i = 0; i < o->times.n; i++)
-        times[i] = o->times.p[i].p ? arena_copy(a, o->times.p[i]) : BYTES_NULL;
+        times[i] = arena_copy(a, o->times.p[i]);
     if (!*kept)
         *(*kept = arena_new(a, undo_outcome)) = *o;
     (*kept)->times.p = times;

@@ -81,22 +81,17 @@ static void count_unknown(verifier *v, const bytes *source, const bytes *target)
     v->unknown.uncompared += times || expiry;
 }
 
-static const char *row_difference(verifier *v, const bytes *source, const bytes *target)
-{
-    return difference_of_row(&v->table, ROW_WHOLE, source, target, &v->scratch);
-}
-
 static int read_difference(verifier *v, const bytes *key, bool counts, const char **ret,
                            err_info *e)
 {
     cursor source, target;
     if (!target_takes_key(&v->table, key, v->table.n_key)) {
-        *ret = row_difference(v, key, NULL);
+        *ret = difference_of_row(&v->table, ROW_WHOLE, key, NULL, &v->scratch);
         return 0;
     }
     layout_find(&v->table, SOURCE, key, v->table.n_key, &v->scratch, &source);
     layout_find(&v->table, TARGET, key, v->table.n_key, &v->scratch, &target);
-    *ret = row_difference(v, source.row, target.row);
+    *ret = difference_of_row(&v->table, ROW_WHOLE, source.row, target.row, &v->scratch);
     if (!*ret && counts && source.row)
         count_unknown(v, source.row, target.row);
     int r = cursor_close(&source, e);
@@ -130,7 +125,7 @@ static int verify_row(verifier *v, const bytes *source, const bytes *target, err
     arena_reset(&v->scratch);
     if (v->repairer)
         repairer_observe(v->repairer, source, target);
-    if (!row_difference(v, source, target)) {
+    if (!difference_of_row(&v->table, ROW_WHOLE, source, target, &v->scratch)) {
         count_unknown(v, source, target);
         return 0;
     }
