@@ -163,14 +163,15 @@ static bool has_all_records(const catalog *c, const backup_manifest *m, arena *a
     for (const backup_host *h = m->hosts; h < m->hosts + m->n_hosts; h++)
         if (h->present && !object_find(&c->objects, part_object(&m->id, &h->id, a)))
             return false;
-    return object_find(&c->objects, schema_object(&m->id, a));
+    return object_find(&c->objects, record_object(&m->id, RECORD_SCHEMA, a));
 }
 
 /* Sets what the names of the other records say about each backup. */
 static void find_marks(backup_task *t, catalog *c)
 {
     for (catalog_entry *e = c->entries; e < c->entries + c->n; e++) {
-        e->has_expired_logs = object_find(&c->objects, expiry_object(&e->manifest.id, &t->arena));
+        e->has_expired_logs =
+            object_find(&c->objects, record_object(&e->manifest.id, RECORD_EXPIRY, &t->arena));
         e->is_intact = !e->unreadable && has_all_records(c, &e->manifest, &t->arena);
         e->is_exact = e->is_intact && !manifest_lacks_keyspace(&e->manifest, NULL);
         e->is_postdated = !e->unreadable && !time_if_past(t->node, e->manifest.id.started_ms);

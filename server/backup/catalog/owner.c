@@ -92,20 +92,20 @@ const char *owner_text(backup_task *t, const owner *o)
 
 /* ---- nodes ---- */
 
-static const char *record_prefix(const uuid *cluster, arena *a)
+static const char *node_prefix(const uuid *cluster, arena *a)
 {
     return arena_printf(a, "cluster/%s/", uuid_text(*cluster, a));
 }
 
-static const char *record_object(const uuid *cluster, const uuid *host, arena *a)
+static const char *node_object(const uuid *cluster, const uuid *host, arena *a)
 {
-    return arena_printf(a, "%s%s", record_prefix(cluster, a), uuid_text(*host, a));
+    return arena_printf(a, "%s%s", node_prefix(cluster, a), uuid_text(*host, a));
 }
 
 int writer_record_read(backup_task *t, const uuid *cluster, const uuid *host, writer_record *ret)
 {
     bytes content;
-    const char *object = record_object(cluster, host, &t->arena);
+    const char *object = node_object(cluster, host, &t->arena);
     int r = catalog_get(t, object, &content);
     if (r < 0)
         return r == ERR_CONFIG ? ERR_CORRUPT : r;
@@ -129,7 +129,7 @@ int writer_record_write(backup_task *t, const uuid *cluster, const uuid *host,
     buf_vint(&out, (uint64_t)w->seen_ms);
     buf_vbytes(&out, bytes_str(w->address));
     buf_be32(&out, (uint32_t)w->generation);
-    return catalog_put(t, record_object(cluster, host, &t->arena), &out);
+    return catalog_put(t, node_object(cluster, host, &t->arena), &out);
 }
 
 /* A copy of a node has its host id, but another generation. */
@@ -137,12 +137,10 @@ int owner_has_peer(backup_task *t, const uuid *cluster)
 {
     object_listing all;
     writer_record w;
-    int r =
-        object_list(t->destination, record_prefix(cluster, &t->arena), &t->arena, &all, &t->err);
+    int r = object_list(t->destination, node_prefix(cluster, &t->arena), &t->arena, &all, &t->err);
     for (unsigned i = 0; r == 0 && i < t->ring->n_endpoints; i++) {
         const endpoint *e = &t->ring->endpoints[i];
-        if (i == t->ring->local ||
-            !object_find(&all, record_object(cluster, &e->host_id, &t->arena)))
+        if (i == t->ring->local || !object_find(&all, node_object(cluster, &e->host_id, &t->arena)))
             continue;
         r = writer_record_read(t, cluster, &e->host_id, &w);
         r = r == 0 ? w.generation == e->generation && strcmp(w.address, e->address) == 0

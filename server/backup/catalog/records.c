@@ -12,6 +12,9 @@ enum { FORMAT = 1, NAME_MAX_BYTES = 100, UUID_CHARACTERS = UUID_TEXT - 1 };
 
 /* ---- names ---- */
 
+static const char *const endings[] = {
+    [RECORD_SCHEMA] = "schema", [RECORD_EXPIRY] = "expired", [RECORD_DELETION] = "deleted"};
+
 const char *uuid_text(uuid id, arena *a)
 {
     return uuid_format(id, arena_alloc(a, UUID_TEXT));
@@ -39,24 +42,14 @@ static const char *object_of(const backup_id *id, const char *ending, arena *a)
                         uuid_text(id->leader, a), ending);
 }
 
-const char *schema_object(const backup_id *id, arena *a)
+const char *record_object(const backup_id *id, record_kind kind, arena *a)
 {
-    return object_of(id, "schema", a);
+    return object_of(id, endings[kind], a);
 }
 
 const char *part_object(const backup_id *id, const uuid *host, arena *a)
 {
     return object_of(id, uuid_text(*host, a), a);
-}
-
-const char *expiry_object(const backup_id *id, arena *a)
-{
-    return object_of(id, "expired", a);
-}
-
-const char *deletion_object(const backup_id *id, arena *a)
-{
-    return object_of(id, "deleted", a);
 }
 
 const char *pin_object(const char *name, int64_t until_ms, uint64_t restore, arena *a)
@@ -108,12 +101,9 @@ static record_kind parse_file_name(const char *file, record_name *x)
         return RECORD_OTHER;
     x->id.started_ms = started_ms;
     rest += UUID_CHARACTERS + 1;
-    if (strcmp(rest, "schema") == 0)
-        return RECORD_SCHEMA;
-    if (strcmp(rest, "expired") == 0)
-        return RECORD_EXPIRY;
-    if (strcmp(rest, "deleted") == 0)
-        return RECORD_DELETION;
+    for (record_kind kind = RECORD_SCHEMA; kind <= RECORD_DELETION; kind++)
+        if (strcmp(rest, endings[kind]) == 0)
+            return kind;
     return uuid_parse(bytes_str(rest), &x->host) == 0 ? RECORD_PART : RECORD_OTHER;
 }
 

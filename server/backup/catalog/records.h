@@ -82,10 +82,7 @@ typedef struct backup_part {
 const char *uuid_text(uuid id, arena *a);
 int backup_check_name(const char *name, err_info *err); /* ERR_INVALID */
 const char *manifest_object(const char *name, arena *a);
-const char *schema_object(const backup_id *id, arena *a);
 const char *part_object(const backup_id *id, const uuid *host, arena *a);
-const char *expiry_object(const backup_id *id, arena *a);
-const char *deletion_object(const backup_id *id, arena *a);
 const char *pin_object(const char *name, int64_t until_ms, uint64_t restore, arena *a);
 const char *damage_object(const char *name, const char *damaged, arena *a);
 const char *data_prefix(const uuid *host, arena *a);
@@ -94,13 +91,15 @@ const char *data_object(const uuid *host, const uuid *table, const part_file *f,
 typedef enum record_kind {
     RECORD_OTHER,
     RECORD_MANIFEST,
-    RECORD_SCHEMA,
     RECORD_PART,
+    RECORD_SCHEMA,
     RECORD_EXPIRY,
     RECORD_DELETION,
     RECORD_DAMAGE,
     RECORD_PIN
 } record_kind;
+/* kind: RECORD_SCHEMA, RECORD_EXPIRY or RECORD_DELETION. */
+const char *record_object(const backup_id *id, record_kind kind, arena *a);
 typedef struct record_name {
     record_kind kind;
     backup_id id; /* for a manifest, a pin or a damage mark, only the name is set */

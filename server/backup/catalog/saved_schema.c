@@ -24,7 +24,7 @@ bool saved_schema_decode(bytes encoded, arena *a, saved_schema *ret)
 int saved_schema_read(backup_task *t, const backup_id *id, saved_schema *ret)
 {
     bytes content;
-    const char *object = schema_object(id, &t->arena);
+    const char *object = record_object(id, RECORD_SCHEMA, &t->arena);
     int r = catalog_get(t, object, &content);
     return r == 0 && !saved_schema_decode(content, &t->arena, ret) ? catalog_malformed(t, object)
                                                                    : r;

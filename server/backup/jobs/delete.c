@@ -19,7 +19,7 @@ int delete_reversibly(backup_task *t, const backup_manifest *m)
 {
     buf encoded = {0};
     backup_manifest_encode(m, &encoded);
-    int r = catalog_put_checked(t, deletion_object(&m->id, &t->arena), &encoded);
+    int r = catalog_put_checked(t, record_object(&m->id, RECORD_DELETION, &t->arena), &encoded);
     return r < 0 ? r : remove_manifest(t, m->id.name);
 }
 
@@ -99,7 +99,7 @@ static int restore_manifest(backup_task *t, void *arg)
         return r;
     if (!backup_manifest_decode(content, &t->arena, &m) || strcmp(m.id.name, name) != 0)
         return catalog_malformed(t, deleted);
-    r = catalog_get(t, schema_object(&m.id, &t->arena), &(bytes){0});
+    r = catalog_get(t, record_object(&m.id, RECORD_SCHEMA, &t->arena), &(bytes){0});
     if (r < 0 || (r = object_remove(t->destination, SWEEP_LIST_OF_CLUSTER, &t->err)) < 0)
         return r;
     buf copy = {0};

@@ -155,7 +155,7 @@ static int expire(backup_task *t, purging *p, catalog_entry *e)
         return 0;
     REACHED("a backup expires");
     int r = counts ? delete_reversibly(t, &e->manifest)
-                   : catalog_put(t, expiry_object(id, &t->arena), &(buf){0});
+                   : catalog_put(t, record_object(id, RECORD_EXPIRY, &t->arena), &(buf){0});
     e->has_expired_logs = r == 0;
     if (r < 0 || !counts)
         return r;
@@ -213,7 +213,7 @@ static bool is_dead(backup_task *t, const purging *p, const record_name *x)
         return !catalog_find(&p->catalog, x->id.name);
     if (!x->id.started_ms || is_listed(p, x))
         return false;
-    return object_find(&p->catalog.objects, deletion_object(&x->id, &t->arena)) ||
+    return object_find(&p->catalog.objects, record_object(&x->id, RECORD_DELETION, &t->arena)) ||
            !may_be_running(t, p->job, &x->id);
 }
 
@@ -226,7 +226,7 @@ static void find_dead_records(backup_task *t, purging *p)
         if (!is_dead(t, p, x))
             continue;
         if (p->job->order.forced_ms && x->id.started_ms != p->job->order.forced_ms &&
-            object_find(all, deletion_object(&x->id, &t->arena))) {
+            object_find(all, record_object(&x->id, RECORD_DELETION, &t->arena))) {
             p->spares_deleted = true;
             continue;
         }

@@ -204,7 +204,8 @@ static int co_fn read_definitions(taking *x)
 static int write_definitions(backup_task *t, void *arg)
 {
     taking *x = arg;
-    return catalog_put_checked(t, schema_object(&x->manifest.id, &t->arena), &x->schema);
+    return catalog_put_checked(t, record_object(&x->manifest.id, RECORD_SCHEMA, &t->arena),
+                               &x->schema);
 }
 
 /* ---- after the upload ---- */

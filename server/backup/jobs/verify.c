@@ -61,7 +61,8 @@ static int read_schema(backup_task *t, verifying *v)
         r = saved_schema_build(t->node->fixed, &saved.rows, &t->arena, &v->schema, &t->err);
     if (!is_object_fault(r))
         return r;
-    const lost_object lost = {schema_object(&v->manifest.id, &t->arena), t->err.text};
+    const lost_object lost = {record_object(&v->manifest.id, RECORD_SCHEMA, &t->arena),
+                              t->err.text};
     lost_objects_add(&v->contents.lost, lost, &t->arena);
     return 0;
 }

@@ -161,7 +161,8 @@ int co_fn restore_plan_make(restore_plan *p)
     int r = restore_choose_backup(p);
     if (r == 0 && is_object_fault(r = task_run(&j->task, read_definitions, p)) &&
         !j->order.is_dry_run) {
-        lost_object lost = {schema_object(&p->manifest.id, &j->task.arena), j->task.err.text};
+        lost_object lost = {record_object(&p->manifest.id, RECORD_SCHEMA, &j->task.arena),
+                            j->task.err.text};
         damage_remember(&j->task, (damage_report){&p->manifest, {1, &lost}});
     }
     if (r < 0)
