@@ -1,7 +1,7 @@
 #include "server/backup/jobs/roles.h"
 
 #include "cql/auth/auth.h"
-#include "model/row/spelling.h"
+#include "cql/where/row_values.h"
 #include "server/backup/catalog/saved_schema.h"
 
 /* Their order is part of the format. */
@@ -247,22 +247,8 @@ static void build_row(row_builder *b, const bytes *values)
     }
 }
 
-static bytes live_value(const row *r, const column *c, int64_t now_s, arena *a)
-{
-    bytes *items = arena_array(a, bytes, r->n_cells + 1);
-    size_t n = 0;
-    for (const cell *x = r->cells, *end = x + r->n_cells; x < end; x++) {
-        if (x->column != c->id || !cell_is_live(x, now_s))
-            continue;
-        if (!type_is_multicell(c->type))
-            return x->value;
-        items[n++] = element_key(c->type, x, end, a);
-    }
-    return n ? elements_build(a, c->type, items, n) : BYTES_NULL;
-}
-
-static saved_rows live_rows(const table *x, read_result *all, deletion older, int64_t now_s,
-                            arena *a)
+static saved_rows co_fn live_rows(const table *x, read_result *all, deletion older, int64_t now_s,
+                                  arena *a)
 {
     saved_rows rows = {0};
     for (size_t i = 0; i < all->n_partitions; i++)
@@ -276,13 +262,14 @@ static saved_rows live_rows(const table *x, read_result *all, deletion older, in
             values[0] = all->partitions[i].key;
             clustering_decode(&x->clustering, r->clustering, a, values + 1);
             for (unsigned c = 1 + x->n_clustering; c < x->n_columns; c++)
-                values[c] = live_value(r, &x->columns[c], now_s, a);
+                values[c] = row_values_value(&(row_values){x, .row = r, .now_s = now_s, .a = a},
+                                             &x->columns[c]);
         }
     return rows;
 }
 
-bytes roles_apply(backup_task *t, bytes saved, int64_t saved_us, const mutations *changes,
-                  int64_t now_s)
+bytes co_fn roles_apply(backup_task *t, bytes saved, int64_t saved_us, const mutations *changes,
+                        int64_t now_s)
 {
     arena *a = &t->arena;
     reader in = reader_of(saved);

@@ -11,8 +11,8 @@ int co_fn roles_save(backup_task *t, buf *out);
 int roles_check(backup_task *t, bytes saved);
 /* Applies changes that have passed mutation_check to rows that have passed roles_check. The rows
  * count as written at saved_us, and replace everything older. TTLs are evaluated at now_s. */
-bytes roles_apply(backup_task *t, bytes saved, int64_t saved_us, const mutations *changes,
-                  int64_t now_s);
+bytes co_fn roles_apply(backup_task *t, bytes saved, int64_t saved_us, const mutations *changes,
+                        int64_t now_s);
 
 typedef struct saved_role {
     const char *name;

@@ -207,7 +207,7 @@ static int64_t find_roles_end_ms(const restore_plan *p, const log_survey *s)
 /* The saved rows have no timestamps. A logged write that is older than the backup is usually a hint
  * or a repair, which they contain or supersede. But it may come from a slow clock, so the operator
  * is warned if it would change the result. */
-static void advance_roles(restore_plan *p, const log_survey *s, int64_t end_ms)
+static void co_fn advance_roles(restore_plan *p, const log_survey *s, int64_t end_ms)
 {
     backup_task *t = &p->job->task;
     const bytes saved = p->saved.roles;
@@ -224,7 +224,7 @@ static void advance_roles(restore_plan *p, const log_survey *s, int64_t end_ms)
                         "left out. Check the restored roles and permissions");
 }
 
-static void plan_roles(restore_plan *p, const log_survey *s)
+static void co_fn plan_roles(restore_plan *p, const log_survey *s)
 {
     job *j = p->job;
     int64_t end_ms = find_roles_end_ms(p, s);
