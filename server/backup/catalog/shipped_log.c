@@ -185,16 +185,6 @@ cluster_log cluster_log_of(const cluster_log *all, const backup_manifest *m, are
 
 /* ---- a segment ---- */
 
-static int visit_record(backup_task *t, logged_mutation *m, logged_fn *fn, void *arg)
-{
-    size_t at = 0;
-    int r;
-    while ((r = record_next(m->record, &at, &m->table, &m->encoded, &t->err)) > 0)
-        if ((r = fn(t, arg, m)) < 0)
-            return r;
-    return r;
-}
-
 static int visit_segment(backup_task *t, bytes file, logged_fn *fn, void *arg)
 {
     segment_reader segment;
@@ -202,9 +192,13 @@ static int visit_segment(backup_task *t, bytes file, logged_fn *fn, void *arg)
     logged_mutation m = {&x};
     uint64_t id = file.n >= SEGMENT_HEADER ? get_be64(file.p + SEGMENT_ID_AT) : 1;
     int r = segment_open(&segment, file, id, &t->err);
-    while (r >= 0 && (r = segment_next(&segment, &x, &t->err)) > 0)
-        if (!record_time_mark(&x, &m.time_ms))
-            r = visit_record(t, &m, fn, arg);
+    while (r >= 0 && (r = segment_next(&segment, &x, &t->err)) > 0) {
+        size_t at = 0;
+        if (record_time_mark(&x, &m.time_ms))
+            continue;
+        while (r >= 0 && (r = record_next(&x, &at, &m.table, &m.encoded, &t->err)) > 0)
+            r = fn ? fn(t, arg, &m) : 0;
+    }
     return r;
 }
 

@@ -55,5 +55,5 @@ typedef struct logged_mutation {
     bytes encoded; /* valid during the call */
 } logged_mutation;
 typedef int logged_fn(backup_task *t, void *arg, const logged_mutation *m);
-/* Calls fn for each mutation of a segment. */
+/* Checks a segment, and calls fn for each of its mutations, unless fn is NULL. */
 int log_object_read(backup_task *t, const char *name, logged_fn *fn, void *arg);

@@ -122,12 +122,6 @@ static int list_objects(backup_task *t, void *arg)
 
 /* ---- reading them ---- */
 
-static int skip_mutation(backup_task *t, void *arg, const logged_mutation *m)
-{
-    (void)t, (void)arg, (void)m;
-    return 0;
-}
-
 static int check_object(backup_task *lane, void *arg, size_t i)
 {
     verifying *v = arg;
@@ -137,7 +131,7 @@ static int check_object(backup_task *lane, void *arg, size_t i)
     if (was_shallow)
         return 0;
     int r = o->file ? sstable_object_check(lane, o->name, o->file->size, &o->is_shallow)
-                    : log_object_read(lane, o->name, skip_mutation, NULL);
+                    : log_object_read(lane, o->name, NULL, NULL);
     o->fault = is_object_fault(r) ? xstrdup(lane->err.text) : NULL;
     return o->fault ? 0 : r;
 }

@@ -176,27 +176,21 @@ static int note_mutation(backup_task *t, void *arg, const logged_mutation *logge
 
 /* ---- which segments ---- */
 
-typedef struct host_window {
-    const surveyed_host *host;
-    int64_t since_us; /* no older ballot can have been open on it; INT64_MAX: none was */
-} host_window;
-
-static host_window window_of(const log_survey *s, const surveyed_host *h)
+static void find_oldest_open(const log_survey *s, surveyed_host *h)
 {
-    host_window w = {h, INT64_MAX};
+    h->since_us = INT64_MAX;
     for (const segment_summary *x = s->summaries + h->first; x < s->summaries + h->end; x++)
         if (x->last_ms >= h->checkpoint_ms)
-            w.since_us = MIN(w.since_us, x->oldest_accepted_us);
+            h->since_us = MIN(h->since_us, x->oldest_accepted_us);
         else if (x->newest_accepted_us >= h->checkpoint_ballot_us)
-            w.since_us = MIN(w.since_us, MAX(x->oldest_accepted_us, h->checkpoint_ballot_us));
-    return w;
+            h->since_us = MIN(h->since_us, MAX(x->oldest_accepted_us, h->checkpoint_ballot_us));
 }
 
 static int oldest_first(const void *a, const void *b)
 {
-    const host_window *x = a, *y = b;
+    const surveyed_host *x = a, *y = b;
     return x->since_us != y->since_us ? (x->since_us > y->since_us ? 1 : -1)
-                                      : (x->host > y->host) - (x->host < y->host);
+                                      : (x->log > y->log) - (x->log < y->log);
 }
 
 /* The host with the oldest open ballots goes first, so that the others need to keep only what they
@@ -204,18 +198,18 @@ static int oldest_first(const void *a, const void *b)
 static int read_hosts(backup_task *t, search *x)
 {
     const log_survey *s = x->survey;
-    host_window *all = arena_array(&x->arena, host_window, s->logs.n);
+    surveyed_host *all = s->hosts;
     int r = 0;
     for (unsigned i = 0; i < s->logs.n; i++)
-        all[i] = window_of(s, &s->hosts[i]);
+        find_oldest_open(s, &all[i]);
     qsort(all, s->logs.n, sizeof *all, oldest_first);
-    for (const host_window *w = all; w < all + s->logs.n && all->since_us < INT64_MAX; w++)
-        for (unsigned i = w->host->first; i < w->host->end && r == 0; i++) {
+    for (const surveyed_host *h = all; h < all + s->logs.n && all->since_us < INT64_MAX; h++)
+        for (unsigned i = h->first; i < h->end && r == 0; i++) {
             if (s->summaries[i].newest_ballot_us < all->since_us &&
                 s->summaries[i].last_ms <= s->plan->at_ms - s->skew_ms)
                 continue;
             x->segment = &s->plan->segments[i];
-            x->since_us = w->since_us;
+            x->since_us = h->since_us;
             if ((r = task_check_stop(t)) == 0)
                 r = log_object_read(
                     t, log_object_name(&x->segment->host, &x->segment->object, &x->arena),

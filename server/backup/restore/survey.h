@@ -22,6 +22,7 @@ typedef struct surveyed_host {
     unsigned first, end;
     /* Its last Paxos checkpoint well before the point in time: no older ballot was open then. */
     int64_t checkpoint_ms, checkpoint_ballot_us;
+    int64_t since_us; /* for decisions_find: no older ballot was open on it; INT64_MAX: none was */
 } surveyed_host;
 
 /* All settings that a keyspace was given. */
