@@ -112,8 +112,7 @@ static int add_entry(backup_task *t, catalog *c, const char *name)
             {.id.name = name}, arena_strdup(&t->arena, t->err.text), r == ERR_CONFIG};
     else if (r < 0)
         return r == ERR_NOT_FOUND ? 0 : r; /* it was just purged */
-    c->entries = arena_grow(&t->arena, c->entries, c->n, sizeof e);
-    c->entries[c->n++] = e;
+    *array_add(&t->arena, c->entries, c->n) = e;
     return 0;
 }
 

@@ -47,8 +47,7 @@ static void add_hole(log_holes *all, log_hole h)
     h.to_ms = MIN(h.to_ms, h.log->left_ms);
     if (h.from_ms >= h.to_ms)
         return;
-    all->p = arena_grow(all->arena, all->p, all->n, sizeof h);
-    all->p[all->n++] = h;
+    *array_add(all->arena, all->p, all->n) = h;
 }
 
 static const char *gap_text(const log_gap *g, arena *a)

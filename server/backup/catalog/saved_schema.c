@@ -66,9 +66,7 @@ read_result *saved_schema_merge(const table *t, const mutations *rows, arena *a)
     read_result *result = arena_new(a, read_result);
     const map_slot *slot;
     for (size_t i = 0; (slot = map_next(&by_key, &i));) {
-        result->partitions =
-            arena_grow(a, result->partitions, result->n_partitions, sizeof(partition));
-        result->partitions[result->n_partitions++] = settle(slot->value, a);
+        *array_add(a, result->partitions, result->n_partitions) = settle(slot->value, a);
     }
     return result;
 }

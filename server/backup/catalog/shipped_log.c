@@ -90,8 +90,7 @@ static void add_host(cluster_log *l, const uuid *host, arena *a)
 {
     if (cluster_log_find(l, host))
         return;
-    l->hosts = arena_grow(a, l->hosts, l->n, sizeof *l->hosts);
-    l->hosts[l->n++] = (host_log){*host};
+    *array_add(a, l->hosts, l->n) = (host_log){*host};
 }
 
 static void add_members(cluster_log *l, log_status s, arena *a)

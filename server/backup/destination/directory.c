@@ -147,8 +147,7 @@ static int directory_get(driver *d, const char *name, uint64_t offset, const obj
 static void add_entry(void *arg, const char *name)
 {
     directory_entries *all = arg;
-    all->names = arena_grow(all->arena, all->names, all->n, sizeof *all->names);
-    all->names[all->n++] = arena_strdup(all->arena, name);
+    *array_add(all->arena, all->names, all->n) = arena_strdup(all->arena, name);
 }
 
 int directory_read(env *e, const char *path, arena *a, directory_entries *ret, err_info *err)
@@ -165,7 +164,7 @@ static int list_file(driver *d, const char *name, arena *a, object_listing *to, 
     if (r < 0)
         return r == ERR_NOT_FOUND ? 0 : r; /* another node has renamed or deleted it */
     file_close(file.arg);
-    listing_add(to, (object_info){name, file.size}, a);
+    *array_add(a, to->p, to->n) = (object_info){name, file.size};
     return 0;
 }
 

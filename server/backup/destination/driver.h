@@ -10,7 +10,7 @@ typedef struct driver_ops {
     /* From an offset to the end. */
     int (*get)(driver *d, const char *name, uint64_t offset, const object_sink *to, err_info *err);
     int (*remove)(driver *d, const char *name, err_info *err);
-    /* Adds the objects with listing_add, in any order. */
+    /* Adds the objects with array_add, in any order. */
     int (*list)(driver *d, const char *prefix, arena *a, object_listing *to, err_info *err);
     /* NULL if interrupted uploads are listed as objects. */
     void (*abort_uploads)(driver *d, const char *prefix);
@@ -25,12 +25,6 @@ struct driver {
 };
 
 extern const driver_ops directory_ops, s3_ops;
-
-static inline void listing_add(object_listing *l, object_info object, arena *a)
-{
-    l->p = arena_grow(a, l->p, l->n, sizeof *l->p);
-    l->p[l->n++] = object;
-}
 
 static inline int driver_check_stop(const driver *d, err_info *err)
 {

@@ -51,7 +51,7 @@ static int s3_list(driver *d, const char *prefix, arena *a, object_listing *to, 
             object_info x = {name_in(d, entry, prefix, a),
                              strtoull(s3_xml_text(entry, "Size", a), NULL, 10)};
             if (x.name)
-                listing_add(to, x, a);
+                *array_add(a, to->p, to->n) = x;
         }
         if (strcmp(truncated, "false") == 0)
             return 0;

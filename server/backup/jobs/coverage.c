@@ -176,8 +176,7 @@ static void assess_table(backup_contents *c, const table *t, arena *a)
         return;
     x.keyspace = arena_strdup(a, t->keyspace);
     x.name = arena_printf(a, "%s.%s", t->keyspace, t->name);
-    c->gaps = arena_grow(a, c->gaps, c->n_gaps, sizeof x);
-    c->gaps[c->n_gaps++] = x;
+    *array_add(a, c->gaps, c->n_gaps) = x;
 }
 
 int contents_assess(backup_task *t, void *arg)

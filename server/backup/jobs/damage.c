@@ -12,8 +12,7 @@ enum { MARKS_MAX = 1000 };
 
 void lost_objects_add(lost_objects *l, lost_object x, arena *a)
 {
-    l->p = arena_grow(a, l->p, l->n, sizeof x);
-    l->p[l->n++] = (lost_object){arena_strdup(a, x.name), arena_strdup(a, x.why)};
+    *array_add(a, l->p, l->n) = (lost_object){arena_strdup(a, x.name), arena_strdup(a, x.why)};
 }
 
 /* ---- checking ---- */

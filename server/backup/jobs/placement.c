@@ -83,7 +83,6 @@ static bool check_keyspaces(gaps *g, shortfall *ret)
     backup_task *t = &g->job->task;
     schema *s = coordinator_schema(t->node->coordinator, t->node->home);
     bool has_complete = false;
-    ret->keyspaces = arena_array(&t->arena, const char *, s->n_keyspaces);
     for (unsigned i = 0; i < s->n_keyspaces; i++) {
         const keyspace *ks = s->keyspaces[i];
         unsigned before = g->n;
@@ -91,7 +90,7 @@ static bool check_keyspaces(gaps *g, shortfall *ret)
             continue;
         find_gaps(g, ks);
         if (g->n > before)
-            ret->keyspaces[ret->n++] = arena_strdup(&t->arena, ks->name);
+            *array_add(&t->arena, ret->keyspaces, ret->n) = arena_strdup(&t->arena, ks->name);
         has_complete |= g->n == before && keyspace_is_backed_up(ks);
     }
     schema_unref(s);

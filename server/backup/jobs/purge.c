@@ -160,8 +160,7 @@ static int expire(backup_task *t, purging *p, catalog_entry *e)
     if (r < 0 || !counts)
         return r;
     map_put(&p->deleted, bytes_str(id->name), p);
-    p->expired = arena_grow(&t->arena, p->expired, p->n_expired, sizeof *p->expired);
-    p->expired[p->n_expired++] = id->name;
+    *array_add(&t->arena, p->expired, p->n_expired) = id->name;
     return 0;
 }
 

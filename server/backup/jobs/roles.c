@@ -121,8 +121,7 @@ void role_set_add(role_set *all, role_fact fact)
     }
     *(known = arena_new(a, role_fact)) = fact;
     map_put(&all->facts_by_key, key, known);
-    all->facts = arena_grow(a, all->facts, all->n_facts, sizeof *all->facts);
-    all->facts[all->n_facts++] = known;
+    *array_add(a, all->facts, all->n_facts) = known;
 }
 
 /* "": it is null, or no statement can hold it. */
@@ -148,8 +147,7 @@ static void add_role(role_set *all, const bytes *row, arena *a)
     if (!*r->name || role_set_role(all, r->name))
         return;
     map_put(&all->roles_by_name, bytes_str(r->name), r);
-    all->roles = arena_grow(a, all->roles, all->n_roles, sizeof *all->roles);
-    all->roles[all->n_roles++] = r;
+    *array_add(a, all->roles, all->n_roles) = r;
     for (unsigned i = 0; i < n; i++)
         role_set_add(all, (role_fact){FACT_MEMBERSHIP, r->name, held[i], IN_ROLES});
 }

@@ -246,30 +246,19 @@ static int check_host(backup_task *lane, void *arg, size_t i)
                    h->address, arena_strdup(&lane->arena, lane->err.text));
 }
 
-static void add_incomplete(taking *x, const char *name)
-{
-    backup_manifest *m = &x->manifest;
-    arena *a = &x->job->task.arena;
-    if (manifest_lacks_keyspace(m, name))
-        return;
-    const char **all = arena_array(a, const char *, m->n_incomplete + 1);
-    for (unsigned i = 0; i < m->n_incomplete; i++)
-        all[i] = m->incomplete[i];
-    all[m->n_incomplete++] = name;
-    m->incomplete = all;
-}
-
 /* The parts say where the nodes that took part had corrupt SSTables, or lacked rows. A keyspace is
  * incomplete if any of its ranges may lack a write at QUORUM. */
 static int co_fn check_completeness(taking *x)
 {
     backup_task *t = &x->job->task;
-    backup_contents contents = {&x->manifest};
+    backup_manifest *m = &x->manifest;
+    backup_contents contents = {m};
     int r = task_run(t, contents_read, &contents);
     if (r < 0 || (r = task_run(t, contents_assess, &contents)) < 0)
         return r;
     for (unsigned i = 0; i < contents.n_gaps; i++)
-        add_incomplete(x, contents.gaps[i].keyspace);
+        if (!manifest_lacks_keyspace(m, contents.gaps[i].keyspace))
+            *array_add(&t->arena, m->incomplete, m->n_incomplete) = contents.gaps[i].keyspace;
     if (x->shortfall.n)
         return 0;
     x->shortfall.text = coverage_summary(&contents, false, &t->arena);

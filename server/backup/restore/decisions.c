@@ -72,8 +72,7 @@ static int add_mark(backup_task *t, void *arg, const mutation *m)
     search *x = arg;
     change *c = x->marked;
     (void)t;
-    c->marks = arena_grow(&x->arena, c->marks, c->n_marks, sizeof *c->marks);
-    c->marks[c->n_marks++] = mark_of(m);
+    *array_add(&x->arena, c->marks, c->n_marks) = mark_of(m);
     return 0;
 }
 
@@ -278,8 +277,7 @@ static void add_to_plan(const search *x, arena *a)
         replay_segment *s = c->segment;
         if (!c->is_chosen || !c->is_included || c->is_complete)
             continue;
-        s->decided = arena_grow(a, s->decided, s->n_decided, sizeof *s->decided);
-        s->decided[s->n_decided++] = c->offset;
+        *array_add(a, s->decided, s->n_decided) = c->offset;
     }
     for (replay_segment *s = plan->segments; s < plan->segments + plan->n_segments; s++)
         if (s->n_decided)

@@ -56,10 +56,9 @@ static void add_sources(download *d, const backup_part *p, part_table *x, const 
     table_weight *w = &d->weights[to - d->order->targets];
     w->copies += part_file_overlap(&(part_file){.last = UINT64_MAX}, p->lists[x->ranges]) / 0x1p64;
     d->most_copies = MAX(d->most_copies, w->copies);
-    for (const part_file *f = x->files; f < x->files + x->n_files; f++) {
-        d->sources = arena_grow(&d->task->arena, d->sources, d->n_sources, sizeof(source));
-        d->sources[d->n_sources++] = (source){p, x, f, (unsigned)(to - d->order->targets)};
-    }
+    for (const part_file *f = x->files; f < x->files + x->n_files; f++)
+        *array_add(&d->task->arena, d->sources, d->n_sources) =
+            (source){p, x, f, (unsigned)(to - d->order->targets)};
 }
 
 static int largest_first(const void *a, const void *b)

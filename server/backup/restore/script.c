@@ -20,17 +20,12 @@ request script_request(job *j, arena *a, err_info *err)
     return rq;
 }
 
-static void add_step(restore_script *s, script_step step)
-{
-    s->steps = arena_grow(&s->job->task.arena, s->steps, s->n, sizeof *s->steps);
-    s->steps[s->n++] = step;
-}
-
 void script_add(restore_script *s, script_step_kind kind, const char *format, ...)
 {
     va_list ap;
     va_start(ap, format);
-    add_step(s, (script_step){kind, {arena_vprintf(&s->job->task.arena, format, ap)}});
+    *array_add(&s->job->task.arena, s->steps, s->n) =
+        (script_step){kind, {arena_vprintf(&s->job->task.arena, format, ap)}};
     va_end(ap);
 }
 
@@ -153,7 +148,7 @@ void co_fn script_change_schema(restore_script *s, planned_statement p)
     if (r > 0)
         script_add(s, SCRIPT_NOTE, "Left out: %s %s", shown_text(&step, &scratch), why.text);
     else
-        add_step(s, step);
+        *array_add(&t->arena, s->steps, s->n) = step;
     for (unsigned i = 0; r == 0 && i < done.n_warnings; i++)
         warn_once(s, done.warnings[i]);
     arena_done(&scratch);

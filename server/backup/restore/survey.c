@@ -34,12 +34,10 @@ static void add_event(const reading *from, table_event x, arena *a)
     while (e < p->events + p->n_events &&
            !(uuid_eq(e->table, x.table) && uuid_eq(e->host, x.host) && !e->edit.p == !x.edit.p))
         e++;
-    if (e == p->events + p->n_events) {
-        p->events = arena_grow(a, p->events, p->n_events, sizeof x);
-        e = &p->events[p->n_events++];
-    } else if (e->time_us > x.time_us) {
+    if (e == p->events + p->n_events)
+        e = array_add(a, p->events, p->n_events);
+    else if (e->time_us > x.time_us)
         return;
-    }
     *e = x;
     e->edit = arena_copy(a, x.edit);
 }
@@ -87,8 +85,7 @@ static unsigned tolerance_of(const column *c, bytes value, arena *a)
     if (elements_open(c->type, value, &it, NULL) < 0)
         return 0;
     for (bytes name, text; elements_next(&it, &name) && elements_next(&it, &text);) {
-        p = arena_grow(a, p, n, sizeof *p);
-        p[n++] = (option){arena_str(a, name), arena_str(a, text)};
+        *array_add(a, p, n) = (option){arena_str(a, name), arena_str(a, text)};
     }
     return !it.bad && replication_parse(&(options){n, p}, &parsed, NULL) == 0
                ? replication_tolerance(&parsed)
@@ -132,8 +129,7 @@ static int note_role_change(backup_task *t, reading *x, const table *of,
     if (mutation_decode(arena_copy(&t->arena, logged->encoded), &t->arena, &c.m, &t->err) < 0 ||
         mutation_check(of, &c.m, &x->scratch, &t->err) < 0)
         return err_set(&t->err, ERR_CORRUPT, "a write to system_auth.%s is malformed", of->name);
-    s->role_changes = arena_grow(&t->arena, s->role_changes, s->n_role_changes, sizeof c);
-    s->role_changes[s->n_role_changes++] = c;
+    *array_add(&t->arena, s->role_changes, s->n_role_changes) = c;
     return 0;
 }
 
@@ -200,10 +196,9 @@ static int survey_segment(backup_task *t, reading *x)
         log_holes_add_damaged(&s->holes, x->host->log, &x->segment.object, t->err.text);
         return 0;
     }
-    p->segments = arena_grow(&t->arena, p->segments, p->n_segments, sizeof *p->segments);
     s->summaries = arena_grow(&t->arena, s->summaries, p->n_segments, sizeof *s->summaries);
     s->summaries[p->n_segments] = x->summary;
-    p->segments[p->n_segments++] = x->segment;
+    *array_add(&t->arena, p->segments, p->n_segments) = x->segment;
     return r;
 }
 
