@@ -1,9 +1,9 @@
-#include "server/backup/restore/choice.h"
-
+/* choice.c: the backup from which a restore starts. */
 #include "base/hash.h"
 #include "server/backup/catalog/log_coverage.h"
 #include "server/backup/jobs/health.h"
 #include "server/backup/jobs/placement.h"
+#include "server/backup/restore/plan.h"
 #include "server/core/state.h"
 
 enum { PIN_MS = 7 * 24 * 3600 * 1000 };

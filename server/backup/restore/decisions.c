@@ -7,13 +7,12 @@
  *    of its mutations. The second can happen without the first because the clocks differ.
  * 3. So are the chosen changes that precede an included one in any partition that it locks.
  */
-#include "server/backup/restore/decisions.h"
-
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "base/hash.h"
 #include "runtime/rare_path.h"
+#include "server/backup/restore/survey.h"
 
 /* The mutations of a proposal, under whichever ballots they were proposed. */
 typedef struct change {

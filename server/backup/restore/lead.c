@@ -6,7 +6,6 @@
  */
 #include "base/must.h"
 #include "runtime/rare_path.h"
-#include "server/backup/restore/choice.h"
 #include "server/backup/restore/definitions.h"
 #include "server/backup/restore/download.h"
 

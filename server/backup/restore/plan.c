@@ -5,8 +5,6 @@
 #include "server/backup/jobs/damage.h"
 #include "server/backup/jobs/placement.h"
 #include "server/backup/jobs/roles.h"
-#include "server/backup/restore/choice.h"
-#include "server/backup/restore/point_in_time.h"
 
 static int read_definitions(backup_task *t, void *arg)
 {

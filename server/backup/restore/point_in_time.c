@@ -1,12 +1,11 @@
-#include "server/backup/restore/point_in_time.h"
-
+/* point_in_time.c: plans what a restore replays, and refuses a time that it cannot restore. */
 #include <limits.h>
 #include <sys/param.h>
 
 #include "base/must.h"
 #include "server/backup/jobs/placement.h"
 #include "server/backup/jobs/roles.h"
-#include "server/backup/restore/decisions.h"
+#include "server/backup/restore/plan.h"
 
 enum { HOLES_NAMED = 3, HOLES_LISTED = 100 };
 

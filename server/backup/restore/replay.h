@@ -1,6 +1,6 @@
 /* replay.h: the part of a point-in-time restore that comes from the commit logs.
  *
- * The leader reads the logs and makes a plan (point_in_time.h). The nodes then take from the plan's
+ * The leader reads the logs and makes a plan (point_in_time.c). The nodes then take from the plan's
  * segments the mutations that were logged in time, and those of the proposals that the plan names.
  * They leave out what a truncation has removed.
  *

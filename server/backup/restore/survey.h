@@ -2,7 +2,7 @@
  * of the schema and the roles, the truncations, the imports, the damaged segments, and where Paxos
  * was at work.
  *
- * Thread: survey_logs blocks. Results are in the task's arena.
+ * Thread: these block. Results are in the task's arena.
  */
 #pragma once
 #include "base/map.h"
@@ -54,3 +54,8 @@ typedef struct log_survey {
 
 /* A task_fn; arg is the survey. */
 int survey_logs(backup_task *t, void *arg);
+
+/* decisions.c: a task_fn; arg is the finished survey. Reads the segments around the point in time
+ * again. Sets `decided` in the plan's segments to the Paxos proposals that the point in time
+ * includes, although the logs lack some of their mutations by then. */
+int decisions_find(backup_task *t, void *arg);
