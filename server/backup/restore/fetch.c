@@ -213,11 +213,10 @@ static int co_fn find_needs(backup_task *t, download *d)
 {
     const fetching *f = d->sharing.fetching;
     int needs = 0, r = task_run(t, name_pieces, d);
-    for (unsigned i = 0; r == 0 && i < f->work->n_nodes; i++) {
+    for (unsigned i = 0; r >= 0 && i < f->work->n_nodes; i++) {
         share *x = &d->sharing.shares[i];
-        bool found = false;
-        r = x->is_needed ? piece_reuse(t, f->peers[i], x->piece, &found) : 0;
-        needs += x->is_needed &= !found;
+        r = x->is_needed ? piece_reuse(t, f->peers[i], x->piece) : 1;
+        needs += x->is_needed = r == 0;
     }
     return r < 0 ? r : needs;
 }
@@ -340,28 +339,21 @@ static int co_fn distribute_written(backup_task *t, log_reading *l)
     return r;
 }
 
-static int co_fn read_segments(backup_task *t, log_reading *l)
+static int co_fn fetch_logs(backup_task *t, fetching *f)
 {
-    const fetching *f = l->fetching;
     const replay_plan *p = &f->order->replay;
-    int r = 0;
-    for (unsigned i = f->self; i < p->n_segments && r == 0; i += f->work->n_nodes) {
-        l->segment = &p->segments[i];
-        if ((r = task_run(t, read_segment, l)) == 0)
-            r = distribute_written(t, l);
-    }
-    if (r == 0)
-        r = task_run(t, write_rows, l);
-    return r < 0 ? r : distribute_written(t, l);
-}
-
-static int co_fn fetch_logs(fetching *f)
-{
-    log_reading l = {f, .by_source.arena = &f->task->arena};
+    log_reading l = {f, .by_source.arena = &t->arena};
     arena_init_shared(&l.scratch, 16 << 10);
     for (fetched_table *x = f->tables; x < f->tables + f->order->n; x++)
         map_put(&l.by_source, uuid_bytes(&x->target->source), x);
-    int r = read_segments(f->task, &l);
+    int r = 0;
+    for (unsigned i = f->self; i < p->n_segments && r == 0; i += f->work->n_nodes) {
+        l.segment = &p->segments[i];
+        if ((r = task_run(t, read_segment, &l)) == 0)
+            r = distribute_written(t, &l);
+    }
+    if (r == 0 && (r = task_run(t, write_rows, &l)) == 0)
+        r = distribute_written(t, &l);
     for (unsigned i = 0; i < f->order->n; i++)
         f->tables[i].rows = staged_rows_free(f->tables[i].rows);
     vec_done(&l.written);
@@ -565,7 +557,7 @@ int co_fn step_fetch(backup_task *t, reader *args, buf *answer)
     if (blocking[w.phase])
         r = task_run(t, blocking[w.phase], &f);
     else
-        r = w.phase == FETCH_FILES ? fetch_files(&f) : fetch_logs(&f);
+        r = w.phase == FETCH_FILES ? fetch_files(&f) : fetch_logs(t, &f);
     if (r == 0 && blocking[w.phase] && w.phase != FETCH_CHECK)
         buf_be64(answer, measure_room(&f));
     if (r == ERR_NO_SPACE)

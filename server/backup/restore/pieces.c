@@ -269,12 +269,11 @@ static int co_fn send_arrival(const char *peer, arrival *x)
     return r;
 }
 
-int co_fn piece_reuse(backup_task *t, const char *peer, piece p, bool *ret_found)
+int co_fn piece_reuse(backup_task *t, const char *peer, piece p)
 {
     arrival x = {t, p, .is_question = true};
     int r = send_arrival(peer, &x);
-    *ret_found = x.is_there;
-    return r;
+    return r < 0 ? r : x.is_there;
 }
 
 static int co_fn send_chunks(const char *peer, arrival *x)

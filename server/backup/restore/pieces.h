@@ -41,8 +41,8 @@ int pieces_reduce(backup_task *t, const restore_target *x, const staging *s,
 void co_fn pieces_end_claim(node *n);
 
 /* In the functions below, a NULL peer means this node. */
-/* Whether the node has the piece, which it will then load. */
-int co_fn piece_reuse(backup_task *t, const char *peer, piece p, bool *ret_found);
+/* Returns 1 if the node has the piece, which it will then load. */
+int co_fn piece_reuse(backup_task *t, const char *peer, piece p);
 /* Delivers the piece in a file, which may be empty, to the peer. If the peer is this node, it takes
  * over the file itself. */
 int co_fn piece_deliver(backup_task *t, const char *peer, piece p, const char *path);
