@@ -194,9 +194,8 @@ static int read_stored(void *arg, uint64_t offset, void *p, size_t n, err_info *
 sealer *sealer_new(const seal_keys *k, const char *name, const uint8_t salt[SEAL_SALT_BYTES],
                    const object_source *content, object_source *ret_stored)
 {
-    sealer *s = xmalloc(sizeof *s);
+    sealer *s = xzalloc(sizeof *s);
     s->content = *content;
-    s->n = 0;
     memcpy(s->header, MAGIC, sizeof MAGIC);
     s->header[4] = FORMAT;
     s->header[5] = k->n > 0;
@@ -229,12 +228,10 @@ struct unsealer {
 
 unsealer *unsealer_new(const seal_keys *k, const char *name, const object_sink *content)
 {
-    unsealer *u = xmalloc(sizeof *u);
+    unsealer *u = xzalloc(sizeof *u);
     u->keys = k;
     u->name = name;
     u->content = *content;
-    u->has_header = u->has_sink_failed = false;
-    u->number = u->n = 0;
     return u;
 }
 

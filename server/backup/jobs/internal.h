@@ -91,8 +91,7 @@ int co_fn purge(job *j, const char *deleted);
 int delete_reversibly(backup_task *t, const backup_manifest *m);
 
 /* shipper.c */
-/* The key of the row in system.ilion_state that backups_note_unlogged writes, up to the table id.
- */
+/* With a table id, the key of the row in system.ilion_state that backups_note_unlogged writes. */
 #define IMPORT_KEY "import "
 /* Returns NULL without backup_continuous. The functions below accept a NULL shipper. */
 struct shipper *shipper_new(node *n);

@@ -13,8 +13,7 @@ typedef struct log_history {
     log_status status; /* only members, gaps and clock_error_ms */
     log_member members[LOG_MEMBERS_MAX];
     log_gap gaps[LOG_GAPS_MAX];
-    int64_t
-        replaced_ms; /* when it took the place of a data directory whose status it has not read */
+    int64_t replaced_ms; /* when it replaced a data directory whose status it has not read */
     bool is_saved;
     /* References to the schema at clock.seen_ms, and when the last backup or this run began. */
     schema *schema, *backed_up;

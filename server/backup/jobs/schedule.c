@@ -4,7 +4,6 @@
  * wait for their turn. One that the destination refuses goes last. A job checks the destination
  * under its claims, so a backup that is due runs once even if two nodes start it.
  */
-#include <stdio.h>
 #include <sys/param.h>
 
 #include "base/unicode.h"

@@ -159,8 +159,7 @@ int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_i
 
 /* ---- the backlog ---- */
 
-/* While uploads fail or stall, the segments may take half of the space that the disk has for them.
- */
+/* While uploads fail or stall, the segments may take half of the disk's space for them. */
 static uint64_t backlog_limit(const shipper *s)
 {
     const config *c = s->node->config;
@@ -171,8 +170,7 @@ static uint64_t backlog_limit(const shipper *s)
 }
 
 /* The gap is stored first, so that no later status claims the discarded records. After a start, the
- * node may not have read its last status yet. The gap then begins at the time that it has stored.
- */
+ * node may not have read its last status yet. The gap then begins at the stored time. */
 bool co_fn backups_give_up_segment(void *arg, uint64_t waiting_bytes)
 {
     node *n = arg;

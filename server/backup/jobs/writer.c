@@ -286,8 +286,7 @@ static void co_fn note_rival(writer *w, int64_t seen_ms)
         save_state(w, &s, &(err_info){0});
 }
 
-/* Judges the destination, and renews the record of this node. Returns 1 if another claim has won.
- */
+/* Judges the destination, and renews this node's record. Returns 1 if another claim has won. */
 static int co_fn check_once(writer *w, backup_task *t, writer_intent i, const uuid *cluster)
 {
     node *n = w->node;

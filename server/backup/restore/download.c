@@ -5,7 +5,6 @@
 #include "base/hash.h"
 #include "runtime/rare_path.h"
 #include "server/backup/jobs/coverage.h"
-#include "server/backup/jobs/internal.h"
 #include "server/backup/restore/fetch.h"
 
 enum { STAGING_ATTEMPTS = 3, FILE_COST_BYTES = 256 << 10 };

@@ -34,6 +34,5 @@ typedef struct fetch_work {
 
 void fetch_work_encode(const fetch_work *w, buf *out);
 
-/* How many values of key_head an SSTable may share with the ranges; 0: it has none of their keys.
- */
+/* How many values of key_head an SSTable may share with the ranges; 0: it is outside them. */
 double part_file_overlap(const part_file *f, key_ranges r);
