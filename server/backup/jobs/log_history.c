@@ -15,14 +15,6 @@ void log_history_add_gap(log_history *h, log_gap gap)
     h->is_saved &= !log_status_add_gap(&h->status, gap);
 }
 
-int64_t log_history_discarded_ms(const log_history *h)
-{
-    int64_t ms = 0;
-    for (unsigned i = 0; i < h->status.n_gaps; i++)
-        ms = h->gaps[i].kind == GAP_DISCARDED ? MAX(ms, h->gaps[i].to_ms) : ms;
-    return ms;
-}
-
 /* ---- members ---- */
 
 /* When the list is full, the first node that has left makes way. */
@@ -83,11 +75,6 @@ void log_history_note_unlogged(log_history *h, const uuid *id)
 
 /* ---- the clock ---- */
 
-static void doubt_clock(log_history *h, int64_t from_ms, int64_t to_ms)
-{
-    log_history_add_gap(h, (log_gap){GAP_CLOCK, from_ms, to_ms});
-}
-
 /* A step back repeats times. A step that undoes earlier ones shows that the times between them were
  * wrong. */
 static void observe_steps(log_history *h)
@@ -105,7 +92,8 @@ static void observe_steps(log_history *h)
     h->clock.stepped_ms = h->clock.stepped_ms ? MIN(h->clock.stepped_ms, earliest_ms) : earliest_ms;
     bool undoes = llabs(epoch_ms - h->clock.first_epoch_ms) <= limit_ms;
     if (undoes || step_ms < 0)
-        doubt_clock(h, undoes ? h->clock.stepped_ms : earliest_ms, latest_ms);
+        log_history_add_gap(
+            h, (log_gap){GAP_CLOCK, undoes ? h->clock.stepped_ms : earliest_ms, latest_ms});
     if (undoes)
         h->clock.stepped_ms = 0;
 }
@@ -132,7 +120,8 @@ static void observe_peers(log_history *h)
     int64_t now = node_now_ms(h->node),
             from_ms = MIN(h->clock.compared_ms, now + least_ms - DOUBT_GRAIN_MS);
     if (h->clock.is_doubtful || differing >= agreeing)
-        doubt_clock(h, from_ms, roundup(now + most_ms, DOUBT_GRAIN_MS));
+        log_history_add_gap(h,
+                            (log_gap){GAP_CLOCK, from_ms, roundup(now + most_ms, DOUBT_GRAIN_MS)});
     h->clock.is_doubtful = differing >= agreeing;
     h->clock.compared_ms = now;
 }
@@ -165,8 +154,8 @@ void log_history_continue(log_history *h, const log_status *found)
 {
     const config *c = h->node->config;
     if (found->until_ms > node_now_ms(h->node) + c->clock_skew_warn_threshold_ms)
-        doubt_clock(h, h->node->info.started_us / 1000,
-                    found->until_ms + c->backup_continuous_interval_ms);
+        log_history_add_gap(h, (log_gap){GAP_CLOCK, h->node->info.started_us / 1000,
+                                         found->until_ms + c->backup_continuous_interval_ms});
     if (!h->replaced_ms)
         return;
     adopt(h, found);

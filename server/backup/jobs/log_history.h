@@ -37,5 +37,3 @@ void log_history_add_gap(log_history *h, log_gap gap);
 void log_history_note_unlogged(log_history *h, const uuid *id);
 /* Takes account of the status that the destination has for this host id. */
 void log_history_continue(log_history *h, const log_status *found);
-/* Returns the end of the last GAP_DISCARDED gap, or 0 if there is none. */
-int64_t log_history_discarded_ms(const log_history *h);

@@ -178,7 +178,7 @@ bool co_fn backups_give_up_segment(void *arg, uint64_t waiting_bytes)
     if (!s->started || waiting_bytes <= backlog_limit(s))
         return false;
     REACHED("the continuous backup discards a segment");
-    if (log_history_discarded_ms(&s->history) <= s->until_ms)
+    if (shipper_discarded_ms(s) <= s->until_ms)
         log_error(n->home->log,
                   "Discarding commit log segments that could not be uploaded, because they exceed "
                   "backup_continuous_max_backlog or the disk's free space. Fix backup_destination, "
@@ -323,7 +323,10 @@ int co_fn shipper_note_replacement(shipper *s, err_info *err)
 
 int64_t shipper_discarded_ms(const shipper *s)
 {
-    return s ? log_history_discarded_ms(&s->history) : 0;
+    int64_t ms = 0;
+    for (unsigned i = 0; s && i < s->history.status.n_gaps; i++)
+        ms = s->history.gaps[i].kind == GAP_DISCARDED ? MAX(ms, s->history.gaps[i].to_ms) : ms;
+    return ms;
 }
 
 /* A restore finds the row in the commit log. The listing reads no segments, and needs the gap. */

@@ -155,13 +155,12 @@ static int build_source(restore_plan *p, schema **ret)
 int co_fn restore_plan_make(restore_plan *p)
 {
     job *j = p->job;
+    backup_task *t = &j->task;
     log_survey survey;
     int r = restore_choose_backup(p);
-    if (r == 0 && is_object_fault(r = task_run(&j->task, read_definitions, p)) &&
-        !j->order.is_dry_run) {
-        lost_object lost = {record_object(&p->manifest.id, RECORD_SCHEMA, &j->task.arena),
-                            j->task.err.text};
-        damage_remember(&j->task, (damage_report){&p->manifest, {1, &lost}});
+    if (r == 0 && is_object_fault(r = task_run(t, read_definitions, p)) && !j->order.is_dry_run) {
+        lost_object lost = {record_object(&p->manifest.id, RECORD_SCHEMA, &t->arena), t->err.text};
+        damage_remember(t, (damage_report){&p->manifest, {1, &lost}});
     }
     if (r < 0)
         return r;
