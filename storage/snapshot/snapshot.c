@@ -262,6 +262,11 @@ void co_fn snapshot_release(storage *s, table_version *v)
     table_version_release(s, v);
 }
 
+void snapshot_note_link(storage *s)
+{
+    s->snapshots->changes++;
+}
+
 uint64_t snapshot_count_changes(const storage *s)
 {
     return s->snapshots->changes;

@@ -43,6 +43,8 @@ int co_fn snapshot_hold(snapshot_cut *c, struct table_version **held, err_info *
 void co_fn snapshot_release(storage *s, struct table_version *v);
 /* Grows whenever this node has taken or cleared a snapshot. */
 uint64_t snapshot_count_changes(const storage *s);
+/* Any thread: an SSTable has got another name, so its compaction now frees no space. */
+void snapshot_note_link(storage *s);
 /* The bytes of the held SSTables that their tables no longer have. */
 uint64_t snapshot_held_bytes(const storage *s);
 

@@ -31,7 +31,7 @@ struct snapshots {
     int64_t next_expiry_ms;           /* 0: no snapshot expires */
     bool expiring;                    /* a coroutine is waiting for the next expiry */
     vec(struct table_version *) held; /* snapshot_hold */
-    uint64_t changes;
+    _Atomic uint64_t changes;
     table_spaces spaces;
     uint64_t incremental_bytes;
     int64_t spaces_valid_until_us;

@@ -13,6 +13,7 @@
 #include "server/backup/jobs/internal.h"
 #include "server/backup/restore/pieces.h"
 #include "storage/flush/space.h"
+#include "storage/snapshot/snapshot.h"
 #include "storage/sstable/checked_file.h"
 
 enum { ROWS_IN_MEMORY = 16 << 20, FILE_MIN_BYTES = 40 };
@@ -396,6 +397,7 @@ static void link_original(backup_task *t, const char *path, piece p)
     if (sstable_check_file(t->node->home, f, &t->effort->stop, &t->err) == 0 &&
         env_link(t->node->home, path, piece_path(t, p, "-Data.ldb"), NULL) == 0)
         env_unlink(t->node->home, piece_path(t, p, ".kept"), NULL); /* it may be reduced */
+    snapshot_note_link(t->node->storage);
     file_close(f);
 }
 
