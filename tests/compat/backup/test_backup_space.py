@@ -191,9 +191,9 @@ def test_a_view_needs_space_too(stack, tmp_path):
     """The three copies of the table would fit, but not with the views."""
     cluster = CrampedCluster(stack, 3, tmp_path)
     cluster.create(3)
+    cluster.fill(0.19)  # before the views, whose updates would also pass through the batch log and fill the disks
     for name in 'one', 'two', 'three':
         cluster.execute(f'CREATE MATERIALIZED VIEW ks.{name} AS SELECT * FROM ks.t WHERE k IS NOT NULL PRIMARY KEY (k)')
-    cluster.fill(0.19)
     cluster.tool('backup', '--name', 'b')
     cluster.execute('DROP KEYSPACE ks')
     cluster.everywhere('clearsnapshot', '--all')
