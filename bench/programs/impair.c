@@ -3,6 +3,7 @@
  * Each sync takes five seconds while the file that IMPAIR_SYNCS names exists. Outgoing connections
  * start from IMPAIR_ADDRESS, so that a routing rule can cut the node off. */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -12,11 +13,14 @@
 
 enum { SYNC_S = 5 };
 
+/* Keeps errno, which Cassandra checks even after a sync that has succeeded. */
 static void delay_sync(void)
 {
+    const int before = errno;
     const char *path = getenv("IMPAIR_SYNCS");
     if (path && access(path, F_OK) == 0)
         sleep(SYNC_S);
+    errno = before;
 }
 
 EXPORTED int fsync(int fd)
