@@ -11,6 +11,7 @@ import struct
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 from unittest import mock
@@ -26,6 +27,7 @@ SMALL_NODE = {"request_memory_budget": "256MiB", "memtable_heap_space": "128MiB"
               "worker_threads": 2}
 SMALL_DISK_BYTES, BALLAST_BYTES = 1 << 30, 100_000
 QUORUM, ALL = 4, 5
+SCHEMA_WAIT_S = 30
 
 Start = Callable[[str, Mapping[str, object]], contextlib.AbstractContextManager[Process]]
 
@@ -58,6 +60,18 @@ def start_cassandra(address: str, settings: Mapping[str, object]) -> Iterator[Pr
         node.process.send_signal(signal.SIGKILL)  # it would drain for a minute
 
 
+def prepare_on(address: str, statement: str) -> bytes:
+    """A Cassandra node learns of a new table some time after its creation has returned."""
+    end_s = time.monotonic() + SCHEMA_WAIT_S
+    while True:
+        try:
+            return bytes(Connection(address, cassandra5.PORT).prepare(statement))
+        except AssertionError as error:
+            if "does not exist" not in str(error) or time.monotonic() > end_s:
+                raise
+            time.sleep(0.2)
+
+
 class Ring(NamedTuple):
     addresses: list[str]
     victim: Process  # of the last address
@@ -68,7 +82,7 @@ class Ring(NamedTuple):
 
     def prepare(self, statement: str, level: int) -> bytes:
         """Prepares it on every node, and returns what its executions begin with."""
-        start = [Connection(address, cassandra5.PORT).prepare(statement) for address in self.addresses][0]
+        start = [prepare_on(address, statement) for address in self.addresses][0]
         return start[:-3] + struct.pack(">H", level) + start[-1:]
 
     def slow_down(self, repairs: contextlib.ExitStack) -> None:
