@@ -85,6 +85,10 @@ static inline void *arena_grow(arena *a, void *p, uint32_t n, size_t size)
     void *fresh = arena_alloc(a, (n ? 2 * (size_t)n : 1) * size);
     return n ? memcpy(fresh, p, n * size) : fresh;
 }
+/* Grows the array p of n elements that way, and returns its new element, zeroed. */
+#define array_add(a, p, n)                                                                         \
+    ((p) = arena_grow((a), (p), (n), sizeof *(p)),                                                 \
+     (__typeof__(p))memset(&(p)[(n)++], 0, sizeof *(p)))
 
 /* Copies; null stays null. */
 bytes arena_copy(arena *a, bytes b);

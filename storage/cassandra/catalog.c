@@ -25,12 +25,12 @@ catalog_entry *catalog_add(catalog *c, cassandra_object o, const char *keyspace,
     if (cassandra_is_system(keyspace) || catalog_find(c, o, keyspace, name))
         return e;
     map_put(&c->by_name, key_of(c, o, keyspace, name), e);
-    return *catalog_push(c->arena, c->entries, c->n) = e;
+    return *array_add(c->arena, c->entries, c->n) = e;
 }
 
 catalog_column *catalog_add_column(catalog *c, catalog_entry *t, catalog_column col)
 {
-    catalog_column *added = catalog_push(c->arena, t->columns, t->n_columns);
+    catalog_column *added = array_add(c->arena, t->columns, t->n_columns);
     *added = col;
     added->name_bytes = bytes_str(col.name);
     return added;
@@ -94,7 +94,7 @@ static void add_option(catalog *c, catalog_entry *t, const char *name, const cha
 
 static void add_extension(catalog *c, catalog_entry *t, const char *name, const char *literal)
 {
-    *catalog_push(c->arena, t->extensions, t->n_extensions) = (option){name, literal};
+    *array_add(c->arena, t->extensions, t->n_extensions) = (option){name, literal};
 }
 
 static bool is_among(const char *name, const char *const *names)

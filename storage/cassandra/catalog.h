@@ -8,11 +8,6 @@
 #pragma once
 #include "storage/cassandra/cassandra_schema.h"
 
-/* Appends a zeroed element to an arena's array that is counted by `n`, and gives its address. */
-#define catalog_push(a, array, n)                                                                  \
-    ((array) = arena_grow(a, array, n, sizeof *(array)),                                           \
-     (__typeof__(array))memset(&(array)[(n)++], 0, sizeof *(array)))
-
 typedef struct catalog_column {
     const char *name, *type;
     column_kind kind;

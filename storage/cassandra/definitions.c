@@ -36,7 +36,7 @@ static const char *qualified(making *m, const char *name)
 
 static void end_statement(making *m)
 {
-    *catalog_push(m->arena, m->def.statements, m->def.n_statements) =
+    *array_add(m->arena, m->def.statements, m->def.n_statements) =
         arena_str(m->arena, buf_view(&m->text));
     m->text.n = 0;
 }
@@ -149,7 +149,7 @@ static const type *dropped_type(making *m, const catalog_column *c)
 static void add_extra(making *m, const char *change, const char *if_refused)
 {
     const char *object = m->entry->object == CASSANDRA_VIEW ? "MATERIALIZED VIEW" : "TABLE";
-    *catalog_push(m->arena, m->def.extras, m->def.n_extras) = (cassandra_extra){
+    *array_add(m->arena, m->def.extras, m->def.n_extras) = (cassandra_extra){
         arena_printf(m->arena, "ALTER %s %s %s", object, qualified(m, m->entry->name), change),
         if_refused};
 }
@@ -165,7 +165,7 @@ static void add_annotations(making *m)
         const char *subject = arena_printf(
             a, "%s ON %s %s%s%s", x->kind, objects[e->object == CASSANDRA_TYPE][x->part != NULL],
             qualified(m, e->name), x->part ? "." : "", x->part ? quoted(m, x->part) : "");
-        *catalog_push(a, m->def.extras, m->def.n_extras) =
+        *array_add(a, m->def.extras, m->def.n_extras) =
             (cassandra_extra){arena_printf(a, "%s IS %s", subject, text_quote(a, x->text, '\'')),
                               arena_printf(a, "%s is left out", subject)};
     }
@@ -294,7 +294,7 @@ static const char *indexed_column(making *m, const catalog_index *x)
 
 static void declare(making *m, cassandra_family *f, const catalog_column *c)
 {
-    cassandra_family_column *d = catalog_push(m->arena, f->columns, f->n_columns);
+    cassandra_family_column *d = array_add(m->arena, f->columns, f->n_columns);
     *d = (cassandra_family_column){c->name_bytes, class_of(m, c)};
     for (catalog_index *x = m->entry->indexes; x < m->entry->indexes + m->entry->n_indexes; x++) {
         if (options_get(x->options, "class_name") || x->local_key ||
@@ -429,7 +429,7 @@ static void publish(making *m)
         m->def.n_statements = 0;
         m->def.family = NULL;
     }
-    *catalog_push(m->arena, m->writer->out.p, m->writer->out.n) = m->def;
+    *array_add(m->arena, m->writer->out.p, m->writer->out.n) = m->def;
 }
 
 static void define_keyspace(writer *w, const char *name)

@@ -81,7 +81,7 @@ static options take_map(scanner *s)
     for (bool more = accept(s, "{") && peek(s) != '}'; more; more = accept(s, ",")) {
         const char *name = take(s);
         accept(s, ":");
-        *catalog_push(s->arena, all, n) = (option){name, take(s)};
+        *array_add(s->arena, all, n) = (option){name, take(s)};
     }
     accept(s, "}");
     return (options){n, all};
@@ -282,7 +282,7 @@ static void take_alter(parser *p)
         return;
     }
     c->dropped_us = strtoll(s->at, (char **)&s->at, 10);
-    *catalog_push(s->arena, t->dropped, t->n_dropped) = *c;
+    *array_add(s->arena, t->dropped, t->n_dropped) = *c;
     *c = t->columns[--t->n_columns];
 }
 
@@ -304,10 +304,10 @@ static void take_index(parser *p)
         option class_name = {"class_name", take(s)};
         options given = accept(s, "WITH OPTIONS =") ? take_map(s) : (options){0};
         option *all = (option *)given.p;
-        *catalog_push(s->arena, all, given.n) = class_name;
+        *array_add(s->arena, all, given.n) = class_name;
         x.options = (options){given.n, all};
     }
-    *catalog_push(s->arena, p->table->indexes, p->table->n_indexes) = x;
+    *array_add(s->arena, p->table->indexes, p->table->n_indexes) = x;
 }
 
 /* The rest of a COMMENT ON or SECURITY LABEL ON for the table, one of its types or their parts. */
@@ -325,7 +325,7 @@ static void take_annotation(parser *p, const char *kind)
         refuse(p, p->table);
         return;
     }
-    *catalog_push(s->arena, e->annotations, e->n_annotations) =
+    *array_add(s->arena, e->annotations, e->n_annotations) =
         (catalog_annotation){kind, part, take(s)};
 }
 

@@ -14,14 +14,14 @@ static table *table_of_source(const record_source *s, arena *a)
                      .name = s->table,
                      .flags = s->compact ? 0 : TABLE_COMPOUND,
                      .options = table_options_default};
-    *catalog_push(a, d.columns, d.n_columns) =
+    *array_add(a, d.columns, d.n_columns) =
         (column_draft){BYTES_LIT("keyspace_name"), type_native(TYPE_TEXT), COLUMN_PARTITION};
     char *rest = arena_strdup(a, s->columns);
     for (column_kind kind = COLUMN_CLUSTERING; rest; kind = COLUMN_REGULAR) {
         char *group = strsep(&rest, ";");
         for (int i = 0; group && *group; i++) {
             char *one = strsep(&group, "|"), *name = strsep(&one, " ");
-            column_draft *c = catalog_push(a, d.columns, d.n_columns);
+            column_draft *c = array_add(a, d.columns, d.n_columns);
             *c = (column_draft){bytes_str(name), NULL, kind, kind == COLUMN_REGULAR ? -1 : i};
             type_parse_cql(a, bytes_str(one), NULL, &c->type, NULL);
         }
@@ -46,12 +46,12 @@ static int gather_file(catalog *c, const cassandra_file *f, const table *t, muta
         all->deletion = deletion_max(all->deletion, m.deletion);
         if (m.static_row) {
             m.static_row->clustering = CLUSTERING_EMPTY;
-            *catalog_push(a, all->rows, all->n_rows) = *m.static_row;
+            *array_add(a, all->rows, all->n_rows) = *m.static_row;
         }
         for (uint32_t i = 0; i < m.n_rows && !table_is_compact(t); i++)
-            *catalog_push(a, all->rows, all->n_rows) = m.rows[i];
+            *array_add(a, all->rows, all->n_rows) = m.rows[i];
         for (uint32_t i = 0; i < m.n_ranges; i++)
-            *catalog_push(a, all->ranges, all->n_ranges) = m.ranges[i];
+            *array_add(a, all->ranges, all->n_ranges) = m.ranges[i];
     }
     int r = cursor_result(in, err);
     cursor_close(in);
@@ -134,12 +134,12 @@ options record_items(const record *r, const char *name)
     bytes key = BYTES_EMPTY, value;
     if (c && t->frozen && c->value.p && elements_open(t, c->value, &it, NULL) == 0)
         while ((t->kind != TYPE_MAP || elements_next(&it, &key)) && elements_next(&it, &value))
-            *catalog_push(a, all, n) = (option){arena_str(a, key), arena_str(a, value)};
+            *array_add(a, all, n) = (option){arena_str(a, key), arena_str(a, value)};
     for (; c && !t->frozen && c < end && c->column == col->id; c++) {
         if (!c->value.p)
             continue;
         key = t->kind == TYPE_MAP ? element_key(t, c, end, a) : key;
-        *catalog_push(a, all, n) =
+        *array_add(a, all, n) =
             (option){arena_str(a, key), type_to_text(a, of_values, c->value, false)};
     }
     return (options){n, all};

@@ -65,7 +65,7 @@ static void add_dropped(catalog *c, const record *r)
 {
     catalog_entry *t = record_table(c, r);
     if (t)
-        *catalog_push(c->arena, t->dropped, t->n_dropped) = (catalog_column){
+        *array_add(c->arena, t->dropped, t->n_dropped) = (catalog_column){
             r->key[1], record_text(r, "type", ""), .kind = kind_of(r),
             .dropped_us = (int64_t)((uint64_t)record_number(r, "dropped_time", 0) * 1000)};
 }
@@ -75,7 +75,7 @@ static void add_index(catalog *c, const record *r)
     catalog_entry *t = record_table(c, r);
     options all = record_items(r, "options");
     if (t)
-        *catalog_push(c->arena, t->indexes, t->n_indexes) =
+        *array_add(c->arena, t->indexes, t->n_indexes) =
             (catalog_index){r->key[1], options_get(all, "target"), all};
 }
 

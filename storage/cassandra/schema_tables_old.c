@@ -34,7 +34,7 @@ static parts split_class(arena *a, const char *class_name)
     static const char head[] = MARSHAL "CompositeType(";
     parts all = {.composite = !strncmp(class_name, head, strlen(head))};
     if (!all.composite) {
-        *catalog_push(a, all.p, all.n) = class_name;
+        *array_add(a, all.p, all.n) = class_name;
         return all;
     }
     const char *start = class_name + strlen(head);
@@ -45,7 +45,7 @@ static parts split_class(arena *a, const char *class_name)
             continue;
         const char *part = arena_str(a, bytes_of(start, (size_t)(at - start)));
         if (!strstr(part, "ColumnToCollectionType"))
-            *catalog_push(a, all.p, all.n) = part;
+            *array_add(a, all.p, all.n) = part;
         start = at + 1;
     }
     return all;
@@ -122,7 +122,7 @@ static void add_index(catalog *c, const record *r, catalog_entry *t, const char 
                        : options_get(given, "index_keys_and_values") ? "entries"
                        : is_frozen_collection(type_text)             ? "full"
                                                                      : NULL;
-    *catalog_push(c->arena, t->indexes, t->n_indexes) =
+    *array_add(c->arena, t->indexes, t->n_indexes) =
         (catalog_index){record_text(r, "index_name", r->key[1]),
                         part ? arena_printf(c->arena, "%s(%s)", part, name) : name,
                         options_get(given, "class_name") ? given : (options){0}};
@@ -225,7 +225,7 @@ static void add_dropped(catalog *c, const record *r, catalog_entry *t)
 {
     options all = record_items(r, "dropped_columns");
     for (unsigned i = 0; i < all.n; i++) /* their types are not recorded */
-        *catalog_push(c->arena, t->dropped, t->n_dropped) =
+        *array_add(c->arena, t->dropped, t->n_dropped) =
             (catalog_column){all.p[i].name, "", .kind = COLUMN_REGULAR,
                              .dropped_us = strtoll(all.p[i].value, NULL, 10)};
 }

@@ -58,17 +58,17 @@ static table *table_of(const catalog_entry *from, arena *a)
             (type_is_multicell(one.type) && c->kind < COLUMN_STATIC))
             return NULL;
         if (!*c->name && (d.flags & TABLE_SUPER) && one.type->kind == TYPE_MAP) {
-            *catalog_push(a, d.columns, d.n_columns) =
+            *array_add(a, d.columns, d.n_columns) =
                 (column_draft){BYTES_LIT("column2"), one.type->args[0], COLUMN_CLUSTERING, 1};
             one.type = one.type->args[1];
         }
         one.name = *c->name                    ? one.name
                    : c->kind == COLUMN_REGULAR ? BYTES_LIT("v")
                                                : BYTES_LIT("c");
-        *catalog_push(a, d.columns, d.n_columns) = one;
+        *array_add(a, d.columns, d.n_columns) = one;
     }
     for (const catalog_column *c = from->dropped; c < from->dropped + from->n_dropped; c++)
-        *catalog_push(a, d.dropped, d.n_dropped) = (dropped_column){
+        *array_add(a, d.dropped, d.n_dropped) = (dropped_column){
             c->name, type_native(TYPE_BLOB), column_id_of(c->name_bytes), c->dropped_us};
     table_draft_complete(&d, a);
     if (schema_check_table(&d, NULL) < 0)

@@ -12,9 +12,6 @@
 #include "config/config.h"
 #include "runtime/env.h"
 
-/* Grows the array p of n elements as arena_grow does, and returns its new element. */
-#define array_add(a, p, n) ((p) = arena_grow((a), (p), (n), sizeof *(p)), &(p)[(n)++])
-
 typedef struct destination destination;
 
 /* Reads the key file, and does not contact the destination. */
