@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from admin_client import ask
 from backup_clusters import CONTINUOUS, BackupCluster, changed, objects
 from cassandra import ConsistencyLevel as CL
 from cassandra.concurrent import execute_concurrent_with_args
@@ -68,6 +69,17 @@ class CrampedCluster(BackupCluster):
             self.write(range(len(self.expected), len(self.expected) + rows))
             self.everywhere('flush')
 
+    def fill_and_upload(self, share):
+        """In steps that shrink with the free space, because a node discards the segments that exceed it."""
+        while self.share() < share:
+            self.fill(min(self.share() + (0.9 - self.share()) / 6, share))
+            self.uploaded_moment(*range(len(self.nodes)))
+
+    def end_compactions(self):
+        """A restore needs space for each SSTable of the backup that compaction has rewritten since."""
+        self.everywhere('disableautocompaction', 'ks')
+        eventually(lambda: not any(ask(node, 'GET /api/v1/compactionstats').json['active'] for node in self.nodes))
+
     def diverge(self):
         for i, node in enumerate(self.nodes):
             through = self.nodes[i - 1]
@@ -117,6 +129,7 @@ def test_one_node(stack, tmp_path):
     cluster = CrampedCluster(stack, 1, tmp_path)
     cluster.create(1)
     cluster.fill(0.8)
+    cluster.end_compactions()
     cluster.tool('backup', '--name', 'b')
     cluster.restore('b', '--table', 'ks.t', '--merge')
     assert cluster.share() < 1, 'the table has two names of its files'
@@ -144,6 +157,7 @@ def test_replicas_that_differ(stack, tmp_path):
     cluster.create(3)
     cluster.fill(0.8)
     cluster.diverge()
+    cluster.end_compactions()
     cluster.tool('backup', '--name', 'b')
     cluster.restore('b', '--table', 'ks.t', '--replace')
     cluster.check_each_replica()
@@ -172,7 +186,7 @@ def test_a_point_in_time(stack, tmp_path):
     cluster.create(2)
     cluster.fill(0.3)
     cluster.tool('backup', '--name', 'b')
-    cluster.fill(0.78)
+    cluster.fill_and_upload(0.78)
     command = '--at', cluster.uploaded_moment(0, 1), '--table', 'ks.t'
     cluster.drop()
 
