@@ -14,7 +14,7 @@ enum { LIMIT_EVERY_US = 5000000 };
 
 struct archive {
     archive_hook *archived;
-    co_event wanted, idle, grown;
+    co_event wanted, idle, grown, retry;
     uint64_t shipping, skipping; /* the segments that the archiver and the limiter work on, or 0 */
     bool failed;                 /* the last try */
     atomic_bool stop;            /* a command that still runs is killed */
@@ -27,6 +27,7 @@ struct archive *archive_new(void)
     co_event_init(&a->wanted);
     co_event_init(&a->idle);
     co_event_init(&a->grown);
+    co_event_init(&a->retry);
     return a;
 }
 
@@ -174,7 +175,7 @@ static void run_archiver(void *arg)
                   ".log failed; the segment is kept and will be retried in %" PRId64 " s: %s",
                   segment, pause_s, err.text);
         co_signal(s->env, &a->idle);
-        background_sleep_us(&s->tasks, pause_s * 1000000);
+        background_wait_for(&s->tasks, &a->retry, env_mono_us(s->env) + pause_s * 1000000);
     }
 }
 
@@ -243,6 +244,11 @@ bool archive_has_reached(storage *s, uint64_t segment)
 {
     uint64_t next = commitlog_unarchived(s->log);
     return !next || next > segment;
+}
+
+void archive_retry(storage *s)
+{
+    co_signal(s->env, &s->archive->retry);
 }
 
 void archive_request(void *arg, env *e)

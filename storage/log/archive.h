@@ -48,6 +48,8 @@ void archive_request(void *storage, env *e);
  * archive_has_reached(*ret_last). */
 int co_fn archive_rotate(storage *s, uint64_t *ret_last, err_info *err);
 bool archive_has_reached(storage *s, uint64_t segment);
+/* Ends the pause after a segment that has failed. */
+void archive_retry(storage *s);
 /* Waits until all finished segments are archived, one of them fails, or one takes too long. */
 void co_fn archive_finish(storage *s);
 /* The storage is closing: kills a command that still runs. */

@@ -283,10 +283,14 @@ int co_fn step_ship_log(backup_task *t, reader *args, buf *answer)
     return 0;
 }
 
+/* A backup may have ended a failure of the uploads, by a take-over, so they are tried at once. */
 void co_fn shipper_observe(shipper *s)
 {
     if (!s || !s->started)
         return;
+    archive_retry(s->node->storage);
+    if (s->failing)
+        co_signal(s->node->home, &s->wake);
     s->history.backed_up = schema_unref(s->history.backed_up);
     observe(s);
     env_sleep_us(s->node->home, 1000);

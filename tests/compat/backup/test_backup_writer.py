@@ -79,6 +79,16 @@ def test_a_takeover(tmp_path):
             assert not old_log.exists()
 
 
+def test_the_log_uploads_resume_with_a_takeover(tmp_path):
+    """They wait neither for the next interval nor for the end of their pause."""
+    with started(1, tmp_path.as_uri()) as old:
+        old.tool('backup', '--name', 'old')
+    with started(1, tmp_path.as_uri(), 'backup_continuous: true\nbackup_continuous_interval: 60s\n') as new:
+        eventually(lambda: new.status()['log_behind'])
+        new.tool('backup', '--take-over')
+        eventually(lambda: new.status()['log_until_ms'] and not new.status()['log_behind'], patience_s=55)
+
+
 @pytest.mark.parametrize('copy_starts_first', [False, True])
 def test_a_copied_disk_writes_nothing(tmp_path, copy_starts_first):
     with started(1, tmp_path.as_uri(), CONTINUOUS + KEEP_ONE) as original, contextlib.ExitStack() as stack:
