@@ -129,10 +129,11 @@ bool access_shows_keys(const cql *q, const request *rq, const schema *s, const t
            !access_is_masked(q, rq, owner);
 }
 
-static bool is_met(const cql *q, const request *rq, const need *n)
+static bool co_fn is_met(cql *q, const request *rq, const need *n)
 {
     if (n->kind == NEED_PERMISSION)
-        return access_has(q, rq, n->permission, &n->on);
+        return access_has(q, rq, n->permission, &n->on) ||
+               auth_reconsider(q, rq, n->permission, &n->on);
     return n->kind != NEED_SUPERUSER || user_is_superuser(rq);
 }
 

@@ -110,6 +110,10 @@ int co_fn auth_load_rights(cql *q, request *rq);
 /* The same, for a request that is about to run. Returns ERR_UNAUTHORIZED if the role may not use
  * this data center, or may not connect from the client's address. */
 int co_fn auth_learn(cql *q, request *rq);
+/* Call it when the cached rights lack a permission, which may be new: the creator of a table gets
+ * its permissions through another node. Reads the rights again and returns whether they have it. As
+ * in Cassandra, a refusal is then cached for its resource. */
+bool co_fn auth_reconsider(cql *q, const request *rq, permission p, const resource *on);
 bool user_is_superuser(const request *rq);
 /* Whether `role` is the user's own role, or one that is granted to it. */
 bool user_has_role(const request *rq, const char *role);

@@ -1,6 +1,8 @@
 /* What a user may do: read from system_auth, shared by the workers, and refreshed in the
  * background.
  */
+#include "base/hash.h"
+#include "cql/auth/access.h"
 #include "cql/auth/users.h"
 
 enum { RETRY_US = 1000000 };
@@ -197,6 +199,32 @@ int co_fn auth_learn(cql *q, request *rq)
         return r;
     return err_set(rq->err, ERR_UNAUTHORIZED, "You do not have access to this datacenter (%s)",
                    local_datacenter(q, rq));
+}
+
+/* Waits for a read that begins after this call, but not for long. */
+static void co_fn read_again(cql *q, const request *rq, worker_rights *k)
+{
+    const int64_t deadline = env_mono_us(rq->env) + AUTH_PATIENCE_US;
+    if (k->reading)
+        co_wait(rq->env, &k->read, deadline);
+    if (!k->reading)
+        env_spawn(rq->env, run_refresh, &(refresh){q, rq->env, rq->user});
+    if (k->reading)
+        co_wait(rq->env, &k->read, deadline);
+}
+
+bool co_fn auth_reconsider(cql *q, const request *rq, permission p, const resource *on)
+{
+    worker_rights *k = known(rq);
+    const uint64_t hash = hash_fast(resource_chain_of(on, rq->arena).names[0]);
+    cached_refusal *last = &k->refusals[hash % CACHED_REFUSALS];
+    if (k->failing || (last->resource_hash == hash && env_mono_us(rq->env) < last->until_us))
+        return false;
+    read_again(q, rq, k);
+    if (!k->now->barred && access_has(q, rq, p, on))
+        return true;
+    *last = (cached_refusal){hash, env_mono_us(rq->env) + q->auth->params.rights_us};
+    return false;
 }
 
 int auth_check_address(cql *q, const request *rq)

@@ -23,6 +23,13 @@ typedef struct rights {
 rights *rights_new(const auth *a, env *e);
 rights *rights_unref(rights *r); /* NULL is fine; returns NULL */
 
+/* A resource on which fresh rights lacked a permission. */
+typedef struct cached_refusal {
+    uint64_t resource_hash;
+    int64_t until_us;
+} cached_refusal;
+enum { CACHED_REFUSALS = 8 };
+
 /* One worker's cached copy of a user's rights. */
 typedef struct worker_rights {
     rights *now;                  /* NULL: this worker has not needed them yet */
@@ -31,6 +38,7 @@ typedef struct worker_rights {
     bool reading, failing;
     int64_t wait_until_us; /* requests wait no longer for the running read */
     co_event read;
+    cached_refusal refusals[CACHED_REFUSALS]; /* by the remainder of the hash */
 } worker_rights;
 
 /* A password that bcrypt has verified. */

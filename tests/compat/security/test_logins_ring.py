@@ -103,6 +103,26 @@ def test_a_role_created_again_through_another_node(two):
                 expire_rights(west_admin)
 
 
+def test_a_creator_has_its_permissions_on_every_node(two):
+    """A refusal is cached as in Cassandra, so repeating a forbidden statement causes no more reads."""
+    east, west, admin, west_admin = two
+    admin.create_login('maker')
+    admin.execute('GRANT CREATE ON ALL KEYSPACES TO maker')
+    with RoleClient(east, 'maker') as maker, RoleClient(west, 'maker') as elsewhere:
+        assert elsewhere.refusal(SECRETS)
+        maker.execute("CREATE KEYSPACE made WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+        maker.execute('CREATE TABLE made.t (k int PRIMARY KEY)')
+        eventually(lambda: not west_admin.refusal('SELECT * FROM made.t'))
+        assert not elsewhere.refusal('SELECT * FROM made.t')
+
+        assert elsewhere.refusal(SECRETS)
+        admin.execute('GRANT SELECT ON system_views.clients TO maker')
+        assert elsewhere.refusal(SECRETS)
+        expire_rights(west_admin)
+        assert not elsewhere.refusal(SECRETS)
+    admin.execute('DROP KEYSPACE made')
+
+
 def test_the_network_authorizer(two):
     east, west, admin, west_admin = two
     _, types = thrift_client.generated()
