@@ -210,7 +210,7 @@ static int copy_run(migration *m, err_info *e)
     return r < 0 || m->options.no_rows ? r : rows_copy(m, e);
 }
 
-/* ---- the verdict: what was done, and what was left out ---- */
+/* ---- the last line: what was done, and what was left out ---- */
 
 static void print_checked(const migration *m)
 {
@@ -232,6 +232,8 @@ static void print_copied(const migration *m)
 
 static void print_compared(const migration *m)
 {
+    if (m->uncompared)
+        printf("%llu rows could not be compared in full. ", (unsigned long long)m->uncompared);
     printf("Compared %llu rows of %llu tables, without %sviews and indexes.",
            (unsigned long long)m->done.rows, (unsigned long long)m->done.tables,
            m->options.values_only      ? "write times, TTLs, "
@@ -258,27 +260,20 @@ static const struct command {
                 {verify_run, "No differences.", print_compared},
                 {undo_run, "The repair is undone.", print_put_back}};
 
-/* For scripts, a success ends with its bare outcome, and the repairs precede the last line. */
-static void print_verdict(migration *m, const struct command *c)
+static void print_verdict(const migration *m, const struct command *c)
 {
-    arena *a = &m->arena;
-    const char *outcome = c->success, *repaired = "";
-    if (m->problems)
-        outcome = arena_printf(a, "Problems: %llu.", (unsigned long long)m->problems);
-    if (m->uncompared)
-        outcome = arena_printf(a, "%s %llu rows could not be compared in full.", outcome,
-                               (unsigned long long)m->uncompared);
-    if (m->repaired)
-        repaired = arena_printf(a, "Repaired rows: %llu.\n", (unsigned long long)m->repaired);
     if (m->warnings.n)
         printf("Warnings: %zu.\n", m->warnings.n);
-    printf("%s%s ", m->problems ? repaired : "", outcome);
+    if (m->repaired)
+        printf("Repaired rows: %llu.\n", (unsigned long long)m->repaired);
+    if (m->problems)
+        printf("Problems: %llu. ", (unsigned long long)m->problems);
+    else
+        printf("%s ", c->success);
     c->print_extent(m);
     if (m->done.incomplete_tables)
         printf(" %llu tables are incomplete.", (unsigned long long)m->done.incomplete_tables);
     putchar('\n');
-    if (!m->problems && m->options.command != MIGRATE_UNDO)
-        printf("%s%s\n", repaired, outcome);
 }
 
 int main(int argc, char **argv)

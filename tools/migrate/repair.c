@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/unicode.h"
 #include "tools/migrate/refusal.h"
+#include "tools/migrate/replacement.h"
 #include "tools/migrate/undo.h"
 
 enum { QUEUE_ROWS = 4096, QUEUE_BYTES = 16 << 20, ROUNDS = 6, DRIVER_PAGE_ROWS = 5000 };
@@ -150,16 +151,19 @@ static bool any_settled(const repairer *p)
     return memchr(p->settled, true, p->table->n_columns + 1);
 }
 
-/* A value that the target lacks, or has with another write time or TTL, is no loss. */
-static row_loss loss_of(const layout *l, const reading *x, row_part part)
+/* Missing values, elements and increments are no loss, nor are other write times or TTLs. */
+static row_loss loss_of(repairer *p, const reading *x, row_part part)
 {
+    layout *l = p->table;
     const bytes *source = x->sides[SOURCE].row, *target = x->sides[TARGET].row;
+    const overwrite o = {.table = l, .scratch = &p->scratch, .rows = {source, target}};
     if (target && !source)
         return LOSS_ROW;
     for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++) {
         const bytes value = layout_value(c, TARGET, target);
         if (part_has(part, c) && value.p &&
-            !values_equal(c->type, layout_value(c, SOURCE, source), value))
+            !values_equal(c->type, layout_value(c, SOURCE, source), value) &&
+            replacement_loses(&o, c))
             return LOSS_VALUES;
     }
     return LOSS_NONE;
@@ -169,7 +173,7 @@ static void remember(repairer *p, suspect *s, const reading *x)
 {
     for (unsigned i = 0; i <= p->table->n_columns; i++)
         s->digests[i] = digest_of(p->table, x, s->part, i);
-    s->loss = loss_of(p->table, x, s->part);
+    s->loss = loss_of(p, x, s->part);
     s->began_us = x->began_us;
     s->ended_s = clock_mono_s();
 }

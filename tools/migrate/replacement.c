@@ -12,7 +12,8 @@ static bool is_subsequence(piece_list part, piece_list whole)
 {
     size_t found = 0;
     for (size_t i = 0; i < whole.n && found < part.n; i++)
-        found += bytes_eq(part.p[found].value, whole.p[i].value);
+        found += bytes_eq(part.p[found].path, whole.p[i].path) &&
+                 bytes_eq(part.p[found].value, whole.p[i].value);
     return found == part.n;
 }
 
@@ -24,7 +25,7 @@ static bool replaces_value(const overwrite *o, const layout_column *c)
            present.p && !bytes_eq(wanted, present);
 }
 
-static bool is_ahead(const overwrite *o, const layout_column *c)
+bool replacement_loses(const overwrite *o, const layout_column *c)
 {
     if (o->table->has_counters)
         return !is_partial_count(number_of(layout_value(c, TARGET, o->rows[TARGET]), 0),
@@ -40,7 +41,7 @@ int replacement_admit(const overwrite *o, uint64_t *count, err_info *e)
     for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++)
         if (replaces_value(o, c)) {
             replaces = true;
-            loses |= is_ahead(o, c);
+            loses |= replacement_loses(o, c);
         }
     if (loses && ++*count > FEW_CHANGES && percent < 100 &&
         *count > l->rows * (unsigned)percent / 100)

@@ -28,6 +28,24 @@ def test_equal_and_missing_values_do_not_count(pair):
     assert 'Repaired rows: 330.' in output and '--no-write-times' not in pair.run('verify')
 
 
+@pytest.mark.parametrize('column, first, second', [
+    ('set<int>', '{2}', '{1}'), ('map<int, int>', '{2: 0}', '{1: 0}'), ('list<int>', '[2]', '[1]'), ('counter', '2', '1')
+], ids=['set', 'map', 'list', 'counter'])
+def test_missing_parts_do_not_count(pair, column, first, second):
+    """The same ones on the target do."""
+    def add(side, operand):
+        statements = batch(f'UPDATE @.t SET v = v + {operand} WHERE k = 0 AND c = #', range(110))
+        side(statements.replace('UNLOGGED', 'COUNTER') if column == 'counter' else statements)
+
+    pair.source(f'CREATE TABLE @.t (k int, c int, v {column}, PRIMARY KEY (k, c))')
+    add(pair.source, first)
+    pair.copy()
+    add(pair.source, second)
+    assert 'Repaired rows: 110.' in pair.run(*REPAIR)
+    add(pair.target, second.replace('1', '3'))
+    assert 'would delete 0 and overwrite 110' in pair.run(*REPAIR, status=1)
+
+
 @pytest.mark.parametrize('rows, on_source', [(5, 0), (60, 35)])
 def test_a_few_rows_are_deleted(pair, rows, on_source):
     pair.source('CREATE TABLE @.t (k int, c int, PRIMARY KEY (k, c))', batch('INSERT INTO @.t (k, c) VALUES (0, #)', range(rows)))
@@ -69,10 +87,7 @@ def test_a_read_only_folder(pair, tmp_path, words, option):
     assert f'--undo-file {path} ' in done.stdout
 
 
-def test_the_last_line_of_a_success_has_only_the_verdict(pair):
+def test_the_last_line_has_the_verdict_and_the_counts(pair):
     pair.source('CREATE TABLE @.t (k int PRIMARY KEY)')
-    assert pair.copy().endswith('\nThe copy is complete.\n')
-    assert pair.run('verify').endswith('\nNo differences.\n')
-    pair.source('INSERT INTO @.t (k) VALUES (1)')
-    pair.copy()
-    assert pair.run('verify').endswith('\nNo differences. 1 rows could not be compared in full.\n')
+    assert pair.copy().splitlines()[-1].startswith('The copy is complete. Copied 0 rows')
+    assert pair.run('verify').splitlines()[-1].startswith('No differences. Compared 0 rows of 1 tables')

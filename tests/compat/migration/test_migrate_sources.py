@@ -62,7 +62,6 @@ def test_check_prints_warnings(pair):
     output = run(pair, answers, 'check')
     assert f'Warning: index {pair.keyspace}.i: SAI ANN' in output and 'ilion_migrate_check' not in output
     assert 'Warnings: 1.\nFound nothing that Ilion does not support. Checked 1 keyspaces' in output
-    assert output.endswith('\nFound nothing that Ilion does not support.\n')
 
 
 def test_check_leaves_nothing_behind(pair):
