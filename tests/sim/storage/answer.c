@@ -1,6 +1,8 @@
 /* answer.c: see answer.h. */
 #include "tests/sim/storage/answer.h"
 
+#include "tests/sim/storage/reference.h"
+
 static unsigned partition_of(const tenant *c, bytes key)
 {
     unsigned i = 0;
@@ -95,6 +97,20 @@ static void begin(answer *ret, int64_t now_s)
     }
 }
 
+/* Compares the pages of one read in four with the reference, which is slow. It does not while
+ * faults are about, because the reference could meet one that the read has not. */
+static int co_fn read_page(tenant *c, request *rq, const read_command *q, read_result **ret)
+{
+    if (c->reads % 4 || c->st->may_fail || c->st->may_miss)
+        return storage_read(c->st->s, rq, q, ret);
+    const char *difference;
+    int r = reference_check_read(c->st->s, rq, q, ret, &difference);
+    if (difference)
+        store_fail(c->st, "table %u: a reader that opens every file differs in %s", c->number,
+                   difference);
+    return r;
+}
+
 static int co_fn read_pages(tenant *c, const read_command *first, answer *ret)
 {
     enum { MOST_PAGES = 2000 };
@@ -106,7 +122,7 @@ static int co_fn read_pages(tenant *c, const read_command *first, answer *ret)
     for (bool more = true; more;) {
         err_info err = {0};
         read_result *r;
-        result = storage_read(c->st->s, REQUEST(c->st->e, &a, &err), &q, &r);
+        result = read_page(c, REQUEST(c->st->e, &a, &err), &q, &r);
         if (result < 0) {
             store_judge(c->st, CONCERNS_TABLES, "read", result, &err);
             break;

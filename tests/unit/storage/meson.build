@@ -1,5 +1,5 @@
 twins = static_library('twins', 'small_node.c', 'twins.c', '../../sim/storage/rows.c', '../../sim/storage/rows_draw.c',
-  '../../sim/storage/rows_encode.c', dependencies: [storage, runtime_sim, cmocka])
+  '../../sim/storage/rows_encode.c', '../../sim/storage/reference.c', dependencies: [storage, runtime_sim, cmocka])
 cassandra_seeds = []
 foreach name : ['jb-counters', 'ka-schema', 'me-mixed', 'nb-viewed', 'oa-indexed']
   cassandra_seeds += files('../../fuzz/corpus/cassandra' / name)
@@ -41,6 +41,7 @@ unit_programs += {'storage': {
     'storage-peek': ['maintenance/test_peek.c'],
     'storage-pressure': ['test_pressure.c'],
     'storage-read': ['test_read.c'],
+    'storage-read-reference': ['test_read_reference.c'],
     'storage-replay': ['test_replay.c'],
     'storage-reserve': ['compaction/test_reserve.c'],
     'storage-restore': ['maintenance/test_restore.c'],
