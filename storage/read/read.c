@@ -1,15 +1,9 @@
 /* read.c: answers a read command out of one table's version.
  *
- * A partition's entries lie together: its deletion, range tombstones, static row (the prelude),
- * then rows in clustering order. So each partition is a look at the prelude, then per slice a
- * seek and a walk, forward or backward, along which go its range tombstones (read_ranges.h). Rows
- * are given as they are stored, less what the partition's deletion and range tombstones cover;
+ * Rows are given as they are stored, less what the partition's deletion and range tombstones cover;
  * tombstones stay for the merge with other replicas. SSTables that cannot have anything of what is
  * asked for are left out (read_files.c), and those with nothing but what the partition's deletion
  * covers.
- *
- * A limit stops before the next entry that would have been looked at, so `more` is exact: nothing
- * asked for remains when it is false.
  *
  * A read sees a mutation whole or not at all. If a write arrives in the middle of a partition, that
  * partition is read again, at last from a copy of the memtable rows that the read needs.
@@ -20,12 +14,11 @@
 #include <sys/param.h>
 
 #include "storage/files/unopened.h"
-#include "storage/read/read_ranges.h"
+#include "storage/read/read_internal.h"
 
 /* After so many reads into which writes came, memtable rows are copied: at first so many, and more
  * if the read gets to their end. Writers of the memtable's stripe wait during a copy. */
-enum { TRIES_MAX = 3, COPIED_FIRST = 1024, COPIED_GROWTH = 4, SHORT_PAGE_BYTES = 16 << 10 };
-enum { YIELD_EVERY = 64 };
+enum { TRIES_MAX = 3, COPIED_FIRST = 1024, COPIED_GROWTH = 4 };
 
 /* ---- small things ---- */
 
@@ -35,17 +28,6 @@ bytes read_key(reading *r, bytes prefix, int part, bytes rest)
     *put_bytes(p, prefix) = (uint8_t)part;
     put_bytes(p + prefix.n + 1, rest);
     return bytes_of(p, prefix.n + 1 + rest.n);
-}
-
-static bool starts_with(bytes key, bytes prefix)
-{
-    return key.n > prefix.n && memcmp(key.p, prefix.p, prefix.n) == 0;
-}
-
-/* What follows prefix and part in a key. */
-static bytes behind_part(bytes key, bytes prefix)
-{
-    return bytes_of(key.p + prefix.n + 1, key.n - prefix.n - 1);
 }
 
 /* The least key behind all of a partition. */
@@ -162,209 +144,6 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
     return count_row(r, x);
 }
 
-/* ---- limits ---- */
-
-/* Called for each row and partition. The scan may suspend here as it does for the disk, and ends
- * with ERR_TIMEOUT after its deadline. */
-static int co_fn checkpoint(reading *r)
-{
-    if (++r->steps % YIELD_EVERY)
-        return 0;
-    env_yield_if_due(env_here());
-    return r->deadline == NO_DEADLINE || env_mono_us(env_here()) < r->deadline
-               ? 0
-               : err_set(r->err, ERR_TIMEOUT, "the read has passed its deadline");
-}
-
-/* A page that may end by its size also ends before an entry for which there is no memory now. A
- * capped read fails there instead, or it would pass the admission of large reads in small pages. */
-static bool page_is_full(reading *r)
-{
-    const read_command *c = r->command;
-    if (r->result->live_rows >= c->limit || (c->max_bytes && r->bytes >= c->max_bytes))
-        return true;
-    return c->max_bytes && r->bytes >= SHORT_PAGE_BYTES && read_reserve(r, r->scan.value.n) < 0 &&
-           !arena_account(r->arena)->cap;
-}
-
-static bool partition_is_full(const reading *r, const partition *p)
-{
-    const read_command *c = r->command;
-    int64_t now_s = c->now_s;
-    if (c->static_only)
-        return r->partition_live > 0 || (p->static_row && row_is_live(p->static_row, now_s));
-    return r->resumed_rows + r->partition_live >= c->partition_limit;
-}
-
-/* ---- one partition by scan ---- */
-
-static int read_prelude(range_walk *w)
-{
-    reading *r = w->r;
-    scan *s = &r->scan;
-    int result = 0;
-    while (result == 0 && s->valid && starts_with(s->key, w->prefix)) {
-        uint8_t part = s->key.p[w->prefix.n];
-        if (part == PART_ROW)
-            return 0;
-        if (part == PART_RANGE) {
-            result = read_ranges_open(w);
-            if (result == 0)
-                result = scan_seek(s, read_key(r, w->prefix, PART_RANGE + 1, BYTES_EMPTY), false,
-                                   r->err);
-            continue;
-        }
-        if (part == PART_DELETION)
-            result = read_take_deletion(r, w->p, s->value);
-        else if (part == PART_STATIC)
-            result = read_take_static(r, w->p, s->value);
-        else
-            result = read_corrupt_entry(r, "key");
-        if (result == 0)
-            result = scan_next(s, r->err);
-    }
-    return result;
-}
-
-static int read_scanned_row(range_walk *w, bytes clustering)
-{
-    deletion d = w->p->deletion;
-    int result = w->n ? read_ranges_row(w, clustering, &d) : 0;
-    return result < 0 ? result : read_take_row(w->r, w->p, clustering, w->r->scan.value, d);
-}
-
-/* Walks the rows from where the scan stands to the last one inside [from, to); to null: of the
- * partition. */
-static int read_scanned_rows(range_walk *w, bytes from, bytes to)
-{
-    reading *r = w->r;
-    scan *s = &r->scan;
-    while (s->valid && (s->backward ? bytes_cmp(s->key, from) >= 0
-                        : to.p      ? bytes_cmp(s->key, to) < 0
-                                    : starts_with(s->key, w->prefix))) {
-        if (partition_is_full(r, w->p))
-            return 0;
-        if (w->p->n_rows && page_is_full(r)) { /* a page goes on behind a row it gave */
-            r->result->more = true;
-            return 0;
-        }
-        int result = read_scanned_row(w, behind_part(s->key, w->prefix));
-        if (result == 0)
-            result = checkpoint(r);
-        if (result == 0)
-            result = scan_next(s, r->err);
-        if (result < 0)
-            return result;
-    }
-    w->past_limit = r->result->live_rows >= r->command->limit || partition_is_full(r, w->p);
-    return read_ranges_end(w);
-}
-
-/* For the rows between two keys. */
-static int begin_ranges(range_walk *w, bytes from, bytes to)
-{
-    size_t n = w->prefix.n;
-    if (w->n == 0)
-        return 0;
-    bool whole = from.n == n, open_end = !to.p || to.p[n] != PART_ROW;
-    return read_ranges_slice(w, whole ? BYTES_EMPTY : behind_part(from, w->prefix),
-                             open_end ? BYTES_NULL : behind_part(to, w->prefix));
-}
-
-/* One slice of rows, cut at the resume position. */
-static int take_slice(range_walk *w, bytes start, bytes end, bytes resume)
-{
-    reading *r = w->r;
-    const read_command *c = r->command;
-    scan *s = &r->scan;
-    bytes prefix = w->prefix, from = prefix, to = BYTES_NULL;
-    bool all = !start.n && !end.p && !resume.p && !c->reversed && !s->backward;
-    if (!all) {
-        from = read_key(r, prefix, PART_ROW, start);
-        to = end.p ? read_key(r, prefix, PART_ROW, end)
-                   : read_key(r, prefix, PART_ROW + 1, BYTES_EMPTY);
-    }
-    if (resume.p) {
-        bytes at = read_key(r, prefix, PART_ROW, resume);
-        if (c->reversed && bytes_cmp(at, to) < 0)
-            to = at;
-        if (!c->reversed && bytes_cmp(at, from) >= 0)
-            from = read_key(r, at, 0, BYTES_EMPTY); /* the least key behind it */
-    }
-    if (!all && bytes_cmp(from, to) >= 0)
-        return 0;
-    w->past_limit = r->result->live_rows >= c->limit;
-    int result = begin_ranges(w, from, to);
-    bool there = all || (!c->reversed && !s->backward && s->valid && bytes_cmp(s->key, from) >= 0);
-    if (result == 0 && !there)
-        result = scan_seek(s, c->reversed ? to : from, c->reversed, r->err);
-    return result < 0 ? result : read_scanned_rows(w, from, to);
-}
-
-static int read_slices(range_walk *w, bytes resume)
-{
-    reading *r = w->r;
-    const read_command *c = r->command;
-    if (c->n_slices == 0)
-        return take_slice(w, BYTES_EMPTY, BYTES_NULL, resume);
-    for (uint32_t i = 0; i < c->n_slices; i++) {
-        const clustering_slice *x = &c->slices[c->reversed ? c->n_slices - 1 - i : i];
-        int result = take_slice(w, x->start, x->end, resume);
-        if (result < 0)
-            return result;
-        if (r->result->more || partition_is_full(r, w->p))
-            return 0;
-    }
-    return 0;
-}
-
-static bool is_worth_telling(const partition *p)
-{
-    return p->n_rows || p->n_ranges || p->static_row || !deletion_is_none(p->deletion);
-}
-
-/* A partition of which only the static row lives is one row to a reader of whole partitions. */
-static void count_static(reading *r, const partition *p)
-{
-    const read_command *c = r->command;
-    if (r->partition_live || r->resumed_rows || !p->static_row || r->result->more)
-        return;
-    if ((c->static_only || c->n_slices == 0) && row_is_live(p->static_row, c->now_s))
-        r->result->live_rows++;
-}
-
-static void push_partition(reading *r, const partition *p)
-{
-    read_result *res = r->result;
-    if (!is_worth_telling(p))
-        return;
-    res->partitions =
-        arena_grow(r->arena, res->partitions, res->n_partitions, sizeof *res->partitions);
-    res->partitions[res->n_partitions++] = *p;
-}
-
-/* Reads the partition whose first entry the scan stands on (or would). */
-static int read_partition(reading *r, bytes key, bytes prefix)
-{
-    const read_command *c = r->command;
-    partition p = {.key = key, .deletion = DELETION_NONE};
-    bool resumed = c->resume_key.p && bytes_eq(c->resume_key, key);
-    range_walk w;
-    r->partition_live = 0;
-    r->resumed_rows = resumed ? c->resume_partition_rows : 0;
-    read_ranges_init(&w, r, &p, prefix);
-    int result = read_prelude(&w);
-    if (result == 0 && !partition_is_full(r, &p))
-        result = read_slices(&w, resumed ? c->resume_clustering : BYTES_NULL);
-    read_ranges_done(&w);
-    if (result < 0)
-        return result;
-    count_static(r, &p);
-    r->result->partition_finished = !r->result->more;
-    push_partition(r, &p);
-    return 0;
-}
-
 /* ---- whole reads ---- */
 
 static void begin_scan(reading *r)
@@ -401,7 +180,7 @@ static int scan_one(reading *r, bytes prefix)
     int result = scan_seek_partition(&r->scan, prefix, r->err);
     if (result < 0)
         return result;
-    if (!r->scan.valid || !starts_with(r->scan.key, prefix)) {
+    if (!r->scan.valid || !read_is_inside(r->scan.key, prefix)) {
         tally_add(&r->counters->false_positives, r->scan.files);
         return 0;
     }
@@ -479,7 +258,7 @@ static int read_by_key(reading *r, bytes key, bytes prefix)
     if (result < 0)
         return result;
     if (one.result->n_partitions)
-        push_partition(r, one.result->partitions);
+        read_push_partition(r, one.result->partitions);
     out->live_rows += one.result->live_rows;
     out->more = one.result->more;
     out->partition_finished = !out->more;
@@ -518,10 +297,10 @@ static int read_next_partition(reading *r, const uint32_t **moments)
     bytes prefix = arena_copy(r->arena, bytes_of(r->scan.key.p, n));
     int result = read_isolated(r, moments, prefix);
     if (result == 0)
-        result = checkpoint(r);
+        result = read_checkpoint(r);
     if (result < 0 || r->result->more)
         return result;
-    bool is_inside = r->scan.backward || (r->scan.valid && starts_with(r->scan.key, prefix));
+    bool is_inside = r->scan.backward || (r->scan.valid && read_is_inside(r->scan.key, prefix));
     return is_inside ? scan_seek(&r->scan, read_key_behind(r, prefix), false, r->err) : 0;
 }
 
@@ -544,7 +323,7 @@ static int read_partitions(reading *r)
         }
         if (next.p)
             result = scan_seek(&r->scan, next, false, r->err);
-        else if (page_is_full(r))
+        else if (read_page_is_full(r))
             r->result->more = true;
         else
             result = read_next_partition(r, moments);
@@ -620,7 +399,7 @@ static memtable_window window_of(reading *r, size_t rows_max)
 static bool stopped_inside(reading *r, const memtable_window *w)
 {
     const partition *p = r->result->partitions;
-    if (!r->result->n_partitions || !(r->result->more || partition_is_full(r, p)))
+    if (!r->result->n_partitions || !(r->result->more || read_partition_is_full(r, p)))
         return false;
     if (!p->n_rows)
         return true;

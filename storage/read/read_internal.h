@@ -61,6 +61,23 @@ static inline bool co_fn read_may_contain(sstable *t, bytes prefix)
     return read_in_span(t, prefix) && sstable_may_contain(t, prefix);
 }
 
+/* Is the key one of that partition? */
+static inline bool read_is_inside(bytes key, bytes prefix)
+{
+    return key.n > prefix.n && memcmp(key.p, prefix.p, prefix.n) == 0;
+}
+
+/* ---- read_partition.c ---- */
+/* Reads the partition whose first entry the scan stands on (or would). */
+int co_fn read_partition(reading *r, bytes key, bytes prefix);
+/* Appends it to the result, unless it is empty. */
+void read_push_partition(reading *r, const partition *p);
+/* Called for each row and partition. The scan may suspend here as it does for the disk, and ends
+ * with ERR_TIMEOUT after its deadline. */
+int co_fn read_checkpoint(reading *r);
+bool read_page_is_full(reading *r);
+bool read_partition_is_full(const reading *r, const partition *p);
+
 /* ---- read_files.c ---- (of the version's SSTable i) */
 bool co_fn read_file_has_partition(const reading *r, unsigned i, bytes prefix);
 bool read_file_has_range(const reading *r, unsigned i, bytes from, bytes to); /* to may be null */
