@@ -167,24 +167,38 @@ static void add_sources_of_one(reading *r, bytes prefix)
     else
         read_places(r, prefix);
     for (unsigned i = 0; i < v->n_sstables && !r->head; i++)
-        if (read_file_has_partition(r, i, prefix))
-            scan_add_sstable(&r->scan, v->sstables[i]);
+        if (read_file_is_candidate(r, i, prefix))
+            scan_add_sstable(&r->scan, v->sstables[i])->number = i;
+}
+
+/* Opens the files that may have a deletion of the partition, or a static row that is asked for. No
+ * statistics bound these. */
+static int seek_partition(reading *r, bytes prefix)
+{
+    const read_command *c = r->command;
+    uint8_t statics = c->with_static || c->static_only ? SSTABLE_HAS_STATICS : 0;
+    return scan_seek_partition(&r->scan, prefix, SSTABLE_HAS_DELETIONS | statics, r->err);
 }
 
 static int scan_one(reading *r, bytes prefix)
 {
-    const read_command *c = r->command;
+    const scan *s = &r->scan;
     add_sources_of_one(r, prefix);
-    if (r->scan.n == 0)
+    if (s->n == 0)
         return 0;
-    int result = scan_seek_partition(&r->scan, prefix, r->err);
-    if (result < 0)
+    int result = seek_partition(r, prefix);
+    if (result < 0 || !(s->n_waiting || (s->valid && read_is_inside(s->key, prefix))))
         return result;
-    if (!r->scan.valid || !read_is_inside(r->scan.key, prefix)) {
-        tally_add(&r->counters->false_positives, r->scan.files);
-        return 0;
-    }
-    return read_partition(r, arena_copy(r->arena, c->key), prefix);
+    return read_partition(r, arena_copy(r->arena, r->command->key), prefix);
+}
+
+static void note_filters(reading *r)
+{
+    const scan *s = &r->scan;
+    tally_add(&r->counters->false_positives, s->false_positives);
+    for (unsigned i = 0; r->places && i < s->n; i++)
+        if (s->sources[i].ruled_out)
+            places_rule_out(r->places, s->sources[i].number);
 }
 
 /* The head fell short: all that was taken is forgotten, and the files are asked. */
@@ -206,7 +220,10 @@ static int read_one(reading *r)
         return 0;
     read_head(r, r->prefix);
     int result = scan_one(r, r->prefix);
-    return result == ERR_EOF ? read_behind_head(r, r->prefix) : result;
+    if (result == ERR_EOF)
+        result = read_behind_head(r, r->prefix);
+    note_filters(r);
+    return result;
 }
 
 static void add_files_of_range(reading *r, bytes from, bytes to)
@@ -304,6 +321,32 @@ static int read_next_partition(reading *r, const uint32_t **moments)
     return is_inside ? scan_seek(&r->scan, read_key_behind(r, prefix), false, r->err) : 0;
 }
 
+/* Does the range begin with the rest of a partition, which the last page has read a part of? */
+static bool resumes_in_partition(reading *r, bytes from)
+{
+    const read_command *c = r->command;
+    uint32_t range = 0;
+    return c->resume_clustering.p &&
+           bytes_eq(from, key_partition_prefix(c->partitioner, c->resume_key, r->arena)) &&
+           (!c->to.p || bytes_cmp(from, c->to) < 0) && !read_command_skip(c, from, &range).p;
+}
+
+/* Reads that rest like a partition by its key. The files that the earlier pages have finished, and
+ * those that this page does not reach, stay closed. */
+static int read_resumed_partition(reading *r, const uint32_t **moments, bytes prefix)
+{
+    scan *s = &r->scan;
+    for (unsigned i = 0; i < s->n; i++)
+        s->sources[i].left_out = s->sources[i].table && !read_in_span(s->sources[i].table, prefix);
+    int result = seek_partition(r, prefix);
+    if (result == 0)
+        result = read_isolated(r, moments, prefix);
+    scan_leave_partition(s);
+    if (result < 0 || r->result->more)
+        return result;
+    return scan_seek(s, read_key_behind(r, prefix), false, r->err);
+}
+
 /* Each of the command's ranges has the tombstone thresholds to itself. */
 static int read_partitions(reading *r)
 {
@@ -312,7 +355,9 @@ static int read_partitions(reading *r)
     uint32_t range = 0, tombstones = 0;
     const uint32_t **moments = add_memtables(r);
     add_files_of_range(r, from, c->to);
-    int result = scan_seek(&r->scan, from, false, r->err);
+    read_command_skip(c, from, &range);
+    int result = resumes_in_partition(r, from) ? read_resumed_partition(r, moments, from)
+                                               : scan_seek(&r->scan, from, false, r->err);
     while (result == 0 && !r->result->more && r->scan.valid &&
            (!c->to.p || bytes_cmp(r->scan.key, c->to) < 0)) {
         uint32_t before = range;
@@ -340,8 +385,8 @@ static int read_once(reading *r)
     if (read_is_single_row(c)) {
         result = read_single_row(r);
     } else if (c->limit > 0) {
-        if (c->key.p)
-            read_expect_files(r);
+        if (c->key.p && r->version->n_sstables < PLACES_FILES_MIN)
+            read_prefetch_files(r, r->prefix); /* of many files, it may need only a few */
         begin_scan(r);
         result = c->key.p ? read_one(r) : read_partitions(r);
         scan_done(&r->scan);

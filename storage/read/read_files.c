@@ -46,13 +46,16 @@ bool read_file_may_hold(const reading *r, unsigned i, bytes prefix)
     return read_file_spans(r, i, prefix) && !is_left_out(r, t) && sstable_may_contain(t, prefix);
 }
 
-bool read_file_has_partition(const reading *r, unsigned i, bytes prefix)
+bool read_file_is_candidate(const reading *r, unsigned i, bytes prefix)
 {
-    sstable *t = r->version->sstables[i];
-    if ((r->places && !places_have(r->places, i)) || !read_file_spans(r, i, prefix) ||
-        !has_slices(r->command, sstable_get_stats(t)) || is_left_out(r, t))
-        return false;
-    const bool may_contain = sstable_may_contain(t, prefix);
+    const sstable *t = r->version->sstables[i];
+    return (!r->places || places_have(r->places, i)) && read_file_spans(r, i, prefix) &&
+           has_slices(r->command, sstable_get_stats(t)) && !is_left_out(r, t);
+}
+
+bool read_file_passes_filter(const reading *r, unsigned i, bytes prefix)
+{
+    const bool may_contain = sstable_may_contain(r->version->sstables[i], prefix);
     if (r->places && !may_contain)
         places_rule_out(r->places, i);
     return may_contain;

@@ -27,7 +27,7 @@ static bool co_fn fits(const reading *r, const head *h, bytes prefix)
 /* ---- making one ---- */
 
 typedef struct making {
-    const reading *reading;
+    reading *reading;
     scan scan;
     buf content;
     vec(uint32_t) edges;
@@ -59,18 +59,33 @@ static int head_take_entry(making *m, uint8_t part)
     return result;
 }
 
+/* Lets the files without a prelude join the scan, once it has passed the prelude. */
+static int co_fn reach_rows(making *m, bytes prefix)
+{
+    if (m->scan.rows.from.p || (inside(m, prefix) && m->scan.key.p[prefix.n] != PART_ROW))
+        return 0;
+    key_range rows = {read_key(m->reading, prefix, PART_ROW, BYTES_EMPTY),
+                      read_key(m->reading, prefix, PART_ROW + 1, BYTES_EMPTY)};
+    return scan_seek_rows(&m->scan, rows, false, NULL);
+}
+
 /* Takes the entries up to one row more than are wanted: so a read of that many knows that there are
  * more. True: that was all of the partition. */
 static bool co_fn take_entries(making *m, bytes prefix, uint32_t rows, size_t max)
 {
     uint8_t part = 0;
-    int result = scan_seek_partition(&m->scan, prefix, NULL);
+    int result = scan_seek_partition(
+        &m->scan, prefix, SSTABLE_HAS_DELETIONS | SSTABLE_HAS_RANGES | SSTABLE_HAS_STATICS, NULL);
+    if (result == 0)
+        result = reach_rows(m, prefix);
     while (result == 0 && inside(m, prefix) && m->live_rows <= rows && m->ranges <= RANGES_MAX &&
            m->content.n + m->scan.key.n + m->scan.value.n <= max) {
         part = m->scan.key.p[prefix.n];
         result = head_take_entry(m, part);
         if (result == 0)
             result = scan_next(&m->scan, NULL);
+        if (result == 0)
+            result = reach_rows(m, prefix);
     }
     if (result == 0 && !inside(m, prefix))
         return true;

@@ -79,7 +79,10 @@ bool read_page_is_full(reading *r);
 bool read_partition_is_full(const reading *r, const partition *p);
 
 /* ---- read_files.c ---- (of the version's SSTable i) */
-bool co_fn read_file_has_partition(const reading *r, unsigned i, bytes prefix);
+/* May it have what is asked for, by the key cache and its statistics? Reads nothing. */
+bool read_file_is_candidate(const reading *r, unsigned i, bytes prefix);
+/* Probes its filter, and notes a miss in the key cache. */
+bool co_fn read_file_passes_filter(const reading *r, unsigned i, bytes prefix);
 bool read_file_has_range(const reading *r, unsigned i, bytes from, bytes to); /* to may be null */
 /* Before all files are asked one by one. */
 void read_prefetch_files(const reading *r, bytes prefix);
@@ -93,8 +96,8 @@ bool co_fn read_file_may_hold(const reading *r, unsigned i, bytes prefix);
 bytes read_cache_key(const reading *r, bytes prefix);
 /* Prefetches the filters of all files, unless places will say which of them to ask. */
 void read_expect_files(const reading *r);
-/* Sets places, if that pays. */
-void co_fn read_places(reading *r, bytes prefix);
+/* Sets places, if that pays. True: the key cache lacked them, so they rule out no file yet. */
+bool co_fn read_places(reading *r, bytes prefix);
 /* Only puts them into the cache; false: they are of no use there. */
 bool co_fn read_warm_places(const reading *r, bytes prefix);
 

@@ -82,7 +82,7 @@ static int read_prelude(range_walk *w)
 static int read_scanned_row(range_walk *w, bytes clustering)
 {
     deletion d = w->p->deletion;
-    int result = w->n ? read_ranges_row(w, clustering, &d) : 0;
+    int result = w->has_ranges ? read_ranges_row(w, clustering, &d) : 0;
     return result < 0 ? result : read_take_row(w->r, w->p, clustering, w->r->scan.value, d);
 }
 
@@ -114,14 +114,12 @@ static int read_scanned_rows(range_walk *w, bytes from, bytes to)
 }
 
 /* For the rows between two keys. */
-static int begin_ranges(range_walk *w, bytes from, bytes to)
+static void begin_ranges(range_walk *w, bytes from, bytes to)
 {
     size_t n = w->prefix.n;
-    if (w->n == 0)
-        return 0;
     bool whole = from.n == n, open_end = !to.p || to.p[n] != PART_ROW;
-    return read_ranges_slice(w, whole ? BYTES_EMPTY : behind_part(from, w->prefix),
-                             open_end ? BYTES_NULL : behind_part(to, w->prefix));
+    read_ranges_slice(w, whole ? BYTES_EMPTY : behind_part(from, w->prefix),
+                      open_end ? BYTES_NULL : behind_part(to, w->prefix));
 }
 
 /* One slice of rows, cut at the resume position. */
@@ -131,7 +129,7 @@ static int take_slice(range_walk *w, bytes start, bytes end, bytes resume)
     const read_command *c = r->command;
     scan *s = &r->scan;
     bytes prefix = w->prefix, from = prefix, to = BYTES_NULL;
-    bool all = !start.n && !end.p && !resume.p && !c->reversed && !s->backward;
+    bool all = !start.n && !end.p && !resume.p && !c->reversed && !s->backward && !s->n_waiting;
     if (!all) {
         from = read_key(r, prefix, PART_ROW, start);
         to = end.p ? read_key(r, prefix, PART_ROW, end)
@@ -147,10 +145,8 @@ static int take_slice(range_walk *w, bytes start, bytes end, bytes resume)
     if (!all && bytes_cmp(from, to) >= 0)
         return 0;
     w->past_limit = r->result->live_rows >= c->limit;
-    int result = begin_ranges(w, from, to);
-    bool there = all || (!c->reversed && !s->backward && s->valid && bytes_cmp(s->key, from) >= 0);
-    if (result == 0 && !there)
-        result = scan_seek(s, c->reversed ? to : from, c->reversed, r->err);
+    begin_ranges(w, from, to);
+    int result = all ? 0 : scan_seek_rows(s, (key_range){from, to}, c->reversed, r->err);
     return result < 0 ? result : read_scanned_rows(w, from, to);
 }
 

@@ -25,7 +25,6 @@ static places *co_fn places_make(const reading *r, bytes key, bytes prefix, file
 {
     const table_version *v = r->version;
     places *p = places_new(key, v->files, v->n_sstables);
-    read_prefetch_files(r, prefix);
     for (unsigned i = 0; i < v->n_sstables; i++)
         if (may_hold(r, i, prefix))
             places_add(p, i);
@@ -37,6 +36,7 @@ bool read_warm_places(const reading *r, bytes prefix)
 {
     if (!pays(r))
         return false;
+    read_prefetch_files(r, prefix);
     places_unref(places_make(r, read_cache_key(r, prefix), prefix, read_file_may_hold));
     return true;
 }
@@ -49,16 +49,17 @@ void read_expect_files(const reading *r)
 
 /* Probes no filter, because the read may need only the newest files, and a filter may be on disk.
  */
-void read_places(reading *r, bytes prefix)
+bool read_places(reading *r, bytes prefix)
 {
     if (!pays(r))
-        return;
+        return false;
     lru_cache *c = r->storage->caches[CACHE_KEYS];
     bytes key = read_cache_key(r, prefix);
     r->places = (places *)lru_cache_get(c, key);
     if (r->places && r->places->files == r->version->files)
-        return;
+        return false;
     places_unref(r->places);
     lru_cache_missed(c, key);
     r->places = places_make(r, key, prefix, read_file_spans);
+    return true;
 }

@@ -3,11 +3,6 @@
 
 enum { FEW = 16 }; /* so many of a file are held rather than walked */
 
-void read_ranges_init(range_walk *w, reading *r, partition *p, bytes prefix)
-{
-    *w = (range_walk){.r = r, .p = p, .prefix = prefix, .open = DELETION_NONE};
-}
-
 void read_ranges_done(range_walk *w)
 {
     for (uint32_t i = 0; i < w->n; i++)
@@ -28,11 +23,6 @@ static range_source *add_source(range_walk *w)
     w->sources[w->n] = (range_source){0};
     return &w->sources[w->n++];
 }
-
-typedef struct range_list {
-    range_tombstone *p;
-    uint32_t n;
-} range_list;
 
 /* A source that holds these, disjoint and in the order of reading. */
 static void hold(range_walk *w, const range_list *l)
@@ -105,24 +95,32 @@ static int take_head_ranges(const range_walk *w, const scan_source *x, range_lis
     return r;
 }
 
-/* few: what is held of all files that have only few. */
-static int ranges_open_file(range_walk *w, scan_source *x, range_list *few)
+/* Adds the ranges of a file, whose iterator stands on the first. */
+static int co_fn ranges_open_file(void *arg, scan_source *x)
 {
+    range_walk *w = arg;
     bool overlap = sstable_get_stats(x->table)->parts & SSTABLE_HAS_OVERLAPS, all;
-    uint32_t before = few->n;
-    int r = ranges_collect(w, x->it, overlap ? UINT32_MAX : FEW, few, &all);
+    uint32_t before = w->arrived.n;
+    w->has_ranges = true;
+    int r = ranges_collect(w, x->it, overlap ? UINT32_MAX : FEW, &w->arrived, &all);
     if (r == 0 && !all) {
-        few->n = before;
+        w->arrived.n = before;
         add_source(w)->it = sstable_iter_new_for(x->table, w->r->arena);
     }
     return r;
 }
 
+void read_ranges_init(range_walk *w, reading *r, partition *p, bytes prefix)
+{
+    *w = (range_walk){.r = r, .p = p, .prefix = prefix, .open = DELETION_NONE};
+    r->scan.ranges = (scan_range_taker){ranges_open_file, w};
+}
+
 int read_ranges_open(range_walk *w)
 {
     scan *s = &w->r->scan;
-    range_list few = {0};
     int r = 0;
+    w->has_ranges = true;
     for (unsigned i = 0; i < s->n && r == 0; i++) {
         scan_source *x = &s->sources[i];
         if (x->mem) {
@@ -130,13 +128,11 @@ int read_ranges_open(range_walk *w)
             in_memory->m = x->mem->m;
             in_memory->list = arena_alloc(w->r->arena, MEMTABLE_BATCH * sizeof *in_memory->list);
         } else if (x->head) {
-            r = take_head_ranges(w, x, &few);
+            r = take_head_ranges(w, x, &w->arrived);
         } else if (x->it && sstable_iter_valid(x->it) && is_range_of(w, x->key)) {
-            r = ranges_open_file(w, x, &few);
+            r = ranges_open_file(w, x);
         }
     }
-    if (r == 0)
-        hold(w, &few);
     return r;
 }
 
@@ -217,28 +213,27 @@ static int seek_file_backward(range_walk *w, range_source *s)
     return r;
 }
 
-int read_ranges_slice(range_walk *w, bytes from, bytes to)
+/* To its first range that touches the slice or lies behind it. */
+static int seek_source(range_walk *w, range_source *s)
 {
-    int r = 0;
+    s->inside = false;
+    if (s->it)
+        return backward(w) ? seek_file_backward(w, s) : seek_file_forward(w, s);
+    s->at = 0;
+    if (s->m)
+        s->n = memtable_ranges(
+            s->m, &(ranges_from){w->prefix, backward(w) ? w->to : w->from, backward(w)}, s->list,
+            MEMTABLE_BATCH);
+    else
+        seek_list(w, s);
+    return ranges_settle(w, s);
+}
+
+void read_ranges_slice(range_walk *w, bytes from, bytes to)
+{
     w->from = from;
     w->to = to;
-    for (uint32_t i = 0; i < w->n && r == 0; i++) {
-        range_source *s = &w->sources[i];
-        s->inside = false;
-        if (s->it) {
-            r = backward(w) ? seek_file_backward(w, s) : seek_file_forward(w, s);
-            continue;
-        }
-        s->at = 0;
-        if (s->m)
-            s->n = memtable_ranges(s->m,
-                                   &(ranges_from){w->prefix, backward(w) ? to : from, backward(w)},
-                                   s->list, MEMTABLE_BATCH);
-        else
-            seek_list(w, s);
-        r = ranges_settle(w, s);
-    }
-    return r;
+    w->n_placed = 0;
 }
 
 /* ---- telling ---- */
@@ -277,19 +272,32 @@ static bytes next_bound_of(const range_walk *w, const range_source *s)
     return s->inside != backward(w) ? s->now.end : s->now.start;
 }
 
-/* The nearest bound of any source, but not before the slice begins. False: none is left. */
-static bool find_next_bound(const range_walk *w, bytes *ret)
+/* Finds the nearest bound of any source, but not before the slice begins. */
+static void find_next_bound(range_walk *w)
 {
-    bool found = false;
-    for (const range_source *s = w->sources; s < w->sources + w->n; s++) {
-        if (s->valid && (!found || cmp_positions(w, next_bound_of(w, s), *ret) < 0))
-            *ret = next_bound_of(w, s);
-        found |= s->valid;
-    }
+    w->next = BYTES_NULL;
+    for (const range_source *s = w->sources; s < w->sources + w->n; s++)
+        if (s->valid && (!w->next.p || cmp_positions(w, next_bound_of(w, s), w->next) < 0))
+            w->next = next_bound_of(w, s);
     bytes first = backward(w) ? w->to : w->from;
-    if (found && first.p && cmp_positions(w, *ret, first) < 0)
-        *ret = first;
-    return found;
+    if (w->next.p && first.p && cmp_positions(w, w->next, first) < 0)
+        w->next = first;
+}
+
+/* Brings the sources that are new, or new to this slice, to its beginning. */
+static int place_sources(range_walk *w)
+{
+    if (w->arrived.n == 0 && w->n_placed == w->n)
+        return 0;
+    hold(w, &w->arrived);
+    w->arrived = (range_list){0};
+    for (; w->n_placed < w->n; w->n_placed++) {
+        int r = seek_source(w, &w->sources[w->n_placed]);
+        if (r < 0)
+            return r;
+    }
+    find_next_bound(w);
+    return 0;
 }
 
 /* Makes d the deletion in effect, and counts the change. */
@@ -303,12 +311,12 @@ static int change_deletion(range_walk *w, deletion d)
     return counts ? read_met_tombstones(w->r, 1) : 0;
 }
 
-/* Moves every source past its bounds up to and including this one. */
-static int pass_bound(range_walk *w, bytes bound)
+/* Moves every source past its bounds up to and including the next one. */
+static int pass_bound(range_walk *w)
 {
     deletion d = DELETION_NONE;
     w->position.n = 0;
-    buf_bytes(&w->position, bound); /* its source may move on */
+    buf_bytes(&w->position, w->next); /* its source may move on */
     for (range_source *s = w->sources; s < w->sources + w->n; s++) {
         while (s->valid && cmp_positions(w, next_bound_of(w, s), buf_view(&w->position)) <= 0) {
             int r = s->inside ? next(w, s) : ranges_tell(w, s);
@@ -319,25 +327,26 @@ static int pass_bound(range_walk *w, bytes bound)
         if (s->inside)
             d = deletion_max(d, s->now.deletion);
     }
+    find_next_bound(w);
     return change_deletion(w, d);
 }
 
 int read_ranges_row(range_walk *w, bytes clustering, deletion *d)
 {
-    int r = 0;
-    bytes bound = BYTES_NULL;
-    while (r == 0 && find_next_bound(w, &bound) &&
-           (bytes_cmp(bound, clustering) <= 0) != backward(w))
-        r = pass_bound(w, bound);
+    int r = place_sources(w);
+    while (r == 0 && w->next.p && (bytes_cmp(w->next, clustering) <= 0) != backward(w))
+        r = pass_bound(w);
     *d = deletion_max(*d, w->open);
     return r;
 }
 
 int read_ranges_end(range_walk *w)
 {
-    int r = 0;
-    bytes bound = BYTES_NULL, last = backward(w) ? w->from : w->to;
-    while (r == 0 && find_next_bound(w, &bound) && (!last.p || cmp_positions(w, bound, last) < 0))
-        r = pass_bound(w, bound);
+    if (!w->has_ranges)
+        return 0;
+    int r = place_sources(w);
+    bytes last = backward(w) ? w->from : w->to;
+    while (r == 0 && w->next.p && (!last.p || cmp_positions(w, w->next, last) < 0))
+        r = pass_bound(w);
     return r < 0 ? r : change_deletion(w, DELETION_NONE);
 }

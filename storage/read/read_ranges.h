@@ -6,12 +6,15 @@
  * that resumes in the middle begins there. A range is told once the rows reach it: an answer that
  * ends early has those up to its end.
  *
+ * A file that the scan opens late adds its ranges then. They begin behind all rows that were read,
+ * so the answer and its count are the same as if the file had been open from the start.
+ *
  * The cursors pass the bounds of all sources in one order. Each position at which the newest
  * deletion changes counts as one tombstone, like a marker in Cassandra.
  *
  * Owner:   embeds; read_ranges_done. Memory is the request's arena.
  * Thread:  one.
- * Suspend: all but init and done.
+ * Suspend: those marked co_fn.
  */
 #pragma once
 #include "storage/read/read_internal.h"
@@ -27,25 +30,34 @@ typedef struct range_source {
     uint32_t told; /* of the partition's ranges, the last from here; + 1 */
 } range_source;
 
+typedef struct range_list {
+    range_tombstone *p;
+    uint32_t n;
+} range_list;
+
 typedef struct range_walk {
     reading *r;
     partition *p;
     bytes prefix;
-    bytes from, to; /* the slice; `to` may be null */
-    uint32_t n;
+    bytes from, to;       /* the slice; `to` may be null */
+    uint32_t n, n_placed; /* sources; those that have sought the slice */
     range_source *sources;
-    deletion open;   /* what the ranges delete at the current position */
-    buf position;    /* a copy of the bound that is being passed */
-    bool past_limit; /* the read has all its rows: further bounds are not counted */
+    range_list arrived; /* of files that have only few, until they become one source */
+    bool has_ranges;    /* there is a source, or `arrived` has any */
+    bytes next;         /* the nearest bound of the placed sources; null: none is left */
+    deletion open;      /* what the ranges delete at the current position */
+    buf position;       /* a copy of the bound that is being passed */
+    bool past_limit;    /* the read has all its rows: further bounds are not counted */
 } range_walk;
 
+/* Also takes the ranges of the files that the reading's scan opens after the prelude. */
 void read_ranges_init(range_walk *w, reading *r, partition *p, bytes prefix);
 void read_ranges_done(range_walk *w);
 /* Where the scan has come to the first range tombstone of the partition. Moves its sources: it must
  * be made to seek afterwards. */
 int co_fn read_ranges_open(range_walk *w);
 /* A slice of rows begins, [from, to), in the command's direction. */
-int co_fn read_ranges_slice(range_walk *w, bytes from, bytes to);
+void read_ranges_slice(range_walk *w, bytes from, bytes to);
 /* Rows come in the command's direction. *d: the deletion of that row becomes that of a range, where
  * one is newer. */
 int co_fn read_ranges_row(range_walk *w, bytes clustering, deletion *d);

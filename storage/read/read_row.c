@@ -263,7 +263,8 @@ static bool needs_sstable(single *x, unsigned i)
     if (x->value.p && x->value.n <= SMALL_ROW_BYTES && read_file_spans(r, i, x->prefix) &&
         adds_nothing(x, t))
         return false;
-    return read_file_has_partition(r, i, x->prefix) && !adds_nothing(x, t);
+    return read_file_is_candidate(r, i, x->prefix) && read_file_passes_filter(r, i, x->prefix) &&
+           !adds_nothing(x, t);
 }
 
 static int ask_sstables(single *x)
@@ -273,7 +274,8 @@ static int ask_sstables(single *x)
     int result = 0;
     if (!x->value.p)
         read_expect_files(r);
-    read_places(r, x->prefix);
+    if (read_places(r, x->prefix))
+        read_prefetch_files(r, x->prefix);
     for (unsigned i = 0; i < v->n_sstables && result == 0; i++)
         if (needs_sstable(x, i))
             result = ask_sstable(x, i);

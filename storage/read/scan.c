@@ -3,7 +3,7 @@
 #include "storage/read/scan.h"
 
 #include "base/must.h"
-#include "model/key.h"
+#include "storage/format/entry.h"
 
 enum { READ_AHEAD_IN_ALL = 16 << 20 };
 
@@ -20,6 +20,7 @@ void scan_init(scan *s, partitioner p, arena *a)
     s->entries = s->bytes = 0;
     s->failed = NULL;
     s->partition = BYTES_NULL;
+    s->n_waiting = s->false_positives = 0;
     s->merged[0] = s->merged[1] = (buf){0};
     arena_init(&s->room, 1024);
 }
@@ -47,9 +48,10 @@ void scan_add_memtable(scan *s, memtable *m)
     scan_add(s, (scan_source){.mem = memtable_iter_new(m, s->arena)});
 }
 
-void scan_add_sstable(scan *s, sstable *t)
+scan_source *scan_add_sstable(scan *s, sstable *t)
 {
     scan_add(s, (scan_source){.table = t});
+    return &s->sources[s->n - 1];
 }
 
 void scan_add_head(scan *s, const head *h)
@@ -94,20 +96,12 @@ static size_t read_ahead_of(const scan *s)
 
 static int source_seek(const scan *s, scan_source *x, bytes key, err_info *err)
 {
-    if (x->mem) {
-        memtable_iter_seek(x->mem, key, s->backward);
-        return 0;
-    }
+    if (x->table)
+        return sstable_iter_seek(x->it, key, s->backward, err);
     if (x->head)
         return head_seek(x->head, key, s->backward, &x->head_at);
-    int r = 0;
-    if (!x->it && s->sequential)
-        r = sstable_iter_new_sequential(x->table, read_ahead_of(s), &x->it, err);
-    else if (!x->it)
-        x->it = sstable_iter_new_for(x->table, s->arena);
-    if (r == 0 && s->keeps_blocks)
-        sstable_iter_keep_blocks(x->it);
-    return r < 0 ? r : sstable_iter_seek(x->it, key, s->backward, err);
+    memtable_iter_seek(x->mem, key, s->backward);
+    return 0;
 }
 
 static int source_next(const scan *s, scan_source *x, err_info *err)
@@ -176,17 +170,63 @@ static int merge_values(scan *s, err_info *err)
     return 0;
 }
 
-/* Seeks a source and puts it into the heap. A file that waited for its first key begins there. */
+static int open_file(scan *s, scan_source *x, err_info *err)
+{
+    int r = 0;
+    s->files++;
+    if (s->sequential) {
+        r = sstable_iter_new_sequential(x->table, read_ahead_of(s), &x->it, err);
+    } else {
+        sstable_count_reads(x->table, s->weight);
+        x->it = sstable_iter_new_for(x->table, s->arena);
+    }
+    if (r == 0 && s->keeps_blocks)
+        sstable_iter_keep_blocks(x->it);
+    return r;
+}
+
+/* The part of the entry that the file stands on; 0: it is none of the partition. */
+static uint8_t part_of_file(const scan *s, const scan_source *x)
+{
+    return sstable_iter_valid(x->it) ? entry_part_in(s->partition, sstable_iter_key(x->it)) : 0;
+}
+
+/* Opens a file that may have the partition, and seeks the key. A file that took no part in the
+ * prelude hands over its range tombstones first. They all lie ahead, as its rows do. */
+static int open_in_partition(scan *s, scan_source *x, bytes key, err_info *err)
+{
+    bool has_late_ranges =
+        s->rows.from.p && sstable_get_stats(x->table)->parts & SSTABLE_HAS_RANGES;
+    bool sees_all = !s->rows.from.p || x->key.p; /* it begins at the prelude, or at its bound */
+    int r = open_file(s, x, err);
+    if (r == 0)
+        r = has_late_ranges ? sstable_iter_seek(x->it, s->partition, false, err)
+                            : source_seek(s, x, key, err);
+    if (r < 0)
+        return r;
+    uint8_t part = part_of_file(s, x);
+    s->false_positives += !part && (has_late_ranges || sees_all);
+    if (has_late_ranges && part == PART_RANGE)
+        r = s->ranges.fn(s->ranges.arg, x);
+    return r == 0 && has_late_ranges ? source_seek(s, x, key, err) : r;
+}
+
+/* Seeks a source and puts it into the heap. A filter is probed only now, because it may be on disk.
+ */
 static int scan_enter(scan *s, scan_source *x, err_info *err)
 {
-    bytes key = x->deferred && !s->partition.p ? BYTES_EMPTY : s->sought;
+    bytes key = x->deferred && !s->backward ? x->key : s->sought;
+    int r = 0;
     x->deferred = false;
-    if (x->table && !x->it) {
-        s->files++;
-        if (!s->sequential)
-            sstable_count_reads(x->table, s->weight);
+    if (x->table && !x->it && s->partition.p) {
+        x->left_out = x->ruled_out = !sstable_may_contain(x->table, s->partition);
+        if (x->left_out)
+            return 0;
+        r = open_in_partition(s, x, key, err);
+    } else {
+        r = x->table && !x->it ? open_file(s, x, err) : 0;
+        r = r < 0 ? r : source_seek(s, x, key, err);
     }
-    int r = source_seek(s, x, key, err);
     if (r < 0)
         s->failed = x->table;
     else if (source_settle(x))
@@ -219,24 +259,21 @@ static void begin_seek(scan *s, bytes key, bool backward)
 {
     s->sought = key;
     s->backward = backward;
-    s->heap_size = 0;
+    s->heap_size = s->n_waiting = 0;
     if (!s->heap) {
         s->heap = arena_alloc(s->arena, 2 * s->n * sizeof *s->heap);
         s->current = s->heap + s->n;
     }
 }
 
-/* In the direction of the scan, no entry of the partition in this file precedes the result. Null:
- * unknown. */
+/* In the direction of the scan, no row or range of the partition in this file precedes the result.
+ */
 static bytes bound_of(scan *s, scan_source *x)
 {
     if (x->bounds[s->backward].p)
         return x->bounds[s->backward];
     const sstable_stats *st = sstable_get_stats(x->table);
     bytes clustering = s->backward ? st->max_clustering : st->min_clustering;
-    if (!clustering.p ||
-        st->parts & (SSTABLE_HAS_DELETIONS | SSTABLE_HAS_RANGES | SSTABLE_HAS_STATICS))
-        return BYTES_NULL;
     size_t n = s->partition.n + 1 + clustering.n;
     uint8_t *p = arena_alloc(s->arena, n);
     *put_bytes(p, s->partition) = PART_ROW;
@@ -256,17 +293,20 @@ static bytes first_partition(const scan *s, const sstable_stats *st)
     return bytes_of(st->min_key.p, key_partition_length(s->partitioner, st->min_key));
 }
 
-/* A read of the latest rows of a time series ends before the bounds of most files, and a scan of a
- * range needs few shards at a time. */
-static int enter_or_defer(scan *s, scan_source *x, err_info *err)
+/* Whether the file has nothing of the prelude, or of the slice that is being read. */
+static bool can_wait(const scan *s, const sstable_stats *st)
 {
-    const sstable_stats *st = is_lazy(s, x) && !x->it ? sstable_get_stats(x->table) : NULL;
-    x->deferred = false;
-    if (x->left_out || (st && bytes_cmp(st->max_key, s->sought) < 0))
-        return 0;
-    bytes bound = st                                     ? first_partition(s, st)
-                  : s->partition.p && x->table && !x->it ? bound_of(s, x)
-                                                         : BYTES_NULL;
+    if (!s->rows.from.p)
+        return !(st->parts & s->prelude_parts);
+    size_t n = s->partition.n;
+    bytes end = s->rows.to.p[n] == PART_ROW ? bytes_from(s->rows.to, n + 1) : BYTES_LIT("\xff");
+    return !sstable_stats_touch_slice(st, bytes_from(s->rows.from, n + 1), end);
+}
+
+/* Enters the source now, or when the merge reaches its bound. */
+static int enter_at(scan *s, scan_source *x, bytes bound, err_info *err)
+{
+    x->key = BYTES_NULL;
     if (!bound.p || (bytes_cmp(bound, s->sought) < 0) != s->backward)
         return scan_enter(s, x, err);
     x->deferred = true;
@@ -274,6 +314,26 @@ static int enter_or_defer(scan *s, scan_source *x, err_info *err)
     x->key_head = key_head(bound, 0);
     scan_heap_push(s, x);
     return 0;
+}
+
+/* A read of the latest rows of a time series ends before the bounds of most files, and a later page
+ * begins behind those of others. A scan of a range needs few shards at a time. */
+static int enter_or_defer(scan *s, scan_source *x, err_info *err)
+{
+    x->deferred = x->waits = false;
+    if (!x->table)
+        return scan_enter(s, x, err);
+    const sstable_stats *st = sstable_get_stats(x->table);
+    if (is_lazy(s, x) && !x->it)
+        return bytes_cmp(st->max_key, s->sought) < 0 ? 0
+                                                     : enter_at(s, x, first_partition(s, st), err);
+    if (x->left_out)
+        return 0;
+    if (!s->partition.p || !st->min_clustering.p)
+        return scan_enter(s, x, err);
+    x->waits = can_wait(s, st);
+    s->n_waiting += x->waits;
+    return x->waits ? 0 : enter_at(s, x, s->rows.from.p ? bound_of(s, x) : BYTES_NULL, err);
 }
 
 int scan_seek(scan *s, bytes key, bool backward, err_info *err)
@@ -306,16 +366,18 @@ static bool is_covered(const scan_source *x, deletion d)
            sstable_get_stats(x->table)->max_timestamp < d.timestamp;
 }
 
-int scan_seek_partition(scan *s, bytes prefix, err_info *err)
+int scan_seek_partition(scan *s, bytes prefix, uint8_t parts, err_info *err)
 {
     must(!s->sequential);
     deletion newest = DELETION_NONE;
     s->partition = prefix;
+    s->prelude_parts = parts;
+    s->rows.from = BYTES_NULL;
     begin_seek(s, prefix, false);
     for (unsigned i = 0; i < s->n; i++) {
         scan_source *x = &s->sources[i];
         unsigned entered = s->heap_size;
-        x->left_out = is_covered(x, newest);
+        x->left_out |= is_covered(x, newest);
         int r = enter_or_defer(s, x, err);
         if (r < 0)
             return r;
@@ -325,18 +387,50 @@ int scan_seek_partition(scan *s, bytes prefix, err_info *err)
     return take_current(s, err);
 }
 
+/* A run of keys of one source needs no heap. */
+static bool stays_alone(const scan *s)
+{
+    return s->heap_size == 0 || scan_before(s, s->current[0], s->heap[0]);
+}
+
+/* Adds the waiting files that the slice touches. The other sources have reached it already. */
+static int admit_files(scan *s, err_info *err)
+{
+    s->sought = s->rows.from;
+    s->n_waiting = 0;
+    for (unsigned i = 0; i < s->n; i++) {
+        int r = s->sources[i].waits ? enter_or_defer(s, &s->sources[i], err) : 0;
+        if (r < 0)
+            return r;
+    }
+    if (s->valid && stays_alone(s))
+        return 0;
+    for (unsigned i = 0; i < s->n_current; i++)
+        scan_heap_push(s, s->current[i]);
+    return take_current(s, err);
+}
+
+int scan_seek_rows(scan *s, key_range rows, bool backward, err_info *err)
+{
+    s->rows = rows;
+    if (backward || s->backward || (s->valid && bytes_cmp(s->key, rows.from) < 0))
+        return scan_seek(s, backward ? rows.to : rows.from, backward, err);
+    return s->n_waiting ? admit_files(s, err) : 0;
+}
+
+void scan_leave_partition(scan *s)
+{
+    s->partition = BYTES_NULL;
+    for (unsigned i = 0; i < s->n; i++)
+        s->sources[i].left_out = false;
+}
+
 static int scan_advance(scan *s, scan_source *x, err_info *err)
 {
     int r = source_next(s, x, err);
     if (r < 0)
         s->failed = x->table;
     return r;
-}
-
-/* A run of keys of one source needs no heap. */
-static bool stays_alone(const scan *s)
-{
-    return s->heap_size == 0 || scan_before(s, s->current[0], s->heap[0]);
 }
 
 int scan_next(scan *s, err_info *err)

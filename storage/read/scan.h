@@ -3,9 +3,15 @@
  * Entries of the same key are merged (entry.h). The current key and value stay valid until the
  * scan moves.
  *
- * Owner:   embeds; scan_done frees the iterators. Sources are borrowed (a table_version holds
- * them). Thread:  one. Errors:  ERR_CORRUPT, ERR_IO of an SSTable; ERR_EOF of a head: there is more
- * in the files. The scan cannot go on after one. Suspend: scan_seek and scan_next.
+ * An SSTable is opened only when the merge reaches the first key that it can have by its
+ * statistics. In one partition, those are the bounds of its clusterings, which include the bounds
+ * of its range tombstones.
+ *
+ * Owner:   embeds; scan_done frees the iterators. Sources are borrowed from a table_version.
+ * Thread:  one.
+ * Errors:  ERR_CORRUPT, ERR_IO of an SSTable; ERR_EOF of a head: there is more in the files. The
+ *          scan cannot go on after one.
+ * Suspend: the seeks and scan_next.
  */
 #pragma once
 #include "storage/cache/head.h"
@@ -18,12 +24,22 @@ typedef struct scan_source {
     sstable_iter *it; /* or */
     const head *head;
     uint32_t head_at;
-    bool left_out;
-    bool deferred;   /* not sought yet; `key` is a bound */
+    unsigned number; /* for the caller */
+    bool left_out;   /* of the partition */
+    bool ruled_out;  /* by its filter; it is left out too */
+    bool waits;      /* outside the heap, until a slice touches its clusterings */
+    bool deferred;   /* in the heap, but not sought yet; `key` is a bound */
     bytes bounds[2]; /* by the file's statistics, forward and backward; null: not made */
     bytes key;
     uint64_t key_head; /* tells most keys apart */
 } scan_source;
+
+/* Takes the range tombstones of a file that was opened after the prelude. The file's iterator
+ * stands on the first of them, and may be moved. */
+typedef struct scan_range_taker {
+    int co_fn (*fn)(void *arg, scan_source *x);
+    void *arg;
+} scan_range_taker;
 
 typedef struct scan {
     partitioner partitioner;
@@ -39,9 +55,14 @@ typedef struct scan {
     unsigned files;          /* SSTables that were asked */
     uint64_t entries, bytes; /* that it has taken from its sources */
     bytes key, value;
-    bytes partition; /* the prefix, after scan_seek_partition; else null */
-    bytes sought;    /* the key of the last seek */
-    sstable *failed; /* what an error came from; NULL: from no file */
+    bytes partition;          /* the prefix, after scan_seek_partition; else null */
+    uint8_t prelude_parts;    /* see scan_seek_partition */
+    key_range rows;           /* of the last scan_seek_rows; `from` is null before the first */
+    unsigned n_waiting;       /* sources */
+    unsigned false_positives; /* files that lack the partition although their filter passed it */
+    scan_range_taker ranges;  /* needed unless prelude_parts has SSTABLE_HAS_RANGES */
+    bytes sought;             /* the key of the last seek */
+    sstable *failed;          /* what an error came from; NULL: from no file */
     buf merged[2];
     arena room; /* for merging */
 } scan;
@@ -50,13 +71,19 @@ void scan_init(scan *s, partitioner p, arena *a);
 void scan_done(scan *s); /* twice is fine */
 /* Before the first seek. */
 void scan_add_memtable(scan *s, memtable *m);
-void scan_add_sstable(scan *s, sstable *t);
+scan_source *scan_add_sstable(scan *s, sstable *t); /* valid until the next is added */
 void scan_add_head(scan *s, const head *h);
 /* Forward: to the first key >= `key`. Backward: to the last key < `key`. */
 int co_fn scan_seek(scan *s, bytes key, bool backward, err_info *err);
-/* Forward to the first entry of a partition or behind it. Sources must have been added newest
- * first; SSTables with nothing but what the partition's deletion covers take no part any more.
- * From then on the scan is complete only within the partition, and an SSTable is not read before
- * the scan reaches its clusterings. The prefix and the keys of seeks must outlive the scan. */
-int co_fn scan_seek_partition(scan *s, bytes prefix, err_info *err);
+/* Forward to the first entry of a partition or behind it. Until scan_seek_rows, the scan is
+ * complete only for the prelude, and opens only the SSTables that have one of `parts`
+ * (SSTABLE_HAS_*). Sources must have been added newest first; SSTables with nothing but what the
+ * partition's deletion covers take no part. The prefix and the keys of seeks must outlive the scan.
+ */
+int co_fn scan_seek_partition(scan *s, bytes prefix, uint8_t parts, err_info *err);
+/* To the first or last row of a slice of one partition, or past the slice. After
+ * scan_seek_partition the scan is complete only within the slice. Forward slices must ascend. */
+int co_fn scan_seek_rows(scan *s, key_range rows, bool backward, err_info *err);
+/* Ends scan_seek_partition. The scan must seek next. */
+void scan_leave_partition(scan *s);
 int co_fn scan_next(scan *s, err_info *err);

@@ -4,6 +4,8 @@
  * both tables, before and after a compaction. The cost of a query is what storage has examined for
  * it. Nothing is timed. Each answer is checked against the model.
  *
+ * A second test counts the SSTables that a query opens in a time series of 10 and of 100 windows.
+ *
  * Environment: ILION_COST_SEEDS is the number of seeds, ILION_COST_SEED the first.
  * ILION_COST_VERBOSE=1 prints every comparison. */
 #include <inttypes.h>
@@ -337,8 +339,133 @@ static void costs_follow_answers(void **state)
     }
 }
 
+/* ---- the files of a time series ---- */
+
+enum { WINDOW_ROWS = 20, FEW_WINDOWS = 10, MANY_WINDOWS = 100 };
+
+/* What each window has besides rows. */
+typedef enum series_extra { ONLY_ROWS, RANGE_DELETION, STATIC_VALUE, EXTRAS } series_extra;
+
+/* The sensors 1 and 2 have WINDOW_ROWS rows in each window, and each window is one SSTable. The
+ * latest row has the time -1. */
+typedef struct series {
+    const char *order; /* of the clusterings */
+    series_extra extra;
+    unsigned windows;
+} series;
+
+typedef struct series_query {
+    const char *text;
+    unsigned rows;          /* that it returns */
+    unsigned page_rows;     /* 0: no paging */
+    unsigned most_files;    /* that a page may open */
+    unsigned opening_pages; /* that may open every file, to find the next partition */
+} series_query;
+
+static __attribute__((format(printf, 2, 3))) void co_fn execute(test_node *n, const char *fmt, ...)
+{
+    char text[300];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    arena a;
+    arena_init(&a, 1024);
+    node_ok(n, &a, text, &(cql_result){0});
+    arena_done(&a);
+}
+
+static uuid co_fn write_series(test_node *n, const series *s)
+{
+    execute(n, "CREATE KEYSPACE ks WITH replication = "
+               "{'class': 'SimpleStrategy', 'replication_factor': 1}");
+    execute(n,
+            "CREATE TABLE ks.t (p int, t int, v int, s int STATIC, PRIMARY KEY (p, t)) "
+            "WITH CLUSTERING ORDER BY (t %s) "
+            "AND compaction = {'class': 'TimeWindowCompactionStrategy', 'enabled': false}",
+            s->order);
+    schema *all = coordinator_schema(n->c, n->e);
+    uuid id = schema_table(all, "ks", "t")->id;
+    schema_unref(all);
+    for (int first = -(int)s->windows * WINDOW_ROWS; first < 0; first += WINDOW_ROWS) {
+        for (int i = 0; i < 2 * WINDOW_ROWS; i++)
+            execute(n, "INSERT INTO ks.t (p, t, v) VALUES (%d, %d, 0)", 1 + i % 2, first + i / 2);
+        if (s->extra == RANGE_DELETION)
+            execute(n, "DELETE FROM ks.t WHERE p = 3 AND t > %d AND t < %d", first, first + 5);
+        if (s->extra == STATIC_VALUE)
+            execute(n, "UPDATE ks.t SET s = %d WHERE p = 1", first);
+        assert_int_equal(storage_flush(n->storage, &id, &(err_info){0}), 0);
+    }
+    return id;
+}
+
+static uint64_t files_opened(test_node *n, const uuid *id)
+{
+    storage_table_stats stats;
+    storage_stats(n->storage, id, &stats);
+    return stats.sstables_read;
+}
+
+static void co_fn check_files(test_node *n, const uuid *id, const series *s, const series_query *q)
+{
+    arena a;
+    arena_init(&a, 4096);
+    query o = node_query(q->text);
+    o.page_size = (int32_t)q->page_rows;
+    unsigned rows = 0, costly_pages = 0;
+    do {
+        cql_result page;
+        err_info err = {0};
+        uint64_t before = files_opened(n, id);
+        if (cql_query(n->q, REQUEST(n->e, &a, &err), &n->client, &o, &page) < 0)
+            fail_msg("%s: %s", q->text, err.text);
+        uint64_t files = files_opened(n, id) - before;
+        assert_true(files > 0 || page.n_rows == 0);
+        costly_pages += files > q->most_files;
+        if (costly_pages > q->opening_pages)
+            fail_msg("%s opens %" PRIu64 " of %u files after %u rows (%s, extra %d)", q->text,
+                     files, s->windows, rows, s->order, s->extra);
+        rows += page.n_rows;
+        o.paging_state = page.paging_state;
+    } while (o.paging_state.p);
+    assert_int_equal(rows, q->rows);
+    arena_done(&a);
+}
+
+static void co_fn check_series(test_node *n, void *arg)
+{
+    const series *s = arg;
+    const unsigned all = s->windows * WINDOW_ROWS;
+    const series_query queries[] = {
+        {"SELECT v FROM ks.t WHERE p = 1 AND t < 0 ORDER BY t DESC LIMIT 10", 10, 0, 1},
+        {"SELECT v FROM ks.t WHERE p = 1 AND t < 0 ORDER BY t ASC LIMIT 30", 30, 0, 2},
+        {"SELECT v FROM ks.t WHERE p = 1 AND t < -50 ORDER BY t DESC LIMIT 5", 5, 0, 1},
+        {"SELECT v FROM ks.t WHERE p IN (1, 2) AND t < 0 PER PARTITION LIMIT 1", 2, 0, 2},
+        {"SELECT v FROM ks.t WHERE p = 1 AND t >= -70 AND t < -50", 20, 0, 2},
+        {"SELECT v FROM ks.t WHERE p = 1 AND t IN (-150, -10)", 2, 0, 2},
+        {"SELECT v FROM ks.t WHERE p = 1 AND t = -90", 1, 0, 1},
+        {"SELECT v FROM ks.t WHERE p = 1 AND t < 0 ORDER BY t ASC", all, 15, 2},
+        {"SELECT v FROM ks.t WHERE p = 1 AND t < 0 ORDER BY t DESC", all, 15, 2},
+        {"SELECT v FROM ks.t WHERE t < 0 ALLOW FILTERING", 2 * all, 15, 2, 3},
+    };
+    uuid id = write_series(n, s);
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
+        check_files(n, &id, s, &queries[i]);
+}
+
+static void files_follow_answers(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2 * EXTRAS; i++) {
+        const char *order = i % 2 ? "DESC" : "ASC";
+        node_run(i, check_series, &(series){order, i / 2, FEW_WINDOWS});
+        node_run(i, check_series, &(series){order, i / 2, MANY_WINDOWS});
+    }
+}
+
 TEST_MAIN()
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(costs_follow_answers)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(files_follow_answers),
+                                       cmocka_unit_test(costs_follow_answers)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -366,8 +366,8 @@ static void limits_leave_files_out_main(void *arg)
     }
     check(files_of_limit(&w, 5, false, 10) == 1);
     check(files_of_limit(&w, 25, false, 10) == 3);
-    check(files_of_limit(&w, 5, true, 69) == 2); /* the partition's start is read first */
-    put_row(&w, 10, 2, true);                    /* equal to a file's bound */
+    check(files_of_limit(&w, 5, true, 69) == 1);
+    put_row(&w, 10, 2, true); /* equal to a file's bound */
     check(files_of_limit(&w, 5, false, 10) == 1);
     for (unsigned i = 1; i < 10; i++)
         put_row(&w, i, 1, true);
