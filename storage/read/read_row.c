@@ -10,7 +10,7 @@
 #include "storage/read/read_internal.h"
 #include "storage/read/row_cursors.h"
 
-enum { SMALL_ROW_BYTES = 512, KNOWN_CELLS_MAX = 4096 };
+enum { SMALL_ROW_BYTES = 4096, KNOWN_CELLS_MAX = 4096 };
 
 bool read_is_single_row(const read_command *c)
 {
@@ -201,13 +201,16 @@ static deletion covering(const single *x)
     return d;
 }
 
+/* A partition deletion or a static row yields only to a newer partition deletion, and a range
+ * tombstone also to a newer one over the row. */
 static bool adds_nothing(single *x, const sstable *t)
 {
     const sstable_stats *st = sstable_get_stats(t);
-    deletion all = x->p.deletion;
-    if (st->parts & wanted_parts(x->reading))
-        return !deletion_is_none(all) && st->max_timestamp < all.timestamp;
-    return sstable_stats_add_nothing(st, known_row(x), covering(x));
+    uint8_t parts = st->parts & wanted_parts(x->reading);
+    if (!parts)
+        return sstable_stats_add_nothing(st, known_row(x), covering(x));
+    deletion d = parts == SSTABLE_HAS_RANGES ? covering(x) : x->p.deletion;
+    return !deletion_is_none(d) && st->max_timestamp < d.timestamp;
 }
 
 /* The file has nothing at the row's key nor behind it in the partition: has it the partition? No
@@ -218,35 +221,44 @@ static bool is_absent(const single *x, uint8_t parts)
            bytes_eq(x->reading->command->slices[0].start, CLUSTERING_EMPTY);
 }
 
+/* The row, and the range tombstone over it. */
+static int take_row_of_file(single *x, unsigned i, sstable_iter *it)
+{
+    reading *r = x->reading;
+    uint8_t parts = sstable_get_stats(r->version->sstables[i])->parts;
+    int result = parts & SSTABLE_HAS_RANGES ? take_covering_range(x, it, parts) : 0;
+    if (result == 0)
+        result = sstable_iter_seek(it, x->key, false, r->err);
+    if (result < 0 || !sstable_iter_valid(it))
+        return result;
+    bytes key = sstable_iter_key(it), value = sstable_iter_value(it);
+    if (bytes_eq(key, x->key))
+        return merge_into(x, PART_ROW, &x->value, x->value.p ? value : single_keep(x, value));
+    if (!read_is_inside(key, x->prefix)) {
+        tally_add(&r->counters->false_positives, 1);
+        if (r->places && is_absent(x, parts))
+            places_rule_out(r->places, i);
+    }
+    return 0;
+}
+
+/* A file with a prelude is asked even if the row lies outside its clusterings, but only for that.
+ */
 static int ask_sstable(single *x, unsigned i)
 {
     reading *r = x->reading;
     sstable *t = r->version->sstables[i];
+    const sstable_stats *st = sstable_get_stats(t);
+    const clustering_slice *row = r->command->slices;
     row_cursors *cursors = r->command->cursors;
     sstable_iter *it =
         cursors ? row_cursors_take(cursors, t, r->arena) : sstable_iter_new_for(t, r->arena);
-    int result = 0;
     sstable_count_reads(t, read_weight(r));
     r->files++;
-    uint8_t parts = sstable_get_stats(t)->parts, wanted = parts & wanted_parts(r);
-    if (wanted & (SSTABLE_HAS_DELETIONS | SSTABLE_HAS_STATICS))
-        result = single_take_prelude(x, it, wanted);
-    if (result == 0 && wanted & SSTABLE_HAS_RANGES)
-        result = take_covering_range(x, it, parts);
-    if (result == 0)
-        result = sstable_iter_seek(it, x->key, false, r->err);
-    if (result == 0 && sstable_iter_valid(it)) {
-        bytes key = sstable_iter_key(it);
-        if (bytes_eq(key, x->key))
-            result = merge_into(x, PART_ROW, &x->value,
-                                x->value.p ? sstable_iter_value(it)
-                                           : single_keep(x, sstable_iter_value(it)));
-        else if (key.n <= x->prefix.n || memcmp(key.p, x->prefix.p, x->prefix.n) != 0) {
-            tally_add(&r->counters->false_positives, 1);
-            if (r->places && is_absent(x, parts))
-                places_rule_out(r->places, i);
-        }
-    }
+    uint8_t prelude = st->parts & wanted_parts(r) & ~SSTABLE_HAS_RANGES;
+    int result = prelude ? single_take_prelude(x, it, prelude) : 0;
+    if (result == 0 && (!prelude || sstable_stats_touch_slice(st, row->start, row->end)))
+        result = take_row_of_file(x, i, it);
     if (cursors)
         row_cursors_give_back(cursors, t, it, result);
     else
@@ -254,17 +266,19 @@ static int ask_sstable(single *x, unsigned i)
     return result;
 }
 
-/* A bloom filter costs a cache miss. The statistics cost less and are checked first, unless a large
- * row would have to be decoded for them. */
+/* A bloom filter costs a cache miss, or a read if it is not in memory. So the statistics are
+ * checked first, unless nothing is known yet, or a large row would have to be decoded for them. */
 static bool needs_sstable(single *x, unsigned i)
 {
     const reading *r = x->reading;
     const sstable *t = r->version->sstables[i];
-    if (x->value.p && x->value.n <= SMALL_ROW_BYTES && read_file_spans(r, i, x->prefix) &&
-        adds_nothing(x, t))
+    if (!read_file_is_candidate(r, i, x->prefix))
         return false;
-    return read_file_is_candidate(r, i, x->prefix) && read_file_passes_filter(r, i, x->prefix) &&
-           !adds_nothing(x, t);
+    bool checks_first = x->value.p ? x->value.n <= SMALL_ROW_BYTES
+                                   : x->p.n_ranges || !deletion_is_none(x->p.deletion);
+    if (checks_first)
+        return !adds_nothing(x, t) && read_file_passes_filter(r, i, x->prefix);
+    return read_file_passes_filter(r, i, x->prefix) && !adds_nothing(x, t);
 }
 
 static int ask_sstables(single *x)

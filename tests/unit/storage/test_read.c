@@ -210,6 +210,9 @@ static void clusterings_leave_files_out_main(void *arg)
     flush(&w);
     check(files_of_row(&w, 10, &live) == 1 && live == 0); /* what it covers is not asked */
     check(files_of(&w, 13, 20, &live) == 2 && live == 2);
+    delete_range(&w, 9, 11);
+    flush(&w);
+    check(files_of_row(&w, 10, &live) == 1 && live == 0); /* nor is an older range */
     close_world(&w);
 }
 
