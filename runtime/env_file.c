@@ -37,6 +37,25 @@ int file_pread(file *f, void *p, size_t n, uint64_t offset, err_info *err)
     return f->env->ops->file_pread(f, p, n, offset, err);
 }
 
+void file_own_read_ahead(file *f)
+{
+    f->prefetch_max = f->env->ops->file_own_read_ahead(f);
+}
+
+/* Long ranges are cut at fixed offsets, so calls that overlap cause no extra device reads. */
+void file_prefetch(file *f, uint64_t offset, size_t n)
+{
+    enum { PAGE_BYTES = 4096 }; /* the kernel extends a range to whole pages */
+    const size_t most = f->prefetch_max;
+    while (most && n) {
+        const size_t room = most - offset % most;
+        const size_t part = n < room || n + PAGE_BYTES <= most ? n : room;
+        f->env->ops->file_prefetch(f, offset, part);
+        offset += part;
+        n -= part;
+    }
+}
+
 int file_sync(file *f, err_info *err)
 {
     return f->env->ops->file_sync(f, err);

@@ -44,6 +44,7 @@ typedef struct tls_handshake {
 struct file {
     env *env;
     char *path;
+    size_t prefetch_max; /* the result of file_own_read_ahead; 0 before it */
     /* file_sync_co: one sync serves all who asked before it began. Used on env's thread only. */
     uint64_t sync_asked, sync_done;
     bool syncing;
@@ -99,6 +100,9 @@ struct env_ops {
     int (*file_pread)(file *f, void *p, size_t n, uint64_t offset, err_info *err);
     /* On a coroutine, which it may suspend for a moment. 1: not without a thread that waits. */
     int (*file_pread_nowait)(file *f, void *p, size_t n, uint64_t offset, err_info *err);
+    /* The most bytes that one file_prefetch can start; 0: the file system cannot. */
+    size_t (*file_own_read_ahead)(file *f);
+    void (*file_prefetch)(file *f, uint64_t offset, size_t n);
     int (*file_sync)(file *f, err_info *err);
     int (*file_size)(file *f, uint64_t *ret_size, err_info *err);
     int (*file_truncate)(file *f, uint64_t size, err_info *err);

@@ -213,7 +213,7 @@ int disk_append(file *base, const void *p, size_t n, err_info *err)
     return err_no ? failed(err, err_no, "write", base->path) : 0;
 }
 
-int disk_pread(file *base, void *p, size_t n, uint64_t offset, err_info *err)
+static int copy_out(file *base, void *p, size_t n, uint64_t offset, err_info *err)
 {
     sim_file *f = (sim_file *)base;
     const fault *met = NULL;
@@ -232,12 +232,38 @@ int disk_pread(file *base, void *p, size_t n, uint64_t offset, err_info *err)
     return 0;
 }
 
-/* Now and then a page is not in memory. */
+int disk_pread(file *base, void *p, size_t n, uint64_t offset, err_info *err)
+{
+    sim_file *f = (sim_file *)base;
+    if (f->disk->node->evictions)
+        kernel_cache_read(f->disk->node, f->node, offset, n);
+    return copy_out(base, p, n, offset, err);
+}
+
+/* Unless the page cache is modelled, a page is now and then not in memory. */
 int disk_pread_nowait(file *base, void *p, size_t n, uint64_t offset, err_info *err)
 {
-    if (sim_choose(((sim_file *)base)->disk->sim, 4) == 0)
-        return 1;
-    return disk_pread(base, p, n, offset, err);
+    sim_file *f = (sim_file *)base;
+    sim_node *node = f->disk->node;
+    if (!node->evictions)
+        return sim_choose(node->sim, 4) == 0 ? 1 : copy_out(base, p, n, offset, err);
+    int64_t left_us = kernel_cache_read(node, f->node, offset, n) - sim_now(node->sim);
+    if (left_us > 0)
+        env_sleep_us(env_here(), left_us);
+    return copy_out(base, p, n, offset, err);
+}
+
+size_t disk_own_read_ahead(file *base)
+{
+    (void)base;
+    return SIM_DEVICE_READ_BYTES;
+}
+
+void disk_prefetch(file *base, uint64_t offset, size_t n)
+{
+    sim_file *f = (sim_file *)base;
+    if (f->disk->node->evictions)
+        kernel_cache_fetch(f->disk->node, f->node, offset, n);
 }
 
 int disk_sync(file *base, err_info *err)

@@ -84,6 +84,7 @@ void inode_unref(inode *i)
     buf_done(&i->data);
     buf_done(&i->before);
     buf_done(&i->under);
+    vec_done(&i->arrivals_us);
     free(i);
 }
 

@@ -42,7 +42,10 @@ struct inode {
     unsigned errors; /* syncs that failed: each open file hears of it once */
     buf before;      /* durable content that an unsynced truncation hides; p NULL: none */
     bool lossy;      /* a sync failed: data beyond `synced` never becomes durable */
-    inode *copy;     /* while a tree is copied */
+    /* kernel_cache.c: when each page arrives in the cache (0: never), as of this eviction. */
+    vec(int64_t) arrivals_us;
+    unsigned eviction;
+    inode *copy; /* while a tree is copied */
 };
 
 /* One change of names: `dir` loses `old_name` (if not NULL), `to_dir` gains `new_name` -> node. */
@@ -83,3 +86,8 @@ void tree_crash(disk *d);
 /* `to` becomes a copy of `from`, with all that is not durable yet. Nothing of `to` may be open. */
 void tree_copy(disk *to, const disk *from);
 void tree_free(disk *d);
+
+/* kernel_cache.c, for a node whose cache is modelled: starts the device reads that these bytes
+ * need. kernel_cache_read also counts a call, and returns the time at which it ends. */
+void kernel_cache_fetch(sim_node *n, inode *f, uint64_t offset, size_t bytes);
+int64_t kernel_cache_read(sim_node *n, inode *f, uint64_t offset, size_t bytes);

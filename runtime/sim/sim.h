@@ -191,6 +191,22 @@ void sim_node_disk_space(sim_node *n, uint64_t bytes);
 void sim_node_directory_space(sim_node *n, const char *directory, uint64_t bytes);
 int sim_node_corrupt(sim_node *n, const char *path, uint64_t offset, unsigned bit);
 
+/* ---- the kernel's page cache ---- */
+enum { SIM_PAGE_BYTES = 4096, SIM_DEVICE_READ_US = 1000, SIM_DEVICE_READ_BYTES = 256 << 10 };
+typedef struct sim_reads {
+    uint64_t calls, call_bytes;          /* reads of the program, also of cached pages */
+    uint64_t device_reads, device_bytes; /* also those that file_prefetch starts */
+    uint64_t waits;                      /* calls whose bytes had not arrived */
+    uint64_t rounds;    /* waits for a device read that began after the last round had ended */
+    uint64_t most_open; /* device reads that began within the time of one */
+} sim_reads;
+/* Empties the node's page cache, and sets its sim_reads to zero. Until the first call, a random
+ * read in four needs the I/O pool. After it, a page is cached once it was read, and the kernel does
+ * not read ahead. Adjacent missing pages are one device read of up to SIM_DEVICE_READ_BYTES. Each
+ * takes SIM_DEVICE_READ_US, however many are open; a plain stack counts its wait but goes on. */
+void sim_node_evict_files(sim_node *n);
+sim_reads sim_node_reads(const sim_node *n);
+
 /* ---- disks apart from their nodes ---- */
 /* From now on fn is told of every operation among `ops` before it happens, on the stack that does
  * it. NULL: no more. */

@@ -47,7 +47,12 @@ struct sim_node {
     disk *disk;
     vec(fault) faults;
     uint64_t disk_ops, faults_met;
-    unsigned watched; /* operations */
+    /* kernel_cache.c */
+    unsigned evictions; /* 0: the cache is not modelled */
+    sim_reads reads;
+    int64_t round_ends_us, wave_began_us;
+    uint64_t open_reads; /* those that began since wave_began_us */
+    unsigned watched;    /* operations */
     void (*watch)(void *arg, sim_op op, const char *path);
     void *watch_arg;
     bool down; /* crashed, and its turn has not ended yet */
@@ -150,6 +155,8 @@ void disk_close(file *f);
 int disk_append(file *f, const void *p, size_t n, err_info *err);
 int disk_pread(file *f, void *p, size_t n, uint64_t offset, err_info *err);
 int disk_pread_nowait(file *f, void *p, size_t n, uint64_t offset, err_info *err);
+size_t disk_own_read_ahead(file *f);
+void disk_prefetch(file *f, uint64_t offset, size_t n);
 int disk_sync(file *f, err_info *err);
 int disk_size(file *f, uint64_t *ret_size, err_info *err);
 int disk_truncate(file *f, uint64_t size, err_info *err);

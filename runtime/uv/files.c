@@ -5,10 +5,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -18,6 +20,7 @@
 
 enum { PAGE_BYTES = 4096, WRITE_BEHIND_BYTES = 8 << 20, WRITEBACK_STEP = 256 << 10 };
 enum { POLL_NS = 200000, POLL_BYTES_MAX = 32 << 10, LATE_READS_MAX = 16, POLL_ONE_IN = 64 };
+enum { USUAL_REQUEST_BYTES = 256 << 10 };
 
 #define RETRY(call) ((int)TEMP_FAILURE_RETRY(call))
 
@@ -176,6 +179,44 @@ int co_fn posix_pread_nowait(file *f, void *p, size_t n, uint64_t offset, err_in
     if (found == PAGES_COMING && n <= POLL_BYTES_MAX)
         found = poll_disk(worker_of(env_here()), f, &v, offset);
     return found != PAGES_READ;
+}
+
+/* The largest request of a block device or of the disk of a partition, in bytes; 0: unknown. */
+static size_t request_max_of(dev_t device)
+{
+    static const char *const queues[] = {"queue", "../queue"};
+    char path[96], text[24] = "";
+    for (size_t i = 0; i < ARRAY_LEN(queues) && !text[0]; i++) {
+        snprintf(path, sizeof path, "/sys/dev/block/%u:%u/%s/max_sectors_kb", major(device),
+                 minor(device), queues[i]);
+        int fd = RETRY(open(path, O_RDONLY | O_CLOEXEC));
+        if (fd < 0)
+            continue;
+        if (RETRY(read(fd, text, sizeof text - 1)) < 0)
+            text[0] = 0;
+        close(fd);
+    }
+    return (size_t)strtoul(text, NULL, 10) << 10;
+}
+
+/* A file system that refuses RWF_NOWAIT may also wait in posix_fadvise, so it keeps its read-ahead.
+ * The kernel silently cuts advice down to the device's largest request. */
+size_t posix_own_read_ahead(file *f)
+{
+    struct stat st;
+    char byte;
+    if (RETRY(fstat(fd_of(f), &st)) < 0 ||
+        preadv2(fd_of(f), &(struct iovec){&byte, 1}, 1, st.st_size, RWF_NOWAIT) < 0 ||
+        posix_fadvise(fd_of(f), 0, 0, POSIX_FADV_RANDOM) != 0)
+        return 0;
+    size_t most = request_max_of(st.st_dev) & -(size_t)PAGE_BYTES;
+    return most ? most : USUAL_REQUEST_BYTES;
+}
+
+/* Unlike a read with RWF_NOWAIT, this copies nothing, and works if read_ahead_kb is 0. */
+void posix_prefetch(file *f, uint64_t offset, size_t n)
+{
+    posix_fadvise(fd_of(f), (off_t)offset, (off_t)n, POSIX_FADV_WILLNEED);
 }
 
 /* An append during a sync waits until the last page is written, and so for all pages queued before

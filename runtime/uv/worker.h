@@ -163,6 +163,8 @@ void posix_close(file *f);
 int posix_append(file *f, const void *p, size_t n, err_info *err);
 int posix_pread(file *f, void *p, size_t n, uint64_t offset, err_info *err);
 int co_fn posix_pread_nowait(file *f, void *p, size_t n, uint64_t offset, err_info *err);
+size_t posix_own_read_ahead(file *f);
+void posix_prefetch(file *f, uint64_t offset, size_t n);
 int posix_sync(file *f, err_info *err);
 int posix_size(file *f, uint64_t *ret_size, err_info *err);
 int posix_truncate(file *f, uint64_t size, err_info *err);

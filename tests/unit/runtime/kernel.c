@@ -1,5 +1,6 @@
 /* What a kernel may say that this one does not say when asked: told by the test in its place. */
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <stdatomic.h>
 #include <sys/uio.h>
@@ -8,16 +9,21 @@
 #include "tests/unit/runtime/kernel.h"
 #include "tests/unit/runtime/sockets.h"
 
+enum { AT_END_OF_FILE = -1 }; /* for read_says */
+
 /* errno of the next call, on whatever thread; 0: ask the kernel */
 static atomic_int accept_says, read_says;
 static atomic_bool disk_is_slow; /* no page is ever in memory */
 static atomic_int reads_tried;
 static _Thread_local int64_t yields;
+static unsigned advised_random;
+static off_t advised_until; /* the end of the adjacent ranges that will be needed */
 
 int __real_accept4(int fd, struct sockaddr *a, socklen_t *n, int flags);
 int __wrap_accept4(int fd, struct sockaddr *a, socklen_t *n, int flags);
 ssize_t __real_preadv64v2(int fd, const struct iovec *v, int n, off_t offset, int flags);
 ssize_t __wrap_preadv64v2(int fd, const struct iovec *v, int n, off_t offset, int flags);
+int __wrap_posix_fadvise64(int fd, off_t offset, off_t n, int advice);
 int __wrap_sched_yield(void);
 
 static bool refuse(atomic_int *says)
@@ -38,7 +44,18 @@ ssize_t __wrap_preadv64v2(int fd, const struct iovec *v, int n, off_t offset, in
     reads_tried++;
     if (disk_is_slow)
         read_says = EAGAIN;
+    if (read_says == AT_END_OF_FILE)
+        return read_says = 0;
     return refuse(&read_says) ? -1 : __real_preadv64v2(fd, v, n, offset, flags);
+}
+
+int __wrap_posix_fadvise64(int fd, off_t offset, off_t n, int advice)
+{
+    (void)fd;
+    advised_random += advice == POSIX_FADV_RANDOM;
+    if (advice == POSIX_FADV_WILLNEED && offset == advised_until)
+        advised_until += n;
+    return 0;
 }
 
 int __wrap_sched_yield(void)
@@ -111,6 +128,25 @@ static void read_of_unknown_length(env *e, const char *dir)
 {
     file *f = file_to_read(e, dir);
     check(read_after(e, f, EOPNOTSUPP) == 1);
+    file_close(f);
+}
+
+/* Advice could block on a file system that refuses RWF_NOWAIT. */
+static void prefetching_needs_reads_that_do_not_wait(env *e, const char *dir)
+{
+    enum { BYTES = 40 << 20 };
+    file *f = file_to_read(e, dir);
+    advised_random = 0;
+    advised_until = 0;
+    read_says = EOPNOTSUPP;
+    file_own_read_ahead(f);
+    file_prefetch(f, 0, BYTES);
+    check(!read_says && advised_random == 0 && advised_until == 0);
+    read_says = AT_END_OF_FILE;
+    file_own_read_ahead(f);
+    reads_tried = 0;
+    file_prefetch(f, 0, BYTES);
+    check(advised_random == 1 && advised_until == BYTES && reads_tried == 0);
     file_close(f);
 }
 
@@ -188,6 +224,7 @@ static void pipelined_input_keeps_long_slices(env *e, const char *dir)
 const suite_case kernel_cases[] = {
     {"accept_goes_on", accept_goes_on},
     {"read_of_unknown_length", read_of_unknown_length},
+    {"prefetching_needs_reads_that_do_not_wait", prefetching_needs_reads_that_do_not_wait},
     {"only_a_fast_disk_is_polled", only_a_fast_disk_is_polled},
     {"long_work_uses_its_slice_before_it_yields", long_work_uses_its_slice_before_it_yields},
     {"pipelined_input_keeps_long_slices", pipelined_input_keeps_long_slices},

@@ -13,7 +13,8 @@ unit_programs += {'runtime': {
 # These two replace functions of the C library, so each is a program of its own.
 unit_programs += {'runtime_uv': {
   'folder': 'runtime',
-  'dependencies': [runtime_uv, declare_dependency(link_args: '-Wl,--wrap=accept4,--wrap=preadv64v2,--wrap=sched_yield')],
+  'dependencies': [runtime_uv, declare_dependency(
+    link_args: '-Wl,--wrap=accept4,--wrap=posix_fadvise64,--wrap=preadv64v2,--wrap=sched_yield')],
   'support': files('common.c', 'kernel.c', 'sockets.c'),
   'suite': ['unit', 'threads'],
   'tests': {
