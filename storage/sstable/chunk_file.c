@@ -250,3 +250,12 @@ int chunk_file_read(const chunk_file *c, chunk_span at, void *p, err_info *err)
     }
     return 0;
 }
+
+int chunk_file_read_from(const chunk_file *c, const byte_source *from, chunk_span at, void *p,
+                         err_info *err)
+{
+    chunk_file through = *c;
+    through.read = from->read;
+    through.arg = from->arg;
+    return chunk_file_read(&through, at, p, err);
+}

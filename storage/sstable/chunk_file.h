@@ -50,5 +50,8 @@ typedef struct chunk_span {
 } chunk_span;
 /* What lies inside a chunk costs all of it. */
 int co_fn chunk_file_read(const chunk_file *c, chunk_span at, void *p, err_info *err);
+/* The same, but takes the file's bytes from another source. */
+int co_fn chunk_file_read_from(const chunk_file *c, const byte_source *from, chunk_span at, void *p,
+                               err_info *err);
 /* Sends for where that one lies. */
 void chunk_file_prefetch(const chunk_file *c, uint32_t likely);

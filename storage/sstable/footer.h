@@ -10,6 +10,10 @@
 
 /* Reads n bytes at an offset of the file. May suspend. */
 typedef int (*chunk_source)(void *arg, uint64_t offset, void *p, size_t n, err_info *err);
+typedef struct byte_source {
+    chunk_source read;
+    void *arg;
+} byte_source;
 
 /* Format 1 is a LevelDB table: a plain one, which has no such footer, or one in chunks. */
 enum { FORMAT_PLAIN = 0, FORMAT_CHUNKS = 1, FORMAT_PAGED = 2 };

@@ -368,3 +368,27 @@ uint64_t paged_locate(const paged_index *x, uint32_t block)
     page_release(h.page);
     return at.offset;
 }
+
+/* ---- sections ---- */
+
+static section_place place_section(const paged_index *x, uint32_t i)
+{
+    section *s = &x->sections[i];
+    return (section_place){i, s->offset, page_offset(s), s[1].offset,
+                           atomic_load_explicit(&s->slot.page, memory_order_relaxed) != NULL};
+}
+
+section_place paged_section_of_key(const paged_index *x, bytes key)
+{
+    return place_section(x, section_of_key(x, key));
+}
+
+section_place paged_section_at(const paged_index *x, uint64_t offset)
+{
+    uint32_t low = 0, high = x->heads.n;
+    while (high - low > 1) {
+        uint32_t middle = low + (high - low) / 2;
+        *(x->sections[middle].offset <= offset ? &low : &high) = middle;
+    }
+    return place_section(x, low);
+}

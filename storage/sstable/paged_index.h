@@ -71,6 +71,15 @@ int co_fn paged_place(const paged_index *x, page_hold *h, uint32_t block, block_
                       err_info *err);
 int co_fn paged_describe(const paged_index *x, page_hold *h, uint32_t block, block_facts *ret,
                          err_info *err);
+/* Where a section lies in the file: its blocks, and then its page. */
+typedef struct section_place {
+    uint32_t number;
+    uint64_t offset, page_offset, end;
+    bool page_is_cached; /* at the time of the call */
+} section_place;
+/* These two read nothing. The file must have blocks. */
+section_place paged_section_of_key(const paged_index *x, bytes key);
+section_place paged_section_at(const paged_index *x, uint64_t offset); /* or the last one */
 /* Returns the offset of the block, or of its section if the page cannot be read. For a number past
  * the last block, returns the offset of the summary. */
 uint64_t co_fn paged_locate(const paged_index *x, uint32_t block);

@@ -72,8 +72,9 @@ static block *block_decompress(block *stored, size_t n, bool kept)
 
 static int read_input(const table_input *in, chunk_span at, void *p, err_info *err)
 {
-    return in->chunks ? chunk_file_read(in->chunks, at, p, err)
-                      : in->read(in->arg, at.offset, p, at.n, err);
+    return in->chunks
+               ? chunk_file_read_from(in->chunks, &(byte_source){in->read, in->arg}, at, p, err)
+               : in->read(in->arg, at.offset, p, at.n, err);
 }
 
 /* Its stored bytes, its kind and a checksum lie there. kept: it is for the cache. */
@@ -315,10 +316,9 @@ int table_place_block(const table_reader *t, page_hold *h, uint32_t i, block_pla
     return 0;
 }
 
-int table_read_block(const table_reader *t, const block_place *at, bool keep, block **ret,
-                     err_info *err)
+static int fetch_block(const table_input *in, const block_place *at, bool keep, block **ret,
+                       err_info *err)
 {
-    const table_input *in = &t->in;
     block *b;
     int r = in->paged
                 ? read_paged_block(in, at, keep, &b, err)
@@ -337,4 +337,19 @@ int table_read_block(const table_reader *t, const block_place *at, bool keep, bl
     }
     *ret = b;
     return 0;
+}
+
+int table_read_block(const table_reader *t, const block_place *at, bool keep, block **ret,
+                     err_info *err)
+{
+    return fetch_block(&t->in, at, keep, ret, err);
+}
+
+int table_read_block_from(const table_reader *t, const byte_source *from, const block_place *at,
+                          bool keep, block **ret, err_info *err)
+{
+    table_input in = t->in;
+    in.read = from->read;
+    in.arg = from->arg;
+    return fetch_block(&in, at, keep, ret, err);
 }

@@ -18,7 +18,7 @@
 typedef struct table_input {
     chunk_source read;
     void *arg;
-    const chunk_file *chunks; /* replaces `read` and `arg`, unless it is NULL */
+    const chunk_file *chunks; /* decodes what `read` returns, unless it is NULL */
     const paged_index *paged; /* of format 2; else NULL */
     uint64_t size;
     bool checked;     /* the source verifies all that it reads, so block checksums are skipped */
@@ -72,3 +72,6 @@ int co_fn table_place_block(const table_reader *t, page_hold *h, uint32_t i, blo
                             err_info *err);
 int co_fn table_read_block(const table_reader *t, const block_place *at, bool keep, block **ret,
                            err_info *err);
+/* The same, but takes the file's bytes from another source. */
+int co_fn table_read_block_from(const table_reader *t, const byte_source *from,
+                                const block_place *at, bool keep, block **ret, err_info *err);
