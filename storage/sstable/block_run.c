@@ -2,13 +2,14 @@
 #include "storage/sstable/block_run.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/must.h"
 #include "storage/sstable/compressor.h"
 #include "storage/sstable/paged_format.h"
 #include "storage/sstable/sstable_internal.h"
 
-enum { BYTES_PER_FILTER_BYTE_MIN = 4 };
+enum { BYTES_PER_FILTER_BYTE_MIN = 4, PREFETCH_BYTES = 1 << 20 };
 
 /* ---- decoding ---- */
 
@@ -153,6 +154,15 @@ static int plan_run(run_reader *q, size_t max_bytes)
     return 0;
 }
 
+/* Starts the device reads for this run, and for the next while this one is sent. */
+static void co_fn prefetch_after(const run_reader *q)
+{
+    const uint64_t ahead = roundup(q->run.offset + q->run.data.n + PREFETCH_BYTES, PREFETCH_BYTES);
+    const uint64_t end = paged_locate(q->paged, q->blocks->end);
+    if (end > q->run.offset)
+        sstable_prefetch_bytes(q->table, q->run.offset, MIN(ahead, end) - q->run.offset);
+}
+
 /* The checksums are verified here too, so that the node with a corrupt file is the one to log it.
  */
 static int put_run(run_reader *q, buf *out)
@@ -167,6 +177,7 @@ static int put_run(run_reader *q, buf *out)
     uint8_t *data = buf_reserve(out, run.data.n);
     out->n += run.data.n;
     run.data.p = data;
+    prefetch_after(q);
     int r = sstable_read_file(q->table, run.offset, data, run.data.n, &q->why);
     while (r == 0 && run.index.n && (r = block_run_take(&run, &ignored, &q->why)) == 0)
         q->at++;

@@ -5,7 +5,7 @@
 #include "base/hash.h"
 #include "storage/sstable/sstable_internal.h"
 
-enum { PIECE_BYTES = 64 << 10 };
+enum { PIECE_BYTES = 64 << 10, PREFETCH_STEP = 512 << 10, PREFETCH_BYTES = 5 * PREFETCH_STEP };
 #define NO_PIECE UINT64_MAX
 
 struct checked_file {
@@ -29,6 +29,8 @@ static int load_piece(checked_file *c, uint64_t number, err_info *err)
     if (atomic_load(c->stop))
         return err_set(err, ERR_CANCELLED, "it was stopped");
     env_give_way(c->env, false);
+    if (!c->file && at % PREFETCH_STEP == 0)
+        sstable_prefetch_bytes(c->table, at, PREFETCH_BYTES);
     int r = c->file ? file_pread(c->file, c->piece, n, at, err)
                     : sstable_read_bytes(c->table, at, c->piece, n, err);
     if (r < 0)

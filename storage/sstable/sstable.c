@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "base/must.h"
 #include "model/key.h"
+#include "storage/sstable/read_ahead.h"
 
 enum { MAGIC = 0x53535442, LOOK_AGAIN_US = 1000, OWN_PAGES_BYTES = 256 << 10 };
 
@@ -64,11 +65,19 @@ int sstable_read_file(void *arg, uint64_t offset, void *p, size_t n, err_info *e
                    (unsigned long long)offset, why.text);
 }
 
+/* Format 1 reads its index and its filters in many small pieces. */
+static void note_opening(sstable_content *c, uint64_t offset)
+{
+    c->opening_at = offset;
+    if (c->chunks || c->table)
+        sstable_prefetch_bytes(c->arg, offset, SSTABLE_READ_AHEAD - offset % SSTABLE_READ_AHEAD);
+}
+
 static int read_source(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
 {
     sstable_content *c = arg;
     if (__builtin_expect(!c->opened, 0))
-        c->opening_at = offset;
+        note_opening(c, offset);
     return c->source(c->arg, offset, p, n, err);
 }
 
@@ -423,6 +432,7 @@ sstable *sstable_unref(sstable *t)
     sstable_attached *attached = t->attached;
     if (attached)
         attached->release(attached, t->obsolete);
+    recent_runs_free(t);
     index_free(t->index);
     page_cache_free(t->own_pages);
     sstable_close_file(t);

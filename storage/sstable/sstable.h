@@ -105,6 +105,9 @@ uint64_t sstable_fingerprint(const sstable *t);
 int sstable_link(const sstable *t, const char *to, err_info *err);
 /* The file's bytes as they are stored. */
 int co_fn sstable_read_bytes(sstable *t, uint64_t offset, void *p, size_t n, err_info *err);
+/* Starts to read these bytes, as far as the file has them, and does not wait. The kernel does not
+ * read ahead in an SSTable, so a caller that reads its bytes in order announces the next ones. */
+void sstable_prefetch_bytes(const sstable *t, uint64_t offset, uint64_t n);
 /* A file that could not be read is left out of compaction until it is repaired. */
 void sstable_set_suspect(sstable *t, bool suspect);
 bool sstable_is_suspect(const sstable *t);
@@ -179,16 +182,50 @@ bool co_fn sstable_may_contain(sstable *t, bytes partition_prefix);
 /* Who will ask that, and then seek, of several files waits for the memory of all at one time. */
 void sstable_prefetch(const sstable *t, bytes partition_prefix);
 
+/* What a scan will read of one file. It is only advice: it changes no result, and an iterator moves
+ * past the end like any other. */
+typedef struct sstable_slice {
+    bytes end; /* the key at which it stops, the lower one if it goes backward; null: none */
+    /* How many entries it probably reads before that; UINT64_MAX: all, 0: unknown. If files share a
+     * limit, give each its share. Too many waste up to 768 KiB of the device's reads. */
+    uint64_t entries;
+} sstable_slice;
+
+/* ---- reads that start early ----
+ * A read that is sure to need several files waits for the disk twice, not twice for each:
+ *
+ *   1. sstable_start_summary for every file, which matters only for its first read;
+ *   2. sstable_start_page for every file;
+ *   3. for every file, sstable_may_contain, and if so sstable_start_blocks;
+ *   4. the seeks.
+ *
+ * Each step may be left out. The bytes go to the kernel's page cache, so nothing is allocated and
+ * nothing must be cancelled. Errors are left to the seek. Steps 2 and 3 search the file's index,
+ * and make a system call unless the node's caches have the bytes, so skip them for one file. */
+/* Starts to read the summary if the file rests. */
+void sstable_start_summary(const sstable *t);
+/* Starts to read the index page for a key, unless it is cached. It waits only for the summary. */
+void co_fn sstable_start_page(sstable *t, bytes key);
+/* Starts to read the block for sstable_iter_seek(key, backward), and as many more as the slice
+ * (or NULL) expects. It waits only for the index page. The key is not null. */
+void co_fn sstable_start_blocks(sstable *t, bytes key, bool backward, const sstable_slice *slice);
+
+/* ---- iterators ----
+ * An iterator reads ahead by itself while its blocks follow each other (read_ahead.h). */
 typedef struct sstable_iter sstable_iter;
 sstable_iter *sstable_iter_new(sstable *t);
 /* One whose large blocks are charged to the account of an arena. ERR_OVERLOADED: that refused. */
 sstable_iter *sstable_iter_new_for(sstable *t, const arena *a);
 /* Before the first seek: its blocks go into the cache even if that is full. */
 void sstable_iter_keep_blocks(sstable_iter *it);
-/* To read the whole file once, in order: reads so many bytes ahead into a buffer of its own and
- * leaves the block cache alone. Fails when the file's index cannot be read. */
-enum { SSTABLE_READ_AHEAD = 256 << 10 }; /* of one file read alone */
-int co_fn sstable_iter_new_sequential(sstable *t, size_t read_ahead, sstable_iter **ret,
+/* Before a seek: the iterator reads the expected entries at once, and reads ahead no further than
+ * the end. This holds until the next call, and slice->end must stay valid as long. It only stores
+ * the two values. */
+void sstable_iter_expect(sstable_iter *it, const sstable_slice *slice);
+/* To read the whole file once, in order: it leaves the caches alone, and its buffer has at most
+ * buffer_max bytes. Fails when the file's index cannot be read. */
+enum { SSTABLE_READ_AHEAD = 256 << 10 }; /* the largest buffer */
+int co_fn sstable_iter_new_sequential(sstable *t, size_t buffer_max, sstable_iter **ret,
                                       err_info *err);
 sstable_iter *sstable_iter_free(sstable_iter *it); /* NULL is fine; returns NULL */
 /* Forward: to the first key >= `key`. Backward: to the last key < `key`; null: to the last. */

@@ -2,6 +2,7 @@
  *
  * Only a limited number of SSTables keep one. The others open their file for each read, and keep it
  * once the limit allows. No descriptor is ever taken away, so a read needs no lock.
+ * The kernel reads ahead only through descriptors that are not kept.
  */
 #include "runtime/rare_path.h"
 #include "storage/sstable/sstable_internal.h"
@@ -42,6 +43,8 @@ void sstable_limit_file(sstable *t, atomic_int *descriptors)
     t->descriptors = descriptors;
     if (descriptors && (SURPRISE("an SSTable gets no descriptor") || !take_descriptor(descriptors)))
         file_close(atomic_exchange(&t->file, NULL));
+    else
+        file_own_read_ahead(t->file);
 }
 
 void sstable_close_file(sstable *t)
@@ -55,6 +58,7 @@ static void keep_or_close(sstable *t, file *f)
 {
     file *none = NULL;
     if (take_descriptor(t->descriptors)) {
+        file_own_read_ahead(f);
         if (atomic_compare_exchange_strong(&t->file, &none, f))
             return;
         ++*t->descriptors;
@@ -89,4 +93,11 @@ int sstable_read_bytes(sstable *t, uint64_t offset, void *p, size_t n, err_info 
     closed_read x = {t, offset, p, n};
     env *e = env_here();
     return e ? env_offload_job(e, POOL_IO, open_and_read, &x, err) : open_and_read(&x, err);
+}
+
+void sstable_prefetch_bytes(const sstable *t, uint64_t offset, uint64_t n)
+{
+    file *f = atomic_load_explicit(&t->file, memory_order_acquire);
+    if (f && offset < t->size)
+        file_prefetch(f, offset, n < t->size - offset ? n : t->size - offset);
 }

@@ -64,6 +64,7 @@ struct sstable {
     pthread_mutex_t damage_lock; /* the next two */
     arena damage_keys;
     vec(sstable_damage) damages;
+    _Atomic(struct recent_runs *) runs; /* read_ahead.h; or NULL */
     uint8_t apart[64]; /* every read writes what follows, and only reads what is before */
     atomic_int refs;
     atomic_uint_fast64_t reads;

@@ -1,45 +1,16 @@
 /* sstable_iter.c: walks over an SSTable. See sstable.h. */
 #include "base/must.h"
+#include "storage/sstable/read_ahead.h"
 #include "storage/sstable/sstable_internal.h"
-
-/* Reads ahead, for one that reads in order. */
-typedef struct sequential {
-    sstable *table;
-    sstable_content content; /* reads through this buffer */
-    uint64_t at;             /* of the buffer in the file */
-    size_t n, most;
-    uint8_t buffer[]; /* most bytes */
-} sequential;
 
 struct sstable_iter {
     sstable *table;
     const sstable_content *content; /* NULL until the first seek */
-    sequential *sequential;         /* or NULL */
-    memory_account *account;
+    sstable_content *uncached;      /* the content of a sequential iterator; or NULL */
     table_cursor cursor;
-    bool backward, keeps_blocks;
-    bytes key; /* null: the cursor does not stand on data */
+    read_ahead ahead; /* also has the direction and the account */
+    bytes key;        /* null: the cursor does not stand on data */
 };
-
-/* Nothing is asked for that lies behind the file's end. */
-static int read_ahead(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
-{
-    sequential *q = arg;
-    if (n > q->most)
-        return sstable_read_file(q->table, offset, p, n, err);
-    if (offset < q->at || offset + n > q->at + q->n) {
-        uint64_t left = q->table->size - offset;
-        size_t most = left < q->most ? left : q->most;
-        q->n = 0;
-        int r = sstable_read_file(q->table, offset, q->buffer, most, err);
-        if (r < 0)
-            return r;
-        q->at = offset;
-        q->n = most;
-    }
-    memcpy(p, q->buffer + (offset - q->at), n);
-    return 0;
-}
 
 /* Once the cache is full, one read in eight leaves its blocks there, drawn evenly and out of step
  * with any pattern of reads. What is read often gets there soon; random reads of far more than fits
@@ -60,44 +31,45 @@ sstable_iter *sstable_iter_new(sstable *t)
 sstable_iter *sstable_iter_new_for(sstable *t, const arena *a)
 {
     sstable_iter *it = sstable_iter_new(t);
-    it->account = arena_account(a);
+    it->ahead.account = arena_account(a);
     return it;
 }
 
 void sstable_iter_keep_blocks(sstable_iter *it)
 {
-    it->keeps_blocks = true;
+    it->ahead.keeps_blocks = true;
 }
 
-static void iter_begin_in(sstable_iter *it, const sstable_content *c, bool keep)
+void sstable_iter_expect(sstable_iter *it, const sstable_slice *slice)
 {
-    it->content = c;
+    it->ahead.end_key = slice->end;
+    it->ahead.entries = slice->entries;
+    it->ahead.knows_stop = false;
+}
+
+static void iter_begin_in(sstable_iter *it, const sstable_content *c, bool keep, size_t buffer_max)
+{
+    it->content = it->ahead.content = c;
+    it->ahead.table = it->table;
+    it->ahead.buffer_max = buffer_max;
     table_cursor_init(&it->cursor, c->table, keep);
-    it->cursor.account = it->account;
+    it->cursor.account = it->ahead.account;
+    it->cursor.ahead = &it->ahead;
 }
 
-static sequential *sequential_free(sequential *q)
+int sstable_iter_new_sequential(sstable *t, size_t buffer_max, sstable_iter **ret, err_info *err)
 {
-    if (q)
-        sstable_content_done(&q->content);
-    free(q);
-    return NULL;
-}
-
-int sstable_iter_new_sequential(sstable *t, size_t most, sstable_iter **ret, err_info *err)
-{
-    must(most > 0);
-    sequential *q = xmalloc(sizeof *q + most);
-    *q = (sequential){.table = t, .most = most, .content = {.source = read_ahead, .arg = q}};
-    int r = sstable_content_open(&q->content, t, false, err);
+    must(buffer_max > 0);
+    sstable_iter *it = sstable_iter_new(t);
+    it->uncached = xmalloc(sizeof *it->uncached);
+    *it->uncached = (sstable_content){.source = sstable_read_file, .arg = t};
+    int r = sstable_content_open(it->uncached, t, false, err);
     if (r < 0) {
-        sequential_free(q);
+        sstable_iter_free(it);
         return r;
     }
-    q->content.opened = true;
-    sstable_iter *it = sstable_iter_new(t);
-    it->sequential = q;
-    iter_begin_in(it, &q->content, false);
+    it->uncached->opened = true;
+    iter_begin_in(it, it->uncached, false, buffer_max);
     *ret = it;
     return 0;
 }
@@ -107,7 +79,11 @@ sstable_iter *sstable_iter_free(sstable_iter *it)
     if (!it)
         return NULL;
     table_cursor_done(&it->cursor);
-    sequential_free(it->sequential);
+    read_ahead_done(&it->ahead);
+    if (it->uncached) {
+        sstable_content_done(it->uncached);
+        free(it->uncached);
+    }
     free(it);
     return NULL;
 }
@@ -118,7 +94,8 @@ static int iter_begin(sstable_iter *it, err_info *err)
     int r = sstable_get_index(it->table, &x, err);
     if (r < 0)
         return r;
-    iter_begin_in(it, &x->content, fills_cache(it->table) | it->keeps_blocks);
+    iter_begin_in(it, &x->content, fills_cache(it->table) | it->ahead.keeps_blocks,
+                  SSTABLE_READ_AHEAD);
     return 0;
 }
 
@@ -142,7 +119,7 @@ int sstable_iter_seek(sstable_iter *it, bytes key, bool backward, err_info *err)
     table_cursor *c = &it->cursor;
     bytes at = sstable_table_key(it->table, key.p || backward ? key : BYTES_EMPTY, &room);
     uint32_t blocks = table_blocks(c->table);
-    it->backward = backward;
+    it->ahead.backward = backward;
     if (!backward)
         r = table_cursor_seek(c, at, &why);
     else if (at.p || blocks == 0)
@@ -159,7 +136,7 @@ int sstable_iter_seek_share(sstable_iter *it, double share, err_info *err)
     if (r < 0)
         return r;
     err_info why;
-    it->backward = false;
+    it->ahead.backward = false;
     return iter_settle(it, table_cursor_seek_share(&it->cursor, share, &why), &why, err);
 }
 
@@ -174,7 +151,7 @@ int sstable_iter_seek_place(sstable_iter *it, uint64_t place, err_info *err)
     if (r < 0)
         return r;
     err_info why;
-    it->backward = false;
+    it->ahead.backward = false;
     r = table_cursor_seek_offset(&it->cursor, (uint32_t)(place >> 32), (uint32_t)place, &why);
     r = iter_settle(it, r, &why, err);
     if (r == 0 && (!it->key.p || sstable_iter_place(it) != place))
@@ -201,14 +178,14 @@ int sstable_iter_find_place(sstable_iter *it, bytes key, uint64_t *ret, err_info
 int sstable_iter_next(sstable_iter *it, err_info *err)
 {
     err_info why;
-    int r =
-        it->backward ? table_cursor_prev(&it->cursor, &why) : table_cursor_next(&it->cursor, &why);
+    int r = it->ahead.backward ? table_cursor_prev(&it->cursor, &why)
+                               : table_cursor_next(&it->cursor, &why);
     return iter_settle(it, r, &why, err);
 }
 
 int sstable_iter_skip(sstable_iter *it, err_info *err)
 {
-    must(!it->backward && it->content);
+    must(!it->ahead.backward && it->content);
     err_info why;
     uint32_t behind = it->cursor.number;
     int r;

@@ -3,6 +3,7 @@
 
 #include "base/prefetch.h"
 #include "storage/sstable/paged_format.h"
+#include "storage/sstable/read_ahead.h"
 
 enum { PASSED_MAX = 64 << 10, PREFETCH_MAX = 2 << 10 };
 
@@ -237,24 +238,26 @@ static int charge(table_cursor *c, size_t size, err_info *err)
 
 /* A block with a large value is read beside its stored form, so it needs twice its size at first.
  */
-static int read_block(table_cursor *c, uint32_t number, err_info *err)
+static int read_block(table_cursor *c, uint32_t number, int64_t hop, err_info *err)
 {
     block_place at;
     int r = table_place_block(c->table, &c->page, number, &at, err);
     if (r == 0 && c->account)
         r = charge(c, at.length > ACCOUNT_ALLOWANCE ? 2 * at.length : at.length, err);
-    if (r == 0)
+    if (r == 0 && c->ahead)
+        r = read_ahead_block(c->ahead, &c->page, &at, hop, c->keep, &c->block, err);
+    else if (r == 0)
         r = table_read_block(c->table, &at, c->keep, &c->block, err);
     if (c->charged)
         account_resize(c->account, &c->charged, r == 0 ? c->block->cached.size : 0);
     return r;
 }
 
-static int get_block(table_cursor *c, uint32_t number, err_info *err)
+static int get_block(table_cursor *c, uint32_t number, int64_t hop, err_info *err)
 {
     block *b = table_cached_block(c->table, number);
     if (!b)
-        return read_block(c, number, err);
+        return read_block(c, number, hop, err);
     int r = c->account ? charge(c, b->cached.size, err) : 0;
     if (r < 0)
         block_unref(b);
@@ -279,8 +282,9 @@ static int enter(table_cursor *c, uint32_t number, err_info *err)
 {
     if (c->block && c->number == number)
         return 0;
+    const int64_t hop = c->block ? (int64_t)number - c->number : 0;
     leave(c, number);
-    return get_block(c, number, err);
+    return get_block(c, number, hop, err);
 }
 
 int table_cursor_first(table_cursor *c, uint32_t number, err_info *err)

@@ -35,6 +35,7 @@ typedef struct table_cursor {
     buf passed;
     memory_account *account; /* is charged for a large block, and may refuse it; NULL at first */
     size_t charged;
+    struct read_ahead *ahead; /* reads the blocks that are not cached; NULL at first */
 } table_cursor;
 
 void table_cursor_init(table_cursor *c, const table_reader *t, bool keep);

@@ -42,6 +42,7 @@ unit_programs += {'storage': {
     'storage-pressure': ['test_pressure.c'],
     'storage-read': ['test_read.c'],
     'storage-read-reference': ['test_read_reference.c'],
+    'storage-read-ahead': ['formats/test_read_ahead.c'],
     'storage-replay': ['test_replay.c'],
     'storage-reserve': ['compaction/test_reserve.c'],
     'storage-restore': ['maintenance/test_restore.c'],

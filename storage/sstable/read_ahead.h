@@ -1,0 +1,72 @@
+/* read_ahead.h: reads the blocks of an iterator, in larger pieces while they follow each other.
+ *
+ * A run is a series of blocks that lie close together, in the iterator's direction. From its third
+ * block on, two things grow with it:
+ *
+ *   window  The kernel is asked to fetch the bytes ahead (file_prefetch), so the device gets few,
+ *           large reads, which overlap the iterator's work. The window costs the request no memory.
+ *   buffer  One system call reads as many bytes as the iterator has used, up to `buffer_max`.
+ *
+ * Each page of a result has new iterators. So the SSTable remembers where its latest runs ended,
+ * and an iterator that steps on from there inherits the window. Its buffer begins small again,
+ * because the page may need only a few blocks.
+ *
+ * Owner:   embeds. The iterator zeroes it and sets the first fields; read_ahead_done.
+ * Thread:  one.
+ * Errors:  only those of the block that is asked for.
+ * Suspend: read_ahead_block.
+ */
+#pragma once
+#include "base/memory_budget.h"
+#include "storage/sstable/sstable.h"
+#include "storage/sstable/table_reader.h"
+
+/* A position counts bytes in the direction of the run: backward, from behind the file. */
+typedef struct read_run {
+    uint64_t end, bytes; /* the position after its last block, and the bytes of its blocks */
+    uint64_t fetched;    /* the position up to which the kernel was asked */
+    uint64_t stop;       /* that of its last iterator, once that has ended */
+    uint32_t blocks;     /* counted only up to the first that reads ahead */
+    bool backward;
+    bool passes_stops; /* another slice has continued it beyond `stop`, so more may follow */
+} read_run;
+
+typedef struct read_ahead {
+    sstable *table;
+    const struct sstable_content *content;
+    memory_account *account; /* is charged for the buffer; or NULL */
+    size_t buffer_max;
+    bytes end_key;    /* see sstable_iter_expect */
+    uint64_t entries; /* likewise */
+    bool backward;
+    bool keeps_blocks; /* sstable_iter_keep_blocks */
+
+    bool has_stepped; /* from one block to a near one, in this run */
+    bool knows_stop;
+    read_run run;
+    uint64_t stop;        /* the position after the last block of the slice, or a later one */
+    uint64_t used;        /* the bytes of this iterator's blocks in the run, less their gaps */
+    uint64_t exact_until; /* a read up to this position has failed */
+    uint8_t *buffer;
+    uint64_t buffer_offset;
+    size_t buffered, capacity;
+} read_ahead;
+
+/* Like table_read_block. `page` is the cursor's, and `hop` the number of blocks that the cursor has
+ * moved by; 0: it had no block. */
+int co_fn read_ahead_block(read_ahead *a, page_hold *page, const block_place *at, int64_t hop,
+                           bool keep, block **ret, err_info *err);
+void read_ahead_end(read_ahead *a);
+static inline void read_ahead_done(read_ahead *a)
+{
+    if (a->has_stepped || a->buffer)
+        read_ahead_end(a);
+}
+
+/* ---- recent_runs.c: where the latest runs of an SSTable ended. Any thread. ---- */
+enum { RUN_GAP_MAX = 32 << 10 }; /* between blocks: an index page, or blocks that were cached */
+typedef struct recent_runs recent_runs;
+void recent_runs_add(sstable *t, const read_run *run);
+/* Removes and returns a run that has covered this position, or ended shortly before it. */
+bool recent_runs_take(sstable *t, uint64_t position, bool backward, read_run *ret);
+void recent_runs_free(sstable *t);
