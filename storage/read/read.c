@@ -136,7 +136,7 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
         return 0;
     p->rows = arena_grow(r->arena, p->rows, p->n_rows, sizeof *p->rows);
     p->rows[p->n_rows++] = x;
-    r->bytes += clustering.n + value.n + 32;
+    r->bytes += clustering.n + value.n + SCAN_ROW_OVERHEAD_BYTES;
     if (row_is_live(x, r->command->now_s)) {
         r->partition_live++;
         r->result->live_rows++;
@@ -150,6 +150,7 @@ static void begin_scan(reading *r)
 {
     scan_init(&r->scan, r->command->partitioner, r->arena);
     r->scan.weight = read_weight(r);
+    r->scan.reader = (scan_reader){read_demand, r};
 }
 
 static bool finished_before(const read_command *c)
@@ -347,6 +348,12 @@ static int read_resumed_partition(reading *r, const uint32_t **moments, bytes pr
     return scan_seek(s, read_key_behind(r, prefix), false, r->err);
 }
 
+static void expect_range(reading *r, uint32_t range)
+{
+    const read_command *c = r->command;
+    scan_expect_end(&r->scan, c->only ? c->only->p[range].to : c->to);
+}
+
 /* Each of the command's ranges has the tombstone thresholds to itself. */
 static int read_partitions(reading *r)
 {
@@ -356,6 +363,7 @@ static int read_partitions(reading *r)
     const uint32_t **moments = add_memtables(r);
     add_files_of_range(r, from, c->to);
     read_command_skip(c, from, &range);
+    expect_range(r, range);
     int result = resumes_in_partition(r, from) ? read_resumed_partition(r, moments, from)
                                                : scan_seek(&r->scan, from, false, r->err);
     while (result == 0 && !r->result->more && r->scan.valid &&
@@ -365,6 +373,7 @@ static int read_partitions(reading *r)
         if (range != before) {
             tombstones = MAX(tombstones, r->result->tombstones);
             r->result->tombstones = 0;
+            expect_range(r, range);
         }
         if (next.p)
             result = scan_seek(&r->scan, next, false, r->err);

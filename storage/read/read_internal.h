@@ -75,6 +75,7 @@ void read_push_partition(reading *r, const partition *p);
 /* Called for each row and partition. The scan may suspend here as it does for the disk, and ends
  * with ERR_TIMEOUT after its deadline. */
 int co_fn read_checkpoint(reading *r);
+scan_demand read_demand(const void *reading);
 bool read_page_is_full(reading *r);
 bool read_partition_is_full(const reading *r, const partition *p);
 

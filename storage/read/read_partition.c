@@ -7,6 +7,8 @@
  * A limit stops before the next entry that would have been looked at, so `more` is exact: nothing
  * asked for remains when it is false.
  */
+#include <sys/param.h>
+
 #include "storage/read/read_ranges.h"
 
 enum { YIELD_EVERY = 64, SHORT_PAGE_BYTES = 16 << 10 };
@@ -47,6 +49,27 @@ bool read_partition_is_full(const reading *r, const partition *p)
     if (c->static_only)
         return r->partition_live > 0 || (p->static_row && row_is_live(p->static_row, now_s));
     return r->resumed_rows + r->partition_live >= c->partition_limit;
+}
+
+/* A read looks at one row more than its limit allows. */
+static uint64_t rows_left(uint32_t limit, uint32_t taken)
+{
+    return limit == UINT32_MAX ? UINT64_MAX : (uint64_t)(limit - MIN(limit, taken)) + 1;
+}
+
+scan_demand read_demand(const void *arg)
+{
+    const reading *r = arg;
+    const read_command *c = r->command;
+    scan_demand d = {rows_left(c->limit, r->result->live_rows),
+                     c->max_bytes ? c->max_bytes - MIN(c->max_bytes, r->bytes) : UINT64_MAX};
+    uint64_t of_partition =
+        rows_left(c->static_only ? 1 : c->partition_limit, r->resumed_rows + r->partition_live);
+    if (r->scan.partition.p)
+        d.rows = MIN(d.rows, of_partition);
+    else if (c->n_slices || c->reversed || of_partition != UINT64_MAX)
+        d.rows = 0;
+    return d;
 }
 
 /* ---- one partition by scan ---- */
@@ -129,7 +152,8 @@ static int take_slice(range_walk *w, bytes start, bytes end, bytes resume)
     const read_command *c = r->command;
     scan *s = &r->scan;
     bytes prefix = w->prefix, from = prefix, to = BYTES_NULL;
-    bool all = !start.n && !end.p && !resume.p && !c->reversed && !s->backward && !s->n_waiting;
+    bool has_files = s->partition.p && (s->n_waiting || s->files); /* which need the slice */
+    bool all = !start.n && !end.p && !resume.p && !c->reversed && !s->backward && !has_files;
     if (!all) {
         from = read_key(r, prefix, PART_ROW, start);
         to = end.p ? read_key(r, prefix, PART_ROW, end)

@@ -4,6 +4,7 @@
 
 #include "base/must.h"
 #include "storage/format/entry.h"
+#include "storage/read/scan_ahead.h"
 
 enum { READ_AHEAD_IN_ALL = 16 << 20 };
 
@@ -21,6 +22,9 @@ void scan_init(scan *s, partitioner p, arena *a)
     s->failed = NULL;
     s->partition = BYTES_NULL;
     s->n_waiting = s->false_positives = 0;
+    s->reader.demand = NULL;
+    s->end = s->rows.from = BYTES_NULL;
+    s->n_sharing = 1;
     s->merged[0] = s->merged[1] = (buf){0};
     arena_init(&s->room, 1024);
 }
@@ -96,6 +100,8 @@ static size_t read_ahead_of(const scan *s)
 
 static int source_seek(const scan *s, scan_source *x, bytes key, err_info *err)
 {
+    if (x->table && s->reader.demand)
+        scan_advise_file(s, x);
     if (x->table)
         return sstable_iter_seek(x->it, key, s->backward, err);
     if (x->head)
@@ -197,7 +203,7 @@ static int open_in_partition(scan *s, scan_source *x, bytes key, err_info *err)
 {
     bool has_late_ranges =
         s->rows.from.p && sstable_get_stats(x->table)->parts & SSTABLE_HAS_RANGES;
-    bool sees_all = !s->rows.from.p || x->key.p; /* it begins at the prelude, or at its bound */
+    bool sees_all = !s->rows.from.p || (x->key.p && x->key.p == x->bounds[s->backward].p);
     int r = open_file(s, x, err);
     if (r == 0)
         r = has_late_ranges ? sstable_iter_seek(x->it, s->partition, false, err)
@@ -234,11 +240,29 @@ static int scan_enter(scan *s, scan_source *x, err_info *err)
     return r;
 }
 
+/* The merge is about to open the file on top of the heap. Starts to read it together with the other
+ * files that the merge is sure to reach. */
+static void co_fn start_sure_files(scan *s)
+{
+    scan_forecast f = scan_forecast_begin(s, s->heap[0]);
+    scan_source **sure = s->current;
+    unsigned n = 0;
+    while (s->heap_size > 0 && scan_forecast_reaches(&f, s, s->heap[0]))
+        sure[n++] = scan_heap_pop(s);
+    for (unsigned i = 0; i < n; i++)
+        scan_heap_push(s, sure[i]);
+    if (s->partition.p || f.n_first > s->n_sharing)
+        s->n_sharing = f.n_first;
+    scan_start_files(s, sure, n);
+}
+
 /* Takes all sources with the least key from the heap. */
 static int take_current(scan *s, err_info *err)
 {
     s->n_current = 0;
     while (s->heap_size > 0 && s->heap[0]->deferred) {
+        if (s->reader.demand && !s->heap[0]->started && !s->heap[0]->it)
+            start_sure_files(s);
         int r = scan_enter(s, scan_heap_pop(s), err);
         if (r < 0)
             return r;
@@ -303,12 +327,16 @@ static bool can_wait(const scan *s, const sstable_stats *st)
     return !sstable_stats_touch_slice(st, bytes_from(s->rows.from, n + 1), end);
 }
 
-/* Enters the source now, or when the merge reaches its bound. */
+/* Enters the file now, or when the merge reaches its bound. The files that a seek must open wait
+ * for each other, so that they can start together. */
 static int enter_at(scan *s, scan_source *x, bytes bound, err_info *err)
 {
     x->key = BYTES_NULL;
-    if (!bound.p || (bytes_cmp(bound, s->sought) < 0) != s->backward)
+    bool is_reached = !bound.p || (bytes_cmp(bound, s->sought) < 0) != s->backward;
+    if (is_reached && (!bound.p || x->it || !s->reader.demand))
         return scan_enter(s, x, err);
+    if (is_reached)
+        bound = s->sought;
     x->deferred = true;
     x->key = bound;
     x->key_head = key_head(bound, 0);
@@ -366,6 +394,27 @@ static bool is_covered(const scan_source *x, deletion d)
            sstable_get_stats(x->table)->max_timestamp < d.timestamp;
 }
 
+static bool has_unread_prelude(const scan *s, const scan_source *x)
+{
+    return x->table && !x->left_out && !x->started &&
+           sstable_get_stats(x->table)->parts & s->prelude_parts;
+}
+
+/* Starts the files of the prelude from this one on, up to one that may have a partition deletion.
+ * That deletion may cover the older files. */
+static void co_fn start_prelude(scan *s, scan_source *first, deletion newest)
+{
+    unsigned n = 0;
+    for (scan_source *x = first; x < s->sources + s->n && !is_covered(x, newest); x++) {
+        if (!has_unread_prelude(s, x))
+            continue;
+        s->current[n++] = x;
+        if (sstable_get_stats(x->table)->parts & SSTABLE_HAS_DELETIONS)
+            break;
+    }
+    scan_start_files(s, s->current, n);
+}
+
 int scan_seek_partition(scan *s, bytes prefix, uint8_t parts, err_info *err)
 {
     must(!s->sequential);
@@ -378,6 +427,8 @@ int scan_seek_partition(scan *s, bytes prefix, uint8_t parts, err_info *err)
         scan_source *x = &s->sources[i];
         unsigned entered = s->heap_size;
         x->left_out |= is_covered(x, newest);
+        if (s->reader.demand && has_unread_prelude(s, x))
+            start_prelude(s, x, newest);
         int r = enter_or_defer(s, x, err);
         if (r < 0)
             return r;
@@ -410,11 +461,26 @@ static int admit_files(scan *s, err_info *err)
     return take_current(s, err);
 }
 
+static void advise_open_files(scan *s)
+{
+    for (unsigned i = 0; s->reader.demand && i < s->n; i++)
+        if (s->sources[i].it)
+            scan_advise_file(s, &s->sources[i]);
+}
+
+void scan_expect_end(scan *s, bytes end)
+{
+    s->end = end;
+    advise_open_files(s);
+}
+
 int scan_seek_rows(scan *s, key_range rows, bool backward, err_info *err)
 {
     s->rows = rows;
     if (backward || s->backward || (s->valid && bytes_cmp(s->key, rows.from) < 0))
         return scan_seek(s, backward ? rows.to : rows.from, backward, err);
+    if (s->partition.p)
+        advise_open_files(s);
     return s->n_waiting ? admit_files(s, err) : 0;
 }
 
@@ -422,7 +488,7 @@ void scan_leave_partition(scan *s)
 {
     s->partition = BYTES_NULL;
     for (unsigned i = 0; i < s->n; i++)
-        s->sources[i].left_out = false;
+        s->sources[i].left_out = s->sources[i].started = false;
 }
 
 static int scan_advance(scan *s, scan_source *x, err_info *err)

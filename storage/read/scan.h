@@ -24,12 +24,14 @@ typedef struct scan_source {
     sstable_iter *it; /* or */
     const head *head;
     uint32_t head_at;
-    unsigned number; /* for the caller */
-    bool left_out;   /* of the partition */
-    bool ruled_out;  /* by its filter; it is left out too */
-    bool waits;      /* outside the heap, until a slice touches its clusterings */
-    bool deferred;   /* in the heap, but not sought yet; `key` is a bound */
-    bytes bounds[2]; /* by the file's statistics, forward and backward; null: not made */
+    unsigned number;   /* for the caller */
+    bool left_out;     /* of the partition */
+    bool ruled_out;    /* by its filter; it is left out too */
+    bool waits;        /* outside the heap, until a slice touches its clusterings */
+    bool deferred;     /* in the heap, but not sought yet; `key` is a bound */
+    bool started;      /* its first reads are under way, or not worth starting (scan_ahead.h) */
+    uint64_t expected; /* entries, if it is started before the merge reaches it; else 0 */
+    bytes bounds[2];   /* by the file's statistics, forward and backward; null: not made */
     bytes key;
     uint64_t key_head; /* tells most keys apart */
 } scan_source;
@@ -40,6 +42,18 @@ typedef struct scan_range_taker {
     int co_fn (*fn)(void *arg, scan_source *x);
     void *arg;
 } scan_range_taker;
+
+/* How much more the scan's reader takes if the sources have it. UINT64_MAX: no limit. */
+typedef struct scan_demand {
+    uint64_t rows; /* 0: unknown, because it skips entries */
+    uint64_t bytes;
+} scan_demand;
+enum { SCAN_ROW_OVERHEAD_BYTES = 32 }; /* that a row counts besides its clustering and value */
+
+typedef struct scan_reader {
+    scan_demand (*demand)(const void *arg);
+    const void *arg;
+} scan_reader;
 
 typedef struct scan {
     partitioner partitioner;
@@ -61,6 +75,9 @@ typedef struct scan {
     unsigned n_waiting;       /* sources */
     unsigned false_positives; /* files that lack the partition although their filter passed it */
     scan_range_taker ranges;  /* needed unless prelude_parts has SSTABLE_HAS_RANGES */
+    scan_reader reader;       /* optional; set before the first seek */
+    bytes end;                /* scan_expect_end */
+    unsigned n_sharing;       /* files that were last opened together; at least 1 */
     bytes sought;             /* the key of the last seek */
     sstable *failed;          /* what an error came from; NULL: from no file */
     buf merged[2];
@@ -84,6 +101,9 @@ int co_fn scan_seek_partition(scan *s, bytes prefix, uint8_t parts, err_info *er
 /* To the first or last row of a slice of one partition, or past the slice. After
  * scan_seek_partition the scan is complete only within the slice. Forward slices must ascend. */
 int co_fn scan_seek_rows(scan *s, key_range rows, bool backward, err_info *err);
+/* For a scan with a reader: the files need not read ahead beyond this key; null: no end. It must
+ * outlive the scan. */
+void scan_expect_end(scan *s, bytes end);
 /* Ends scan_seek_partition. The scan must seek next. */
 void scan_leave_partition(scan *s);
 int co_fn scan_next(scan *s, err_info *err);

@@ -43,6 +43,7 @@ unit_programs += {'storage': {
     'storage-read': ['test_read.c'],
     'storage-read-reference': ['test_read_reference.c'],
     'storage-read-ahead': ['formats/test_read_ahead.c'],
+    'storage-read-waits': ['test_read_waits.c'],
     'storage-replay': ['test_replay.c'],
     'storage-reserve': ['compaction/test_reserve.c'],
     'storage-restore': ['maintenance/test_restore.c'],

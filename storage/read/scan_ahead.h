@@ -1,0 +1,28 @@
+/* scan_ahead.h: tells the files of a scan what it will read, so that their waits overlap.
+ *
+ * An early read saves time, but a needless one costs the disk as much as any. So a file is started
+ * only if the merge is sure to open it: the sources before it cannot fill the reader's demand, even
+ * if each has as many rows as the largest partition of its file. This is only advice, and changes
+ * no result. It applies to scans that have a `reader`.
+ *
+ * Thread:  that of the scan.
+ * Suspend: functions marked co_fn, for index pages.
+ */
+#pragma once
+#include "storage/read/scan.h"
+
+/* Finds the sure files among the sources of the heap. */
+typedef struct scan_forecast {
+    scan_demand left; /* at least, after the sources so far */
+    bytes first_key;  /* of the file that the merge opens now */
+    unsigned n_first; /* sources that wait for this key */
+} scan_forecast;
+
+scan_forecast scan_forecast_begin(const scan *s, const scan_source *first);
+/* Call it for the sources in the order of the merge. False: the merge may end before this one. */
+bool scan_forecast_reaches(scan_forecast *f, const scan *s, scan_source *x);
+/* Starts the first reads of those sources that are files and were not started before. It
+ * overwrites the array. */
+void co_fn scan_start_files(scan *s, scan_source **sources, unsigned n);
+/* Tells an open file where the scan ends, and how much it will take. */
+void scan_advise_file(const scan *s, scan_source *x);
