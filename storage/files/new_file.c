@@ -5,6 +5,7 @@
 
 #include "storage/files/files.h"
 #include "storage/files/folder.h"
+#include "storage/sstable/sstable_filter.h"
 
 static void new_file_forget(new_file *f)
 {
@@ -91,6 +92,7 @@ int new_file_finish(new_file *f, unsigned level, sstable **ret, err_info *err)
     if (r == 0)
         r = files_open(s, f->path, f->generation, ret, err);
     if (r == 0) {
+        sstable_load_filter(*ret); /* while the kernel still has the pages */
         sstable_set_level(*ret, level);
         /* The writer has not seen the partitions in copied blocks; a survey will find them. */
         if (!sstable_get_stats(*ret)->streamed)

@@ -183,7 +183,8 @@ static void do_rest(void *change)
         sstable_rest(c->fresh[i]);
 }
 
-/* What nobody reads needs no memory to be found in: files of a table that is only written. */
+/* The files of a table that is only written need no index in memory, except for resident filters.
+ */
 static void co_fn rest_unless_read(storage *s, storage_table *t, const file_change *c)
 {
     if (!table_was_read(t) && c->n_fresh)

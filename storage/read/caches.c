@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "storage/cache/hot_rows.h"
+#include "storage/files/filter_loader.h"
 #include "storage/read/read_internal.h"
 
 enum { FORMAT = 1, HEADER_BYTES = 14, FILE_MAX = 1 << 30, KEYS_PER_TURN = 16 };
@@ -96,7 +97,7 @@ void caches_save(storage *s)
 {
     must_be_home(s);
     for (cache_kind k = 0; k < CACHES_N; k++)
-        if (s->keeper->started && s->o.caches[k].save_period_s)
+        if (s->keeper->started && s->o.saved_caches_dir && s->o.caches[k].save_period_s)
             save(s, k);
 }
 
@@ -233,10 +234,11 @@ static void co_fn keep_cache(void *arg)
 void storage_start_caches(storage *s)
 {
     must_be_home(s);
-    if (!s->o.saved_caches_dir || s->keeper->started)
+    if (s->keeper->started)
         return;
     s->keeper->started = true;
-    for (cache_kind kind = 0; kind < CACHES_N; kind++) {
+    filter_loader_start(s);
+    for (cache_kind kind = 0; kind < CACHES_N && s->o.saved_caches_dir; kind++) {
         keeper *k = xmalloc(sizeof *k);
         *k = (keeper){s, kind};
         background_spawn(&s->tasks, keep_cache, k);

@@ -20,7 +20,8 @@ void storage_set_keys_to_save(storage *s, cache_kind kind, uint64_t keys); /* 0:
 uint64_t storage_keys_to_save(const storage *s, cache_kind kind);
 void storage_clear_cache(storage *s, cache_kind kind);
 
-/* Once the tables' options are known: warms the caches, and saves them from now on. */
+/* Once the tables' options are known: loads the bloom filters and warms the caches in the
+ * background, and saves the caches from now on. */
 void storage_start_caches(storage *s);
 
 /* ---- for the storage ---- */

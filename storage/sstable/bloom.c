@@ -66,3 +66,14 @@ bool bloom_may_have(const bloom *b, uint32_t hash)
     }
     return all;
 }
+
+bool bloom_inverse_may_have(const _Atomic uint8_t *bits, uint32_t n_bits, uint32_t probes,
+                            uint32_t hash)
+{
+    uint32_t step = probe_step(hash), any = 0;
+    for (unsigned k = 0; k < probes && (k != FIRST_PROBES || !(any & 1)); k++, hash += step) {
+        uint32_t bit = hash % n_bits;
+        any |= atomic_load_explicit(&bits[bit / 8], memory_order_relaxed) >> bit % 8;
+    }
+    return !(any & 1);
+}

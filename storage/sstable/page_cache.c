@@ -19,6 +19,8 @@ struct page_cache {
     pthread_mutex_t lock; /* all of this, and every store to a slot's page */
     list clock;
     uint64_t pages, bytes, min_bytes;
+    list filters;          /* those that can be evicted, the lowest rank first */
+    uint64_t filter_bytes; /* of all that are resident */
     uint64_t charged;
     lru_cache *blocks;
     uint64_t budget, reserved; /* reserved: what the block cache has given up */
@@ -32,6 +34,7 @@ page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks)
         lru_cache_get_figures(blocks, &figures);
     short_mutex_init(&c->lock);
     list_init(&c->clock);
+    list_init(&c->filters);
     c->min_bytes = min_bytes;
     c->blocks = blocks;
     c->budget = figures.capacity;
@@ -42,7 +45,7 @@ page_cache *page_cache_free(page_cache *c)
 {
     if (!c)
         return NULL;
-    must(c->pages == 0 && c->charged == 0);
+    must(c->pages == 0 && c->filter_bytes == 0 && c->charged == 0);
     pthread_mutex_destroy(&c->lock);
     free(c);
     return NULL;
@@ -51,15 +54,27 @@ page_cache *page_cache_free(page_cache *c)
 uint64_t page_cache_bytes(page_cache *c)
 {
     pthread_mutex_lock(&c->lock);
-    uint64_t bytes = c->bytes;
+    uint64_t bytes = c->bytes + c->filter_bytes;
     pthread_mutex_unlock(&c->lock);
     return bytes;
+}
+
+/* The most that filters and pages may take together. */
+static uint64_t limit_of(const page_cache *c)
+{
+    uint64_t share = c->charged < c->budget ? (c->budget - c->charged) / 4 * 3 : 0;
+    return share > c->min_bytes ? share : c->min_bytes;
+}
+
+static uint64_t filter_limit_of(const page_cache *c)
+{
+    return limit_of(c) / 8 * 7;
 }
 
 /* Resizing locks every shard, so it waits until the difference is a whole step. */
 static void resize_blocks(page_cache *c)
 {
-    uint64_t taken = c->bytes + c->charged, step = c->budget / STEPS;
+    uint64_t taken = c->bytes + c->filter_bytes + c->charged, step = c->budget / STEPS;
     taken = taken < c->budget ? taken : c->budget;
     if (taken <= c->reserved + step && taken + step >= c->reserved)
         return;
@@ -114,10 +129,9 @@ static bool try_to_evict(page *p)
 }
 
 /* Two rounds find every page that is not in use. */
-static void evict(page_cache *c)
+static void evict_pages(page_cache *c)
 {
-    uint64_t share = c->charged < c->budget ? (c->budget - c->charged) / 4 * 3 : 0;
-    uint64_t most = share > c->min_bytes ? share : c->min_bytes;
+    uint64_t limit = limit_of(c), most = limit > c->filter_bytes ? limit - c->filter_bytes : 0;
     if (SURPRISE("all index pages are evicted"))
         most = 0;
     for (uint64_t left = 2 * c->pages; left > 0 && c->bytes > most; left--) {
@@ -129,12 +143,36 @@ static void evict(page_cache *c)
     }
 }
 
+static resident_filter *filter_at(list *link)
+{
+    return container_of(link, resident_filter, link);
+}
+
+static void drop_filter(page_cache *c, resident_filter *f)
+{
+    if (f->is_listed)
+        list_remove(&f->link);
+    f->is_listed = false;
+    c->filter_bytes -= f->size;
+}
+
+/* Brings filters, pages and blocks within their limits. */
+static void evict(page_cache *c)
+{
+    while (!list_empty(&c->filters) && c->filter_bytes > filter_limit_of(c)) {
+        resident_filter *f = filter_at(c->filters.next);
+        drop_filter(c, f);
+        resident_filter_evict(f);
+    }
+    evict_pages(c);
+    resize_blocks(c);
+}
+
 void page_cache_charge(page_cache *c, int64_t bytes)
 {
     pthread_mutex_lock(&c->lock);
     c->charged += (uint64_t)bytes;
     evict(c);
-    resize_blocks(c);
     pthread_mutex_unlock(&c->lock);
 }
 
@@ -149,7 +187,6 @@ void page_cache_put(page_cache *c, page_slot *s, page *p)
         c->pages++;
         c->bytes += sizeof *p + p->size;
         evict(c);
-        resize_blocks(c);
     }
     pthread_mutex_unlock(&c->lock);
 }
@@ -165,4 +202,73 @@ void page_cache_forget(page_cache *c, page_slot *s)
         resize_blocks(c);
     }
     pthread_mutex_unlock(&c->lock);
+}
+
+/* ---- filters ---- */
+
+static bool ranks_lower(filter_rank a, filter_rank b)
+{
+    return a.size_class != b.size_class ? a.size_class > b.size_class
+                                        : a.max_timestamp < b.max_timestamp;
+}
+
+/* A filter never displaces one of its own rank, so two cannot displace each other in turn. */
+static bool has_room(page_cache *c, uint64_t filter_bytes, filter_rank rank)
+{
+    uint64_t needed = c->filter_bytes + resident_filter_size(filter_bytes);
+    uint64_t limit = filter_limit_of(c);
+    for (list *l = c->filters.next;
+         needed > limit && l != &c->filters && ranks_lower(filter_at(l)->rank, rank); l = l->next)
+        needed -= filter_at(l)->size;
+    return needed <= limit && filter_bytes <= UINT32_MAX;
+}
+
+bool page_cache_has_room(page_cache *c, uint64_t filter_bytes, filter_rank rank)
+{
+    pthread_mutex_lock(&c->lock);
+    bool fits = has_room(c, filter_bytes, rank);
+    pthread_mutex_unlock(&c->lock);
+    return fits;
+}
+
+bool page_cache_begin_filter(page_cache *c, resident_filter *f, uint64_t filter_bytes,
+                             filter_rank rank)
+{
+    if (SURPRISE("a filter is not kept in memory"))
+        return false;
+    pthread_mutex_lock(&c->lock);
+    bool begins = !resident_filter_is_on(f) && has_room(c, filter_bytes, rank) &&
+                  resident_filter_begin(f, filter_bytes);
+    if (begins) {
+        f->rank = rank;
+        c->filter_bytes += f->size;
+        evict(c);
+    }
+    pthread_mutex_unlock(&c->lock);
+    return begins;
+}
+
+void page_cache_end_filter(page_cache *c, resident_filter *f)
+{
+    if (!resident_filter_is_evictable(f))
+        return;
+    pthread_mutex_lock(&c->lock);
+    list *next = c->filters.next;
+    while (next != &c->filters && ranks_lower(filter_at(next)->rank, f->rank))
+        next = next->next;
+    list_push(next, &f->link); /* inserts it before `next` */
+    f->is_listed = true;
+    evict(c);
+    pthread_mutex_unlock(&c->lock);
+}
+
+void page_cache_forget_filter(page_cache *c, resident_filter *f)
+{
+    pthread_mutex_lock(&c->lock);
+    if (resident_filter_is_on(f)) {
+        drop_filter(c, f);
+        resize_blocks(c);
+    }
+    pthread_mutex_unlock(&c->lock);
+    resident_filter_done(f);
 }

@@ -1,16 +1,20 @@
-/* page_cache.h: keeps the index pages of SSTables in memory, within the budget of the block cache.
+/* page_cache.h: keeps the bloom filters and index pages of SSTables in memory, within one limit.
  *
- * A read probes the filters of many files, so a hit takes neither a lock nor a hash: each page has
- * a slot in its file's summary that points to it while it is cached. Readers pin the slot. Eviction
- * is by the clock algorithm and passes over pinned slots. The block cache shrinks by what pages and
- * summaries take, because one page serves a hundred blocks.
+ * Filters come first, and may take seven eighths of the limit. A file's filter is resident as a
+ * whole or not at all (resident_filter.h), and is evicted by its rank. Pages take the rest.
  *
- * Owner:  page_cache_free, after page_cache_forget for all slots. Each page that a caller gets is
- *         returned with page_release.
+ * A hit takes neither a lock nor a hash: each page has a slot in its file's summary that points to
+ * it while it is cached. Readers pin the slot. Eviction is by the clock algorithm and passes over
+ * pinned slots. The block cache shrinks by what filters, pages and summaries take, because one page
+ * serves a hundred blocks.
+ *
+ * Owner:  page_cache_free, after all slots and filters are forgotten. Each page that a caller gets
+ *         is returned with page_release.
  * Thread: any.
  */
 #pragma once
 #include "base/cache/lru_cache.h"
+#include "storage/sstable/resident_filter.h"
 
 typedef struct page_slot page_slot;
 typedef struct page {
@@ -28,11 +32,11 @@ struct page_slot {
 };
 
 typedef struct page_cache page_cache;
-/* `blocks` may be NULL; its current capacity is the shared budget. Pages may take three quarters of
+/* `blocks` may be NULL; its current capacity is the shared budget. The limit is three quarters of
  * what remains of the budget after page_cache_charge, and min_bytes in any case. */
 page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks);
 page_cache *page_cache_free(page_cache *c); /* NULL is fine; returns NULL */
-uint64_t page_cache_bytes(page_cache *c);   /* of the pages */
+uint64_t page_cache_bytes(page_cache *c);   /* of the filters and pages */
 /* Counts memory that cannot be evicted against the shared budget, or returns it (negative). */
 void page_cache_charge(page_cache *c, int64_t bytes);
 
@@ -45,3 +49,13 @@ void page_cache_put(page_cache *c, page_slot *s, page *p);
 void page_release(page *p); /* NULL is fine */
 /* Empties a slot that no reader uses any more. */
 void page_cache_forget(page_cache *c, page_slot *s);
+
+/* Whether a filter fits, if those are evicted that rank lower. */
+bool page_cache_has_room(page_cache *c, uint64_t filter_bytes, filter_rank rank);
+/* Makes that room, and makes the filter resident for the caller to fill. Returns false if it does
+ * not fit. The filter is not evicted before page_cache_end_filter. */
+bool page_cache_begin_filter(page_cache *c, resident_filter *f, uint64_t filter_bytes,
+                             filter_rank rank);
+void page_cache_end_filter(page_cache *c, resident_filter *f);
+/* Returns the memory of a filter that no reader uses any more. */
+void page_cache_forget_filter(page_cache *c, resident_filter *f);

@@ -15,8 +15,9 @@ enum { SECTION_SUMMARY_MIN = 6 };
 
 typedef struct section {
     page_slot slot;
-    uint32_t filter_bytes, first_block;
+    filter_span filter; /* it is the first part of the page */
     uint64_t offset, content_offset;
+    uint32_t first_block;
     uint32_t page_bytes;   /* it ends where the next section begins */
     uint32_t separator_at; /* in the summary */
 } section;
@@ -27,6 +28,8 @@ struct paged_index {
     bytes summary;
     page_source from;
     paged_facts facts;
+    resident_filter filter;
+    uint32_t next_to_load; /* the section at which a load goes on; 0: none is under way */
 };
 
 static uint32_t blocks_of(const section *s)
@@ -59,16 +62,16 @@ static void take_section(paged_index *x, uint32_t i, reader *r)
 {
     section *s = &x->sections[i];
     uint64_t blocks = take_u32(r), content_bytes = rd_vint(r), block_bytes = take_u32(r);
-    s->filter_bytes = take_u32(r);
+    s->filter = (filter_span){(uint32_t)x->facts.filter_bytes, take_u32(r)};
     s->page_bytes = take_u32(r);
     s->separator_at = (uint32_t)(r->p - x->summary.p);
     rd_vbytes(r);
     s[1].first_block = (uint32_t)(s->first_block + blocks);
     s[1].content_offset = s->content_offset + content_bytes;
     s[1].offset = s->offset + block_bytes + s->page_bytes;
-    x->facts.filter_bytes += s->filter_bytes;
+    x->facts.filter_bytes += s->filter.n;
     r->bad |= s[1].first_block <= s->first_block || s[1].offset < s->offset ||
-              s->page_bytes < s->filter_bytes + blocks * RECORD_BYTES + CHUNK_CHECK;
+              s->page_bytes < s->filter.n + blocks * RECORD_BYTES + CHUNK_CHECK;
 }
 
 static bool take_summary(paged_index *x, const file_footer *f)
@@ -120,6 +123,7 @@ paged_index *paged_index_free(paged_index *x)
     if (x->from.cache) {
         for (uint32_t i = 0; i < x->heads.n; i++)
             page_cache_forget(x->from.cache, &x->sections[i].slot);
+        page_cache_forget_filter(x->from.cache, &x->filter);
         page_cache_charge(x->from.cache, -(int64_t)x->facts.summary_bytes);
     }
     number_index_done(&x->heads);
@@ -166,7 +170,7 @@ static uint32_t section_of_block(const paged_index *x, uint32_t block)
 
 static const uint8_t *records_of(const section *s, const page *p)
 {
-    return p->bytes + s->filter_bytes;
+    return p->bytes + s->filter.n;
 }
 
 static uint32_t record_field(const uint8_t *records, uint32_t i, unsigned field)
@@ -195,13 +199,15 @@ static bool is_well_formed(const section *s, const page *p)
         separators = separator_end;
         blocks = block_end;
     }
-    return s->filter_bytes + n * RECORD_BYTES + separators + CHUNK_CHECK == p->size &&
+    return s->filter.n + n * RECORD_BYTES + separators + CHUNK_CHECK == p->size &&
            s->offset + blocks == page_offset(s);
 }
 
-static int co_fn read_page(const paged_index *x, section *s, page **ret, err_info *err)
+/* Reads and checks a page. Set `cached` if it is meant for the cache. */
+static int co_fn read_page(const paged_index *x, const section *s, bool cached, page **ret,
+                           err_info *err)
 {
-    page *p = page_new(s->page_bytes, x->from.cache);
+    page *p = page_new(s->page_bytes, cached);
     uint64_t at = page_offset(s);
     size_t n = p->size - CHUNK_CHECK;
     int r = x->from.read(x->from.arg, at, p->bytes, p->size, err);
@@ -214,8 +220,6 @@ static int co_fn read_page(const paged_index *x, section *s, page **ret, err_inf
         page_release(p);
         return r;
     }
-    if (x->from.cache)
-        page_cache_put(x->from.cache, &s->slot, p);
     *ret = p;
     return 0;
 }
@@ -226,36 +230,89 @@ static int co_fn hold_page(const paged_index *x, page_hold *h, uint32_t i, err_i
         return 0;
     if (h->page)
         page_release(h->page);
-    *h = (page_hold){page_pin(&x->sections[i].slot), i};
-    return h->page ? 0 : read_page(x, &x->sections[i], &h->page, err);
+    section *s = &x->sections[i];
+    *h = (page_hold){page_pin(&s->slot), i};
+    if (h->page)
+        return 0;
+    int r = read_page(x, s, x->from.cache, &h->page, err);
+    if (r == 0 && x->from.cache)
+        page_cache_put(x->from.cache, &s->slot, h->page);
+    return r;
 }
 
 /* ---- filters ---- */
 
-bool paged_may_contain(const paged_index *x, bytes partition_prefix)
+/* A damaged page is skipped. Returns false if the disk fails, which ends the load. */
+static bool co_fn load_section(paged_index *x, const section *s)
+{
+    page *p;
+    err_info ignored;
+    int r = read_page(x, s, false, &p, &ignored);
+    if (r < 0)
+        return r == ERR_CORRUPT;
+    resident_filter_store(&x->filter, s->filter.at, bytes_of(p->bytes, s->filter.n));
+    page_release(p);
+    return true;
+}
+
+bool paged_load_filter(paged_index *x, filter_rank rank, unsigned pages)
+{
+    page_cache *c = x->from.cache;
+    if (x->next_to_load == 0 &&
+        !page_cache_begin_filter(c, &x->filter, x->facts.filter_bytes, rank))
+        return false;
+    bool has_more = true;
+    for (unsigned i = 0; i < pages && has_more; i++)
+        has_more = load_section(x, &x->sections[x->next_to_load]) && ++x->next_to_load < x->heads.n;
+    if (!has_more) {
+        x->next_to_load = 0;
+        page_cache_end_filter(c, &x->filter);
+    }
+    return has_more;
+}
+
+bool paged_has_resident_filter(const paged_index *x)
+{
+    return resident_filter_is_on(&x->filter);
+}
+
+/* Probes the filter in the page of section i. */
+static bool co_fn probe_page(const paged_index *x, uint32_t i, uint32_t hash)
 {
     page_hold h = {0};
     err_info ignored;
-    if (x->facts.filter_bytes == 0 ||
-        hold_page(x, &h, section_of_key(x, partition_prefix), &ignored) < 0)
+    if (hold_page(x, &h, i, &ignored) < 0)
         return true;
-    bloom filter = bloom_of(bytes_of(h.page->bytes, x->sections[h.section].filter_bytes));
-    bool may = bloom_may_have(&filter, bloom_hash(partition_prefix));
+    bloom filter = bloom_of(bytes_of(h.page->bytes, x->sections[i].filter.n));
+    bool may = bloom_may_have(&filter, hash);
     page_release(h.page);
     return may;
+}
+
+bool paged_may_contain(const paged_index *x, bytes partition_prefix)
+{
+    if (x->facts.filter_bytes == 0)
+        return true;
+    uint32_t i = section_of_key(x, partition_prefix), hash = bloom_hash(partition_prefix);
+    filter_answer answer = resident_filter_probe(&x->filter, x->sections[i].filter, hash);
+    return answer == FILTER_NOT_RESIDENT ? probe_page(x, i, hash) : answer == FILTER_MAYBE;
 }
 
 /* The page is not pinned, so only its address is used. */
 void paged_prefetch(const paged_index *x, bytes partition_prefix)
 {
     section *s = &x->sections[section_of_key(x, partition_prefix)];
-    const page *p = atomic_load_explicit(&s->slot.page, memory_order_relaxed);
-    if (!p || s->filter_bytes < 2)
+    if (s->filter.n < 2)
         return;
-    bloom filter = {p->bytes, (s->filter_bytes - 1) * 8, UINT32_MAX};
-    bloom_prefetch(&filter, bloom_hash(partition_prefix));
+    uint32_t hash = bloom_hash(partition_prefix);
+    if (resident_filter_prefetch(&x->filter, s->filter, hash))
+        return;
+    const page *p = atomic_load_explicit(&s->slot.page, memory_order_relaxed);
+    if (!p)
+        return;
+    bloom_prefetch(&(bloom){p->bytes, (s->filter.n - 1) * 8, UINT32_MAX}, hash);
     __builtin_prefetch(p);
-    __builtin_prefetch(p->bytes + s->filter_bytes - 1);
+    __builtin_prefetch(p->bytes + s->filter.n - 1);
 }
 
 /* ---- blocks ---- */
@@ -349,7 +406,7 @@ int paged_describe(const paged_index *x, page_hold *h, uint32_t block, block_fac
     double share = (double)at.stored_bytes / (double)(page_offset(s) - s->offset);
     *ret = (block_facts){.place = at,
                          .separator = block_separator(records_of(s, h->page), n, i),
-                         .filter = bytes_of(h->page->bytes, s->filter_bytes),
+                         .filter = bytes_of(h->page->bytes, s->filter.n),
                          .content_bytes =
                              (uint64_t)(share * (double)(s[1].content_offset - s->content_offset)),
                          .begins_section = i == 0,

@@ -1,6 +1,7 @@
 /* paged_index.h: finds partitions and blocks in an SSTable of format 2. See paged_format.h.
  *
- * Only the summary stays in memory. Pages are read when they are needed, through the page cache.
+ * The summary stays in memory, and so do the filters once they are loaded, while the page cache has
+ * room for them. Pages are read when they are needed, through that cache.
  *
  * Owner:   paged_index_free, after every page_hold is released.
  * Thread:  any; a page_hold belongs to one.
@@ -54,6 +55,10 @@ int co_fn paged_index_open(const page_source *from, const file_footer *f, paged_
 paged_index *paged_index_free(paged_index *x); /* NULL is fine; returns NULL */
 const paged_facts *paged_index_facts(const paged_index *x);
 
+/* Copies the filters of the next `pages` pages into memory, if the cache has room for all of the
+ * file's filters. Returns true if pages remain. Only one caller at a time may load. */
+bool co_fn paged_load_filter(paged_index *x, filter_rank rank, unsigned pages);
+bool paged_has_resident_filter(const paged_index *x);
 /* Also returns true if the page cannot be read. The seek that follows reports the error. */
 bool co_fn paged_may_contain(const paged_index *x, bytes partition_prefix);
 void paged_prefetch(const paged_index *x, bytes partition_prefix);

@@ -367,7 +367,9 @@ int sstable_get_index(sstable *t, sstable_index **ret, err_info *err)
 void sstable_rest(sstable *t)
 {
     must_be(t, MAGIC);
-    t->index = index_free(t->index);
+    const sstable_index *x = t->index;
+    if (x && (t->legacy || !paged_has_resident_filter(x->content.paged)))
+        t->index = index_free(t->index);
 }
 
 /* ---- opening ---- */

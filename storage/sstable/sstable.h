@@ -1,8 +1,8 @@
 /* sstable.h: one immutable file of sorted entries (docs/internals/formats.md, "SSTable").
  *
- * In format 2, only a small summary stays in memory; the bloom filter and the block index are
- * paged. Format 1, which earlier releases read, is a LevelDB table whose filter and index are
- * read whole.
+ * In format 2, a small summary stays in memory, and the bloom filter if it fits (sstable_filter.h);
+ * the block index is paged. Format 1, which earlier releases read, is a LevelDB table whose filter
+ * and index are read whole.
  *
  * Owner:   refcounted; one marked obsolete (it is unnamed) is unlinked with the last reference.
  * Thread:  any; an iterator belongs to one thread, and the table outlives it.
@@ -168,8 +168,8 @@ typedef struct garbage_notes {
 garbage_notes *sstable_garbage(sstable *t);
 uint64_t sstable_bloom_bytes(const sstable *t); /* in the file */
 uint64_t sstable_index_bytes(const sstable *t); /* in memory, without pages; 0: it rests. About */
-/* Gives back the memory of index and filter until somebody reads the file. Nobody may use it yet.
- */
+/* Frees the index until the file is read, unless sstable_load_filter has made its filter resident.
+ * The file must not be in use yet. */
 void sstable_rest(sstable *t);
 /* An estimate of the reads that had to look into it, since it was opened. */
 void sstable_count_reads(sstable *t, unsigned n);

@@ -28,6 +28,7 @@ unit_programs += {'storage': {
     'storage-export': ['maintenance/test_export.c'],
     'storage-export-window': ['maintenance/test_export_window.c'],
     'storage-faults': ['test_faults.c'],
+    'storage-filters': ['test_filters.c'],
     'storage-slow-appends': ['test_slow_appends.c'],
     'storage-group-commit': ['test_group_commit.c'],
     'storage-hazards': ['test_hazards.c'],

@@ -209,9 +209,14 @@ static void all_damage_is_remembered(void **state)
     run(corrupt_blocks, POLICY_STOP, COMPRESSION_LZ4);
 }
 
-/* An index that is damaged after the file was opened, before it is read: nothing can be found. */
+/* An index that is damaged after the file was opened, before it is read: nothing can be found.
+ * The file has no filter, because loading that would keep the index in memory. */
 static void corrupt_index(world *w)
 {
+    storage_table_options t = storage_table_defaults();
+    t.compression = (compression_params){.kind = w->compression, .chunk_bytes = 16 << 10};
+    t.bloom_fp_chance = 1;
+    storage_set_table(w->s, &TABLE, &t);
     fill(w);
     check(sim_corrupt(w->sim, FILE_PATH, stats_of(w).live_bytes - 50, 1) == 0);
     for (unsigned i = 0; i < 3; i++)

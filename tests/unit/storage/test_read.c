@@ -295,15 +295,20 @@ static uint64_t index_bytes(world *w)
 {
     storage_table_stats st;
     storage_stats(w->s, &TABLE, &st);
-    check(st.sstables > 0 && st.bloom_bytes > 0);
+    check(st.sstables > 0 && st.bloom_bytes == 0);
     return st.index_bytes;
 }
 
+/* The files have no filter, because a resident filter keeps its file's summary in memory. */
 static void only_what_is_read_takes_memory_main(void *arg)
 {
     world w;
     unsigned live;
+    storage_table_options t = storage_table_defaults();
+    t.compaction.enabled = false;
+    t.bloom_fp_chance = 1;
     open_world(&w, arg);
+    storage_set_table(w.s, &TABLE, &t);
     put_row(&w, 1, 3, true);
     flush(&w);
     check(index_bytes(&w) == 0);

@@ -153,13 +153,12 @@ static int read_counted(void *arg, uint64_t offset, void *p, size_t n, err_info 
     return read_memory(&o->file, offset, p, n, err);
 }
 
-static int open_file(opened *o, bytes file, uint64_t block_bytes, uint64_t page_bytes)
+/* The file and the caches are set. */
+static int open_in_caches(opened *o)
 {
     err_info e = {0};
     file_footer f;
-    *o = (opened){.file = file, .blocks = lru_cache_new(block_bytes)};
-    o->pages = page_cache_new(page_bytes, o->blocks);
-    int r = footer_read(read_counted, o, file.n, &f, &e);
+    int r = footer_read(read_counted, o, o->file.n, &f, &e);
     if (r == 0 && f.format != FORMAT_PAGED)
         r = ERR_CORRUPT;
     if (r == 0)
@@ -168,10 +167,30 @@ static int open_file(opened *o, bytes file, uint64_t block_bytes, uint64_t page_
     return r < 0 ? r : table_reader_open(&in, &o->table, &e);
 }
 
-static void close_file(opened *o)
+static int open_file(opened *o, bytes file, uint64_t block_bytes, uint64_t page_bytes)
+{
+    *o = (opened){.file = file, .blocks = lru_cache_new(block_bytes)};
+    o->pages = page_cache_new(page_bytes, o->blocks);
+    return open_in_caches(o);
+}
+
+/* Returns whether the filter is resident. */
+static bool load_filter(opened *o, filter_rank rank)
+{
+    while (paged_index_facts(o->index)->filter_bytes && paged_load_filter(o->index, rank, 3))
+        ;
+    return paged_has_resident_filter(o->index);
+}
+
+static void close_index(opened *o)
 {
     table_reader_free(o->table);
     paged_index_free(o->index);
+}
+
+static void close_file(opened *o)
+{
+    close_index(o);
     page_cache_free(o->pages);
     lru_cache_free(o->blocks);
 }
@@ -242,6 +261,8 @@ static void what_is_written_is_read(void **state)
         check(open_file(&o, buf_view(&file), chance(2) << 20, chance(3) * 1000) == 0);
         check(bytes_eq_str(paged_index_facts(o.index)->statistics, "statistics"));
         check(bytes_eq_str(paged_index_facts(o.index)->columns, "columns"));
+        if (round % 2)
+            load_filter(&o, (filter_rank){0});
         check_reading(&o, &all);
         close_file(&o);
         buf_done(&file);
@@ -283,6 +304,8 @@ static void every_flip_is_an_error(void **state)
         uint8_t flip = (uint8_t)(1 << chance(8));
         file.p[at] ^= flip;
         int r = open_file(&o, buf_view(&file), 0, 1 << 20);
+        if (r == 0 && at % 2)
+            check(load_filter(&o, (filter_rank){0}));
         size_t failed = r == 0 ? read_each(&o, &all) : 0;
         check(r == ERR_CORRUPT || (failed > 0 && failed < all.n));
         close_file(&o);
@@ -389,6 +412,120 @@ static void threads_share_a_cache_that_is_too_small(void **state)
     buf_done(&file);
 }
 
+/* ---- resident filters ---- */
+
+/* Returns the bytes that it has read. */
+static size_t probe_all(opened *o)
+{
+    uint8_t room[6];
+    size_t before = o->bytes_read;
+    unsigned wrong = 0;
+    for (uint32_t i = 0; i < 2 * MANY; i += 7) {
+        bool may = paged_may_contain(o->index, numbered_prefix(room, i));
+        check(may || i % 2);
+        wrong += may && i % 2;
+    }
+    check(wrong < MANY / 7 / 30);
+    return o->bytes_read - before;
+}
+
+/* Returns the bytes that it has read. */
+static size_t find_blocks(opened *o, page_hold h, uint32_t from, uint32_t to)
+{
+    err_info e = {0};
+    uint8_t room[6];
+    size_t before = o->bytes_read;
+    for (uint32_t i = from, number; i < to; i += 50)
+        ok(paged_find_block(o->index, &h, numbered_prefix(room, 2 * i), &number, &e));
+    page_release(h.page);
+    return o->bytes_read - before;
+}
+
+enum { FILTER_MEMORY = 64 << 10 }; /* of the file of build_many */
+
+static void a_filter_outlasts_the_pages(void **state)
+{
+    enum { LIMIT = FILTER_MEMORY + (10 << 10) };
+    buf file = {0};
+    opened o;
+    (void)state;
+    build_many(&file);
+    check(open_file(&o, buf_view(&file), 0, LIMIT) == 0 && load_filter(&o, (filter_rank){0}));
+    check(find_blocks(&o, (page_hold){0}, 0, MANY) > 0 && probe_all(&o) == 0);
+    check(page_cache_bytes(o.pages) > FILTER_MEMORY && page_cache_bytes(o.pages) <= LIMIT);
+    close_file(&o);
+    buf_done(&file);
+}
+
+static void filters_of_large_and_old_runs_are_evicted_first(void **state)
+{
+    enum { BUDGET = 7 * FILTER_MEMORY / 2 }; /* two filters fit */
+    buf file = {0};
+    opened large, others[3], *old = &others[0], *recent = &others[1], *small = &others[2];
+    (void)state;
+    build_many(&file);
+    check(open_file(&large, buf_view(&file), BUDGET + (32 << 10), 0) == 0);
+    for (size_t i = 0; i < ARRAY_LEN(others); i++) {
+        others[i] = (opened){.file = large.file, .blocks = large.blocks, .pages = large.pages};
+        check(open_in_caches(&others[i]) == 0);
+    }
+    check(load_filter(old, (filter_rank){2, 1}) && load_filter(&large, (filter_rank){3, 9}));
+    check(block_capacity(&large) < BUDGET - 3 * FILTER_MEMORY / 2);
+    check(!load_filter(recent, (filter_rank){3, 9})); /* it does not displace its equal */
+    check(load_filter(recent, (filter_rank){2, 2}));
+    check(probe_all(old) == 0 && probe_all(recent) == 0 && probe_all(&large) > 0);
+    check(load_filter(small, (filter_rank){1, 0}));
+    check(probe_all(small) == 0 && probe_all(recent) == 0 && probe_all(old) > 0);
+
+    page_cache_charge(large.pages, BUDGET);
+    check(page_cache_bytes(large.pages) < 32 << 10 && probe_all(small) > 0);
+    page_cache_charge(large.pages, -BUDGET);
+    check(load_filter(small, (filter_rank){1, 0}) && probe_all(small) == 0);
+    for (size_t i = 0; i < ARRAY_LEN(others); i++)
+        close_index(&others[i]);
+    close_file(&large);
+    buf_done(&file);
+}
+
+typedef struct prober {
+    opened *file;
+    atomic_bool is_done;
+} prober;
+
+static void *probe_until_done(void *arg)
+{
+    prober *p = arg;
+    uint8_t room[6];
+    while (!p->is_done)
+        check(paged_may_contain(p->file->index, numbered_prefix(room, 2 * (uint32_t)chance(MANY))));
+    return NULL;
+}
+
+static void a_probe_beside_loads_and_evictions_misses_no_key(void **state)
+{
+    enum { BUDGET = 2 * FILTER_MEMORY };
+    buf file = {0};
+    opened o;
+    prober p = {&o};
+    pthread_t thread;
+    (void)state;
+    build_many(&file);
+    check(open_file(&o, buf_view(&file), BUDGET, 0) == 0);
+    check(pthread_create(&thread, NULL, probe_until_done, &p) == 0);
+    for (unsigned i = 0; i < 100; i++) {
+        check(load_filter(&o, (filter_rank){0}));
+        page_cache_charge(o.pages, BUDGET);
+        check(!paged_has_resident_filter(o.index));
+        page_cache_charge(o.pages, -BUDGET);
+    }
+    p.is_done = true;
+    check(pthread_join(thread, NULL) == 0);
+    close_file(&o);
+    buf_done(&file);
+}
+
+/* ---- density ---- */
+
 /* A reading of 8 bytes every 10 s with a ttl: 58 bytes as key and row. */
 static void a_time_series_is_dense_without_compression(void **state)
 {
@@ -423,6 +560,9 @@ TEST_MAIN()
         cmocka_unit_test(every_flip_is_an_error),
         cmocka_unit_test(pages_keep_to_their_budget),
         cmocka_unit_test(threads_share_a_cache_that_is_too_small),
+        cmocka_unit_test(a_filter_outlasts_the_pages),
+        cmocka_unit_test(filters_of_large_and_old_runs_are_evicted_first),
+        cmocka_unit_test(a_probe_beside_loads_and_evictions_misses_no_key),
         cmocka_unit_test(a_time_series_is_dense_without_compression),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,49 @@
+/* sstable_filter.c: see sstable_filter.h. */
+#include "storage/sstable/sstable_filter.h"
+
+#include <math.h>
+
+#include "model/key.h"
+#include "storage/sstable/sstable_internal.h"
+
+enum { PAGES_PER_STEP = 16, SHARDS_MAX = 4096 };
+
+/* A shard's filter, divided by its share of the tokens, gives the size of its run's filters. Sizes
+ * within a factor of four form a class. */
+static filter_rank rank_of(const sstable *t)
+{
+    uint64_t tokens = key_head(t->stats.max_key, 0xff) - key_head(t->stats.min_key, 0);
+    double share = fmax((double)tokens / 0x1p64, 1.0 / SHARDS_MAX);
+    return (filter_rank){ilogb((double)t->bloom_bytes / share) / 2, t->stats.max_timestamp};
+}
+
+uint64_t sstable_filter_memory_bytes(const sstable *t)
+{
+    const sstable_index *x = t->index;
+    return x && (t->legacy || paged_has_resident_filter(x->content.paged)) ? t->bloom_bytes : 0;
+}
+
+/* The summary of a resting file that has failed is not read again. */
+bool sstable_wants_filter(const sstable *t)
+{
+    if (t->legacy || t->bloom_bytes == 0 || sstable_filter_memory_bytes(t) > 0)
+        return false;
+    if (t->unreadable || (t->suspect && !t->index))
+        return false;
+    return page_cache_has_room(t->pages, t->bloom_bytes, rank_of(t));
+}
+
+bool sstable_load_filter_step(sstable *t)
+{
+    sstable_index *x;
+    return sstable_get_index(t, &x, NULL) == 0 &&
+           paged_load_filter(x->content.paged, rank_of(t), PAGES_PER_STEP);
+}
+
+void sstable_load_filter(sstable *t)
+{
+    if (!sstable_wants_filter(t))
+        return;
+    while (sstable_load_filter_step(t))
+        env_give_way(t->env, true);
+}
