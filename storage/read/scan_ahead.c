@@ -3,6 +3,8 @@
 
 #include <sys/param.h>
 
+#include "storage/sstable/sstable_filter.h"
+
 static uint64_t entry_bytes(const sstable_stats *st)
 {
     return st->data_bytes / MAX(st->entries, 1) + 1;
@@ -87,10 +89,13 @@ static bool needs_two_blocks(const scan *s, const scan_source *x)
            sstable_get_stats(x->table)->parts & SSTABLE_HAS_RANGES;
 }
 
-/* A key of the partition has another index page than its filter only if the file has the partition.
- */
+/* A filter that is not in memory is part of the page at the partition's beginning. The first key
+ * has another page only if the file has the partition. */
 static void co_fn start_pages(const scan *s, const scan_source *x)
 {
+    if (s->partition.p && sstable_filter_memory_bytes(x->table) &&
+        !sstable_may_contain(x->table, s->partition))
+        return;
     sstable_start_page(x->table, first_key_of(s, x));
     if (s->partition.p && !is_in_prelude(s))
         sstable_start_page(x->table, s->partition);

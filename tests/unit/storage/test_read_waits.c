@@ -295,10 +295,20 @@ static void co_fn read_deleted_partition(series *x)
     check(read_files(x, command_for(x, UINT32_MAX), 1) <= 2);
 }
 
+/* Its token lies between those of the sensors, so only the filters rule it out. */
+static void co_fn read_absent_partition(series *x)
+{
+    read_command c = command_for(x, UINT32_MAX);
+    c.key = key_of(x, 10);
+    sim_node_evict_files(sim_home(x->sim));
+    check(read_files(x, c, 0) == 0);
+}
+
 static void no_file_starts_that_the_merge_skips(void **state)
 {
     (void)state;
     run_month(read_up_to_limits, ONLY_ROWS);
+    run(read_absent_partition, (series){WINDOWS, 10, 12});
     run_month(read_deleted_partition, PARTITION_DELETION);
 }
 
