@@ -116,11 +116,15 @@ static void drop_page(page_cache *c, page *p)
     free(p);
 }
 
+static bool take_used(page *p)
+{
+    return atomic_exchange_explicit(&p->slot->used, false, memory_order_relaxed);
+}
+
+/* Empties the page's slot, unless it is pinned. */
 static bool try_to_evict(page *p)
 {
     page_slot *s = p->slot;
-    if (atomic_exchange_explicit(&s->used, false, memory_order_relaxed))
-        return false;
     atomic_store(&s->page, NULL);
     if (atomic_load(&s->pins) == 0)
         return true;
@@ -136,7 +140,7 @@ static void evict_pages(page_cache *c)
         most = 0;
     for (uint64_t left = 2 * c->pages; left > 0 && c->bytes > most; left--) {
         page *p = container_of(list_pop(&c->clock), page, link);
-        if (try_to_evict(p))
+        if (!take_used(p) && try_to_evict(p))
             drop_page(c, p);
         else
             list_push(&c->clock, &p->link);
@@ -179,6 +183,9 @@ void page_cache_charge(page_cache *c, int64_t bytes)
 void page_cache_put(page_cache *c, page_slot *s, page *p)
 {
     pthread_mutex_lock(&c->lock);
+    page *old = atomic_load(&s->page);
+    if (old && old->filter_bytes < p->filter_bytes && try_to_evict(old))
+        drop_page(c, old);
     if (!atomic_load(&s->page)) {
         p->slot = s;
         atomic_fetch_add(&s->pins, 1);

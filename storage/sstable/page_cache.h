@@ -19,8 +19,9 @@
 typedef struct page_slot page_slot;
 typedef struct page {
     list link;
-    page_slot *slot; /* NULL if the page is not cached, and belongs to its one reader */
-    size_t size;     /* the length of `bytes` */
+    page_slot *slot;       /* NULL if the page is not cached, and belongs to its one reader */
+    size_t size;           /* the length of `bytes` */
+    uint32_t filter_bytes; /* with which `bytes` begins; 0 if the filter was left out */
     uint8_t bytes[];
 } page;
 
@@ -44,7 +45,8 @@ void page_cache_charge(page_cache *c, int64_t bytes);
 page *page_pin(page_slot *s);
 /* Allocates a page for the caller to fill. Set `cached` if it is meant for page_cache_put. */
 page *page_new(size_t size, bool cached);
-/* Caches a new page unless the slot has one by now. The caller still holds it. */
+/* Caches a new page unless the slot has one by now. A page with its filter replaces one without,
+ * unless that is pinned. The caller still holds the page. */
 void page_cache_put(page_cache *c, page_slot *s, page *p);
 void page_release(page *p); /* NULL is fine */
 /* Empties a slot that no reader uses any more. */

@@ -168,9 +168,9 @@ static uint32_t section_of_block(const paged_index *x, uint32_t block)
 
 /* ---- pages ---- */
 
-static const uint8_t *records_of(const section *s, const page *p)
+static const uint8_t *records_of(const page *p)
 {
-    return p->bytes + s->filter.n;
+    return p->bytes + p->filter_bytes;
 }
 
 static uint32_t record_field(const uint8_t *records, uint32_t i, unsigned field)
@@ -187,7 +187,7 @@ static uint32_t record_begin(const uint8_t *records, uint32_t i, unsigned field)
 /* Do its separators fill the page, and its blocks the section? */
 static bool is_well_formed(const section *s, const page *p)
 {
-    const uint8_t *records = records_of(s, p);
+    const uint8_t *records = records_of(p);
     uint64_t separators = 0, blocks = 0, n = blocks_of(s);
     for (uint32_t i = 0; i < n; i++) {
         uint32_t separator_end = record_field(records, i, RECORD_SEPARATOR_END);
@@ -208,6 +208,7 @@ static int co_fn read_page(const paged_index *x, const section *s, bool cached, 
                            err_info *err)
 {
     page *p = page_new(s->page_bytes, cached);
+    p->filter_bytes = s->filter.n;
     uint64_t at = page_offset(s);
     size_t n = p->size - CHUNK_CHECK;
     int r = x->from.read(x->from.arg, at, p->bytes, p->size, err);
@@ -224,20 +225,57 @@ static int co_fn read_page(const paged_index *x, const section *s, bool cached, 
     return 0;
 }
 
-static int co_fn hold_page(const paged_index *x, page_hold *h, uint32_t i, err_info *err)
+/* Frees the page, and returns a copy for the cache that lacks the filter. */
+static page *without_filter(page *whole)
+{
+    page *p = page_new(whole->size - whole->filter_bytes, true);
+    memcpy(p->bytes, records_of(whole), p->size);
+    page_release(whole);
+    return p;
+}
+
+/* Reads the page of the hold's section, and caches it. A filter that is resident is not cached a
+ * second time, unless the caller needs it in the page. */
+static int co_fn fetch_page(const paged_index *x, page_hold *h, bool needs_filter, err_info *err)
+{
+    section *s = &x->sections[h->section];
+    page_cache *c = x->from.cache;
+    bool strips = !needs_filter && resident_filter_has_section(&x->filter, s->filter);
+    int r = read_page(x, s, c && !strips, &h->page, err);
+    if (r < 0 || !c)
+        return r;
+    if (strips)
+        h->page = without_filter(h->page);
+    page_cache_put(c, &s->slot, h->page);
+    return 0;
+}
+
+static void pin_page(const paged_index *x, page_hold *h, uint32_t i)
 {
     if (h->page && h->section == i)
-        return 0;
+        return;
     if (h->page)
         page_release(h->page);
-    section *s = &x->sections[i];
-    *h = (page_hold){page_pin(&s->slot), i};
-    if (h->page)
+    h->page = page_pin(&x->sections[i].slot);
+    h->section = i;
+}
+
+/* Holds the page of section i, which may lack its filter. */
+static int co_fn hold_page(const paged_index *x, page_hold *h, uint32_t i, err_info *err)
+{
+    pin_page(x, h, i);
+    return h->page ? 0 : fetch_page(x, h, false, err);
+}
+
+static int co_fn hold_page_with_filter(const paged_index *x, page_hold *h, uint32_t i,
+                                       err_info *err)
+{
+    pin_page(x, h, i);
+    if (h->page && h->page->filter_bytes == x->sections[i].filter.n)
         return 0;
-    int r = read_page(x, s, x->from.cache, &h->page, err);
-    if (r == 0 && x->from.cache)
-        page_cache_put(x->from.cache, &s->slot, h->page);
-    return r;
+    page_release(h->page);
+    h->page = NULL;
+    return fetch_page(x, h, true, err);
 }
 
 /* ---- filters ---- */
@@ -281,7 +319,7 @@ static bool co_fn probe_page(const paged_index *x, uint32_t i, uint32_t hash)
 {
     page_hold h = {0};
     err_info ignored;
-    if (hold_page(x, &h, i, &ignored) < 0)
+    if (hold_page_with_filter(x, &h, i, &ignored) < 0)
         return true;
     bloom filter = bloom_of(bytes_of(h.page->bytes, x->sections[i].filter.n));
     bool may = bloom_may_have(&filter, hash);
@@ -339,7 +377,7 @@ int paged_find_block(const paged_index *x, page_hold *h, bytes key, uint32_t *re
     int r = x->facts.blocks ? hold_page(x, h, i, err) : 0;
     if (r < 0 || x->facts.blocks == 0)
         return r;
-    const uint8_t *records = records_of(s, h->page);
+    const uint8_t *records = records_of(h->page);
     uint32_t n = blocks_of(s), low = 0, wanted = (uint32_t)(key_head(key, 0) >> 32);
     for (uint32_t left = n; left > 1; left -= left / 2) {
         uint32_t middle = low + left / 2, head = record_field(records, middle, RECORD_HEAD);
@@ -366,7 +404,7 @@ int paged_find_share(const paged_index *x, page_hold *h, double share, uint32_t 
     int r = n ? hold_page(x, h, i, err) : 0;
     if (r < 0 || n == 0)
         return r;
-    const uint8_t *records = records_of(s, h->page);
+    const uint8_t *records = records_of(h->page);
     double length = 0;
     for (uint32_t k = 0; k < blocks_of(s); k++)
         length += record_field(records, k, RECORD_LENGTH);
@@ -387,7 +425,7 @@ int paged_place(const paged_index *x, page_hold *h, uint32_t block, block_place 
     int r = hold_page(x, h, (uint32_t)(s - x->sections), err);
     if (r < 0)
         return r;
-    const uint8_t *records = records_of(s, h->page);
+    const uint8_t *records = records_of(h->page);
     uint32_t i = block - s->first_block, from = record_begin(records, i, RECORD_BLOCK_END);
     *ret = (block_place){block, s->offset + from, record_field(records, i, RECORD_BLOCK_END) - from,
                          record_field(records, i, RECORD_LENGTH)};
@@ -398,14 +436,16 @@ int paged_describe(const paged_index *x, page_hold *h, uint32_t block, block_fac
                    err_info *err)
 {
     block_place at;
-    int r = paged_place(x, h, block, &at, err);
+    int r = hold_page_with_filter(x, h, section_of_block(x, block), err);
+    if (r == 0)
+        r = paged_place(x, h, block, &at, err);
     if (r < 0)
         return r;
     const section *s = &x->sections[h->section];
     uint32_t i = block - s->first_block, n = blocks_of(s);
     double share = (double)at.stored_bytes / (double)(page_offset(s) - s->offset);
     *ret = (block_facts){.place = at,
-                         .separator = block_separator(records_of(s, h->page), n, i),
+                         .separator = block_separator(records_of(h->page), n, i),
                          .filter = bytes_of(h->page->bytes, s->filter.n),
                          .content_bytes =
                              (uint64_t)(share * (double)(s[1].content_offset - s->content_offset)),

@@ -457,6 +457,48 @@ static void a_filter_outlasts_the_pages(void **state)
     buf_done(&file);
 }
 
+static void a_resident_filter_is_not_cached_twice(void **state)
+{
+    enum { BUDGET = 2 * FILTER_MEMORY };
+    err_info e = {0};
+    buf file = {0};
+    opened o;
+    (void)state;
+    build_many(&file);
+    check(open_file(&o, buf_view(&file), BUDGET, 0) == 0 && load_filter(&o, (filter_rank){0}));
+    check(find_blocks(&o, (page_hold){0}, 0, MANY) > FILTER_MEMORY);
+    check(find_blocks(&o, (page_hold){0}, 0, MANY) == 0);
+
+    /* A copy of blocks needs the filter in the page, even while another reader holds that. */
+    page_hold reading = {0}, copying = {0};
+    block_facts f;
+    ok(paged_place(o.index, &reading, 0, &f.place, &e));
+    ok(paged_describe(o.index, &copying, 0, &f, &e));
+    check(f.filter.n > 500 && memmem(file.p, file.n, f.filter.p, f.filter.n));
+    page_release(reading.page);
+    page_release(copying.page);
+    close_file(&o);
+    buf_done(&file);
+}
+
+static void pages_regain_a_filter_that_was_evicted(void **state)
+{
+    enum { BUDGET = 4 * FILTER_MEMORY, PRESSURE = BUDGET - FILTER_MEMORY };
+    buf file = {0};
+    opened o;
+    (void)state;
+    build_many(&file);
+    check(open_file(&o, buf_view(&file), BUDGET, 0) == 0 && load_filter(&o, (filter_rank){0}));
+    find_blocks(&o, (page_hold){0}, 0, MANY);
+    page_cache_charge(o.pages, PRESSURE);
+    page_cache_charge(o.pages, -PRESSURE);
+    check(!paged_has_resident_filter(o.index) && find_blocks(&o, (page_hold){0}, 0, MANY) == 0);
+    check(probe_all(&o) > 0);
+    check(probe_all(&o) == 0);
+    close_file(&o);
+    buf_done(&file);
+}
+
 static void filters_of_large_and_old_runs_are_evicted_first(void **state)
 {
     enum { BUDGET = 7 * FILTER_MEMORY / 2 }; /* two filters fit */
@@ -561,6 +603,8 @@ TEST_MAIN()
         cmocka_unit_test(pages_keep_to_their_budget),
         cmocka_unit_test(threads_share_a_cache_that_is_too_small),
         cmocka_unit_test(a_filter_outlasts_the_pages),
+        cmocka_unit_test(a_resident_filter_is_not_cached_twice),
+        cmocka_unit_test(pages_regain_a_filter_that_was_evicted),
         cmocka_unit_test(filters_of_large_and_old_runs_are_evicted_first),
         cmocka_unit_test(a_probe_beside_loads_and_evictions_misses_no_key),
         cmocka_unit_test(a_time_series_is_dense_without_compression),
