@@ -349,7 +349,8 @@ commitlog_sync: periodic
 # cache. Default: 1/32 of the node's memory, at most 192MiB times the node's scale; on small nodes up
 # to 1/16, to reach 32MiB. A quarter holds rows that were read by their primary key. Filters and
 # indexes take up to three quarters of the rest, and 4MiB even if that is less. Vector graphs borrow
-# up to half of it.
+# up to half of it. If this key is not set, filters and indexes may grow beyond that share, to 1/8 of
+# the node's memory (1/16 below 512MiB). If it is set, it bounds them too.
 # file_cache_size:
 
 # The key cache remembers which SSTables hold a partition. It serves tables with 12 or more

@@ -71,11 +71,12 @@ typedef struct config {
     /* commitlog_archiving.properties; NULL: none */
     const char *archive_command, *restore_command;
     config_list restore_directories;
-    int64_t restore_until;                /* greatest timestamp to be replayed; INT64_MAX: any */
-    int64_t restore_until_us;             /* the same moment in microseconds; 0: none */
-    int64_t memory_ceiling_bytes;         /* see memory_budget.h; 0 from 1 GiB of memory on */
-    int64_t hints_memory_bytes;           /* of hints that are not written yet */
-    int64_t io_threads;                   /* for disk reads and syncs; at most concurrent_reads */
+    int64_t restore_until;        /* greatest timestamp to be replayed; INT64_MAX: any */
+    int64_t restore_until_us;     /* the same moment in microseconds; 0: none */
+    int64_t memory_ceiling_bytes; /* see memory_budget.h; 0 from 1 GiB of memory on */
+    int64_t hints_memory_bytes;   /* of hints that are not written yet */
+    int64_t index_cache_bytes;    /* for filters and index pages; 0: within file_cache_size */
+    int64_t io_threads;           /* for disk reads and syncs; at most concurrent_reads */
     const struct backup_settings *backup; /* backup.h; NULL: there is no backup_destination */
     config_list warnings;                 /* lines for the log, in order */
 

@@ -57,8 +57,12 @@ static void derive_background_work(config *c, int64_t memory, int64_t scale)
     c->io_threads = at_most(8 * scale, c->concurrent_reads);
 }
 
+/* Filters and index pages grow with the data, so the number of cores does not limit them. A
+ * file_cache_size that the operator has set bounds them too. */
 static void derive_caches(config *c, int64_t memory, int64_t scale)
 {
+    if (c->file_cache_size_bytes == CONFIG_AUTO)
+        c->index_cache_bytes = memory / (memory < 512 * MIB ? 16 : 8);
     set_if_auto(&c->memtable_heap_space_bytes, clamp(4 * MIB, memory / 8, scale * 128 * MIB));
     set_if_auto(&c->file_cache_size_bytes,
                 clamp(at_most(32 * MIB, memory / 16), memory / 32, scale * 192 * MIB));

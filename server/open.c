@@ -150,6 +150,7 @@ static int co_fn open_storage(node *n, err_info *err)
             c->disk_reserve_bytes == CONFIG_AUTO ? RESERVE_AUTO : (uint64_t)c->disk_reserve_bytes,
         .max_open_sstables = (unsigned)c->max_open_sstables,
         .block_cache_bytes = (uint64_t)(c->file_cache_size_bytes - hot_rows),
+        .index_cache_bytes = (uint64_t)c->index_cache_bytes,
         .hot_rows_bytes = (uint64_t)hot_rows,
         .caches = {[CACHE_KEYS] =
                        cache_of(key_cache, c->key_cache_save_period_ms, c->key_cache_keys_to_save),

@@ -78,7 +78,7 @@ storage *open_new(env *e, const storage_options *o)
     s->flushing = flushing_new(e, &s->o, &flushes);
     s->space = space_new(file_work_claims);
     s->tables = tables_new(&tables, pressure_budget(s->flushing));
-    s->files = files_new(o->block_cache_bytes, o->max_open_sstables);
+    s->files = files_new(o);
     s->keeper = caches_new(s);
     s->snapshots = snapshots_new(o->incremental_backups);
     s->compactor = compactor_new(&compactions);

@@ -84,6 +84,8 @@ typedef struct storage_options {
     double memtable_cleanup;
     unsigned flush_writers; /* the number of concurrent flushes; 0 means 1 */
     uint64_t block_cache_bytes;
+    /* Filters and index pages may take this much, if it is more than their share of the above. */
+    uint64_t index_cache_bytes;
     uint64_t hot_rows_bytes; /* for rows that were read by their key (cache/hot_rows.h) */
     /* New SSTables are numbered from the clock's milliseconds at the start, so that a name is not
      * used again after a restore or on a new disk. Backup tools identify files by name. */

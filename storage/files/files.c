@@ -19,14 +19,15 @@ struct files {
     atomic_int descriptors; /* that SSTables may still keep */
 };
 
-struct files *files_new(uint64_t cache_bytes, unsigned max_open)
+struct files *files_new(const storage_options *o)
 {
     struct files *f = xzalloc(sizeof *f);
     co_mutex_init(&f->lock);
-    f->descriptors = max_open ? (int)max_open : INT32_MAX;
-    f->cache_bytes = cache_bytes;
-    f->blocks = lru_cache_new(cache_bytes);
+    f->descriptors = o->max_open_sstables ? (int)o->max_open_sstables : INT32_MAX;
+    f->cache_bytes = o->block_cache_bytes;
+    f->blocks = lru_cache_new(f->cache_bytes);
     f->pages = page_cache_new(PAGES_MIN_BYTES, f->blocks);
+    page_cache_raise_limit(f->pages, o->index_cache_bytes);
     return f;
 }
 

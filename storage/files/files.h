@@ -7,8 +7,7 @@
 #include "storage/core/parts.h"
 #include "storage/sstable/sstable.h"
 
-/* max_open is the number of SSTables that may keep a file descriptor; 0 means all. */
-struct files *files_new(uint64_t cache_bytes, unsigned max_open);
+struct files *files_new(const storage_options *o);
 struct files *files_free(struct files *f); /* when no SSTable is open any more; returns NULL */
 
 /* sstable_open with the node's caches. */

@@ -24,6 +24,7 @@ struct page_cache {
     uint64_t charged;
     lru_cache *blocks;
     uint64_t budget, reserved; /* reserved: what the block cache has given up */
+    uint64_t extra;            /* beside the budget, and not for blocks */
 };
 
 page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks)
@@ -39,6 +40,12 @@ page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks)
     c->blocks = blocks;
     c->budget = figures.capacity;
     return c;
+}
+
+void page_cache_raise_limit(page_cache *c, uint64_t bytes)
+{
+    uint64_t share = c->budget / 4 * 3;
+    c->extra = bytes > share ? bytes - share : 0;
 }
 
 page_cache *page_cache_free(page_cache *c)
@@ -59,10 +66,16 @@ uint64_t page_cache_bytes(page_cache *c)
     return bytes;
 }
 
+static uint64_t minus(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
 /* The most that filters and pages may take together. */
 static uint64_t limit_of(const page_cache *c)
 {
-    uint64_t share = c->charged < c->budget ? (c->budget - c->charged) / 4 * 3 : 0;
+    uint64_t left = minus(c->budget + c->extra, c->charged);
+    uint64_t share = left - (left < c->budget ? left : c->budget) / 4;
     return share > c->min_bytes ? share : c->min_bytes;
 }
 
@@ -71,10 +84,15 @@ static uint64_t filter_limit_of(const page_cache *c)
     return limit_of(c) / 8 * 7;
 }
 
+static uint64_t taken_from_blocks(const page_cache *c)
+{
+    return minus(c->bytes + c->filter_bytes + c->charged, c->extra);
+}
+
 /* Resizing locks every shard, so it waits until the difference is a whole step. */
 static void resize_blocks(page_cache *c)
 {
-    uint64_t taken = c->bytes + c->filter_bytes + c->charged, step = c->budget / STEPS;
+    uint64_t taken = taken_from_blocks(c), step = c->budget / STEPS;
     taken = taken < c->budget ? taken : c->budget;
     if (taken <= c->reserved + step && taken + step >= c->reserved)
         return;
@@ -135,7 +153,7 @@ static bool try_to_evict(page *p)
 /* Two rounds find every page that is not in use. */
 static void evict_pages(page_cache *c)
 {
-    uint64_t limit = limit_of(c), most = limit > c->filter_bytes ? limit - c->filter_bytes : 0;
+    uint64_t most = minus(limit_of(c), c->filter_bytes);
     if (SURPRISE("all index pages are evicted"))
         most = 0;
     for (uint64_t left = 2 * c->pages; left > 0 && c->bytes > most; left--) {

@@ -36,6 +36,9 @@ typedef struct page_cache page_cache;
 /* `blocks` may be NULL; its current capacity is the shared budget. The limit is three quarters of
  * what remains of the budget after page_cache_charge, and min_bytes in any case. */
 page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks);
+/* Raises the limit to `bytes`, less what is charged. The memory that this adds to the shared budget
+ * is used first, and never holds blocks. Call it before the cache is used. */
+void page_cache_raise_limit(page_cache *c, uint64_t bytes);
 page_cache *page_cache_free(page_cache *c); /* NULL is fine; returns NULL */
 uint64_t page_cache_bytes(page_cache *c);   /* of the filters and pages */
 /* Counts memory that cannot be evicted against the shared budget, or returns it (negative). */

@@ -384,6 +384,27 @@ static void memory_decides_the_file_cache(void **state)
     assert_int_equal(file_cache_of(4096 * mib, "file_cache_size: 0MiB\n"), 0);
 }
 
+static void filters_and_pages_follow_memory_unless_the_cache_is_set(void **state)
+{
+    static const struct {
+        int64_t memory_mib;
+        const char *yaml;
+        int64_t index_mib;
+    } cases[] = {
+        {256, "# nothing", 16},
+        {1024, "# nothing", 128},
+        {128 << 10, "# nothing", 16 << 10},
+        {128 << 10, "file_cache_size: 7MiB", 0},
+        {128 << 10, "file_cache_size_in_mb: 0", 0},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        config *c = config_on(2, cases[i].memory_mib << 20, cases[i].yaml);
+        assert_int_equal(c->index_cache_bytes >> 20, cases[i].index_mib);
+        config_free(c);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -398,6 +419,7 @@ TEST_MAIN()
         cmocka_unit_test(encodings),
         cmocka_unit_test(empty_text_gives_the_defaults),
         cmocka_unit_test(memory_decides_the_file_cache),
+        cmocka_unit_test(filters_and_pages_follow_memory_unless_the_cache_is_set),
         cmocka_unit_test(defaults_follow_workers_and_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

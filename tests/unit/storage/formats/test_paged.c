@@ -385,6 +385,28 @@ static void pages_keep_to_their_budget(void **state)
     buf_done(&file);
 }
 
+static void a_raised_limit_is_used_before_the_block_cache_shrinks(void **state)
+{
+    enum { BUDGET = 16 << 10, LIMIT = 60 << 10 };
+    buf file = {0};
+    uint8_t room[6];
+    (void)state;
+    build_many(&file);
+    opened o = {.file = buf_view(&file), .blocks = lru_cache_new(BUDGET)};
+    o.pages = page_cache_new(0, o.blocks);
+    page_cache_raise_limit(o.pages, LIMIT);
+    check(open_in_caches(&o) == 0);
+    for (uint32_t i = 0; i < MANY; i += 50) {
+        check(paged_may_contain(o.index, numbered_prefix(room, 2 * i)));
+        check(page_cache_bytes(o.pages) > LIMIT / 2 || block_capacity(&o) == BUDGET);
+    }
+    uint64_t taken = page_cache_bytes(o.pages) + paged_index_facts(o.index)->summary_bytes;
+    check(taken > LIMIT - 2000 && taken <= LIMIT);
+    check(block_capacity(&o) > BUDGET / 5 && block_capacity(&o) < BUDGET / 2);
+    close_file(&o);
+    buf_done(&file);
+}
+
 static void *probe_at_random(void *arg)
 {
     static atomic_uint threads;
@@ -601,6 +623,7 @@ TEST_MAIN()
         cmocka_unit_test(what_is_written_is_read),
         cmocka_unit_test(every_flip_is_an_error),
         cmocka_unit_test(pages_keep_to_their_budget),
+        cmocka_unit_test(a_raised_limit_is_used_before_the_block_cache_shrinks),
         cmocka_unit_test(threads_share_a_cache_that_is_too_small),
         cmocka_unit_test(a_filter_outlasts_the_pages),
         cmocka_unit_test(a_resident_filter_is_not_cached_twice),
