@@ -141,7 +141,7 @@ void lru_cache_missed(lru_cache *c, bytes key)
     pthread_mutex_unlock(&s->lock);
 }
 
-void lru_cache_put(lru_cache *c, cached *x)
+static void insert(lru_cache *c, cached *x, bool is_used)
 {
     must(x->key.n > 0 && x->size > 0);
     if (x->size > lru_cache_item_max(c))
@@ -153,10 +153,20 @@ void lru_cache_put(lru_cache *c, cached *x)
         drop(s, old);
     atomic_fetch_add_explicit(&x->refs, 1, memory_order_relaxed);
     map_put(&s->by_key, x->key, x);
-    list_push(&s->used, &x->link);
+    list_push(is_used ? &s->used : s->used.next, &x->link);
     s->bytes += taken(x);
     shrink(c, s);
     pthread_mutex_unlock(&s->lock);
+}
+
+void lru_cache_put(lru_cache *c, cached *x)
+{
+    insert(c, x, true);
+}
+
+void lru_cache_put_unused(lru_cache *c, cached *x)
+{
+    insert(c, x, false);
 }
 
 static bool begins_with(bytes key, bytes beginning)

@@ -5,6 +5,7 @@
 
 #include "storage/files/unopened.h"
 #include "storage/read/read_internal.h"
+#include "storage/sstable/sstable_filter.h"
 
 static bytes partition_of(partitioner p, bytes key)
 {
@@ -64,6 +65,11 @@ void overlap_done(overlap *o)
     vec_done(&o->others);
 }
 
+static bool may_have_partition(sstable *x, bytes prefix)
+{
+    return read_in_span(x, prefix) && sstable_may_contain_for_scan(x, prefix);
+}
+
 /* *ret_value is null if the file lacks the row, and valid until the next lookup. */
 static int find_row(overlap *o, size_t other, bytes key, bytes *ret_value)
 {
@@ -72,6 +78,7 @@ static int find_row(overlap *o, size_t other, bytes key, bytes *ret_value)
     if (!o->iters[other])
         o->iters[other] = sstable_iter_new(o->others.p[other]);
     sstable_iter *it = o->iters[other];
+    sstable_iter_mark_scan(it);
     const int r = sstable_iter_seek(it, key, false, &(err_info){0});
     if (r < 0)
         return r;
@@ -100,7 +107,7 @@ int64_t overlap_min_timestamp(overlap *o, bytes partition_prefix, bytes row_key)
     }
     for (size_t i = 0; i < o->others.n; i++) {
         int64_t ts = sstable_get_stats(o->others.p[i])->min_timestamp;
-        if (ts < least && ts <= o->newest && read_may_contain(o->others.p[i], partition_prefix) &&
+        if (ts < least && ts <= o->newest && may_have_partition(o->others.p[i], partition_prefix) &&
             (!row_key.p || may_have_row(o, i, row_key)))
             least = ts;
     }
@@ -129,7 +136,7 @@ bool overlap_merge_markers(overlap *o, bytes partition_prefix, bytes key, livene
                    merge_marker(value, &a, marker);
     for (size_t i = 0; is_known && i < o->others.n; i++)
         if (sstable_get_stats(o->others.p[i])->max_timestamp >= marker->timestamp &&
-            read_may_contain(o->others.p[i], partition_prefix))
+            may_have_partition(o->others.p[i], partition_prefix))
             is_known = find_row(o, i, key, &value) == 0 && merge_marker(value, &a, marker);
     arena_done(&a);
     return is_known;

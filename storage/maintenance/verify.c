@@ -3,6 +3,7 @@
 
 #include "base/must.h"
 #include "storage/format/entry.h"
+#include "storage/sstable/sstable_filter.h"
 
 void verification_init(verification *v, sstable *file, partitioner p, const entry_check *check)
 {
@@ -77,7 +78,7 @@ static int verify_begin_partition(verification *v, bytes prefix, err_info *err)
     arena_reset(&v->key_room);
     if (!is_of_partitioner(v->partitioner, prefix, &v->prefix, &v->key_room, &v->key))
         return wrong(v, "a partition's token does not match its key under this partitioner", err);
-    if (!sstable_may_contain(v->file, prefix))
+    if (!sstable_may_contain_for_scan(v->file, prefix))
         return wrong(v, "a partition is missing from the bloom filter", err);
     return 0;
 }

@@ -66,7 +66,7 @@ static int find_numbers(table_cursor *c, key_range k, inner_blocks *b, err_info 
 /* If the page cannot be read, the caller's next step reports it. */
 static bool is_worth_copying(const paged_index *x, const inner_blocks *b)
 {
-    page_hold h = {0};
+    page_hold h = {.is_scan = true};
     block_facts first;
     err_info ignored;
     bool worth =
@@ -188,7 +188,8 @@ int inner_blocks_read(inner_blocks *b, sstable *t, size_t max_bytes, buf *out, e
 {
     must(b->next < b->end);
     const sstable_content *content = &t->index->content; /* by inner_blocks_find */
-    run_reader q = {.blocks = b, .table = t, .paged = content->paged, .at = b->next};
+    run_reader q = {
+        .blocks = b, .table = t, .paged = content->paged, .page.is_scan = true, .at = b->next};
     int r = plan_run(&q, max_bytes);
     if (r == 0)
         r = put_run(&q, out);

@@ -14,10 +14,12 @@
 #include "runtime/rare_path.h"
 
 enum { STEPS = 64 }; /* in which the block cache is resized */
+enum { SCAN_SHARE = 16 };
 
 struct page_cache {
     pthread_mutex_t lock; /* all of this, and every store to a slot's page */
-    list clock;
+    list clock, scanned;  /* each page is in one of them */
+    uint64_t scanned_bytes;
     uint64_t pages, bytes, min_bytes;
     list filters;          /* those that can be evicted, the lowest rank first */
     uint64_t filter_bytes; /* of all that are resident */
@@ -35,6 +37,7 @@ page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks)
         lru_cache_get_figures(blocks, &figures);
     short_mutex_init(&c->lock);
     list_init(&c->clock);
+    list_init(&c->scanned);
     list_init(&c->filters);
     c->min_bytes = min_bytes;
     c->blocks = blocks;
@@ -100,14 +103,14 @@ static void resize_blocks(page_cache *c)
     lru_cache_set_capacity(c->blocks, c->budget - taken);
 }
 
-page *page_pin(page_slot *s)
+page *page_pin(page_slot *s, bool is_scan)
 {
     atomic_fetch_add(&s->pins, 1);
     page *p = atomic_load(&s->page);
-    if (p)
-        atomic_store_explicit(&s->used, true, memory_order_relaxed);
-    else
+    if (!p)
         atomic_fetch_sub(&s->pins, 1);
+    else if (!is_scan)
+        atomic_store_explicit(&s->used, true, memory_order_relaxed);
     return p;
 }
 
@@ -126,8 +129,16 @@ void page_release(page *p)
         free(p);
 }
 
+static void leave_scanned(page_cache *c, page *p)
+{
+    if (p->is_scanned)
+        c->scanned_bytes -= sizeof *p + p->size;
+    p->is_scanned = false;
+}
+
 static void drop_page(page_cache *c, page *p)
 {
+    leave_scanned(c, p);
     list_remove(&p->link);
     c->pages--;
     c->bytes -= sizeof *p + p->size;
@@ -150,19 +161,46 @@ static bool try_to_evict(page *p)
     return false;
 }
 
-/* Two rounds find every page that is not in use. */
-static void evict_pages(page_cache *c)
+/* Evicts the oldest pages of scans, until these take no more than `keep` or all pages fit. */
+static void evict_scanned(page_cache *c, uint64_t keep, uint64_t most)
 {
-    uint64_t most = minus(limit_of(c), c->filter_bytes);
-    if (SURPRISE("all index pages are evicted"))
-        most = 0;
-    for (uint64_t left = 2 * c->pages; left > 0 && c->bytes > most; left--) {
+    for (uint64_t left = c->pages; left > 0 && c->scanned_bytes > keep && c->bytes > most; left--) {
+        page *p = container_of(list_pop(&c->scanned), page, link);
+        if (atomic_load_explicit(&p->slot->used, memory_order_relaxed)) {
+            leave_scanned(c, p);
+            list_push(&c->clock, &p->link);
+        } else if (try_to_evict(p)) {
+            drop_page(c, p);
+        } else {
+            list_push(&c->scanned, &p->link);
+        }
+    }
+}
+
+/* Two rounds find every page that is not in use. */
+static void evict_by_clock(page_cache *c, uint64_t most)
+{
+    for (uint64_t left = 2 * c->pages; left > 0 && c->bytes > most && !list_empty(&c->clock);
+         left--) {
         page *p = container_of(list_pop(&c->clock), page, link);
         if (!take_used(p) && try_to_evict(p))
             drop_page(c, p);
         else
             list_push(&c->clock, &p->link);
     }
+}
+
+/* Memory that a full block cache would have to give up is not free for scans. */
+static void evict_pages(page_cache *c)
+{
+    uint64_t most = minus(limit_of(c), c->filter_bytes), for_scans = limit_of(c) / SCAN_SHARE;
+    if (SURPRISE("all index pages are evicted"))
+        most = for_scans = 0;
+    if (c->blocks && lru_cache_is_full(c->blocks))
+        evict_scanned(c, for_scans, minus(c->extra, c->filter_bytes + c->charged));
+    evict_scanned(c, for_scans, most);
+    evict_by_clock(c, most);
+    evict_scanned(c, 0, most);
 }
 
 static resident_filter *filter_at(list *link)
@@ -198,7 +236,7 @@ void page_cache_charge(page_cache *c, int64_t bytes)
     pthread_mutex_unlock(&c->lock);
 }
 
-void page_cache_put(page_cache *c, page_slot *s, page *p)
+void page_cache_put(page_cache *c, page_slot *s, page *p, bool is_scan)
 {
     pthread_mutex_lock(&c->lock);
     page *old = atomic_load(&s->page);
@@ -206,10 +244,12 @@ void page_cache_put(page_cache *c, page_slot *s, page *p)
         drop_page(c, old);
     if (!atomic_load(&s->page)) {
         p->slot = s;
+        p->is_scanned = is_scan;
         atomic_fetch_add(&s->pins, 1);
         atomic_store(&s->page, p);
-        list_push(&c->clock, &p->link);
+        list_push(is_scan ? &c->scanned : &c->clock, &p->link);
         c->pages++;
+        c->scanned_bytes += is_scan ? sizeof *p + p->size : 0;
         c->bytes += sizeof *p + p->size;
         evict(c);
     }

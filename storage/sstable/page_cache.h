@@ -8,6 +8,9 @@
  * pinned slots. The block cache shrinks by what filters, pages and summaries take, because one page
  * serves a hundred blocks.
  *
+ * The pages that a scan reads wait in a queue of their own. They take free memory, or else a
+ * sixteenth of the limit, and displace each other. One that another read has used joins the clock.
+ *
  * Owner:  page_cache_free, after all slots and filters are forgotten. Each page that a caller gets
  *         is returned with page_release.
  * Thread: any.
@@ -22,6 +25,7 @@ typedef struct page {
     page_slot *slot;       /* NULL if the page is not cached, and belongs to its one reader */
     size_t size;           /* the length of `bytes` */
     uint32_t filter_bytes; /* with which `bytes` begins; 0 if the filter was left out */
+    bool is_scanned;       /* it is in the queue of scans */
     uint8_t bytes[];
 } page;
 
@@ -45,12 +49,12 @@ uint64_t page_cache_bytes(page_cache *c);   /* of the filters and pages */
 void page_cache_charge(page_cache *c, int64_t bytes);
 
 /* Pins and returns the slot's page. Returns NULL if the page is not cached. */
-page *page_pin(page_slot *s);
+page *page_pin(page_slot *s, bool is_scan);
 /* Allocates a page for the caller to fill. Set `cached` if it is meant for page_cache_put. */
 page *page_new(size_t size, bool cached);
 /* Caches a new page unless the slot has one by now. A page with its filter replaces one without,
  * unless that is pinned. The caller still holds the page. */
-void page_cache_put(page_cache *c, page_slot *s, page *p);
+void page_cache_put(page_cache *c, page_slot *s, page *p, bool is_scan);
 void page_release(page *p); /* NULL is fine */
 /* Empties a slot that no reader uses any more. */
 void page_cache_forget(page_cache *c, page_slot *s);

@@ -246,7 +246,7 @@ static int co_fn fetch_page(const paged_index *x, page_hold *h, bool needs_filte
         return r;
     if (strips)
         h->page = without_filter(h->page);
-    page_cache_put(c, &s->slot, h->page);
+    page_cache_put(c, &s->slot, h->page, h->is_scan);
     return 0;
 }
 
@@ -256,7 +256,7 @@ static void pin_page(const paged_index *x, page_hold *h, uint32_t i)
         return;
     if (h->page)
         page_release(h->page);
-    h->page = page_pin(&x->sections[i].slot);
+    h->page = page_pin(&x->sections[i].slot, h->is_scan);
     h->section = i;
 }
 
@@ -315,9 +315,9 @@ bool paged_has_resident_filter(const paged_index *x)
 }
 
 /* Probes the filter in the page of section i. */
-static bool co_fn probe_page(const paged_index *x, uint32_t i, uint32_t hash)
+static bool co_fn probe_page(const paged_index *x, uint32_t i, uint32_t hash, bool is_scan)
 {
-    page_hold h = {0};
+    page_hold h = {.is_scan = is_scan};
     err_info ignored;
     if (hold_page_with_filter(x, &h, i, &ignored) < 0)
         return true;
@@ -327,13 +327,23 @@ static bool co_fn probe_page(const paged_index *x, uint32_t i, uint32_t hash)
     return may;
 }
 
-bool paged_may_contain(const paged_index *x, bytes partition_prefix)
+static inline bool co_fn probe(const paged_index *x, bytes partition_prefix, bool is_scan)
 {
     if (x->facts.filter_bytes == 0)
         return true;
     uint32_t i = section_of_key(x, partition_prefix), hash = bloom_hash(partition_prefix);
     filter_answer answer = resident_filter_probe(&x->filter, x->sections[i].filter, hash);
-    return answer == FILTER_NOT_RESIDENT ? probe_page(x, i, hash) : answer == FILTER_MAYBE;
+    return answer == FILTER_NOT_RESIDENT ? probe_page(x, i, hash, is_scan) : answer == FILTER_MAYBE;
+}
+
+bool paged_may_contain(const paged_index *x, bytes partition_prefix)
+{
+    return probe(x, partition_prefix, false);
+}
+
+bool paged_may_contain_for_scan(const paged_index *x, bytes partition_prefix)
+{
+    return probe(x, partition_prefix, true);
 }
 
 /* The page is not pinned, so only its address is used. */
@@ -428,7 +438,7 @@ int paged_place(const paged_index *x, page_hold *h, uint32_t block, block_place 
     const uint8_t *records = records_of(h->page);
     uint32_t i = block - s->first_block, from = record_begin(records, i, RECORD_BLOCK_END);
     *ret = (block_place){block, s->offset + from, record_field(records, i, RECORD_BLOCK_END) - from,
-                         record_field(records, i, RECORD_LENGTH)};
+                         record_field(records, i, RECORD_LENGTH), h->is_scan};
     return 0;
 }
 
@@ -458,7 +468,7 @@ uint64_t paged_locate(const paged_index *x, uint32_t block)
 {
     if (block >= x->facts.blocks)
         return x->sections[x->heads.n].offset;
-    page_hold h = {0};
+    page_hold h = {.is_scan = true};
     err_info ignored;
     block_place at = {.offset = x->sections[section_of_block(x, block)].offset};
     paged_place(x, &h, block, &at, &ignored);

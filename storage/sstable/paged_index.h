@@ -23,6 +23,7 @@ typedef struct page_source {
 typedef struct page_hold {
     page *page;
     uint32_t section;
+    bool is_scan; /* the pages and blocks that it reads displace none that other reads use */
 } page_hold;
 
 typedef struct block_place {
@@ -30,6 +31,7 @@ typedef struct block_place {
     uint64_t offset;
     size_t stored_bytes; /* with the checksum */
     size_t length;       /* before compression */
+    bool is_scan;        /* of the hold that found it */
 } block_place;
 
 /* What a copy of a block needs. The bytes are valid while its page is held. */
@@ -61,6 +63,7 @@ bool co_fn paged_load_filter(paged_index *x, filter_rank rank, unsigned pages);
 bool paged_has_resident_filter(const paged_index *x);
 /* Also returns true if the page cannot be read. The seek that follows reports the error. */
 bool co_fn paged_may_contain(const paged_index *x, bytes partition_prefix);
+bool co_fn paged_may_contain_for_scan(const paged_index *x, bytes partition_prefix);
 void paged_prefetch(const paged_index *x, bytes partition_prefix);
 
 /* These two also set *ret_block on an error, to the first block of the page that failed. */

@@ -135,7 +135,7 @@ uint64_t sstable_locate(const sstable *t, bytes key)
 {
     const table_reader *table = t->index->content.table;
     buf room = {0};
-    page_hold h = {0};
+    page_hold h = {.is_scan = true};
     uint32_t number;
     err_info ignored; /* the number is then a block near the key */
     table_find_block(table, &h, sstable_table_key(t, key, &room), &number, &ignored);

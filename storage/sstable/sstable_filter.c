@@ -47,3 +47,12 @@ void sstable_load_filter(sstable *t)
     while (sstable_load_filter_step(t))
         env_give_way(t->env, true);
 }
+
+bool sstable_may_contain_for_scan(sstable *t, bytes partition_prefix)
+{
+    sstable_index *x;
+    if (t->legacy)
+        return sstable_may_contain(t, partition_prefix);
+    return sstable_get_index(t, &x, NULL) < 0 ||
+           paged_may_contain_for_scan(x->content.paged, partition_prefix);
+}

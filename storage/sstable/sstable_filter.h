@@ -18,5 +18,8 @@ bool sstable_wants_filter(const sstable *t);
 bool sstable_load_filter_step(sstable *t);
 /* Loads the whole filter, if the cache has room for it. */
 void sstable_load_filter(sstable *t);
+/* sstable_may_contain for a caller that asks for many keys in order, such as a compaction. The
+ * pages that it reads displace none that other reads use. May be called on a coroutine. */
+bool co_fn sstable_may_contain_for_scan(sstable *t, bytes partition_prefix);
 /* Returns the bytes of the filter that are in memory, in either format. Any thread. */
 uint64_t sstable_filter_memory_bytes(const sstable *t);

@@ -99,6 +99,14 @@ static int iter_begin(sstable_iter *it, err_info *err)
     return 0;
 }
 
+void sstable_iter_mark_scan(sstable_iter *it)
+{
+    if (!it->content && iter_begin(it, &(err_info){0}) < 0)
+        return;
+    it->cursor.page.is_scan = true;
+    it->cursor.keep &= it->table->cache && !lru_cache_is_full(it->table->cache);
+}
+
 /* After each step; why: what its result is about. */
 static int iter_settle(sstable_iter *it, int result, const err_info *why, err_info *err)
 {

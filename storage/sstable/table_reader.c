@@ -312,7 +312,7 @@ int table_place_block(const table_reader *t, page_hold *h, uint32_t i, block_pla
     if (t->in.paged)
         return paged_place(t->in.paged, h, i, ret, err);
     size_t n = t->offsets[i + 1] - t->offsets[i];
-    *ret = (block_place){i, t->offsets[i], n, n};
+    *ret = (block_place){i, t->offsets[i], n, n, h->is_scan};
     return 0;
 }
 
@@ -333,7 +333,10 @@ static int fetch_block(const table_input *in, const block_place *at, bool keep, 
         b->id[0] = in->id;
         b->id[1] = at->number;
         b->cached.key = bytes_of(b->id, sizeof b->id);
-        lru_cache_put(in->cache, &b->cached);
+        if (at->is_scan)
+            lru_cache_put_unused(in->cache, &b->cached);
+        else
+            lru_cache_put(in->cache, &b->cached);
     }
     *ret = b;
     return 0;

@@ -66,7 +66,7 @@ void table_prefetch_find(const table_reader *t, uint64_t head);
 uint64_t co_fn table_locate_block(const table_reader *t, uint32_t i);
 
 /* Returns NULL if the block is not in the cache; table_place_block and table_read_block then read
- * it. With `keep`, the block that is read stays in the cache. */
+ * it. With `keep`, the block that is read stays in the cache; that of a scan is evicted first. */
 block *table_cached_block(const table_reader *t, uint32_t i);
 int co_fn table_place_block(const table_reader *t, page_hold *h, uint32_t i, block_place *ret,
                             err_info *err);

@@ -588,6 +588,56 @@ static void a_probe_beside_loads_and_evictions_misses_no_key(void **state)
     buf_done(&file);
 }
 
+/* ---- scans ---- */
+
+static void scan_file(opened *o)
+{
+    err_info e = {0};
+    table_cursor c;
+    uint8_t room[6];
+    table_cursor_init(&c, o->table, true);
+    c.page.is_scan = true;
+    for (uint32_t i = 0; i < MANY; i += 20) {
+        check(paged_may_contain_for_scan(o->index, numbered_prefix(room, 2 * i)));
+        ok(table_cursor_seek(&c, numbered_prefix(room, 2 * i), &e));
+    }
+    table_cursor_done(&c);
+}
+
+static void a_scan_evicts_no_page_that_other_reads_use(void **state)
+{
+    enum { LIMIT = 40 << 10, HOT = MANY / 4 };
+    buf file = {0};
+    opened o;
+    (void)state;
+    build_many(&file);
+    check(open_file(&o, buf_view(&file), 0, LIMIT) == 0);
+    check(find_blocks(&o, (page_hold){0}, 0, HOT) > LIMIT / 3);
+    scan_file(&o);
+    check(find_blocks(&o, (page_hold){0}, 0, HOT) == 0 && page_cache_bytes(o.pages) <= LIMIT);
+
+    /* A page that a scan has brought in stays once another read uses it. */
+    check(find_blocks(&o, (page_hold){0}, MANY - 2000, MANY) == 0);
+    scan_file(&o);
+    check(find_blocks(&o, (page_hold){0}, MANY - 2000, MANY) == 0);
+    close_file(&o);
+    buf_done(&file);
+}
+
+static void the_pages_of_a_scan_hardly_shrink_a_full_block_cache(void **state)
+{
+    enum { BUDGET = 256 << 10 };
+    buf file = {0};
+    opened o;
+    (void)state;
+    build_many(&file);
+    check(open_file(&o, buf_view(&file), BUDGET, 0) == 0);
+    scan_file(&o);
+    check(lru_cache_is_full(o.blocks) && block_capacity(&o) > BUDGET / 8 * 7);
+    close_file(&o);
+    buf_done(&file);
+}
+
 /* ---- density ---- */
 
 /* A reading of 8 bytes every 10 s with a ttl: 58 bytes as key and row. */
@@ -630,6 +680,8 @@ TEST_MAIN()
         cmocka_unit_test(pages_regain_a_filter_that_was_evicted),
         cmocka_unit_test(filters_of_large_and_old_runs_are_evicted_first),
         cmocka_unit_test(a_probe_beside_loads_and_evictions_misses_no_key),
+        cmocka_unit_test(a_scan_evicts_no_page_that_other_reads_use),
+        cmocka_unit_test(the_pages_of_a_scan_hardly_shrink_a_full_block_cache),
         cmocka_unit_test(a_time_series_is_dense_without_compression),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
