@@ -31,6 +31,7 @@ void rewrite_init(rewrite *w, storage *s, storage_table *t, const compaction_pla
     for (size_t i = 0; p->shadow_cells && i < t->drops.n; i++)
         vec_push(&w->drops, t->drops.p[i]);
     w->shadow.scan.sequential = !p->is_dry;
+    w->scan.spares_caches = w->shadow.scan.spares_caches = true;
     w->scan.weight = w->shadow.scan.weight = 0;
     w->seen_in = xzalloc((p->n_inputs + 1) * sizeof *w->seen_in);
     w->merged = xzalloc((p->n_inputs + 1) * sizeof *w->merged);

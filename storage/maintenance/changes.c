@@ -190,6 +190,7 @@ int storage_list_changes(storage *s, request *rq, const change_query *q, change_
     scan_init(&x.scan, s->o.partitioner, rq->arena);
     /* Hundreds of small token ranges would each read the same few blocks again. */
     x.scan.keeps_blocks = changed_bytes(v, q) <= LARGE_BYTES;
+    x.scan.spares_caches = !x.scan.keeps_blocks;
     for (unsigned i = 0; i < v->n_memtables; i++)
         scan_add_memtable(&x.scan, v->memtables[i]);
     for (unsigned i = 0; i < v->n_sstables; i++)

@@ -76,6 +76,7 @@ static void do_export(void *arg)
     arena sources;
     arena_init(&sources, 4096);
     scan_init(&x->scan, x->storage->o.partitioner, &sources);
+    x->scan.spares_caches = true;
     for (unsigned i = 0; i < x->version->n_memtables; i++)
         scan_add_memtable(&x->scan, x->version->memtables[i]);
     for (unsigned i = 0; i < x->version->n_sstables; i++)

@@ -347,6 +347,7 @@ static int put_entries(export_window *w, sstable *t, bytes to)
     entry_run run = {w->storage->env, w->out, w->out_max};
     arena_init(&sources, 1024);
     scan_init(&s, w->storage->o.partitioner, &sources);
+    s.spares_caches = true;
     scan_add_sstable(&s, t);
     buf_u8(w->out, ITEM_ENTRIES);
     buf_be32(w->out, 0);

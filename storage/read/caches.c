@@ -41,6 +41,18 @@ static char *caches_path_of(const storage *s, cache_kind kind)
     return xprintf("%s/%s.db", s->o.saved_caches_dir, NAMES[kind]);
 }
 
+/* A few rows from a token on are cached like a read by key, and so is a small table. */
+bool caches_is_long_scan(const reading *r)
+{
+    enum { SHORT_SCAN_ROWS = 100, SMALL_TABLE_SHARE = 8 };
+    if (!r->command->resume_key.p && r->command->limit <= SHORT_SCAN_ROWS)
+        return false;
+    uint64_t small = r->storage->o.block_cache_bytes / SMALL_TABLE_SHARE, uncompressed = 0;
+    for (unsigned i = 0; i < r->version->n_sstables && uncompressed <= small; i++)
+        uncompressed += sstable_get_stats(r->version->sstables[i])->data_bytes;
+    return uncompressed > small;
+}
+
 /* ---- saving ---- */
 
 typedef struct saving {

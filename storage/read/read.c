@@ -14,6 +14,7 @@
 #include <sys/param.h>
 
 #include "storage/files/unopened.h"
+#include "storage/read/caches.h"
 #include "storage/read/read_internal.h"
 
 /* After so many reads into which writes came, memtable rows are copied: at first so many, and more
@@ -151,6 +152,7 @@ static void begin_scan(reading *r)
     scan_init(&r->scan, r->command->partitioner, r->arena);
     r->scan.weight = read_weight(r);
     r->scan.reader = (scan_reader){read_demand, r};
+    r->scan.spares_caches = !r->command->key.p && caches_is_long_scan(r);
 }
 
 static bool finished_before(const read_command *c)

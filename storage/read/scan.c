@@ -15,7 +15,7 @@ void scan_init(scan *s, partitioner p, arena *a)
     s->n = s->heap_size = s->n_current = 0;
     s->sources = NULL;
     s->heap = NULL;
-    s->backward = s->valid = s->sequential = s->keeps_blocks = false;
+    s->backward = s->valid = s->sequential = s->keeps_blocks = s->spares_caches = false;
     s->weight = 1;
     s->files = 0;
     s->entries = s->bytes = 0;
@@ -188,6 +188,8 @@ static int open_file(scan *s, scan_source *x, err_info *err)
     }
     if (r == 0 && s->keeps_blocks)
         sstable_iter_keep_blocks(x->it);
+    if (r == 0 && s->spares_caches)
+        sstable_iter_mark_scan(x->it);
     return r;
 }
 

@@ -65,6 +65,7 @@ typedef struct scan {
     bool backward, valid;
     bool sequential;         /* whole files once, past the block cache; set before the first seek */
     bool keeps_blocks;       /* sstable_iter_keep_blocks; likewise */
+    bool spares_caches;      /* sstable_iter_mark_scan; likewise */
     unsigned weight;         /* how many reads of each SSTable it counts as; 1 at first */
     unsigned files;          /* SSTables that were asked */
     uint64_t entries, bytes; /* that it has taken from its sources */

@@ -1,4 +1,5 @@
-/* What a read takes from the disk: filters are in memory before the first read needs them. */
+/* What a read takes from the disk: filters are in memory before the first read needs them, and
+ * a scan leaves the caches to other reads. */
 #include "model/key.h"
 #include "storage/figures.h"
 #include "storage/maintenance/maintenance.h"
@@ -169,6 +170,26 @@ static void damage_main(void *arg)
     close_main(n);
 }
 
+static uint64_t disk_reads_of_hot_rows(node *n)
+{
+    uint64_t before = sim_disk_ops(n->sim);
+    for (uint32_t i = 0; i < 20; i++)
+        check(read_partition(n, i) == 1);
+    return sim_disk_ops(n->sim) - before;
+}
+
+static void scan_main(void *arg)
+{
+    node *n = arg;
+    fill(n);
+    check(disk_reads_of_hot_rows(n) > 0);
+    check(disk_reads_of_hot_rows(n) == 0);
+    for (int i = 0; i < 10; i++)
+        check(count_rows(n, (read_command){.limit = UINT32_MAX}) == ROWS);
+    check(disk_reads_of_hot_rows(n) == 0);
+    close_main(n);
+}
+
 static void on_node(void (*fn)(void *arg))
 {
     node n;
@@ -200,12 +221,19 @@ static void a_damaged_page_is_an_error_and_never_an_absent_row(void **state)
     on_node(damage_main);
 }
 
+static void a_scan_evicts_no_block_that_other_reads_use(void **state)
+{
+    (void)state;
+    on_node(scan_main);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(new_files_have_their_filters_in_memory),
         cmocka_unit_test(filters_come_back_after_a_restart),
         cmocka_unit_test(a_damaged_page_is_an_error_and_never_an_absent_row),
+        cmocka_unit_test(a_scan_evicts_no_block_that_other_reads_use),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
