@@ -8,6 +8,7 @@
 #include "storage/flush/space.h"
 #include "storage/log/archive.h"
 #include "storage/log/commitlog.h"
+#include "storage/sstable/sstable_filter.h"
 #include "storage/storage.h"
 #include "storage/write.h"
 
@@ -19,6 +20,7 @@ static void add_sstable(sstable *x, storage_table_stats *ret)
     ret->live_bytes += sstable_size(x);
     ret->attached_bytes += attached_count_bytes(x);
     ret->bloom_bytes += sstable_bloom_bytes(x);
+    ret->bloom_memory_bytes += sstable_filter_memory_bytes(x);
     ret->index_bytes += sstable_index_bytes(x);
     ret->partitions_estimate += st->partitions;
     unsigned level = sstable_level(x);

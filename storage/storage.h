@@ -98,6 +98,7 @@ typedef struct storage_table_stats {
     uint64_t sstables, live_bytes, total_bytes, memtable_bytes, memtable_rows, memtable_switches;
     uint64_t reads, writes, bloom_false_positives, partitions_estimate;
     uint64_t bloom_bytes;                    /* filters of the SSTables */
+    uint64_t bloom_memory_bytes;             /* the part of them that is resident */
     uint64_t index_bytes;                    /* their indexes, in memory: of those that are read */
     uint64_t read_us, write_us;              /* summed latencies */
     uint64_t sstables_read, tombstones_read; /* by all reads */

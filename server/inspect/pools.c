@@ -23,6 +23,7 @@ void storage_sum(node *n, storage_table_stats *ret)
         ret->live_bytes += one.live_bytes;
         ret->bloom_false_positives += one.bloom_false_positives;
         ret->bloom_bytes += one.bloom_bytes;
+        ret->bloom_memory_bytes += one.bloom_memory_bytes;
         ret->index_bytes += one.index_bytes;
         ret->corrupt_blocks += one.corrupt_blocks;
         ret->unreadable_sstables += one.unreadable_sstables;

@@ -84,6 +84,14 @@ static uint64_t disk_reads_of_absent_rows(node *n)
     return sim_disk_ops(n->sim) - before;
 }
 
+static bool are_all_filters_in_memory(node *n)
+{
+    storage_table_stats stats;
+    storage_stats(n->s, &TABLE, &stats);
+    check(stats.bloom_bytes > 0);
+    return stats.bloom_memory_bytes == stats.bloom_bytes;
+}
+
 static void check_all_rows(node *n)
 {
     for (uint32_t i = 0; i < ROWS; i++)
@@ -115,11 +123,12 @@ static void restart_main(void *arg)
     fill(n);
     restart(n);
     check(disk_reads_of_absent_rows(n) >= FILES); /* the start itself loads no filter */
+    check(!are_all_filters_in_memory(n));
     restart(n);
     storage_start_caches(n->s);
     check(read_partition(n, 0) == 1);
     env_sleep_us(n->e, SECOND_US);
-    check(disk_reads_of_absent_rows(n) == 0);
+    check(disk_reads_of_absent_rows(n) == 0 && are_all_filters_in_memory(n));
     check_all_rows(n);
     restart(n);
     storage_start_caches(n->s);
