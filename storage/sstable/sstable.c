@@ -131,17 +131,22 @@ bytes sstable_table_key(const sstable *t, bytes key, buf *room)
     return buf_view(room);
 }
 
-uint64_t sstable_locate(const sstable *t, bytes key)
+/* If the index page cannot be read, this sets *why and returns an offset near the key. */
+static uint64_t co_fn locate_key(const sstable *t, bytes key, err_info *why)
 {
     const table_reader *table = t->index->content.table;
     buf room = {0};
     page_hold h = {.is_scan = true};
     uint32_t number;
-    err_info ignored; /* the number is then a block near the key */
-    table_find_block(table, &h, sstable_table_key(t, key, &room), &number, &ignored);
+    table_find_block(table, &h, sstable_table_key(t, key, &room), &number, why);
     page_release(h.page);
     buf_done(&room);
     return table_locate_block(table, number);
+}
+
+uint64_t sstable_locate(const sstable *t, bytes key)
+{
+    return locate_key(t, key, &(err_info){0});
 }
 
 int sstable_range_bytes(sstable *t, bytes from, bytes to, uint64_t *ret, err_info *err)
@@ -156,8 +161,11 @@ int sstable_range_bytes(sstable *t, bytes from, bytes to, uint64_t *ret, err_inf
     int r = has_first && has_last ? 0 : sstable_get_index(t, &x, err);
     if (r < 0)
         return r;
-    uint64_t begin = has_first ? 0 : sstable_locate(t, from);
-    uint64_t end = has_last ? t->size : sstable_locate(t, to);
+    err_info why = {0};
+    uint64_t begin = has_first ? 0 : locate_key(t, from, &why);
+    uint64_t end = has_last ? t->size : locate_key(t, to, &why);
+    if (why.code < 0) /* the estimate stands, but the disk failure policy applies */
+        sstable_failure(t, begin, &why, &(err_info){0});
     *ret = end > begin ? end - begin : 0;
     return 0;
 }
