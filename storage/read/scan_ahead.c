@@ -110,6 +110,7 @@ static void co_fn start_blocks(const scan *s, const scan_source *x)
     sstable_slice slice = slice_of(s, x);
     if (x->expected)
         slice.entries = x->expected;
+    slice.is_scan = s->spares_caches;
     sstable_start_blocks(x->table, first_key_of(s, x), s->backward, &slice);
 }
 

@@ -70,7 +70,7 @@ static void co_fn find_stop(read_ahead *a, page_hold *cursor_page)
     a->knows_stop = true;
     if (!a->end_key.p)
         return;
-    page_hold own = {0}, *page = &own;
+    page_hold own = {.is_scan = cursor_page->is_scan}, *page = &own;
     if (a->content->paged) {
         section_place s = paged_section_of_key(a->content->paged, a->end_key);
         a->stop = orient(a, (extent){s.offset, s.end}).to;
@@ -346,7 +346,7 @@ void sstable_start_blocks(sstable *t, bytes key, bool backward, const sstable_sl
     read_ahead a = {t, &x->content, .buffer_max = SSTABLE_READ_AHEAD, .backward = backward};
     a.end_key = slice ? slice->end : BYTES_NULL;
     a.entries = slice ? slice->entries : 0;
-    page_hold page = {0};
+    page_hold page = {.is_scan = slice && slice->is_scan};
     buf room = {0};
     block_place at;
     if (place_key(&a, &page, sstable_table_key(t, key, &room), &at))

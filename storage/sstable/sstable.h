@@ -189,6 +189,7 @@ typedef struct sstable_slice {
     /* How many entries it probably reads before that; UINT64_MAX: all, 0: unknown. If files share a
      * limit, give each its share. Too many waste up to 768 KiB of the device's reads. */
     uint64_t entries;
+    bool is_scan; /* for sstable_start_blocks; see sstable_iter_mark_scan */
 } sstable_slice;
 
 /* ---- reads that start early ----

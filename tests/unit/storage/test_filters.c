@@ -5,6 +5,7 @@
 #include "storage/maintenance/maintenance.h"
 #include "storage/read/caches.h"
 #include "storage/sstable/footer.h"
+#include "storage/sstable/sstable.h"
 #include "tests/fuzz/harness/memory.h"
 #include "tests/unit/storage/small_node.h"
 #include "tests/unit/test_main.h"
@@ -199,6 +200,36 @@ static void scan_main(void *arg)
     close_main(n);
 }
 
+/* The file has three index pages, and the cache holds two. */
+static void early_start_main(void *arg)
+{
+    node *n = arg;
+    arena a;
+    const sstable_figures *files;
+    sstable *t;
+    page_cache *pages = page_cache_new(16 << 10, NULL);
+    fill(n);
+    check(storage_compact(n->s, &TABLE, &n->err) == 0);
+    env_sleep_us(n->e, SECOND_US);
+    arena_init(&a, 1024);
+    check(storage_list_sstables(n->s, &TABLE, &a, &files) == 1);
+    check(sstable_open(n->e, &(sstable_source){files[0].path, .pages = pages}, &t, &n->err) == 0);
+    bytes hot = sstable_get_stats(t)->min_key;
+    sstable_may_contain(t, hot);
+    for (unsigned round = 0; round < 3; round++) {
+        for (unsigned token = 0; token < 256; token += 8)
+            sstable_start_blocks(t, bytes_of(&(uint8_t){(uint8_t)token}, 1), false,
+                                 &(sstable_slice){.is_scan = true});
+        uint64_t before = sim_disk_ops(n->sim);
+        sstable_may_contain(t, hot);
+        check(sim_disk_ops(n->sim) == before);
+    }
+    sstable_unref(t);
+    page_cache_free(pages);
+    arena_done(&a);
+    close_main(n);
+}
+
 static void on_node(void (*fn)(void *arg))
 {
     node n;
@@ -236,6 +267,12 @@ static void a_scan_evicts_no_block_that_other_reads_use(void **state)
     on_node(scan_main);
 }
 
+static void the_early_start_of_a_scan_evicts_no_page(void **state)
+{
+    (void)state;
+    on_node(early_start_main);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -243,6 +280,7 @@ TEST_MAIN()
         cmocka_unit_test(filters_come_back_after_a_restart),
         cmocka_unit_test(a_damaged_page_is_an_error_and_never_an_absent_row),
         cmocka_unit_test(a_scan_evicts_no_block_that_other_reads_use),
+        cmocka_unit_test(the_early_start_of_a_scan_evicts_no_page),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
