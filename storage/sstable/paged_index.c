@@ -490,6 +490,11 @@ section_place paged_section_of_key(const paged_index *x, bytes key)
     return place_section(x, section_of_key(x, key));
 }
 
+section_place paged_section_of_block(const paged_index *x, uint32_t block)
+{
+    return place_section(x, section_of_block(x, block));
+}
+
 section_place paged_section_at(const paged_index *x, uint64_t offset)
 {
     uint32_t low = 0, high = x->heads.n;

@@ -85,8 +85,9 @@ typedef struct section_place {
     uint64_t offset, page_offset, end;
     bool page_is_cached; /* at the time of the call */
 } section_place;
-/* These two read nothing. The file must have blocks. */
+/* These read nothing. The file must have blocks. */
 section_place paged_section_of_key(const paged_index *x, bytes key);
+section_place paged_section_of_block(const paged_index *x, uint32_t block);
 section_place paged_section_at(const paged_index *x, uint64_t offset); /* or the last one */
 /* Returns the offset of the block, or of its section if the page cannot be read. For a number past
  * the last block, returns the offset of the summary. */
