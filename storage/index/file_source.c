@@ -7,7 +7,8 @@
 enum {
     FEW_BLOCKS = 8, /* scanning them costs less than uniting the lists of a range of terms */
     LARGE_ROW_BYTES = 64 << 10,
-    PAUSE_ROWS = 64
+    PAUSE_ROWS = 64,
+    BLOCKS_AHEAD = 16 /* whose reads start together */
 };
 
 struct file_source {
@@ -19,6 +20,13 @@ struct file_source {
     buf key; /* of a large candidate */
     bool has_begun;
     uint64_t next, last; /* places: none before `next` is a candidate, and none after `last` */
+    struct {
+        bool has_waited;    /* for the disk; until then nothing is started early */
+        uint32_t current;   /* the block of the last posting, plus 1 */
+        uint32_t unstarted; /* the first block after those that were started */
+        unsigned visited,
+            started; /* the blocks so far, and those that are started but not visited */
+    } blocks;
 };
 
 static bool is_at_large_row(const file_source *s)
@@ -106,10 +114,46 @@ static int co_fn narrow_places(file_source *s, bytes from)
     return r;
 }
 
+/* Starts to read the blocks of the next postings, from this block on. A query may end soon, so
+ * their number grows with the blocks that it has used. */
+static void co_fn start_next_blocks(file_source *s, uint32_t current)
+{
+    uint32_t numbers[BLOCKS_AHEAD];
+    const unsigned wanted = MIN(s->blocks.visited, BLOCKS_AHEAD);
+    if (s->blocks.unstarted <= current)
+        s->blocks.started = 0;
+    if (s->blocks.started < wanted) {
+        const unsigned n = postings_peek_blocks(&s->postings, MAX(s->blocks.unstarted, current),
+                                                (uint32_t)(s->last >> 32), numbers, wanted);
+        sstable_iter_start_blocks(s->rows, numbers, n);
+        s->blocks.unstarted = n ? numbers[n - 1] + 1 : s->blocks.unstarted;
+        s->blocks.started += n;
+    }
+    s->blocks.started -= s->blocks.started > 0;
+}
+
+/* The worker's clock advances only between loop iterations, so it shows whether a seek has waited.
+ */
+static int co_fn seek_posting(file_source *s, uint64_t posting)
+{
+    const request *rq = s->x->rq;
+    const uint32_t number = (uint32_t)(posting >> 32);
+    if (s->blocks.current == number + 1)
+        return sstable_iter_seek_place(s->rows, posting, rq->err);
+    s->blocks.current = number + 1;
+    s->blocks.visited++;
+    if (s->blocks.has_waited)
+        start_next_blocks(s, number);
+    const int64_t began_us = env_mono_us(rq->env);
+    int r = sstable_iter_seek_place(s->rows, posting, rq->err);
+    s->blocks.has_waited |= env_mono_us(rq->env) != began_us;
+    return r;
+}
+
 /* Moves the rows' iterator to a posting. Returns 1 if its key is not before `from`. */
 static int co_fn visit_posting(file_source *s, uint64_t posting, bytes from)
 {
-    int r = sstable_iter_seek_place(s->rows, posting, s->x->rq->err);
+    int r = seek_posting(s, posting);
     if (r == ERR_NOT_FOUND)
         return give_up_file(s, r);
     if (r == 0)

@@ -325,9 +325,55 @@ int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret)
     return 0;
 }
 
+/* ---- looking ahead ---- */
+
+typedef struct block_list {
+    uint32_t from, to; /* `to` falls once the list is full */
+    uint32_t *numbers;
+    unsigned n, most;
+} block_list;
+
+static void insert_block(block_list *b, uint32_t number)
+{
+    unsigned i = b->n;
+    while (i > 0 && b->numbers[i - 1] > number)
+        i--;
+    if (i > 0 && b->numbers[i - 1] == number)
+        return;
+    b->n += b->n < b->most;
+    memmove(b->numbers + i + 1, b->numbers + i, (b->n - 1 - i) * sizeof *b->numbers);
+    b->numbers[i] = number;
+    if (b->n == b->most)
+        b->to = b->numbers[b->n - 1];
+}
+
+static void peek_list(posting_list l, block_list *b)
+{
+    while (!l.chunk.bad && l.at >> 32 <= b->to) {
+        if (l.at >> 32 >= b->from)
+            insert_block(b, (uint32_t)(l.at >> 32));
+        if (!rd_left(&l.chunk))
+            return;
+        l.at = posting_decode(&l.chunk, l.at);
+    }
+}
+
+unsigned postings_peek_blocks(const postings *p, uint32_t from, uint32_t to, uint32_t *ret,
+                              unsigned n)
+{
+    block_list b = {from, to, ret, .most = n};
+    for (size_t i = 0; i < p->heap.n && n; i++)
+        if (p->heap.p[i]->at != NO_POSTING)
+            peek_list(*p->heap.p[i], &b);
+    return b.n;
+}
+
+/* ---- life cycle ---- */
+
 void postings_init(postings *p, lookup *x, const terms_file *f)
 {
-    *p = (postings){x, f, .turn_blocks = FIRST_TURN_BLOCKS, .it = sstable_iter_new(f->table)};
+    *p = (postings){x, f, .turn_blocks = FIRST_TURN_BLOCKS};
+    p->it = sstable_iter_new_for(f->table, x->rq->arena);
     sstable_iter_keep_blocks(p->it);
     arena_init(&p->arena, 1024);
 }

@@ -6,7 +6,7 @@
  * take turns, and each turn is twice as long as the last.
  *
  * Owner:  embeds; postings_done. The file is borrowed.
- * Errors: those of lookup_step; ERR_CORRUPT and ERR_IO of the terms file.
+ * Errors: those of lookup_step; ERR_CORRUPT, ERR_IO and ERR_OVERLOADED of the terms file.
  */
 #pragma once
 #include "storage/index/lookup.h"
@@ -32,4 +32,9 @@ void postings_init(postings *p, lookup *x, const terms_file *f);
 /* The first posting that is not less than `from`, which must not decrease; or NO_POSTING. If it
  * sets `overflows`, the result is the last place to scan instead. */
 int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret);
+/* Lists the first blocks in [from, to] that have postings, in ascending order, and returns their
+ * number, at most n. It reads and changes nothing, so it misses the postings that are not loaded.
+ */
+unsigned postings_peek_blocks(const postings *p, uint32_t from, uint32_t to, uint32_t *ret,
+                              unsigned n);
 void postings_done(postings *p);

@@ -3,6 +3,7 @@
 
 #include <sys/param.h>
 
+#include "base/must.h"
 #include "runtime/rare_path.h"
 #include "storage/sstable/sstable_internal.h"
 
@@ -312,14 +313,18 @@ void sstable_start_summary(const sstable *t)
         prefetch(t, (extent){t->size - n, t->size});
 }
 
+static void start_page(const sstable *t, section_place s)
+{
+    if (!s.page_is_cached)
+        prefetch(t, (extent){s.page_offset, s.end});
+}
+
 void sstable_start_page(sstable *t, bytes key)
 {
     sstable_index *x;
     if (sstable_get_index(t, &x, NULL) < 0 || !x->content.paged || !table_blocks(x->content.table))
         return;
-    section_place s = paged_section_of_key(x->content.paged, key);
-    if (!s.page_is_cached)
-        prefetch(t, (extent){s.page_offset, s.end});
+    start_page(t, paged_section_of_key(x->content.paged, key));
 }
 
 /* Starts the block and the expected bytes behind it, unless the block cache has the block. */
@@ -353,4 +358,43 @@ void sstable_start_blocks(sstable *t, bytes key, bool backward, const sstable_sl
         start_from(&a, &page, &at);
     page_release(page.page);
     buf_done(&room);
+}
+
+static void start_pages_of(const read_ahead *a, const uint32_t *numbers, unsigned n)
+{
+    uint32_t section = UINT32_MAX;
+    for (unsigned i = 0; i < n; i++) {
+        section_place s = paged_section_of_block(a->content->paged, numbers[i]);
+        if (s.number != section)
+            start_page(a->table, s);
+        section = s.number;
+    }
+}
+
+/* Near blocks share a device read, and those in the window of the run need none. */
+void read_ahead_start_blocks(const read_ahead *a, const uint32_t *numbers, unsigned n)
+{
+    const table_reader *table = a->content->table;
+    page_hold page = {0};
+    extent pending = {0};
+    block_place at;
+    err_info ignored;
+    must(!a->backward);
+    while (n && numbers[n - 1] >= table_blocks(table))
+        n--;
+    if (a->content->paged)
+        start_pages_of(a, numbers, n);
+    for (unsigned i = 0; i < n && table_place_block(table, &page, numbers[i], &at, &ignored) == 0;
+         i++) {
+        const extent b = locate(a, &at);
+        if (b.to <= a->run.fetched || b.to - b.from > SSTABLE_READ_AHEAD)
+            continue;
+        if (!pending.to || b.from > pending.to + RUN_GAP_MAX) {
+            prefetch(a->table, pending);
+            pending.from = b.from;
+        }
+        pending.to = b.to;
+    }
+    prefetch(a->table, pending);
+    page_release(page.page);
 }

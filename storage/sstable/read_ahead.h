@@ -14,7 +14,7 @@
  * Owner:   embeds. The iterator zeroes it and sets the first fields; read_ahead_done.
  * Thread:  one.
  * Errors:  only those of the block that is asked for.
- * Suspend: read_ahead_block.
+ * Suspend: functions marked co_fn.
  */
 #pragma once
 #include "base/memory_budget.h"
@@ -56,6 +56,8 @@ typedef struct read_ahead {
  * moved by; 0: it had no block. */
 int co_fn read_ahead_block(read_ahead *a, page_hold *page, const block_place *at, int64_t hop,
                            bool keep, block **ret, err_info *err);
+/* See sstable_iter_start_blocks. */
+void co_fn read_ahead_start_blocks(const read_ahead *a, const uint32_t *numbers, unsigned n);
 void read_ahead_end(read_ahead *a);
 static inline void read_ahead_done(read_ahead *a)
 {

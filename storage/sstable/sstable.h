@@ -246,6 +246,9 @@ int co_fn sstable_iter_skip(sstable_iter *it, err_info *err);
 uint64_t sstable_iter_place(const sstable_iter *it);
 /* Forward from that entry on. ERR_NOT_FOUND: no entry has this place. */
 int co_fn sstable_iter_seek_place(sstable_iter *it, uint64_t place, err_info *err);
+/* Starts to read the blocks with these ascending numbers, which an iterator that moves forward
+ * will visit. It waits only for their index pages, and does not move. */
+void co_fn sstable_iter_start_blocks(sstable_iter *it, const uint32_t *numbers, unsigned n);
 /* The first place of the block that would hold the key. It reads no block, and does not move. */
 int co_fn sstable_iter_find_place(sstable_iter *it, bytes key, uint64_t *ret, err_info *err);
 bool sstable_iter_valid(const sstable_iter *it);

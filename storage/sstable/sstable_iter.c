@@ -168,6 +168,12 @@ int sstable_iter_seek_place(sstable_iter *it, uint64_t place, err_info *err)
     return r;
 }
 
+void sstable_iter_start_blocks(sstable_iter *it, const uint32_t *numbers, unsigned n)
+{
+    if (it->content || iter_begin(it, NULL) == 0)
+        read_ahead_start_blocks(&it->ahead, numbers, n);
+}
+
 int sstable_iter_find_place(sstable_iter *it, bytes key, uint64_t *ret, err_info *err)
 {
     int r = it->content ? 0 : iter_begin(it, err);
