@@ -126,7 +126,7 @@ tombstone_rules coordinator_tombstone_rules(const table *t, int64_t now_s, arena
 /* Runs several reads concurrently, and returns the first error. */
 int co_fn coordinate_reads(coordinator *c, request *rq, const read_request *q, unsigned n,
                            read_result **ret);
-/* How many reads are worth running concurrently: one, if the node has no peers. */
+/* How many reads from memory are worth running concurrently: one, if the node has no peers. */
 unsigned coordinator_reads_at_once(coordinator *c, env *e);
 typedef enum request_kind {
     REQUEST_READ,

@@ -20,6 +20,7 @@
 
 enum { SPARE_GROWTH = 8, SPARE_MAX = 4096 }; /* of selection.spare */
 enum { BATCH_MIN = 16 };
+enum { OVERLAPPED_MAX = 32 }; /* partitions whose disk reads overlap */
 
 /* ---- reading ---- */
 
@@ -89,26 +90,81 @@ static int co_fn count_reads(selection *s, unsigned end)
     return r;
 }
 
-/* The cursor's partition and some that follow it: first a few, for the limit may end it soon. */
-static int co_fn read_several(selection *s)
+/* Reads the cursor's partition and the n - 1 that follow it, at the same time. */
+static int co_fn read_together(selection *s, request *rq, unsigned n)
 {
     exec *x = s->x;
     read_ahead *h = &s->ahead;
-    unsigned left = s->at.n_keys - s->at.key_at, most = 2 * h->n + 1;
-    unsigned useful = coordinator_reads_at_once(x->q->c, x->rq.env);
     h->first = s->at.key_at;
-    h->n = left < most ? left : most;
-    h->n = h->n < useful ? h->n : useful;
-    h->results = arena_array(x->rq.arena, read_result *, h->n);
-    read_command *each = arena_array(x->rq.arena, read_command, h->n);
-    read_request *all = arena_array(x->rq.arena, read_request, h->n);
-    for (unsigned i = 0; i < h->n; i++) {
+    h->n = n;
+    h->results = arena_array(rq->arena, read_result *, n);
+    read_command *each = arena_array(rq->arena, read_command, n);
+    read_request *all = arena_array(rq->arena, read_request, n);
+    for (unsigned i = 0; i < n; i++) {
         each[i] = s->cmd;
         each[i].key = s->at.keys[h->first + i];
         all[i] = (read_request){s->p->keyspace, &each[i], x->query->cl};
     }
-    int r = count_reads(s, h->first + h->n);
-    return r < 0 ? r : coordinate_reads(x->q->c, &x->rq, all, h->n, h->results);
+    int r = count_reads(s, h->first + n);
+    return r < 0 ? r : coordinate_reads(x->q->c, rq, all, n, h->results);
+}
+
+/* The same, but a failure may concern a partition that the page does not need, or the memory of all
+ * together. So the cursor's partition is then read alone. */
+static int co_fn try_together(selection *s, unsigned n)
+{
+    request rq = s->x->rq;
+    arena own;
+    arena_init(&own, 4096);
+    rq.arena = &own;
+    int r = read_together(s, &rq, n);
+    if (r == 0)
+        arena_adopt(s->x->rq.arena, &own);
+    arena_done(&own);
+    if (r == 0 || r == ERR_READ_TIMEOUT)
+        return r;
+    s->ahead.has_failed = true;
+    *rq.err = (err_info){0};
+    return read_together(s, &s->x->rq, 1);
+}
+
+/* How many more partitions the page probably takes, if they are like the last ones, which have
+ * taken these bytes. A rate limit must not count partitions that the page does not need. */
+static unsigned partitions_expected(const selection *s, size_t used)
+{
+    const read_ahead *h = &s->ahead;
+    uint64_t rows = 0;
+    if (h->has_failed || s->p->table->options.rate_limits[RATE_READS].is_set)
+        return 1;
+    for (unsigned i = 0; i < h->n; i++)
+        rows += h->results[i]->live_rows;
+    const uint64_t by_rows = (s->cmd.limit - MIN(rows, s->cmd.limit)) * h->n / MAX(rows, 1);
+    const uint64_t by_bytes = (uint64_t)INTERNAL_PAGE_BYTES * h->n / (used + 1);
+    return (unsigned)MIN(MIN(by_rows, by_bytes), OVERLAPPED_MAX);
+}
+
+/* On a node without peers, reads are only worth overlapping while they wait for the disk. The
+ * worker's clock shows that, because it advances only between loop iterations. */
+static int co_fn read_several_here(selection *s, unsigned left)
+{
+    request *rq = &s->x->rq;
+    const unsigned n = MIN(s->ahead.next_n, left);
+    const int64_t began_us = env_mono_us(rq->env);
+    const size_t used = rq->arena->used;
+    int r = n > 1 ? try_together(s, n) : read_together(s, rq, 1);
+    const bool has_waited = r == 0 && env_mono_us(rq->env) != began_us;
+    s->ahead.next_n = has_waited ? partitions_expected(s, rq->arena->used - used) : 1;
+    return r;
+}
+
+/* The cursor's partition and some that follow it: first a few, for the limit may end it soon. */
+static int co_fn read_several(selection *s)
+{
+    exec *x = s->x;
+    const unsigned left = s->at.n_keys - s->at.key_at, most = 2 * s->ahead.n + 1;
+    const unsigned useful = coordinator_reads_at_once(x->q->c, x->rq.env);
+    return useful == 1 ? read_several_here(s, left)
+                       : read_together(s, &x->rq, MIN(MIN(left, most), useful));
 }
 
 static int co_fn read_whole_partition(selection *s, read_result **ret)

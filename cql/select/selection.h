@@ -12,6 +12,8 @@
 typedef struct read_ahead {
     unsigned first, n; /* a range of indexes into the cursor's keys */
     read_result **results;
+    unsigned next_n; /* on a node without peers: how many to read together next; 0 means 1 */
+    bool has_failed; /* such reads have, so the rest are made one by one */
 } read_ahead;
 
 typedef struct selection {

@@ -11,6 +11,7 @@ unit_programs += {'cql': {
   'support': files('cost_query.c', 'cost_table.c', 'dump.c'),
   'tests': {
     'cql-bodies': ['test_bodies.c', files('bodies.txt')],
+    'cql-cold-reads': ['test_cold_reads.c'],
     'cql-costs': ['test_costs.c'],
     'cql-cursor': ['test_cursor.c'],
     'cql-execute': ['test_execute.c'],
