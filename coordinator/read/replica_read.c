@@ -2,6 +2,9 @@
  * level asks for. When they differ, everybody's data is read and merged, what each lacks is
  * written back, and only then the client is answered (blocking read repair).
  *
+ * A page of a scan differs if any of its rows does, which is common while the table is written. So
+ * after a mismatch, the table's next scans ask all replicas for data, and need no second round.
+ *
  * A replica that fails or cannot be reached is made up for at once by asking the next one, one that
  * is slower than reads of that table mostly are, after a moment (speculation.h). So a node that has
  * just died costs a delay, not a request.
@@ -19,6 +22,7 @@
 #include "coordinator/replicas/replica.h"
 #include "coordinator/request/speculation.h"
 #include "coordinator/request/stats.h"
+#include "gossip/releases.h"
 #include "model/read/repair.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
@@ -28,6 +32,7 @@ enum {
     QUEUED_PATIENCE = 4,  /* plus this fraction of the time that the request has queued */
     REPAIR_PATIENCE = 100 /* its repair is slow after this fraction of the time that is left */
 };
+enum { SCANS_WITHOUT_DIGESTS = 16 }; /* that must agree after a mismatch */
 
 typedef struct read_answer {
     uint16_t endpoint;
@@ -58,9 +63,25 @@ typedef struct reading {
 
 /* ---- asking ---- */
 
+static atomic_uint *scans_without_digests(const reading *x)
+{
+    return request_stats_scans_without_digests(x->c, x->rq->env, &x->q->command->table);
+}
+
+/* Whether a scan asks this replica only for a digest. An index query seldom returns much, and at
+ * EACH_QUORUM no spare replica could replace the one that has the data. */
+static bool scan_takes_digest(const reading *x, uint16_t endpoint)
+{
+    const replica_plan *p = &x->q->plan;
+    return !x->q->command->index.value.p && p->cl != CL_EACH_QUORUM &&
+           p->ring->endpoints[endpoint].release >= RELEASE_0_7 && !*scans_without_digests(x);
+}
+
 static void reading_ask(reading *x, unsigned i, bool data)
 {
-    verb v = !x->q->command->key.p ? VERB_RANGE_READ : data ? VERB_READ : VERB_READ_HASH;
+    verb v = data ? VERB_READ : VERB_READ_HASH;
+    if (!x->q->command->key.p && (data || !scan_takes_digest(x, x->order[i])))
+        v = VERB_RANGE_READ;
     gather_ask(x->replies, x->order[i], v, x->question);
 }
 
@@ -480,12 +501,24 @@ static int co_fn store_on_pending(reading *x, const read_result *result)
                                 &(answered_read){x->q, result, who, n, x->replies->deadline});
 }
 
+/* Workers may overwrite each other's counts, which only changes what a few scans ask for. */
+static void note_scan_compared(const reading *x, bool agree)
+{
+    atomic_uint *counter = scans_without_digests(x);
+    const unsigned left = *counter;
+    if (left || !agree)
+        *counter = agree ? left - 1 : SCANS_WITHOUT_DIGESTS;
+}
+
 static int co_fn read_and_compare(reading *x, read_result **ret)
 {
     int r = read_from_replicas(x);
     if (r < 0)
         return r;
-    if (x->n_answers > 1 && (!all_agree(x) || SURPRISE("equal responses are reconciled"))) {
+    const bool agree = x->n_answers == 1 || all_agree(x);
+    if (x->n_answers > 1 && !x->q->command->key.p)
+        note_scan_compared(x, agree);
+    if (x->n_answers > 1 && (!agree || SURPRISE("equal responses are reconciled"))) {
         r = reading_reconcile(x, ret);
         return r < 0 ? r : store_on_pending(x, *ret);
     }

@@ -18,6 +18,7 @@ typedef struct table_statistics {
     unsigned refs; /* under the lock, like `by_worker`: one for each map that has it */
     unsigned workers;
     _Atomic uint64_t slow_queries, speculative_retries;
+    atomic_uint scans_without_digests;
     table_worker *by_worker[]; /* NULL: the worker has not used it */
 } table_statistics;
 
@@ -158,6 +159,11 @@ uint64_t coordinator_speculative_retries(coordinator *c, const uuid *table)
 struct table_latency **request_stats_speculation(coordinator *c, const env *e, const uuid *table)
 {
     return &record_of(c, e->worker, table)->by_worker[e->worker]->speculation;
+}
+
+atomic_uint *request_stats_scans_without_digests(coordinator *c, const env *e, const uuid *table)
+{
+    return &record_of(c, e->worker, table)->scans_without_digests;
 }
 
 void request_stats_count_read_repair(coordinator *c)

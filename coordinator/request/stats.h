@@ -17,6 +17,9 @@ void request_stats_count_transaction(coordinator *c, const env *e, transaction_e
 /* Returns this worker's slot for the state that speculation.c keeps for the table. The slot is NULL
  * at first, and its content is released with free() after the table is dropped. */
 struct table_latency **request_stats_speculation(coordinator *c, const env *e, const uuid *table);
+/* Returns the counter that read/replica_read.c keeps for the table. It is 0 at first, and
+ * valid until the caller suspends. */
+atomic_uint *request_stats_scans_without_digests(coordinator *c, const env *e, const uuid *table);
 /* Call it on each worker after a schema change. */
 void request_stats_forget_dropped(coordinator *c, const env *e);
 

@@ -34,6 +34,7 @@ unit_programs += {'coordinator': {
     'repair-order': ['test_repair_order.c'],
     'repair-pauses': ['test_repair_pauses.c'],
     'replication-changes': ['test_replication_changes.c'],
+    'scan-digests': ['test_scan_digests.c'],
     'seeds': ['test_seeds.c'],
     'starting': ['test_starting.c'],
     'stream': ['test_stream.c'],
