@@ -7,6 +7,11 @@
 #include "base/must.h"
 #include "runtime/env_ops.h"
 
+enum {
+    SHORT_READ_BYTES = 16 << 10,
+    PREFETCH_BYTES_MAX = 4 << 20 /* more could fill the device's queue, which blocks the caller */
+};
+
 int env_open(env *e, const char *path, int flags, file **ret_file, err_info *err)
 {
     return e->ops->open(e, path, flags, ret_file, err);
@@ -32,8 +37,11 @@ int file_append(file *f, const void *p, size_t n, err_info *err)
     return f->env->ops->file_append(f, p, n, err);
 }
 
+/* Without its read-ahead, the kernel would fetch a long read piece by piece. */
 int file_pread(file *f, void *p, size_t n, uint64_t offset, err_info *err)
 {
+    for (size_t at = 0; n > SHORT_READ_BYTES && at < n; at += PREFETCH_BYTES_MAX)
+        file_prefetch(f, offset + at, n - at);
     return f->env->ops->file_pread(f, p, n, offset, err);
 }
 
@@ -47,6 +55,7 @@ void file_prefetch(file *f, uint64_t offset, size_t n)
 {
     enum { PAGE_BYTES = 4096 }; /* the kernel extends a range to whole pages */
     const size_t most = f->prefetch_max;
+    n = n < PREFETCH_BYTES_MAX ? n : PREFETCH_BYTES_MAX;
     while (most && n) {
         const size_t room = most - offset % most;
         const size_t part = n < room || n + PAGE_BYTES <= most ? n : room;

@@ -176,6 +176,8 @@ int co_fn posix_pread_nowait(file *f, void *p, size_t n, uint64_t offset, err_in
     struct iovec v = {p, n};
     (void)err;
     pages found = read_from_memory(f, &v, offset);
+    if (found == PAGES_COMING) /* if read_ahead_kb is 0, only the first page is */
+        file_prefetch(f, offset, n);
     if (found == PAGES_COMING && n <= POLL_BYTES_MAX)
         found = poll_disk(worker_of(env_here()), f, &v, offset);
     return found != PAGES_READ;

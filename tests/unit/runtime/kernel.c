@@ -134,7 +134,7 @@ static void read_of_unknown_length(env *e, const char *dir)
 /* Advice could block on a file system that refuses RWF_NOWAIT. */
 static void prefetching_needs_reads_that_do_not_wait(env *e, const char *dir)
 {
-    enum { BYTES = 40 << 20 };
+    enum { BYTES = 4 << 20 };
     file *f = file_to_read(e, dir);
     advised_random = 0;
     advised_until = 0;
@@ -147,6 +147,9 @@ static void prefetching_needs_reads_that_do_not_wait(env *e, const char *dir)
     reads_tried = 0;
     file_prefetch(f, 0, BYTES);
     check(advised_random == 1 && advised_until == BYTES && reads_tried == 0);
+    advised_until = 0;
+    read_after(e, f, EAGAIN);
+    check(advised_until == 4); /* a read that misses asks for all its bytes at once */
     file_close(f);
 }
 
