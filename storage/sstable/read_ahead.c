@@ -164,12 +164,11 @@ static uint64_t power_of_two_within(uint64_t n)
     return UINT64_C(1) << (63 - __builtin_clzll(n));
 }
 
-/* An index page lies behind its blocks, and a forward run needs it before them. So the window of a
- * long run includes the page of the last section that it reaches. */
-static uint64_t include_page(const read_ahead *a, uint64_t end)
+/* An index page lies behind its blocks, and a forward run needs it before them. So a window of
+ * full size includes the page of the last section that it reaches. */
+static uint64_t include_page(const read_ahead *a, uint64_t end, uint64_t lead)
 {
-    if (a->backward || !a->content->paged || a->run.bytes < SSTABLE_READ_AHEAD ||
-        a->buffer_max < SSTABLE_READ_AHEAD)
+    if (a->backward || !a->content->paged || lead < SSTABLE_READ_AHEAD)
         return end;
     section_place s = paged_section_at(a->content->paged, end - 1);
     return s.offset > a->run.end && s.end > end && s.end - end <= SECTION_BYTES_MAX ? s.end : end;
@@ -181,7 +180,7 @@ static void advance_window(read_ahead *a, extent needed, uint64_t lead)
 {
     const uint64_t step = 2 * power_of_two_within(lead);
     const uint64_t stop = a->run.passes_stops ? last_position(a) : a->stop;
-    const uint64_t end = MIN(roundup(include_page(a, needed.to + lead), step), stop);
+    const uint64_t end = MIN(roundup(include_page(a, needed.to + lead, lead), step), stop);
     const uint64_t from = MAX(needed.from, a->run.fetched);
     if (from >= end)
         return;
