@@ -44,8 +44,10 @@ ssize_t __wrap_preadv64v2(int fd, const struct iovec *v, int n, off_t offset, in
     reads_tried++;
     if (disk_is_slow)
         read_says = EAGAIN;
-    if (read_says == AT_END_OF_FILE)
-        return read_says = 0;
+    if (read_says == AT_END_OF_FILE) {
+        read_says = 0;
+        return 0;
+    }
     return refuse(&read_says) ? -1 : __real_preadv64v2(fd, v, n, offset, flags);
 }
 
