@@ -280,20 +280,27 @@ static void co_fn read_beyond(read_ahead *a, page_hold *page, extent b)
         resize_buffer(a, 0);
 }
 
-int read_ahead_block(read_ahead *a, page_hold *page, const block_place *at, int64_t hop, bool keep,
-                     block **ret, err_info *err)
+/* A long run uses only the free part of the block cache. */
+static bool keeps_block(const read_ahead *a, bool cursor_keeps)
 {
+    const lru_cache *cache = a->table->cache;
+    if (!cursor_keeps || a->keeps_blocks || a->run.bytes <= CACHED_RUN_BYTES)
+        return cursor_keeps;
+    return cache && !lru_cache_is_full(cache);
+}
+
+int read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, err_info *err)
+{
+    read_ahead *a = c->ahead;
     const extent b = locate(a, at);
-    lru_cache *cache = a->table->cache;
     enter_run(a, b, hop);
-    read_beyond(a, page, b);
-    if (keep && !a->keeps_blocks && a->run.bytes > CACHED_RUN_BYTES)
-        keep = cache && !lru_cache_is_full(cache);
+    read_beyond(a, &c->page, b);
+    const bool keep = keeps_block(a, c->keep);
     add_to_run(a, b);
     if (!a->buffered)
-        return table_read_block(a->content->table, at, keep, ret, err);
-    return table_read_block_from(a->content->table, &(byte_source){read_buffered, a}, at, keep, ret,
-                                 err);
+        return table_read_block(c->table, at, keep, &c->block, err);
+    const byte_source buffer = {read_buffered, a};
+    return table_read_block_from(c->table, &buffer, at, keep, &c->block, err);
 }
 
 void read_ahead_end(read_ahead *a)

@@ -19,7 +19,7 @@
 #pragma once
 #include "base/memory_budget.h"
 #include "storage/sstable/sstable.h"
-#include "storage/sstable/table_reader.h"
+#include "storage/sstable/table_cursor.h"
 
 /* A position counts bytes in the direction of the run: backward, from behind the file. */
 typedef struct read_run {
@@ -52,10 +52,9 @@ typedef struct read_ahead {
     size_t buffered, capacity;
 } read_ahead;
 
-/* Like table_read_block. `page` is the cursor's, and `hop` the number of blocks that the cursor has
- * moved by; 0: it had no block. */
-int co_fn read_ahead_block(read_ahead *a, page_hold *page, const block_place *at, int64_t hop,
-                           bool keep, block **ret, err_info *err);
+/* Reads c->block through c->ahead. `hop` is the number of blocks that the cursor has moved by; 0:
+ * it had no block. */
+int co_fn read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, err_info *err);
 /* See sstable_iter_start_blocks. */
 void co_fn read_ahead_start_blocks(const read_ahead *a, const uint32_t *numbers, unsigned n);
 void read_ahead_end(read_ahead *a);

@@ -245,7 +245,7 @@ static int read_block(table_cursor *c, uint32_t number, int64_t hop, err_info *e
     if (r == 0 && c->account)
         r = charge(c, at.length > ACCOUNT_ALLOWANCE ? 2 * at.length : at.length, err);
     if (r == 0 && c->ahead)
-        r = read_ahead_block(c->ahead, &c->page, &at, hop, c->keep, &c->block, err);
+        r = read_ahead_block(c, &at, hop, err);
     else if (r == 0)
         r = table_read_block(c->table, &at, c->keep, &c->block, err);
     if (c->charged)
