@@ -10,7 +10,7 @@ import cassandra_stress
 import cores
 import growth
 import internode
-import large
+import many
 import node
 import quorum
 import report
@@ -21,7 +21,7 @@ import workers
 from parts import Part, Plan
 
 PARTS = {"node": node.PART, "cores": cores.PART, "growth": growth.PART, "cassandra": beside_cassandra.PART,
-         "thrift": thrift_calls.PART, "rocksdb": beside_rocksdb.PART, "shapes": shapes.PART, "large": large.PART,
+         "thrift": thrift_calls.PART, "rocksdb": beside_rocksdb.PART, "shapes": shapes.PART, "many": many.PART,
          "disk": beside_rocksdb.DISK, "workloads": beside_cassandra.WORKLOADS, "cassandra-ring": beside_cassandra.RING_PART,
          "cassandra-stress": cassandra_stress.PART, "cassandra-shapes": beside_cassandra.SHAPES_PART, "quorum": quorum.PART,
          "transfers": transfers.PART, "workers": workers.PART, "internode": internode.PART}
