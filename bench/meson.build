@@ -9,3 +9,4 @@ executable('ring_bench', 'programs/ring_bench.c', '../server/membership/allocati
 executable('replay', 'programs/replay.c', dependencies: [base])
 executable('answerer', 'programs/answerer.c', dependencies: [base])
 shared_module('impair', 'programs/impair.c', name_prefix: '', c_args: ['-U_GNU_SOURCE', '-D_DEFAULT_SOURCE'])
+executable('slow_disk', 'programs/slow_disk.c')
