@@ -20,9 +20,7 @@ WARM_UP_S, SHORT_ROWS = 15, 200_000
 
 @contextlib.contextmanager
 def limited_node(daemon: str, rows: int, mib: int, admin_port: int) -> Iterator[Side]:
-    with memory.limited(mib) as limit:
-        if not limit:
-            sys.exit("bench: cannot make a control group; run this as root, or under systemd")
+    with memory.enforced(mib) as limit:
         node = Ilion(more={"admin_port": admin_port}, command=(*limit, daemon)).wait()
         try:
             yield Side(daemon, [node.process], node.address, node.native, pinned=True, keys=rows)
