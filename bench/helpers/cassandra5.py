@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import statistics
 import subprocess
 import time
@@ -27,6 +28,7 @@ COMMON = "storage_compatibility_mode: NONE\npaxos_variant: v2\npaxos_state_purgi
 SETTINGS = {"5": COMMON, "6": COMMON + "accord: {enabled: true}\n"}  # by major version
 WINDOW, FLAT = 5, 1.02  # rounds of a warm-up; the most by which a window may beat the one before it
 COMPILING = 0.02  # the share of a warm JVM's CPU time that its compilers may take
+COMPILERS, COLLECTORS = "CompilerThre", "GC Thread|G1 |VM Thread"  # names of a JVM's threads
 WARM_CPU_S = 600  # at least: a JVM's rate has plateaus, and one slow window on a noisy machine looks flat too
 
 
@@ -60,22 +62,26 @@ def serving(address: str = ADDRESS, seed: str = ADDRESS, options: Sequence[str] 
         yield Cassandra(process, address, pathlib.Path(home), port)
 
 
-def compilers(process: Process) -> Iterator[tuple[int, float]]:
-    """The id and the CPU time of each compiler thread of a JVM."""
+def threads(process: Process, pattern: str) -> Iterator[tuple[int, float]]:
+    """The id and the CPU time of each thread whose name matches."""
     for stat in pathlib.Path(f"/proc/{process.pid}/task").glob("*/stat"):
         with contextlib.suppress(OSError):
             name, _, fields = stat.read_text().rpartition(")")
-            if "CompilerThre" in name:
+            if re.search(pattern, name):
                 yield int(stat.parent.name), sum(map(int, fields.split()[11:13])) / os.sysconf("SC_CLK_TCK")
 
 
 def compilers_s(process: Process) -> float:
-    return sum(seconds for _, seconds in compilers(process))
+    return sum(seconds for _, seconds in threads(process, COMPILERS))
+
+
+def collectors_s(process: Process) -> float:
+    return sum(seconds for _, seconds in threads(process, COLLECTORS))
 
 
 def favor_compilers(process: Process) -> None:
     """Among hundreds of busy threads on two cores, they would take hours to finish. Only root may do this."""
-    for thread, _ in compilers(process):
+    for thread, _ in threads(process, COMPILERS):
         with contextlib.suppress(OSError):
             os.setpriority(os.PRIO_PROCESS, thread, -19)
 

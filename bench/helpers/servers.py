@@ -103,8 +103,9 @@ class Ilion:
     """A node with an empty data directory."""
 
     def __init__(self, address: str = "127.0.0.1", ports: tuple[int, int, int] | None = None, pinned: bool = True,
-                 more: Mapping[str, object] | None = None, command: Sequence[str] = (DAEMON,)) -> None:
-        self.dir = tempfile.mkdtemp(prefix="ilion-bench-")
+                 more: Mapping[str, object] | None = None, command: Sequence[str] = (DAEMON,),
+                 parent: pathlib.Path | None = None) -> None:
+        self.dir = tempfile.mkdtemp(prefix="ilion-bench-", dir=parent)
         self.conf = os.path.join(self.dir, "conf")
         self.address, self.pinned, self.command = address, pinned, command
         shutil.copytree(os.path.join(ROOT, "conf"), self.conf)

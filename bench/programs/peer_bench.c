@@ -181,6 +181,12 @@ int main(int argc, char **argv)
         l.operation = l.operations[i];
         run_operation(&l, db);
     }
+#ifdef ROCKSDB
+    /* The filters and indexes, which are outside the block cache. */
+    uint64_t readers_bytes;
+    if (rocksdb_property_int(db, "rocksdb.estimate-table-readers-mem", &readers_bytes) == 0)
+        printf("table_readers_bytes %llu\n", (unsigned long long)readers_bytes);
+#endif
     DB(close)(db);
     return 0;
 }
