@@ -12,6 +12,7 @@
 #include "model/key.h"
 #include "storage/format/entry.h"
 #include "storage/maintenance/maintenance.h"
+#include "storage/read/caches.h"
 #include "storage/storage.h"
 
 enum { PAGE_ROWS = 4000 };
@@ -241,6 +242,7 @@ static void ilion_main(void *arg)
     t.gc_grace_s = 0; /* so that a compaction drops deletions, too */
     storage_set_table(b->storage, &TABLE, &t);
     storage_limit_compactions(b->storage, 1, 0);
+    storage_start_caches(b->storage);
     for (int i = 0; i < b->load.n_operations; i++) {
         b->load.operation = b->load.operations[i];
         double began = load_now_s();
