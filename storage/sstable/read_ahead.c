@@ -112,7 +112,8 @@ static bool continues_run(const read_ahead *a, extent b)
 }
 
 /* Continues the run of an earlier iterator, if one leads to this block. What is read again does not
- * count, so a slice that is read repeatedly does not grow its window. */
+ * count, so a slice that is read repeatedly does not grow its window. A few small slices may follow
+ * each other by chance, so only a long run reads beyond the end of a slice. */
 static void inherit_run(read_ahead *a, extent b)
 {
     read_run found, *run = &a->run;
@@ -123,7 +124,8 @@ static void inherit_run(read_ahead *a, extent b)
         run->bytes = found.bytes - again;
         run->blocks = FIRST_BLOCKS;
     }
-    run->passes_stops = found.passes_stops || b.from >= found.stop;
+    run->passes_stops =
+        run->bytes >= RUN_LONG_BYTES && (found.passes_stops || b.from >= found.stop);
     /* Otherwise the kernel may have evicted the window long ago. */
     if (found.bytes >= SSTABLE_READ_AHEAD && again <= RUN_GAP_MAX)
         run->fetched = MAX(run->fetched, found.fetched);

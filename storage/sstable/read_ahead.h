@@ -66,6 +66,7 @@ static inline void read_ahead_done(read_ahead *a)
 
 /* ---- recent_runs.c: where the latest runs of an SSTable ended. Any thread. ---- */
 enum { RUN_GAP_MAX = 32 << 10 }; /* between blocks: an index page, or blocks that were cached */
+enum { RUN_LONG_BYTES = 64 << 10 };
 typedef struct recent_runs recent_runs;
 void recent_runs_add(sstable *t, const read_run *run);
 /* Removes and returns a run that has covered this position, or ended shortly before it. */

@@ -6,7 +6,7 @@
 #include "storage/sstable/read_ahead.h"
 #include "storage/sstable/sstable_internal.h"
 
-enum { SLOTS = 16, ALL_SLOTS = 2 * SLOTS, LONG_RUN_BYTES = 64 << 10, REREAD_BYTES_MAX = 1 << 20 };
+enum { SLOTS = 16, ALL_SLOTS = 2 * SLOTS, REREAD_BYTES_MAX = 1 << 20 };
 
 struct recent_runs {
     pthread_mutex_t lock;
@@ -37,7 +37,7 @@ static recent_runs *runs_of(sstable *t)
 void recent_runs_add(sstable *t, const read_run *run)
 {
     recent_runs *r = runs_of(t);
-    const unsigned kind = run->bytes >= LONG_RUN_BYTES;
+    const unsigned kind = run->bytes >= RUN_LONG_BYTES;
     read_run *slots = r->slots + (size_t)kind * SLOTS;
     pthread_mutex_lock(&r->lock);
     unsigned i = 0;

@@ -233,6 +233,24 @@ static void adjacent_slices_are_one_run_main(void *arg)
 }
 TEST_IN_FORMAT_2(adjacent_slices_are_one_run)
 
+/* As in a time series: slices of random partitions often follow each other by chance. */
+static void random_slices_read_only_their_own_bytes_main(void *arg)
+{
+    enum { N = 10, SLICES = 500, BYTES = N * (VALUE_BYTES + 50) };
+    scene *s = arg;
+    sstable *t = write_file(s, 1, FEW_ROWS);
+    uint64_t device_bytes = 0;
+    for (unsigned i = 0; i < SLICES; i++) {
+        evict(s);
+        read_known_slice(s, t, N * (env_random(s->env) % (FEW_ROWS / N)), N, false, UINT64_MAX);
+        device_bytes += reads_of(s).device_bytes;
+    }
+    if (device_bytes / SLICES > BYTES + 6 * SIM_PAGE_BYTES)
+        fail_msg("a slice reads %u bytes", (unsigned)(device_bytes / SLICES));
+    sstable_unref(t);
+}
+TEST_IN_FORMAT_2(random_slices_read_only_their_own_bytes)
+
 static void files_wait_together_main(void *arg)
 {
     enum { FIRST = 100, N = 20 };
@@ -410,6 +428,7 @@ TEST_MAIN()
         cmocka_unit_test(small_reads_read_no_more),
         cmocka_unit_test(reads_stop_at_the_end_of_a_slice),
         cmocka_unit_test(adjacent_slices_are_one_run),
+        cmocka_unit_test(random_slices_read_only_their_own_bytes),
         cmocka_unit_test(files_wait_together),
         cmocka_unit_test(buffers_shrink_when_memory_is_short),
         cmocka_unit_test(a_scan_leaves_cached_blocks_alone),
