@@ -223,6 +223,9 @@ static int copy_out(file *base, void *p, size_t n, uint64_t offset, err_info *er
     size_t size = size_of(f->node), written = f->node->data.n;
     if (offset > size || n > size - offset)
         return err_set(err, ERR_EOF, "%s ends at offset %zu", base->path, size);
+    const sim_node *reader = f->disk->node;
+    if (reader->bytes_read && strstr(base->path, reader->counted_path))
+        *reader->bytes_read += n;
     size_t there = offset >= written ? 0 : n < written - offset ? n : written - offset;
     if (there)
         memcpy(p, f->node->data.p + offset, there);

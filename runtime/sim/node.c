@@ -303,6 +303,12 @@ uint64_t sim_node_faults_met(const sim_node *n)
     return n->faults_met;
 }
 
+void sim_node_count_bytes_read(sim_node *n, const char *text, uint64_t *counter)
+{
+    n->counted_path = text;
+    n->bytes_read = counter;
+}
+
 void sim_node_watch(sim_node *n, unsigned ops, void (*fn)(void *arg, sim_op op, const char *path),
                     void *arg)
 {

@@ -206,6 +206,9 @@ typedef struct sim_reads {
  * takes SIM_DEVICE_READ_US, however many are open; a plain stack counts its wait but goes on. */
 void sim_node_evict_files(sim_node *n);
 sim_reads sim_node_reads(const sim_node *n);
+/* From now on, adds the bytes read from files whose path contains the text to the counter. Both
+ * must stay valid until a call with a NULL counter. */
+void sim_node_count_bytes_read(sim_node *n, const char *text, uint64_t *counter);
 
 /* ---- disks apart from their nodes ---- */
 /* From now on fn is told of every operation among `ops` before it happens, on the stack that does

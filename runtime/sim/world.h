@@ -55,6 +55,8 @@ struct sim_node {
     unsigned watched;    /* operations */
     void (*watch)(void *arg, sim_op op, const char *path);
     void *watch_arg;
+    const char *counted_path; /* sim_node_count_bytes_read */
+    uint64_t *bytes_read;
     bool down; /* crashed, and its turn has not ended yet */
     bool host_off, paused;
     unsigned lives;

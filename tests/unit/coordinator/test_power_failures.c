@@ -86,33 +86,26 @@ static void co_fn await_fetch(small_ring *r)
 
 /* ---- what is read ---- */
 
-static void count_read(void *arg, sim_op op, const char *path)
-{
-    (void)op;
-    *(unsigned *)arg += strstr(path, "/m/t-") != NULL;
-}
-
-static void watch_reads(small_ring *r, unsigned reads[MEMBERS])
+static void count_reads(small_ring *r, uint64_t counters[MEMBERS])
 {
     for (unsigned i = 0; i < MEMBERS; i++)
-        sim_node_watch(r->members[i].host, SIM_READ, reads ? count_read : NULL,
-                       reads ? &reads[i] : NULL);
+        sim_node_count_bytes_read(r->members[i].host, "/m/t-", counters ? &counters[i] : NULL);
 }
 
-/* Counts the blocks that each member reads for the fetch, and then for a scan of the table. */
+/* Counts the bytes that each member reads for the fetch, and then for a scan of the table. */
 static void co_fn lose_one_row_of_many(small_ring *r)
 {
-    unsigned fetching[MEMBERS] = {0}, scanning[MEMBERS] = {0};
+    uint64_t fetching[MEMBERS] = {0}, scanning[MEMBERS] = {0};
     write_old_rows(r, OLD_ROWS);
     write_row_to_lose(r, -1);
     tear_log(&r->members[TORN], BYTES_LIT(LOST));
-    watch_reads(r, fetching);
+    count_reads(r, fetching);
     small_ring_start(r, TORN);
     await_fetch(r);
-    watch_reads(r, scanning);
+    count_reads(r, scanning);
     for (unsigned i = 0; i < MEMBERS; i++)
         check(moving_stored(r, i) == OLD_ROWS + 1 && 3 * fetching[i] < scanning[i]);
-    watch_reads(r, NULL);
+    count_reads(r, NULL);
 }
 
 typedef struct pull {
