@@ -140,9 +140,10 @@ static void scan_heap_push(scan *s, scan_source *x)
     s->heap[i] = x;
 }
 
-static scan_source *scan_heap_pop(scan *s)
+/* Returns the first source, and puts x into the heap instead. */
+static scan_source *scan_heap_replace(scan *s, scan_source *x)
 {
-    scan_source *top = s->heap[0], *x = s->heap[--s->heap_size];
+    scan_source *top = s->heap[0];
     unsigned i = 0;
     for (;;) {
         unsigned child = 2 * i + 1;
@@ -157,6 +158,11 @@ static scan_source *scan_heap_pop(scan *s)
     }
     s->heap[i] = x;
     return top;
+}
+
+static scan_source *scan_heap_pop(scan *s)
+{
+    return scan_heap_replace(s, s->heap[--s->heap_size]);
 }
 
 static int merge_values(scan *s, err_info *err)
@@ -258,6 +264,19 @@ static void co_fn start_sure_files(scan *s)
     scan_start_files(s, sure, n);
 }
 
+/* Moves the scan to the key of x, which has left the heap, and takes the other sources with it. */
+static int take_key_of(scan *s, scan_source *x, err_info *err)
+{
+    s->current[0] = x;
+    s->n_current = 1;
+    s->key = x->key;
+    int r = source_value(s, x, &s->value, err);
+    while (s->heap_size > 0 && s->heap[0]->key_head == x->key_head &&
+           bytes_eq(s->heap[0]->key, s->key))
+        s->current[s->n_current++] = scan_heap_pop(s);
+    return r == 0 && s->n_current > 1 ? merge_values(s, err) : r;
+}
+
 /* Takes all sources with the least key from the heap. */
 static int take_current(scan *s, err_info *err)
 {
@@ -270,15 +289,7 @@ static int take_current(scan *s, err_info *err)
             return r;
     }
     s->valid = s->heap_size > 0;
-    if (!s->valid)
-        return 0;
-    scan_source *x = s->current[s->n_current++] = scan_heap_pop(s);
-    s->key = x->key;
-    int r = source_value(s, x, &s->value, err);
-    while (s->heap_size > 0 && s->heap[0]->key_head == x->key_head &&
-           bytes_eq(s->heap[0]->key, s->key))
-        s->current[s->n_current++] = scan_heap_pop(s);
-    return r == 0 && s->n_current > 1 ? merge_values(s, err) : r;
+    return s->valid ? take_key_of(s, scan_heap_pop(s), err) : 0;
 }
 
 static void begin_seek(scan *s, bytes key, bool backward)
@@ -440,10 +451,9 @@ int scan_seek_partition(scan *s, bytes prefix, uint8_t parts, err_info *err)
     return take_current(s, err);
 }
 
-/* A run of keys of one source needs no heap. */
-static bool stays_alone(const scan *s)
+static bool precedes_heap(const scan *s, const scan_source *x)
 {
-    return s->heap_size == 0 || scan_before(s, s->current[0], s->heap[0]);
+    return s->heap_size == 0 || scan_before(s, x, s->heap[0]);
 }
 
 /* Adds the waiting files that the slice touches. The other sources have reached it already. */
@@ -456,7 +466,7 @@ static int admit_files(scan *s, err_info *err)
         if (r < 0)
             return r;
     }
-    if (s->valid && stays_alone(s))
+    if (s->valid && precedes_heap(s, s->current[0]))
         return 0;
     for (unsigned i = 0; i < s->n_current; i++)
         scan_heap_push(s, s->current[i]);
@@ -501,25 +511,34 @@ static int scan_advance(scan *s, scan_source *x, err_info *err)
     return r;
 }
 
+/* Goes on after x, the last of the current sources, has moved. Most of the heap are files that the
+ * merge has not reached, so a push and a pop would both pass all of its levels. */
+static int take_after(scan *s, scan_source *x, err_info *err)
+{
+    if (precedes_heap(s, x))
+        return take_key_of(s, x, err);
+    if (!s->heap[0]->deferred)
+        return take_key_of(s, scan_heap_replace(s, x), err);
+    scan_heap_push(s, x);
+    return take_current(s, err);
+}
+
 int scan_next(scan *s, err_info *err)
 {
     must(s->n_current > 0);
     if (s->room.used)
         arena_reset(&s->room);
     for (unsigned i = 0; i < s->n_current; i++) {
-        int r = scan_advance(s, s->current[i], err);
+        scan_source *x = s->current[i];
+        int r = scan_advance(s, x, err);
         if (r < 0)
             return r;
-        if (!source_settle(s->current[i])) {
-            if (is_lazy(s, s->current[i]))
-                s->current[i]->it = sstable_iter_free(s->current[i]->it);
-            continue;
-        }
-        if (s->n_current == 1 && stays_alone(s)) {
-            s->key = s->current[0]->key;
-            return source_value(s, s->current[0], &s->value, err);
-        }
-        scan_heap_push(s, s->current[i]);
+        if (!source_settle(x))
+            x->it = is_lazy(s, x) ? sstable_iter_free(x->it) : x->it;
+        else if (i + 1 == s->n_current)
+            return take_after(s, x, err);
+        else
+            scan_heap_push(s, x);
     }
     return take_current(s, err);
 }
