@@ -67,8 +67,8 @@ def compare_scarce(plan: Plan) -> Iterator[Row]:
 def method(setup: Setup, files: str) -> Callable[[Plan], str]:
     return lambda plan: (
         f". One thread, 16-byte keys, 100-byte values that compress to half, a block cache of {setup.cache_mib} MiB, "
-        f"{setup.memtables_mib} MiB of memtables, LZ4, bloom filters of 10 bits, the log on, appended to once for 16 writes "
-        f"and not synced; {files}. "
+        f"{setup.memtables_mib} MiB of memtables, LZ4, bloom filters of 10 bits (Ilion: 12), the log on, appended to "
+        f"once for 16 writes and not synced; {files}. "
         f"Medians of {plan.turns} turns, each with new files. RocksDB {conda.version(conda.ROCKSDB)} is a release build.")
 
 

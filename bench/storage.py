@@ -147,7 +147,7 @@ def main():
             f"{args.rounds} round(s) of {args.entries:,} entries "
             "(16-byte key, 100-byte value that compresses to half). 64 MiB of memtables, 8 MiB of block cache, the "
             f"log on, appended to once for {BATCH} writes and not synced, "
-            "bloom filters of 10 bits, blocks of 4 KiB with LZ4, or with Snappy for LevelDB. "
+            "bloom filters of 10 bits, or 12 for Ilion, blocks of 4 KiB with LZ4, or with Snappy for LevelDB. "
             f"Medians of {TURNS} turns of "
             f"{min(args.entries, READS):,} reads and a scan each, out of files in the page cache.\n\n"
             + report.table(("what", "Ilion", "RocksDB", "LevelDB", "ours / RocksDB", "goal"), rows) + "\n")

@@ -50,11 +50,13 @@ static int flush_output(sstable_writer *w, err_info *err)
     return w->failed;
 }
 
+/* The bits for each key. A false positive of a cold file costs two reads, an index page and a
+ * block, so the filter aims at half the chance. */
 static unsigned filter_bits(double fp_chance)
 {
     if (!(fp_chance > 0 && fp_chance < 1))
         return 0;
-    int bits = (int)ceil(-log(fp_chance) / (M_LN2 * M_LN2));
+    int bits = (int)ceil(-log(fp_chance / 2) / (M_LN2 * M_LN2));
     return (unsigned)(bits < 2 ? 2 : bits > 40 ? 40 : bits);
 }
 

@@ -45,15 +45,20 @@ static void write_partition(node *n, uint32_t number)
 }
 
 /* Partitions 0 to ROWS - 1. */
-static void fill(node *n)
+static void write_files(node *n)
 {
-    open_node(n);
     for (uint32_t i = 0; i < ROWS; i++) {
         write_partition(n, i);
         if ((i + 1) % ROWS_PER_FILE == 0)
             check(storage_flush(n->s, &TABLE, &n->err) == 0);
     }
     env_sleep_us(n->e, SECOND_US); /* the commit log comes to rest */
+}
+
+static void fill(node *n)
+{
+    open_node(n);
+    write_files(n);
 }
 
 /* Returns the number of rows, or an error. */
@@ -108,6 +113,24 @@ static void new_files_main(void *arg)
     env_sleep_us(n->e, SECOND_US);
     check(disk_reads_of_absent_rows(n) == 0);
     check_all_rows(n);
+    close_main(n);
+}
+
+static void false_positives_main(void *arg)
+{
+    enum { ABSENT = 10000 };
+    node *n = arg;
+    storage_table_options t = storage_table_defaults();
+    storage_table_stats stats;
+    t.compaction.enabled = false;
+    open_node(n);
+    storage_set_table(n->s, &TABLE, &t);
+    write_files(n);
+    for (uint32_t i = 0; i < ABSENT; i++)
+        check(read_partition(n, ROWS + i) == 0);
+    storage_stats(n->s, &TABLE, &stats);
+    check(stats.bloom_false_positives > 0);
+    check((double)stats.bloom_false_positives < t.bloom_fp_chance / 2 * ABSENT * FILES);
     close_main(n);
 }
 
@@ -249,6 +272,12 @@ static void new_files_have_their_filters_in_memory(void **state)
     on_node(new_files_main);
 }
 
+static void filters_have_half_their_chance_of_false_positives(void **state)
+{
+    (void)state;
+    on_node(false_positives_main);
+}
+
 static void filters_come_back_after_a_restart(void **state)
 {
     (void)state;
@@ -277,6 +306,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(new_files_have_their_filters_in_memory),
+        cmocka_unit_test(filters_have_half_their_chance_of_false_positives),
         cmocka_unit_test(filters_come_back_after_a_restart),
         cmocka_unit_test(a_damaged_page_is_an_error_and_never_an_absent_row),
         cmocka_unit_test(a_scan_evicts_no_block_that_other_reads_use),
