@@ -413,16 +413,17 @@ static bool has_unread_prelude(const scan *s, const scan_source *x)
            sstable_get_stats(x->table)->parts & s->prelude_parts;
 }
 
-/* Starts the files of the prelude from this one on, up to one that may have a partition deletion.
- * That deletion may cover the older files. */
+/* Starts the files of the prelude from this one on. A partition deletion may cover the older files,
+ * so a group has no more files with deletions than have been opened in vain. */
 static void co_fn start_prelude(scan *s, scan_source *first, deletion newest)
 {
-    unsigned n = 0;
+    unsigned n = 0, with_deletions = 0;
     for (scan_source *x = first; x < s->sources + s->n && !is_covered(x, newest); x++) {
         if (!has_unread_prelude(s, x))
             continue;
         s->current[n++] = x;
-        if (sstable_get_stats(x->table)->parts & SSTABLE_HAS_DELETIONS)
+        if (sstable_get_stats(x->table)->parts & SSTABLE_HAS_DELETIONS &&
+            ++with_deletions >= s->files)
             break;
     }
     scan_start_files(s, s->current, n);

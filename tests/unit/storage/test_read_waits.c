@@ -246,11 +246,20 @@ static void co_fn scan_first_rows(series *x)
     check(n.rounds <= 3 && n.most_open >= WINDOWS);
 }
 
+/* Each window has a deletion of another partition. The files start in groups that double. */
+static void co_fn read_past_deletions(series *x)
+{
+    read_command c = command_for(x, 10);
+    c.reversed = !x->descends;
+    check(read_cold(x, c, 10).rounds <= 14);
+}
+
 static void preludes_and_scans_wait_together(void **state)
 {
     (void)state;
     run_month(read_static_row, STATIC_VALUE);
     run_month(scan_first_rows, ONLY_ROWS);
+    run_month(read_past_deletions, PARTITION_DELETION);
 }
 
 /* Checks how many files the read opens, and returns the number of its device reads. */
