@@ -252,7 +252,7 @@ static bool all_agree(const reading *x)
 {
     for (read_answer *a = x->answers; a < x->answers + x->n_answers; a++)
         if (a->data)
-            read_result_digest(x->q->command, a->data, a->digest);
+            replica_digest(x->replies->ring, x->q->command, a->data, a->digest);
     for (unsigned i = 1; i < x->n_answers; i++)
         if (memcmp(x->answers[i].digest, x->answers[0].digest, 16))
             return false;

@@ -168,9 +168,11 @@ int read_result_decode(bytes encoded, arena *a, read_result *ret, err_info *e);
  * digests need no repair of what was asked. Local deletion times do not count, nor how range
  * tombstones are cut and what they cover besides what was asked for and answered, nor rows and
  * partitions without content. Results must be as storage and read_result_merge give them to
- * the command: rows normalized, without what the partition's deletion and range tombstones cover,
- * purged (row_purge) with the same now and gc_before on every replica. */
+ * the command: rows normalized, without what the partition's deletion and range tombstones cover.
+ * An expired cell counts as the tombstone that a compaction makes of it. */
 void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16]);
+/* The digest of release 0.6.0, in which an expired cell differs from a tombstone. */
+void read_result_digest_0_6(const read_command *c, const read_result *r, uint8_t ret[16]);
 
 /* Ends the answer of one replica whose digest is also that of the others. They were compared up to
  * the last row; what follows one that filled the limit is for the next read to find out, whatever

@@ -8,20 +8,29 @@
 #include "model/read/read.h"
 #include "model/read/read_limits.h"
 
-static void digest_cell(buf *out, const cell *c)
+typedef struct digester {
+    const read_command *command;
+    int64_t now_s; /* a cell that has expired by then counts as a tombstone */
+    buf content;
+    arena scratch;
+} digester;
+
+static void digest_cell(buf *out, const cell *c, int64_t now_s)
 {
+    const uint8_t flags =
+        c->flags & CELL_EXPIRING && !cell_is_live(c, now_s) ? CELL_TOMBSTONE : c->flags;
     buf_be32(out, c->column);
-    buf_u8(out, c->flags);
+    buf_u8(out, flags);
     buf_be64(out, (uint64_t)c->timestamp);
     buf_nullable(out, c->path);
-    if (c->flags & CELL_TOMBSTONE)
+    if (flags & CELL_TOMBSTONE)
         return;
     buf_be32(out, (uint32_t)c->ttl_s);
     buf_be32(out, time_stored(c->local_s));
     buf_vbytes(out, c->value);
 }
 
-static void digest_row(buf *out, const row *r)
+static void digest_row(buf *out, const row *r, int64_t now_s)
 {
     buf_vbytes(out, r->clustering);
     buf_be64(out, (uint64_t)r->live.timestamp);
@@ -35,7 +44,7 @@ static void digest_row(buf *out, const row *r)
     }
     buf_vint(out, r->n_cells);
     for (uint32_t i = 0; i < r->n_cells; i++)
-        digest_cell(out, &r->cells[i]);
+        digest_cell(out, &r->cells[i], now_s);
 }
 
 /* What a range covers of the positions from `from` to `to`; false: nothing. Null: no bound. */
@@ -105,10 +114,10 @@ static void digest_ranges(buf *out, const read_command *c, const partition *p, b
     }
 }
 
-/* open: the answer stopped in the middle of it. */
-static void digest_partition(buf *out, const read_command *c, const partition *p, bool open,
-                             arena *a)
+/* `open` says that the answer has stopped in the middle of the partition. */
+static void digest_partition(digester *d, const partition *p, bool open)
 {
+    buf *out = &d->content;
     size_t before = out->n;
     buf_u8(out, 'p');
     buf_vbytes(out, p->key);
@@ -116,15 +125,15 @@ static void digest_partition(buf *out, const read_command *c, const partition *p
     size_t head = out->n;
     if (p->static_row && !row_is_empty(p->static_row)) {
         buf_u8(out, 's');
-        digest_row(out, p->static_row);
+        digest_row(out, p->static_row, d->now_s);
     }
     for (uint32_t i = 0; i < p->n_rows; i++) {
         if (row_is_empty(p->rows[i]))
             continue;
         buf_u8(out, 'r');
-        digest_row(out, p->rows[i]);
+        digest_row(out, p->rows[i], d->now_s);
     }
-    digest_ranges(out, c, p, open, a);
+    digest_ranges(out, d->command, p, open, &d->scratch);
     if (out->n == head && deletion_is_none(p->deletion))
         out->n = before;
 }
@@ -135,16 +144,25 @@ static void digest_end(buf *out, const read_command *c, const read_result *r)
         buf_u8(out, r->partition_finished ? 'f' : 'm');
 }
 
+static void digest_at(const read_command *c, const read_result *r, int64_t now_s, uint8_t ret[16])
+{
+    digester d = {c, now_s};
+    arena_init(&d.scratch, 1024);
+    for (uint32_t i = 0; i < r->n_partitions; i++)
+        digest_partition(&d, &r->partitions[i],
+                         r->more && !r->partition_finished && i + 1 == r->n_partitions);
+    digest_end(&d.content, c, r);
+    hash_xxh128(buf_view(&d.content), ret);
+    buf_done(&d.content);
+    arena_done(&d.scratch);
+}
+
 void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16])
 {
-    buf content = {0};
-    arena scratch;
-    arena_init(&scratch, 1024);
-    for (uint32_t i = 0; i < r->n_partitions; i++)
-        digest_partition(&content, c, &r->partitions[i],
-                         r->more && !r->partition_finished && i + 1 == r->n_partitions, &scratch);
-    digest_end(&content, c, r);
-    hash_xxh128(buf_view(&content), ret);
-    buf_done(&content);
-    arena_done(&scratch);
+    digest_at(c, r, c->now_s, ret);
+}
+
+void read_result_digest_0_6(const read_command *c, const read_result *r, uint8_t ret[16])
+{
+    digest_at(c, r, INT64_MIN, ret);
 }

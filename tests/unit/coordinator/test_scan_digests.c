@@ -1,5 +1,7 @@
-/* A scan fetches its rows from one replica, and digests from the others. */
+/* A scan fetches its rows from one replica, and digests from the others. Replicas with the same
+ * writes have equal digests. */
 #include "coordinator/cluster/versions.h"
+#include "storage/maintenance/maintenance.h"
 #include "tests/unit/coordinator/moving_rows.h"
 #include "tests/unit/test_main.h"
 
@@ -59,6 +61,49 @@ static void co_fn scan_with_an_old_peer(small_ring *r)
     check(count_senders(r, VALUES) == 1);
 }
 
+static int co_fn compact_table(node *n, err_info *err)
+{
+    const uuid id = moving_table_id(n);
+    return storage_compact(n->storage, &id, err);
+}
+
+/* Compaction turns the expired cells of one replica into tombstones. */
+static void co_fn expire_and_compact_one(small_ring *r)
+{
+    moving_create(r, 3);
+    check(small_ring_query(r, 0, CL_ONE, "ALTER TABLE m.t WITH gc_grace_seconds = 864000") == 0);
+    check(small_ring_query(r, 0, CL_ALL, "INSERT INTO m.t (k, v) VALUES (1, 0x01) USING TTL 1") ==
+          0);
+    check(moving_call(r, 1, moving_flush) == 0);
+    small_ring_sleep_ms(r, 3000);
+    check(moving_call(r, 1, compact_table) == 0);
+}
+
+static uint64_t co_fn count_mismatches(small_ring *r)
+{
+    check(small_ring_query(r, 0, CL_ALL, "SELECT * FROM m.t WHERE k = 1") == 0);
+    check(small_ring_query(r, 0, CL_ALL, "SELECT * FROM m.t") == 0 && r->last.rows.n_rows == 0);
+    return coordinator_blocking_repairs(r->members[0].node->coordinator);
+}
+
+static void co_fn read_expired_cells(small_ring *r)
+{
+    expire_and_compact_one(r);
+    check(count_mismatches(r) == 0);
+}
+
+/* The previous release tells an expired cell from a tombstone, so all nodes must. */
+static void co_fn read_expired_cells_with_an_old_peer(small_ring *r)
+{
+    expire_and_compact_one(r);
+    for (unsigned i = 0; i < 3; i++)
+        moving_call(r, i, make_one_peer_old);
+    check(count_mismatches(r) == 1);
+}
+
+RING_TEST(an_expired_cell_equals_its_tombstone, NO_HINTS, read_expired_cells)
+RING_TEST(a_ring_of_two_releases_keeps_the_old_digests, NO_HINTS,
+          read_expired_cells_with_an_old_peer)
 RING_TEST(only_a_mismatch_fetches_rows, NO_HINTS, scan_around_a_mismatch)
 RING_TEST(the_previous_release_sends_rows, NO_HINTS, scan_with_an_old_peer)
 
@@ -67,6 +112,8 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_mismatch_fetches_rows),
         cmocka_unit_test(the_previous_release_sends_rows),
+        cmocka_unit_test(an_expired_cell_equals_its_tombstone),
+        cmocka_unit_test(a_ring_of_two_releases_keeps_the_old_digests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
