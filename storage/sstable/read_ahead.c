@@ -190,11 +190,13 @@ static void advance_window(read_ahead *a, extent needed, uint64_t lead)
     a->run.fetched = end;
 }
 
-/* How far the window should reach beyond the block. */
+/* How far the window should reach beyond the block: to the end of the expected entries, or by twice
+ * what the run has taken beyond them. */
 static uint64_t lead_of(const read_ahead *a, extent b)
 {
     const uint64_t expected = a->entries ? expected_bytes(a) : 0, had = a->used + b.to - b.from;
-    const uint64_t by_run = a->run.blocks >= FIRST_BLOCKS ? 2 * a->run.bytes : 0;
+    const uint64_t unexpected = a->run.bytes - MIN(a->run.bytes, expected);
+    const uint64_t by_run = a->run.blocks >= FIRST_BLOCKS ? 2 * unexpected : 0;
     return MIN(MAX(by_run, expected > had ? expected - had : 0), a->buffer_max);
 }
 

@@ -251,6 +251,27 @@ static void random_slices_read_only_their_own_bytes_main(void *arg)
 }
 TEST_IN_FORMAT_2(random_slices_read_only_their_own_bytes)
 
+/* A short scan has a limit, but no last key. */
+static void a_limit_bounds_the_window_main(void *arg)
+{
+    enum { N = 25, SCANS = 8, BYTES = N * (VALUE_BYTES + 50) };
+    scene *s = arg;
+    sstable *t = write_file(s, 1, FEW_ROWS);
+    uint64_t device_bytes = 0;
+    for (unsigned i = 0; i < SCANS; i++) {
+        sstable_iter *it = sstable_iter_new(t);
+        evict(s);
+        sstable_iter_expect(it, &(sstable_slice){BYTES_NULL, N});
+        check(walk(s, it, i * (FEW_ROWS / SCANS), N, false) == 0);
+        sstable_iter_free(it);
+        device_bytes += reads_of(s).device_bytes;
+    }
+    if (device_bytes / SCANS > 5 * BYTES / 2)
+        fail_msg("a scan reads %u bytes", (unsigned)(device_bytes / SCANS));
+    sstable_unref(t);
+}
+TEST_IN_FORMAT_2(a_limit_bounds_the_window)
+
 static void files_wait_together_main(void *arg)
 {
     enum { FIRST = 100, N = 20 };
@@ -429,6 +450,7 @@ TEST_MAIN()
         cmocka_unit_test(reads_stop_at_the_end_of_a_slice),
         cmocka_unit_test(adjacent_slices_are_one_run),
         cmocka_unit_test(random_slices_read_only_their_own_bytes),
+        cmocka_unit_test(a_limit_bounds_the_window),
         cmocka_unit_test(files_wait_together),
         cmocka_unit_test(buffers_shrink_when_memory_is_short),
         cmocka_unit_test(a_scan_leaves_cached_blocks_alone),
