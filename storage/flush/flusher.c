@@ -162,6 +162,15 @@ static void co_fn rest(storage *s)
     co_wait(s->env, &f->flusher.wanted, until);
 }
 
+/* A segment that has ended after the flush of its records is held by no table. While it is the
+ * oldest, no table would be flushed for the log. This suspends, and so may miss a signal: the
+ * caller must look at everything again. */
+static void co_fn discard_flushed_segments(storage *s)
+{
+    if (s->log && !background_is_stopping(&s->tasks) && commitlog_is_over(s->log))
+        flush_discard_log(s);
+}
+
 static void co_fn run_flusher(void *arg)
 {
     storage *s = arg;
@@ -175,6 +184,7 @@ static void co_fn run_flusher(void *arg)
             flush_one(s, t, for_memory);
         else
             rest(s);
+        discard_flushed_segments(s);
     }
 }
 

@@ -175,10 +175,30 @@ static void small_tables_hold_the_log(void *arg)
     n->s = storage_close(n->s);
 }
 
+/* Each write takes a segment. So the current one at a flush ends afterwards, and no memtable needs
+ * the oldest segment. */
+static void flushed_segment_is_the_oldest(void *arg)
+{
+    node *n = arg;
+    n->o.segment_bytes = 100 * KIB;
+    n->o.commitlog_total_bytes = 2 * MIB;
+    n->o.memtable_bytes = 64 * MIB;
+    node_open(n);
+    storage_totals t;
+    for (uint32_t i = 0; i < 200; i++) {
+        check(write_key(n, &TABLE, i, 60 * KIB) == 0);
+        env_sleep_us(n->e, 200000);
+        storage_get_totals(n->s, &t);
+        check(t.commitlog_bytes <= n->o.commitlog_total_bytes);
+    }
+    n->s = storage_close(n->s);
+}
+
 static void log_budget(void **state)
 {
     (void)state;
     run(small_tables_hold_the_log, 1);
+    run(flushed_segment_is_the_oldest, 1);
 }
 
 /* ---- long work ---- */
