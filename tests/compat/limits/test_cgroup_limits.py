@@ -52,7 +52,8 @@ def test_a_cold_read_on_each_of_many_connections(own_allocator):
     """Each stays within the allowance of a request, and they all wait for the disk together."""
     n, most_files = 3900, resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
-    with memory_group() as group, running(in_group(Node(require_program()), group)) as node, contextlib.ExitStack() as stack:
+    patient = Node(require_program(), config='read_request_timeout: 60s\n')  # on a busy machine, the last reads wait over 5 s
+    with memory_group() as group, running(in_group(patient, group)) as node, contextlib.ExitStack() as stack:
         create_schema(node)
         clients = [stack.enter_context(wire.Connection(node)) for _ in range(n)]
         for k in range(n):
