@@ -112,8 +112,8 @@ static bool continues_run(const read_ahead *a, extent b)
 }
 
 /* Continues the run of an earlier iterator, if one leads to this block. What is read again does not
- * count, so a slice that is read repeatedly does not grow its window. A few small slices may follow
- * each other by chance, so only a long run reads beyond the end of a slice. */
+ * count, so a slice that is read repeatedly does not grow its window. Small random slices can be
+ * adjacent, so only a long run reads beyond the end of a slice. */
 static void inherit_run(read_ahead *a, extent b)
 {
     read_run found, *run = &a->run;

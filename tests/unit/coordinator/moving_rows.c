@@ -152,7 +152,7 @@ static bool is_running(const sim_member *m)
     return m->node && (sim_member_serves(m) || m->starting);
 }
 
-static int co_fn compact(node *n, err_info *err)
+int co_fn moving_compact_node(node *n, err_info *err)
 {
     const uuid id = moving_table_id(n);
     return storage_compact(n->storage, &id, err);
@@ -162,7 +162,7 @@ void co_fn moving_compact(small_ring *r)
 {
     small_ring_sleep_ms(r, 2000); /* the tombstones are older than gc_grace_seconds */
     for (unsigned i = 0; i < MEMBERS; i++)
-        check(!is_running(&r->members[i]) || moving_call(r, i, compact) == 0);
+        check(!is_running(&r->members[i]) || moving_call(r, i, moving_compact_node) == 0);
 }
 
 void moving_limit_streams(small_ring *r, uint64_t bytes_per_s)

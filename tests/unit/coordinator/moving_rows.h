@@ -30,6 +30,7 @@ typedef int co_fn node_fn(node *n, err_info *err);
 int co_fn moving_call(small_ring *r, unsigned member, node_fn *fn);
 /* For moving_call. */
 int co_fn moving_flush(node *n, err_info *err);
+int co_fn moving_compact_node(node *n, err_info *err);
 int moving_factor(node *n, err_info *err);             /* that is in force */
 int co_fn moving_repair_age_s(node *n, err_info *err); /* -1: a range was never repaired */
 uuid moving_table_id(node *n);

@@ -1,7 +1,6 @@
 /* A scan fetches its rows from one replica, and digests from the others. Replicas with the same
  * writes have equal digests. */
 #include "coordinator/cluster/versions.h"
-#include "storage/maintenance/maintenance.h"
 #include "tests/unit/coordinator/moving_rows.h"
 #include "tests/unit/test_main.h"
 
@@ -61,12 +60,6 @@ static void co_fn scan_with_an_old_peer(small_ring *r)
     check(count_senders(r, VALUES) == 1);
 }
 
-static int co_fn compact_table(node *n, err_info *err)
-{
-    const uuid id = moving_table_id(n);
-    return storage_compact(n->storage, &id, err);
-}
-
 /* Compaction turns the expired cells of one replica into tombstones. */
 static void co_fn expire_and_compact_one(small_ring *r)
 {
@@ -76,7 +69,7 @@ static void co_fn expire_and_compact_one(small_ring *r)
           0);
     check(moving_call(r, 1, moving_flush) == 0);
     small_ring_sleep_ms(r, 3000);
-    check(moving_call(r, 1, compact_table) == 0);
+    check(moving_call(r, 1, moving_compact_node) == 0);
 }
 
 static uint64_t co_fn count_mismatches(small_ring *r)

@@ -233,7 +233,7 @@ static void adjacent_slices_are_one_run_main(void *arg)
 }
 TEST_IN_FORMAT_2(adjacent_slices_are_one_run)
 
-/* As in a time series: slices of random partitions often follow each other by chance. */
+/* As in a time series: slices of random partitions are often adjacent in the file. */
 static void random_slices_read_only_their_own_bytes_main(void *arg)
 {
     enum { N = 10, SLICES = 500, BYTES = N * (VALUE_BYTES + 50) };
