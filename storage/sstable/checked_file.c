@@ -96,7 +96,7 @@ static int check_blocks(checked_file *c, err_info *err)
         block_place place;
         block *b;
         if ((r = table_place_block(x.table, &held, i, &place, err)) == 0 &&
-            (r = table_read_block(x.table, &place, false, &b, err)) == 0)
+            (r = table_read_block(x.table, &(block_read){&place}, &b, err)) == 0)
             block_unref(b);
     }
     page_release(held.page);

@@ -299,12 +299,10 @@ int read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, err_in
     const extent b = locate(a, at);
     enter_run(a, b, hop);
     read_beyond(a, &c->page, b);
-    const bool keep = keeps_block(a, c->keep);
-    add_to_run(a, b);
-    if (!a->buffered)
-        return table_read_block(c->table, at, keep, &c->block, err);
     const byte_source buffer = {read_buffered, a};
-    return table_read_block_from(c->table, &buffer, at, keep, &c->block, err);
+    const block_read q = {at, keeps_block(a, c->keep), a->buffered ? &buffer : NULL};
+    add_to_run(a, b);
+    return table_read_block(c->table, &q, &c->block, err);
 }
 
 void read_ahead_end(read_ahead *a)

@@ -247,7 +247,7 @@ static int read_block(table_cursor *c, uint32_t number, int64_t hop, err_info *e
     if (r == 0 && c->ahead)
         r = read_ahead_block(c, &at, hop, err);
     else if (r == 0)
-        r = table_read_block(c->table, &at, c->keep, &c->block, err);
+        r = table_read_block(c->table, &(block_read){&at, c->keep}, &c->block, err);
     if (c->charged)
         account_resize(c->account, &c->charged, r == 0 ? c->block->cached.size : 0);
     return r;

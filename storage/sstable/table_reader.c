@@ -342,17 +342,12 @@ static int fetch_block(const table_input *in, const block_place *at, bool keep, 
     return 0;
 }
 
-int table_read_block(const table_reader *t, const block_place *at, bool keep, block **ret,
-                     err_info *err)
+int table_read_block(const table_reader *t, const block_read *q, block **ret, err_info *err)
 {
-    return fetch_block(&t->in, at, keep, ret, err);
-}
-
-int table_read_block_from(const table_reader *t, const byte_source *from, const block_place *at,
-                          bool keep, block **ret, err_info *err)
-{
+    if (!q->from)
+        return fetch_block(&t->in, q->at, q->keep, ret, err);
     table_input in = t->in;
-    in.read = from->read;
-    in.arg = from->arg;
-    return fetch_block(&in, at, keep, ret, err);
+    in.read = q->from->read;
+    in.arg = q->from->arg;
+    return fetch_block(&in, q->at, q->keep, ret, err);
 }

@@ -65,13 +65,14 @@ void table_prefetch_find(const table_reader *t, uint64_t head);
  * the last block. */
 uint64_t co_fn table_locate_block(const table_reader *t, uint32_t i);
 
+typedef struct block_read {
+    const block_place *at;
+    bool keep;               /* the block stays in the cache; that of a scan is evicted first */
+    const byte_source *from; /* supplies the file's bytes; NULL: the table's own input */
+} block_read;
 /* Returns NULL if the block is not in the cache; table_place_block and table_read_block then read
- * it. With `keep`, the block that is read stays in the cache; that of a scan is evicted first. */
+ * it. */
 block *table_cached_block(const table_reader *t, uint32_t i);
 int co_fn table_place_block(const table_reader *t, page_hold *h, uint32_t i, block_place *ret,
                             err_info *err);
-int co_fn table_read_block(const table_reader *t, const block_place *at, bool keep, block **ret,
-                           err_info *err);
-/* The same, but takes the file's bytes from another source. */
-int co_fn table_read_block_from(const table_reader *t, const byte_source *from,
-                                const block_place *at, bool keep, block **ret, err_info *err);
+int co_fn table_read_block(const table_reader *t, const block_read *q, block **ret, err_info *err);
