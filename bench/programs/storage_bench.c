@@ -10,6 +10,7 @@
 #include "base/allocator.h"
 #include "bench/programs/storage_load.h"
 #include "model/key.h"
+#include "storage/files/filter_loader.h"
 #include "storage/format/entry.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/read/caches.h"
@@ -242,6 +243,7 @@ static void ilion_main(void *arg)
     t.gc_grace_s = 0; /* so that a compaction drops deletions, too */
     storage_set_table(b->storage, &TABLE, &t);
     storage_limit_compactions(b->storage, 1, 0);
+    filter_loader_load_all(b->storage); /* before the clock starts, as RocksDB does when it opens */
     storage_start_caches(b->storage);
     for (int i = 0; i < b->load.n_operations; i++) {
         b->load.operation = b->load.operations[i];

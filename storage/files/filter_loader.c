@@ -42,13 +42,18 @@ static void co_fn load_table(storage *s, storage_table *t)
     env_yield_if_due(s->env);
 }
 
+void filter_loader_load_all(storage *s)
+{
+    for (storage_table *t = NULL; (t = table_next(s, t));)
+        load_table(s, t);
+}
+
 static void co_fn keep_filters_loaded(void *arg)
 {
     storage *s = arg;
-    do {
-        for (storage_table *t = NULL; (t = table_next(s, t));)
-            load_table(s, t);
-    } while (background_sleep_us(&s->tasks, PERIOD_US));
+    do
+        filter_loader_load_all(s);
+    while (background_sleep_us(&s->tasks, PERIOD_US));
 }
 
 void filter_loader_start(storage *s)

@@ -8,5 +8,7 @@
 #pragma once
 #include "storage/core/parts.h"
 
+/* Makes one pass over all tables. It must not run beside the background loader. */
+void co_fn filter_loader_load_all(storage *s);
 /* The loader runs until the storage is closed. */
 void filter_loader_start(storage *s);

@@ -280,8 +280,9 @@ static int co_fn hold_page_with_filter(const paged_index *x, page_hold *h, uint3
 
 /* ---- filters ---- */
 
-/* A damaged page is skipped. Returns false if the disk fails, which ends the load. */
-static bool co_fn load_section(paged_index *x, const section *s)
+/* Stores a section's filter, and caches the rest of its page like that of a scan. A damaged page is
+ * skipped. Returns false if the disk fails, which ends the load. */
+static bool co_fn load_section(paged_index *x, section *s)
 {
     page *p;
     err_info ignored;
@@ -289,6 +290,8 @@ static bool co_fn load_section(paged_index *x, const section *s)
     if (r < 0)
         return r == ERR_CORRUPT;
     resident_filter_store(&x->filter, s->filter.at, bytes_of(p->bytes, s->filter.n));
+    p = without_filter(p);
+    page_cache_put(x->from.cache, &s->slot, p, true);
     page_release(p);
     return true;
 }

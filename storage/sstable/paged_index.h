@@ -58,7 +58,8 @@ paged_index *paged_index_free(paged_index *x); /* NULL is fine; returns NULL */
 const paged_facts *paged_index_facts(const paged_index *x);
 
 /* Copies the filters of the next `pages` pages into memory, if the cache has room for all of the
- * file's filters. Returns true if pages remain. Only one caller at a time may load. */
+ * file's filters. The pages stay cached as far as there is free memory. Returns true if pages
+ * remain. Only one caller at a time may load. */
 bool co_fn paged_load_filter(paged_index *x, filter_rank rank, unsigned pages);
 bool paged_has_resident_filter(const paged_index *x);
 /* Also returns true if the page cannot be read. The seek that follows reports the error. */

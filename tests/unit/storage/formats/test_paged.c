@@ -479,16 +479,46 @@ static void a_filter_outlasts_the_pages(void **state)
     buf_done(&file);
 }
 
+static void the_pages_of_a_loaded_filter_are_not_read_again(void **state)
+{
+    buf file = {0};
+    opened o;
+    (void)state;
+    build_many(&file);
+    check(open_file(&o, buf_view(&file), 2 * FILTER_MEMORY, 0) == 0);
+    check(load_filter(&o, (filter_rank){0}));
+    check(find_blocks(&o, (page_hold){0}, 0, MANY) == 0);
+    close_file(&o);
+    buf_done(&file);
+}
+
+static void loading_a_filter_evicts_no_page_that_reads_use(void **state)
+{
+    enum { LIMIT = FILTER_MEMORY + (10 << 10), HOT = MANY / 20 };
+    buf file = {0};
+    opened o;
+    (void)state;
+    build_many(&file);
+    check(open_file(&o, buf_view(&file), 0, LIMIT) == 0);
+    check(find_blocks(&o, (page_hold){0}, 0, HOT) > 0 && load_filter(&o, (filter_rank){0}));
+    check(find_blocks(&o, (page_hold){0}, 0, HOT) == 0);
+    check(find_blocks(&o, (page_hold){0}, HOT, MANY) > 0); /* not all pages fit */
+    close_file(&o);
+    buf_done(&file);
+}
+
 static void a_resident_filter_is_not_cached_twice(void **state)
 {
-    enum { BUDGET = 2 * FILTER_MEMORY };
+    enum { BUDGET = 2 * FILTER_MEMORY, PRESSURE = 24 << 10 }; /* evicts pages, but no filter */
     err_info e = {0};
     buf file = {0};
     opened o;
     (void)state;
     build_many(&file);
     check(open_file(&o, buf_view(&file), BUDGET, 0) == 0 && load_filter(&o, (filter_rank){0}));
-    check(find_blocks(&o, (page_hold){0}, 0, MANY) > FILTER_MEMORY);
+    page_cache_charge(o.pages, PRESSURE);
+    page_cache_charge(o.pages, -PRESSURE);
+    check(paged_has_resident_filter(o.index) && find_blocks(&o, (page_hold){0}, 0, MANY) > 0);
     check(find_blocks(&o, (page_hold){0}, 0, MANY) == 0);
 
     /* A copy of blocks needs the filter in the page, even while another reader holds that. */
@@ -676,6 +706,8 @@ TEST_MAIN()
         cmocka_unit_test(a_raised_limit_is_used_before_the_block_cache_shrinks),
         cmocka_unit_test(threads_share_a_cache_that_is_too_small),
         cmocka_unit_test(a_filter_outlasts_the_pages),
+        cmocka_unit_test(the_pages_of_a_loaded_filter_are_not_read_again),
+        cmocka_unit_test(loading_a_filter_evicts_no_page_that_reads_use),
         cmocka_unit_test(a_resident_filter_is_not_cached_twice),
         cmocka_unit_test(pages_regain_a_filter_that_was_evicted),
         cmocka_unit_test(filters_of_large_and_old_runs_are_evicted_first),
