@@ -4,8 +4,12 @@
  * pays only for the shards that it has passed. */
 #include "storage/core/failure.h"
 #include "storage/files/unopened.h"
-#include "storage/index/lookup.h"
+#include "storage/index/intersection.h"
 #include "storage/index/terms_file.h"
+
+/* The work of one seek in leaving out candidates, counted in steps over postings. */
+enum { SKIPPED_STEPS_MAX = 1024, TEST_STEPS = 16 };
+enum { CLOCK_SKEW_S = 2 };
 
 typedef struct source {
     bytes key;      /* its candidate, or a lower bound of it */
@@ -21,6 +25,8 @@ struct index_cursor {
     table_version *version; /* NULL: there is no such table */
     size_t n;
     source *heap; /* by key */
+    vec(intersection *) intersections;
+    buf after; /* the least key after the last candidate that was left out */
 };
 
 static void sift_down(index_cursor *c, size_t i)
@@ -70,7 +76,8 @@ static int co_fn seek_source(lookup *x, source *s, bytes from)
     return r > 0 || (r == ERR_IO && is_left_out(x, s->sstable)) ? 0 : r;
 }
 
-int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key)
+/* Brings the source with the first candidate at or after `from` to the top of the heap. */
+static int co_fn seek_all(index_cursor *c, bytes from)
 {
     while (c->n && (!c->heap[0].is_sought || bytes_cmp(c->heap[0].key, from) < 0)) {
         int r = seek_source(&c->x, &c->heap[0], from);
@@ -82,8 +89,84 @@ int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key)
         }
         sift_down(c, 0);
     }
-    *ret_key = c->n ? c->heap[0].key : BYTES_NULL;
     return 0;
+}
+
+/* The least key at which another source than the first may have a candidate; null: none. */
+static bytes second_key(const index_cursor *c)
+{
+    bytes least = BYTES_NULL;
+    for (size_t i = 1; i < c->n && i <= 2; i++)
+        least = least_key(least, c->heap[i].key);
+    return least;
+}
+
+/* Leaves out the first candidate, which this intersection has rejected. Returns the steps taken. */
+static int co_fn leave_out(index_cursor *c, intersection *by)
+{
+    source *top = c->heap;
+    c->after.n = 0;
+    buf_bytes(&c->after, top->key);
+    buf_u8(&c->after, 0);
+    top->is_sought = false;
+    int r = top->file ? intersection_skip(by, top->file, second_key(c), SKIPPED_STEPS_MAX) : 0;
+    return r < 0 ? r : r + TEST_STEPS;
+}
+
+/* Returns 0 if the first candidate passes all intersections, and otherwise as leave_out does. */
+static int co_fn test_candidate(index_cursor *c)
+{
+    for (size_t i = 0; i < c->intersections.n; i++) {
+        int r = intersection_test(c->intersections.p[i], c->heap->key, c->heap->file);
+        if (r <= 0)
+            return r < 0 ? r : leave_out(c, c->intersections.p[i]);
+    }
+    return 0;
+}
+
+int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key)
+{
+    int r = seek_all(c, from);
+    for (int steps = 0; r == 0 && c->n && steps < SKIPPED_STEPS_MAX;) {
+        if ((r = test_candidate(c)) <= 0)
+            break;
+        steps += r;
+        r = seek_all(c, buf_view(&c->after));
+    }
+    *ret_key = c->n ? c->heap[0].key : BYTES_NULL;
+    return r;
+}
+
+static table_version *searched_version(const index_cursor *c)
+{
+    return c->x.q.partition.p ? table_version_slice(c->version, c->x.q.partition) : c->version;
+}
+
+void index_cursor_intersect(index_cursor *c, const term_search *terms)
+{
+    if (c->version)
+        vec_push(&c->intersections, intersection_new(&c->x, searched_version(c), terms));
+}
+
+/* With best_effort, a row may have seemed absent because its SSTable was unreadable. A client can
+ * also ask for a time in the future, which would make the run useless to other queries. */
+void index_cursor_mark_stale(index_cursor *c, bytes first, bytes last)
+{
+    lookup *x = &c->x;
+    must(x->q.terms.match == TERM_EQUAL);
+    if (!c->version || x->storage->o.disk_failure == POLICY_BEST_EFFORT ||
+        x->q.now_s > env_now_us(x->rq->env) / 1000000 + CLOCK_SKEW_S)
+        return;
+    const table_version *v = searched_version(c);
+    for (unsigned i = 0; i < v->n_sstables; i++) {
+        const sstable_stats *st = sstable_get_stats(v->sstables[i]);
+        if (bytes_cmp(st->max_key, first) < 0 || bytes_cmp(st->min_key, last) > 0)
+            continue;
+        file_source *s = file_source_new(x, v->sstables[i]);
+        if (s)
+            file_source_mark_stale(s, first, last);
+        file_source_free(s);
+    }
 }
 
 int co_fn index_cursor_pass_older(index_cursor *c, bytes until, int64_t timestamp)
@@ -127,12 +210,12 @@ int index_cursor_open(storage *s, const request *rq, const index_lookup *q, inde
     if (r < 0)
         return r;
     index_cursor *c = *ret = xmalloc(sizeof *c);
-    *c = (index_cursor){{s, t, rq, *q}, table_hold(t, rq->env->worker)};
-    arena_init(&c->x.scratch, 2048);
+    *c = (index_cursor){.hold = table_hold(t, rq->env->worker)};
+    lookup_init(&c->x, s, t, rq, q);
     if (!t)
         return 0;
     c->version = table_begin_read(t, rq->env->worker);
-    add_sources(c, q->partition.p ? table_version_slice(c->version, q->partition) : c->version);
+    add_sources(c, searched_version(c));
     return 0;
 }
 
@@ -144,15 +227,17 @@ void index_cursor_close(index_cursor *c)
     env *e = x->rq->env;
     for (size_t i = 0; i < c->n; i++)
         source_done(&c->heap[i]);
+    for (size_t i = 0; i < c->intersections.n; i++)
+        intersection_free(c->intersections.p[i]);
+    lookup_done(x);
     if (c->version) {
-        counters_add_examined(table_counters_of(x->table, e->worker), x->entries, x->bytes);
         attached_report_scan(x->storage, x->table, e,
                              x->q.terms.match == TERM_ANY ? 0 : x->memtable_entries);
         table_end_read(x->storage, x->table, e->worker, c->version);
     }
     table_release(&c->hold);
-    arena_done(&x->scratch);
-    buf_done(&x->probed);
+    vec_done(&c->intersections);
+    buf_done(&c->after);
     free(c->heap);
     free(c);
 }

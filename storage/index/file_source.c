@@ -19,6 +19,8 @@ struct file_source {
     sstable_iter *rows;
     buf key; /* of a large candidate */
     bool has_begun;
+    place_range stale;   /* the next run of stale postings; zero: not yet looked up */
+    uint64_t place;      /* of the candidate */
     uint64_t next, last; /* places: none before `next` is a candidate, and none after `last` */
     struct {
         bool has_waited;    /* for the disk; until then nothing is started early */
@@ -114,6 +116,22 @@ static int co_fn narrow_places(file_source *s, bytes from)
     return r;
 }
 
+/* postings_seek from `next` on, without the postings that are known to be stale. */
+static int co_fn seek_postings(file_source *s, uint64_t *ret)
+{
+    const index_lookup *q = &s->x->q;
+    for (;;) {
+        int r = postings_seek(&s->postings, s->next, ret);
+        if (r < 0 || *ret == NO_POSTING || q->terms.match != TERM_EQUAL)
+            return r;
+        if (*ret >= s->stale.last)
+            s->stale = stale_runs_find(&s->file->stale, q->terms.from, *ret, q->now_s);
+        if (*ret < s->stale.first)
+            return 0;
+        s->next = s->stale.last + 1;
+    }
+}
+
 /* Starts to read the blocks of the next postings, from this block on. A query may end soon, so
  * their number grows with the blocks that it has used. */
 static void co_fn start_next_blocks(file_source *s, uint32_t current)
@@ -150,10 +168,10 @@ static int co_fn seek_posting(file_source *s, uint64_t posting)
     return r;
 }
 
-/* Moves the rows' iterator to a posting. Returns 1 if its key is not before `from`. */
-static int co_fn visit_posting(file_source *s, uint64_t posting, bytes from)
+/* After the rows' iterator has sought a posting with the result r: returns 1 if its key is not
+ * before `from`. */
+static int co_fn arrive_at_posting(file_source *s, int r, bytes from)
 {
-    int r = seek_posting(s, posting);
     if (r == ERR_NOT_FOUND)
         return give_up_file(s, r);
     if (r == 0)
@@ -168,12 +186,13 @@ static int co_fn follow_postings(file_source *s, bytes from)
     int r = narrow_places(s, from);
     while (r == 0 && s->file && s->next <= s->last) {
         uint64_t posting;
-        r = postings_seek(&s->postings, s->next, &posting);
+        r = seek_postings(s, &posting);
         if (r < 0)
             return give_up_file(s, r);
         if (posting == NO_POSTING || (!s->postings.overflows && posting > s->last))
             return 0;
-        r = s->postings.overflows ? scan_rows(s, from, posting) : visit_posting(s, posting, from);
+        r = s->postings.overflows ? scan_rows(s, from, posting)
+                                  : arrive_at_posting(s, seek_posting(s, posting), from);
         s->next = (r > 0 ? sstable_iter_place(s->rows) : posting) + (r != SOURCE_PAUSED);
     }
     return r;
@@ -182,6 +201,7 @@ static int co_fn follow_postings(file_source *s, bytes from)
 /* A query has a candidate in each SSTable, so it must not hold the blocks of large ones. */
 static bytes take_candidate(file_source *s)
 {
+    s->place = sstable_iter_place(s->rows);
     if (!is_at_large_row(s))
         return sstable_iter_key(s->rows);
     s->key.n = 0;
@@ -200,10 +220,111 @@ int co_fn file_source_seek(file_source *s, bytes from, bytes *ret_key)
     return r == 1 ? 0 : r;
 }
 
+/* ---- intersections ---- */
+
+const sstable *file_source_sstable(const file_source *s)
+{
+    return s->of;
+}
+
+/* Moves `next` to the first posting from there on. Returns 1, or 0 if the postings do not tell
+ * where the candidates are. */
+static int co_fn advance_to_posting(file_source *s)
+{
+    uint64_t posting;
+    if (!s->file)
+        return 0;
+    int r = seek_postings(s, &posting);
+    if (r < 0)
+        return give_up_file(s, r);
+    s->next = s->postings.overflows ? s->next : posting;
+    return !s->postings.overflows;
+}
+
+/* Compares the key with those of the postings in the block that would hold its row. */
+static int co_fn test_by_key(file_source *s, bytes key)
+{
+    uint64_t first;
+    int r = sstable_iter_find_place(s->rows, key, &first, s->x->rq->err);
+    for (s->next = r < 0 ? s->next : MAX(s->next, first); r == 0; s->next++) {
+        if ((r = advance_to_posting(s)) <= 0)
+            return r < 0 ? r : 1;
+        if (s->next >> 32 > first >> 32)
+            return 0;
+        r = arrive_at_posting(s, sstable_iter_seek_place(s->rows, s->next, s->x->rq->err), key);
+        if (r > 0)
+            return bytes_eq(take_candidate(s), key);
+    }
+    return r;
+}
+
+static int co_fn test_by_place(file_source *s, uint64_t place)
+{
+    s->next = MAX(s->next, place);
+    int r = advance_to_posting(s);
+    return r < 0 ? r : r == 0 || s->next == place;
+}
+
+int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by)
+{
+    int r =
+        found_by && found_by->of == s->of ? test_by_place(s, found_by->place) : test_by_key(s, key);
+    return r == 0 && s->next == NO_POSTING ? SOURCE_ENDED : r;
+}
+
+/* The two sources leapfrog: each seeks the other's next posting. `tested` is never sought beyond
+ * `limit`, because it must still answer for the rows from there on. */
+int co_fn file_source_skip(file_source *s, file_source *tested, bytes until, int most_steps)
+{
+    uint64_t limit = NO_POSTING;
+    int steps = 0, r = 0;
+    if (until.p && sstable_iter_find_place(s->rows, until, &limit, &(err_info){0}) < 0)
+        return 0;
+    while (steps++ < most_steps && (r = advance_to_posting(s)) > 0 && s->next < limit) {
+        r = tested ? test_by_place(tested, s->next) : 0;
+        if (r != 0)
+            break;
+        s->next = tested ? MIN(tested->next, limit) : limit;
+    }
+    return r < 0 ? r : steps;
+}
+
+/* ---- stale postings ---- */
+
+/* The place of the first entry at or after a key; NO_POSTING: there is none. */
+static int co_fn find_exact_place(sstable_iter *rows, bytes key, uint64_t *ret)
+{
+    int r = sstable_iter_seek(rows, key, false, &(err_info){0});
+    *ret = sstable_iter_valid(rows) ? sstable_iter_place(rows) : NO_POSTING;
+    return r;
+}
+
+void co_fn file_source_mark_stale(file_source *s, bytes first, bytes last)
+{
+    place_range run;
+    if (!s->file || find_exact_place(s->rows, first, &run.first) < 0 ||
+        find_exact_place(s->rows, last, &run.last) < 0)
+        return;
+    const bool has_last = run.last != NO_POSTING && bytes_eq(sstable_iter_key(s->rows), last);
+    if (run.first == run.last && !has_last)
+        return;
+    run.last -= !has_last;
+    stale_runs_add(&s->file->stale, s->x->q.terms.from, run, s->x->q.now_s);
+}
+
+/* ---- life cycle ---- */
+
+static bool has_expired(const sstable *of, int64_t now_s)
+{
+    const uint32_t until_s = sstable_get_stats(of)->max_local_deletion_s;
+    return until_s != NO_DELETION_TIME && until_s < now_s;
+}
+
 file_source *co_fn file_source_new(lookup *x, sstable *of)
 {
     const term_search *terms = &x->q.terms;
-    if (x->q.partition.p && !sstable_may_contain(of, x->q.partition))
+    if (has_expired(of, x->q.now_s) ||
+        (x->q.partition.p && !sstable_may_contain(of, x->q.partition)))
         return NULL;
     attached_file *f =
         terms->match == TERM_ANY ? NULL : attached_find(of, &terms_kind, &terms->index->base);

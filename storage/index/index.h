@@ -44,6 +44,7 @@ typedef struct term_search {
     bytes from, to; /* `to` is exclusive; null: there is no end */
     bool (*accepts)(const void *arg, bytes term, arena *scratch); /* NULL: all */
     const void *arg;
+    bool is_static; /* only static rows have terms */
 } term_search;
 
 typedef struct index_lookup {
@@ -51,7 +52,21 @@ typedef struct index_lookup {
     term_search terms;
     bytes end;       /* a storage key, exclusive; null: there is none */
     bytes partition; /* the prefix of the only partition that is asked for; or null */
+    bytes start;     /* the storage key that the cursor will seek first */
+    int64_t now_s;   /* values that have expired by then may be left out */
 } index_lookup;
+
+typedef struct index_estimate {
+    const index_lookup *lookup;
+    /* Those near the lookup's start, stale ones included. A memtable or SSTable that must be
+     * scanned counts with all its rows, and a static row with those of its partition. */
+    uint64_t candidates;
+    bool is_partial; /* the count has stopped, because another lookup has fewer */
+} index_estimate;
+/* Estimates lookups of the same table and keys, for a page of so many rows. Returns the position of
+ * the first one with the fewest candidates. This costs about as much as opening its cursor. */
+int co_fn index_compare_lookups(storage *s, const request *rq, index_estimate *all, unsigned n,
+                                uint32_t wanted_rows);
 
 /* It sees the rows that were written before it was opened. The request and what the lookup points
  * to must outlive it. */
@@ -61,6 +76,12 @@ int index_cursor_open(storage *s, const request *rq, const index_lookup *q, inde
  * is null if there is none, and is valid until the next call. `from` must not decrease from call to
  * call. */
 int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key);
+/* From now on, leaves out most candidates whose rows do not match this search too. Some still
+ * come, so that a seek takes a bounded time. What the search points to must outlive the cursor. */
+void index_cursor_intersect(index_cursor *c, const term_search *terms);
+/* Tells the cursor of an equality that no row from the key `first` to the key `last` has its term
+ * at now_s. Later cursors then skip these postings of the SSTables that this one has. */
+void co_fn index_cursor_mark_stale(index_cursor *c, bytes first, bytes last);
 /* Skips the candidates before `until` in the SSTables that have no timestamp above `timestamp`. */
 int co_fn index_cursor_pass_older(index_cursor *c, bytes until, int64_t timestamp);
 void index_cursor_close(index_cursor *c); /* NULL is fine */

@@ -3,6 +3,21 @@
 
 enum { CHECK_ENTRIES = 256, CHECK_BYTES = 64 << 10 };
 
+void lookup_init(lookup *x, storage *s, storage_table *t, const request *rq, const index_lookup *q)
+{
+    *x = (lookup){s, t, rq, *q};
+    arena_init(&x->scratch, 2048);
+}
+
+void lookup_done(lookup *x)
+{
+    if (x->table)
+        counters_add_examined(table_counters_of(x->table, x->rq->env->worker), x->entries,
+                              x->bytes);
+    arena_done(&x->scratch);
+    buf_done(&x->probed);
+}
+
 int co_fn lookup_step(lookup *x, size_t size)
 {
     if (x->scratch.used)

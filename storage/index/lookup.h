@@ -18,6 +18,9 @@ typedef struct lookup {
     uint64_t memtable_entries; /* entries scanned because the first memtable lacks the index */
 } lookup;
 
+void lookup_init(lookup *x, storage *s, storage_table *t, const request *rq, const index_lookup *q);
+/* Adds what was examined to the table's counters. */
+void lookup_done(lookup *x);
 /* Counts an entry, and now and then yields and checks the request's limits. */
 int co_fn lookup_step(lookup *x, size_t bytes);
 /* Whether a term matches. The term must not be less than the search's `from`. */
@@ -32,11 +35,30 @@ static inline bool lookup_is_past_key(const lookup *x, bytes key)
 {
     return x->q.end.p && bytes_cmp(key, x->q.end) >= 0;
 }
+/* A null key stands for the end. */
+static inline bytes least_key(bytes a, bytes b)
+{
+    return !a.p || (b.p && bytes_cmp(b, a) < 0) ? b : a;
+}
 /* Returns 1 if the entry is a row with a matching term that `covering` does not delete, 0 if it is
  * not, or an error. */
 int co_fn lookup_matches(lookup *x, bytes key, bytes value, deletion covering);
 
 /* ---- memtable_source.c ---- */
+/* The two parts of an entry of a memtable's index. */
+static inline bytes term_of_entry(const btree_entry *e)
+{
+    return bytes_of(e->key, e->value_size);
+}
+static inline bytes key_of_entry(const btree_entry *e)
+{
+    return bytes_from(btree_key(e), e->value_size);
+}
+static inline unsigned stripe_number(memtable *m, bytes key)
+{
+    return (unsigned)(memtable_stripe_of(m, key) - m->stripes);
+}
+
 typedef struct memtable_source memtable_source;
 memtable_source *memtable_source_new(lookup *x, memtable *m, bool takes_writes);
 int co_fn memtable_source_seek(memtable_source *s, bytes from, bytes *ret_key);
@@ -44,10 +66,21 @@ void memtable_source_free(memtable_source *s); /* NULL is fine */
 
 /* ---- file_source.c ---- */
 typedef struct file_source file_source;
-/* Returns NULL if the filters show that the SSTable has no candidate. */
+/* Returns NULL if the statistics or the filters show that the SSTable has no candidate. */
 file_source *co_fn file_source_new(lookup *x, sstable *of);
 /* A scan returns SOURCE_PAUSED now and then, with a lower bound of its candidate, because the other
  * sources may fill the page before it. The next seek continues from there at the earliest. */
-enum { SOURCE_PAUSED = 2 };
+enum { SOURCE_PAUSED = 2, SOURCE_ENDED };
 int co_fn file_source_seek(file_source *s, bytes from, bytes *ret_key);
+const sstable *file_source_sstable(const file_source *s);
+/* For a source that is never sought: returns 1 if the row with this key may be a candidate, 0 if it
+ * is none, and SOURCE_ENDED if no later row is either. Keys must not decrease. `found_by` is NULL,
+ * or a source of another search whose candidate this row is. */
+int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by);
+/* Makes the next seek pass over the candidates before the key `until` (null: all) that `tested`
+ * lacks. That is a source of the same SSTable, or NULL for one without candidates. Returns the
+ * number of steps taken. */
+int co_fn file_source_skip(file_source *s, file_source *tested, bytes until, int most_steps);
+/* For a new source; see index_cursor_mark_stale. It does nothing after an error. */
+void co_fn file_source_mark_stale(file_source *s, bytes first, bytes last);
 void file_source_free(file_source *s); /* NULL is fine */

@@ -29,21 +29,6 @@ struct memtable_source {
     partition_moment stale_at;
 };
 
-static bytes term_of(const btree_entry *e)
-{
-    return bytes_of(e->key, e->value_size);
-}
-
-static bytes key_of(const btree_entry *e)
-{
-    return bytes_from(btree_key(e), e->value_size);
-}
-
-static unsigned stripe_number(memtable *m, bytes key)
-{
-    return (unsigned)(memtable_stripe_of(m, key) - m->stripes);
-}
-
 /* ---- stale entries ---- */
 
 /* The newest deletion of the partition or of a range that covers the row. */
@@ -70,7 +55,7 @@ static int find_covering(memtable_source *s, bytes prefix, bytes rest, uint8_t p
 static int co_fn check_entry(memtable_source *s, const btree_entry *e)
 {
     lookup *x = s->x;
-    bytes key = key_of(e), value;
+    bytes key = key_of_entry(e), value;
     if (bytes_eq(key, s->stale_key)) {
         memtable_forget_term(s->m, &x->q.terms.index->base, e, s->stale_at);
         return lookup_step(x, key.n);
@@ -106,12 +91,12 @@ static int co_fn seek_equal(memtable_source *s, bytes from, bytes *ret_key)
     term_batch b = {s->stripe, buf_view(&s->sought), .wanted = EQUAL_BATCH, .entries = entries};
     while (memtable_list_terms(s->m, &s->x->q.terms.index->base, &b)) {
         for (size_t i = 0; i < b.n; i++) {
-            if (lookup_is_past_term(s->x, term_of(entries[i])) ||
-                lookup_is_past_key(s->x, key_of(entries[i])))
+            if (lookup_is_past_term(s->x, term_of_entry(entries[i])) ||
+                lookup_is_past_key(s->x, key_of_entry(entries[i])))
                 return 1;
             int r = check_entry(s, entries[i]);
             if (r > 0)
-                *ret_key = key_of(entries[i]);
+                *ret_key = key_of_entry(entries[i]);
             if (r != 0)
                 return r;
         }
@@ -128,9 +113,9 @@ static int co_fn seek_collected(memtable_source *s, bytes from, bytes *ret_key)
 {
     for (; s->taken < s->found.n; s->taken++) {
         const btree_entry *e = s->found.p[s->taken];
-        int r = bytes_cmp(key_of(e), from) < 0 ? 0 : check_entry(s, e);
+        int r = bytes_cmp(key_of_entry(e), from) < 0 ? 0 : check_entry(s, e);
         if (r > 0)
-            *ret_key = key_of(e);
+            *ret_key = key_of_entry(e);
         if (r != 0)
             return r;
     }
@@ -169,8 +154,8 @@ static int co_fn scan_rows(memtable_source *s, bytes from, bytes *ret_key)
 
 static int by_key(const void *a, const void *b)
 {
-    return bytes_cmp(key_of(*(const btree_entry *const *)a),
-                     key_of(*(const btree_entry *const *)b));
+    return bytes_cmp(key_of_entry(*(const btree_entry *const *)a),
+                     key_of_entry(*(const btree_entry *const *)b));
 }
 
 static void restart_collection(memtable_source *s)
@@ -198,10 +183,10 @@ static int co_fn collect(memtable_source *s, bytes from)
     }
     s->removals = b.removals;
     size_t i = 0;
-    for (; i < b.n && !lookup_is_past_term(x, term_of(entries[i])); i++) {
-        bytes key = key_of(s->last = entries[i]);
-        if (bytes_cmp(term_of(s->last), x->q.terms.from) >= 0 && bytes_cmp(key, from) >= 0 &&
-            !lookup_is_past_key(x, key) && lookup_accepts(x, term_of(s->last)))
+    for (; i < b.n && !lookup_is_past_term(x, term_of_entry(entries[i])); i++) {
+        bytes key = key_of_entry(s->last = entries[i]);
+        if (bytes_cmp(term_of_entry(s->last), x->q.terms.from) >= 0 && bytes_cmp(key, from) >= 0 &&
+            !lookup_is_past_key(x, key) && lookup_accepts(x, term_of_entry(s->last)))
             vec_push(&s->found, s->last);
         int r = lookup_step(x, s->last->key_size);
         if (r < 0)

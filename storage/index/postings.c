@@ -23,24 +23,24 @@ static bytes cut_to_bound(bytes term)
     return bytes_of(term.p, MIN(term.n, TERMS_BOUND_BYTES));
 }
 
-static bool co_fn segment_may_match(lookup *x, const terms_file *f, uint32_t number, buf *key)
+bool co_fn postings_may_exist_in(lookup *x, const terms_file *f, uint32_t segment)
 {
     const term_search *s = &x->q.terms;
-    const terms_segment *g = &f->segments.p[number];
+    const terms_segment *g = &f->segments.p[segment];
     bytes last = s->match == TERM_EQUAL ? s->from : s->to;
     if (bytes_cmp(cut_to_bound(s->from), g->greatest) > 0 ||
         (last.p && bytes_cmp(last, g->least) < 0))
         return false;
     if (s->match != TERM_EQUAL)
         return true;
-    terms_key_begin(key, number, 0, s->from);
-    return sstable_may_contain(f->table, buf_view(key));
+    terms_key_begin(&x->probed, segment, 0, s->from);
+    return sstable_may_contain(f->table, buf_view(&x->probed));
 }
 
 bool co_fn postings_may_exist(lookup *x, const terms_file *f)
 {
     uint32_t i = 0;
-    while (i < f->segments.n && !segment_may_match(x, f, i, &x->probed))
+    while (i < f->segments.n && !postings_may_exist_in(x, f, i))
         i++;
     return i < f->segments.n;
 }
@@ -278,7 +278,7 @@ static int co_fn open_segment(postings *p, uint64_t from)
 {
     p->is_open = true;
     p->scan_until = p->file->segments.p[p->segment].last_posting;
-    if (!segment_may_match(p->x, p->file, p->segment, &p->key))
+    if (!postings_may_exist_in(p->x, p->file, p->segment))
         return 0;
     int r = p->x->q.terms.match == TERM_EQUAL ? open_term(p, from) : open_range(p, from);
     for (size_t i = p->heap.n / 2; i-- > 0;)

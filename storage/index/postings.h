@@ -28,6 +28,11 @@ typedef struct postings {
 
 /* Returns false if the file's filter and bounds show that no term matches. */
 bool co_fn postings_may_exist(lookup *x, const terms_file *f);
+bool co_fn postings_may_exist_in(lookup *x, const terms_file *f, uint32_t segment);
+/* Estimates the matching postings at these places (postings_estimate.c). ERR_NOT_FOUND: the search
+ * tests each term, and there are too many. */
+int co_fn postings_estimate(lookup *x, const terms_file *f, place_range places, uint64_t *ret);
+
 void postings_init(postings *p, lookup *x, const terms_file *f);
 /* The first posting that is not less than `from`, which must not decrease; or NO_POSTING. If it
  * sets `overflows`, the result is the last place to scan instead. */

@@ -232,7 +232,8 @@ static deletion find_covering(terms_build *b, uint8_t part, bytes clustering)
                : b->deletion;
 }
 
-/* A flush keeps rows that a partition or range deletion covers. They get no terms. */
+/* A flush keeps rows that a partition or range deletion covers, and values that have expired. They
+ * get no terms. */
 static int take_entry(terms_build *b, bytes key, bytes value, err_info *err)
 {
     const indexer *by = (const indexer *)b->from.index;
@@ -249,6 +250,8 @@ static int take_entry(terms_build *b, bytes key, bytes value, err_info *err)
         return result;
     if (bytes_eq(prefix, buf_view(&b->partition)))
         row_apply_deletion(&r, find_covering(b, part, r.clustering));
+    if (row_can_die(&r))
+        row_purge(&r, sstable_get_stats(b->from.sstable)->created_s, INT64_MIN, INT64_MIN);
     add_terms(b, by->terms(by, prefix, &r, &b->scratch));
     return 0;
 }

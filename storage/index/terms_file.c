@@ -98,6 +98,7 @@ static void close_file(attached_file *base)
     terms_file *f = (terms_file *)base;
     sstable_unref(f->table);
     vec_done(&f->segments);
+    stale_runs_done(&f->stale);
     free(f->directory);
     free(f);
 }
@@ -105,6 +106,7 @@ static void close_file(attached_file *base)
 static int open_file(const attached_source *from, attached_file **ret, err_info *err)
 {
     terms_file *f = xzalloc(sizeof *f);
+    stale_runs_init(&f->stale);
     int r = files_open_derived(from->storage, from->path, &f->table, err);
     if (r == 0)
         r = read_directory(f, from, err);

@@ -17,6 +17,7 @@
  */
 #pragma once
 #include "storage/attached/attached.h"
+#include "storage/index/stale_runs.h"
 
 enum {
     TERMS_FILE_VERSION = 1,
@@ -41,6 +42,7 @@ typedef struct terms_file {
     uint64_t postings; /* at level 0 */
     vec(terms_segment) segments;
     uint8_t *directory; /* the value that the segments point into */
+    stale_runs stale;
 } terms_file;
 
 /* ---- keys ---- */

@@ -71,6 +71,17 @@ size_t memtable_rows(memtable *m)
     return n;
 }
 
+size_t memtable_count_partitions(memtable *m)
+{
+    size_t n = 0;
+    for (unsigned i = 0; i < m->n_stripes; i++) {
+        pthread_mutex_lock(&m->stripes[i].lock);
+        n += m->stripes[i].n_partitions;
+        pthread_mutex_unlock(&m->stripes[i].lock);
+    }
+    return n;
+}
+
 int64_t memtable_min_timestamp(const memtable *m)
 {
     return atomic_load(&m->min_timestamp);
@@ -143,6 +154,7 @@ static btree_entry *partition_to_write(memtable_stripe *s, arena *memory, bytes 
     if (!p)
         p = btree_insert(&s->partitions, memory, prefix);
     s->was_there = p->below.root;
+    s->n_partitions += !s->was_there;
     return p;
 }
 

@@ -41,6 +41,7 @@ typedef struct memtable_stripe {
     btree partitions;
     bool was_there;  /* the partition that was written last */
     bool is_indexed; /* it has entries in memtable.indexes */
+    uint32_t n_partitions;
     _Alignas(64) _Atomic uint32_t puts[MEMTABLE_COUNTERS];
 } __attribute__((aligned(64))) memtable_stripe;
 
@@ -79,6 +80,7 @@ memtable *memtable_ref(memtable *m);
 memtable *memtable_unref(memtable *m); /* NULL is fine; returns NULL */
 bool memtable_is_empty(const memtable *m);
 size_t memtable_rows(memtable *m);
+size_t memtable_count_partitions(memtable *m);
 /* The least timestamp of what was put in, shadowed or not; INT64_MAX: nothing. Never greater than
  * that of anything a reader has seen in it. */
 int64_t memtable_min_timestamp(const memtable *m);

@@ -1,6 +1,7 @@
 /* Index lookups against a model of the rows, through random histories and with damaged terms files.
  *
- * A lookup must list each live row that matches. After a full compaction it must list no other. A
+ * A lookup must list each live row that matches, also if it is intersected with a second search or
+ * has been told of stale rows. After a full compaction it must list no other. A
  * lookup that distrusts a file scans the SSTable and still answers right, so warnings are checked
  * too. The arguments FIRST and COUNT choose other seeds. */
 #include <sys/param.h>
@@ -364,6 +365,10 @@ typedef struct walk {
     bool is_exact; /* it must list only rows that match */
     bool skips;    /* it passes over rows */
     bool is_disturbed;
+    term_search also;    /* without an index: there is no second search */
+    bool is_intersected; /* the cursor has got that */
+    bool reports_stale;  /* it tells the cursor of the rows that do not match */
+    unsigned stale_from; /* the first of those before `next` */
 } walk;
 
 static walk draw_walk(world *w, arena *a)
@@ -383,6 +388,14 @@ static walk draw_walk(world *w, arena *a)
         k.q.end = w->rows[k.end].key;
     }
     k.is_exact = w->is_compacted && k.q.terms.match != TERM_ANY;
+    k.q.start = w->rows[k.next].prefix;
+    k.q.now_s = now_s(w);
+    k.stale_from = k.next;
+    k.reports_stale = k.q.terms.match == TERM_EQUAL && !k.skips && below(w, 2);
+    if (!k.reports_stale && below(w, 2)) {
+        k.also = draw_search(w, a);
+        k.also.is_static = !below(w, 4);
+    }
     return k;
 }
 
@@ -398,12 +411,19 @@ static bytes draw_position(world *w, const walk *k, arena *a)
     return k->next ? arena_join(a, r[-1].key, BYTES_LIT("\0")) : BYTES_EMPTY;
 }
 
+/* Whether the cursor's second search lets it leave out the next row. */
+static bool fails_intersection(const world *w, const walk *k)
+{
+    const model_row *r = &w->rows[k->next - (k->also.is_static ? k->next % w->shape.rows : 0)];
+    return k->is_intersected && (r->changed_at > k->opened_at || !row_matches(r, &k->also));
+}
+
 /* Advances over the rows that the cursor has left out, and over its candidate. */
 static void pass_candidate(const world *w, walk *k, bytes key)
 {
     for (; k->next < k->end && !(key.p && bytes_eq(w->rows[k->next].key, key)); k->next++)
         check(w->rows[k->next].changed_at > k->opened_at ||
-              !row_matches(&w->rows[k->next], &k->q.terms));
+              !row_matches(&w->rows[k->next], &k->q.terms) || fails_intersection(w, k));
     if (!key.p)
         return;
     check(k->next < k->end);
@@ -423,18 +443,52 @@ static void disturb(world *w, walk *k)
     k->is_disturbed = below(w, 2);
 }
 
+/* After the candidate before `next`: reports the rows since the last match, as they are now. */
+static void report_stale(world *w, walk *k, index_cursor *c, bytes key)
+{
+    unsigned end = k->stale_from;
+    while (end < k->next && !row_matches(&w->rows[end], &k->q.terms))
+        end++;
+    if (key.p && end == k->next && below(w, 8))
+        return;
+    if (end > k->stale_from)
+        index_cursor_mark_stale(c, w->rows[k->stale_from].key, w->rows[end - 1].key);
+    k->stale_from = k->next;
+}
+
+/* The choice has a complete count, which is the lowest, in either order of the searches. */
+static void compare_searches(world *w, const walk *k, const request *rq)
+{
+    index_lookup other = k->q;
+    other.terms = k->also;
+    index_estimate one_way[] = {{&k->q}, {&other}}, other_way[] = {{&other}, {&k->q}};
+    int first = index_compare_lookups(w->x.n.s, rq, one_way, 2, 100);
+    check(first >= 0 && !one_way[first].is_partial);
+    check(one_way[first].candidates <= one_way[!first].candidates);
+    int second = index_compare_lookups(w->x.n.s, rq, other_way, 2, 100);
+    check(second >= 0 && other_way[second].candidates <= other_way[!second].candidates);
+}
+
 static void follow(world *w, walk k, arena *a)
 {
     index_cursor *c;
     err_info e = {0};
     const request *rq = REQUEST(w->x.n.e, a, &e);
+    if (k.also.index)
+        compare_searches(w, &k, rq);
     ok(index_cursor_open(w->x.n.s, rq, &k.q, &c));
     while (k.next < k.end) {
         bytes key;
+        if (k.also.index && !k.is_intersected && below(w, 2)) {
+            index_cursor_intersect(c, &k.also);
+            k.is_intersected = true;
+        }
         if (k.is_disturbed && !below(w, 4))
             disturb(w, &k);
         ok(index_cursor_seek(c, draw_position(w, &k, a), &key));
         pass_candidate(w, &k, key);
+        if (k.reports_stale)
+            report_stale(w, &k, c, key);
         k.next += k.skips && !below(w, 4) ? below(w, 1 + w->n_rows / 8) : 0;
     }
     index_cursor_close(c);
@@ -531,6 +585,35 @@ static void declare_both(world *w)
     declare_indexes(w);
 }
 
+/* In a compacted table, an estimate is near the number of matching rows. Returns false if not. */
+static bool is_estimate_near(world *w, term_search search, unsigned first)
+{
+    arena a;
+    err_info e = {0};
+    arena_init(&a, 4096);
+    const index_lookup q = {TABLE, search, .start = w->rows[first].key};
+    index_estimate found = {&q};
+    uint64_t matches = 0;
+    check(index_compare_lookups(w->x.n.s, REQUEST(w->x.n.e, &a, &e), &found, 1, 100) == 0);
+    arena_done(&a);
+    for (unsigned i = first; i < w->n_rows; i++)
+        matches += row_matches(&w->rows[i], &search);
+    return found.candidates <= 4 * matches + 40 && matches <= 4 * found.candidates + 40;
+}
+
+static void check_estimates(world *w, const piece_indexer *by)
+{
+    uint8_t low[WIDE_BYTES], high[WIDE_BYTES];
+    for (unsigned i = 0; i < 40; i++) {
+        const unsigned term = draw_term(w), first = below(w, 2) * below(w, w->n_rows / 2);
+        const unsigned end = MIN(term + 1 + below(w, w->shape.terms >> below(w, 4)), UINT16_MAX);
+        term_search s = {&by->base, TERM_EQUAL, encode_term(by->column - 1, term, low)};
+        check(is_estimate_near(w, s, first));
+        s = (term_search){s.index, TERM_RANGE, s.from, encode_term(by->column - 1, end, high)};
+        check(is_estimate_near(w, s, first));
+    }
+}
+
 static void fill_and_compact(world *w)
 {
     declare_both(w);
@@ -549,6 +632,7 @@ static void search_full_table(world *w)
     for (unsigned i = 0; i < 10; i++)
         look_up(w);
     for (unsigned i = 0; i < INDEXES; i++) {
+        check_estimates(w, w->declared[i]);
         resume_at_each_row(w, w->declared[i]);
         look_up_all(w, (term_search){&w->declared[i]->base, TERM_RANGE, BYTES_EMPTY,
                                      .accepts = accept_most_terms});

@@ -1,0 +1,145 @@
+/* intersection.c: see intersection.h. */
+#include "storage/index/intersection.h"
+
+typedef struct tested_file {
+    sstable *of;
+    file_source *source; /* NULL until a test needs it */
+} tested_file;
+
+typedef struct tested_memtable {
+    memtable_source *source;
+    bytes
+        next; /* its candidate at or after the last key; empty before the first, null at the end */
+} tested_memtable;
+
+struct intersection {
+    lookup x;
+    buf static_key;
+    vec(tested_memtable) memtables;
+    vec(sstable *) unreached; /* by their first keys, descending */
+    vec(tested_file) reached; /* those that may have candidates from the last key on */
+};
+
+static bytes first_key(const sstable *t)
+{
+    return sstable_get_stats(t)->min_key;
+}
+
+static int by_first_key_descending(const void *a, const void *b)
+{
+    return bytes_cmp(first_key(*(sstable *const *)b), first_key(*(sstable *const *)a));
+}
+
+intersection *intersection_new(const lookup *of, const table_version *v, const term_search *terms)
+{
+    intersection *x = xzalloc(sizeof *x);
+    index_lookup q = of->q;
+    q.terms = *terms;
+    lookup_init(&x->x, of->storage, of->table, of->rq, &q);
+    for (unsigned i = 0; i < v->n_memtables; i++)
+        if (!memtable_is_empty(v->memtables[i]))
+            vec_push(&x->memtables,
+                     (tested_memtable){memtable_source_new(&x->x, v->memtables[i], i == 0),
+                                       BYTES_EMPTY});
+    for (unsigned i = 0; i < v->n_sstables; i++)
+        vec_push(&x->unreached, v->sstables[i]);
+    if (x->unreached.n)
+        qsort(x->unreached.p, x->unreached.n, sizeof *x->unreached.p, by_first_key_descending);
+    return x;
+}
+
+void intersection_free(intersection *x)
+{
+    for (size_t i = 0; i < x->memtables.n; i++)
+        memtable_source_free(x->memtables.p[i].source);
+    for (size_t i = 0; i < x->reached.n; i++)
+        file_source_free(x->reached.p[i].source);
+    vec_done(&x->memtables);
+    vec_done(&x->unreached);
+    vec_done(&x->reached);
+    buf_done(&x->static_key);
+    lookup_done(&x->x);
+    free(x);
+}
+
+/* ---- one row ---- */
+
+static int co_fn test_memtable(tested_memtable *m, bytes key)
+{
+    int r = m->next.p && bytes_cmp(m->next, key) < 0
+                ? memtable_source_seek(m->source, key, &m->next)
+                : 0;
+    return r < 0 ? r : bytes_eq(m->next, key);
+}
+
+/* Returns as file_source_test does. */
+static int co_fn test_file(intersection *x, tested_file *f, bytes key, const file_source *found_by)
+{
+    const bytes prefix = bytes_of(key.p, key_partition_length(x->x.storage->o.partitioner, key));
+    if (bytes_cmp(sstable_get_stats(f->of)->max_key, key) < 0)
+        return SOURCE_ENDED;
+    if (!(found_by && file_source_sstable(found_by) == f->of) &&
+        !sstable_may_contain(f->of, prefix))
+        return 0;
+    if (!f->source)
+        f->source = file_source_new(&x->x, f->of);
+    return f->source ? file_source_test(f->source, key, found_by) : SOURCE_ENDED;
+}
+
+static int co_fn test_files(intersection *x, bytes key, const file_source *found_by)
+{
+    while (x->unreached.n && bytes_cmp(first_key(x->unreached.p[x->unreached.n - 1]), key) <= 0)
+        vec_push(&x->reached, (tested_file){x->unreached.p[--x->unreached.n]});
+    for (size_t i = x->reached.n; i-- > 0;) {
+        int r = test_file(x, &x->reached.p[i], key, found_by);
+        if (r == SOURCE_ENDED) {
+            file_source_free(x->reached.p[i].source);
+            x->reached.p[i] = x->reached.p[--x->reached.n];
+        } else if (r != 0) {
+            return r;
+        }
+    }
+    return 0;
+}
+
+static bytes static_key_of(intersection *x, bytes key)
+{
+    x->static_key.n = 0;
+    buf_put(&x->static_key, key.p, key_partition_length(x->x.storage->o.partitioner, key));
+    buf_u8(&x->static_key, PART_STATIC);
+    return buf_view(&x->static_key);
+}
+
+int intersection_test(intersection *x, bytes key, const file_source *found_by)
+{
+    int r = 0;
+    if (x->x.q.terms.is_static) {
+        key = static_key_of(x, key);
+        found_by = NULL;
+    }
+    for (size_t i = 0; i < x->memtables.n && r == 0; i++)
+        r = test_memtable(&x->memtables.p[i], key);
+    if (r == 0)
+        r = test_files(x, key, found_by);
+    if (r != ERR_IO && r != ERR_CORRUPT)
+        return r;
+    *x->x.rq->err = (err_info){0}; /* the read of the row reports it */
+    return 1;
+}
+
+/* ---- a series of rows ---- */
+
+/* Places can be compared only within one SSTable. So this works as far as no other source has
+ * candidates of either search. */
+int intersection_skip(intersection *x, file_source *found_by, bytes until, int most_steps)
+{
+    const tested_file *only = x->reached.n ? x->reached.p : NULL;
+    if (x->x.q.terms.is_static || x->reached.n > 1 ||
+        (only && only->of != file_source_sstable(found_by)))
+        return 0;
+    if (x->unreached.n)
+        until = least_key(until, first_key(x->unreached.p[x->unreached.n - 1]));
+    for (size_t i = 0; i < x->memtables.n; i++)
+        until = least_key(until, x->memtables.p[i].next);
+    return file_source_skip(found_by, only ? only->source : NULL, until, most_steps);
+}
