@@ -26,6 +26,7 @@ typedef struct coordinator_hooks {
     int co_fn (*write_with_views)(coordinator *c, request *rq, const mutation *const *ms, size_t n);
     int co_fn (*read_by_index)(coordinator *c, request *rq, const read_command *cmd,
                                read_result **ret);
+    int co_fn (*choose_index_clause)(coordinator *c, request *rq, const read_command *cmd);
     int co_fn (*reconcile_index_read)(coordinator *c, request *rq, const read_request *q,
                                       read_result **ret);
 } coordinator_hooks;

@@ -66,6 +66,7 @@ static const coordinator_hooks hooks = {
     .pull_held = recovery_pull_held,
     .write_with_views = views_write,
     .read_by_index = indexes_read,
+    .choose_index_clause = indexes_choose_clause,
     .reconcile_index_read = indexes_reconcile,
 };
 
@@ -99,6 +100,7 @@ void coordinator_serve(coordinator *c, messaging *m)
         {VERB_PAXOS_TURN, turn_handle},
         {VERB_TRANSACTION_PAUSE, pause_handle},
         {VERB_NEAREST, replica_handle_nearest},
+        {VERB_INDEX_PLAN, replica_handle_index_plan},
     };
     c->messaging = m;
     schema_manager_serve(c, m);

@@ -28,7 +28,7 @@ cql_lib = static_library('cql',
   'terms/cdc_columns.c', 'terms/numbers.c', 'terms/resolve.c', 'terms/selected.c', 'terms/similarity.c', 'where/selected_eval.c',
   'terms/term_eval.c', 'terms/terms.c', 'terms/timeout.c', 'terms/times.c', 'terms/types.c', 'terms/user_functions.c',
   'terms/format_functions.c', 'schema/ddl_index_class.c',
-  'where/element_index.c', 'where/index_choice.c', 'where/like.c',
+  'where/element_index.c', 'where/index_clauses.c', 'where/like.c',
   'where/pivot.c', 'where/ranges.c', 'where/restrictions.c', 'where/row_values.c',
   include_directories: inc, dependencies: [coordinator, cql_parse, crypt])
 cql = declare_dependency(link_with: cql_lib, dependencies: [coordinator, cql_parse, crypt],

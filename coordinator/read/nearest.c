@@ -308,6 +308,7 @@ int co_fn coordinate_nearest(coordinator *c, request *rq, const nearest_request 
     own.deadline = coordinator_client_deadline(rq, c->timeouts.range_us);
     search x = {c, &own, q, command_of(q, rq->arena), .seen.arena = rq->arena};
     x.exact.cmd = x.cmd.rows;
+    x.cmd.rows.index.next = NULL; /* only the ordinary read uses the clauses */
     x.room = arena_array(rq->arena, float, x.cmd.dimension);
     bind_clause(&x);
     arena_init(&x.scratch, 16 << 10);

@@ -61,27 +61,31 @@ typedef struct range_read {
 
 /* ---- where to begin ---- */
 
-static void range_seek(range_read *x, bytes start)
+unsigned read_first_token(const ring *r, const read_command *cmd, arena *a)
 {
-    unsigned low = 0, high = x->ring->n_tokens;
+    bytes start =
+        cmd->resume_key.p ? key_partition_prefix(r->partitioner, cmd->resume_key, a) : BYTES_NULL;
+    if (!start.p || (cmd->from.p && bytes_cmp(start, cmd->from) < 0))
+        start = cmd->from;
+    unsigned low = 0, high = r->n_tokens;
     while (start.p && low < high) {
         unsigned middle = (low + high) / 2;
-        if (bytes_cmp(ring_bound(x->ring, middle, x->rq->arena), start) <= 0)
+        if (bytes_cmp(ring_bound(r, middle, a), start) <= 0)
             low = middle + 1;
         else
             high = middle;
     }
-    x->next = low;
-    x->at = low ? ring_bound(x->ring, low - 1, x->rq->arena) : BYTES_NULL;
+    return low;
 }
 
 static void range_begin(range_read *x)
 {
     const read_command *c = x->q->command;
+    arena *a = x->rq->arena;
     if (c->resume_key.p)
-        x->resume = key_partition_prefix(x->ring->partitioner, c->resume_key, x->rq->arena);
-    bool resumes_later = x->resume.p && (!c->from.p || bytes_cmp(x->resume, c->from) > 0);
-    range_seek(x, resumes_later ? x->resume : c->from);
+        x->resume = key_partition_prefix(x->ring->partitioner, c->resume_key, a);
+    x->next = read_first_token(x->ring, c, a);
+    x->at = x->next ? ring_bound(x->ring, x->next - 1, a) : BYTES_NULL;
 }
 
 /* ---- cutting ---- */

@@ -1,6 +1,7 @@
 /* The coordinator's read path. Its stages:
  *   prepare  checks the level and the time, and completes open Paxos proposals for a serial read
  *   admit    lets a large read wait for its turn and its memory (read_queue.h)
+ *   choose   agrees on one index where several replicas must read the same (index_choice.c)
  *   route    reads here, from one set of replicas (replica_read.c), or range by range (range.c)
  *   protect  goes on where deleted rows have filled the limit (short_read.c) */
 #include "coordinator/read/read.h"
@@ -117,13 +118,15 @@ __attribute__((cold)) static int co_fn await_next_attempt(coordinator *c, reques
 
 /* This is the only place that repeats a whole read: after a ring change, or when it was too large
  * for the memory that it had. All attempts share the request's time. */
-int co_fn read_admitted(coordinator *c, request *rq, const read_request *q, read_result **ret)
+int co_fn read_admitted(coordinator *c, request *rq, const read_request *asked, read_result **ret)
 {
+    const read_request *q = asked;
     const bool is_queued = read_queue_applies(rq);
     int r = is_queued && read_queue_enter(c, rq, q) < 0 ? time_out(rq, q->cl) : 0;
     while (r == 0) {
         const unsigned refusals = count_refusals(rq);
         const int64_t mark_us = request_begin_wait(rq);
+        q = asked->command->index.next ? read_choose_index(c, rq, asked) : asked;
         r = read_replicas(c, rq, q, ret);
         if (r == 0 || (r < 0 && (r == ERR_TOO_LARGE || count_refusals(rq) == refusals)))
             break;

@@ -21,6 +21,12 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
 /* Reads a token range, split where its replicas change (range.c). */
 int co_fn read_ring_range(coordinator *c, request *rq, const read_request *q, read_result **ret);
 
+/* The position in r->tokens of the token range in which a range read begins or resumes. */
+unsigned read_first_token(const ring *r, const read_command *cmd, arena *a);
+/* For a command with several index clauses (index_choice.c). Returns q if one replica answers it,
+ * and otherwise a copy that has only the most selective clause. */
+const read_request *co_fn read_choose_index(coordinator *c, request *rq, const read_request *q);
+
 /* Reads once, within the command's limits, as soon as the read is admitted (read.c). */
 int co_fn read_admitted(coordinator *c, request *rq, const read_request *q, read_result **ret);
 int read_fail_for_tombstones(coordinator *c, request *rq, consistency cl);

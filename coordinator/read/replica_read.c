@@ -510,11 +510,23 @@ static void note_scan_compared(const reading *x, bool agree)
         *counter = agree ? left - 1 : SCANS_WITHOUT_DIGESTS;
 }
 
+/* A command with several index clauses needs only one replica (index_choice.c). If speculation has
+ * brought two answers, they may come from different indexes, so they cannot be merged. */
+static void keep_one_answer(reading *x)
+{
+    while (!x->answers[x->n_answers - 1].data)
+        x->n_answers--;
+    x->answers[0] = x->answers[x->n_answers - 1];
+    x->n_answers = 1;
+}
+
 static int co_fn read_and_compare(reading *x, read_result **ret)
 {
     int r = read_from_replicas(x);
     if (r < 0)
         return r;
+    if (x->q->command->index.value.p && x->q->command->index.next)
+        keep_one_answer(x);
     const bool agree = x->n_answers == 1 || all_agree(x);
     if (x->n_answers > 1 && !x->q->command->key.p)
         note_scan_compared(x, agree);

@@ -308,6 +308,8 @@ static int co_fn handle_here(gather_reply *r, request *rq, buf *reply)
         return turn_handle(g->c, rq, &q, reply);
     case VERB_NEAREST:
         return replica_handle_nearest(g->c, rq, &q, reply);
+    case VERB_INDEX_PLAN:
+        return replica_handle_index_plan(g->c, rq, &q, reply);
     default:
         return replica_answer_read(g->c, rq, &q, &r->data);
     }

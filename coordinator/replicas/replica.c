@@ -262,12 +262,18 @@ int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf
     return apply_timed(c, rq, list, n);
 }
 
+static int decode_command(coordinator *c, request *rq, const message *q, read_command *ret)
+{
+    int r = read_command_decode(q->body, rq->arena, ret, rq->err);
+    return r == 0 && ret->partitioner != c->info->partitioner
+               ? err_set(rq->err, ERR_PROTOCOL, "the read request uses a different partitioner")
+               : r;
+}
+
 static int co_fn read_asked(coordinator *c, request *rq, const message *q, read_command *ret_cmd,
                             read_result **ret)
 {
-    int r = read_command_decode(q->body, rq->arena, ret_cmd, rq->err);
-    if (r == 0 && ret_cmd->partitioner != c->info->partitioner)
-        r = err_set(rq->err, ERR_PROTOCOL, "the read request uses a different partitioner");
+    int r = decode_command(c, rq, q, ret_cmd);
     if (r < 0)
         return r;
     static const column_filter unknown = {0}; /* count only what every statement would */
@@ -374,4 +380,19 @@ replica *replica_new(const env *home, const schema *first, const coordinator_opt
     for (unsigned i = 0; i < home->workers; i++)
         inspect_schema(r, &r->workers[i], first);
     return r;
+}
+
+int co_fn replica_handle_index_plan(void *arg, request *rq, const message *q, buf *reply)
+{
+    coordinator *c = arg;
+    read_command cmd;
+    int r = decode_command(c, rq, q, &cmd);
+    if (r == 0 && !cmd.index.value.p)
+        r = err_set(rq->err, ERR_PROTOCOL, "the read request names no index");
+    if (r == 0)
+        r = c->hooks->choose_index_clause(c, rq, &cmd);
+    if (r < 0)
+        return r;
+    buf_u8(reply, (uint8_t)r);
+    return 0;
 }

@@ -43,6 +43,7 @@ void replica_digest(const ring *r, const read_command *cmd, const read_result *r
 int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf *reply);
 int co_fn replica_handle_read(void *arg, request *rq, const message *q, buf *reply);
 int co_fn replica_handle_digest(void *arg, request *rq, const message *q, buf *reply);
+int co_fn replica_handle_index_plan(void *arg, request *rq, const message *q, buf *reply);
 
 /* Sets a read's tombstone counting and failure threshold from this node's schema and configuration.
  * A read of a system keyspace never fails here, because only the coordinator knows whether it comes

@@ -38,11 +38,13 @@ static uint32_t with_spare(const selection *s, uint32_t limit)
 }
 
 /* How many rows a statement that filters or groups reads next. It begins with twice the rows that
- * it can return, and adapt_batch goes on from there. */
+ * it can return, and adapt_batch goes on from there. Replicas may apply several index clauses
+ * themselves, and then search long for each further row, so such a read begins with no more. */
 static uint32_t batch_rows(selection *s, uint32_t wanted, uint32_t page)
 {
-    uint64_t first = 2 * (uint64_t)MIN(wanted, s->at.partition_limit);
-    s->batch = (uint32_t)MIN(MAX(s->batch ? s->batch : first, BATCH_MIN), page);
+    const uint64_t rows = MIN(wanted, s->at.partition_limit);
+    const uint64_t first = s->cmd.index.next ? rows : MAX(2 * rows, BATCH_MIN);
+    s->batch = (uint32_t)MIN(s->batch ? MAX(s->batch, BATCH_MIN) : first, page);
     return s->batch;
 }
 

@@ -1,7 +1,7 @@
 /* The start of a SELECT: limits, partitions, slices, and the paging state it goes on from. */
 #include "cql/select/selection.h"
 #include "cql/statement/guards.h"
-#include "cql/where/index_choice.h"
+#include "cql/where/index_clauses.h"
 
 static int read_limit(exec *x, const term *t, uint32_t *ret)
 {
@@ -199,7 +199,7 @@ int selection_begin(selection *s)
     if (r == 0)
         r = x->q->limits.guards ? guard_page_size(s) : 0;
     if (r == 0)
-        r = index_choice_bind(&p->where, x, &s->cmd, &s->at.finished);
+        r = index_clauses_bind(&p->where, x, &s->cmd, &s->at.finished);
     if (r < 0)
         return r;
     if (p->aggregate || p->grouped) {

@@ -1,13 +1,14 @@
 /* WHERE, analysed: which relations name partitions, which rows, and which are left to filter. */
 #include "cql/where/restrictions.h"
-#include "model/index/index_options.h"
+
+#include "model/index/entries.h"
 
 #define FILTERING                                                                                  \
     "Cannot execute this query as it might involve data filtering and thus may have "              \
     "unpredictable performance. If you want to execute this query despite the performance "        \
     "unpredictability, use ALLOW FILTERING"
 
-enum { ALTERNATIVES_MAX = 7 }; /* each is sampled for every page */
+enum { ALTERNATIVES_MAX = INDEX_CLAUSES_MAX - 1 };
 
 typedef struct where {
     compiler *c;
@@ -407,12 +408,32 @@ static const index_def *find_index(const table *t, const restriction *r)
     return NULL;
 }
 
-static bool has_sai(const table *t, const restriction *r)
+static const index_def *find_sai(const table *t, const restriction *r)
 {
     for (unsigned i = 0; i < t->n_indexes; i++)
         if (index_serves(&t->indexes[i], r) && index_options_are_sai(t->indexes[i].options))
-            return true;
-    return false;
+            return &t->indexes[i];
+    return NULL;
+}
+
+/* SAI answers (a, b) = (1, 2), or an IN with one tuple, if each column has such an index. Returns
+ * that of the first column. */
+static const index_def *find_tuple_index(const table *t, const restriction *r)
+{
+    const index_def *ix = NULL;
+    const bool is_one = r->op == AST_EQ || (r->op == AST_IN && !r->list && r->n_values == 1);
+    if (!is_one || r->rules || r->columns[0]->kind != COLUMN_CLUSTERING)
+        return NULL;
+    for (unsigned k = r->n_columns; k-- > 0;)
+        if (!(ix = find_sai(t, &(restriction){AST_EQ, 1, r->columns + k})))
+            break;
+    return ix;
+}
+
+static bool maps_addresses(const table *t, const restriction *r)
+{
+    const index_def *ix = operator_is_slice(r->op) ? find_index(t, r) : NULL;
+    return ix && index_maps_addresses(ix);
 }
 
 /* ---- partition key ---- */
@@ -431,7 +452,7 @@ static int place_key(where *w, restrictions *ret)
             n_exact++;
             n_eq += r->op == AST_EQ;
         } else if (!w->allow_filtering && !contains_op(r)) {
-            if (w->use == WHERE_SELECT && has_sai(t, r))
+            if (w->use == WHERE_SELECT && find_sai(t, r))
                 continue;
             if (w->use == WHERE_SELECT)
                 return err_set(w->c->rq.err, ERR_INVALID, FILTERING);
@@ -536,12 +557,23 @@ static bool is_left(const where *w, const restrictions *ret, unsigned i)
     return !w->used[i] || (!ret->key_complete && w->all[i].columns[0]->kind == COLUMN_CLUSTERING);
 }
 
+/* The index for restriction i, or NULL. A query that may filter its partitions needs none for a
+ * tuple, and with one it could not have ORDER BY or an IN on the partition key. */
+static const index_def *index_for(const where *w, const restrictions *ret, unsigned i)
+{
+    const restriction *r = &w->all[i];
+    if (!is_left(w, ret, i))
+        return NULL;
+    const index_def *ix = find_index(w->t, r);
+    return ix || (ret->key_complete && w->allow_filtering) ? ix : find_tuple_index(w->t, r);
+}
+
 /* The first restriction that has an index; one that names a value is preferred to a range. */
 static void choose_index(const where *w, restrictions *ret)
 {
     for (unsigned i = 0; i < w->n; i++) {
         const restriction *r = &w->all[i];
-        const index_def *ix = is_left(w, ret, i) ? find_index(w->t, r) : NULL;
+        const index_def *ix = index_for(w, ret, i);
         bool range = operator_is_slice(r->op) || r->op == AST_LIKE;
         if (!ix || (ret->index && range))
             continue;
@@ -558,23 +590,26 @@ static bool all_have_sai(const where *w, const restrictions *ret)
 {
     bool *answered = arena_array(w->c->rq.arena, bool, w->t->n_columns);
     for (unsigned i = 0; i < w->n; i++)
-        answered[w->all[i].columns[0]->ordinal] |= has_sai(w->t, &w->all[i]);
-    for (unsigned i = 0; i < w->n; i++)
-        if (is_left(w, ret, i) &&
-            (w->all[i].n_columns > 1 || !answered[w->all[i].columns[0]->ordinal]))
+        answered[w->all[i].columns[0]->ordinal] |= find_sai(w->t, &w->all[i]) != NULL;
+    for (unsigned i = 0; i < w->n; i++) {
+        const restriction *r = &w->all[i];
+        const bool is_answered = r->n_columns == 1 && answered[r->columns[0]->ordinal];
+        if (is_left(w, ret, i) && !is_answered && !find_tuple_index(w->t, r))
             return false;
+    }
     return true;
 }
 
+/* Lists the other conditions that have an index. The two ends of a range become one. */
 static void list_alternatives(const where *w, restrictions *ret)
 {
     index_condition *all = arena_array(w->c->rq.arena, index_condition, ALTERNATIVES_MAX);
     unsigned n = 0;
     for (unsigned i = 0; i < w->n; i++) {
         const restriction *r = &w->all[i];
-        const index_def *ix = w->used[i] ? NULL : find_index(w->t, r);
+        const index_def *ix = r != ret->indexed && r != ret->until ? index_for(w, ret, i) : NULL;
         unsigned k = 0;
-        if (!ix || !ix->ordered)
+        if (!ix)
             continue;
         while (k < n &&
                !(all[k].index == ix && operator_is_slice(all[k].r->op) && operator_is_slice(r->op)))
@@ -603,8 +638,7 @@ static unsigned place_index(where *w, restrictions *ret)
         return n;
     ret->has_clustering |= ret->index->column->kind == COLUMN_CLUSTERING;
     w->used[ret->indexed - w->all] = true;
-    if (ret->index->ordered)
-        list_alternatives(w, ret);
+    list_alternatives(w, ret);
     return n;
 }
 
@@ -637,11 +671,12 @@ static bool key_index_allows_filter(const where *w, const restrictions *ret)
     return indexed && ret->key_single;
 }
 
-/* The index may not be read, or it also finds the values that have further terms. */
+/* The index may not be read, or it finds more: values that have further terms, addresses of the
+ * other family, or rows that match only the first column of a tuple. */
 static bool filters_indexed(const restrictions *r)
 {
-    return r->n_alternatives || restrictions_skip_index(r) ||
-           (tokenizes(r->index) && r->indexed->op == AST_EQ);
+    return r->n_alternatives || restrictions_skip_index(r) || r->indexed->n_columns > 1 ||
+           index_maps_addresses(r->index) || (tokenizes(r->index) && r->indexed->op == AST_EQ);
 }
 
 static int place_filters(where *w, restrictions *ret)
@@ -747,8 +782,10 @@ int compile_where(compiler *c, const ast_relations *rels, where_use use, bool al
 {
     where w = {c, c->table, use, allow_filtering, 0, NULL, NULL};
     int rc = read_relations(&w, rels, ret);
-    for (unsigned i = 0; rc == 0 && use == WHERE_SELECT && i < w.n; i++)
-        w.all[i].rules = find_rules(w.t, &w.all[i]);
+    for (restriction *r = w.all; rc == 0 && use == WHERE_SELECT && r < w.all + w.n; r++) {
+        r->rules = find_rules(w.t, r);
+        r->maps_addresses = maps_addresses(w.t, r);
+    }
     if (rc == 0)
         rc = place_key(&w, ret);
     if (rc < 0)

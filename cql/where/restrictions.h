@@ -43,6 +43,7 @@ typedef struct restriction {
     /* The index whose analyzer decides what matches, also in a filter; NULL: values are compared
      * as they are. A LIKE without one is a filter with a pattern of like.h. */
     const index_def *rules;
+    bool maps_addresses; /* a range that orders addresses as an index does (index_maps_addresses) */
 } restriction;
 
 /* A restriction that an index can answer. */
@@ -75,7 +76,7 @@ typedef struct restrictions {
     const index_def *index;     /* the index that finds the rows */
     const restriction *indexed; /* the restriction that it answers, or NULL */
     const restriction *until;   /* of an ordered index: the other end, or NULL */
-    /* Other conditions whose index may be read instead (index_choice.h). Where there are any, or
+    /* Other conditions whose index may be read instead (index_clauses.h). Where there are any, or
      * the index is skipped, `indexed` and `until` are among the filters. */
     unsigned n_alternatives;
     const index_condition *alternatives;

@@ -237,6 +237,8 @@ static int compare_columns(const restriction *r, const row_values *v, bytes want
     if (r->n_columns == 1 && !r->map_key) {
         bytes have = row_values_value(v, r->columns[0]);
         *ret_null = !have.p;
+        if (have.p && r->maps_addresses)
+            return bytes_cmp(index_map_address(have, v->a), index_map_address(wanted, v->a));
         return have.p ? type_compare(r->columns[0]->type, have, wanted) : 0;
     }
     elements it;

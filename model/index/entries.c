@@ -52,9 +52,34 @@ static bytes normalize_part(const index_def *ix, const type *t, reader *r, arena
     return rd_take(&start, rd_left(&start) - rd_left(r));
 }
 
+bool index_maps_addresses(const index_def *ix)
+{
+    return ix->column->type->kind == TYPE_INET && index_options_are_sai(ix->options);
+}
+
+bytes index_map_address(bytes address, arena *a)
+{
+    return address.n == 4 ? arena_join(a, BYTES_LIT("\0\0\0\0\0\0\0\0\0\0\xff\xff"), address)
+                          : address;
+}
+
+/* Returns the form as the index orders it. A bound of a range may be empty, or have further bytes.
+ */
+static bytes map_form(const index_def *ix, bytes form, arena *a)
+{
+    if (!form.n || !index_maps_addresses(ix))
+        return form;
+    reader r = reader_of(form);
+    const bytes address = index_map_address(type_key_decode(ix->column->type, &r, false, a), a);
+    return r.bad ? form
+                 : arena_join(a, type_key_form(ix->column->type, address, a),
+                              rd_take(&r, rd_left(&r)));
+}
+
 static void add_analyzed(index_values *all, const index_def *ix, index_value v, arena *a)
 {
     if (!ix->analyzer) {
+        v.form = map_form(ix, v.form, a);
         add_value(all, a, v);
         return;
     }
@@ -210,8 +235,9 @@ static text_terms clause_terms(const index_def *ix, const index_clause *q, arena
 {
     if (ix->analyzer && q->match > INDEX_RANGE)
         return pattern_terms(ix, q->value, a);
-    index_values all = q->match == INDEX_EQUAL ? index_analyze(ix, q->value, a)
-                                               : (index_values){1, &(index_value){q->value}};
+    index_values all = q->match == INDEX_EQUAL
+                           ? index_analyze(ix, q->value, a)
+                           : (index_values){1, &(index_value){map_form(ix, q->value, a)}};
     text_terms terms = {all.n, arena_array(a, bytes, all.n)};
     for (uint32_t i = 0; i < all.n; i++)
         terms.p[i] = all.p[i].form;
@@ -227,7 +253,8 @@ index_search index_search_of(const index_def *ix, const index_clause *q, arena *
             terms.p[i] = terms.p[0], terms.p[0] = term;
     }
     bool cut = terms.n > INDEX_TERMS_MAX;
-    return (index_search){q->match, cut ? INDEX_TERMS_MAX : terms.n, terms.p, q->to, cut};
+    return (index_search){q->match, cut ? INDEX_TERMS_MAX : terms.n, terms.p,
+                          map_form(ix, q->to, a), cut};
 }
 
 static bool is_like(index_match match, bytes text, bytes part)

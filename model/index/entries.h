@@ -20,6 +20,11 @@ index_values index_values_of(const table *t, const index_def *ix, bytes key, con
 /* The terms of one value, by the index's analyzer. */
 index_values index_analyze(const index_def *ix, bytes form, arena *a);
 
+/* As in Cassandra, SAI orders an IPv4 address like its IPv4-mapped IPv6 address, ::ffff:a.b.c.d.
+ * The type itself orders by bytes, which mixes the two families. */
+bool index_maps_addresses(const index_def *ix);
+bytes index_map_address(bytes address, arena *a);
+
 /* A clause carries its value as the client gave it. A search is a clause after analysis: a row
  * matches if it has a match for each term. A range compares values without analysis. */
 enum { INDEX_TERMS_MAX = 128 };

@@ -65,8 +65,25 @@ enum {
     COMMAND_STATIC_ONLY = 2,
     COMMAND_WITH_STATIC = 4,
     COMMAND_RANGES = 8,
-    COMMAND_FLAGS = 15
+    COMMAND_CLAUSES = 16,
+    COMMAND_FLAGS = 31
 };
+
+static void put_clause(buf *out, const index_clause *q)
+{
+    buf_bytes(out, uuid_bytes(&q->id));
+    buf_u8(out, (uint8_t)q->match);
+    buf_vbytes(out, q->value);
+    buf_nullable(out, q->to);
+}
+
+static void put_further_clauses(buf *out, const index_clause *first)
+{
+    for (const index_clause *q = first; q; q = q->next) {
+        put_clause(out, q);
+        buf_u8(out, q->next != NULL);
+    }
+}
 
 static void put_range_set(buf *out, const range_set *only)
 {
@@ -79,11 +96,13 @@ static void put_range_set(buf *out, const range_set *only)
 
 void read_command_encode(const read_command *c, buf *out)
 {
+    const index_clause *further = c->index.value.p ? c->index.next : NULL;
     buf_u8(out, c->index.value.p ? READ_VERSION_INDEX : READ_VERSION);
     buf_bytes(out, uuid_bytes(&c->table));
     buf_u8(out, (uint8_t)c->partitioner);
     buf_u8(out, (c->reversed ? COMMAND_REVERSED : 0) | (c->static_only ? COMMAND_STATIC_ONLY : 0) |
-                    (c->with_static ? COMMAND_WITH_STATIC : 0) | (c->only ? COMMAND_RANGES : 0));
+                    (c->with_static ? COMMAND_WITH_STATIC : 0) | (c->only ? COMMAND_RANGES : 0) |
+                    (further ? COMMAND_CLAUSES : 0));
     buf_nullable(out, c->key);
     buf_nullable(out, c->from);
     buf_nullable(out, c->to);
@@ -99,25 +118,37 @@ void read_command_encode(const read_command *c, buf *out)
     buf_nullable(out, c->resume_key);
     buf_nullable(out, c->resume_clustering);
     buf_vint(out, c->resume_partition_rows);
-    if (c->index.value.p) {
-        buf_bytes(out, uuid_bytes(&c->index.id));
-        buf_u8(out, (uint8_t)c->index.match);
-        buf_vbytes(out, c->index.value);
-        buf_nullable(out, c->index.to);
-    }
+    if (c->index.value.p)
+        put_clause(out, &c->index);
+    put_further_clauses(out, further);
     if (c->only)
         put_range_set(out, c->only);
 }
 
-static void take_index(reader *r, read_command *c)
+static void take_clause(reader *r, index_clause *q)
 {
     bytes id = rd_take(r, 16);
     if (id.p)
-        memcpy(c->index.id.b, id.p, 16);
-    c->index.match = (index_match)rd_u8(r);
-    c->index.value = rd_vbytes(r);
-    c->index.to = rd_nullable(r);
-    r->bad |= c->reversed || (unsigned)c->index.match > INDEX_CONTAINS;
+        memcpy(q->id.b, id.p, 16);
+    q->match = (index_match)rd_u8(r);
+    q->value = rd_vbytes(r);
+    q->to = rd_nullable(r);
+    r->bad |= (unsigned)q->match > INDEX_CONTAINS;
+}
+
+static void take_index(reader *r, arena *a, bool has_further, read_command *c)
+{
+    index_clause *last = &c->index;
+    take_clause(r, last);
+    r->bad |= c->reversed;
+    for (unsigned n = 1, more = has_further; more && !r->bad; n++) {
+        index_clause *q = arena_new(a, index_clause);
+        take_clause(r, q);
+        last->next = q;
+        last = q;
+        more = rd_u8(r);
+        r->bad |= more > 1 || n == INDEX_CLAUSES_MAX;
+    }
 }
 
 static void take_slices(reader *r, arena *a, read_command *c)
@@ -177,7 +208,9 @@ int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e)
     c.resume_clustering = rd_nullable(&r);
     c.resume_partition_rows = take_u32(&r);
     if (version == READ_VERSION_INDEX)
-        take_index(&r, &c);
+        take_index(&r, a, flags & COMMAND_CLAUSES, &c);
+    else
+        r.bad |= flags & COMMAND_CLAUSES;
     if (flags & COMMAND_RANGES)
         take_range_set(&r, a, &c);
     r.bad |= (flags & ~COMMAND_FLAGS) || (unsigned)c.partitioner > PARTITIONER_BYTE_ORDERED ||

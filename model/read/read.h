@@ -39,7 +39,11 @@ typedef struct index_clause {
     index_match match; /* all but INDEX_EQUAL: by ordered indexes only */
     bytes value;       /* its byte-comparable form; null: no index is used */
     bytes to;          /* INDEX_RANGE: exclusive; null: there is no end */
+    /* A further clause that the rows must meet, or NULL. A replica reads the index of any one of
+     * them, and may leave out the rows that fail the others. The caller must check all of them. */
+    const struct index_clause *next;
 } index_clause;
+enum { INDEX_CLAUSES_MAX = 8 };
 
 /* At least one range. They ascend without overlap, the last ends where the command does, and their
  * bounds are those of tokens. Only the first may have a null start. */
@@ -48,8 +52,7 @@ typedef struct range_set {
     const key_range *p;
 } range_set;
 
-/* Every read copies one. The order of the members keeps it within 256 bytes, which memcpy copies
- * without a loop. */
+/* Every read copies one, so its members are ordered to leave no gaps. */
 typedef struct read_command {
     uuid table;
     /* One partition: key set. A range: key null, from (inclusive) and to (exclusive) in storage

@@ -100,6 +100,7 @@ typedef enum verb_sender { FROM_CURRENT_RING, FROM_ANY_RING } verb_sender;
     X(VERB_SCHEMA_HAS_ROWS, 101, "SCHEMA_HAS_ROWS", WORK_CONTROL, FROM_ANY_RING)                   \
     X(VERB_SCHEMA_PLACE_ROWS, 102, "SCHEMA_PLACE_ROWS", WORK_CONTROL, FROM_ANY_RING)               \
     X(VERB_NEAREST, 104, "VECTOR_SEARCH", WORK_READ, FROM_CURRENT_RING)                            \
+    X(VERB_INDEX_PLAN, 105, "INDEX_PLAN", WORK_READ, FROM_CURRENT_RING)                            \
     X(VERB_PEER_REPORT, 112, "PEER_REPORT", WORK_CONTROL, FROM_ANY_RING)                           \
     X(VERB_MANAGEMENT, 113, "MANAGEMENT", WORK_CONTROL, FROM_ANY_RING)                             \
     X(VERB_OPERATION, 120, "BACKUP", WORK_CONTROL, FROM_CURRENT_RING)                              \

@@ -10,16 +10,23 @@ static void advance_to(candidates *x, bytes key)
     buf_bytes(&x->at, key);
 }
 
-/* Advances to the key of a partition's part; PART_END follows all of them. */
-enum { PART_END = 0xff };
+enum { PART_END = 0xff }; /* follows all parts of a partition */
+
+static void encode_key(const candidates *x, bytes partition_key, uint8_t part, bytes rest, buf *out)
+{
+    key_encode_partition(x->q.cmd->partitioner, partition_key, out);
+    buf_u8(out, part);
+    buf_bytes(out, rest);
+}
+
+/* Advances to a key in a part of a partition. */
 static void advance_in(candidates *x, bytes partition_key, uint8_t part, bytes rest)
 {
     buf key = {0};
-    key_encode_partition(x->q->cmd->partitioner, partition_key, &key);
-    buf_u8(&key, part);
-    buf_bytes(&key, rest);
+    encode_key(x, partition_key, part, rest, &key);
     advance_to(x, buf_view(&key));
     buf_done(&key);
+    x->jumps++;
 }
 
 void candidates_skip_partition(candidates *x, bytes key)
@@ -30,9 +37,7 @@ void candidates_skip_partition(candidates *x, bytes key)
 int co_fn candidates_pass_deleted(candidates *x, index_position end, deletion by)
 {
     buf key = {0};
-    key_encode_partition(x->q->cmd->partitioner, end.key, &key);
-    buf_u8(&key, end.clustering.p ? PART_ROW : PART_END);
-    buf_bytes(&key, end.clustering);
+    encode_key(x, end.key, end.clustering.p ? PART_ROW : PART_END, end.clustering, &key);
     int r = bytes_cmp(buf_view(&x->at), buf_view(&key)) < 0
                 ? index_cursor_pass_older(x->cursor, buf_view(&key), by.timestamp)
                 : 0;
@@ -40,11 +45,30 @@ int co_fn candidates_pass_deleted(candidates *x, index_position end, deletion by
     return r;
 }
 
+void candidates_intersect(candidates *x, const candidates *other)
+{
+    index_cursor_intersect(x->cursor, &other->lookup.terms);
+    x->is_intersected = true;
+}
+
+/* A row can have the term and still not match, if the search has several terms. */
+void candidates_mark_stale(candidates *x, index_position first, index_position last)
+{
+    buf from = {0}, to = {0};
+    if (x->lookup.terms.match != TERM_EQUAL || x->search.n != 1)
+        return;
+    encode_key(x, first.key, PART_ROW, first.clustering, &from);
+    encode_key(x, last.key, PART_ROW, last.clustering, &to);
+    index_cursor_mark_stale(x->cursor, buf_view(&from), buf_view(&to));
+    buf_done(&from);
+    buf_done(&to);
+}
+
 /* A partition in which the command resumes is named again, if the index names partitions. */
 static void seek_start(candidates *x)
 {
-    const read_command *c = x->q->cmd;
-    bool names_rows = index_names_rows(x->q->index);
+    const read_command *c = x->q.cmd;
+    bool names_rows = index_names_rows(x->q.index);
     if (c->key.p && names_rows && c->n_slices)
         advance_in(x, c->key, PART_ROW, c->slices[0].start);
     else if (c->key.p)
@@ -55,38 +79,44 @@ static void seek_start(candidates *x)
         candidates_skip_partition(x, c->resume_key);
     else if (c->resume_key.p && names_rows)
         advance_in(x, c->resume_key, PART_ROW,
-                   slice_of_row(c->resume_clustering, x->q->rq->arena).end);
+                   slice_of_row(c->resume_clustering, x->q.rq->arena).end);
     else if (c->resume_key.p)
         advance_in(x, c->resume_key, 0, BYTES_EMPTY);
 }
 
 static bytes end_of_partition(const candidates *x, bytes prefix)
 {
-    const read_command *c = x->q->cmd;
-    arena *a = x->q->rq->arena;
-    if (!c->n_slices || !index_names_rows(x->q->index))
+    const read_command *c = x->q.cmd;
+    arena *a = x->q.rq->arena;
+    if (!c->n_slices || !index_names_rows(x->q.index))
         return arena_join(a, prefix, bytes_of(&(uint8_t){PART_END}, 1));
     return arena_join(a, arena_join(a, prefix, bytes_of(&(uint8_t){PART_ROW}, 1)),
                       c->slices[c->n_slices - 1].end);
 }
 
-int candidates_open(candidates *x, const index_query *q)
+void candidates_init(candidates *x, const index_query *q)
 {
     const read_command *c = q->cmd;
     arena *a = q->rq->arena;
-    *x = (candidates){q, index_search_of(q->index, &c->index, a),
+    *x = (candidates){*q, index_search_of(q->index, q->clause, a),
                       table_indexer_of(c->partitioner, q->table, q->index)};
-    index_lookup lookup = {c->table, table_indexer_search(&x->indexer, &x->search, a), c->to};
+    x->lookup = (index_lookup){c->table, table_indexer_search(&x->indexer, &x->search, a), c->to};
+    x->lookup.now_s = c->now_s;
+    x->lookup.terms.is_static = q->index->column->kind == COLUMN_STATIC;
     if (c->key.p) {
-        lookup.partition = key_partition_prefix(c->partitioner, c->key, a);
-        lookup.end = end_of_partition(x, lookup.partition);
+        x->lookup.partition = key_partition_prefix(c->partitioner, c->key, a);
+        x->lookup.end = end_of_partition(x, x->lookup.partition);
     }
-    x->is_scan = lookup.terms.match == TERM_ANY || lookup.terms.accepts;
     seek_start(x);
-    return index_cursor_open(q->c->storage, q->rq, &lookup, &x->cursor);
+    x->lookup.start = x->at.n ? arena_copy(a, buf_view(&x->at)) : BYTES_EMPTY;
 }
 
-void candidates_close(candidates *x)
+int candidates_open(candidates *x)
+{
+    return index_cursor_open(x->q.c->storage, x->q.rq, &x->lookup, &x->cursor);
+}
+
+void candidates_done(candidates *x)
 {
     index_cursor_close(x->cursor);
     buf_done(&x->at);
@@ -99,7 +129,8 @@ static int co_fn seek_key(candidates *x, bytes *ret)
 {
     for (;;) {
         int r = index_cursor_seek(x->cursor, buf_view(&x->at), ret);
-        bytes next = r == 0 && ret->p ? read_command_skip(x->q->cmd, *ret, &x->range) : BYTES_NULL;
+        bytes next = r == 0 && ret->p ? read_command_skip(x->q.cmd, *ret, &x->range) : BYTES_NULL;
+        x->jumps += next.p || x->is_intersected;
         if (!next.p)
             return r;
         advance_to(x, next);
@@ -109,7 +140,7 @@ static int co_fn seek_key(candidates *x, bytes *ret)
 /* After a row outside the slices, the next slice begins; or the next partition. */
 static void pass_row(candidates *x, index_position row, bytes key)
 {
-    const read_command *c = x->q->cmd;
+    const read_command *c = x->q.cmd;
     if (read_command_selects(c, row.clustering)) {
         advance_to(x, key);
         buf_u8(&x->at, 0);
@@ -131,16 +162,16 @@ static void pass_row(candidates *x, index_position row, bytes key)
 
 int co_fn candidates_next(candidates *x, arena *a, index_position *ret)
 {
-    partitioner p = x->q->cmd->partitioner;
+    partitioner p = x->q.cmd->partitioner;
     bytes key;
     int r;
     while ((r = seek_key(x, &key)) == 0 && key.p) {
         size_t n = key_partition_length(p, key);
         if (n == 0 || n == key.n)
-            return err_set(x->q->rq->err, ERR_CORRUPT, "an entry of index %s is malformed",
-                           x->q->index->name);
+            return err_set(x->q.rq->err, ERR_CORRUPT, "an entry of index %s is malformed",
+                           x->q.index->name);
         *ret = (index_position){key_decode_partition(p, key, a), BYTES_NULL};
-        if (!index_names_rows(x->q->index)) {
+        if (!index_names_rows(x->q.index)) {
             candidates_skip_partition(x, ret->key);
             return 1;
         }

@@ -1,6 +1,6 @@
 /* candidates.h: the rows or partitions that an index names for a read, in the order of their keys.
  *
- * Owner:  embeds, and stays in place; candidates_close.
+ * Owner:  embeds, and stays in place; candidates_done.
  * Thread: the request's worker.
  */
 #pragma once
@@ -8,24 +8,31 @@
 #include "coordinator/derived/index/indexer.h"
 
 typedef struct candidates {
-    const index_query *q;
+    index_query q;
     index_search search;
     table_indexer indexer;
-    index_cursor *cursor;
-    bool is_scan;   /* the index cannot narrow the search, so every row or term is tested */
-    buf at;         /* the least storage key that is still of interest */
+    index_lookup lookup;
+    index_cursor *cursor; /* NULL until it is opened */
+    buf at;               /* the least storage key that is still of interest */
+    bool is_intersected;
+    uint64_t jumps; /* grows whenever a candidate may have been passed over */
     uint32_t range; /* the first of the command's ranges that has not been passed */
 } candidates;
 
-/* Starts at the command's start or resume position. q must outlive x. Call candidates_close even
- * after an error. */
-int candidates_open(candidates *x, const index_query *q);
+/* Prepares the lookup, from the command's start or resume position. */
+void candidates_init(candidates *x, const index_query *q);
+int candidates_open(candidates *x);
 /* Returns 1 and the next one, in the arena; 0 if there is none; or an error. A row may lie outside
  * the command's slices. The following ones then lie in the next slice or partition. */
 int co_fn candidates_next(candidates *x, arena *a, index_position *ret);
+/* From now on, leaves out most rows that do not match the other's clause. */
+void candidates_intersect(candidates *x, const candidates *other);
+/* Reports that no row from `first` to `last` matches. They must be all candidates between these
+ * two, so `jumps` was the same for both. */
+void co_fn candidates_mark_stale(candidates *x, index_position first, index_position last);
 /* Leaves out the remaining rows of a partition. */
 void candidates_skip_partition(candidates *x, bytes key);
 /* Skips rows that the deletion `by` hides. The deletion covers the last candidate and ends before
  * `end`, or at the end of the partition if `end` has no clustering. */
 int co_fn candidates_pass_deleted(candidates *x, index_position end, deletion by);
-void candidates_close(candidates *x);
+void candidates_done(candidates *x);

@@ -7,6 +7,7 @@
 
 typedef struct index_row {
     index_position at;
+    uint64_t jumps;     /* of the candidates, when it was listed */
     read_result *found; /* set once the row is read */
 } index_row;
 

@@ -2,7 +2,7 @@
 
 #include <sys/param.h>
 
-#include "coordinator/derived/index/candidates.h"
+#include "coordinator/derived/index/index_plan.h"
 #include "coordinator/derived/index/index_rows.h"
 
 enum {
@@ -11,19 +11,25 @@ enum {
     CELL_BYTES = 16,        /* what a cell counts for, besides its path and value */
     RESULT_BYTES = 8 << 20, /* for a command without max_bytes */
     AHEAD_BYTES = 2 << 20,  /* memory for the rows that are read ahead */
+    STALE_RUN_MIN = 32,     /* candidates; storage is not told of a shorter run */
 };
 
 typedef struct index_scan {
     index_query q;  /* its request has the arena of the current step */
     arena *lasting; /* the caller's arena: the result, and what outlives a step */
     arena ahead;    /* the base rows that were read last */
-    candidates candidates;
+    index_plan *plan;
+    candidates *candidates; /* of the plan's chosen clause */
     read_result *out;
     /* The candidates that were checked, and their size with their rows, matching or not. Rows that
      * are only read ahead do not count, nor does memory, so equal replicas end at the same row. */
     size_t checked, bytes;
     index_position seen; /* the last candidate that was listed; null key: none */
     index_position last; /* the last one that was checked; null key: none */
+    struct {
+        index_position first, last;
+        uint64_t n, jumps;
+    } stale; /* the latest run of consecutive candidates that did not match */
 } index_scan;
 
 static bool names_rows(const index_scan *x)
@@ -123,21 +129,42 @@ static bool partition_is_full(const index_scan *x, bytes key)
 
 static bool scan_matches(const index_scan *x, const partition *p, const row *r)
 {
-    return index_search_matches(x->q.table, x->q.index, &x->candidates.search, p->key, r,
+    return index_search_matches(x->q.table, x->q.index, &x->candidates->search, p->key, r,
                                 x->q.cmd->now_s, x->q.rq->arena);
 }
 
-/* Takes the row that a candidate names if it still matches. */
-static void take_named_row(index_scan *x, const index_row *row)
+static void co_fn end_stale_run(index_scan *x)
+{
+    if (x->stale.n >= STALE_RUN_MIN)
+        candidates_mark_stale(x->candidates, x->stale.first, x->stale.last);
+    x->stale.n = 0;
+}
+
+static void co_fn extend_stale_run(index_scan *x, const index_row *row)
+{
+    if (row->jumps != x->stale.jumps)
+        end_stale_run(x);
+    if (x->stale.n++ == 0)
+        x->stale.first = row->at;
+    x->stale.last = row->at;
+    x->stale.jumps = row->jumps;
+}
+
+/* Takes the row that a candidate names if it still matches, and meets the other clauses too. */
+static void co_fn take_named_row(index_scan *x, const index_row *row)
 {
     const read_result *found = row->found;
     const partition *p = found->n_partitions ? &found->partitions[0] : NULL;
+    const struct row *r = p && p->n_rows ? p->rows[0] : NULL;
     x->out->sstables += found->sstables;
-    if (!p)
+    x->bytes += row_bytes(r);
+    if (!r || !row_is_live(r, x->q.cmd->now_s) || !scan_matches(x, p, r)) {
+        extend_stale_run(x, row);
         return;
-    x->bytes += p->n_rows ? row_bytes(p->rows[0]) : 0;
-    if (p->n_rows && row_is_live(p->rows[0], x->q.cmd->now_s) && scan_matches(x, p, p->rows[0]))
-        take_row(x, p, p->rows[0]);
+    }
+    end_stale_run(x);
+    if (index_plan_check_row(x->plan, p, r, x->q.rq->arena))
+        take_row(x, p, r);
 }
 
 /* Frees the base rows that were read before, and returns the request for reading the next ones. */
@@ -209,7 +236,7 @@ static int co_fn list_candidates(index_scan *x, index_rows *ret)
     int r = 1;
     for (uint32_t i = 0, wanted = candidates_wanted(x); i < wanted && r == 1; i++) {
         index_position at;
-        r = candidates_next(&x->candidates, a, &at);
+        r = candidates_next(x->candidates, a, &at);
         if (r <= 0)
             break;
         x->seen = at;
@@ -218,7 +245,7 @@ static int co_fn list_candidates(index_scan *x, index_rows *ret)
             continue;
         }
         ret->p = arena_grow(a, ret->p, ret->n, sizeof *ret->p);
-        ret->p[ret->n++] = (index_row){at};
+        ret->p[ret->n++] = (index_row){at, x->candidates->jumps};
     }
     return r;
 }
@@ -253,11 +280,11 @@ static int co_fn pass_deletions(index_scan *x, const index_row *row)
     bytes at = row->at.clustering;
     int r = 0;
     if (p && !deletion_is_none(p->deletion))
-        r = candidates_pass_deleted(&x->candidates, (index_position){p->key}, p->deletion);
+        r = candidates_pass_deleted(x->candidates, (index_position){p->key}, p->deletion);
     for (uint32_t i = 0; p && i < p->n_ranges && r == 0; i++) {
         const range_tombstone *t = &p->ranges[i];
         if (bytes_cmp(t->start, at) <= 0 && bytes_cmp(at, t->end) < 0)
-            r = candidates_pass_deleted(&x->candidates, (index_position){p->key, t->end},
+            r = candidates_pass_deleted(x->candidates, (index_position){p->key, t->end},
                                         t->deletion);
     }
     return r;
@@ -272,7 +299,8 @@ static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
     if (!names_rows(x))
         return take_named_partition(x, row->at.key);
     if (partition_is_full(x, row->at.key)) {
-        candidates_skip_partition(&x->candidates, row->at.key);
+        candidates_skip_partition(x->candidates, row->at.key);
+        end_stale_run(x);
         return 0;
     }
     int r = i < rows->read ? 0 : read_ahead(x, rows, i);
@@ -289,14 +317,21 @@ static index_position keep_position(index_position at, arena *a)
     return (index_position){arena_copy(a, at.key), arena_copy(a, at.clustering)};
 }
 
+static void move_positions(index_scan *x, arena *to)
+{
+    x->seen = x->last = keep_position(x->last, to);
+    x->stale.first = x->stale.n ? keep_position(x->stale.first, to) : (index_position){0};
+    x->stale.last = x->stale.n ? keep_position(x->stale.last, to) : (index_position){0};
+}
+
 /* Frees the candidates of a step, and keeps the position from which the next page would resume. */
 static void end_step(index_scan *x)
 {
     arena kept;
     arena_init(&kept, 256);
-    x->last = keep_position(x->last, &kept);
+    move_positions(x, &kept);
     arena_reset(x->q.rq->arena);
-    x->seen = x->last = keep_position(x->last, x->q.rq->arena);
+    move_positions(x, x->q.rq->arena);
     arena_done(&kept);
 }
 
@@ -344,23 +379,25 @@ static int co_fn scan_all(index_scan *x)
         if (!finished)
             env_yield_if_due(x->q.rq->env);
     }
+    end_stale_run(x);
     return r;
 }
 
-int co_fn index_scan_run(const index_query *q, read_result **ret)
+int co_fn index_scan_run(index_plan *plan, read_result **ret)
 {
+    candidates *chosen = &plan->clauses[plan->chosen].candidates;
+    const index_query *q = &chosen->q;
     arena step;
     request own = *q->rq;
-    index_scan x = {.q = *q, .lasting = q->rq->arena};
+    index_scan x = {.q = *q, .lasting = q->rq->arena, .plan = plan, .candidates = chosen};
     arena_init(&step, 4 << 10);
     arena_init(&x.ahead, 4 << 10);
     own.arena = &step;
     x.q.rq = &own;
     x.out = *ret = arena_new(x.lasting, read_result);
-    int r = candidates_open(&x.candidates, q);
+    int r = candidates_open(chosen);
     if (r == 0 && q->cmd->limit)
         r = scan_all(&x);
-    candidates_close(&x.candidates);
     arena_done(&x.ahead);
     arena_done(&step);
     return r;

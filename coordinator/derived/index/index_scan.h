@@ -16,6 +16,7 @@ typedef struct index_query {
     const read_command *cmd;
     const table *table;
     const index_def *index;
+    const index_clause *clause; /* of the command, for this index */
 } index_query;
 
 typedef struct index_position {
@@ -24,7 +25,8 @@ typedef struct index_position {
 } index_position;
 
 /* Runs on a replica, and returns its rows that match now. */
-int co_fn index_scan_run(const index_query *q, read_result **ret);
+struct index_plan;
+int co_fn index_scan_run(struct index_plan *plan, read_result **ret);
 
 /* Replica filtering protection (index_reconcile.c). One replica may return a row that another has
  * overwritten with a value that no longer matches. So each merged row is read again by its key, at

@@ -33,12 +33,13 @@ static term_list terms_of_row(const indexer *base, bytes prefix, const row *r, a
     return terms;
 }
 
-/* The id stands for the options and the target. A column's type can be altered or merged. */
+/* The id stands for the options and the target. A column's type can be altered or merged. Mapped
+ * addresses count as blobs, so that the files of 0.6.0, which has not mapped them, are rebuilt. */
 static uint64_t definition_of(const index_def *ix)
 {
     const type *t = ix->column->type;
-    uint8_t facts[3 + sizeof ix->id] = {TERMS_VERSION, (uint8_t)t->kind,
-                                        (uint8_t)index_term_type(ix)->kind},
+    const type_kind of_terms = index_maps_addresses(ix) ? TYPE_BLOB : index_term_type(ix)->kind;
+    uint8_t facts[3 + sizeof ix->id] = {TERMS_VERSION, (uint8_t)t->kind, (uint8_t)of_terms},
                              hash[16];
     put_bytes(facts + 3, uuid_bytes(&ix->id));
     hash_xxh128(bytes_of(facts, sizeof facts), hash);

@@ -81,20 +81,40 @@ typedef struct indexed_read {
     size_t rejected; /* keys from the index whose rows did not match */
 } indexed_read;
 
-static int find_index(indexed_read *g, const index_def **ret, bytes *ret_value, err_info *err)
+/* Returns NULL if no index answers the expression. */
+static const index_def *find_index(const indexed_read *g, const thrift_index_expression *e)
 {
     const table *t = g->target->layout.table;
-    for (size_t i = 0; i < g->clause->expressions.n; i++) {
+    const column *c = column_named(&g->target->layout, e->column_name);
+    for (unsigned k = 0; c && e->op == THRIFT_INDEX_OPERATOR_EQ && k < t->n_indexes; k++)
+        if (t->indexes[k].column == c && t->indexes[k].target == INDEX_VALUE)
+            return &t->indexes[k];
+    return NULL;
+}
+
+/* Makes a clause of each expression that an index answers. */
+static int co_fn make_clauses(thrift_context *x, const indexed_read *g, index_clause *ret)
+{
+    const column_layout *layout = &g->target->layout;
+    index_clause *last = NULL;
+    for (size_t i = 0, n = 0; i < g->clause->expressions.n && n < INDEX_CLAUSES_MAX; i++) {
         const thrift_index_expression *e = &g->clause->expressions.v[i];
-        const column *c = column_named(&g->target->layout, e->column_name);
-        for (unsigned k = 0; c && e->op == THRIFT_INDEX_OPERATOR_EQ && k < t->n_indexes; k++)
-            if (t->indexes[k].column == c && t->indexes[k].target == INDEX_VALUE) {
-                *ret = &t->indexes[k];
-                *ret_value = e->value;
-                return 0;
-            }
+        const index_def *ix = find_index(g, e);
+        if (!ix)
+            continue;
+        int r = layout->moving ? column_moves_await_column(x, layout->table, ix->column) : 0;
+        if (r < 0)
+            return r;
+        index_clause *q = n++ ? arena_new(x->rq.arena, index_clause) : ret;
+        *q = (index_clause){ix->shared_id,
+                            .value = index_form(ix, BYTES_NULL, e->value, x->rq.arena)};
+        if (last)
+            last->next = q;
+        last = q;
     }
-    return err_set(err, ERR_INVALID, "No indexed columns present in index clause with operator EQ");
+    return last ? 0
+                : err_set(x->rq.err, ERR_INVALID,
+                          "No indexed columns present in index clause with operator EQ");
 }
 
 /* Adds the requested columns of a row to the result if all expressions hold for it. */
@@ -140,14 +160,7 @@ static bytes start_of(thrift_context *x, bytes key)
 
 static int co_fn read_indexed(thrift_context *x, indexed_read *g)
 {
-    const index_def *ix = NULL;
-    bytes value;
     bool more = true;
-    int r = find_index(g, &ix, &value, x->rq.err);
-    if (r == 0 && g->target->layout.moving)
-        r = column_moves_await_column(x, g->target->layout.table, ix->column);
-    if (r < 0)
-        return r;
     read_command cmd = {
         .table = g->target->layout.table->id,
         .partitioner = x->node->info.partitioner,
@@ -156,8 +169,8 @@ static int co_fn read_indexed(thrift_context *x, indexed_read *g)
         .with_static = true,
         .partition_limit = 1,
         .now_s = thrift_now_s(x),
-        .index = {.id = ix->shared_id, .value = index_form(ix, BYTES_NULL, value, x->rq.arena)},
     };
+    int r = make_clauses(x, g, &cmd.index);
     while (r == 0 && more)
         r = read_index_page(x, g, &cmd, &more);
     return r;

@@ -19,12 +19,11 @@ static condition condition_of(condition_kind kind, const cost_table *t, choices 
     return all[kind];
 }
 
-/* Half of the queries have a second condition, which many rows meet. A legacy index is chosen by
- * the order of the conditions, so the more selective one then stays first. */
+/* Half of the queries have a second condition, which many rows meet. */
 static void add_second_condition(cost_query *q, const cost_table *t, choices *c)
 {
     condition second = condition_of(FILTER + choose(c, RARE_VALUE - FILTER), t, c);
-    bool is_wanted = choose(c, 2), goes_first = choose(c, 2) && t->of->index != COST_LEGACY;
+    bool is_wanted = choose(c, 2), goes_first = choose(c, 2);
     cost_column first = q->conditions[0].column;
     bool correlates = first <= COST_NAME && second.column <= COST_NAME; /* both hold `number` */
     if (!is_wanted || !q->conditions[0].to || second.column == first || correlates)

@@ -16,6 +16,7 @@ unit_programs += {'cql': {
     'cql-cursor': ['test_cursor.c'],
     'cql-execute': ['test_execute.c'],
     'cql-index-kinds': ['test_index_kinds.c'],
+    'cql-index-plans': ['test_index_plans.c'],
     'cql-mutate': ['test_mutate.c', files('scripts/refusals.txt', 'scripts/rows.txt', 'scripts/schema.txt')],
     'cql-mutate-compact': ['test_mutate.c', files('scripts/compact.txt')],
     'cql-mutate-conditions': ['test_mutate.c', files('scripts/conditions.txt')],

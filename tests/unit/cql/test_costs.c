@@ -28,8 +28,8 @@ enum {
     /* To open a range in an index file, a read visits the single terms at both of its ends. That
      * takes up to so many entries in a file of any size, and fewer in the small table. */
     RANGE_ENTRIES = 1000,
-    RANGE_READS = 3,          /* of a page with two conditions: a sample, and batches that double */
-    ENTRY_BYTES = 150,        /* of a stored row without its payload, at most */
+    RANGE_READS = 3,   /* of a page with two conditions: an estimate, and batches that double */
+    ENTRY_BYTES = 150, /* of a stored row without its payload, at most */
     FULL_PAGE_BYTES = 1 << 20 /* a page of this size may end before its row count */
 };
 

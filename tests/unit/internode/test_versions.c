@@ -458,6 +458,7 @@ static void verbs_keep_their_numbers(void **state)
         {VERB_SCHEMA_CHANGE, 98},
         {VERB_SCHEMA_FETCH, 100},
         {VERB_NEAREST, 104},
+        {VERB_INDEX_PLAN, 105},
         {VERB_PAXOS_TURN, 92},
         {VERB_STREAM_SIZE, 69},
         {VERB_STREAM_SECTIONS, 70},

@@ -1,0 +1,32 @@
+/* index_plan.h: how a replica answers a read with one or more index clauses.
+ *
+ * It reads the index that has the fewest candidates here, and checks the other clauses on the rows.
+ * Once a clause has rejected enough rows to pay for opening its index, the two indexes are
+ * intersected, so that most of the further rows that it would reject are not read.
+ *
+ * Owner:  embeds; index_plan_done, even after an error. It borrows the command and the schema.
+ * Thread: the request's worker.
+ */
+#pragma once
+#include "coordinator/derived/index/candidates.h"
+
+typedef struct planned_clause {
+    candidates candidates; /* only those of the chosen clause are opened */
+    unsigned position;     /* among the command's clauses */
+    uint64_t rejected;     /* rows */
+} planned_clause;
+
+typedef struct index_plan {
+    unsigned n, chosen;
+    planned_clause *clauses; /* those that this node can serve, in an order of its own */
+} index_plan;
+
+/* Returns NULL if the table, which may be NULL, has no index that can serve the clause. The
+ * coordinator may know another kind by the same name, if that was dropped and created again. */
+const index_def *index_of_clause(const table *t, const index_clause *clause);
+
+/* `of` has no index and no clause. ERR_IO: this node can serve none of the clauses. */
+int co_fn index_plan_make(index_plan *p, const index_query *of);
+/* Whether a row that matches the chosen clause meets the others. */
+bool index_plan_check_row(index_plan *p, const partition *in, const row *r, arena *a);
+void index_plan_done(index_plan *p);

@@ -1,0 +1,96 @@
+/* Which of a read's index clauses go to the replicas.
+ *
+ * A single replica gets all of them, and plans the read itself. Several replicas must all read the
+ * same index, and must ignore the other clauses: each of two conditions may hold on a different
+ * replica, which alone has received that write. So the coordinator first asks a replica for its
+ * most selective clause. The answer only affects the cost, so it is not awaited for long. */
+#include <sys/param.h>
+
+#include "coordinator/cluster/versions.h"
+#include "coordinator/read/read.h"
+#include "coordinator/replicas/gather.h"
+#include "gossip/releases.h"
+
+enum {
+    ASKED_MAX = 2, /* so that one slow replica delays nothing */
+    PATIENCE = 20  /* the choice may take this fraction of the read timeout */
+};
+
+/* Lists the replicas of the read's first token that can answer, the closest first. */
+static unsigned list_planners(coordinator *c, request *rq, replica_plan *p, const read_command *cmd,
+                              uint16_t *ret)
+{
+    uint8_t room[TOKEN_FIXED_MAX];
+    const ring *r = p->ring;
+    bytes token = cmd->key.p ? token_of(r->partitioner, cmd->key, room) : BYTES_EMPTY;
+    if (!cmd->key.p && r->n_tokens)
+        token = r->tokens[read_first_token(r, cmd, rq->arena) % r->n_tokens].token;
+    unsigned all = plan_make(p, rq, token) == 0 ? plan_read_order(p, ret) : 0, n = 0;
+    proximity_sort(current_proximity(c, rq->env), r, env_mono_us(rq->env), ret, all);
+    for (unsigned i = 0; i < all; i++)
+        if (ret[i] == r->local || r->endpoints[ret[i]].release >= RELEASE_0_7)
+            ret[n++] = ret[i];
+    return n;
+}
+
+static const gather_reply *find_answer(const gather *g)
+{
+    for (unsigned i = 0; i < g->n; i++)
+        if (g->replies[i]->state == REPLY_ANSWERED && g->replies[i]->body.n == 1)
+            return g->replies[i];
+    return NULL;
+}
+
+/* Returns the position of the clause that a replica has chosen, or 0 if none has answered. */
+static unsigned co_fn ask_replicas(coordinator *c, request *rq, replica_plan *p,
+                                   const read_command *cmd)
+{
+    uint16_t order[RING_NODES_MAX];
+    unsigned n = list_planners(c, rq, p, cmd, order);
+    n = MIN(n, n && order[0] == p->ring->local ? 1 : ASKED_MAX);
+    gather *g = gather_new(c, rq, p->ring, coordinator_client_deadline(rq, c->timeouts.read_us));
+    const int64_t until_us = MIN(g->deadline, g->begun_us + c->timeouts.read_us / PATIENCE);
+    buf body = {0};
+    read_command_encode(cmd, &body);
+    const bytes question = gather_keep(g, &body);
+    for (unsigned i = 0; i < n; i++)
+        gather_ask(g, order[i], VERB_INDEX_PLAN, question);
+    while (!find_answer(g) && gather_wait(g, until_us) == 0)
+        continue;
+    const gather_reply *answer = find_answer(g);
+    const unsigned position = answer ? answer->body.p[0] : 0;
+    gather_leave(g);
+    return position;
+}
+
+static const read_request *with_one_clause(const read_request *q, unsigned position, arena *a)
+{
+    const index_clause *chosen = &q->command->index;
+    for (; position && chosen->next; position--)
+        chosen = chosen->next;
+    read_command *cmd = arena_new(a, read_command);
+    *cmd = *q->command;
+    cmd->index = *chosen;
+    cmd->index.next = NULL;
+    read_request *own = arena_new(a, read_request);
+    *own = (read_request){q->keyspace, cmd, q->cl};
+    return own;
+}
+
+/* It returns q without suspending, so the read that follows sees the same ring and replication.
+ * That read also reports the errors of the plan. */
+const read_request *read_choose_index(coordinator *c, request *rq, const read_request *q)
+{
+    err_info ignored;
+    request own = *rq;
+    own.err = &ignored;
+    ring *r = current_ring(c, rq->env);
+    replica_plan p = {.ring = r, .cl = q->cl};
+    if (!q->command->index.value.p ||
+        plan_set_keyspace(&p, current_keyspace(c, rq, q->keyspace), &ignored) < 0)
+        return q;
+    if (plan_need(p.replication, p.cl, r->endpoints[r->local].dc) <= 1 &&
+        !ring_find_earlier(r, RELEASE_0_7))
+        return q;
+    return with_one_clause(q, ask_replicas(c, &own, &p, q->command), rq->arena);
+}

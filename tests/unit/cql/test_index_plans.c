@@ -1,0 +1,297 @@
+/* A query with several indexed conditions costs at most twice its cheapest single condition, in any
+ * order of the conditions. Stale index entries are read only once.
+ *
+ * The cost is what storage has examined, with a higher weight for the read of a row. Nothing is
+ * timed. The values are spread, clustered or correlated, and lie in a memtable, in one SSTable, in
+ * several, or with each column in its own. */
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "base/must.h"
+#include "coordinator/cluster/versions.h"
+#include "storage/maintenance/maintenance.h"
+#include "tests/unit/cql/cost_table.h"
+#include "tests/unit/test_main.h"
+
+enum {
+    ROWS = 4000,
+    BATCH_ROWS = 50,
+    QUERIES = 10,
+    READ_COST = 8,    /* in entries */
+    SLACK_COST = 1500 /* for the estimates, and for opening ranges */
+};
+
+typedef enum plan_column { CUSTOMER, STATUS, LEFT, RIGHT, PRICE, COLUMNS } plan_column;
+static const char *const NAMES[COLUMNS] = {"customer", "status", "l", "r", "price"};
+
+typedef enum placement { IN_MEMTABLE, IN_ONE_FILE, BY_AGE, BY_COLUMN, PLACEMENTS } placement;
+
+typedef struct plan_case {
+    uint64_t seed;
+    bool is_sai;
+    placement placed;
+    unsigned width; /* of a partition */
+    test_node *node;
+    uuid id;
+} plan_case;
+
+/* from <= value < to */
+typedef struct value_range {
+    plan_column column;
+    unsigned from, to;
+} value_range;
+
+typedef struct query_cost {
+    uint64_t rows, reads, total;
+} query_cost;
+
+/* `status` is 1 in the older three quarters. `l` and `r` are each 1 in a quarter of the rows, and
+ * both in ten. */
+static unsigned value_of(const plan_case *c, unsigned row, plan_column column)
+{
+    const unsigned quarter = cost_random(c->seed, LEFT, row, 4);
+    const bool is_in_both = row % (ROWS / 10) == 7;
+    const unsigned all[COLUMNS] = {cost_random(c->seed, CUSTOMER, row, 200), row >= ROWS / 4,
+                                   quarter == 0 || is_in_both, quarter == 1 || is_in_both,
+                                   cost_random(c->seed, PRICE, row, 1000)};
+    return all[column];
+}
+
+static size_t co_fn run(const plan_case *c, const char *text)
+{
+    arena a;
+    cql_result result = {0};
+    arena_init(&a, 4096);
+    node_ok(c->node, &a, text, &result);
+    arena_done(&a);
+    return result.n_rows;
+}
+
+static size_t co_fn run_buffer(const plan_case *c, buf *text)
+{
+    buf_u8(text, 0);
+    const size_t rows = run(c, (const char *)text->p);
+    buf_done(text);
+    return rows;
+}
+
+static void co_fn flush(const plan_case *c)
+{
+    assert_int_equal(storage_flush(c->node->storage, &c->id, &(err_info){0}), 0);
+}
+
+static void co_fn create_table(plan_case *c)
+{
+    run(c, "CREATE KEYSPACE ks WITH replication = "
+           "{'class': 'SimpleStrategy', 'replication_factor': 1}");
+    run(c, "CREATE TABLE ks.t (p int, c int, customer int, status int, l int, r int, price int, "
+           "PRIMARY KEY (p, c)) WITH compaction = "
+           "{'class': 'SizeTieredCompactionStrategy', 'enabled': false}");
+    for (unsigned i = 0; i < COLUMNS; i++) {
+        buf text = {0};
+        buf_printf(&text, "CREATE INDEX ON ks.t (%s)%s", NAMES[i], c->is_sai ? " USING 'sai'" : "");
+        run_buffer(c, &text);
+    }
+    c->id = schema_table(current_schema(c->node->c, c->node->e), "ks", "t")->id;
+}
+
+/* Writes the columns from `first` to `last` of a batch of rows. */
+static void co_fn write_batch(const plan_case *c, unsigned from, plan_column first,
+                              plan_column last)
+{
+    buf text = {0};
+    buf_str(&text, "BEGIN UNLOGGED BATCH ");
+    for (unsigned row = from; row < from + BATCH_ROWS; row++) {
+        for (unsigned k = first; k <= last; k++)
+            buf_printf(&text, "%s %s = %u", k == first ? "UPDATE ks.t SET" : ",", NAMES[k],
+                       value_of(c, row, k));
+        buf_printf(&text, " WHERE p = %u AND c = %u; ", row / c->width, row % c->width);
+    }
+    buf_str(&text, "APPLY BATCH");
+    run_buffer(c, &text);
+}
+
+static void co_fn fill_table(const plan_case *c)
+{
+    const bool by_column = c->placed == BY_COLUMN;
+    for (unsigned k = 0; k < (by_column ? COLUMNS : 1); k++)
+        for (unsigned row = 0; row < ROWS; row += BATCH_ROWS) {
+            write_batch(c, row, k, by_column ? k : COLUMNS - 1);
+            if (c->placed != IN_MEMTABLE &&
+                (row + BATCH_ROWS) % (c->placed == BY_AGE ? ROWS / 4 : ROWS) == 0)
+                flush(c);
+        }
+    if (c->placed == IN_ONE_FILE)
+        assert_int_equal(storage_compact(c->node->storage, &c->id, &(err_info){0}), 0);
+}
+
+static query_cost co_fn measure_text(const plan_case *c, buf *text)
+{
+    storage_table_stats before, after;
+    storage_stats(c->node->storage, &c->id, &before);
+    query_cost cost = {run_buffer(c, text)};
+    storage_stats(c->node->storage, &c->id, &after);
+    cost.reads = after.reads - before.reads;
+    cost.total = after.entries_examined - before.entries_examined + READ_COST * cost.reads;
+    return cost;
+}
+
+/* Checks the number of rows against the model. */
+static query_cost co_fn measure(const plan_case *c, const value_range *all, unsigned n)
+{
+    buf text = {0};
+    uint64_t expected = 0;
+    for (const value_range *v = all; v < all + n; v++) {
+        buf_str(&text, v == all ? "SELECT c FROM ks.t WHERE " : " AND ");
+        if (v->to == v->from + 1)
+            buf_printf(&text, "%s = %u", NAMES[v->column], v->from);
+        else
+            buf_printf(&text, "price >= %u AND price < %u", v->from, v->to);
+    }
+    buf_str(&text, " ALLOW FILTERING");
+    for (unsigned row = 0; row < ROWS; row++) {
+        bool matches = true;
+        for (const value_range *v = all; v < all + n; v++)
+            matches &= value_of(c, row, v->column) - v->from < v->to - v->from;
+        expected += matches;
+    }
+    const query_cost cost = measure_text(c, &text);
+    assert_int_equal(cost.rows, expected);
+    return cost;
+}
+
+static value_range draw_range(const plan_case *c, unsigned query, plan_column column)
+{
+    const unsigned from = value_of(c, cost_random(c->seed, COLUMNS + column, query, ROWS), column);
+    const unsigned values = 1 + cost_random(c->seed, 2 * COLUMNS, query, 4) * (query % 2 ? 5 : 200);
+    return (value_range){column, from, from + (column == PRICE && c->is_sai ? values : 1)};
+}
+
+static void co_fn check_all_orders(const plan_case *c, unsigned query)
+{
+    const unsigned n = 2 + query % 3 / 2, step = 1 + cost_random(c->seed, 0, ROWS + query, 4);
+    value_range all[3];
+    uint64_t cheapest = UINT64_MAX, first_cost = 0;
+    for (unsigned i = 0; i < n; i++) {
+        all[i] = draw_range(c, query, (query + i * step) % COLUMNS);
+        const uint64_t alone = measure(c, &all[i], 1).total;
+        cheapest = MIN(cheapest, alone);
+    }
+    for (unsigned order = 0; order < (n == 2 ? 2 : 6); order++) {
+        const uint64_t cost = measure(c, all, n).total;
+        first_cost = order ? first_cost : cost;
+        if (cost > 2 * cheapest + SLACK_COST || cost != first_cost)
+            fail_msg("seed %" PRIu64 ", query %u, order %u costs %" PRIu64
+                     "; the first order %" PRIu64 "; the cheapest condition %" PRIu64,
+                     c->seed, query, order, cost, first_cost, cheapest);
+        const unsigned at = order % (n - 1); /* alternating exchanges pass through all orders */
+        const value_range moved = all[at];
+        all[at] = all[at + 1];
+        all[at + 1] = moved;
+    }
+}
+
+/* Only the first batch of candidates is read without the second index. */
+static void co_fn check_disjoint_values(const plan_case *c)
+{
+    const query_cost cost = measure(c, (value_range[]){{LEFT, 1, 2}, {RIGHT, 1, 2}}, 2);
+    assert_int_equal(cost.rows, 10);
+    assert_in_range(cost.reads, 10, ROWS / 4 / 3);
+    if (c->placed == IN_ONE_FILE)
+        assert_in_range(cost.total - READ_COST * cost.reads, 10, ROWS / 4 / 2);
+}
+
+static void co_fn check_case(test_node *n, void *arg)
+{
+    plan_case *c = arg;
+    c->node = n;
+    create_table(c);
+    fill_table(c);
+    for (unsigned i = 0; i < QUERIES; i++)
+        check_all_orders(c, i);
+    check_disjoint_values(c);
+}
+
+static void further_conditions_cost_little(void **state)
+{
+    static const unsigned widths[] = {1, 40, ROWS};
+    (void)state;
+    for (unsigned i = 0; i < PLACEMENTS * ARRAY_LEN(widths); i++)
+        node_run(i, check_case,
+                 &(plan_case){i, i % 5 != 0, i % PLACEMENTS, widths[i / PLACEMENTS]});
+}
+
+/* ---- stale entries ---- */
+
+static void co_fn set_status(const plan_case *c, const char *using, unsigned status, bool of_few)
+{
+    for (unsigned from = 0; from < ROWS; from += BATCH_ROWS) {
+        buf text = {0};
+        buf_str(&text, "BEGIN UNLOGGED BATCH ");
+        for (unsigned row = from; row < from + BATCH_ROWS; row++)
+            if ((row % (ROWS / 10) == 7) == of_few)
+                buf_printf(&text, "UPDATE ks.t %s SET status = %u WHERE p = %u AND c = %u; ", using,
+                           status, row / c->width, row % c->width);
+        buf_str(&text, "APPLY BATCH");
+        run_buffer(c, &text);
+    }
+}
+
+/* Returns the number of rows that it has read. */
+static uint64_t co_fn find_open(const plan_case *c, unsigned expected)
+{
+    buf text = {0};
+    buf_str(&text, "SELECT c FROM ks.t WHERE status = 0");
+    const query_cost cost = measure_text(c, &text);
+    assert_int_equal(cost.rows, expected);
+    return cost.reads;
+}
+
+static void co_fn check_queue(test_node *n, void *arg)
+{
+    plan_case *c = arg;
+    c->node = n;
+    create_table(c);
+    set_status(c, "", 0, true);
+    set_status(c, "", 0, false);
+    flush(c);
+    set_status(c, "", 1, false);
+    assert_int_equal(find_open(c, 10), ROWS);
+    assert_in_range(find_open(c, 10), 10, ROWS / 50);
+    flush(c);
+    assert_in_range(find_open(c, 10), 10, ROWS / 50);
+    set_status(c, "", 0, false);
+    assert_int_equal(find_open(c, ROWS), ROWS);
+}
+
+static void co_fn check_expiry(test_node *n, void *arg)
+{
+    plan_case *c = arg;
+    c->node = n;
+    create_table(c);
+    for (unsigned is_flushed_late = 0; is_flushed_late < 2; is_flushed_late++) {
+        set_status(c, "", 0, true);
+        set_status(c, "USING TTL 10", 0, false);
+        env_sleep_us(n->e, is_flushed_late * 20000000);
+        flush(c);
+        assert_true(is_flushed_late || find_open(c, ROWS) == ROWS);
+        env_sleep_us(n->e, 20000000);
+        assert_in_range(find_open(c, 10), 10, is_flushed_late ? ROWS / 50 : ROWS);
+        assert_in_range(find_open(c, 10), 10, ROWS / 50);
+    }
+}
+
+static void stale_entries_are_read_once(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 4; i++)
+        node_run(i, i % 2 ? check_queue : check_expiry,
+                 &(plan_case){i, i / 2, .width = i / 2 ? 1 : ROWS});
+}
+
+TEST_MAIN()
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(further_conditions_cost_little),
+                                       cmocka_unit_test(stale_entries_are_read_once)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
