@@ -111,6 +111,7 @@ def method(megabytes: int, turns: int) -> str:
     return (f"One thread, and {entries_of(megabytes):,} random writes of 16-byte keys and 100-byte values, with LZ4 and "
             f"bloom filters of 10 bits, or 12 for Ilion. RocksDB {conda.version(conda.ROCKSDB)} has a block cache of "
             f"{BLOCK_CACHE_MIB} MiB, and Ilion's cache also has the memory that RocksDB reports for its filters and indexes. "
+            "Both engines load those before the clock starts. "
             f"On the delayed disk, each read takes {slow_disk.DELAY_MS} ms, `read_ahead_kb` is {READ_AHEAD_KIB}, and a control "
             f"group leaves {limit_mib(megabytes)} MiB for the process and its page cache, which is empty at first. Medians of "
             f"{turns} turns, each in a new process, with up to {CACHED_READS:,} reads, or {DELAYED_READS:,} from the disk.")

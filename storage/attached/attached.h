@@ -23,6 +23,7 @@ typedef struct attached_file {
     const struct attached_kind *kind;
     uint64_t size, definition; /* the size on disk; the definition of the index it was built for */
     atomic_bool damaged;
+    atomic_bool is_retired; /* it was deleted or replaced, so a read of it may fail */
 } attached_file;
 
 /* The inputs of one file. Everything is borrowed until its build is freed. */

@@ -29,7 +29,7 @@ static void run_update(void *storage)
 
 void attached_report_damage(storage *s, attached_file *f, const err_info *why)
 {
-    if (atomic_exchange(&f->damaged, true))
+    if (f->is_retired || atomic_exchange(&f->damaged, true))
         return;
     log_warn(s->env->log, "Rebuilding %s: %s", f->kind->noun, why->text);
     env_post(s->env, run_update, s);
@@ -141,6 +141,7 @@ int co_fn attached_verify(storage *s, const sstable *of, err_info *err)
     for (size_t i = 0; i < files.n; i++) {
         err_info why = {0};
         int r = env_offload_job(s->env, POOL_LONG, verify_file, files.p[i], &why);
+        r = files.p[i]->is_retired && !files.p[i]->damaged ? 0 : r;
         if (r < 0)
             attached_report_damage(s, files.p[i], &why);
         if (r < 0 && result == 0)

@@ -101,6 +101,8 @@ static void co_fn close_file(void *arg)
 void slots_set_file(storage *s, const sstable *of, slot *x, attached_file *f)
 {
     attached_file *old = x->file;
+    if (old)
+        old->is_retired = true;
     pthread_mutex_lock(&slots_of(of)->lock);
     x->file = f;
     pthread_mutex_unlock(&slots_of(of)->lock);
@@ -140,8 +142,8 @@ void slots_remove(storage *s, const sstable *of, slot *x)
 {
     slots *all = slots_of(of);
     size_t at = 0;
-    background_spawn(&s->tasks, remove_file, &(removal){s, x->path});
     slots_set_file(s, of, x, NULL);
+    background_spawn(&s->tasks, remove_file, &(removal){s, x->path});
     while (all->all.p[at] != x)
         at++;
     pthread_mutex_lock(&all->lock);

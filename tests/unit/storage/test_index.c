@@ -748,6 +748,44 @@ static void damage_files(void *arg)
     stop(w);
 }
 
+/* ---- dropped indexes ---- */
+
+typedef struct delayed_drop {
+    world *w;
+    int64_t delay_us;
+    bool is_done;
+} delayed_drop;
+
+static void co_fn drop_later(void *arg)
+{
+    delayed_drop *d = arg;
+    env_sleep_us(d->w->x.n.e, d->delay_us);
+    memset(d->w->declared, 0, sizeof d->w->declared);
+    declare_indexes(d->w);
+    d->is_done = true;
+}
+
+/* A terms file without a descriptor cannot be read once it is deleted. That is no damage. */
+static void verify_beside_drops(void *arg)
+{
+    world *w = arg;
+    w->x.n.o.max_open_sstables = 1;
+    start(w);
+    fill_and_compact(w);
+    for (int64_t delay_us = 1; delay_us < SECOND_US; delay_us += delay_us / 4 + 1) {
+        delayed_drop d = {w, delay_us};
+        storage_verified found;
+        env_spawn(w->x.n.e, drop_later, &d);
+        check(storage_verify_with(w->x.n.s, &w->x.rq, &TABLE, &(verify_options){0}, &found) == 0);
+        check(found.n_faults == 0 && w->x.warnings == 0);
+        while (!d.is_done)
+            env_sleep_us(w->x.n.e, delay_us);
+        declare_both(w);
+        check_files(w);
+    }
+    stop(w);
+}
+
 /* ---- running ---- */
 
 static void run_seeds(void (*fn)(void *), shape s)
@@ -800,12 +838,18 @@ static void test_damaged_files(void **state)
     run_seeds(damage_files, (shape){4, 250, .terms = 1000});
 }
 
+static void test_verify_beside_drops(void **state)
+{
+    (void)state;
+    run_seeds(verify_beside_drops, (shape){4, 50, .terms = 1000});
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_small_partitions), cmocka_unit_test(test_format_1),
-        cmocka_unit_test(test_segments), cmocka_unit_test(test_many_terms),
-        cmocka_unit_test(test_damaged_files)};
+        cmocka_unit_test(test_segments),         cmocka_unit_test(test_many_terms),
+        cmocka_unit_test(test_damaged_files),    cmocka_unit_test(test_verify_beside_drops)};
     if (argc > 2) {
         first_seed = strtoull(argv[1], NULL, 10);
         n_seeds = strtoull(argv[2], NULL, 10);
