@@ -4,6 +4,7 @@
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 #include "tests/unit/runtime/suite.h"
+#include "tests/unit/storage/index_pages.h"
 #include "tests/unit/test_main.h"
 
 static const uuid TABLE = {{7}};
@@ -329,6 +330,7 @@ static void a_verified_file_is_no_longer_unreadable(void **state)
 static void fail_an_estimate(world *w)
 {
     fill(w);
+    evict_index_pages(w->s, &TABLE);
     buf from = {0};
     uint8_t key[4];
     key_encode_partition(PARTITIONER_BYTE_ORDERED, key_of(key, ROWS / 2), &from);

@@ -7,6 +7,7 @@
 #include "storage/sstable/footer.h"
 #include "storage/sstable/sstable.h"
 #include "tests/fuzz/harness/memory.h"
+#include "tests/unit/storage/index_pages.h"
 #include "tests/unit/storage/small_node.h"
 #include "tests/unit/test_main.h"
 
@@ -191,6 +192,8 @@ static void damage_main(void *arg)
     fill(n);
     check(storage_compact(n->s, &TABLE, &n->err) == 0);
     damage_last_page(n);
+    check(count_failing_rows(n) == 0); /* the sound page is still cached */
+    evict_index_pages(n->s, &TABLE);
     unsigned failed = count_failing_rows(n);
     check(failed > 0 && failed < ROWS / 2);
     restart(n);
