@@ -35,6 +35,7 @@ log_start host_log_start(const host_log *l, const backup_manifest *m)
     while (s.first < l->n && (h && h->log_number ? l->objects[s.first].number < h->log_number
                                                  : l->objects[s.first].uploaded_ms < s.replay_ms))
         s.first++;
+    s.whole_ms = s.first ? MIN(l->objects[s.first - 1].uploaded_ms, s.at_ms) : 0;
     return s;
 }
 

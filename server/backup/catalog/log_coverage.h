@@ -14,6 +14,7 @@ typedef struct log_start {
     int64_t at_ms;
     int64_t replay_ms; /* a little earlier: the backup has what was logged before */
     unsigned first;    /* the first object that may hold a later record */
+    int64_t whole_ms;  /* the objects from `first` on hold every record after this time */
 } log_start;
 log_start host_log_start(const host_log *l, const backup_manifest *m);
 

@@ -203,6 +203,15 @@ static int64_t find_roles_end_ms(const restore_plan *p, const log_survey *s)
     return MIN(s->plan->at_ms, log_holes_end(&s->holes, h.least_tolerance));
 }
 
+static mutations changes_until(const log_survey *s, int64_t end_ms, bool needs_successors, arena *a)
+{
+    mutations changes = {0};
+    for (const role_change *c = s->role_changes; c < s->role_changes + s->n_role_changes; c++)
+        if (c->logged_ms <= end_ms && !(needs_successors && c->may_lack_successor))
+            *mutations_add(&changes, a) = c->m;
+    return changes;
+}
+
 /* The saved rows have no timestamps. A logged write that is older than the backup is usually a hint
  * or a repair, which they contain or supersede. But it may come from a slow clock, so the operator
  * is warned if it would change the result. */
@@ -210,15 +219,14 @@ static void co_fn advance_roles(restore_plan *p, const log_survey *s, int64_t en
 {
     backup_task *t = &p->job->task;
     const bytes saved = p->saved.roles;
-    mutations changes = {0};
-    for (unsigned i = 0; i < s->n_role_changes; i++)
-        if (s->role_changes[i].logged_ms <= end_ms)
-            *mutations_add(&changes, &t->arena) = s->role_changes[i].m;
+    const int64_t saved_us = p->manifest.id.started_ms * 1000, end_s = end_ms / 1000;
+    const mutations all = changes_until(s, end_ms, false, &t->arena);
+    const mutations whole = changes_until(s, end_ms, true, &t->arena);
     p->roles_ms = end_ms;
-    p->saved.roles =
-        roles_apply(t, saved, p->manifest.id.started_ms * 1000, &changes, end_ms / 1000);
+    p->saved.roles = roles_apply(t, saved, saved_us, &all, end_s);
     if (node_requires_login(t->node) &&
-        !bytes_eq(p->saved.roles, roles_apply(t, saved, NO_TIMESTAMP + 1, &changes, end_ms / 1000)))
+        !bytes_eq(roles_apply(t, saved, saved_us, &whole, end_s),
+                  roles_apply(t, saved, NO_TIMESTAMP + 1, &whole, end_s)))
         job_say(p->job, "Warning: changes of system_auth with timestamps before the backup are "
                         "left out. Check the restored roles and permissions");
 }

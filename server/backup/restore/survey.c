@@ -17,7 +17,7 @@ enum { AFTERMATH_MS = 10000, SKEW_MARGIN_MS = 1000 };
 typedef struct reading {
     log_survey *survey;
     surveyed_host *host;
-    int64_t start_ms; /* of the backup, by this host's clock */
+    log_start start;
     replay_segment segment;
     segment_summary summary;
     const table *state_table, *keyspaces_table;
@@ -29,7 +29,7 @@ typedef struct reading {
 static void add_event(const reading *from, table_event x, arena *a)
 {
     replay_plan *p = from->survey->plan;
-    x.precedes_backup = x.time_us / 1000 < from->start_ms;
+    x.precedes_backup = x.time_us / 1000 < from->start.at_ms;
     table_event *e = p->events;
     while (e < p->events + p->n_events &&
            !(uuid_eq(e->table, x.table) && uuid_eq(e->host, x.host) && !e->edit.p == !x.edit.p))
@@ -116,7 +116,7 @@ static int note_schema_change(backup_task *t, reading *x, const logged_mutation 
     if (r < 0)
         return r;
     *mutations_add(x->survey->schema_rows, &t->arena) = m;
-    if (uuid_eq(m.table, x->keyspaces_table->id) && logged->time_ms >= x->start_ms)
+    if (uuid_eq(m.table, x->keyspaces_table->id) && logged->time_ms >= x->start.at_ms)
         note_keyspace(t, x, &m);
     return 0;
 }
@@ -125,7 +125,7 @@ static int note_role_change(backup_task *t, reading *x, const table *of,
                             const logged_mutation *logged)
 {
     log_survey *s = x->survey;
-    role_change c = {logged->time_ms};
+    role_change c = {logged->time_ms, logged->time_ms <= x->start.whole_ms};
     if (mutation_decode(arena_copy(&t->arena, logged->encoded), &t->arena, &c.m, &t->err) < 0 ||
         mutation_check(of, &c.m, &x->scratch, &t->err) < 0)
         return err_set(&t->err, ERR_CORRUPT, "a write to system_auth.%s is malformed", of->name);
@@ -212,7 +212,7 @@ static int survey_host(backup_task *t, reading *x, const host_log *l)
     unsigned end = log_holes_select(&s->holes, l, at_ms + AFTERMATH_MS);
     int r = 0;
     *x->host = (surveyed_host){l, s->plan->n_segments};
-    x->start_ms = start.at_ms;
+    x->start = start;
     for (unsigned i = start.first; i < end && r == 0; i++) {
         x->segment = (replay_segment){l->host, l->objects[i], start.replay_ms,
                                       doubt ? doubt->from_ms - 1 : at_ms};

@@ -34,6 +34,9 @@ typedef struct keyspace_history {
 /* A write to system_auth that has passed mutation_check. */
 typedef struct role_change {
     int64_t logged_ms;
+    /* It precedes the backup, and a later write may be in an object that the survey does not read,
+     * because each worker has its own segments. */
+    bool may_lack_successor;
     mutation m;
 } role_change;
 

@@ -1,12 +1,15 @@
 """A restore gives nobody more access than the lost cluster, or this one, did."""
+import contextlib
 import re
 import time
 
 import pytest
 
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
-from backup_clusters import CONTINUOUS, started
+from backup_clusters import CONTINUOUS, moment, started
 from rings import change_config
+from role_client import RoleClient
+from waiting import eventually
 
 SECURED = PERMISSIONS + 'dynamic_data_masking_enabled: true\nauth_bcrypt_cost: 4\n'
 DATA = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
@@ -287,6 +290,25 @@ def test_a_point_in_time_warns_of_unproven_roles(tmp_path, change, warning):
         cluster.execute(change)
         expected = access(cluster)
         assert warning in cluster.tool('restore', '--at', cluster.uploaded_moment(0), '--replace')
+        assert access(cluster) == expected
+
+
+def test_a_change_before_the_backup_causes_no_warning(tmp_path):
+    """One worker's segment with the GRANT is uploaded before the backup, and another's with the earlier REVOKE after it."""
+    settings = 'backup_continuous: true\nbackup_continuous_interval: 60s\ncommitlog_segment_size: 1MiB\nworker_threads: 8\n'
+    with started(1, tmp_path.as_uri(), SECURED + settings) as cluster, contextlib.ExitStack() as clients:
+        cluster.execute(DATA)
+        first, second = (clients.enter_context(RoleClient(cluster.nodes[0], *ROOT_LOGIN)) for _ in range(2))
+        eventually(lambda: cluster.status()['log_until_ms'])
+        uploaded = set(tmp_path.glob('log/*/0*'))
+        first.execute('REVOKE SELECT ON ks.t FROM reader')
+        second.execute('GRANT SELECT ON ks.t TO reader')
+        for _ in range(4):
+            second.execute(f"INSERT INTO ks.t (k, v) VALUES (2, '{300_000 * 'x'}')")
+        eventually(lambda: set(tmp_path.glob('log/*/0*')) > uploaded)
+        cluster.tool('backup', '--name', 'b')
+        expected = access(cluster)
+        assert 'Warning' not in cluster.tool('restore', '--at', moment(), '--replace')
         assert access(cluster) == expected
 
 
