@@ -7,6 +7,7 @@ import itertools
 import os
 import pathlib
 import random
+import statistics
 import struct
 import subprocess
 import sys
@@ -26,6 +27,8 @@ VERSIONS = 4  # each row is written, and overwritten three times
 PARTITION_ROWS, CITIES, PRICES = 1000, 20, 1_000_000
 JOBS, OPEN_JOBS = 30_000, 10
 RING_ROWS = 100_000
+PLAN_ROWS, STALE_ROWS, FEW_ROWS, PLAN_GOAL, TTL_S = 200_000, 100_000, 10, 10, 15
+NO_COMPACTION = "compaction = {'class': 'SizeTieredCompactionStrategy', 'enabled': false} AND gc_grace_seconds = 0"
 PAGE_ROWS = 5000
 IDLE_POLLS, COLD_ROUNDS = 15, 20
 DRAWS = 4096  # different requests of a load
@@ -48,6 +51,7 @@ class Server:
         self.address, self.native = endpoint
         self.connection = Connection(*endpoint)
         self.rows = 0
+        self.nodetool: list[str | pathlib.Path] = []  # of Ilion's first node
         for statement in SCHEMA:
             self.connection.ask(statement)
             time.sleep(len(processes) - 1)  # for the other nodes to get it
@@ -193,7 +197,9 @@ def ilion(nodes: int = 1, tokens: int = 16, more: dict[str, str | int] | None = 
         running = [ends.enter_context(contextlib.closing(
             Ilion(f"127.0.0.{i + 1}", ports, pinned=False, more={**settings, "admin_port": admin}).wait()))
             for i, admin in enumerate(admins)]
-        yield Server("Ilion", ("127.0.0.1", ports[0]), [n.process for n in running], flush), pathlib.Path(running[0].dir)
+        server = Server("Ilion", ("127.0.0.1", ports[0]), [n.process for n in running], flush)
+        server.nodetool = [NODETOOL, "-p", str(admins[0])]
+        yield server, pathlib.Path(running[0].dir)
 
 
 @contextlib.contextmanager
@@ -235,12 +241,88 @@ def measure_ring(tokens: int) -> Iterator[Row]:
         yield from compare(ours, theirs, lambda s: {f"unique value, ring of three with {tokens} tokens": unique_value(s, 0)})
 
 
+# ---- Beside Ilion's own scan or compacted table ----
+
+def cost_ms(server: Server, text: str, rows: int, times: int = 9) -> float:
+    """The median CPU time of a query that returns so many rows in one page."""
+    request, costs = server.connection.prepare(text) + bind(), []
+    for _ in range(times):
+        begun_s = server.cpu_s()
+        page = server.connection.call(Connection.EXECUTE, request)
+        costs.append(1000 * (server.cpu_s() - begun_s))
+        assert struct.unpack_from(">i", page, 12)[0] == rows, text
+    return statistics.median(costs)
+
+
+def cost_row(name: str, ours_ms: float, other_ms: float, goal: float, is_upper_bound: bool = False) -> Row:
+    """The ratio is of the rates. For an upper bound it is of the costs."""
+    ratio = ours_ms / other_ms if is_upper_bound else other_ms / ours_ms
+    tell(f"{name}: {ratio:.1f} x")
+    return (name, f"{ours_ms:.2f} ms", f"{other_ms:.2f} ms", f"{ratio:.1f} x", f"{'at most ' * is_upper_bound}{goal:g} x",
+            ratio <= goal if is_upper_bound else ratio >= goal)
+
+
+def measure_common_values(server: Server) -> Iterator[Row]:
+    """The columns x, y and z have no index, and the values of a, b and c."""
+    server.connection.ask(f"CREATE TABLE b.pairs (k int PRIMARY KEY, a int, b int, c int, x int, y int, z int, payload text) "
+                          f"WITH {NO_COMPACTION}")
+    for column in "abc":
+        server.connection.ask(f"CREATE INDEX ON b.pairs ({column}) USING 'sai'")
+    insert = server.connection.prepare("INSERT INTO b.pairs (k, a, b, c, x, y, z, payload) VALUES (?, ?, ?, ?, ?, ?, ?, ?)")
+    dice, flushes = random.Random(1), 4
+
+    def values(k: int) -> bytes:
+        quarter, is_in_both = dice.randrange(4), k % (PLAN_ROWS // FEW_ROWS) == 0
+        marks = [number(quarter == 0 or is_in_both), number(quarter == 1 or is_in_both), number(k % 10 > 0)]
+        return bind(number(k), *marks, *marks, b"%050x" % dice.getrandbits(200))
+    for first in range(flushes):
+        server.connection.execute_all(insert + values(k) for k in range(first, PLAN_ROWS, flushes))
+        subprocess.run([*server.nodetool, "flush"], check=True)
+    for layout in f"{flushes} overlapping SSTables", "compacted":
+        yield cost_row(f"two conditions of 25 % with ten common rows, over the scan; {layout}",
+                       cost_ms(server, "SELECT k FROM b.pairs WHERE a = 1 AND b = 1", FEW_ROWS),
+                       cost_ms(server, "SELECT k FROM b.pairs WHERE x = 1 AND y = 1 ALLOW FILTERING", FEW_ROWS), PLAN_GOAL)
+        yield cost_row(f"a value of 90 % of the rows, over the scan; {layout}",
+                       cost_ms(server, "SELECT k FROM b.pairs WHERE c = 1", PLAN_ROWS // 10 * 9),
+                       cost_ms(server, "SELECT k FROM b.pairs WHERE z = 1 ALLOW FILTERING", PLAN_ROWS // 10 * 9), 1)
+        subprocess.run([*server.nodetool, "compact", "b", "pairs"], check=True)
+
+
+def measure_stale_values(server: Server, kind: str) -> Iterator[Row]:
+    """The stale values were flushed while they were live."""
+    server.connection.ask(f"CREATE TABLE b.{kind} (k int PRIMARY KEY, status text) WITH {NO_COMPACTION}")
+    server.connection.ask(f"CREATE INDEX ON b.{kind} (status) USING 'sai'")
+    update = server.connection.prepare(f"UPDATE b.{kind} USING TTL ? SET status = ? WHERE k = ?")
+    stale, ttl_s = range(FEW_ROWS, FEW_ROWS + STALE_ROWS), TTL_S if kind == "expired" else 0
+    server.connection.execute_all(update + bind(number(ttl_s * (k in stale)), b"new", number(k)) for k in range(stale.stop))
+    subprocess.run([*server.nodetool, "flush"], check=True)
+    if kind == "finished":
+        server.connection.execute_all(update + bind(number(0), b"done", number(k)) for k in stale)
+    time.sleep(ttl_s)
+    subprocess.run([*server.nodetool, "flush"], check=True)
+    text = f"SELECT k FROM b.{kind} WHERE status = 'new'"
+    first_ms, later_ms = cost_ms(server, text, FEW_ROWS, 1), cost_ms(server, text, FEW_ROWS)
+    subprocess.run([*server.nodetool, "compact", "b", kind], check=True)
+    compacted_ms = cost_ms(server, text, FEW_ROWS)
+    for which, ms in ("the first query", first_ms), ("later queries", later_ms):
+        yield cost_row(f"ten live rows beside {STALE_ROWS:,} {kind} ones, over the compacted table; {which}", ms, compacted_ms,
+                       PLAN_GOAL, is_upper_bound=True)
+
+
+def measure_plans() -> Iterator[Row]:
+    with ilion() as (server, _):
+        yield from measure_common_values(server)
+        for kind in "expired", "finished":
+            yield from measure_stale_values(server, kind)
+
+
 def main() -> int:
     measures: dict[str, Callable[[], Iterator[Row]]] = {
-        "node": lambda: measure_node(args.rows), "ring-16": lambda: measure_ring(16), "ring-256": lambda: measure_ring(256)}
+        "plans": measure_plans, "node": lambda: measure_node(args.rows),
+        "ring-16": lambda: measure_ring(16), "ring-256": lambda: measure_ring(256)}
     p = argparse.ArgumentParser(description=__doc__)
     p.add_argument("--rows", type=int, default=1_000_000)
-    p.add_argument("--only", choices=measures, action="append", help="each part takes 20 minutes or more")
+    p.add_argument("--only", choices=measures, action="append", help="plans takes two minutes, and each other part 20 or more")
     p.add_argument("--write", metavar="FILE", help="also put the result into this file")
     args = p.parse_args()
     conditions = report.Conditions()
@@ -250,8 +332,9 @@ def main() -> int:
             f"connections, or on one for pages and the status. {args.rows:,} rows in partitions of {PARTITION_ROWS:,} have "
             f"three SAI indexes, and were overwritten {VERSIONS - 1} times with new values; the compactions are those that "
             f"each server chooses. The status is two updates and a query for {OPEN_JOBS} open jobs among {JOBS:,} or more "
-            f"finished ones. The rings have {RING_ROWS:,} rows and one replica.\n\n"
-            + report.table(("work", "Ilion", "Cassandra", "ratio", "goal"), found))
+            f"finished ones. The rings have {RING_ROWS:,} rows and one replica. Figures in ms are the CPU time of one query, "
+            f"beside Ilion's own scan of {PLAN_ROWS:,} rows or its compacted table.\n\n"
+            + report.table(("work", "Ilion", "beside", "ratio", "goal"), found))
     report.publish("Secondary indexes", text, args.write)
     return 0 if all(row[-1] for row in found) else 1
 
