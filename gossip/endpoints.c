@@ -187,6 +187,7 @@ static bool endpoint_of(const gossip *g, member *m, arena *a, endpoint *ret)
         .is_unrepaired = member_value(m, STATE_UNREPAIRED).n > 0,
         .is_owed = member_value(m, STATE_OWED).n > 0,
         .refuses_writes = member_value(m, STATE_REFUSES_WRITES).n > 0,
+        .unbuilt_indexes = strtoull(text_of(m, STATE_UNBUILT_INDEXES, "0", a), NULL, 16),
         .is_replacing = strstr(text_of(m, STATE_REPLACED, "", a), ",streaming"),
         .replaced = (int32_t)(strtoul(text_of(m, STATE_REPLACED, "0", a), NULL, 10) & INT32_MAX),
         .status = status_of(m),

@@ -1,5 +1,6 @@
 #include "gossip/gossiper.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -32,6 +33,7 @@ struct gossiper {
     bool (*has_history)(void *arg);
     double (*load_bytes)(void *arg);
     bool (*refuses_writes)(void *arg);
+    uint64_t (*unbuilt_indexes)(void *arg);
     disk_usage (*disk)(void *arg);
     void *arg;
 };
@@ -252,18 +254,29 @@ static void tell_load(gossiper *g, gossip_output *out)
         gossip_set_text(g->gossip, STATE_DISK_USAGE, disks[usage], out);
 }
 
-/* Coordinators read from such a node only if they must, so a change is sent to all at once. */
-static void announce_refusal(gossiper *g)
+static void announce_if_changed(gossiper *g, application_state state, const char *text)
 {
+    const bytes old = member_value(gossip_self(g->gossip), state);
+    if (old.n ? !bytes_eq_str(old, text) : *text)
+        gossiper_set(g, state, bytes_str(text));
+}
+
+/* Coordinators read from such a node only if they must, so a change is sent to all at once. */
+static void announce_impairments(gossiper *g)
+{
+    char mask[2 * sizeof(uint64_t) + 1] = "";
+    const uint64_t unbuilt = g->unbuilt_indexes ? g->unbuilt_indexes(g->arg) : 0;
     const bool refuses = g->refuses_writes && g->refuses_writes(g->arg);
-    if (refuses != (member_value(gossip_self(g->gossip), STATE_REFUSES_WRITES).n > 0))
-        gossiper_set(g, STATE_REFUSES_WRITES, bytes_str(refuses ? "true" : ""));
+    if (unbuilt)
+        snprintf(mask, sizeof mask, "%" PRIx64, unbuilt);
+    announce_if_changed(g, STATE_UNBUILT_INDEXES, mask);
+    announce_if_changed(g, STATE_REFUSES_WRITES, refuses ? "true" : "");
 }
 
 static void run_round(gossiper *g)
 {
     gossip_output out;
-    announce_refusal(g);
+    announce_impairments(g);
     gossip_output_init(&out);
     if (g->rounds % LOAD_EVERY == 0)
         tell_load(g, &out);
@@ -640,6 +653,7 @@ int gossiper_new(env *home, const gossiper_options *o, gossiper **ret, err_info 
                     .has_history = o->has_history,
                     .load_bytes = o->load_bytes,
                     .refuses_writes = o->refuses_writes,
+                    .unbuilt_indexes = o->unbuilt_indexes,
                     .disk = o->disk,
                     .arg = o->arg};
     background_init(&g->tasks, home);

@@ -39,6 +39,7 @@ typedef struct gossiper_options {
     disk_usage (*disk)(void *arg);
     /* Asked in every round; may be NULL. */
     bool (*refuses_writes)(void *arg);
+    uint64_t (*unbuilt_indexes)(void *arg); /* see endpoint.unbuilt_indexes */
     void *arg;
 } gossiper_options;
 

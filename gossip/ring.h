@@ -55,6 +55,7 @@ typedef struct endpoint {
     bool refuses_writes; /* its disk is full or has failed, so it misses new rows */
     bool is_replacing;   /* it has lost its data, and appears down while it streams that back */
     int32_t replaced;    /* the generation in which it last did so; 0: never */
+    uint64_t unbuilt_indexes; /* the index_bit of each index whose files it is still building */
     endpoint_status status;
     bool placed; /* its tokens count in this ring; ring_new decides */
     double load_bytes;
@@ -64,6 +65,12 @@ typedef struct endpoint {
     const bytes *tokens; /* sorted */
     token_list *list;    /* that they are in; else they are copied */
 } endpoint;
+
+/* Several indexes may share a bit. */
+static inline uint64_t index_bit(const uuid *shared_id)
+{
+    return UINT64_C(1) << shared_id->b[0] % 64;
+}
 
 static inline bool endpoint_may_lack_rows(const endpoint *e)
 {

@@ -1,4 +1,4 @@
-/* Which of a read's index clauses go to the replicas.
+/* Which replicas an index read asks, and which of its clauses go to them.
  *
  * A single replica gets all of them, and plans the read itself. Several replicas must all read the
  * same index, and must ignore the other clauses: each of two conditions may hold on a different
@@ -16,6 +16,36 @@ enum {
     PATIENCE = 20  /* the choice may take this fraction of the read timeout */
 };
 
+/* ---- replicas ---- */
+
+bool read_lacks_index(const endpoint *e, const read_command *cmd)
+{
+    for (const index_clause *q = &cmd->index; q && q->value.p; q = q->next)
+        if (e->unbuilt_indexes & index_bit(&q->id))
+            return true;
+    return false;
+}
+
+void read_prefer_indexed(coordinator *c, env *e, const replicated_read *q, uint16_t *order,
+                         unsigned n)
+{
+    const ring *r = q->plan.ring;
+    for (unsigned i = 1; i < n; i++) {
+        const uint16_t moved = order[i];
+        if (read_lacks_index(&r->endpoints[moved], q->command) ||
+            replica_is_impaired(c, e, r, moved))
+            continue;
+        unsigned k = i;
+        for (; k && read_lacks_index(&r->endpoints[order[k - 1]], q->command) &&
+               !strcmp(r->endpoints[order[k - 1]].dc, r->endpoints[moved].dc);
+             k--)
+            order[k] = order[k - 1];
+        order[k] = moved;
+    }
+}
+
+/* ---- clauses ---- */
+
 /* Lists the replicas of the read's first token that can answer, the closest first. */
 static unsigned list_planners(coordinator *c, request *rq, replica_plan *p, const read_command *cmd,
                               uint16_t *ret)
@@ -27,6 +57,7 @@ static unsigned list_planners(coordinator *c, request *rq, replica_plan *p, cons
         token = r->tokens[read_first_token(r, cmd, rq->arena) % r->n_tokens].token;
     unsigned all = plan_make(p, rq, token) == 0 ? plan_read_order(p, ret) : 0, n = 0;
     proximity_sort(current_proximity(c, rq->env), r, env_mono_us(rq->env), ret, all);
+    read_prefer_indexed(c, rq->env, &(replicated_read){.command = cmd, .plan = *p}, ret, all);
     for (unsigned i = 0; i < all; i++)
         if (ret[i] == r->local || r->endpoints[ret[i]].release >= RELEASE_0_7)
             ret[n++] = ret[i];
@@ -86,8 +117,7 @@ const read_request *read_choose_index(coordinator *c, request *rq, const read_re
     own.err = &ignored;
     ring *r = current_ring(c, rq->env);
     replica_plan p = {.ring = r, .cl = q->cl};
-    if (!q->command->index.value.p ||
-        plan_set_keyspace(&p, current_keyspace(c, rq, q->keyspace), &ignored) < 0)
+    if (plan_set_keyspace(&p, current_keyspace(c, rq, q->keyspace), &ignored) < 0)
         return q;
     if (plan_need(p.replication, p.cl, r->endpoints[r->local].dc) <= 1 &&
         !ring_find_earlier(r, RELEASE_0_7))

@@ -291,13 +291,10 @@ static nearest_command command_of(const nearest_request *q, arena *a)
 
 static void bind_clause(search *x)
 {
-    const table *t = x->q->table;
     const index_clause *clause = &x->cmd.rows.index;
-    for (unsigned i = 0; clause->value.p && i < t->n_indexes; i++)
-        if (uuid_eq(t->indexes[i].shared_id, clause->id)) {
-            x->index = &t->indexes[i];
-            x->clause = index_search_of(x->index, clause, x->rq->arena);
-        }
+    x->index = clause->value.p ? index_of_clause(x->q->table, clause) : NULL;
+    if (x->index)
+        x->clause = index_search_of(x->index, clause, x->rq->arena);
 }
 
 int co_fn coordinate_nearest(coordinator *c, request *rq, const nearest_request *q,

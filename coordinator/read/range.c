@@ -113,6 +113,7 @@ static bool are_sound(const range_read *x, const uint16_t *replicas, unsigned n)
     const proximity *p = current_proximity(x->c, e);
     for (const uint16_t *at = replicas; at < replicas + n; at++)
         if (replica_is_impaired(x->c, e, x->ring, *at) || proximity_is_silent(p, x->ring, *at) ||
+            read_lacks_index(&x->ring->endpoints[*at], x->q->command) ||
             (*at != x->ring->local &&
              !messaging_is_connected(x->c->messaging, e, x->ring->endpoints[*at].address)))
             return false;

@@ -23,6 +23,11 @@ int co_fn read_ring_range(coordinator *c, request *rq, const read_request *q, re
 
 /* The position in r->tokens of the token range in which a range read begins or resumes. */
 unsigned read_first_token(const ring *r, const read_command *cmd, arena *a);
+/* Whether the endpoint is still building an index of the command (index_choice.c). */
+bool read_lacks_index(const endpoint *e, const read_command *cmd);
+/* Moves such replicas behind the unimpaired others of their data center. */
+void read_prefer_indexed(coordinator *c, env *e, const replicated_read *q, uint16_t *order,
+                         unsigned n);
 /* For a command with several index clauses (index_choice.c). Returns q if one replica answers it,
  * and otherwise a copy that has only the most selective clause. */
 const read_request *co_fn read_choose_index(coordinator *c, request *rq, const read_request *q);

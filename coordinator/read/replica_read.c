@@ -525,7 +525,7 @@ static int co_fn read_and_compare(reading *x, read_result **ret)
     int r = read_from_replicas(x);
     if (r < 0)
         return r;
-    if (x->q->command->index.value.p && x->q->command->index.next)
+    if (x->q->command->index.next)
         keep_one_answer(x);
     const bool agree = x->n_answers == 1 || all_agree(x);
     if (x->n_answers > 1 && !x->q->command->key.p)
@@ -582,6 +582,8 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
         gather *before = x->replies;
         proximity_sort(current_proximity(c, rq->env), q->plan.ring, env_mono_us(rq->env), x->order,
                        x->n_order);
+        if (q->command->index.value.p)
+            read_prefer_indexed(c, rq->env, q, x->order, x->n_order);
         if (read_has_pending(&q->plan))
             pending_prefer_staying(rq, q, x->order, x->n_order);
         x->replies = open_gather(x, deadline);

@@ -48,8 +48,7 @@ static int co_fn finish_partition(coordinator *c, request *rq, const read_reques
     read_command own = *q->command;
     const read_request rest = {q->keyspace, &own, q->cl};
     read_result *next;
-    own.key = last->key;
-    own.from = own.to = own.index.value = BYTES_NULL;
+    read_command_set_key(&own, last->key);
     own.static_only = false;
     own.with_static = true;
     own.limit = own.partition_limit = 1;

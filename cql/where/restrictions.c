@@ -557,15 +557,15 @@ static bool is_left(const where *w, const restrictions *ret, unsigned i)
     return !w->used[i] || (!ret->key_complete && w->all[i].columns[0]->kind == COLUMN_CLUSTERING);
 }
 
-/* The index for restriction i, or NULL. A query that may filter its partitions needs none for a
- * tuple, and with one it could not have ORDER BY or an IN on the partition key. */
+/* The index for restriction i, or NULL. A query with ALLOW FILTERING takes none for a tuple. With
+ * one it could not have ORDER BY or an IN on the partition key, and a guardrail may refuse it. */
 static const index_def *index_for(const where *w, const restrictions *ret, unsigned i)
 {
     const restriction *r = &w->all[i];
     if (!is_left(w, ret, i))
         return NULL;
     const index_def *ix = find_index(w->t, r);
-    return ix || (ret->key_complete && w->allow_filtering) ? ix : find_tuple_index(w->t, r);
+    return ix || w->allow_filtering ? ix : find_tuple_index(w->t, r);
 }
 
 /* The first restriction that has an index; one that names a value is preferred to a range. */
@@ -628,7 +628,7 @@ static unsigned place_index(where *w, restrictions *ret)
 {
     unsigned n = 0;
     choose_index(w, ret);
-    w->allow_filtering |= ret->index && all_have_sai(w, ret);
+    const bool sai_filters = ret->index && all_have_sai(w, ret);
     for (unsigned i = 0; i < w->n; i++) {
         const restriction *r = &w->all[i];
         if (is_left(w, ret, i) && (r == ret->indexed || !place_other_end(w, ret, r)))
@@ -639,6 +639,7 @@ static unsigned place_index(where *w, restrictions *ret)
     ret->has_clustering |= ret->index->column->kind == COLUMN_CLUSTERING;
     w->used[ret->indexed - w->all] = true;
     list_alternatives(w, ret);
+    w->allow_filtering |= sai_filters;
     return n;
 }
 

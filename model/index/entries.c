@@ -188,6 +188,16 @@ index_values index_values_of(const table *t, const index_def *ix, bytes key, con
 
 /* ---- searches ---- */
 
+const index_def *index_of_clause(const table *t, const index_clause *clause)
+{
+    for (unsigned i = 0; t && i < t->n_indexes; i++) {
+        const index_def *ix = &t->indexes[i];
+        if (uuid_eq(ix->shared_id, clause->id))
+            return ix->column && (ix->ordered || clause->match == INDEX_EQUAL) ? ix : NULL;
+    }
+    return NULL;
+}
+
 /* Replicas of earlier releases expect that the coordinator has lower-cased ASCII letters. */
 static bytes fold_ascii(const index_def *ix, bytes text, arena *a)
 {

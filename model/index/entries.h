@@ -25,6 +25,10 @@ index_values index_analyze(const index_def *ix, bytes form, arena *a);
 bool index_maps_addresses(const index_def *ix);
 bytes index_map_address(bytes address, arena *a);
 
+/* Returns NULL if the table, which may be NULL, has no index that can serve the clause. The
+ * coordinator may know another kind by the same name, if that was dropped and created again. */
+const index_def *index_of_clause(const table *t, const index_clause *clause);
+
 /* A clause carries its value as the client gave it. A search is a clause after analysis: a row
  * matches if it has a match for each term. A range compares values without analysis. */
 enum { INDEX_TERMS_MAX = 128 };

@@ -46,8 +46,7 @@ void candidates_sort(candidates *all)
 read_command candidate_command(const nearest_command *c, const candidate *of, arena *a)
 {
     read_command own = c->rows;
-    own.key = of->key;
-    own.from = own.to = own.index.value = BYTES_NULL;
+    read_command_set_key(&own, of->key);
     own.limit = own.partition_limit = UINT32_MAX;
     if (of->clustering.p) {
         clustering_slice *one = arena_new(a, clustering_slice);

@@ -96,7 +96,7 @@ static void put_range_set(buf *out, const range_set *only)
 
 void read_command_encode(const read_command *c, buf *out)
 {
-    const index_clause *further = c->index.value.p ? c->index.next : NULL;
+    const index_clause *further = c->index.next;
     buf_u8(out, c->index.value.p ? READ_VERSION_INDEX : READ_VERSION);
     buf_bytes(out, uuid_bytes(&c->table));
     buf_u8(out, (uint8_t)c->partitioner);

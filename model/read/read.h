@@ -103,6 +103,13 @@ static inline bytes read_command_skip(const read_command *c, bytes key, uint32_t
     bytes start = c->only->p[*range].from;
     return bytes_cmp(key, start) < 0 ? start : BYTES_NULL;
 }
+/* Turns the command into a read of one partition, without an index. */
+static inline void read_command_set_key(read_command *c, bytes key)
+{
+    c->key = key;
+    c->from = c->to = BYTES_NULL;
+    c->index = (index_clause){.value = BYTES_NULL};
+}
 /* Is the row within the slices? */
 bool read_command_selects(const read_command *c, bytes clustering);
 

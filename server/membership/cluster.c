@@ -163,6 +163,12 @@ static disk_usage measure_disk(void *arg)
     return n->cluster->disk = storage_guards_disk(n, n->cluster->disk);
 }
 
+static uint64_t find_unbuilt_indexes(void *arg)
+{
+    const node *n = arg;
+    return n->coordinator ? coordinator_find_unbuilt_indexes(n->coordinator) : 0;
+}
+
 static bool refuses_writes(void *arg)
 {
     node *n = arg;
@@ -240,6 +246,7 @@ static int open_gossip(node *n, const endpoint *self, err_info *err)
         .has_history = has_history,
         .load_bytes = load_bytes,
         .refuses_writes = refuses_writes,
+        .unbuilt_indexes = find_unbuilt_indexes,
         .disk = measure_disk,
         .arg = n,
     };

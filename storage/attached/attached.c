@@ -268,7 +268,9 @@ static void co_fn build_missing(void *arg)
             co_wait(s->env, &s->attached->changed, c.retry_at);
             continue;
         }
+        s->attached->is_building = true;
         attached_build(s, &c.order, &(err_info){0});
+        s->attached->is_building = false;
         update_table(s, c.order.table);
     }
     s->attached->is_running = false;

@@ -113,6 +113,15 @@ void attached_file_unref(attached_file *f); /* NULL is fine */
 void attached_report_damage(storage *s, attached_file *f, const err_info *why);
 /* Reports that a query is scanning an SSTable of the table, so builds must not wait. */
 void attached_report_missing(storage *s, storage_table *t);
+/* Builds have a low priority, so scans of SSTables that lack their files would starve them. While
+ * the background task builds, these scans together get half of the time of one processor. Each
+ * counts its time, and waits while they must rest. */
+void attached_count_scan_time(storage *s, env *e, int64_t ns);
+bool attached_scans_must_rest(storage *s, env *e);
+/* Counts a query that has to wait for that, unless there are too many. They must not fill their
+ * clients' connections, which would hold up all other requests. */
+bool attached_admit_scan(storage *s);
+void attached_end_scan(storage *s);
 /* Reports that a query has scanned `entries` entries of the active memtable. The table is flushed
  * once such scans have cost about as much as a flush would. */
 void attached_report_scan(storage *s, storage_table *t, env *e, uint64_t entries);

@@ -46,6 +46,10 @@ struct attached {
     co_event removed;
     vec(found_file) found; /* their paths are owned */
     uint64_t built_bytes;  /* of the SSTables whose files the background task has built */
+    /* For all workers. */
+    atomic_bool is_building; /* the background task */
+    atomic_uint admitted_scans;
+    _Atomic int64_t rest_until_ns; /* scans have used their share of the time until then */
 };
 
 /* ---- slots.c ---- */

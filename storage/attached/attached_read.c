@@ -1,9 +1,15 @@
 /* attached_read.c: what queries and listings need of attached files. See attached.h. */
+#include <sys/param.h>
+
+#include "runtime/rare_path.h"
 #include "storage/attached/attached_internal.h"
 #include "storage/flush/flush.h"
 
 /* A memtable is flushed once scanning it has cost about as much as a flush and a build would. */
 enum { FLUSH_COST_ENTRIES = 1000000, BUILD_COST_SCANS = 256 };
+/* Scans run for half of a period at a time. A longer step has waited for other work. */
+enum { SCAN_PERIOD_NS = 4000000 };
+enum { ADMITTED_SCANS_MAX = 256 };
 
 attached_file *attached_find(const sstable *of, const attached_kind *kind,
                              const storage_index *index)
@@ -40,6 +46,37 @@ void attached_report_missing(storage *s, storage_table *t)
     struct table_attached *a = t->attached;
     if (a && !atomic_exchange(&a->hurried, true))
         env_post(s->env, run_update, s);
+}
+
+void attached_count_scan_time(storage *s, env *e, int64_t ns)
+{
+    _Atomic int64_t *until_ns = &s->attached->rest_until_ns;
+    const int64_t now_ns = env_mono_us(e) * 1000, used_ns = MIN(2 * ns, SCAN_PERIOD_NS);
+    if (!s->attached->is_building)
+        return;
+    int64_t old_ns = *until_ns;
+    while (!atomic_compare_exchange_weak(until_ns, &old_ns, MAX(old_ns, now_ns) + used_ns))
+        continue;
+}
+
+bool attached_scans_must_rest(storage *s, env *e)
+{
+    return s->attached->is_building &&
+           (s->attached->rest_until_ns > env_mono_us(e) * 1000 + SCAN_PERIOD_NS ||
+            SURPRISE("a scan rests for the build of an index"));
+}
+
+bool attached_admit_scan(storage *s)
+{
+    if (s->attached->admitted_scans++ < ADMITTED_SCANS_MAX)
+        return true;
+    attached_end_scan(s);
+    return false;
+}
+
+void attached_end_scan(storage *s)
+{
+    s->attached->admitted_scans--;
 }
 
 void attached_report_scan(storage *s, storage_table *t, env *e, uint64_t entries)

@@ -137,6 +137,11 @@ int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key)
     return r;
 }
 
+found_row index_cursor_found(const index_cursor *c)
+{
+    return c->n && c->heap->file ? file_source_found(c->heap->file) : (found_row){0};
+}
+
 static table_version *searched_version(const index_cursor *c)
 {
     return c->x.q.partition.p ? table_version_slice(c->version, c->x.q.partition) : c->version;
@@ -153,7 +158,7 @@ void index_cursor_intersect(index_cursor *c, const term_search *terms)
 void index_cursor_mark_stale(index_cursor *c, bytes first, bytes last)
 {
     lookup *x = &c->x;
-    must(x->q.terms.match == TERM_EQUAL);
+    must(x->q.terms.match != TERM_ANY && !x->q.terms.accepts);
     if (!c->version || x->storage->o.disk_failure == POLICY_BEST_EFFORT ||
         x->q.now_s > env_now_us(x->rq->env) / 1000000 + CLOCK_SKEW_S)
         return;
@@ -187,6 +192,15 @@ int co_fn index_cursor_pass_older(index_cursor *c, bytes until, int64_t timestam
     return r;
 }
 
+static bool is_left_to_caller(const lookup *x, const sstable *of)
+{
+    if (sstable_generation(of) >= x->q.scanned_generation)
+        return false;
+    attached_file *f = lookup_find_file(x, of);
+    attached_file_unref(f);
+    return !f;
+}
+
 static void add_sources(index_cursor *c, const table_version *v)
 {
     c->heap = xmalloc((v->n_memtables + v->n_sstables) * sizeof *c->heap);
@@ -196,7 +210,7 @@ static void add_sources(index_cursor *c, const table_version *v)
                 BYTES_EMPTY, .memtable = memtable_source_new(&c->x, v->memtables[i], i == 0)};
     for (unsigned i = 0; i < v->n_sstables; i++) {
         bytes first = sstable_get_stats(v->sstables[i])->min_key;
-        if (!lookup_is_past_key(&c->x, first))
+        if (!lookup_is_past_key(&c->x, first) && !is_left_to_caller(&c->x, v->sstables[i]))
             c->heap[c->n++] = (source){first, .sstable = v->sstables[i]};
     }
     make_heap(c);

@@ -9,6 +9,7 @@
 enum {
     SAMPLE_ENTRIES = 10000, /* an SSTable with so many is large enough to end the counted range */
     BATCH = 64,             /* entries of a memtable in one turn */
+    PATTERN_ONE_IN = 5,     /* testing so many terms costs about as much as reading a row */
     MEMTABLE_FACTOR = 16    /* a memtable is counted up to this multiple of the wanted rows */
 };
 
@@ -36,6 +37,12 @@ static bytes end_of(const comparison *c, const lookup *x)
 static uint64_t rows_of(const comparison *c, const lookup *x, uint64_t entries)
 {
     return x->q.terms.is_static ? entries * c->partition_rows : entries;
+}
+
+/* For rows whose matches are not known. A pattern must win against a range that has most rows. */
+static uint64_t guess_of(const lookup *x, uint64_t rows)
+{
+    return x->q.terms.accepts ? howmany(rows, PATTERN_ONE_IN) : rows;
 }
 
 /* ---- memtables ---- */
@@ -78,7 +85,7 @@ static bool count_in_memtable(const comparison *c, counter *k, memtable *m)
     const bytes end = end_of(c, x);
     k->stripe = MAX(k->stripe, stripe_number(m, x->q.start));
     if (x->q.terms.match == TERM_ANY || x->q.terms.accepts || !count_batch(c, k, m)) {
-        k->estimate->candidates += memtable_rows(m);
+        k->estimate->candidates += guess_of(x, memtable_rows(m));
         return true;
     }
     k->stripe += !k->last;
@@ -117,11 +124,9 @@ static int co_fn count_in_file(const comparison *c, counter *k, sstable *of)
 {
     lookup *x = &k->x;
     const sstable_stats *st = sstable_get_stats(of);
-    const term_search *s = &x->q.terms;
     if (!has_keys(x, of, end_of(c, x)))
         return 0;
-    attached_file *f =
-        s->match == TERM_ANY ? NULL : attached_find(of, &terms_kind, &s->index->base);
+    attached_file *f = lookup_find_file(x, of);
     uint64_t n = 0;
     place_range places;
     int r = f ? 0 : ERR_NOT_FOUND;
@@ -130,7 +135,7 @@ static int co_fn count_in_file(const comparison *c, counter *k, sstable *of)
         r = r < 0 ? r : postings_estimate(x, (terms_file *)f, places, &n);
     }
     attached_file_unref(f);
-    k->estimate->candidates += r < 0 ? st->entries : rows_of(c, x, n);
+    k->estimate->candidates += r < 0 ? guess_of(x, st->entries) : rows_of(c, x, n);
     if (r != ERR_NOT_FOUND && r != ERR_IO && r != ERR_CORRUPT)
         return r;
     *x->rq->err = (err_info){0};
@@ -161,9 +166,8 @@ static bytes find_horizon(const table_version *v, bytes start)
     bytes least = BYTES_NULL;
     for (unsigned i = 0; i < v->n_sstables; i++) {
         const sstable_stats *st = sstable_get_stats(v->sstables[i]);
-        if (st->entries >= SAMPLE_ENTRIES && bytes_cmp(st->max_key, start) > 0 &&
-            (!least.p || bytes_cmp(st->max_key, least) < 0))
-            least = st->max_key;
+        if (st->entries >= SAMPLE_ENTRIES && bytes_cmp(st->max_key, start) > 0)
+            least = least_key(least, st->max_key);
     }
     return least;
 }

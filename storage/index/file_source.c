@@ -7,14 +7,17 @@
 enum {
     FEW_BLOCKS = 8, /* scanning them costs less than uniting the lists of a range of terms */
     LARGE_ROW_BYTES = 64 << 10,
+    FOUND_ROW_BYTES = 2 << 10, /* a larger row is not worth a copy for the caller */
     PAUSE_ROWS = 64,
     BLOCKS_AHEAD = 16 /* whose reads start together */
 };
+enum { UNPACED_ENTRIES = 1024, REST_FIRST_US = 1000, REST_MAX_US = 64000 };
 
 struct file_source {
     lookup *x;
     sstable *of;
     terms_file *file; /* NULL: all rows are scanned */
+    bool awaits_file; /* it scans only until the file is built */
     postings postings;
     sstable_iter *rows;
     buf key; /* of a large candidate */
@@ -110,7 +113,7 @@ static int co_fn narrow_places(file_source *s, bytes from)
         return r;
     s->has_begun = true;
     r = sstable_iter_find_place(s->rows, q->end, &s->last, s->x->rq->err);
-    s->last |= UINT32_MAX;
+    s->postings.last = s->last |= UINT32_MAX;
     if (r == 0 && q->terms.match == TERM_RANGE && (s->last - first) >> 32 < FEW_BLOCKS)
         release_file(s);
     return r;
@@ -122,10 +125,10 @@ static int co_fn seek_postings(file_source *s, uint64_t *ret)
     const index_lookup *q = &s->x->q;
     for (;;) {
         int r = postings_seek(&s->postings, s->next, ret);
-        if (r < 0 || *ret == NO_POSTING || q->terms.match != TERM_EQUAL)
+        if (r < 0 || *ret == NO_POSTING || s->postings.overflows)
             return r;
         if (*ret >= s->stale.last)
-            s->stale = stale_runs_find(&s->file->stale, q->terms.from, *ret, q->now_s);
+            s->stale = stale_runs_find(&s->file->stale, q, *ret);
         if (*ret < s->stale.first)
             return 0;
         s->next = s->stale.last + 1;
@@ -179,6 +182,18 @@ static int co_fn arrive_at_posting(file_source *s, int r, bytes from)
     return r < 0 ? r : bytes_cmp(sstable_iter_key(s->rows), from) >= 0;
 }
 
+/* Returns 1 if the row at a posting is a candidate. */
+static int co_fn visit_posting(file_source *s, uint64_t posting, bytes from)
+{
+    int r = arrive_at_posting(s, seek_posting(s, posting), from);
+    if (r <= 0 || !s->postings.is_doubtful)
+        return r;
+    r = lookup_matches(s->x, sstable_iter_key(s->rows), sstable_iter_value(s->rows), DELETION_NONE);
+    if (r == 0)
+        postings_reject(&s->postings);
+    return r;
+}
+
 /* Returns as scan_rows does. It returns 0 if there is no candidate, or if it has released the file.
  */
 static int co_fn follow_postings(file_source *s, bytes from)
@@ -191,8 +206,7 @@ static int co_fn follow_postings(file_source *s, bytes from)
             return give_up_file(s, r);
         if (posting == NO_POSTING || (!s->postings.overflows && posting > s->last))
             return 0;
-        r = s->postings.overflows ? scan_rows(s, from, posting)
-                                  : arrive_at_posting(s, seek_posting(s, posting), from);
+        r = s->postings.overflows ? scan_rows(s, from, posting) : visit_posting(s, posting, from);
         s->next = (r > 0 ? sstable_iter_place(s->rows) : posting) + (r != SOURCE_PAUSED);
     }
     return r;
@@ -210,14 +224,76 @@ static bytes take_candidate(file_source *s)
     return buf_view(&s->key);
 }
 
+/* ---- without a file ---- */
+
+/* Takes the reference. */
+static void use_file(file_source *s, attached_file *f)
+{
+    s->file = (terms_file *)f;
+    s->awaits_file = false;
+    s->next = s->rows && sstable_iter_valid(s->rows) ? sstable_iter_place(s->rows) : 0;
+    reset_rows(s);
+    postings_init(&s->postings, s->x, s->file);
+}
+
+/* Waits while scans must leave the processor to a build, and takes the file once it exists. A query
+ * that has scanned little so far does not wait. */
+static int co_fn await_turn_or_file(file_source *s)
+{
+    lookup *x = s->x;
+    const request *rq = x->rq;
+    const int64_t deadline = request_wait_deadline(rq), mark_us = request_begin_wait(rq);
+    attached_file *f;
+    int r = 0;
+    for (int64_t pause_us = REST_FIRST_US;
+         !(f = lookup_find_file(x, s->of)) && r == 0 && x->entries >= UNPACED_ENTRIES &&
+         attached_scans_must_rest(x->storage, rq->env);
+         pause_us = MIN(2 * pause_us, REST_MAX_US)) {
+        x->is_admitted = x->is_admitted || attached_admit_scan(x->storage);
+        if (!x->is_admitted)
+            return err_set(rq->err, ERR_UNAVAILABLE,
+                           "The secondary index '%s' is not yet available",
+                           x->q.terms.index->base.name);
+        env_sleep_us(rq->env, pause_us);
+        request_end_wait(rq, mark_us);
+        if (env_mono_us(rq->env) >= deadline)
+            r = err_set(rq->err, ERR_TIMEOUT, "Operation timed out - the index is being built.");
+    }
+    if (f)
+        use_file(s, f);
+    return r;
+}
+
+static int co_fn scan_beside_build(file_source *s, bytes from)
+{
+    env *e = s->x->rq->env;
+    const int64_t began_ns = env_tick_ns(e);
+    int r = scan_rows(s, from, UINT64_MAX);
+    attached_count_scan_time(s->x->storage, e, env_tick_ns(e) - began_ns);
+    return r;
+}
+
+/* ---- seeking ---- */
+
 int co_fn file_source_seek(file_source *s, bytes from, bytes *ret_key)
 {
-    int r = s->file ? follow_postings(s, from) : 0;
+    int r = s->awaits_file ? await_turn_or_file(s) : 0;
+    if (r == 0 && s->file) {
+        s->postings.allows_doubtful = true;
+        r = follow_postings(s, from);
+    }
     if (r == 0 && !s->file)
-        r = scan_rows(s, from, UINT64_MAX);
+        r = s->awaits_file ? scan_beside_build(s, from) : scan_rows(s, from, UINT64_MAX);
     bool is_found = r > 0 && !lookup_is_past_key(s->x, sstable_iter_key(s->rows));
     *ret_key = is_found ? take_candidate(s) : BYTES_NULL;
     return r == 1 ? 0 : r;
+}
+
+found_row file_source_found(const file_source *s)
+{
+    const bool is_small =
+        sstable_iter_valid(s->rows) && sstable_iter_value(s->rows).n <= FOUND_ROW_BYTES;
+    return is_small ? (found_row){s->of, sstable_iter_value(s->rows)} : (found_row){0};
 }
 
 /* ---- intersections ---- */
@@ -241,28 +317,30 @@ static int co_fn advance_to_posting(file_source *s)
     return !s->postings.overflows;
 }
 
-/* Compares the key with those of the postings in the block that would hold its row. */
-static int co_fn test_by_key(file_source *s, bytes key)
-{
-    uint64_t first;
-    int r = sstable_iter_find_place(s->rows, key, &first, s->x->rq->err);
-    for (s->next = r < 0 ? s->next : MAX(s->next, first); r == 0; s->next++) {
-        if ((r = advance_to_posting(s)) <= 0)
-            return r < 0 ? r : 1;
-        if (s->next >> 32 > first >> 32)
-            return 0;
-        r = arrive_at_posting(s, sstable_iter_seek_place(s->rows, s->next, s->x->rq->err), key);
-        if (r > 0)
-            return bytes_eq(take_candidate(s), key);
-    }
-    return r;
-}
-
 static int co_fn test_by_place(file_source *s, uint64_t place)
 {
     s->next = MAX(s->next, place);
     int r = advance_to_posting(s);
     return r < 0 ? r : r == 0 || s->next == place;
+}
+
+/* Looks the row up only if the block that would hold it has a posting. */
+static int co_fn test_by_key(file_source *s, bytes key)
+{
+    err_info *err = s->x->rq->err;
+    uint64_t block;
+    int r = sstable_iter_find_place(s->rows, key, &block, err);
+    if (r == 0)
+        r = test_by_place(s, block);
+    if (r < 0 || !s->file || s->postings.overflows)
+        return r;
+    if (s->next >> 32 > block >> 32)
+        return 0;
+    if ((r = sstable_iter_seek(s->rows, key, false, err)) < 0 || !sstable_iter_valid(s->rows))
+        return r;
+    const bool has_row = bytes_eq(take_candidate(s), key);
+    r = lookup_step(s->x, key.n);
+    return r == 0 && has_row ? test_by_place(s, s->place) : r;
 }
 
 int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by)
@@ -309,7 +387,7 @@ void co_fn file_source_mark_stale(file_source *s, bytes first, bytes last)
     if (run.first == run.last && !has_last)
         return;
     run.last -= !has_last;
-    stale_runs_add(&s->file->stale, s->x->q.terms.from, run, s->x->q.now_s);
+    stale_runs_add(&s->file->stale, &s->x->q, run);
 }
 
 /* ---- life cycle ---- */
@@ -322,23 +400,23 @@ static bool has_expired(const sstable *of, int64_t now_s)
 
 file_source *co_fn file_source_new(lookup *x, sstable *of)
 {
-    const term_search *terms = &x->q.terms;
     if (has_expired(of, x->q.now_s) ||
         (x->q.partition.p && !sstable_may_contain(of, x->q.partition)))
         return NULL;
-    attached_file *f =
-        terms->match == TERM_ANY ? NULL : attached_find(of, &terms_kind, &terms->index->base);
-    if (!f && terms->match != TERM_ANY)
+    attached_file *f = lookup_find_file(x, of);
+    const bool awaits_file = !f && x->q.terms.match != TERM_ANY;
+    if (awaits_file)
         attached_report_missing(x->storage, x->table);
     if (f && !postings_may_exist(x, (terms_file *)f)) {
         attached_file_unref(f);
         return NULL;
     }
     file_source *s = xmalloc(sizeof *s);
-    *s = (file_source){x, of, (terms_file *)f, .last = UINT64_MAX};
-    reset_rows(s);
+    *s = (file_source){x, of, .awaits_file = awaits_file, .last = UINT64_MAX};
     if (f)
-        postings_init(&s->postings, x, s->file);
+        use_file(s, f);
+    else
+        reset_rows(s);
     return s;
 }
 

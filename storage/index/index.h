@@ -5,7 +5,8 @@
  * reads its row.
  *
  * Thread:  a cursor belongs to one worker; the rest runs on worker 0 unless stated otherwise.
- * Errors:  those of storage_read and request_checkpoint.
+ * Errors:  those of storage_read and request_checkpoint. ERR_UNAVAILABLE: too many queries are
+ *          waiting to scan for an index that is being built.
  * Format:  docs/internals/formats.md, "Terms file".
  */
 #pragma once
@@ -13,6 +14,7 @@
 #include "runtime/request.h"
 #include "storage/core/index.h"
 #include "storage/core/options.h"
+#include "storage/read/row_cursors.h"
 
 /* Replaces the table's list. Missing files are built, and others are deleted. A memtable that has
  * rows without the terms of an index is flushed. */
@@ -21,6 +23,8 @@ void co_fn storage_set_indexers(storage *s, const uuid *table, indexer *const *a
 int co_fn storage_rebuild_index(storage *s, const uuid *table, uint64_t number, err_info *err);
 /* Whether the rows from before the index's declaration are indexed. Any worker. */
 bool storage_has_built_index(storage *s, const uuid *table, uint64_t number);
+/* Returns a generation above those of all present SSTables, and below those of later ones. */
+uint64_t storage_mark_generation(storage *s);
 
 typedef struct terms_file_info {
     const char *sstable_path;
@@ -54,12 +58,15 @@ typedef struct index_lookup {
     bytes partition; /* the prefix of the only partition that is asked for; or null */
     bytes start;     /* the storage key that the cursor will seek first */
     int64_t now_s;   /* values that have expired by then may be left out */
+    /* SSTables of earlier generations are not scanned, because the caller has their candidates. */
+    uint64_t scanned_generation;
 } index_lookup;
 
 typedef struct index_estimate {
     const index_lookup *lookup;
-    /* Those near the lookup's start, stale ones included. A memtable or SSTable that must be
-     * scanned counts with all its rows, and a static row with those of its partition. */
+    /* Those near the lookup's start, stale ones included unless they were marked. A memtable or
+     * SSTable that must be scanned counts with all its rows, and a static row with those of its
+     * partition. */
     uint64_t candidates;
     bool is_partial; /* the count has stopped, because another lookup has fewer */
 } index_estimate;
@@ -76,11 +83,15 @@ int index_cursor_open(storage *s, const request *rq, const index_lookup *q, inde
  * is null if there is none, and is valid until the next call. `from` must not decrease from call to
  * call. */
 int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key);
+/* The row of the last candidate, if it is small and was found in an SSTable. The value is valid
+ * until the next seek, and the SSTable until the cursor is closed. */
+found_row index_cursor_found(const index_cursor *c);
 /* From now on, leaves out most candidates whose rows do not match this search too. Some still
  * come, so that a seek takes a bounded time. What the search points to must outlive the cursor. */
 void index_cursor_intersect(index_cursor *c, const term_search *terms);
-/* Tells the cursor of an equality that no row from the key `first` to the key `last` has its term
- * at now_s. Later cursors then skip these postings of the SSTables that this one has. */
+/* Tells the cursor that no row from the key `first` to the key `last` has a matching term at now_s.
+ * Later cursors then skip these postings of the SSTables that this one has. It is not for TERM_ANY,
+ * nor with `accepts`. */
 void co_fn index_cursor_mark_stale(index_cursor *c, bytes first, bytes last);
 /* Skips the candidates before `until` in the SSTables that have no timestamp above `timestamp`. */
 int co_fn index_cursor_pass_older(index_cursor *c, bytes until, int64_t timestamp);

@@ -1,4 +1,5 @@
 /* indexes.c: declares, rebuilds and lists the indexes of a table. See index.h. */
+#include "storage/files/files.h"
 #include "storage/flush/flush.h"
 #include "storage/index/index.h"
 #include "storage/index/terms_file.h"
@@ -28,6 +29,11 @@ int co_fn storage_rebuild_index(storage *s, const uuid *table, uint64_t number, 
 bool storage_has_built_index(storage *s, const uuid *table, uint64_t number)
 {
     return attached_is_built(table_find(s, table), &terms_kind, number);
+}
+
+uint64_t storage_mark_generation(storage *s)
+{
+    return files_next_generation(s);
 }
 
 unsigned storage_list_terms_files(storage *s, const uuid *table, const storage_index *index,

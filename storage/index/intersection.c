@@ -15,6 +15,9 @@ typedef struct tested_memtable {
 struct intersection {
     lookup x;
     buf static_key;
+    /* Of the row that is being tested. */
+    bytes prefix;
+    buf clustering_end; /* its clustering and a zero byte; empty for a static row */
     vec(tested_memtable) memtables;
     vec(sstable *) unreached; /* by their first keys, descending */
     vec(tested_file) reached; /* those that may have candidates from the last key on */
@@ -58,6 +61,7 @@ void intersection_free(intersection *x)
     vec_done(&x->unreached);
     vec_done(&x->reached);
     buf_done(&x->static_key);
+    buf_done(&x->clustering_end);
     lookup_done(&x->x);
     free(x);
 }
@@ -72,14 +76,32 @@ static int co_fn test_memtable(tested_memtable *m, bytes key)
     return r < 0 ? r : bytes_eq(m->next, key);
 }
 
+static void split_key(intersection *x, bytes key)
+{
+    bytes rest;
+    x->clustering_end.n = 0;
+    if (entry_part(x->x.storage->o.partitioner, key, &x->prefix, &rest) != PART_ROW)
+        return;
+    buf_bytes(&x->clustering_end, rest);
+    buf_u8(&x->clustering_end, 0);
+}
+
+/* The windows of a time series all have the partition, but only one has the row. */
+static bool co_fn may_have_row(const intersection *x, sstable *of)
+{
+    const bytes end = buf_view(&x->clustering_end);
+    return (!end.n ||
+            sstable_stats_touch_slice(sstable_get_stats(of), bytes_of(end.p, end.n - 1), end)) &&
+           sstable_may_contain(of, x->prefix);
+}
+
 /* Returns as file_source_test does. */
 static int co_fn test_file(intersection *x, tested_file *f, bytes key, const file_source *found_by)
 {
-    const bytes prefix = bytes_of(key.p, key_partition_length(x->x.storage->o.partitioner, key));
-    if (bytes_cmp(sstable_get_stats(f->of)->max_key, key) < 0)
+    const bool has_row = found_by && file_source_sstable(found_by) == f->of;
+    if (!has_row && bytes_cmp(sstable_get_stats(f->of)->max_key, key) < 0)
         return SOURCE_ENDED;
-    if (!(found_by && file_source_sstable(found_by) == f->of) &&
-        !sstable_may_contain(f->of, prefix))
+    if (!has_row && !may_have_row(x, f->of))
         return 0;
     if (!f->source)
         f->source = file_source_new(&x->x, f->of);
@@ -88,6 +110,7 @@ static int co_fn test_file(intersection *x, tested_file *f, bytes key, const fil
 
 static int co_fn test_files(intersection *x, bytes key, const file_source *found_by)
 {
+    split_key(x, key);
     while (x->unreached.n && bytes_cmp(first_key(x->unreached.p[x->unreached.n - 1]), key) <= 0)
         vec_push(&x->reached, (tested_file){x->unreached.p[--x->unreached.n]});
     for (size_t i = x->reached.n; i-- > 0;) {

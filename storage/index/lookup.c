@@ -1,6 +1,8 @@
 /* lookup.c: see lookup.h. */
 #include "storage/index/lookup.h"
 
+#include "storage/index/terms_file.h"
+
 enum { CHECK_ENTRIES = 256, CHECK_BYTES = 64 << 10 };
 
 void lookup_init(lookup *x, storage *s, storage_table *t, const request *rq, const index_lookup *q)
@@ -14,8 +16,22 @@ void lookup_done(lookup *x)
     if (x->table)
         counters_add_examined(table_counters_of(x->table, x->rq->env->worker), x->entries,
                               x->bytes);
+    if (x->is_admitted)
+        attached_end_scan(x->storage);
     arena_done(&x->scratch);
     buf_done(&x->probed);
+}
+
+/* A terms file omits the values that had expired when its SSTable was created. They are live again
+ * for a query with an earlier time, as after the clock was set back. */
+attached_file *lookup_find_file(const lookup *x, const sstable *of)
+{
+    const sstable_stats *st = sstable_get_stats(of);
+    const bool may_omit_live = st->max_ttl_s != NO_TTL && x->q.now_s < st->created_s &&
+                               st->min_local_deletion_s <= st->created_s;
+    return x->q.terms.match == TERM_ANY || may_omit_live
+               ? NULL
+               : attached_find(of, &terms_kind, &x->q.terms.index->base);
 }
 
 int co_fn lookup_step(lookup *x, size_t size)

@@ -4,6 +4,7 @@
  * candidate is valid until the source moves; it is null if there is none before the lookup's end.
  */
 #pragma once
+#include "storage/attached/attached.h"
 #include "storage/index/index.h"
 #include "storage/table/table.h"
 
@@ -16,11 +17,14 @@ typedef struct lookup {
     buf probed;                /* a key for a bloom filter */
     uint64_t entries, bytes;   /* examined so far: rows, terms and postings */
     uint64_t memtable_entries; /* entries scanned because the first memtable lacks the index */
+    bool is_admitted;          /* by attached_admit_scan */
 } lookup;
 
 void lookup_init(lookup *x, storage *s, storage_table *t, const request *rq, const index_lookup *q);
 /* Adds what was examined to the table's counters. */
 void lookup_done(lookup *x);
+/* Returns a reference to the SSTable's terms file, or NULL if its rows must be scanned. */
+attached_file *lookup_find_file(const lookup *x, const sstable *of);
 /* Counts an entry, and now and then yields and checks the request's limits. */
 int co_fn lookup_step(lookup *x, size_t bytes);
 /* Whether a term matches. The term must not be less than the search's `from`. */
@@ -72,6 +76,7 @@ file_source *co_fn file_source_new(lookup *x, sstable *of);
  * sources may fill the page before it. The next seek continues from there at the earliest. */
 enum { SOURCE_PAUSED = 2, SOURCE_ENDED };
 int co_fn file_source_seek(file_source *s, bytes from, bytes *ret_key);
+found_row file_source_found(const file_source *s); /* see index_cursor_found */
 const sstable *file_source_sstable(const file_source *s);
 /* For a source that is never sought: returns 1 if the row with this key may be a candidate, 0 if it
  * is none, and SOURCE_ENDED if no later row is either. Keys must not decrease. `found_by` is NULL,

@@ -7,6 +7,7 @@ enum {
     LISTS_MAX = 4096,
     STEPS_BEFORE_SEEK = 4,
     FIRST_TURN_BLOCKS = 8,
+    REJECTED_MAX = 8,     /* then the ends of a range are opened term by term */
     TERMS_PER_BLOCK = 128 /* walking them costs about as much as scanning a block of rows */
 };
 
@@ -14,6 +15,7 @@ typedef struct posting_list {
     uint64_t at; /* the current posting; NO_POSTING: none is left */
     reader chunk;
     bytes name; /* its keys without their endings; null: this chunk is the last */
+    bool is_doubtful;
 } posting_list;
 
 /* ---- segments ---- */
@@ -75,17 +77,31 @@ static void set_key(postings *p, bytes name, uint64_t posting)
     terms_key_end(&p->key, posting);
 }
 
-/* Takes the chunk at the iterator, which must belong to the list of this name. */
+static bool is_at_last_chunk(const postings *p)
+{
+    bool is_last = false;
+    if (sstable_iter_valid(p->it))
+        terms_key_list(sstable_iter_key(p->it), &is_last);
+    return is_last;
+}
+
+/* Takes the chunk at the iterator, which must belong to the list of this name. The list points into
+ * the iterator's block until keep_chunk. */
 static int co_fn take_chunk(postings *p, posting_list *l, bytes name)
 {
     bool is_last;
     if (!sstable_iter_valid(p->it) ||
         !bytes_eq(terms_key_list(sstable_iter_key(p->it), &is_last), name))
         return malformed(p);
-    bytes chunk = arena_copy(&p->arena, sstable_iter_value(p->it));
-    *l = (posting_list){0, reader_of(chunk), is_last ? BYTES_NULL : name};
+    bytes chunk = sstable_iter_value(p->it);
+    *l = (posting_list){0, reader_of(chunk), is_last ? BYTES_NULL : name, l->is_doubtful};
     l->at = posting_decode(&l->chunk, 0);
     return l->chunk.bad ? malformed(p) : lookup_step(p->x, name.n + chunk.n);
+}
+
+static void keep_chunk(postings *p, posting_list *l)
+{
+    l->chunk = reader_of(arena_copy(&p->arena, rd_take(&l->chunk, rd_left(&l->chunk))));
 }
 
 static void skip_in_chunk(posting_list *l, uint64_t from)
@@ -113,6 +129,8 @@ static int co_fn advance_list(postings *p, posting_list *l, uint64_t from)
         r = sstable_iter_seek(p->it, buf_view(&p->key), false, p->x->rq->err);
         if (r == 0)
             r = take_chunk(p, l, l->name);
+        if (r == 0)
+            keep_chunk(p, l);
     }
     return r < 0 ? r : settle_list(p, l, from);
 }
@@ -131,18 +149,22 @@ static void sift_down(postings *p, size_t i)
     all[i] = moved;
 }
 
-/* The iterator stands on the list's first chunk. */
-static int co_fn add_list(postings *p, bytes name, uint64_t from)
+/* The iterator stands on a chunk of the list that is not after the one with `from`. */
+static int co_fn add_list(postings *p, bytes name, uint64_t from, bool is_doubtful)
 {
-    posting_list l;
-    set_key(p, name, from);
-    int r = advance_to_key(p);
+    posting_list l = {.is_doubtful = is_doubtful};
+    int r = 0;
+    if (!is_at_last_chunk(p)) {
+        set_key(p, name, from);
+        r = advance_to_key(p);
+    }
     if (r == 0)
         r = take_chunk(p, &l, name);
     if (r == 0)
         r = settle_list(p, &l, from);
-    if (r < 0 || l.at == NO_POSTING)
+    if (r < 0 || l.at == NO_POSTING || l.at > p->last)
         return r;
+    keep_chunk(p, &l);
     l.name = arena_copy(&p->arena, l.name);
     vec_push(&p->heap, memcpy(arena_alloc(&p->arena, sizeof l), &l, sizeof l));
     p->overflows = p->heap.n > LISTS_MAX; /* the rest of the segment is scanned */
@@ -155,6 +177,7 @@ typedef struct term_span {
     unsigned level;
     bytes from, to;
     bool begins_group; /* no group of this level has terms on both sides of `from` */
+    bytes around; /* at level 0: the name of a list of level 1 that has all its terms; or null */
 } term_span;
 
 typedef struct covering {
@@ -163,6 +186,7 @@ typedef struct covering {
     vec(term_span) left;
     buf name;        /* of the list at the iterator */
     uint64_t walked; /* terms */
+    bool has_group;  /* a whole group lies within the range */
 } covering;
 
 /* Moves the iterator to the first list of the span, or to the one after c->name. Returns 1 and its
@@ -172,7 +196,9 @@ static int co_fn next_list(covering *c, const term_span *span, bytes *ret_term)
     postings *p = c->p;
     bool is_last;
     int r;
-    if (c->name.n) {
+    if (c->name.n && is_at_last_chunk(p)) {
+        r = sstable_iter_next(p->it, p->x->rq->err);
+    } else if (c->name.n) {
         set_key(p, buf_view(&c->name), NO_POSTING);
         buf_u8(&p->key, 0);
         r = advance_to_key(p);
@@ -194,6 +220,15 @@ static int co_fn next_list(covering *c, const term_span *span, bytes *ret_term)
     return r < 0 ? r : 1;
 }
 
+/* Leaves a part of the group at the iterator to the level below. */
+static void leave_to_lower_level(covering *c, term_span part)
+{
+    postings *p = c->p;
+    if (part.level == 0 && sstable_iter_value(p->it).n)
+        part.around = arena_copy(&p->arena, buf_view(&c->name));
+    vec_push(&c->left, part);
+}
+
 /* Takes the group at the iterator if it lies within the span, and leaves it to a lower level
  * otherwise. The span then begins after it. */
 static int co_fn take_group(covering *c, term_span *span, bytes last_term)
@@ -204,10 +239,11 @@ static int co_fn take_group(covering *c, term_span *span, bytes last_term)
     bool has_list = sstable_iter_value(p->it).n > 0;
     span->from = part.to;
     span->begins_group = true;
+    c->has_group |= has_list && part.begins_group;
     if (has_list && part.begins_group)
-        return add_list(p, buf_view(&c->name), c->from);
+        return add_list(p, buf_view(&c->name), c->from, false);
     part.level = has_list ? part.level : 0;
-    vec_push(&c->left, part);
+    leave_to_lower_level(c, part);
     return 0;
 }
 
@@ -233,7 +269,7 @@ static int co_fn cover_span(covering *c, term_span span)
         r = 0;
         if (span.to.p && bytes_cmp(term, span.to) >= 0) {
             if (span.level-- > 0)
-                vec_push(&c->left, span);
+                leave_to_lower_level(c, span);
             break;
         }
         if (bytes_cmp(term, span.from) < 0) /* `from` is this term followed by further bytes */
@@ -241,9 +277,20 @@ static int co_fn cover_span(covering *c, term_span span)
         if (span.level)
             r = take_group(c, &span, term);
         else if (lookup_accepts(x, term))
-            r = add_list(c->p, buf_view(&c->name), c->from);
+            r = add_list(c->p, buf_view(&c->name), c->from, false);
     }
     return r;
+}
+
+/* Takes the list around the span if that is allowed, and its own lists otherwise. */
+static int co_fn open_span(covering *c, term_span span)
+{
+    postings *p = c->p;
+    if (!span.around.p || !c->has_group || !p->allows_doubtful || p->rejected >= REJECTED_MAX)
+        return cover_span(c, span);
+    set_key(p, span.around, c->from);
+    int r = sstable_iter_seek(p->it, buf_view(&p->key), false, p->x->rq->err);
+    return r < 0 ? r : add_list(p, span.around, c->from, true);
 }
 
 static int co_fn open_range(postings *p, uint64_t from)
@@ -255,7 +302,7 @@ static int co_fn open_range(postings *p, uint64_t from)
     vec_push(&c.left, (term_span){s->accepts ? 0 : g->levels, s->from, s->to,
                                   bytes_cmp(s->from, g->least) <= 0});
     while (r == 0 && c.left.n)
-        r = cover_span(&c, c.left.p[--c.left.n]);
+        r = open_span(&c, c.left.p[--c.left.n]);
     vec_done(&c.left);
     buf_done(&c.name);
     return r;
@@ -271,7 +318,7 @@ static int co_fn open_term(postings *p, uint64_t from)
     if (r < 0 || !sstable_iter_valid(p->it) ||
         !bytes_eq(terms_key_list(sstable_iter_key(p->it), &is_last), name))
         return r;
-    return add_list(p, name, from);
+    return add_list(p, name, from, false);
 }
 
 static int co_fn open_segment(postings *p, uint64_t from)
@@ -309,6 +356,7 @@ static int co_fn seek_in_segment(postings *p, uint64_t from, uint64_t *ret)
         sift_down(p, 0);
     }
     *ret = p->heap.n ? p->heap.p[0]->at : NO_POSTING;
+    p->is_doubtful = p->heap.n && p->heap.p[0]->is_doubtful;
     return r;
 }
 
@@ -316,13 +364,19 @@ int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret)
 {
     *ret = NO_POSTING;
     for (; p->segment < p->file->segments.n; p->segment++) {
-        bool is_passed = p->file->segments.p[p->segment].last_posting < from;
-        int r = is_passed ? 0 : seek_in_segment(p, from, ret);
-        if (r < 0 || *ret != NO_POSTING)
+        const uint64_t end = p->file->segments.p[p->segment].last_posting;
+        int r = end < from ? 0 : seek_in_segment(p, from, ret);
+        if (r < 0 || *ret != NO_POSTING || end >= p->last)
             return r;
         close_segment(p);
     }
     return 0;
+}
+
+void postings_reject(postings *p)
+{
+    if (++p->rejected == REJECTED_MAX)
+        close_segment(p);
 }
 
 /* ---- looking ahead ---- */
@@ -372,7 +426,7 @@ unsigned postings_peek_blocks(const postings *p, uint32_t from, uint32_t to, uin
 
 void postings_init(postings *p, lookup *x, const terms_file *f)
 {
-    *p = (postings){x, f, .turn_blocks = FIRST_TURN_BLOCKS};
+    *p = (postings){x, f, .last = NO_POSTING, .turn_blocks = FIRST_TURN_BLOCKS};
     p->it = sstable_iter_new_for(f->table, x->rq->arena);
     sstable_iter_keep_blocks(p->it);
     arena_init(&p->arena, 1024);

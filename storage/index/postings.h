@@ -5,6 +5,9 @@
  * may walk many of them, where a scan of a few rows would fill the page. So the walk and the scan
  * take turns, and each turn is twice as long as the last.
  *
+ * The single terms at the ends of a wide range cost more than a short page. So at first the whole
+ * groups around the ends are taken, and the caller checks the rows of their postings.
+ *
  * Owner:  embeds; postings_done. The file is borrowed.
  * Errors: those of lookup_step; ERR_CORRUPT, ERR_IO and ERR_OVERLOADED of the terms file.
  */
@@ -19,6 +22,11 @@ typedef struct postings {
     bool is_open;   /* the segment's lists are in the heap */
     bool overflows; /* it is cheaper to scan the rows up to `scan_until` */
     uint64_t scan_until;
+    /* The caller may set these two before a seek. */
+    uint64_t last; /* later postings may be left out */
+    bool allows_doubtful;
+    bool is_doubtful;     /* the last posting may belong to a term outside the range */
+    unsigned rejected;    /* doubtful postings */
     uint32_t turn_blocks; /* the number of blocks of rows in the scan's next turn */
     sstable_iter *it;
     buf key;
@@ -29,14 +37,16 @@ typedef struct postings {
 /* Returns false if the file's filter and bounds show that no term matches. */
 bool co_fn postings_may_exist(lookup *x, const terms_file *f);
 bool co_fn postings_may_exist_in(lookup *x, const terms_file *f, uint32_t segment);
-/* Estimates the matching postings at these places (postings_estimate.c). ERR_NOT_FOUND: the search
- * tests each term, and there are too many. */
-int co_fn postings_estimate(lookup *x, const terms_file *f, place_range places, uint64_t *ret);
+/* Estimates the matching postings at these places, without those that are known to be stale
+ * (postings_estimate.c). ERR_NOT_FOUND: the search tests each term, and there are too many. */
+int co_fn postings_estimate(lookup *x, terms_file *f, place_range places, uint64_t *ret);
 
 void postings_init(postings *p, lookup *x, const terms_file *f);
 /* The first posting that is not less than `from`, which must not decrease; or NO_POSTING. If it
  * sets `overflows`, the result is the last place to scan instead. */
 int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret);
+/* Reports that the row of a doubtful posting has no matching term. */
+void postings_reject(postings *p);
 /* Lists the first blocks in [from, to] that have postings, in ascending order, and returns their
  * number, at most n. It reads and changes nothing, so it misses the postings that are not loaded.
  */

@@ -127,7 +127,7 @@ static int co_fn estimate_segment(list_walk *w, uint32_t segment, place_range wa
     return r;
 }
 
-int postings_estimate(lookup *x, const terms_file *f, place_range places, uint64_t *ret)
+int postings_estimate(lookup *x, terms_file *f, place_range places, uint64_t *ret)
 {
     list_walk w = {x, sstable_iter_new_for(f->table, x->rq->arena)};
     double sum = 0, counted_blocks = 0, blocks = 0;
@@ -146,7 +146,7 @@ int postings_estimate(lookup *x, const terms_file *f, place_range places, uint64
             continue;
         r = estimate_segment(&w, i, wanted, whole, &n);
         counted_blocks += count_blocks(wanted);
-        sum += n;
+        sum += n * (1 - stale_runs_measure(&f->stale, &x->q, wanted));
     }
     *ret = counted ? (uint64_t)ceil(fmin(sum * blocks / counted_blocks, (double)f->postings)) : 0;
     sstable_iter_free(w.it);

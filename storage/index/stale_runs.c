@@ -6,20 +6,21 @@
 
 #include "base/alloc.h"
 
-enum { TERMS_MAX = 16, RUNS_MAX = 1024 /* of a term */ };
+enum { SEARCHES_MAX = 16, RUNS_MAX = 1024 /* of a search */ };
+enum { BLOCK_BYTES = 4096 }; /* of rows, about */
 
 typedef struct stale_run {
     place_range places;
     int64_t since_s;
 } stale_run;
 
-typedef struct stale_term {
+typedef struct stale_search {
     vec(stale_run) runs; /* ascending, without overlap */
-    size_t size;
-    uint8_t term[];
-} stale_term;
+    term_search terms;   /* its bounds lie in `room` */
+    uint8_t room[];
+} stale_search;
 
-static void free_term(stale_term *t)
+static void free_search(stale_search *t)
 {
     vec_done(&t->runs);
     free(t);
@@ -32,23 +33,34 @@ void stale_runs_init(stale_runs *s)
 
 void stale_runs_done(stale_runs *s)
 {
-    for (size_t i = 0; i < s->terms.n; i++)
-        free_term(s->terms.p[i]);
-    vec_done(&s->terms);
+    for (size_t i = 0; i < s->searches.n; i++)
+        free_search(s->searches.p[i]);
+    vec_done(&s->searches);
     pthread_mutex_destroy(&s->lock);
 }
 
-/* Returns the number of terms if this one has no runs. */
-static size_t find_term(const stale_runs *s, bytes term)
+static bool contains(const term_search *outer, const term_search *inner)
+{
+    if (outer->match == TERM_EQUAL)
+        return inner->match == TERM_EQUAL && bytes_eq(outer->from, inner->from);
+    if (bytes_cmp(outer->from, inner->from) > 0 || !outer->to.p)
+        return bytes_cmp(outer->from, inner->from) <= 0;
+    return inner->match == TERM_EQUAL ? bytes_cmp(inner->from, outer->to) < 0
+                                      : inner->to.p && bytes_cmp(inner->to, outer->to) <= 0;
+}
+
+/* Returns the number of searches if this one has no runs. */
+static size_t find_search(const stale_runs *s, const term_search *terms)
 {
     size_t i = 0;
-    while (i < s->terms.n && !bytes_eq(bytes_of(s->terms.p[i]->term, s->terms.p[i]->size), term))
+    while (i < s->searches.n && !(contains(&s->searches.p[i]->terms, terms) &&
+                                  contains(terms, &s->searches.p[i]->terms)))
         i++;
     return i;
 }
 
 /* Returns the position of the first run that does not end before the place. */
-static size_t find_run(const stale_term *t, uint64_t place)
+static size_t find_run(const stale_search *t, uint64_t place)
 {
     size_t low = 0, high = t->runs.n;
     while (low < high) {
@@ -61,29 +73,38 @@ static size_t find_run(const stale_term *t, uint64_t place)
     return low;
 }
 
-static stale_term *remove_term(stale_runs *s, size_t i)
+static stale_search *remove_search(stale_runs *s, size_t i)
 {
-    stale_term *t = s->terms.p[i];
-    for (s->terms.n--; i < s->terms.n; i++)
-        s->terms.p[i] = s->terms.p[i + 1];
+    stale_search *t = s->searches.p[i];
+    for (s->searches.n--; i < s->searches.n; i++)
+        s->searches.p[i] = s->searches.p[i + 1];
     return t;
 }
 
-/* Moves the term to the end of the list, or adds it there in place of the first. */
-static stale_term *use_term(stale_runs *s, bytes term)
+static stale_search *new_search(const term_search *terms)
 {
-    const size_t i = find_term(s, term);
-    stale_term *t = i < s->terms.n ? remove_term(s, i) : xzalloc(sizeof *t + term.n);
-    t->size = term.n;
-    put_bytes(t->term, term);
-    if (s->terms.n == TERMS_MAX)
-        free_term(remove_term(s, 0));
-    vec_push(&s->terms, t);
+    const bytes from = terms->from, to = terms->to;
+    stale_search *t = xzalloc(sizeof *t + from.n + to.n);
+    put_bytes(put_bytes(t->room, from), to);
+    t->terms = (term_search){.match = terms->match,
+                             .from = bytes_of(t->room, from.n),
+                             .to = to.p ? bytes_of(t->room + from.n, to.n) : BYTES_NULL};
+    return t;
+}
+
+/* Moves the search to the end of the list, or adds it there in place of the first. */
+static stale_search *use_search(stale_runs *s, const term_search *terms)
+{
+    const size_t i = find_search(s, terms);
+    stale_search *t = i < s->searches.n ? remove_search(s, i) : new_search(terms);
+    if (s->searches.n == SEARCHES_MAX)
+        free_search(remove_search(s, 0));
+    vec_push(&s->searches, t);
     return t;
 }
 
 /* Replaces the runs that the new one overlaps by their union. */
-static void merge_run(stale_term *t, stale_run run)
+static void merge_run(stale_search *t, stale_run run)
 {
     const size_t at = find_run(t, run.places.first);
     size_t end = at;
@@ -103,24 +124,54 @@ static void merge_run(stale_term *t, stale_run run)
     t->runs.n = at + 1 + following;
 }
 
-void stale_runs_add(stale_runs *s, bytes term, place_range run, int64_t now_s)
+void stale_runs_add(stale_runs *s, const index_lookup *q, place_range run)
 {
     pthread_mutex_lock(&s->lock);
-    merge_run(use_term(s, term), (stale_run){run, now_s});
+    merge_run(use_search(s, &q->terms), (stale_run){run, q->now_s});
     pthread_mutex_unlock(&s->lock);
 }
 
-place_range stale_runs_find(stale_runs *s, bytes term, uint64_t place, int64_t now_s)
+place_range stale_runs_find(stale_runs *s, const index_lookup *q, uint64_t place)
 {
     place_range found = {UINT64_MAX, UINT64_MAX};
     pthread_mutex_lock(&s->lock);
-    const size_t i = find_term(s, term);
-    const stale_term *t = i < s->terms.n ? s->terms.p[i] : NULL;
-    size_t at = t ? find_run(t, place) : 0;
-    while (t && at < t->runs.n && t->runs.p[at].since_s > now_s)
-        at++;
-    if (t && at < t->runs.n)
-        found = t->runs.p[at].places;
+    for (size_t i = 0; i < s->searches.n; i++) {
+        const stale_search *t = s->searches.p[i];
+        size_t at = contains(&t->terms, &q->terms) ? find_run(t, place) : t->runs.n;
+        while (at < t->runs.n && t->runs.p[at].since_s > q->now_s)
+            at++;
+        if (at < t->runs.n && t->runs.p[at].places.first < found.first)
+            found = t->runs.p[at].places;
+    }
     pthread_mutex_unlock(&s->lock);
     return found;
+}
+
+static double offset_of(uint64_t place)
+{
+    return (double)(place >> 32) * BLOCK_BYTES + MIN((uint32_t)place, BLOCK_BYTES);
+}
+
+static double measure_runs(const stale_search *t, place_range places, int64_t now_s)
+{
+    double sum = 0;
+    for (const stale_run *r = t->runs.p + find_run(t, places.first);
+         r < t->runs.p + t->runs.n && r->places.first <= places.last; r++)
+        if (r->since_s <= now_s)
+            sum += offset_of(MIN(r->places.last, places.last)) -
+                   offset_of(MAX(r->places.first, places.first));
+    return sum / (offset_of(places.last) - offset_of(places.first) + 1);
+}
+
+double stale_runs_measure(stale_runs *s, const index_lookup *q, place_range places)
+{
+    double most = 0;
+    pthread_mutex_lock(&s->lock);
+    for (size_t i = 0; i < s->searches.n; i++) {
+        const stale_search *t = s->searches.p[i];
+        const double share = contains(&t->terms, &q->terms) ? measure_runs(t, places, q->now_s) : 0;
+        most = MAX(most, share);
+    }
+    pthread_mutex_unlock(&s->lock);
+    return most;
 }

@@ -281,17 +281,36 @@ static bool needs_sstable(single *x, unsigned i)
     return read_file_passes_filter(r, i, x->prefix) && !adds_nothing(x, t);
 }
 
+/* Whether the caller has all that the SSTable can add. */
+static bool is_found_in(const single *x, const sstable *t)
+{
+    const row_cursors *cursors = x->reading->command->cursors;
+    return cursors && cursors->found.in == t &&
+           !(sstable_get_stats(t)->parts & wanted_parts(x->reading));
+}
+
+static int take_found(single *x)
+{
+    const found_row *found = &x->reading->command->cursors->found;
+    if (x->value.p && adds_nothing(x, found->in))
+        return 0;
+    x->reading->files++;
+    return merge_into(x, PART_ROW, &x->value, found->value);
+}
+
 static int ask_sstables(single *x)
 {
     reading *r = x->reading;
     const table_version *v = r->version;
     int result = 0;
-    if (!x->value.p)
+    if (!x->value.p && !r->command->cursors)
         read_expect_files(r);
     if (read_places(r, x->prefix))
         read_prefetch_files(r, x->prefix);
     for (unsigned i = 0; i < v->n_sstables && result == 0; i++)
-        if (needs_sstable(x, i))
+        if (is_found_in(x, v->sstables[i]))
+            result = take_found(x);
+        else if (needs_sstable(x, i))
             result = ask_sstable(x, i);
     return result;
 }
@@ -392,6 +411,8 @@ int read_single_row(reading *r)
     int result = ask_hot_rows_or_sources(&x);
     if (result == 0)
         result = take_values(&x);
+    if (c->cursors) /* the series stands for a scan */
+        counters_add_examined(r->counters, 0, x.key.n + x.value.n);
     if (x.large)
         arena_done(x.large);
     if (result < 0)

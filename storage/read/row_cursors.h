@@ -10,7 +10,14 @@
 
 enum { ROW_CURSORS_MAX = 8 };
 
+/* The stored value of a row in one SSTable, which the caller has found there. */
+typedef struct found_row {
+    const struct sstable *in; /* borrowed; NULL: nothing is known */
+    bytes value;
+} found_row;
+
 typedef struct row_cursors {
+    found_row found; /* of the next read, which then need not look for it in that SSTable */
     struct {
         struct sstable *of;
         struct sstable_iter *it;

@@ -202,7 +202,8 @@ static bytes whole_key(const table_cursor *c, uint32_t i)
     return rd_take(&r, n);
 }
 
-/* To the first entry >= the key; not valid: all are less. */
+/* Moves to the block's first entry that is not less than the key. If there is none, the cursor is
+ * not valid. A seek that goes a little further forward continues from the current entry. */
 static int seek_inside(table_cursor *c, bytes key, err_info *err)
 {
     uint32_t lo = 0, hi = c->block->wholes; /* the last whole key that is less lies in there */
@@ -213,8 +214,11 @@ static int seek_inside(table_cursor *c, bytes key, err_info *err)
         else
             hi = mid;
     }
-    prefetch_run(c->block, lo);
-    int r = step_to_whole(c, lo, err);
+    int r = 0;
+    if (!c->valid || c->entry.at < block_whole(c->block, lo) || !is_less(buf_view(&c->key), key)) {
+        prefetch_run(c->block, lo);
+        r = step_to_whole(c, lo, err);
+    }
     while (r == 0 && is_less(buf_view(&c->key), key)) {
         if (is_at_end(c)) {
             c->valid = false;

@@ -29,6 +29,15 @@ static void advance_in(candidates *x, bytes partition_key, uint8_t part, bytes r
     x->jumps++;
 }
 
+void candidates_skip_through(candidates *x, index_position row)
+{
+    buf after = {0};
+    buf_bytes(&after, row.clustering);
+    buf_u8(&after, 0);
+    advance_in(x, row.key, PART_ROW, buf_view(&after));
+    buf_done(&after);
+}
+
 void candidates_skip_partition(candidates *x, bytes key)
 {
     advance_in(x, key, PART_END, BYTES_EMPTY);
@@ -51,11 +60,21 @@ void candidates_intersect(candidates *x, const candidates *other)
     x->is_intersected = true;
 }
 
-/* A row can have the term and still not match, if the search has several terms. */
+/* Whether every row with a term of the lookup matches. That is not so if the search has several
+ * terms, or a bound that was cut. */
+static bool is_lookup_exact(const candidates *x)
+{
+    const term_search *terms = &x->lookup.terms;
+    if (x->search.n != 1 || terms->match == TERM_ANY || terms->accepts)
+        return false;
+    return terms->match == TERM_EQUAL ||
+           (terms->from.n < INDEX_FORM_MAX && x->search.to.n < INDEX_FORM_MAX);
+}
+
 void candidates_mark_stale(candidates *x, index_position first, index_position last)
 {
     buf from = {0}, to = {0};
-    if (x->lookup.terms.match != TERM_EQUAL || x->search.n != 1)
+    if (!is_lookup_exact(x))
         return;
     encode_key(x, first.key, PART_ROW, first.clustering, &from);
     encode_key(x, last.key, PART_ROW, last.clustering, &to);
@@ -78,8 +97,7 @@ static void seek_start(candidates *x)
     if (c->resume_key.p && !c->resume_clustering.p)
         candidates_skip_partition(x, c->resume_key);
     else if (c->resume_key.p && names_rows)
-        advance_in(x, c->resume_key, PART_ROW,
-                   slice_of_row(c->resume_clustering, x->q.rq->arena).end);
+        candidates_skip_through(x, (index_position){c->resume_key, c->resume_clustering});
     else if (c->resume_key.p)
         advance_in(x, c->resume_key, 0, BYTES_EMPTY);
 }
@@ -113,22 +131,52 @@ void candidates_init(candidates *x, const index_query *q)
 
 int candidates_open(candidates *x)
 {
+    x->old = old_index_open(&x->q, &x->lookup);
     return index_cursor_open(x->q.c->storage, x->q.rq, &x->lookup, &x->cursor);
 }
 
 void candidates_done(candidates *x)
 {
     index_cursor_close(x->cursor);
+    index_cursor_close(x->replaced);
+    old_index_close(x->old);
     buf_done(&x->at);
 }
 
 /* ---- the next one ---- */
 
+/* From now on, the cursor scans the SSTables that lack files. */
+static int do_without_old_index(candidates *x)
+{
+    old_index_close(x->old);
+    x->old = NULL;
+    x->replaced = x->cursor;
+    x->cursor = NULL;
+    x->lookup.scanned_generation = 0;
+    x->jumps++;
+    return index_cursor_open(x->q.c->storage, x->q.rq, &x->lookup, &x->cursor);
+}
+
+/* The first key of the cursor or of the old index. */
+static int co_fn seek_both(candidates *x, bytes *ret)
+{
+    bytes old = BYTES_NULL;
+    int r = x->old ? old_index_seek(x->old, buf_view(&x->at), &old) : 0;
+    if (r == OLD_INDEX_GIVES_UP)
+        r = do_without_old_index(x);
+    if (r < 0 || (r = index_cursor_seek(x->cursor, buf_view(&x->at), ret)) < 0)
+        return r;
+    const bool is_old = old.p && (!ret->p || bytes_cmp(old, *ret) < 0);
+    x->found = is_old ? (found_row){0} : index_cursor_found(x->cursor);
+    *ret = is_old ? old : *ret;
+    return 0;
+}
+
 /* The first key of the index within the command's ranges; null: there is none. */
 static int co_fn seek_key(candidates *x, bytes *ret)
 {
     for (;;) {
-        int r = index_cursor_seek(x->cursor, buf_view(&x->at), ret);
+        int r = seek_both(x, ret);
         bytes next = r == 0 && ret->p ? read_command_skip(x->q.cmd, *ret, &x->range) : BYTES_NULL;
         x->jumps += next.p || x->is_intersected;
         if (!next.p)

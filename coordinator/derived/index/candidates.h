@@ -6,14 +6,18 @@
 #pragma once
 #include "coordinator/derived/index/index_scan.h"
 #include "coordinator/derived/index/indexer.h"
+#include "coordinator/derived/index/old_index.h"
 
 typedef struct candidates {
     index_query q;
     index_search search;
     table_indexer indexer;
     index_lookup lookup;
-    index_cursor *cursor; /* NULL until it is opened */
-    buf at;               /* the least storage key that is still of interest */
+    index_cursor *cursor;   /* NULL until it is opened */
+    old_index_cursor *old;  /* has the candidates of the SSTables that lack files; or NULL */
+    index_cursor *replaced; /* the cursor that went with `old`; earlier candidates refer to it */
+    found_row found;        /* of the last candidate; valid until the next */
+    buf at;                 /* the least storage key that is still of interest */
     bool is_intersected;
     uint64_t jumps; /* grows whenever a candidate may have been passed over */
     uint32_t range; /* the first of the command's ranges that has not been passed */
@@ -30,6 +34,8 @@ void candidates_intersect(candidates *x, const candidates *other);
 /* Reports that no row from `first` to `last` matches. They must be all candidates between these
  * two, so `jumps` was the same for both. */
 void co_fn candidates_mark_stale(candidates *x, index_position first, index_position last);
+/* Leaves out the rows up to and including this one. */
+void candidates_skip_through(candidates *x, index_position row);
 /* Leaves out the remaining rows of a partition. */
 void candidates_skip_partition(candidates *x, bytes key);
 /* Skips rows that the deletion `by` hides. The deletion covers the last candidate and ends before

@@ -10,16 +10,6 @@
 /* Opening a list in each SSTable costs about as much as reading so many rows. */
 enum { EQUALITY_ROWS = 8, RANGE_ROWS = 64 };
 
-const index_def *index_of_clause(const table *t, const index_clause *clause)
-{
-    for (unsigned i = 0; t && i < t->n_indexes; i++) {
-        const index_def *ix = &t->indexes[i];
-        if (uuid_eq(ix->shared_id, clause->id))
-            return ix->column && (ix->ordered || clause->match == INDEX_EQUAL) ? ix : NULL;
-    }
-    return NULL;
-}
-
 /* ---- the choice ---- */
 
 /* Breaks ties between estimates, whatever the order of the statement's conditions. */

@@ -21,10 +21,6 @@ typedef struct index_plan {
     planned_clause *clauses; /* those that this node can serve, in an order of its own */
 } index_plan;
 
-/* Returns NULL if the table, which may be NULL, has no index that can serve the clause. The
- * coordinator may know another kind by the same name, if that was dropped and created again. */
-const index_def *index_of_clause(const table *t, const index_clause *clause);
-
 /* `of` has no index and no clause. ERR_IO: this node can serve none of the clauses. */
 int co_fn index_plan_make(index_plan *p, const index_query *of);
 /* Whether a row that matches the chosen clause meets the others. */

@@ -32,8 +32,7 @@ static void prepare_read(reconciling *x, uint32_t i)
     const partition *p = &x->found->partitions[i];
     read_command *own = arena_new(x->rq->arena, read_command);
     *own = *x->q->command;
-    own->index.value = own->from = own->to = BYTES_NULL;
-    own->key = p->key;
+    read_command_set_key(own, p->key);
     if (index_names_rows(x->index)) {
         name_rows(x, p, own);
     } else if (!own->resume_key.p || !bytes_eq(own->resume_key, p->key)) {

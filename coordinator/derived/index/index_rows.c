@@ -1,9 +1,11 @@
 /* The rows that an index names are scattered over the table, and each read may wait for the disk.
- * So several are read at once, on all workers. */
+ * So once a read has waited, several are read at once, on all workers. Until then they are read one
+ * after the other, which lets neighbors share their blocks. */
 #include <stdatomic.h>
+#include <sys/param.h>
 
 #include "coordinator/derived/index/index_rows.h"
-#include "storage/read/row_cursors.h"
+#include "runtime/rare_path.h"
 
 enum {
     LANES = 16, /* concurrent reads */
@@ -45,6 +47,7 @@ static int co_fn read_one(const rows_read *x, request *rq, row_cursors *cursors,
 {
     read_command own = index_base_command(x->cmd);
     own.cursors = cursors;
+    cursors->found = row->stored;
     own.with_static = own.with_static && !follows_in_partition(x, row);
     clustering_slice one = slice_of_row(row->at.clustering, rq->arena);
     own.key = row->at.key;
@@ -116,24 +119,46 @@ static void share_static_rows(const rows_read *x, uint32_t n)
     }
 }
 
-int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, index_rows *rows,
-                          size_t room)
+static int co_fn read_in_lanes(rows_read *x)
 {
-    uint32_t left = rows->n - rows->read;
-    rows_read x = {.c = c, .rq = rq, .cmd = cmd, .rows = rows->p + rows->read, .n = left};
-    x.room = room;
-    x.n_lanes = left / SHARE + 1 < LANES ? left / SHARE + 1 : LANES;
-    x.lanes = arena_array(rq->arena, lane, x.n_lanes);
-    for (unsigned i = 0; i < x.n_lanes; i++)
-        arena_init(&x.lanes[i].arena, 4 << 10);
-    if (x.n_lanes > 1)
-        env_each(rq->env, x.n_lanes, x.n_lanes, lane_run, &x);
-    else
-        lane_read(&(lane_call){&x, x.lanes, rq->env});
-    uint32_t n = x.next < left ? x.next : left;
+    request *rq = x->rq;
+    x->n_lanes = MIN((x->n - x->next) / SHARE + 1, LANES);
+    x->lanes = arena_array(rq->arena, lane, x->n_lanes);
+    for (unsigned i = 0; i < x->n_lanes; i++)
+        arena_init(&x->lanes[i].arena, 4 << 10);
+    env_each(rq->env, x->n_lanes, x->n_lanes, lane_run, x);
+    return lanes_end(x);
+}
+
+/* The worker's clock advances only between loop iterations, so it shows whether a read has waited.
+ */
+static int co_fn read_until_wait(rows_read *x, index_reader *by)
+{
+    request *rq = x->rq;
+    const int64_t began_us = env_mono_us(rq->env);
+    const size_t used_before = rq->arena->used;
+    uint32_t n = 0;
+    int r = 0;
+    while (r == 0 && n < x->n && rq->arena->used - used_before < x->room &&
+           (!by->has_waited || x->n - n < SHARE)) {
+        r = read_one(x, rq, &by->cursors, &x->rows[n++]);
+        by->has_waited |= env_mono_us(rq->env) != began_us;
+    }
+    x->next = n;
+    x->used = rq->arena->used - used_before;
+    return r;
+}
+
+int co_fn index_read_rows(index_reader *by, const index_query *q, index_rows *rows, size_t room)
+{
+    rows_read x = {q->c, q->rq, q->cmd, rows->p + rows->read, rows->n - rows->read, room};
+    by->has_waited |= SURPRISE("the rows of an index are read in lanes");
+    int r = read_until_wait(&x, by);
+    if (r == 0 && x.next < x.n && x.used < room)
+        r = read_in_lanes(&x);
+    const uint32_t n = MIN(x.next, x.n);
     rows->read += n;
-    int r = lanes_end(&x);
-    if (r == 0 && cmd->with_static)
+    if (r == 0 && q->cmd->with_static)
         share_static_rows(&x, n);
     return r;
 }

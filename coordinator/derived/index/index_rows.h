@@ -4,10 +4,12 @@
  */
 #pragma once
 #include "coordinator/derived/index/index_scan.h"
+#include "storage/read/row_cursors.h"
 
 typedef struct index_row {
     index_position at;
     uint64_t jumps;     /* of the candidates, when it was listed */
+    found_row stored;   /* what the index cursor has seen of it */
     read_result *found; /* set once the row is read */
 } index_row;
 
@@ -27,6 +29,11 @@ static inline read_command index_base_command(const read_command *cmd)
     return own;
 }
 
+/* The state of one query's reads. It begins zeroed, and ends with row_cursors_done. */
+typedef struct index_reader {
+    row_cursors cursors;
+    bool has_waited; /* for the disk */
+} index_reader;
+
 /* Reads at least one more row, and stops when the rows take `room` bytes. */
-int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, index_rows *rows,
-                          size_t room);
+int co_fn index_read_rows(index_reader *by, const index_query *q, index_rows *rows, size_t room);

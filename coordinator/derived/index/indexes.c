@@ -44,6 +44,19 @@ bool coordinator_has_built(coordinator *c, const table *t, const index_def *ix)
                                : ix->column != NULL;
 }
 
+uint64_t coordinator_find_unbuilt_indexes(coordinator *c)
+{
+    const schema *s = current_schema(c, c->home);
+    uint64_t mask = 0;
+    for (unsigned i = 0; i < s->n_tables; i++) {
+        const table *t = s->tables[i];
+        for (const index_def *ix = t->indexes; ix < t->indexes + t->n_indexes; ix++)
+            if (index_has_terms(ix) && !coordinator_has_built(c, t, ix))
+                mask |= index_bit(&ix->shared_id);
+    }
+    return mask;
+}
+
 int co_fn coordinator_rebuild_index(coordinator *c, request *rq, const uuid *id, const char *name)
 {
     bool found = !name;
@@ -72,6 +85,8 @@ int co_fn indexes_read(coordinator *c, request *rq, const read_command *cmd, rea
     int r = index_plan_make(&plan, &(index_query){c, rq, cmd, schema_table_by_id(s, &cmd->table)});
     if (r == 0)
         r = index_scan_run(&plan, ret);
+    if (r == ERR_UNAVAILABLE) /* it is a failure of this replica, and another may answer */
+        r = rq->err->code = ERR_IO;
     index_plan_done(&plan);
     schema_unref(s);
     return r;

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "coordinator/backlog.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/admin/endpoints/settings.h"
 #include "server/observe/compaction_history.h"
@@ -40,6 +41,17 @@ static void put_view_build(node *n, json_t *active)
                                         "total_bytes", (json_int_t)p.total));
 }
 
+/* NULL: all indexes are built. */
+static json_t *unbuilt_index_json(admin_request *q, const schema *s)
+{
+    build_backlog b;
+    if (!backlog_find_build(q->node->coordinator, &b) || !b.index)
+        return NULL;
+    const table *t = schema_table_by_id(s, &b.table);
+    return json_pack("{s:s, s:s, s:I}", "keyspace", t ? t->keyspace : "", "index", b.index,
+                     "done_bytes", (json_int_t)b.done_bytes);
+}
+
 int co_fn admin_compactionstats(admin_request *q)
 {
     node *n = q->node;
@@ -51,9 +63,10 @@ int co_fn admin_compactionstats(admin_request *q)
         json_array_append_new(active, status_json(q, s, &running[i]));
     put_view_build(n, active);
     q->json = json_pack(
-        "{s:i, s:o, s:i, s:I}", "pending", (int)storage_pending_compactions(n->storage, NULL),
+        "{s:i, s:o, s:i, s:I, s:o*}", "pending", (int)storage_pending_compactions(n->storage, NULL),
         "active", active, "concurrent", (int)storage_concurrent_compactions(n->storage),
-        "throughput_bytes_per_s", (json_int_t)storage_compaction_throughput(n->storage));
+        "throughput_bytes_per_s", (json_int_t)storage_compaction_throughput(n->storage),
+        "unbuilt_index", unbuilt_index_json(q, s));
     return 0;
 }
 

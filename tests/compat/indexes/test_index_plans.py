@@ -42,6 +42,17 @@ def test_a_trace_shows_the_plan(single):
     assert events[1:] == ['Scanning with traced_a_idx.', 'Intersecting with traced_b_idx.']
 
 
+def test_a_pattern_is_preferred_to_a_range_of_all_rows(single):
+    single.execute("CREATE TABLE urls (k int PRIMARY KEY, url text, at int); CREATE INDEX ON urls (url) USING 'sai';"
+                   "CREATE INDEX ON urls (at) USING 'sai'")
+    write_all(single, [f"INSERT INTO urls (k, url, at) VALUES ({k}, 'page{k}', {k})" for k in range(ROWS)])
+    for _ in 'in the memtable', 'in an SSTable':
+        before = local_reads(single, 'urls')
+        assert ask(single.session, "SELECT k FROM urls WHERE url LIKE '%e777' AND at > 100") == [(777,)]
+        assert local_reads(single, 'urls') - before < 10
+        single.tool('flush')
+
+
 @pytest.mark.rings
 def test_neither_the_order_nor_the_coordinator_changes_the_cost():
     """With two replicas on three nodes, one coordinator is no replica of the partition."""
@@ -125,6 +136,8 @@ def test_sai_answers_one_tuple_of_clustering_columns(single):
         assert len(ask(single.session, f'SELECT a FROM tuples WHERE {where}')) == rows, where
     assert len(list(single.session.execute(single.session.prepare('SELECT a FROM tuples WHERE (b, c) = ?'), [(2, 1)]))) == 3
     assert len(ask(single.session, 'SELECT a FROM tuples WHERE k IN (1, 2) AND (b, c) = (2, 1) ALLOW FILTERING')) == 3
+    filtered = single.session.execute('SELECT a FROM tuples WHERE (a, b) = (1, 2) ALLOW FILTERING', trace=True)
+    assert not [event for event in filtered.get_query_trace().events if 'tuples_a_idx' in event.description]
     for where in '(a, b) IN ((1, 2), (1, 1))', '(c, d) = (1, 0)':
         with pytest.raises(InvalidRequest, match='ALLOW FILTERING'):
             ask(single.session, f'SELECT a FROM tuples WHERE {where}')

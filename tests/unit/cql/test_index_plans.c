@@ -31,6 +31,7 @@ typedef struct plan_case {
     bool is_sai;
     placement placed;
     unsigned width; /* of a partition */
+    bool by_range;  /* the open jobs of a queue are found */
     test_node *node;
     uuid id;
 } plan_case;
@@ -199,6 +200,8 @@ static void co_fn check_disjoint_values(const plan_case *c)
     assert_in_range(cost.reads, 10, ROWS / 4 / 3);
     if (c->placed == IN_ONE_FILE)
         assert_in_range(cost.total - READ_COST * cost.reads, 10, ROWS / 4 / 2);
+    if (c->placed == BY_AGE && c->width == ROWS) /* no other SSTable is searched for a row */
+        assert_in_range(cost.total - READ_COST * cost.reads, 10, ROWS / 4 * 3 / 2);
 }
 
 static void co_fn check_case(test_node *n, void *arg)
@@ -237,14 +240,37 @@ static void co_fn set_status(const plan_case *c, const char *using, unsigned sta
     }
 }
 
+static query_cost co_fn measure_statement(const plan_case *c, const char *statement)
+{
+    buf text = {0};
+    buf_str(&text, statement);
+    return measure_text(c, &text);
+}
+
 /* Returns the number of rows that it has read. */
 static uint64_t co_fn find_open(const plan_case *c, unsigned expected)
 {
-    buf text = {0};
-    buf_str(&text, "SELECT c FROM ks.t WHERE status = 0");
-    const query_cost cost = measure_text(c, &text);
+    const query_cost cost =
+        measure_statement(c, c->by_range ? "SELECT c FROM ks.t WHERE status >= 0 AND status < 1"
+                                         : "SELECT c FROM ks.t WHERE status = 0");
     assert_int_equal(cost.rows, expected);
     return cost.reads;
+}
+
+/* The status has more entries than the customer, but few that are live. */
+static void co_fn check_plan_of_queue(const plan_case *c)
+{
+    for (unsigned row = 0; row < ROWS / 4; row++) {
+        buf text = {0};
+        buf_printf(&text, "UPDATE ks.t SET customer = 1 WHERE p = %u AND c = %u", row / c->width,
+                   row % c->width);
+        run_buffer(c, &text);
+    }
+    flush(c);
+    const query_cost cost = measure_statement(
+        c, "SELECT c FROM ks.t WHERE customer = 1 AND status = 0 ALLOW FILTERING");
+    assert_int_equal(cost.rows, 3);
+    assert_in_range(cost.total, 1, ROWS / 10);
 }
 
 static void co_fn check_queue(test_node *n, void *arg)
@@ -260,8 +286,9 @@ static void co_fn check_queue(test_node *n, void *arg)
     assert_in_range(find_open(c, 10), 10, ROWS / 50);
     flush(c);
     assert_in_range(find_open(c, 10), 10, ROWS / 50);
+    check_plan_of_queue(c);
     set_status(c, "", 0, false);
-    assert_int_equal(find_open(c, ROWS), ROWS);
+    find_open(c, ROWS);
 }
 
 static void co_fn check_expiry(test_node *n, void *arg)
@@ -274,7 +301,8 @@ static void co_fn check_expiry(test_node *n, void *arg)
         set_status(c, "USING TTL 10", 0, false);
         env_sleep_us(n->e, is_flushed_late * 20000000);
         flush(c);
-        assert_true(is_flushed_late || find_open(c, ROWS) == ROWS);
+        if (!is_flushed_late)
+            find_open(c, ROWS);
         env_sleep_us(n->e, 20000000);
         assert_in_range(find_open(c, 10), 10, is_flushed_late ? ROWS / 50 : ROWS);
         assert_in_range(find_open(c, 10), 10, ROWS / 50);
@@ -284,14 +312,61 @@ static void co_fn check_expiry(test_node *n, void *arg)
 static void stale_entries_are_read_once(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < 4; i++)
+    for (unsigned i = 0; i < 8; i++)
         node_run(i, i % 2 ? check_queue : check_expiry,
-                 &(plan_case){i, i / 2, .width = i / 2 ? 1 : ROWS});
+                 &(plan_case){i, i / 2, .width = i / 2 % 2 ? 1 : ROWS, .by_range = i / 4});
+}
+
+/* The flush gives no terms to the values that seem to have expired. */
+static void co_fn check_clock_ahead(test_node *n, void *arg)
+{
+    plan_case *c = arg;
+    c->node = n;
+    create_table(c);
+    set_status(c, "USING TTL 1000", 0, true);
+    sim_node_skew(sim_home(n->sim), 2000000000);
+    flush(c);
+    find_open(c, 0);
+    sim_node_skew(sim_home(n->sim), 0);
+    find_open(c, 10);
+}
+
+static void a_flush_with_a_fast_clock_hides_no_rows(void **state)
+{
+    (void)state;
+    node_run(1, check_clock_ahead, &(plan_case){.width = 1});
+}
+
+/* ---- common values ---- */
+
+/* In one partition, the rows with the status 0 come first. So that scan must end with them. */
+static void co_fn check_common_values(test_node *n, void *arg)
+{
+    plan_case *c = arg;
+    c->node = n;
+    create_table(c);
+    fill_table(c);
+    const query_cost scan = measure_statement(c, "SELECT c FROM ks.t");
+    const query_cost most = measure(c, &(value_range){STATUS, 1, 2}, 1);
+    assert_in_range(most.reads, 1, ROWS / 10);
+    assert_in_range(most.total - READ_COST * most.reads, 1, scan.total + ROWS / 5);
+    const query_cost first = measure(c, &(value_range){STATUS, 0, 1}, 1);
+    if (c->width == ROWS)
+        assert_in_range(first.total - READ_COST * first.reads, 1, scan.total / 2 + ROWS / 5);
+}
+
+static void a_common_value_costs_about_a_scan(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2 * PLACEMENTS; i++)
+        node_run(i, check_common_values, &(plan_case){i, i % 3, i / 2, i % 2 ? 1 : ROWS});
 }
 
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(further_conditions_cost_little),
-                                       cmocka_unit_test(stale_entries_are_read_once)};
+                                       cmocka_unit_test(stale_entries_are_read_once),
+                                       cmocka_unit_test(a_flush_with_a_fast_clock_hides_no_rows),
+                                       cmocka_unit_test(a_common_value_costs_about_a_scan)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -391,7 +391,7 @@ static walk draw_walk(world *w, arena *a)
     k.q.start = w->rows[k.next].prefix;
     k.q.now_s = now_s(w);
     k.stale_from = k.next;
-    k.reports_stale = k.q.terms.match == TERM_EQUAL && !k.skips && below(w, 2);
+    k.reports_stale = k.q.terms.match != TERM_ANY && !k.q.terms.accepts && !k.skips && below(w, 2);
     if (!k.reports_stale && below(w, 2)) {
         k.also = draw_search(w, a);
         k.also.is_static = !below(w, 4);
