@@ -21,6 +21,8 @@ from cluster_steps import DONE, Steps
 STOPPING, STARTING = 'stopping', 'starting'
 STEPS = {'restarting': STOPPING, 'failed': STOPPING, 'done': DONE}  # by a node's state in GET cluster/restart
 RESTART_S = 600  # how long a node may take to restart itself
+BUILD_IDLE_S = 600  # how long the build of an index may make no progress
+BUILD_REPORT_S = 30
 
 
 class NotBack(Failure):
@@ -54,6 +56,22 @@ def await_safe_to_stop(cluster: Cluster, node: Node) -> None:
             if member.get('owes_ranges') and len(members) > 1:
                 raise Failure(f'{node.name}: Node {member["address"]} is fetching rows that it lacks')
     retry(check, cluster.may_recover)
+
+
+def await_indexes(cluster: Cluster, node: Node) -> None:
+    """Waits until the node has built its indexes. Until then, coordinators need the other replicas for index queries."""
+    most_bytes, progress_at, report_at = -1, time.monotonic(), 0.0
+    while unbuilt := retry(lambda: cluster.ask(node, 'GET compactionstats')).get('unbuilt_index'):
+        now, name = time.monotonic(), f'{unbuilt["keyspace"]}.{unbuilt["index"]}'
+        if unbuilt['done_bytes'] > most_bytes:
+            most_bytes, progress_at = unbuilt['done_bytes'], now
+        if now > progress_at + BUILD_IDLE_S:
+            raise Failure(f'{node.name} has made no progress with index {name} for {BUILD_IDLE_S // 60} minutes. Its log has the '
+                          'cause. Fix that and run the upgrade again.')
+        if now >= report_at:
+            print(f'{node.name} is building index {name}, and has read {most_bytes >> 20} MiB for its indexes', flush=True)
+            report_at = now + BUILD_REPORT_S
+        pause(0.5)
 
 
 # ---- Led by the tool ----
@@ -168,6 +186,9 @@ class Upgrade(Restart):
         self.cluster.stop([node])
         self.cluster.install_upgrade(node)
 
+    def complete(self, node: Node) -> None:
+        await_indexes(self.cluster, node)
+
     def check_peers(self, node: Node, version: str) -> None:
         """The upgraded node would refuse to join peers that are more than one release behind."""
         cluster = self.cluster
@@ -189,6 +210,7 @@ def upgrade_at_once(cluster: Cluster) -> None:
         cluster.install_upgrade(node)
     cluster.start(nodes)
     cluster.wait_for_health(nodes)
+    in_parallel(nodes, functools.partial(await_indexes, cluster))
     print('All nodes are upgraded and healthy', flush=True)
 
 

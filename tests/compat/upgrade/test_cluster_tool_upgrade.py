@@ -2,13 +2,14 @@
 import json
 import pathlib
 import shutil
+import subprocess
 import tarfile
 import types
 
 import pytest
 
 import stored_data
-from conftest import CONFIG, ROOT
+from conftest import CONFIG, ROOT, TOOLS
 from deployment import Tool
 from releases import PREVIOUS, REFUSED, REVISIONS, with_release
 
@@ -54,6 +55,30 @@ def test_restart_and_upgrade(tool, earlier):
     assert tool('restart', '--pause', '0').count('is restarted and healthy') == 2
     assert 'node1 is upgraded and healthy' in tool('upgrade', '1')
     assert earlier.resolve() not in running(tool) and tool('status').count('\nUN ') == 2
+
+
+@pytest.mark.upgrade
+def test_an_upgrade_waits_for_the_indexes(tool):
+    """A node that is up to date stands for one at which an earlier run was interrupted."""
+    def nodetool(*arguments):
+        subprocess.run([TOOLS / 'nodetool', '-h', '127.1.0.1', '-p', str(tool.ports['admin_port']), *arguments], check=True)
+
+    tool.describe(1, {'compaction_throughput': '1KiB/s'})
+    tool('create')
+    tool.cql('127.1.0.1', """CREATE KEYSPACE shop WITH replication = {'class': 'NetworkTopologyStrategy', 'eu': 1};
+        CREATE TABLE shop.t (k int PRIMARY KEY, v int, filler text)""")
+    for k in range(25):
+        tool.cql('127.1.0.1', f"INSERT INTO shop.t (k, v, filler) VALUES ({k}, {k}, '{100_000 * 'x'}')")
+    nodetool('flush')
+    tool.cql('127.1.0.1', 'CREATE INDEX ON shop.t (v)')
+    with tool.launch('upgrade') as upgrade:
+        try:
+            assert any('node1 is building index shop.t_v_idx' in line for line in upgrade.stdout)
+            assert upgrade.poll() is None
+        finally:
+            nodetool('setcompactionthroughput', '0')
+        assert upgrade.wait() == 0
+    assert 't_v_idx' in tool.cql('127.1.0.1', 'SELECT * FROM system."IndexInfo"')
 
 
 @with_release(REFUSED)
