@@ -339,7 +339,7 @@ static int co_fn scan_rows(index_scan *x, bool *ret_finished)
     x->page.out->sstables += found->sstables;
     x->dense.is_on = (x->checked - checked_before) * CANDIDATES_ONE_IN > x->dense.rows &&
                      (taken - taken_before) * TAKEN_ONE_IN > x->dense.rows;
-    x->dense.probe_at = (uint64_t)PROBE_GROWTH * taken;
+    x->dense.probe_at = (uint64_t)PROBE_GROWTH * taken + 1;
     *ret_finished = !found->more && i == found->n_partitions;
     candidates_skip_through(x->candidates, x->page.last);
     end_step(x);
