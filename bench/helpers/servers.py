@@ -32,12 +32,17 @@ class Process(Protocol):
 Figures = dict[str, float]
 
 
+GIVEN_PORTS: set[int] = set()  # their servers may not be listening yet
+
+
 def free_port() -> int:
     """None that a connection could get for its own end: who tries until a server is there would reach itself."""
     while True:
         with socket.socket() as s, contextlib.suppress(OSError):
-            s.bind(("127.0.0.1", random.randrange(10000, 32000)))
-            return int(s.getsockname()[1])
+            s.bind(("127.0.0.1", port := random.randrange(10000, 32000)))
+            if port not in GIVEN_PORTS:
+                GIVEN_PORTS.add(port)
+                return port
 
 
 def wait_for_port(address: str, port: int) -> None:
