@@ -1,6 +1,7 @@
 /* Computes and writes the updates of materialized views for a write to their base table. See
  * views.h. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/queue/build_queue.h"
@@ -13,6 +14,8 @@
 #include "coordinator/replicas/replica.h"
 #include "model/schema/table_entry.h"
 #include "model/view/view_rows.h"
+
+enum { RECOVERING_WAIT_US = 50000 };
 
 typedef struct view_write {
     coordinator *c;
@@ -271,15 +274,25 @@ static void co_fn remove_batchlog_entry(view_write *x, request *rq, const batchl
     replica_write(x->c, rq, &list, 1); /* if this fails, the entry is replayed */
 }
 
-/* Whether a replica may still answer in time. One that has just failed to do so is not awaited. */
-static bool awaits_replica(const gather *g)
+/* Until when the replicas that have not answered are awaited; 0: they are not. One that has just
+ * failed to answer in time is not. One that did so recently gets only a moment, because a stalling
+ * disk completes the last writes before its next stall quickly. */
+static int64_t find_end_of_wait(const gather *g)
 {
-    for (unsigned i = 0; i < g->n; i++)
-        if (g->replies[i]->state == REPLY_PENDING &&
-            !proximity_is_stalled(current_proximity(g->c, g->env), g->ring, g->replies[i]->endpoint,
-                                  env_mono_us(g->env), g->c->timeouts.write_us / 2))
-            return true;
-    return false;
+    const proximity *p = current_proximity(g->c, g->env);
+    const int64_t now = env_mono_us(g->env), limit_us = g->c->timeouts.write_us / 2;
+    int64_t until = 0;
+    for (unsigned i = 0; i < g->n; i++) {
+        const gather_reply *r = g->replies[i];
+        if (r->state != REPLY_PENDING ||
+            proximity_is_stalled(p, g->ring, r->endpoint, now, limit_us))
+            continue;
+        if (g->ring->endpoints[r->endpoint].refuses_writes ||
+            proximity_lag_us(p, g->ring, r->endpoint, now) < limit_us)
+            return g->deadline;
+        until = MIN(g->deadline, r->asked_us + RECOVERING_WAIT_US);
+    }
+    return until;
 }
 
 /* Waits for half of the write timeout, to leave time for the coordinator that waits for this
@@ -302,7 +315,7 @@ static void co_fn write_remote(view_write *x, const batchlog_entry *entry)
         else
             gather_miss(g, (uint16_t)i, VERB_MUTATION, share);
     }
-    while (awaits_replica(g) && gather_wait(g, g->deadline) == 0)
+    for (int64_t until; (until = find_end_of_wait(g)) && gather_wait(g, until) == 0;)
         continue;
     bool done = g->answered == g->n && !ring_changed_since(x->c, own.env, x->ring->change.epoch);
     gather_leave(g);
