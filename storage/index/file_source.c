@@ -9,7 +9,8 @@ enum {
     LARGE_ROW_BYTES = 64 << 10,
     FOUND_ROW_BYTES = 2 << 10, /* a larger row is not worth a copy for the caller */
     PAUSE_ROWS = 64,
-    BLOCKS_AHEAD = 16 /* whose reads start together */
+    UNCHECKED_ROWS = 8, /* that pass a test by their block, after one was found overwritten */
+    BLOCKS_AHEAD = 16   /* whose reads start together */
 };
 enum { UNPACED_ENTRIES = 1024, REST_FIRST_US = 1000, REST_MAX_US = 64000 };
 
@@ -22,6 +23,7 @@ struct file_source {
     sstable_iter *rows;
     buf key; /* of a large candidate */
     bool has_begun;
+    unsigned unchecked;  /* rows that may still pass a test without a lookup */
     place_range stale;   /* the next run of stale postings; zero: not yet looked up */
     uint64_t place;      /* of the candidate */
     uint64_t next, last; /* places: none before `next` is a candidate, and none after `last` */
@@ -324,8 +326,9 @@ static int co_fn test_by_place(file_source *s, uint64_t place)
     return r < 0 ? r : r == 0 || s->next == place;
 }
 
-/* Looks the row up only if the block that would hold it has a posting. */
-static int co_fn test_by_key(file_source *s, bytes key)
+/* Looks the row up only if the block that would hold it has a posting. Where rows are overwritten,
+ * reading one costs less than a lookup in each SSTable, because the read stops at the newest. */
+static int co_fn test_by_key(file_source *s, bytes key, bool may_be_overwritten)
 {
     err_info *err = s->x->rq->err;
     uint64_t block;
@@ -336,17 +339,22 @@ static int co_fn test_by_key(file_source *s, bytes key)
         return r;
     if (s->next >> 32 > block >> 32)
         return 0;
+    if (s->unchecked) {
+        s->unchecked--;
+        return 1;
+    }
     if ((r = sstable_iter_seek(s->rows, key, false, err)) < 0 || !sstable_iter_valid(s->rows))
         return r;
     const bool has_row = bytes_eq(take_candidate(s), key);
+    s->unchecked = has_row && may_be_overwritten ? UNCHECKED_ROWS : 0;
     r = lookup_step(s->x, key.n);
     return r == 0 && has_row ? test_by_place(s, s->place) : r;
 }
 
-int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by)
+int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by, bool is_alone)
 {
-    int r =
-        found_by && found_by->of == s->of ? test_by_place(s, found_by->place) : test_by_key(s, key);
+    int r = found_by && found_by->of == s->of ? test_by_place(s, found_by->place)
+                                              : test_by_key(s, key, found_by && !is_alone);
     return r == 0 && s->next == NO_POSTING ? SOURCE_ENDED : r;
 }
 

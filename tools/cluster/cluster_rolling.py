@@ -60,16 +60,16 @@ def await_safe_to_stop(cluster: Cluster, node: Node) -> None:
 
 def await_indexes(cluster: Cluster, node: Node) -> None:
     """Waits until the node has built its indexes. Until then, coordinators need the other replicas for index queries."""
-    most_bytes, progress_at, report_at = -1, time.monotonic(), 0.0
+    done_bytes, progress_at, report_at = -1, time.monotonic(), 0.0
     while unbuilt := retry(lambda: cluster.ask(node, 'GET compactionstats')).get('unbuilt_index'):
         now, name = time.monotonic(), f'{unbuilt["keyspace"]}.{unbuilt["index"]}'
-        if unbuilt['done_bytes'] > most_bytes:
-            most_bytes, progress_at = unbuilt['done_bytes'], now
+        if unbuilt['done_bytes'] != done_bytes:  # the count begins again when the node restarts
+            done_bytes, progress_at = unbuilt['done_bytes'], now
         if now > progress_at + BUILD_IDLE_S:
             raise Failure(f'{node.name} has made no progress with index {name} for {BUILD_IDLE_S // 60} minutes. Its log has the '
                           'cause. Fix that and run the upgrade again.')
         if now >= report_at:
-            print(f'{node.name} is building index {name}, and has read {most_bytes >> 20} MiB for its indexes', flush=True)
+            print(f'{node.name} is building index {name}, and has read {done_bytes >> 20} MiB for its indexes', flush=True)
             report_at = now + BUILD_REPORT_S
         pause(0.5)
 

@@ -51,6 +51,8 @@ bool index_page_has_all_of(const index_page *x, bytes key)
 
 static row *keep_row(index_page *x, const row *r)
 {
+    if (x->adopts)
+        return (row *)r;
     row *own = row_copy(r, x->arena);
     own->clustering = arena_copy(x->arena, r->clustering);
     for (uint32_t i = 0; i < own->n_cells; i++) {

@@ -14,6 +14,7 @@ typedef struct index_page {
      * only read ahead do not count, nor does memory, so equal replicas end at the same row. */
     size_t bytes;
     index_position last; /* the last row or partition that was checked; null key: none */
+    bool adopts;         /* the caller gives the arena the rows' memory, so they are not copied */
 } index_page;
 
 /* What a row, which may be NULL, counts for. */

@@ -35,7 +35,7 @@ typedef struct index_scan {
     index_position seen; /* the last candidate that was listed; null key: none */
     struct {
         bool is_on;
-        uint32_t rows;     /* that the last step has scanned */
+        bool takes_most;   /* of the bytes that the last step has scanned */
         uint64_t probe_at; /* rows of the page */
     } dense;
     struct {
@@ -283,24 +283,48 @@ static int co_fn scan_step(index_scan *x, bool *ret_finished)
 
 /* ---- dense matches ---- */
 
+typedef struct scan_tally {
+    size_t rows, matches, taken;
+    size_t bytes, taken_bytes;
+} scan_tally;
+
 /* Checks the rows of a partition that was scanned. Returns false if the page is full before their
  * end. Only matches count for its size, so it ends where it would with the index. */
-static bool take_scanned(index_scan *x, const partition *p)
+static bool take_scanned(index_scan *x, const partition *p, scan_tally *tally)
 {
     for (uint32_t i = 0; i < p->n_rows; i++) {
         const row *r = p->rows[i];
+        const size_t size = index_page_row_bytes(r);
         if (index_page_is_full(&x->page))
             return false;
         x->page.last = (index_position){p->key, r->clustering};
-        x->dense.rows++;
+        tally->rows++;
+        tally->bytes += size;
         if (index_page_has_all_of(&x->page, p->key) || !is_match(x, p, r))
             continue;
-        x->page.bytes += ENTRY_BYTES + p->key.n + index_page_row_bytes(r);
-        x->checked++;
-        if (index_plan_check_row(x->plan, p, r, x->q.rq->arena))
-            index_page_take_row(&x->page, p, r);
+        x->page.bytes += ENTRY_BYTES + p->key.n + size;
+        tally->matches++;
+        if (!index_plan_check_row(x->plan, p, r, x->q.rq->arena))
+            continue;
+        index_page_take_row(&x->page, p, r);
+        tally->taken++;
+        tally->taken_bytes += size;
     }
     return true;
+}
+
+/* Returns whether the page had room for all rows. If it is likely to take most of them, it adopts
+ * their memory instead of copying them. */
+static bool take_all_scanned(index_scan *x, const read_result *found, scan_tally *tally)
+{
+    uint32_t i = 0;
+    x->page.adopts = x->dense.is_on && x->dense.takes_most;
+    while (i < found->n_partitions && take_scanned(x, &found->partitions[i], tally))
+        i++;
+    if (x->page.adopts)
+        arena_adopt(x->page.arena, &x->ahead);
+    x->page.adopts = false;
+    return i == found->n_partitions;
 }
 
 static read_command next_rows_command(const index_scan *x)
@@ -324,23 +348,20 @@ static read_command next_rows_command(const index_scan *x)
 static int co_fn scan_rows(index_scan *x, bool *ret_finished)
 {
     const read_command own = next_rows_command(x);
-    const uint32_t taken_before = x->page.out->live_rows;
-    const size_t checked_before = x->checked;
+    scan_tally tally = {0};
     read_result *found;
     end_stale_run(x);
     request rq = begin_base_read(x);
     int r = storage_read(x->q.c->storage, &rq, &own, &found);
     if (r < 0)
         return r;
-    uint32_t i = 0;
-    for (x->dense.rows = 0; i < found->n_partitions && take_scanned(x, &found->partitions[i]); i++)
-        continue;
-    const uint32_t taken = x->page.out->live_rows;
+    *ret_finished = take_all_scanned(x, found, &tally) && !found->more;
+    x->checked += tally.matches;
     x->page.out->sstables += found->sstables;
-    x->dense.is_on = (x->checked - checked_before) * CANDIDATES_ONE_IN > x->dense.rows &&
-                     (taken - taken_before) * TAKEN_ONE_IN > x->dense.rows;
-    x->dense.probe_at = (uint64_t)PROBE_GROWTH * taken + 1;
-    *ret_finished = !found->more && i == found->n_partitions;
+    x->dense.is_on =
+        tally.matches * CANDIDATES_ONE_IN > tally.rows && tally.taken * TAKEN_ONE_IN > tally.rows;
+    x->dense.takes_most = 2 * tally.taken > tally.rows && 2 * tally.taken_bytes > tally.bytes;
+    x->dense.probe_at = (uint64_t)PROBE_GROWTH * x->page.out->live_rows + 1;
     candidates_skip_through(x->candidates, x->page.last);
     end_step(x);
     return 0;

@@ -215,6 +215,28 @@ static void co_fn check_case(test_node *n, void *arg)
     check_disjoint_values(c);
 }
 
+/* Each row is in four SSTables, with other values in each. */
+static void co_fn check_overwritten(test_node *n, void *arg)
+{
+    plan_case *c = arg;
+    c->node = n;
+    create_table(c);
+    for (unsigned version = 0; version < 4; version++) {
+        c->seed++;
+        for (unsigned row = 0; row < ROWS; row += BATCH_ROWS)
+            write_batch(c, row, 0, COLUMNS - 1);
+        flush(c);
+    }
+    for (unsigned i = 0; i < QUERIES; i++)
+        check_all_orders(c, i);
+}
+
+static void further_conditions_cost_little_after_overwrites(void **state)
+{
+    (void)state;
+    node_run(1, check_overwritten, &(plan_case){1, true, .width = 100});
+}
+
 static void further_conditions_cost_little(void **state)
 {
     static const unsigned widths[] = {1, 40, ROWS};
@@ -364,9 +386,11 @@ static void a_common_value_costs_about_a_scan(void **state)
 
 TEST_MAIN()
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(further_conditions_cost_little),
-                                       cmocka_unit_test(stale_entries_are_read_once),
-                                       cmocka_unit_test(a_flush_with_a_fast_clock_hides_no_rows),
-                                       cmocka_unit_test(a_common_value_costs_about_a_scan)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(further_conditions_cost_little),
+        cmocka_unit_test(further_conditions_cost_little_after_overwrites),
+        cmocka_unit_test(stale_entries_are_read_once),
+        cmocka_unit_test(a_flush_with_a_fast_clock_hides_no_rows),
+        cmocka_unit_test(a_common_value_costs_about_a_scan)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
