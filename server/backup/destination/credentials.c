@@ -145,7 +145,7 @@ static int run_process(env *e, const atomic_bool *stop, arena *a, s3_credentials
 
 static bool is_found(const s3_credentials *c)
 {
-    return (c->key_id && c->secret) || c->process;
+    return (c->key_id && c->secret) || c->process || c->web_identity;
 }
 
 /* Reads the file that the variable names, or else the one in ~/.aws, which need not exist. */
@@ -165,6 +165,25 @@ const char *s3_configured_region(env *e, arena *a)
     return c.region;
 }
 
+/* Kubernetes renews the token, so it is read each time. */
+static int read_web_identity(env *e, arena *a, s3_credentials *c, err_info *err)
+{
+    const char *path = s3_variable("AWS_WEB_IDENTITY_TOKEN_FILE");
+    const char *role = s3_variable("AWS_ROLE_ARN");
+    bytes text;
+    err_info why = {0};
+    if (!path)
+        return 0;
+    if (!role)
+        return err_set(err, ERR_CONFIG, "AWS_WEB_IDENTITY_TOKEN_FILE requires AWS_ROLE_ARN");
+    if (env_read_file(e, path, FILE_MAX, a, &text, &why) < 0)
+        return err_set(err, ERR_CONFIG, "Cannot read the web identity token: %s", why.text);
+    const char *token = trim(arena_str(a, unicode_of_file(text, a, NULL)));
+    *c = (s3_credentials){.web_identity = token, .role = role};
+    return *token ? 0 : err_set(err, ERR_CONFIG, "The web identity token in %s is empty", path);
+}
+
+/* Tries the sources that apply without backup_credentials_file. */
 static int find_default(env *e, arena *a, s3_credentials *c, err_info *err)
 {
     int r = 0;
@@ -173,19 +192,29 @@ static int find_default(env *e, arena *a, s3_credentials *c, err_info *err)
     for (int is_config = 0; is_config < 2 && r == 0 && !is_found(c); is_config++)
         r = read_default_file(e, is_config, a, c, err);
     if (r == 0 && !is_found(c))
+        r = read_web_identity(e, a, c, err);
+    if (r == 0 && !is_found(c))
         r = err_set(err, ERR_CONFIG,
                     "There are no credentials for the bucket. Set backup_credentials_file, or "
                     "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the node's environment");
     return r;
 }
 
-/* They go into HTTP headers. */
 static bool is_printable(const char *text)
 {
     for (; text && *text; text++)
         if (*text <= ' ' || *text > '~')
             return false;
     return true;
+}
+
+int s3_credentials_check(const s3_credentials *c, err_info *err)
+{
+    if (is_printable(c->key_id) && is_printable(c->secret) && is_printable(c->token))
+        return 0;
+    return err_set(err, ERR_CONFIG,
+                   "The credentials for the bucket contain a space or a character that is not "
+                   "ASCII");
 }
 
 int s3_credentials_load(env *e, const char *file, const atomic_bool *stop, arena *a,
@@ -198,12 +227,10 @@ int s3_credentials_load(env *e, const char *file, const atomic_bool *stop, arena
                     "%s must have aws_access_key_id and aws_secret_access_key, or "
                     "credential_process, under [%s]",
                     file, profile_name());
-    if (r == 0 && !(c.key_id && c.secret))
+    if (r == 0 && c.process && !(c.key_id && c.secret))
         r = run_process(e, stop, a, &c, err);
-    if (r == 0 && !(is_printable(c.key_id) && is_printable(c.secret) && is_printable(c.token)))
-        r = err_set(err, ERR_CONFIG,
-                    "The credentials for the bucket contain a space or a character that is not "
-                    "ASCII");
+    if (r == 0)
+        r = s3_credentials_check(&c, err);
     if (r == 0)
         *ret = c;
     return r;

@@ -1,4 +1,5 @@
-/* credentials.h: the access key for a bucket, from a file, the environment or a credential_process.
+/* credentials.h: the access key for a bucket, from a file, the environment or a credential_process;
+ * or a web identity, for which web_identity.h gets a key.
  *
  * No other source is tried, so the node never calls a cloud's metadata service.
  *
@@ -10,15 +11,19 @@
 
 typedef struct s3_credentials {
     const char *key_id, *secret;
-    const char *token;   /* NULL: none */
-    const char *process; /* a command that prints the above; NULL: none */
-    const char *region;  /* NULL: the profile names none */
-    int64_t expires_ms;  /* since 1970; 0: unknown */
+    const char *token;               /* NULL: none */
+    const char *process;             /* a command that prints the above; NULL: none */
+    const char *region;              /* NULL: the profile names none */
+    int64_t expires_ms;              /* since 1970; 0: unknown */
+    const char *web_identity, *role; /* a token, and the role that it may assume; NULL: none */
 } s3_credentials;
 
 /* file: backup_credentials_file, or NULL. The strings are in the arena. */
 int s3_credentials_load(env *e, const char *file, const atomic_bool *stop, arena *a,
                         s3_credentials *ret, err_info *err);
+
+/* Fails unless the keys can go into HTTP headers. */
+int s3_credentials_check(const s3_credentials *c, err_info *err);
 
 /* Returns the profile's region in ~/.aws/config, or NULL if it has none. */
 const char *s3_configured_region(env *e, arena *a);

@@ -17,7 +17,7 @@ typedef struct http_exchange http_exchange;
 struct http_exchange {
     const char *method, *url;
     const char *const *headers;              /* NULL ends the list */
-    const char *signature, *key_id, *secret; /* as CURLOPT_AWS_SIGV4 takes them */
+    const char *signature, *key_id, *secret; /* for CURLOPT_AWS_SIGV4; NULL: unsigned */
     const char *ca_file;                     /* NULL: the system's certificates */
     const atomic_bool *stop;
     uint64_t body_bytes;

@@ -6,7 +6,7 @@
 
 enum { REGION_MAX = 63 };
 
-static const char *domain_of(const char *region)
+const char *s3_domain(const char *region)
 {
     static const char *const partitions[][2] = {
         {"cn-", "amazonaws.com.cn"},    {"eusc-", "amazonaws.eu"},
@@ -29,7 +29,7 @@ static bool is_in_host(const backup_location *l, const char *endpoint)
 char *s3_bucket_url(const backup_location *l, const char *endpoint, const char *region)
 {
     autofree char *origin =
-        endpoint ? xstrdup(endpoint) : xprintf("https://s3.%s.%s", region, domain_of(region));
+        endpoint ? xstrdup(endpoint) : xprintf("https://s3.%s.%s", region, s3_domain(region));
     char *host = strstr(origin, "://") + strlen("://");
     host[strcspn(host, "/")] = 0;
     return is_in_host(l, endpoint)
@@ -45,7 +45,7 @@ bool s3_region_is_valid(const char *region)
 
 bool s3_regions_share_domain(const char *a, const char *b)
 {
-    return strcmp(domain_of(a), domain_of(b)) == 0;
+    return strcmp(s3_domain(a), s3_domain(b)) == 0;
 }
 
 /* The forms are [bucket.]s3.REGION.amazonaws.com and [bucket.]s3-REGION.amazonaws.com. */

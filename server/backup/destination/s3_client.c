@@ -16,6 +16,7 @@
 #include "server/backup/destination/credentials.h"
 #include "server/backup/destination/http_engine.h"
 #include "server/backup/destination/s3_address.h"
+#include "server/backup/destination/web_identity.h"
 
 enum {
     ATTEMPTS = 9, /* their pauses add up to 25 s */
@@ -270,24 +271,39 @@ static int judge(attempt *t, arena *a, bool *ret_retry)
 
 /* ---- retries ---- */
 
+static void pause_after(const s3_client *c, unsigned attempts)
+{
+    for (unsigned i = 0; i < 1u << (attempts - 1) && !atomic_load(c->driver->stop); i++)
+        usleep(FIRST_PAUSE_US);
+}
+
+static int exchange_with_retries(s3_client *c, err_info *err)
+{
+    const sts_client sts = {c->engine, c->session, c->driver->stop, c->region, c->ca_file};
+    for (unsigned attempts = 1;; attempts++) {
+        int r = web_identity_exchange(&sts, &c->secrets, &c->credentials, err);
+        if (r != ERR_UNAVAILABLE || attempts == ATTEMPTS || atomic_load(c->driver->stop))
+            return r;
+        pause_after(c, attempts);
+    }
+}
+
+/* Loads the credentials at first, and again before they expire. */
 static int load_credentials(s3_client *c, err_info *err)
 {
     int64_t now_ms = env_now_us(c->driver->env) / 1000;
     if (now_ms < c->reload_ms)
         return 0;
     arena_reset(&c->secrets);
-    if (s3_credentials_load(c->driver->env, c->credentials_file, c->driver->stop, &c->secrets,
-                            &c->credentials, err) < 0)
-        return ERR_IO;
+    int r = s3_credentials_load(c->driver->env, c->credentials_file, c->driver->stop, &c->secrets,
+                                &c->credentials, err);
+    if (r == 0 && c->credentials.web_identity)
+        r = exchange_with_retries(c, err);
+    if (r < 0)
+        return driver_check_stop(c->driver, err) < 0 ? ERR_CANCELLED : ERR_IO;
     int64_t expires_ms = c->credentials.expires_ms;
     c->reload_ms = expires_ms ? expires_ms - EXPIRY_MARGIN_MS : now_ms + RELOAD_MS;
     return 0;
-}
-
-static void pause_after(const s3_client *c, unsigned attempts)
-{
-    for (unsigned i = 0; i < 1u << (attempts - 1) && !atomic_load(c->driver->stop); i++)
-        usleep(FIRST_PAUSE_US);
 }
 
 static int send_with_retries(s3_client *c, const s3_request *q, arena *a, s3_response *ret,

@@ -1,6 +1,7 @@
 """Backups to a real MinIO. scripts/test-backup runs these tests."""
 import collections
 import contextlib
+import http.server
 import itertools
 import json
 import os
@@ -9,6 +10,7 @@ import re
 import ssl
 import subprocess
 import threading
+import urllib.parse
 
 import pytest
 
@@ -200,6 +202,48 @@ def test_sources_of_credentials(bucket, tmp_path):
     with started(1, 's3://missing',
                  environment=VARIABLES | {'AWS_ENDPOINT_URL': f'http://127.0.0.1:{bucket.server_port}'}) as cluster:
         assert 'NoSuchBucket' in cluster.refusal('backup')
+
+
+class TokenService(http.server.BaseHTTPRequestHandler):
+    """Answers AssumeRoleWithWebIdentity with the server's `answers` in turn, and repeats the last."""
+
+    def log_message(self, *_):
+        pass
+
+    def do_POST(self):
+        assert 'Authorization' not in self.headers
+        self.server.forms.append(dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers['Content-Length'])).decode())))
+        status, fields = self.server.answers.pop(0) if self.server.answers[1:] else self.server.answers[0]
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(''.join(f'<{name}>{value}</{name}>' for name, value in fields.items()).encode())
+
+
+def test_a_web_identity(bucket, tmp_path):
+    file, role = tmp_path / 'token', 'arn:aws:iam::1:role/a+b'
+    keys = dict(zip(('AccessKeyId', 'SecretAccessKey', 'SessionToken'), bucket.minio.temporary_credentials().values()))
+    with http.server.HTTPServer(('127.0.0.1', 0), TokenService) as sts:
+        threading.Thread(target=sts.serve_forever, daemon=True).start()
+        sts.forms, sts.answers = [], [(503, {}), (400, {'Code': 'Throttling'}), (200, keys | {'Expiration': '2099-01-01T00:00:00Z'})]
+        variables = {'AWS_WEB_IDENTITY_TOKEN_FILE': str(file), 'AWS_ROLE_ARN': role,
+                     'AWS_ENDPOINT_URL_STS': f'http://127.0.0.1:{sts.server_port}'}
+        file.write_text('first.t0ken=\n')
+        with started(1, bucket.url, environment=variables) as cluster:
+            cluster.tool('backup', '--name', 'b')
+            assert sts.forms[0] == {'Action': 'AssumeRoleWithWebIdentity', 'Version': '2011-06-15', 'RoleArn': role,
+                                    'RoleSessionName': 'ilion', 'WebIdentityToken': 'first.t0ken='}
+            file.write_text('renewed.t0ken')
+            sts.answers = [(200, keys | {'Expiration': '2001-01-01T00:00:00Z'})]
+            cluster.tool('verifybackup', 'b')
+            assert [form['WebIdentityToken'] for form in sts.forms[-2:]] == ['renewed.t0ken'] * 2
+            for answer, problem in [((403, {'Code': 'AccessDenied', 'Message': 'Not renewed.t0ken'}), 'answered 403 AccessDenied'),
+                                    ((200, {}), 'without credentials'), ((200, keys | {'SessionToken': 'a\nb'}), 'not ASCII')]:
+                sts.answers = [answer]
+                refusal = cluster.refusal('listbackups')
+                assert problem in refusal and 't0ken' not in refusal
+            file.unlink()
+            assert 'Cannot read the web identity token' in cluster.refusal('listbackups')
+        sts.shutdown()
 
 
 def test_tls_and_a_session_token(bucket, tmp_path):

@@ -1,0 +1,107 @@
+/* web_identity.c: see web_identity.h. The request is not signed, because the token proves the
+ * identity. */
+#include "server/backup/destination/web_identity.h"
+
+#include "base/must.h"
+#include "model/type/calendar.h"
+#include "server/backup/destination/s3_address.h"
+#include "server/backup/destination/s3_client.h"
+
+enum { RESPONSE_MAX = 1 << 20 };
+
+typedef struct sts_call {
+    http_exchange http;
+    const char *form;
+    buf response;
+} sts_call;
+
+static bool read_form(http_exchange *x, uint64_t offset, void *p, size_t n)
+{
+    memcpy(p, container_of(x, sts_call, http)->form + offset, n);
+    return true;
+}
+
+static bool write_response(http_exchange *x, bytes piece)
+{
+    buf *response = &container_of(x, sts_call, http)->response;
+    buf_bytes(response, piece);
+    return response->n <= RESPONSE_MAX;
+}
+
+static const char *make_form(const s3_credentials *c, arena *a)
+{
+    const char *session = s3_variable("AWS_ROLE_SESSION_NAME");
+    return arena_printf(a,
+                        "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=%s"
+                        "&RoleSessionName=%s&WebIdentityToken=%s",
+                        s3_escape(c->role, false, a),
+                        s3_escape(session ? session : "ilion", false, a),
+                        s3_escape(c->web_identity, false, a));
+}
+
+/* Chooses the service as Amazon's SDKs do. The bucket's certificate authority applies only to a
+ * configured one. */
+static int choose_service(const sts_client *sts, http_exchange *x, arena *a, err_info *err)
+{
+    const char *variable =
+        s3_variable("AWS_ENDPOINT_URL_STS") ? "AWS_ENDPOINT_URL_STS" : "AWS_ENDPOINT_URL";
+    const char *endpoint = s3_variable(variable), *region = s3_variable("AWS_REGION");
+    if (endpoint && backup_endpoint_check(endpoint))
+        return err_set(err, ERR_CONFIG, "%s: %s", variable, backup_endpoint_check(endpoint));
+    region = region && s3_region_is_valid(region) ? region : sts->region;
+    x->url = endpoint ? endpoint : arena_printf(a, "https://sts.%s.%s", region, s3_domain(region));
+    x->ca_file = endpoint ? sts->ca_file : s3_variable("AWS_CA_BUNDLE");
+    return 0;
+}
+
+/* The service answers 400 too while it throttles, or cannot reach the identity provider. */
+static int report_refusal(const sts_call *call, const s3_credentials *c, arena *a, err_info *err)
+{
+    const http_exchange *x = &call->http;
+    const char *code = s3_xml_text(buf_view(&call->response), "Code", a);
+    const char *message = s3_xml_text(buf_view(&call->response), "Message", a);
+    const bool may_pass = x->status >= 500 || x->status == 429 || !strcmp(code, "Throttling") ||
+                          !strcmp(code, "IDPCommunicationError");
+    return err_set(err, may_pass ? ERR_UNAVAILABLE : ERR_CONFIG,
+                   "Cannot assume the role %.120s: %s answered %ld %.60s: %.200s", c->role, x->url,
+                   x->status, code, strstr(message, c->web_identity) ? "" : message);
+}
+
+static int read_response(const sts_call *call, s3_credentials *c, arena *a, err_info *err)
+{
+    const http_exchange *x = &call->http;
+    const bytes xml = buf_view(&call->response);
+    if (*x->error)
+        return err_set(err, x->permanent ? ERR_CONFIG : ERR_UNAVAILABLE,
+                       "Cannot assume the role %.120s: %s: %s", c->role, x->url, x->error);
+    if (x->status != 200)
+        return report_refusal(call, c, a, err);
+    c->key_id = s3_xml_text(xml, "AccessKeyId", a);
+    c->secret = s3_xml_text(xml, "SecretAccessKey", a);
+    c->token = s3_xml_text(xml, "SessionToken", a);
+    if (!timestamp_parse(bytes_str(s3_xml_text(xml, "Expiration", a)), &c->expires_ms))
+        c->expires_ms = 0;
+    if (!*c->key_id || !*c->secret || !*c->token)
+        return err_set(err, ERR_CONFIG, "%s answered without credentials", x->url);
+    return s3_credentials_check(c, err);
+}
+
+int web_identity_exchange(const sts_client *sts, arena *a, s3_credentials *c, err_info *err)
+{
+    static const char *const headers[] = {"Content-Type: application/x-www-form-urlencoded",
+                                          "Expect:", NULL};
+    sts_call call = {.form = make_form(c, a)};
+    call.http = (http_exchange){.method = "POST",
+                                .headers = headers,
+                                .stop = sts->stop,
+                                .body_bytes = strlen(call.form),
+                                .read = read_form,
+                                .write = write_response};
+    int r = choose_service(sts, &call.http, a, err);
+    if (r < 0)
+        return r;
+    sts->engine->perform(sts->session, &call.http);
+    r = read_response(&call, c, a, err);
+    buf_done(&call.response);
+    return r;
+}
