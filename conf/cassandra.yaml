@@ -50,6 +50,9 @@ seed_provider:
 # Whether a seed without data starts a new cluster if no other seed answers. With false, it waits
 # for a member like any other node. Set it to false once the cluster exists.
 # may_found_cluster: true
+# Keeps clusters of the same cluster_name apart: a node refuses peers that have another tag. It accepts
+# those that have none, so a running cluster can get or lose its tag by a rolling restart.
+# cluster_tag:
 # A name that this node keeps when its address changes or its disk is lost, such as that of its
 # machine or pod. It must be unique in the cluster. A node without data does not join while a member
 # has its name.
@@ -120,10 +123,13 @@ rpc_port: 9160
 # The management port (HTTP), for nodetool, the dashboard and metrics. JMX_PORT in cassandra-env.sh
 # overrides it.
 # admin_port: 7199
-# With an authenticator, the callers that must log in to the management port
-# (docs/operate/management-port.md): never, remote (other machines, except for the monitoring routes),
-# except_monitoring (this machine too) or always.
+# With an authenticator, the callers that must log in to the management port: never, remote (other
+# machines, except for the monitoring routes), except_monitoring (this machine too) or always. See
+# docs/operate/management-port.md.
 # admin_login: remote
+# Whether callers from all of 127.0.0.0/8 count as local on the management port. A service mesh's
+# sidecar forwards remote callers from such an address.
+# admin_trust_all_loopback: false
 # Whether other nodes may relay management requests to this one, as the dashboard does: always, never,
 # or auto (not from other machines if admin_address is a loopback address).
 # admin_relay: auto

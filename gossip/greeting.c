@@ -77,6 +77,11 @@ static internode_verdict judge(const lane *l, const internode_hello *h, err_info
                 (int)h->cluster_name.n, (const char *)h->cluster_name.p, m->cluster_name);
         return VERDICT_CLUSTER;
     }
+    if (h->tag_checksum && m->tag_checksum && h->tag_checksum != m->tag_checksum) {
+        err_set(why, ERR_REFUSED, "/%.*s and /%s differ in their cluster_tag", len, address,
+                m->broadcast_address);
+        return VERDICT_CLUSTER;
+    }
     if (h->partitioner != m->partitioner) {
         err_set(why, ERR_REFUSED, "/%.*s does not use this node's partitioner, %s", len, address,
                 partitioner_class(m->partitioner));

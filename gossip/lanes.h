@@ -91,7 +91,7 @@ struct messaging {
     partitioner partitioner;
     uint16_t storage_port;
     internode_compression compression;
-    uint32_t dc_checksum;
+    uint32_t dc_checksum, tag_checksum;
     int32_t generation;
     int64_t connect_timeout_us;
     size_t queue_bytes;

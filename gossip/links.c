@@ -174,6 +174,7 @@ static int co_fn handshake(peer_link *p, int64_t deadline, err_info *err)
         .workers = m->n_lanes,
         .compression = m->compression,
         .dc_checksum = m->dc_checksum,
+        .tag_checksum = m->tag_checksum,
     };
     internode_put_hello(stream_output(p->channel.stream), &hello);
     stream_kick(p->channel.stream);

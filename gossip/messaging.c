@@ -459,6 +459,7 @@ messaging *messaging_new(env *home, const messaging_options *o)
     m->storage_port = o->storage_port;
     m->compression = o->compression;
     m->dc_checksum = o->dc ? hash_crc32(0, bytes_str(o->dc)) : 0;
+    m->tag_checksum = o->cluster_tag ? hash_crc32(0, bytes_str(o->cluster_tag)) : 0;
     m->generation = o->generation;
     m->connect_timeout_us = o->connect_timeout_us ? o->connect_timeout_us : CONNECT_TIMEOUT_US;
     m->tracer = o->tracer;

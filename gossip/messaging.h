@@ -43,6 +43,7 @@ typedef struct messaging_tls {
 
 typedef struct messaging_options {
     const char *cluster_name;
+    const char *cluster_tag; /* peers that have another one are refused; NULL: none */
     partitioner partitioner;
     const char *listen_address;    /* where to listen */
     const char *broadcast_address; /* what others call this node */

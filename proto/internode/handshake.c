@@ -72,10 +72,12 @@ void internode_put_hello(buf *out, const internode_hello *h)
         buf_be32(out, h->worker);
         buf_be32(out, h->workers);
     }
-    if (h->workers && h->compression) {
+    if (h->workers && (h->compression || h->tag_checksum)) {
         buf_u8(out, (uint8_t)h->compression);
         buf_be32(out, h->dc_checksum);
     }
+    if (h->workers && h->tag_checksum)
+        buf_be32(out, h->tag_checksum);
     greeting_end(out, at);
 }
 
@@ -102,6 +104,7 @@ int internode_read_hello(bytes in, internode_hello *ret, size_t *ret_size, err_i
         uint8_t wanted = rd_u8(&rd);
         h.compression = wanted <= COMPRESS_ALL_LINKS ? wanted : COMPRESS_NO_LINKS;
         h.dc_checksum = rd_be32(&rd);
+        h.tag_checksum = rd_left(&rd) >= sizeof h.tag_checksum ? rd_be32(&rd) : 0;
     }
     if (rd.bad || !is_address(h.address))
         return err_set(e, ERR_PROTOCOL, "a malformed hello");

@@ -153,6 +153,7 @@ typedef struct internode_hello {
     uint32_t worker, workers; /* the sender's, and how many it has; zeros before release 0.5.0 */
     internode_compression compression; /* likewise; it needs `workers` */
     uint32_t dc_checksum;              /* with compression: CRC-32 of its data center's name */
+    uint32_t tag_checksum;             /* CRC-32 of its cluster_tag; 0: none. It needs `workers` */
 } internode_hello;
 
 typedef enum internode_verdict {

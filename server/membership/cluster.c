@@ -198,6 +198,7 @@ static void open_messaging(node *n)
     const config *c = n->config;
     messaging_options mo = {
         .cluster_name = c->cluster_name,
+        .cluster_tag = c->cluster_tag,
         .partitioner = n->info.partitioner,
         .listen_address = c->listen_address,
         .broadcast_address = c->broadcast_address,

@@ -22,14 +22,19 @@ static bool address_equals(const struct sockaddr *own, const char *ip)
            memcmp(&((const struct sockaddr_in6 *)own)->sin6_addr, &v6, sizeof v6) == 0;
 }
 
-bool address_is_own(const char *ip)
+bool address_is_of_interface(const char *ip)
 {
     struct ifaddrs *all;
-    bool own = address_is_loopback(ip);
-    if (own || getifaddrs(&all) != 0)
-        return own;
-    for (const struct ifaddrs *i = all; i && !own; i = i->ifa_next)
-        own = i->ifa_addr && address_equals(i->ifa_addr, ip);
+    bool found = strcmp(ip, "127.0.0.1") == 0 || strcmp(ip, "::1") == 0;
+    if (found || getifaddrs(&all) != 0)
+        return found;
+    for (const struct ifaddrs *i = all; i && !found; i = i->ifa_next)
+        found = i->ifa_addr && address_equals(i->ifa_addr, ip);
     freeifaddrs(all);
-    return own;
+    return found;
+}
+
+bool address_is_own(const char *ip)
+{
+    return address_is_loopback(ip) || address_is_of_interface(ip);
 }

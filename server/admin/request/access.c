@@ -22,8 +22,7 @@ static bool requires_login(const admin_request *q)
         return true;
     if (q->endpoint && q->endpoint->permission == ADMIN_MONITOR)
         return false;
-    return setting == ADMIN_LOGIN_EXCEPT_MONITORING ||
-           !address_is_own(stream_peer_ip(q->connection->stream));
+    return setting == ADMIN_LOGIN_EXCEPT_MONITORING || !request_is_local(q);
 }
 
 /* Logins wait for system_auth, whose replicas may hang. The limit lies above that of the queue for

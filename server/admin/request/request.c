@@ -40,10 +40,15 @@ json_t *request_answer_list(admin_request *q, const char *name)
     return json_object_get(q->json, name);
 }
 
+/* A local program connects from an interface's address, also to another loopback address. A service
+ * mesh's sidecar forwards remote callers from one such as 127.0.0.6. */
 bool request_is_local(const admin_request *q)
 {
-    return q->connection ? address_is_own(stream_peer_ip(q->connection->stream))
-                         : q->for_local_caller;
+    if (!q->connection)
+        return q->for_local_caller;
+    const char *ip = stream_peer_ip(q->connection->stream);
+    return q->node->config->admin_trust_all_loopback ? address_is_own(ip)
+                                                     : address_is_of_interface(ip);
 }
 
 int request_check_awaited(admin_request *q)

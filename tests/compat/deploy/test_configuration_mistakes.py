@@ -31,6 +31,24 @@ def test_a_rejected_node_exits_with_the_reason(alone, old, new, reason):
         ring.remove()
 
 
+def test_an_empty_node_does_not_join_a_cluster_with_another_tag():
+    """A node without a tag joins, as during the upgrade that introduces one."""
+    ring = Ring()
+    seed, untagged, other = ring.nodes
+    try:
+        configure(seed, 'cluster_tag: shop\n')
+        configure(other, 'cluster_tag: blog\n')
+        seed.start()
+        other.launch()
+        assert other.process.wait(PATIENCE_S) == 1 and other.log_lines('iliond: ', 'differ in their cluster_tag')
+        untagged.start()
+        change_config(other, 'cluster_tag: blog', 'cluster_tag: shop')
+        other.start()
+        ring.wait_states({'UN': 3})
+    finally:
+        ring.remove()
+
+
 def test_comments_and_curly_quotes_in_names_are_reported_and_kept(fresh):
     change_config(fresh, "'Compat'", '‘Compat’')
     configure(fresh, 'endpoint_snitch: GossipingPropertyFileSnitch\n')

@@ -1,6 +1,7 @@
 """Logins and permissions on the management port."""
 import concurrent.futures
 import contextlib
+import http.client
 import os
 import pathlib
 import pty
@@ -162,6 +163,15 @@ def test_a_flood_of_wrong_passwords_locks_no_caller_out(make_node):
             s.sendall(f'GET /health HTTP/1.1\r\nAuthorization: {basic("app", i)}\r\n\r\n'.encode() * 5)
         assert ask(node, VERSION, ROOT_LOGIN).status == ask(node, VERSION).status == 200
         assert node.stop() == 0
+
+
+@pytest.mark.parametrize('config, expected', [('', 401), ('admin_trust_all_loopback: true\n', 200)])
+def test_callers_behind_a_sidecar_must_log_in(make_node, config, expected):
+    node = make_node(config=PERMISSIONS + config)
+    with contextlib.closing(http.client.HTTPConnection(node.host, node.admin_port, 30, ('127.0.0.6', 0))) as connection:
+        connection.request(*VERSION.split())
+        assert connection.getresponse().status == expected
+    assert ask(node, VERSION).status == 200
 
 
 def test_browsers(locked):

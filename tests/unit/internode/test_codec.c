@@ -36,6 +36,20 @@ static void hello_round_trip(void **state)
     buf_done(&out);
 }
 
+static void a_tag_needs_no_compression(void **state)
+{
+    (void)state;
+    buf out = {0};
+    internode_hello in = sample_hello(), got;
+    size_t size;
+    in.workers = 1;
+    in.tag_checksum = 7;
+    internode_put_hello(&out, &in);
+    assert_int_equal(internode_read_hello(buf_view(&out), &got, &size, NULL), 0);
+    assert_true(got.tag_checksum == 7 && got.compression == COMPRESS_NO_LINKS);
+    buf_done(&out);
+}
+
 static void answer_round_trip(void **state)
 {
     (void)state;
@@ -287,6 +301,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(hello_round_trip),
+        cmocka_unit_test(a_tag_needs_no_compression),
         cmocka_unit_test(answer_round_trip),
         cmocka_unit_test(newer_hello_is_understood),
         cmocka_unit_test(versions_agree),
