@@ -72,17 +72,31 @@ static const gather_reply *find_answer(const gather *g)
     return NULL;
 }
 
-/* Returns the position of the clause that a replica has chosen, or 0 if none has answered. */
+/* The same clauses for all rows of the table. */
+static read_command whole_table(const read_command *cmd)
+{
+    return (read_command){.table = cmd->table,
+                          .partitioner = cmd->partitioner,
+                          .limit = cmd->limit,
+                          .partition_limit = UINT32_MAX,
+                          .now_s = cmd->now_s,
+                          .index = cmd->index};
+}
+
+/* Returns the position of the clause that a replica has chosen, or 0 if none has answered. If no
+ * replica can be asked, this node chooses by its own part of the table. */
 static unsigned co_fn ask_replicas(coordinator *c, request *rq, replica_plan *p,
                                    const read_command *cmd)
 {
     uint16_t order[RING_NODES_MAX];
-    unsigned n = list_planners(c, rq, p, cmd, order);
-    n = MIN(n, n && order[0] == p->ring->local ? 1 : ASKED_MAX);
+    const unsigned planners = list_planners(c, rq, p, cmd, order);
+    const read_command asked = planners ? *cmd : whole_table(cmd);
+    order[0] = planners ? order[0] : (uint16_t)p->ring->local;
+    const unsigned n = order[0] == p->ring->local ? 1 : MIN(planners, ASKED_MAX);
     gather *g = gather_new(c, rq, p->ring, coordinator_client_deadline(rq, c->timeouts.read_us));
     const int64_t until_us = MIN(g->deadline, g->begun_us + c->timeouts.read_us / PATIENCE);
     buf body = {0};
-    read_command_encode(cmd, &body);
+    read_command_encode(&asked, &body);
     const bytes question = gather_keep(g, &body);
     for (unsigned i = 0; i < n; i++)
         gather_ask(g, order[i], VERB_INDEX_PLAN, question);

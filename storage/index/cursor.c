@@ -27,6 +27,7 @@ struct index_cursor {
     source *heap; /* by key */
     vec(intersection *) intersections;
     buf after; /* the least key after the last candidate that was left out */
+    uint64_t omissions;
 };
 
 static void sift_down(index_cursor *c, size_t i)
@@ -109,6 +110,7 @@ static int co_fn leave_out(index_cursor *c, intersection *by)
     buf_bytes(&c->after, top->key);
     buf_u8(&c->after, 0);
     top->is_sought = false;
+    c->omissions++;
     int r = top->file ? intersection_skip(by, top->file, second_key(c), SKIPPED_STEPS_MAX) : 0;
     return r < 0 ? r : r + TEST_STEPS;
 }
@@ -151,6 +153,11 @@ void index_cursor_intersect(index_cursor *c, const term_search *terms)
 {
     if (c->version)
         vec_push(&c->intersections, intersection_new(&c->x, searched_version(c), terms));
+}
+
+uint64_t index_cursor_omissions(const index_cursor *c)
+{
+    return c->omissions;
 }
 
 /* With best_effort, a row may have seemed absent because its SSTable was unreadable. A client can

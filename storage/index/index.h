@@ -89,6 +89,8 @@ found_row index_cursor_found(const index_cursor *c);
 /* From now on, leaves out most candidates whose rows do not match this search too. Some still
  * come, so that a seek takes a bounded time. What the search points to must outlive the cursor. */
 void index_cursor_intersect(index_cursor *c, const term_search *terms);
+/* Grows whenever an intersection leaves out candidates. */
+uint64_t index_cursor_omissions(const index_cursor *c);
 /* Tells the cursor that no row from the key `first` to the key `last` has a matching term at now_s.
  * Later cursors then skip these postings of the SSTables that this one has. It is not for TERM_ANY,
  * nor with `accepts`. */

@@ -6,7 +6,7 @@
 
 #include "base/alloc.h"
 
-enum { SEARCHES_MAX = 16, RUNS_MAX = 1024 /* of a search */ };
+enum { VALUES_MAX = 16384, RANGES_MAX = 16, RUNS_MAX = 1024 /* of a search */ };
 enum { BLOCK_BYTES = 4096 }; /* of rows, about */
 
 typedef struct stale_run {
@@ -33,28 +33,31 @@ void stale_runs_init(stale_runs *s)
 
 void stale_runs_done(stale_runs *s)
 {
-    for (size_t i = 0; i < s->searches.n; i++)
-        free_search(s->searches.p[i]);
-    vec_done(&s->searches);
+    for (size_t i = 0; i < s->ranges.n; i++)
+        free_search(s->ranges.p[i]);
+    vec_done(&s->ranges);
+    const map_slot *value;
+    for (size_t at = 0; (value = map_next(&s->values, &at));)
+        free_search(value->value);
+    map_done(&s->values);
     pthread_mutex_destroy(&s->lock);
 }
 
+/* `outer` is a range. */
 static bool contains(const term_search *outer, const term_search *inner)
 {
-    if (outer->match == TERM_EQUAL)
-        return inner->match == TERM_EQUAL && bytes_eq(outer->from, inner->from);
     if (bytes_cmp(outer->from, inner->from) > 0 || !outer->to.p)
         return bytes_cmp(outer->from, inner->from) <= 0;
     return inner->match == TERM_EQUAL ? bytes_cmp(inner->from, outer->to) < 0
                                       : inner->to.p && bytes_cmp(inner->to, outer->to) <= 0;
 }
 
-/* Returns the number of searches if this one has no runs. */
-static size_t find_search(const stale_runs *s, const term_search *terms)
+/* Returns the number of ranges if this one has no runs. */
+static size_t find_range(const stale_runs *s, const term_search *terms)
 {
     size_t i = 0;
-    while (i < s->searches.n && !(contains(&s->searches.p[i]->terms, terms) &&
-                                  contains(terms, &s->searches.p[i]->terms)))
+    while (i < s->ranges.n &&
+           !(contains(&s->ranges.p[i]->terms, terms) && contains(terms, &s->ranges.p[i]->terms)))
         i++;
     return i;
 }
@@ -73,11 +76,11 @@ static size_t find_run(const stale_search *t, uint64_t place)
     return low;
 }
 
-static stale_search *remove_search(stale_runs *s, size_t i)
+static stale_search *remove_range(stale_runs *s, size_t i)
 {
-    stale_search *t = s->searches.p[i];
-    for (s->searches.n--; i < s->searches.n; i++)
-        s->searches.p[i] = s->searches.p[i + 1];
+    stale_search *t = s->ranges.p[i];
+    for (s->ranges.n--; i < s->ranges.n; i++)
+        s->ranges.p[i] = s->ranges.p[i + 1];
     return t;
 }
 
@@ -92,15 +95,38 @@ static stale_search *new_search(const term_search *terms)
     return t;
 }
 
-/* Moves the search to the end of the list, or adds it there in place of the first. */
-static stale_search *use_search(stale_runs *s, const term_search *terms)
+/* Moves the range to the end of the list, or adds it there in place of the first. */
+static stale_search *use_range(stale_runs *s, const term_search *terms)
 {
-    const size_t i = find_search(s, terms);
-    stale_search *t = i < s->searches.n ? remove_search(s, i) : new_search(terms);
-    if (s->searches.n == SEARCHES_MAX)
-        free_search(remove_search(s, 0));
-    vec_push(&s->searches, t);
+    const size_t i = find_range(s, terms);
+    stale_search *t = i < s->ranges.n ? remove_range(s, i) : new_search(terms);
+    if (s->ranges.n == RANGES_MAX)
+        free_search(remove_range(s, 0));
+    vec_push(&s->ranges, t);
     return t;
+}
+
+/* Returns NULL if the value is new, and there are too many. */
+static stale_search *use_value(stale_runs *s, const term_search *terms)
+{
+    stale_search *t = map_get(&s->values, terms->from);
+    if (t || s->values.n == VALUES_MAX)
+        return t;
+    t = new_search(terms);
+    map_put(&s->values, t->terms.from, t);
+    return t;
+}
+
+/* Lists the searches whose runs hold for this one. Returns their number. */
+static size_t list_covering(const stale_runs *s, const term_search *terms,
+                            const stale_search *ret[static RANGES_MAX + 1])
+{
+    ret[0] = terms->match == TERM_EQUAL ? map_get(&s->values, terms->from) : NULL;
+    size_t n = ret[0] != NULL;
+    for (size_t i = 0; i < s->ranges.n; i++)
+        if (contains(&s->ranges.p[i]->terms, terms))
+            ret[n++] = s->ranges.p[i];
+    return n;
 }
 
 /* Replaces the runs that the new one overlaps by their union. */
@@ -127,17 +153,21 @@ static void merge_run(stale_search *t, stale_run run)
 void stale_runs_add(stale_runs *s, const index_lookup *q, place_range run)
 {
     pthread_mutex_lock(&s->lock);
-    merge_run(use_search(s, &q->terms), (stale_run){run, q->now_s});
+    stale_search *t =
+        q->terms.match == TERM_EQUAL ? use_value(s, &q->terms) : use_range(s, &q->terms);
+    if (t)
+        merge_run(t, (stale_run){run, q->now_s});
     pthread_mutex_unlock(&s->lock);
 }
 
 place_range stale_runs_find(stale_runs *s, const index_lookup *q, uint64_t place)
 {
     place_range found = {UINT64_MAX, UINT64_MAX};
+    const stale_search *covering[RANGES_MAX + 1];
     pthread_mutex_lock(&s->lock);
-    for (size_t i = 0; i < s->searches.n; i++) {
-        const stale_search *t = s->searches.p[i];
-        size_t at = contains(&t->terms, &q->terms) ? find_run(t, place) : t->runs.n;
+    for (size_t i = list_covering(s, &q->terms, covering); i-- > 0;) {
+        const stale_search *t = covering[i];
+        size_t at = find_run(t, place);
         while (at < t->runs.n && t->runs.p[at].since_s > q->now_s)
             at++;
         if (at < t->runs.n && t->runs.p[at].places.first < found.first)
@@ -166,10 +196,10 @@ static double measure_runs(const stale_search *t, place_range places, int64_t no
 double stale_runs_measure(stale_runs *s, const index_lookup *q, place_range places)
 {
     double most = 0;
+    const stale_search *covering[RANGES_MAX + 1];
     pthread_mutex_lock(&s->lock);
-    for (size_t i = 0; i < s->searches.n; i++) {
-        const stale_search *t = s->searches.p[i];
-        const double share = contains(&t->terms, &q->terms) ? measure_runs(t, places, q->now_s) : 0;
+    for (size_t i = list_covering(s, &q->terms, covering); i-- > 0;) {
+        const double share = measure_runs(covering[i], places, q->now_s);
         most = MAX(most, share);
     }
     pthread_mutex_unlock(&s->lock);

@@ -3,7 +3,8 @@
  * A value that was overwritten or deleted, or has expired, stays in its file until a compaction.
  * It cannot become live again, because a new write has a posting of its own. So what one query has
  * found out by reading the rows spares later queries these reads. It is kept only in memory, and
- * only for a few searches of each file. The runs of a range also hold for the searches within it.
+ * only for a few ranges of each file. Single values are many, but each has a long run of postings.
+ * The runs of a range also hold for the searches within it.
  *
  * Owner:  embeds; stale_runs_done.
  * Thread: any.
@@ -12,6 +13,7 @@
 #include <pthread.h>
 
 #include "base/bytes.h"
+#include "base/map.h"
 #include "base/vec.h"
 #include "storage/index/index.h"
 
@@ -22,7 +24,8 @@ typedef struct place_range {
 
 typedef struct stale_runs {
     pthread_mutex_t lock;
-    vec(struct stale_search *) searches; /* the most recently extended last */
+    map values;                        /* the equalities, by their terms */
+    vec(struct stale_search *) ranges; /* the most recently extended last */
 } stale_runs;
 
 void stale_runs_init(stale_runs *s);

@@ -57,7 +57,6 @@ int co_fn candidates_pass_deleted(candidates *x, index_position end, deletion by
 void candidates_intersect(candidates *x, const candidates *other)
 {
     index_cursor_intersect(x->cursor, &other->lookup.terms);
-    x->is_intersected = true;
 }
 
 /* Whether every row with a term of the lookup matches. That is not so if the search has several
@@ -176,9 +175,10 @@ static int co_fn seek_both(candidates *x, bytes *ret)
 static int co_fn seek_key(candidates *x, bytes *ret)
 {
     for (;;) {
+        const uint64_t omissions = index_cursor_omissions(x->cursor);
         int r = seek_both(x, ret);
         bytes next = r == 0 && ret->p ? read_command_skip(x->q.cmd, *ret, &x->range) : BYTES_NULL;
-        x->jumps += next.p || x->is_intersected;
+        x->jumps += next.p || (r == 0 && index_cursor_omissions(x->cursor) != omissions);
         if (!next.p)
             return r;
         advance_to(x, next);

@@ -18,9 +18,8 @@ typedef struct candidates {
     index_cursor *replaced; /* the cursor that went with `old`; earlier candidates refer to it */
     found_row found;        /* of the last candidate; valid until the next */
     buf at;                 /* the least storage key that is still of interest */
-    bool is_intersected;
-    uint64_t jumps; /* grows whenever a candidate may have been passed over */
-    uint32_t range; /* the first of the command's ranges that has not been passed */
+    uint64_t jumps;         /* grows whenever a candidate may have been passed over */
+    uint32_t range;         /* the first of the command's ranges that has not been passed */
 } candidates;
 
 /* Prepares the lookup, from the command's start or resume position. */

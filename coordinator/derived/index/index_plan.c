@@ -9,6 +9,7 @@
 
 /* Opening a list in each SSTable costs about as much as reading so many rows. */
 enum { EQUALITY_ROWS = 8, RANGE_ROWS = 64 };
+enum { STALE_PER_REJECTED_MAX = 16 };
 
 /* ---- the choice ---- */
 
@@ -82,15 +83,18 @@ void index_plan_done(index_plan *p)
 
 /* ---- the other clauses ---- */
 
-/* A search that tests every term or row is never intersected: a row is cheaper to check. */
+/* A search that tests every term or row is never intersected: a row is cheaper to check. Nor is any
+ * while nearly all candidates are stale, because only an unbroken run of those is remembered. */
 static void count_rejection(index_plan *p, planned_clause *by)
 {
     const term_search *terms = &by->candidates.lookup.terms;
     const uint64_t enough = terms->match == TERM_EQUAL ? EQUALITY_ROWS : RANGE_ROWS;
     if (!by->rejected && SURPRISE("indexes are intersected at once"))
         by->rejected = enough - 1;
-    if (++by->rejected != enough || terms->match == TERM_ANY || terms->accepts)
+    if (++by->rejected < enough || by->is_intersected || terms->match == TERM_ANY ||
+        terms->accepts || p->stale > STALE_PER_REJECTED_MAX * by->rejected)
         return;
+    by->is_intersected = true;
     TRACE(by->candidates.q.rq, "Intersecting with %s.", by->candidates.q.index->name);
     candidates_intersect(&p->clauses[p->chosen].candidates, &by->candidates);
 }

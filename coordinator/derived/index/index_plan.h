@@ -14,11 +14,13 @@ typedef struct planned_clause {
     candidates candidates; /* only those of the chosen clause are opened */
     unsigned position;     /* among the command's clauses */
     uint64_t rejected;     /* rows */
+    bool is_intersected;
 } planned_clause;
 
 typedef struct index_plan {
     unsigned n, chosen;
     planned_clause *clauses; /* those that this node can serve, in an order of its own */
+    uint64_t stale;          /* candidates of the chosen clause that no longer matched it */
 } index_plan;
 
 /* `of` has no index and no clause. ERR_IO: this node can serve none of the clauses. */

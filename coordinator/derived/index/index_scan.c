@@ -88,6 +88,7 @@ static void co_fn take_named_row(index_scan *x, const index_row *row)
     x->page.out->sstables += found->sstables;
     x->page.bytes += index_page_row_bytes(r);
     if (!is_match(x, p, r)) {
+        x->plan->stale++;
         extend_stale_run(x, row);
         return;
     }

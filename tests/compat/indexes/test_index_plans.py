@@ -112,6 +112,27 @@ def test_a_ring_of_two_releases_answers_several_conditions(earlier):
         ring.remove()
 
 
+@pytest.mark.rings
+@with_release('0.6.0')
+def test_a_coordinator_chooses_for_replicas_of_the_earlier_release(earlier):
+    ring = BackupCluster(2, None)
+    try:
+        ring.nodes[1].path = earlier
+        ring.start()
+        ring.execute("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}; USE ks")
+        create_users(ring)
+        write_all(ring, [f"INSERT INTO users (p, c, status, email) VALUES ({2 + i % 20}, {i}, 'active', 'e{i // 20}')"
+                         for i in range(ROWS)])
+        session = ring.connect(node=ring.nodes[0])
+        for p in range(2, 22):
+            before = local_reads(ring, 'users')
+            assert len(ask(session, f'SELECT c FROM ks.users WHERE p = {p} AND {ORDERS[0]} ALLOW FILTERING')) == 1
+            assert local_reads(ring, 'users') - before < 10, p
+    finally:
+        ring.disconnect()
+        ring.remove()
+
+
 def test_sai_keeps_the_families_of_addresses_apart(single):
     single.execute("CREATE TABLE hosts (k int PRIMARY KEY, ip inet, v int); CREATE INDEX ON hosts (ip) USING 'sai';"
                    "CREATE INDEX ON hosts (v) USING 'sai'")

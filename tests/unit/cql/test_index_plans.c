@@ -331,6 +331,68 @@ static void co_fn check_expiry(test_node *n, void *arg)
     }
 }
 
+/* All jobs had the status 0. Most are finished, and were due. Of the open ones, a few are not. */
+static void co_fn check_due_jobs(test_node *n, void *arg)
+{
+    plan_case *c = arg;
+    c->node = n;
+    create_table(c);
+    for (unsigned round = 0; round < 2; round++) {
+        for (unsigned row = 0; row < ROWS; row++) {
+            const bool is_open = c->seed % 2 ? row < 20 : row % (ROWS / 20) == 0;
+            buf text = {0};
+            buf_printf(&text, "UPDATE ks.t SET status = %d, l = %d WHERE p = 0 AND c = %u",
+                       round && !is_open, !is_open || !row, row);
+            run_buffer(c, &text);
+        }
+        flush(c);
+    }
+    const char *due = "SELECT c FROM ks.t WHERE status = 0 AND l = 1 ALLOW FILTERING";
+    for (unsigned i = 0; i < 3; i++) {
+        const query_cost cost = measure_statement(c, due);
+        assert_int_equal(cost.rows, 1);
+        assert_in_range(cost.total, 1, i ? ROWS / 4 : 20 * ROWS);
+    }
+}
+
+static void a_second_condition_does_not_hide_stale_entries(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2; i++)
+        node_run(i, check_due_jobs, &(plan_case){i, true});
+}
+
+static void co_fn check_many_queues(test_node *n, void *arg)
+{
+    enum { QUEUES = 40 };
+    plan_case *c = arg;
+    c->node = n;
+    create_table(c);
+    for (unsigned row = 0; row < ROWS; row++) {
+        buf text = {0};
+        buf_printf(&text, "UPDATE ks.t SET customer = %u WHERE p = 0 AND c = %u", row % QUEUES,
+                   row);
+        run_buffer(c, &text);
+    }
+    flush(c);
+    for (unsigned row = 0; row < ROWS; row++) {
+        buf text = {0};
+        buf_printf(&text, "DELETE customer FROM ks.t WHERE p = 0 AND c = %u", row);
+        run_buffer(c, &text);
+    }
+    for (unsigned i = 0; i < 2 * QUEUES; i++) {
+        buf text = {0};
+        buf_printf(&text, "SELECT c FROM ks.t WHERE customer = %u", i % QUEUES);
+        assert_int_equal(measure_text(c, &text).reads, i < QUEUES ? ROWS / QUEUES : 0);
+    }
+}
+
+static void stale_entries_are_remembered_for_many_values(void **state)
+{
+    (void)state;
+    node_run(1, check_many_queues, &(plan_case){1, true});
+}
+
 static void stale_entries_are_read_once(void **state)
 {
     (void)state;
@@ -390,6 +452,8 @@ TEST_MAIN()
         cmocka_unit_test(further_conditions_cost_little),
         cmocka_unit_test(further_conditions_cost_little_after_overwrites),
         cmocka_unit_test(stale_entries_are_read_once),
+        cmocka_unit_test(a_second_condition_does_not_hide_stale_entries),
+        cmocka_unit_test(stale_entries_are_remembered_for_many_values),
         cmocka_unit_test(a_flush_with_a_fast_clock_hides_no_rows),
         cmocka_unit_test(a_common_value_costs_about_a_scan)};
     return cmocka_run_group_tests(tests, NULL, NULL);
