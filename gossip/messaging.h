@@ -43,7 +43,6 @@ typedef struct messaging_tls {
 
 typedef struct messaging_options {
     const char *cluster_name;
-    const char *cluster_tag; /* peers that have another one are refused; NULL: none */
     partitioner partitioner;
     const char *listen_address;    /* where to listen */
     const char *broadcast_address; /* what others call this node */
@@ -61,8 +60,9 @@ typedef struct messaging_options {
     /* Of the connections that this node makes, if the peer can. The peer's setting is for its own.
      */
     internode_compression compression;
-    const char *dc; /* this node's data center; NULL: it has none */
-    uuid host;      /* this node's host id */
+    const char *dc;          /* this node's data center; NULL: it has none */
+    uuid host;               /* this node's host id */
+    const char *cluster_tag; /* peers that have another one are refused; NULL: none */
 } messaging_options;
 
 /* Copies the strings. */

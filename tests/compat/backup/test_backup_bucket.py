@@ -224,7 +224,8 @@ def test_a_web_identity(bucket, tmp_path):
     keys = dict(zip(('AccessKeyId', 'SecretAccessKey', 'SessionToken'), bucket.minio.temporary_credentials().values()))
     with http.server.HTTPServer(('127.0.0.1', 0), TokenService) as sts:
         threading.Thread(target=sts.serve_forever, daemon=True).start()
-        sts.forms, sts.answers = [], [(503, {}), (400, {'Code': 'Throttling'}), (200, keys | {'Expiration': '2099-01-01T00:00:00Z'})]
+        sts.forms = []
+        sts.answers = [(503, {}), (400, {'Code': 'Throttling'}), (200, keys | {'Expiration': '2099-01-01T00:00:00Z'})]
         variables = {'AWS_WEB_IDENTITY_TOKEN_FILE': str(file), 'AWS_ROLE_ARN': role,
                      'AWS_ENDPOINT_URL_STS': f'http://127.0.0.1:{sts.server_port}'}
         file.write_text('first.t0ken=\n')
