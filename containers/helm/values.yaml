@@ -3,7 +3,7 @@
 image:
   # Required: where you pushed the image.
   repository: ""
-  # The default is the chart's version.
+  # The default is the chart's appVersion.
   tag: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.
@@ -18,11 +18,20 @@ zoneLabel: topology.kubernetes.io/zone
 # The time between the restarts of two nodes, in which clients reconnect.
 restartPauseSeconds: 10
 
+# What a lower replicaCount does.
+scaleDown:
+  # Refuses a deployment that would stop members of the ring.
+  check: true
+  # Decommissions those members instead, also in a rollback.
+  decommission: false
+  # Deletes the claims that have no pod, once the ring consists of exactly the pods.
+  deleteClaims: false
+
 cluster:
   name: Ilion
   datacenter: dc1
 
-# The password of the superuser `cassandra`. The default is a random one.
+# The password of the superuser `cassandra`. By default, the first pod stores a random one in a Secret.
 dbUser:
   password: ""
   # A Secret with the key cassandra-password.
@@ -70,6 +79,28 @@ persistence:
   size: 10Gi
   # The default is the cluster's default class.
   storageClass: ""
+  # Of the claims. They are fixed after the install.
+  labels: {}
+  annotations: {}
+
+# Of the nodes' pods. For backups with a web identity, annotate it with the role.
+serviceAccount:
+  create: true
+  # The default is the name of the client Service.
+  name: ""
+  annotations: {}
+
+service:
+  annotations: {}
+
+# The jobs before and after a deployment.
+job:
+  # A job fails after so long without progress, and after the deadline in any case.
+  patienceSeconds: 600
+  activeDeadlineSeconds: 86400
+  annotations: {}
+  podLabels: {}
+  podAnnotations: {}
 
 # Only the release's own pods may reach the internode port, which passwords do not protect.
 networkPolicy:
@@ -80,6 +111,7 @@ podAntiAffinityPreset: soft
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+podLabels: {}
 podAnnotations: {}
 podSecurityContext:
   runAsNonRoot: true
@@ -92,3 +124,11 @@ extraEnvVars: []
 extraVolumes: []
 extraVolumeMounts: []
 clusterDomain: cluster.local
+
+# Of all objects and pods, but not of the claims.
+commonLabels: {}
+commonAnnotations: {}
+# Replaces `ilion` in names and labels. Two instances in one release need different ones.
+nameOverride: ""
+# Replaces the whole prefix of the objects' names.
+fullnameOverride: ""

@@ -2,36 +2,30 @@
 # Starts the node of a pod. See docs/start/kubernetes.md.
 set -euo pipefail
 trap 'exit 143' TERM
+conf=/tmp/conf account=/var/run/secrets/kubernetes.io/serviceaccount founds=false
 
-conf=/tmp/conf
-DNS_PATIENCE_S=60
+await() { "${@:2}" || { echo "Waiting for $1" && until "${@:2}"; do sleep 1; done; }; } # WHAT COMMAND...
+addresses_of() { nslookup -type=a "$1" 2>/dev/null | sed -n '/^Name:/,$s/^Address: *//p'; }
+answers() { curl -fs -m 2 -o /dev/null "http://$1.$DOMAIN:7199/$2"; } # SERVICE PATH
+find_own_service() { service=$(addresses_of "$POD-node.$DOMAIN") && [[ $service ]]; }
+seeds_are_current() { ((SECONDS > 60)) || grep -qxF "$CASSANDRA_LISTEN_ADDRESS" <(addresses_of "$CASSANDRA_SEEDS"); }
 
-wait_until() { # WHAT COMMAND...
-    "${@:2}" && return
-    echo "Waiting for $1"
-    until "${@:2}"; do sleep 1; done
-}
-
-addresses_of() {
-    nslookup -type=a "$1" 2>/dev/null | sed -n '/^Name:/,$s/^Address: *//p'
-}
-
-find_own_service() {
-    CASSANDRA_BROADCAST_RPC_ADDRESS=$(addresses_of "$POD.$DOMAIN") && [[ $CASSANDRA_BROADCAST_RPC_ADDRESS ]]
-}
-
-# A cached answer may have only old addresses, and the node would then be ready without its peers.
-seeds_are_current() {
-    ((SECONDS > DNS_PATIENCE_S)) || grep -qxF "$CASSANDRA_LISTEN_ADDRESS" <(addresses_of "$CASSANDRA_SEEDS")
-}
-
-# The job marks one pod of a new cluster. The mark ends with that pod.
-is_founder() {
-    [[ $(</pod/founder) == true ]]
-}
-
+# The first pod founds the cluster, but only if every other pod reports an empty volume.
 can_start() {
-    [[ -e $ILION_DATA_DIR/data/MANIFEST ]] || is_founder || curl -s -m 2 -o /dev/null "http://$CLIENT_HOST:7199/health"
+    answers "$NAME" health && return
+    read -r first others <<<"$(</ring/pods)"
+    [[ $POD != "$first" ]] || founds=true
+    for pod in $others; do $founds && answers "$pod-node" empty || founds=false; done
+    $founds || [[ -e $ILION_DATA_DIR/data/MANIFEST ]]
+}
+
+# Reads the password from its Secret, which it creates if need be. As the field manager, Helm can later take that over.
+store_password() {
+    local kube=(curl -sS -m 30 -o "$conf/secret" --cacert "$account/ca.crt" -H "Authorization: Bearer $(<$account/token)")
+    local url=https://$KUBERNETES_SERVICE_HOST:$KUBERNETES_SERVICE_PORT/api/v1/namespaces/${DOMAIN%%.*}/secrets/$NAME
+    [[ $("${kube[@]}" -w '%{http_code}' "$url") != 404 ]] || echo "${NEW_SECRET/@PASSWORD@/$password}" |
+        "${kube[@]}" -X PATCH -H 'Content-Type: application/apply-patch+yaml' -d @- "$url?fieldManager=helm"
+    jq -e .data $conf/secret >/dev/null && password=$(jq -r '.data["cassandra-password"] // "" | @base64d' $conf/secret)
 }
 
 write_keystore() {
@@ -39,27 +33,29 @@ write_keystore() {
     cmp -s $conf/new.pem $conf/node.pem || mv $conf/new.pem $conf/node.pem
 }
 
-password=$(</secrets/password)
+rm -rf $conf && mkdir -m 700 $conf $conf/web && touch $conf/web/empty
+await "the Service $POD-node" find_own_service
+await "$CASSANDRA_SEEDS to list this pod" seeds_are_current
+if ! can_start; then
+    httpd -f -p 7199 -h $conf/web &
+    await "a ready node, because this pod's volume is empty. A new cluster starts once all of its pods run" can_start
+    kill $! && wait $! || true
+fi
+
+# Only the founder's password takes effect.
+password=$(cat /secrets/password 2>/dev/null || head -c 18 /dev/urandom | base64 | tr +/ xy)
+if $founds && [[ ! -e /secrets/password ]]; then await "Kubernetes to store the Secret $NAME" store_password; fi
 if [[ ! $password || $password == cassandra ]]; then
     echo "The key cassandra-password of the Secret is empty or the well-known default. Choose another password" >&2
     exit 1
 fi
-
-rm -rf $conf
-mkdir -m 700 $conf
-cat /chart/cassandra.yaml >$conf/cassandra.yaml
-printf %s "$password" | jq -Rsr '"initial_superuser_password: \(tojson)"' >>$conf/cassandra.yaml
+printf %s "$password" | jq -Rsr '"initial_superuser_password: \(tojson)"' | cat /chart/cassandra.yaml - >$conf/cassandra.yaml
 if [[ -d /secrets/tls ]]; then
     write_keystore
     while sleep 60; do write_keystore || true; done & # the node reloads a renewed certificate
 fi
-
-wait_until "the Service $POD, which helm install and helm upgrade create" find_own_service
-wait_until "$CASSANDRA_SEEDS to list this pod" seeds_are_current
-wait_until "a ready node, because this pod's volume is empty" can_start
-
-founds=false
-if is_founder; then founds=true; fi
-export CASSANDRA_CONF=$conf CASSANDRA_BROADCAST_RPC_ADDRESS
-exec docker-entrypoint.sh cassandra -f "-Dcassandra.settings.node_name=$POD" \
-    "-Dcassandra.settings.may_found_cluster=$founds" -Dcassandra.settings.auto_rejoin=true
+settings=("node_name=$POD" "may_found_cluster=$founds" auto_rejoin=true)
+[[ ! -e /tmp/lost-password ]] || settings+=({rpc,admin}_address=127.0.0.1 admin_login=remote authenticator=AllowAllAuthenticator
+    authorizer=AllowAllAuthorizer network_authorizer=AllowAllNetworkAuthorizer cidr_authorizer=AllowAllCIDRAuthorizer)
+export CASSANDRA_CONF=$conf CASSANDRA_BROADCAST_RPC_ADDRESS=$service
+exec docker-entrypoint.sh cassandra -f $(printf -- '-Dcassandra.settings.%s ' "${settings[@]}")

@@ -1,20 +1,46 @@
 {{- define "ilion.name" -}}
-{{ .Release.Name }}{{ if not (contains "ilion" .Release.Name) }}-ilion{{ end }}
+{{- $chart := .Values.nameOverride | default "ilion" }}
+{{- .Values.fullnameOverride | default (contains $chart .Release.Name | ternary .Release.Name (print .Release.Name "-" $chart)) }}
 {{- end }}
 
 {{- define "ilion.domain" -}}
 {{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
-{{- define "ilion.labels" -}}
-app.kubernetes.io/name: ilion
+{{- define "ilion.selector" -}}
+app.kubernetes.io/name: {{ .Values.nameOverride | default "ilion" | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{/* Of the nodes' pods, volume claims and StatefulSets. */}}
 {{- define "ilion.nodeLabels" -}}
-{{ include "ilion.labels" . }}
+{{ include "ilion.selector" . }}
 app.kubernetes.io/component: node
+{{- end }}
+
+{{/* An object's metadata. Takes a dictionary with `root`, `name`, and optionally `labels` and `annotations`. */}}
+{{- define "ilion.metadata" -}}
+{{- $root := .root }}
+{{- $standard := dict
+  "app.kubernetes.io/managed-by" $root.Release.Service
+  "app.kubernetes.io/version" $root.Chart.AppVersion
+  "helm.sh/chart" (print "ilion-" $root.Chart.Version | replace "+" "_" | trunc 63 | trimAll "-._") }}
+metadata:
+  name: {{ quote .name }}
+  namespace: {{ quote $root.Release.Namespace }}
+  labels:
+    {{- merge (include "ilion.selector" $root | fromYaml) (.labels | default dict) $standard $root.Values.commonLabels | toYaml | nindent 4 }}
+  {{- with merge (dict) (.annotations | default dict) $root.Values.commonAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+{{- end }}
+
+{{/* The annotations of what must outlast the release. */}}
+{{- define "ilion.keep" -}}
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
+argocd.argoproj.io/compare-options: IgnoreExtraneous
+kustomize.toolkit.fluxcd.io/prune: disabled
 {{- end }}
 
 {{/* The number of nodes by rack. The first racks get the remainder. */}}
@@ -25,11 +51,33 @@ app.kubernetes.io/component: node
 {{- end }}
 {{- end }}
 
+{{/* The names of all pods, separated by spaces. */}}
+{{- define "ilion.pods" -}}
+{{- $pods := list }}
+{{- range $rack, $count := include "ilion.racks" . | fromYaml }}
+  {{- range until (int $count) }}{{ $pods = append $pods (print (include "ilion.name" $) "-" $rack "-" .) }}{{ end }}
+{{- end }}
+{{- join " " $pods }}
+{{- end }}
+
+{{- define "ilion.scaleDownAdvice" -}}
+Raise replicaCount, or decommission those nodes first. See the section Remove nodes of docs/start/kubernetes.md
+{{- end }}
+
+{{- define "ilion.serviceAccount" -}}
+{{ .Values.serviceAccount.name | default (include "ilion.name" .) }}
+{{- end }}
+
+{{/* Not empty if the founder creates the Secret with the password. */}}
+{{- define "ilion.generatesPassword" -}}
+{{ if not (or .Values.dbUser.password .Values.dbUser.existingSecret) }}true{{ end }}
+{{- end }}
+
 {{- define "ilion.passwordSecret" -}}
 {{ .Values.dbUser.existingSecret | default (include "ilion.name" .) }}
 {{- end }}
 
-{{/* What the nodes' pods and the job's pod share. */}}
+{{/* What the nodes' pods and the jobs' pods share. */}}
 {{- define "ilion.pod" -}}
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
@@ -46,7 +94,7 @@ imagePullSecrets:
 {{- end }}
 
 {{- define "ilion.container" -}}
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.Version) | quote }}
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
@@ -60,10 +108,10 @@ securityContext:
 {{- $config := dict
   "cluster_name" .Values.cluster.name
   "endpoint_snitch" "GossipingPropertyFileSnitch"
-  "authenticator" "PasswordAuthenticator"
   "auto_replace" true
   "log_to_file" false }}
 {{- $defaults := dict
+  "authenticator" "PasswordAuthenticator"
   "authorizer" "CassandraAuthorizer"
   "num_tokens" 16
   "partitioner" "org.apache.cassandra.dht.Murmur3Partitioner"
@@ -85,7 +133,8 @@ securityContext:
 {{- if .Values.backup.credentialsSecret }}{{ $_ := set $config "backup_credentials_file" "/secrets/backup/credentials" }}{{ end }}
 {{- if .Values.backup.keySecret }}{{ $_ := set $config "backup_key_file" "/secrets/backup/key" }}{{ end }}
 {{- $reserved := list "seed_provider" "listen_address" "broadcast_address" "rpc_address" "broadcast_rpc_address" "storage_port"
-  "native_transport_port" "admin_port" "node_name" "may_found_cluster" "initial_superuser_password" "data_file_directories" }}
+  "native_transport_port" "admin_port" "node_name" "cluster_tag" "may_found_cluster"
+  "initial_superuser_password" "data_file_directories" }}
 {{- range $key, $value := .Values.config }}
   {{- $own := get $config $key }}
   {{- if and (kindIs "map" $own) (kindIs "map" $value) }}
@@ -99,7 +148,22 @@ securityContext:
 {{- range $key, $value := $defaults }}
   {{- if not (hasKey $config $key) }}{{ $_ := set $config $key $value }}{{ end }}
 {{- end }}
-{{- range $key, $value := $config }}
-{{ $key }}: {{ toJson $value }}
-{{- end }}
+{{- range $key, $value := $config }}{{ $key }}: {{ toJson $value }}
 {{ end }}
+{{- end }}
+
+{{/* The Secret that files/start.sh creates. Its metadata lets Helm adopt it once dbUser.password is set. */}}
+{{- define "ilion.newSecret" -}}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ include "ilion.name" . | quote }}
+  labels:
+    {{- include "ilion.selector" . | nindent 4 }}
+    app.kubernetes.io/managed-by: Helm
+  annotations:
+    {{- include "ilion.keep" . | nindent 4 }}
+    meta.helm.sh/release-name: {{ quote .Release.Name }}
+    meta.helm.sh/release-namespace: {{ quote .Release.Namespace }}
+stringData: {cassandra-password: "@PASSWORD@"}
+{{- end }}

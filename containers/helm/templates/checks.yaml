@@ -1,4 +1,5 @@
 {{- /* The checks that values.schema.json cannot make. */}}
+{{- include "ilion.defaults" . }}
 {{- $name := include "ilion.name" . }}
 {{- $racks := include "ilion.racks" . | fromYaml }}
 {{- with .Values }}
@@ -16,6 +17,18 @@
   {{- end }}
   {{- if eq .dbUser.password "cassandra" }}
     {{- fail "dbUser.password is the well-known default. Choose another, or omit it to get a random one" }}
+  {{- end }}
+  {{- if not (or .serviceAccount.create .serviceAccount.name) }}
+    {{- fail "Set serviceAccount.name to an existing service account, or turn serviceAccount.create on" }}
+  {{- end }}
+  {{- if and .serviceAccount.annotations (not .serviceAccount.create) }}
+    {{- fail "serviceAccount.annotations has no effect without serviceAccount.create" }}
+  {{- end }}
+  {{- if and .scaleDown.decommission (not .scaleDown.check) }}
+    {{- fail "scaleDown.decommission requires scaleDown.check" }}
+  {{- end }}
+  {{- if eq (toString .config.admin_login) "always" }}
+    {{- fail "The probes cannot log in. Set config.admin_login to except_monitoring" }}
   {{- end }}
   {{- $encrypts := or .tls.clientEncryption (ne .tls.internodeEncryption "none") }}
   {{- if and $encrypts (not .tls.certificatesSecret) }}
@@ -38,19 +51,30 @@
     {{- fail (printf "The name %s-%s exceeds 52 characters. Choose a shorter release name" $name $rack) }}
   {{- end }}
 {{- end }}
-{{- /* Helm would delete the StatefulSet of a rack without a decommission. */}}
-{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
-  {{- $labels := .metadata.labels | default dict }}
-  {{- $rack := get $labels "ilion/rack" }}
-  {{- if and $rack (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (not (hasKey $racks $rack)) }}
-    {{- fail (printf "The rack %s has nodes, and the chart cannot remove a rack. Keep it in zones" $rack) }}
+{{- /* The other checks see the cluster only under Helm and Flux. They refuse early what would otherwise fail later. */}}
+{{- $own := include "ilion.nodeLabels" . | fromYaml }}
+{{- $stopped := list }}
+{{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
+  {{- $labels := pick (.metadata.labels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component" }}
+  {{- if and (deepEqual $labels $own) (not (has .metadata.name (include "ilion.pods" $ | splitList " "))) }}
+    {{- $pod := .metadata.name }}
+    {{- range .status.conditions }}
+      {{- if and (eq .type "Ready") (eq .status "True") }}{{ $stopped = append $stopped $pod }}{{ end }}
+    {{- end }}
   {{- end }}
 {{- end }}
-{{- /* Restarted nodes could not reach the others. */}}
-{{- with dig "data" "cassandra.yaml" "" (lookup "v1" "ConfigMap" .Release.Namespace $name) }}
-  {{- $old := (fromYaml .).server_encryption_options | default dict }}
-  {{- $new := (include "ilion.config" $ | fromYaml).server_encryption_options | default dict }}
-  {{- if and (ne ($old.internode_encryption | default "none") ($new.internode_encryption | default "none")) (not (and $old.optional $new.optional)) }}
-    {{- fail "A change of tls.internodeEncryption takes three upgrades. See the section TLS of docs/start/kubernetes.md" }}
+{{- if and $stopped .Values.scaleDown.check (not .Values.scaleDown.decommission) }}
+  {{- fail (printf "This would stop members of the ring: %s. %s" (join " " $stopped) (include "ilion.scaleDownAdvice" .)) }}
+{{- end }}
+{{- range $rack, $_ := $racks }}
+  {{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $name "-" $rack) }}
+    {{- /* Release 0.6.0 has the configuration in a ConfigMap. */}}
+    {{- $stored := dig "spec" "template" "metadata" "annotations" "ilion/config" "" .
+      | default (dig "data" "cassandra.yaml" "" (lookup "v1" "ConfigMap" $.Release.Namespace $name)) }}
+    {{- $old := (fromYaml $stored).server_encryption_options | default dict }}
+    {{- $new := (include "ilion.config" $ | fromYaml).server_encryption_options | default dict }}
+    {{- if and (ne ($old.internode_encryption | default "none") ($new.internode_encryption | default "none")) (not (and $old.optional $new.optional)) }}
+      {{- fail "A change of tls.internodeEncryption takes three upgrades. See the section TLS of docs/start/kubernetes.md" }}
+    {{- end }}
   {{- end }}
 {{- end }}

@@ -1,33 +1,27 @@
+{{- include "ilion.defaults" . }}
 {{- $name := include "ilion.name" . }}
+# Only a pod that looks for its cluster reads this.
 apiVersion: v1
 kind: ConfigMap
-metadata:
-  name: {{ $name }}
-  labels: {{- include "ilion.labels" . | nindent 4 }}
+{{- include "ilion.metadata" (dict "root" . "name" (print $name "-ring")) }}
 data:
-  cassandra.yaml: {{ include "ilion.config" . | toJson }}
-  {{- (.Files.Glob "files/*").AsConfig | nindent 2 }}
-{{- if not .Values.dbUser.existingSecret }}
-{{- $stored := dig "data" "cassandra-password" "" (lookup "v1" "Secret" .Release.Namespace $name) }}
+  pods: {{ include "ilion.pods" . | quote }}
+{{- with .Values.dbUser.password }}
 ---
+# The volumes outlast the release, so their password must too.
 apiVersion: v1
 kind: Secret
-metadata:
-  name: {{ $name }}
-  labels: {{- include "ilion.labels" . | nindent 4 }}
-  # The volumes outlast the release, so their password must too.
-  annotations: {helm.sh/resource-policy: keep}
+{{- include "ilion.metadata" (dict "root" $ "name" $name "annotations" (include "ilion.keep" $ | fromYaml)) }}
 data:
-  cassandra-password: {{ .Values.dbUser.password | b64enc | default $stored | default (randAlphaNum 24 | b64enc) | quote }}
+  cassandra-password: {{ b64enc . | quote }}
 {{- end }}
 ---
 apiVersion: v1
 kind: Secret
-metadata:
-  name: {{ $name }}-init
-  labels: {{- include "ilion.labels" . | nindent 4 }}
+{{- include "ilion.metadata" (dict "root" . "name" (print $name "-init")) }}
+{{- with .Values.initDB }}
 data:
-  {{- range $file, $text := .Values.initDB }}
+  {{- range $file, $text := . }}
   {{ quote $file }}: {{ b64enc $text | quote }}
-  {{- else }} {}
   {{- end }}
+{{- end }}

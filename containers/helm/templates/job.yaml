@@ -1,67 +1,75 @@
+{{- /* kubectl cannot replace a job, so each of its renderings needs another name. Helm, Flux and Argo CD can.
+       Only they tell the chart the cluster's kinds. */}}
+{{- define "ilion.jobSuffix" }}
+{{- if not (.Capabilities.APIVersions.Has "batch/v1/Job") }}-{{ list .Values .Chart.Version | toJson | sha256sum | trunc 6 }}{{ end }}
+{{- end }}
+
+{{- include "ilion.defaults" . }}
 {{- $name := include "ilion.name" . }}
-{{- $sets := dict }}
-{{- range $rack, $count := include "ilion.racks" . | fromYaml }}{{ $_ := set $sets (print $name "-" $rack) $count }}{{ end }}
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ $name }}-apply
-  labels: {{- include "ilion.labels" . | nindent 4 }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: {{ $name }}-apply
-  labels: {{- include "ilion.labels" . | nindent 4 }}
-rules:
-  - {apiGroups: [apps], resources: [statefulsets], verbs: [list]}
-  - {apiGroups: [apps], resources: [statefulsets/scale], verbs: [patch], resourceNames: {{ keys $sets | sortAlpha | toJson }}}
-  - {apiGroups: [""], resources: [pods, persistentvolumeclaims], verbs: [list, patch, delete]}
-  - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
-  - {apiGroups: [""], resources: [services], verbs: [list, create, delete]}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: {{ $name }}-apply
-  labels: {{- include "ilion.labels" . | nindent 4 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-apply}
-subjects: [{kind: ServiceAccount, name: {{ $name }}-apply, namespace: {{ quote .Release.Namespace }}}]
+{{- $suffix := include "ilion.jobSuffix" . }}
+{{- /* Argo CD would run a post-upgrade hook only once all pods are ready, and so never replace a broken one. */}}
+{{- $jobs := dict "apply" (dict "helm.sh/hook" "post-install,post-upgrade,post-rollback" "argocd.argoproj.io/hook" "Sync") }}
+{{- if .Values.scaleDown.check }}
+  {{- $_ := set $jobs "check" (dict "helm.sh/hook" "pre-upgrade,pre-rollback" "argocd.argoproj.io/hook" "PreSync") }}
+{{- end }}
+{{- range $job, $hooks := $jobs }}
+{{- with $ }}
+{{- $applies := eq $job "apply" }}
+{{- $labels := dict "app.kubernetes.io/component" $job }}
+{{- $policies := dict
+  "helm.sh/hook-delete-policy" "before-hook-creation"
+  "helm.sh/hook-output-log-policy" "hook-failed"
+  "argocd.argoproj.io/hook-delete-policy" "BeforeHookCreation" }}
 ---
 apiVersion: batch/v1
 kind: Job
-metadata:
-  name: {{ $name }}-apply
-  labels: {{- include "ilion.labels" . | nindent 4 }}
-  annotations:
-    helm.sh/hook: post-install,post-upgrade,post-rollback
-    helm.sh/hook-delete-policy: before-hook-creation
-    helm.sh/hook-output-log-policy: hook-failed
+{{- include "ilion.metadata" (dict "root" . "name" (print $name "-" $job $suffix) "labels" $labels
+  "annotations" (merge (dict) .Values.job.annotations $hooks $policies)) }}
 spec:
   ttlSecondsAfterFinished: 86400
+  # The check takes long only if it decommissions, or if its image is missing.
+  activeDeadlineSeconds: {{ or $applies .Values.scaleDown.decommission | ternary .Values.job.activeDeadlineSeconds .Values.job.patienceSeconds | int }}
   podFailurePolicy:
     rules:
       - {action: FailJob, onExitCodes: {operator: In, values: [64]}} # a retry would not help
   template:
     metadata:
-      labels:
-        {{- include "ilion.labels" . | nindent 8 }}
-        app.kubernetes.io/component: apply
+      {{- /* A job with a sidecar never ends. */}}
+      labels: {{ merge (include "ilion.selector" . | fromYaml) $labels .Values.job.podLabels (dict "sidecar.istio.io/inject" "false") .Values.commonLabels | toJson }}
+      annotations:
+        {{- merge (dict "ilion/script" (.Files.Get "files/apply.sh")) .Values.job.podAnnotations (dict "linkerd.io/inject" "disabled") .Values.commonAnnotations | toYaml | nindent 8 }}
     spec:
       {{- include "ilion.pod" . | nindent 6 }}
+      {{- if $applies }}
       serviceAccountName: {{ $name }}-apply
+      {{- else }}
+      automountServiceAccountToken: false
+      {{- end }}
       restartPolicy: Never
       terminationGracePeriodSeconds: 1
       nodeSelector: {{ toJson .Values.nodeSelector }}
       containers:
-        - name: apply
+        - name: {{ $job }}
           {{- include "ilion.container" . | nindent 10 }}
-          command: [bash, /chart/apply.sh]
+          command: [bash, /chart/apply.sh, {{ $job }}]
+          {{- $claim := merge (dict "ilion/founded" "true" "ilion/scripts" "@SCRIPTS@") (include "ilion.keep" . | fromYaml) }}
           env:
-            - {name: RELEASE, value: {{ quote .Release.Name }}}
-            - {name: CLIENT_HOST, value: {{ $name }}.{{ include "ilion.domain" . }}}
-            - {name: SETS, value: "{{ range $set, $count := $sets }}{{ $set }}={{ $count }} {{ end }}"}
-            - {name: DATACENTER, value: {{ quote .Values.cluster.datacenter }}}
-            - {name: PAUSE_S, value: {{ int .Values.restartPauseSeconds | quote }}}
+            {{- range $key, $value := dict
+              "NAME" $name
+              "DOMAIN" (include "ilion.domain" .)
+              "SELECTOR" (printf "app.kubernetes.io/name=%s,app.kubernetes.io/instance=%s,app.kubernetes.io/component" (.Values.nameOverride | default "ilion") .Release.Name)
+              "PODS" (include "ilion.pods" .)
+              "RACKS" (include "ilion.racks" . | fromYaml | toJson)
+              "DATACENTER" .Values.cluster.datacenter
+              "PAUSE_S" (int .Values.restartPauseSeconds)
+              "PATIENCE_S" (int .Values.job.patienceSeconds)
+              "DECOMMISSION" .Values.scaleDown.decommission
+              "DELETE_CLAIMS" .Values.scaleDown.deleteClaims
+              "HAS_UNIQUE_NAME" (ne $suffix "")
+              "CLAIM_PATCH" (dict "metadata" (dict "annotations" $claim) | toJson)
+              "ADVICE" (include "ilion.scaleDownAdvice" .) }}
+            - {name: {{ $key }}, value: {{ quote $value }}}
+            {{- end }}
           resources:
             requests: {cpu: 50m, memory: 64Mi}
             limits: {cpu: "1", memory: 256Mi}
@@ -69,19 +77,29 @@ spec:
             - {name: tmp, mountPath: /tmp}
             - {name: chart, mountPath: /chart}
             - {name: secrets, mountPath: /secrets}
+            {{- if $applies }}
             - {name: init, mountPath: /init}
+            {{- end }}
       volumes:
         - {name: tmp, emptyDir: {medium: Memory, sizeLimit: 64Mi}}
-        - {name: chart, configMap: {name: {{ $name }}}}
+        - name: chart
+          downwardAPI:
+            items: [{path: apply.sh, fieldRef: {fieldPath: "metadata.annotations['ilion/script']"}}]
+        # The Secrets may not exist before the first deployment has ended.
         - name: secrets
           projected:
             sources:
               - secret:
                   name: {{ include "ilion.passwordSecret" . | quote }}
                   items: [{key: cassandra-password, path: password}]
+                  optional: true
               {{- if .Values.tls.clientEncryption }}
-              - secret: {name: {{ quote .Values.tls.certificatesSecret }}, items: [{key: ca.crt, path: ca.crt}]}
+              - secret:
+                  name: {{ quote .Values.tls.certificatesSecret }}
+                  items: [{key: ca.crt, path: ca.crt}]
+                  optional: {{ not $applies }}
               {{- end }}
+        {{- if $applies }}
         - name: init
           projected:
             sources:
@@ -92,3 +110,6 @@ spec:
               {{- with .Values.initDBSecret }}
               - secret: {name: {{ quote . }}}
               {{- end }}
+        {{- end }}
+{{- end }}
+{{- end }}

@@ -1,44 +1,55 @@
+{{- include "ilion.defaults" . }}
 {{- $name := include "ilion.name" . }}
-{{- $annotations := dict "ilion/checksum" (print (include "ilion.config" .) (.Files.Get "files/start.sh") | sha256sum) }}
-{{- if .Values.tls.clientEncryption }}{{ $_ := set $annotations "ilion/tls" "true" }}{{ end }}
+{{- $generates := include "ilion.generatesPassword" . }}
+{{- /* A ConfigMap would change under the pods that still run an earlier revision. */}}
+{{- $annotations := dict "ilion/config" (include "ilion.config" .) "ilion/script" (.Files.Get "files/start.sh") }}
 {{- if .Values.metrics.enabled }}
 {{- $_ := merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "7199") }}
 {{- end }}
+{{- /* A sidecar would forward remote callers from an address of the pod, and local callers need no login. */}}
+{{- $mesh := dict
+  "traffic.sidecar.istio.io/excludeInboundPorts" "7199" "traffic.sidecar.istio.io/excludeOutboundPorts" "7199"
+  "config.linkerd.io/skip-inbound-ports" "7199" "config.linkerd.io/skip-outbound-ports" "7199" }}
+{{- $annotations = merge $annotations .Values.podAnnotations .Values.commonAnnotations }}
+{{- range $key, $port := $mesh }}
+  {{- $_ := append (get $annotations $key | splitList ",") $port | compact | uniq | join "," | set $annotations $key }}
+{{- end }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ $name }}
-  labels: {{- include "ilion.labels" . | nindent 4 }}
+{{- include "ilion.metadata" (dict "root" . "name" $name) }}
 spec:
   maxUnavailable: 1
+  # A corrected deployment must be able to replace several pods that cannot start.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {{- include "ilion.nodeLabels" . | nindent 6 }}
-{{- range $rack, $_ := include "ilion.racks" . | fromYaml }}
+{{- range $rack, $count := include "ilion.racks" . | fromYaml }}
 {{- with $ }}
-{{- $labels := set (include "ilion.nodeLabels" . | fromYaml) "ilion/rack" $rack | toJson }}
+{{- $labels := set (include "ilion.nodeLabels" . | fromYaml) "ilion/rack" $rack }}
 {{- $machines := deepCopy .Values.nodeSelector }}
 {{- if and .Values.zones .Values.zoneLabel }}{{ $_ := set $machines .Values.zoneLabel $rack }}{{ end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata:
-  name: {{ $name }}-{{ $rack }}
-  labels: {{ $labels }}
+{{- include "ilion.metadata" (dict "root" . "name" (print $name "-" $rack) "labels" $labels "annotations"
+  (dict "argocd.argoproj.io/sync-options" "Prune=false" "kustomize.toolkit.fluxcd.io/prune" "disabled")) }}
 spec:
-  # The job sets `replicas` and restarts the pods. Kubernetes would remove a pod without a
-  # decommission, and restart one pod of every rack at the same time.
+  replicas: {{ $count }}
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  # The job restarts the pods. Kubernetes would restart one pod of every rack at the same time.
   updateStrategy: {type: OnDelete}
   podManagementPolicy: Parallel
   serviceName: {{ $name }}-headless
   selector:
-    matchLabels: {{ $labels }}
+    matchLabels: {{ toJson $labels }}
   template:
     metadata:
-      labels: {{ $labels }}
-      annotations: {{ merge (dict) $annotations .Values.podAnnotations | toJson }}
+      labels: {{ merge (dict) $labels .Values.podLabels .Values.commonLabels | toJson }}
+      annotations: {{- toYaml $annotations | nindent 8 }}
     spec:
       {{- include "ilion.pod" . | nindent 6 }}
-      automountServiceAccountToken: false
+      serviceAccountName: {{ include "ilion.serviceAccount" . | quote }}
+      automountServiceAccountToken: {{ not (empty $generates) }}
       terminationGracePeriodSeconds: 3600 # the preStop hook may wait, and then SIGTERM drains the node
       nodeSelector: {{ toJson $machines }}
       affinity:
@@ -55,12 +66,17 @@ spec:
           command: [bash, /chart/start.sh]
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NAME, value: {{ quote $name }}}
             - {name: DOMAIN, value: {{ include "ilion.domain" . | quote }}}
             - {name: CLIENT_HOST, value: {{ $name }}.{{ include "ilion.domain" . }}}
             - {name: CASSANDRA_SEEDS, value: {{ $name }}-headless.{{ include "ilion.domain" . }}}
+            - {name: CASSANDRA_CLUSTER_TAG, value: {{ print .Release.Namespace "/" $name | quote }}}
             - {name: CASSANDRA_LISTEN_ADDRESS, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: CASSANDRA_DC, value: {{ quote .Values.cluster.datacenter }}}
             - {name: CASSANDRA_RACK, value: {{ quote $rack }}}
+            {{- if $generates }}
+            - {name: NEW_SECRET, value: {{ include "ilion.newSecret" . | fromYaml | toJson | quote }}}
+            {{- end }}
             {{- range .Values.extraEnvVars }}
             - {{ toJson . }}
             {{- end }}
@@ -68,10 +84,17 @@ spec:
             - {name: internode, containerPort: 7000}
             - {name: management, containerPort: 7199}
             - {name: cql, containerPort: 9042}
-          # The port opens after the commit log replay. /health answers 503 during a bootstrap, so
-          # it must not be the liveness probe.
+          # A node that reaches none of its peers can check no password, so it has not yet started.
+          # /health answers 503 during a bootstrap, so it must not be the liveness probe.
           startupProbe:
-            tcpSocket: {port: management}
+            exec:
+              command:
+                - bash
+                - -c
+                - |
+                  curl -s "http://$CASSANDRA_LISTEN_ADDRESS:7199/metrics" | awk '{ value[$1] = $2 } END {
+                      exit !(value["ilion_nodes_up"] > 1 || value["ilion_serving_clients"] && !value["ilion_nodes_down"]) }'
+            timeoutSeconds: 30
             periodSeconds: 2
             failureThreshold: 1800
           livenessProbe:
@@ -103,17 +126,19 @@ spec:
             - {name: data, mountPath: /var/lib/cassandra}
             - {name: tmp, mountPath: /tmp}
             - {name: chart, mountPath: /chart}
-            - {name: pod, mountPath: /pod}
+            - {name: ring, mountPath: /ring}
             - {name: secrets, mountPath: /secrets}
             {{- range .Values.extraVolumeMounts }}
             - {{ toJson . }}
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {medium: Memory, sizeLimit: 16Mi}}
-        - {name: chart, configMap: {name: {{ $name }}}}
-        - name: pod
+        - name: chart
           downwardAPI:
-            items: [{path: founder, fieldRef: {fieldPath: "metadata.annotations['ilion/founder']"}}]
+            items:
+              - {path: cassandra.yaml, fieldRef: {fieldPath: "metadata.annotations['ilion/config']"}}
+              - {path: start.sh, fieldRef: {fieldPath: "metadata.annotations['ilion/script']"}}
+        - {name: ring, configMap: {name: {{ $name }}-ring}}
         - name: secrets
           projected:
             defaultMode: 0440
@@ -121,6 +146,7 @@ spec:
               - secret:
                   name: {{ include "ilion.passwordSecret" . | quote }}
                   items: [{key: cassandra-password, path: password}]
+                  optional: {{ not (empty $generates) }}
               {{- with .Values.tls.certificatesSecret }}
               - secret:
                   name: {{ quote . }}
@@ -138,6 +164,12 @@ spec:
   volumeClaimTemplates:
     - metadata:
         name: data
+        {{- with .Values.persistence.labels }}
+        labels: {{ toJson . }}
+        {{- end }}
+        {{- with .Values.persistence.annotations }}
+        annotations: {{ toJson . }}
+        {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.persistence.storageClass }}

@@ -1,24 +1,33 @@
+{{- include "ilion.defaults" . }}
 {{- $name := include "ilion.name" . }}
-# The contact point for clients. The job adds a Service for each node.
+# The contact point for clients.
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $name }}
-  labels: {{- include "ilion.labels" . | nindent 4 }}
+{{- include "ilion.metadata" (dict "root" . "name" $name "annotations" .Values.service.annotations) }}
 spec:
   selector: {{- include "ilion.nodeLabels" . | nindent 4 }}
   ports:
     - {name: cql, port: 9042}
     - {name: management, port: 7199}
+{{- range include "ilion.pods" . | splitList " " }}
+---
+# A node announces this address to drivers, so that they find it after a restart.
+apiVersion: v1
+kind: Service
+{{- include "ilion.metadata" (dict "root" $ "name" (print . "-node") "labels" (dict "app.kubernetes.io/component" "address")) }}
+spec:
+  publishNotReadyAddresses: true
+  selector: {statefulset.kubernetes.io/pod-name: {{ quote . }}}
+  ports:
+    - {name: cql, port: 9042}
+    - {name: thrift, port: 9160}
+    - {name: management, port: 7199}
+{{- end }}
 ---
 # The seed name. It lists pods that are not ready too, because they must find each other first.
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $name }}-headless
-  labels:
-    {{- include "ilion.labels" . | nindent 4 }}
-    app.kubernetes.io/component: seeds
+{{- include "ilion.metadata" (dict "root" . "name" (print $name "-headless") "labels" (dict "app.kubernetes.io/component" "seeds")) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -30,9 +39,7 @@ spec:
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata:
-  name: {{ $name }}
-  labels: {{- include "ilion.labels" . | nindent 4 }}
+{{- include "ilion.metadata" (dict "root" . "name" $name) }}
 spec:
   podSelector:
     matchLabels: {{- include "ilion.nodeLabels" . | nindent 6 }}
@@ -47,18 +54,16 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
-metadata:
-  name: {{ $name }}
-  labels: {{ merge (include "ilion.labels" . | fromYaml) .Values.metrics.serviceMonitor.labels | toJson }}
+{{- include "ilion.metadata" (dict "root" . "name" $name "labels" .Values.metrics.serviceMonitor.labels) }}
 spec:
   selector:
     matchLabels:
-      {{- include "ilion.labels" . | nindent 6 }}
+      {{- include "ilion.selector" . | nindent 6 }}
       app.kubernetes.io/component: seeds
   endpoints:
     - port: management
       interval: {{ quote .Values.metrics.serviceMonitor.interval }}
       # The alert rules expect one job for each cluster, with a name that starts with "ilion".
       relabelings:
-        - {action: replace, targetLabel: job, replacement: "ilion/{{ .Release.Namespace }}/{{ .Release.Name }}"}
+        - {action: replace, targetLabel: job, replacement: "ilion/{{ .Release.Namespace }}/{{ .Release.Name }}{{ with .Values.nameOverride }}/{{ . }}{{ end }}"}
 {{- end }}

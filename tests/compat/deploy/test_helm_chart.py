@@ -6,75 +6,163 @@ import subprocess
 import pytest
 import yaml
 
+import clients
 from conftest import ROOT
 
 CHART = ROOT / 'containers/helm'
-needs_helm = pytest.mark.skipif(not shutil.which('helm'), reason='helm is not installed')
+VERSION = (ROOT / 'VERSION').read_text().strip()
+SET = 'StatefulSet', 'shop-ilion-rack1'
 
 
-def helm(*words, **values):
-    return subprocess.run(['helm', *words, CHART, '--kube-version=1.34.0', '-f', '-'], capture_output=True, text=True,
+def helm(*words, chart=CHART, **values):
+    program = clients.conda_program('helm', 'kubernetes-helm')
+    return subprocess.run([program, *words, chart, '--kube-version=1.34.0', '-f', '-'], capture_output=True, text=True,
                           input=json.dumps({'image': {'repository': 'ilion'}} | values))
 
 
-def render(**values):
-    done = helm('template', 'shop', **values)
+def render(*options, release='shop', **values):
+    done = helm('template', release, *options, **values)
     assert done.returncode == 0, done.stderr
-    return {(item['kind'], item['metadata']['name']): item for item in yaml.safe_load_all(done.stdout) if item}
+    items = [item for item in yaml.safe_load_all(done.stdout) if item]
+    objects = {(item['kind'], item['metadata']['name']): item for item in items}
+    assert len(objects) == len(items)
+    return objects
+
+
+def of_kind(objects, wanted):
+    return {name: item for (kind, name), item in objects.items() if kind == wanted}
 
 
 def pod_of(item):
     return item['spec']['template']['spec']
 
 
+def environment(item):
+    return {entry['name']: entry.get('value') for entry in pod_of(item)['containers'][0]['env']}
+
+
+def annotations(item):
+    return item['spec']['template']['metadata']['annotations']
+
+
 def test_the_chart_has_the_version_of_the_image():
-    assert yaml.safe_load((CHART / 'Chart.yaml').read_text())['version'] == (ROOT / 'VERSION').read_text().strip()
+    chart = yaml.safe_load((CHART / 'Chart.yaml').read_text())
+    assert chart['version'] == chart['appVersion'] == VERSION
 
 
-@needs_helm
 def test_lint():
     done = helm('lint', '--strict')
     assert done.returncode == 0, done.stdout
 
 
-@needs_helm
 def test_each_zone_is_a_rack_with_its_share_of_the_nodes():
     objects = render(zones=['west', '1', 'no'], replicaCount=5, nodeSelector={'disk': 'true'})
-    for zone in 'west', '1', 'no':
-        pod = pod_of(objects['StatefulSet', f'shop-ilion-{zone}'])
-        assert pod['nodeSelector'] == {'topology.kubernetes.io/zone': zone, 'disk': 'true'}
-        assert {'name': 'CASSANDRA_RACK', 'value': zone} in pod['containers'][0]['env']
-    job = {entry['name']: entry['value'] for entry in pod_of(objects['Job', 'shop-ilion-apply'])['containers'][0]['env']}
-    assert set(job['SETS'].split()) == {'shop-ilion-west=2', 'shop-ilion-1=2', 'shop-ilion-no=1'}
+    selectors = [item['spec']['selector'] for item in of_kind(objects, 'Service').values()]
+    for zone, count in ('west', 2), ('1', 2), ('no', 1):
+        nodes = objects['StatefulSet', f'shop-ilion-{zone}']
+        assert pod_of(nodes)['nodeSelector'] == {'topology.kubernetes.io/zone': zone, 'disk': 'true'}
+        assert (environment(nodes)['CASSANDRA_RACK'], nodes['spec']['replicas']) == (zone, count)
+        assert all({'statefulset.kubernetes.io/pod-name': f'shop-ilion-{zone}-{i}'} in selectors for i in range(count))
 
 
-@needs_helm
-def test_the_number_of_nodes_changes_no_statefulset():
-    key = 'StatefulSet', 'shop-ilion-rack1'
-    assert render(replicaCount=3)[key] == render(replicaCount=5)[key]
+def test_two_renderings_are_equal():
+    assert render() == render()
 
 
-@needs_helm
+def test_the_number_of_nodes_restarts_no_pod():
+    assert render(replicaCount=3)[SET]['spec']['template'] == render(replicaCount=5)[SET]['spec']['template']
+
+
+def test_a_setting_changes_no_object_that_running_pods_mount():
+    before, after = render(), render(config={'num_tokens': 4})
+    assert [key for key in before if key[0] not in ('Job', 'Role') and before[key] != after[key]] == [SET]
+
+
+def test_only_kubectl_gets_new_names_for_its_jobs():
+    assert not of_kind(render(), 'Job').keys() & of_kind(render(initDB={'a.cql': ''}), 'Job').keys()
+    assert of_kind(render('--api-versions=batch/v1/Job'), 'Job').keys() == {'shop-ilion-check', 'shop-ilion-apply'}
+
+
+@pytest.mark.parametrize('deletes', [False, True])
+def test_only_a_value_permits_the_deletion_of_claims(deletes):
+    rules = render('--api-versions=batch/v1/Job', scaleDown={'deleteClaims': deletes})['Role', 'shop-ilion-apply']['rules']
+    assert [rule['resources'] for rule in rules if 'delete' in rule['verbs']] == [['persistentvolumeclaims']] * deletes
+
+
+@pytest.mark.parametrize('user, generates', [({}, True), ({'password': 'a'}, False), ({'existingSecret': 'a'}, False)])
+def test_pods_have_access_to_kubernetes_only_to_store_a_random_password(user, generates):
+    objects = render(dbUser=user)
+    assert pod_of(objects[SET])['automountServiceAccountToken'] == (('Role', 'shop-ilion') in objects) == generates
+
+
+def test_releases_have_different_tags():
+    sets = [nodes for objects in (render(), render(release='blog'), render('--namespace=other'), render(nameOverride='other'))
+            for nodes in of_kind(objects, 'StatefulSet').values()]
+    assert len({environment(nodes)['CASSANDRA_CLUSTER_TAG'] for nodes in sets}) == 4
+
+
+def test_sidecars_leave_the_management_port_and_the_jobs_alone():
+    objects = render(podAnnotations={'config.linkerd.io/skip-inbound-ports': '9160'})
+    assert annotations(objects[SET])['config.linkerd.io/skip-inbound-ports'] == '9160,7199'
+    assert annotations(objects[SET])['traffic.sidecar.istio.io/excludeInboundPorts'] == '7199'
+    assert [job['spec']['template']['metadata']['labels']['sidecar.istio.io/inject']
+            for job in of_kind(objects, 'Job').values()] == ['false'] * 2
+
+
+def test_labels_and_annotations_change_no_immutable_field():
+    plain = render()[SET]['spec']
+    objects = render(commonLabels={'team': 'yes'}, commonAnnotations={'owner': '1'}, podLabels={'ilion/rack': 'other', 'tier': 'a'},
+                     serviceAccount={'name': 'backups', 'annotations': {'eks.amazonaws.com/role-arn': 'arn'}})
+    for item in objects.values():
+        assert (item['metadata']['labels']['team'], item['metadata']['annotations']['owner']) == ('yes', '1')
+    spec = objects[SET]['spec']
+    assert spec['template']['metadata']['labels'] == plain['selector']['matchLabels'] | {'team': 'yes', 'tier': 'a'}
+    assert spec | {'template': None} == plain | {'template': None}
+    assert pod_of(objects[SET])['serviceAccountName'] == 'backups'
+    assert objects['ServiceAccount', 'backups']['metadata']['annotations']['eks.amazonaws.com/role-arn'] == 'arn'
+
+
+def test_a_digest_in_the_version_changes_no_pod(tmp_path):
+    chart = shutil.copytree(CHART, tmp_path / 'chart')
+    (chart / 'Chart.yaml').write_text((CHART / 'Chart.yaml').read_text().replace(f'\nversion: {VERSION}', '\nversion: 0.7.0+1a2b'))
+    nodes = render(chart=chart)[SET]
+    assert nodes['spec'] == render()[SET]['spec'] and nodes['metadata']['labels']['helm.sh/chart'] == 'ilion-0.7.0_1a2b'
+
+
+def test_two_subcharts(tmp_path):
+    shutil.copytree(CHART, tmp_path / 'charts/ilion')
+    (tmp_path / 'Chart.yaml').write_text(json.dumps({'apiVersion': 'v2', 'name': 'parent', 'version': '1.0.0', 'dependencies': [
+        {'name': 'ilion', 'version': VERSION, 'alias': alias, 'condition': f'{alias}.enabled'} for alias in ('one', 'two')]}))
+    values = {'enabled': True, 'image': {'repository': 'ilion'}}
+    sets = of_kind(render(chart=tmp_path, one=values, two=values | {'nameOverride': 'two'}), 'StatefulSet')
+    assert {name: nodes['spec']['selector']['matchLabels']['app.kubernetes.io/name'] for name, nodes in sets.items()} == {
+        'shop-ilion-rack1': 'ilion', 'shop-two-rack1': 'two'}
+
+
+def test_reused_values_of_release_0_6_0_get_the_defaults(tmp_path):
+    """helm upgrade --reuse-values ignores the new values.yaml."""
+    chart = shutil.copytree(CHART, tmp_path / 'chart')
+    (chart / 'values.yaml').write_bytes(subprocess.check_output(['git', 'show', 'ec0e7d2b:containers/helm/values.yaml'], cwd=ROOT))
+    assert render(chart=chart, scaleDown={'deleteClaims': True}) == render(scaleDown={'deleteClaims': True})
+
+
 @pytest.mark.parametrize('text', ['007', 'null', 'a: "b\' #c \\n é <{{d}}> $(POD)'])
 def test_values_stay_text(text):
-    objects = render(cluster={'name': text}, backup={'destination': text}, podAnnotations={'note': text},
-                     config={'num_tokens': 4, 'tombstone_failure_threshold': 2000000})
-    config = yaml.safe_load(objects['ConfigMap', 'shop-ilion']['data']['cassandra.yaml'])
-    assert config['cluster_name'] == config['backup_destination'] == text
+    nodes = render(cluster={'name': text}, backup={'destination': text}, podAnnotations={'note': text},
+                   config={'num_tokens': 4, 'tombstone_failure_threshold': 2000000})[SET]
+    config = yaml.safe_load(annotations(nodes)['ilion/config'])
+    assert config['cluster_name'] == config['backup_destination'] == annotations(nodes)['note'] == text
     assert (config['num_tokens'], repr(config['tombstone_failure_threshold'])) == (4, '2000000')
-    assert objects['StatefulSet', 'shop-ilion-rack1']['spec']['template']['metadata']['annotations']['note'] == text
 
 
-@needs_helm
 def test_the_service_monitor_selects_one_service():
     objects = render(metrics={'serviceMonitor': {'enabled': True, 'labels': {'release': 'prometheus'}}})
     monitor = objects['ServiceMonitor', 'shop-ilion']
     assert monitor['metadata']['labels']['release'] == 'prometheus'
-    assert [name for (kind, name), item in objects.items() if kind == 'Service'
-            and monitor['spec']['selector']['matchLabels'].items() <= item['metadata']['labels'].items()] == ['shop-ilion-headless']
+    assert [name for name, item in of_kind(objects, 'Service').items()
+            if monitor['spec']['selector']['matchLabels'].items() <= item['metadata']['labels'].items()] == ['shop-ilion-headless']
 
 
-@needs_helm
 @pytest.mark.parametrize('values, message', [
     ({'image': {'repository': ''}}, 'Set image.repository'),
     ({'replicas': 5}, 'replicas'),
@@ -87,7 +175,10 @@ def test_the_service_monitor_selects_one_service():
     ({'tls': {'certificatesSecret': 'a'}}, 'no effect'),
     ({'backup': {'schedule': 'daily'}}, 'Set backup.destination'),
     ({'initDB': {'setup.sh': 'true'}}, 'setup.sh'),
-    ({'config': {'authenticator': 'AllowAllAuthenticator'}}, 'Remove config.authenticator'),
+    ({'serviceAccount': {'create': False}}, 'Set serviceAccount.name'),
+    ({'scaleDown': {'check': False, 'decommission': True}}, 'requires scaleDown.check'),
+    ({'config': {'admin_login': 'always'}}, 'probes cannot log in'),
+    ({'config': {'cluster_name': 'Other'}}, 'Remove config.cluster_name'),
     ({'config': {'may_found_cluster': True}}, 'Remove config.may_found_cluster'),
 ])
 def test_refusals(values, message):

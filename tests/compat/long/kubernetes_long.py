@@ -2,11 +2,13 @@
 
     ILION_TEST_KUBERNETES   a directory with the programs that are not in PATH
     ILION_TEST_PACKAGES     the directory that scripts/package has written; by default the test builds the image
+    ILION_TEST_EARLIER      the image of the previous release, as an archive; by default the test builds it
 """
 import base64
 import contextlib
 import datetime
 import json
+import re
 import secrets
 import shutil
 import sys
@@ -14,10 +16,12 @@ import time
 
 import pytest
 
+import argo_cd
 from certificates import openssl
 from conftest import HERE, ROOT
 from kubernetes_machine import Kubernetes, what_is_missing
 from machines import given, sh
+from releases import PREVIOUS, REVISIONS
 
 pytestmark = pytest.mark.skipif(bool(what_is_missing()), reason=f'needs {what_is_missing()}')
 CHART = ROOT / 'containers/helm'
@@ -30,7 +34,8 @@ SCRIPT = SCHEMA + """CREATE TABLE shop.once (key int PRIMARY KEY);
                      CREATE ROLE shop WITH PASSWORD = 'shop secret' AND LOGIN = true;
                      GRANT SELECT, MODIFY ON KEYSPACE shop TO shop;"""
 TLS = {'clientEncryption': True, 'internodeEncryption': 'all', 'certificatesSecret': 'certificates'}
-SMALL = {'image': {'repository': 'ilion'},
+SHRINKS = {'decommission': True, 'deleteClaims': True}
+SMALL = {'image': {'repository': 'ilion'}, 'restartPauseSeconds': 5,
          'resources': {'requests': {'cpu': '20m', 'memory': '512Mi'}, 'limits': {'memory': '512Mi'}}}
 
 
@@ -54,6 +59,7 @@ class Namespace:
 
     def __init__(self, kube, name):
         self.kube, self.name, self.values, self.ledger, self.client = kube, name, {}, kube.dir / f'{name}.ledger', {}
+        self.chart = CHART
         kube.create({'apiVersion': 'v1', 'kind': 'Namespace',
                      'metadata': {'name': name, 'labels': {'pod-security.kubernetes.io/enforce': 'restricted'}}})
 
@@ -61,7 +67,8 @@ class Namespace:
         return self.kube.run('kubectl', '-n', self.name, *words, stdin=stdin)
 
     def get(self, kind):
-        items = json.loads(self.kubectl('get', kind, '-o', 'json', '-l', 'app.kubernetes.io/component!=apply'))['items']
+        without_jobs = 'app.kubernetes.io/component notin (apply,check)'
+        items = json.loads(self.kubectl('get', kind, '-o', 'json', '-l', without_jobs))['items']
         return {item['metadata']['name']: item for item in items}
 
     def uids(self, kind):
@@ -71,7 +78,7 @@ class Namespace:
         return self.kube.attempt('helm', '-n', self.name, *words)
 
     def upgrade_words(self, timeout_s, values):
-        return ['upgrade', '--install', 'ilion', CHART, f'--timeout={timeout_s}s', '-f',
+        return ['upgrade', '--install', 'ilion', self.chart, f'--timeout={timeout_s}s', '-f',
                 self.kube.write('values.json', self.values | values)]
 
     def upgrade(self, *options, **values):
@@ -84,8 +91,14 @@ class Namespace:
         assert done.returncode != 0
         return done.stderr
 
-    def job_log(self):
-        return self.kube.attempt('kubectl', '-n', self.name, 'logs', 'job/ilion-apply').stdout
+    def job_log(self, job='apply'):
+        return self.kube.attempt('kubectl', '-n', self.name, 'logs', '--tail=-1', '-l', f'app.kubernetes.io/component={job}').stdout
+
+    def password(self):
+        return base64.b64decode(self.get('secrets')['ilion']['data']['cassandra-password']).decode()
+
+    def start_superuser_load(self):
+        self.start_load(host=f'ilion.{self.name}.svc.cluster.local', user='cassandra', password=self.password())
 
     def inside(self, *words, pod=None):
         return self.kubectl('exec', pod or min(self.get('pods')), '--', *words)
@@ -214,7 +227,8 @@ class TestThreeZones:
 
     @pytest.fixture
     def cluster(self, installed):
-        installed.upgrade(replicaCount=3)
+        installed.upgrade(replicaCount=3, scaleDown=SHRINKS)
+        installed.values['scaleDown'] = {}
         return installed
 
     def test_install(self, cluster):
@@ -229,17 +243,20 @@ class TestThreeZones:
             log = [json.loads(line) for line in cluster.kubectl('logs', name).splitlines() if not line.startswith('Waiting for')]
             assert not [entry for entry in log if entry['level'] == 'ERROR' or 'no effect' in entry['message']]
             assert not list(cluster.volume_of(name).rglob('system.log'))
+            assert 'requires a role name' in cluster.inside('curl', '-s', '--interface', '127.0.0.6',
+                                                            f'{pod["status"]["podIP"]}:{port}/api/v1/status', pod=name)
+        assert 'Prune=false' in cluster.get('pvc')['data-ilion-a-0']['metadata']['annotations']['argocd.argoproj.io/sync-options']
         cluster.inside('nodetool', 'backup', '--name', 'first')
         cluster.inside('nodetool', 'verifybackup', 'first')
         assert json.loads(cluster.inside('curl', '-s', 'localhost:7199/api/v1/backups/status'))['encrypted']
 
     def test_refusals(self, cluster):
-        assert 'cannot remove a rack' in cluster.failed_upgrade(zones=['a', 'b'])
+        assert 'would stop members of the ring: ilion-c-0.' in cluster.failed_upgrade(zones=['a', 'b'])
         assert 'three upgrades' in cluster.failed_upgrade(tls=TLS | {'internodeEncryption': 'none'})
         cluster.failed_upgrade(initDB={'wrong.cql': 'SELECT nothing;'})
         assert 'wrong.cql failed' in cluster.job_log()
         cluster.failed_upgrade(dbUser={'password': 'another'})
-        assert 'rejects the password' in cluster.job_log()
+        assert 'lacks the current password' in cluster.job_log()
 
     def test_rolling_upgrade(self, cluster):
         image, = cluster.kube.run('ctr', '-n', 'k8s.io', 'images', 'ls', '-q', f'name~=ilion:{VERSION}$').split()
@@ -257,7 +274,9 @@ class TestThreeZones:
         before = cluster.uids('pods')
         with cluster.scenario('Broken upgrade and rollback'):
             cluster.failed_upgrade(timeout_s=70, config=config)
-            assert len(cluster.uids('pods').items() & before.items()) == 2
+            (kept, _), _ = cluster.uids('pods').items() & before.items()
+            assert not any(key in cluster.inside('cat', '/chart/cassandra.yaml', pod=kept) for key in ('no_such_key', '/etc/ssl'))
+            assert sum(bool(ready_since(pod)) for pod in cluster.get('pods').values()) == 2
             assert cluster.helm('rollback', 'ilion', f'--timeout={PATIENCE_S}s').returncode == 0, cluster.job_log()
         assert len(cluster.uids('pods').items() & before.items()) == 2
 
@@ -265,38 +284,67 @@ class TestThreeZones:
         before = cluster.uids('pods')
         with cluster.scenario('3 to 5 to 3 to 5 nodes'):
             for count in 5, 3, 5:
-                cluster.upgrade(replicaCount=count)
+                cluster.upgrade(replicaCount=count, scaleDown=SHRINKS)
                 assert len(cluster.ring()) == len(cluster.get('pods')) == count
                 assert len(cluster.get('pvc')) == count + 1 and len(cluster.get('services')) == count + 2
         assert before.items() <= cluster.uids('pods').items()
 
-    def test_an_interrupted_shrink(self, installed):
-        """The job is killed in the decommission. The next upgrade wants the node after all."""
-        cluster = installed
-        cluster.upgrade(replicaCount=5)
-        claims = cluster.uids('pvc')
-        with cluster.scenario('Interrupted shrink'):
-            helm = cluster.kube.spawn('helm', 'helm', '-n', cluster.name, *cluster.upgrade_words(60, {'replicaCount': 4}))
-            wait_for(lambda: 'Decommissioning ilion-b-1' in cluster.job_log(), 'no decommission')
-            cluster.kubectl('delete', 'job', 'ilion-apply')
-            wait_for(lambda: 'DECOMMISSIONED' in cluster.kubectl('logs', 'ilion-b-1'), 'the decommission does not end')
-            helm.wait(PATIENCE_S)
-            cluster.await_requests(500)  # which the node misses
+    def test_a_rollback_past_a_scale_up(self, cluster):
+        """It is refused until the operator has decommissioned the nodes. Their claims stay, and they can return."""
+        cluster.upgrade()
+        revision = json.loads(cluster.helm('status', 'ilion', '-o', 'json').stdout)['version']
+        with cluster.scenario('Rollback past a scale-up'):
+            cluster.upgrade(replicaCount=5)
+            pods, claims = cluster.uids('pods'), cluster.uids('pvc')
+            assert 'ilion-a-1 ilion-b-1' in cluster.failed_upgrade(replicaCount=3)
+            assert cluster.helm('rollback', 'ilion', revision).returncode != 0
+            assert 'would stop members of the ring: ilion-a-1 ilion-b-1' in cluster.job_log('check')
+            assert cluster.uids('pods') == pods
+            for pod in 'ilion-a-1', 'ilion-b-1':
+                cluster.inside('nodetool', 'decommission', pod=pod)
+            assert cluster.helm('rollback', 'ilion', revision).returncode == 0, cluster.job_log('check')
+            cluster.await_nodes(3)
+            cluster.await_requests(500)  # which the two miss
             cluster.upgrade(replicaCount=5)
         assert len(cluster.ring()) == 5 and cluster.uids('pvc') == claims
 
-    def test_a_member_without_a_pod_is_decommissioned_first(self, installed):
+    def test_a_member_without_a_pod_is_not_forgotten(self, installed):
         cluster = installed
-        cluster.upgrade(replicaCount=5)
-        with cluster.scenario('kubectl scale, then a shrink'):
+        cluster.upgrade(replicaCount=5, scaleDown={})
+        with cluster.scenario('kubectl scale, then a lower count'):
+            cluster.inside('nodetool', 'decommission', pod='ilion-b-1')
             cluster.kubectl('scale', 'statefulset', 'ilion-a', '--replicas=1')
             cluster.kubectl('wait', '--for=delete', 'pod/ilion-a-1', '--timeout=300s')
-            cluster.upgrade(replicaCount=3)
-        assert 'Decommissioning ilion-a-1' in cluster.job_log() and len(cluster.ring()) == 3
+            wait_for(lambda: not ready_since(cluster.get('pods')['ilion-b-1']), 'the pod stays ready')
+            cluster.failed_upgrade(replicaCount=3)
+            assert 'would stop members of the ring: ilion-a-1.' in cluster.job_log('check')
+            cluster.upgrade('--force-conflicts', replicaCount=4)
+        cluster.await_nodes(4)
+
+    def test_a_new_size_of_the_volumes(self, cluster):
+        pods = cluster.uids('pods')
+        cluster.kubectl('delete', 'statefulsets', '--all', '--cascade=orphan')
+        cluster.upgrade(persistence={'size': '9Gi'})
+        assert cluster.uids('pods') == pods
+
+    def test_a_lost_password(self, cluster):
+        """By the manual. The new password is the old one, because the other tests need it."""
+        changeme = '$2a$10$fnlgfcxUKXmjwAyJA4bEDejR3t7883ivnlRd4VqHBjNSqHuPSp2Ge'
+        cqlsh = ('kubectl', '-n', cluster.name, 'exec', 'ilion-a-0', '--',
+                 'env', 'SSL_CERTFILE=/secrets/tls/ca.crt', 'cqlsh', '--ssl')
+        with cluster.scenario('Lost password'):
+            cluster.inside('sh', '-c', 'touch /tmp/lost-password; kill 1', pod='ilion-a-0')
+            wait_for(lambda: cluster.kube.attempt(*cqlsh, '-e', f"""CONSISTENCY QUORUM; UPDATE system_auth.roles
+                SET salted_hash = '{changeme}' WHERE role = 'cassandra'""").returncode == 0, 'the node requires a login')
+            assert cluster.kube.attempt('curl', cluster.get('pods')['ilion-a-0']['status']['podIP'] + ':7199').returncode == 7
+            cluster.kubectl('delete', 'pod/ilion-a-0')
+            cluster.await_nodes(3)
+        quoted = AWKWARD.replace("'", "''")
+        cluster.kube.run(*cqlsh, '-u', 'cassandra', '-p', 'changeme', '-e', f"ALTER ROLE cassandra WITH PASSWORD = '{quoted}'")
 
     def test_growth_beyond_a_quota_can_be_undone(self, cluster):
         cluster.kube.run('kubectl', 'create', 'quota', 'claims', '-n', cluster.name, '--hard=persistentvolumeclaims=4')
-        cluster.failed_upgrade(timeout_s=20, replicaCount=4)
+        cluster.failed_upgrade(timeout_s=30, replicaCount=4)
         cluster.upgrade(replicaCount=3)
         cluster.kubectl('delete', 'quota', 'claims')
         assert [item['spec']['replicas'] for item in cluster.get('statefulsets').values()] == [1, 1, 1]
@@ -342,7 +390,7 @@ class TestThreeZones:
         shutil.rmtree(cluster.volume_of('ilion-a-0'))
         cluster.kubectl('delete', 'pvc/data-ilion-a-0')
         cluster.upgrade()
-        assert 'found' not in cluster.job_log() and 'shop.cql' not in cluster.job_log()
+        assert 'shop.cql' not in cluster.job_log()
         with cluster.scenario('After a reinstall'):
             cluster.start_load(**cluster.client)
         assert len(cluster.ring()) == 3
@@ -352,12 +400,12 @@ def test_one_rack_with_a_random_password(kube, namespace):
     cluster = namespace
     cluster.failed_upgrade(timeout_s=20, image={'repository': 'missing', 'pullPolicy': 'Never'}, resources=SMALL['resources'])
     cluster.upgrade(**SMALL, replicaCount=1)
-    password = base64.b64decode(cluster.get('secrets')['ilion']['data']['cassandra-password']).decode()
     cluster.kubectl('create', 'configmap', 'scripts', f'--from-literal=shop.cql={SCRIPT}')
     cluster.upgrade(replicaCount=3, initDBConfigMap='scripts')
-    cluster.start_load(host='ilion.plain.svc.cluster.local', user='cassandra', password=password)
-    cluster.failed_upgrade(replicaCount=2)
-    assert 'cannot leave' in cluster.job_log()
+    cluster.start_superuser_load()
+    cluster.failed_upgrade(replicaCount=2, scaleDown=SHRINKS)
+    assert 'cannot leave' in cluster.job_log('check')
+    cluster.upgrade(dbUser={'password': cluster.password()})  # Helm adopts the Secret
     add_certificates(cluster)
     with cluster.scenario('Turning TLS on'):
         for options in {'internode_encryption': 'none', 'optional': True}, {'optional': True}, {}:
@@ -365,6 +413,83 @@ def test_one_rack_with_a_random_password(kube, namespace):
     add_certificates(cluster)
     renewed = (kube.dir / 'tls.crt').read_text()
     wait_for(lambda: renewed in cluster.inside('cat', '/tmp/conf/node.pem'), 'the keystore is not renewed')
+
+
+def test_a_release_of_the_previous_chart(kube, namespace):
+    """It gets the new chart with its old image, then the new image, and then another node."""
+    cluster, tree = namespace, ROOT / 'build/releases' / REVISIONS[PREVIOUS]
+    sh('scripts/build-releases "$1"', REVISIONS[PREVIOUS])
+    kube.load_image(given('ILION_TEST_EARLIER', tree / f'dist/ilion-{PREVIOUS}-image.tar',
+                          lambda _: sh('BUILD_DIR=build-image "$1/scripts/package" image', tree)))
+    cluster.chart = tree / 'containers/helm'
+    cluster.upgrade(**SMALL, initDB={'shop.cql': SCRIPT})
+    cluster.start_superuser_load()
+    cluster.chart, hosts, password = CHART, cluster.host_ids(), cluster.password()
+    for tag in PREVIOUS, VERSION:
+        with cluster.scenario(f'The new chart with the image of {tag}'):
+            done = cluster.helm('upgrade', 'ilion', CHART, '--reuse-values', f'--set=image.tag={tag}', f'--timeout={PATIENCE_S}s')
+            assert done.returncode == 0, done.stderr + cluster.job_log()
+        assert [pod['spec']['containers'][0]['image'] for pod in cluster.get('pods').values()] == [f'ilion:{tag}'] * 3
+    assert (cluster.host_ids(), cluster.password()) == (hosts, password)
+    cluster.upgrade(replicaCount=4)
+    assert len(cluster.ring()) == 4
+
+
+def test_helm_template_with_pruning(kube, namespace):
+    cluster = namespace
+
+    def apply(**values):
+        """Returns the name of the job that follows."""
+        file = kube.write('template.json', SMALL | {'initDB': {'shop.cql': SCRIPT}} | values)
+        manifests = kube.run('helm', 'template', 'ilion', CHART, '-n', cluster.name, '-f', file)
+        applied = cluster.kubectl('apply', '-f', '-', '--prune', '-l', 'app.kubernetes.io/instance=ilion', stdin=manifests)
+        return re.search(r'(job.batch/ilion-apply-\w+) (?!pruned)', applied)[1]
+
+    def complete(job):
+        cluster.kubectl('wait', '--for=condition=Complete', job, f'--timeout={PATIENCE_S}s')
+
+    complete(apply(replicaCount=4))
+    password, claims = cluster.password(), cluster.uids('pvc')
+    cluster.start_superuser_load()
+    with cluster.scenario('kubectl apply: a broken change and its reversal'):
+        before = cluster.uids('pods')
+        apply(replicaCount=4, config={'no_such_key': 1})
+        wait_for(lambda: 'Waiting for ilion-rack1' in cluster.job_log(), 'no pod restarts')
+        complete(apply(replicaCount=4))
+        assert len(cluster.uids('pods').items() & before.items()) == 3
+    with cluster.scenario('kubectl apply: a lower count only stops a node'):
+        cluster.kubectl('wait', '--for=condition=Failed', apply(replicaCount=3), f'--timeout={PATIENCE_S}s')
+        assert 'have no pod: ilion-rack1-3' in cluster.job_log()
+        complete(apply(replicaCount=4))
+        cluster.await_nodes(4)
+    assert (cluster.password(), cluster.uids('pvc')) == (password, claims)
+
+
+@pytest.mark.skipif(not argo_cd.is_installed(), reason='needs argocd and redis-server')
+def test_argo_cd(kube, namespace):
+    cluster, argo = namespace, argo_cd.ArgoCD(kube, CHART, namespace.name)
+    base = SMALL | {'initDB': {'shop.cql': SCRIPT}, 'zones': ['a', 'b', 'c'], 'zoneLabel': '', 'replicaCount': 4}
+
+    def sync(expected, **values):
+        argo.start_sync(base | values)
+        outcome = wait_for(argo.outcome, 'the sync does not end')
+        assert outcome['phase'] == expected, outcome['message'] + cluster.job_log()
+
+    sync('Succeeded')
+    wait_for(lambda: (argo.status()['sync']['status'], argo.status()['health']['status']) == ('Synced', 'Healthy'), 'out of sync')
+    password, claims, before = cluster.password(), cluster.uids('pvc'), cluster.uids('pods')
+    cluster.start_superuser_load()
+    with cluster.scenario('Argo CD: fewer nodes, other zones, a broken commit and its correction'):
+        sync('Failed', replicaCount=3)
+        sync('Failed', zones=['a', 'b'])
+        assert cluster.uids('pods') == before
+        sync('Failed', config={'no_such_key': 1}, job={'patienceSeconds': 40})
+        assert len(cluster.uids('pods').items() & before.items()) == 3
+        sync('Succeeded', config={'key_cache_size': '1MiB'})
+        assert not cluster.uids('pods').items() & before.items()
+        sync('Succeeded', config={'key_cache_size': '1MiB'}, replicaCount=3, scaleDown={'decommission': True})
+        cluster.await_nodes(3)
+    assert (cluster.password(), cluster.uids('pvc')) == (password, claims)
 
 
 def test_the_plain_manifest(namespace):

@@ -1,0 +1,57 @@
+{{- /* A Role with its binding. Takes a dictionary with `root`, `name`, `account` and `rules`. */}}
+{{- define "ilion.role" }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+{{- include "ilion.metadata" . }}
+rules: {{- .rules | trim | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+{{- include "ilion.metadata" . }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ quote .name }}}
+subjects: [{kind: ServiceAccount, name: {{ quote .account }}, namespace: {{ quote .root.Release.Namespace }}}]
+{{- end }}
+
+{{- define "ilion.nodeRules" }}
+- {apiGroups: [""], resources: [secrets], verbs: [get, create, patch], resourceNames: [{{ include "ilion.name" . | quote }}]}
+{{- end }}
+
+{{- define "ilion.jobRules" }}
+{{- $pods := include "ilion.pods" . | splitList " " }}
+{{- $sets := list }}
+{{- $claims := list }}
+{{- range $pods }}
+  {{- $sets = append $sets (regexReplaceAll "-[0-9]+$" . "") | uniq }}
+  {{- $claims = append $claims (print "data-" .) }}
+{{- end }}
+- {apiGroups: [apps], resources: [statefulsets], verbs: [list]}
+- {apiGroups: [apps], resources: [statefulsets], verbs: [patch], resourceNames: {{ toJson $sets }}}
+- {apiGroups: [""], resources: [pods], verbs: [list]}
+- {apiGroups: [""], resources: [pods/eviction], verbs: [create], resourceNames: {{ toJson $pods }}}
+- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, patch], resourceNames: {{ toJson $claims }}}
+{{- if .Values.scaleDown.deleteClaims }}
+- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list, delete]}
+{{- end }}
+{{- if include "ilion.jobSuffix" . }}
+- {apiGroups: [batch], resources: [jobs], verbs: [list, delete]}
+{{- end }}
+{{- end }}
+
+{{- include "ilion.defaults" . }}
+{{- $name := include "ilion.name" . }}
+{{- $job := print $name "-apply" }}
+{{- $nodes := include "ilion.serviceAccount" . }}
+apiVersion: v1
+kind: ServiceAccount
+{{- include "ilion.metadata" (dict "root" . "name" $job) }}
+{{- include "ilion.role" (dict "root" . "name" $job "account" $job "rules" (include "ilion.jobRules" .)) }}
+{{- if .Values.serviceAccount.create }}
+---
+apiVersion: v1
+kind: ServiceAccount
+{{- include "ilion.metadata" (dict "root" . "name" $nodes "annotations" .Values.serviceAccount.annotations) }}
+{{- end }}
+{{- if include "ilion.generatesPassword" . }}
+{{- include "ilion.role" (dict "root" . "name" $name "account" $nodes "rules" (include "ilion.nodeRules" .)) }}
+{{- end }}
