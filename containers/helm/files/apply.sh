@@ -10,7 +10,7 @@ declare -A address uid pods
 
 say() { [[ $* == "$last_line" ]] || echo "$(date +%T) $*" && last_line=$*; }
 fail() { say "$*" && exit 64; }
-health() { curl -s -m 5 "http://${address[$1]}:7199/health" | jq -er '.error // .status' 2>/dev/null || echo 'No node runs'; } # POD
+health() { curl -s -m 5 "http://${address[$1]}:7199/health" | jq -er '.error // .status' 2>/dev/null || echo 'see its log'; }
 # The response, or the error, goes to /tmp/answer.
 send() { curl -sS --fail-with-body -m 60 "$@" >/tmp/answer 2>&1 || ! say "${1##*/} failed: $(tr -s ' \n' ' ' </tmp/answer)"; }
 
@@ -29,9 +29,11 @@ kube() { # METHOD PATH [JSON]
         -H "Authorization: Bearer $(<$account/token)" -H "Content-Type: application/$([[ $1 != PATCH ]] || echo merge-patch+)json"
 }
 
-for_each() { # METHOD COLLECTION QUERY FILTER; the filter turns the list into a line `NAME [JSON]` for each request
-    await kube GET "$2?$3"
-    jq -r "$4" /tmp/answer | while read -r name json; do say "$1 ${2##*/}/${name%\?*}" && kube "$1" "$2/$name" "$json" || true; done
+delete() { # COLLECTION COMPONENT FILTER; the filter selects names from the list of the release's objects
+    await kube GET "$1?labelSelector=$SELECTOR=$2"
+    for name in $(jq -r "$3" /tmp/answer); do
+        say "Deleting $name" && kube DELETE "$1/$name?propagationPolicy=Background" || true
+    done
 }
 
 node() { # SERVICE PATH [CURL_OPTION...]
@@ -39,6 +41,8 @@ node() { # SERVICE PATH [CURL_OPTION...]
     send "http${SSL_CERTFILE:+s}://$NAME.$DOMAIN:7199/api/v1/$2" --connect-to "::$1.$DOMAIN:" "${@:3}" \
         -H @<(echo "Authorization: Basic $(printf 'cassandra:%s' "$(</secrets/password)" | base64 -w 0)")
 }
+
+log_in() { node "$NAME" version || { grep -q incorrect /tmp/answer && fail "The nodes reject the password. $PASSWORD_ADVICE"; }; }
 
 # A pod may restart during its own fetch, because an upgrade may be the remedy. Release 0.6.0 refuses the route.
 is_safe_to_stop() { # POD
@@ -56,15 +60,17 @@ find_surplus() {
         | sort_by(-.i) | map("\(env.NAME)-\(.rack)-\(.i)") | join(" ")' /tmp/answer)
 }
 
+has_left() { address[$1]=$1-node.$DOMAIN && [[ $(health "$1") == *decommissioned* ]]; } # POD
 decommission() { # POD
-    address[$1]=$1-node.$DOMAIN
-    [[ $(health "$1") == *decommissioned* ]] && return
+    has_left "$1" && return
     is_safe_to_stop "$1" && say "Decommissioning $1" && { node "$1-node" decommission -X POST -m 0 || fail "$1 cannot leave"; }
 }
 
 check() {
+    [[ $HAS_NEW_PASSWORD != true ]] || log_in || true
+    for pod in $PODS; do ! has_left "$pod" || fail "$pod has left the ring, but keeps its pod. Delete the pod to rejoin"; done
     find_surplus || { say "No node reports the ring's members, so replicaCount is not checked" && return; }
-    [[ ! $surplus || $DECOMMISSION == true ]] || fail "This would stop members of the ring: $surplus. $ADVICE"
+    [[ ! $surplus || $DECOMMISSION == true ]] || fail "This would stop members of the ring: $surplus. $COUNT_ADVICE"
     for pod in $surplus; do await decommission "$pod"; done
 }
 
@@ -125,20 +131,16 @@ run_scripts() {
     done
 }
 
-log_in() { node "$NAME" version || { grep -q incorrect /tmp/answer && fail "The Secret lacks the current password of cassandra"; }; }
 ring_has_only_these_pods() { node "$NAME" status && (($(jq '.nodes | length' /tmp/answer) == $(wc -w <<<"$PODS"))); }
 
 apply() {
-    [[ $HAS_UNIQUE_NAME != true ]] || for_each DELETE "apis/batch/v1/$namespace/jobs" "labelSelector=$SELECTOR=apply" \
-        '.items | sort_by(.metadata.creationTimestamp)[:-1][].metadata.name + "?propagationPolicy=Background"'
+    [[ $HAS_UNIQUE_NAME != true ]] ||
+        delete "apis/batch/v1/$namespace/jobs" apply '.items | sort_by(.metadata.creationTimestamp)[:-1][].metadata.name'
     await restart_pods
-    # The job of release 0.6.0 owns `replicas`, so a server-side apply could not change them.
-    for_each PATCH "$sets" "$nodes" '.items[].metadata | select(any(.managedFields[]?; .manager == "curl"))
-        | "\(.name) \({metadata: {managedFields: (.managedFields | map(select(.manager != "curl")))}})"'
     await log_in && await find_surplus
-    [[ ! $surplus ]] || fail "These members of the ring have no pod: $surplus. $ADVICE"
+    [[ ! $surplus ]] || fail "These members of the ring have no pod: $surplus. $COUNT_ADVICE"
     run_scripts
-    [[ $DELETE_CLAIMS != true ]] || { await ring_has_only_these_pods && for_each DELETE "$claims" "$nodes" \
+    [[ $DELETE_CLAIMS != true ]] || { await ring_has_only_these_pods && delete "$claims" node \
         '[.items[].metadata.name] - (env.PODS / " " | map("data-" + .)) | .[] | select(startswith("data-\(env.NAME)-"))'; }
     say "All $(wc -w <<<"$PODS") nodes are ready"
 }

@@ -19,14 +19,9 @@ subjects: [{kind: ServiceAccount, name: {{ quote .account }}, namespace: {{ quot
 
 {{- define "ilion.jobRules" }}
 {{- $pods := include "ilion.pods" . | splitList " " }}
-{{- $sets := list }}
 {{- $claims := list }}
-{{- range $pods }}
-  {{- $sets = append $sets (regexReplaceAll "-[0-9]+$" . "") | uniq }}
-  {{- $claims = append $claims (print "data-" .) }}
-{{- end }}
+{{- range $pods }}{{ $claims = append $claims (print "data-" .) }}{{ end }}
 - {apiGroups: [apps], resources: [statefulsets], verbs: [list]}
-- {apiGroups: [apps], resources: [statefulsets], verbs: [patch], resourceNames: {{ toJson $sets }}}
 - {apiGroups: [""], resources: [pods], verbs: [list]}
 - {apiGroups: [""], resources: [pods/eviction], verbs: [create], resourceNames: {{ toJson $pods }}}
 - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, patch], resourceNames: {{ toJson $claims }}}

@@ -68,6 +68,17 @@
 {{- end }}
 {{- range $rack, $_ := $racks }}
   {{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $name "-" $rack) }}
+    {{- $datacenter := dict "name" "CASSANDRA_DC" "value" $.Values.cluster.datacenter }}
+    {{- range dig "spec" "template" "spec" "containers" list . }}
+      {{- if and (eq .name "ilion") (not (has $datacenter .env)) }}
+        {{- fail "cluster.datacenter is fixed after the install. Restore its value" }}
+      {{- end }}
+    {{- end }}
+    {{- /* Kubernetes may have changed the spelling of a size in another unit. */}}
+    {{- $size := dig "spec" "volumeClaimTemplates" (list dict) . | first | dig "spec" "resources" "requests" "storage" "" }}
+    {{- if and (hasSuffix "Gi" $size) (regexMatch "^[0-9]+Gi$" $.Values.persistence.size) (ne $size $.Values.persistence.size) }}
+      {{- fail (printf "The StatefulSets have a persistence.size of %s. See the section Grow the volumes of docs/start/kubernetes.md" $size) }}
+    {{- end }}
     {{- /* Release 0.6.0 has the configuration in a ConfigMap. */}}
     {{- $stored := dig "spec" "template" "metadata" "annotations" "ilion/config" "" .
       | default (dig "data" "cassandra.yaml" "" (lookup "v1" "ConfigMap" $.Release.Namespace $name)) }}

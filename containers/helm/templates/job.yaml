@@ -20,6 +20,15 @@
   "helm.sh/hook-delete-policy" "before-hook-creation"
   "helm.sh/hook-output-log-policy" "hook-failed"
   "argocd.argoproj.io/hook-delete-policy" "BeforeHookCreation" }}
+{{- if and (not $applies) .Values.dbUser.password }}
+---
+# The check tries this password before it replaces the stored one, which may be the only copy.
+apiVersion: v1
+kind: Secret
+{{- include "ilion.metadata" (dict "root" . "name" (print $name "-check") "annotations" (merge (dict "helm.sh/hook-weight" "-1") $hooks $policies)) }}
+data:
+  cassandra-password: {{ b64enc .Values.dbUser.password | quote }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -67,7 +76,9 @@ spec:
               "DELETE_CLAIMS" .Values.scaleDown.deleteClaims
               "HAS_UNIQUE_NAME" (ne $suffix "")
               "CLAIM_PATCH" (dict "metadata" (dict "annotations" $claim) | toJson)
-              "ADVICE" (include "ilion.scaleDownAdvice" .) }}
+              "HAS_NEW_PASSWORD" (ne .Values.dbUser.password "")
+              "PASSWORD_ADVICE" "dbUser.password or the Secret must have the current one of the role cassandra. To change it, run ALTER ROLE first"
+              "COUNT_ADVICE" (include "ilion.scaleDownAdvice" .) }}
             - {name: {{ $key }}, value: {{ quote $value }}}
             {{- end }}
           resources:
@@ -90,7 +101,7 @@ spec:
           projected:
             sources:
               - secret:
-                  name: {{ include "ilion.passwordSecret" . | quote }}
+                  name: {{ or $applies (empty .Values.dbUser.password) | ternary (include "ilion.passwordSecret" .) (print $name "-check") | quote }}
                   items: [{key: cassandra-password, path: password}]
                   optional: true
               {{- if .Values.tls.clientEncryption }}

@@ -49,6 +49,8 @@ spec:
     spec:
       {{- include "ilion.pod" . | nindent 6 }}
       serviceAccountName: {{ include "ilion.serviceAccount" . | quote }}
+      # Kubernetes copies the name to this field, and would restore it from there when a rollback removes it.
+      serviceAccount: {{ include "ilion.serviceAccount" . | quote }}
       automountServiceAccountToken: {{ not (empty $generates) }}
       terminationGracePeriodSeconds: 3600 # the preStop hook may wait, and then SIGTERM drains the node
       nodeSelector: {{ toJson $machines }}

@@ -95,6 +95,14 @@ def test_pods_have_access_to_kubernetes_only_to_store_a_random_password(user, ge
     assert pod_of(objects[SET])['automountServiceAccountToken'] == (('Role', 'shop-ilion') in objects) == generates
 
 
+def test_the_check_gets_a_new_password_before_it_is_stored():
+    objects = render('--api-versions=batch/v1/Job', dbUser={'password': 'new'})
+    secrets = next(volume for volume in pod_of(objects['Job', 'shop-ilion-check'])['volumes'] if volume['name'] == 'secrets')
+    secret = objects['Secret', secrets['projected']['sources'][0]['secret']['name']]
+    assert secret['data'] == objects['Secret', 'shop-ilion']['data']
+    assert 'pre-upgrade' in secret['metadata']['annotations']['helm.sh/hook']
+
+
 def test_releases_have_different_tags():
     sets = [nodes for objects in (render(), render(release='blog'), render('--namespace=other'), render(nameOverride='other'))
             for nodes in of_kind(objects, 'StatefulSet').values()]

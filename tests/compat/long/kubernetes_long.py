@@ -256,7 +256,9 @@ class TestThreeZones:
         cluster.failed_upgrade(initDB={'wrong.cql': 'SELECT nothing;'})
         assert 'wrong.cql failed' in cluster.job_log()
         cluster.failed_upgrade(dbUser={'password': 'another'})
-        assert 'lacks the current password' in cluster.job_log()
+        assert 'reject the password' in cluster.job_log('check') and cluster.password() == AWKWARD
+        assert 'is fixed' in cluster.failed_upgrade(cluster={'name': AWKWARD, 'datacenter': 'other'})
+        assert 'Grow the volumes' in cluster.failed_upgrade(persistence={'size': '20Gi'})
 
     def test_rolling_upgrade(self, cluster):
         image, = cluster.kube.run('ctr', '-n', 'k8s.io', 'images', 'ls', '-q', f'name~=ilion:{VERSION}$').split()
@@ -313,6 +315,8 @@ class TestThreeZones:
         cluster.upgrade(replicaCount=5, scaleDown={})
         with cluster.scenario('kubectl scale, then a lower count'):
             cluster.inside('nodetool', 'decommission', pod='ilion-b-1')
+            cluster.failed_upgrade()
+            assert 'ilion-b-1 has left the ring, but keeps its pod' in cluster.job_log('check')
             cluster.kubectl('scale', 'statefulset', 'ilion-a', '--replicas=1')
             cluster.kubectl('wait', '--for=delete', 'pod/ilion-a-1', '--timeout=300s')
             wait_for(lambda: not ready_since(cluster.get('pods')['ilion-b-1']), 'the pod stays ready')
@@ -415,16 +419,41 @@ def test_one_rack_with_a_random_password(kube, namespace):
     wait_for(lambda: renewed in cluster.inside('cat', '/tmp/conf/node.pem'), 'the keystore is not renewed')
 
 
-def test_a_release_of_the_previous_chart(kube, namespace):
-    """It gets the new chart with its old image, then the new image, and then another node."""
-    cluster, tree = namespace, ROOT / 'build/releases' / REVISIONS[PREVIOUS]
+@pytest.fixture
+def previous(kube, namespace):
+    """Returns a function that installs the chart and the image of the previous release, and starts the load."""
+    tree = ROOT / 'build/releases' / REVISIONS[PREVIOUS]
     sh('scripts/build-releases "$1"', REVISIONS[PREVIOUS])
     kube.load_image(given('ILION_TEST_EARLIER', tree / f'dist/ilion-{PREVIOUS}-image.tar',
                           lambda _: sh('BUILD_DIR=build-image "$1/scripts/package" image', tree)))
-    cluster.chart = tree / 'containers/helm'
-    cluster.upgrade(**SMALL, initDB={'shop.cql': SCRIPT})
-    cluster.start_superuser_load()
-    cluster.chart, hosts, password = CHART, cluster.host_ids(), cluster.password()
+
+    def install(*options):
+        namespace.chart = tree / 'containers/helm'
+        namespace.upgrade(*options, **SMALL, initDB={'shop.cql': SCRIPT})
+        namespace.start_superuser_load()
+        namespace.chart = CHART
+        return namespace
+    return install
+
+
+@pytest.mark.parametrize('server_side', ['true', 'false'])
+def test_a_rollback_to_the_previous_chart(previous, server_side):
+    """Its manifests have no replica counts, so requests may fail."""
+    cluster = previous(f'--server-side={server_side}')
+    hosts, password, before = cluster.host_ids(), cluster.password(), cluster.uids('pods')
+    with cluster.scenario(f'Rollback to the chart of {PREVIOUS}, --server-side={server_side}', outage=True):
+        cluster.failed_upgrade(config={'no_such_key': 1}, job={'patienceSeconds': 30})
+        assert len(cluster.uids('pods').items() & before.items()) == 2
+        done = cluster.helm('rollback', 'ilion', 1, f'--timeout={PATIENCE_S}s')
+        assert done.returncode == 0, done.stderr + cluster.job_log()
+        cluster.await_nodes(3)
+    assert (cluster.host_ids(), cluster.password()) == (hosts, password)
+
+
+def test_a_release_of_the_previous_chart(previous):
+    """It gets the new chart with its old image, then the new image, and then another node."""
+    cluster = previous()
+    hosts, password = cluster.host_ids(), cluster.password()
     for tag in PREVIOUS, VERSION:
         with cluster.scenario(f'The new chart with the image of {tag}'):
             done = cluster.helm('upgrade', 'ilion', CHART, '--reuse-values', f'--set=image.tag={tag}', f'--timeout={PATIENCE_S}s')
