@@ -10,7 +10,7 @@ declare -A address uid pods
 
 say() { [[ $* == "$last_line" ]] || echo "$(date +%T) $*" && last_line=$*; }
 fail() { say "$*" && exit 64; }
-health() { curl -s -m 5 "http://${address[$1]}:7199/health" | jq -er '.error // .status' 2>/dev/null || echo 'see its log'; }
+health() { curl -s -m 5 "http://${address[$1]}:7199/health" | jq -er '.error // .status' 2>/dev/null || echo 'see events and log'; }
 # The response, or the error, goes to /tmp/answer.
 send() { curl -sS --fail-with-body -m 60 "$@" >/tmp/answer 2>&1 || ! say "${1##*/} failed: $(tr -s ' \n' ' ' </tmp/answer)"; }
 

@@ -66,6 +66,23 @@
 {{- if and $stopped .Values.scaleDown.check (not .Values.scaleDown.decommission) }}
   {{- fail (printf "This would stop members of the ring: %s. %s" (join " " $stopped) (include "ilion.scaleDownAdvice" .)) }}
 {{- end }}
+{{- /* An install has no check job, and may continue with the volumes of an earlier one. */}}
+{{- $claims := list }}
+{{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
+  {{- $labels := pick (.metadata.labels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component" }}
+  {{- if deepEqual $labels $own }}{{ $claims = append $claims (trimPrefix "data-" .metadata.name) }}{{ end }}
+{{- end }}
+{{- if and .Release.IsInstall $claims }}
+  {{- $unused := $claims }}
+  {{- range include "ilion.pods" . | splitList " " }}{{ $unused = without $unused . }}{{ end }}
+  {{- if eq (len $unused) (len $claims) }}
+    {{- fail (printf "The claims of an earlier install belong to other pods: %s. Set its zones, or delete those claims" (join " " $claims)) }}
+  {{- end }}
+  {{- $stored := dig "data" "cassandra-password" "" (lookup "v1" "Secret" .Release.Namespace $name) }}
+  {{- if and $stored .Values.dbUser.password (ne $stored (b64enc .Values.dbUser.password)) }}
+    {{- fail (printf "The Secret %s of an earlier install has another password. Omit dbUser.password, or delete that Secret" $name) }}
+  {{- end }}
+{{- end }}
 {{- range $rack, $_ := $racks }}
   {{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $name "-" $rack) }}
     {{- $datacenter := dict "name" "CASSANDRA_DC" "value" $.Values.cluster.datacenter }}

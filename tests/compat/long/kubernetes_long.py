@@ -393,6 +393,8 @@ class TestThreeZones:
         wait_for(lambda: not cluster.get('pods') and not cluster.get('services'), 'pods or Services remain')
         shutil.rmtree(cluster.volume_of('ilion-a-0'))
         cluster.kubectl('delete', 'pvc/data-ilion-a-0')
+        assert 'belong to other pods' in cluster.failed_upgrade(zones=[])
+        assert 'has another password' in cluster.failed_upgrade(dbUser={'password': 'stale'})
         cluster.upgrade()
         assert 'shop.cql' not in cluster.job_log()
         with cluster.scenario('After a reinstall'):
