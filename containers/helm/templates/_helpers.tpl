@@ -18,6 +18,17 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: node
 {{- end }}
 
+{{/* The existing objects that have those labels, as JSON. Takes a list of the root and a core kind. */}}
+{{- define "ilion.findOwn" -}}
+{{- $own := include "ilion.nodeLabels" (first .) | fromYaml }}
+{{- $found := list }}
+{{- range (lookup "v1" (last .) (first .).Release.Namespace "").items }}
+  {{- $labels := pick (.metadata.labels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component" }}
+  {{- if deepEqual $labels $own }}{{ $found = append $found . }}{{ end }}
+{{- end }}
+{{- toJson $found }}
+{{- end }}
+
 {{/* An object's metadata. Takes a dictionary with `root`, `name`, and optionally `labels` and `annotations`. */}}
 {{- define "ilion.metadata" -}}
 {{- $root := .root }}

@@ -52,15 +52,12 @@
   {{- end }}
 {{- end }}
 {{- /* The other checks see the cluster only under Helm and Flux. They refuse early what would otherwise fail later. */}}
-{{- $own := include "ilion.nodeLabels" . | fromYaml }}
+{{- $pods := include "ilion.pods" . | splitList " " }}
 {{- $stopped := list }}
-{{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
-  {{- $labels := pick (.metadata.labels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component" }}
-  {{- if and (deepEqual $labels $own) (not (has .metadata.name (include "ilion.pods" $ | splitList " "))) }}
-    {{- $pod := .metadata.name }}
-    {{- range .status.conditions }}
-      {{- if and (eq .type "Ready") (eq .status "True") }}{{ $stopped = append $stopped $pod }}{{ end }}
-    {{- end }}
+{{- range include "ilion.findOwn" (list . "Pod") | fromJsonArray }}
+  {{- $pod := .metadata.name }}
+  {{- range .status.conditions }}
+    {{- if and (eq .type "Ready") (eq .status "True") (not (has $pod $pods)) }}{{ $stopped = append $stopped $pod }}{{ end }}
   {{- end }}
 {{- end }}
 {{- if and $stopped .Values.scaleDown.check (not .Values.scaleDown.decommission) }}
@@ -68,13 +65,14 @@
 {{- end }}
 {{- /* An install has no check job, and may continue with the volumes of an earlier one. */}}
 {{- $claims := list }}
-{{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
-  {{- $labels := pick (.metadata.labels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component" }}
-  {{- if deepEqual $labels $own }}{{ $claims = append $claims (trimPrefix "data-" .metadata.name) }}{{ end }}
+{{- if .Release.IsInstall }}
+  {{- range include "ilion.findOwn" (list . "PersistentVolumeClaim") | fromJsonArray }}
+    {{- $claims = append $claims (trimPrefix "data-" .metadata.name) }}
+  {{- end }}
 {{- end }}
-{{- if and .Release.IsInstall $claims }}
+{{- if $claims }}
   {{- $unused := $claims }}
-  {{- range include "ilion.pods" . | splitList " " }}{{ $unused = without $unused . }}{{ end }}
+  {{- range $pods }}{{ $unused = without $unused . }}{{ end }}
   {{- if eq (len $unused) (len $claims) }}
     {{- fail (printf "The claims of an earlier install belong to other pods: %s. Set its zones, or delete those claims" (join " " $claims)) }}
   {{- end }}
