@@ -2,7 +2,7 @@
 import struct
 import zlib
 
-PREVIOUS = 9  # the protocol version of the previous release
+PREVIOUS = 10  # the protocol version of the previous release
 
 
 def greeting(kind, three, body):
