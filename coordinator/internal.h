@@ -73,7 +73,6 @@ struct coordinator {
     struct build_queue *build_queue; /* derived/ */
     struct key_lock *view_locks;
     struct builder *builder;
-    struct old_index *old_indexes;
 
     struct streams *streams; /* upkeep */
     struct schema_manager *schemas;

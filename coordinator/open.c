@@ -9,7 +9,6 @@
 #include "coordinator/cluster/leases.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/builder.h"
-#include "coordinator/derived/conversion.h"
 #include "coordinator/derived/index/indexes.h"
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/derived/view/views.h"
@@ -125,7 +124,6 @@ void coordinator_start(coordinator *c)
     pruner_start(c);
     sweeper_start(c);
     builder_start(c);
-    conversion_start(c);
     if (c->hints)
         hints_start(c->hints);
     repairs_start(c);
@@ -245,7 +243,6 @@ coordinator *coordinator_close(coordinator *c)
     recovery_free(c->recovery);
     streams_free(c->streams);
     builder_free(c->builder);
-    conversion_free(c);
     key_lock_free(c->view_locks);
     build_queue_free(c->build_queue);
     hints_close(c->hints);

@@ -1,7 +1,6 @@
 /* conversion.h: removes the tables in which releases up to 0.5.0 stored their indexes.
  *
- * Storage builds the new files by itself. Until then, queries use the old table where they can
- * (index/old_index.h), and otherwise scan. A restart before that deletes the old table.
+ * Storage builds the new files by itself. Until then, queries scan.
  *
  * Thread: worker 0.
  */
@@ -10,8 +9,4 @@
 
 /* Call it before the first write to the index's table. A failure is logged, and the next start
  * tries again. */
-void co_fn conversion_retire_old_index(coordinator *c, const table *t, const index_def *ix,
-                                       bool is_starting);
-/* Starts the task that drops the old tables that still serve. */
-void conversion_start(coordinator *c);
-void conversion_free(coordinator *c);
+void co_fn conversion_drop_old_index(coordinator *c, const table *t, const index_def *ix);

@@ -67,7 +67,7 @@ void co_fn derived_before_publish(coordinator *c, const schema *old, const schem
         if (old && schema_table_by_id(old, &t->id))
             continue;
         for (unsigned k = 0; k < t->n_indexes; k++)
-            conversion_retire_old_index(c, t, &t->indexes[k], !old);
+            conversion_drop_old_index(c, t, &t->indexes[k]);
         if (t->view)
             queue_build(c, &t->id);
     }

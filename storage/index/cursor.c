@@ -199,15 +199,6 @@ int co_fn index_cursor_pass_older(index_cursor *c, bytes until, int64_t timestam
     return r;
 }
 
-static bool is_left_to_caller(const lookup *x, const sstable *of)
-{
-    if (sstable_generation(of) >= x->q.scanned_generation)
-        return false;
-    attached_file *f = lookup_find_file(x, of);
-    attached_file_unref(f);
-    return !f;
-}
-
 static void add_sources(index_cursor *c, const table_version *v)
 {
     c->heap = xmalloc((v->n_memtables + v->n_sstables) * sizeof *c->heap);
@@ -217,7 +208,7 @@ static void add_sources(index_cursor *c, const table_version *v)
                 BYTES_EMPTY, .memtable = memtable_source_new(&c->x, v->memtables[i], i == 0)};
     for (unsigned i = 0; i < v->n_sstables; i++) {
         bytes first = sstable_get_stats(v->sstables[i])->min_key;
-        if (!lookup_is_past_key(&c->x, first) && !is_left_to_caller(&c->x, v->sstables[i]))
+        if (!lookup_is_past_key(&c->x, first))
             c->heap[c->n++] = (source){first, .sstable = v->sstables[i]};
     }
     make_heap(c);

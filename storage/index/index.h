@@ -23,8 +23,6 @@ void co_fn storage_set_indexers(storage *s, const uuid *table, indexer *const *a
 int co_fn storage_rebuild_index(storage *s, const uuid *table, uint64_t number, err_info *err);
 /* Whether the rows from before the index's declaration are indexed. Any worker. */
 bool storage_has_built_index(storage *s, const uuid *table, uint64_t number);
-/* Returns a generation above those of all present SSTables, and below those of later ones. */
-uint64_t storage_mark_generation(storage *s);
 
 typedef struct terms_file_info {
     const char *sstable_path;
@@ -58,8 +56,6 @@ typedef struct index_lookup {
     bytes partition; /* the prefix of the only partition that is asked for; or null */
     bytes start;     /* the storage key that the cursor will seek first */
     int64_t now_s;   /* values that have expired by then may be left out */
-    /* SSTables of earlier generations are not scanned, because the caller has their candidates. */
-    uint64_t scanned_generation;
 } index_lookup;
 
 typedef struct index_estimate {

@@ -31,11 +31,6 @@ bool storage_has_built_index(storage *s, const uuid *table, uint64_t number)
     return attached_is_built(table_find(s, table), &terms_kind, number);
 }
 
-uint64_t storage_mark_generation(storage *s)
-{
-    return files_next_generation(s);
-}
-
 unsigned storage_list_terms_files(storage *s, const uuid *table, const storage_index *index,
                                   arena *a, const terms_file_info **ret)
 {

@@ -130,53 +130,25 @@ void candidates_init(candidates *x, const index_query *q)
 
 int candidates_open(candidates *x)
 {
-    x->old = old_index_open(&x->q, &x->lookup);
     return index_cursor_open(x->q.c->storage, x->q.rq, &x->lookup, &x->cursor);
 }
 
 void candidates_done(candidates *x)
 {
     index_cursor_close(x->cursor);
-    index_cursor_close(x->replaced);
-    old_index_close(x->old);
     buf_done(&x->at);
 }
 
 /* ---- the next one ---- */
-
-/* From now on, the cursor scans the SSTables that lack files. */
-static int do_without_old_index(candidates *x)
-{
-    old_index_close(x->old);
-    x->old = NULL;
-    x->replaced = x->cursor;
-    x->cursor = NULL;
-    x->lookup.scanned_generation = 0;
-    x->jumps++;
-    return index_cursor_open(x->q.c->storage, x->q.rq, &x->lookup, &x->cursor);
-}
-
-/* The first key of the cursor or of the old index. */
-static int co_fn seek_both(candidates *x, bytes *ret)
-{
-    bytes old = BYTES_NULL;
-    int r = x->old ? old_index_seek(x->old, buf_view(&x->at), &old) : 0;
-    if (r == OLD_INDEX_GIVES_UP)
-        r = do_without_old_index(x);
-    if (r < 0 || (r = index_cursor_seek(x->cursor, buf_view(&x->at), ret)) < 0)
-        return r;
-    const bool is_old = old.p && (!ret->p || bytes_cmp(old, *ret) < 0);
-    x->found = is_old ? (found_row){0} : index_cursor_found(x->cursor);
-    *ret = is_old ? old : *ret;
-    return 0;
-}
 
 /* The first key of the index within the command's ranges; null: there is none. */
 static int co_fn seek_key(candidates *x, bytes *ret)
 {
     for (;;) {
         const uint64_t omissions = index_cursor_omissions(x->cursor);
-        int r = seek_both(x, ret);
+        int r = index_cursor_seek(x->cursor, buf_view(&x->at), ret);
+        if (r == 0)
+            x->found = index_cursor_found(x->cursor);
         bytes next = r == 0 && ret->p ? read_command_skip(x->q.cmd, *ret, &x->range) : BYTES_NULL;
         x->jumps += next.p || (r == 0 && index_cursor_omissions(x->cursor) != omissions);
         if (!next.p)

@@ -6,20 +6,18 @@
 #pragma once
 #include "coordinator/derived/index/index_scan.h"
 #include "coordinator/derived/index/indexer.h"
-#include "coordinator/derived/index/old_index.h"
+#include "storage/index/index.h"
 
 typedef struct candidates {
     index_query q;
     index_search search;
     table_indexer indexer;
     index_lookup lookup;
-    index_cursor *cursor;   /* NULL until it is opened */
-    old_index_cursor *old;  /* has the candidates of the SSTables that lack files; or NULL */
-    index_cursor *replaced; /* the cursor that went with `old`; earlier candidates refer to it */
-    found_row found;        /* of the last candidate; valid until the next */
-    buf at;                 /* the least storage key that is still of interest */
-    uint64_t jumps;         /* grows whenever a candidate may have been passed over */
-    uint32_t range;         /* the first of the command's ranges that has not been passed */
+    index_cursor *cursor; /* NULL until it is opened */
+    found_row found;      /* of the last candidate; valid until the next */
+    buf at;               /* the least storage key that is still of interest */
+    uint64_t jumps;       /* grows whenever a candidate may have been passed over */
+    uint32_t range;       /* the first of the command's ranges that has not been passed */
 } candidates;
 
 /* Prepares the lookup, from the command's start or resume position. */
