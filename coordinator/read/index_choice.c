@@ -9,7 +9,6 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/read/read.h"
 #include "coordinator/replicas/gather.h"
-#include "gossip/releases.h"
 
 enum {
     ASKED_MAX = 2, /* so that one slow replica delays nothing */
@@ -46,7 +45,7 @@ void read_prefer_indexed(coordinator *c, env *e, const replicated_read *q, uint1
 
 /* ---- clauses ---- */
 
-/* Lists the replicas of the read's first token that can answer, the closest first. */
+/* Lists the replicas of the read's first token that are up, the closest first. */
 static unsigned list_planners(coordinator *c, request *rq, replica_plan *p, const read_command *cmd,
                               uint16_t *ret)
 {
@@ -55,12 +54,9 @@ static unsigned list_planners(coordinator *c, request *rq, replica_plan *p, cons
     bytes token = cmd->key.p ? token_of(r->partitioner, cmd->key, room) : BYTES_EMPTY;
     if (!cmd->key.p && r->n_tokens)
         token = r->tokens[read_first_token(r, cmd, rq->arena) % r->n_tokens].token;
-    unsigned all = plan_make(p, rq, token) == 0 ? plan_read_order(p, ret) : 0, n = 0;
-    proximity_sort(current_proximity(c, rq->env), r, env_mono_us(rq->env), ret, all);
-    read_prefer_indexed(c, rq->env, &(replicated_read){.command = cmd, .plan = *p}, ret, all);
-    for (unsigned i = 0; i < all; i++)
-        if (ret[i] == r->local || r->endpoints[ret[i]].release >= RELEASE_0_7)
-            ret[n++] = ret[i];
+    const unsigned n = plan_make(p, rq, token) == 0 ? plan_read_order(p, ret) : 0;
+    proximity_sort(current_proximity(c, rq->env), r, env_mono_us(rq->env), ret, n);
+    read_prefer_indexed(c, rq->env, &(replicated_read){.command = cmd, .plan = *p}, ret, n);
     return n;
 }
 
@@ -72,31 +68,19 @@ static const gather_reply *find_answer(const gather *g)
     return NULL;
 }
 
-/* The same clauses for all rows of the table. */
-static read_command whole_table(const read_command *cmd)
-{
-    return (read_command){.table = cmd->table,
-                          .partitioner = cmd->partitioner,
-                          .limit = cmd->limit,
-                          .partition_limit = UINT32_MAX,
-                          .now_s = cmd->now_s,
-                          .index = cmd->index};
-}
-
-/* Returns the position of the clause that a replica has chosen, or 0 if none has answered. If no
- * replica can be asked, this node chooses by its own part of the table. */
+/* Returns the position of the clause that a replica has chosen, or 0 if none has answered. */
 static unsigned co_fn ask_replicas(coordinator *c, request *rq, replica_plan *p,
                                    const read_command *cmd)
 {
     uint16_t order[RING_NODES_MAX];
     const unsigned planners = list_planners(c, rq, p, cmd, order);
-    const read_command asked = planners ? *cmd : whole_table(cmd);
-    order[0] = planners ? order[0] : (uint16_t)p->ring->local;
+    if (!planners)
+        return 0;
     const unsigned n = order[0] == p->ring->local ? 1 : MIN(planners, ASKED_MAX);
     gather *g = gather_new(c, rq, p->ring, coordinator_client_deadline(rq, c->timeouts.read_us));
     const int64_t until_us = MIN(g->deadline, g->begun_us + c->timeouts.read_us / PATIENCE);
     buf body = {0};
-    read_command_encode(&asked, &body);
+    read_command_encode(cmd, &body);
     const bytes question = gather_keep(g, &body);
     for (unsigned i = 0; i < n; i++)
         gather_ask(g, order[i], VERB_INDEX_PLAN, question);
@@ -133,8 +117,7 @@ const read_request *read_choose_index(coordinator *c, request *rq, const read_re
     replica_plan p = {.ring = r, .cl = q->cl};
     if (plan_set_keyspace(&p, current_keyspace(c, rq, q->keyspace), &ignored) < 0)
         return q;
-    if (plan_need(p.replication, p.cl, r->endpoints[r->local].dc) <= 1 &&
-        !ring_find_earlier(r, RELEASE_0_7))
+    if (plan_need(p.replication, p.cl, r->endpoints[r->local].dc) <= 1)
         return q;
     return with_one_clause(q, ask_replicas(c, &own, &p, q->command), rq->arena);
 }

@@ -97,7 +97,7 @@ static void co_fn compare_digests(spread *x)
     const read_command *cmd = x->of->read->command;
     uint8_t digest[16];
     buf body = {0};
-    replica_digest(x->of->read->plan.ring, cmd, x->of->result, digest);
+    read_result_digest(cmd, x->of->result, digest);
     digest_body_encode(digest, &body);
     bytes expected = buf_finish(&body, x->rq->arena);
     read_command_encode(cmd, &body);

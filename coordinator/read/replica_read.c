@@ -68,19 +68,18 @@ static atomic_uint *scans_without_digests(const reading *x)
     return request_stats_scans_without_digests(x->c, x->rq->env, &x->q->command->table);
 }
 
-/* Whether a scan asks this replica only for a digest. An index query seldom returns much, and at
- * EACH_QUORUM no spare replica could replace the one that has the data. */
-static bool scan_takes_digest(const reading *x, uint16_t endpoint)
+/* Whether a scan asks its other replicas only for digests. An index query seldom returns much, and
+ * at EACH_QUORUM no spare replica could replace the one that has the data. */
+static bool scan_takes_digests(const reading *x)
 {
-    const replica_plan *p = &x->q->plan;
-    return !x->q->command->index.value.p && p->cl != CL_EACH_QUORUM &&
-           p->ring->endpoints[endpoint].release >= RELEASE_0_7 && !*scans_without_digests(x);
+    return !x->q->command->index.value.p && x->q->plan.cl != CL_EACH_QUORUM &&
+           !*scans_without_digests(x);
 }
 
 static void reading_ask(reading *x, unsigned i, bool data)
 {
     verb v = data ? VERB_READ : VERB_READ_HASH;
-    if (!x->q->command->key.p && (data || !scan_takes_digest(x, x->order[i])))
+    if (!x->q->command->key.p && (data || !scan_takes_digests(x)))
         v = VERB_RANGE_READ;
     gather_ask(x->replies, x->order[i], v, x->question);
 }
@@ -252,7 +251,7 @@ static bool all_agree(const reading *x)
 {
     for (read_answer *a = x->answers; a < x->answers + x->n_answers; a++)
         if (a->data)
-            replica_digest(x->replies->ring, x->q->command, a->data, a->digest);
+            read_result_digest(x->q->command, a->data, a->digest);
     for (unsigned i = 1; i < x->n_answers; i++)
         if (memcmp(x->answers[i].digest, x->answers[0].digest, 16))
             return false;

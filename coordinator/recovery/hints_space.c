@@ -18,8 +18,7 @@ static const endpoint *find_expendable(const hints *h, const ring *r, const uuid
 {
     const int i = hints_find_endpoint(r, host);
     const endpoint *e = i < 0 ? NULL : &r->endpoints[i];
-    const bool will_fetch =
-        e && e->release >= RELEASE_0_7 && repair_automatic_options(h->c).enabled;
+    const bool will_fetch = e && repair_automatic_options(h->c).enabled;
     return will_fetch && !e->alive && !hint_store_is_pinned(h->store, host) ? e : NULL;
 }
 

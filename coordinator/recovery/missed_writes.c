@@ -57,7 +57,7 @@ static bool can_fetch(coordinator *c, const ring *r, const endpoint *e)
 {
     const bool knows_tables = e == &r->endpoints[r->local] ||
                               uuid_eq(e->schema_version, current_schema(c, c->home)->version);
-    return e->alive && e->placed && e->release >= RELEASE_0_7 && knows_tables && !r->other;
+    return e->alive && e->placed && knows_tables && !r->other;
 }
 
 /* The report has an age in place of a time, so the clocks need not agree. */

@@ -192,13 +192,10 @@ int co_fn repair_changes(coordinator *c, const repair_part *p, repair_sums *sums
 /* ---- since a time ---- */
 
 /* A table without the commit log may have lost older writes too. A time in the future shows that
- * the clock was wrong. Release 0.6.0 lists changes only by rounds. */
+ * the clock was wrong. */
 static bool may_rely_on_time(const coordinator *c, const repair_part *p, int64_t since_s)
 {
-    bool may = since_s && since_s <= env_now_us(c->home) / 1000000 && p->table->in->durable_writes;
-    for (unsigned i = 0; i < p->n_others; i++)
-        may &= p->ring->endpoints[p->others[i]].release >= RELEASE_0_7;
-    return may;
+    return since_s && since_s <= env_now_us(c->home) / 1000000 && p->table->in->durable_writes;
 }
 
 /* Returns how far the slowest clock of the other replicas is behind this node's. */

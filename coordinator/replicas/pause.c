@@ -13,7 +13,7 @@ enum {
     RESPONSE_US = 5000000,
     POLL_US = 5000,
 };
-/* For pause_body.mode of PAUSE_BEGIN. Release 0.6.0 gives a brief pause the full lease. */
+/* For pause_body.mode of PAUSE_BEGIN. */
 enum { PAUSE_WHOLE_KEYSPACE = 1, PAUSE_BRIEF = 2 };
 
 static const uuid ALL_TABLES;

@@ -298,15 +298,6 @@ int co_fn replica_handle_read(void *arg, request *rq, const message *q, buf *rep
     return r;
 }
 
-void replica_digest(const ring *r, const read_command *cmd, const read_result *result,
-                    uint8_t ret[16])
-{
-    if (ring_find_earlier(r, RELEASE_0_7))
-        read_result_digest_0_6(cmd, result, ret);
-    else
-        read_result_digest(cmd, result, ret);
-}
-
 int co_fn replica_handle_digest(void *arg, request *rq, const message *q, buf *reply)
 {
     read_command cmd;
@@ -314,7 +305,7 @@ int co_fn replica_handle_digest(void *arg, request *rq, const message *q, buf *r
     uint8_t digest[16];
     int r = read_asked(arg, rq, q, &cmd, &result);
     if (r == 0) {
-        replica_digest(current_ring(arg, rq->env), &cmd, result, digest);
+        read_result_digest(&cmd, result, digest);
         digest_body_encode(digest, reply);
     }
     return r;

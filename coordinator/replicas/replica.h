@@ -36,9 +36,6 @@ int co_fn replica_answer_read(coordinator *c, request *rq, const message *q, rea
 /* Runs before every handler (messaging_guard). ERR_BOOTSTRAPPING: the sender's ring is outdated, or
  * this node does not have its rows yet. ERR_REFUSED: it does not know the ring yet. */
 int replica_admit(void *arg, request *rq, const message *q);
-/* The digest that all nodes of this ring compute of a result. */
-void replica_digest(const ring *r, const read_command *cmd, const read_result *result,
-                    uint8_t ret[16]);
 /* Handlers of verbs. */
 int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf *reply);
 int co_fn replica_handle_read(void *arg, request *rq, const message *q, buf *reply);

@@ -229,11 +229,10 @@ static void assign_predecessor(planner *x, const replicas *current, const replic
         endpoint_may_lack_rows(&r->endpoints[sender]) || (position >= losing.n && current->n > 1);
 }
 
-/* A receiver of release 0.6.0 would wait for such a data center, and the change would never end. */
+/* Whether the new replication omits the data center, and none of its members is up. */
 static bool is_abandoned(const ring *r, const replication *to, const char *dc)
 {
-    if (to->strategy != STRATEGY_NETWORK_TOPOLOGY || replication_in_dc(to, dc) ||
-        ring_find_earlier(r, RELEASE_0_7))
+    if (to->strategy != STRATEGY_NETWORK_TOPOLOGY || replication_in_dc(to, dc))
         return false;
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
         if (e->alive && e->placed && !strcmp(e->dc, dc))

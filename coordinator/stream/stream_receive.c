@@ -144,9 +144,8 @@ static int co_fn ask_sender(stream_session *x, stream_job *j, request *rq, verb 
                       .max_bytes = stream_wanted_bytes(stream_yields(x->c)),
                       .n_ranges = left.n,
                       .ranges = left.p,
-                      .left_bytes = j->left_bytes};
-    if (j->sender->release >= RELEASE_0_7)
-        o.sstable_format = (uint8_t)storage_format(x->c->storage);
+                      .left_bytes = j->left_bytes,
+                      .sstable_format = (uint8_t)storage_format(x->c->storage)};
     buf body = {0};
     if (v == VERB_STREAM_SECTIONS)
         window_order_encode(&(window_order){j->window, o}, &body);

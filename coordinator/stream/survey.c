@@ -43,21 +43,16 @@ static held_ranges decode_answer(bytes body, arena *a)
     return in.bad ? (held_ranges){0} : x;
 }
 
-/* Returns what each endpoint holds. Gossip answers for release 0.6.0. */
+/* Returns what each endpoint holds. */
 static held_ranges *co_fn ask_members(coordinator *c, request *rq, ring *r, const keyspace *ks)
 {
     held_ranges *of = arena_array(rq->arena, held_ranges, r->n_endpoints);
     gather *g = gather_new(c, rq, r, env_mono_us(c->home) + ASK_US);
     const bytes name = arena_copy(&g->memory, bytes_str(ks->name));
-    const key_ranges none = {0}, all = key_ranges_complement(none, rq->arena);
     for (unsigned i = 0; i < r->n_endpoints; i++) {
         const endpoint *e = &r->endpoints[i];
-        if (i == r->local || !e->placed || !e->alive)
-            continue;
-        if (e->release >= RELEASE_0_7)
+        if (i != r->local && e->placed && e->alive)
             gather_ask(g, (uint16_t)i, VERB_RANGES_HELD, name);
-        else
-            of[i] = (held_ranges){true, all, all, e->unstreamed || e->is_unrepaired ? none : all};
     }
     gather_wait_all(g);
     for (unsigned i = 0; i < g->n; i++)

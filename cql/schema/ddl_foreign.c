@@ -206,7 +206,7 @@ bool foreign_is_described(const ast_properties *all)
 /* ---- classes and keys in the maps of a table ---- */
 
 #define STCS "SizeTieredCompactionStrategy"
-#define NOT_UPGRADED "it requires all nodes to be upgraded, and max_sstable_format 3"
+#define NEEDS_FORMAT_3 "it requires max_sstable_format 3"
 #define CLASS(property, name, instead, effect, ...)                                                \
     {                                                                                              \
         property, name, instead, name " is read as " instead ": " effect,                          \
@@ -227,9 +227,9 @@ static const struct foreign_class {
     CLASS("compaction", "TieredCompactionStrategy", STCS,
           "SSTables do not move between kinds of storage", "tiering_strategy", "config",
           "max_tier_ages"),
-    CLASS("compression", "LZ4WithDictsCompressor", "LZ4Compressor", NOT_UPGRADED, NULL),
-    CLASS("compression", "ZstdWithDictsCompressor", "ZstdCompressor", NOT_UPGRADED, NULL),
-    CLASS("compression", "ZstdDictionaryCompressor", "ZstdCompressor", NOT_UPGRADED,
+    CLASS("compression", "LZ4WithDictsCompressor", "LZ4Compressor", NEEDS_FORMAT_3, NULL),
+    CLASS("compression", "ZstdWithDictsCompressor", "ZstdCompressor", NEEDS_FORMAT_3, NULL),
+    CLASS("compression", "ZstdDictionaryCompressor", "ZstdCompressor", NEEDS_FORMAT_3,
           "training_max_dictionary_size", "training_max_total_sample_size"),
 };
 
@@ -260,14 +260,6 @@ static bool remove_key(option_list *l, const char *key)
     return l->n < before;
 }
 
-/* Release 0.6.0 lacks the compressors with dictionaries, and a node that still writes its format
- * may return to it. */
-static bool has_dictionaries(const ddl_step *s)
-{
-    return coordinator_writes_dictionaries(s->d->q->c) &&
-           !ring_find_earlier(s->d->ring, RELEASE_0_7);
-}
-
 static int translate_class(ddl_step *s, const char *property, const char *key, option_list *l)
 {
     const char *given = options_get((options){l->n, l->p}, key);
@@ -277,7 +269,7 @@ static int translate_class(ddl_step *s, const char *property, const char *key, o
     if (!strcmp(property, "compression") && !strncmp(name, "Encrypt", strlen("Encrypt")))
         return err_set(s->rq->err, ERR_CONFIG, ENCRYPTION_REFUSAL,
                        "the encrypting compressor and its options");
-    if (!strcmp(property, "compression") && has_dictionaries(s))
+    if (!strcmp(property, "compression") && coordinator_writes_dictionaries(s->d->q->c))
         return 0;
     for (const struct foreign_class *c = classes; c < classes + ARRAY_LEN(classes); c++) {
         if (strcmp(c->property, property) != 0 || strcmp(c->name, name) != 0)

@@ -181,8 +181,6 @@ int read_result_decode(bytes encoded, arena *a, read_result *ret, err_info *e);
  * the command: rows normalized, without what the partition's deletion and range tombstones cover.
  * An expired cell counts as the tombstone that a compaction makes of it. */
 void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16]);
-/* The digest of release 0.6.0, in which an expired cell differs from a tombstone. */
-void read_result_digest_0_6(const read_command *c, const read_result *r, uint8_t ret[16]);
 
 /* Ends the answer of one replica whose digest is also that of the others. They were compared up to
  * the last row; what follows one that filled the limit is for the next read to find out, whatever

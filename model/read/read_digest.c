@@ -10,11 +10,11 @@
 
 typedef struct digester {
     const read_command *command;
-    int64_t now_s; /* a cell that has expired by then counts as a tombstone */
     buf content;
     arena scratch;
 } digester;
 
+/* A cell that has expired by now_s counts as a tombstone. */
 static void digest_cell(buf *out, const cell *c, int64_t now_s)
 {
     const uint8_t flags =
@@ -125,13 +125,13 @@ static void digest_partition(digester *d, const partition *p, bool open)
     size_t head = out->n;
     if (p->static_row && !row_is_empty(p->static_row)) {
         buf_u8(out, 's');
-        digest_row(out, p->static_row, d->now_s);
+        digest_row(out, p->static_row, d->command->now_s);
     }
     for (uint32_t i = 0; i < p->n_rows; i++) {
         if (row_is_empty(p->rows[i]))
             continue;
         buf_u8(out, 'r');
-        digest_row(out, p->rows[i], d->now_s);
+        digest_row(out, p->rows[i], d->command->now_s);
     }
     digest_ranges(out, d->command, p, open, &d->scratch);
     if (out->n == head && deletion_is_none(p->deletion))
@@ -144,9 +144,9 @@ static void digest_end(buf *out, const read_command *c, const read_result *r)
         buf_u8(out, r->partition_finished ? 'f' : 'm');
 }
 
-static void digest_at(const read_command *c, const read_result *r, int64_t now_s, uint8_t ret[16])
+void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16])
 {
-    digester d = {c, now_s};
+    digester d = {c};
     arena_init(&d.scratch, 1024);
     for (uint32_t i = 0; i < r->n_partitions; i++)
         digest_partition(&d, &r->partitions[i],
@@ -155,14 +155,4 @@ static void digest_at(const read_command *c, const read_result *r, int64_t now_s
     hash_xxh128(buf_view(&d.content), ret);
     buf_done(&d.content);
     arena_done(&d.scratch);
-}
-
-void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16])
-{
-    digest_at(c, r, c->now_s, ret);
-}
-
-void read_result_digest_0_6(const read_command *c, const read_result *r, uint8_t ret[16])
-{
-    digest_at(c, r, INT64_MIN, ret);
 }

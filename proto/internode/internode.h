@@ -332,8 +332,8 @@ typedef struct stream_order {
     uint32_t n_ranges;
     const key_range *ranges; /* sorted, disjoint */
     uint64_t left_bytes;     /* as the last page of it told; 0: there was none */
-    /* The newest SSTable format of which the receiver takes blocks. 0 is not sent, as release 0.6.0
-     * requires, and means format 2. */
+    /* The newest SSTable format of which the receiver takes blocks. 0 is not sent, and means
+     * format 2. */
     uint8_t sstable_format;
 } stream_order;
 typedef struct stream_page {

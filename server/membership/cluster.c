@@ -22,7 +22,7 @@
 #include "server/native/connection.h"
 #include "server/observe/storage_guards.h"
 #include "server/observe/tracing.h"
-#include "storage/maintenance/maintenance.h"
+#include "storage/storage.h"
 
 /* What a worker leaves unsent to a peer. All workers together stay within a quarter of the shared
  * request budget. */
@@ -114,20 +114,6 @@ static void tell_clients(void *arg, ring_news news, const endpoint *e)
     events_address(arg, events[news].kind, events[news].change, e->rpc_address, e->native_port);
 }
 
-/* Release 0.6.0 cannot read the newest SSTable format, so any node may go back to it until all have
- * been upgraded. */
-static void raise_format_if_due(node *n)
-{
-    if (n->cluster->allows_new_format && !ring_find_earlier(n->ring, RELEASE_0_7))
-        storage_raise_format(n->storage);
-}
-
-void cluster_allow_new_format(node *n)
-{
-    n->cluster->allows_new_format = true;
-    raise_format_if_due(n);
-}
-
 static void take_ring(void *arg, ring *r)
 {
     node *n = arg;
@@ -140,7 +126,6 @@ static void take_ring(void *arg, ring *r)
     ring_unref(n->ring);
     n->ring = r;
     membership_see_ring(n->cluster->membership, r);
-    raise_format_if_due(n);
 }
 
 static void take_change(void *arg, const gossip_change *c)

@@ -68,7 +68,8 @@ typedef struct cleanup_cursor {
 int co_fn storage_cleanup_step(storage *s, cleanup_cursor *c, err_info *err);
 /* Returns the format of new SSTables. Any thread. */
 unsigned storage_format(const storage *s);
-/* From now on, new SSTables have the newest format, if the options allow that. */
+/* From now on, new SSTables have the newest format, if the options allow that. Releases before
+ * 0.7.0 cannot read it, so call this only once no failed start would take the node back to one. */
 void storage_raise_format(storage *s);
 /* Rewrites the SSTables whose format is not storage_format, or with `all` every SSTable, one at a
  * time. A nonzero created_s limits this to those created by that time, in seconds since 1970. */

@@ -5,8 +5,8 @@
 #pragma once
 #include "server/backup/restore/order.h"
 
-/* The numbers are part of the internode protocol. The last two phases are new in 0.7.0. Their
- * answers, and that of the first, end with the node's room: the bytes that it can still stage. */
+/* The numbers are part of the internode protocol. The answers of the first phase and of the last
+ * two end with the node's room: the bytes that it can still stage. */
 typedef enum fetch_phase {
     FETCH_PREPARE, /* sets aside earlier attempts' pieces; if space is tight, links the originals */
     FETCH_FILES,   /* answers with the index and the fault of each file that is lost */

@@ -110,7 +110,6 @@ static void co_fn lose_one_row_of_many(small_ring *r)
 
 typedef struct pull {
     int64_t age_s;
-    bool has_old_release;
     repair_sums *sums;
 } pull;
 
@@ -124,7 +123,6 @@ static int co_fn pull_recent(coordinator *c, request *rq, const table *unused, c
     const repair_part part = {
         schema_table(s, "m", "t"), r, &other, 1, BYTES_EMPTY, .pull = true, .stop = &stop};
     (void)unused;
-    r->endpoints[other].release = x->has_old_release ? RELEASE_0_6 : RELEASE_0_7;
     int result =
         repair_recent(c, &part, env_now_us(rq->env) / 1000000 - x->age_s, x->sums, rq->err);
     ring_unref(r);
@@ -132,10 +130,10 @@ static int co_fn pull_recent(coordinator *c, request *rq, const table *unused, c
     return result;
 }
 
-static uint64_t co_fn count_compared(small_ring *r, int64_t age_s, bool has_old_release)
+static uint64_t co_fn count_compared(small_ring *r, int64_t age_s)
 {
     repair_sums sums = {0};
-    check(small_ring_call(r, TORN, pull_recent, &(pull){age_s, has_old_release, &sums}) == 0);
+    check(small_ring_call(r, TORN, pull_recent, &(pull){age_s, &sums}) == 0);
     return sums.entries;
 }
 
@@ -143,10 +141,9 @@ static void co_fn compare_since_several_times(small_ring *r)
 {
     write_old_rows(r, BATCH_ROWS);
     write_row_to_lose(r, -1);
-    check(count_compared(r, 0, false) == 1);
-    check(count_compared(r, HOUR_S, false) == BATCH_ROWS + 1);
-    check(count_compared(r, -HOUR_S, false) == BATCH_ROWS + 1);
-    check(count_compared(r, 0, true) == BATCH_ROWS + 1);
+    check(count_compared(r, 0) == 1);
+    check(count_compared(r, HOUR_S) == BATCH_ROWS + 1);
+    check(count_compared(r, -HOUR_S) == BATCH_ROWS + 1);
 }
 
 /* ---- what is fetched ---- */

@@ -1,6 +1,5 @@
 /* A scan fetches its rows from one replica, and digests from the others. Replicas with the same
  * writes have equal digests. */
-#include "coordinator/cluster/versions.h"
 #include "tests/unit/coordinator/moving_rows.h"
 #include "tests/unit/test_main.h"
 
@@ -45,21 +44,6 @@ static void co_fn scan_around_a_mismatch(small_ring *r)
     check(count_senders(r, VALUES + 1) == 0);
 }
 
-static int make_one_peer_old(node *n, err_info *err)
-{
-    ring *r = current_ring(n->coordinator, n->home);
-    (void)err;
-    r->endpoints[(r->local + 1) % r->n_endpoints].release = RELEASE_0_6;
-    return 0;
-}
-
-static void co_fn scan_with_an_old_peer(small_ring *r)
-{
-    fill(r);
-    moving_call(r, 0, make_one_peer_old);
-    check(count_senders(r, VALUES) == 1);
-}
-
 /* Compaction turns the expired cells of one replica into tombstones. */
 static void co_fn expire_and_compact_one(small_ring *r)
 {
@@ -85,28 +69,14 @@ static void co_fn read_expired_cells(small_ring *r)
     check(count_mismatches(r) == 0);
 }
 
-/* The previous release tells an expired cell from a tombstone, so all nodes must. */
-static void co_fn read_expired_cells_with_an_old_peer(small_ring *r)
-{
-    expire_and_compact_one(r);
-    for (unsigned i = 0; i < 3; i++)
-        moving_call(r, i, make_one_peer_old);
-    check(count_mismatches(r) == 1);
-}
-
 RING_TEST(an_expired_cell_equals_its_tombstone, NO_HINTS, read_expired_cells)
-RING_TEST(a_ring_of_two_releases_keeps_the_old_digests, NO_HINTS,
-          read_expired_cells_with_an_old_peer)
 RING_TEST(only_a_mismatch_fetches_rows, NO_HINTS, scan_around_a_mismatch)
-RING_TEST(the_previous_release_sends_rows, NO_HINTS, scan_with_an_old_peer)
 
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_mismatch_fetches_rows),
-        cmocka_unit_test(the_previous_release_sends_rows),
         cmocka_unit_test(an_expired_cell_equals_its_tombstone),
-        cmocka_unit_test(a_ring_of_two_releases_keeps_the_old_digests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
