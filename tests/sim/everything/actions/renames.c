@@ -20,6 +20,15 @@ static bool is_quiet(const step *s)
            world_ring_is_calm(w);
 }
 
+/* The first step of the manual's procedure. While a renamed node is no replica, the others repair
+ * without it and purge their tombstones. So it must have every deletion before. */
+static void co_fn prepare_replicas(step *s)
+{
+    EACH_SPACE (s->world, k)
+        space_repair(s->world, k);
+    maintenance_run_everywhere(s, "cleanup");
+}
+
 /* Returns a member, or NULL if the cluster has not become quiet. */
 static host *co_fn begin_rename(step *s)
 {
@@ -31,6 +40,7 @@ static host *co_fn begin_rename(step *s)
     w->clients_pause = true;
     for (const used_feature *u = w->features; u < w->features + w->n_features; u++)
         AWAIT(w, !u->requests);
+    prepare_replicas(s);
     w->ring_changes.running++;
     world_note(w, "renamed");
     AWAIT(w, world_members_are_up(w));
