@@ -107,7 +107,7 @@ static int co_fn take_page(search *x, paged_read *from, uint64_t rows)
     read_result *page;
     int n = 0;
     from->cmd.limit = rows < PAGE_ROWS_MAX ? (uint32_t)rows : PAGE_ROWS_MAX;
-    from->cmd.max_bytes = PAGE_BYTES | READ_END_TOLD;
+    from->cmd.max_bytes = PAGE_BYTES;
     int r = read_scratch(x, &from->cmd, 1, &page);
     if (r < 0)
         return r;

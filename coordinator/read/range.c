@@ -399,7 +399,7 @@ static void limit_group(const range_read *x, piece *g)
     if (c->limit != UINT32_MAX)
         c->limit = (uint32_t)MIN(c->limit, 2 * (uint64_t)c->limit / x->n_pieces + GROUP_ROWS_MIN);
     if (c->max_bytes > GROUP_BYTES_MIN && x->n_pieces > GROUPS_OF_FULL_SIZE)
-        c->max_bytes = MAX(share, GROUP_BYTES_MIN) | (c->max_bytes & READ_END_TOLD);
+        c->max_bytes = MAX(share, GROUP_BYTES_MIN);
     g->only.p = g->ranges;
     c->only = &g->only;
     g->read.command = c;

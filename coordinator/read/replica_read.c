@@ -123,8 +123,12 @@ static void speculate(reading *x)
 static gather *open_gather(reading *x, int64_t deadline)
 {
     gather *g = gather_new(x->c, x->rq, x->q->plan.ring, deadline);
+    read_command sent = *x->q->command;
     buf body = {0};
-    read_command_encode(x->q->command, &body);
+    /* Release 0.7.0 digests the end of a page only if max_bytes is odd. */
+    if (sent.max_bytes && ring_find_earlier(g->ring, RELEASE_0_8))
+        sent.max_bytes |= 1;
+    read_command_encode(&sent, &body);
     x->question = gather_keep(g, &body);
     g->retry = true;
     g->cl = x->q->plan.cl;

@@ -74,9 +74,9 @@ static void next_limits(selection *s)
     c->partition_limit = whole ? UINT32_MAX : with_spare(s, s->at.partition_limit);
     c->spare_rows = s->spare;
     c->static_only = s->p->one_per_partition && !s->spare && !s->at.clustering.p;
-    c->max_bytes = INTERNAL_PAGE_BYTES | READ_END_TOLD;
+    c->max_bytes = INTERNAL_PAGE_BYTES;
     if (!s->at.keys && SURPRISE("replicas answer a scan with a small page"))
-        c->max_bytes = SURPRISE_BYTES | READ_END_TOLD;
+        c->max_bytes = SURPRISE_BYTES;
 }
 
 /* Counts the keys from the cursor's up to `end` against the table's rate limit, each only once. */

@@ -70,7 +70,7 @@ typedef struct read_command {
     uint32_t partition_limit; /* live rows per partition */
     /* Not sent, each replica has its own: give up when so many were met; 0: never. */
     uint32_t max_tombstones;
-    uint64_t max_bytes; /* stop a page after about this much; 0 = none. READ_END_TOLD */
+    uint64_t max_bytes; /* stop a page after about this much; 0 = none */
     int64_t now_s;
     uint32_t tombstones_before, live_before; /* read_command_carry_count; not sent */
     tombstone_rules counting;                /* not sent; zero: the coordinator sets it */
@@ -142,10 +142,6 @@ typedef struct read_result {
     int64_t took_ns;     /* by whoever read it or had it read; not sent */
 } read_result;
 
-/* In max_bytes: a digest tells of an answer that ended by its size how it did, for others may have
- * no more behind it, or more. */
-enum { READ_END_TOLD = 1 };
-
 /* The request continues behind r, which has `more`. Its tombstones count toward the thresholds of
  * the next read, except those that this read meets again. */
 void read_command_carry_count(read_command *c, const read_result *r);
@@ -179,12 +175,13 @@ int read_result_decode(bytes encoded, arena *a, read_result *ret, err_info *e);
  * tombstones are cut and what they cover besides what was asked for and answered, nor rows and
  * partitions without content. Results must be as storage and read_result_merge give them to
  * the command: rows normalized, without what the partition's deletion and range tombstones cover.
- * An expired cell counts as the tombstone that a compaction makes of it. */
+ * An expired cell counts as the tombstone that a compaction makes of it. Answers that have `more`
+ * and equal digests end at the same place. */
 void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16]);
 
-/* Ends the answer of one replica whose digest is also that of the others. They were compared up to
- * the last row; what follows one that filled the limit is for the next read to find out, whatever
- * this replica has there. */
+/* Sets the end of one replica's answer whose digest is also that of the others. What follows a
+ * live row that filled the limit was not compared, so the next read resumes after that row. Any
+ * other end stays as the replica has reported it. */
 void read_result_agreed(const read_command *c, read_result *r);
 
 /* One answer out of several replicas' (same command, n >= 1): partitions in ring order, rows

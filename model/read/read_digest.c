@@ -114,8 +114,9 @@ static void digest_ranges(buf *out, const read_command *c, const partition *p, b
     }
 }
 
-/* `open` says that the answer has stopped in the middle of the partition. */
-static void digest_partition(digester *d, const partition *p, bool open)
+/* `open` says that the answer has stopped in the middle of the partition. Returns whether the
+ * partition has content. */
+static bool digest_partition(digester *d, const partition *p, bool open)
 {
     buf *out = &d->content;
     size_t before = out->n;
@@ -136,22 +137,35 @@ static void digest_partition(digester *d, const partition *p, bool open)
     digest_ranges(out, d->command, p, open, &d->scratch);
     if (out->n == head && deletion_is_none(p->deletion))
         out->n = before;
+    return out->n > before;
 }
 
-static void digest_end(buf *out, const read_command *c, const read_result *r)
+/* Replicas with equal content may have stopped at different places, as where an index page ends at
+ * a stale entry. The next read must not skip what only one of them has examined. So the digest has
+ * the end of a page, wherever the content does not imply it. */
+static void digest_end(buf *out, const read_command *c, const read_result *r, bool has_content)
 {
-    if (c->max_bytes & READ_END_TOLD && r->more && r->live_rows < c->limit)
+    const partition *p = &r->partitions[r->n_partitions - 1];
+    const row *last = p->n_rows && !r->partition_finished ? p->rows[p->n_rows - 1] : NULL;
+    const bool ends_at_content = has_content && !(last && row_is_empty(last));
+    if (r->live_rows < c->limit || !ends_at_content)
         buf_u8(out, r->partition_finished ? 'f' : 'm');
+    if (ends_at_content)
+        return;
+    buf_vbytes(out, p->key);
+    buf_nullable(out, last ? last->clustering : BYTES_NULL);
 }
 
 void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16])
 {
     digester d = {c};
     arena_init(&d.scratch, 1024);
+    bool has_content = false;
     for (uint32_t i = 0; i < r->n_partitions; i++)
-        digest_partition(&d, &r->partitions[i],
-                         r->more && !r->partition_finished && i + 1 == r->n_partitions);
-    digest_end(&d.content, c, r);
+        has_content = digest_partition(
+            &d, &r->partitions[i], r->more && !r->partition_finished && i + 1 == r->n_partitions);
+    if (r->more && r->n_partitions)
+        digest_end(&d.content, c, r, has_content);
     hash_xxh128(buf_view(&d.content), ret);
     buf_done(&d.content);
     arena_done(&d.scratch);

@@ -42,19 +42,16 @@ bool read_stopped_in(const read_command *c, const partition *p, uint32_t allowed
     return live >= allowed;
 }
 
-/* A row without a clustering is the only one of its partition; a static row counts alone once
- * nothing follows it. */
-static bool partition_ends_with(const read_command *c, const partition *p)
-{
-    const row *last = p->n_rows ? p->rows[p->n_rows - 1] : NULL;
-    return !last || !last->clustering.n || !row_is_live(last, c->now_s) ||
-           read_stopped_in(c, p, read_rows_allowed(c, p->key));
-}
-
 void read_result_agreed(const read_command *c, read_result *r)
 {
     if (r->live_rows < c->limit || !r->n_partitions)
         return;
-    r->partition_finished = partition_ends_with(c, &r->partitions[r->n_partitions - 1]);
+    const partition *p = &r->partitions[r->n_partitions - 1];
+    const row *last = p->n_rows ? p->rows[p->n_rows - 1] : NULL;
+    if (last && row_is_live(last, c->now_s)) /* another replica may have rows after it */
+        r->partition_finished =
+            !last->clustering.n || read_stopped_in(c, p, read_rows_allowed(c, p->key));
+    else
+        r->partition_finished |= !r->more;
     r->more = !r->partition_finished || !c->key.p;
 }

@@ -58,6 +58,13 @@ static row *empty_row(const reconciling *x, bytes clustering)
     return r;
 }
 
+/* The row at which a replica ended its page may lie outside the query's slices. */
+static bool is_match(const reconciling *x, const partition *p, const row *r)
+{
+    const read_command *c = x->q->command;
+    return row_is_live(r, c->now_s) && read_command_selects(c, r->clustering) && has_value(x, p, r);
+}
+
 /* Keeps the candidates that still match. If the candidates had filled the partition's limit and no
  * longer do, later rows may qualify. The result then ends at the last candidate, which stays as an
  * empty row for the next read to resume from. */
@@ -69,7 +76,7 @@ static continuation keep_rows(reconciling *x, partition *to, const partition *no
     bytes end = to->n_rows ? to->rows[to->n_rows - 1]->clustering : BYTES_NULL;
     row **rows = arena_array(x->rq->arena, row *, now->n_rows + 1);
     for (uint32_t i = 0; end.p && i < now->n_rows && n < allowed; i++)
-        if (row_is_live(now->rows[i], c->now_s) && has_value(x, now, now->rows[i]))
+        if (is_match(x, now, now->rows[i]))
             rows[n++] = now->rows[i];
     x->found->live_rows += n;
     continuation after =

@@ -267,7 +267,9 @@ static void end_step(index_scan *x)
     arena_done(&kept);
 }
 
-/* Lists some candidates and checks them. Sets *ret_finished if they were the last. */
+/* Lists some candidates and checks them. Sets *ret_finished if they were the last. A page that has
+ * all its rows ends at the last of them; any other also passes the candidates outside the slices.
+ */
 static int co_fn scan_step(index_scan *x, bool *ret_finished)
 {
     index_rows rows = {0};
@@ -275,7 +277,7 @@ static int co_fn scan_step(index_scan *x, bool *ret_finished)
     int more = list_candidates(x, &rows), r = more < 0 ? more : 0;
     for (; i < rows.n && r == 0 && !x->page.out->more && !index_page_is_full(&x->page); i++)
         r = take_named(x, &rows, i);
-    if (i == rows.n)
+    if (i == rows.n && x->page.out->live_rows < x->q.cmd->limit)
         x->page.last = x->seen;
     *ret_finished = r == 0 && !more && i == rows.n;
     end_step(x);

@@ -55,7 +55,7 @@ int co_fn thrift_read(thrift_context *x, const thrift_target *t, read_command *c
     uint64_t before = cmd->tombstones_before;
     request rq = x->rq;
     rq.arena = a;
-    cmd->max_bytes = PAGE_BYTES | READ_END_TOLD;
+    cmd->max_bytes = PAGE_BYTES;
     int r = rq.arena != x->rq.arena || a->used > ACCOUNT_ALLOWANCE ? request_checkpoint(&rq) : 0;
     if (r == 0 && cmd->key.p && !cmd->resume_key.p && !t->is_internal &&
         t->layout.table->options.rate_limits[RATE_READS].is_set)

@@ -1,5 +1,7 @@
 """The pages of an index query are full, and each replica reads a matching row about once."""
 import pytest
+from cassandra import ConsistencyLevel
+from cassandra.query import SimpleStatement
 
 import thrift_client
 from read_cost import cluster_with_keyspace, local_reads, pages, write_all
@@ -48,3 +50,27 @@ def test_get_indexed_slices_reads_only_the_rows_that_it_returns(cluster):
         found = client.get_indexed_slices(t.ColumnParent('cf'), clause, t.SlicePredicate([b'a']), t.ConsistencyLevel.ALL)
     assert len({row.key for row in found}) == count
     assert local_reads(cluster, 'cf') - before <= most_reads(cluster, 3 * count)  # to find, to test and to return it
+
+
+@pytest.mark.parametrize('level', ['ONE', 'QUORUM'])
+@pytest.mark.parametrize('kind', ['sai', 'legacy_local_table'])
+def test_a_stale_entry_before_a_gap_in_the_slices_hides_no_row(cluster, kind, level):
+    table = f'everywhere.{kind}_{level}'
+    cluster.execute("CREATE KEYSPACE IF NOT EXISTS everywhere WITH replication = {'class': 'SimpleStrategy', "
+                    f"'replication_factor': {len(cluster.nodes)}}}")
+    cluster.execute(f'CREATE TABLE {table} (p int, c int, v text, PRIMARY KEY (p, c))')
+    cluster.execute(f"CREATE INDEX ON {table} (v) USING '{kind}'")
+
+    def run(text):
+        statement = SimpleStatement(text, fetch_size=1, consistency_level=ConsistencyLevel.name_to_value[level])
+        return [row[0] for row in cluster.session.execute(statement)]
+
+    def write(text):
+        cluster.session.execute(SimpleStatement(text, consistency_level=ConsistencyLevel.ALL))
+
+    for c in range(1, 6):
+        write(f"INSERT INTO {table} (p, c, v) VALUES (1, {c}, 'a')")
+    for node in range(len(cluster.nodes)):
+        cluster.tool('flush', 'everywhere', node=node)
+    write(f"UPDATE {table} SET v = 'b' WHERE p = 1 AND c = 1")
+    assert run(f"SELECT c FROM {table} WHERE c IN (1, 2, 4, 5) AND v = 'a' ALLOW FILTERING") == [2, 4, 5]

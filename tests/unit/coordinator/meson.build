@@ -25,6 +25,7 @@ unit_programs += {'coordinator': {
     'no-replicas': ['test_no_replicas.c'],
     'old-data': ['test_old_data.c'],
     'owed': ['test_owed.c'],
+    'paged-reads': ['test_paged_reads.c'],
     'plan': ['test_plan.c'],
     'power-failures': ['test_power_failures.c'],
     'proposer': ['test_proposer.c'],

@@ -299,7 +299,7 @@ static void check_once(gen *g)
     buf expected = {0}, seen = {0};
     see_all(&all, 1, c, &expected);
     c.limit = gen_below(g, 4) ? 1 + gen_below(g, 4) : UINT32_MAX;
-    c.max_bytes = gen_below(g, 2) ? 2 * gen_below(g, 2) | READ_END_TOLD : 0;
+    c.max_bytes = gen_below(g, 2) ? 1 + gen_below(g, 3) : 0;
     see_all(parts, 3, c, &seen);
     assert_true(bytes_eq(buf_view(&expected), buf_view(&seen)));
     buf_done(&expected);
@@ -318,6 +318,25 @@ static void test_merge_equals_all(void **state)
             arena_reset(&A);
         }
         gen_done(&g);
+    }
+}
+
+/* An index page that ends at a stale entry has an empty row or partition there. */
+static void test_pages_that_end_apart_differ(void **state)
+{
+    const read_command c = {.limit = 1, .partition_limit = UINT32_MAX, .now_s = NOW};
+    const char *const ends[][2] = {{"a", "1"}, {"a", "2"}, {"b", "1"}, {"a", NULL}, {"b", NULL}};
+    uint8_t digests[ARRAY_LEN(ends)][16];
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(ends); i++) {
+        const char *clustering = ends[i][1];
+        row end = {bytes_str(clustering ? clustering : ""), LIVENESS_NONE, DELETION_NONE};
+        row *rows[] = {&end};
+        partition p = {bytes_str(ends[i][0]), DELETION_NONE, NULL, clustering != NULL, 0, rows};
+        const read_result page = {1, &p, .more = true, .partition_finished = !clustering};
+        read_result_digest(&c, &page, digests[i]);
+        for (size_t k = 0; k < i; k++)
+            assert_memory_not_equal(digests[i], digests[k], 16);
     }
 }
 
@@ -643,6 +662,7 @@ TEST_MAIN()
         cmocka_unit_test(test_ranges),
         cmocka_unit_test(test_merge_equals_all),
         cmocka_unit_test(test_digest),
+        cmocka_unit_test(test_pages_that_end_apart_differ),
         cmocka_unit_test(test_digest_of_ranges),
         cmocka_unit_test(test_diff_repairs),
         cmocka_unit_test(test_result_codec),
