@@ -5,7 +5,7 @@
 
 /* ---- timestamps and TTLs ---- */
 
-static void widen(time_span *s, time_span by)
+void time_span_widen(time_span *s, time_span by)
 {
     s->least = by.least < s->least ? by.least : s->least;
     s->most = by.most > s->most ? by.most : s->most;
@@ -25,13 +25,41 @@ static time_span span_at(const page_row *r, unsigned index, bool counts_nulls)
     for (bool more = !is_list || elements_next(&it, &item); more;
          more = is_list && elements_next(&it, &item))
         if (item.p || counts_nulls)
-            widen(&s, (time_span){number_of(item), number_of(item)});
+            time_span_widen(&s, (time_span){number_of(item), number_of(item)});
     return s;
 }
 
 time_span column_times(const page_row *r, unsigned i)
 {
     return span_at(r, r->layout->columns[i].times, false);
+}
+
+int64_t expiry_after(bytes ttl, int64_t from_ms)
+{
+    return ttl.p ? from_ms / 1000 + number_of(ttl) : INT64_MAX;
+}
+
+/* A field of a user type that is not set has neither a timestamp nor a TTL. */
+time_span column_expiries(const page_row *r, unsigned i, int64_t now_ms)
+{
+    const layout_column *c = &r->layout->columns[i];
+    bytes time = r->values[c->times], ttl = r->values[c->ttls];
+    time_span s = NO_TIMES;
+    elements times, ttls;
+    const bool is_list = time.p && ttl.p && r->specs[c->times].type->kind == TYPE_LIST;
+    if (is_list) {
+        elements_open(r->specs[c->times].type, time, &times, NULL);
+        elements_open(r->specs[c->ttls].type, ttl, &ttls, NULL);
+        times.nulls = ttls.nulls = true;
+    }
+    do {
+        if (is_list && !(elements_next(&times, &time) && elements_next(&ttls, &ttl)))
+            break;
+        const int64_t expiry_s = expiry_after(ttl, now_ms);
+        if (time.p)
+            time_span_widen(&s, (time_span){expiry_s, expiry_s});
+    } while (is_list);
+    return s;
 }
 
 static bool is_written(const page_row *r, unsigned i, bool of_statics)
@@ -45,7 +73,7 @@ time_span row_times(const page_row *r, bool of_statics)
     time_span s = of_statics ? NO_TIMES : span_at(r, r->layout->n + MARKER_TIME, false);
     for (unsigned i = r->layout->n_key; i < r->layout->n; i++)
         if (is_written(r, i, of_statics))
-            widen(&s, column_times(r, i));
+            time_span_widen(&s, column_times(r, i));
     return s;
 }
 

@@ -5,13 +5,21 @@
 #pragma once
 #include "tools/cdc/printer.h"
 
-/* The least and the greatest timestamp of some cells. */
+/* The least and the greatest timestamp or expiry time of some cells. */
 typedef struct time_span {
     int64_t least, most;
 } time_span;
 #define NO_TIMES ((time_span){INT64_MAX, INT64_MIN})
 
+/* Extends a span to include another. */
+void time_span_widen(time_span *s, time_span by);
+
+/* Returns the time in seconds at which a TTL that began at from_ms ends. A null TTL never does. */
+int64_t expiry_after(bytes ttl, int64_t from_ms);
+
 time_span column_times(const page_row *r, unsigned i);
+/* Returns the span of expiry_after() for the cells of a column that was read at now_ms. */
+time_span column_expiries(const page_row *r, unsigned i, int64_t now_ms);
 /* Returns the time span of the static columns, or of the other columns and the row marker. */
 time_span row_times(const page_row *r, bool of_statics);
 /* Whether the row stays when its columns are null. A compact table has no markers, but it may have

@@ -5,6 +5,9 @@
 
 #include "tools/cdc/rows.h"
 
+/* TTLs are whole seconds, and a change's time is not exactly that of its write. */
+enum { EXPIRY_TOLERANCE_S = 3 };
+
 typedef struct table_read {
     log_reader *x;
     buf *out;
@@ -135,17 +138,43 @@ static bool misses_values(const tracked_row *row, const page_row *r)
     return false;
 }
 
+/* Whether the cells of both sides all expire at the same time, or all never. A collection whose
+ * elements have different TTLs never agrees, because the tracker does not know single elements. */
+static bool expiry_agrees(tracked_expiry in_copy, time_span in_table)
+{
+    if (!in_copy.is_set || in_table.least > in_table.most)
+        return true;
+    time_span_widen(&in_table, in_copy.span);
+    return in_table.most - EXPIRY_TOLERANCE_S <= in_table.least;
+}
+
+/* Whether the table has the marker that the recent changes have left, with its timestamp and TTL.
+ */
+static bool marker_agrees(const table_read *t, const page_row *r)
+{
+    const tracked_row *row = t->row;
+    const bool is_inserted = r && (t->style.lacks_markers || row_is_inserted(r));
+    if (row->is_partition || row->marker == MARKER_UNTOUCHED)
+        return true;
+    if (!is_inserted || !page_row_own(r, MARKER_TIME).p || row->marker != MARKER_SET ||
+        !row->marker_expiry.is_set)
+        return (row->marker == MARKER_SET) == is_inserted;
+    const int64_t expiry_s = expiry_after(page_row_own(r, MARKER_TTL), t->style.now_ms);
+    return row->marker_timestamp == number_of(page_row_own(r, MARKER_TIME)) &&
+           expiry_agrees(row->marker_expiry, (time_span){expiry_s, expiry_s});
+}
+
 /* Whether the table has all that the recent changes have left in the copy. */
 static bool row_agrees(const table_read *t, const page_row *r)
 {
     const layout *l = &t->x->layout;
     const tracked_row *row = t->row;
-    bool is_inserted = r && (t->style.lacks_markers || row_is_inserted(r));
-    bool agrees = !row->is_uncertain && row->layout == l->hash &&
-                  (row->is_partition || row->marker == MARKER_UNTOUCHED ||
-                   (row->marker == MARKER_SET) == is_inserted);
+    bool agrees = !row->is_uncertain && row->layout == l->hash && marker_agrees(t, r);
     for (unsigned i = l->n_key; i < l->n && agrees; i++)
-        agrees = l->columns[i].is_static != row->is_partition || cell_agrees(&row->cells[i], r, i);
+        if (l->columns[i].is_static == row->is_partition)
+            agrees =
+                cell_agrees(&row->cells[i], r, i) &&
+                (!r || expiry_agrees(row->cells[i].expiry, column_expiries(r, i, t->style.now_ms)));
     return agrees;
 }
 

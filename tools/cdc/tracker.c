@@ -4,7 +4,6 @@
 #include "base/hash.h"
 #include "base/must.h"
 #include "model/cdc/log_row.h"
-#include "tools/cdc/printer.h"
 
 enum { GROUP_SLOTS = 256, SLOTS = KEY_GROUPS * GROUP_SLOTS, SWEEP_ROWS = 10000 };
 
@@ -93,10 +92,32 @@ uint64_t hash_column(const page_row *r, unsigned i)
     return sum;
 }
 
+/* The expiry of what a row of the log writes. */
+static tracked_expiry expiry_of(const page_row *r)
+{
+    const int64_t expiry_s = expiry_after(page_row_own(r, LOG_TTL), page_row_time_us(r) / 1000);
+    return (tracked_expiry){true, {expiry_s, expiry_s}};
+}
+
+/* If a post-image brings a deleted value back, the copy has it without a TTL. */
+#define EXPIRY_OF_DELETED ((tracked_expiry){true, {INT64_MAX, INT64_MAX}})
+
+/* Call this before the cell takes the write's value. Added elements leave the others' TTLs. */
+static void write_expiry(tracked_cell *cell, const page_row *r, bool has_value, bool replaces)
+{
+    const bool is_null = cell->state == CELL_KNOWN && !cell->hash;
+    if (has_value && (replaces || is_null || !cell->expiry.is_set))
+        cell->expiry = expiry_of(r);
+    else if (has_value)
+        time_span_widen(&cell->expiry.span, expiry_of(r).span);
+    else if (replaces)
+        cell->expiry = EXPIRY_OF_DELETED;
+}
+
 static void delete_cells(tracked_row *x, const layout *l)
 {
     for (unsigned i = l->n_key; i < l->n; i++)
-        x->cells[i] = (tracked_cell){CELL_KNOWN};
+        x->cells[i] = (tracked_cell){CELL_KNOWN, .expiry = EXPIRY_OF_DELETED};
     x->marker = MARKER_DELETED;
 }
 
@@ -107,6 +128,7 @@ static void write_cell(tracked_cell *cell, const page_row *r, unsigned i)
     bool replaces = r->values[c->deleted].p || !c->has_elements;
     if (!r->values[i].p && !r->values[c->deleted].p && !removes)
         return;
+    write_expiry(cell, r, r->values[i].p, replaces);
     cell->timestamp = number_of(page_row_own(r, LOG_TIMESTAMP));
     cell->hash = (replaces ? 0 : cell->hash) + hash_column(r, i);
     if (replaces)
@@ -126,7 +148,7 @@ static bool take_post_image(tracked_row *x, const page_row *r)
         uint64_t hash = hash_column(r, i);
         bool is_same = cell->state == CELL_KNOWN && cell->hash == hash;
         follows &= is_same || cell->state == CELL_UNTOUCHED || cell->state == CELL_EDITED;
-        *cell = (tracked_cell){CELL_KNOWN, hash, is_same ? cell->timestamp : 0};
+        *cell = (tracked_cell){CELL_KNOWN, hash, is_same ? cell->timestamp : 0, cell->expiry};
     }
     return follows;
 }
@@ -172,7 +194,8 @@ static void distrust_cells(const tracker *t, tracked_row *x)
     raise_to(&x->doubt_until_us, x->time_us + t->span_us);
 }
 
-/* Forgets the cells of other columns, and those whose values it does not know. */
+/* Forgets the cells of other columns, and those whose values it does not know. The copy of a row
+ * that is not in doubt has the table's TTLs, so it forgets those too. */
 static void begin_change(const tracker *t, tracked_row *x, const layout *l)
 {
     if (x->layout != l->hash) {
@@ -180,9 +203,14 @@ static void begin_change(const tracker *t, tracked_row *x, const layout *l)
         free(x->cells);
         x->cells = xzalloc(l->n * sizeof *x->cells);
     }
-    for (unsigned i = 0; i < l->n && !is_in_doubt(x); i++)
+    if (is_in_doubt(x))
+        return;
+    x->marker_expiry.is_set = false;
+    for (unsigned i = 0; i < l->n; i++) {
+        x->cells[i].expiry.is_set = false;
         if (x->cells[i].state != CELL_KNOWN)
             x->cells[i].state = CELL_UNTOUCHED;
+    }
 }
 
 /* Finds or adds the row with the first n values of r's key. t->id has that of the partition. */
@@ -258,6 +286,13 @@ static void take_wide_deletion(const tracker *t, tracked_row *x, const page_row 
         delete_cells(x, r->layout);
 }
 
+static void write_marker(tracked_row *x, const page_row *r)
+{
+    x->marker = MARKER_SET;
+    x->marker_expiry = expiry_of(r);
+    x->marker_timestamp = number_of(page_row_own(r, LOG_TIMESTAMP));
+}
+
 static void take_delta(const tracker *t, tracked_row *x, const page_row *r, cdc_operation operation)
 {
     if (operation >= CDC_PARTITION_DELETE && x->is_partition) {
@@ -265,7 +300,8 @@ static void take_delta(const tracker *t, tracked_row *x, const page_row *r, cdc_
     } else if (operation >= CDC_ROW_DELETE) {
         delete_cells(x, r->layout);
     } else {
-        x->marker = operation == CDC_INSERT ? MARKER_SET : x->marker;
+        if (operation == CDC_INSERT)
+            write_marker(x, r);
         for (unsigned i = r->layout->n_key; i < r->layout->n; i++)
             write_cell(&x->cells[i], r, i);
     }

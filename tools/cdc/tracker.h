@@ -12,7 +12,14 @@
 #pragma once
 #include "base/vec.h"
 #include "tools/cdc/checkpoint.h"
-#include "tools/cdc/layout.h"
+#include "tools/cdc/rows.h"
+
+/* When the values that changes in doubt have written expire in the copy. A post-image has no TTLs,
+ * so it leaves this as it is. */
+typedef struct tracked_expiry {
+    bool is_set;    /* false: no such change has written one */
+    time_span span; /* of expiry_after() */
+} tracked_expiry;
 
 /* What the recent changes have left in a column of the copy. */
 typedef struct tracked_cell {
@@ -25,6 +32,7 @@ typedef struct tracked_cell {
     } state;
     uint64_t hash;     /* 0: null */
     int64_t timestamp; /* 0: the value is from a post-image */
+    tracked_expiry expiry;
 } tracked_cell;
 
 typedef enum row_verdict { ROW_AGREES, ROW_DIFFERS, ROW_UNREADABLE } row_verdict;
@@ -38,7 +46,9 @@ typedef struct tracked_row {
     int64_t time_us, timestamp; /* the time of that change, and the greatest timestamp */
     int64_t doubt_until_us;     /* post-images before this may have missed a change */
     enum { MARKER_UNTOUCHED, MARKER_SET, MARKER_DELETED } marker;
-    tracked_cell *cells; /* by the layout's columns */
+    tracked_expiry marker_expiry;
+    int64_t marker_timestamp; /* valid if marker_expiry is set */
+    tracked_cell *cells;      /* by the layout's columns */
     struct {
         uint64_t change; /* 0: none */
         int64_t time_us;

@@ -106,6 +106,32 @@ def test_a_stale_line_is_marked_and_corrected(node, session, tmp_path):  # noqa:
         (25, {'s': 1}, True, None), (20, {'v"': 'new'}, None, True), (25, {'s': None}, None, True)]
 
 
+@pytest.mark.parametrize('option', [ON, IMAGES], ids=['deltas', 'images'])
+def test_a_ttl_that_the_table_has_ignored_is_corrected(node, session, option):  # noqa: F811
+    """Each row is written twice, and the second write is in doubt. Of equal timestamps, the later expiry wins."""
+    table = f'expiring{len(option)}'
+    session.execute('CREATE TYPE IF NOT EXISTS halves (a int, b int)')
+    session.execute(f'CREATE TABLE {table} (k int, c int, v int, s int STATIC, e set<int>, u halves, PRIMARY KEY (k, c)) {option}')
+    marker, cell, static, element, collection, field = writes = [
+        f'INSERT INTO {table} (k, c) VALUES (#, 0) @', f'UPDATE {table} @ SET v = 1 WHERE k = # AND c = 0',
+        f'UPDATE {table} @ SET s = 1 WHERE k = #', f'UPDATE {table} @ SET e = e + {{1}} WHERE k = # AND c = 0',
+        f'UPDATE {table} @ SET e = {{1, 2}} WHERE k = # AND c = 0', f'UPDATE {table} @ SET u = {{a: 1}} WHERE k = # AND c = 0']
+    corrected = [(write, (20, first), (timestamp, second)) for write in writes
+                 for first, timestamp, second in [(0, 10, 600), (600, 10, 0), (9000, 20, 600), (600, 20, 0)]]
+    corrected.append((marker, (20, 0), (10, 0)))
+    agreeing = [(write, (20, first), (20, second)) for write in (marker, cell, static, collection, field)
+                for first, second in [(0, 0), (600, 9000)]]
+    cases = corrected + agreeing
+    for k, (write, *stamps) in enumerate(cases):
+        for stamp in stamps:
+            session.execute(write.replace('#', str(k)).replace('@', 'USING TIMESTAMP %d AND TTL %d' % stamp))
+    lines = [json.loads(line) for line in run_once(node, f'more.{table}').stdout.splitlines()]
+    corrections = {cases[line['key']['k']]: line.get('ttl', 0) for line in lines if line.get('correction')}
+    assert corrections.keys() == set(corrected) == {cases[line['key']['k']] for line in lines if line.get('stale')}
+    for (_, (_, kept), _), ttl in corrections.items():
+        assert kept / 2 <= ttl <= kept
+
+
 @pytest.mark.rings
 def test_post_images_of_concurrent_writes(node, session, tmp_path):  # noqa: F811
     session.execute(f'CREATE TABLE raced (k int PRIMARY KEY, a int, b int, s set<int>) {IMAGES}')
