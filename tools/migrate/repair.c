@@ -151,7 +151,8 @@ static bool any_settled(const repairer *p)
     return memchr(p->settled, true, p->table->n_columns + 1);
 }
 
-/* Missing values, elements and increments are no loss, nor are other write times or TTLs. */
+/* A shorter TTL is a loss too. Missing values, elements and increments are none, nor are other
+ * write times or longer TTLs. */
 static row_loss loss_of(repairer *p, const reading *x, row_part part)
 {
     layout *l = p->table;
@@ -161,9 +162,10 @@ static row_loss loss_of(repairer *p, const reading *x, row_part part)
         return LOSS_ROW;
     for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++) {
         const bytes value = layout_value(c, TARGET, target);
-        if (part_has(part, c) && value.p &&
-            !values_equal(c->type, layout_value(c, SOURCE, source), value) &&
-            replacement_loses(&o, c))
+        if (!part_has(part, c) || !value.p || !difference_of_column(l, c, source, target))
+            continue;
+        const bool is_equal = values_equal(c->type, layout_value(c, SOURCE, source), value);
+        if ((!is_equal && replacement_loses(&o, c)) || replacement_shortens_ttl(&o, c))
             return LOSS_VALUES;
     }
     return LOSS_NONE;
@@ -393,18 +395,20 @@ static bool source_has_rows(migration *m, arena *a)
  * far are a fair sample of the table. */
 static int check_share(repairer *p, err_info *e)
 {
-    const int percent = p->table->m->options.max_changes_percent;
+    migration *m = p->table->m;
+    const int percent = m->options.max_changes_percent;
     for (const suspect *s = p->queue.p; s < p->queue.p + p->queue.n; s++) {
         if (s->shares_row && s[-1].loss)
             continue;
         p->changes += s->loss != LOSS_NONE;
         p->deletions += s->loss == LOSS_ROW;
     }
-    const bool is_few = p->changes <= FEW_CHANGES &&
+    const bool is_few = !m->has_exceeded_limit && p->changes <= FEW_CHANGES &&
                         p->deletions <= MAX(FEW_DELETIONS, p->scanned / 2) &&
-                        (p->run || !p->deletions || source_has_rows(p->table->m, &p->scratch));
+                        (p->run || !p->deletions || source_has_rows(m, &p->scratch));
     if (percent == 100 || p->changes <= p->scanned * (unsigned)percent / 100 || is_few)
         return 0;
+    m->has_exceeded_limit = true;
     return err_set(e, ERR_INVALID,
                    "the repair would delete %llu and overwrite %llu of the %llu rows that it has "
                    "read on the target, which is more than %d %%. Check that --source and --target "

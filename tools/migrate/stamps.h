@@ -32,6 +32,12 @@ static inline bool ttls_match(stamp a, stamp b)
 {
     return !a.ttl_s == !b.ttl_s && llabs(a.ttl_s - b.ttl_s) <= TTL_TOLERANCE_S;
 }
+/* Whether `a` expires earlier than `b` by more than the tolerance, or expires while `b` does not.
+ */
+static inline bool ttl_is_shorter(stamp a, stamp b)
+{
+    return a.ttl_s && (!b.ttl_s || a.ttl_s + TTL_TOLERANCE_S < b.ttl_s);
+}
 /* Reduces a TTL by the time since the row was read. One that the source has capped at the limit of
  * 2038 must stay below it, although the clocks differ. */
 int64_t remaining_ttl_s(const layout *l, int64_t ttl_s, double read_s);

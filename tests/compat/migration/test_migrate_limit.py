@@ -19,7 +19,7 @@ def test_equal_and_missing_values_do_not_count(pair):
     """Each cluster assigns its own timestamp to a conditional write."""
     pair.source(*(f'CREATE TABLE @.{t} (k int, c int, v int, PRIMARY KEY (k, c))' for t in ('conditional', 'expiring', 'sparse')))
     pair.copy()
-    for side, ttl, v in (pair.source, 9000, 1), (pair.target, 0, 'null'):
+    for side, ttl, v in (pair.source, 9000, 1), (pair.target, 5000, 'null'):
         side(*(batch(f'INSERT INTO @.{table} (k, c, v) VALUES (0, #, {rest}', range(110)) for table, rest in [
             ('conditional', '1) IF NOT EXISTS'), ('expiring', f'1) USING TTL {ttl}'), ('sparse', f'{v})')]))
     for command, status in (('verify', '--max-differences', '1'), 1), (REPAIR, 0):
@@ -44,6 +44,41 @@ def test_missing_parts_do_not_count(pair, column, first, second):
     assert 'Repaired rows: 110.' in pair.run(*REPAIR)
     add(pair.target, second.replace('1', '3'))
     assert 'would delete 0 and overwrite 110' in pair.run(*REPAIR, status=1)
+
+
+@pytest.mark.parametrize('column, wanted, present', [
+    ('int', '1', '1'), ('int STATIC', '1', '1'), ('map<int, int>', '{1: 0, 2: 0}', '{2: 0}'), ('list<int>', '[1, 2]', '[2]')
+], ids=['cell', 'static', 'map', 'list'])
+def test_a_shorter_ttl_counts(pair, column, wanted, present):
+    """A longer one does not, nor does one within the tolerance."""
+    ttls = {'shorter': (300, 90000), 'new': (300, 0), 'longer': (90000, 300), 'removed': (0, 300), 'close': (9000, 9020)}
+    pair.source(*(f'CREATE TABLE @.{table} (k int, c int, v {column}, PRIMARY KEY (k, c))' for table in ttls))
+    pair.copy()
+    row = '' if 'STATIC' in column else 'AND c = 0'
+    for table, (source_ttl, target_ttl) in ttls.items():
+        for side, ttl, value in (pair.source, source_ttl, wanted), (pair.target, target_ttl, present):
+            side(batch(f'UPDATE @.{table} USING TTL {ttl} SET v = {value} WHERE k = # {row}', range(110)))
+    output = pair.run(*REPAIR, status=1)
+    assert set(re.findall(r'Cannot verify all of \w+\.(\w+): the repair would delete 0 and overwrite 110', output)) == {
+        'shorter', 'new'}
+    assert 'Repaired rows: 330.' in output
+    if column == 'int':
+        assert min(pair.target('SELECT ttl(v) FROM @.shorter')) > (80000,)
+        pair.run(*REPAIR, '--values-only')
+        assert 'Repaired rows: 220.' in pair.run(*REPAIR, '--max-changes', '100')
+
+
+@pytest.mark.parametrize('command', [REPAIR, ('copy', '--no-roles')], ids=['repair', 'copy'])
+def test_later_tables_get_no_allowance(pair, command):
+    sizes = {'a': 110, 'b': 60}
+    pair.source(*(f'CREATE TABLE @.{table} (k int, c int, l list<int>, PRIMARY KEY (k, c))' for table in sizes))
+    pair.copy()
+    for side, v in (pair.source, 1), (pair.target, 2):
+        side(*(batch(f'UPDATE @.{table} SET l = [{v}] WHERE k = 0 AND c = #', range(n)) for table, n in sizes.items()))
+    assert '2 tables are incomplete' in pair.run(*command, status=1).splitlines()[-1]
+    assert pair.target('SELECT l FROM @.b') == [([2],)] * 60
+    pair.run(*command, *([] if command == REPAIR else ['--state', 'again']), names=[f'{pair.keyspace}.b'])
+    assert pair.target('SELECT l FROM @.b') == [([1],)] * 60
 
 
 @pytest.mark.parametrize('rows, on_source', [(5, 0), (60, 35)])
