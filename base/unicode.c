@@ -179,6 +179,12 @@ static void from_utf16(bytes s, bool little, buf *out)
     }
 }
 
+static void from_utf32(bytes s, bool little, buf *out)
+{
+    for (size_t i = 0; i + 3 < s.n; i += 4)
+        unicode_put(out, little ? get_le32(s.p + i) : get_be32(s.p + i));
+}
+
 static void from_windows(bytes s, buf *out)
 {
     static const uint16_t high[32] = {
@@ -203,24 +209,50 @@ static void put_plain_blanks(buf *text)
     text->n = (size_t)(to - text->p);
 }
 
-bytes unicode_of_file(bytes text, arena *a, bool *ret_guessed)
+/* Removes a byte-order mark from the beginning of the text. Returns whether it was there. */
+static bool skip_mark(bytes *text, bytes mark)
 {
-    bool little = text.n >= 2 && text.p[0] == 0xff && text.p[1] == 0xfe;
-    bool big = text.n >= 2 && text.p[0] == 0xfe && text.p[1] == 0xff;
-    if (text.n >= 3 && memcmp(text.p, "\xef\xbb\xbf", 3) == 0)
-        text = bytes_of(text.p + 3, text.n - 3);
-    bool guessed = !little && !big && !unicode_is_valid(text);
+    const bool found = text->n >= mark.n && memcmp(text->p, mark.p, mark.n) == 0;
+    if (found)
+        *text = bytes_from(*text, mark.n);
+    return found;
+}
+
+/* Converts UTF-16 or UTF-32. Returns false if the text is neither. */
+static bool from_wide(bytes text, buf *out)
+{
+    const bool little = text.n && text.p[0] == 0xff;
+    if (skip_mark(&text, BYTES_LIT("\xff\xfe\0\0")) || skip_mark(&text, BYTES_LIT("\0\0\xfe\xff")))
+        from_utf32(text, little, out);
+    else if (skip_mark(&text, BYTES_LIT("\xff\xfe")) || skip_mark(&text, BYTES_LIT("\xfe\xff")))
+        from_utf16(text, little, out);
+    else if (text.n >= 2 && !text.p[0] != !text.p[1])
+        from_utf16(text, text.p[0], out);
+    else
+        return false;
+    return true;
+}
+
+bytes unicode_of_file_verbatim(bytes text, arena *a, bool *ret_guessed)
+{
+    buf out = {0};
+    const bool is_wide = from_wide(text, &out);
+    skip_mark(&text, BYTES_LIT("\xef\xbb\xbf"));
+    const bool guessed = !is_wide && !unicode_is_valid(text);
     if (ret_guessed)
         *ret_guessed = guessed;
-    if (!little && !big && !guessed && !memmem(text.p, text.n, no_break_space, 2))
-        return text;
-    buf out = {0};
     if (guessed)
         from_windows(text, &out);
-    else if (little || big)
-        from_utf16(bytes_of(text.p + 2, text.n - 2), little, &out);
-    else
-        buf_bytes(&out, text);
+    return is_wide || guessed ? buf_finish(&out, a) : text;
+}
+
+bytes unicode_of_file(bytes text, arena *a, bool *ret_guessed)
+{
+    text = unicode_of_file_verbatim(text, a, ret_guessed);
+    if (!text.n || !memmem(text.p, text.n, no_break_space, 2))
+        return text;
+    buf out = {0};
+    buf_bytes(&out, text);
     put_plain_blanks(&out);
     return buf_finish(&out, a);
 }

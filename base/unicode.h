@@ -42,9 +42,11 @@ void unicode_put(buf *out, uint32_t character);
  * is. */
 size_t unicode_unescape(bytes s, uint32_t *ret);
 
-/* Converts a file's text to valid UTF-8 without a byte-order mark. The input is read as UTF-16 if
- * it has that byte-order mark, and as UTF-8 if it is valid UTF-8. Otherwise it is read as
- * Windows-1252 (Latin-1 with additional letters), and *ret_guessed is set; ret_guessed may be NULL.
- * No-break spaces, which web pages put into text, become ordinary spaces. Returns the input bytes
- * if no conversion is needed, and otherwise a copy in the arena. */
+/* Converts a file's text to valid UTF-8 without a byte-order mark. The input is read as UTF-16 or
+ * UTF-32 if it has that byte-order mark, as UTF-16 if one of its first two bytes is zero, and as
+ * UTF-8 if it is valid UTF-8. Otherwise it is read as Windows-1252 (Latin-1 with additional
+ * letters), and *ret_guessed is set; ret_guessed may be NULL. Returns the input bytes if no
+ * conversion is needed, and otherwise a copy in the arena. */
+bytes unicode_of_file_verbatim(bytes text, struct arena *a, bool *ret_guessed);
+/* The same, but no-break spaces, which web pages put into text, become ordinary spaces. */
 bytes unicode_of_file(bytes text, struct arena *a, bool *ret_guessed);

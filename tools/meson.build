@@ -6,6 +6,8 @@ stress = declare_dependency(link_with: stress_lib, dependencies: [runtime_uv, na
 stress_exe = executable('ilion-stress', 'stress/main.c', include_directories: inc, c_args: quick_build, dependencies: [stress],
   install: true, install_dir: program_dir)
 
+subdir('client')
+
 # No subdir: its build folder would stand where the program goes.
 curl = dependency('libcurl')
 jansson = dependency('jansson')
@@ -16,13 +18,12 @@ nodetool_lib = static_library('nodetool', 'nodetool/commands.c', 'nodetool/comma
   'nodetool/addresses.c', 'nodetool/commands_auth_caches.c', 'nodetool/commands_auto_repair.c',
   'nodetool/commands_operations.c', 'nodetool/commands_repair_admin.c', 'nodetool/commands_throughput.c',
   'nodetool/client.c', 'nodetool/missing.c', 'nodetool/options.c', 'nodetool/password.c', 'nodetool/port.c',
-  include_directories: inc, dependencies: [model, curl, jansson], c_args: light_optimization)
-nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [model, curl, jansson, dependency('threads')],
+  include_directories: inc, dependencies: [model, password_file, curl, jansson], c_args: light_optimization)
+nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [model, password_file, curl, jansson, dependency('threads')],
   include_directories: inc)
 nodetool_exe = executable('nodetool', 'nodetool/main.c', include_directories: inc, dependencies: [nodetool],
   install: true, install_dir: program_dir)
 
-subdir('client')
 subdir('terminal')
 more_programs = [] # of the folders below that have a meson.build
 

@@ -1,10 +1,9 @@
 /* arguments.c: see arguments.h. */
 #include "tools/client/arguments.h"
 
-#include <errno.h>
-#include <stdio.h>
-
 #include "base/text.h"
+#include "base/unicode.h"
+#include "tools/client/password_file.h"
 
 int client_parse_address(client_options *c, char *text, err_info *e)
 {
@@ -25,16 +24,19 @@ int client_parse_address(client_options *c, char *text, err_info *e)
 
 int client_read_password(client_options *c, const char *path, arena *a, err_info *e)
 {
-    char line[1024];
-    FILE *f = fopen(path, "re");
-    if (!f)
-        return err_set(e, ERR_INVALID, "cannot open the password file %s: %s", path,
-                       strerror(errno));
-    bool has_line = fgets(line, sizeof line, f);
-    fclose(f);
-    if (!has_line)
+    char *text;
+    err_info why = {0};
+    if (password_file_read(path, PASSWORD_FIRST_LINE, a, &text, &why) < 0)
+        return err_set(e, ERR_INVALID, "cannot open the password file %s: %s", path, why.text);
+    if (!*text)
         return err_set(e, ERR_INVALID, "the password file %s is empty or cannot be read", path);
-    const char *text = strncmp(line, "\xef\xbb\xbf", 3) ? line : line + 3; /* a byte-order mark */
-    c->password = arena_str(a, bytes_of(text, strcspn(text, "\r\n")));
+    const size_t n = strcspn(text, "\r\n");
+    text[n] = 0;
+    if (n && (strchr(" \t", text[0]) || strchr(" \t", text[n - 1])))
+        unicode_fprintf(stderr,
+                        "Warning: the first line of %s begins or ends with white space, which "
+                        "counts as part of the password.\n",
+                        path);
+    c->password = text;
     return 0;
 }

@@ -1,7 +1,9 @@
 """The certificate authority and the passwords of a secured cluster, kept in the cluster's directory."""
+import codecs
 import datetime
 import ipaddress
 import pathlib
+import re
 import secrets
 import socket
 import ssl
@@ -41,6 +43,23 @@ def alternative_name(name: str) -> str:
         return f'DNS:{name}'
 
 
+def decode_password_file(content: bytes) -> str:
+    """Finds the encoding by the rules of tools/client/password_file.c, and replaces no character either."""
+    if content.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
+        return content.decode('utf-32', 'replace')
+    if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return content.decode('utf-16', 'replace')
+    if content[:2].count(0) == 1:
+        return content.decode('utf-16-le' if content[0] else 'utf-16-be', 'replace')
+    text = ''
+    for line in content.splitlines(keepends=True):
+        try:
+            text += line.decode('utf-8-sig')
+        except UnicodeDecodeError:
+            text += line.decode('cp1252', 'replace')
+    return text
+
+
 class Security:
     def __init__(self, home: pathlib.Path):
         self.ca, self.ca_key = home / 'ca.pem', home / 'ca.key'
@@ -63,9 +82,10 @@ class Security:
         write_private(self.ca, make_certificate(f'Ilion CA of {name}', CA_EXTENSIONS, days, '-key', self.ca_key))
 
     def login(self, role: str) -> Login:
-        for words in map(str.split, self.passwords.read_text().splitlines()):
-            if len(words) == 2 and words[0] == role:
-                return role, words[1]
+        """Reads the file as nodetool -pwf does."""
+        text = decode_password_file(self.passwords.read_bytes())
+        if found := re.search(rf'(?:^|[\r\n])[ \t]*{re.escape(role)}[ \t\u00a0][ \t]*([^ \t\r\n]+)', text):
+            return role, found[1]
         raise Failure(f"{self.passwords} has no line '{role} PASSWORD'")
 
     def encrypt(self, address: str, channel: socket.socket) -> socket.socket:

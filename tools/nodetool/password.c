@@ -1,23 +1,24 @@
 #include "tools/nodetool/password.h"
 
-#include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "tools/client/password_file.h"
 
-enum { FILE_MAX = 1 << 20 };
+#define NO_BREAK_SPACE "\xc2\xa0"
 
-/* Modifies text. NULL: the role has no line with a password. */
+/* Modifies text. NULL: the role has no line with a password. A line that was copied from a web page
+ * may have a no-break space after the role. */
 static const char *find_password(char *text, const char *role)
 {
-    static const char bom[] = "\xef\xbb\xbf";
+    const size_t n = strlen(role), gap = strlen(NO_BREAK_SPACE);
     char *lines, *words;
-    if (strncmp(text, bom, strlen(bom)) == 0)
-        text += strlen(bom);
     for (char *line = strtok_r(text, "\r\n", &lines); line; line = strtok_r(NULL, "\r\n", &lines)) {
+        line += strspn(line, " \t");
+        if (strncmp(line, role, n) == 0 && strncmp(line + n, NO_BREAK_SPACE, gap) == 0)
+            memset(line + n, ' ', gap);
         const char *name = strtok_r(line, " \t", &words);
         if (name && *name != '#' && strcmp(name, role) == 0)
             return strtok_r(NULL, " \t", &words);
@@ -25,37 +26,31 @@ static const char *find_password(char *text, const char *role)
     return NULL;
 }
 
-static int from_file(const char *path, const char *role, char **ret, err_info *err)
+static int from_file(const char *path, const char *role, arena *a, const char **ret, err_info *err)
 {
-    char *text autofree = xzalloc(FILE_MAX + 1);
-    FILE *f = fopen(path, "re");
-    size_t n = f ? fread(text, 1, FILE_MAX, f) : 0;
-    int why = !f || ferror(f) ? errno : n == FILE_MAX ? EFBIG : 0;
-    if (f)
-        fclose(f);
-    if (why)
-        return err_set(err, ERR_INVALID, "Cannot read the password file %s: %s", path,
-                       strerror(why));
-    if (strlen(text) != n)
-        return err_set(err, ERR_INVALID, "The password file %s is not UTF-8 text; save it as UTF-8",
-                       path);
+    char *text;
+    err_info why = {0};
+    if (password_file_read(path, PASSWORD_WHOLE_FILE, a, &text, &why) < 0)
+        return err_set(err, ERR_INVALID, "Cannot read the password file %s: %s", path, why.text);
     const char *password = find_password(text, role);
     if (!password)
         return err_set(err, ERR_INVALID,
                        "The password file %s has no password for %s; add the line: %s PASSWORD",
                        path, role, role);
-    *ret = xstrdup(password);
+    *ret = password;
     return 0;
 }
 
 /* The terminal does not echo. Other input supplies the password as its first line. */
-static char *from_prompt(void)
+static const char *from_prompt(arena *a)
 {
-    char line[1024] = "";
-    const char *answer =
-        isatty(STDIN_FILENO) ? getpass("Password: ") : fgets(line, sizeof line, stdin);
-    size_t n = answer ? strcspn(answer, "\r\n") : 0;
-    return n ? xprintf("%.*s", (int)n, answer) : NULL;
+    char *answer = NULL;
+    if (isatty(STDIN_FILENO))
+        answer = getpass("Password: ");
+    else
+        password_file_read(NULL, PASSWORD_FIRST_LINE, a, &answer, NULL);
+    const size_t n = answer ? strcspn(answer, "\r\n") : 0;
+    return n ? arena_str(a, bytes_of(answer, n)) : NULL;
 }
 
 int password_get(const nodetool_options *o, char **ret, err_info *err)
@@ -66,10 +61,18 @@ int password_get(const nodetool_options *o, char **ret, err_info *err)
     if (strchr(o->username, ':'))
         return err_set(err, ERR_INVALID,
                        "A role whose name contains ':' cannot log in to the management port");
+    arena a;
+    const char *password = o->password;
+    int r = 0;
+    arena_init(&a, 1024);
     if (o->password_file)
-        return from_file(o->password_file, o->username, ret, err);
-    *ret = o->password ? xstrdup(o->password) : from_prompt();
+        r = from_file(o->password_file, o->username, &a, &password, err);
+    else if (!password)
+        password = from_prompt(&a);
+    if (r == 0 && password)
+        *ret = xstrdup(password);
     if (o->password) /* it lies in argv, which ps shows */
         explicit_bzero((char *)o->password, strlen(o->password));
-    return 0;
+    arena_done(&a);
+    return r;
 }

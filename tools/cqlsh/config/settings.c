@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "tools/client/password_file.h"
 #include "tools/client/socket.h"
 #include "tools/cqlsh/files.h"
 #include "tools/cqlsh/format/clock.h"
@@ -31,14 +32,17 @@ static const char *find_rc(const char *named, arena *a)
     return file_exists(path) || !file_exists(old) ? path : old;
 }
 
+/* Reads cqlshrc or the credentials file, which may both hold a password. */
 static int read_ini(const char *path, arena *a, ini *ret, err_info *e)
 {
-    bytes text = BYTES_EMPTY;
+    char *text;
+    err_info why = {0};
     *ret = (ini){.path = path};
     if (!file_exists(path))
         return 0;
-    int r = file_read(path, a, &text, e);
-    return r < 0 ? r : ini_parse(text, path, a, ret, e);
+    if (password_file_read(path, PASSWORD_WHOLE_FILE, a, &text, &why) < 0)
+        return err_set(e, ERR_IO, "Can't open '%s': %s", path, why.text);
+    return ini_parse(bytes_str(text), path, a, ret, e);
 }
 
 static int read_rc(const char *named, arena *a, options_shell *o, err_info *e)
