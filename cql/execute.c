@@ -13,6 +13,7 @@
 #include "cql/system/written_rows.h"
 #include "cql/terms/timeout.h"
 #include "cql/transaction.h"
+#include "model/schema/restoring.h"
 
 #define BATCH_MAX 65535 /* the binary protocol counts statements in 16 bits */
 
@@ -164,6 +165,13 @@ static inline int co_fn check_access(exec *x, const statement *s)
     return r;
 }
 
+/* What few statements need before they run, so that the others pay for one test. x is bound to the
+ * statement's values. */
+__attribute__((noinline)) static int run_rare_steps(exec *x, const statement *s)
+{
+    return s->closed ? restoring_check(s->schema, s->closed, x->rq.err) : exec_apply_timeouts(x, s);
+}
+
 static void count_execution(cql *q, const env *e, bool prepared)
 {
     executions *of = &q->ran[e->worker];
@@ -190,8 +198,8 @@ int co_fn cql_execute(cql *q, request *rq, cql_client *cl, const query *o, cql_r
         r = check_access(&x, x.s);
     if (r == 0)
         r = guard_statement(&x, x.s);
-    if (r == 0 && x.s->n_timeouts)
-        r = exec_apply_timeouts(&x, x.s);
+    if (r == 0 && x.s->has_rare_steps)
+        r = run_rare_steps(&x, x.s);
     if (r == 0)
         r = execute_plan(&x, ret);
     if (r == ERR_TIMEOUT) {
@@ -270,9 +278,9 @@ static int bind_entry(exec *x, const batch_entry *b, batch_content *content, sta
     r = check_access(x, s);
     if (r == 0)
         r = guard_statement(x, s);
-    if (r == 0 && s->n_timeouts) {
+    if (r == 0 && s->has_rare_steps) {
         exec_bind(x, ret);
-        r = exec_apply_timeouts(x, s);
+        r = run_rare_steps(x, s);
     }
     return r < 0 ? r : batch_content_add(content, s->modify, x->rq.err);
 }

@@ -220,6 +220,8 @@ int statement_new(cql *q, const request *rq, const char *keyspace, bytes text, s
             r = masks_compile(&c.rq, s->schema, c.table, &s->masks);
         s->n_functions = c.n_functions;
         s->functions = c.functions;
+        s->closed = c.closed;
+        s->has_rare_steps = (s->closed != NULL) | (s->n_timeouts != 0);
         s->info.shape = shape_of_statement(s, s->ast->kind == AST_TRUNCATE ? s->truncate : c.table);
         if (r < 0)
             shape_note(rq, &s->info.shape);

@@ -5,6 +5,7 @@
 #include "cql/statement/guards.h"
 #include "model/cdc/log_table.h"
 #include "model/schema/mutation_check.h"
+#include "model/schema/restoring.h"
 
 static int find_table(const schema *s, const load_request *load, const table **ret, err_info *err)
 {
@@ -16,7 +17,8 @@ static int find_table(const schema *s, const load_request *load, const table **r
                        load->keyspace);
     if ((*ret)->view)
         return err_set(err, ERR_INVALID, "Cannot directly modify a materialized view");
-    return cdc_refuse_log(*ret, "modify", err);
+    int r = cdc_refuse_log(*ret, "modify", err);
+    return r < 0 ? r : restoring_check(s, *ret, err);
 }
 
 static int guard_row(exec *x, const table *t, const row *r)

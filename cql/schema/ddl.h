@@ -18,6 +18,7 @@ typedef struct ddl_additions {
     bool keeps_grants;  /* DROP revokes nothing, and CREATE grants its creator nothing */
     /* SELECT * of a view leaves out static columns, as if the table had got them later. */
     bool skips_statics;
+    const char *restore_command; /* CREATE TABLE closes the table with it (restoring.h) */
 } ddl_additions;
 
 typedef struct ddl {

@@ -35,6 +35,7 @@ int ddl_draft_restored(ddl_step *s, const ast_create_table *ast, table_draft *t)
     if (r < 0 || (r = ddl_check_copied_masks(s, t)) < 0)
         return r;
     t->id = marked_id(s, t);
+    t->restore_command = s->d->additions.restore_command;
     return table_check(s, t);
 }
 

@@ -13,6 +13,7 @@ typedef struct compiler {
     const char *keyspace; /* "" if there is none */
     request rq;           /* the client's, but with the statement's arena */
     const table *table;   /* the statement's table */
+    const table *closed;  /* one of its tables that a restore keeps closed; NULL: none */
     unsigned n_markers;
     column_spec *markers;
     bool selecting;        /* in a SELECT clause: terms may have columns in them */
@@ -33,7 +34,8 @@ typedef struct compiler {
 int co_fn statement_parse(const request *rq, bytes text, arena *a, const ast_statement **ret);
 
 /* Finds the table that a statement names. Returns ERR_INVALID if no keyspace is given, or the
- * keyspace or table does not exist. */
+ * keyspace or table does not exist. A table that a restore keeps closed is noted in c->closed: the
+ * statement can be prepared, but does not run. */
 int compile_table(compiler *c, const ast_name *name, const table **ret);
 /* Like compile_table, for a write. Returns ERR_UNAUTHORIZED for system keyspaces. */
 int compile_writable_table(compiler *c, const ast_name *name, const table **ret);

@@ -2,6 +2,7 @@
 #include "cql/statement/compiler.h"
 #include "cql/statement/exec.h"
 #include "model/cdc/log_table.h"
+#include "model/schema/restoring.h"
 
 const char *table_text(const table *t, arena *a)
 {
@@ -27,6 +28,8 @@ int compile_table(compiler *c, const ast_name *name, const table **ret)
     const table *t = schema_table(c->schema, ks, table_name);
     if (!t)
         return err_set(c->rq.err, ERR_INVALID, "table %s does not exist", table_name);
+    if (restoring_is_closed(c->schema, t))
+        c->closed = t;
     *ret = t;
     return 0;
 }

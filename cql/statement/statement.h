@@ -61,6 +61,8 @@ struct statement {
     const table *table;
     const struct masks *masks; /* of the table whose values it can return; NULL: none */
     bool aggregates_by_key;    /* SHAPE_AGGREGATE */
+    bool has_rare_steps;       /* it has timeouts, or a closed table */
+    const table *closed;       /* one of its tables that a restore keeps closed; NULL: none */
     unsigned n_timeouts, n_functions;
     const struct term *const *timeouts; /* USING TIMEOUT */
     const function_use *functions;

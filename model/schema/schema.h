@@ -264,6 +264,12 @@ typedef struct rows_sum {
     size_t bytes; /* of the same rows (schema_size.h) */
 } rows_sum;
 
+/* Of a table that a restore has created (restoring.h); zeros for any other. */
+typedef struct restore_mark {
+    const char *command; /* that resumes the restore; NULL: the table has all its rows */
+    int64_t written_us;
+} restore_mark;
+
 typedef struct table {
     uuid id;
     const char *keyspace, *name;
@@ -294,6 +300,7 @@ typedef struct table {
      * each super column. Of that table: the stored one. Else NULL. */
     struct table *pivot;
     const struct table *pivot_of;
+    restore_mark restore;
 } table;
 
 static inline bool table_is_compact(const table *t)
@@ -504,6 +511,7 @@ typedef struct table_draft {
     index_def *indexes;
     const view_def *view;
     annotations annotations;
+    const char *restore_command; /* closes the table (restoring.h); NULL leaves it as it is */
 } table_draft;
 /* The declared columns of a super column family, by name. */
 column_draft *super_columns(options extensions, arena *a, unsigned *ret_n);

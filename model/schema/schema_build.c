@@ -16,6 +16,7 @@
 #include "model/schema/options/replication.h"
 #include "model/schema/options/table_params.h"
 #include "model/schema/options/transactional_mode.h"
+#include "model/schema/restoring.h"
 #include "model/schema/schema_build.h"
 #include "model/type/foreign.h"
 
@@ -213,6 +214,7 @@ static int read_table(void *arg, schema_row *r, err_info *e)
     if (!t)
         return err;
     t->draft.flags = read_flags(r);
+    t->restore = restoring_read_mark(r, &t->draft.id);
     return r->bad ? row_corrupt_value(r, e) : 0;
 }
 
@@ -361,7 +363,9 @@ static int finish_table(build *b, table_build *t)
                 what.text);
         return set_aside(b, t, &why);
     }
-    add_table(b, d, t->rows)->written_us = t->written_us;
+    table *made = add_table(b, d, t->rows);
+    made->written_us = t->written_us;
+    made->restore = t->restore;
     return 0;
 }
 

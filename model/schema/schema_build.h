@@ -19,6 +19,7 @@ typedef struct table_build {
     table_draft draft;
     rows_sum rows;
     int64_t written_us;
+    restore_mark restore;
     bool has_columns; /* readable or not */
     vec(column_draft) columns;
     vec(dropped_column) dropped;

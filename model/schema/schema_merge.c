@@ -313,6 +313,12 @@ static void delete_name(merging *m, const char *keyspace, const char *name)
     schema_drop_table(e->schema, &t, e->timestamp - 1, e->now_s, m->arena, e->out);
 }
 
+/* A table whose rows are written again stays closed, unless either node has seen it open. */
+static const char *restore_command_of(const merged_table *t)
+{
+    return !t->older || t->older->restore.command ? t->newer->restore.command : NULL;
+}
+
 /* written: how many of `tables` and `views` have a live row of its name. */
 static void correct_table(merging *m, merged_table *t, unsigned written)
 {
@@ -326,6 +332,7 @@ static void correct_table(merging *m, merged_table *t, unsigned written)
     } else {
         old = NULL;
         delete_name(m, d->keyspace, d->name);
+        d->restore_command = restore_command_of(t);
     }
     for (index_def *ix = d->indexes; ix < d->indexes + d->n_indexes; ix++) {
         const index_def *kept = table_index(old, ix->name);

@@ -11,6 +11,7 @@
 #include "model/schema/options/repair_options.h"
 #include "model/schema/options/replication.h"
 #include "model/schema/options/transactional_mode.h"
+#include "model/schema/restoring.h"
 #include "model/schema/schema_internal.h"
 
 typedef schema_edit change;
@@ -211,6 +212,8 @@ static void put_table_row(const change *c, const table_draft *t, bool replaces)
     row_builder_row(&b, &name);
     row_builder_set(&b, "id", arena_copy(c->arena, uuid_bytes(&t->id)));
     set_flags(&b, t->flags);
+    if (t->restore_command)
+        restoring_write_mark(&b, &t->id, t->restore_command);
     set_table_options(&b, &t->options, replaces);
 }
 

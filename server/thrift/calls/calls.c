@@ -2,6 +2,7 @@
 
 #include "base/must.h"
 #include "cql/statement/expiry.h"
+#include "model/schema/restoring.h"
 #include "server/thrift/calls/answer.h"
 #include "server/thrift/calls/column_moves.h"
 #include "server/thrift/calls/masking.h"
@@ -69,8 +70,8 @@ int thrift_find(thrift_context *x, bytes column_family, thrift_access access, co
     if (access != THRIFT_READ && (keyspace_is_local(t->keyspace) || t->flags & TABLE_VIRTUAL))
         return err_set(x->rq.err, ERR_UNAUTHORIZED, "%s keyspace is not user-modifiable.",
                        t->keyspace);
-    int r = column_layout_of(t, x->rq.arena, thrift_scratch(x), ret, x->rq.err);
-    if (r < 0)
+    int r = restoring_check(s, t, x->rq.err);
+    if (r < 0 || (r = column_layout_of(t, x->rq.arena, thrift_scratch(x), ret, x->rq.err)) < 0)
         return r;
     ret->now_s = thrift_now_s(x);
     ret->max_expiry_s = cql_max_expiry_s(x->node->cql);

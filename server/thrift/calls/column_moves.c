@@ -64,11 +64,13 @@ void column_moves_mark(thrift_context *x, const table *before, table_draft *afte
     buf_done(&value);
 }
 
+/* Whether this node moves the columns of the table. It waits until a restore has loaded them. */
 static bool is_ours(const node *n, const table *t)
 {
     char id[UUID_TEXT];
     const char *value = options_get(t->options.extensions, COLUMNS_MOVING);
-    return value && !strncmp(value, uuid_format(n->host_id, id), UUID_TEXT - 1);
+    return value && !t->restore.command &&
+           !strncmp(value, uuid_format(n->host_id, id), UUID_TEXT - 1);
 }
 
 static bool column_moves(const table *t, bytes column, arena *a)

@@ -1,6 +1,7 @@
 /* Keyspaces and column families: describing, making, dropping. */
 #include <strings.h>
 
+#include "model/schema/restoring.h"
 #include "server/thrift/calls/calls.h"
 #include "server/thrift/calls/column_moves.h"
 #include "server/thrift/calls/data_migration.h"
@@ -247,6 +248,8 @@ static int changed_table(thrift_context *x, const thrift_cf_def *d, const schema
         r = err_set(x->rq.err, ERR_INVALID,
                     "Table '%s.%s' has masked columns; use CQL 3 to change it", keyspace_name,
                     name);
+    if (r == 0) /* the change may have to move cells that are not loaded yet */
+        r = restoring_check(s, t, x->rq.err);
     return r < 0 ? r : cf_def_to_change(d, t, x->rq.arena, ret, x->rq.err);
 }
 

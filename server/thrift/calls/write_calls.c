@@ -1,4 +1,5 @@
 /* insert, add, remove, batch_mutate, truncate. */
+#include "model/schema/restoring.h"
 #include "server/thrift/calls/calls.h"
 #include "server/thrift/columns/checks.h"
 
@@ -289,6 +290,8 @@ int co_fn thrift_truncate(thrift_context *x, bytes table_name)
         r = err_set(x->rq.err, ERR_INVALID, "%s keyspace is not user-modifiable.", ks->name);
     else if (r == 0 && (!t || t->view || table_is_cdc_log(t)))
         r = err_set(x->rq.err, ERR_INVALID, "unconfigured columnfamily %s", name);
+    else if (r == 0)
+        r = restoring_check(s, t, x->rq.err);
     return r < 0 ? r : coordinate_truncate(x->node->coordinator, &x->rq, t);
 }
 

@@ -1,0 +1,26 @@
+/* restoring.h: a table that a restore has created is closed to clients until it has its rows.
+ *
+ * The mark is a cell of the table's row in system_schema.tables, so every node learns it together
+ * with the table. No column has the cell's id, and table_draft_of omits it. So clients do not see
+ * it, and no statement of any release copies, clears or repeats it.
+ *
+ * Pure. Format: docs/internals/formats.md, "schema".
+ */
+#pragma once
+#include "model/schema/schema.h"
+
+/* Whether t is closed. A materialized view and a CDC log are closed with their base table. */
+bool restoring_is_closed(const schema *s, const table *t);
+/* For a client's request. ERR_INVALID: t is closed. */
+int restoring_check(const schema *s, const table *t, err_info *err);
+/* Appends the change that opens a base table. It ignores e->timestamp: every node writes the same
+ * cells, which any DROP of the table deletes. */
+void restoring_open(const schema_edit *e, const table *t);
+
+/* ---- within model/schema/ ---- */
+
+struct schema_row;
+/* Reads the mark from the row of the table with this id. */
+restore_mark restoring_read_mark(const struct schema_row *r, const uuid *id);
+/* Adds the mark to a row of system_schema.tables. An empty command opens the table. */
+void restoring_write_mark(row_builder *b, const uuid *id, const char *command);
