@@ -88,7 +88,8 @@ static int co_fn was_incremented(restore_plan *p, const table *of, bool *ret)
     return r < 0 ? r : find_increment(t, of, since_us, ret);
 }
 
-/* 1: the table has continued to count from the backup's values, and must stay as it is. */
+/* 1: the table has continued to count from the backup's values, and must stay as it is. That is the
+ * backup's own table, or one that the interrupted run has completed and opened. */
 static int co_fn check_table(restore_plan *p, const restore_target *x, const table *live)
 {
     backup_task *t = &p->job->task;
@@ -99,7 +100,9 @@ static int co_fn check_table(restore_plan *p, const restore_target *x, const tab
     int r = differs ? 0 : was_incremented(p, live, &differs);
     if (r < 0 || !differs)
         return r;
-    if (is_source && !was_truncated)
+    bool was_opened = p->resumes && table_is_restored_from(p, x, &x->id) &&
+                      live->restore.written_us && !live->restore.command;
+    if ((is_source || was_opened) && !was_truncated)
         return 1;
     return err_set(&t->err, ERR_INVALID,
                    "table %s.%s has counters that do not come from this backup, and a merge would "

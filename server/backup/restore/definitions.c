@@ -1,5 +1,17 @@
 #include "server/backup/restore/definitions.h"
 
+/* A closed table has a part of the rows of its own backup, and another one cannot complete it. */
+static int check_closed(const restore_plan *p, const restore_target *x, const table *t,
+                        err_info *err)
+{
+    if (p->order.mode == RESTORE_REPLACE || table_is_restored_from(p, x, &t->id))
+        return 0;
+    return err_set(err, ERR_INVALID,
+                   "table %s.%s is incomplete, because another restore was interrupted. Use "
+                   "--replace, DROP the table, or resume that restore with: %s",
+                   x->keyspace, x->name, t->restore.command);
+}
+
 /* As a schema change that changes nothing, so that all nodes first come to one schema. */
 static int find_targets(void *arg, request *rq, const schema_moment *now, mutations *ret)
 {
@@ -9,11 +21,14 @@ static int find_targets(void *arg, request *rq, const schema_moment *now, mutati
     for (restore_target *x = p->order.targets; x < p->order.targets + p->order.n && r == 0; x++) {
         const table *existing = schema_table(now->schema, x->keyspace, x->name);
         x->id = existing ? existing->id : (uuid){{0}};
+        x->is_closed = existing && existing->restore.command;
         if (existing && existing->view)
             r = err_set(rq->err, ERR_INVALID,
                         "%s.%s is a materialized view in this cluster. Drop it, or restore the "
                         "table under another name with --as",
                         x->keyspace, x->name);
+        else if (x->is_closed)
+            r = check_closed(p, x, existing, rq->err);
         else if (existing)
             r = cdc_refuse_log(existing, "restore into", rq->err);
     }

@@ -2,12 +2,14 @@
  *
  * The leader plans and checks its statements, and every node downloads and checks its files. Only
  * then is the restore marked as begun, and the cluster changed. The mark lets the same command
- * continue over the tables that it has filled.
+ * continue over the tables that it has filled. The tables that it creates open last (opening.h).
  */
 #include "base/must.h"
+#include "gossip/releases.h"
 #include "runtime/rare_path.h"
 #include "server/backup/restore/definitions.h"
 #include "server/backup/restore/download.h"
+#include "server/backup/restore/opening.h"
 
 static int co_fn run_step(restore_plan *p, step_kind kind)
 {
@@ -27,7 +29,7 @@ static int refuse_rows(restore_plan *p)
     const char *names = "";
     unsigned n = 0;
     for (const restore_target *x = p->order.targets; x < p->order.targets + p->order.n; x++)
-        if (x->had_rows && n++ < 5)
+        if (x->had_rows && !x->is_closed && n++ < 5)
             names = arena_add_to_message(&t->arena, names,
                                          arena_printf(&t->arena, "%s.%s", x->keyspace, x->name));
     if (!n)
@@ -91,6 +93,17 @@ static int co_fn check_targets(restore_plan *p, restore_scripts *ret)
     return counters_check(p);
 }
 
+/* Release 0.7.0 keeps the mark of a closed table, but ignores it. */
+static void warn_of_earlier_release(const restore_plan *p)
+{
+    const endpoint *earlier = ring_find_earlier(p->job->op.ring, RELEASE_0_8);
+    if (earlier)
+        job_say(p->job,
+                "Warning: /%s runs an earlier release, which serves a table before it has its "
+                "rows. Keep the clients stopped until the restore is complete",
+                earlier->address);
+}
+
 static int co_fn prepare(restore_plan *p, restore_scripts *ret)
 {
     job *j = p->job;
@@ -103,6 +116,7 @@ static int co_fn prepare(restore_plan *p, restore_scripts *ret)
     int r = job_claim(j);
     if (r < 0 || (r = restore_plan_make(p)) < 0 || (r = check_targets(p, ret)) < 0)
         return r;
+    warn_of_earlier_release(p);
     if (j->order.is_dry_run)
         return restore_download(p);
     job_say(j, "%s the restore of backup %s: downloading and checking %u table%s",
@@ -155,9 +169,20 @@ static int co_fn apply(restore_plan *p, const restore_scripts *all)
         (r = empty_merged_views(p)) < 0)
         return r;
     job_say(j, "Building indexes and materialized views");
-    if ((r = run_step(p, STEP_BUILD)) < 0 || (r = grants_restore_roles(p)) < 0)
+    if ((r = run_step(p, STEP_BUILD)) < 0 || (r = grants_restore_roles(p)) < 0 ||
+        (r = opening_run(&j->task, &p->order)) < 0)
         return r;
+    p->has_opened = true;
     return run_step(p, STEP_CLEAN);
+}
+
+/* What a failure leaves. */
+static const char *describe_aftermath(const restore_plan *p, bool changed)
+{
+    if (p->has_opened && p->order.mode == RESTORE_REPLACE)
+        return "The tables are complete, and serve requests. If you run the same command again to "
+               "resume, it replaces them again, and discards the writes since";
+    return changed ? "Run the same command again to resume" : "Nothing was changed";
 }
 
 /* The backup stays pinned if this run, or an earlier one, may have to be resumed. */
@@ -180,7 +205,7 @@ int co_fn lead_restore(job *j)
     schema_unref(p.at_backup);
     schema_unref(p.source);
     schema_unref(p.before);
-    j->aftermath = changed ? "Run the same command again to resume" : "Nothing was changed";
+    j->aftermath = describe_aftermath(&p, changed);
     if (r < 0 || is_dry)
         return r;
     job_say(j, "The restore of backup %s is complete", j->name);

@@ -7,6 +7,7 @@
 #include "coordinator/restore.h"
 #include "cql/auth/login.h"
 #include "server/backup/jobs/placement.h"
+#include "server/backup/restore/opening.h"
 #include "server/backup/restore/pieces.h"
 #include "server/core/state.h"
 #include "storage/maintenance/import.h"
@@ -100,12 +101,15 @@ int co_fn step_begin(backup_task *t, reader *args, buf *answer)
     return r < 0 ? r : task_run(t, write_mark, &o);
 }
 
+/* The leader has opened the tables, but does not wait long for a node to follow a schema change. */
 int co_fn step_clean(backup_task *t, reader *args, buf *answer)
 {
     restore_order o;
     (void)answer;
     cql_forget_rights(t->node->cql);
     int r = restore_order_read(t, args, &o);
+    if (r == 0)
+        r = opening_run(t, &o);
     return r < 0 ? r : task_run(t, remove_all, &o);
 }
 

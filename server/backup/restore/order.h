@@ -16,6 +16,7 @@ typedef struct restore_target {
     const char *keyspace, *name;
     options replication, compression;
     bool had_rows, is_transactional;
+    bool is_closed; /* on the leader: an interrupted restore has left it so (opening.h) */
     /* On a node, from restore_order_read. */
     uuid folder;           /* a hash of its restore_origin and the tight_plan */
     const char *directory; /* of the staged SSTables */

@@ -32,10 +32,11 @@ typedef struct restore_plan {
     unsigned n_keyspaces;
     planned_keyspace *keyspaces;
     restore_order order;
-    bool keeps_pin; /* an earlier run may have to be resumed; see restore_unpin */
-    bool resumes;   /* the same command was interrupted after it had begun to change the cluster */
-    map begun;      /* maps each source table id to its begun_table from the interrupted run */
-    bytes findings; /* of this run; see restore_order */
+    bool keeps_pin;  /* an earlier run may have to be resumed; see restore_unpin */
+    bool resumes;    /* the same command was interrupted after it had begun to change the cluster */
+    bool has_opened; /* the tables serve requests, and only the staged files are left to remove */
+    map begun;       /* maps each source table id to its begun_table from the interrupted run */
+    bytes findings;  /* of this run; see restore_order */
 } restore_plan;
 
 /* lead.c */

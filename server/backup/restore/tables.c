@@ -11,6 +11,7 @@
 #include "cql/terms/column_masks.h"
 #include "model/schema/column_types.h"
 #include "server/backup/restore/definitions.h"
+#include "server/backup/restore/opening.h"
 
 enum { MARK_AT = sizeof(uuid) - sizeof((ddl_additions *)0)->id_mark };
 
@@ -61,11 +62,12 @@ bool table_is_restored_from(const restore_plan *p, const restore_target *x, cons
     return get_be32(id->b + MARK_AT + 1) == origin_of(p, x);
 }
 
-/* Whether the interrupted run has created it where no table was. It may lack its later parts. */
+/* Whether an interrupted run has created it, so that it may lack its later parts. Release 0.7.0
+ * does not close its tables, so there the id says that the run created it where no table was. */
 static bool is_unfinished(const planner *p, const restore_target *x, const table *t)
 {
-    return p->plan->resumes && table_is_restored_from(p->plan, x, &t->id) &&
-           t->id.b[MARK_AT] == 1 + p->plan->order.mode;
+    return t->restore.command || (p->plan->resumes && table_is_restored_from(p->plan, x, &t->id) &&
+                                  t->id.b[MARK_AT] == 1 + p->plan->order.mode);
 }
 
 /* ---- indexes and views ---- */
@@ -344,6 +346,13 @@ static void co_fn plan_merge(planner *p, const restore_target *x, const table *e
     if (!is_unfinished(p, x, existing))
         note_missing_derived(p, source_of(p, x), existing);
     plan_drops(p, source_of(p, x), existing);
+    if (existing->restore.command)
+        return;
+    if (!x->had_rows && table_is_counter(existing))
+        script_add(p->script, SCRIPT_NOTE,
+                   "Table %s.%s keeps serving requests. A counter that is incremented before the "
+                   "restore is complete loses the backup's value. --replace prevents that",
+                   x->keyspace, x->name);
     if (x->had_rows && p->plan->order.mode == RESTORE_MERGE && !table_is_counter(existing))
         script_add(p->script, SCRIPT_NOTE,
                    "Merging into %s.%s can revive deleted rows: those that were truncated, or "
@@ -416,6 +425,7 @@ static void co_fn plan_creation(planner *p, const restore_target *x, const table
 {
     ddl_additions additions = {with_thrift_indexes(p, t), {is_new ? 1 + p->plan->order.mode : 0}};
     additions.keeps_grants = !keeps_name(p, x);
+    additions.restore_command = opening_command(p->plan->job, p->arena);
     put_be32(additions.id_mark + 1, origin_of(p->plan, x));
     const char *text = table_definition(t, DEFINITION_BRIEF, p->arena);
     script_change_schema(p->script, (planned_statement){text, additions});
@@ -429,6 +439,11 @@ void co_fn tables_plan(planner *p, const restore_target *x)
     table *t = renamed(p, source, x->keyspace, x->name);
     if ((p->script->result = grants_check_source(p, source, keeps_name(p, x))) < 0)
         return;
+    if (source->restore.command)
+        script_add(p->script, SCRIPT_NOTE,
+                   "Warning: the backup may lack rows of %s.%s, because a restore of that table "
+                   "had not finished: %s",
+                   source->keyspace, source->name, source->restore.command);
     name_indexes(p, t);
     if (creates && (p->script->result = keep_masks(p, x, t, old)) < 0)
         return;

@@ -140,7 +140,7 @@ def test_an_interrupted_restore_resumes(source, target):
     obstacle.touch()
     command = 'restore', 'first', '--keyspace', 'shop', '--as', 'other'
     assert 'again to resume' in target.refusal(*command)
-    assert target.rows('SELECT * FROM other.orders')
+    assert objects(obstacle.parent, 'orders-*/*-Data.*')
     target.nodes[0].kill()
     obstacle.unlink()
     target.restart(0)

@@ -1,16 +1,13 @@
 """A restore is made of ordinary statements, with their permissions and checks."""
-import contextlib
 import itertools
-import pathlib
 import re
-import shutil
 
 import pytest
 
 import thrift_client
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
 from audit_files import ENABLED, entries_of
-from backup_clusters import started
+from backup_clusters import failing_load, started
 from waiting import eventually
 
 SETTINGS = PERMISSIONS + ENABLED + 'dynamic_data_masking_enabled: true\nauth_bcrypt_cost: 4\nauto_snapshot: false\n'
@@ -231,18 +228,6 @@ def test_what_was_dropped_gets_its_grants_back(cluster):
     for query in 'keyspace=shop', '':
         cluster.execute('DROP KEYSPACE shop')
         assert 'is complete' in restore(cluster, query, ROOT_LOGIN) and grants(cluster, 'app') == before
-
-
-@contextlib.contextmanager
-def failing_load(cluster, keyspace):
-    """A file in place of the keyspace's directory."""
-    path = pathlib.Path(cluster.nodes[0].dir, 'data', keyspace)
-    shutil.rmtree(path, ignore_errors=True)
-    path.touch()
-    try:
-        yield
-    finally:
-        path.unlink()
 
 
 def test_a_resumed_restore_completes_its_tables(cluster):

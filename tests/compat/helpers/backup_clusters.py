@@ -2,6 +2,7 @@
 import contextlib
 import datetime
 import pathlib
+import shutil
 import time
 
 from admin_client import ask, nodetool
@@ -147,6 +148,18 @@ def started(*args, **options):
     finally:
         cluster.disconnect()
         cluster.remove()
+
+
+@contextlib.contextmanager
+def failing_load(cluster, keyspace, node=0):
+    """A restore cannot load its tables on that node, because a file is in place of the keyspace's directory."""
+    path = pathlib.Path(cluster.nodes[node].dir, 'data', keyspace)
+    shutil.rmtree(path, ignore_errors=True)
+    path.touch()
+    try:
+        yield
+    finally:
+        path.unlink()
 
 
 def moment():

@@ -1,10 +1,14 @@
-"""The backups and the shipped commit logs of release 0.4.0, which has no cluster ids, go on after an upgrade."""
-from backup_clusters import CONTINUOUS, BackupCluster, started
-from releases import with_release
+"""Backups and restores during and after an upgrade."""
+import pytest
+
+from backup_clusters import CONTINUOUS, BackupCluster, failing_load, started
+from cassandra import InvalidRequest
+from releases import PREVIOUS, with_release
 
 
 @with_release('0.4.0')
 def test_a_cluster_keeps_its_backups_and_its_log(earlier, tmp_path):
+    """Release 0.4.0 has no cluster ids."""
     def write(k):
         cluster.execute(f'INSERT INTO ks.t (k) VALUES ({k}) IF NOT EXISTS')
         moments.append(cluster.uploaded_moment(0, 1))
@@ -33,6 +37,35 @@ def test_a_cluster_keeps_its_backups_and_its_log(earlier, tmp_path):
             for start in [], ['old']:
                 cluster.tool('restore', *start, '--at', at, '--table', 'ks.t', '--as', 'copy', '--replace')
                 assert cluster.rows('SELECT * FROM ks.copy') == [(k,) for k in range(i + 1)]
+    finally:
+        cluster.disconnect()
+        cluster.remove()
+
+
+@with_release(PREVIOUS)
+def test_either_release_resumes_a_restore_in_a_mixed_ring(earlier, tmp_path):
+    """The earlier release ignores that a table is closed, but must neither open it nor leave it closed."""
+    cluster = BackupCluster(2, tmp_path.as_uri())
+    cluster.nodes[1].path = earlier
+    try:
+        cluster.start()
+        cluster.execute("""CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2};
+            CREATE TABLE ks.t (k int PRIMARY KEY); INSERT INTO ks.t (k) VALUES (1)""")
+        cluster.tool('backup', '--name', 'b')
+        old = cluster.connect(node=cluster.nodes[1])
+        for leader in 0, 1:
+            cluster.execute('DROP KEYSPACE ks')
+            with failing_load(cluster, 'ks'):
+                assert 'Keep the clients stopped' in cluster.refusal('restore', 'b')
+            old.execute("ALTER TABLE ks.t WITH extensions = {} AND comment = 'altered'")
+            old.execute('CREATE TABLE ks.u LIKE ks.t')
+            assert cluster.rows('SELECT * FROM ks.u') == []
+            with pytest.raises(InvalidRequest, match='a restore is running'):
+                cluster.rows('SELECT * FROM ks.t')
+            cluster.tool('restore', 'b', node=leader)
+            assert cluster.rows('SELECT * FROM ks.t') == old.execute('SELECT * FROM ks.t').all() == [(1,)]
+            assert len({s.execute('SELECT schema_version FROM system.local').one() for s in (old, cluster.session)}) == 1
+        assert not any(node.log_lines('invalid part of the schema') for node in cluster.nodes)
     finally:
         cluster.disconnect()
         cluster.remove()

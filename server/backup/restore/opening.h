@@ -1,0 +1,13 @@
+/* opening.h: the tables that a restore creates are closed to clients (model/schema/restoring.h),
+ * until every node has loaded their rows and built their indexes and views.
+ *
+ * Thread: worker 0. Errors: in the task.
+ */
+#pragma once
+#include "server/backup/restore/order.h"
+
+/* The command that repeats this restore. The error of a closed table names it. */
+const char *opening_command(const job *j, arena *a);
+/* Opens all targets that are closed on this node, in one schema change. Every node must have
+ * finished STEP_BUILD. */
+int co_fn opening_run(backup_task *t, restore_order *o);
