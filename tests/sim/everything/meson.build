@@ -6,7 +6,7 @@ everything_sim = files(
   'features/cdc/cdc.c', 'features/cdc/clients.c', 'features/cdc/consumer.c', 'features/cdc/delivery.c',
   'features/cdc/log.c',
   'features/backups/backups.c', 'features/backups/inventory.c', 'features/backups/commands.c',
-  'features/backups/copies.c', 'features/backups/past.c',
+  'features/backups/application.c', 'features/backups/copies.c', 'features/backups/past.c',
   'features/conditions.c',
   'features/counters.c',
   'features/derived.c',

@@ -100,3 +100,18 @@ copy copy_new(const world *w);
 /* mode: "", "merge" or "replace". A copy that is complete is inspected. */
 bool co_fn copy_restore(step *s, command *ret, copy *c, const source *from, const char *mode);
 void co_fn copy_drop(world *w, const copy *c);
+
+/* ---- a client of a copy that is being restored (application.c) ---- */
+
+typedef struct application {
+    world *world; /* NULL: it has not run */
+    const copy *copy;
+    const source *from;
+    int64_t fewest_rows[FEATURES_MAX]; /* that a read of the feature's table has counted */
+    bool is_running, must_stop;
+} application;
+
+void application_start(application *a, world *w, const copy *c, const source *from);
+void co_fn application_stop(application *a);
+/* After the restore has succeeded: no read has missed rows of the copy. */
+void co_fn application_check(const application *a);

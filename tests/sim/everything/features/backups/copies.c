@@ -62,7 +62,7 @@ static bool outlasts_shrinking(world *w, const copy *c)
     return fits;
 }
 
-static void co_fn inspect(step *s, const copy *c, const source *from)
+static void co_fn inspect(step *s, const copy *c, const source *from, const application *app)
 {
     world *w = s->world;
     AWAIT(w, !w->inspects_copy);
@@ -77,6 +77,7 @@ static void co_fn inspect(step *s, const copy *c, const source *from)
     for (const used_feature *u = w->features; u < w->features + w->n_features; u++)
         if (can_inspect(u, c, from) && world_checks(w, !(c->content.gaps >> (u - w->features) & 1)))
             u->feature->inspect(w, u->space, &i);
+    application_check(app);
     w->inspects_copy = false;
 }
 
@@ -111,7 +112,11 @@ static bool co_fn run_restore(step *s, command *ret, const copy *c, const source
 
 bool co_fn copy_restore(step *s, command *ret, copy *c, const source *from, const char *mode)
 {
+    application app = {0};
+    if (strcmp(mode, "merge") != 0) /* a table that exists keeps serving */
+        application_start(&app, s->world, c, from);
     c->is_complete = run_restore(s, ret, c, from, mode);
+    application_stop(&app);
     if (!c->is_complete)
         return false;
     if (strcmp(mode, "replace") == 0)
@@ -124,6 +129,6 @@ bool co_fn copy_restore(step *s, command *ret, copy *c, const source *from, cons
     /* A replica that still owes its lost rows and one that is down leave a gap. */
     if (base && past_had(s->world, PAST_OWING, base->from_us, MAX(base->to_us, from->at_us)))
         c->content.gaps |= ret->gaps;
-    inspect(s, c, from);
+    inspect(s, c, from, &app);
     return true;
 }
