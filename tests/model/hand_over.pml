@@ -26,6 +26,8 @@ inline judge()
 
 #define may_fetch true
 
+inline note_short_stream() { add(owed, s) }
+
 inline note_sources() { skip }
 
 /* With no owners, this succeeds. */

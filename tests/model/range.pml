@@ -93,7 +93,7 @@ byte row, tombstone, snapshot;
 
 /* The nodes' records. That of a node which is down stays as it was. */
 byte owned, pending, stale, copied, kept;
-byte owed;      /* incomplete, because the node has gained the range without its stream */
+byte owed;      /* incomplete, because the node has gained the range without its stream, or from too few owners */
 byte torn;      /* incomplete, because the node has torn its log or missed a comparison */
 byte unsourced; /* incomplete, because the rows may be on nodes that are no replicas */
 
@@ -192,7 +192,7 @@ inline follow_ring()
     owned = owned & ~up | owners & up;
     pending = pending & ~up | next_owners & ~owners & up;
     remove(stale, ~(owned | pending)); remove(unsourced, ~(owned | pending));
-    remove(owed, ~owned); remove(torn, ~owned);
+    remove(owed, ~(owned | pending)); remove(torn, ~owned);
     remove(copied, owned & ~stale); remove(kept, owned & ~stale & ~stays_kept);
     remove(missed_change, up | lost); remove(missed_stream, up | lost); remove(missed_removal, up | lost);
     streamed_away = 0
@@ -213,7 +213,8 @@ inline end_change()
     change = 0; receivers = 0; skipped = 0
 }
 
-/* A removal can be forced. A change of replication needs a quorum of the new owners. */
+/* A removal can be forced, and the model allows that for a replacement too. A change of
+ * replication needs a quorum of the new owners. */
 #define may_switch (change == REMOVAL || (change == MOVE && !receivers) || \
                     (change == ALTER && !(receivers & up) && count(s & up) >= quorum(next_factor)))
 
@@ -334,6 +335,12 @@ inline event_of_a_node()
         when(gainers, note_sources());
         merge(s, owners & up);
         add(skipped, owners & ~up);
+        remove(receivers, s) }
+    :: d_step { s & receivers & ~owners & up & ~stale && change == REMOVAL && !(owners & up & stale) && !may_pull ->
+        printf("A stream from too few owners reaches");
+        merge(s, owners & up);
+        add(skipped, owners & ~up);
+        note_short_stream();
         remove(receivers, s) }
     :: d_step { s & owned & (owed | torn | unsourced) && may_pull && may_fetch ->
         printf("A fetch ends on");

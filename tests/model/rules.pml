@@ -15,6 +15,7 @@
 #define MARK_MINORITY 12       /* nor are the owners that a rename leaves, if they are too few */
 #define COMPARE_IF_SHORT 13    /* with fewer owners than the factor, all compare in an ALTER */
 #define SNAPSHOT_IF_DOWN 14    /* even copied leftovers get a snapshot while an owner is down */
+#define MARK_SHORT_STREAM 15   /* a removal or a replacement that lacks sources leaves the range incomplete */
 #ifndef WITHOUT
 #define WITHOUT 0
 #endif
@@ -71,6 +72,8 @@ inline judge()
 #define keepers (members & up & ~owners & ~s & kept)
 #define has_all_answers within(members, up | being_removed)
 #define may_fetch (!(s & unsourced) || is_sourced || (!keepers && has_all_answers))
+
+inline note_short_stream() { when(rule(MARK_SHORT_STREAM), add(owed, s)) }
 
 inline note_sources()
 {
