@@ -65,11 +65,21 @@ static lease *lookup(leases *all, uint64_t id)
     return NULL;
 }
 
+/* Whether the lease of a ring change is outdated. One that is not granted stands for a change that
+ * waits to begin. */
+static bool has_change_moved_on(const lease *l, const ring *r)
+{
+    const bool is_active = transition_is_active(&r->change);
+    if (l->granted)
+        return !is_active || l->id != lease_id_of_change(&r->change);
+    const endpoint *leader = is_active ? ring_host(r, &r->change.leader) : NULL;
+    return leader && strcmp(leader->address, l->leader) == 0;
+}
+
 /* A restart lasts until its node is back. Every other operation ends when its leader goes down. */
 static bool is_ended_by_ring(const lease *l, const ring *r)
 {
-    if (lease_is_ring_change(l) &&
-        !(transition_is_active(&r->change) && l->id == lease_id_of_change(&r->change)))
+    if (lease_is_ring_change(l) && has_change_moved_on(l, r))
         return true;
     for (const endpoint *e = r->endpoints; l->generation && e < r->endpoints + r->n_endpoints; e++)
         if (strcmp(e->address, l->leader) == 0)

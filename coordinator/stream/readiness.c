@@ -3,6 +3,45 @@
 #include "coordinator/placement/local_ranges.h"
 #include "coordinator/stream/stream_plan.h"
 
+/* ---- for messages ---- */
+
+enum { NAMED_MAX = 5 };
+
+/* Names the first of the flagged endpoints. Returns NULL if there are none. */
+static const char *list_nodes(const ring *r, const bool *is_listed, arena *a)
+{
+    const char *list = NULL;
+    unsigned n = 0;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (is_listed[i] && ++n <= NAMED_MAX)
+            list = arena_printf(a, "%s%s/%s", list ? list : "", list ? ", " : "",
+                                r->endpoints[i].address);
+    return n > NAMED_MAX ? arena_printf(a, "%s and %u more", list, n - NAMED_MAX) : list;
+}
+
+const char *readiness_list_down(const ring *r, arena *a)
+{
+    bool *is_down = arena_array(a, bool, r->n_endpoints);
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        is_down[i] = !r->endpoints[i].alive;
+    return list_nodes(r, is_down, a);
+}
+
+/* A node that streams its lost data back appears down, but the operator must not start it. */
+const char *readiness_describe_awaited(const ring *r, const bool *is_awaited, const char *keyspaces,
+                                       arena *a)
+{
+    unsigned n = 0, n_replacing = 0;
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        n += is_awaited[i];
+        n_replacing += is_awaited[i] && r->endpoints[i].is_replacing;
+    }
+    return arena_printf(a, "%s, which %s %s and %s replicas of keyspace %s",
+                        list_nodes(r, is_awaited, a), n == 1 ? "is" : "are",
+                        n == n_replacing ? "being replaced" : "down", n == 1 ? "has" : "have",
+                        keyspaces);
+}
+
 /* ---- the majority ---- */
 
 bool readiness_has_vote(const endpoint *e, const uuid *removed)
@@ -38,8 +77,10 @@ int readiness_check_majority(const ring *r, err_info *err)
         return 0;
     arena a;
     arena_init(&a, 512);
-    err_set(err, ERR_UNAVAILABLE, "a majority of the nodes is required for a ring change%s",
-            readiness_majority_advice(r, NULL, &a));
+    const char *down = readiness_list_down(r, &a);
+    err_set(err, ERR_UNAVAILABLE,
+            "a majority of the nodes is required for a ring change (down: %s)%s",
+            down ? down : "none", readiness_majority_advice(r, NULL, &a));
     arena_done(&a);
     return ERR_UNAVAILABLE;
 }
@@ -50,10 +91,26 @@ typedef struct altered_check {
     const ring *ring;
     const replication *from, *to;
     bool cannot_send[RING_NODES_MAX], cannot_receive[RING_NODES_MAX];
+    arena arena; /* of the message */
 } altered_check;
 
+/* Says that too many of these replicas cannot take part, and names them. */
+static const char *describe_lacking(altered_check *c, const char *which, const uint16_t *replicas,
+                                    unsigned n, const bool *cannot)
+{
+    bool *is_lacking = arena_array(&c->arena, bool, c->ring->n_endpoints);
+    bool is_any_up = false;
+    for (unsigned i = 0; i < n; i++) {
+        is_lacking[replicas[i]] = cannot[replicas[i]];
+        is_any_up |= cannot[replicas[i]] && c->ring->endpoints[replicas[i]].alive;
+    }
+    return arena_printf(&c->arena, "too many of its %s replicas are down%s: %s", which,
+                        is_any_up ? " or lack rows" : "",
+                        list_nodes(c->ring, is_lacking, &c->arena));
+}
+
 /* Returns which replicas of the range are too few, or NULL. */
-static const char *find_lacking(const altered_check *c, bytes token)
+static const char *find_lacking(altered_check *c, bytes token)
 {
     uint16_t old[RING_NODES_MAX], new[RING_NODES_MAX];
     unsigned n_old = ring_replicas(c->ring, c->from, token, old), n_live = 0;
@@ -73,8 +130,8 @@ static const char *find_lacking(const altered_check *c, bytes token)
     if (!n_new)
         return "its new replication puts no replica on any node";
     if (n_live <= n_new / 2)
-        return "too many of its new replicas are down";
-    return has_sources ? NULL : "too many of its old replicas are down";
+        return describe_lacking(c, "new", new, n_new, c->cannot_receive);
+    return has_sources ? NULL : describe_lacking(c, "old", old, n_old, c->cannot_send);
 }
 
 int readiness_check_replicas(const ring *r, const keyspace *ks, const replication *to,
@@ -86,24 +143,12 @@ int readiness_check_replicas(const ring *r, const keyspace *ks, const replicatio
         c.cannot_send[i] = !e->alive || e->is_owed;
         c.cannot_receive[i] = !e->alive || (is_skipped && is_skipped[i]);
     }
-    for (unsigned i = 0; i < r->n_tokens; i++) {
-        const char *lacking = find_lacking(&c, r->tokens[i].token);
-        if (lacking)
-            return err_set(err, ERR_UNAVAILABLE, "keyspace %s cannot move, because %s", ks->name,
-                           lacking);
-    }
-    return 0;
-}
-
-/* ---- for messages ---- */
-
-const char *readiness_list_down(const ring *r, arena *a)
-{
-    enum { NAMED_MAX = 5 };
-    const char *list = NULL;
-    unsigned n = 0;
-    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
-        if (!e->alive && ++n <= NAMED_MAX)
-            list = arena_printf(a, "%s%s/%s", list ? list : "", list ? ", " : "", e->address);
-    return n > NAMED_MAX ? arena_printf(a, "%s and %u more", list, n - NAMED_MAX) : list;
+    const char *lacking = NULL;
+    arena_init(&c.arena, 512);
+    for (unsigned i = 0; i < r->n_tokens && !lacking; i++)
+        lacking = find_lacking(&c, r->tokens[i].token);
+    if (lacking)
+        err_set(err, ERR_UNAVAILABLE, "keyspace %s cannot move, because %s", ks->name, lacking);
+    arena_done(&c.arena);
+    return lacking ? ERR_UNAVAILABLE : 0;
 }

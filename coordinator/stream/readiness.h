@@ -17,9 +17,13 @@ int readiness_check_majority(const ring *r, err_info *err);
 /* Whether a keyspace can change from the replication in force to another. For each range that needs
  * streaming, the live nodes must include one of every quorum of its old replicas, and a majority of
  * its new ones. A range without old replicas needs none. `is_skipped` flags live endpoints that
- * cannot receive; it may be NULL. */
+ * cannot receive; it may be NULL. The error names the replicas that are lacking. */
 int readiness_check_replicas(const ring *r, const keyspace *ks, const replication *to,
                              const bool *is_skipped, err_info *err);
 
 /* Names the first nodes that are down, in the arena. Returns NULL if all are up. */
 const char *readiness_list_down(const ring *r, arena *a);
+/* Names the flagged endpoints, of which there is at least one, as replicas that a change needs:
+ * "/10.0.0.3, which is down and has replicas of keyspace shop". The text is in the arena. */
+const char *readiness_describe_awaited(const ring *r, const bool *is_awaited, const char *keyspaces,
+                                       arena *a);

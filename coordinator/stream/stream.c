@@ -6,6 +6,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/holdings/holdings.h"
 #include "coordinator/hooks.h"
+#include "coordinator/stream/readiness.h"
 #include "coordinator/stream/sources.h"
 #include "coordinator/stream/survey.h"
 #include "runtime/rare_path.h"
@@ -64,7 +65,8 @@ typedef struct round_plan {
     stream_plan_input of; /* its replication is NULL at first */
     stream_plan plan;
     range_list **lists;
-    unsigned waiting; /* tables with missing ranges whose senders are down */
+    unsigned waiting;   /* tables with missing ranges whose senders are down */
+    const keyspace *ks; /* that is being planned */
 } round_plan;
 
 static void release_lists(round_plan *p)
@@ -128,14 +130,22 @@ static void skip_ranges(stream_session *x, const table *t, const uuid *progress_
     x->last_skipped = t->in;
 }
 
+/* Counts a table that waits. The first one gives the round its message. */
+static void note_waiting(stream_session *x, round_plan *p)
+{
+    if (!p->waiting++)
+        x->awaited =
+            readiness_describe_awaited(x->ring, p->plan.is_awaited, p->ks->name, &x->arena);
+}
+
 static void plan_table(stream_session *x, const table *t, const uuid *progress_id, round_plan *p)
 {
     add_table(x, t, progress_id, &p->plan, p->lists);
     bool misses = p->plan.waiting.n && !is_received(x, progress_id, p->plan.waiting);
     if (misses && p->of.optional)
         skip_ranges(x, t, progress_id, p->plan.waiting);
-    else
-        p->waiting += misses || p->plan.lacks_quorum;
+    else if (misses || p->plan.lacks_quorum)
+        note_waiting(x, p);
 }
 
 /* The progress of comparisons is recorded apart from that of the table's stream. */
@@ -208,6 +218,7 @@ static unsigned plan_round(stream_session *x)
         if (!q.replication || (t->flags & TABLE_VIRTUAL) ||
             (only && strcmp(only, t->keyspace) != 0))
             continue;
+        p.ks = t->in;
         if (plan_for(x, &q, &p))
             plan_paxos_state(x, &p);
         plan_table(x, t, &t->id, &p);
@@ -318,8 +329,12 @@ static void record_senders_down(stream_session *x)
         x->all_down_since_us = now;
     REACHED("all senders of a streamed range are down");
     x->wait_for_down = now - x->all_down_since_us < DOWN_WAIT_US;
-    err_set(&x->why, ERR_UNAVAILABLE,
-            "replicas that may hold the only copy of some writes are down");
+    if (x->goal == STREAM_LOST || (x->gained && transition_is_removing(&x->ring->change)))
+        err_set(&x->why, ERR_UNAVAILABLE, "the stream waits up to %d seconds for %s",
+                DOWN_WAIT_US / 1000000, x->awaited);
+    else
+        err_set(&x->why, ERR_UNAVAILABLE, "the stream %s %s",
+                x->goal == STREAM_REBUILD ? "needs" : "waits for", x->awaited);
     if (x->goal == STREAM_REBUILD)
         x->result = ERR_UNAVAILABLE;
 }
@@ -357,6 +372,7 @@ static int co_fn run_round(stream_session *x, err_info *err)
         r = x->result;
     }
     x->obstacle = x->why;
+    x->obstacle_at = x->bytes + x->compared_rows;
     if (r == 0 && x->why.text[0])
         pause_round(x); /* before end_round, so that a truncation still finds the tables */
     end_round(x);
@@ -555,6 +571,12 @@ void stream_gained_progress(const coordinator *c, uint64_t *ret_done, uint64_t *
 const err_info *stream_gained_obstacle(const coordinator *c)
 {
     return c->streams->gaining ? &c->streams->gaining->obstacle : NULL;
+}
+
+bool stream_gained_is_blocked(const coordinator *c)
+{
+    const stream_session *x = c->streams->gaining;
+    return x && x->obstacle.code && x->obstacle_at == x->bytes + x->compared_rows;
 }
 
 int co_fn stream_lost_ranges(coordinator *c, err_info *err)

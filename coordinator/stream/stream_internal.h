@@ -89,7 +89,8 @@ typedef struct stream_session {
     uint64_t compared_rows;    /* of this node */
     int64_t all_down_since_us; /* 0: a sender is up */
     unsigned failures;
-    err_info obstacle; /* why the last round has failed */
+    err_info obstacle;    /* why the last round has failed */
+    uint64_t obstacle_at; /* bytes + compared_rows at the end of that round */
     uint64_t bytes;
     int64_t began_s;
     int64_t logged_us;            /* when progress was last logged */
@@ -101,6 +102,7 @@ typedef struct stream_session {
     vec(stream_job *) jobs;             /* not started yet */
     vec(stream_comparison) comparisons; /* they run once no job is left */
     unsigned busy;                      /* lanes that are running a job */
+    const char *awaited; /* the replicas that it waits for, as text, if a table waits */
     co_event changed;
     int result; /* an error that ends the round */
     err_info why;

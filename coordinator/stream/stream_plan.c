@@ -4,6 +4,7 @@
 
 #include "base/must.h"
 #include "coordinator/placement/local_ranges.h"
+#include "coordinator/stream/sources.h"
 
 typedef struct replicas {
     uint16_t list[RING_NODES_MAX];
@@ -82,6 +83,13 @@ static void compare_with_live(planner *x, const replicas *all, key_range k)
             compare_with(x, all->list[i], k);
 }
 
+/* Notes that the plan waits for those of the replicas that are down. */
+static void await_down(planner *x, const replicas *all)
+{
+    for (unsigned i = 0; i < all->n; i++)
+        x->plan.is_awaited[all->list[i]] |= !x->q->ring->endpoints[all->list[i]].alive;
+}
+
 /* A replica that may lack rows is the last choice of the live ones. */
 static unsigned distance(const ring *r, uint16_t i)
 {
@@ -111,8 +119,10 @@ static void check_senders(planner *x, const replicas *allowed, unsigned n_replic
     }
     if (!meets_every_quorum(streamed, n_replicas))
         x->plan.is_partial = true;
-    else if (!meets_every_quorum(live, n_replicas))
+    else if (!meets_every_quorum(live, n_replicas)) {
         x->plan.lacks_quorum = true;
+        await_down(x, allowed);
+    }
 }
 
 static void assign_rebuilt(planner *x, const replicas *all, key_range k)
@@ -152,31 +162,36 @@ bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n,
     return meets_every_quorum(sources, all);
 }
 
-/* Streaming does not wait for a node that is being removed or replaced. */
-static bool only_old_host_is_down(const ring *r, const replicas *current)
+/* The replicas that are down and worth waiting for. A node that restores lost rows waits for none
+ * that is being removed or replaced. */
+static replicas find_awaited(const ring *r, const replicas *current, bool restores)
 {
+    replicas found = {.n = 0};
     for (unsigned i = 0; i < current->n; i++) {
         const endpoint *e = &r->endpoints[current->list[i]];
-        if (!e->alive && !uuid_eq(e->host_id, r->change.old_host))
-            return false;
+        if (restores ? sources_is_missing(r, e) : !e->alive)
+            found.list[found.n++] = current->list[i];
     }
-    return true;
+    return found;
 }
 
+/* Takes a range from all live replicas together, or notes that it waits for more of them. */
 static void assign_all_live(planner *x, const replicas *current, key_range k)
 {
     const ring *r = x->q->ring;
-    bool gone = x->q->goal == STREAM_LOST || r->change.kind == TRANSITION_REPLACE ||
-                r->change.kind == TRANSITION_REMOVE;
-    bool enough = (gone && only_old_host_is_down(r, current)) ||
-                  (stream_quorums_have_source(r, current->list, current->n, NULL, x->missing) &&
-                   stream_quorums_have_source(r, current->list, current->n,
-                                              r->endpoints[r->local].dc, x->missing));
-    bool waits = x->q->wait_for_down ? !gone || !enough : !gone && !enough;
+    const bool gone = x->q->goal == STREAM_LOST || transition_removes_dead_node(&r->change);
+    const replicas awaited = find_awaited(r, current, gone);
+    bool enough =
+        !awaited.n || (stream_quorums_have_source(r, current->list, current->n, NULL, x->missing) &&
+                       stream_quorums_have_source(r, current->list, current->n,
+                                                  r->endpoints[r->local].dc, x->missing));
+    bool waits = x->q->wait_for_down ? (!gone && awaited.n) || !enough : !gone && !enough;
     if (x->q->optional ? !enough : waits)
         key_ranges_add(&x->plan.waiting, k, x->arena);
-    if (waits && !x->q->optional)
+    if (waits && !x->q->optional) {
+        await_down(x, &awaited);
         return;
+    }
     for (unsigned i = 0; i < current->n; i++)
         if (!x->missing[current->list[i]])
             assign_range(x, current->list[i], false, k);
@@ -282,6 +297,8 @@ static void assign_altered(planner *x, const replicas *current, const replicas *
     bool enough = stream_has_altered_sources(r, sources.list, sources.n, self, x->missing);
     x->missing[self] = true;
     x->plan.lacks_quorum |= !enough;
+    if (!enough)
+        await_down(x, &sources);
     if (enough && gains)
         assign_range(x, closest(r, current), true, k);
     if (enough && current->n > 1)
@@ -316,6 +333,7 @@ static void plan_range(planner *x, bytes token, key_range k)
 stream_plan stream_plan_make(const stream_plan_input *q, arena *a)
 {
     planner x = {.q = q, .arena = a};
+    x.plan.is_awaited = arena_array(a, bool, q->ring->n_endpoints);
     x.plan.must_compare = q->altered || q->goal == STREAM_REBUILD;
     for (unsigned i = 0; i < q->ring->n_endpoints; i++)
         x.missing[i] = !q->ring->endpoints[i].alive || i == q->ring->local;

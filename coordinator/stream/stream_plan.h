@@ -4,7 +4,8 @@
  * A node that gains a range streams it from the replica that loses it, and so has every write that
  * this replica acknowledged. If that replica is down, the others together have every write that a
  * quorum acknowledged, provided that enough of them are up; otherwise the node waits for them. A
- * node that is replaced or removed does not return, so the remaining replicas must suffice.
+ * node that is replaced or removed does not return, so the remaining replicas must suffice. If more
+ * of them are down, the node waits only for a while, and the range then stays incomplete.
  *
  * In a change of replication, no replica takes the place of another. A new replica streams from one
  * of the old ones, and then compares with all of them. A rebuild does the same. If a range loses a
@@ -45,6 +46,7 @@ typedef struct stream_plan {
     stream_source *sources;
     unsigned n;
     key_ranges waiting; /* ranges whose senders are down; skipped if `optional` */
+    bool *is_awaited;   /* by endpoint: it is down, and `waiting` or `lacks_quorum` is due to it */
     /* The live replicas of the ranges that come from one sender or from none. Unless
      * `must_compare`, that sender has all that this node needs. */
     stream_source *compared;

@@ -217,8 +217,9 @@ static void warn_of_waiting(ddl_step *s, const keyspace *ks, const replication *
         ddl_warn(s->d,
                  "The new replication of keyspace %s is not in force yet. The change first waits, "
                  "for up to cassandra.ring_delay_ms, for the nodes that are down: %s. It then goes "
-                 "on without the writes that only they have. nodetool operations lists it until it "
-                 "is done",
+                 "on without the writes that only they have. But if no live replica of a range is "
+                 "complete, as after a renaming, it may wait until they are started or removed. "
+                 "nodetool operations shows what it waits for",
                  ks->name, down);
     }
 }

@@ -72,14 +72,17 @@ static void note_missing(ack_round *x, unsigned i)
     x->n_missing++;
 }
 
+bool acks_is_declared_dead(const membership *m, const transition *t, const uuid *host)
+{
+    return uuid_eq(*host, m->dead_host) ||
+           (transition_removes_dead_node(t) && uuid_eq(*host, t->old_host));
+}
+
 /* A host that is permanently dead is not asked. If it returns, it has no effect until it has
  * learned the record. */
 static bool is_declared_dead(const ack_round *x, const endpoint *e)
 {
-    const transition *t = &x->ring->change;
-    return uuid_eq(e->host_id, x->m->dead_host) ||
-
-           (transition_removes_dead_node(t) && uuid_eq(e->host_id, t->old_host));
+    return acks_is_declared_dead(x->m, &x->ring->change, &e->host_id);
 }
 
 /* Sends the newest record to a node, or to this one if the address is NULL. host: as in a message.
@@ -135,17 +138,6 @@ static void request_all_acks(ack_round *x, arena *a)
     env_each(n->home, x->ring->n_endpoints, PARALLEL_REQUESTS, request_ack, x);
 }
 
-static void note_progress(membership *m, const ack_round *x)
-{
-    const char *address = x->lagging;
-    for (unsigned i = 0; !address && i < x->ring->n_endpoints; i++)
-        address = x->missing[i] ? x->ring->endpoints[i].address : NULL;
-    must(address);
-    snprintf(m->progress, sizeof m->progress,
-             "waiting for /%s to acknowledge the topology change: %s", address,
-             x->lagging ? x->why.text : "it is down");
-}
-
 static const transition_absent *find_absent(const membership *m, const uuid *host)
 {
     for (unsigned i = 0; i < m->n_absent; i++)
@@ -154,14 +146,37 @@ static const transition_absent *find_absent(const membership *m, const uuid *hos
     return NULL;
 }
 
-/* Whether every missing node has already been waited for. */
-static bool all_absent(membership *m, const ack_round *x)
+/* Returns a missing node that may return, or NULL. With `only_new`, it skips those that have
+ * already been waited for. */
+static const endpoint *find_missing(const ack_round *x, bool only_new)
 {
-    for (unsigned i = 0; i < x->ring->n_endpoints; i++)
-        if (x->missing[i] && !is_declared_dead(x, &x->ring->endpoints[i]) &&
-            !find_absent(m, &x->ring->endpoints[i].host_id))
-            return false;
-    return true;
+    for (unsigned i = 0; i < x->ring->n_endpoints; i++) {
+        const endpoint *e = &x->ring->endpoints[i];
+        if (x->missing[i] && !is_declared_dead(x, e) &&
+            !(only_new && find_absent(x->m, &e->host_id)))
+            return e;
+    }
+    return NULL;
+}
+
+/* Says what the round waits for. `shortage` is from transfers_find_shortage. */
+static void note_progress(membership *m, const ack_round *x, const char *shortage)
+{
+    if (shortage && !x->lagging) {
+        snprintf(m->progress, sizeof m->progress, "waiting for %s", shortage);
+        return;
+    }
+    const endpoint *down = find_missing(x, true) ? find_missing(x, true) : find_missing(x, false);
+    must(x->lagging || down);
+    snprintf(m->progress, sizeof m->progress,
+             "waiting for /%s to acknowledge the topology change: %s",
+             x->lagging ? x->lagging : down->address, x->lagging ? x->why.text : "it is down");
+}
+
+int acks_fail_for_down_nodes(const char *progress, err_info *err)
+{
+    return err_set(err, ERR_UNAVAILABLE, "Too many nodes are down for the ring to change: %s",
+                   progress);
 }
 
 void acks_inherit_absent(membership *m)
@@ -252,7 +267,10 @@ static void update_absent(membership *m, const ack_round *x)
 }
 
 /* Returns 1 to try again. Fails for too many down nodes only after ring_delay, so that a caller
- * that retries does not spin, and the operator can force a removal meanwhile. */
+ * that retries does not spin, and the operator can force a removal meanwhile.
+ *
+ * A removal or a replacement goes on with too few sources, because the missing nodes may be lost
+ * too. The ranges that they share then stay incomplete on its receivers. */
 static int co_fn try_once(membership *m, bool within_ring_delay, err_info *err)
 {
     arena a;
@@ -262,17 +280,17 @@ static int co_fn try_once(membership *m, bool within_ring_delay, err_info *err)
     request_all_acks(&x, &a);
     if (within_ring_delay && !m->forced)
         request_coordinator_acks(&x);
-    bool waits = within_ring_delay && !m->forced && !all_absent(m, &x);
-    bool skips_missing = !waits && x.n_missing <= TRANSITION_ABSENT_MAX &&
-                         (m->forced || transfers_have_enough_sources(m, x.ring, x.missing));
-    int r = x.lagging || (x.n_missing && !skips_missing) ? 1 : 0;
+    const char *shortage = x.n_missing ? transfers_find_shortage(m, x.ring, x.missing, &a) : NULL;
+    const bool needs_sources = !m->forced && !transition_removes_dead_node(&x.ring->change);
+    const bool waits = (within_ring_delay && !m->forced && find_missing(&x, true)) ||
+                       x.n_missing > TRANSITION_ABSENT_MAX || (shortage && needs_sources);
+    int r = x.lagging || waits ? 1 : 0;
     if (r)
-        note_progress(m, &x);
+        note_progress(m, &x, shortage);
     else
         update_absent(m, &x);
     if (r && !within_ring_delay && !x.lagging)
-        r = err_set(err, ERR_UNAVAILABLE, "Too many nodes are down for the ring to change: %s",
-                    m->progress);
+        r = acks_fail_for_down_nodes(m->progress, err);
     buf_done(&x.body);
     ring_unref(x.ring);
     arena_done(&a);
@@ -282,7 +300,7 @@ static int co_fn try_once(membership *m, bool within_ring_delay, err_info *err)
 int co_fn acks_wait(membership *m, uint64_t epoch, err_info *err)
 {
     node *n = m->node;
-    int64_t start = env_mono_us(n->home), next_log_us = start + 5 * REQUEST_TIMEOUT_US;
+    const int64_t start = env_mono_us(n->home);
     must(m->leading);
     while (m->acceptor.known.epoch == epoch) {
         if (membership_is_stopping(m))
@@ -294,7 +312,7 @@ int co_fn acks_wait(membership *m, uint64_t epoch, err_info *err)
             r = try_once(m, env_mono_us(n->home) - start < n->config->ring_delay_ms * 1000, err);
         if (r <= 0)
             return r;
-        membership_log_progress(m, &next_log_us);
+        membership_log_progress(m);
         env_sleep_us(n->home, RETRY_US);
     }
     return 1;

@@ -140,7 +140,8 @@ static bool is_new(const endpoint *e)
     return e->status == ENDPOINT_JOINING && !e->placed;
 }
 
-/* A node with a duplicate token is left out. It refuses to join once the other owner has joined. */
+/* A node with a duplicate token is left out. It refuses to join once the other owner has joined.
+ * A node that needs replicas which are down is left out too, so that it delays no other. */
 static bool may_join_too(const membership *m, const ring *r, const transition *t, const endpoint *e)
 {
     bool may = is_new(e) && intent_of(m, e) == INTENT_JOIN;
@@ -149,7 +150,11 @@ static bool may_join_too(const membership *m, const ring *r, const transition *t
         if (other->placed || transition_adds(t, &other->host_id))
             may = !ring_common_token(e, other);
     }
-    return may;
+    if (!may)
+        return false;
+    transition larger = *t;
+    larger.companions[larger.n_companions++] = e->host_id;
+    return transfers_check_join(m, &larger, NULL) == 0;
 }
 
 /* ---- the leader's view ---- */

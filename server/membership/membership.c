@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/hash.h"
 #include "base/must.h"
 #include "coordinator/stream/readiness.h"
 #include "runtime/rare_path.h"
@@ -12,14 +13,20 @@
 enum {
     GATHER_MIN_US = 1000000,  /* a change accepts companions for at least this long */
     GATHER_MORE_US = 5000000, /* and for this much longer, while one is getting ready */
+    LOG_AFTER_US = 600000,    /* a shorter wait is not logged */
 };
 
-void membership_log_progress(const membership *m, int64_t *next_log_us)
+void membership_log_progress(membership *m)
 {
-    if (env_mono_us(m->node->home) < *next_log_us)
-        return;
-    log_info(m->node->home->log, "The topology change is %s", m->progress);
-    *next_log_us += LOG_EVERY_US;
+    const int64_t now_us = env_mono_us(m->node->home);
+    const uint64_t hash = hash_fast(bytes_str(m->progress));
+    if (hash != m->progress_log.hash) {
+        m->progress_log.hash = hash;
+        m->progress_log.due_us = now_us + LOG_AFTER_US;
+    } else if (now_us >= m->progress_log.due_us) {
+        log_info(m->node->home->log, "The topology change is %s", m->progress);
+        m->progress_log.due_us = now_us + LOG_EVERY_US;
+    }
 }
 
 /* ---- steps ---- */
@@ -41,7 +48,6 @@ static int co_fn advance_to_step(membership *m, uint64_t began, transition_step 
 {
     must(m->leading);
     SURPRISE_DELAY("a ring change is slow to take its next step", m->node->home, 3000000);
-    int64_t next_log_us = env_mono_us(m->node->home) + REQUEST_TIMEOUT_US;
     for (;;) {
         transition next = m->acceptor.known;
         if (is_same_change(m, began) && has_reached_step(&next, step))
@@ -58,7 +64,7 @@ static int co_fn advance_to_step(membership *m, uint64_t began, transition_step 
         if (r == 0 || membership_is_stopping(m))
             return r;
         membership_note_wait(m, err);
-        membership_log_progress(m, &next_log_us);
+        membership_log_progress(m);
         env_sleep_us(m->node->home, RETRY_US);
     }
 }
@@ -218,6 +224,15 @@ static bool is_done(const node *n, const transition *change)
     return (comes && cluster_is_member(n)) || (leaves && cluster_has_left(n));
 }
 
+/* A join retries by itself, so it begins only when it has its sources. While it waits, it costs the
+ * ring nothing, and does not keep the operator from removing or replacing the dead nodes. */
+static int check_can_begin(const membership *m, const transition *change, err_info *err)
+{
+    const bool is_new_join = change->kind == TRANSITION_JOIN && !is_done(m->node, change) &&
+                             !transition_is_active(&m->acceptor.known);
+    return is_new_join ? transfers_check_join(m, change, err) : 0;
+}
+
 /* Ends the previous change, which all nodes must know before a new record replaces it, and proposes
  * this one. Returns 1 if this one has already completed. */
 static int co_fn begin(membership *m, const transition *change, transition *ret, err_info *err)
@@ -227,6 +242,8 @@ static int co_fn begin(membership *m, const transition *change, transition *ret,
     if (transition_is_active(&m->acceptor.known) && membership_has_live_leader(m) &&
         !uuid_eq(m->acceptor.known.leader, m->node->host_id) && !depends_on_dead_host(m, change))
         return is_done(m->node, change) ? 1 : refuse(m, err);
+    if ((r = check_can_begin(m, change, err)) < 0)
+        return r;
     acks_inherit_absent(m);
     if (transition_removes_dead_node(change))
         acks_mark_dead(m, &change->old_host);
@@ -242,6 +259,8 @@ static int co_fn begin(membership *m, const transition *change, transition *ret,
         return refuse(m, err);
     if (!resumed && change->kind == TRANSITION_LEAVE &&
         (r = membership_check_leaving(m, m->intent == INTENT_LEAVE_FORCED, err)) < 0)
+        return r;
+    if ((r = check_can_begin(m, change, err)) < 0) /* ending the previous one takes time */
         return r;
     *ret = resumed ? m->acceptor.known : *change;
     ret->step = STEP_STREAMING;
@@ -259,6 +278,7 @@ static int co_fn lead(membership *m, const transition *change, err_info *err)
     int r = begin(m, change, &t, err);
     if (r != 0)
         return r < 0 ? r : 0;
+    m->requested[0] = 0;
     statuses_begin(m, t.kind, &t.old_host);
     if (transition_removes_dead_node(&t))
         membership_log_lost_rows(m, &t.old_host);
@@ -294,6 +314,8 @@ static void co_fn follow(membership *m, const transition *change)
     if (!is_companion(m, change))
         return;
     REACHED("a node joins or leaves in the change of another");
+    if (!m->leading) /* its own last attempt may have had to wait */
+        m->progress[0] = 0;
     statuses_begin(m, change->kind, &n->host_id);
     while (is_companion(m, change) && !membership_is_stopping(m) && !n->cluster->expelled)
         env_sleep_us(n->home, RETRY_US);
@@ -301,13 +323,17 @@ static void co_fn follow(membership *m, const transition *change)
         gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
 }
 
-static void end_leading(membership *m)
+/* A joining node still wants its change, because it retries. */
+void membership_end_leading(membership *m)
 {
     must(m->leading);
     m->leading = m->forced = m->replication.is_leading = false;
     m->streamed = (stream_share){0};
     m->dead_host = (uuid){0};
     m->progress[0] = 0;
+    m->progress_log.hash = 0;
+    if (node_get_state(m->node) != NODE_JOINING || cluster_is_member(m->node))
+        m->requested[0] = 0;
 }
 
 int co_fn membership_change(membership *m, const transition *change, err_info *err)
@@ -324,8 +350,10 @@ int co_fn membership_change(membership *m, const transition *change, err_info *e
         return refuse(m, err);
     m->leading = true;
     m->replication.is_leading = change->kind == TRANSITION_REPLICATION;
+    if (!m->replication.is_leading)
+        ring_describe_change(m->node->ring, change, 0, m->requested);
     int r = lead(m, change, err);
-    end_leading(m);
+    membership_end_leading(m);
     /* The others have completed its leave while this node was unreachable. */
     bool has_left = change->kind == TRANSITION_LEAVE && m->node->cluster->expelled;
     return has_left && !membership_is_stopping(m) ? agreement_leave_ring(m->node, err) : r;
@@ -361,13 +389,19 @@ int co_fn membership_force(membership *m, err_info *err)
     int r = t->step == STEP_STREAMING ? advance_to_step(m, began, STEP_SWITCHED, err) : 0;
     if (r == 0)
         r = complete_change(m, began, err);
-    end_leading(m);
+    membership_end_leading(m);
     return r;
 }
 
 const char *membership_progress(const membership *m)
 {
     return m->progress;
+}
+
+const char *membership_waiting_change(const membership *m)
+{
+    const bool tries = m->leading || node_get_state(m->node) == NODE_JOINING;
+    return tries && *m->requested && *m->progress ? m->requested : NULL;
 }
 
 void membership_note_wait(membership *m, const err_info *why)

@@ -47,8 +47,8 @@ int membership_check_leaving(const membership *m, bool force, err_info *err);
  * ERR_EXISTS: another change is running or started first, or this one has lost a companion.
  *
  * Other errors before the change begins: ERR_INVALID, the change is not possible any more;
- * ERR_UNAVAILABLE, too few nodes answer, or another operation excludes it
- * (coordinator/cluster/operations.def).
+ * ERR_UNAVAILABLE, too few nodes answer, a join needs replicas that are down, or another operation
+ * excludes it (coordinator/cluster/operations.def).
  *
  * Later errors, which leave the ring unchanged: ERR_UNAVAILABLE, a node that must stream is down;
  * ERR_CANCELLED, this node is stopping or another node has ended the change; errors of streaming.
@@ -77,6 +77,9 @@ const transition *membership_newest(const membership *m);
 /* A message that says what this node's change is waiting for, also between the attempts of a join;
  * "" if there is none. */
 const char *membership_progress(const membership *m);
+/* Describes the change that this node wants to begin, such as "/10.0.0.4 joins", while that message
+ * says why it cannot. Otherwise returns NULL. A change of replication is not described. */
+const char *membership_waiting_change(const membership *m);
 /* Makes the error that message, until the change advances or ends. */
 void membership_note_wait(membership *m, const err_info *why);
 /* How much the receivers of that change have streamed, and how much they must stream in total. Both

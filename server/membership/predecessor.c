@@ -116,8 +116,9 @@ static int check_keyspace(const node *n, const ring *r, const keyspace *ks, cons
     if (rep && !quorums_survive(r, rep, old, missing))
         return err_set(err, ERR_INVALID,
                        "Cannot replace the member named %s now: too few replicas of keyspace %s "
-                       "are up. Start the other nodes, and then this one again",
-                       n->config->node_name, ks->name);
+                       "are up. Start the other nodes, and then this one again. If they are lost "
+                       "too, replace this member with -Dcassandra.replace_address_first_boot=%s",
+                       n->config->node_name, ks->name, old->address);
     return 0;
 }
 

@@ -3,6 +3,7 @@
  * member resumes that change if its leader fails, and starts it again if it was cancelled. */
 #include <stdio.h>
 
+#include "base/hash.h"
 #include "coordinator/cluster/leases.h"
 #include "coordinator/stream/readiness.h"
 #include "runtime/rare_path.h"
@@ -36,8 +37,10 @@ static int check_replicas(const membership *m, const keyspace *ks, const replica
 /* ERR_UNAVAILABLE: too few nodes are up. */
 static int check_can_begin(const membership *m, const keyspace *ks, err_info *err)
 {
-    const int r = readiness_check_majority(m->node->ring, err);
-    return r < 0 ? r : check_replicas(m, ks, ks->wanted, err);
+    err_info why = {0};
+    if (readiness_check_majority(m->node->ring, &why) < 0)
+        return err_set(err, why.code, "keyspace %s cannot move, because %s", ks->name, why.text);
+    return check_replicas(m, ks, ks->wanted, err);
 }
 
 /* Makes *ret a change of the keyspaces that can begin. Returns how many wait. *why has the reason
@@ -189,8 +192,8 @@ static bool is_backing_off(const membership *m)
     return env_mono_us(m->node->home) < m->replication.not_before_us;
 }
 
-/* Lists the change as an operation while it does not run. */
-static void show_waiting(membership *m, const char *why)
+/* Lists the change as an operation while it does not run. With `logs`, a new reason is logged. */
+static void show_waiting(membership *m, const char *why, bool logs)
 {
     node *n = m->node;
     lease l = lease_make(n->coordinator, n->home, OPERATION_REPLICATION, WAITING_LEASE_ID,
@@ -200,7 +203,34 @@ static void show_waiting(membership *m, const char *why)
     l.granted = false;
     l.started_ms = is_shown ? last.started_ms : l.started_ms;
     snprintf(l.status, sizeof l.status, "Waiting: %.240s", why);
+    if (logs && m->replication.logged != hash_fast(bytes_str(why)))
+        log_info(n->home->log, "The change of replication is waiting: %s", why);
+    m->replication.logged = logs ? hash_fast(bytes_str(why)) : 0;
     leases_put(n->coordinator, n->home, &l);
+}
+
+static void hide_waiting(membership *m)
+{
+    leases_drop(m->node->coordinator, m->node->home, WAITING_LEASE_ID);
+    m->replication.logged = 0;
+}
+
+/* Says why a change that has enough nodes does not run. */
+static const char *describe_delay(const membership *m, const transition *change, arena *a)
+{
+    const char *down = readiness_list_down(m->node->ring, a);
+    altered_keyspace first;
+    if (transition_is_active(&m->acceptor.known))
+        return "another ring change is in progress";
+    if (m->replication.failure.code)
+        return m->replication.failure.text;
+    if (is_backing_off(m))
+        return "the last attempt has failed; see the log of its leader";
+    if (!down || !transition_next_altered(change, &(size_t){0}, &first))
+        return "the ring change is about to begin";
+    return arena_printf(
+        a, "the ring change of keyspace %s first waits for the nodes that are down: %s", first.name,
+        down);
 }
 
 static void co_fn lead(membership *m, const transition *change)
@@ -240,7 +270,6 @@ static void co_fn lead_if_due(membership *m, const transition *change, bool resu
 /* Returns whether anything is left to do. */
 static bool co_fn look(membership *m)
 {
-    node *n = m->node;
     const transition *known = &m->acceptor.known;
     err_info why = {0};
     transition change;
@@ -250,15 +279,13 @@ static bool co_fn look(membership *m)
     const bool is_running = is_replication_change(known);
     if (why.code) /* the failures had this cause, and it may end at any moment */
         m->replication.backoff_us = 0;
-    if (!waiting)
-        leases_drop(n->coordinator, n->home, WAITING_LEASE_ID);
+    arena a;
+    arena_init(&a, 512);
+    if (waiting)
+        show_waiting(m, why.code ? why.text : describe_delay(m, &change, &a), why.code);
     else
-        show_waiting(m, why.code                      ? why.text
-                        : transition_is_active(known) ? "another ring change is in progress"
-                        : m->replication.failure.code ? m->replication.failure.text
-                        : is_backing_off(m)
-                            ? "the last attempt has failed; see the log of its leader"
-                            : "the ring change is about to begin");
+        hide_waiting(m);
+    arena_done(&a);
     const bool resumes =
         is_running && known->step == STEP_STREAMING && !membership_has_live_leader(m);
     if (resumes)
@@ -281,7 +308,7 @@ static void co_fn run(void *arg)
         goes_on = background_wait_for(&n->cluster_tasks, &m->replication.changed,
                                       m->replication.has_changed ? env_mono_us(n->home) : deadline);
     }
-    leases_drop(n->coordinator, n->home, WAITING_LEASE_ID);
+    hide_waiting(m);
     coordinator_unwatch(n->coordinator, &m->replication.watch);
 }
 

@@ -53,7 +53,7 @@ static void co_fn watch_leader(void *arg)
             acks_inherit_absent(m);
             if (membership_end_change(m, &err) < 0)
                 log_warn(home->log, "Cannot end the topology change yet: %s", err.text);
-            m->leading = false;
+            membership_end_leading(m);
         }
     }
     must(m->watching);

@@ -5,18 +5,20 @@
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/recovery/recovery.h"
+#include "coordinator/stream/readiness.h"
 #include "coordinator/stream/stream.h"
 #include "coordinator/stream/stream_plan.h"
 #include "runtime/rare_path.h"
 #include "server/membership/membership_internal.h"
 #include "server/membership/schema_sync.h"
 
-enum { PREPARE_AGAIN_US = 2000000 };
+enum { PREPARE_AGAIN_US = 2000000, KEYSPACES_NAMED = 4 };
 
 /* ---- ranges that move ---- */
 
 typedef struct moving_range {
     const ring *before, *after;
+    const keyspace *ks; /* the first of those with this replication */
     const replication *old, *new;
     bool is_expendable; /* a change does not wait for its replicas */
     uint16_t old_replicas[RING_NODES_MAX], new_replicas[RING_NODES_MAX];
@@ -53,48 +55,59 @@ static void visit_ring(moving_range *x, const ring *ends, range_visitor *visit, 
             visit(arg, x);
 }
 
-/* Whether an earlier keyspace has the same replication, as most do. */
-static bool is_repeated(const coordinator *c, const schema *s, unsigned i, const moving_range *x)
+/* Sets the members of *x that describe a keyspace. */
+static void set_keyspace(moving_range *x, const coordinator *c, const keyspace *ks)
+{
+    x->ks = ks;
+    x->old = ring_replication(x->before, ks);
+    x->new = ring_replication(x->after, ks);
+    x->is_expendable = coordinator_is_expendable(c, ks->name) && x->old == x->new;
+}
+
+/* Returns the first keyspace in which the same ranges move as in the i-th one, which *x describes.
+ * Most keyspaces have the same replication. */
+static unsigned find_first_alike(const coordinator *c, const schema *s, unsigned i,
+                                 const moving_range *x)
 {
     for (unsigned k = 0; k < i && x->old == x->new; k++) {
         const replication *other = ring_replication(x->before, s->keyspaces[k]);
-        if (other && replication_equal(other, x->old) &&
+        if (other && other == ring_replication(x->after, s->keyspaces[k]) &&
+            replication_equal(other, x->old) &&
             coordinator_is_expendable(c, s->keyspaces[k]->name) == x->is_expendable)
-            return true;
+            return k;
     }
-    return false;
+    return i;
 }
 
+static void visit_keyspace(moving_range *x, range_visitor *visit, void *arg)
+{
+    visit_ring(x, x->before, visit, arg);
+    if (x->old == x->new)
+        visit_ring(x, x->after, visit, arg);
+}
+
+/* Visits the moving ranges of all keyspaces, but each replication only once. */
 static void visit_moving(const node *n, const ring *r, range_visitor *visit, void *arg)
 {
     schema *s = coordinator_schema(n->coordinator, n->home);
     moving_range x = {.before = ring_before(r), .after = ring_after(r)};
     for (unsigned i = 0; i < s->n_keyspaces; i++) {
-        x.old = ring_replication(x.before, s->keyspaces[i]);
-        x.new = ring_replication(x.after, s->keyspaces[i]);
-        x.is_expendable =
-            coordinator_is_expendable(n->coordinator, s->keyspaces[i]->name) && x.old == x.new;
-        if (!x.old || is_repeated(n->coordinator, s, i, &x))
-            continue;
-        visit_ring(&x, x.before, visit, arg);
-        if (x.old == x.new)
-            visit_ring(&x, x.after, visit, arg);
+        set_keyspace(&x, n->coordinator, s->keyspaces[i]);
+        if (x.old && find_first_alike(n->coordinator, s, i, &x) == i)
+            visit_keyspace(&x, visit, arg);
     }
     schema_unref(s);
 }
 
+/* ---- their sources ---- */
+
 typedef struct source_check {
+    const membership *m;
     const bool *missing;
     const transition *change;
-    const uuid *dead_host;
     bool enough;
+    bool *is_awaited; /* by endpoint: a missing replica of a range that has too few */
 } source_check;
-
-static bool is_declared_dead(const source_check *s, const endpoint *e)
-{
-    return uuid_eq(e->host_id, *s->dead_host) ||
-           (transition_removes_dead_node(s->change) && uuid_eq(e->host_id, s->change->old_host));
-}
 
 /* How many old replicas of a range may be missing. They must not form a quorum, which could
  * acknowledge writes without the new replicas. Streaming also needs a majority of them, unless it
@@ -111,39 +124,104 @@ static unsigned most_missing(const source_check *s, const moving_range *x, unsig
 }
 
 /* A dead node that is being removed never blocks the change by itself: rows that only it had are
- * lost. */
+ * lost. It counts as a missing source, but not as part of a quorum. */
 static void check_sources(void *arg, const moving_range *x)
 {
     source_check *s = arg;
     uint16_t old[RING_NODES_MAX];
-    unsigned n_old = x->n_old, missing = 0, others = 0;
+    unsigned n_old = x->n_old, n_dead = 0, n_awaited = 0;
     if (x->is_expendable)
         return;
     memcpy(old, x->old_replicas, n_old * sizeof *old);
     if (x->old != x->new)
         n_old = stream_omit_abandoned(x->before, x->new, old, n_old);
     for (unsigned i = 0; i < n_old; i++) {
-        const bool is_dead = is_declared_dead(s, &x->before->endpoints[old[i]]);
-        others += !is_dead && s->missing[old[i]];
-        missing += is_dead || s->missing[old[i]];
+        if (acks_is_declared_dead(s->m, s->change, &x->before->endpoints[old[i]].host_id))
+            n_dead += s->change->step == STEP_STREAMING;
+        else if (s->missing[old[i]])
+            old[n_awaited++] = old[i];
     }
-    s->enough &= !others || missing <= most_missing(s, x, n_old);
+    if (!n_awaited || n_awaited + n_dead <= most_missing(s, x, n_old))
+        return;
+    s->enough = false;
+    for (unsigned i = 0; i < n_awaited; i++)
+        s->is_awaited[old[i]] = true;
 }
 
-bool transfers_have_enough_sources(const membership *m, const ring *r, const bool *missing)
+const char *transfers_find_shortage(const membership *m, const ring *r, const bool *missing,
+                                    arena *a)
 {
-    if (r->change.kind == TRANSITION_REMOVE)
-        return true;
-    source_check s = {missing, &r->change, &m->dead_host, true};
-    visit_moving(m->node, r, check_sources, &s);
-    return s.enough;
+    const node *n = m->node;
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    source_check check = {m, missing, &r->change,
+                          .is_awaited = arena_array(a, bool, r->n_endpoints)};
+    moving_range x = {.before = ring_before(r), .after = ring_after(r)};
+    bool *is_short = arena_array(a, bool, s->n_keyspaces);
+    const char *names = NULL;
+    unsigned n_short = 0;
+    for (unsigned i = 0; i < s->n_keyspaces; i++) {
+        set_keyspace(&x, n->coordinator, s->keyspaces[i]);
+        if (!x.old)
+            continue;
+        const unsigned first = find_first_alike(n->coordinator, s, i, &x);
+        check.enough = !is_short[first];
+        if (first == i)
+            visit_keyspace(&x, check_sources, &check);
+        is_short[i] = !check.enough;
+        if (is_short[i] && ++n_short <= KEYSPACES_NAMED)
+            names = arena_printf(a, "%s%s%s", names ? names : "", names ? ", " : "", x.ks->name);
+    }
+    schema_unref(s);
+    if (n_short > KEYSPACES_NAMED)
+        names = arena_printf(a, "%s and %u more", names, n_short - KEYSPACES_NAMED);
+    return names ? readiness_describe_awaited(r, check.is_awaited, names, a) : NULL;
 }
 
-/* A receiver also waits for the sources in its own data center (stream_plan.h). */
-static void check_local_sources(void *arg, const moving_range *x)
+/* Flags the endpoints that are down. Returns NULL if all are up. */
+static bool *find_down(const ring *r, arena *a)
+{
+    bool *is_down = arena_array(a, bool, r->n_endpoints), is_any_down = false;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        is_any_down |= is_down[i] = !r->endpoints[i].alive;
+    return is_any_down ? is_down : NULL;
+}
+
+int transfers_check_join(const membership *m, const transition *join, err_info *err)
+{
+    const ring *now = m->node->ring;
+    const char *shortage = NULL;
+    arena a;
+    arena_init(&a, 1024);
+    const bool *is_down = find_down(now, &a);
+    if (is_down) {
+        transition t = *join;
+        t.step = STEP_STREAMING;
+        ring *r = ring_next(&(ring_source){now->partitioner, now->endpoints, now->n_endpoints,
+                                           now->local, &t, now});
+        shortage = transfers_find_shortage(m, r, is_down, &a);
+        ring_unref(r);
+    }
+    if (shortage)
+        acks_fail_for_down_nodes(arena_printf(&a, "waiting for %s", shortage), err);
+    arena_done(&a);
+    return shortage ? ERR_UNAVAILABLE : 0;
+}
+
+/* A receiver also waits for the sources in its own data center (stream_plan.h). If it has old rows,
+ * it waits for a missing replica unless a live one is complete (coordinator/recovery/discard.c). */
+static void check_receivers(void *arg, const moving_range *x)
 {
     source_check *s = arg;
-    for (unsigned i = 0; i < x->n_new && !x->is_expendable; i++) {
+    bool is_any_missing = false, is_any_complete = false;
+    if (x->is_expendable)
+        return;
+    for (unsigned i = 0; i < x->n_old; i++) {
+        const uint16_t old = x->old_replicas[i];
+        is_any_missing |= s->missing[old];
+        is_any_complete |= !s->missing[old] && !endpoint_may_lack_rows(&x->before->endpoints[old]);
+    }
+    s->enough &= is_any_complete || !is_any_missing;
+    for (unsigned i = 0; i < x->n_new; i++) {
         const char *dc = x->after->endpoints[x->new_replicas[i]].dc;
         if (is_receiver(x, i))
             s->enough &=
@@ -151,29 +229,47 @@ static void check_local_sources(void *arg, const moving_range *x)
     }
 }
 
+/* The other nodes that are down count too. A change may need only one of two dead nodes, and would
+ * otherwise block the removal of both. */
 bool transfers_depend_on(const membership *m, const ring *r, const uuid *host)
 {
     bool missing[RING_NODES_MAX];
     for (unsigned i = 0; i < r->n_endpoints; i++) {
         if (r->endpoints[i].is_owed && r->endpoints[i].alive) /* it sends nothing while it waits */
             return true;
-        missing[i] = uuid_eq(r->endpoints[i].host_id, *host);
+        missing[i] = !r->endpoints[i].alive || uuid_eq(r->endpoints[i].host_id, *host);
     }
     source_check s = {.missing = missing, .enough = true};
-    visit_moving(m->node, r, check_local_sources, &s);
-    return !s.enough || !transfers_have_enough_sources(m, r, missing);
+    visit_moving(m->node, r, check_receivers, &s);
+    arena a;
+    arena_init(&a, 1024);
+    const bool depends = !s.enough || transfers_find_shortage(m, r, missing, &a);
+    arena_done(&a);
+    return depends;
 }
+
+/* ---- their receivers ---- */
 
 /* What a node gains in a change, by ascending importance. */
 typedef enum gain { GAINS_NOTHING, GAINS_EXPENDABLE, GAINS_DATA } gain;
 
+typedef struct gains {
+    arena arena;
+    gain *of;               /* by endpoint */
+    const char **keyspaces; /* by endpoint: one in which it gains that much */
+} gains;
+
 static void note_gains(void *arg, const moving_range *x)
 {
-    gain *gains = arg;
+    gains *all = arg;
     const gain here = x->is_expendable ? GAINS_EXPENDABLE : GAINS_DATA;
-    for (unsigned i = 0; i < x->n_new; i++)
-        if (is_receiver(x, i) && gains[x->new_replicas[i]] < here)
-            gains[x->new_replicas[i]] = here;
+    for (unsigned i = 0; i < x->n_new; i++) {
+        const uint16_t receiver = x->new_replicas[i];
+        if (is_receiver(x, i) && all->of[receiver] < here) {
+            all->of[receiver] = here;
+            all->keyspaces[receiver] = arena_strdup(&all->arena, x->ks->name);
+        }
+    }
 }
 
 /* ---- ranges without a source ---- */
@@ -235,12 +331,14 @@ static bool is_transfer_wanted(const membership *m)
            t->first_epoch == m->transfer.change;
 }
 
-/* Returns 1 if there was old data. A joining node retries, as its streams do. */
+/* Returns 1 if there was old data. A joining node retries, as its streams do. The leader learns why
+ * an attempt has failed. */
 static int co_fn delete_old_data(membership *m, err_info *err)
 {
     node *n = m->node;
     while (is_transfer_wanted(m)) {
         const int r = recovery_prepare_stream(n->coordinator, m->transfer.change, err);
+        m->transfer.obstacle = r < 0 ? *err : (err_info){0};
         if (r >= 0 || (r != ERR_CANCELLED && cluster_is_member(n)))
             return r;
         if (r != ERR_CANCELLED)
@@ -305,8 +403,17 @@ static bool is_ready_to_stream(const membership *m)
     return transition_adds(t, &m->node->host_id) && (m->leading || m->intent == INTENT_JOIN);
 }
 
+/* Returns why the running transfer makes no progress, or NULL. */
+static const err_info *find_obstacle(const membership *m)
+{
+    const coordinator *c = m->node->coordinator;
+    if (stream_gained_is_blocked(c))
+        return stream_gained_obstacle(c);
+    return m->transfer.obstacle.code ? &m->transfer.obstacle : NULL;
+}
+
 /* The leader polls until the transfer is done. A failure is reported once; the next poll restarts
- * the transfer. */
+ * the transfer. ERR_BOOTSTRAPPING says what the transfer waits for. */
 int transfers_handle(void *arg, request *rq, const message *q, buf *reply)
 {
     membership *m = arg;
@@ -317,7 +424,7 @@ int transfers_handle(void *arg, request *rq, const message *q, buf *reply)
     if (membership_is_stopping(m) || t->first_epoch != change || t->step != STEP_STREAMING)
         return err_set(rq->err, ERR_BOOTSTRAPPING, "the topology change is unknown");
     if (!is_ready_to_stream(m))
-        return err_set(rq->err, ERR_BOOTSTRAPPING, "this node is not ready to stream");
+        return err_set(rq->err, ERR_BOOTSTRAPPING, "it is not ready to stream");
     const bool has_ended = !m->transfer.runs && m->transfer.change == change;
     if (has_ended && m->transfer.why.code) {
         m->transfer.change = 0;
@@ -327,12 +434,15 @@ int transfers_handle(void *arg, request *rq, const message *q, buf *reply)
     const bool done = has_ended && m->transfer.done;
     if (!done && !m->transfer.runs) {
         if (t->kind == TRANSITION_REPLICATION && !schema_sync_agrees(m->node->cluster->schema_sync))
-            return err_set(rq->err, ERR_BOOTSTRAPPING, "this node may lack some of the tables");
+            return err_set(rq->err, ERR_BOOTSTRAPPING, "it may lack some of the tables");
         m->transfer.change = change;
-        m->transfer.why = (err_info){0};
+        m->transfer.why = m->transfer.obstacle = (err_info){0};
         m->transfer.runs = true;
         background_spawn(&m->node->cluster_tasks, stream_new_ranges, m);
     }
+    const err_info *obstacle = done ? NULL : find_obstacle(m);
+    if (obstacle)
+        return err_set(rq->err, ERR_BOOTSTRAPPING, "%s", obstacle->text);
     put_answer(m, done, reply);
     return 0;
 }
@@ -342,15 +452,23 @@ int transfers_handle(void *arg, request *rq, const message *q, buf *reply)
 typedef struct receivers {
     membership *m;
     ring *ring;
-    arena arena;   /* of gains */
-    gain *gains;   /* by endpoint of the ring */
+    gains gains;
     bool asks_all; /* the other live members have work too, but are not waited for if they are down
                     */
     uint64_t change;
-    const endpoint *busy, *down, *failed;
-    err_info why; /* the error of `failed` */
+    const endpoint *busy, *blocked, *down, *failed;
+    err_info obstacle, why; /* the answers of `blocked` and `failed` */
     stream_share streamed;
 } receivers;
+
+/* Makes *first the earlier of the two, so that the message does not depend on the order of the
+ * answers. Returns whether that is e. */
+static bool keep_first(const endpoint **first, const endpoint *e)
+{
+    if (!*first || e < *first)
+        *first = e;
+    return *first == e;
+}
 
 /* A replica that a receiver has skipped counts as absent, so it keeps a snapshot of what it loses.
  */
@@ -358,7 +476,7 @@ static void take_answer(receivers *x, const endpoint *e, bytes answer)
 {
     reader in = reader_of(answer);
     if (!rd_u8(&in))
-        x->busy = e;
+        keep_first(&x->busy, e);
     x->streamed.done += rd_vint(&in);
     x->streamed.total += rd_vint(&in);
     while (!in.bad && rd_left(&in) >= sizeof(uuid)) {
@@ -375,7 +493,7 @@ static bool skip_receiver(const receivers *x, const endpoint *e)
 {
     const transition *t = &x->ring->change;
     const bool is_expendable =
-        t->kind == TRANSITION_LEAVE && x->gains[e - x->ring->endpoints] == GAINS_EXPENDABLE;
+        t->kind == TRANSITION_LEAVE && x->gains.of[e - x->ring->endpoints] == GAINS_EXPENDABLE;
     if (!transition_removes_dead_node(t) && t->kind != TRANSITION_REPLICATION && !is_expendable)
         return false;
     acks_mark_missed_ranges(x->m, &e->host_id);
@@ -392,9 +510,9 @@ static void co_fn poll_receiver(void *arg, unsigned i)
     buf here = {0};
     bytes answer = BYTES_NULL;
     err_info err = {0};
-    if (!(x->gains[i] || (x->asks_all && e->placed && e->alive)))
+    if (!(x->gains.of[i] || (x->asks_all && e->placed && e->alive)))
         return;
-    if (acks_has_missed_ranges(x->m, &e->host_id) && (!x->gains[i] || skip_receiver(x, e)))
+    if (acks_has_missed_ranges(x->m, &e->host_id) && (!x->gains.of[i] || skip_receiver(x, e)))
         return;
     put_be64(body, x->change);
     arena_init(&a, 256);
@@ -409,11 +527,13 @@ static void co_fn poll_receiver(void *arg, unsigned i)
         r = messaging_ask(x->m->node->messaging, &rq, &q, &answer);
     }
     if (r == ERR_REFUSED || r == ERR_TIMEOUT || r == ERR_CLOSED) {
-        x->down = x->gains[i] ? e : x->down;
+        if (x->gains.of[i])
+            keep_first(&x->down, e);
     } else if (r == 0) {
         take_answer(x, e, answer);
     } else if (r == ERR_BOOTSTRAPPING) {
-        x->busy = e;
+        if (keep_first(&x->blocked, e))
+            x->obstacle = err;
     } else {
         x->failed = e;
         x->why = err;
@@ -446,10 +566,32 @@ static void find_receivers(receivers *x)
     if (now == x->ring)
         return;
     x->ring = now;
-    arena_reset(&x->arena);
-    x->gains = arena_array(&x->arena, gain, now->n_endpoints);
-    visit_moving(x->m->node, now, note_gains, x->gains);
+    arena_reset(&x->gains.arena);
+    x->gains.of = arena_array(&x->gains.arena, gain, now->n_endpoints);
+    x->gains.keyspaces = arena_array(&x->gains.arena, const char *, now->n_endpoints);
+    visit_moving(x->m->node, now, note_gains, &x->gains);
     x->asks_all = now->change.kind == TRANSITION_LEAVE && loses_replicas(x->m->node, now);
+}
+
+static const char *gained_keyspace(const receivers *x, const endpoint *e)
+{
+    return x->gains.keyspaces[e - x->ring->endpoints];
+}
+
+/* Names the receiver that most needs the operator's attention. */
+static void note_progress(const receivers *x)
+{
+    membership *m = x->m;
+    if (x->down)
+        snprintf(m->progress, sizeof m->progress,
+                 "waiting for /%s to stream its new ranges of keyspace %s; it is down",
+                 x->down->address, gained_keyspace(x, x->down));
+    else if (x->blocked)
+        snprintf(m->progress, sizeof m->progress, "waiting for /%s to stream its new ranges: %s",
+                 x->blocked->address, x->obstacle.text);
+    else if (x->busy)
+        snprintf(m->progress, sizeof m->progress, "waiting for /%s to stream its new ranges",
+                 x->busy->address);
 }
 
 typedef enum receivers_state { RECEIVERS_DONE, RECEIVERS_BUSY, RECEIVERS_DOWN } receivers_state;
@@ -458,18 +600,15 @@ static int co_fn poll_receivers(receivers *x, err_info *err)
 {
     membership *m = x->m;
     find_receivers(x);
-    x->busy = x->down = x->failed = NULL;
+    x->busy = x->blocked = x->down = x->failed = NULL;
     x->streamed = (stream_share){0};
     env_each(m->node->home, x->ring->n_endpoints, PARALLEL_REQUESTS, poll_receiver, x);
     m->streamed = x->streamed;
     if (x->failed)
         return err_set(err, x->why.code, "/%s cannot stream its new ranges: %s", x->failed->address,
                        x->why.text);
-    const endpoint *e = x->down ? x->down : x->busy;
-    if (e)
-        snprintf(m->progress, sizeof m->progress, "waiting for /%s to stream its new ranges%s",
-                 e->address, x->down ? "; it is down" : "");
-    return x->down ? RECEIVERS_DOWN : x->busy ? RECEIVERS_BUSY : RECEIVERS_DONE;
+    note_progress(x);
+    return x->down ? RECEIVERS_DOWN : x->busy || x->blocked ? RECEIVERS_BUSY : RECEIVERS_DONE;
 }
 
 /* A change of replication does not wait twice for a node that has missed its first step. */
@@ -505,8 +644,7 @@ static int co_fn wait_for_receivers(receivers *x, uint64_t epoch, err_info *err)
 {
     membership *m = x->m;
     const node *n = m->node;
-    int64_t all_up_us = env_mono_us(n->home), next_log_us = all_up_us + LOG_EVERY_US;
-    int64_t enough_us = all_up_us;
+    int64_t all_up_us = env_mono_us(n->home), enough_us = all_up_us;
     while (!m->forced) {
         if (membership_is_stopping(m))
             return err_set(err, ERR_CANCELLED, "This node is stopping");
@@ -520,13 +658,14 @@ static int co_fn wait_for_receivers(receivers *x, uint64_t epoch, err_info *err)
         const int waits = r < 0 ? r : check_altered(m, &enough_us, err);
         if (waits < 0 || (!waits && r == RECEIVERS_DONE))
             return waits;
-        membership_log_progress(m, &next_log_us);
+        membership_log_progress(m);
         if (r != RECEIVERS_DOWN)
             all_up_us = env_mono_us(n->home);
         if (r == RECEIVERS_DOWN && !waits && has_waited_for(x, all_up_us) &&
             !skip_receiver(x, x->down))
-            return err_set(err, ERR_UNAVAILABLE, "/%s, which must stream new ranges, is down",
-                           x->down->address);
+            return err_set(err, ERR_UNAVAILABLE,
+                           "/%s, which must stream new ranges of keyspace %s, is down",
+                           x->down->address, gained_keyspace(x, x->down));
         env_sleep_us(n->home, RETRY_US);
     }
     return 0;
@@ -536,9 +675,9 @@ int co_fn transfers_wait(membership *m, const transition *t, err_info *err)
 {
     receivers x = {.m = m, .change = t->first_epoch};
     must(m->leading && t->step == STEP_STREAMING);
-    arena_init(&x.arena, 1024);
+    arena_init(&x.gains.arena, 1024);
     int r = wait_for_receivers(&x, t->epoch, err);
     ring_unref(x.ring);
-    arena_done(&x.arena);
+    arena_done(&x.gains.arena);
     return r;
 }

@@ -427,12 +427,31 @@ static void report_ring_change(node *n)
     broadcast(n, &call);
 }
 
+/* Lists this node's ring change on all nodes while it waits to begin. That lease is not granted, so
+ * it excludes nothing. Its id is above those of the changes that have begun. */
+static void report_waiting_change(node *n)
+{
+    const membership *m = cluster_membership(n);
+    const char *change = membership_waiting_change(m);
+    const uint64_t id = (get_be64(n->host_id.b) >> 32 | UINT64_C(1) << 31) << 32;
+    lease l = lease_make(n->coordinator, n->home, OPERATION_RING_CHANGE, id, NULL);
+    const bool was_listed = leases_get(n->coordinator, n->home, id, &l);
+    if (!change && !was_listed)
+        return;
+    l.granted = false;
+    snprintf(l.title, sizeof l.title, "ring change (%s)", change ? change : "");
+    unicode_fit_string(l.status, sizeof l.status, membership_progress(m));
+    buf call = member_begin_call(change ? CALL_RENEW : CALL_RELEASE, &l);
+    broadcast(n, &call);
+}
+
 static void renew_all(void *arg)
 {
     operations *all = arg;
     for (list *i = all->led.next; i != &all->led; i = i->next)
         operation_announce(container_of(i, operation, link));
     report_ring_change(all->node);
+    report_waiting_change(all->node);
 }
 
 static int co_fn handle_call(void *arg, request *rq, const message *q, buf *reply)

@@ -195,10 +195,13 @@ static bool collect_lease(const lease *l, void *list)
     return false;
 }
 
-/* A node that has announced a change which has not begun has no lease yet. */
+/* A change that has not begun has a lease only if its node has said what it waits for. */
 static void add_announced_change(const node *n, lease_list *to)
 {
     const ring *r = n->ring;
+    for (size_t i = 0; i < to->n; i++)
+        if (lease_is_ring_change(&to->p[i]))
+            return;
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++) {
         bool joins = e == &r->endpoints[r->local] && node_get_state(n) == NODE_JOINING;
         if (!joins && (e->status == ENDPOINT_NORMAL || e->status == ENDPOINT_COORDINATOR))

@@ -331,12 +331,13 @@ static void find_waiting_replication(const findings *f)
         if (membership_check_replication(m, ks, &why) == 0)
             continue;
         json_t *reason = findings_put(
-            f, &(reason_words){
-                   "replication_waiting", LEVEL_WARNING,
-                   arena_printf(a, "The new replication of keyspace %s is not in force.", ks->name),
-                   arena_printf(a, "The old one still applies. The change waits: %s.", why.text),
-                   "Start the nodes that are down, and read the warnings in the logs. The change "
-                   "then continues by itself."});
+            f,
+            &(reason_words){
+                "replication_waiting", LEVEL_WARNING,
+                arena_printf(a, "The new replication of keyspace %s is not in force.", ks->name),
+                arena_printf(a, "The old one still applies. The change waits: %s.", why.text),
+                "Start the nodes that are down, or replace or remove those that are lost for "
+                "good, and read the warnings in the logs. The change then continues by itself."});
         json_object_set_new(reason, "keyspaces", json_pack("[s]", ks->name));
         n++;
     }
@@ -373,8 +374,10 @@ static void put_stalled(const findings *f, const symptom *s, const symptom *lead
                arena_printf(a, "It has made no progress for %s. Status: %s.",
                             duration_text(a, s->operation.idle_s), status),
                s->operation.is_ring_change
-                   ? "Start the node that it waits for, or read that node's log: it may lack disk "
-                     "space or a source for its data. The change then continues by itself."
+                   ? "If it waits for a node that is down, start that node, or replace or remove "
+                     "it if it is lost for good. Otherwise read that node's log: it may lack disk "
+                     "space or a source for its data. A removal or a replacement goes on without "
+                     "other dead nodes by itself."
                    : "Check what it waits for, such as a node or backup_destination. nodetool "
                      "operations lists it, and can cancel a backup, a restore or a rolling "
                      "restart."});
