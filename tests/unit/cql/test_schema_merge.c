@@ -1,4 +1,4 @@
-/* A merge without conflicts changes nothing, whatever the schema.
+/* A merge without conflicts changes nothing, whatever the schema. No merge opens a closed table.
  *
  * One node runs random statements (schema_grammar.txt) and merges its own earlier schemas. A second
  * node merges some of these schemas, as one that misses changes would. Neither may correct a row.
@@ -200,9 +200,56 @@ static void test_merge_without_conflicts(void **state)
     }
 }
 
+/* ---- a conflict with a table that a restore keeps closed ---- */
+
+static void create_closed(test_node *n, void *arg)
+{
+    history *h = arg;
+    column_draft key = {BYTES_LIT("k"), type_native(TYPE_INT), COLUMN_PARTITION};
+    table_draft t = {.keyspace = "ks",
+                     .name = "t",
+                     .flags = TABLE_COMPOUND,
+                     .n_columns = 1,
+                     .columns = &key,
+                     .options = table_options_default,
+                     .restore_command = "resume"};
+    execute(n, h, "CREATE KEYSPACE ks" REPLICATION);
+    assert_int_equal(cql_create_table(n->q, REQUEST(n->e, &h->arena, &(err_info){0}), &t), 0);
+    vec_push(&h->versions, fetch(n, &h->arena));
+}
+
+/* The earlier table keeps the name, although the later one has overwritten its rows. */
+static void create_namesake(test_node *n, void *arg)
+{
+    history *h = arg;
+    request *rq = REQUEST(n->e, &h->arena, &(err_info){0});
+    assert_int_equal(schema_receive_merge(n->c, rq, &h->versions.p[0]), 0);
+    n->c->schemas->last_change_us = h->versions.p[1].timestamp_us;
+    execute(n, h, "CREATE TABLE ks.t (other text PRIMARY KEY)");
+    const uuid own = schema_table(current_schema(n->c, n->e), "ks", "t")->id;
+    assert_int_equal(schema_receive_merge(n->c, rq, &h->versions.p[1]), 0);
+    const schema *s = current_schema(n->c, n->e);
+    assert_non_null(schema_table(s, "ks", "t")->restore.command);
+    assert_null(schema_table_by_id(s, &own)->restore.command);
+}
+
+static void test_a_closed_table_stays_closed_in_a_conflict(void **state)
+{
+    (void)state;
+    history h = {0};
+    arena_init_shared(&h.arena, 64 << 10);
+    node_run(1, create_closed, &h);
+    node_run(2, create_namesake, &h);
+    vec_done(&h.versions);
+    buf_done(&h.statements);
+    arena_done(&h.arena);
+}
+
 TEST_MAIN()
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_merge_without_conflicts)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_merge_without_conflicts),
+        cmocka_unit_test(test_a_closed_table_stays_closed_in_a_conflict)};
     grammar_path = argv[1];
     return argc == 2 ? cmocka_run_group_tests(tests, NULL, NULL) : 2;
 }
