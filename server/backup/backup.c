@@ -12,6 +12,7 @@ backups *backups_new(node *n)
 {
     backups *b = xzalloc(sizeof *b);
     b->node = n;
+    n->bucket_credentials = credential_cache_new(n->home);
     writer_init(&b->writer, n);
     b->shipper = shipper_new(n);
     background_init(&b->tasks, n->home);
@@ -25,6 +26,7 @@ backups *backups_free(backups *b)
         job_unref(b->jobs.p[i]);
     vec_done(&b->jobs);
     shipper_free(b->shipper);
+    b->node->bucket_credentials = credential_cache_free(b->node->bucket_credentials);
     free(b);
     return NULL;
 }

@@ -64,6 +64,7 @@ struct node {
     struct kept_settings *kept_settings;
     struct operations *operations;
     struct backups *backups;
+    struct credential_cache *bucket_credentials; /* owned by `backups` */
     struct guardrail_sets *guardrail_sets;
     const guardrails *_Atomic guardrails; /* the current set */
 };

@@ -76,7 +76,7 @@ static int check_backups(env *e, const config *c, err_info *err)
 {
     atomic_bool stop = false;
     destination *d = NULL;
-    int r = c->backup ? destination_open(e, c, &stop, &d, err) : 0;
+    int r = c->backup ? destination_open(e, c, NULL, &stop, &d, err) : 0;
     destination_close(d);
     return r;
 }

@@ -51,8 +51,8 @@ static void run_offloaded(void *arg)
     if (o->result == 0 && t->destination)
         o->result = t->keeps_keys ? 0 : destination_read_keys(t->destination, &t->err);
     else if (o->result == 0)
-        o->result = destination_open(t->node->home, t->node->config, &t->effort->stop,
-                                     &t->destination, &t->err);
+        o->result = destination_open(t->node->home, t->node->config, t->node->bucket_credentials,
+                                     &t->effort->stop, &t->destination, &t->err);
     if (o->result == 0)
         o->result = o->fn(t, o->arg);
 }

@@ -9,6 +9,7 @@
 #include "model/type/calendar.h"
 
 enum { FILE_MAX = 1 << 20, BRACKETS_MAX = 64 };
+enum { RELOAD_MS = 15 * 60000, EXPIRY_MARGIN_MS = 5 * 60000 };
 #define PROCESS_TIMEOUT_S "60"
 
 const char *s3_variable(const char *name)
@@ -145,7 +146,7 @@ static int run_process(env *e, const atomic_bool *stop, arena *a, s3_credentials
 
 static bool is_found(const s3_credentials *c)
 {
-    return (c->key_id && c->secret) || c->process || c->web_identity;
+    return (c->key_id && c->secret) || c->process || c->token_file;
 }
 
 /* Reads the file that the variable names, or else the one in ~/.aws, which need not exist. */
@@ -165,22 +166,26 @@ const char *s3_configured_region(env *e, arena *a)
     return c.region;
 }
 
-/* Kubernetes renews the token, so it is read each time. */
-static int read_web_identity(env *e, arena *a, s3_credentials *c, err_info *err)
+int s3_credentials_read_token(env *e, const char *path, arena *a, const char **ret, err_info *err)
 {
-    const char *path = s3_variable("AWS_WEB_IDENTITY_TOKEN_FILE");
-    const char *role = s3_variable("AWS_ROLE_ARN");
     bytes text;
     err_info why = {0};
-    if (!path)
-        return 0;
-    if (!role)
-        return err_set(err, ERR_CONFIG, "AWS_WEB_IDENTITY_TOKEN_FILE requires AWS_ROLE_ARN");
     if (env_read_file(e, path, FILE_MAX, a, &text, &why) < 0)
         return err_set(err, ERR_CONFIG, "Cannot read the web identity token: %s", why.text);
     const char *token = trim(arena_str(a, unicode_of_file(text, a, NULL)));
-    *c = (s3_credentials){.web_identity = token, .role = role};
-    return *token ? 0 : err_set(err, ERR_CONFIG, "The web identity token in %s is empty", path);
+    if (!*token)
+        return err_set(err, ERR_CONFIG, "The web identity token in %s is empty", path);
+    *ret = token;
+    return 0;
+}
+
+static int find_web_identity(s3_credentials *c, err_info *err)
+{
+    *c = (s3_credentials){.token_file = s3_variable("AWS_WEB_IDENTITY_TOKEN_FILE"),
+                          .role = s3_variable("AWS_ROLE_ARN")};
+    return c->token_file && !c->role
+               ? err_set(err, ERR_CONFIG, "AWS_WEB_IDENTITY_TOKEN_FILE requires AWS_ROLE_ARN")
+               : 0;
 }
 
 /* Tries the sources that apply without backup_credentials_file. */
@@ -192,11 +197,14 @@ static int find_default(env *e, arena *a, s3_credentials *c, err_info *err)
     for (int is_config = 0; is_config < 2 && r == 0 && !is_found(c); is_config++)
         r = read_default_file(e, is_config, a, c, err);
     if (r == 0 && !is_found(c))
-        r = read_web_identity(e, a, c, err);
+        r = find_web_identity(c, err);
     if (r == 0 && !is_found(c))
-        r = err_set(err, ERR_CONFIG,
-                    "There are no credentials for the bucket. Set backup_credentials_file, or "
-                    "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the node's environment");
+        r = err_set(
+            err, ERR_CONFIG,
+            "There are no credentials for the bucket. Set backup_credentials_file, or "
+            "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the node's environment. For a "
+            "web identity, set AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN there; the node "
+            "does not take one from a profile in ~/.aws/config");
     return r;
 }
 
@@ -217,6 +225,11 @@ int s3_credentials_check(const s3_credentials *c, err_info *err)
                    "ASCII");
 }
 
+int64_t s3_credentials_renewal_ms(const s3_credentials *c, int64_t now_ms)
+{
+    return c->expires_ms ? c->expires_ms - EXPIRY_MARGIN_MS : now_ms + RELOAD_MS;
+}
+
 int s3_credentials_load(env *e, const char *file, const atomic_bool *stop, arena *a,
                         s3_credentials *ret, err_info *err)
 {
@@ -231,6 +244,7 @@ int s3_credentials_load(env *e, const char *file, const atomic_bool *stop, arena
         r = run_process(e, stop, a, &c, err);
     if (r == 0)
         r = s3_credentials_check(&c, err);
+    c.renew_ms = s3_credentials_renewal_ms(&c, env_now_us(e) / 1000);
     if (r == 0)
         *ret = c;
     return r;

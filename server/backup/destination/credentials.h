@@ -11,16 +11,23 @@
 
 typedef struct s3_credentials {
     const char *key_id, *secret;
-    const char *token;               /* NULL: none */
-    const char *process;             /* a command that prints the above; NULL: none */
-    const char *region;              /* NULL: the profile names none */
-    int64_t expires_ms;              /* since 1970; 0: unknown */
-    const char *web_identity, *role; /* a token, and the role that it may assume; NULL: none */
+    const char *token;             /* NULL: none */
+    const char *process;           /* a command that prints the above; NULL: none */
+    const char *region;            /* NULL: the profile names none */
+    int64_t expires_ms;            /* since 1970; 0: unknown */
+    int64_t renew_ms;              /* when they are to be loaded again */
+    const char *token_file, *role; /* a web identity, and the role that it may assume; NULL: none */
 } s3_credentials;
 
 /* file: backup_credentials_file, or NULL. The strings are in the arena. */
 int s3_credentials_load(env *e, const char *file, const atomic_bool *stop, arena *a,
                         s3_credentials *ret, err_info *err);
+
+/* Returns when credentials that are obtained now are to be loaded again. */
+int64_t s3_credentials_renewal_ms(const s3_credentials *c, int64_t now_ms);
+
+/* Reads the token of a web identity into the arena. */
+int s3_credentials_read_token(env *e, const char *path, arena *a, const char **ret, err_info *err);
 
 /* Fails unless the keys can go into HTTP headers. */
 int s3_credentials_check(const s3_credentials *c, err_info *err);

@@ -34,15 +34,15 @@ int destination_read_keys(destination *d, err_info *err)
     return r;
 }
 
-int destination_open(env *e, const config *c, const atomic_bool *stop, destination **ret,
-                     err_info *err)
+int destination_open(env *e, const config *c, credential_cache *cache, const atomic_bool *stop,
+                     destination **ret, err_info *err)
 {
     const backup_location *l = &c->backup->location;
     destination *d = xzalloc(sizeof *d);
     *d = (destination){{l->directory ? &directory_ops : &s3_ops, e, l, stop}, c->backup_key_file};
     int r = destination_read_keys(d, err);
     if (r == 0 && !l->directory)
-        r = s3_client_open(&d->driver, c->backup_credentials_file, &d->driver.client, err);
+        r = s3_client_open(&d->driver, c->backup_credentials_file, cache, &d->driver.client, err);
     if (r < 0)
         destination_close(d);
     else

@@ -10,13 +10,14 @@
  */
 #pragma once
 #include "config/config.h"
-#include "runtime/env.h"
+#include "server/backup/destination/credential_cache.h"
 
 typedef struct destination destination;
 
-/* Reads the key file, and does not contact the destination. */
-int destination_open(env *e, const config *c, const atomic_bool *stop, destination **ret,
-                     err_info *err);
+/* Reads the key file, and does not contact the destination. cache: that of the node; it may be NULL
+ * if no object is accessed. */
+int destination_open(env *e, const config *c, credential_cache *cache, const atomic_bool *stop,
+                     destination **ret, err_info *err);
 destination *destination_close(destination *d); /* NULL is fine; returns NULL */
 /* Reads the key file again. After a failure, no object may be read or written. */
 int destination_read_keys(destination *d, err_info *err);

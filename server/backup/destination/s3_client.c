@@ -13,7 +13,6 @@
 #include "base/list.h"
 #include "base/must.h"
 #include "base/text.h"
-#include "server/backup/destination/credentials.h"
 #include "server/backup/destination/http_engine.h"
 #include "server/backup/destination/s3_address.h"
 #include "server/backup/destination/web_identity.h"
@@ -23,8 +22,6 @@ enum {
     FIRST_PAUSE_US = 100000,
     DIGEST_PIECE_BYTES = 64 << 10,
     XML_MAX = 16 << 20,
-    RELOAD_MS = 15 * 60000, /* of credentials */
-    EXPIRY_MARGIN_MS = 5 * 60000,
 };
 
 struct s3_client {
@@ -36,7 +33,8 @@ struct s3_client {
     const char *ca_file, *credentials_file;
     arena secrets;
     s3_credentials credentials;
-    int64_t reload_ms; /* when they are read again */
+    credential_cache *cache;
+    bool uses_cache; /* the credentials have come from it */
     buf xml;
 };
 
@@ -277,12 +275,16 @@ static void pause_after(const s3_client *c, unsigned attempts)
         usleep(FIRST_PAUSE_US);
 }
 
-static int exchange_with_retries(s3_client *c, err_info *err)
+/* Gets the node's temporary credentials for the web identity that `found` names. */
+static int get_with_retries(s3_client *c, const s3_credentials *found, err_info *err)
 {
-    const sts_client sts = {c->engine, c->session, c->driver->stop, c->region, c->ca_file};
+    const driver *d = c->driver;
+    const sts_client sts = {d->env, c->engine, c->session, d->stop, c->region, c->ca_file};
     for (unsigned attempts = 1;; attempts++) {
-        int r = web_identity_exchange(&sts, &c->secrets, &c->credentials, err);
-        if (r != ERR_UNAVAILABLE || attempts == ATTEMPTS || atomic_load(c->driver->stop))
+        web_identity w;
+        web_identity_init(&w, &sts, found, &c->secrets);
+        int r = credential_cache_get(c->cache, &w.source, &c->secrets, &c->credentials, err);
+        if (r != ERR_UNAVAILABLE || attempts == ATTEMPTS)
             return r;
         pause_after(c, attempts);
     }
@@ -291,19 +293,33 @@ static int exchange_with_retries(s3_client *c, err_info *err)
 /* Loads the credentials at first, and again before they expire. */
 static int load_credentials(s3_client *c, err_info *err)
 {
-    int64_t now_ms = env_now_us(c->driver->env) / 1000;
-    if (now_ms < c->reload_ms)
+    const driver *d = c->driver;
+    s3_credentials found;
+    if (env_now_us(d->env) / 1000 < c->credentials.renew_ms)
         return 0;
     arena_reset(&c->secrets);
-    int r = s3_credentials_load(c->driver->env, c->credentials_file, c->driver->stop, &c->secrets,
-                                &c->credentials, err);
-    if (r == 0 && c->credentials.web_identity)
-        r = exchange_with_retries(c, err);
+    c->credentials = (s3_credentials){0};
+    int r = s3_credentials_load(d->env, c->credentials_file, d->stop, &c->secrets, &found, err);
+    c->uses_cache = r == 0 && found.token_file;
+    if (c->uses_cache)
+        r = get_with_retries(c, &found, err);
+    else if (r == 0)
+        c->credentials = found;
     if (r < 0)
-        return driver_check_stop(c->driver, err) < 0 ? ERR_CANCELLED : ERR_IO;
-    int64_t expires_ms = c->credentials.expires_ms;
-    c->reload_ms = expires_ms ? expires_ms - EXPIRY_MARGIN_MS : now_ms + RELOAD_MS;
+        return driver_check_stop(d, err) < 0 ? ERR_CANCELLED : ERR_IO;
     return 0;
+}
+
+/* Makes the next attempt load the credentials again, after the bucket has refused a request. */
+static void note_refusal(s3_client *c, arena *a)
+{
+    static const char *const invalid[] = {"ExpiredToken", "InvalidAccessKeyId", "InvalidToken",
+                                          "InvalidTokenId", "TokenRefreshRequired"};
+    const char *code = s3_xml_text(buf_view(&c->xml), "Code", a);
+    if (c->uses_cache)
+        credential_cache_note_refusal(c->cache, &c->credentials,
+                                      text_is_among(code, invalid, ARRAY_LEN(invalid)));
+    c->credentials.renew_ms = 0;
 }
 
 static int send_with_retries(s3_client *c, const s3_request *q, arena *a, s3_response *ret,
@@ -334,7 +350,7 @@ static int send_with_retries(s3_client *c, const s3_request *q, arena *a, s3_res
             redirected = retry = true;
         if (!retry && !reloaded && (t.http.status == 400 || t.http.status == 403)) {
             reloaded = retry = true; /* the credentials may have been rotated */
-            c->reload_ms = 0;
+            note_refusal(c, a);
         }
         attempts = delivered > before ? 1 : attempts;
         if (!retry || attempts == ATTEMPTS)
@@ -362,7 +378,8 @@ static const char *first_of(const char *given, const char *variable, const char 
                                    : s3_variable(other_variable);
 }
 
-int s3_client_open(const driver *d, const char *credentials_file, s3_client **ret, err_info *err)
+int s3_client_open(const driver *d, const char *credentials_file, credential_cache *cache,
+                   s3_client **ret, err_info *err)
 {
     const backup_location *l = d->location;
     const char *endpoint = first_of(l->endpoint, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
@@ -378,7 +395,8 @@ int s3_client_open(const driver *d, const char *credentials_file, s3_client **re
         return err_set(err, ERR_CONFIG, "The S3 client cannot be loaded: %s",
                        engine ? "libcurl failed to start" : dlerror());
     s3_client *c = xzalloc(sizeof *c);
-    *c = (s3_client){d, engine, session, endpoint, .credentials_file = credentials_file};
+    *c = (s3_client){
+        d, engine, session, endpoint, .credentials_file = credentials_file, .cache = cache};
     arena_init_shared(&c->secrets, 1024);
     region = region ? region : s3_configured_region(d->env, &c->secrets);
     set_region(c, region && s3_region_is_valid(region) ? region : "us-east-1");

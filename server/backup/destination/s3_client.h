@@ -14,7 +14,8 @@
 #include "server/backup/destination/driver.h"
 
 typedef struct s3_client s3_client;
-int s3_client_open(const driver *d, const char *credentials_file, s3_client **ret, err_info *err);
+int s3_client_open(const driver *d, const char *credentials_file, credential_cache *cache,
+                   s3_client **ret, err_info *err);
 s3_client *s3_client_close(s3_client *c); /* NULL is fine; returns NULL */
 
 typedef struct s3_request {

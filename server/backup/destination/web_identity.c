@@ -2,7 +2,9 @@
  * identity. */
 #include "server/backup/destination/web_identity.h"
 
+#include "base/hash.h"
 #include "base/must.h"
+#include "base/text.h"
 #include "model/type/calendar.h"
 #include "server/backup/destination/s3_address.h"
 #include "server/backup/destination/s3_client.h"
@@ -11,6 +13,7 @@ enum { RESPONSE_MAX = 1 << 20 };
 
 typedef struct sts_call {
     http_exchange http;
+    const web_identity *identity;
     const char *form;
     buf response;
 } sts_call;
@@ -28,15 +31,15 @@ static bool write_response(http_exchange *x, bytes piece)
     return response->n <= RESPONSE_MAX;
 }
 
-static const char *make_form(const s3_credentials *c, arena *a)
+static const char *make_form(const web_identity *w, arena *a)
 {
     const char *session = s3_variable("AWS_ROLE_SESSION_NAME");
     return arena_printf(a,
                         "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=%s"
                         "&RoleSessionName=%s&WebIdentityToken=%s",
-                        s3_escape(c->role, false, a),
+                        s3_escape(w->role, false, a),
                         s3_escape(session ? session : "ilion", false, a),
-                        s3_escape(c->web_identity, false, a));
+                        s3_escape(w->token, false, a));
 }
 
 /* Chooses the service as Amazon's SDKs do. The bucket's certificate authority applies only to a
@@ -54,17 +57,28 @@ static int choose_service(const sts_client *sts, http_exchange *x, arena *a, err
     return 0;
 }
 
-/* The service answers 400 too while it throttles, or cannot reach the identity provider. */
-static int report_refusal(const sts_call *call, const s3_credentials *c, arena *a, err_info *err)
+/* Whether Amazon's SDKs repeat the request. The service answers 400 too while it throttles, or
+ * cannot get the identity provider's key in time, in which case it calls the token invalid. */
+static bool is_transient(long status, const char *code)
 {
+    static const char *const codes[] = {
+        "IDPCommunicationError",   "InvalidIdentityToken",    "BandwidthLimitExceeded",
+        "LimitExceededException",  "PriorRequestNotComplete", "RequestLimitExceeded",
+        "RequestTimeout",          "RequestTimeoutException", "SlowDown",
+        "TooManyRequestsException"};
+    return status >= 500 || status == 408 || status == 429 || strstr(code, "Throttl") ||
+           text_is_among(code, codes, ARRAY_LEN(codes));
+}
+
+static int report_refusal(const sts_call *call, arena *a, err_info *err)
+{
+    const web_identity *w = call->identity;
     const http_exchange *x = &call->http;
     const char *code = s3_xml_text(buf_view(&call->response), "Code", a);
     const char *message = s3_xml_text(buf_view(&call->response), "Message", a);
-    const bool may_pass = x->status >= 500 || x->status == 429 || !strcmp(code, "Throttling") ||
-                          !strcmp(code, "IDPCommunicationError");
-    return err_set(err, may_pass ? ERR_UNAVAILABLE : ERR_CONFIG,
-                   "Cannot assume the role %.120s: %s answered %ld %.60s: %.200s", c->role, x->url,
-                   x->status, code, strstr(message, c->web_identity) ? "" : message);
+    return err_set(err, is_transient(x->status, code) ? ERR_UNAVAILABLE : ERR_CONFIG,
+                   "Cannot assume the role %.120s: %s answered %ld %.60s: %.200s", w->role, x->url,
+                   x->status, code, strstr(message, w->token) ? "" : message);
 }
 
 static int read_response(const sts_call *call, s3_credentials *c, arena *a, err_info *err)
@@ -73,9 +87,10 @@ static int read_response(const sts_call *call, s3_credentials *c, arena *a, err_
     const bytes xml = buf_view(&call->response);
     if (*x->error)
         return err_set(err, x->permanent ? ERR_CONFIG : ERR_UNAVAILABLE,
-                       "Cannot assume the role %.120s: %s: %s", c->role, x->url, x->error);
+                       "Cannot assume the role %.120s: %s: %s", call->identity->role, x->url,
+                       x->error);
     if (x->status != 200)
-        return report_refusal(call, c, a, err);
+        return report_refusal(call, a, err);
     c->key_id = s3_xml_text(xml, "AccessKeyId", a);
     c->secret = s3_xml_text(xml, "SecretAccessKey", a);
     c->token = s3_xml_text(xml, "SessionToken", a);
@@ -86,11 +101,16 @@ static int read_response(const sts_call *call, s3_credentials *c, arena *a, err_
     return s3_credentials_check(c, err);
 }
 
-int web_identity_exchange(const sts_client *sts, arena *a, s3_credentials *c, err_info *err)
+static int exchange(credential_source *s, arena *a, s3_credentials *ret, err_info *err)
 {
+    const web_identity *w = container_of(s, web_identity, source);
+    const sts_client *sts = w->sts;
+    if (!w->token)
+        return err_set(err, ERR_CONFIG, "%s", w->token_error.text);
     static const char *const headers[] = {"Content-Type: application/x-www-form-urlencoded",
                                           "Expect:", NULL};
-    sts_call call = {.form = make_form(c, a)};
+    sts_call call = {.identity = w, .form = make_form(w, a)};
+    s3_credentials c = {0};
     call.http = (http_exchange){.method = "POST",
                                 .headers = headers,
                                 .stop = sts->stop,
@@ -101,7 +121,17 @@ int web_identity_exchange(const sts_client *sts, arena *a, s3_credentials *c, er
     if (r < 0)
         return r;
     sts->engine->perform(sts->session, &call.http);
-    r = read_response(&call, c, a, err);
+    r = read_response(&call, &c, a, err);
     buf_done(&call.response);
+    if (r == 0)
+        *ret = c;
     return r;
+}
+
+/* A new token may be that of another subject, so it makes a renewal due. */
+void web_identity_init(web_identity *w, const sts_client *sts, const s3_credentials *c, arena *a)
+{
+    *w = (web_identity){{.fetch = exchange, .stop = sts->stop}, sts, c->role};
+    if (s3_credentials_read_token(sts->env, c->token_file, a, &w->token, &w->token_error) == 0)
+        w->source.revision = hash_fast(bytes_str(w->token));
 }

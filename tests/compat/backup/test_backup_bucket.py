@@ -1,7 +1,6 @@
 """Backups to a real MinIO. scripts/test-backup runs these tests."""
 import collections
 import contextlib
-import http.server
 import itertools
 import json
 import os
@@ -10,7 +9,6 @@ import re
 import ssl
 import subprocess
 import threading
-import urllib.parse
 
 import pytest
 
@@ -18,6 +16,7 @@ from admin_client import ask, nodetool, nodetool_command
 from backup_clusters import CONTINUOUS, moment, started
 from buckets import KEY_ID, SECRET, VARIABLES
 from monitor_client import reasons
+from token_service import token_service
 from waiting import eventually
 
 pytest_plugins = ['buckets']
@@ -204,27 +203,10 @@ def test_sources_of_credentials(bucket, tmp_path):
         assert 'NoSuchBucket' in cluster.refusal('backup')
 
 
-class TokenService(http.server.BaseHTTPRequestHandler):
-    """Answers AssumeRoleWithWebIdentity with the server's `answers` in turn, and repeats the last."""
-
-    def log_message(self, *_):
-        pass
-
-    def do_POST(self):
-        assert 'Authorization' not in self.headers
-        self.server.forms.append(dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers['Content-Length'])).decode())))
-        status, fields = self.server.answers.pop(0) if self.server.answers[1:] else self.server.answers[0]
-        self.send_response(status)
-        self.end_headers()
-        self.wfile.write(''.join(f'<{name}>{value}</{name}>' for name, value in fields.items()).encode())
-
-
 def test_a_web_identity(bucket, tmp_path):
     file, role = tmp_path / 'token', 'arn:aws:iam::1:role/a+b'
     keys = dict(zip(('AccessKeyId', 'SecretAccessKey', 'SessionToken'), bucket.minio.temporary_credentials().values()))
-    with http.server.HTTPServer(('127.0.0.1', 0), TokenService) as sts:
-        threading.Thread(target=sts.serve_forever, daemon=True).start()
-        sts.forms = []
+    with token_service() as sts:
         sts.answers = [(503, {}), (400, {'Code': 'Throttling'}), (200, keys | {'Expiration': '2099-01-01T00:00:00Z'})]
         variables = {'AWS_WEB_IDENTITY_TOKEN_FILE': str(file), 'AWS_ROLE_ARN': role,
                      'AWS_ENDPOINT_URL_STS': f'http://127.0.0.1:{sts.server_port}'}
@@ -244,7 +226,6 @@ def test_a_web_identity(bucket, tmp_path):
                 assert problem in refusal and 't0ken' not in refusal
             file.unlink()
             assert 'Cannot read the web identity token' in cluster.refusal('listbackups')
-        sts.shutdown()
 
 
 def test_tls_and_a_session_token(bucket, tmp_path):

@@ -1,0 +1,144 @@
+/* credential_cache.c: see credential_cache.h. */
+#include "server/backup/destination/credential_cache.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/log.h"
+
+enum { RETRY_MS = 10000, POLL_US = 10000 };
+
+struct credential_cache {
+    env *env;
+    pthread_mutex_t lock; /* of all that follows; not held during a fetch */
+    arena strings;
+    s3_credentials held; /* key_id is NULL if there are none */
+    uint64_t revision;   /* of the source at the last attempt */
+    bool is_fetching;
+    uint64_t attempts; /* that have ended */
+    err_info failure;  /* of the last attempt; its code is 0 after a success */
+};
+
+credential_cache *credential_cache_new(env *e)
+{
+    credential_cache *c = xzalloc(sizeof *c);
+    c->env = e;
+    pthread_mutex_init(&c->lock, NULL);
+    arena_init_shared(&c->strings, 1024);
+    return c;
+}
+
+credential_cache *credential_cache_free(credential_cache *c)
+{
+    arena_done(&c->strings);
+    pthread_mutex_destroy(&c->lock);
+    free(c);
+    return NULL;
+}
+
+static int64_t now_ms(const credential_cache *c)
+{
+    return env_now_us(c->env) / 1000;
+}
+
+/* Credentials without an expiry time are valid until the bucket says otherwise. */
+static bool is_valid(const credential_cache *c)
+{
+    return c->held.key_id && (!c->held.expires_ms || now_ms(c) < c->held.expires_ms);
+}
+
+static s3_credentials copy_of(const s3_credentials *from, arena *a)
+{
+    return (s3_credentials){.key_id = arena_strdup(a, from->key_id),
+                            .secret = arena_strdup(a, from->secret),
+                            .token = from->token ? arena_strdup(a, from->token) : NULL,
+                            .expires_ms = from->expires_ms,
+                            .renew_ms = from->renew_ms};
+}
+
+/* Schedules the next attempt after one has failed, so that not every request makes one. */
+static void keep_after_failure(credential_cache *c, const err_info *why)
+{
+    if (!c->failure.code)
+        log_warn(c->env->log,
+                 "Cannot renew the credentials for the bucket; using the previous ones until they "
+                 "expire: %s",
+                 why->text);
+    c->held.renew_ms = now_ms(c) + RETRY_MS;
+    if (c->held.expires_ms && c->held.expires_ms < c->held.renew_ms)
+        c->held.renew_ms = c->held.expires_ms;
+}
+
+/* Makes one attempt, and releases the lock during it. An attempt that its task has stopped says
+ * nothing about the service, so it does not count. */
+static void renew(credential_cache *c, credential_source *s, arena *a)
+{
+    s3_credentials fetched;
+    err_info why = {0};
+    c->is_fetching = true;
+    pthread_mutex_unlock(&c->lock);
+    const int r = s->fetch(s, a, &fetched, &why);
+    pthread_mutex_lock(&c->lock);
+    c->is_fetching = false;
+    if (r < 0 && atomic_load(s->stop))
+        return;
+    if (r == 0) {
+        arena_reset(&c->strings);
+        c->held = copy_of(&fetched, &c->strings);
+        c->held.renew_ms = s3_credentials_renewal_ms(&fetched, now_ms(c));
+    } else if (is_valid(c)) {
+        keep_after_failure(c, &why);
+    }
+    c->failure = r < 0 ? why : (err_info){0};
+    c->revision = s->revision;
+    c->attempts++;
+}
+
+/* Returns once the cache has credentials to serve. The caller holds the lock. Those that were just
+ * issued are served even if they seem expired, because the node's clock may be ahead. */
+static int make_ready(credential_cache *c, credential_source *s, arena *a, err_info *err)
+{
+    for (const uint64_t before = c->attempts; !atomic_load(s->stop);) {
+        const bool has_tried = c->attempts != before;
+        const bool is_due = now_ms(c) >= c->held.renew_ms || s->revision != c->revision;
+        if (is_valid(c) && (!is_due || has_tried || c->is_fetching))
+            return 0;
+        if (has_tried && c->failure.code)
+            return err_set(err, c->failure.code, "%s", c->failure.text);
+        if (has_tried && c->held.key_id)
+            return 0;
+        if (c->is_fetching) {
+            pthread_mutex_unlock(&c->lock);
+            usleep(POLL_US);
+            pthread_mutex_lock(&c->lock);
+        } else {
+            renew(c, s, a);
+        }
+    }
+    return err_set(err, ERR_CANCELLED, "it was stopped");
+}
+
+int credential_cache_get(credential_cache *c, credential_source *s, arena *a, s3_credentials *ret,
+                         err_info *err)
+{
+    pthread_mutex_lock(&c->lock);
+    const int r = make_ready(c, s, a, err);
+    if (r == 0)
+        *ret = copy_of(&c->held, a);
+    pthread_mutex_unlock(&c->lock);
+    return r;
+}
+
+void credential_cache_note_refusal(credential_cache *c, const s3_credentials *refused,
+                                   bool are_invalid)
+{
+    pthread_mutex_lock(&c->lock);
+    if (c->held.key_id && strcmp(c->held.key_id, refused->key_id) == 0) {
+        c->held.renew_ms = 0;
+        if (are_invalid)
+            c->held.key_id = NULL;
+    }
+    pthread_mutex_unlock(&c->lock);
+}
