@@ -6,7 +6,9 @@
 writes ../stored/NAME-*.tar.xz, and beside each what it holds, as text. Read that: it must be what
 old_data.cql has written. test_old_data.py opens them with every later build.
 """
+import datetime
 import pathlib
+import random
 import re
 import runpy
 import signal
@@ -23,6 +25,7 @@ from cassandra.query import SimpleStatement
 from conftest import Node, free_ports
 from nodetool_runs import ok
 from rings import RingNode, change_config
+from table_files import directory, formats, tool
 
 HERE = pathlib.Path(__file__).resolve().parent
 # The late batch needs changes of replication that take effect at once, while other nodes are down.
@@ -30,6 +33,10 @@ RING = 'endpoint_snitch: GossipingPropertyFileSnitch\nauto_replication_change: f
 LATE = "{} KEYSPACE late WITH replication = {{'class': 'NetworkTopologyStrategy', '{}': 1}}"
 PAIR = b'\0\x04\0\0\0\x01\0\0\x01x\0'  # (1, 'x')
 UNTIL_2037 = 2127470400 - int(time.time())
+WORDS = [random.Random(n).randbytes(4).hex() for n in range(200)]
+PROSE = [(k, ' '.join(random.Random(k).choices(WORDS, k=20))) for k in range(1200)]
+MEASURED = [(n % 3, datetime.datetime(2024, 1, 1) + datetime.timedelta(seconds=10 * n), (9000 + n * n % 700) / 100, n % 16 / 4,
+             n * n - 5000, 7) for n in range(1200)]
 
 
 def section(name, factor):
@@ -72,6 +79,27 @@ class Maker:
     def write_large(self, numbers):
         """Fills segments of the commit log."""
         self.write_at_once(('large', 'k, v', f"{n}, '{f'{n} is large ' * 30000}'") for n in numbers)
+
+    def write_dense_files(self):
+        """SSTables of format 3 with a dictionary for each compressor, and one that stores numbers by columns."""
+        written = {'prose_zstd': ('k, v', PROSE), 'prose_lz4': ('k, v', PROSE),
+                   'measured': ('k, at, price, share, total, same', MEASURED)}
+        with stored_data.connect(self.node) as cluster:
+            session = cluster.connect('kept')
+            for table, (columns, rows) in written.items():
+                insert = session.prepare(f'INSERT INTO {table} ({columns}) VALUES ({", ".join("?" * len(rows[0]))})')
+                insert.consistency_level = CL.ALL
+                for row in rows:
+                    session.execute(insert, row)
+                ok(self.node, 'flush', 'kept', table)
+                ok(self.node, 'compact', 'kept', table)
+                assert stored_data.digest_of(rows) in stored_data.answers(self.node, [f'digest SELECT {columns} FROM kept.{table}'])
+                file, = directory(self.node, 'kept', table).glob('*-Data.ldb')
+                if rows is PROSE:
+                    assert 'Compression dictionary' in tool('sstablemetadata', file)
+                else:
+                    assert file.stat().st_size < 12 * len(rows)  # the 32 bytes of a row's numbers shrink so only by columns
+        assert formats(self.node, 'kept') == {3}
 
     def count_elsewhere(self):
         """A counter has a part for each node that added to it."""
@@ -125,6 +153,7 @@ class Maker:
     def run(self):
         self.write('schema')
         self.make_thrift()
+        self.write_dense_files()
         self.write('first files')
         self.write_files(range(25))
         self.write_thrift(b'first', 1)

@@ -41,6 +41,13 @@ def write(session, keys, level):
         stored_recovery.execute(session, f'INSERT INTO kept.rows (k, tags) VALUES ({k}, {{{k % 7}}})', level)
 
 
+def repair(cluster):
+    """Returns whether the repair was recorded. One that follows a change of replication at once may not be."""
+    cluster.tool('repair', 'kept')
+    table, = get(cluster.nodes[0], 'repaired?keyspace=kept')['tables']
+    return all(part['repaired_ms'] for part in table['ranges'])
+
+
 def replace_third_without_second(cluster):
     first, second, third = cluster.nodes
     first.stop()
@@ -64,7 +71,7 @@ def fill(cluster):
     cluster.execute(SCHEMA)
     write(cluster.session, range(ROWS // 2), 'ALL')
     cluster.execute("ALTER KEYSPACE kept WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
-    cluster.tool('repair', 'kept')
+    eventually(lambda: repair(cluster))
     replace_third_without_second(cluster)
     eventually(lambda: stored_recovery.events(first, int(time.time() * 1000)))
     until_ms = int(time.time() * 1000)

@@ -44,6 +44,11 @@ CREATE MATERIALIZED VIEW kept.found_by_v AS SELECT * FROM kept.found WHERE v IS 
 CREATE FUNCTION kept.plus (a int, b int) RETURNS NULL ON NULL INPUT RETURNS int LANGUAGE java AS 'return a + b;';
 CREATE AGGREGATE kept.total (int) SFUNC plus STYPE int INITCOND 100;
 CREATE TABLE kept.decided (k int PRIMARY KEY, v int);
+CREATE INDEX ON kept.natives (j) USING 'sai';
+CREATE TABLE kept.prose_zstd (k int PRIMARY KEY, v text) WITH compression = {'class': 'ZstdWithDictsCompressor'};
+CREATE TABLE kept.prose_lz4 (k int PRIMARY KEY, v text) WITH compression = {'class': 'LZ4WithDictsCompressor'};
+CREATE TABLE kept.measured (k int, at timestamp, price double, share float, total bigint, same int,
+    PRIMARY KEY (k, at));
 
 -- first files
 INSERT INTO kept.decided (k, v) VALUES (1, 1) IF NOT EXISTS;
@@ -173,6 +178,11 @@ SELECT * FROM kept.snappy;
 SELECT * FROM kept.lz4;
 SELECT * FROM kept.deflate;
 SELECT * FROM kept.zstd;
+SELECT k, j FROM kept.natives WHERE j > '128.0.0.0';
+digest SELECT k, v FROM kept.prose_zstd;
+digest SELECT k, v FROM kept.prose_lz4;
+digest SELECT k, at, price, share, total, same FROM kept.measured;
+SELECT query_string FROM system.prepared_statements;
 thrift old Standard;
 thrift old Declared;
 thrift old Super;

@@ -1,6 +1,7 @@
 """What a stored node has, as text that a person can read: a line with a question, then its answers."""
 import datetime
 import decimal
+import hashlib
 import os
 import re
 import tarfile
@@ -59,6 +60,12 @@ def cql_answer(session, question):
         yield ' | '.join(column_text(name, value) for name, value in row._asdict().items() if value is not None)
 
 
+def digest_of(rows):
+    """One line for rows that are too many to read, in any order."""
+    lines = sorted(map(text_of, rows))
+    return f'{len(lines)} rows with the SHA-256 {hashlib.sha256(repr(lines).encode()).hexdigest()}'
+
+
 def thrift_answer(node, keyspace, family):
     """All rows of a column family, as Thrift clients see them."""
     _, t = thrift_client.generated()
@@ -83,8 +90,13 @@ def answers(node, questions):
     with connect(node) as cluster:
         session = cluster.connect()
         for question in questions:
-            words = question.split()
-            found = thrift_answer(node, *words[1:]) if words[0] == 'thrift' else cql_answer(session, question)
+            kind, _, rest = question.partition(' ')
+            if kind == 'thrift':
+                found = thrift_answer(node, *rest.split())
+            elif kind == 'digest':
+                found = [digest_of(map(tuple, session.execute(rest)))]
+            else:
+                found = cql_answer(session, question)
             lines += [f'> {question}', *found, '']
     return '\n'.join(lines)
 

@@ -13,8 +13,9 @@ hinted_handoff_enabled: false
 auto_repair:
   enabled: false
 '''
-# Each keyspace has a table t, and is named after the state of its leftovers in release 0.6.0.
-STATES = {'copied': 16, 'unshared': 32, 'orphaned': 64, 'stray': 128}
+# Each keyspace has a table t, and is named after the state of its leftovers in release 0.6.0. Later releases have
+# only two states, copied and kept.
+STATES = {'copied': 16, 'unshared': 128, 'orphaned': 128, 'stray': 128}
 KEYS = set(range(40))
 
 
