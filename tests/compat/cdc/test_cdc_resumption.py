@@ -10,7 +10,7 @@ from cdc_tool import ON, run_once
 from conftest import Node
 from cql_session import session  # noqa: F401
 from driver import connected
-from releases import PREVIOUS, with_release
+from releases import with_release
 from rings import nodetool
 from waiting import eventually
 
@@ -102,7 +102,7 @@ def test_only_a_mask_on_an_existing_column_sends_the_table(make_node, tmp_path):
         assert resets(node, session, path, 'ks.t', 'TABLE ks.t ALTER v MASKED WITH DEFAULT')
 
 
-@with_release(PREVIOUS)
+@with_release('0.6.0')
 def test_a_node_that_reports_no_clocks(earlier):
     node = Node(earlier)
     try:

@@ -4,11 +4,8 @@ import random
 
 import pytest
 
-from backup_clusters import BackupCluster
-from conftest import require_program
 from memory_load import bounded, noise, peak_mib, reset_peak
 from read_cost import cluster_with_keyspace, local_reads, pages, write_all
-from releases import with_release
 from waiting import eventually
 
 CONFIG = 'sasi_indexes_enabled: true\nbatch_size_fail_threshold: 16MiB\n'
@@ -149,34 +146,6 @@ def test_a_build_and_a_query_stay_within_the_budgets():
         eventually(lambda: cluster.rows('SELECT * FROM system."IndexInfo"'))
         assert sum(map(len, pages(cluster, "SELECT k FROM t WHERE sai >= '0'", 500))) == rows
         bounded(node, peak_mib(node) - before < 3 * budget_mib, f'{before} MiB, peak {peak_mib(node)}')
-
-
-@pytest.mark.rings
-@with_release('0.5.0')
-def test_index_tables_convert_while_queries_stay_right(earlier):
-    ring = BackupCluster(2, None, CONFIG)
-    try:
-        for node in ring.nodes:
-            node.path = earlier
-        ring.start()
-        ring.execute("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}; USE ks")
-        create(ring, 't')
-        put(ring, 't', dict.fromkeys(range(200), 'a'))
-        ring.tool('flush')
-        put(ring, 't', {0: 'b', 1: 'b'})
-        for node in ring.nodes:
-            node.path = require_program()
-        ring.restart(0, 1)
-        for node in ring.nodes:
-            ring.session = ring.connect(node=node)
-            ring.execute('USE ks')
-            assert found(ring, 't', 'b') == [[(0,), (1,)]] * 3
-            assert [len(rows) for rows in found(ring, 't', 'a')] == [198] * 3
-        for node in ring.nodes:
-            eventually(lambda node=node: terms_files(node, 't') and not list(pathlib.Path(node.dir).glob('data/ks/t.*/*.ldb')))
-    finally:
-        ring.disconnect()
-        ring.remove()
 
 
 def test_rows_of_one_partition_share_its_static_row(single):

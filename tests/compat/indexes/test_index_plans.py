@@ -4,7 +4,7 @@ import pytest
 from backup_clusters import BackupCluster
 from conftest import require_program
 from read_cost import cluster_with_keyspace, local_reads, write_all
-from releases import with_release
+from releases import PREVIOUS, with_release
 
 from cassandra import ConsistencyLevel, InvalidRequest  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402
@@ -85,7 +85,7 @@ def test_a_row_is_found_whose_conditions_hold_on_different_replicas():
 
 
 @pytest.mark.rings
-@with_release('0.6.0')
+@with_release(PREVIOUS)
 def test_a_ring_of_two_releases_answers_several_conditions(earlier):
     ring = BackupCluster(2, None)
     try:
@@ -113,8 +113,8 @@ def test_a_ring_of_two_releases_answers_several_conditions(earlier):
 
 
 @pytest.mark.rings
-@with_release('0.6.0')
-def test_a_coordinator_chooses_for_replicas_of_the_earlier_release(earlier):
+@with_release(PREVIOUS)
+def test_replicas_of_either_release_choose_the_selective_index(earlier):
     ring = BackupCluster(2, None)
     try:
         ring.nodes[1].path = earlier

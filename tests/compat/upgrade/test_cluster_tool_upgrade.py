@@ -11,7 +11,7 @@ import pytest
 import stored_data
 from conftest import CONFIG, ROOT, TOOLS
 from deployment import Tool
-from releases import PREVIOUS, REFUSED, REVISIONS, with_release
+from releases import PREVIOUS, REVISIONS, with_release
 
 yaml = pytest.importorskip('yaml', reason='python3-yaml is not installed')
 
@@ -81,12 +81,15 @@ def test_an_upgrade_waits_for_the_indexes(tool):
     assert 't_v_idx' in tool.cql('127.1.0.1', 'SELECT * FROM system."IndexInfo"')
 
 
-@with_release(REFUSED)
+@with_release(PREVIOUS)
 def test_skipping_a_release_needs_stop_all(tool, earlier):
+    """The tool passes for that of the release after this one."""
     create_with(tool, earlier).unlink()
+    major, minor, _ = PREVIOUS.split('.')
+    tool.program.with_name('VERSION').write_text(f'{major}.{int(minor) + 2}.0\n')
     pids = tool.files('ilion.pid')
     refusal = tool('upgrade', status=1)
-    assert f'node2 runs Ilion {REFUSED}' in refusal and 'ilion-cluster upgrade demo --stop-all' in refusal
+    assert f'node2 runs Ilion {PREVIOUS}' in refusal and 'ilion-cluster upgrade demo --stop-all' in refusal
     assert 'takes no NODE' in tool('upgrade', '1', '--stop-all', status=2)
     assert tool.files('ilion.pid') == pids and running(tool) == [earlier.resolve()] * 2
     assert 'All nodes are upgraded and healthy' in tool('upgrade', '--stop-all')

@@ -1,12 +1,11 @@
-"""SSTable format 3 waits until the ring is upgraded, and max_sstable_format takes a node back to format 2."""
+"""max_sstable_format holds a node at format 2, or takes it back, also in a ring of two releases."""
 import random
 
 import pytest
 
-from backup_clusters import started
 from conftest import require_program
 from releases import PREVIOUS, with_release
-from rings import SOON_SURE, Ring, change_config, nodetool, wait_log
+from rings import SOON_SURE, Ring, change_config, wait_log
 from table_files import formats
 
 ROWS = 3000
@@ -59,64 +58,52 @@ def ring():
 
 
 @with_release(PREVIOUS)
-def test_the_format_changes_with_the_last_node(ring, earlier):
+def test_the_setting_holds_the_format_through_an_upgrade(ring, earlier):
     old, new, joins = ring.nodes
-    old.path = earlier
     for node in old, new:
+        change_config(node, SOON_SURE, SOON_SURE + HOLD_BACK)
+        node.path = earlier
         node.start()
     ring.wait_states({'UN': 2}, [old, new])
     with ring.cluster(new) as cluster:
         fill(cluster.connect())
-    ring.nodetool(new, 'flush')
-    assert formats(new) == {2} and CHANGED not in new.log()
-    assert 'all nodes to be upgraded' in dictionary_warning(ring, new)
-    replace(old, require_program())
+    for node in new, old:
+        replace(node, require_program())
+        check_rows(ring, new, old)
     for node in old, new:
-        wait_log(node, CHANGED)
-        ring.nodetool(node, 'upgradesstables')
-        assert formats(node) == {3}
+        ring.nodetool(node, 'upgradesstables', '-a')
+        assert formats(node) == {2} and not node.log_lines(CHANGED)
+    assert 'max_sstable_format' in dictionary_warning(ring, new)
+    change_config(new, HOLD_BACK, '')
+    new.restart()
+    wait_log(new, CHANGED)
+    ring.nodetool(new, 'upgradesstables')
+    assert formats(new) == {3}
     joins.start()
     check_rows(ring, old, new, joins)
-    assert formats(joins, 'ks') == {3}
 
 
 @with_release(PREVIOUS)
-def test_a_node_goes_back_after_its_files_are_rewritten(ring, earlier):
-    stays, returns, joins = ring.nodes
-    for node in stays, returns:
+def test_a_node_goes_back_with_files_of_either_format(ring, earlier):
+    dense, rewritten, joins = ring.nodes
+    for node in dense, rewritten:
         node.start()
-    ring.wait_states({'UN': 2}, [stays, returns])
-    with ring.cluster(stays) as cluster:
-        fill(cluster.connect())
-    for node in stays, returns:
+    ring.wait_states({'UN': 2}, [dense, rewritten])
+    with ring.cluster(dense) as cluster:
+        session = cluster.connect()
+        fill(session)
+        assert not session.execute(DICTIONARY).response_future.warnings
+    for node in dense, rewritten:
         ring.nodetool(node, 'flush')
         assert formats(node, 'ks') == {3}
-    change_config(returns, SOON_SURE, SOON_SURE + HOLD_BACK)
-    returns.restart()
-    ring.nodetool(returns, 'upgradesstables')
-    assert formats(returns) == {2}
-    assert 'max_sstable_format' in dictionary_warning(ring, returns)
-    change_config(returns, HOLD_BACK, '')
-    replace(returns, earlier)
-    check_rows(ring, stays, returns)
+    change_config(rewritten, SOON_SURE, SOON_SURE + HOLD_BACK)
+    rewritten.restart()
+    ring.nodetool(rewritten, 'upgradesstables')
+    assert formats(rewritten) == {2}
+    replace(rewritten, earlier)
+    change_config(joins, SOON_SURE, SOON_SURE + HOLD_BACK)
     joins.path = earlier
     joins.start()
-    check_rows(ring, stays, returns, joins)
-    assert formats(joins) == {2} and formats(stays, 'ks') == {3}
-
-
-@with_release(PREVIOUS)
-def test_a_restore_is_refused_beside_a_node_that_went_back(earlier, tmp_path):
-    with started(2, tmp_path.as_uri()) as cluster:
-        cluster.execute("""CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2};
-            CREATE TABLE ks.t (k int PRIMARY KEY); INSERT INTO ks.t (k) VALUES (1)""")
-        cluster.tool('backup', '--name', 'before')
-        returns = cluster.nodes[1]
-        change_config(returns, 'num_tokens:', HOLD_BACK + 'num_tokens:')
-        cluster.restart(1)
-        nodetool(returns, 'upgradesstables')
-        change_config(returns, HOLD_BACK, '')
-        returns.path = earlier
-        cluster.restart(1)
-        assert 'runs release 0.6.0' in cluster.refusal('restore', 'before', '--table', 'ks.t', '--as', 'copy')
-        assert 'damaged' not in cluster.tool('listbackups')
+    replace(dense, earlier)
+    check_rows(ring, dense, rewritten, joins)
+    assert formats(joins) == {2} and formats(dense, 'ks') == {3}

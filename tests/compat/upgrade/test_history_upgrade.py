@@ -1,7 +1,7 @@
 """The dashboard's history in a ring of two releases, and across a change of release."""
 from conftest import require_program
 from monitor_client import get
-from releases import with_release
+from releases import PREVIOUS, with_release
 from rings import Ring
 from waiting import eventually
 
@@ -19,8 +19,8 @@ def restart(node, path):
     node.start()
 
 
-@with_release('0.6.0')
-def test_new_series_have_gaps_where_the_earlier_release_ran(earlier):
+@with_release(PREVIOUS)
+def test_either_release_reads_the_history_of_the_other(earlier):
     ring = Ring(2)
     node, old = ring.nodes
     node.path = old.path = earlier
@@ -29,9 +29,8 @@ def test_new_series_have_gaps_where_the_earlier_release_ran(earlier):
         before = eventually(lambda: recorded(node, node, 'disk_total_bytes'))
         restart(node, require_program())
         assert before.items() <= recorded(node, node, 'disk_total_bytes').items()
-        assert min(eventually(lambda: recorded(node, node, 'resident_bytes'))) > max(before)
-        eventually(lambda: recorded(node, old, 'disk_total_bytes'))
-        assert not recorded(node, old, 'resident_bytes')
+        eventually(lambda: max(recorded(node, node, 'resident_bytes'), default=0) > max(before))
+        eventually(lambda: recorded(node, old, 'disk_total_bytes') and recorded(node, old, 'resident_bytes'))
 
         stored = recorded(node, node, 'disk_total_bytes')
         eventually(lambda: stored.items() <= recorded(old, node, 'disk_total_bytes').items())

@@ -13,6 +13,7 @@ pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 import stored_data  # noqa: E402
 from conftest import Node, require_program  # noqa: E402
 from nodetool_runs import get, ok  # noqa: E402
+from releases import REVISIONS  # noqa: E402
 from waiting import eventually  # noqa: E402
 
 STORED = sorted((pathlib.Path(__file__).parents[1] / 'stored').glob('*.txt'))
@@ -78,6 +79,28 @@ def finish_batch(node):
         ours = stored_data.keys_of(node, 'late', 't')
         rows = session.execute(f'SELECT k FROM late.t WHERE k IN ({", ".join(map(str, ours))})')
         assert len(ours) > 1 and [row.k for row in rows] == ours
+
+
+def index_tables(node):
+    """The files of the tables in which releases up to 0.5.0 stored their indexes."""
+    return list(pathlib.Path(node.dir).glob('data/kept/found.*/*-Data.ldb'))
+
+
+@pytest.mark.upgrade
+def test_the_first_start_drops_the_index_tables():
+    path = STORED[0].with_name(f"{REVISIONS['0.5.0']}-alone.txt")
+    node = Node(require_program(), config=stored_data.CONFIG, partitioner=stored_data.PARTITIONERS['alone'])
+    try:
+        stored_data.unpack(path.with_suffix('.tar.xz'), node)
+        assert index_tables(node)
+        node.start()
+        assert not index_tables(node)
+        questions = [text for text in stored_data.questions_of(path.read_text()) if 'kept.found WHERE' in text]
+        assert len(questions) == 3 and stored_data.answers(node, questions) in path.read_text()
+        eventually(lambda: len(list(pathlib.Path(node.dir).glob('data/kept/found-*/*-Terms.idx'))) >= 2)
+        assert stored_data.answers(node, questions) in path.read_text()
+    finally:
+        node.remove()
 
 
 def test_opens_and_goes_on(stored):

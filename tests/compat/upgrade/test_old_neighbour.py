@@ -12,12 +12,11 @@ import pytest
 from certificates import make_certificate
 from conftest import Node, require_program
 from internode_wire import PREVIOUS, frame, greeting, take_frame, take_greeting, text
+from mock_peer import ANSWER, ECHO, HELLO, NO_COMMON_VERSION, PROTOCOLS, MockPeer, is_extended
 from nodetool_runs import get
 
-HELLO, ANSWER = 1, 2
-GOSSIP_SYN, ECHO, SCHEMA_FETCH = 1, 5, 100
-OLDER = {'0.1.0': 1, '0.2.0': 6, '0.3.0': 7, '0.4.0': 8, '0.5.0': 8}
-EXTENDED = {'0.5.0'}  # it names its workers in a hello, and grants compression in an answer
+GOSSIP_SYN, SCHEMA_FETCH = 1, 100
+OLDER = {release: protocol for release, protocol in PROTOCOLS.items() if protocol < PREVIOUS}
 ME = '127.0.0.91'  # no other test has a node there
 
 
@@ -51,11 +50,8 @@ def test_asks_a_node(make_node):
 @pytest.mark.parametrize('release', OLDER)
 def test_an_older_node_is_refused(make_node, release):
     node = make_node()
-    with socket.create_connection((node.host, node.storage_port), 60) as c:
-        workers = struct.pack('>2I', 0, 1) if release in EXTENDED else b''
-        c.sendall(greeting(HELLO, (1, OLDER[release], 0), text('Compat') + b'\0' + text(ME) + struct.pack('>I', 1) + workers))
-        _, (_, _, verdict), body = take_greeting(c)
-        assert verdict == 1 and f'/{ME} runs Ilion {release}'.encode() in body and b'each release in turn' in body
+    with MockPeer(release, ME, node).connected(node) as (_, verdict, body):
+        assert verdict == NO_COMMON_VERSION and f'/{ME} runs Ilion {release}'.encode() in body and b'each release in turn' in body
 
 
 @contextlib.contextmanager
@@ -102,7 +98,7 @@ def test_is_asked_by_a_node(listener, seeded):
 
 @pytest.mark.parametrize('release', OLDER)
 def test_a_new_node_refuses_an_older_seed(listener, seeded, release):
-    with welcomed(listener, seeded, OLDER[release], b'\1' if release in EXTENDED else b'') as probe:
+    with welcomed(listener, seeded, OLDER[release], b'\1' * is_extended(release)) as probe:
         assert probe.recv(1) == b''
     assert seeded.process.wait(60) == 1 and f'Cannot join the ring: /{ME} runs Ilion {release}' in seeded.log()
     assert not pathlib.Path(seeded.dir, 'data').exists()
