@@ -1,4 +1,7 @@
-"""The verdict on what fails or is owed, the advice that it gives, and the history of findings and events."""
+"""The verdict on what fails or is owed, the advice that it gives, and the history of findings and events.
+
+The problems that must last for a while are in tests/unit/coordinator/sweeps/test_diagnosis.c.
+"""
 import pathlib
 import re
 import shutil
@@ -138,7 +141,7 @@ def test_backups_that_are_gone(make_node, tmp_path, lost):
 @pytest.fixture
 def pair():
     """Only the first node is started."""
-    ring = Ring(2, config='hints_flush_period: 100ms\nauto_replication_change: false\nmaterialized_views_enabled: true\n')
+    ring = Ring(2, config='hints_flush_period: 100ms\nauto_replication_change: false\n')
     try:
         for node in ring.nodes:
             node.properties.append('-Dcassandra.ring_delay_ms=1000')
@@ -180,39 +183,6 @@ def test_a_node_that_joined_without_streaming(pair):
     assert eventually(lambda: finding(first, 'node_unstreamed'))['nodes'] == [second.host]
     ok(second, 'rebuild')
     eventually(lambda: not finding(first, 'node_unstreamed'))
-
-
-@pytest.mark.rings
-def test_a_stalled_ring_change_says_what_it_waits_for(pair):
-    first, second = pair.nodes
-    fill(first)
-    run(first, 'CREATE MATERIALIZED VIEW ks.v AS SELECT * FROM ks.t WHERE k IS NOT NULL AND v IS NOT NULL PRIMARY KEY (v, k)')
-    change_config(second, 'num_tokens: 256', 'num_tokens: 256\nwrite_request_timeout: 1h')  # which a ring change waits for
-    second.launch()
-    stalled = eventually(lambda: finding(first, 'operation_stalled'))
-    assert f'{second.host} joins' in stalled['text'] and 'waiting for writes in progress' in stalled['evidence']
-    eventually(lambda: past(first, 'operation_stalled'))
-    assert texts(first, 'ring_change') == [f'The ring change (/{second.host} joins) began.']
-    eventually(lambda: re.search(r'for ([7-9]\d|1\d\d) s|for \d+ min', finding(first, 'operation_stalled')['evidence']))
-    assert not finding(first, 'build_stalled')  # the view waits for the join
-
-
-@pytest.mark.rings
-def test_the_advice_for_hints_that_are_not_delivered_works(pair):
-    first, second = pair.nodes
-    second.start()
-    pair.wait_states({'UN': 2})
-    create_keyspace(first, 'ks', factor=2)
-    run(first, 'CREATE TABLE ks.t (k int PRIMARY KEY)')
-    ok(first, 'pausehandoff')
-    assert second.stop() == 0
-    eventually(lambda: finding(first, 'nodes_down'))
-    run(first, 'INSERT INTO ks.t (k) VALUES (1)', consistency='ONE')
-    second.start()
-    time.sleep(55)  # most of the time that the finding takes
-    assert 'resumehandoff' in eventually(lambda: finding(second, 'hints_undelivered'))['advice']
-    ok(first, 'resumehandoff')
-    eventually(lambda: not finding(second, 'hints_undelivered'))
 
 
 @pytest.mark.rings

@@ -94,6 +94,9 @@ def test_a_ring_change_is_stuck():
         book.run('1', on=joining, until_shown=True)
         stalled = eventually(lambda: [r for r in stalls(cluster.nodes[0]) if f'/{absent.host}' in r['evidence']])
         assert [reason['nodes'] for reason in stalled] == [[joining.host]]
+        eventually(lambda: 'operation_stalled' in [past['kind'] for past in get(cluster.nodes[0], 'events')['findings']])
+        changes = [event['text'] for event in get(cluster.nodes[0], 'events')['events'] if event['kind'] == 'ring_change']
+        assert [text for text in changes if joining.host in text] == [f'The ring change (/{joining.host} joins) began.']
         book.run('2', on=absent)
         cluster.wait_states({'UN': 4})
         book.run('3', until_shown=True)

@@ -5,6 +5,7 @@ unit_programs += {'sweeps': {
   'support': files('data.c', 'sweep.c', 'testbed.c', '../../../sim/sim_test.c'),
   'suite': ['unit', 'sim'],
   'tests': {
+    'diagnosis': ['test_diagnosis.c'],
     'sweep-maintenance': ['test_maintenance.c', '5'],
     'sweep-maintenance-long': ['test_maintenance.c'],
     'sweep-refusals': ['test_refusals.c'],
