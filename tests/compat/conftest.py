@@ -51,14 +51,24 @@ seed_provider:
 LONGEST = ['test_dashboard.py', 'test_repair.py', 'test_ring.py', 'test_joins.py', 'test_cgroup_limits.py',
            'test_interrupted_transfers.py', 'test_hints.py']
 SLOW = {line for line in (ROOT / 'tests/slow-clients.txt').read_text().splitlines() if not line.startswith('#')}
+SANITIZED = set((ROOT / 'tests/sanitized-clients.txt').read_text().splitlines())
+
+
+def is_sanitized(item):
+    """Whether scripts/test-sanitizers runs the test with all of its checks. It cannot check a node's memory."""
+    checks_memory = 'own_allocator' in item.fixturenames or hasattr(item.module, 'bounded')
+    is_left_out = any(map(item.get_closest_marker, ('upgrade', 'alone')))
+    return item.nodeid.partition('::')[0] in SANITIZED and not checks_memory and not is_left_out
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m selects
 def pytest_collection_modifyitems(items):
-    """Marks the slow tests. The longest files come first: one that starts late keeps only one runner busy."""
+    """Marks the slow and the sanitized tests. The longest files come first: one that starts late keeps only one runner busy."""
     for item in items:
         if item.nodeid.partition('[')[0] in SLOW:
             item.add_marker('slow')
+        if is_sanitized(item):
+            item.add_marker('sanitized')
     items.sort(key=lambda item: LONGEST.index(item.path.name) if item.path.name in LONGEST else len(LONGEST))
 
 

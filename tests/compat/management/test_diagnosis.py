@@ -234,6 +234,7 @@ def test_slow_replica(ring):
     expect(ring, None)
 
 
+@pytest.mark.alone
 def test_saturated_cpu(ring):
     """The last test: the nodes cannot regain their priority."""
     with contextlib.ExitStack() as stack:
