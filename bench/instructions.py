@@ -109,8 +109,8 @@ def check(figures: dict[str, float]) -> None:
     worse = [f"A {name} takes {now:,.0f} instructions, {now / recorded[name] - 1:.1%} more than the recorded {recorded[name]:,}."
              for name, now in figures.items() if now > TOLERANCES[name] * recorded[name]]
     if worse:
-        sys.exit("\n".join(worse) + "\nA changed function loses its optimization profile, so try scripts/profile first. "
-                 "If the cost is intended, run bench/run instructions --record.")
+        sys.exit("\n".join(worse) + "\nA changed function loses its optimization profile, which is recorded only for "
+                 "a release. If that is the cause, or the cost is intended, run bench/run instructions --record.")
 
 
 def main() -> None:
