@@ -413,8 +413,8 @@ commitlog_sync: periodic
 # The size above which flushes and merges divide their output into shards
 # (docs/operate/compaction.md). Default: chosen by the node's data and free space.
 # compaction_shard_size:
-# The newest format of SSTables that the node writes, once all nodes can read it. With 2, its files
-# are about twice as large, but it can return to release 0.6.0 (docs/operate/upgrading.md).
+# The newest format of SSTables that the node writes. With 2, its files are about twice as large,
+# but release 0.6.0 can read them (docs/reference/old-releases.md).
 # max_sstable_format: 3
 # The space of the data disk that writes must leave for deletions, cleanup and compaction
 # (docs/operate/full-disks.md). 0B lets them fill the disk. Default: about 3 % of the node's
