@@ -84,6 +84,7 @@ mtype change;
 byte receivers;     /* have yet to stream */
 byte skipped;       /* were down when a receiver streamed */
 byte streamed_away; /* during a switch: the nodes that have taken part in the stream */
+byte unremoved;     /* the lost node, if the last change was its removal, and was cancelled */
 #define replicas (owners | next_owners)
 #define being_removed (change == REMOVAL -> members & ~next_members : 0)
 #define awaited (owners & ~up & ~being_removed)
@@ -98,7 +99,7 @@ byte torn;      /* incomplete, because the node has torn its log or missed a com
 byte unsourced; /* incomplete, because the rows may be on nodes that are no replicas */
 
 /* What a node will learn when it is up. */
-byte missed_change, missed_stream, missed_removal;
+byte missed_change, missed_switch, missed_stream, missed_removal;
 #define ended_stream (pending & (missed_stream | ~replicas | missed_change & ~owners))
 
 /* A sound owner has not gained the range without its rows. */
@@ -195,6 +196,7 @@ inline follow_ring()
     remove(owed, ~(owned | pending)); remove(torn, ~owned);
     remove(copied, owned & ~stale); remove(kept, owned & ~stale & ~stays_kept);
     remove(missed_change, up | lost); remove(missed_stream, up | lost); remove(missed_removal, up | lost);
+    remove(missed_switch, up | lost | ~pending);
     streamed_away = 0
 }
 
@@ -203,6 +205,7 @@ inline follow_ring()
 /* The replicas that stay stream too, if one that goes has no successor. */
 inline begin_change(kind, new_members, new_factor)
 {
+    unremoved = 0;
     change = kind; next_members = new_members; next_owners = s; next_factor = new_factor;
     receivers = (count(losers) > count(gainers) || (kind == ALTER && all_compare) -> s : gainers)
 }
@@ -221,6 +224,7 @@ inline end_change()
 inline switch_ring()
 {
     add(missed_stream, receivers & ~(owners & owned)); add(torn, receivers & owners);
+    add(missed_switch, pending & ~up);
     streamed_away = (change == REMOVAL -> 0 : ~skipped & ALL);
     when(home == owners, home = s);
     when((change == MOVE && !gainers) || gainers & pending & ~up & ~lost, gone++);
@@ -277,7 +281,7 @@ inline event_of_a_set()
         begin_change(MOVE, members & ~losers, factor) }
     :: d_step { losers & lost && is_one_step && within(gainers, members & ~lost | up) ->
         printf("A removal or a replacement begins, to");
-        add(missed_removal, ALL);
+        when(losers != unremoved, add(missed_removal, ALL));
         begin_change(REMOVAL, members & ~losers | s, factor) }
     :: d_step { may_spend(ALTERS) && may_place && s && s != ALL && (s != owners || count(s) != factor) ->
         printf("An ALTER KEYSPACE begins, to");
@@ -302,6 +306,7 @@ inline event_of_the_ring()
         printf("The ring change is cancelled, back to");
         s = owners;
         add(missed_stream, pending & ~up);
+        unremoved = being_removed;
         next_members = members; next_owners = owners; next_factor = factor;
         end_change() }
     :: d_step { may(TRUNCATIONS) && acknowledged == WRITTEN && within(members | next_members, up) ->

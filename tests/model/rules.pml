@@ -2,7 +2,7 @@
  * must then fail. coordinator/holdings/holdings.h has the states. */
 
 #define COPIED_NEEDS_STREAM 1  /* only a stream that the node has served makes leftovers copied */
-#define LOSS_KEEPS_COPIES 2    /* a removal makes copied leftovers kept */
+#define LOSS_KEEPS_COPIES 2    /* a removal makes copied leftovers kept, unless it is a repetition */
 #define DROP_OLD_ROWS 3        /* a node that regains the range drops them if an owner is sound */
 #define SERVE_KEPT_ROWS 4      /* it serves them if none is */
 #define AWAIT_SOURCE 5         /* but first it waits for an owner that is down */
@@ -16,6 +16,7 @@
 #define COMPARE_IF_SHORT 13    /* with fewer owners than the factor, all compare in an ALTER */
 #define SNAPSHOT_IF_DOWN 14    /* even copied leftovers get a snapshot while an owner is down */
 #define MARK_SHORT_STREAM 15   /* a removal or a replacement that lacks sources leaves the range incomplete */
+#define SWITCH_KEEPS_STREAM 16 /* a stream is no duplicate if its change may have switched */
 #ifndef WITHOUT
 #define WITHOUT 0
 #endif
@@ -27,11 +28,11 @@
 
 /* ---- losing the range (holdings/follow.c) ---- */
 
-/* What a failed join has brought counts as copied. A copied range without owners is kept. */
+/* What a cancelled change has brought counts as copied. A copied range without owners is kept. */
 inline note_leftovers()
 {
     add(copied, up & (owned & ~owners | ended_stream));
-    add(kept, up & ended_stream & members);
+    when(rule(SWITCH_KEEPS_STREAM), add(kept, up & ended_stream & members & missed_switch));
     when(rule(COPIED_NEEDS_STREAM), add(kept, up & (owned & ~owners & ~streamed_away | (owners -> 0 : copied))));
     when(rule(LOSS_KEEPS_COPIES), add(kept, up & copied & missed_removal));
     remove(copied, kept)
@@ -48,6 +49,7 @@ inline note_rename()
 #define is_needed_by_removal (s & owned && owners & being_removed && !rule(AWAIT_IN_REMOVAL))
 #define awaits_return (rule(AWAIT_SOURCE) && awaited && !is_needed_by_removal)
 #define awaits_fetch (rule(AWAIT_FETCH) && s & pending && owners & up & owed)
+#define needs_no_snapshot (within(owners, up) || within(members, up | being_removed))
 #define may_judge (is_sourced || !(awaits_return || awaits_fetch))
 
 inline judge()
@@ -57,7 +59,7 @@ inline judge()
         printf("Old rows are dropped on");
         when(owners != home && s & home && owners & ~home && sound & home, home = NOWHERE);
         if
-        :: s & copied & ~owned && (within(owners, up) || !rule(SNAPSHOT_IF_DOWN)) -> erase()
+        :: s & copied & ~owned && (needs_no_snapshot || !rule(SNAPSHOT_IF_DOWN)) -> erase()
         :: else -> move_to_snapshot()
         fi
     :: else ->

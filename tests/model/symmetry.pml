@@ -11,7 +11,8 @@
     do_with(next_owners); do_with(receivers); do_with(skipped); do_with(row); do_with(tombstone); \
     do_with(snapshot); do_with(owned); do_with(pending); do_with(owed); do_with(torn);              \
     do_with(unsourced); do_with(stale); do_with(copied); do_with(kept); do_with(missed_change);  \
-    do_with(missed_stream); do_with(missed_removal); do_with(home)
+    do_with(missed_stream); do_with(missed_removal); do_with(unremoved);                         \
+    do_with(missed_switch); do_with(home)
 
 /* These compare and exchange the nodes i and i + 1. */
 #define differs(set) ((set >> i ^ set >> i + 1) & 1)
