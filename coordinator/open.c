@@ -109,6 +109,7 @@ void coordinator_serve(coordinator *c, messaging *m)
     messaging_handle_at_home(m, VERB_CORRUPT_TIMES, heal_handle_corrupt_times, c);
     messaging_handle_at_home(m, VERB_RANGES_HELD, survey_handle, c);
     messaging_handle_at_home(m, VERB_WRITES_MISSED, recovery_handle_missed_writes, c);
+    messaging_handle_at_home(m, VERB_ROWS_LOST, recovery_handle_lost_rows, c);
     messaging_guard(m, replica_admit, c);
     for (unsigned i = 0; i < sizeof handlers / sizeof *handlers; i++)
         messaging_handle(m, handlers[i].verb, handlers[i].fn, c);

@@ -39,6 +39,7 @@
 #include "server/operations/restore.h"
 #include "server/operations/settings.h"
 #include "server/thrift/calls/column_moves.h"
+#include "storage/maintenance/import.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/read/caches.h"
 #include "storage/restore/restore.h"
@@ -78,12 +79,12 @@ static const char *schema_of(void *arg, const uuid *id, arena *a)
     return text;
 }
 
-static void co_fn on_import(void *arg, const uuid *table, bool done)
+static void co_fn on_import(void *arg, import_event *e)
 {
     node *n = arg;
-    (done ? recovery_end_import : recovery_begin_import)(n->coordinator, table);
-    backups_note_unlogged(n->backups, table);
-    coordinator_import_into_views(n->coordinator, table, done);
+    (e->done ? recovery_end_import : recovery_begin_import)(n->coordinator, e);
+    backups_note_unlogged(n->backups, e->table);
+    coordinator_import_into_views(n->coordinator, e->table, e->done);
 }
 
 /* The storage keeps its list until restore_finish, so an interrupted start reports them again. */

@@ -27,6 +27,7 @@ typedef struct update {
     bool switches;       /* the change that was streaming has switched */
     bool may_be_renamed; /* neither a ring change nor an assassination has come */
     bool doubts_copies;  /* the owners of a copied range may no longer have its rows */
+    bool drops_dead;     /* a dead node has left the ring, or is leaving it */
     vec(placement) placements;
 } update;
 
@@ -128,6 +129,15 @@ static bool goes_on_streaming(const update *u)
     return u->change->step == STEP_STREAMING && u->change->first_epoch <= u->last.epoch + 1;
 }
 
+/* Whether the change that was streaming has certainly not switched. What it has brought are then
+ * duplicates: the owners have sent them, or have acknowledged their writes. */
+static bool has_failed(const update *u)
+{
+    const transition *t = u->change;
+    return goes_on_streaming(u) || !u->ring->endpoints[u->ring->local].placed ||
+           (t->step == STEP_CANCELLED && t->first_epoch == u->last.streaming);
+}
+
 /* What a failed change has brought is left over, and so is the stream of a node that went down. */
 static void note_ended_stream(const step *x)
 {
@@ -137,7 +147,7 @@ static void note_ended_stream(const step *x)
         ended = key_ranges_subtract(ended, x->now.pending, x->a);
     if (!u->last.missed)
         ended = key_ranges_subtract(ended, x->now.owned, x->a);
-    (u->last.members && !goes_on_streaming(u) ? keep : add_copies)(x, ended);
+    (has_failed(u) ? add_copies : keep)(x, ended);
 }
 
 /* A removal can switch without its streams, and no receiver has asked a node that was absent. A
@@ -246,6 +256,7 @@ static key_ranges find_stale(const step *x, key_ranges gained)
 static void note_gains(const step *x)
 {
     const range_cause staying = find_cause_of_staying(x), gaining = find_cause_of_gaining(x);
+    const bool is_orphaned = gaining == CAUSE_RING_CHANGE && x->u->drops_dead;
     key_ranges gained = key_ranges_subtract(x->now.owned, x->was_owned, x->a);
     gained = key_ranges_subtract(gained, find_streamed(x), x->a);
     if (x->is_at_once && x->u->ring->n_endpoints == 1) {
@@ -259,7 +270,7 @@ static void note_gains(const step *x)
     if (staying)
         add(x, RANGE_INCOMPLETE, staying, key_ranges_subtract(x->now.owned, gained, x->a));
     if (gaining)
-        add(x, RANGE_INCOMPLETE, gaining, gained);
+        add(x, RANGE_INCOMPLETE, gaining | (is_orphaned ? CAUSE_REPLICA_LOST : 0), gained);
     if (gaining & CAUSES_UNSOUND) /* otherwise the keyspace had no rows */
         add(x, RANGE_STALE, 0, find_stale(x, gained));
 }
@@ -270,6 +281,19 @@ static void note_pending(const step *x)
     const key_ranges kept = goes_on_streaming(x->u) ? x->was_pending : (key_ranges){0};
     if (x->u->change->first_epoch != x->u->last.streaming)
         add(x, RANGE_STALE, 0, key_ranges_subtract(x->now.pending, kept, x->a));
+}
+
+/* No node gains the ranges of a keyspace's last replica, so no stream or fetch finds their loss.
+ * The rows that a renaming has left on this node return with the ALTER KEYSPACE. */
+static void note_last_replica(const step *x)
+{
+    const update *u = x->u;
+    const ring *before = u->c->holdings->ring;
+    if (before && !x->is_altered && (u->drops_dead || u->switches) &&
+        !ring_count_replicas(u->ring, x->now.in_force) &&
+        ring_count_replicas(before, x->now.in_force) &&
+        !holdings_have_rows(u->c, x->ks->name, x->a))
+        losses_add_keyspace(u->c, u->schema, x->ks, 0);
 }
 
 /* ---- one keyspace ---- */
@@ -309,7 +333,8 @@ static void replace_ranges(const step *x, range_state state, key_ranges old, key
 }
 
 /* Establishes the invariants of holdings.h, also for a record of an earlier release. Leftovers in
- * an owned range that is not stale are the node's own rows now. */
+ * an owned range that is not stale are the node's own rows now. A range that stays pending while an
+ * owner is lost may have that owner's rows, which must outlast a failure of the change. */
 static void settle_keyspace(const step *x)
 {
     holdings_record *record = x->u->record;
@@ -326,6 +351,8 @@ static void settle_keyspace(const step *x)
     const bool has_owners = ring_count_replicas(x->u->ring, x->now.in_force);
     if (x->u->doubts_copies || !has_owners)
         keep(x, ranges_in(x, RANGE_COPIED));
+    if (x->u->doubts_copies && goes_on_streaming(x->u))
+        keep(x, key_ranges_common(x->was_pending, x->now.pending, x->a));
     must(has_owners || !ranges_in(x, RANGE_COPIED).n);
 }
 
@@ -353,6 +380,7 @@ static void follow_keyspace(update *u, const keyspace *ks, arena *a)
         note_losses(&x);
         note_gains(&x);
         note_pending(&x);
+        note_last_replica(&x);
         if (key_ranges_subtract(x.now.owned, x.was_owned, a).n)
             forget_repair_time(&x);
     }
@@ -378,13 +406,39 @@ static ring_view view_ring(const ring *r, ring_view last)
     return v;
 }
 
+static bool shows_assassination(const ring_view *last, const ring_view *now)
+{
+    return now->epoch == last->epoch && now->members < last->members;
+}
+
+static bool shows_dead_node_dropped(const update *u, const ring_view *now)
+{
+    const transition *t = u->change;
+    return u->last.missed & MISSED_REMOVAL || shows_assassination(&u->last, now) ||
+           (transition_removes_dead_node(t) && t->step != STEP_CANCELLED &&
+            u->last.epoch < t->epoch);
+}
+
+/* Whether the previous change was a cancelled attempt to drop the same dead node. The only copied
+ * ranges are then those of that attempt, whose rows have come from the other replicas. */
+static bool repeats_removal(const update *u)
+{
+    const ring *before = u->c->holdings->ring;
+    return before && transition_removes_dead_node(&before->change) &&
+           before->change.step == STEP_CANCELLED &&
+           uuid_eq(before->change.old_host, u->change->old_host);
+}
+
 /* By a removal or a replacement, possibly in a change that this node has not seen, or by an
  * assassination, which takes no change. */
-static bool may_have_lost_owner(const transition *t, const ring_view *last, const ring_view *now)
+static bool may_have_lost_owner(const update *u, const ring_view *now)
 {
-    return (transition_removes_dead_node(t) && last->epoch < t->first_epoch) ||
+    const transition *t = u->change;
+    const ring_view *last = &u->last;
+    return (transition_removes_dead_node(t) && last->epoch < t->first_epoch &&
+            !repeats_removal(u)) ||
            t->first_epoch > last->epoch + 1 || now->replaced > last->replaced ||
-           (now->epoch == last->epoch && now->members < last->members);
+           shows_assassination(last, now);
 }
 
 /* A node that has run for less time than it was down may not know all keyspaces yet. */
@@ -408,7 +462,10 @@ static void update_record(coordinator *c, const ring *r, const schema *s)
     update u = {c, &h->record, r, t, s, h->record.view, &a};
     u.switches = t->first_epoch == u.last.streaming && t->step >= STEP_SWITCHED;
     u.may_be_renamed = now.epoch == u.last.epoch && now.members == u.last.members;
-    u.doubts_copies = may_have_lost_owner(t, &u.last, &now);
+    u.doubts_copies = may_have_lost_owner(&u, &now);
+    u.drops_dead = shows_dead_node_dropped(&u, &now);
+    if (transition_removes_dead_node(t) && t->step == STEP_CANCELLED)
+        losses_cancel_change(c, t->first_epoch);
     if (has_missed_assassination(&u, &now)) /* it may have gained ranges of unknown keyspaces */
         now.new_causes = u.last.new_causes |= CAUSE_RING_CHANGE;
     for (unsigned i = 0; i < s->n_keyspaces; i++, arena_reset(&scratch))
@@ -494,6 +551,7 @@ void holdings_follow(coordinator *c, ring *r)
 void holdings_follow_schema(coordinator *c)
 {
     schema *s = coordinator_newest_schema(c);
+    losses_forget_dropped(c, s);
     if (c->holdings->is_current)
         follow(c, c->holdings->ring, s, true);
     schema_unref(s);

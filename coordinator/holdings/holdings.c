@@ -11,6 +11,7 @@
 #include "storage/maintenance/maintenance.h"
 
 #define KEY BYTES_LIT("holdings")
+#define LOSSES_KEY BYTES_LIT("lost_rows")
 
 enum { NAMES_LISTED = 3 };
 
@@ -399,7 +400,7 @@ void holdings_note_unsourced(coordinator *c, const char *keyspace, const uuid *t
     k->additions = additions;
 }
 
-/* ---- the stored row ---- */
+/* ---- the stored rows ---- */
 
 /* A node that has always been alone needs no row, unless it must rebuild an index. */
 static bool is_worth_storing(const holdings *h)
@@ -408,57 +409,79 @@ static bool is_worth_storing(const holdings *h)
            (h->ring && h->ring->n_endpoints > 1);
 }
 
-/* The first sync follows the encoding, so it covers the rows of every range that has become
- * complete. The row's timestamp rises also if the clock was set back. */
+/* Stores a row unless it equals *saved. The first sync follows the encoding, so it covers the rows
+ * of every range that has become complete. The timestamp rises also if the clock was set back. */
+static int co_fn save_row(coordinator *c, bytes key, const buf *now, buf *saved, err_info *err)
+{
+    holdings *h = c->holdings;
+    if (bytes_eq(buf_view(now), buf_view(saved)))
+        return 0;
+    arena a;
+    arena_init_shared(&a, 4096);
+    const int64_t now_us = env_now_us(c->home);
+    h->saved_us = now_us > h->saved_us ? now_us : h->saved_us + 1;
+    const mutation row = local_state_mutation(
+        current_schema(c, c->home), key, now->n ? buf_view(now) : BYTES_EMPTY, h->saved_us, &a);
+    int r = storage_sync(c->storage, err);
+    if (r == 0)
+        r = storage_apply(c->storage, REQUEST(c->home, &a, err), &(const mutation *){&row}, 1,
+                          WRITE_SYNCED);
+    saved->n = 0; /* after a failure, either row may be on the disk */
+    buf_bytes(saved, r == 0 ? buf_view(now) : BYTES_LIT("?"));
+    arena_done(&a);
+    return r;
+}
+
+/* The losses come first, because a range that is complete no longer shows its loss. */
 int co_fn holdings_save(coordinator *c, err_info *err)
 {
     holdings *h = c->holdings;
-    buf now = {0};
-    arena a;
-    int r = 0;
-    arena_init_shared(&a, 4096);
+    buf record = {0}, losses = {0};
     co_lock(c->home, &h->saving);
     if (is_worth_storing(h))
-        record_encode(&h->record, &now);
-    if (!bytes_eq(buf_view(&now), buf_view(&h->saved))) {
-        const int64_t now_us = env_now_us(c->home);
-        h->saved_us = now_us > h->saved_us ? now_us : h->saved_us + 1;
-        const mutation row =
-            local_state_mutation(current_schema(c, c->home), KEY, buf_view(&now), h->saved_us, &a);
-        r = storage_sync(c->storage, err);
-        if (r == 0)
-            r = storage_apply(c->storage, REQUEST(c->home, &a, err), &(const mutation *){&row}, 1,
-                              WRITE_SYNCED);
-        h->saved.n = 0; /* after a failure, either row may be on the disk */
-        buf_bytes(&h->saved, r == 0 ? buf_view(&now) : BYTES_LIT("?"));
-    }
+        record_encode(&h->record, &record);
+    losses_encode(&h->losses, &losses);
+    int r = save_row(c, LOSSES_KEY, &losses, &h->saved_losses, err);
+    if (r == 0)
+        r = save_row(c, KEY, &record, &h->saved, err);
     co_unlock(c->home, &h->saving);
-    buf_done(&now);
-    arena_done(&a);
+    buf_done(&record);
+    buf_done(&losses);
     return r;
+}
+
+/* Reads a row into *saved. Returns 1 if it exists. */
+static int co_fn load_row(coordinator *c, request *rq, bytes key, buf *saved)
+{
+    holdings *h = c->holdings;
+    const local_state from = {c->storage, current_schema(c, c->home), c->info->partitioner};
+    const cell *found;
+    const int r = local_state_find(&from, rq, key, &found);
+    if (!found)
+        return r;
+    h->saved_us = found->timestamp > h->saved_us ? found->timestamp : h->saved_us;
+    buf_bytes(saved, found->value);
+    return 1;
 }
 
 int co_fn holdings_load(coordinator *c, err_info *err)
 {
     holdings *h = c->holdings;
-    const local_state from = {c->storage, current_schema(c, c->home), c->info->partitioner};
-    const cell *found;
     arena a;
     arena_init_shared(&a, 4096);
     request *rq = REQUEST(c->home, &a, err);
-    int r = local_state_find(&from, rq, KEY, &found);
-    if (found) {
-        h->saved_us = found->timestamp;
-        buf_bytes(&h->saved, found->value);
-        if (!record_decode(&h->record, found->value))
-            r = err_set(err, ERR_CORRUPT, "the row 'holdings' of system.ilion_state is malformed");
-    }
-    if (r == 0)
+    int r = load_row(c, rq, KEY, &h->saved);
+    if (r > 0 && !record_decode(&h->record, buf_view(&h->saved)))
+        r = err_set(err, ERR_CORRUPT, "the row 'holdings' of system.ilion_state is malformed");
+    if (r >= 0)
         r = holdings_load_legacy(c, rq);
+    if (r >= 0 && (r = load_row(c, rq, LOSSES_KEY, &h->saved_losses)) > 0 &&
+        !losses_decode(&h->losses, buf_view(&h->saved_losses)))
+        r = err_set(err, ERR_CORRUPT, "the row 'lost_rows' of system.ilion_state is malformed");
     arena_done(&a);
     h->expected = (unsigned)h->record.view.missed;
     holdings_changed(c);
-    return r;
+    return r < 0 ? r : 0;
 }
 
 /* ---- life cycle ---- */
@@ -480,7 +503,9 @@ holdings *holdings_free(holdings *h)
     pthread_mutex_destroy(&h->record.lock);
     ring_unref(h->ring);
     vec_done(&h->held_tables);
+    vec_done(&h->losses);
     buf_done(&h->saved);
+    buf_done(&h->saved_losses);
     free(h);
     return NULL;
 }

@@ -7,7 +7,7 @@
  *   OWNED       It is a replica.
  *   INCOMPLETE  Beside PENDING or OWNED: acknowledged writes may be missing, for a range_cause.
  *   STALE       Beside PENDING or OWNED: old rows from before the gain may still be on disk.
- *   COPIED      It has leftovers that the owners have streamed. Automatic cleanup deletes them.
+ *   COPIED      It has leftovers that the owners have too. Automatic cleanup deletes them.
  *   KEPT        It has leftovers that the owners may lack. They stay on disk, unread.
  *
  * Transitions
@@ -15,21 +15,19 @@
  *   From        Event                                            To                 In
  *   any other   a ring change begins to stream it here           PENDING, STALE     follow.c
  *   PENDING     the change switches after its stream             OWNED              follow.c
- *   PENDING     the change fails                                 KEPT (a)           follow.c
+ *   PENDING     the change is cancelled                          COPIED             follow.c
+ *   PENDING     it ends in any other way without the range       KEPT               follow.c
  *   any other   it is gained without a stream                    OWNED, INCOMPLETE, follow.c
  *                                                                STALE
  *   OWNED       the node sees a change switch that streamed it   COPIED             follow.c
  *   OWNED       it is lost in any other way                      KEPT               follow.c
  *   COPIED      an owner may be lost                             KEPT               follow.c
- *   not OWNED   files are imported                               KEPT               import.c
+ *   not OWNED   foreign rows are imported                        KEPT               import.c
  *   STALE       a sound source exists: the old rows are deleted  not STALE          discard.c
  *   STALE       none exists or may return: they are served       not STALE          discard.c
  *   INCOMPLETE  a fetch, a repair or a rebuild ends              not INCOMPLETE     fetch.c
  *   COPIED      automatic cleanup                                nothing            cleanup.c
  *   KEPT        no rows are left, as after nodetool cleanup      nothing            leftovers.c
- *
- *   (a) COPIED if it only starts again with more nodes, or if this node is not a member yet.
- *       Such rows are duplicates of the owners', and a second join needs no space for a snapshot.
  *
  * Invariants, which are asserted after each update
  *
@@ -48,10 +46,12 @@
  * Thread: the checks on any worker, the rest on worker 0. Suspend: functions marked co_fn.
  */
 #pragma once
+#include "coordinator/holdings/losses.h"
 #include "coordinator/holdings/record.h"
 
 typedef struct holdings {
     holdings_record record;
+    loss_list losses;
     unsigned causes;   /* of all incomplete ranges, and of the keyspaces that are not known yet */
     unsigned expected; /* MISSED_* flags of a ring that the record does not reflect yet */
     err_info obstacle; /* why owed ranges could not be fetched; set by recovery/fetch.c */
@@ -66,8 +66,8 @@ typedef struct holdings {
     int64_t started_s, last_up_s;
     vec(uuid) held_tables; /* tables whose tombstone purges are suspended */
     co_mutex saving;
-    buf saved;
-    int64_t saved_us; /* the stored row's timestamp */
+    buf saved, saved_losses;
+    int64_t saved_us; /* the newest timestamp of the stored rows */
     void (*announce)(void *arg);
     void *announce_arg;
 } holdings;
@@ -77,7 +77,8 @@ holdings *holdings_new(coordinator *c);
 holdings *holdings_free(holdings *h); /* returns NULL */
 /* Loads the record; call it after the schema is loaded. Can fail with ERR_CORRUPT. */
 int co_fn holdings_load(coordinator *c, err_info *err);
-/* Makes the record durable, after the rows that were written to the commit log before the call. */
+/* Makes the record and the losses durable, after the rows that were written to the commit log
+ * before the call. */
 int co_fn holdings_save(coordinator *c, err_info *err);
 /* Applies changes of the record to reads and purges, and wakes the background work. */
 void holdings_changed(coordinator *c);

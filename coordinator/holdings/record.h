@@ -20,7 +20,7 @@ typedef enum range_state {
     RANGE_PENDING = 4,    /* it becomes a replica in the change that is streaming */
     RANGE_STALE = 8,      /* it has gained the range, and has yet to judge its old rows there */
     /* Leftovers: rows from an earlier ownership, a failed change or an import. */
-    RANGE_COPIED = 16, /* the owners have streamed them */
+    RANGE_COPIED = 16, /* they were streamed to the owners, or from them */
     RANGE_KEPT = 128,  /* the owners may lack some */
     RANGES_LEFT_OVER = RANGE_COPIED | RANGE_KEPT
 } range_state;
@@ -39,6 +39,8 @@ typedef enum range_cause {
     CAUSE_ALTERED = 512,   /* the replication has changed without a stream to this node */
     CAUSE_UNSOURCED = 1024, /* it had no sound source, and another node keeps rows of it */
     CAUSE_UNHINTED = 2048,  /* it has missed writes for which a coordinator has no hints */
+    /* Only beside another cause: a replica was lost, and no sound one has been found since. */
+    CAUSE_REPLICA_LOST = 4096,
     /* The node refuses reads of the range. */
     CAUSES_REFUSING = CAUSE_RING_CHANGE | CAUSE_SOURCES_DOWN | CAUSE_CORRUPTION | CAUSE_LOST_WRITES,
     /* The node "owes" the range: it fetches it, and tells its peers so. */
@@ -82,6 +84,7 @@ typedef struct keyspace_holdings {
     uint64_t inspected; /* the holdings_version at which the kept ranges were searched for rows */
     bool keeps_rows;    /* the result */
     uint64_t awaited;   /* the holdings_version at which stale ranges began to wait for a replica */
+    bool awaits_down;   /* such a replica is down */
 } keyspace_holdings;
 
 /* The ring changes that a node has missed and has gained ranges by. */

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints.h"
+#include "coordinator/holdings/losses.h"
 #include "coordinator/maintenance/auto_snapshot.h"
 #include "coordinator/order/resets.h"
 #include "coordinator/paxos/sweep.h"
@@ -66,6 +67,8 @@ static void co_fn truncate_at_home(void *arg)
         log_truncation(x);
     }
     streams_release(c);
+    if (x->result == 0)
+        losses_end(c, &x->table, 0, &(err_info){0});
 }
 
 /* Truncates the local replica. Accepted Paxos proposals are committed first, and earlier commits

@@ -8,13 +8,13 @@
 #include "storage/maintenance/maintenance.h"
 
 /* Where the table can have old rows. Outside the recorded leftovers, an owned range has only the
- * counters that automatic cleanup leaves. */
+ * counters that automatic cleanup leaves. A partition that every node stores is never old. */
 static key_ranges narrow_to_table(const keyspace_work *w, const table *t, key_ranges r)
 {
     arena *a = w->rq->arena;
     const key_ranges unrecorded =
         key_ranges_subtract(work_ranges(w, RANGE_OWNED), work_ranges(w, RANGES_LEFT_OVER), a);
-    return table_is_counter(t) ? r : key_ranges_subtract(r, unrecorded, a);
+    return work_spare_shared(w, t, table_is_counter(t) ? r : key_ranges_subtract(r, unrecorded, a));
 }
 
 /* The writes of a pending range are not in SSTables yet. So without recorded leftovers, only those
@@ -37,15 +37,27 @@ static int co_fn find_old_rows(const keyspace_work *w, key_ranges r)
 
 /* ---- deleting them ---- */
 
-/* The ranges whose old rows may be the last copy: all but those that live owners have streamed. */
-static key_ranges find_irreplaceable(const keyspace_work *w)
+/* The ranges of the owners that are down. A node that the ring change drops does not count if all
+ * others are up: the leftovers that depended on it are kept since the change began (follow.c). */
+static key_ranges find_down_owners(const keyspace_work *w)
 {
     const ring *r = w->ring;
-    bool is_down[RING_NODES_MAX];
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        is_down[i] = !r->endpoints[i].alive;
-    return key_ranges_union(work_ranges(w, RANGE_KEPT | RANGE_OWNED),
-                            ring_ranges_of(r, ring_replication(r, w->ks), is_down, w->rq->arena),
+    bool is_down[RING_NODES_MAX], has_others = false;
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        const endpoint *e = &r->endpoints[i];
+        is_down[i] = !e->alive;
+        has_others |=
+            is_down[i] && e->placed &&
+            !(transition_is_removing(&r->change) && transition_drops(&r->change, &e->host_id));
+    }
+    return has_others ? ring_ranges_of(r, ring_replication(r, w->ks), is_down, w->rq->arena)
+                      : (key_ranges){0};
+}
+
+/* The ranges whose old rows may be the last copy: all but those that live owners have too. */
+static key_ranges find_irreplaceable(const keyspace_work *w)
+{
+    return key_ranges_union(work_ranges(w, RANGE_KEPT | RANGE_OWNED), find_down_owners(w),
                             w->rq->arena);
 }
 
@@ -140,9 +152,13 @@ static void record_judgment(const keyspace_work *w, key_ranges stale, const judg
     k->awaited = j->awaited.n ? holdings_version(w->c, w->ks->name) : 0;
 }
 
+/* A wait for replicas that are up ends by itself, so it needs no warning. */
 static void log_judgment(const keyspace_work *w, const judgment *j)
 {
-    if (j->awaited.n && holdings_of(w->c, w->ks->name)->awaited != w->version)
+    keyspace_holdings *k = holdings_of(w->c, w->ks->name);
+    const bool awaited_down = k->awaits_down;
+    k->awaits_down = key_ranges_common(j->awaited, find_down_owners(w), w->rq->arena).n;
+    if (k->awaits_down && !awaited_down)
         log_warn(w->c->home->log,
                  "This node has old rows in some ranges of keyspace %s that it gains, and waits "
                  "for their replicas. Start, replace or remove those that are down",

@@ -169,14 +169,19 @@ static bool may_pull(fetcher *x, const holding *h, const ring_piece *p)
            (h->part == PART_PAXOS || !holdings_lack_paxos(x->c, ks, p->range));
 }
 
-/* A range that waits for a repair needs none if it has no other replica. One that the node never
- * streamed waits for a rebuild from its former owners. */
-static bool needs_operator(const fetcher *x, const holding *h, const ring_piece *p)
+static bool has_other_replica(const fetcher *x, const ring_piece *p)
 {
     bool has_other = false;
     for (unsigned i = 0; i < x->w->ring->n_endpoints; i++)
         has_other |= p->is_replica[i] && i != x->w->ring->local;
-    return h->causes & CAUSE_UNSTREAMED || has_other;
+    return has_other;
+}
+
+/* A range that waits for a repair needs none if it has no other replica. One that the node never
+ * streamed waits for a rebuild from its former owners. */
+static bool needs_operator(const fetcher *x, const holding *h, const ring_piece *p)
+{
+    return h->causes & CAUSE_UNSTREAMED || has_other_replica(x, p);
 }
 
 /* Whether the replicas allow a range that was gained without its rows to be fetched now. Until a
@@ -190,9 +195,25 @@ static bool are_replicas_ready(const fetcher *x, const holding *h, key_range k)
            !(h->causes & CAUSE_UNSOURCED && key_ranges_find(s->stranded, k));
 }
 
-/* The replicas have given what they have. That proves nothing if the rows are on other nodes. */
-static void end_fetch(fetcher *x, const holding *h, key_range k, arena *a)
+/* Whether no replica had the rows that a lost replica, or this node's disk, has taken along. */
+static bool are_rows_lost(const fetcher *x, const holding *h, const ring_piece *p, arena *a)
 {
+    const holding_filter orphaned = {RANGE_INCOMPLETE, PART_ROWS, h->table, CAUSE_REPLICA_LOST};
+    if (h->causes & (CAUSE_LOST_WRITES | CAUSE_OLD_COPY) && !has_other_replica(x, p))
+        return true;
+    if (!x->survey || !(h->causes & CAUSES_UNSOUND))
+        return false;
+    const key_ranges due = key_ranges_intersect(
+        record_ranges(holdings_of(x->c, x->w->ks->name), &orphaned, a), p->range, a);
+    return key_ranges_subtract(due, x->survey->sourced, a).n;
+}
+
+/* The replicas have given what they have. That proves nothing if the rows are on other nodes. */
+static void end_fetch(fetcher *x, const holding *h, const table *t, const ring_piece *p, arena *a)
+{
+    const key_range k = p->range;
+    if (h->part == PART_ROWS && is_current(x) && are_rows_lost(x, h, p, a))
+        losses_add(x->c, t, p->is_pending ? x->c->holdings->record.view.streaming : 0);
     if (x->survey && h->causes & CAUSES_UNSOUND && h->part == PART_ROWS && is_current(x))
         holdings_note_unsourced(x->c, x->w->ks->name, &h->table,
                                 key_ranges_intersect(x->survey->stranded, k, a));
@@ -213,7 +234,7 @@ static void co_fn fetch_piece(fetcher *x, const holding *h, const table *t, cons
     else if (pulls && pull(x, h, t, p, &why) < 0)
         note_failure(x, t, &why);
     else
-        end_fetch(x, h, p->range, a);
+        end_fetch(x, h, t, p, a);
 }
 
 static void co_fn fetch_ranges(fetcher *x, const holding *h, const table *t, arena *a)

@@ -1,5 +1,6 @@
 /* An import adds rows as files, which no other replica gets. A stream may have passed them, so
  * during a ring change this node repairs the table with the replicas that the change adds. */
+#include "storage/maintenance/import.h"
 #include "base/log_history.h"
 #include "coordinator/placement/local_ranges.h"
 #include "coordinator/recovery/recovery_internal.h"
@@ -7,18 +8,46 @@
 
 enum { RETRY_US = 1000000 };
 
-/* Imported rows of other nodes' ranges are leftovers. leftovers.c forgets ranges without any. */
-static void co_fn keep_foreign_ranges(coordinator *c, const uuid *id)
+static keyspace_holdings *find_holdings(const coordinator *c, const uuid *id)
 {
     const table *t = schema_table_by_id(current_schema(c, c->home), id);
-    keyspace_holdings *k = t ? holdings_of(c, t->keyspace) : NULL;
-    if (!k)
+    return t ? holdings_of(c, t->keyspace) : NULL;
+}
+
+static uint64_t find_version(const coordinator *c, const uuid *id)
+{
+    const keyspace_holdings *k = find_holdings(c, id);
+    return k ? holdings_version(c, k->name) : 0;
+}
+
+static key_ranges find_own_ranges(const keyspace_holdings *k, arena *a)
+{
+    return key_ranges_subtract(record_ranges(k, STATES(RANGE_OWNED), a),
+                               record_ranges(k, STATES(RANGE_STALE), a), a);
+}
+
+/* Returns the holdings_version at which all imported rows are in this node's ranges, or 0. */
+static uint64_t co_fn check_files(const coordinator *c, const import_event *e)
+{
+    arena a;
+    arena_init_shared(&a, 4096);
+    const uint64_t version = find_version(c, e->table);
+    const key_ranges own = find_own_ranges(find_holdings(c, e->table), &a);
+    const bool are_own = version && !import_has_keys_outside(e, own.p, own.n);
+    arena_done(&a);
+    return are_own ? version : 0;
+}
+
+/* Imported rows of other nodes' ranges are leftovers. Without such rows, as in a restore, nothing
+ * is kept, or the copies that the keyspace already has there would count as leftovers too. */
+static void co_fn keep_foreign_ranges(coordinator *c, const import_event *e)
+{
+    keyspace_holdings *k = find_holdings(c, e->table);
+    if (!k || (e->memo && e->memo == holdings_version(c, k->name)))
         return;
     arena a;
     arena_init_shared(&a, 4096);
-    const key_ranges own = key_ranges_subtract(record_ranges(k, STATES(RANGE_OWNED), &a),
-                                               record_ranges(k, STATES(RANGE_STALE), &a), &a);
-    record_keep(&c->holdings->record, k, key_ranges_complement(own, &a));
+    record_keep(&c->holdings->record, k, key_ranges_complement(find_own_ranges(k, &a), &a));
     arena_done(&a);
     holdings_changed(c);
     holdings_save(c, &(err_info){0}); /* a failure is retried in the background */
@@ -64,17 +93,18 @@ static int co_fn repair_new_replicas(coordinator *c, const uuid *id, err_info *e
     return r;
 }
 
-void co_fn recovery_begin_import(coordinator *c, const uuid *table)
+void co_fn recovery_begin_import(coordinator *c, import_event *e)
 {
     c->recovery->imports++;
-    keep_foreign_ranges(c, table);
+    e->memo = check_files(c, e);
+    keep_foreign_ranges(c, e);
 }
 
 /* If the change switches before the repair has ended, the ranges that it takes are kept. */
-void co_fn recovery_end_import(coordinator *c, const uuid *table)
+void co_fn recovery_end_import(coordinator *c, import_event *e)
 {
     err_info err = {0};
-    for (bool is_logged = false; c->holdings->ring && repair_new_replicas(c, table, &err) < 0;
+    for (bool is_logged = false; c->holdings->ring && repair_new_replicas(c, e->table, &err) < 0;
          is_logged = true) {
         if (!is_logged)
             log_task(c->home->log, "repair", LOG_WARN,
@@ -82,6 +112,6 @@ void co_fn recovery_end_import(coordinator *c, const uuid *table)
         if (!background_sleep_us(&c->tasks, RETRY_US))
             break;
     }
-    keep_foreign_ranges(c, table);
+    keep_foreign_ranges(c, e);
     c->recovery->imports--;
 }

@@ -6,6 +6,7 @@
  *   discard.c        deletes or serves the old rows of a range that the node gains
  *   import.c         brings imported rows to the replicas that a ring change adds
  *   leftovers.c      finds out which kept ranges have rows
+ *   lost_rows.c      shares the record of lost rows with the other members
  *   cleanup.h        deletes leftovers
  *   heal.h           makes the damaged ranges of a corrupt SSTable incomplete
  *
@@ -17,6 +18,7 @@
 #pragma once
 #include "coordinator/holdings/holdings.h"
 
+struct import_event;
 struct message;
 struct rebuild_scope;
 
@@ -42,12 +44,19 @@ int co_fn recovery_pull_held(coordinator *c, const struct rebuild_scope *scope, 
 
 /* Call them before and after a table's rows are imported as files. During a ring change, the second
  * returns when the new replicas have them. */
-void co_fn recovery_begin_import(coordinator *c, const uuid *table);
-void co_fn recovery_end_import(coordinator *c, const uuid *table);
+void co_fn recovery_begin_import(coordinator *c, struct import_event *e);
+void co_fn recovery_end_import(coordinator *c, struct import_event *e);
 
 /* The handler of WRITES_MISSED. */
 int co_fn recovery_handle_missed_writes(void *arg, request *rq, const struct message *q,
                                         buf *reply);
+
+/* Ends all losses of the tables, on this node and on the members that are up. */
+int co_fn recovery_accept_losses(coordinator *c, table_list tables, err_info *err);
+/* Before this node leaves the ring: passes its losses to the members that are up. */
+int co_fn recovery_hand_over_losses(coordinator *c, err_info *err);
+/* The handler of ROWS_LOST. */
+int co_fn recovery_handle_lost_rows(void *arg, request *rq, const struct message *q, buf *reply);
 
 /* Whether the node has found rows of the keyspace in its kept ranges. */
 bool recovery_keeps_rows(const coordinator *c, const char *keyspace);

@@ -411,10 +411,14 @@ static stream_gaps find_gaps(const stream_session *x, const ring *r, const keysp
     return found;
 }
 
-static void co_fn record_gaps(const stream_session *x, ring *r, const keyspace *ks)
+/* In a removal or a replacement, a range without a sound replica has lost its rows. If a replica
+ * may return, the fetch of the range decides that. */
+static void co_fn record_gaps(const stream_session *x, ring *r, const schema *tables,
+                              const keyspace *ks)
 {
     coordinator *c = x->c;
     holdings_record *record = &c->holdings->record;
+    const bool drops_dead = x->goal == STREAM_LOST || transition_is_removing(&r->change);
     arena a;
     arena_init(&a, 4096);
     const stream_gaps gaps = find_gaps(x, r, ks, &a);
@@ -422,10 +426,18 @@ static void co_fn record_gaps(const stream_session *x, ring *r, const keyspace *
         REACHED("a stream ends without enough sources");
     record_add(record, record_open(record, ks->name),
                &(holding){RANGE_INCOMPLETE, .causes = CAUSE_SOURCES_DOWN, .ranges = gaps.waiting});
-    if (gaps.doubtful.n) {
+    if (gaps.doubtful.n || (drops_dead && gaps.waiting.n)) {
         const survey s = survey_keyspace(c, REQUEST(c->home, &a, &(err_info){0}), r, ks);
+        const key_ranges possible = key_ranges_union(s.sourced, s.awaited, &a);
         holdings_note_unsourced(c, ks->name, NULL,
                                 key_ranges_common(gaps.doubtful, s.stranded, &a));
+        if (drops_dead)
+            record_add(record, record_open(record, ks->name),
+                       &(holding){RANGE_INCOMPLETE,
+                                  .causes = CAUSE_SOURCES_DOWN | CAUSE_REPLICA_LOST,
+                                  .ranges = key_ranges_subtract(gaps.waiting, s.sourced, &a)});
+        if (drops_dead && key_ranges_subtract(gaps.doubtful, possible, &a).n)
+            losses_add_keyspace(c, tables, ks, x->change);
     }
     arena_done(&a);
 }
@@ -440,7 +452,7 @@ static int co_fn record_arrival(const stream_session *x, err_info *err)
     for (unsigned i = 0; i < s->n_keyspaces; i++) {
         const keyspace *ks = s->keyspaces[i];
         if (keyspace_is_replicated(ks) && !coordinator_is_expendable(c, ks->name))
-            record_gaps(x, r, ks);
+            record_gaps(x, r, s, ks);
         env_yield_if_due(c->home);
     }
     schema_unref(s);

@@ -89,6 +89,7 @@ typedef enum verb_sender { FROM_CURRENT_RING, FROM_ANY_RING } verb_sender;
     X(VERB_CORRUPT_TIMES, 86, "CORRUPT_TIMES", WORK_CONTROL, FROM_ANY_RING)                        \
     X(VERB_RANGES_HELD, 87, "RANGES_HELD", WORK_CONTROL, FROM_ANY_RING)                            \
     X(VERB_WRITES_MISSED, 88, "WRITES_MISSED", WORK_CONTROL, FROM_CURRENT_RING)                    \
+    X(VERB_ROWS_LOST, 89, "ROWS_LOST", WORK_CONTROL, FROM_ANY_RING)                                \
     X(VERB_PAXOS_PREPARE, 90, "PAXOS_PREPARE", WORK_READ, FROM_CURRENT_RING)                       \
     X(VERB_PAXOS_PROPOSE, 91, "PAXOS_PROPOSE", WORK_READ, FROM_CURRENT_RING)                       \
     X(VERB_PAXOS_TURN, 92, "PAXOS_TURN", WORK_CONTROL, FROM_CURRENT_RING)                          \

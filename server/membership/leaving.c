@@ -234,6 +234,8 @@ int co_fn leaving_decommission(node *n, bool force, err_info *err)
         await_view_builds(n);
     if (r == 0 && !cluster_has_left(n))
         r = batchlog_hand_over(n->coordinator, err);
+    if (r == 0 && !cluster_has_left(n))
+        r = recovery_hand_over_losses(n->coordinator, err);
     if (r == 0)
         r = check_normal(n, err);
     if (r == 0)

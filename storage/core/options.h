@@ -70,6 +70,8 @@ typedef struct partition_watch {
     void *arg;
 } partition_watch;
 
+struct import_event;
+
 typedef struct storage_options {
     const char *data_dir; /* first data directory */
     const char *commitlog_dir;
@@ -116,9 +118,9 @@ typedef struct storage_options {
     /* Called from any thread when a failure policy demands action (stop, die). */
     void (*on_failure)(void *arg, failure_policy policy, const err_info *why);
     void *failure_arg;
-    /* Called on worker 0 before (`done` is false) and after SSTables are added to a table with rows
-     * that did not arrive as writes. May suspend. May be NULL. */
-    void (*on_import)(void *arg, const uuid *table, bool done);
+    /* Called on worker 0 before and after SSTables are added to a table with rows that did not
+     * arrive as writes (maintenance/import.h). May suspend. May be NULL. */
+    void (*on_import)(void *arg, struct import_event *e);
     void *import_arg;
     /* Called on worker 0 when a compaction has succeeded (maintenance.h). May suspend. May be
      * NULL. */

@@ -13,6 +13,7 @@
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
 #include "storage/flush/space.h"
+#include "storage/maintenance/staging.h"
 #include "storage/restore/restore.h"
 #include "storage/snapshot/snapshot.h"
 
@@ -225,6 +226,33 @@ static int co_fn import_check_all(load_job *x, err_info *err)
     return r;
 }
 
+typedef struct range_check {
+    opened_file file;
+    staging wanted;
+} range_check;
+
+/* Returns 1 if all keys of the file are wanted. */
+static int check_ranges(void *arg, err_info *err)
+{
+    range_check *c = arg;
+    const int r = open_file(&c->file, err);
+    return r < 0 ? r : staging_wants_all(&c->wanted, c->file.table, err);
+}
+
+bool import_has_keys_outside(const import_event *e, const key_range *ranges, unsigned n)
+{
+    const load_job *x = e->job;
+    int is_inside = 1;
+    for (unsigned i = 0; i < x->n && is_inside > 0; i++) {
+        range_check c = {{x->storage->env, import_path_of(x, i)},
+                         {.ranges = ranges, .n_ranges = n}};
+        is_inside = env_offload_job(c.file.env, POOL_IO, check_ranges, &c, &(err_info){0});
+        if (c.file.table)
+            file_list_release(x->storage, &c.file.table, 1);
+    }
+    return is_inside <= 0;
+}
+
 /* ---- taking them ---- */
 
 static int copy_bytes(file *from, file *to, err_info *err)
@@ -380,11 +408,13 @@ int storage_import(storage *s, request *rq, const uuid *table, const import_opti
         r = import_check_all(&x, rq->err);
     if (r < 0 || x.n == 0)
         return r;
+    import_event event = {table, .job = &x};
     if (s->o.on_import)
-        s->o.on_import(s->o.import_arg, table, false);
+        s->o.on_import(s->o.import_arg, &event);
     r = take_all(&x, ret, rq->err);
+    event.done = true;
     if (s->o.on_import)
-        s->o.on_import(s->o.import_arg, table, true);
+        s->o.on_import(s->o.import_arg, &event);
     return r;
 }
 

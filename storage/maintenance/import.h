@@ -29,6 +29,17 @@ typedef struct imported {
     const char *directory; /* where they were; in the request's arena */
 } imported;
 
+/* The argument of on_import (core/options.h). Both calls of one import get the same object. */
+typedef struct import_event {
+    const uuid *table;
+    bool done;     /* false in the first call */
+    uint64_t memo; /* for the callee; 0 at first */
+    const struct load_job *job;
+} import_event;
+/* In the first call: whether the files have a key outside these sorted, disjoint ranges. A file
+ * that cannot be read may have any key. */
+bool co_fn import_has_keys_outside(const import_event *e, const key_range *ranges, unsigned n);
+
 /* At the start: there are SSTables in this directory of a table that the manifest does not name. */
 void import_note_strays(storage *s, const char *directory);
 void import_forget_strays(storage *s);

@@ -237,8 +237,20 @@ static int show_verdict(session *s, err_info *err)
     return 0;
 }
 
+static int accept_loss(session *s, const char *keyspace, err_info *err)
+{
+    buf query = query_new(API "diagnosis/accept-loss");
+    query_add(&query, "keyspace", keyspace);
+    return session_post(s, &query, err);
+}
+
 int run_diagnose(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    return o->past || o->around || o->since || o->until ? show_past(s, err) : show_verdict(s, err);
+    const bool asks_for_past = o->past || o->around || o->since || o->until;
+    if (o->accept_loss && asks_for_past)
+        return err_set(err, ERR_INVALID, "Give either --accept-loss or a period");
+    if (o->accept_loss)
+        return accept_loss(s, o->accept_loss, err);
+    return asks_for_past ? show_past(s, err) : show_verdict(s, err);
 }

@@ -67,6 +67,8 @@
     X(since, "since", "since", true, "diagnose",                                                   \
       "those since a time, or of the last 90m, 12h, 2d")                                           \
     X(until, "until", "until", true, "diagnose", "those up to a time, or up to so long ago")       \
+    X(accept_loss, "accept-loss", "accept-loss", true, "diagnose",                                 \
+      "stop reporting that rows of this keyspace were lost")                                       \
     X(merge, "merge", "merge", false, "restore", "add the rows to tables that have some")          \
     X(replace, "replace", "replace", false, "restore", "drop the existing tables first")           \
     X(dry_run, "dry-run", "dry-run", false, "restore", "print the plan, and change nothing")       \

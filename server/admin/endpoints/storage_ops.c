@@ -8,6 +8,7 @@
 #include "coordinator/placement/local_ranges.h"
 #include "coordinator/recovery/cleanup.h"
 #include "coordinator/recovery/heal.h"
+#include "coordinator/recovery/recovery.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/membership/cluster.h"
 #include "server/membership/leaving.h"
@@ -122,16 +123,27 @@ static int co_fn heal_before_scrub(admin_request *q, const table *t, storage_scr
                    t->keyspace, t->name, why.text);
 }
 
+/* Healing has already replaced the corrupt rows that have another replica. */
+static void co_fn record_scrubbed(coordinator *c, const table *t, const storage_scrubbed *x)
+{
+    if (!x->put_aside && !x->holes && !x->malformed)
+        return;
+    losses_add(c, t, 0);
+    holdings_changed(c);
+    holdings_save(c, &(err_info){0}); /* a failure is retried in the background */
+}
+
 /* A counter with a part of its shards would count wrong for ever: only when it is asked for. */
 static int co_fn scrub_one(admin_request *q, const table *t, json_t **ret)
 {
-    storage_scrubbed x, healed;
+    storage_scrubbed x = {0}, healed;
     bool strict = table_is_counter(t) && !request_flag(q, "skip_corrupted");
     int r = snapshot_before_scrub(q, t);
     if (r == 0)
         r = heal_before_scrub(q, t, &healed);
     if (r == 0)
         r = storage_scrub(q->node->storage, &t->id, strict, &x, &q->err);
+    record_scrubbed(q->node->coordinator, t, &x);
     if (r == 0)
         storage_add_losses(&x, &healed);
     if (r == 0)
@@ -146,6 +158,13 @@ static int co_fn scrub_one(admin_request *q, const table *t, json_t **ret)
 int co_fn admin_scrub(admin_request *q)
 {
     return for_each_table(q, scrub_one);
+}
+
+int co_fn admin_accept_losses(admin_request *q)
+{
+    table_list tables;
+    int r = request_tables(q, &tables);
+    return r < 0 ? r : recovery_accept_losses(q->node->coordinator, tables, &q->err);
 }
 
 /* ---- cleanup, garbagecollect, upgradesstables ---- */

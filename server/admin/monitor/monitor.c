@@ -170,6 +170,7 @@ monitor *monitor_free(monitor *m)
     history_free(m->history);
     buf_done(&m->huge_partitions);
     vec_done(&m->outcomes.operations);
+    buf_done(&m->outcomes.snapshots.symptoms);
     journal_done(&m->journal);
     events_done(&m->events);
     free(m);

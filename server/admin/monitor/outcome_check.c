@@ -10,11 +10,12 @@
 #include "server/admin/monitor/outcome_check.h"
 #include "server/membership/cluster.h"
 #include "server/membership/membership.h"
+#include "storage/snapshot/snapshot.h"
 
 enum { FAILURES_MIN = 5, FAILURES_PERCENT = 1, DELAYED_MIN = 5 };
 enum { BATCH_AGE_S = 120, BUILD_IDLE_S = 60, RING_CHANGE_IDLE_S = 30, OPERATION_IDLE_S = 60 };
 enum { CORRUPT_TABLES_SENT = 8, HINT_TARGETS_SENT = 32, STATEMENT_BYTES = 400 };
-enum { RANGES_SENT_BYTES = 4 << 10 };
+enum { RANGES_SENT_BYTES = 4 << 10, LOST_TABLES_NAMED = 3, SNAPSHOTS_VALID_US = 10000000 };
 
 /* Notes the state of some work, and returns for how many seconds it has been the same. */
 static uint64_t idle_s(progress_mark *m, const node *n, uint64_t id, uint64_t state)
@@ -178,6 +179,85 @@ static void check_ranges(admin_request *q, buf *out)
         symptom_encode(&(symptom){SYMPTOM_CORRUPT_SOURCE, .text = obstacle->text}, out);
 }
 
+static symptom describe_losses(admin_request *q, const keyspace *ks)
+{
+    const table_list tables = keyspace_tables(request_schema(q), ks);
+    symptom s = {SYMPTOM_LOST, .key = bytes_str(ks->name), .text = ""};
+    for (unsigned i = 0; i < tables.n; i++) {
+        const int64_t time_ms = losses_find_ms(q->node->coordinator, &tables.p[i]->id);
+        if (!time_ms)
+            continue;
+        if (!s.lost.tables || (uint64_t)time_ms / 1000 < s.lost.time_s)
+            s.lost.time_s = (uint64_t)time_ms / 1000;
+        if (s.lost.tables++ < LOST_TABLES_NAMED)
+            s.text =
+                arena_printf(&q->arena, "%s%s%s", s.text, *s.text ? ", " : "", tables.p[i]->name);
+    }
+    if (s.lost.tables > LOST_TABLES_NAMED)
+        s.text = arena_printf(&q->arena, "%s and %u more", s.text,
+                              (unsigned)s.lost.tables - LOST_TABLES_NAMED);
+    return s;
+}
+
+static void check_losses(admin_request *q, buf *out)
+{
+    const schema *all = request_schema(q);
+    const size_t most = out->n + RANGES_SENT_BYTES;
+    if (!q->node->coordinator->holdings->losses.n)
+        return;
+    for (unsigned i = 0; i < all->n_keyspaces && out->n < most; i++) {
+        const symptom s = describe_losses(q, all->keyspaces[i]);
+        if (s.lost.tables)
+            symptom_encode(&s, out);
+    }
+}
+
+/* ---- snapshots of leftovers ---- */
+
+/* Appends one symptom for each keyspace that has snapshots cleanup-... */
+static void co_fn list_snapshots(admin_request *q, buf *out)
+{
+    snapshot_info *all;
+    size_t n;
+    map by_keyspace = {.arena = &q->arena};
+    snapshot_list(q->node->storage, &q->arena, &all, &n);
+    for (size_t i = 0; i < n; i++) {
+        const snapshot_info *x = &all[i];
+        if (strncmp(x->tag, "cleanup-", strlen("cleanup-")) != 0 ||
+            coordinator_is_expendable(q->node->coordinator, x->keyspace))
+            continue;
+        symptom *s = map_get(&by_keyspace, bytes_str(x->keyspace));
+        if (!s) {
+            s = arena_new(&q->arena, symptom);
+            *s = (symptom){SYMPTOM_SNAPSHOTS, .key = bytes_str(x->keyspace), .text = x->tag};
+            map_put(&by_keyspace, s->key, s);
+        }
+        s->snapshots.bytes += x->bytes;
+        s->snapshots.n++;
+    }
+    const map_slot *slot;
+    for (size_t at = 0; out->n < RANGES_SENT_BYTES && (slot = map_next(&by_keyspace, &at));)
+        symptom_encode(slot->value, out);
+}
+
+/* A listing reads directories, so it is repeated only after a snapshot was taken or cleared. One
+ * that has found any also expires, because an operator may move them away. */
+static void co_fn check_snapshots(outcome_watch *w, admin_request *q, buf *out)
+{
+    const uint64_t changes = snapshot_count_changes(q->node->storage);
+    const int64_t now_us = env_mono_us(q->node->home);
+    if (!w->snapshots.listed_us || changes != w->snapshots.changes ||
+        (w->snapshots.symptoms.n && now_us - w->snapshots.listed_us > SNAPSHOTS_VALID_US)) {
+        buf found = {0};
+        list_snapshots(q, &found);
+        buf_done(&w->snapshots.symptoms);
+        w->snapshots.symptoms = found;
+        w->snapshots.changes = changes;
+        w->snapshots.listed_us = now_us;
+    }
+    buf_bytes(out, buf_view(&w->snapshots.symptoms));
+}
+
 /* ---- operations ---- */
 
 bool outcomes_is_idle(const symptom *s)
@@ -336,6 +416,8 @@ void co_fn outcomes_check(outcome_watch *w, admin_request *q, const statement_li
     if (!node_is_in_cluster(q->node))
         return;
     check_ranges(q, out);
+    check_losses(q, out);
+    check_snapshots(w, q, out);
     check_operations(w, q, out);
     check_hints(w, q, out);
     check_batches(q->node, out);

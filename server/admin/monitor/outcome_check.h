@@ -28,6 +28,11 @@ typedef struct outcome_watch {
     request_mark marks[WINDOW_PERIODS + 1]; /* the newest first */
     vec(progress_mark) operations;
     progress_mark hints, build;
+    struct {
+        buf symptoms;
+        uint64_t changes;  /* snapshot_count_changes when they were listed */
+        int64_t listed_us; /* 0: never */
+    } snapshots;
 } outcome_watch;
 
 /* Remembers the request counts once in each period. Returns the requests of the window. */

@@ -30,7 +30,9 @@ typedef enum symptom_kind {
     SYMPTOM_LACKING,        /* text: the address of the replica; key: the keyspace */
     SYMPTOM_UNSHARED,       /* key: the keyspace, of which the node has kept leftovers */
     SYMPTOM_CORRUPT_SOURCE, /* text: the error of this node's stream */
-    SYMPTOM_OVERLOAD, /* text and key: the statement that was delayed most often, and its client */
+    SYMPTOM_OVERLOAD,  /* text and key: the statement that was delayed most often, and its client */
+    SYMPTOM_LOST,      /* key: the keyspace; text: the names of some of its tables with lost rows */
+    SYMPTOM_SNAPSHOTS, /* of leftovers; key: the keyspace; text: the tag of the oldest */
     SYMPTOM_KINDS
 } symptom_kind;
 
@@ -98,6 +100,12 @@ typedef struct symptom {
             uint64_t unused[2]; /* they keep the position of the next one in the format */
             uint64_t causes;
         } lacking;
+        struct {
+            uint64_t tables, time_s;
+        } lost;
+        struct {
+            uint64_t bytes, n;
+        } snapshots;
     };
 } symptom;
 

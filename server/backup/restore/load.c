@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "coordinator/derived/builder.h"
+#include "coordinator/holdings/losses.h"
 #include "coordinator/order/resets.h"
 #include "coordinator/restore.h"
 #include "cql/auth/login.h"
@@ -102,6 +103,14 @@ int co_fn step_begin(backup_task *t, reader *args, buf *answer)
 }
 
 /* The leader has opened the tables, but does not wait long for a node to follow a schema change. */
+/* A backup from after a loss lacks the lost rows too. */
+static void co_fn end_losses(backup_task *t, const restore_order *o)
+{
+    const int64_t restored_ms = o->replay.at_ms ? o->replay.at_ms : o->backup.started_ms;
+    for (unsigned i = 0; i < o->n; i++)
+        losses_end(t->node->coordinator, &o->targets[i].id, restored_ms, &(err_info){0});
+}
+
 int co_fn step_clean(backup_task *t, reader *args, buf *answer)
 {
     restore_order o;
@@ -110,6 +119,8 @@ int co_fn step_clean(backup_task *t, reader *args, buf *answer)
     int r = restore_order_read(t, args, &o);
     if (r == 0)
         r = opening_run(t, &o);
+    if (r == 0)
+        end_losses(t, &o);
     return r < 0 ? r : task_run(t, remove_all, &o);
 }
 

@@ -1,5 +1,6 @@
 """What a node does with the rows of ranges that it has lost."""
 import pathlib
+import re
 
 import pytest
 
@@ -66,6 +67,13 @@ def test_a_cleanup_says_that_it_has_emptied_a_keyspace_without_replicas():
         assert 'cleanup-' in nodetool(node, 'listsnapshots').stdout
         assert nodetool(node, 'cleanup').stderr == ''
 
+        reason = eventually(lambda: reasons(node).get('cleanup_snapshots'))
+        assert reason['keyspaces'] == ['ks'] and 'nodetool clearsnapshot' in reason['advice']
+        ring.nodetool(node, 'snapshot', '-t', 'by-hand')
+        for tag in set(re.findall(r'cleanup-\d+-\w+', ring.nodetool(node, 'listsnapshots'))):
+            ring.nodetool(node, 'clearsnapshot', '-t', tag)
+        eventually(lambda: 'cleanup_snapshots' not in reasons(node))
+
 
 def run_as(ring, role, *statements):
     with ring.cluster(ring.nodes[0], auth_provider=PlainTextAuthProvider(role, role)) as cluster:
@@ -92,6 +100,7 @@ def test_dropped_roles_stay_dropped_when_their_only_replica_is_removed():
             run_as(ring, roles[0])
         assert all(isinstance(error, AuthenticationFailed) for error in refused.value.errors.values())
         assert 'rows_unshared' not in reasons(first)
+        assert not first.log_lines('serves the rows that it has kept')
 
 
 def test_the_verdict_has_the_way_out_of_a_renaming_that_locks_all_roles_out():

@@ -185,20 +185,40 @@ static bool may_keep_leftovers(const world *w)
                          report_has_circumstance(w->report, "cancelled-change"));
 }
 
+static bool co_fn diagnosis_has(world *w, const char *kind)
+{
+    json_auto_t *diagnosis = nodetool_get(host_first_serving(w), "diagnosis");
+    size_t i;
+    const json_t *reason;
+    json_array_foreach(json_object_get(diagnosis, "reasons"), i, reason)
+    {
+        if (strcmp(json_text_of(reason, "kind"), kind) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Without a lost disk, a report of lost rows stays, and fails the run. */
+static void co_fn accept_losses(world *w)
+{
+    if (w->lost_us && diagnosis_has(w, "rows_lost"))
+        nodetool_run(host_first_serving(w), "diagnosis/accept-loss");
+}
+
 /* The operator follows the verdict's advice, which must cost no row. */
 static void co_fn clean_up_leftovers(ending *e)
 {
     world *w = e->world;
     char summary[200];
     expect(e, "stuck", PATIENCE_US, "the leftovers are cleaned up");
-    if (!may_keep_leftovers(w) || verdict_becomes(w, true, summary))
-        return;
-    json_auto_t *overview = nodetool_get(host_first_serving(w), "overview");
-    char *verdict autofree = json_dumps(json_object_get(overview, "verdict"), 0);
-    if (!verdict || !strstr(verdict, "rows_unshared"))
-        return;
-    maintenance_run_everywhere(&(step){w}, "cleanup");
-    inspect_replicas(w);
+    accept_losses(w);
+    if (may_keep_leftovers(w) && !verdict_becomes(w, true, summary) &&
+        diagnosis_has(w, "rows_unshared")) {
+        maintenance_run_everywhere(&(step){w}, "cleanup");
+        inspect_replicas(w);
+    }
+    if (diagnosis_has(w, "cleanup_snapshots"))
+        maintenance_run_everywhere(&(step){w}, "snapshot/clear?all=true");
 }
 
 static void co_fn check_verdict(world *w, bool healthy)

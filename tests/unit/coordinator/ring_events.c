@@ -9,7 +9,7 @@
 #include "server/membership/membership.h"
 
 char dead_host[UUID_TEXT];
-static const char *dead_address;
+const char *dead_address;
 
 void co_fn run(small_ring *r, unsigned member, const char *text)
 {

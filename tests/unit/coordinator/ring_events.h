@@ -14,6 +14,7 @@ void co_fn bring_up(small_ring *r, unsigned member);
 /* Takes a member down, and makes it the subject of remove_dead and assassinate. */
 void co_fn lose(small_ring *r, unsigned member);
 extern char dead_host[UUID_TEXT];
+extern const char *dead_address;
 
 /* For moving_call. */
 int co_fn remove_dead(node *n, err_info *err);

@@ -49,17 +49,15 @@ static void co_fn decommission_twice(small_ring *r)
     fail_a_decommission(r);
     delete_half(r);
     check(moving_call(r, 2, decommission) == 0);
-    check(moving_count(r, 0, CL_QUORUM) == ROWS / 2 && sum(r, 2, moving_snapshots) > 0);
+    check(moving_count(r, 0, CL_QUORUM) == ROWS / 2 && sum(r, 2, moving_snapshots) == 0);
 }
 
 static void co_fn clean_up_a_failed_decommission(small_ring *r)
 {
     fail_a_decommission(r);
     small_ring_sleep_ms(r, CLEANUP_MS);
-    check(sum(r, 3, moving_stored) > ROWS);
-    check(moving_call(r, 0, keeps_rows) || moving_call(r, 1, keeps_rows));
-    check(moving_call(r, 0, clean_up) == 0 && moving_call(r, 1, clean_up) == 0);
-    check(sum(r, 3, moving_stored) == ROWS && sum(r, 3, moving_snapshots) > 0);
+    check(!moving_call(r, 0, keeps_rows) && !moving_call(r, 1, keeps_rows));
+    check(sum(r, 3, moving_stored) == ROWS && sum(r, 3, moving_snapshots) == 0);
 }
 
 static void co_fn delete_during_a_join(small_ring *r)
@@ -223,7 +221,7 @@ static void co_fn rebuild_beside_a_stale_replica(small_ring *r)
 }
 
 RING_TEST(a_failed_decommission_revives_no_row, NO_CLEANUP, decommission_twice)
-RING_TEST(the_rows_of_a_failed_change_wait_for_a_cleanup, NO_HINTS, clean_up_a_failed_decommission)
+RING_TEST(the_rows_of_a_failed_change_are_cleaned_up, NO_HINTS, clean_up_a_failed_decommission)
 RING_TEST(a_joining_node_purges_no_tombstone, NO_HINTS, delete_during_a_join)
 RING_TEST(a_node_that_was_away_names_its_leftovers, NO_HINTS, clean_up_after_an_absence)
 RING_TEST(only_a_command_gives_up_rows_that_the_owners_lack, NO_HINTS,
@@ -238,7 +236,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_failed_decommission_revives_no_row),
-        cmocka_unit_test(the_rows_of_a_failed_change_wait_for_a_cleanup),
+        cmocka_unit_test(the_rows_of_a_failed_change_are_cleaned_up),
         cmocka_unit_test(a_joining_node_purges_no_tombstone),
         cmocka_unit_test(a_node_that_was_away_names_its_leftovers),
         cmocka_unit_test(only_a_command_gives_up_rows_that_the_owners_lack),

@@ -1,4 +1,5 @@
 /* outcomes.c: from the outcomes that the nodes report to the first reasons of the verdict. */
+#include "base/clock.h"
 #include "base/unicode.h"
 #include "coordinator/holdings/record.h"
 #include "server/admin/monitor/monitor.h"
@@ -163,6 +164,51 @@ static void put_unshared(const group *g)
     json_object_set_new(reason, "keyspaces", json_pack("[s]", name));
 }
 
+static void put_snapshots(const group *g)
+{
+    const symptom *s = g->worst;
+    const char *name = key_text_of(g->a, s);
+    json_t *reason = put(
+        g, &(reason_words){
+               "cleanup_snapshots", LEVEL_WARNING,
+               arena_printf(g->a, "Snapshots (cleanup-...) of keyspace %s take disk space on %s.",
+                            name, g->where),
+               arena_printf(g->a,
+                            "Node %s has %s, of up to %s in all, such as %s. It took them before "
+                            "it deleted leftover rows, and they do not expire.",
+                            s->node, count_text(g->a, s->snapshots.n),
+                            size_text(g->a, s->snapshots.bytes), s->text),
+               "Solve the other problems of this keyspace first, and check that no rows are "
+               "missing. If some are, load the snapshots with sstableloader. Then run nodetool "
+               "clearsnapshot -t TAG on each of these nodes, for each such tag in nodetool "
+               "listsnapshots."});
+    json_object_set_new(reason, "keyspaces", json_pack("[s]", name));
+}
+
+static void put_lost(const group *g)
+{
+    const symptom *s = g->worst;
+    const char *name = key_text_of(g->a, s);
+    const char *remedy =
+        strcmp(name, "system_auth") == 0
+            ? "Check the roles and their permissions, and create or restore those that are "
+              "missing. Then"
+            : "Restore a backup from before the loss with nodetool restore --merge, or truncate or "
+              "drop the tables. To do without the rows, or after loading them in another way,";
+    json_t *reason = put(
+        g, &(reason_words){
+               "rows_lost", LEVEL_CRITICAL,
+               arena_printf(g->a, "Rows of keyspace %s were lost with all their replicas.", name),
+               arena_printf(g->a,
+                            "At %s, node %s found no replica for a part of these tables: %s. "
+                            "Reads miss the rows that were there.",
+                            clock_utc_text(g->a, "%Y-%m-%dT%H:%M:%SZ",
+                                           (int64_t)(s->lost.time_s & UINT32_MAX)),
+                            s->node, s->text),
+               arena_printf(g->a, "%s run nodetool diagnose --accept-loss %s.", remedy, name)});
+    json_object_set_new(reason, "keyspaces", json_pack("[s]", name));
+}
+
 static void put_corrupt_source(const group *g)
 {
     put(g, &(reason_words){
@@ -232,7 +278,8 @@ static bool is_reported(const findings *f, const symptom *s)
 
 static bool have_one_subject(const symptom *a, const symptom *b)
 {
-    const bool names_keyspace = a->kind == SYMPTOM_LACKING || a->kind == SYMPTOM_UNSHARED;
+    const bool names_keyspace = a->kind == SYMPTOM_LACKING || a->kind == SYMPTOM_UNSHARED ||
+                                a->kind == SYMPTOM_LOST || a->kind == SYMPTOM_SNAPSHOTS;
     return uuid_eq(a->table, b->table) && (!names_keyspace || bytes_eq(a->key, b->key));
 }
 
@@ -349,9 +396,11 @@ void outcomes_find(const findings *f)
     find_kind(f, SYMPTOM_OVERLOAD, put_overload);
     find_kind(f, SYMPTOM_CORRUPT, put_corrupt);
     find_kind(f, SYMPTOM_LACKING, put_lacking);
+    find_kind(f, SYMPTOM_LOST, put_lost);
     find_unstreamed(f);
     find_owed(f);
     find_kind(f, SYMPTOM_UNSHARED, put_unshared);
+    find_kind(f, SYMPTOM_SNAPSHOTS, put_snapshots);
     find_kind(f, SYMPTOM_CORRUPT_SOURCE, put_corrupt_source);
     find_waiting_replication(f);
     find_kind(f, SYMPTOM_HINTS, put_hints);

@@ -11,7 +11,7 @@ static const struct {
     {"/runbooks/node-down.md",
      {"nodes_down", "nodes_silent", "not_serving", "data_owed", "hints_undelivered",
       "batches_unreplayed", "repair_overdue"}},
-    {"/runbooks/disk-full.md", {"disk_filling"}},
+    {"/runbooks/disk-full.md", {"disk_filling", "cleanup_snapshots"}},
     {"/runbooks/corrupt-file.md", {"corrupt_sstables", "stream_blocked"}},
     {"/runbooks/node-will-not-start.md", {"other_ring"}},
     {"/runbooks/requests-fail.md",
@@ -26,6 +26,7 @@ static const struct {
     {"/runbooks/ring-change-stuck.md",
      {"operation_stalled", "replication_waiting", "node_unstreamed", "replicas_lack_data",
       "rows_unshared"}},
+    {"/runbooks/replace-node.md", {"rows_lost"}},
 };
 
 const char *runbook_of(const char *kind)

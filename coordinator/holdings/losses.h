@@ -1,0 +1,36 @@
+/* losses.h: the tables of which rows were lost with all their replicas, for the diagnosis.
+ *
+ * A node records a loss when it begins to serve a range without its rows, because no replica has
+ * them. The entry ends when the table is restored, truncated or dropped, or when the operator
+ * accepts the loss. It has no effect on requests.
+ *
+ * Thread: worker 0. Suspend: functions marked co_fn.
+ * Format: docs/internals/formats.md, "holdings".
+ */
+#pragma once
+#include "base/vec.h"
+#include "coordinator/internal.h"
+
+typedef struct loss {
+    uuid table;
+    int64_t time_ms; /* when it was recorded */
+    uint64_t change; /* the first_epoch of the ring change that makes it final; 0: it is final */
+} loss;
+typedef vec(loss) loss_list;
+
+/* These ignore expendable keyspaces, views and CDC logs. Call holdings_changed afterwards. */
+void losses_add(coordinator *c, const table *t, uint64_t change);
+void losses_add_keyspace(coordinator *c, const schema *s, const keyspace *ks, uint64_t change);
+/* The dead node stays in the ring, and may return with its rows. */
+void losses_cancel_change(coordinator *c, uint64_t change);
+void losses_forget_dropped(coordinator *c, const schema *s);
+
+/* Durably ends the table's losses that were recorded after this time; 0: all of them. After a
+ * failure, the background work saves that. */
+int co_fn losses_end(coordinator *c, const uuid *table, int64_t after_ms, err_info *err);
+/* The time of the table's first loss, or 0 if it has none. */
+int64_t losses_find_ms(const coordinator *c, const uuid *table);
+
+void losses_encode(const loss_list *all, buf *out);
+/* Adds the encoded entries. Returns false if they are malformed. */
+bool losses_decode(loss_list *all, bytes encoded);
