@@ -19,9 +19,9 @@ CHANGED = 'New SSTables have format 3'
 
 
 @contextlib.contextmanager
-def upgraded(kind):
+def upgraded(kind, setting=''):
     """With the data of release 0.2.0. The other nodes of its ring are down, and not upgraded."""
-    node = Node(require_program(), config=stored_data.CONFIG, partitioner=stored_data.PARTITIONERS[kind])
+    node = Node(require_program(), config=stored_data.CONFIG + setting, partitioner=stored_data.PARTITIONERS[kind])
     try:
         stored_data.unpack(pathlib.Path(__file__).parents[1] / 'stored' / f'0264207-{kind}.tar.xz', node)
         yield node
@@ -38,13 +38,15 @@ def files(tmp_path_factory):
     return {name: folder / str(name) / '1-Data.ldb' for name in COMPRESSORS}
 
 
-def test_format_2_is_written_while_the_saved_peers_are_old(files):
+@pytest.mark.parametrize('setting, written', [('', 3), ('max_sstable_format: 2\n', 2)], ids=['default', 'held back'])
+def test_the_setting_decides_the_format_although_the_saved_peers_are_old(files, setting, written):
     assert 'Format version: 1' in tool('sstablemetadata', files['LZ4'])
-    with upgraded('ring') as node:
+    with upgraded('ring', setting) as node:
         node.start()
+        eventually(lambda: 'Startup complete' in node.log())
         ok(node, 'upgradesstables', 'kept')
         ok(node, 'verify', '--check-version', 'kept')
-        assert formats(node, 'kept') == {2} and CHANGED not in node.log()
+        assert formats(node, 'kept') == {written}
 
 
 def test_upgradesstables_writes_format_3():

@@ -11,7 +11,6 @@ from conftest import ROOT, require_program
 from mock_peer import NO_COMMON_VERSION, MockPeer
 from releases import PREVIOUS, REFUSED, REVISIONS, with_release
 from rings import Ring, change_config
-from table_files import formats
 from waiting import eventually
 
 from cassandra import ConsistencyLevel as CL
@@ -33,9 +32,9 @@ def ring(earlier):
 
 
 @contextlib.contextmanager
-def stored_ring(release, config=''):
+def stored_ring(release):
     """Its only node, not yet started, has the data of a member of that release. The two other members are down."""
-    ring = Ring(1, stored_data.CONFIG + config)
+    ring = Ring(1, stored_data.CONFIG)
     try:
         node, = ring.nodes
         change_config(node, 'num_tokens: 256', 'num_tokens: 4')
@@ -115,16 +114,6 @@ def test_an_old_node_returns_to_an_upgraded_one():
             node.restart()
             ring.wait_states({'UN': 1, 'DN': 2})
             assert f'{old.host} last ran Ilion {REFUSED}' in nodetool(node, 'diagnose').stdout
-
-
-@pytest.mark.upgrade
-@pytest.mark.parametrize('setting, written', [('', 3), ('max_sstable_format: 2\n', 2)], ids=['default', 'held back'])
-def test_saved_peers_of_an_old_release_do_not_decide_the_format(setting, written):
-    with stored_ring('0.6.0', setting) as ring:
-        node, = ring.nodes
-        node.start()
-        ring.nodetool(node, 'upgradesstables')
-        assert formats(node, 'kept') == {written}
 
 
 @pytest.mark.upgrade
