@@ -82,6 +82,8 @@ static bool was_paused(gossip *g, int64_t now_us)
     return g->paused_us && now_us - g->paused_us < PAUSE_US;
 }
 
+/* Marks silent members as down. It forgets one without tokens only if it is down, because a short
+ * ring_delay can pass between two heartbeats of a node that waits to join. */
 static void check_members(gossip *g, int64_t now_us, gossip_output *out)
 {
     bool paused = was_paused(g, now_us);
@@ -98,7 +100,7 @@ static void check_members(gossip *g, int64_t now_us, gossip_output *out)
         uuid host = member_host(m);
         bool fat_client =
             !member_is_dead(m) && !member_has_tokens(m) && !transition_awaits(&change, &host);
-        if ((fat_client && silent > g->ring_delay_us) ||
+        if ((fat_client && !m->alive && silent > g->ring_delay_us) ||
             (member_is_dead(m) && silent > DEAD_STAYS_US))
             members_forget(g, m, "it has been unreachable for too long", now_us, out);
     }

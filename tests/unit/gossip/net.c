@@ -49,7 +49,8 @@ void net_options(const net *w, unsigned i, gossip_options *o)
                           .seeds = seeds,
                           .n_seeds = 2,
                           .seed = w->random + i,
-                          .was_member = w->were_members};
+                          .was_member = w->were_members,
+                          .ring_delay_us = w->ring_delay_us};
 }
 
 void net_start(net *w, unsigned i, int32_t generation, endpoint_status status)

@@ -29,7 +29,8 @@ typedef struct net {
     unsigned ups[NET_MAX], downs[NET_MAX], restarts[NET_MAX], removed[NET_MAX]; /* seen, of all */
     unsigned collisions;
     bool expelled[NET_MAX], is_superseded[NET_MAX], has_met_other_ring[NET_MAX];
-    bool were_members; /* the nodes that start from now on */
+    bool were_members;     /* the nodes that start from now on */
+    int64_t ring_delay_us; /* of those nodes; 0: the default */
 } net;
 
 void net_init(net *w, unsigned n, uint64_t seed);

@@ -315,6 +315,22 @@ static void a_silent_fat_client_is_forgotten(void **state)
     net_done(&w);
 }
 
+static void a_live_fat_client_stays_with_a_short_ring_delay(void **state)
+{
+    (void)state;
+    net w;
+    net_init(&w, 4, 23);
+    w.ring_delay_us = S(1);
+    for (unsigned i = 0; i < w.n; i++)
+        net_start(&w, i, 1000, i == 3 ? ENDPOINT_JOINING : ENDPOINT_NORMAL);
+    net_run(&w, S(20));
+    const unsigned removed = w.removed[3];
+    net_run(&w, S(120));
+    assert_int_equal(w.removed[3], removed);
+    assert_int_equal(net_alive(&w, 3), 4);
+    net_done(&w);
+}
+
 /* A node changes a state at the moment it is cut off, and another sets its status meanwhile. */
 static void a_status_set_by_another_node_hides_no_state(void **state)
 {
@@ -921,6 +937,7 @@ TEST_MAIN()
         cmocka_unit_test(partitions_heal),
         cmocka_unit_test(one_way_is_not_up),
         cmocka_unit_test(a_silent_fat_client_is_forgotten),
+        cmocka_unit_test(a_live_fat_client_stays_with_a_short_ring_delay),
         cmocka_unit_test(a_silent_one_that_joins_is_forgotten_only_when_that_is_cancelled),
         cmocka_unit_test(a_wiped_joiner_supersedes_its_earlier_run),
         cmocka_unit_test(an_earlier_run_with_lower_versions_is_found),
