@@ -3,6 +3,7 @@
  * the best copy that the cluster has, and the node serves them. */
 #include "coordinator/placement/local_ranges.h"
 #include "coordinator/recovery/recovery_internal.h"
+#include "coordinator/stream/readiness.h"
 #include "coordinator/stream/survey.h"
 #include "runtime/rare_path.h"
 #include "storage/maintenance/maintenance.h"
@@ -103,9 +104,10 @@ static int co_fn discard(const keyspace_work *w, key_ranges sourced)
 
 /* What becomes of the stale ranges. Those in none of the lists have no old rows. */
 typedef struct judgment {
-    key_ranges sourced; /* the old rows go */
-    key_ranges awaited; /* they stay stale, until a replica returns or is removed */
-    key_ranges served;  /* the old rows stay */
+    key_ranges sourced;         /* the old rows go */
+    key_ranges awaited;         /* they stay stale, until a replica returns or is removed */
+    key_ranges served;          /* the old rows stay */
+    const held_ranges *answers; /* by endpoint, if some ranges are awaited */
 } judgment;
 
 /* While ranges wait, this runs every second. It then only asks, because a search flushes. */
@@ -125,6 +127,7 @@ static int co_fn judge(const keyspace_work *w, key_ranges stale, judgment *ret)
         awaited.n = 0;
     const key_ranges served = key_ranges_subtract(others, awaited, a);
     ret->sourced = key_ranges_common(stale, s.sourced, a);
+    ret->answers = s.of;
     if (has_waited || (found = find_old_rows(w, awaited)) > 0)
         ret->awaited = awaited;
     if (found >= 0 && (found = find_old_rows(w, served)) > 0)
@@ -167,6 +170,33 @@ static void log_judgment(const keyspace_work *w, const judgment *j)
         holdings_log_served(w->c, w->ks->name);
 }
 
+/* Names the replicas that the ranges wait for: those that are down, or else one that is up and
+ * cannot supply them yet. */
+static int fail_for_awaited(const keyspace_work *w, const judgment *j, key_ranges blocked)
+{
+    const ring *r = w->ring;
+    arena *a = w->rq->arena;
+    bool *is_down = arena_array(a, bool, r->n_endpoints), is_any_down = false;
+    const char *unready = "a replica";
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        const endpoint *e = &r->endpoints[i];
+        if (i == r->local || !e->placed)
+            continue;
+        const key_ranges shared =
+            key_ranges_common(blocked, ring_member_ranges(r, ring_replication(r, w->ks), i, a), a);
+        if (!key_ranges_subtract(shared, j->answers[i].served, a).n)
+            continue;
+        is_any_down |= is_down[i] = !e->alive;
+        unready = arena_printf(a, "/%s", e->address);
+    }
+    if (is_any_down)
+        return err_set(w->rq->err, ERR_CANCELLED, "it has old rows there, and waits for %s",
+                       readiness_describe_awaited(r, is_down, w->ks->name, a));
+    return err_set(w->rq->err, ERR_CANCELLED,
+                   "it has old rows there, and waits until %s can supply its ranges of keyspace %s",
+                   unready, w->ks->name);
+}
+
 /* With a true *arg, returns ERR_CANCELLED if a pending range stays stale. */
 static int co_fn judge_keyspace(const keyspace_work *w, void *arg)
 {
@@ -179,9 +209,9 @@ static int co_fn judge_keyspace(const keyspace_work *w, void *arg)
         return r;
     log_judgment(w, &j);
     record_judgment(w, stale, &j);
-    const bool blocks = *(const bool *)arg &&
-                        key_ranges_common(j.awaited, work_ranges(w, RANGE_PENDING), w->rq->arena).n;
-    return blocks ? err_set(w->rq->err, ERR_CANCELLED, "A replica cannot supply a range yet") : 0;
+    const key_ranges blocked =
+        key_ranges_common(j.awaited, work_ranges(w, RANGE_PENDING), w->rq->arena);
+    return *(const bool *)arg && blocked.n ? fail_for_awaited(w, &j, blocked) : 0;
 }
 
 int co_fn discard_stale(coordinator *c, bool needs_pending, err_info *err)

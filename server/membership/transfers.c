@@ -639,6 +639,15 @@ static int check_altered(membership *m, int64_t *enough_us, err_info *err)
     return env_mono_us(n->home) - *enough_us > n->config->ring_delay_ms * 1000 ? err->code : 1;
 }
 
+/* Whether a receiver waits for a dead node that the operator has asked this leader to remove. That
+ * removal waits for the end of this change (membership_yield_to_replication). */
+static bool blocks_removal(const receivers *x)
+{
+    const membership *m = x->m;
+    return x->blocked && m->replication.is_leading && !uuid_eq(m->dead_host, (uuid){0}) &&
+           transfers_depend_on(m, x->ring, &m->dead_host);
+}
+
 /* Fails if a receiver stays down for longer than ring_delay. */
 static int co_fn wait_for_receivers(receivers *x, uint64_t epoch, err_info *err)
 {
@@ -655,6 +664,8 @@ static int co_fn wait_for_receivers(receivers *x, uint64_t epoch, err_info *err)
             return 1;
         if (companions_check(m, err) < 0)
             return err->code;
+        if (r >= 0 && blocks_removal(x))
+            return err_set(err, ERR_UNAVAILABLE, "It yields to the removal of a dead node");
         const int waits = r < 0 ? r : check_altered(m, &enough_us, err);
         if (waits < 0 || (!waits && r == RECEIVERS_DONE))
             return waits;

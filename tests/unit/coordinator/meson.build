@@ -42,6 +42,7 @@ unit_programs += {'coordinator': {
     'starting': ['test_starting.c'],
     'stream': ['test_stream.c'],
     'votes': ['test_votes.c'],
+    'waiting-changes': ['test_waiting_changes.c'],
   },
 }}
 
