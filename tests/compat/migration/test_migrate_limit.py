@@ -19,7 +19,7 @@ def test_equal_and_missing_values_do_not_count(pair):
     """Each cluster assigns its own timestamp to a conditional write."""
     pair.source(*(f'CREATE TABLE @.{t} (k int, c int, v int, PRIMARY KEY (k, c))' for t in ('conditional', 'expiring', 'sparse')))
     pair.copy()
-    for side, ttl, v in (pair.source, 9000, 1), (pair.target, 5000, 'null'):
+    for side, ttl, v in (pair.source, 9000, 1), (pair.target, 0, 'null'):
         side(*(batch(f'INSERT INTO @.{table} (k, c, v) VALUES (0, #, {rest}', range(110)) for table, rest in [
             ('conditional', '1) IF NOT EXISTS'), ('expiring', f'1) USING TTL {ttl}'), ('sparse', f'{v})')]))
     for command, status in (('verify', '--max-differences', '1'), 1), (REPAIR, 0):
@@ -50,7 +50,7 @@ def test_missing_parts_do_not_count(pair, column, first, second):
     ('int', '1', '1'), ('int STATIC', '1', '1'), ('map<int, int>', '{1: 0, 2: 0}', '{2: 0}'), ('list<int>', '[1, 2]', '[2]')
 ], ids=['cell', 'static', 'map', 'list'])
 def test_a_shorter_ttl_counts(pair, column, wanted, present):
-    """A longer one does not, nor does one within the tolerance."""
+    """A longer or a new one does not, nor does one within the tolerance."""
     ttls = {'shorter': (300, 90000), 'new': (300, 0), 'longer': (90000, 300), 'removed': (0, 300), 'close': (9000, 9020)}
     pair.source(*(f'CREATE TABLE @.{table} (k int, c int, v {column}, PRIMARY KEY (k, c))' for table in ttls))
     pair.copy()
@@ -59,13 +59,12 @@ def test_a_shorter_ttl_counts(pair, column, wanted, present):
         for side, ttl, value in (pair.source, source_ttl, wanted), (pair.target, target_ttl, present):
             side(batch(f'UPDATE @.{table} USING TTL {ttl} SET v = {value} WHERE k = # {row}', range(110)))
     output = pair.run(*REPAIR, status=1)
-    assert set(re.findall(r'Cannot verify all of \w+\.(\w+): the repair would delete 0 and overwrite 110', output)) == {
-        'shorter', 'new'}
-    assert 'Repaired rows: 330.' in output
+    assert set(re.findall(r'Cannot verify all of \w+\.(\w+): the repair would delete 0 and overwrite 110', output)) == {'shorter'}
+    assert 'Repaired rows: 440.' in output
     if column == 'int':
         assert min(pair.target('SELECT ttl(v) FROM @.shorter')) > (80000,)
         pair.run(*REPAIR, '--values-only')
-        assert 'Repaired rows: 220.' in pair.run(*REPAIR, '--max-changes', '100')
+        assert 'Repaired rows: 110.' in pair.run(*REPAIR, '--max-changes', '100')
 
 
 @pytest.mark.parametrize('command', [REPAIR, ('copy', '--no-roles')], ids=['repair', 'copy'])
