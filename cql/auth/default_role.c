@@ -3,7 +3,8 @@
  * The replicas of a key change with the replication of system_auth and with nodes that join without
  * streaming, so their answer does not prove that the role never existed. Its partition, the row or
  * the tombstone, is therefore kept on every node. Each node reads it from all nodes when it starts,
- * which repairs those that lack it. The role is created only if no node has any trace of any role.
+ * which repairs those that lack it. The tombstone is never purged, so a stale copy cannot revive a
+ * dropped role. The role is created only if no node has any trace of any role.
  */
 #include "base/hash.h"
 #include "coordinator/recovery/cleanup.h"
@@ -82,50 +83,49 @@ static int co_fn create(cql *q, request *rq)
     return r;
 }
 
-/* The key is null for any role. */
-static int co_fn find(cql *q, request *rq, bytes key, bool everywhere, bool *ret)
-{
-    read_result *found;
-    int r = roles_read_stored(q, rq, key, everywhere, &found);
-    if (r == 0)
-        *ret = found->n_partitions > 0;
-    return r;
-}
-
-/* If the replicas have other roles and no trace of the default one, its tombstone has expired. A
- * read from all nodes could then bring back a stale copy from a former replica. */
-static int co_fn find_any_role(cql *q, request *rq, bool *ret)
-{
-    const bytes key = BYTES_LIT(DEFAULT_ROLE);
-    int r = find(q, rq, key, false, ret);
-    if (r == 0 && !*ret) {
-        r = find(q, rq, BYTES_NULL, false, ret);
-        if (r == 0 && *ret)
-            return 0;
-    }
-    if (r == 0)
-        r = find(q, rq, key, true, ret);
-    return r < 0 || *ret ? r : find(q, rq, BYTES_NULL, true, ret);
-}
-
-/* A node that misses this write catches up when it starts or the replication changes. */
-void co_fn default_role_follow(cql *q, const request *rq, const char *name)
+/* Writes the role's partition to every node. Its tombstone gets the latest deletion time, which no
+ * compaction ever reaches. */
+static int co_fn spread(cql *q, request *rq, const read_result *stored, consistency cl)
 {
     static const read_result nothing;
-    err_info ignored = {0};
-    request *own = REQUEST(rq->env, rq->arena, &ignored);
-    read_result *stored;
     mutations all = {0};
-    if (strcmp(name, DEFAULT_ROLE) != 0 ||
-        roles_read_stored(q, own, BYTES_LIT(DEFAULT_ROLE), false, &stored) < 0)
-        return;
     schema *s = coordinator_schema(q->c, rq->env);
     const read_command command = {.table = schema_table(s, "system_auth", "roles")->id,
                                   .partitioner = coordinator_info(q->c)->partitioner};
     schema_unref(s);
     read_result_diff(&command, stored, &nothing, rq->arena, &all);
-    if (all.n)
-        roles_write_everywhere(q, own, &all.p[0], CL_ONE);
+    if (!all.n)
+        return 0;
+    mutation *m = &all.p[0];
+    if (!deletion_is_none(m->deletion))
+        m->deletion.local_s = NO_DELETION_TIME - 1;
+    return roles_write_everywhere(q, rq, m, cl);
+}
+
+/* Gives all nodes the newest state of the role that any of them has. *ret_found: some node has a
+ * trace of this role or of another one. */
+static int co_fn reconcile(cql *q, request *rq, bool *ret_found)
+{
+    read_result *stored;
+    int r = roles_read_stored(q, rq, BYTES_LIT(DEFAULT_ROLE), true, &stored);
+    if (r == 0 && !stored->n_partitions)
+        r = roles_read_stored(q, rq, BYTES_NULL, true, &stored);
+    else if (r == 0 && !deletion_is_none(stored->partitions[0].deletion))
+        r = spread(q, rq, stored, CL_ALL); /* an earlier release may have written the tombstone */
+    if (r == 0)
+        *ret_found = stored->n_partitions > 0;
+    return r;
+}
+
+/* A node that misses this write catches up when it starts or the replication changes. */
+void co_fn default_role_follow(cql *q, const request *rq, const char *name)
+{
+    err_info ignored = {0};
+    request *own = REQUEST(rq->env, rq->arena, &ignored);
+    read_result *stored;
+    if (strcmp(name, DEFAULT_ROLE) == 0 &&
+        roles_read_stored(q, own, BYTES_LIT(DEFAULT_ROLE), false, &stored) == 0)
+        spread(q, own, stored, CL_ONE);
 }
 
 /* ---- at the start, and in the background ---- */
@@ -159,7 +159,7 @@ static void co_fn settle_role(keeper *k, request *rq)
     bool found;
     if (k->settled && layout == k->layout)
         return;
-    int r = find_any_role(k->q, rq, &found);
+    int r = reconcile(k->q, rq, &found);
     if (r == 0 && !found) {
         k->created_here = true;
         r = create(k->q, rq);

@@ -1,4 +1,5 @@
 /* Roles, as system_auth.roles has them. */
+#include "coordinator/recovery/cleanup.h"
 #include "cql/auth/auth.h"
 #include "model/schema/options/replication.h"
 
@@ -120,6 +121,17 @@ int co_fn roles_read_all(cql *q, const request *rq, roles *ret)
     return 0;
 }
 
+/* For a role that its replicas lack: whether it is the default role and another node has it, as
+ * just after a node has joined without streaming. The read then repairs the replicas. */
+static bool co_fn recover_default_role(cql *q, const request *rq, bytes name)
+{
+    read_result *found;
+    return bytes_eq_str(name, DEFAULT_ROLE) &&
+           roles_read_stored(q, REQUEST(rq->env, rq->arena, &(err_info){0}), name, true, &found) ==
+               0 &&
+           found->live_rows;
+}
+
 int co_fn role_read(cql *q, const request *rq, const char *name, role *ret)
 {
     cql_result found;
@@ -128,6 +140,8 @@ int co_fn role_read(cql *q, const request *rq, const char *name, role *ret)
     if (!is_possible_name(key))
         return 0;
     int r = auth_query(q, rq, ROLE " WHERE role = ?", VALUE(key), &found);
+    if (r == 0 && !found.n_rows && recover_default_role(q, rq, key))
+        r = auth_query(q, rq, ROLE " WHERE role = ?", VALUE(key), &found);
     if (r == 0 && found.n_rows)
         *ret = role_of(found.values, rq->arena);
     return r;
@@ -275,6 +289,8 @@ int co_fn credentials_read(cql *q, const request *rq, bytes name, credentials *r
     if (!is_possible_name(name))
         return 0;
     int r = roles_read_stored(q, rq, name, false, &found);
+    if (r == 0 && !found->n_partitions && recover_default_role(q, rq, name))
+        r = roles_read_stored(q, rq, name, false, &found);
     if (r < 0 || !found->n_partitions || !found->partitions[0].n_rows)
         return r;
     const row *stored = found->partitions[0].rows[0];

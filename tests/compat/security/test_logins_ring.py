@@ -11,10 +11,11 @@ from admin_client import ask
 from conftest import free_ports, require_program
 from role_client import RoleClient
 from logins import BAD_CREDENTIALS, INVALID, LOCAL, NETWORK, NO_ACCESS, SYNTAX, login, refused, rows, thrift_login, whole_log
-from rings import RingNode, change_config
+from rings import RingNode, change_config, nodetool
 from waiting import eventually
 
 CONFIG = NETWORK + 'endpoint_snitch: GossipingPropertyFileSnitch\nphi_convict_threshold: 5\nauto_bootstrap: false\n'
+DEFAULT_ROLE_TOKEN = 356242581507269238
 SECRETS = 'SELECT * FROM system_views.clients'
 
 
@@ -69,6 +70,24 @@ def test_a_dropped_default_role_never_returns():
             for password in 'first', 'cassandra':
                 eventually(lambda: 'are incorrect' in login(node, 'cassandra', password)[1])
         assert sum(whole_log(node).count('Created default superuser') for node in (east, west, north)) == 1
+
+
+def test_the_default_role_reaches_an_owner_that_has_not_streamed():
+    """The new owner has no trace of it, and other roles exist."""
+    with nodes_in('east', 'east') as (first, second):
+        for node, token in (first, DEFAULT_ROLE_TOKEN - 1), (second, DEFAULT_ROLE_TOKEN):
+            change_config(node, 'num_tokens: 256', f'num_tokens: 1\ninitial_token: {token}')
+        first.start()
+        with RoleClient(first, 'cassandra', 'cassandra') as admin:
+            admin.execute('CREATE ROLE app')
+            admin.execute("ALTER ROLE cassandra WITH PASSWORD = 'changed'")
+            second.start()
+            for node in first, second:
+                eventually(lambda: nodetool(node, 'status').count('UN ') == 2)
+            admin.execute('CREATE ROLE other')
+        for node in first, second:
+            assert login(node, 'cassandra', 'changed') is None
+            assert login(node, 'cassandra', 'cassandra')
 
 
 @pytest.fixture(scope='module')

@@ -10,6 +10,7 @@ unit_programs += {'coordinator': {
     'dead-nodes': ['test_dead_nodes.c'],
     'decommission': ['test_decommission.c'],
     'failed-changes': ['test_failed_changes.c'],
+    'default-role': ['test_default_role.c'],
     'failed-joins': ['test_failed_joins.c'],
     'full-leaders': ['test_full_leaders.c'],
     'gather': ['test_gather.c'],
