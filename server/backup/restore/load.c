@@ -102,7 +102,6 @@ int co_fn step_begin(backup_task *t, reader *args, buf *answer)
     return r < 0 ? r : task_run(t, write_mark, &o);
 }
 
-/* The leader has opened the tables, but does not wait long for a node to follow a schema change. */
 /* A backup from after a loss lacks the lost rows too. */
 static void co_fn end_losses(backup_task *t, const restore_order *o)
 {
@@ -111,6 +110,7 @@ static void co_fn end_losses(backup_task *t, const restore_order *o)
         losses_end(t->node->coordinator, &o->targets[i].id, restored_ms, &(err_info){0});
 }
 
+/* The leader has opened the tables, but does not wait long for a node to follow a schema change. */
 int co_fn step_clean(backup_task *t, reader *args, buf *answer)
 {
     restore_order o;

@@ -11,6 +11,7 @@ from backup_clusters import CONTINUOUS, BackupCluster, failing_load, moment, sta
 from cassandra import ConsistencyLevel as CL
 from cassandra import InvalidRequest
 from cassandra.query import BatchStatement, SimpleStatement
+from nodetool_runs import get
 from rings import change_config
 from waiting import eventually
 
@@ -82,6 +83,18 @@ def assert_restored(session):
 
 
 # ---- one node ----
+
+def test_the_diagnosis_names_the_way_out(cluster):
+    def advice():
+        return [r['advice'] for r in get(cluster.nodes[0], 'diagnosis')['reasons'] if r['kind'] == 'restore_interrupted']
+
+    cluster.execute('DROP KEYSPACE shop')
+    interrupt(cluster, '--keyspace', 'shop')
+    text, = eventually(advice)
+    cluster.tool(*re.search('with nodetool (.*), or drop', text)[1].split())
+    assert not advice()
+    assert_restored(cluster.session)
+
 
 def test_every_kind_of_request_is_refused(cluster):
     session = cluster.session

@@ -1,6 +1,7 @@
 /* outcomes.c: from the outcomes that the nodes report to the first reasons of the verdict. */
 #include "base/clock.h"
 #include "base/unicode.h"
+#include "coordinator/cluster/leases.h"
 #include "coordinator/holdings/record.h"
 #include "server/admin/monitor/monitor.h"
 #include "server/admin/monitor/verdict/findings.h"
@@ -390,6 +391,37 @@ static void find_waiting_replication(const findings *f)
     }
 }
 
+static bool is_restore(const lease *l, void *unused)
+{
+    (void)unused;
+    return l->kind == OPERATION_RESTORE;
+}
+
+/* Reports the first closed table of each keyspace, unless a restore is running. */
+static void find_closed_tables(const findings *f)
+{
+    const node *n = f->q->node;
+    arena *a = &f->q->arena;
+    if (leases_find(n->coordinator, n->home, is_restore, NULL, NULL))
+        return;
+    const keyspace *reported = NULL;
+    for (unsigned i = 0, found = 0; i < f->schema->n_tables && found < FINDINGS_MAX; i++) {
+        const table *t = f->schema->tables[i];
+        if (!t->restore.command || t->in == reported)
+            continue;
+        json_t *reason = findings_put(
+            f,
+            &(reason_words){
+                "restore_interrupted", LEVEL_CRITICAL,
+                arena_printf(a, "A restore into keyspace %s was interrupted.", t->keyspace),
+                arena_printf(a, "Its tables, such as %s, refuse all requests.", t->name),
+                arena_printf(a, "Resume it with %s, or drop these tables.", t->restore.command)});
+        json_object_set_new(reason, "keyspaces", json_pack("[s]", t->keyspace));
+        reported = t->in;
+        found++;
+    }
+}
+
 void outcomes_find(const findings *f)
 {
     find_kind(f, SYMPTOM_FAILURES, put_failures);
@@ -397,6 +429,7 @@ void outcomes_find(const findings *f)
     find_kind(f, SYMPTOM_CORRUPT, put_corrupt);
     find_kind(f, SYMPTOM_LACKING, put_lacking);
     find_kind(f, SYMPTOM_LOST, put_lost);
+    find_closed_tables(f);
     find_unstreamed(f);
     find_owed(f);
     find_kind(f, SYMPTOM_UNSHARED, put_unshared);
