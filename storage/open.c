@@ -1,7 +1,8 @@
 /* open.c: opening and closing.
  *
  * Open: look at the commit log's headers, lock and read the manifest (refusing what is foreign or
- * newer, before anything is touched); remove what was left behind (sweep.c); take in what was
+ * newer, before anything is touched); set aside the log of another data directory
+ * (log/ownership.h); remove what was left behind (sweep.c); take in what was
  * restored from a backup (restore/); open the SSTables; replay the commit log (replay.c); start a
  * new log with segment ids greater than any seen. Replayed segments are deleted when what they held
  * is flushed.
@@ -23,6 +24,7 @@
 #include "storage/flush/space.h"
 #include "storage/log/archive.h"
 #include "storage/log/commitlog.h"
+#include "storage/log/ownership.h"
 #include "storage/losses.h"
 #include "storage/maintenance/import.h"
 #include "storage/read/caches.h"
@@ -290,23 +292,35 @@ static int co_fn apply_restore(storage *s, err_info *err)
     if (r == 0)
         r = restore_folders(s, err);
     if (r == 0)
-        r = directory_make(s->env, s->o.commitlog_dir, err);
-    if (r == 0)
         r = archive_restore(s, err);
     return r == 0 ? restore_plan_replay(s, err) : r;
 }
 
-static int open_parts(storage *s, err_info *err)
+/* Locks the data directory, reads its manifest, and pairs it with its commit log. */
+static int open_directories(storage *s, err_info *err)
 {
     env *e = s->env;
-    manifest_identity own = {s->o.cluster_name, s->o.partitioner};
+    const manifest_identity own = {s->o.cluster_name, s->o.partitioner};
+    bool is_new;
     int r = commitlog_check_headers(e, s->o.commitlog_dir, err);
     if (r == 0)
         r = directory_make(e, s->o.data_dir, err);
     if (r == 0 && s->o.reserve_bytes) /* the replay may need its space */
         spare_give_up(s);
     if (r == 0)
+        r = manifest_check(e, s->o.data_dir, &own, &is_new, err);
+    if (r == 0)
+        r = directory_make(e, s->o.commitlog_dir, err);
+    if (r == 0 && is_new)
+        r = ownership_name_directory(e, &s->o, manifest_finds_sstables(e, s->o.data_dir), err);
+    if (r == 0)
         r = manifest_open(e, s->o.data_dir, &own, &s->manifest, err);
+    return r < 0 ? r : ownership_claim_log(e, &s->o, &s->displaced_log, err);
+}
+
+static int open_parts(storage *s, err_info *err)
+{
+    int r = open_directories(s, err);
     if (r < 0)
         return r;
     sweep_files(s);
@@ -343,7 +357,7 @@ static void co_fn join_tasks(storage *s)
     background_join(&s->tasks);
 }
 
-/* Ends what runs in the background. */
+/* Ends what runs in the background, and closes the commit log. */
 static void co_fn end_tasks(storage *s)
 {
     background_cancel(&s->tasks);
@@ -354,6 +368,7 @@ static void co_fn end_tasks(storage *s)
     join_tasks(s);
     s->log = commitlog_close(s->log, s->env);
     join_tasks(s); /* what the log's streams asked for */
+    ownership_return_log(s->env, &s->o, &s->displaced_log);
 }
 
 int storage_open(env *e, const storage_options *o, storage **ret_storage, err_info *err)
@@ -375,6 +390,11 @@ int storage_open(env *e, const storage_options *o, storage **ret_storage, err_in
     end_tasks(s);
     open_free(s);
     return r;
+}
+
+void storage_confirm_start(storage *s)
+{
+    s->displaced_log = (directory_id){0};
 }
 
 storage *storage_close(storage *s)

@@ -23,6 +23,9 @@
 /* Opens or makes the directories, refuses a foreign cluster, partitioner or newer format with one
  * clear sentence (nothing touched), replays the commit log. Logs progress through the env. */
 int co_fn storage_open(env *e, const storage_options *o, storage **ret_storage, err_info *err);
+/* Call this once the node has passed the checks of its start. Until then, storage_close puts back a
+ * commit log that storage_open has set aside (log/ownership.h). */
+void storage_confirm_start(storage *s);
 storage *storage_close(storage *s); /* co_fn; NULL is fine; returns NULL */
 
 /* Worker 0: notes in the manifest what directories tables have whose names became known, so that a

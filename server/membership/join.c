@@ -14,6 +14,7 @@
 #include "server/membership/safeguards.h"
 #include "server/membership/schema_sync.h"
 #include "server/membership/topology_file.h"
+#include "storage/storage.h"
 
 enum {
     MEMBER_WAITS_US = 2000000, /* for a seed, before a member starts with its saved peers */
@@ -289,7 +290,10 @@ int join_finish(node *n, err_info *err)
     bool started = n->config->join_ring
                        ? become_normal(n, NODE_ANNOUNCED) || become_normal(n, NODE_JOINING)
                        : node_advance(n, NODE_ANNOUNCED, NODE_COORDINATING);
-    return started ? 0 : cancelled(err);
+    if (!started)
+        return cancelled(err);
+    storage_confirm_start(n->storage);
+    return 0;
 }
 
 /* ---- nodetool join ---- */

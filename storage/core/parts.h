@@ -18,6 +18,10 @@
 
 enum { STORAGE_MAGIC = 0x53544f52 };
 
+typedef struct directory_id {
+    char text[UUID_TEXT]; /* empty: none */
+} directory_id;
+
 struct storage {
     unsigned magic;
     env *env;          /* worker 0's */
@@ -45,7 +49,8 @@ struct storage {
     uint64_t replayed;                  /* the mutations that were replayed at startup */
     bool had_damaged_log, has_torn_log; /* losses.h */
     int64_t torn_since_s;
-    atomic_int purge_holds; /* storage_hold_purges, for all tables */
+    directory_id displaced_log; /* log/ownership.h; until storage_confirm_start */
+    atomic_int purge_holds;     /* storage_hold_purges, for all tables */
 };
 
 /* Asserts, on entry to a function, that it runs on a coroutine of worker 0. */

@@ -315,10 +315,22 @@ static void look_for_tables(void *arg, const char *name)
     s->used |= below.used;
 }
 
+static search search_directory(env *e, const char *data_dir)
+{
+    search s = {e, data_dir};
+    env_list(e, data_dir, look_for_tables, &s, NULL);
+    return s;
+}
+
+bool manifest_finds_sstables(env *e, const char *data_dir)
+{
+    return search_directory(e, data_dir).found;
+}
+
+/* Begins a manifest, unless the directory has lost its own or belongs to Cassandra. */
 static int begin_fresh(manifest *m, const manifest_identity *own, err_info *err)
 {
-    search s = {m->env, m->dir};
-    env_list(m->env, m->dir, look_for_tables, &s, NULL);
+    const search s = search_directory(m->env, m->dir);
     if (s.found && s.used)
         return err_set(err, ERR_CORRUPT, "data directory %s holds tables but no MANIFEST. " ADVICE,
                        m->dir);

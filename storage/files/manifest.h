@@ -43,6 +43,8 @@ int manifest_open(env *e, const char *data_dir, const manifest_identity *own, ma
  * manifest yet. */
 int manifest_check(env *e, const char *data_dir, const manifest_identity *own, bool *ret_fresh,
                    err_info *err);
+/* Whether a data directory has SSTables, whatever its manifest says. */
+bool manifest_finds_sstables(env *e, const char *data_dir);
 /* Only looks: no lock, nothing written; it cannot be appended to. A node may be writing it. */
 int manifest_peek(env *e, const char *data_dir, manifest **ret, err_info *err);
 manifest *manifest_close(manifest *m); /* NULL is fine; returns NULL */

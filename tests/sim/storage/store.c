@@ -9,6 +9,7 @@
 #include "storage/files/files.h"
 #include "storage/files/folder.h"
 #include "storage/files/manifest.h"
+#include "storage/log/ownership.h"
 #include "storage/snapshot/snapshot_internal.h"
 #include "storage/sstable/sstable.h"
 #include "storage/storage.h"
@@ -211,7 +212,8 @@ static bool is_named(const manifest *m, const char *directory, uint64_t generati
 
 static bool is_own(const char *name)
 {
-    return strcmp(name, "MANIFEST") == 0 || strcmp(name, "LOCK") == 0 || strcmp(name, "SPARE") == 0;
+    return strcmp(name, "MANIFEST") == 0 || strcmp(name, "LOCK") == 0 ||
+           strcmp(name, "SPARE") == 0 || strcmp(name, DATA_ID_FILE) == 0;
 }
 
 static bool is_kept_aside(const char *name)

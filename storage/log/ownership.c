@@ -1,0 +1,180 @@
+/* ownership.c: see ownership.h. */
+#include "storage/log/ownership.h"
+
+#include <stdio.h>
+
+#include "base/alloc.h"
+#include "base/vec.h"
+#include "storage/core/directory.h"
+
+#define LOG_OWNER_FILE "OWNER"
+#define KEPT_PREFIX "kept-"
+
+/* Releases before 0.8.0 gave their data directories no id. */
+static const directory_id UNNAMED = {"unnamed"};
+
+/* ---- ids ---- */
+
+static bool is_same(const directory_id *a, const directory_id *b)
+{
+    return strcmp(a->text, b->text) == 0;
+}
+
+/* A file that is missing or malformed gives an empty id. */
+static int read_id(env *e, const char *dir, const char *name, directory_id *ret, err_info *err)
+{
+    autofree char *path = xprintf("%s/%s", dir, name);
+    arena a;
+    bytes text = BYTES_EMPTY;
+    *ret = (directory_id){0};
+    if (!env_exists(e, path))
+        return 0;
+    arena_init(&a, 256);
+    const int r = env_read_file(e, path, 4096, &a, &text, err);
+    if (r == 0)
+        sscanf(arena_str(&a, text), "%36[-0-9a-z]", ret->text);
+    arena_done(&a);
+    return r;
+}
+
+static int write_id(env *e, const char *dir, const char *name, const directory_id *id,
+                    err_info *err)
+{
+    autofree char *path = xprintf("%s/%s", dir, name);
+    autofree char *line = xprintf("%s\n", id->text);
+    return env_write_file(e, path, bytes_str(line), err);
+}
+
+/* ---- moving a log ---- */
+
+typedef vec(char *) names;
+
+static bool begins_with(const char *name, const char *prefix)
+{
+    return strncmp(name, prefix, strlen(prefix)) == 0;
+}
+
+static void note_log_file(void *arg, const char *name)
+{
+    if (begins_with(name, "CommitLog-") || begins_with(name, "Buffer-") ||
+        strcmp(name, "RESTORED") == 0 || strcmp(name, "DAMAGED") == 0)
+        vec_push((names *)arg, xstrdup(name));
+}
+
+static int move_files(env *e, const names *all, const char *from, const char *to, err_info *err)
+{
+    int r = directory_make(e, to, err);
+    for (size_t i = 0; i < all->n && r == 0; i++) {
+        autofree char *old = xprintf("%s/%s", from, all->p[i]);
+        autofree char *new = xprintf("%s/%s", to, all->p[i]);
+        r = env_rename(e, old, new, err);
+    }
+    if (r == 0)
+        r = env_sync_dir(e, to, err);
+    return r < 0 ? r : env_sync_dir(e, from, err);
+}
+
+/* Moves the files of a log to another directory. Returns their number. */
+static int move_log(env *e, const char *from, const char *to, err_info *err)
+{
+    names all = {0};
+    int r = env_exists(e, from) ? env_list(e, from, note_log_file, &all, err) : 0;
+    const int n = (int)all.n;
+    if (r == 0 && n)
+        r = move_files(e, &all, from, to, err);
+    for (size_t i = 0; i < all.n; i++)
+        free(all.p[i]);
+    vec_done(&all);
+    return r < 0 ? r : n;
+}
+
+static char *kept_path(const char *log_dir, const directory_id *owner)
+{
+    return xprintf("%s/" KEPT_PREFIX "%s", log_dir, owner->text);
+}
+
+/* Keeps the log of `from`, and makes `to` the owner. Returns the number of files that it keeps. */
+static int set_aside(env *e, const char *log_dir, const directory_id *from, const directory_id *to,
+                     err_info *err)
+{
+    autofree char *kept = kept_path(log_dir, from);
+    const int moved = move_log(e, log_dir, kept, err);
+    const int r = moved < 0 ? moved : write_id(e, log_dir, LOG_OWNER_FILE, to, err);
+    return r < 0 ? r : moved;
+}
+
+static int take_back(env *e, const char *log_dir, const directory_id *owner, err_info *err)
+{
+    autofree char *kept = kept_path(log_dir, owner);
+    const int moved = move_log(e, kept, log_dir, err);
+    if (moved >= 0 && env_exists(e, kept))
+        env_rmdir(e, kept, NULL);
+    return moved < 0 ? moved : 0;
+}
+
+/* ---- a start ---- */
+
+int ownership_name_directory(env *e, const storage_options *o, bool has_tables, err_info *err)
+{
+    const bool is_restored = has_tables || o->archiving.restore_command;
+    directory_id owner, own;
+    int r = read_id(e, o->commitlog_dir, LOG_OWNER_FILE, &owner, err);
+    if (r < 0)
+        return r;
+    const uint64_t second = env_random(e);
+    uuid_format(uuid_random(env_random(e), second), own.text);
+    if (is_restored && *owner.text)
+        own = owner;
+    else if (!is_restored && !*owner.text) /* a log without an owner would be adopted */
+        r = write_id(e, o->commitlog_dir, LOG_OWNER_FILE, &UNNAMED, err);
+    return r < 0 ? r : write_id(e, o->data_dir, DATA_ID_FILE, &own, err);
+}
+
+typedef struct kept_logs {
+    env *env;
+    const storage_options *options;
+} kept_logs;
+
+static void warn_of_kept_log(void *arg, const char *name)
+{
+    const kept_logs *x = arg;
+    if (begins_with(name, KEPT_PREFIX))
+        log_warn(x->env->log,
+                 "The commit log in %s/%s was written with another data directory than %s, so it "
+                 "is kept and not replayed. If the data disk is not mounted, stop this node, mount "
+                 "it and start again. If the data was deleted on purpose, delete this log too",
+                 x->options->commitlog_dir, name, x->options->data_dir);
+}
+
+int ownership_claim_log(env *e, const storage_options *o, directory_id *ret_displaced,
+                        err_info *err)
+{
+    const char *dir = o->commitlog_dir;
+    directory_id owner, own;
+    int r = read_id(e, o->data_dir, DATA_ID_FILE, &own, err);
+    if (r == 0)
+        r = read_id(e, dir, LOG_OWNER_FILE, &owner, err);
+    if (r < 0)
+        return r;
+    if (!*own.text)
+        own = UNNAMED;
+    if (!*owner.text) /* a full disk must not prevent the start */
+        write_id(e, dir, LOG_OWNER_FILE, &own, NULL);
+    else if (!is_same(&owner, &own))
+        r = set_aside(e, dir, &owner, &own, err);
+    if (r > 0)
+        *ret_displaced = owner;
+    if (r >= 0)
+        r = take_back(e, dir, &own, err);
+    if (r == 0)
+        env_list(e, dir, warn_of_kept_log, &(kept_logs){e, o}, NULL);
+    return r;
+}
+
+void ownership_return_log(env *e, const storage_options *o, const directory_id *displaced)
+{
+    directory_id own;
+    if (*displaced->text && read_id(e, o->commitlog_dir, LOG_OWNER_FILE, &own, NULL) == 0 &&
+        set_aside(e, o->commitlog_dir, &own, displaced, NULL) >= 0)
+        take_back(e, o->commitlog_dir, displaced, NULL);
+}

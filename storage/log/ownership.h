@@ -1,0 +1,27 @@
+/* ownership.h: pairs the commit log with the data directory that wrote it.
+ *
+ * The two may be on different disks, so a node can start with its log and an empty mount point. A
+ * replay would then move acknowledged writes into the wrong directory, and delete them from the
+ * log. So both directories have a file with the data directory's id. The log of another data
+ * directory is moved into a subdirectory, from which a start with that data directory takes it
+ * back.
+ *
+ * A crash at any point is harmless, because the next start completes the moves.
+ *
+ * Thread: worker 0. The functions block on the disk.
+ * Format: docs/internals/formats.md, "commit log".
+ */
+#pragma once
+#include "storage/core/parts.h"
+
+#define DATA_ID_FILE "DIRECTORY_ID"
+
+/* Gives a data directory its id, before it gets its first manifest. One that already has tables was
+ * restored, and becomes the owner of the present log. */
+int ownership_name_directory(env *e, const storage_options *o, bool has_tables, err_info *err);
+/* Makes the log directory hold the log of this data directory, which must be locked. If it sets
+ * another log aside, *ret_displaced becomes that log's owner. */
+int ownership_claim_log(env *e, const storage_options *o, directory_id *ret_displaced,
+                        err_info *err);
+/* After a start that has failed: puts back the log that it has set aside, if any. */
+void ownership_return_log(env *e, const storage_options *o, const directory_id *displaced);
