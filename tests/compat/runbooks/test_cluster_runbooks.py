@@ -82,6 +82,11 @@ def stalls(node):
     return [reason for reason in get(node, 'diagnosis')['reasons'] if reason['kind'] == 'operation_stalled']
 
 
+def ring_changes(node, subject):
+    events = get(node, 'events')['events']
+    return [event['text'] for event in events if event['kind'] == 'ring_change' and subject.host in event['text']]
+
+
 def test_a_ring_change_is_stuck():
     """The fourth node waits for the third, which has one of two replicas of some rows."""
     with shop(factor=2, spare_nodes=1) as cluster:
@@ -95,10 +100,11 @@ def test_a_ring_change_is_stuck():
         stalled = eventually(lambda: [r for r in stalls(cluster.nodes[0]) if f'/{absent.host}' in r['evidence']])
         assert [reason['nodes'] for reason in stalled] == [[joining.host]]
         eventually(lambda: 'operation_stalled' in [past['kind'] for past in get(cluster.nodes[0], 'events')['findings']])
-        changes = [event['text'] for event in get(cluster.nodes[0], 'events')['events'] if event['kind'] == 'ring_change']
-        assert [text for text in changes if joining.host in text] == [f'The ring change (/{joining.host} joins) began.']
+        assert not ring_changes(cluster.nodes[0], joining)  # it waits without beginning one
         book.run('2', on=absent)
         cluster.wait_states({'UN': 4})
+        changes = eventually(lambda: ring_changes(cluster.nodes[0], joining))
+        assert changes.count(f'The ring change (/{joining.host} joins) began.') == 1
         book.run('3', until_shown=True)
         book.assert_followed()
         assert cluster.execute('SELECT count(*) FROM shop.orders') == [(1000,)]
