@@ -22,7 +22,7 @@
 #include "coordinator/replicas/replica.h"
 #include "coordinator/request/speculation.h"
 #include "coordinator/request/stats.h"
-#include "gossip/releases.h"
+#include "model/read/read_limits.h"
 #include "model/read/repair.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
@@ -123,12 +123,8 @@ static void speculate(reading *x)
 static gather *open_gather(reading *x, int64_t deadline)
 {
     gather *g = gather_new(x->c, x->rq, x->q->plan.ring, deadline);
-    read_command sent = *x->q->command;
     buf body = {0};
-    /* Release 0.7.0 digests the end of a page only if max_bytes is odd. */
-    if (sent.max_bytes && ring_find_earlier(g->ring, RELEASE_0_8))
-        sent.max_bytes |= 1;
-    read_command_encode(&sent, &body);
+    read_command_encode(x->q->command, &body);
     x->question = gather_keep(g, &body);
     g->retry = true;
     g->cl = x->q->plan.cl;
@@ -573,10 +569,24 @@ static bool prepare_again(reading *x, int64_t deadline)
     return true;
 }
 
+/* A replica that stops for the size of its answer must not agree with one that has no more rows. */
+static const replicated_read *with_end_in_digests(const replicated_read *q, arena *a)
+{
+    if (!q->command->max_bytes)
+        return q;
+    replicated_read *own = arena_alloc(a, sizeof *own);
+    read_command *command = arena_alloc(a, sizeof *command);
+    *command = *q->command;
+    command->max_bytes |= READ_END_TOLD;
+    *own = *q;
+    own->command = command;
+    return own;
+}
+
 int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q, read_result **ret)
 {
     reading *x = arena_alloc(rq->arena, sizeof *x);
-    *x = (reading){.c = c, .rq = rq, .q = q};
+    *x = (reading){.c = c, .rq = rq, .q = with_end_in_digests(q, rq->arena)};
     x->order = arena_array(rq->arena, uint16_t, q->plan.n);
     x->n_order = plan_read_order(&q->plan, x->order);
     int64_t deadline = coordinator_client_deadline(rq, read_timeout_us(c, q->command));

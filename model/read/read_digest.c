@@ -148,7 +148,7 @@ static void digest_end(buf *out, const read_command *c, const read_result *r, bo
     const partition *p = &r->partitions[r->n_partitions - 1];
     const row *last = p->n_rows && !r->partition_finished ? p->rows[p->n_rows - 1] : NULL;
     const bool ends_at_content = has_content && !(last && row_is_empty(last));
-    if (r->live_rows < c->limit || !ends_at_content)
+    if ((c->max_bytes & READ_END_TOLD && r->live_rows < c->limit) || !ends_at_content)
         buf_u8(out, r->partition_finished ? 'f' : 'm');
     if (ends_at_content)
         return;

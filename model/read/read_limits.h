@@ -6,6 +6,10 @@
 #pragma once
 #include "model/read/read.h"
 
+/* A bit of max_bytes: the digest says whether the answer ended by its size. Every read that
+ * compares digests sets it (coordinator/read/replica_read.c). */
+enum { READ_END_TOLD = 1 };
+
 /* With static_only: the static row is the first live thing, and ends the partition. */
 bool read_static_counts_first(const read_command *c, const partition *p);
 /* May the partition count as one row for its static row alone? */

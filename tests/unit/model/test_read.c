@@ -10,6 +10,7 @@
 #include "base/must.h"
 #include "gen.h"
 #include "model/read/read.h"
+#include "model/read/read_limits.h"
 #include "model/read/repair.h"
 #include "tests/unit/test_main.h"
 
@@ -299,7 +300,7 @@ static void check_once(gen *g)
     buf expected = {0}, seen = {0};
     see_all(&all, 1, c, &expected);
     c.limit = gen_below(g, 4) ? 1 + gen_below(g, 4) : UINT32_MAX;
-    c.max_bytes = gen_below(g, 2) ? 1 + gen_below(g, 3) : 0;
+    c.max_bytes = gen_below(g, 2) ? 2 * gen_below(g, 2) | READ_END_TOLD : 0;
     see_all(parts, 3, c, &seen);
     assert_true(bytes_eq(buf_view(&expected), buf_view(&seen)));
     buf_done(&expected);

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "model/read/read_limits.h"
 #include "runtime/random.h"
 #include "runtime/sim/sim.h"
 #include "storage/files/files.h"
@@ -216,7 +217,7 @@ static read_command draw_command(world *w)
     c.static_only = one_in(w, 15);
     c.limit = one_in(w, 4) ? UINT32_MAX : 1 + below(w, 3 * w->width);
     c.partition_limit = one_in(w, 6) ? 1 + below(w, 2 * w->width) : UINT32_MAX;
-    c.max_bytes = one_in(w, 6) ? 500 + below(w, 8000) : 0;
+    c.max_bytes = one_in(w, 6) ? (500 + below(w, 8000)) | READ_END_TOLD : 0;
     c.counting.gc_before_s = one_in(w, 2) ? NOW_S - 50 : 0;
     return c;
 }
