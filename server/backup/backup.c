@@ -5,6 +5,7 @@
 #include "server/backup/jobs/internal.h"
 #include "server/backup/restore/pieces.h"
 #include "server/backup/restore/plan.h"
+#include "server/backup/restore/unfinished.h"
 
 enum { TICK_US = 1000000, RUNNING_MAX = 4, FINISHED_KEPT = 8 };
 
@@ -15,6 +16,7 @@ backups *backups_new(node *n)
     n->bucket_credentials = credential_cache_new(n->home);
     writer_init(&b->writer, n);
     b->shipper = shipper_new(n);
+    b->unfinished = unfinished_new();
     background_init(&b->tasks, n->home);
     co_mutex_init(&b->listing_lock);
     return b;
@@ -26,6 +28,7 @@ backups *backups_free(backups *b)
         job_unref(b->jobs.p[i]);
     vec_done(&b->jobs);
     shipper_free(b->shipper);
+    unfinished_free(b->unfinished);
     b->node->bucket_credentials = credential_cache_free(b->node->bucket_credentials);
     free(b);
     return NULL;
@@ -82,7 +85,10 @@ static int check_ready(const backups *b, err_info *err)
 
 static int check_restore(const backups *b, const job_order *o, err_info *err)
 {
-    if (!o->name && !o->at_ms)
+    if (o->abandons && (o->name || o->at_ms || o->keyspace || o->mode != RESTORE_REFUSE ||
+                        o->is_dry_run || o->allows_missing))
+        return err_set(err, ERR_INVALID, "--abandon takes no backup's name and no other option");
+    if (!o->abandons && !o->name && !o->at_ms)
         return err_set(err, ERR_INVALID, "A restore needs a backup's name or a point in time");
     if (o->at_ms > node_now_ms(b->node))
         return err_set(err, ERR_INVALID, "The point in time lies in the future");
@@ -154,7 +160,8 @@ int backups_run(backups *b, const job_order *order, job **ret, err_info *err)
                        "%d backup jobs are running or waiting on this node; retry later",
                        RUNNING_MAX);
     if (i == b->jobs.n) {
-        job *started = job_start(b->node, ++b->last_number, order, leaders[order->kind]);
+        job_fn *leader = order->abandons ? lead_abandonment : leaders[order->kind];
+        job *started = job_start(b->node, ++b->last_number, order, leader);
         vec_push(&b->jobs, started);
     }
     *ret = b->jobs.p[i];
@@ -223,6 +230,7 @@ static void co_fn tick(void *arg)
     schedule_check_clock(b, NULL);
     presence_tick(b);
     outcome_save(b);
+    unfinished_tick(b->node);
 }
 
 void co_fn backups_start(backups *b)
@@ -237,6 +245,7 @@ void co_fn backups_start(backups *b)
     if (!n->config->backup)
         return;
     outcome_load(b);
+    unfinished_load(n);
     schedule_check_clock(b, NULL);
     background_spawn(&b->tasks, writer_keep_renewing, &b->writer);
     background_spawn(&b->tasks, outcome_learn, b);

@@ -504,7 +504,7 @@ static const command commands[] = {
      0, NO_EFFECT},
     {"restore", NULL,
      "[--keyspace ks | --table ks.table] [--as name] [--at time] [--merge | --replace] "
-     "[--allow-missing] [--dry-run] [name]",
+     "[--allow-missing] [--dry-run] [name] | --abandon",
      "Restore a backup, or a point in time, into this cluster", 0, 1, .run = run_restore},
     {"resumehandoff", NULL, "", "Resume the delivery of hints", 0, 0, POST("hints/resume")},
     {"ring",

@@ -163,6 +163,7 @@ int run_restore(session *s, err_info *err)
     query_add(&query, "mode", o->merge ? "merge" : o->replace ? "replace" : NULL);
     query_add(&query, "allow_missing", o->allow_missing ? "true" : NULL);
     query_add(&query, "dry_run", o->dry_run ? "true" : NULL);
+    query_add(&query, "abandon", o->abandon ? "true" : NULL);
     return run_job(s, "restore", &query, err);
 }
 

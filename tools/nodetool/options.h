@@ -74,6 +74,8 @@
     X(dry_run, "dry-run", "dry-run", false, "restore", "print the plan, and change nothing")       \
     X(allow_missing, "allow-missing", "allow-missing", false, "restore",                           \
       "restore what is left of a damaged or incomplete backup")                                    \
+    X(abandon, "abandon", "abandon", false, "restore",                                             \
+      "give up an interrupted restore, and delete its downloaded files")                           \
     X(take_over, "take-over", "take-over", false, "backup",                                        \
       "make this cluster the writer of backup_destination")                                        \
     X(now, "now", "now", false, "deletebackup", "free the space at once, which cannot be undone")  \

@@ -8,6 +8,7 @@
 #include "coordinator/recovery/recovery.h"
 #include "coordinator/stream/stream.h"
 #include "server/admin/monitor/outcome_check.h"
+#include "server/backup/restore/unfinished.h"
 #include "server/membership/cluster.h"
 #include "server/membership/membership.h"
 #include "storage/snapshot/snapshot.h"
@@ -358,6 +359,15 @@ static void check_operations(outcome_watch *w, admin_request *q, buf *out)
     vec_done(&all);
 }
 
+static void check_restore(admin_request *q, buf *out)
+{
+    const interruption found = unfinished_find_interruption(q->node, &q->arena);
+    if (found.command)
+        symptom_encode(
+            &(symptom){SYMPTOM_RESTORE, .text = found.command, .restore = {!found.has_opened}},
+            out);
+}
+
 /* ---- hints, batches and builds ---- */
 
 /* Hints for a node that is up are idle while none at all are delivered. */
@@ -419,6 +429,7 @@ void co_fn outcomes_check(outcome_watch *w, admin_request *q, const statement_li
     check_losses(q, out);
     check_snapshots(w, q, out);
     check_operations(w, q, out);
+    check_restore(q, out);
     check_hints(w, q, out);
     check_batches(q->node, out);
     check_build(w, q, out);

@@ -33,6 +33,7 @@ typedef enum symptom_kind {
     SYMPTOM_OVERLOAD,  /* text and key: the statement that was delayed most often, and its client */
     SYMPTOM_LOST,      /* key: the keyspace; text: the names of some of its tables with lost rows */
     SYMPTOM_SNAPSHOTS, /* of leftovers; key: the keyspace; text: the tag of the oldest */
+    SYMPTOM_RESTORE,   /* an interrupted one; text: its command, if known */
     SYMPTOM_KINDS
 } symptom_kind;
 
@@ -106,6 +107,9 @@ typedef struct symptom {
         struct {
             uint64_t bytes, n;
         } snapshots;
+        struct {
+            uint64_t is_incomplete;
+        } restore;
     };
 } symptom;
 

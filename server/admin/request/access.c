@@ -213,6 +213,8 @@ static int co_fn check_restoring(admin_request *q)
 {
     job_order o;
     int r = request_restore_order(q, &o);
+    if (r == 0 && o.abandons)
+        return check(q, superuser("Only superusers can abandon a restore"));
     if (r < 0 || !o.keyspace)
         return r < 0 ? r
                      : check(q, superuser("Only superusers can restore a whole backup, which "

@@ -59,5 +59,7 @@ int request_restore_order(admin_request *q, job_order *ret)
         r = request_boolean(q, "dry_run", &ret->is_dry_run);
     if (r == 0)
         r = request_boolean(q, "allow_missing", &ret->allows_missing);
+    if (r == 0)
+        r = request_boolean(q, "abandon", &ret->abandons);
     return r == 0 && at ? read_time(q, at, &ret->at_ms) : r;
 }

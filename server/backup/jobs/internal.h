@@ -41,6 +41,7 @@ struct backups {
     atomic_bool lacks_space; /* for the files of a restore; see pieces_end_claim */
     writer writer;
     struct shipper *shipper;
+    struct unfinished *unfinished;
     outcome outcome;
     presence presence;
     verifications verifications;

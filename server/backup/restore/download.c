@@ -387,6 +387,14 @@ static int co_fn rehearse(download *d)
     return r;
 }
 
+static bool has_gap(const backup_contents *c, const uuid *id)
+{
+    for (unsigned i = 0; i < c->n_gaps; i++)
+        if (uuid_eq(c->gaps[i].id, *id))
+            return true;
+    return false;
+}
+
 int co_fn restore_download(restore_plan *p)
 {
     job *j = p->job;
@@ -406,6 +414,8 @@ int co_fn restore_download(restore_plan *p)
     int r = task_run(t, find_sources, &d);
     if (r == 0)
         r = j->order.is_dry_run ? rehearse(&d) : stage(&d);
+    for (restore_target *x = p->order.targets; x < p->order.targets + p->order.n; x++)
+        x->is_whole = !has_gap(&d.contents, &x->source);
     coverage_report(j, &d.contents);
     if (r == 0 && d.contents.lost.n && !d.contents.n_gaps)
         job_say(j, "Other replicas cover the damaged or missing objects");

@@ -17,6 +17,7 @@ static int co_fn run_step(restore_plan *p, step_kind kind)
     buf args = {0};
     order.replay = (replay_plan){order.replay.at_ms};
     order.findings = kind == STEP_BEGIN ? p->findings : BYTES_EMPTY;
+    order.command = opening_command(p->job, &p->job->task.arena);
     restore_order_encode(&order, &args);
     return job_run_step(p->job, kind, &args);
 }
@@ -174,6 +175,22 @@ static int co_fn apply(restore_plan *p, const restore_scripts *all)
         return r;
     p->has_opened = true;
     return run_step(p, STEP_CLEAN);
+}
+
+/* The last step of a restore without tables only removes the files and the mark. */
+int co_fn lead_abandonment(job *j)
+{
+    buf args = {0};
+    j->op.needs_all = true;
+    j->aftermath = "Repeat the command";
+    int r = job_claim(j);
+    if (r < 0)
+        return r;
+    restore_order none = {.ring_version = ring_version(j->op.ring), .backup.name = "none"};
+    restore_order_encode(&none, &args);
+    if ((r = job_run_step(j, STEP_CLEAN, &args)) == 0)
+        job_say(j, "No interrupted restore is kept any longer. No table was changed");
+    return r;
 }
 
 /* What a failure leaves. */

@@ -10,6 +10,7 @@
 #include "server/backup/jobs/placement.h"
 #include "server/backup/restore/opening.h"
 #include "server/backup/restore/pieces.h"
+#include "server/backup/restore/unfinished.h"
 #include "server/core/state.h"
 #include "storage/maintenance/import.h"
 
@@ -61,23 +62,13 @@ static int write_mark(backup_task *t, void *arg)
     return r < 0 ? r : env_write_file(e, own, all, &t->err);
 }
 
-static int remove_all(backup_task *t, void *arg)
-{
-    env *e = t->node->home;
-    int r = env_remove_tree(e, staging_path(t, "files"), &t->err);
-    if (r == 0 && env_unlink(e, mark_path(t, ((const restore_order *)arg)->id), NULL) == 0)
-        r = env_sync_dir(e, staging_path(t, "begun"), &t->err);
-    env_rmdir(e, staging_path(t, "begun"), NULL);
-    env_rmdir(e, staging_path(t, ""), NULL);
-    return r;
-}
-
 /* The answer has a byte for the mark, one for each table that says whether it has rows, and then
  * the mark's findings, also if its mode is another. */
 int co_fn step_inspect(backup_task *t, reader *args, buf *answer)
 {
     restore_order o;
     mark m = {&o};
+    unfinished_await_removal(t->node);
     int r = restore_order_read(t, args, &o);
     if (r < 0 || (r = task_run(t, read_mark, &m)) < 0)
         return r;
@@ -99,15 +90,18 @@ int co_fn step_begin(backup_task *t, reader *args, buf *answer)
     int r = restore_order_read(t, args, &o);
     if (r == 0)
         r = state_put(t->node, RESTORED_KEY, uuid_bytes(&o.backup.leader), &t->err);
-    return r < 0 ? r : task_run(t, write_mark, &o);
+    if (r == 0)
+        r = task_run(t, write_mark, &o);
+    return r < 0 ? r : unfinished_note_begin(t, &o);
 }
 
-/* A backup from after a loss lacks the lost rows too. */
+/* A backup from after a loss lacks the lost rows too, and so may one that lacks ranges. */
 static void co_fn end_losses(backup_task *t, const restore_order *o)
 {
     const int64_t restored_ms = o->replay.at_ms ? o->replay.at_ms : o->backup.started_ms;
     for (unsigned i = 0; i < o->n; i++)
-        losses_end(t->node->coordinator, &o->targets[i].id, restored_ms, &(err_info){0});
+        if (o->targets[i].is_whole)
+            losses_end(t->node->coordinator, &o->targets[i].id, restored_ms, &(err_info){0});
 }
 
 /* The leader has opened the tables, but does not wait long for a node to follow a schema change. */
@@ -121,7 +115,7 @@ int co_fn step_clean(backup_task *t, reader *args, buf *answer)
         r = opening_run(t, &o);
     if (r == 0)
         end_losses(t, &o);
-    return r < 0 ? r : task_run(t, remove_all, &o);
+    return r < 0 ? r : unfinished_remove(t);
 }
 
 /* ---- loading ---- */
@@ -166,10 +160,14 @@ int co_fn step_load(backup_task *t, reader *args, buf *answer)
     restore_order o;
     (void)answer;
     int r = restore_order_read(t, args, &o);
+    for (unsigned i = 0; r == 0 && i < o.n; i++)
+        r = await_definition(t, &o.targets[i]);
+    if (r == 0)
+        r = unfinished_note_tables(t, &o);
     for (unsigned i = 0; r == 0 && i < o.n; i++) {
         restore_target *x = &o.targets[i];
         imported done;
-        if ((r = await_definition(t, x)) == 0)
+        if ((r = await_definition(t, x)) == 0) /* an earlier load may have taken long */
             r = task_run(t, check_staged, x);
         if (r == 0 && o.tight_plan && x->had_rows)
             r = staging_remove_loaded(t->node->storage, &x->id, x->directory, &t->err);

@@ -44,6 +44,9 @@ void restore_order_encode(const restore_order *o, buf *out)
     buf_vbytes(out, o->fetch);
     buf_vbytes(out, o->findings);
     buf_be64(out, o->tight_plan);
+    buf_vbytes(out, bytes_str(o->command ? o->command : ""));
+    for (unsigned i = 0; i < o->n; i++)
+        buf_u8(out, o->targets[i].is_whole);
 }
 
 bytes restore_origin(const restore_order *o, const restore_target *x, arena *a)
@@ -78,6 +81,9 @@ int restore_order_read(backup_task *t, reader *in, restore_order *o)
     o->fetch = rd_vbytes(in);
     o->findings = rd_left(in) ? rd_vbytes(in) : BYTES_EMPTY;
     o->tight_plan = rd_left(in) ? rd_be64(in) : 0;
+    o->command = rd_left(in) ? rd_text(in, a) : "";
+    for (unsigned i = 0; i < o->n; i++)
+        o->targets[i].is_whole = rd_left(in) && rd_u8(in);
     for (restore_target *x = o->targets; x < o->targets + o->n; x++) {
         hash_xxh128(restore_origin(o, x, a), x->folder.b);
         put_be64(x->folder.b, get_be64(x->folder.b) ^ o->tight_plan);

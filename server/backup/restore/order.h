@@ -3,8 +3,9 @@
  *   <data>/.restore/files/<hash>/   the SSTables of one table, cut to the node's ranges (pieces.h)
  *   <data>/.restore/begun/<id>      this restore has begun to change the cluster; holds its mode
  *                                   and its findings
+ *   <data>/.restore/unfinished      what the diagnosis says of that restore (unfinished.h)
  *
- * Both outlast a restart, so that the same command resumes. Thread: pure.
+ * All outlast a restart, so that the same command resumes. Thread: pure.
  */
 #pragma once
 #include "server/backup/jobs/job.h"
@@ -17,6 +18,7 @@ typedef struct restore_target {
     options replication, compression;
     bool had_rows, is_transactional;
     bool is_closed; /* on the leader: an interrupted restore has left it so (opening.h) */
+    bool is_whole;  /* the backup has all its ranges. A leader on 0.7.0 does not say so */
     /* On a node, from restore_order_read. */
     uuid folder;           /* a hash of its restore_origin and the tight_plan */
     const char *directory; /* of the staged SSTables */
@@ -35,6 +37,7 @@ typedef struct restore_order {
     /* Not 0: space is tight (download.h). Staged files then depend on each other, so this hash of
      * the plan gives them folders of their own. */
     uint64_t tight_plan;
+    const char *command; /* see opening_command; empty: the leader runs 0.7.0 */
 } restore_order;
 
 /* Identifies the backup, the point in time and the source of a target. */

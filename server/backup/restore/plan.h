@@ -40,7 +40,7 @@ typedef struct restore_plan {
 } restore_plan;
 
 /* lead.c */
-job_fn lead_restore;
+job_fn lead_restore, lead_abandonment;
 
 /* plan.c: reads the destination, and fills in all but `job`. The job holds its claims. */
 int co_fn restore_plan_make(restore_plan *p);

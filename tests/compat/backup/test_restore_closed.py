@@ -1,6 +1,7 @@
 """A table that a restore creates or replaces serves no request before it has its rows."""
 import contextlib
 import itertools
+import pathlib
 import re
 import threading
 
@@ -76,6 +77,14 @@ def resume(cluster, message, node=0):
     return cluster.tool(*re.search('to resume: nodetool ([^"]*)', message)[1].split(), node=node)
 
 
+def advice(cluster):
+    return [r['advice'] for r in get(cluster.nodes[0], 'diagnosis')['reasons'] if r['kind'] == 'restore_interrupted']
+
+
+def leftovers(cluster):
+    return [path for node in cluster.nodes for path in pathlib.Path(node.dir).glob('data/.restore')]
+
+
 def assert_restored(session):
     for query, row in {'k, v FROM shop.t': (1, 2), 'k FROM shop.t WHERE v = 2': (1,), '* FROM shop.by_v': (2, 1),
                        '* FROM shop.n': (1, 1000), '* FROM shop.x': (1, 2)}.items():
@@ -85,15 +94,26 @@ def assert_restored(session):
 # ---- one node ----
 
 def test_the_diagnosis_names_the_way_out(cluster):
-    def advice():
-        return [r['advice'] for r in get(cluster.nodes[0], 'diagnosis')['reasons'] if r['kind'] == 'restore_interrupted']
-
     cluster.execute('DROP KEYSPACE shop')
     interrupt(cluster, '--keyspace', 'shop')
-    text, = eventually(advice)
+    text, = eventually(lambda: advice(cluster))
     cluster.tool(*re.search('with nodetool (.*), or drop', text)[1].split())
-    assert not advice()
+    assert not advice(cluster)
     assert_restored(cluster.session)
+
+
+@pytest.mark.parametrize('resumes', [True, False])
+def test_the_diagnosis_reports_an_interrupted_merge(cluster, resumes):
+    cluster.execute('DROP KEYSPACE shop')
+    cluster.execute(f"{KEYSPACE.format('shop', 1)}; CREATE TABLE shop.n (k int PRIMARY KEY, n counter)")
+    interrupt(cluster, '--table', 'shop.n', '--merge')
+    cluster.nodes[0].kill()
+    cluster.restart(0)
+    assert 'no other option' in cluster.refusal('restore', '--abandon', '--dry-run')
+    text, = eventually(lambda: advice(cluster))
+    cluster.tool(*re.findall('with nodetool (.*?),', text)[0 if resumes else 1].split())
+    assert not advice(cluster) and not leftovers(cluster)
+    assert cluster.execute('SELECT * FROM shop.n') == ([(1, 1000)] if resumes else [])
 
 
 def test_every_kind_of_request_is_refused(cluster):
@@ -246,6 +266,39 @@ def test_a_table_stays_closed_until_every_node_has_loaded_it(ring):
     assert 'Resuming' in resume(ring, message, node=1)
     for session in sessions:
         assert_restored(session)
+
+
+def test_dropping_the_last_closed_table_deletes_the_downloaded_files(ring):
+    ring.execute('DROP KEYSPACE IF EXISTS shop')
+    interrupt(ring, '--keyspace', 'shop', node=2)
+    ring.execute('DROP TABLE shop.n')
+    ring.nodes[1].kill()
+    ring.restart(1)
+    assert len(leftovers(ring)) == 3
+    ring.execute('DROP KEYSPACE shop')
+    eventually(lambda: not leftovers(ring) and not advice(ring))
+
+
+def test_the_diagnosis_reports_a_replacement_that_has_only_dropped_tables(tmp_path):
+    with started(1, tmp_path.as_uri(), 'auto_snapshot: false\n') as cluster:
+        node = cluster.nodes[0]
+        cluster.execute(KEYSPACE.format('shop', 1))
+        for i in range(30):
+            cluster.execute(f'CREATE TABLE shop.t{i} (k int PRIMARY KEY)')
+
+        def tables():
+            return len(cluster.execute("SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'shop'"))
+
+        restore = threading.Thread(target=cluster.refusal, args=('restore', backup(cluster), '--keyspace', 'shop', '--replace'))
+        restore.start()
+        while tables() == 30 and restore.is_alive():
+            pass
+        node.kill()
+        restore.join()
+        cluster.restart(0)
+        text, = eventually(lambda: advice(cluster))
+        cluster.tool(*re.search('with nodetool (.*?),', text)[1].split())
+        assert tables() == 30 and not advice(cluster)
 
 
 def test_new_nodes_learn_that_a_table_is_closed(tmp_path):

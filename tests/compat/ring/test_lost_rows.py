@@ -25,6 +25,7 @@ def test_a_loss_is_reported_until_an_earlier_backup_is_restored(tmp_path):
         ring.nodetool(first, 'backup', '--name', 'before')
         removed = host_id(ring, third)
         stop(ring, third)
+        assert 'incomplete' in (done := nodetool(first, 'backup', '--name', 'during')).stdout + done.stderr
         ring.nodetool(first, 'removenode', removed)
         assert logs_of(ring) < LOGS and lost(first) == lost(second) == ['logs']
         done = nodetool(second, 'diagnose')
@@ -33,6 +34,8 @@ def test_a_loss_is_reported_until_an_earlier_backup_is_restored(tmp_path):
         ring.nodetool(first, 'backup', '--name', 'after')
         ring.nodetool(first, 'restore', '--keyspace', 'logs', '--merge', 'after')
         assert lost(second) == ['logs']
+        ring.nodetool(first, 'restore', '--keyspace', 'logs', '--merge', '--allow-missing', 'during')
+        assert logs_of(ring) < LOGS and lost(first) == lost(second) == ['logs']
         ring.nodetool(first, 'restore', '--keyspace', 'logs', '--merge', 'before')
         assert logs_of(ring) == LOGS and lost(first) == lost(second) == []
 

@@ -221,6 +221,14 @@ static void co_fn clean_up_leftovers(ending *e)
         maintenance_run_everywhere(&(step){w}, "snapshot/clear?all=true");
 }
 
+/* A restore that was not resumed stays a problem until the operator gives it up. */
+static void co_fn abandon_restore(world *w)
+{
+    char summary[200];
+    if (!verdict_becomes(w, true, summary) && diagnosis_has(w, "restore_interrupted"))
+        nodetool_run(host_first_serving(w), "backups/restore?abandon=true");
+}
+
 static void co_fn check_verdict(world *w, bool healthy)
 {
     char summary[200];
@@ -256,6 +264,7 @@ void co_fn ending_run(world *w)
     check_owed_verdict(w);
     check_data(&e);
     clean_up_leftovers(&e);
+    abandon_restore(w);
     check_verdict(w, true);
     stop_all(&e);
 }

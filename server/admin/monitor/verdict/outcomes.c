@@ -1,10 +1,10 @@
 /* outcomes.c: from the outcomes that the nodes report to the first reasons of the verdict. */
 #include "base/clock.h"
 #include "base/unicode.h"
-#include "coordinator/cluster/leases.h"
 #include "coordinator/holdings/record.h"
 #include "server/admin/monitor/monitor.h"
 #include "server/admin/monitor/verdict/findings.h"
+#include "server/backup/restore/unfinished.h"
 #include "server/membership/cluster.h"
 #include "server/membership/membership.h"
 #include "server/observe/statement_stats.h"
@@ -391,19 +391,39 @@ static void find_waiting_replication(const findings *f)
     }
 }
 
-static bool is_restore(const lease *l, void *unused)
+/* Reports a restore that the nodes have recorded, unless its closed tables tell of it. */
+static void put_restore(const group *g)
 {
-    (void)unused;
-    return l->kind == OPERATION_RESTORE;
+    const schema *all = g->f->schema;
+    const char *command = g->worst->text;
+    for (unsigned i = 0; i < all->n_tables; i++) {
+        const char *closer = all->tables[i]->restore.command;
+        if (closer && strcmp(closer, command) == 0)
+            return;
+    }
+    if (!g->worst->restore.is_incomplete) {
+        put(g, &(reason_words){"restore_interrupted", LEVEL_WARNING,
+                               "A restore was interrupted in its last step.",
+                               arena_printf(g->a,
+                                            "Its tables are complete, but its downloaded files "
+                                            "remain on %s.",
+                                            g->where),
+                               "Delete them with nodetool restore --abandon."});
+        return;
+    }
+    put(g, &(reason_words){"restore_interrupted", LEVEL_CRITICAL, "A restore was interrupted.",
+                           "It had begun to change the cluster, so tables may be missing, or have "
+                           "only a part of the backup's rows.",
+                           arena_printf(g->a,
+                                        "Resume it with %s, or give it up with nodetool restore "
+                                        "--abandon, which leaves the tables as they are.",
+                                        *command ? command : "the same command")});
 }
 
-/* Reports the first closed table of each keyspace, unless a restore is running. */
+/* Reports the first closed table of each keyspace. */
 static void find_closed_tables(const findings *f)
 {
-    const node *n = f->q->node;
     arena *a = &f->q->arena;
-    if (leases_find(n->coordinator, n->home, is_restore, NULL, NULL))
-        return;
     const keyspace *reported = NULL;
     for (unsigned i = 0, found = 0; i < f->schema->n_tables && found < FINDINGS_MAX; i++) {
         const table *t = f->schema->tables[i];
@@ -429,7 +449,10 @@ void outcomes_find(const findings *f)
     find_kind(f, SYMPTOM_CORRUPT, put_corrupt);
     find_kind(f, SYMPTOM_LACKING, put_lacking);
     find_kind(f, SYMPTOM_LOST, put_lost);
-    find_closed_tables(f);
+    if (!restore_is_running(f->q->node)) {
+        find_closed_tables(f);
+        find_kind(f, SYMPTOM_RESTORE, put_restore);
+    }
     find_unstreamed(f);
     find_owed(f);
     find_kind(f, SYMPTOM_UNSHARED, put_unshared);
