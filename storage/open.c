@@ -367,8 +367,9 @@ static void co_fn end_tasks(storage *s)
     archive_stop(s);
     join_tasks(s);
     s->log = commitlog_close(s->log, s->env);
-    join_tasks(s); /* what the log's streams asked for */
-    ownership_return_log(s->env, &s->o, &s->displaced_log);
+    join_tasks(s);   /* what the log's streams asked for */
+    if (s->manifest) /* which holds the lock */
+        ownership_release_log(s->env, &s->o, &s->displaced_log);
 }
 
 int storage_open(env *e, const storage_options *o, storage **ret_storage, err_info *err)

@@ -7,7 +7,6 @@
 #include "base/vec.h"
 #include "storage/core/directory.h"
 
-#define LOG_OWNER_FILE "OWNER"
 #define KEPT_PREFIX "kept-"
 
 /* Releases before 0.8.0 gave their data directories no id. */
@@ -74,6 +73,13 @@ static int move_files(env *e, const names *all, const char *from, const char *to
     return r < 0 ? r : env_sync_dir(e, from, err);
 }
 
+static void names_done(names *all)
+{
+    for (size_t i = 0; i < all->n; i++)
+        free(all->p[i]);
+    vec_done(all);
+}
+
 /* Moves the files of a log to another directory. Returns their number. */
 static int move_log(env *e, const char *from, const char *to, err_info *err)
 {
@@ -82,9 +88,7 @@ static int move_log(env *e, const char *from, const char *to, err_info *err)
     const int n = (int)all.n;
     if (r == 0 && n)
         r = move_files(e, &all, from, to, err);
-    for (size_t i = 0; i < all.n; i++)
-        free(all.p[i]);
-    vec_done(&all);
+    names_done(&all);
     return r < 0 ? r : n;
 }
 
@@ -171,10 +175,26 @@ int ownership_claim_log(env *e, const storage_options *o, directory_id *ret_disp
     return r;
 }
 
-void ownership_return_log(env *e, const storage_options *o, const directory_id *displaced)
+/* ---- a stop ---- */
+
+/* Any data directory may take an empty log. The deletion of its segments must be durable first. */
+static void disown_if_empty(env *e, const char *log_dir)
 {
+    autofree char *path = xprintf("%s/" LOG_OWNER_FILE, log_dir);
+    names all = {0};
+    if (env_list(e, log_dir, note_log_file, &all, NULL) == 0 && !all.n &&
+        env_sync_dir(e, log_dir, NULL) == 0)
+        env_unlink(e, path, NULL);
+    names_done(&all);
+}
+
+void ownership_release_log(env *e, const storage_options *o, const directory_id *displaced)
+{
+    const char *dir = o->commitlog_dir;
     directory_id own;
-    if (*displaced->text && read_id(e, o->commitlog_dir, LOG_OWNER_FILE, &own, NULL) == 0 &&
-        set_aside(e, o->commitlog_dir, &own, displaced, NULL) >= 0)
-        take_back(e, o->commitlog_dir, displaced, NULL);
+    if (!*displaced->text)
+        disown_if_empty(e, dir);
+    else if (read_id(e, dir, LOG_OWNER_FILE, &own, NULL) == 0 &&
+             set_aside(e, dir, &own, displaced, NULL) >= 0)
+        take_back(e, dir, displaced, NULL);
 }

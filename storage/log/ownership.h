@@ -15,6 +15,7 @@
 #include "storage/core/parts.h"
 
 #define DATA_ID_FILE "DIRECTORY_ID"
+#define LOG_OWNER_FILE "OWNER"
 
 /* Gives a data directory its id, before it gets its first manifest. One that already has tables was
  * restored, and becomes the owner of the present log. */
@@ -23,5 +24,6 @@ int ownership_name_directory(env *e, const storage_options *o, bool has_tables, 
  * another log aside, *ret_displaced becomes that log's owner. */
 int ownership_claim_log(env *e, const storage_options *o, directory_id *ret_displaced,
                         err_info *err);
-/* After a start that has failed: puts back the log that it has set aside, if any. */
-void ownership_return_log(env *e, const storage_options *o, const directory_id *displaced);
+/* Call this once the log is closed. It puts back the log that a failed start has set aside, if any,
+ * and leaves nothing of an empty log. */
+void ownership_release_log(env *e, const storage_options *o, const directory_id *displaced);

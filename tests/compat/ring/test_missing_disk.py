@@ -1,4 +1,4 @@
-"""A node starts with its commit log, but without its data disk."""
+"""A node starts without its data disk, or without a part of its commit log."""
 import contextlib
 import pathlib
 import shutil
@@ -6,6 +6,7 @@ import shutil
 import pytest
 
 from conftest import Node, require_program
+from console_client import get
 from hinted_rings import own_rows, write
 from rings import PATIENCE_S, Ring, execute, nodetool
 
@@ -94,6 +95,23 @@ def test_a_node_whose_data_was_deleted_on_purpose_starts_empty(killed):
     shutil.rmtree(kept)
     assert keys_of(killed.start()) == {1000}
     assert warnings_of_kept_logs(killed) == 1
+
+
+def test_a_single_node_reports_a_lost_segment(killed):
+    nodetool(killed.start(), 'flush')
+    with session_of(killed) as session:
+        write(session, {1000}, CL.ONE, 'ks.t')
+    nodetool(killed, 'flush', 'system')  # which syncs the log
+    killed.kill()
+    segments = list(pathlib.Path(killed.dir, 'commitlog').glob('CommitLog-*.log'))
+    for segment in segments:
+        segment.write_bytes(segment.read_bytes()[:24] + bytes(24) + segment.read_bytes()[48:])
+    killed.launch()
+    assert killed.process.wait(PATIENCE_S) == 1 and 'commit log segment' in killed.log()
+    for segment in segments:
+        segment.unlink()
+    assert keys_of(killed.start()) == ROWS
+    assert [r['keyspaces'] for r in get(killed, 'diagnosis')['reasons'] if r['kind'] == 'rows_lost'] == [['ks']]
 
 
 def test_copied_sstables_take_over_the_log(killed):

@@ -263,7 +263,7 @@ static void visit_log(void *arg, const char *name)
     store *st = arg;
     uint64_t id;
     int end = 0;
-    if (strncmp(name, "Buffer-", strlen("Buffer-")) == 0)
+    if (strncmp(name, "Buffer-", strlen("Buffer-")) == 0 || strcmp(name, LOG_OWNER_FILE) == 0)
         return;
     if (st->lies && strcmp(name, "DAMAGED") == 0) /* a corrupt read has stopped a start */
         return;
