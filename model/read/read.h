@@ -175,8 +175,8 @@ int read_result_decode(bytes encoded, arena *a, read_result *ret, err_info *e);
  * tombstones are cut and what they cover besides what was asked for and answered, nor rows and
  * partitions without content. Results must be as storage and read_result_merge give them to
  * the command: rows normalized, without what the partition's deletion and range tombstones cover.
- * An expired cell counts as the tombstone that a compaction makes of it. Answers that have `more`
- * and equal digests end at the same place. */
+ * An expired cell counts as the tombstone that a compaction makes of it. With READ_END_TOLD,
+ * answers that have `more` and equal digests end at the same place. */
 void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16]);
 
 /* Sets the end of one replica's answer whose digest is also that of the others. What follows a

@@ -148,7 +148,7 @@ static void digest_end(buf *out, const read_command *c, const read_result *r, bo
     const partition *p = &r->partitions[r->n_partitions - 1];
     const row *last = p->n_rows && !r->partition_finished ? p->rows[p->n_rows - 1] : NULL;
     const bool ends_at_content = has_content && !(last && row_is_empty(last));
-    if ((c->max_bytes & READ_END_TOLD && r->live_rows < c->limit) || !ends_at_content)
+    if (r->live_rows < c->limit || !ends_at_content)
         buf_u8(out, r->partition_finished ? 'f' : 'm');
     if (ends_at_content)
         return;
@@ -164,7 +164,7 @@ void read_result_digest(const read_command *c, const read_result *r, uint8_t ret
     for (uint32_t i = 0; i < r->n_partitions; i++)
         has_content = digest_partition(
             &d, &r->partitions[i], r->more && !r->partition_finished && i + 1 == r->n_partitions);
-    if (r->more && r->n_partitions)
+    if (c->max_bytes & READ_END_TOLD && r->more && r->n_partitions)
         digest_end(&d.content, c, r, has_content);
     hash_xxh128(buf_view(&d.content), ret);
     buf_done(&d.content);

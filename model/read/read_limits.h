@@ -6,7 +6,7 @@
 #pragma once
 #include "model/read/read.h"
 
-/* A bit of max_bytes: the digest says whether the answer ended by its size. Every read that
+/* A bit of max_bytes: the digest says where and why the answer ended. Every read that
  * compares digests sets it (coordinator/read/replica_read.c). */
 enum { READ_END_TOLD = 1 };
 

@@ -325,7 +325,8 @@ static void test_merge_equals_all(void **state)
 /* An index page that ends at a stale entry has an empty row or partition there. */
 static void test_pages_that_end_apart_differ(void **state)
 {
-    const read_command c = {.limit = 1, .partition_limit = UINT32_MAX, .now_s = NOW};
+    const read_command c = {
+        .limit = 1, .partition_limit = UINT32_MAX, .max_bytes = READ_END_TOLD, .now_s = NOW};
     const char *const ends[][2] = {{"a", "1"}, {"a", "2"}, {"b", "1"}, {"a", NULL}, {"b", NULL}};
     uint8_t digests[ARRAY_LEN(ends)][16];
     (void)state;
