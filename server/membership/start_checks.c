@@ -298,6 +298,21 @@ static int co_fn record_losses(const safeguards *s, range_cause cause, err_info 
     return r < 0 ? r : holdings_save(c, err);
 }
 
+/* A single node has no replica from which to fetch the writes of a damaged segment. */
+static int co_fn record_lost_segment(const safeguards *s, err_info *err)
+{
+    const node *n = s->node;
+    if (s->is_restored || !storage_get_losses(n->storage).had_damaged_log)
+        return 0;
+    log_warn(n->home->log, "The commit log was damaged, and no other node has the lost writes");
+    schema *all = coordinator_schema(n->coordinator, n->home);
+    for (unsigned i = 0; i < all->n_tables; i++)
+        losses_add(n->coordinator, all->tables[i], 0);
+    schema_unref(all);
+    return holdings_save(n->coordinator, err);
+}
+
+/* Checks a node that has been in a ring, and records what it has lost since. */
 static int co_fn check_member(safeguards *s, bytes stored_address, arena *a, err_info *err)
 {
     int r = check_host_id(s, stored_address, a, err);
@@ -307,6 +322,8 @@ static int co_fn check_member(safeguards *s, bytes stored_address, arena *a, err
     range_cause cause = 0;
     if (gossip_size(gossiper_state(s->node->gossiper)) > 1)
         r = check_losses(s, &cause, err);
+    else if ((r = record_lost_segment(s, err)) < 0)
+        return r;
     if (r == 0)
         r = check_data(s, a, err);
     if (r < 0 && !s->is_restored && cause != CAUSE_LOST_WRITES)

@@ -30,6 +30,7 @@ static const struct {
     {"gossip/disable", "stop gossip"},
     {"ssl/reload", "reload its certificates"},
     {"auth/forget", "clear its caches of roles and permissions"},
+    {"diagnosis/accept-loss", "accept the loss of rows"},
     {"drain", "drain"},
     {"stop", "stop"},
     {"samples/schedule", "schedule the sampling of partitions"},
