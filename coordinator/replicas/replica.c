@@ -216,6 +216,16 @@ int co_fn replica_read(coordinator *c, request *rq, const read_command *cmd, rea
     return r;
 }
 
+/* Storage reads a dropped table as empty, but its coordinator may not know of the DROP yet. An
+ * index read has several steps, so it can also have found a part of the rows. */
+static int check_not_dropped(coordinator *c, request *rq, const read_command *cmd)
+{
+    if (schema_table_by_id(current_schema(c, rq->env), &cmd->table) ||
+        !storage_was_dropped(c->storage, &cmd->table))
+        return 0;
+    return err_set(rq->err, ERR_INVALID, "The table was dropped during the read");
+}
+
 int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *cmd, consistency cl,
                                read_result **ret)
 {
@@ -227,7 +237,8 @@ int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *
     rq->is_replica_read = true;
     r = replica_read(c, rq, cmd, ret);
     rq->is_replica_read = false;
-    return r;
+    const bool may_lack_rows = r == 0 && (!(*ret)->n_partitions || cmd->index.value.p);
+    return may_lack_rows ? check_not_dropped(c, rq, cmd) : r;
 }
 
 /* ---- what coordinators ask ---- */

@@ -11,6 +11,7 @@ unit_programs += {'coordinator': {
     'decommission': ['test_decommission.c'],
     'failed-changes': ['test_failed_changes.c'],
     'default-role': ['test_default_role.c'],
+    'dropped-reads': ['test_dropped_reads.c'],
     'failed-joins': ['test_failed_joins.c'],
     'full-leaders': ['test_full_leaders.c'],
     'gather': ['test_gather.c'],
