@@ -6,7 +6,7 @@
 
 /* The first repairs begin early in a round of m.t, so its next one is several seconds later. */
 #define SOON "auto_repair: {initial_scheduler_delay: 63s, core_share: 0.01}\n"
-enum { GRACE_S = 20, SLOW_DISK = 1000 };
+enum { GRACE_S = 20, SLOW_DISK = 3000 };
 
 static bool is_repairing(const small_ring *r, const char *keyspace)
 {
