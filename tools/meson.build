@@ -1,6 +1,6 @@
 stress_lib = static_library('stress', 'stress/histogram.c', 'stress/native.c', 'stress/own_node.c',
   'stress/pauses.c', 'stress/redis.c', 'stress/run.c', 'stress/scaling.c', 'stress/statements.c', 'stress/thrift.c',
-  'stress/zipfian.c', include_directories: inc, dependencies: [runtime_uv, native, proto_thrift, libm, jansson])
+  'stress/values.c', 'stress/zipfian.c', include_directories: inc, dependencies: [runtime_uv, native, proto_thrift, libm, jansson])
 stress = declare_dependency(link_with: stress_lib, dependencies: [runtime_uv, native, proto_thrift],
   include_directories: inc)
 stress_exe = executable('ilion-stress', 'stress/main.c', include_directories: inc, c_args: quick_build, dependencies: [stress],

@@ -36,6 +36,7 @@ static const char usage[] =
     "  -s             keys in sequence instead of at random\n"
     "  -z             keys follow YCSB's Zipfian distribution\n"
     "  -u             each write has another value (else each connection repeats one)\n"
+    "  -j             like -u, but the values are JSON documents instead of random letters\n"
     "  -v BYTES       size of values (100)\n"
     "  -b N           columns that each write sets by one batch_mutate (Thrift; else insert), or "
     "statements of a batch (10)\n"
@@ -186,6 +187,9 @@ static int parse_option(int c, stress_options *o)
     case 'z':
         o->zipfian = true;
         return 0;
+    case 'j':
+        o->json_values = o->distinct_values = true;
+        return 0;
     case 'u':
         o->distinct_values = true;
         return 0;
@@ -226,6 +230,8 @@ static const char *find_conflict(const stress_options *o)
         return "-i does not apply to counter and collections";
     if (o->kind == STRESS_TRANSFER && (o->conditional || o->keys < 2))
         return "transfer needs at least two keys, and -i does not apply to it";
+    if (o->json_values && o->value_bytes < JSON_VALUE_MIN_BYTES)
+        return "-j needs values of at least 16 bytes";
     if (o->rows && o->kind != STRESS_SERIES)
         return "-R applies only to series";
     return o->sequential && o->zipfian ? "-s and -z exclude each other" : NULL;
@@ -238,7 +244,7 @@ static int parse_load(int argc, char **argv, stress_options *o)
         return bad("specify write, read, mixed, scan, series, counter, collections, batch, "
                    "transfer or scaling",
                    NULL);
-    for (int c; (c = getopt(argc, argv, "H:P:p:c:q:n:d:r:k:sv:m:l:f:b:R:ixQwzu")) >= 0;)
+    for (int c; (c = getopt(argc, argv, "H:P:p:c:q:n:d:r:k:sv:m:l:f:b:R:ixQwzuj")) >= 0;)
         if (parse_option(c, o) < 0)
             return bad("not understood", optarg);
     return 0;

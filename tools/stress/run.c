@@ -29,15 +29,11 @@ static uint64_t next_key(stress_run *r, bool write)
     return o->zipfian ? zipfian_key(env_random(r->env), o->keys) : env_random(r->env) % o->keys;
 }
 
-static const uint8_t *next_value(stress_run *r)
-{
-    return r->values + env_random(r->env) % STRESS_VALUE_POOL;
-}
-
 bytes stress_value(const stress_connection *c)
 {
     const stress_options *o = c->run->o;
-    return bytes_of(o->distinct_values ? next_value(c->run) : c->value, o->value_bytes);
+    return bytes_of(o->distinct_values ? value_pool_draw(&c->run->values, c->run->env) : c->value,
+                    o->value_bytes);
 }
 
 static bool is_write(stress_run *r)
@@ -170,7 +166,7 @@ static void connection_init(stress_run *r, stress_connection *c, unsigned index)
     c->slots = xzalloc(n * sizeof *c->slots);
     c->free_tags = xzalloc(n * sizeof *c->free_tags);
     c->order = xzalloc(n * sizeof *c->order);
-    c->value = next_value(r);
+    c->value = value_pool_draw(&r->values, r->env);
     for (unsigned i = 0; i < n; i++)
         c->free_tags[c->n_free++] = (uint16_t)i;
     arena_init(&c->arena, 4096);
@@ -317,7 +313,7 @@ static stress_run *run_free(stress_run *r)
         if (r->connections[i].slots)
             connection_done(&r->connections[i]);
     free(r->connections);
-    free(r->values);
+    value_pool_done(&r->values);
     pauses_free(r->pauses);
     free(r);
     return NULL;
@@ -328,9 +324,7 @@ static stress_run *run_new(env *e, const stress_options *o)
     stress_run *r = xzalloc(sizeof *r); /* too large for a coroutine's stack */
     *r = (stress_run){.o = o, .env = e};
     r->connections = xzalloc(o->connections * sizeof *r->connections);
-    r->values = xmalloc(STRESS_VALUE_POOL + o->value_bytes);
-    for (size_t i = 0; i < STRESS_VALUE_POOL + o->value_bytes; i++)
-        r->values[i] = (uint8_t)('a' + env_random(e) % 26);
+    value_pool_init(&r->values, e, o->value_bytes, o->json_values);
     co_event_init(&r->finished);
     return r;
 }

@@ -12,6 +12,7 @@
 #include "runtime/env.h"
 #include "tools/stress/histogram.h"
 #include "tools/stress/pauses.h"
+#include "tools/stress/values.h"
 
 typedef enum stress_kind {
     STRESS_WRITE,
@@ -24,8 +25,6 @@ typedef enum stress_kind {
     STRESS_BATCH,       /* batches on one partition, and reads of all its rows */
     STRESS_TRANSFER,    /* transactions that move money between two accounts */
 } stress_kind;
-
-enum { STRESS_VALUE_POOL = 1 << 20 }; /* bytes of text from which distinct values are cut */
 
 typedef struct stress_wire stress_wire;
 
@@ -42,6 +41,7 @@ typedef struct stress_options {
     bool zipfian;         /* random keys are skewed */
     size_t value_bytes;
     bool distinct_values; /* else each connection always writes the same value */
+    bool json_values;     /* else random letters */
     unsigned columns;     /* of a batch_mutate, or the statements of a batch; 0: not given */
     unsigned rows;        /* that a read of a series returns */
     consistency cl;
@@ -86,7 +86,7 @@ typedef struct stress_run {
     stress_connection *connections;
     unsigned open;
     bool awake; /* a coroutine keeps the loop turning */
-    uint8_t *values;
+    value_pool values;
     int64_t last_append_us; /* series: the clustering value of the latest row */
     uint64_t sent, answered, failed;
     int64_t started_us, until_us;

@@ -1,5 +1,6 @@
 """ilion-stress: the loads that the benchmarks rely on do what their names say."""
 import collections
+import json
 import pathlib
 import subprocess
 
@@ -30,6 +31,15 @@ def test_series_appends_expiring_rows_with_zipfian_keys(node, session):
     assert len({r.value for r in rows}) > 9000
     first, second = (n for _, n in collections.Counter(r.key for r in rows).most_common(2))
     assert 250 < first < 510 and 100 < second < 290  # 3.8 % and 1.9 %, within 6 standard deviations
+
+
+@pytest.mark.parametrize('size', [16, 1000, 5000])
+def test_json_values_are_documents_of_the_given_size(node, session, size):
+    assert stress(node, 'write', '-s', '-n', 50, '-k', 50, '-j', '-v', size).returncode == 0
+    values = [row.value for row in session.execute('SELECT value FROM stress.standard')]
+    assert len(values) == 50 and all(len(value) == size and json.loads(value)['version'] == 1 for value in values)
+    assert size == 16 or len(set(values)) > 40
+    assert 'at least 16 bytes' in stress(node, 'write', '-j', '-v', 15).stderr
 
 
 def test_scan_inserts_only_new_keys(node, session):
