@@ -106,6 +106,7 @@ void config_derive_from_machine(config *c, const config_host *h)
         cores = c->available_processors;
     if (c->worker_threads < 1)
         c->worker_threads = clamp(1, cores, CORES_MAX);
+    c->memory_bytes = memory;
     if (memory < 1024 * MIB && !h->memory)
         c->memory_ceiling_bytes = memory - at_most(memory / 4, 128 * MIB);
     derive_background_work(c, memory, scale_of(c, memory));

@@ -81,6 +81,7 @@ typedef struct storage_options {
     uint32_t sync_period_ms;        /* periodic: how often; batch/group: window */
     uint64_t segment_bytes;         /* a value over half of it is ERR_TOO_LARGE */
     uint64_t commitlog_total_bytes; /* flush the oldest when exceeded */
+    uint64_t memory_bytes;          /* the node's, with the kernel's cache; 0: unknown */
     uint64_t memtable_bytes;        /* global budget, not exceeded */
     /* The fraction of the budget at which the largest memtable is flushed; 0: default. */
     double memtable_cleanup;
