@@ -169,6 +169,16 @@ void lru_cache_put_unused(lru_cache *c, cached *x)
     insert(c, x, false);
 }
 
+void lru_cache_remove(lru_cache *c, bytes key)
+{
+    shard *s = cache_shard_of(c, key);
+    pthread_mutex_lock(&s->lock);
+    cached *x = map_get(&s->by_key, key);
+    if (x)
+        drop(s, x);
+    pthread_mutex_unlock(&s->lock);
+}
+
 static bool begins_with(bytes key, bytes beginning)
 {
     return key.n >= beginning.n && memcmp(key.p, beginning.p, beginning.n) == 0;

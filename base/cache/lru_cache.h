@@ -45,6 +45,7 @@ void lru_cache_put(lru_cache *c, cached *x);
 void lru_cache_put_unused(lru_cache *c, cached *x);
 void cached_unref(cached *x); /* NULL is fine */
 
+void lru_cache_remove(lru_cache *c, bytes key);
 /* Removes all items whose keys have the prefix `beginning`. */
 void lru_cache_clear(lru_cache *c, bytes beginning);
 

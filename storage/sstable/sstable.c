@@ -447,6 +447,9 @@ sstable *sstable_unref(sstable *t)
     if (attached)
         attached->release(attached, t->obsolete);
     recent_runs_free(t);
+    const sstable_index *index = t->index;
+    if (t->obsolete && index)
+        table_uncache_blocks(index->content.table);
     index_free(t->index);
     page_cache_free(t->own_pages);
     sstable_close_file(t);

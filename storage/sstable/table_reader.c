@@ -314,6 +314,15 @@ block *table_cached_block(const table_reader *t, uint32_t i)
     return found ? container_of(found, block, cached) : NULL;
 }
 
+void table_uncache_blocks(const table_reader *t)
+{
+    lru_cache *cache = t->in.cache;
+    if (!cache || !lru_cache_is_on(cache) || lru_cache_is_full(cache))
+        return;
+    for (uint64_t id[2] = {t->in.id, 0}; id[1] < t->blocks; id[1]++)
+        lru_cache_remove(cache, bytes_of(id, sizeof id));
+}
+
 int table_place_block(const table_reader *t, page_hold *h, uint32_t i, block_place *ret,
                       err_info *err)
 {

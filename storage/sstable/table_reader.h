@@ -73,6 +73,9 @@ typedef struct block_read {
 /* Returns NULL if the block is not in the cache; table_place_block and table_read_block then read
  * it. */
 block *table_cached_block(const table_reader *t, uint32_t i);
+/* Frees the cached blocks of a file that is being deleted, so that a large cache does not fill up
+ * with them. A full cache evicts them by itself. */
+void table_uncache_blocks(const table_reader *t);
 int co_fn table_place_block(const table_reader *t, page_hold *h, uint32_t i, block_place *ret,
                             err_info *err);
 int co_fn table_read_block(const table_reader *t, const block_read *q, block **ret, err_info *err);

@@ -1,6 +1,7 @@
 /* What the key cache and the row cache take from reads, when they are asked, and how they come back
  * after a restart. That answers are right with them is the matter of tests/sim/storage. */
 #include "storage/cache/head.h"
+#include "storage/files/files.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/read/caches.h"
 #include "storage/storage.h"
@@ -244,6 +245,30 @@ static void deletions_leave_the_hot_rows_of_other_tables(void **state)
     on_node(deletions_main);
 }
 
+static void deleted_files_main(void *arg)
+{
+    node *n = arg;
+    n->o.block_cache_bytes = 64 << 20;
+    open_main(n);
+    check(n->result == 0);
+    uint64_t first_bytes = 0;
+    for (int round = 0; round < 10; round++) {
+        fill(n, &TABLE, 200);
+        check(count_all(n, &TABLE) == 200);
+        first_bytes = round ? first_bytes : files_cached_bytes(n->s);
+        check(files_cached_bytes(n->s) < 2 * first_bytes);
+        check(storage_truncate(n->s, &TABLE, &n->err) == 0);
+        env_sleep_us(n->e, 1000000);
+    }
+    close_main(n);
+}
+
+static void blocks_of_deleted_files_leave_the_cache(void **state)
+{
+    (void)state;
+    on_node(deleted_files_main);
+}
+
 static void rows_come_from_memory(void **state)
 {
     (void)state;
@@ -393,6 +418,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rows_come_from_memory),
+        cmocka_unit_test(blocks_of_deleted_files_leave_the_cache),
         cmocka_unit_test(deletions_leave_the_hot_rows_of_other_tables),
         cmocka_unit_test(first_rows_answer_limits),
         cmocka_unit_test(keys_tell_files),
