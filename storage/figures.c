@@ -31,7 +31,8 @@ static void add_sstable(sstable *x, storage_table_stats *ret)
         ret->max_partition_bytes = st->max_partition_bytes;
 }
 
-static void add_sstables(const table_version *v, storage_table_stats *ret)
+/* Returns the uncompressed size of their rows. */
+static uint64_t add_sstables(const table_version *v, storage_table_stats *ret)
 {
     uint64_t data_bytes = 0, compressed = 0, uncompressed = 0;
     ret->sstables = v->n_sstables;
@@ -45,8 +46,7 @@ static void add_sstables(const table_version *v, storage_table_stats *ret)
         uncompressed += st->data_bytes;
     }
     ret->compression_ratio = uncompressed ? (double)compressed / (double)uncompressed : -1;
-    if (ret->partitions_estimate)
-        ret->mean_partition_bytes = data_bytes / ret->partitions_estimate;
+    return data_bytes;
 }
 
 /* NULL: that worker has not used the table. */
@@ -72,12 +72,19 @@ void storage_stats(storage *s, const uuid *table, storage_table_stats *ret)
     if (!t)
         return;
     table_version *v = table_version_ref(t);
-    add_sstables(v, ret);
+    uint64_t data_bytes = add_sstables(v, ret);
     ret->unreadable_sstables += unopened_count(t);
     for (unsigned i = 0; i < v->n_memtables; i++) {
-        ret->memtable_bytes += atomic_load(&v->memtables[i]->bytes);
-        ret->memtable_rows += memtable_rows(v->memtables[i]);
+        memtable *m = v->memtables[i];
+        ret->memtable_bytes += m->bytes;
+        ret->memtable_rows += memtable_rows(m);
+        if (pressure_exceeds_base(s, m->bytes)) { /* too much to leave out of the estimates */
+            ret->partitions_estimate += memtable_count_partitions(m);
+            data_bytes += m->bytes;
+        }
     }
+    if (ret->partitions_estimate)
+        ret->mean_partition_bytes = data_bytes / ret->partitions_estimate;
     table_version_unref(v);
     ret->live_bytes += ret->attached_bytes;
     ret->total_bytes = ret->live_bytes;

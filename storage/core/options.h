@@ -83,6 +83,9 @@ typedef struct storage_options {
     uint64_t commitlog_total_bytes; /* flush the oldest when exceeded */
     uint64_t memory_bytes;          /* the node's, with the kernel's cache; 0: unknown */
     uint64_t memtable_bytes;        /* global budget, not exceeded */
+    /* The smaller budget that memtables return to when they are old, and that a table with a vector
+     * index keeps (flush/pressure.h). 0: memtable_bytes. */
+    uint64_t memtable_base_bytes;
     /* The fraction of the budget at which the largest memtable is flushed; 0: default. */
     double memtable_cleanup;
     unsigned flush_writers; /* the number of concurrent flushes; 0 means 1 */

@@ -12,6 +12,7 @@
 #include "storage/log/commitlog.h"
 
 enum { RETRY_MAX_S = 60, LOOK_AGAIN_US = 10000 };
+enum { OLD_US = 600000000, BASE_POLL_US = 1000000 };
 
 /* Not being flushed, and not resting after a failure. */
 static bool is_free(storage *s, const storage_table *t)
@@ -79,6 +80,32 @@ static storage_table *overdue(storage *s)
     return t;
 }
 
+/* A vector search reads all rows of a memtable, and a scan of the batch log all its tombstones. */
+static bool counts_toward_base(const storage *s, const storage_table *t)
+{
+    return t->has_graphs || t->priority == PRIORITY_TRANSIENT ||
+           t->flushing->since + OLD_US <= env_mono_us(s->env);
+}
+
+/* The table with the largest of the memtables that the base budget is for, if they exceed the size
+ * at which that budget has a flush. */
+static storage_table *beyond_base(storage *s)
+{
+    if (!pressure_exceeds_base(s, pressure_used_bytes(s)))
+        return NULL;
+    storage_table *best = NULL;
+    size_t most = 0, sum = 0;
+    for (storage_table *t = NULL; (t = table_next(s, t));) {
+        if (!counts_toward_base(s, t) || !is_free(s, t))
+            continue;
+        const size_t n = t->version->memtables[0]->bytes;
+        sum += n;
+        best = n > most ? t : best;
+        most = n > most ? n : most;
+    }
+    return pressure_exceeds_base(s, sum) ? best : NULL;
+}
+
 /* Asked when a write wakes the flushers, and again when they choose a table. */
 static bool is_due_early(void)
 {
@@ -101,7 +128,9 @@ static storage_table *next_to_flush(storage *s, bool *ret_for_memory)
         t = largest_active(s);
     if (!t)
         t = left_behind(s);
-    return t ? t : overdue(s);
+    if (!t)
+        t = overdue(s);
+    return t ? t : beyond_base(s);
 }
 
 static void co_fn flush_one(storage *s, storage_table *t, bool for_memory)
@@ -134,9 +163,11 @@ static int64_t due_at(const storage_table *t)
     return at > t->flushing->retry_at ? at : t->flushing->retry_at;
 }
 
+/* Writes wake the flushers only for the whole budget, so they poll for beyond_base(). */
 static int64_t next_by_clock(storage *s)
 {
-    int64_t at = NO_DEADLINE;
+    const bool has_base = pressure_exceeds_base(s, s->o.memtable_bytes);
+    int64_t at = has_base ? env_mono_us(s->env) + BASE_POLL_US : NO_DEADLINE;
     for (storage_table *t = NULL; (t = table_next(s, t));) {
         int64_t due = due_at(t);
         if (due < at && !t->flushing->lock.held)

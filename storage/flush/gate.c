@@ -1,5 +1,6 @@
 /* gate.c: writers are held up when memory is short, or when compactions cannot keep up. See
  * pressure.h. */
+#include <math.h>
 #include <sys/param.h>
 
 #include "storage/flush/flush_internal.h"
@@ -7,14 +8,17 @@
 
 #define SLOW_FROM 0.25 /* of the way: a pause costs a request more than its time */
 
-enum { MOST_PAUSE_US = 5000, GIVE_UP_US = 10000000, LOOK_AGAIN_US = 100000 };
-enum { HELD_PER_POOLED_PAUSE = 8, POOLED_PAUSE_MAX_US = 50000 };
+enum { FULL_PAUSE_US = 5000, PAUSE_DOUBLINGS = 4, GIVE_UP_US = 10000000, LOOK_AGAIN_US = 100000 };
+enum { HELD_PER_POOLED_PAUSE = 32, POOLED_PAUSE_MAX_US = 50000 };
 
-/* 0: write on. */
-static int64_t pause_at(double level)
+/* Returns the pause for a pressure_pace. Beyond 1 it doubles in equal steps, so that it also slows
+ * clients with many writes in flight. */
+static int64_t pause_at(double pace)
 {
-    double beyond = level > SLOW_FROM ? (level - SLOW_FROM) / (1 - SLOW_FROM) : 0;
-    return (int64_t)(beyond * beyond * MOST_PAUSE_US);
+    if (pace > 1)
+        return (int64_t)(exp2((pace - 1) * PAUSE_DOUBLINGS) * FULL_PAUSE_US);
+    double beyond = pace > SLOW_FROM ? (pace - SLOW_FROM) / (1 - SLOW_FROM) : 0;
+    return (int64_t)(beyond * beyond * FULL_PAUSE_US);
 }
 
 static int cannot_flush(const storage *s, int why, err_info *err)
@@ -106,8 +110,8 @@ static int64_t current_pause_us(const storage *s, const request *rq, int backlog
     if (rq->has_paused || rq->may_use_reserve)
         return 0;
     const int64_t pause_us = MAX(backlog_us, s->flushing->pause_us);
-    const double level = pressure_level(&s->flushing->pressure);
-    return level < 1 ? MAX(pause_us, pause_at(level)) : pause_us;
+    const int64_t memory_us = pressure_is_full(s) ? 0 : pause_at(pressure_pace(s));
+    return MAX(pause_us, memory_us);
 }
 
 static bool is_open(const struct flushing *f)

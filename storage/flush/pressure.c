@@ -1,5 +1,9 @@
 /* pressure.c: how full the memory for memtables is. See pressure.h. */
+#include <math.h>
+
 #include "storage/flush/flush_internal.h"
+
+#define END_SHARE 0.25 /* of the memory above full_at */
 
 void pressure_init(pressure *p, const storage_options *o)
 {
@@ -33,6 +37,8 @@ uint64_t pressure_scale(const pressure *p, uint64_t bound)
     return gone >= all ? 0 : (uint64_t)((double)bound * (double)(all - gone) / (double)all);
 }
 
+/* Returns the position of the unflushed bytes between flush_at (0) and full_at (1). Also returns 1
+ * if all memory is in use. */
 double pressure_level(const pressure *p)
 {
     uint64_t all = pressure_used(p);
@@ -57,15 +63,39 @@ bool pressure_is_full(const storage *s)
     return pressure_level(&s->flushing->pressure) >= 1;
 }
 
+double pressure_pace(const storage *s)
+{
+    const pressure *p = &s->flushing->pressure;
+    if (!atomic_load_explicit(&s->flushing->pending, memory_order_relaxed))
+        return pressure_level(p);
+    const uint64_t stuck = pressure_stuck(p);
+    const double flush_at = (double)pressure_scale(p, p->flush_at);
+    const double full_at = (double)pressure_scale(p, p->full_at);
+    const double above = fmax((double)minus(p->most, stuck) - full_at, 1);
+    const double sealed = fmax((double)minus(p->memory.sealed, stuck), 1);
+    const double credit = (double)p->memory.written * fmin(above * (1 - END_SHARE) / sealed, 1);
+    const double ahead = (double)minus(pressure_used(p), stuck) - credit;
+    if (ahead >= full_at)
+        return 1 + fmin((ahead - full_at) / (above * END_SHARE), 1);
+    return ahead > flush_at ? (ahead - flush_at) / (full_at - flush_at) : 0;
+}
+
 bool pressure_is_felt(const storage *s)
 {
     const pressure *p = &s->flushing->pressure;
-    return atomic_load_explicit(&p->awaited, memory_order_relaxed) || pressure_level(p) > 0;
+    return atomic_load_explicit(&p->awaited, memory_order_relaxed) || pressure_pace(s) > 0;
 }
 
 void pressure_await(storage *s, bool on)
 {
     atomic_store(&s->flushing->pressure.awaited, on);
+}
+
+bool pressure_exceeds_base(const storage *s, uint64_t bytes)
+{
+    const uint64_t base = s->o.memtable_base_bytes;
+    return base && base < s->o.memtable_bytes &&
+           (double)bytes > (double)base * s->o.memtable_cleanup;
 }
 
 uint64_t pressure_used_bytes(const storage *s)

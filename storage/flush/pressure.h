@@ -1,12 +1,18 @@
 /* pressure.h: keeps memtables and commit log within their budgets.
  *
- * The memtables that take writes may grow to flush_at together; then the largest is flushed. While
- * one is being flushed its memory is taken, but what of it is in the file already counts as free,
- * for it soon will be: unflushed = used - written. From flush_at unflushed bytes on the flush
- * hurries (env_give_way); from a quarter of the way to full_at = budget - flush_at writers pause,
- * longer and longer; from full_at on they go one by one, as fast as the flush makes room. What is
- * being flushed takes about flush_at, so all of it together stays within the budget, and writers
- * are held up by the pace of the flush, not until its end.
+ * The memtables that take writes may grow to flush_at together; then the largest is flushed. What a
+ * flush has written counts as free, because it soon will be: unflushed = used - written. From
+ * full_at = budget - flush_at unflushed bytes on, writes go one by one, as fast as the flush makes
+ * room. They stop if the whole budget is in use.
+ *
+ * A flush frees its memory only at its end, so such a stop could last for seconds. Pauses slow the
+ * writes before that (pressure_pace): they spread three quarters of the memory above full_at over
+ * the flush, however large it is. The last quarter is for its end, which syncs the files and builds
+ * their indexes.
+ *
+ * A budget above memtable_base_bytes is for bursts of writes. Memtables that are ten minutes old
+ * return to that base, so that snapshots, estimates and tombstone purges do not wait for them for
+ * long. Tables with a vector index, the batch log and the Paxos state keep it always.
  *
  * A table whose flushes fail keeps its memory. The others share what is left, by the same rules;
  * writes to it are refused when it has taken a part that they cannot do without.
@@ -22,10 +28,15 @@
 /* ---- how full it is: pressure.c ---- */
 memtable_budget *pressure_budget(struct flushing *f); /* of all memtables */
 bool pressure_is_full(const storage *s);
-bool pressure_is_felt(const storage *s); /* flushes hurry, or writers wait */
+/* Returns how far the writes are ahead of the flushes: 0 at flush_at, 1 at full_at, and 2 when only
+ * the end of a flush can make room. */
+double pressure_pace(const storage *s);
+bool pressure_is_felt(const storage *s); /* flushes hurry (env_give_way) */
 /* Sets whether a caller is waiting for all flushes while no writes arrive. Flushes then also run at
  * full speed. */
 void pressure_await(storage *s, bool on);
+/* Whether the budget is above its base, which would have a flush at so many bytes of memtables. */
+bool pressure_exceeds_base(const storage *s, uint64_t bytes);
 uint64_t pressure_used_bytes(const storage *s);
 /* The part of the used bytes that is not yet written to a file. */
 uint64_t pressure_unwritten_bytes(const storage *s);

@@ -377,6 +377,144 @@ static void standing_request(void **state)
     run(due_while_it_rests, 1);
 }
 
+/* ---- a large budget ---- */
+
+static void write_until(node *n, const uuid *table, uint64_t bytes)
+{
+    for (uint32_t i = 0; in_memory(n) < bytes; i++)
+        check(write_key(n, table, i, 8 * KIB) == 0);
+}
+
+typedef struct slow_flush {
+    node *node;
+    bool has_ended;
+    uint32_t writes;
+    int64_t longest_us;
+} slow_flush;
+
+static void write_beside_flush(void *arg)
+{
+    slow_flush *f = arg;
+    node *n = f->node;
+    while (!f->has_ended) {
+        const int64_t began_us = env_mono_us(n->e);
+        check(write_key(n, &TABLE, f->writes++, 4 * KIB) == 0);
+        const int64_t took_us = env_mono_us(n->e) - began_us;
+        f->longest_us = took_us > f->longest_us ? took_us : f->longest_us;
+        env_sleep_us(n->e, 100);
+    }
+    n->writers--;
+}
+
+static void flush_the_table(void *arg)
+{
+    node *n = arg;
+    check(storage_flush(n->s, &TABLE, &(err_info){0}) == 0);
+    n->writers--;
+}
+
+/* A simulated flush takes no time. So the test keeps the flush waiting, and reports progress in its
+ * place: six seconds of writing, and two of syncing. */
+static void flush_slowly(void *arg)
+{
+    enum { WRITERS = 4, STEPS = 600, STEP_US = 10000, SYNC_US = 2000000 };
+    node *n = arg;
+    n->o.memtable_bytes = n->o.commitlog_total_bytes = 64 * MIB;
+    node_open(n);
+    const storage_table_options o = storage_table_defaults();
+    storage_set_table(n->s, &TABLE, &o); /* or its writes count as essential, and never pause */
+    storage_table *t = table_get(n->s, &TABLE);
+    flush_lock(n->s, t);
+    write_until(n, &TABLE, 35 * MIB);
+    memtable *m = t->version->memtables[0];
+    flush_switch(n->s, t);
+    slow_flush f = {n};
+    n->writers = WRITERS + 1;
+    env_spawn(n->e, flush_the_table, n);
+    for (int i = 0; i < WRITERS; i++)
+        env_spawn(n->e, write_beside_flush, &f);
+    for (size_t i = 1; i <= STEPS; i++) {
+        memtable_set_written(m, m->bytes * i / STEPS);
+        gate_open(n->s);
+        env_sleep_us(n->e, STEP_US);
+    }
+    env_sleep_us(n->e, SYNC_US);
+    flush_unlock(n->s, t);
+    f.has_ended = true;
+    while (n->writers)
+        env_sleep_us(n->e, STEP_US);
+    check(f.longest_us < 100000);
+    check(n->most > n->o.memtable_bytes / 8 * 7 && n->most <= n->o.memtable_bytes);
+    n->s = storage_close(n->s);
+}
+
+static void a_slow_flush_slows_writes_without_stopping_them(void **state)
+{
+    (void)state;
+    run(flush_slowly, 1);
+}
+
+static uint64_t sstables_of(node *n, const uuid *table)
+{
+    storage_table_stats t;
+    storage_stats(n->s, table, &t);
+    return t.sstables;
+}
+
+static void open_with_base(node *n)
+{
+    n->o.memtable_bytes = 64 * MIB;
+    n->o.memtable_base_bytes = 4 * MIB;
+    node_open(n);
+}
+
+static void wait_until_old(void *arg)
+{
+    node *n = arg;
+    open_with_base(n);
+    write_until(n, &OTHER, MIB);
+    write_until(n, &TABLE, 8 * MIB);
+    env_sleep_us(n->e, 590000000);
+    storage_table_stats t;
+    storage_stats(n->s, &TABLE, &t);
+    check(flushes(n) == 0 && t.partitions_estimate == t.memtable_rows);
+    check(t.mean_partition_bytes > 8 * KIB && t.mean_partition_bytes < 9 * KIB);
+    env_sleep_us(n->e, 20000000);
+    check(sstables_of(n, &TABLE) == 1 && in_memory(n) < 2 * MIB);
+    env_sleep_us(n->e, 1200000000);
+    check(sstables_of(n, &OTHER) == 0);
+    n->s = storage_close(n->s);
+}
+
+static void old_memtables_return_to_the_base(void **state)
+{
+    (void)state;
+    run(wait_until_old, 1);
+}
+
+static void fill_scanned_tables(void *arg)
+{
+    static const uuid BATCHES = {{9}};
+    node *n = arg;
+    storage_table_options o = storage_table_defaults();
+    o.priority = PRIORITY_TRANSIENT;
+    open_with_base(n);
+    storage_set_table(n->s, &BATCHES, &o);
+    table_get(n->s, &OTHER)->has_graphs = true;
+    write_until(n, &TABLE, 8 * MIB);
+    write_until(n, &OTHER, 11 * MIB);
+    write_until(n, &BATCHES, 14 * MIB);
+    env_sleep_us(n->e, 3000000);
+    check(sstables_of(n, &OTHER) && sstables_of(n, &BATCHES) && !sstables_of(n, &TABLE));
+    n->s = storage_close(n->s);
+}
+
+static void scanned_memtables_keep_the_base(void **state)
+{
+    (void)state;
+    run(fill_scanned_tables, 1);
+}
+
 /* ---- throttling ---- */
 
 enum { PAUSE_US = 2000, THROTTLED_WRITES = 50 };
@@ -421,6 +559,7 @@ static void throttle_few_and_many(void *arg)
     storage_set_table(n->s, &TABLE, &o);
     const delays few = measure_delays(n, 4), many = measure_delays(n, 800);
     check(few.longest_us < 2 * PAUSE_US);
+    check(measure_delays(n, 128).longest_us < 6 * PAUSE_US);
     check(many.paused < many.writes / 10 && many.longest_us < 60000);
     n->s = storage_close(n->s);
 }
@@ -443,6 +582,9 @@ TEST_MAIN()
         cmocka_unit_test(busy_failing_table),
         cmocka_unit_test(flush_period),
         cmocka_unit_test(standing_request),
+        cmocka_unit_test(a_slow_flush_slows_writes_without_stopping_them),
+        cmocka_unit_test(old_memtables_return_to_the_base),
+        cmocka_unit_test(scanned_memtables_keep_the_base),
         cmocka_unit_test(many_throttled_writes_pool_their_pauses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
