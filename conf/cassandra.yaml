@@ -297,8 +297,8 @@ commitlog_sync: periodic
 # commitlog_segment_size: 32MiB
 
 # When the commit log reaches this size, with the space that it reserves ahead, memtables are flushed
-# to free segments. A small log replays quickly at startup. Default: 256MiB times the node's scale
-# (see worker_threads).
+# to free segments. A small log replays quickly at startup. Default: half of memtable_heap_space, up
+# to 1GiB and 1/32 of the disk, but at least 256MiB times the node's scale (see worker_threads).
 # commitlog_total_space: 256MiB
 
 # ---- Repair --------------------------------------------------------------------------------
@@ -342,8 +342,14 @@ commitlog_sync: periodic
 
 # ---- Memory --------------------------------------------------------------------------------
 
-# The memory for all memtables, including those being flushed. Default: an eighth of the node's
-# memory (the machine's, or its cgroup's limit), at most 128MiB times the node's scale.
+# The number of nodes that share the memory of this machine, or of this cgroup. The default sizes of
+# memtables, commit log and caches follow the node's share of it, which is at least 256MiB.
+# nodes_on_machine: 1
+
+# The memory for all memtables, including those being flushed. Default: an eighth of the node's share
+# of the memory, up to 2GiB and 1/16 of the disk. Those two limits do not lower it below its base,
+# 128MiB times the node's scale. Unless this key is set, memtables return to the base when they are
+# ten minutes old.
 # memtable_heap_space:
 # The largest memtable is flushed when all memtables reach this fraction of their space. Default:
 # 0.8 / (memtable_flush_writers + 1).
@@ -352,11 +358,12 @@ commitlog_sync: periodic
 # memtable_flush_writers: 1
 
 # The cache of SSTable blocks, bloom filters and indexes, in addition to the operating system's page
-# cache. Default: 1/32 of the node's memory, at most 192MiB times the node's scale; on small nodes up
-# to 1/16, to reach 32MiB. A quarter holds rows that were read by their primary key. Filters and
-# indexes take up to three quarters of the rest, and 4MiB even if that is less. Vector graphs borrow
-# up to half of it. If this key is not set, filters and indexes may grow beyond that share, to 1/8 of
-# the node's memory (1/16 below 512MiB). If it is set, it bounds them too.
+# cache. Default: a fifth of the node's share of the memory beyond 1GiB; on small nodes 1/32 of the
+# memory, and up to 1/16 to reach 32MiB. A quarter holds rows that were read by their primary key; by
+# default at most 48MiB times the node's scale. Filters and indexes take up to three quarters of the
+# rest, and 4MiB even if that is less. Vector graphs borrow up to half of it. If this key is not set,
+# filters and indexes may always take 1/8 of the node's share (1/16 below 512MiB). If it is set, it
+# bounds them too.
 # file_cache_size:
 
 # The key cache remembers which SSTables hold a partition. It serves tables with 12 or more

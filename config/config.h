@@ -77,6 +77,9 @@ typedef struct config {
     int64_t memory_ceiling_bytes; /* see memory_budget.h; 0 from 1 GiB of memory on */
     int64_t hints_memory_bytes;   /* of hints that are not written yet */
     int64_t index_cache_bytes;    /* for filters and index pages; 0: within file_cache_size */
+    int64_t hot_rows_bytes;       /* the part of file_cache_size for rows */
+    int64_t memtable_base_bytes;  /* see storage_options; 0: memtable_heap_space is set */
+    int64_t flush_threads;        /* at least memtable_flush_writers */
     int64_t io_threads;           /* for disk reads and syncs; at most concurrent_reads */
     const struct backup_settings *backup; /* backup.h; NULL: there is no backup_destination */
     config_list warnings;                 /* lines for the log, in order */
@@ -101,6 +104,7 @@ typedef struct config_host {
     void *arg;
     unsigned cores; /* 0: ask the system */
     int64_t memory; /* bytes, likewise */
+    int64_t disk;   /* bytes of each disk; 0: ask the system, or unlimited if memory is given */
 } config_host;
 
 typedef struct config_source {

@@ -1,12 +1,20 @@
-/* machine.c: settings that follow from the CPUs and the memory that this process may use. */
+/* machine.c: settings that follow from the CPUs, the memory and the disks that this process may
+ * use. */
 #include <sched.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "config/cgroup.h"
 #include "config/internal.h"
 
 enum { CORES_MAX = 256, CONNECTIONS_MAX = 30000, CONNECTION_BYTES = 64 << 10 };
 enum { SMALL_NODE_WORKERS = 4, FLUSH_WRITERS_MAX = 16 };
+
+/* One core replays so much within seconds after a kill, and flushes it within seconds at a stop. */
+#define MEMTABLES_MAX_BYTES (2048 * MIB)
+#define COMMITLOG_MAX_BYTES (1024 * MIB)
+#define SHARE_MIN_BYTES (256 * MIB)
 
 static int64_t clamp(int64_t low, int64_t n, int64_t high)
 {
@@ -18,11 +26,29 @@ static int64_t at_most(int64_t n, int64_t limit)
     return limit > 0 && limit < n ? limit : n;
 }
 
+static int64_t at_least(int64_t n, int64_t limit)
+{
+    return n > limit ? n : limit;
+}
+
 static int64_t usable_cores(void)
 {
     cpu_set_t allowed;
     return sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed)
                                                                : sysconf(_SC_NPROCESSORS_ONLN);
+}
+
+/* The size of the disk on which the directory is or will be. 0: unknown. */
+static int64_t disk_bytes(const config_host *h, const char *directory)
+{
+    if (h->disk || h->memory)
+        return h->disk;
+    char *path autofree = xprintf("%s%s", *directory == '/' ? "/" : "./", directory);
+    struct statvfs disk;
+    for (char *slash; statvfs(path, &disk) < 0; *slash = 0)
+        if (!(slash = strrchr(path, '/')))
+            return 0;
+    return (int64_t)(disk.f_blocks * disk.f_frsize);
 }
 
 static void set_if_auto(int64_t *setting, int64_t value)
@@ -37,7 +63,7 @@ static void set_unless_given(config *c, int64_t *setting, int64_t value)
         *setting = value;
 }
 
-/* How many times a small node's memtables, caches and background threads this node gets: once for
+/* How many times a small node's background threads and requests this node gets: once for
  * every four workers, if it has 2 GiB of memory for each. */
 static int64_t scale_of(const config *c, int64_t memory)
 {
@@ -52,22 +78,46 @@ static void derive_background_work(config *c, int64_t memory, int64_t scale)
     set_unless_given(c, &c->compaction_throughput_bytes_per_s,
                      scale * c->compaction_throughput_bytes_per_s);
     set_unless_given(c, &c->concurrent_reads, clamp(c->concurrent_reads, 8 * scale, INT64_MAX));
-    set_unless_given(c, &c->commitlog_total_space_bytes,
-                     clamp(c->commitlog_total_space_bytes, scale * 256 * MIB, INT64_MAX));
     c->io_threads = at_most(8 * scale, c->concurrent_reads);
 }
 
-/* Filters and index pages grow with the data, so the number of cores does not limit them. A
- * file_cache_size that the operator has set bounds them too. */
+/* The memtables follow the node's share of the memory, and the commit log follows them. Neither
+ * grows beyond its base on a small disk. */
+static void derive_memtables(config *c, const config_host *h, int64_t scale)
+{
+    const int64_t base = clamp(4 * MIB, c->memory_bytes / 8, scale * 128 * MIB);
+    const int64_t most =
+        at_most(MEMTABLES_MAX_BYTES, disk_bytes(h, c->data_file_directories.p[0]) / 16);
+    if (c->memtable_heap_space_bytes == CONFIG_AUTO) {
+        c->memtable_base_bytes = base;
+        c->memtable_heap_space_bytes = at_least(at_most(c->memory_bytes / 8, most), base);
+    }
+    const int64_t log_most =
+        at_most(COMMITLOG_MAX_BYTES, disk_bytes(h, c->commitlog_directory) / 32);
+    set_unless_given(c, &c->commitlog_total_space_bytes,
+                     at_least(at_most(c->memtable_heap_space_bytes / 2, log_most),
+                              at_least(c->commitlog_total_space_bytes, scale * 256 * MIB)));
+    /* A schema change or a snapshot must not wait for the large flush of another table. */
+    c->flush_threads = c->memtable_flush_writers + (c->memtable_heap_space_bytes > base);
+}
+
+/* With the memtables, the caches stay within a third of the node's share. Only the blocks follow a
+ * large share: they make reads three times as fast, and the cache of rows, which cannot grow on
+ * demand, would add little to that. A file_cache_size that the operator has set also bounds the
+ * filters and index pages. */
 static void derive_caches(config *c, int64_t memory, int64_t scale)
 {
-    if (c->file_cache_size_bytes == CONFIG_AUTO)
-        c->index_cache_bytes = memory / (memory < 512 * MIB ? 16 : 8);
-    set_if_auto(&c->memtable_heap_space_bytes, clamp(4 * MIB, memory / 8, scale * 128 * MIB));
-    set_if_auto(&c->file_cache_size_bytes,
-                clamp(at_most(32 * MIB, memory / 16), memory / 32, scale * 192 * MIB));
-    if (memory < 512 * MIB || scale > 1) /* else the node's default */
-        set_if_auto(&c->key_cache_size_bytes, at_most(memory / 64, scale * 8 * MIB));
+    const int64_t share = c->memory_bytes;
+    c->hot_rows_bytes = c->file_cache_size_bytes / 4;
+    if (c->file_cache_size_bytes == CONFIG_AUTO) {
+        const int64_t base = clamp(at_most(32 * MIB, memory / 16), memory / 32, scale * 192 * MIB);
+        c->file_cache_size_bytes =
+            at_least(at_most(base, share / (share < 512 * MIB ? 16 : 7)), (share - 1024 * MIB) / 5);
+        c->hot_rows_bytes = at_most(c->file_cache_size_bytes, scale * 192 * MIB) / 4;
+        c->index_cache_bytes = share / (share < 512 * MIB ? 16 : 8);
+    }
+    if (share < 512 * MIB || scale > 1) /* else the node's default */
+        set_if_auto(&c->key_cache_size_bytes, at_most(share / 64, scale * 8 * MIB));
     set_if_auto(&c->prepared_statements_cache_size_bytes, clamp(MIB, memory / 64, 10 * MIB));
 }
 
@@ -106,11 +156,12 @@ void config_derive_from_machine(config *c, const config_host *h)
         cores = c->available_processors;
     if (c->worker_threads < 1)
         c->worker_threads = clamp(1, cores, CORES_MAX);
-    c->memory_bytes = memory;
+    c->memory_bytes = at_least(memory / c->nodes_on_machine, at_most(memory, SHARE_MIN_BYTES));
     if (memory < 1024 * MIB && !h->memory)
         c->memory_ceiling_bytes = memory - at_most(memory / 4, 128 * MIB);
     derive_background_work(c, memory, scale_of(c, memory));
-    derive_caches(c, memory, scale_of(c, memory));
+    derive_memtables(c, h, scale_of(c, c->memory_bytes));
+    derive_caches(c, memory, scale_of(c, c->memory_bytes));
     derive_request_limits(c, memory, scale_of(c, memory));
     set_if_auto(&c->max_schema_memory_bytes, clamp(16 * MIB, memory / 16, 256 * MIB));
     c->hints_memory_bytes = clamp(16 * MIB, memory / 16, 32 * MIB);

@@ -6,6 +6,7 @@ name: ilion
 x-node: &node
   image: ilion
   pull_policy: never
+  command: [-Dcassandra.settings.nodes_on_machine=3] # they share the memory
   environment:
     CASSANDRA_CLUSTER_NAME: Compose Cluster
     CASSANDRA_SEEDS: node1

@@ -248,7 +248,7 @@ static int run(daemon_process *d, err_info *err)
     runtime_options o = {
         .workers = (unsigned)c->worker_threads,
         .io_threads = (unsigned)c->io_threads,
-        .flush_threads = (unsigned)c->memtable_flush_writers,
+        .flush_threads = (unsigned)c->flush_threads,
         .long_threads = (unsigned)c->concurrent_compactors,
         .skip_syncs = d->options.temporary,
         .log = log,

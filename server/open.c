@@ -127,7 +127,6 @@ static int co_fn open_storage(node *n, err_info *err)
     const config *c = n->config;
     int64_t key_cache =
         c->key_cache_size_bytes == CONFIG_AUTO ? KEY_CACHE_BYTES : c->key_cache_size_bytes;
-    int64_t hot_rows = c->file_cache_size_bytes / 4;
     storage_options o = {
         .data_dir = c->data_file_directories.p[0],
         .commitlog_dir = c->commitlog_directory,
@@ -142,6 +141,7 @@ static int co_fn open_storage(node *n, err_info *err)
         .commitlog_total_bytes = (uint64_t)c->commitlog_total_space_bytes,
         .memory_bytes = (uint64_t)c->memory_bytes,
         .memtable_bytes = (uint64_t)c->memtable_heap_space_bytes,
+        .memtable_base_bytes = (uint64_t)c->memtable_base_bytes,
         .memtable_cleanup = c->memtable_cleanup_threshold,
         .flush_writers = (unsigned)c->memtable_flush_writers,
         .compaction_bytes = (uint64_t)c->request_memory_budget_bytes / 2,
@@ -154,9 +154,9 @@ static int co_fn open_storage(node *n, err_info *err)
         .sstable_format = SSTABLE_FORMAT_2, /* until storage_raise_format */
         .may_raise_format = c->max_sstable_format > SSTABLE_FORMAT_2,
         .max_open_sstables = (unsigned)c->max_open_sstables,
-        .block_cache_bytes = (uint64_t)(c->file_cache_size_bytes - hot_rows),
+        .block_cache_bytes = (uint64_t)(c->file_cache_size_bytes - c->hot_rows_bytes),
         .index_cache_bytes = (uint64_t)c->index_cache_bytes,
-        .hot_rows_bytes = (uint64_t)hot_rows,
+        .hot_rows_bytes = (uint64_t)c->hot_rows_bytes,
         .caches = {[CACHE_KEYS] =
                        cache_of(key_cache, c->key_cache_save_period_ms, c->key_cache_keys_to_save),
                    [CACHE_ROWS] = cache_of(c->row_cache_size_bytes, c->row_cache_save_period_ms,

@@ -16,12 +16,13 @@
 #include "base/unicode.h"
 
 /* The data directories default to $CASSANDRA_HOME/data, and the home is the temporary directory.
- * With one worker, a schema change involves no other thread. */
+ * With one worker, a schema change involves no other thread. Test runners start many such nodes. */
 static const char CONFIG[] = "listen_address: 127.0.0.1\n"
                              "rpc_address: 127.0.0.1\n"
                              "start_rpc: true\n"
                              "auto_snapshot: false\n"
-                             "worker_threads: 1\n";
+                             "worker_threads: 1\n"
+                             "nodes_on_machine: 16\n";
 static const char *const PORT_KEYS[TEMPORARY_PORTS] = {"native_transport_port", "rpc_port",
                                                        "admin_port", "storage_port"};
 

@@ -48,6 +48,9 @@ seed_provider:
           - seeds: "127.0.0.1"
 """
 
+# Each node sizes its memtables and caches for 1 GiB or a little more, on any machine.
+NODES_ON_MACHINE = max(1, os.sysconf('SC_PHYS_PAGES') * os.sysconf('SC_PAGE_SIZE') >> 30)
+
 LONGEST = ['test_dashboard.py', 'test_repair.py', 'test_ring.py', 'test_joins.py', 'test_cgroup_limits.py',
            'test_interrupted_transfers.py', 'test_hints.py']
 SLOW = {line for line in (ROOT / 'tests/slow-clients.txt').read_text().splitlines() if not line.startswith('#')}
@@ -136,6 +139,8 @@ class Node:
     def command(self):
         properties = [f'-Dcassandra.jmx.local.port={self.admin_port}',
                       f'-Dcassandra.logdir={self.dir}'] + self.properties
+        if self.path == program():  # an older release lacks the key
+            properties.insert(0, f'-Dcassandra.settings.nodes_on_machine={NODES_ON_MACHINE}')
         return [str(self.path), '-f', '-c', os.path.join(self.dir, 'conf')] + properties
 
     def launch(self):

@@ -2,6 +2,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import time
@@ -55,6 +56,11 @@ class LocalCluster(Cluster):
     def directory_options(self, node: Node) -> list[str]:
         home = self.home / node.name
         return [f'-Dcassandra.storagedir={home}', f'-Dcassandra.logdir={home}/logs']
+
+    def memory_options(self, node: Node) -> list[str]:
+        """The nodes share the machine's memory, unless the node's own file says otherwise."""
+        is_set = re.search('(?m)^nodes_on_machine:', self.read_yaml(node))
+        return [] if is_set else [f'-Dcassandra.settings.nodes_on_machine={len(self.layout.nodes)}']
 
     def read_yaml(self, node: Node) -> str:
         return (self.conf(node) / 'cassandra.yaml').read_text(encoding='utf-8')
@@ -110,7 +116,8 @@ class LocalCluster(Cluster):
         environment = dict(os.environ, CASSANDRA_INCLUDE='', CASSANDRA_HOME=str(ROOT),
                            CASSANDRA_CONF=str(home / 'conf'), CASSANDRA_LOG_DIR=str(home / 'logs'))
         done = call([*self.inside(node), ROOT / 'bin/cassandra', '-p', home / 'ilion.pid', *self.directory_options(node),
-                     *([f'-Dcassandra.replace_address_first_boot={dead}'] if dead else [])], timeout_s=timeout_s, env=environment)
+                     *self.memory_options(node), *([f'-Dcassandra.replace_address_first_boot={dead}'] if dead else [])],
+                    timeout_s=timeout_s, env=environment)
         if done.returncode:
             raise Failure(f'{node.name} did not start\n{(done.stdout + done.stderr).decode(errors="replace").strip()}')
 

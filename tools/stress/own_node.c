@@ -27,7 +27,8 @@ static int spawn_node(unsigned workers, int output, pid_t *ret, err_info *err)
 {
     autofree char *program = find_daemon();
     autofree char *setting = xprintf("-Dcassandra.settings.worker_threads=%u", workers);
-    char *const argv[] = {program, "--temporary", setting, NULL};
+    char *const argv[] = {program, "--temporary", setting,
+                          "-Dcassandra.settings.nodes_on_machine=1", NULL};
     posix_spawn_file_actions_t actions;
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);

@@ -18,6 +18,7 @@ import pytest
 
 from conftest import ROOT, free_ports, require_program
 from deployment import install_tool
+from memory_shares import assert_shares_memory
 from waiting import eventually
 
 yaml = pytest.importorskip('yaml', reason='python3-yaml is not installed')
@@ -312,6 +313,7 @@ def test_a_secured_cassandgo_cluster(tool, tmp_path):
     for text in ('opscenter has no effect', 'Datacenter: eu-west\n', f'Datacenter: {odd}\n', 'to rack 1b from rack 1a in eu-west',
                  f'to {odd} from eu-west', f'https://127.1.0.1:{ports["admin_port"]}/'):
         assert text in output
+    assert_shares_memory(tool.clusters / 'Two/node1/logs/system.log', 3)
 
     cqlsh, nodetool = ([ROOT / 'bin' / words[0], *words[1:]] for words in
                        (shlex.split(line) for line in output.splitlines() if line.startswith(('    cqlsh', '    nodetool'))))

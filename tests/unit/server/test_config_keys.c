@@ -320,16 +320,22 @@ static void empty_text_gives_the_defaults(void **state)
     config_free(c);
 }
 
-static config *config_on(int64_t cores, int64_t memory, const char *yaml)
+static config *config_with_disk(int64_t cores, int64_t memory, int64_t disk, const char *yaml)
 {
     config_host host = test_host;
     const config_source source = {.host = &host};
     host.cores = cores;
     host.memory = memory;
+    host.disk = disk;
     config *c = config_new();
     assert_int_equal(config_parse_yaml(c, "c.yaml", bytes_str(yaml), NULL), 0);
     assert_int_equal(config_finish(c, &source, NULL), 0);
     return c;
+}
+
+static config *config_on(int64_t cores, int64_t memory, const char *yaml)
+{
+    return config_with_disk(cores, memory, 0, yaml);
 }
 
 static int64_t file_cache_of(int64_t memory, const char *yaml)
@@ -348,12 +354,16 @@ static void defaults_follow_workers_and_memory(void **state)
         int64_t memtables_mib, cache_mib, log_mib, flushers, compactors, rate_mib, io_threads,
             budget_mib;
     } cases[] = {
-        {4, 128, "# nothing", 128, 192, 256, 1, 2, 64, 8, 1024},
-        {64, 2, "# nothing", 128, 64, 256, 1, 2, 64, 8, 512},
-        {64, 128, "worker_threads: 2", 128, 192, 256, 1, 2, 64, 8, 1024},
-        {16, 128, "memtable_flush_writers: 0", 512, 768, 1024, 4, 5, 256, 32, 2048},
-        {64, 8, "# nothing", 512, 256, 1024, 4, 5, 256, 32, 2048},
-        {64, 128, "# nothing", 2048, 3072, 4096, 16, 17, 1024, 128, 8192},
+        {4, 128, "# nothing", 2048, 26009, 1024, 1, 2, 64, 8, 1024},
+        {64, 2, "# nothing", 256, 204, 256, 1, 2, 64, 8, 512},
+        {64, 128, "worker_threads: 2", 2048, 26009, 1024, 1, 2, 64, 8, 1024},
+        {16, 128, "memtable_flush_writers: 0", 2048, 26009, 1024, 4, 5, 256, 32, 2048},
+        {64, 8, "# nothing", 1024, 1433, 1024, 4, 5, 256, 32, 2048},
+        {64, 128, "# nothing", 2048, 26009, 4096, 16, 17, 1024, 128, 8192},
+        {1, 24, "nodes_on_machine: 3", 1024, 1433, 512, 1, 2, 64, 8, 1024},
+        {1, 24, "nodes_on_machine: 4096", 32, 16, 256, 1, 2, 64, 8, 1024},
+        {1, 24, "memtable_heap_space: 128MiB\nfile_cache_size: 192MiB", 128, 192, 256, 1, 2, 64, 8,
+         1024},
         {64, 128,
          "memtable_heap_space: 64MiB\nfile_cache_size: 8MiB\ncommitlog_total_space_in_mb: 256\n"
          "memtable_flush_writers: 1\nconcurrent_compactors: 2\ncompaction_throughput: 64MiB/s\n"
@@ -379,9 +389,9 @@ static void memory_decides_the_file_cache(void **state)
 {
     const int64_t mib = 1 << 20;
     (void)state;
+    assert_int_equal(file_cache_of(256 * mib, "# nothing\n"), 16 * mib);
     assert_int_equal(file_cache_of(512 * mib, "# nothing\n"), 32 * mib);
-    assert_int_equal(file_cache_of(4096 * mib, "# nothing\n"), 128 * mib);
-    assert_int_equal(file_cache_of(INT64_C(1) << 40, "# nothing\n"), 192 * mib);
+    assert_int_equal(file_cache_of(4096 * mib, "# nothing\n"), 3072 * mib / 5);
     assert_int_equal(file_cache_of(4096 * mib, "file_cache_size: 7MiB\n"), 7 * mib);
     assert_int_equal(file_cache_of(4096 * mib, "file_cache_size: 0MiB\n"), 0);
 }
@@ -407,6 +417,54 @@ static void filters_and_pages_follow_memory_unless_the_cache_is_set(void **state
     }
 }
 
+/* Filters and index pages may take three quarters of the blocks' part (page_cache.h). */
+static int64_t memtables_and_caches(const config *c)
+{
+    const int64_t blocks = c->file_cache_size_bytes - c->hot_rows_bytes;
+    const int64_t beyond = c->index_cache_bytes - blocks / 4 * 3;
+    const int64_t keys = c->key_cache_size_bytes == CONFIG_AUTO ? 8 << 20 : c->key_cache_size_bytes;
+    return c->memtable_heap_space_bytes + c->file_cache_size_bytes + (beyond > 0 ? beyond : 0) +
+           keys;
+}
+
+static void memtables_and_caches_take_at_most_a_third(void **state)
+{
+    (void)state;
+    for (int64_t memory = 64 << 20; memory < INT64_C(1) << 41; memory += memory / 4)
+        for (int64_t cores = 1; cores <= 256; cores *= 4) {
+            config *c = config_on(cores, memory, "# nothing");
+            assert_in_range(memtables_and_caches(c), memory / 8, memory / 3);
+            config_free(c);
+            if (memory < 3 * (256 << 20))
+                continue;
+            c = config_on(cores, memory, "nodes_on_machine: 3");
+            assert_in_range(3 * memtables_and_caches(c), memory / 8, memory / 3);
+            config_free(c);
+        }
+}
+
+static void a_small_disk_bounds_the_default_memtables_and_log(void **state)
+{
+    static const struct {
+        int64_t disk_gib;
+        const char *yaml;
+        int64_t memtables_mib, base_mib, log_mib;
+    } cases[] = {
+        {1, "# nothing", 128, 128, 256},
+        {16, "# nothing", 1024, 128, 512},
+        {1000, "# nothing", 2048, 128, 1024},
+        {1, "memtable_heap_space: 4GiB\ncommitlog_total_space: 8GiB", 4096, 0, 8192},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        config *c = config_with_disk(2, INT64_C(64) << 30, cases[i].disk_gib << 30, cases[i].yaml);
+        assert_int_equal(c->memtable_heap_space_bytes >> 20, cases[i].memtables_mib);
+        assert_int_equal(c->memtable_base_bytes >> 20, cases[i].base_mib);
+        assert_int_equal(c->commitlog_total_space_bytes >> 20, cases[i].log_mib);
+        config_free(c);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -423,6 +481,8 @@ TEST_MAIN()
         cmocka_unit_test(memory_decides_the_file_cache),
         cmocka_unit_test(filters_and_pages_follow_memory_unless_the_cache_is_set),
         cmocka_unit_test(defaults_follow_workers_and_memory),
+        cmocka_unit_test(memtables_and_caches_take_at_most_a_third),
+        cmocka_unit_test(a_small_disk_bounds_the_default_memtables_and_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -43,6 +43,7 @@ class RingNode(Node):
             'listen_address': host, 'rpc_address': host, 'admin_address': host, 'native_transport_port': ports[0],
             'rpc_port': ports[1], 'admin_port': ports[2], 'storage_port': ports[3], 'start_rpc': True,
             'auto_bootstrap': False, 'auto_snapshot': False, 'worker_threads': 1, 'phi_convict_threshold': 5,
+            'nodes_on_machine': 16,  # as for a temporary node
             'seed_provider': [{'class_name': 'SimpleSeedProvider', 'parameters': [{'seeds': '127.0.0.1'}]}]}))
 
     @property
