@@ -239,12 +239,12 @@ static int apply_shadows(rewrite *w, sstable_entry e, row *x, bool *changed, err
 
 static int emit_deletion(rewrite *w, err_info *err)
 {
-    if (deletion_is_none(w->deletion) || prelude_may_go(w, w->deletion))
+    if (deletion_is_none(w->prelude.deletion) || prelude_may_go(w, w->prelude.deletion))
         return 0;
     w->key.n = w->value.n = 0;
     buf_bytes(&w->key, buf_view(&w->prefix));
     buf_u8(&w->key, PART_DELETION);
-    deletion_encode(w->deletion, &w->value);
+    deletion_encode(w->prelude.deletion, &w->value);
     return rewrite_emit(w, buf_view(&w->key), buf_view(&w->value), NULL, err);
 }
 
@@ -264,26 +264,11 @@ static int write_prelude(rewrite *w, err_info *err)
     if (w->prelude_written)
         return 0;
     w->prelude_written = true;
-    w->ranges =
-        ranges_normalize(w->ranges, w->n_ranges, w->deletion, &w->partition_room, &w->n_ranges);
+    prelude_finish(&w->prelude, &w->partition_room);
     int r = emit_deletion(w, err);
-    for (uint32_t i = 0; i < w->n_ranges && r == 0; i++)
-        r = emit_range(w, &w->ranges[i], err);
+    for (uint32_t i = 0; i < w->prelude.n_ranges && r == 0; i++)
+        r = emit_range(w, &w->prelude.ranges[i], err);
     return r;
-}
-
-static int rewrite_take_range(rewrite *w, bytes rest, bytes value, err_info *err)
-{
-    if (entry_collect_range(rest, value, &w->partition_room, &w->ranges, &w->n_ranges) < 0)
-        return err_set(err, ERR_CORRUPT, "a stored range tombstone is malformed");
-    return 0;
-}
-
-static int rewrite_take_deletion(rewrite *w, bytes value, err_info *err)
-{
-    if (deletion_decode(value, &w->deletion) < 0)
-        return err_set(err, ERR_CORRUPT, "a stored partition deletion is malformed");
-    return 0;
 }
 
 /* ---- rows ---- */
@@ -306,10 +291,7 @@ static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
     int r = row_decode(value, &w->room, &x, err);
     if (r < 0)
         return r;
-    deletion d = w->deletion;
-    if (key.p[n] == PART_ROW && w->n_ranges)
-        d = deletion_max(d,
-                         ranges_at(w->ranges, w->n_ranges, bytes_of(key.p + n + 1, key.n - n - 1)));
+    const deletion d = prelude_deletion_at(&w->prelude, bytes_from(key, n));
     if (!deletion_is_none(d))
         row_apply_deletion(&x, d);
     bool dies = row_can_die(&x), changed = dies || !deletion_is_none(d);
@@ -371,9 +353,8 @@ static int rewrite_begin_partition(rewrite *w, bytes prefix, err_info *err)
     for (unsigned i = 0; i < w->plan.n_without_grace; i++)
         w->without_grace |= bytes_eq(prefix, w->plan.without_grace[i]);
     w->prelude_written = w->purge_known = false;
-    w->deletion = DELETION_NONE;
-    w->ranges = NULL;
-    w->n_ranges = w->n_merged = 0;
+    w->prelude = PRELUDE_EMPTY;
+    w->n_merged = 0;
     w->partitions++;
     bool full = w->plan.max_output_bytes && w->out.writer &&
                 sstable_writer_has_reached(w->out.writer, w->plan.max_output_bytes);
@@ -392,7 +373,7 @@ static void note_sources(rewrite *w, uint64_t *budget)
         uint64_t *seen = &w->seen_in[w->scan.current[i] - w->scan.sources];
         w->n_merged += *seen != w->partitions;
         *seen = w->partitions;
-        bytes += w->scan.key.n + w->scan.value.n;
+        bytes += w->scan.key.n + sstable_iter_value(w->scan.current[i]->it).n;
     }
     tally_add(&w->done_bytes, (int64_t)bytes);
     *budget -= bytes < *budget ? bytes : *budget;
@@ -417,11 +398,9 @@ static int rewrite_take_entry(rewrite *w, uint64_t *budget, err_info *err)
     note_sources(w, budget);
     if (r < 0 || !w->kept)
         return r;
-    uint8_t part = key.p[w->prefix.n];
-    if (part == PART_DELETION)
-        return rewrite_take_deletion(w, value, err);
-    if (part == PART_RANGE)
-        return rewrite_take_range(w, bytes_from(key, w->prefix.n + 1), value, err);
+    if (prelude_has_part(key.p[w->prefix.n]))
+        return prelude_add(&w->prelude, bytes_from(key, w->prefix.n), value, &w->partition_room,
+                           err);
     r = write_prelude(w, err);
     return r < 0 ? r : rewrite_take_row(w, key, value, err);
 }
@@ -498,8 +477,7 @@ static bool is_before(const rewrite *w, bytes key)
 
 static bool is_at_prelude(const rewrite *w, bytes prefix)
 {
-    const uint8_t part = w->scan.valid ? entry_part_in(prefix, w->scan.key) : 0;
-    return part == PART_DELETION || part == PART_RANGE;
+    return w->scan.valid && prelude_has_part(entry_part_in(prefix, w->scan.key));
 }
 
 /* Takes all deletions of the key's partition on the way, and stops at a row. */

@@ -21,6 +21,7 @@
 #include "storage/files/new_file.h"
 #include "storage/files/publish.h"
 #include "storage/files/shards.h"
+#include "storage/format/prelude.h"
 #include "storage/read/scan.h"
 
 /* What a compaction does. It borrows all that it points to. */
@@ -67,9 +68,7 @@ typedef struct rewrite {
     /* the partition under way */
     buf prefix;
     bool open, kept, prelude_written, without_grace;
-    deletion deletion;
-    range_tombstone *ranges;
-    uint32_t n_ranges;
+    partition_prelude prelude;
     int64_t purge_before; /* tombstones from this timestamp on stay; INT64_MIN: not looked up yet */
     bool purge_known;
     unsigned n_merged; /* inputs that hold it */

@@ -56,15 +56,9 @@ static int shadow_malformed(shadow *h, err_info *err)
 static int shadow_take_prelude(shadow *h, bytes prefix, err_info *err)
 {
     int r = 0;
-    while (r == 0 && h->scan.valid) {
-        bytes at, rest;
-        uint8_t part = entry_part(h->scan.partitioner, h->scan.key, &at, &rest);
-        if (!bytes_eq(at, prefix) || (part != PART_DELETION && part != PART_RANGE))
-            break;
-        r = part == PART_RANGE ? entry_collect_range(rest, h->scan.value, &h->partition_room,
-                                                     &h->ranges, &h->n_ranges)
-                               : deletion_decode(h->scan.value, &h->deletion);
-        if (r < 0)
+    while (r == 0 && h->scan.valid && prelude_has_part(entry_part_in(prefix, h->scan.key))) {
+        if (prelude_add(&h->prelude, bytes_from(h->scan.key, prefix.n), h->scan.value,
+                        &h->partition_room, NULL) < 0)
             return shadow_malformed(h, err);
         r = scan_next(&h->scan, err);
     }
@@ -74,14 +68,11 @@ static int shadow_take_prelude(shadow *h, bytes prefix, err_info *err)
 int shadow_begin_partition(shadow *h, bytes prefix, err_info *err)
 {
     arena_reset(&h->partition_room);
-    h->deletion = DELETION_NONE;
-    h->ranges = NULL;
-    h->n_ranges = 0;
+    h->prelude = PRELUDE_EMPTY;
     int r = go_to(h, prefix, err);
     if (r == 0)
         r = shadow_take_prelude(h, prefix, err);
-    h->ranges =
-        ranges_normalize(h->ranges, h->n_ranges, h->deletion, &h->partition_room, &h->n_ranges);
+    prelude_finish(&h->prelude, &h->partition_room);
     return r;
 }
 
@@ -113,12 +104,8 @@ static bool adds_nothing(shadow *h, bytes value)
 int shadow_apply(shadow *h, sstable_entry e, row *x, bool *ret_changed, err_info *err)
 {
     const bytes key = e.key;
-    bytes prefix, rest;
-    uint8_t part = entry_part(h->scan.partitioner, key, &prefix, &rest);
-    deletion d = h->deletion;
+    const deletion d = prelude_deletion_at(&h->prelude, bytes_from(key, e.partition_size));
     h->marker = LIVENESS_NONE;
-    if (part == PART_ROW && h->n_ranges)
-        d = deletion_max(d, ranges_at(h->ranges, h->n_ranges, rest));
     *ret_changed |= shadow_apply_deletion(x, d);
     int r = go_to(h, key, err);
     h->has_row = r == 0 && h->scan.valid && bytes_eq(h->scan.key, key);

@@ -8,6 +8,7 @@
  * Errors: ERR_CORRUPT, ERR_IO of a file; it cannot go on after one.
  */
 #pragma once
+#include "storage/format/prelude.h"
 #include "storage/read/scan.h"
 
 typedef struct shadow {
@@ -17,9 +18,7 @@ typedef struct shadow {
     buf merged;
     liveness marker; /* that the others have for the last row of shadow_apply */
     bool has_row;    /* they have that row too */
-    deletion deletion;
-    range_tombstone *ranges;
-    uint32_t n_ranges;
+    partition_prelude prelude;
     arena sources, partition_room, room; /* room: of one row */
 } shadow;
 

@@ -2,6 +2,7 @@
 #include "storage/files/new_file.h"
 #include "storage/flush/flush_internal.h"
 #include "storage/flush/space.h"
+#include "storage/format/prelude.h"
 
 enum { PROGRESS_BYTES = 128 << 10, SAMPLES = 4096 };
 
@@ -93,6 +94,68 @@ void flush_write_find_shards(flush_write *w, const storage_table *t, arena *a)
     arena_done(&x.arena);
 }
 
+/* ---- deletions ----
+ * A flush leaves out what the memtable's own deletions cover, as a compaction does. It purges no
+ * tombstone, so the merged rows of the table stay the same. */
+
+/* The partition that is being written. */
+typedef struct flush_partition {
+    buf prefix; /* empty unless it has a prelude */
+    partition_prelude prelude;
+    bool has_rows; /* the prelude is finished */
+    arena arena;   /* of the prelude */
+    buf value;     /* of a row that has lost cells */
+} flush_partition;
+
+/* Writes a deletion or a range tombstone, unless the partition's deletion covers it. */
+static int write_prelude_entry(flush_partition *p, sstable_writer *to, const sstable_entry *e,
+                               err_info *err)
+{
+    if (!p->prefix.n) {
+        buf_bytes(&p->prefix, bytes_of(e->key.p, e->partition_size));
+        p->prelude = PRELUDE_EMPTY;
+        p->has_rows = false;
+        arena_reset(&p->arena);
+    }
+    partition_prelude *all = &p->prelude;
+    const int r = prelude_add(all, bytes_from(e->key, e->partition_size), e->value, &p->arena, err);
+    if (r < 0 ||
+        (all->n_ranges &&
+         deletion_covers(all->deletion, all->ranges[all->n_ranges - 1].deletion.timestamp)))
+        return r;
+    return sstable_writer_add(to, e, err);
+}
+
+/* Writes what the deletions of its partition leave of an entry. room: for this entry only. */
+static int write_entry(flush_partition *p, sstable_writer *to, sstable_entry e, arena *room,
+                       err_info *err)
+{
+    if (p->prefix.n && !entry_part_in(buf_view(&p->prefix), e.key))
+        p->prefix.n = 0;
+    if (prelude_has_part(e.key.p[e.partition_size]))
+        return write_prelude_entry(p, to, &e, err);
+    if (!p->prefix.n)
+        return sstable_writer_add(to, &e, err);
+    if (!p->has_rows)
+        prelude_finish(&p->prelude, &p->arena);
+    p->has_rows = true;
+    const deletion d = prelude_deletion_at(&p->prelude, bytes_from(e.key, e.partition_size));
+    if (deletion_is_none(d))
+        return sstable_writer_add(to, &e, err);
+    row x;
+    const int r = row_decode(e.value, room, &x, err);
+    if (r < 0)
+        return r;
+    row_apply_deletion(&x, d);
+    if (row_is_empty(&x))
+        return 0;
+    p->value.n = 0;
+    row_encode(&x, &p->value);
+    e.value = buf_view(&p->value);
+    e.decoded = &x;
+    return sstable_writer_add(to, &e, err);
+}
+
 /* ---- writing ---- */
 
 /* How far it is, for the writers that wait for memory. */
@@ -124,6 +187,8 @@ static int flush_entries(flush_write *x, new_file *f, err_info *err)
     size_t rows = 0, all = memtable_rows(x->memtable), since = 0;
     int r = 0;
     arena walk, room;
+    flush_partition partition = {0};
+    arena_init(&partition.arena, 4096);
     arena_init(&walk, 4096);
     arena_init(&room, 4096);
     memtable_iter *it = memtable_iter_new(x->memtable, &walk);
@@ -134,7 +199,7 @@ static int flush_entries(flush_write *x, new_file *f, err_info *err)
         if (r == 0 && shards_advance(&x->bounds, bytes_of(e.key.p, e.partition_size)) && rows)
             r = next_shard(x, f, err);
         if (r == 0)
-            r = sstable_writer_add(f->writer, &e, err);
+            r = write_entry(&partition, f->writer, e, &room, err);
         arena_reset(&room);
         rows++;
         since += e.key.n + e.value.n;
@@ -145,6 +210,9 @@ static int flush_entries(flush_write *x, new_file *f, err_info *err)
     }
     arena_done(&room);
     arena_done(&walk);
+    arena_done(&partition.arena);
+    buf_done(&partition.prefix);
+    buf_done(&partition.value);
     return r;
 }
 
