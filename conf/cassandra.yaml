@@ -415,7 +415,7 @@ commitlog_sync: periodic
 # memory, 1.
 # concurrent_compactors: 2
 # The rate limit for all compactions together (docs/operate/compaction.md). 0MiB/s means no limit.
-# Default: 64MiB/s times the node's scale.
+# Default: 64MiB/s times the node's scale, and more while writes need it.
 # compaction_throughput: 64MiB/s
 # The size above which flushes and merges divide their output into shards
 # (docs/operate/compaction.md). Default: chosen by the node's data and free space.

@@ -81,6 +81,8 @@ typedef struct config {
     int64_t memtable_base_bytes;  /* see storage_options; 0: memtable_heap_space is set */
     int64_t flush_threads;        /* at least memtable_flush_writers */
     int64_t io_threads;           /* for disk reads and syncs; at most concurrent_reads */
+    /* compaction_throughput is not set, so the limit is elastic (storage/compaction/control.h). */
+    bool compaction_limit_is_default;
     const struct backup_settings *backup; /* backup.h; NULL: there is no backup_destination */
     config_list warnings;                 /* lines for the log, in order */
 

@@ -75,6 +75,7 @@ static void derive_background_work(config *c, int64_t memory, int64_t scale)
     if (c->memtable_flush_writers == 0 || !config_is_set(c, &c->memtable_flush_writers))
         c->memtable_flush_writers = at_most(scale, FLUSH_WRITERS_MAX); /* 0 is Cassandra's auto */
     set_unless_given(c, &c->concurrent_compactors, memory < 1024 * MIB ? 1 : scale + 1);
+    c->compaction_limit_is_default = !config_is_set(c, &c->compaction_throughput_bytes_per_s);
     set_unless_given(c, &c->compaction_throughput_bytes_per_s,
                      scale * c->compaction_throughput_bytes_per_s);
     set_unless_given(c, &c->concurrent_reads, clamp(c->concurrent_reads, 8 * scale, INT64_MAX));

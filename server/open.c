@@ -192,10 +192,12 @@ static int co_fn open_storage(node *n, err_info *err)
         .watch_arg = n,
     };
     int r = storage_open(n->home, &o, &n->storage, err);
-    if (r == 0)
-        storage_limit_compactions(n->storage, (unsigned)c->concurrent_compactors,
-                                  (uint64_t)c->compaction_throughput_bytes_per_s);
-    return r;
+    if (r < 0)
+        return r;
+    storage_set_compaction_limit_elastic(n->storage, c->compaction_limit_is_default);
+    storage_limit_compactions(n->storage, (unsigned)c->concurrent_compactors,
+                              (uint64_t)c->compaction_throughput_bytes_per_s);
+    return 0;
 }
 
 /* ---- start ---- */

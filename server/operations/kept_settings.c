@@ -43,7 +43,10 @@ static void apply(node *n, setting s, const char *text, double value)
 {
     free(n->kept_settings->texts[s]);
     n->kept_settings->texts[s] = text ? xstrdup(text) : NULL;
-    setting_apply(n, s, value);
+    if (text)
+        setting_apply(n, s, value);
+    else
+        setting_reset(n, s);
 }
 
 /* Gossips NAME,TIME,VALUE; for each setting that was ever kept. A forgotten one has no value. */
@@ -90,6 +93,8 @@ static void load_one(node *n, const char *name, const char *text, arena *a)
                  name, config_number_text(name, value, a),
                  config_number_text(name, setting_initial(n, s), a), name);
     apply(n, s, text, value);
+    if (n->config->ignore_kept_settings)
+        setting_reset(n, s);
     n->kept_settings->changed_ms[s] = UNKNOWN_TIME_MS;
 }
 

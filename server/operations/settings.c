@@ -209,6 +209,7 @@ static void apply(node *n, setting s, double value)
         storage_limit_compactions(st, (unsigned)v, storage_compaction_throughput(st));
         break;
     case SETTING_COMPACTION_RATE:
+        storage_set_compaction_limit_elastic(st, false);
         storage_limit_compactions(st, storage_concurrent_compactions(st), (uint64_t)v);
         break;
     case SETTING_STREAM_RATE:
@@ -276,6 +277,13 @@ void setting_apply(node *n, setting s, double value)
 {
     n->settings->origins[s] = (setting_origin){true, setting_initial(n, s)};
     apply(n, s, value);
+}
+
+void setting_reset(node *n, setting s)
+{
+    setting_apply(n, s, setting_initial(n, s));
+    if (s == SETTING_COMPACTION_RATE)
+        storage_set_compaction_limit_elastic(n->storage, n->config->compaction_limit_is_default);
 }
 
 void setting_set(node *n, setting s, double value)

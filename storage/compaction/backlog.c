@@ -120,6 +120,7 @@ void backlog_weigh(storage *s)
         worst = n > most ? t : worst;
         most = n > most ? n : most;
     }
+    s->compactor->is_behind = is_pressed || most >= HURRY_FROM;
     const int pause = pause_for(most);
     const bool was_slow = gate_slow_down(s, space_pause);
     note_backlog(s, pause ? worst : NULL, most);

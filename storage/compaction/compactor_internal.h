@@ -15,6 +15,10 @@ struct compactor {
     co_event works_changed; /* a task has ended or must stop, or the limits have changed */
     uint64_t bytes_per_s;   /* the total for all tasks; 0 for no limit */
     int64_t free_us;        /* when the limit allows the next bytes */
+    bool is_limit_elastic;  /* storage_set_compaction_limit_elastic */
+    uint64_t earned_bytes;  /* that writes allow beyond an elastic limit */
+    uint64_t counted_bytes; /* the memtables' allocations that have earned their bytes */
+    bool is_behind;         /* backlog.c: the compactions of some table must hurry */
     /* compactor.c */
     unsigned off; /* the number of requests to pause all compactions */
     unsigned slots, running;

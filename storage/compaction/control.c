@@ -38,6 +38,17 @@ void storage_limit_compactions(storage *s, unsigned concurrent, uint64_t bytes_p
     compactor_choose(s);
 }
 
+void storage_set_compaction_limit_elastic(storage *s, bool is_elastic)
+{
+    must_be_home(s);
+    s->compactor->is_limit_elastic = is_elastic;
+}
+
+bool storage_compaction_limit_is_elastic(const storage *s)
+{
+    return s->compactor->is_limit_elastic;
+}
+
 unsigned storage_concurrent_compactions(const storage *s)
 {
     return s->compactor->slots;

@@ -41,6 +41,11 @@ typedef struct compaction_event {
 /* Limits the number of concurrent compactions and their total throughput. A bytes_per_s of 0 means
  * no limit. */
 void storage_limit_compactions(storage *s, unsigned concurrent, uint64_t bytes_per_s);
+/* An elastic limit rises with the rate of writes, and does not apply while a table has a backlog or
+ * the disk is nearly full. So it never causes writes to be throttled. It is not elastic at first.
+ */
+void storage_set_compaction_limit_elastic(storage *s, bool is_elastic);
+bool storage_compaction_limit_is_elastic(const storage *s);
 unsigned storage_concurrent_compactions(const storage *s);
 uint64_t storage_compaction_throughput(const storage *s);
 /* Overrides the table's options until the next call or a restart. */

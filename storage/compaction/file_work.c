@@ -6,8 +6,13 @@
 
 #include "runtime/rare_path.h"
 #include "storage/compaction/compactor_internal.h"
+#include "storage/flush/pressure.h"
 
 enum { STEP_BYTES = 1 << 20, PAUSE_MIN_US = 1000, DATA_OVER_HEADROOM = 20 };
+enum {
+    EARNED_PER_BYTE = 8,        /* about how often compactions read a row of a large table */
+    EARNED_MAX_BYTES = 16 << 20 /* writes long ago allow no burst */
+};
 
 void file_work_begin(storage *s, file_work *w)
 {
@@ -127,14 +132,29 @@ void file_work_interrupt_merges(storage *s, const storage_table *t)
     }
 }
 
+/* Returns how many of a step's bytes count against an elastic limit. */
+static uint64_t spend_earned_bytes(storage *s, uint64_t bytes)
+{
+    struct compactor *c = s->compactor;
+    const uint64_t allocated = atomic_load(&pressure_budget(s->flushing)->allocated);
+    c->earned_bytes += EARNED_PER_BYTE * (allocated - c->counted_bytes);
+    c->earned_bytes = MIN(c->earned_bytes, EARNED_MAX_BYTES);
+    c->counted_bytes = allocated;
+    const uint64_t spent = MIN(bytes, c->earned_bytes);
+    c->earned_bytes -= spent;
+    return bytes - spent;
+}
+
 /* Keeps all together to the limit: each books the time its bytes take. */
 static void keep_to_limit(file_work *w, uint64_t bytes)
 {
     storage *s = w->storage;
     struct compactor *c = s->compactor;
     int64_t now = env_mono_us(s->env);
-    if (c->bytes_per_s == 0 || w->is_unthrottled)
+    if (c->bytes_per_s == 0 || w->is_unthrottled || (c->is_limit_elastic && c->is_behind))
         return;
+    if (c->is_limit_elastic)
+        bytes = spend_earned_bytes(s, bytes);
     if (c->free_us < now)
         c->free_us = now;
     c->free_us += (int64_t)(bytes * 1000000 / c->bytes_per_s);

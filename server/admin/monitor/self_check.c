@@ -80,14 +80,16 @@ static void check_contention(admin_request *q, const table *t, buf *out)
     }
 }
 
+/* An elastic limit does not apply during a backlog, so it is not reported. */
 static void check_compaction(storage *s, const table *t, buf *out)
 {
     unsigned waiting = storage_compaction_backlog(s, &t->id);
+    uint64_t limit = storage_compaction_limit_is_elastic(s) ? 0 : storage_compaction_throughput(s);
     if (waiting)
-        symptom_encode(&(symptom){SYMPTOM_COMPACTION, .table = t->id,
-                                  .compaction = {waiting, storage_compaction_enabled(s, &t->id),
-                                                 storage_compaction_throughput(s)}},
-                       out);
+        symptom_encode(
+            &(symptom){SYMPTOM_COMPACTION, .table = t->id,
+                       .compaction = {waiting, storage_compaction_enabled(s, &t->id), limit}},
+            out);
 }
 
 static void co_fn check_tables(admin_request *q, const schema *s, buf *out)

@@ -379,6 +379,7 @@ static void defaults_follow_workers_and_memory(void **state)
         assert_int_equal(c->memtable_flush_writers, cases[i].flushers);
         assert_int_equal(c->concurrent_compactors, cases[i].compactors);
         assert_int_equal(c->compaction_throughput_bytes_per_s >> 20, cases[i].rate_mib);
+        assert_true(c->compaction_limit_is_default == !strstr(cases[i].yaml, "_throughput"));
         assert_int_equal(c->io_threads, cases[i].io_threads);
         assert_int_equal(c->request_memory_budget_bytes >> 20, cases[i].budget_mib);
         config_free(c);
