@@ -11,7 +11,7 @@
 /* Outputs of a half, a quarter, ... of the input fall into different size tiers. */
 static void split_output(compaction_plan *p, const compaction_params *c)
 {
-    uint64_t size = 0, least = c->min_sstable_bytes ? c->min_sstable_bytes : 1;
+    uint64_t size = 0, least = c->min_split_bytes ? c->min_split_bytes : 1;
     for (unsigned i = 0; i < p->n_inputs; i++)
         size += sstable_size(p->inputs[i]);
     if (c->strategy == STRATEGY_SIZE_TIERED && size / 2 >= least) {

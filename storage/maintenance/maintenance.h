@@ -14,7 +14,7 @@
 /* Flushes, then merges all SSTables of a table into as few as its strategy keeps. */
 int co_fn storage_compact(storage *s, const uuid *table, err_info *err);
 /* The same, but a size-tiered table gets SSTables of a half, a quarter, ... of its size, down to
- * its min_sstable_size. */
+ * its min_sstable_size, or to 50 MiB if it sets none. */
 int co_fn storage_compact_split(storage *s, const uuid *table, err_info *err);
 /* Flushes, then merges the SSTables that may have one of the partitions. With ignore_grace, the
  * tombstones of these partitions are purged even if they are younger than gc_grace_seconds. */

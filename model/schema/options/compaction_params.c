@@ -24,7 +24,9 @@ const compaction_params compaction_params_default = {
     .tombstone_interval_s = DAY_S,
     .bucket_low = 0.5,
     .bucket_high = 1.5,
-    .min_sstable_bytes = 50 * MIB,
+    /* Cassandra has 50 MiB for both, and so rewrites a smaller table after every three flushes. */
+    .min_sstable_bytes = 256 << 10,
+    .min_split_bytes = 50 * MIB,
     .sstable_bytes = 160 * MIB,
     .fanout = 10,
     .window = DAY_S * INT64_C(1000000),
@@ -78,7 +80,7 @@ static const struct whole_rule {
                        " must not be negative, but was ", false},
     [MAX_WINDOW] = {"max_window_size_seconds", DATE, DAY_S, 0, INT64_MAX,
                     " must not be negative, but was ", false},
-    [MIN_SSTABLE_SIZE] = {"min_sstable_size", ALL & ~UNIFIED, 50 * MIB, 0, INT64_MAX,
+    [MIN_SSTABLE_SIZE] = {"min_sstable_size", ALL & ~UNIFIED, 0, 0, INT64_MAX,
                           " must be non negative: ", false},
 };
 
@@ -342,7 +344,8 @@ static int read_buckets(reading *r)
     if (r->strategy->bit == UNIFIED)
         return 0;
     int e = read_whole(r, MIN_SSTABLE_SIZE);
-    p->min_sstable_bytes = (uint64_t)r->whole[MIN_SSTABLE_SIZE];
+    if (options_get(r->map, wholes[MIN_SSTABLE_SIZE].name))
+        p->min_sstable_bytes = p->min_split_bytes = (uint64_t)r->whole[MIN_SSTABLE_SIZE];
     if (e == 0)
         e = read_real(r, "bucket_low", &p->bucket_low);
     if (e == 0)

@@ -90,7 +90,7 @@ static int read_sizes(options map, compaction_params *p, err_info *err)
                        "of the targetSSTableSize (%.3fMiB)",
                        least_bytes / MIB, target_bytes / MIB);
     if (least)
-        p->min_sstable_bytes = (uint64_t)least_bytes;
+        p->min_sstable_bytes = p->min_split_bytes = (uint64_t)least_bytes;
     if (options_get(map, "target_sstable_size"))
         p->sstable_bytes = (uint64_t)target_bytes;
     p->shards.target_bytes = (uint64_t)target_bytes;

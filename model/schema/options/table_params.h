@@ -41,6 +41,7 @@ typedef struct compaction_params {
     /* size-tiered, also in level 0 and in the newest window */
     double bucket_low, bucket_high;
     uint64_t min_sstable_bytes; /* smaller ones are one bucket */
+    uint64_t min_split_bytes;   /* the smallest output of a major compaction that is split */
     /* leveled */
     uint64_t sstable_bytes;
     unsigned fanout;

@@ -115,6 +115,7 @@ static void compaction_meanings(void **state)
     assert_true(p.min_threshold == 3 && p.max_threshold == 7);
     assert_true(p.tombstone_threshold == 0.5 && p.tombstone_interval_s == 9);
     assert_true(p.bucket_low == 0.25 && p.bucket_high == 2 && p.min_sstable_bytes == 1000);
+    assert_true(p.min_split_bytes == 1000 && d->min_split_bytes == 50 << 20);
     p = compaction_of("class=org.apache.cassandra.db.compaction.LeveledCompactionStrategy|"
                       "sstable_size_in_mb=10|fanout_size=8|single_sstable_uplevel=true");
     assert_int_equal(p.strategy, STRATEGY_LEVELED);
