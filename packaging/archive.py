@@ -14,7 +14,7 @@ COMMANDS = ['cassandra', *TOOLS]
 # What the libraries open at run time. The launcher points them here.
 DATA = {'lib/gconv': '/usr/lib/{}/gconv', 'lib/ossl-modules/legacy.so': '/usr/lib/{}/ossl-modules/legacy.so',
         'lib/locale/C.utf8': '/usr/lib/locale/C.utf8', 'share/terminfo': '/lib/terminfo', 'share/zoneinfo': '/usr/share/zoneinfo'}
-STATIC_PACKAGES = ['libboost-context1.74-dev', 'libstemmer-dev', 'libxxhash-dev']
+STATIC_PACKAGES = ['libboost-context1.74-dev', 'libstemmer-dev', 'libxxhash-dev', 'libzstd-dev']
 
 
 def copy_stripped(source: pathlib.Path, target: pathlib.Path, system: System) -> None:

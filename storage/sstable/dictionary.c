@@ -1,7 +1,8 @@
 /* dictionary.c: see dictionary.h.
  *
- * It uses two interfaces that Zstandard exports but calls experimental. The stable trainer searches
- * for its parameters, which takes five times as long, and a stable ZSTD_DDict owns its memory.
+ * It uses two experimental interfaces, so Zstandard must be linked statically. The stable trainer
+ * searches for its parameters, which takes five times as long, and a stable ZSTD_DDict owns its
+ * memory.
  */
 #include "storage/sstable/dictionary.h"
 

@@ -19,6 +19,7 @@ def test_hardening(name):
     assert re.search(r'Type: +DYN', text), 'position-independent code'
     assert 'GNU_RELRO' in text and 'BIND_NOW' in text, 'full RELRO'
     assert re.search(r'GNU_STACK .* RW  ', text), 'a stack that is not executable'
+    assert not re.search(r'GLOBAL +DEFAULT +UND (ZSTD|ZDICT)_', text), 'static Zstandard, for its experimental calls'
     options = {o['name']: o['value'] for o in json.loads((build / 'meson-info/intro-buildoptions.json').read_text())}
     if options['optimization'] != '0' and options['b_sanitize'] == 'none':
         assert '__stack_chk_fail' in text, 'a stack protector'
