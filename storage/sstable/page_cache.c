@@ -17,9 +17,9 @@ enum { STEPS = 64 }; /* in which the block cache is resized */
 enum { SCAN_SHARE = 16 };
 
 struct page_cache {
-    pthread_mutex_t lock; /* all of this, and every store to a slot's page */
-    list clock, scanned;  /* each page is in one of them */
-    uint64_t scanned_bytes;
+    pthread_mutex_t lock;              /* all of this, and every store to a slot's page */
+    list clock, scanned, dictionaries; /* each page is in one of them */
+    uint64_t scanned_bytes, dictionary_bytes;
     uint64_t pages, bytes, min_bytes;
     list filters;          /* those that can be evicted, the lowest rank first */
     uint64_t filter_bytes; /* of all that are resident */
@@ -38,6 +38,7 @@ page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks)
     short_mutex_init(&c->lock);
     list_init(&c->clock);
     list_init(&c->scanned);
+    list_init(&c->dictionaries);
     list_init(&c->filters);
     c->min_bytes = min_bytes;
     c->blocks = blocks;
@@ -82,9 +83,24 @@ static uint64_t limit_of(const page_cache *c)
     return share > c->min_bytes ? share : c->min_bytes;
 }
 
+uint64_t page_cache_limit(page_cache *c)
+{
+    pthread_mutex_lock(&c->lock);
+    const uint64_t limit = limit_of(c);
+    pthread_mutex_unlock(&c->lock);
+    return limit;
+}
+
+/* The memory of dictionaries that neither filters nor pages may displace. */
+static uint64_t kept_dictionary_bytes(const page_cache *c)
+{
+    const uint64_t most = limit_of(c) / 4 * 3;
+    return c->dictionary_bytes < most ? c->dictionary_bytes : most;
+}
+
 static uint64_t filter_limit_of(const page_cache *c)
 {
-    return limit_of(c) / 8 * 7;
+    return (limit_of(c) - kept_dictionary_bytes(c)) / 8 * 7;
 }
 
 static uint64_t taken_from_blocks(const page_cache *c)
@@ -151,6 +167,7 @@ static void drop_page(page_cache *c, page *p)
     leave_scanned(c, p);
     list_remove(&p->link);
     c->pages--;
+    c->dictionary_bytes -= p->is_dictionary ? sizeof *p + p->size : 0;
     c->bytes -= sizeof *p + p->size;
     free(p);
 }
@@ -187,16 +204,16 @@ static void evict_scanned(page_cache *c, uint64_t keep, uint64_t most)
     }
 }
 
-/* Two rounds find every page that is not in use. */
-static void evict_by_clock(page_cache *c, uint64_t most)
+/* Evicts from one clock until all pages take at most so many bytes. Two rounds find every page that
+ * is not in use. */
+static void evict_by_clock(page_cache *c, list *clock, uint64_t most)
 {
-    for (uint64_t left = 2 * c->pages; left > 0 && c->bytes > most && !list_empty(&c->clock);
-         left--) {
-        page *p = container_of(list_pop(&c->clock), page, link);
+    for (uint64_t left = 2 * c->pages; left > 0 && c->bytes > most && !list_empty(clock); left--) {
+        page *p = container_of(list_pop(clock), page, link);
         if (!take_used(p) && try_to_evict(p))
             drop_page(c, p);
         else
-            list_push(&c->clock, &p->link);
+            list_push(clock, &p->link);
     }
 }
 
@@ -209,8 +226,11 @@ static void evict_pages(page_cache *c)
     if (c->blocks && lru_cache_is_full(c->blocks))
         evict_scanned(c, for_scans, minus(c->extra, c->filter_bytes + c->charged));
     evict_scanned(c, for_scans, most);
-    evict_by_clock(c, most);
+    const uint64_t without_excess = c->bytes - c->dictionary_bytes + kept_dictionary_bytes(c);
+    evict_by_clock(c, &c->dictionaries, most > without_excess ? most : without_excess);
+    evict_by_clock(c, &c->clock, most);
     evict_scanned(c, 0, most);
+    evict_by_clock(c, &c->dictionaries, most);
 }
 
 static resident_filter *filter_at(list *link)
@@ -254,8 +274,12 @@ void page_cache_put(page_cache *c, page_slot *s, page *p, bool is_scan)
         p->is_scanned = is_scan;
         atomic_fetch_add(&s->pins, 1);
         atomic_store(&s->page, p);
-        list_push(is_scan ? &c->scanned : &c->clock, &p->link);
+        list_push(is_scan            ? &c->scanned
+                  : p->is_dictionary ? &c->dictionaries
+                                     : &c->clock,
+                  &p->link);
         c->pages++;
+        c->dictionary_bytes += p->is_dictionary ? sizeof *p + p->size : 0;
         c->scanned_bytes += is_scan ? sizeof *p + p->size : 0;
         c->bytes += sizeof *p + p->size;
         evict(c);

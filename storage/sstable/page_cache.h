@@ -1,9 +1,10 @@
 /* page_cache.h: keeps the bloom filters, index pages and dictionaries of SSTables in memory, within
  * one limit.
  *
- * Filters come first, and may take seven eighths of the limit. A file's filter is resident as a
- * whole or not at all (resident_filter.h), and is evicted by its rank. Pages take the rest. A
- * dictionary is a page too, as is the filter of one section of a file whose filter is not resident.
+ * Dictionaries come first, up to three quarters of the limit, because loading one costs as much as
+ * five reads. Filters may take seven eighths of the rest. A file's filter is resident as a whole or
+ * not at all (resident_filter.h), and is evicted by its rank. Pages take what remains. The filter
+ * of one section of a file whose filter is not resident is a page too.
  *
  * A hit takes neither a lock nor a hash: each page has a slot in its file's summary that points to
  * it while it is cached. Readers pin the slot. Eviction is by the clock algorithm and passes over
@@ -24,9 +25,10 @@
 typedef struct page_slot page_slot;
 typedef struct page {
     list link;
-    page_slot *slot; /* NULL if the page is not cached, and belongs to its one reader */
-    size_t size;     /* the length of `bytes` */
-    bool is_scanned; /* it is in the queue of scans */
+    page_slot *slot;    /* NULL if the page is not cached, and belongs to its one reader */
+    size_t size;        /* the length of `bytes` */
+    bool is_scanned;    /* it is in the queue of scans */
+    bool is_dictionary; /* set before page_cache_put */
     _Alignas(8) uint8_t bytes[];
 } page;
 
@@ -46,6 +48,7 @@ page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks);
 void page_cache_raise_limit(page_cache *c, uint64_t bytes);
 page_cache *page_cache_free(page_cache *c); /* NULL is fine; returns NULL */
 uint64_t page_cache_bytes(page_cache *c);   /* of the filters and pages */
+uint64_t page_cache_limit(page_cache *c);
 /* Counts memory that cannot be evicted against the shared budget, or returns it (negative). */
 void page_cache_charge(page_cache *c, int64_t bytes);
 

@@ -1,7 +1,7 @@
 /* paged_dictionary.c: decodes the blocks of an SSTable, with its dictionary. See paged_index.h.
  *
- * A prepared dictionary is cached and evicted like an index page, so dictionaries need no limit of
- * their own. An index without a cache keeps its dictionary once it has read it.
+ * A prepared dictionary is kept in the page cache. An index without a cache keeps its dictionary
+ * once it has read it.
  */
 #include <inttypes.h>
 
@@ -77,6 +77,7 @@ static int co_fn fetch_dictionary(const paged_index *x, page **ret, err_info *er
         return err_set(err, ERR_CORRUPT, "the dictionary at offset %" PRIu64 " is malformed",
                        d->offsets[0]);
     }
+    (*ret)->is_dictionary = true;
     if (x->from.cache)
         page_cache_put(x->from.cache, &d->slot, *ret, false);
     else
