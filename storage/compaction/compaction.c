@@ -9,10 +9,9 @@
 #include "storage/compaction/compactor_internal.h"
 #include "storage/compaction/garbage.h"
 #include "storage/core/failure.h"
-#include "storage/files/files.h"
 #include "storage/files/publish.h"
+#include "storage/flush/density.h"
 #include "storage/snapshot/snapshot.h"
-#include "storage/sstable/compressor.h"
 
 enum { GROWTH_OF_INPUTS = 32, GROWTH_OF_FILE_BYTES = 4096 };
 
@@ -119,40 +118,24 @@ static uint64_t co_fn bytes_to_keep(const compaction_plan *p, sstable *x)
     return MIN(sum, sstable_size(x));
 }
 
-static int strength_of(compression_kind kind)
+/* Sets how the outputs are encoded, and returns by how much they may exceed the inputs. */
+static uint64_t choose_density(compaction *c)
 {
-    return (kind != COMPRESSION_NONE) + compression_is_dense(kind);
-}
-
-/* A weaker compression or an older format would take the space that the compaction is meant to
- * free. So unless the operator asks for it, it takes effect only if space would not be tight
- * afterwards. */
-static void keep_compression(compaction *c)
-{
+    storage *s = c->work.storage;
     const compaction_plan *p = c->plan;
-    compression_params *now = &c->rewrite.options.compression;
-    compression_kind strongest = now->kind;
-    unsigned format = files_format(c->work.storage);
-    uint64_t growth = 0;
-    for (unsigned i = 0; i < p->n_inputs; i++) {
-        const sstable_stats *st = sstable_get_stats(p->inputs[i]);
-        growth += st->data_bytes - MIN(st->data_bytes, sstable_size(p->inputs[i]));
-        const compression_kind kind = now->dictionary == DICTIONARY_IF_SMALLER
-                                          ? (compression_kind)st->compression
-                                          : sstable_get_encoding(p->inputs[i]).compression;
-        if (strength_of(kind) > strength_of(strongest))
-            strongest = kind;
-        format = MAX(format, sstable_format(p->inputs[i]));
-    }
-    const bool is_weaker = strongest != now->kind || format != files_format(c->work.storage);
-    if (!is_weaker || p->kind == COMPACTION_UPGRADE ||
-        space_slack_share_after(c->work.storage, growth) >= SPACE_TIGHT)
-        return;
-    c->rewrite.options.sstable_format = format;
-    if (strongest == now->kind)
-        return;
-    *now = compression_params_default;
-    now->kind = strongest;
+    rewrite *w = &c->rewrite;
+    const density_job job = {.kind = p->kind == COMPACTION_UPGRADE     ? WRITER_UPGRADE
+                                     : p->is_command && !p->is_interim ? WRITER_COMPACT
+                                                                       : WRITER_OTHER,
+                             .bytes = p->is_interim ? 0 : MAX(p->merge_bytes, w->total_bytes),
+                             .level = p->level,
+                             .inputs = p->inputs,
+                             .n_inputs = p->n_inputs,
+                             .claimed_bytes = file_work_claims(s).reserved};
+    space_measure(s);
+    const density_choice x = density_choose(s, c->work.table, &job, &w->options);
+    w->density = x.density;
+    return x.growth_bytes;
 }
 
 /* A compaction only borrows the reserve. Its outputs may exceed its inputs by more than their
@@ -203,10 +186,10 @@ static int co_fn write_outputs(compaction *c, err_info *err)
         bytes += bytes_to_keep(p, p->inputs[i]);
     if (!bytes)
         return 0;
-    keep_compression(c);
+    const uint64_t growth = choose_density(c);
     int r = check_pins(c, bytes, err);
     if (r == 0)
-        r = file_work_reserve(&c->work, bytes, bytes_to_free(c) >= bytes, err);
+        r = file_work_reserve(&c->work, bytes + growth, bytes_to_free(c) >= bytes, err);
     if (r == 0)
         r = file_work_run(&c->work, compaction_step, c, err);
     must(r < 0 || (w->started && !w->open && !w->out.writer)); /* all input was rewritten */

@@ -70,6 +70,7 @@ static void co_fn compact_part(merge *m, const merge_part *part)
     j.plan.bounds = part->bounds;
     j.plan.outputs = part->bounds.n ? &m->inputs : &m->outputs;
     j.plan.level = part->bounds.n ? 0 : j.plan.level;
+    j.plan.is_interim = part->bounds.n;
     if (part->bounds.n)
         j.plan.origin = (sstable_origin){shards_new_run(s)};
     else
@@ -198,6 +199,7 @@ static int co_fn merge_in_parts(storage *s, storage_table *t, const compaction_p
     for (unsigned i = 0; i < p->n_inputs; i++) {
         sstable_set_used(p->inputs[i], USE_MERGE, true);
         vec_push(&m.inputs, p->inputs[i]);
+        m.plan.merge_bytes += sstable_get_stats(p->inputs[i])->data_bytes;
     }
     file_work_begin(s, &m.work);
     all->running -= !m.is_manual;

@@ -49,6 +49,10 @@ typedef struct compaction_plan {
     /* Of a part of a merge (merge.h): gets a reference to each output, marked USE_MERGE. */
     sstable_list *outputs;
     unsigned wanted_format; /* by which an upgrade chooses its inputs */
+    /* For flush/density.h. */
+    bool is_command;      /* the operator has asked for this compaction */
+    bool is_interim;      /* the next phase of its merge rewrites the outputs */
+    uint64_t merge_bytes; /* the keys and values of all parts of its merge; 0: it is whole */
 } compaction_plan;
 
 typedef struct rewrite {
@@ -75,6 +79,7 @@ typedef struct rewrite {
     uint64_t *seen_in; /* per input: number of the last partition it held */
     overlap *outside;  /* during a step */
     /* what is written */
+    block_density density;
     new_file out;
     bool hurried; /* reads wait for it (sstable_writer_hurry) */
     buf key, value;

@@ -5,7 +5,8 @@
 
 #include "storage/core/failure.h"
 
-enum { PAGES_MIN_BYTES = 4 << 20 }; /* index pages get this even without a block cache */
+enum { PAGES_MIN_BYTES = 4 << 20 };          /* index pages get this even without a block cache */
+enum { DICTIONARY_MEMORY_BYTES = 92 << 10 }; /* one of the default size, with its tables */
 
 struct files {
     co_mutex lock;
@@ -95,6 +96,11 @@ uint64_t files_cached_bytes(const storage *s)
     cache_figures blocks;
     lru_cache_get_figures(s->files->blocks, &blocks);
     return blocks.bytes + page_cache_bytes(s->files->pages);
+}
+
+uint64_t files_max_dictionaries(const storage *s)
+{
+    return page_cache_limit(s->files->pages) / 2 / DICTIONARY_MEMORY_BYTES;
 }
 
 bool files_is_lending_most(const struct files *f)

@@ -22,6 +22,8 @@ void files_return_memory(struct files *f, size_t n);
 bool files_is_lending_most(const struct files *f); /* whether over 3/4 of that limit is lent */
 /* The memory of the cached blocks, index pages and bloom filters. */
 uint64_t files_cached_bytes(const storage *s);
+/* The number of dictionaries that fit in half of the memory for filters and index pages. */
+uint64_t files_max_dictionaries(const storage *s);
 /* The format of new SSTables. See storage_options.sstable_format. */
 unsigned files_format(const storage *s);
 void files_set_format(storage *s, unsigned format);

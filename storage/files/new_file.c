@@ -37,7 +37,7 @@ static bytes columns_of(const storage *s, const char *directory, arena *a)
 }
 
 int new_file_begin(new_file *f, storage *s, const char *directory, const storage_table_options *o,
-                   err_info *err)
+                   block_density density, err_info *err)
 {
     must(directory);
     autofree char *dir = xprintf("%s/%s", s->o.data_dir, directory);
@@ -53,6 +53,7 @@ int new_file_begin(new_file *f, storage *s, const char *directory, const storage
     partition_watch watch = s->o.watch ? s->o.watch(s->o.watch_arg) : (partition_watch){0};
     sstable_write_options wo = {o->bloom_fp_chance,           o->compression, watch, f->path,
                                 columns_of(s, directory, &a), (uint8_t)format};
+    wo.density = density;
     /* A flush and a compaction together must fit beside the budgets of a small node. */
     wo.held_bytes = MAX(HELD_BYTES_MIN, s->o.memtable_bytes / 8);
     r = sstable_writer_open(s->env, f->unnamed, &wo, &f->writer, err);

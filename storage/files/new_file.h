@@ -17,7 +17,7 @@ typedef struct new_file {
 
 /* Makes the table's directory (relative to the data directory) if need be. */
 int new_file_begin(new_file *f, storage *s, const char *directory, const storage_table_options *o,
-                   err_info *err);
+                   block_density density, err_info *err);
 /* When it fails, nothing of the file is left. */
 int new_file_finish(new_file *f, unsigned level, sstable **ret, err_info *err);
 void new_file_abandon(new_file *f); /* removes the file; nothing begun is fine */

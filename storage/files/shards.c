@@ -3,12 +3,16 @@
 #include <math.h>
 #include <sys/param.h>
 
+#include "storage/files/files.h"
+
 enum {
     SHARDS_OF_DATA = 256, /* a merge of four runs then needs under 2 % of the node's data */
     SHARDS_OF_FREE = 64,
     SHARDS_OF_FREE_WITH_GRAPHS = 8,
     LEVEL_FILES_OF_DISK = 128,
     LEVEL_FILES_IN_FLUSH = 4, /* a larger SSTable would enlarge the reserve */
+    DICTIONARIES_PER_SHARD =
+        4, /* shards have half to all of their limit, and there are other runs */
     COUNT_MAX = 1 << 16,
     TIGHT_MIN_BYTES = 256 << 10,
     ROOMY_MIN_BYTES = 8 << 20,
@@ -48,6 +52,13 @@ unsigned shards_count_unified(const shard_params *p, uint64_t run_bytes)
     return (unsigned)fmin(base * exp2(doublings), COUNT_MAX);
 }
 
+/* Each dense shard has a dictionary, so a node with little memory needs fewer shards. */
+static uint64_t roomy_min_bytes(const storage *s, uint64_t data)
+{
+    const uint64_t count = files_max_dictionaries(s) / DICTIONARIES_PER_SHARD + 1;
+    return s->o.memory_bytes ? MAX(MIN(data / count, MAX_BYTES), ROOMY_MIN_BYTES) : ROOMY_MIN_BYTES;
+}
+
 /* Only the large merges of the default strategy are divided ahead of need. Flushes and time windows
  * stay whole while there is space, and so do tables with indexes, whose queries visit each
  * file. Leveled compaction bounds its files by itself, unless the disk is small. */
@@ -69,7 +80,7 @@ shard_rule shards_choose_rule(const storage *s, const storage_table *t, run_esti
             MIN(rule.max_bytes, MAX(2 * run.bytes / rule.count, p->shards.target_bytes));
     else if (p->strategy == STRATEGY_SIZE_TIERED && !run.is_flush && !is_indexed &&
              run.bytes > WHOLE_MAX_BYTES)
-        rule.max_bytes = MIN(rule.max_bytes, MAX(least, ROOMY_MIN_BYTES));
+        rule.max_bytes = MIN(rule.max_bytes, MAX(least, roomy_min_bytes(s, run.disk.data)));
     return rule;
 }
 

@@ -16,6 +16,7 @@
 
 #include "storage/core/failure.h"
 #include "storage/files/publish.h"
+#include "storage/flush/density.h"
 #include "storage/flush/flush_internal.h"
 #include "storage/flush/space.h"
 #include "storage/log/commitlog.h"
@@ -184,7 +185,8 @@ static int co_fn write_memtable(storage *s, storage_table *t, flush_write *w, er
     publish_name_directory(s, t);
     w->directory = t->directory;
     atomic_fetch_add(&f->active, 1);
-    flush_write_choose_compression(w, t);
+    const density_job job = {WRITER_FLUSH, w->memtable->bytes};
+    w->density = density_choose(s, t, &job, &w->options).density;
     flush_write_find_shards(w, t, &a);
     int r = env_offload_job(s->env, POOL_FLUSH, do_write, w, err);
     atomic_fetch_sub(&f->active, 1);

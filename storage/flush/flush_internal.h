@@ -99,12 +99,11 @@ typedef struct flush_write {
     storage *storage;
     memtable *memtable;
     storage_table_options options;
+    block_density density;
     const char *directory; /* of the table */
     shard_bounds bounds;
     vec(sstable *) fresh; /* the files, when it is done */
 } flush_write;
-/* Worker 0: adjusts the options for this flush. */
-void flush_write_choose_compression(flush_write *w, const storage_table *t);
 /* Worker 0: sets the bounds, in the arena. */
 void co_fn flush_write_find_shards(flush_write *w, const storage_table *t, arena *a);
 /* Any plain stack. When it fails, it leaves no file. */

@@ -66,18 +66,6 @@ static double size_on_disk_per_byte(const table_version *v)
     return v->bytes < data_bytes ? (double)v->bytes / (double)data_bytes : 1;
 }
 
-/* A dictionary takes more CPU time than the rest of a flush. Most flushes are a small part of their
- * table, and a compaction soon writes them again. The only flush of a time window stays. */
-void flush_write_choose_compression(flush_write *w, const storage_table *t)
-{
-    compression_params *p = &w->options.compression;
-    const bool is_short_lived = w->options.compaction.strategy != STRATEGY_TIME_WINDOW &&
-                                w->memtable->bytes < data_bytes_of(t->version);
-    if (p->dictionary == DICTIONARY_IF_SMALLER && is_short_lived &&
-        space_slack_share(w->storage) >= SPACE_TIGHT)
-        p->dictionary = DICTIONARY_NEVER;
-}
-
 /* A memtable is larger than its file, so most flushes need no estimate. */
 void flush_write_find_shards(flush_write *w, const storage_table *t, arena *a)
 {
@@ -179,7 +167,7 @@ static int finish_shard(flush_write *x, new_file *f, err_info *err)
 static int next_shard(flush_write *x, new_file *f, err_info *err)
 {
     int r = finish_shard(x, f, err);
-    return r < 0 ? r : new_file_begin(f, x->storage, x->directory, &x->options, err);
+    return r < 0 ? r : new_file_begin(f, x->storage, x->directory, &x->options, x->density, err);
 }
 
 static int flush_entries(flush_write *x, new_file *f, err_info *err)
@@ -220,7 +208,7 @@ int flush_write_run(flush_write *w, err_info *err)
 {
     new_file f;
     must(w->memtable->sealed && w->directory);
-    int r = new_file_begin(&f, w->storage, w->directory, &w->options, err);
+    int r = new_file_begin(&f, w->storage, w->directory, &w->options, w->density, err);
     if (r < 0)
         return r;
     r = flush_entries(w, &f, err);

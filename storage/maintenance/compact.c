@@ -33,6 +33,7 @@ static int compact_all(storage *s, storage_table *t, bool split, err_info *err)
     compaction_plan *plans = arena_array(&a, compaction_plan, n);
     for (unsigned i = 0; i < n; i++) {
         plans[i] = compactor_plan(v, &choices[i], &a);
+        plans[i].is_command = true;
         if (split)
             split_output(&plans[i], &t->options.compaction);
     }
@@ -64,6 +65,7 @@ static int compact_some(storage *s, storage_table *t, const file_choice *choice,
     sstable **inputs = xmalloc((v->n_sstables + 1) * sizeof *inputs);
     compaction_plan p = choice->plan;
     p.kind = COMPACTION_NORMAL;
+    p.is_command = true;
     p.inputs = inputs;
     for (unsigned i = 0; i < v->n_sstables; i++)
         if (choice->wanted(s, v->sstables[i], choice->arg) && !compaction_is_busy(v->sstables[i]))

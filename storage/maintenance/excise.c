@@ -160,7 +160,7 @@ static int co_fn assess_file(storage *s, request *rq, storage_table *t, sstable 
 {
     const sstable_stats *st = sstable_get_stats(file);
     salvage x = {.stop = d->stop};
-    scrub_init(&x.scrub, s, file, t->directory, &t->options);
+    scrub_init_for(&x.scrub, s, t, file);
     x.scrub.dry = true;
     int r = salvage_run(s, t, &x, rq->err);
     for (size_t i = 0; i < x.scrub.gaps.n; i++)
@@ -255,7 +255,7 @@ static int co_fn rewrite_file(excision *x, sstable *file, err_info *err)
     const table_damage *d = x->damage;
     salvage *one = xzalloc(sizeof *one);
     one->stop = d->stop;
-    scrub_init(&one->scrub, x->storage, file, x->table->directory, &x->table->options);
+    scrub_init_for(&one->scrub, x->storage, x->table, file);
     one->scrub.discard = (scrub_discard){d->ranges, d->n_ranges, d->discarded_us};
     vec_push(&x->rewritten, one);
     int r = salvage_run(x->storage, x->table, one, err);

@@ -9,6 +9,7 @@
 #include "storage/files/files.h"
 #include "storage/files/new_file.h"
 #include "storage/files/publish.h"
+#include "storage/flush/density.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
 #include "storage/flush/space.h"
@@ -19,6 +20,8 @@ struct intake {
     storage_table *table;
     held_table hold;
     storage_table_options options;
+    block_density density; /* of files without copied blocks */
+    uint64_t received_bytes;
     int64_t stream_s;
     new_file file;
     buf key; /* the last one that came */
@@ -75,7 +78,7 @@ static int begin_file(intake *x)
     o.sstable_format = x->source.format;
     if (x->source.format)
         o.compression.kind = x->source.stats.compression;
-    int r = new_file_begin(&x->file, x->storage, x->table->directory, &o, &x->err);
+    int r = new_file_begin(&x->file, x->storage, x->table->directory, &o, x->density, &x->err);
     if (r < 0)
         return r;
     sstable_writer_mark_streamed(x->file.writer, x->stream_s);
@@ -250,6 +253,10 @@ static int co_fn put_page(intake *x, bytes page, void (*job)(void *arg), err_inf
     }
     publish_name_directory(s, x->table);
     x->options = x->table->options;
+    x->received_bytes += page.n;
+    x->density =
+        density_choose(s, x->table, &(density_job){.bytes = x->received_bytes}, &x->options)
+            .density;
     x->page = page;
     return intake_run(x, job, err);
 }

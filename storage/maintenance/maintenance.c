@@ -293,7 +293,8 @@ static bool is_compressed_otherwise(const storage_table *t, const compaction_pla
         return true;
     if (wanted->dictionary == DICTIONARY_ALWAYS)
         return has.compression != wanted->kind || !has.dictionary_bytes;
-    return wanted->dictionary == DICTIONARY_NEVER && has.dictionary_bytes;
+    return wanted->dictionary == DICTIONARY_NEVER &&
+           (has.compression != wanted->kind || has.dictionary_bytes);
 }
 
 int storage_recompress(storage *s, const uuid *table, err_info *err)
@@ -443,7 +444,7 @@ int storage_scrub(storage *s, const uuid *table, bool strict, storage_scrubbed *
     for (size_t i = 0; i < files.n; i++) {
         scrub x;
         if (r == 0 && !t->dropped) {
-            scrub_init(&x, s, files.p[i], t->directory, &t->options);
+            scrub_init_for(&x, s, t, files.p[i]);
             x.strict = strict;
             r = scrub_file(s, t, &x, ret, &why);
         }

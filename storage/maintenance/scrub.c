@@ -11,8 +11,19 @@ void scrub_init(scrub *x, storage *s, sstable *file, const char *directory,
     must(file && directory);
     *x = (scrub){
         .storage = s, .file = file, .directory = directory, .options = *o, .told = {.files = 1}};
+    x->density = density_of(file);
     arena_init(&x->room, 4096);
     arena_init(&x->late_room, 4096);
+}
+
+void scrub_init_for(scrub *x, storage *s, const storage_table *t, sstable *file)
+{
+    const density_job job = {.bytes = sstable_get_stats(file)->data_bytes,
+                             .level = sstable_level(file),
+                             .inputs = &file,
+                             .n_inputs = 1};
+    scrub_init(x, s, file, t->directory, &t->options);
+    x->density = density_choose(s, t, &job, &x->options).density;
 }
 
 void scrub_done(scrub *x, bool taken)
@@ -91,7 +102,7 @@ static int scrub_emit(scrub *x, bytes key, size_t partition_size, bytes value, e
     if (x->dry || !value.p)
         return 0;
     if (!x->out.writer) {
-        int r = new_file_begin(&x->out, x->storage, x->directory, &x->options, err);
+        int r = new_file_begin(&x->out, x->storage, x->directory, &x->options, x->density, err);
         if (r < 0)
             return r;
     }

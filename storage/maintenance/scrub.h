@@ -11,6 +11,7 @@
 #pragma once
 #include "base/vec.h"
 #include "storage/files/new_file.h"
+#include "storage/flush/density.h"
 #include "storage/maintenance/maintenance.h"
 
 typedef struct late_entry {
@@ -34,6 +35,7 @@ typedef struct scrub {
     sstable *file;
     const char *directory; /* of the table, relative */
     storage_table_options options;
+    block_density density;
     /* These three are set after scrub_init. */
     bool strict;
     bool dry; /* write nothing */
@@ -51,8 +53,11 @@ typedef struct scrub {
     atomic_uint_fast64_t done_bytes;
 } scrub;
 
+/* Without a running node: the outputs are as dense as the file. */
 void scrub_init(scrub *x, storage *s, sstable *file, const char *directory,
                 const storage_table_options *o);
+/* On worker 0, for a file of this table. */
+void scrub_init_for(scrub *x, storage *s, const storage_table *t, sstable *file);
 /* 1: there is more to do; 0: the outputs are complete; or an error. */
 int scrub_step(scrub *x, uint64_t budget_bytes, err_info *err);
 void scrub_done(scrub *x, bool taken);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/vec.h"
+#include "storage/flush/density.h"
 #include "storage/format/entry.h"
 #include "storage/maintenance/verify.h"
 #include "storage/memtable/memtable.h"
@@ -212,6 +213,7 @@ static int copy_wanted(const staging *s, sstable *t, lookup *others, const char 
     sstable_iter *it = NULL;
     arena a;
     arena_init(&a, 1024);
+    x.options.density = density_of(t);
     int r = sstable_read_columns(t, &a, &x.options.columns, err);
     if (r == 0)
         r = sstable_iter_new_sequential(t, SSTABLE_READ_AHEAD, &it, err);

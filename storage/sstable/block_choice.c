@@ -13,20 +13,27 @@ enum {
     SAMPLE_BYTES = 512 << 10,
     DEFAULT_DICTIONARY_BYTES = 64 << 10, /* also the most that LZ4 can use */
     BYTES_PER_DICTIONARY_BYTE = 24,
-    /* Less data is not worth the memory of a dictionary, unless the table asks for one. */
+    /* Less data is not worth a slower compressor, unless the table asks for one. */
     WORTHWHILE_BYTES = 128 << 10,
     TRAINABLE_BYTES = 16 << 10,
 };
 
 /* The largest sizes, relative to the faster method, for which a slower one is taken. Splitting adds
- * little to the time that a dictionary takes, so it needs to save less beside one. */
-static const double split_ratio = 0.875, split_ratio_with_dictionary = 0.97,
-                    dictionary_ratio = 0.875;
+ * little to the time that Zstandard takes, so it needs to save less beside it. */
+static const double split_ratio = 0.875, split_ratio_with_zstd = 0.97;
+typedef struct ratios {
+    double zstd;       /* with or without a dictionary, over LZ4 */
+    double dictionary; /* over plain Zstandard */
+} ratios;
+static const ratios usual_ratios = {0.7, 0.875}, tight_ratios = {0.9, 0.98};
+/* Numbers in columns do not shrink further. The rest must be this share of a file. */
+static const double least_compressed_share = 0.25;
 /* What Zstandard cannot shrink to this ratio is too random to train on. */
 static const double random_ratio = 0.85;
 
 typedef struct choice {
     block_encoder *encoder;
+    block_density density;
     const bytes *blocks;
     size_t n;
     uint64_t bytes; /* of the blocks */
@@ -72,23 +79,6 @@ static trial try_method(choice *c, compressor *with, bool splits)
     return (trial){t.stored * scale, t.input * scale, t.output * scale};
 }
 
-/* Unless the table asks for a dictionary, one is trained only if it may save enough. */
-static bool is_worth_training(choice *c, const trial *best, bool splits)
-{
-    const compression_params *p = &c->encoder->compressor.params;
-    if (p->kind != COMPRESSION_LZ4 && p->kind != COMPRESSION_ZSTD)
-        return false;
-    if (p->dictionary != DICTIONARY_IF_SMALLER)
-        return p->dictionary == DICTIONARY_ALWAYS && best->input >= TRAINABLE_BYTES;
-    if (best->input < WORTHWHILE_BYTES || best->output < 2 * (1 - dictionary_ratio) * best->stored)
-        return false;
-    compressor zstd;
-    compressor_init(&zstd, &(compression_params){.kind = COMPRESSION_ZSTD, .zstd_level = 1});
-    const trial t = try_method(c, &zstd, splits);
-    compressor_done(&zstd);
-    return t.output <= random_ratio * t.input;
-}
-
 static bool train(choice *c, const trial *best, bool splits, buf *out)
 {
     const compression_params *p = &c->encoder->compressor.params;
@@ -111,46 +101,99 @@ static bool train(choice *c, const trial *best, bool splits, buf *out)
     return trained;
 }
 
-/* Gives the encoder the dictionary if that pays, and returns whether it does. Where the table has
- * not named its method, the compressor becomes Zstandard, which gains twice as much as LZ4. */
-static bool try_dictionary(choice *c, bytes content, const trial *best, bool splits)
+static void replace_compressor(block_encoder *e, const compressor *with)
+{
+    compressor_done(&e->compressor);
+    e->compressor = *with;
+}
+
+/* What a method must achieve, for the blocks that are held. */
+typedef struct goal {
+    double bytes;
+    /* If not 0, a dictionary must also save as much over this size as it takes in memory. */
+    double plain_bytes;
+} goal;
+
+/* Trains a dictionary, and gives the encoder this compressor with it if they reach the goal. */
+static bool try_dictionary(choice *c, const compression_params *p, const trial *best, bool splits,
+                           goal g)
 {
     block_encoder *e = c->encoder;
-    compression_params p = e->compressor.params;
-    const bool is_asked = p.dictionary == DICTIONARY_ALWAYS;
+    buf content = {0};
     compressor with;
-    p.kind = is_asked ? p.kind : COMPRESSION_ZSTD;
-    compressor_init(&with, &p);
-    dictionary_pack(content, &e->dictionary);
-    const double limit = best->stored * (is_asked ? 1 : dictionary_ratio) -
-                         (double)(DICTIONARY_COPIES * e->dictionary.n);
-    const bool pays =
-        compressor_set_dictionary(&with, content) && try_method(c, &with, splits).stored < limit;
-    compressor_done(pays ? &e->compressor : &with);
-    if (pays)
-        e->compressor = with;
-    else
+    compressor_init(&with, p);
+    bool pays =
+        train(c, best, splits, &content) && compressor_set_dictionary(&with, buf_view(&content));
+    if (pays) {
+        dictionary_pack(buf_view(&content), &e->dictionary);
+        const double stored =
+            try_method(c, &with, splits).stored + (double)(DICTIONARY_COPIES * e->dictionary.n);
+        const double memory = (double)dictionary_prepared_size(p->kind, buf_view(&content));
+        pays = stored < g.bytes && (g.plain_bytes == 0 || stored + memory <= g.plain_bytes);
+    }
+    buf_done(&content);
+    if (pays) {
+        replace_compressor(e, &with);
+    } else {
+        compressor_done(&with);
         e->dictionary.n = 0;
+    }
     return pays;
 }
 
-void block_encoder_choose(block_encoder *e, const bytes *blocks, size_t n, pause_hook pause)
+/* Gives the encoder Zstandard with a dictionary, or else without one, if that saves enough over
+ * `best`. A table that names Zstandard has it anyway, so only the dictionary is in question. */
+static bool try_zstd(choice *c, const trial *best, bool splits)
 {
-    choice c = {e, blocks, n, .pause = pause};
+    const ratios *r = c->density.must_not_grow ? &tight_ratios : &usual_ratios;
+    compression_params p = c->encoder->compressor.params;
+    const bool is_named = p.kind == COMPRESSION_ZSTD;
+    const double most = is_named ? best->stored : best->stored * r->zstd;
+    compressor zstd;
+    p.kind = COMPRESSION_ZSTD;
+    compressor_init(&zstd, &p);
+    const trial plain = is_named ? *best : try_method(c, &zstd, splits);
+    const goal g = {MIN(most, plain.stored * r->dictionary),
+                    c->density.must_not_grow ? 0 : plain.stored};
+    const bool has_dictionary = c->density.may_train &&
+                                plain.output <= random_ratio * plain.input &&
+                                try_dictionary(c, &p, best, splits, g);
+    const bool is_plain = !has_dictionary && !is_named && plain.stored <= most;
+    if (is_plain)
+        replace_compressor(c->encoder, &zstd);
+    else
+        compressor_done(&zstd);
+    return has_dictionary || is_plain;
+}
+
+/* Returns whether it has replaced the table's compressor by a slower one. */
+static bool try_slower(choice *c, const trial *best, bool splits)
+{
+    const compression_params p = c->encoder->compressor.params;
+    if (p.kind != COMPRESSION_LZ4 && p.kind != COMPRESSION_ZSTD)
+        return false;
+    if (p.dictionary == DICTIONARY_ALWAYS)
+        return best->input >= TRAINABLE_BYTES &&
+               try_dictionary(c, &p, best, splits, (goal){best->stored});
+    return p.dictionary == DICTIONARY_IF_SMALLER && c->density.is_dense &&
+           best->input >= WORTHWHILE_BYTES &&
+           best->output >= least_compressed_share * best->stored && try_zstd(c, best, splits);
+}
+
+void block_encoder_choose(block_encoder *e, block_density density, const bytes *blocks, size_t n,
+                          pause_hook pause)
+{
+    choice c = {e, density, blocks, n, .pause = pause};
     if (n == 0 || e->compressor.params.kind == COMPRESSION_NONE)
         return;
     for (size_t i = 0; i < n; i++)
         c.bytes += blocks[i].n;
     const trial whole = try_method(&c, &e->compressor, false);
     const trial split = try_method(&c, &e->compressor, true);
-    const bool splits = split.stored <= split_ratio_with_dictionary * whole.stored;
-    const trial *best = splits ? &split : &whole;
-    buf content = {0};
-    if (is_worth_training(&c, best, splits) && train(&c, best, splits, &content) &&
-        try_dictionary(&c, buf_view(&content), best, splits))
+    const bool splits = split.stored <= split_ratio_with_zstd * whole.stored;
+    if (try_slower(&c, splits ? &split : &whole, splits))
         e->splits = splits;
     else
         e->splits = split.stored <= split_ratio * whole.stored;
-    buf_done(&content);
     buf_done(&c.scratch);
 }

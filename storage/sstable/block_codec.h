@@ -10,6 +10,7 @@
  */
 #pragma once
 #include "storage/sstable/block_columns.h"
+#include "storage/sstable/block_density.h"
 #include "storage/sstable/compressor.h"
 
 /* Long work calls fn(arg) now and then, unless fn is NULL. */
@@ -34,7 +35,8 @@ typedef struct block_encoder {
 void block_encoder_init(block_encoder *e, const compression_params *p);
 void block_encoder_done(block_encoder *e);
 /* Chooses the method for a file that begins with these blocks. Call it before block_encode. */
-void block_encoder_choose(block_encoder *e, const bytes *blocks, size_t n, pause_hook pause);
+void block_encoder_choose(block_encoder *e, block_density density, const bytes *blocks, size_t n,
+                          pause_hook pause);
 /* In place of choosing, takes the compressor and the packed dictionary (or none) of another file.
  * Returns false if they are malformed. */
 bool block_encoder_adopt(block_encoder *e, compression_kind kind, bytes dictionary);

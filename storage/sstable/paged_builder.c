@@ -166,7 +166,7 @@ void paged_builder_release(paged_builder *b)
     autofree bytes *blocks = xmalloc((b->held.n + 1) * sizeof *blocks);
     for (size_t i = 0; i < b->held.n; i++)
         blocks[i] = buf_view(&b->held.p[i].content);
-    block_encoder_choose(&b->encoder, blocks, b->held.n, b->layout.pause);
+    block_encoder_choose(&b->encoder, b->layout.density, blocks, b->held.n, b->layout.pause);
     for (size_t i = 0; i < b->held.n; i++) {
         write_block(b, &b->held.p[i], blocks[i]);
         if (i % BLOCKS_PER_PAUSE == BLOCKS_PER_PAUSE - 1)

@@ -20,6 +20,7 @@ typedef struct table_layout {
     unsigned block_items;
     pause_hook pause;
     size_t held_bytes; /* limits the blocks by which the encoding is chosen; 0: 4 MiB */
+    block_density density;
 } table_layout;
 
 /* A block before it is stored. */

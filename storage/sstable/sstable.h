@@ -13,6 +13,7 @@
 #include "base/cache/lru_cache.h"
 #include "model/schema/options/table_params.h"
 #include "runtime/env.h"
+#include "storage/sstable/block_density.h"
 #include "storage/sstable/page_cache.h"
 #include "storage/sstable/sstable_stats.h"
 
@@ -30,6 +31,7 @@ typedef struct sstable_write_options {
     uint8_t format;    /* 2 or 3; 0: the newest */
     bool is_derived;   /* its values are not rows, so its statistics only count its entries */
     size_t held_bytes; /* the most memory for choosing the compression; 0: the default */
+    block_density density;
 } sstable_write_options;
 /* Makes the file; it must not exist. */
 int sstable_writer_open(env *e, const char *path, const sstable_write_options *o,

@@ -97,7 +97,8 @@ static table_layout layout_of(sstable_writer *w, const sstable_write_options *o)
                            .format = o->format,
                            .block_items = may_split ? (unsigned)(block_bytes / BYTES_PER_ITEM) : 0,
                            .pause = {pause_between_blocks, w},
-                           .held_bytes = o->held_bytes};
+                           .held_bytes = o->held_bytes,
+                           .density = o->density};
     if (SURPRISE("an SSTable has tiny blocks and index pages"))
         layout.block_bytes = layout.page_bytes = SURPRISE_BYTES;
     return layout;

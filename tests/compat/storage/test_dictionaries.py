@@ -54,7 +54,7 @@ def test_a_bad_sector_in_a_dictionary_loses_no_row(make_node):
         client.execute('CREATE TABLE t (k int PRIMARY KEY, v text)')
         for k in range(ROWS):
             client.execute('INSERT INTO t (k, v) VALUES (%s, %s)', (k, sentence(k)))
-    ok(node, 'flush', 'ks')
+    ok(node, 'compact', 'ks')
     node.stop()
     file, = directory(node, 'ks', 't').glob('*-Data.ldb')
     content = file.read_bytes()

@@ -6,7 +6,7 @@ import pytest
 from conftest import require_program
 from releases import PREVIOUS, with_release
 from rings import SOON_SURE, Ring, change_config, wait_log
-from table_files import formats
+from table_files import directory, formats, tool
 
 ROWS = 3000
 CHANGED = 'New SSTables have format 3'
@@ -19,19 +19,19 @@ def sentence(k):
     return ' '.join(f'word{draw.randrange(500)}' for _ in range(20))
 
 
-def fill(session):
+def fill(session, value=sentence):
     session.execute("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
     session.execute('CREATE TABLE ks.t (k int PRIMARY KEY, v text)')
     insert = session.prepare('INSERT INTO ks.t (k, v) VALUES (?, ?)')
     for first in range(0, ROWS, 100):
-        for write in [session.execute_async(insert, (k, sentence(k))) for k in range(first, first + 100)]:
+        for write in [session.execute_async(insert, (k, value(k))) for k in range(first, first + 100)]:
             write.result()
 
 
-def check_rows(ring, *nodes):
+def check_rows(ring, *nodes, value=sentence):
     ring.wait_states({'UN': len(nodes)}, nodes)
     with ring.cluster(nodes[0]) as cluster:
-        assert dict(map(tuple, cluster.connect().execute('SELECT k, v FROM ks.t'))) == {k: sentence(k) for k in range(ROWS)}
+        assert dict(map(tuple, cluster.connect().execute('SELECT k, v FROM ks.t'))) == {k: value(k) for k in range(ROWS)}
 
 
 def dictionary_warning(ring, node):
@@ -107,3 +107,23 @@ def test_a_node_goes_back_with_files_of_either_format(ring, earlier):
     replace(dense, earlier)
     check_rows(ring, dense, rewritten, joins)
     assert formats(joins) == {2} and formats(dense, 'ks') == {3}
+
+
+@with_release(PREVIOUS)
+def test_the_previous_release_streams_and_reads_zstandard_without_a_dictionary(ring, earlier):
+    new, joins, _ = ring.nodes
+    rows = {k: random.Random(k).randbytes(200).hex() for k in range(ROWS)}
+    new.start()
+    with ring.cluster(new) as cluster:
+        fill(cluster.connect(), rows.get)
+    ring.nodetool(new, 'flush')
+    light, = directory(new, 'ks', 't').glob('*-Data.ldb')
+    light_size = light.stat().st_size
+    ring.nodetool(new, 'compact', 'ks')
+    dense, = directory(new, 'ks', 't').glob('*-Data.ldb')
+    assert dense.stat().st_size < 0.6 * light_size and 'dictionary' not in tool('sstablemetadata', dense)
+    joins.path = earlier
+    joins.start()
+    check_rows(ring, new, joins, value=rows.get)
+    replace(new, earlier)
+    check_rows(ring, new, joins, value=rows.get)

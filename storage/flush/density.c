@@ -1,0 +1,178 @@
+/* density.c: see density.h. */
+#include "storage/flush/density.h"
+
+#include <sys/param.h>
+
+#include "storage/files/files.h"
+#include "storage/flush/space.h"
+#include "storage/sstable/compressor.h"
+
+/* By its own choice, the node lets dense files grow only while this share of slack remains. */
+#define SPACE_AMPLE (2 * SPACE_TIGHT)
+enum {
+    /* With size tiers, at least four fifths of a table are then dense. */
+    LARGE_OF_TABLE = 16,
+    /* For flushes, which are soon rewritten, and for time windows, which end as one run. */
+    LARGE_OF_YOUNG = 3,
+    /* A smaller run takes too little of the kernel's cache to matter. */
+    LEAST_OF_MEMORY = 32,
+    LEAST_BYTES_MAX = 64 << 20,
+};
+
+static uint64_t data_bytes(const sstable *x)
+{
+    return sstable_get_stats(x)->data_bytes;
+}
+
+static bool has_dictionary(const sstable *x)
+{
+    return sstable_get_encoding(x).dictionary_bytes;
+}
+
+static bool is_dense(const sstable *x)
+{
+    return has_dictionary(x) || compression_is_dense(sstable_get_encoding(x).compression);
+}
+
+block_density density_of(const sstable *x)
+{
+    return (block_density){is_dense(x), has_dictionary(x), is_dense(x)};
+}
+
+/* ---- the size of the data ---- */
+
+typedef struct node_census {
+    uint64_t data_bytes, dictionaries;
+} node_census;
+
+static node_census count_node(storage *s)
+{
+    node_census n = {0};
+    for (storage_table *t = NULL; (t = table_next(s, t));)
+        for (unsigned i = 0; i < t->version->n_sstables; i++) {
+            n.data_bytes += data_bytes(t->version->sstables[i]);
+            n.dictionaries += has_dictionary(t->version->sstables[i]);
+        }
+    return n;
+}
+
+static int64_t newest_timestamp(sstable *const *files, unsigned n)
+{
+    int64_t newest = INT64_MIN;
+    for (unsigned i = 0; i < n; i++)
+        newest = MAX(newest, sstable_get_stats(files[i])->max_timestamp);
+    return newest;
+}
+
+/* New rows are taken to belong to the newest window. */
+static uint64_t window_bytes(const storage_table *t, const density_job *job)
+{
+    const table_version *v = t->version;
+    const int64_t window = t->options.compaction.window;
+    const int64_t newest = job->n_inputs ? newest_timestamp(job->inputs, job->n_inputs)
+                                         : newest_timestamp(v->sstables, v->n_sstables);
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < v->n_sstables; i++)
+        if (sstable_get_stats(v->sstables[i])->max_timestamp / window == newest / window)
+            sum += data_bytes(v->sstables[i]);
+    return sum;
+}
+
+/* Whether the run that the outputs belong to is a large part of its table, or of its time window.
+ * A level is one run. */
+static bool is_large(const storage *s, const storage_table *t, const density_job *job)
+{
+    const bool has_windows = t->options.compaction.strategy == STRATEGY_TIME_WINDOW;
+    uint64_t whole = 0, level = 0;
+    for (unsigned i = 0; i < t->version->n_sstables; i++) {
+        const sstable *x = t->version->sstables[i];
+        whole += data_bytes(x);
+        level += job->level && sstable_level(x) == job->level ? data_bytes(x) : 0;
+    }
+    whole = (has_windows ? window_bytes(t, job) : whole) + (job->n_inputs ? 0 : job->bytes);
+    const uint64_t run = MAX(job->bytes, level);
+    return run >= MIN(s->o.memory_bytes / LEAST_OF_MEMORY, LEAST_BYTES_MAX) &&
+           run >=
+               whole / (has_windows || job->kind == WRITER_FLUSH ? LARGE_OF_YOUNG : LARGE_OF_TABLE);
+}
+
+/* ---- the space on the disk ---- */
+
+static int strength_of(compression_kind kind)
+{
+    return (kind != COMPRESSION_NONE) + compression_is_dense(kind);
+}
+
+/* The compressor that a table with these options must name, so that a copy of x does not grow. */
+static compression_kind compressor_of(const sstable *x, const compression_params *p)
+{
+    return p->dictionary == DICTIONARY_IF_SMALLER
+               ? (compression_kind)sstable_get_stats(x)->compression
+               : sstable_get_encoding(x).compression;
+}
+
+/* An upper bound: an input that the options may store less densely does not shrink at all. */
+static uint64_t bound_growth(const storage *s, const density_job *job, const compression_params *p)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < job->n_inputs; i++) {
+        const sstable *x = job->inputs[i];
+        if (is_dense(x) || sstable_format(x) > files_format(s) ||
+            strength_of(compressor_of(x, p)) > strength_of(p->kind))
+            sum += data_bytes(x) - MIN(data_bytes(x), sstable_size(x));
+    }
+    return sum;
+}
+
+/* The share of slack while outputs with this growth lie beside their inputs. */
+static double slack_after(const storage *s, const density_job *job, uint64_t growth)
+{
+    const uint64_t beside =
+        sstables_size(job->inputs, job->n_inputs) + job->claimed_bytes + space_get(s)->log;
+    return space_slack_share_after(s, growth ? growth + beside : 0);
+}
+
+/* A weaker compression or an older format would take the space that a rewrite is meant to free. */
+static void keep_options(const storage *s, const density_job *job, storage_table_options *o)
+{
+    compression_kind strongest = o->compression.kind;
+    for (unsigned i = 0; i < job->n_inputs; i++) {
+        const compression_kind kind = compressor_of(job->inputs[i], &o->compression);
+        if (strength_of(kind) > strength_of(strongest))
+            strongest = kind;
+        if (sstable_format(job->inputs[i]) > files_format(s))
+            o->sstable_format = sstable_format(job->inputs[i]);
+    }
+    if (strongest == o->compression.kind)
+        return;
+    o->compression = compression_params_default;
+    o->compression.kind = strongest;
+}
+
+/* ---- the choice ---- */
+
+density_choice density_choose(storage *s, const storage_table *t, const density_job *job,
+                              storage_table_options *o)
+{
+    must_be_home(s);
+    const node_census node = count_node(s);
+    const uint64_t growth = bound_growth(s, job, &o->compression);
+    const double slack = slack_after(s, job, growth);
+    const bool is_command = job->kind == WRITER_COMPACT || job->kind == WRITER_UPGRADE;
+    const bool exceeds_memory = s->o.memory_bytes && node.data_bytes > s->o.memory_bytes;
+    uint64_t replaced = 0; /* dictionaries */
+    for (unsigned i = 0; i < job->n_inputs; i++)
+        replaced += has_dictionary(job->inputs[i]);
+    if (slack < SPACE_TIGHT && job->kind != WRITER_UPGRADE)
+        keep_options(s, job, o);
+
+    block_density d;
+    d.must_not_grow = slack < (growth ? SPACE_AMPLE : SPACE_TIGHT) ||
+                      (job->n_inputs == 1 && !is_command && is_dense(job->inputs[0]));
+    d.is_dense = d.must_not_grow || is_command || o->compression.kind == COMPRESSION_ZSTD ||
+                 (exceeds_memory && is_large(s, t, job));
+    /* With more dictionaries than fit in memory, most reads would have to load one. */
+    d.may_train =
+        node.dictionaries < files_max_dictionaries(s) + replaced || (d.must_not_grow && replaced);
+    return (density_choice){d, slack < SPACE_TIGHT ? 0 : growth};
+}

@@ -1,0 +1,44 @@
+/* density.h: chooses for every writer of SSTables whether to buy space with CPU time.
+ *
+ * A dense file may have Zstandard and a dictionary (sstable/block_density.h). Writing it, and each
+ * read that misses the node's caches, takes about twice the CPU time. A file is dense if:
+ *
+ *   - the operator asks for it, by a command or by naming Zstandard;
+ *   - the disk is tight, or would come near that if dense inputs were rewritten with LZ4;
+ *   - the node's data exceeds its memory, and the file's run is a large part of its table;
+ *   - it replaces one dense file, so that a cleanup or a scrub does not double that.
+ *
+ * Thread: density_choose on worker 0; density_of on any.
+ */
+#pragma once
+#include "storage/table/table.h"
+
+typedef enum writer_kind {
+    WRITER_OTHER,
+    WRITER_FLUSH,
+    WRITER_COMPACT, /* the operator asks for a compaction */
+    WRITER_UPGRADE, /* the operator asks for the table's options, even if the files grow */
+} writer_kind;
+
+typedef struct density_job {
+    writer_kind kind;
+    uint64_t bytes;         /* the keys and values of the whole flush, merge or stream */
+    unsigned level;         /* of the outputs */
+    sstable *const *inputs; /* that the outputs replace */
+    unsigned n_inputs;
+    uint64_t claimed_bytes; /* what other work may still add to the disk */
+} density_job;
+
+typedef struct density_choice {
+    block_density density;
+    /* The most by which the outputs exceed the inputs, if the disk is not tight after that. It is
+     * 0 otherwise: only WRITER_UPGRADE then lets files grow. */
+    uint64_t growth_bytes;
+} density_choice;
+
+/* *o has the table's options. On a tight disk, it gets the compressor and the format of the inputs
+ * if those are denser. */
+density_choice density_choose(storage *s, const storage_table *t, const density_job *job,
+                              storage_table_options *o);
+/* For a copy of a file or of its parts, which is no larger than the file. */
+block_density density_of(const sstable *x);
