@@ -10,6 +10,7 @@
 #include "storage/compaction/garbage.h"
 #include "storage/compaction/merge.h"
 #include "storage/compaction/overlap.h"
+#include "storage/compaction/overwrites.h"
 #include "storage/compaction/reclaim.h"
 
 enum { LOOK_AROUND_US = 60000000, FIT_TRIES = 16 };
@@ -141,7 +142,7 @@ typedef struct chosen {
     storage *storage;
     storage_table *table;
     arena arena;
-    compaction_plan plan;
+    compaction_plan plan;         /* without inputs: overwrites_merge */
     const table_version *version; /* only while it is chosen */
     uint64_t room, shard_bytes;
 } chosen;
@@ -256,6 +257,7 @@ static strategy_choice fit(chosen *c, strategy_file *files, strategy_choice firs
 static chosen *choose_of_table(storage *s, storage_table *t)
 {
     const bool is_leveled = t->options.compaction.strategy == STRATEGY_LEVELED;
+    t->compaction->live_bytes = MIN(t->compaction->live_bytes, t->version->bytes);
     /* Another compaction could write into the gaps between the parts of a level. */
     if (!t->version->n_sstables || (is_leveled && t->compaction->merges_in_parts))
         return NULL;
@@ -271,7 +273,11 @@ static chosen *choose_of_table(storage *s, storage_table *t)
     strategy_file *files = compactor_files(s, t, c->version, &c->arena);
     for (unsigned i = 0; i < c->version->n_sstables; i++)
         files[i].busy |= garbage_must_wait(s, c->version->sstables[i]);
-    if (!ask_strategy(c, files, &x))
+    const bool has_choice = ask_strategy(c, files, &x);
+    const compaction_params params = params_within_memory(c);
+    if (!(has_choice && x.expired) && overwrites_are_due(s, t, &params))
+        return c;
+    if (!has_choice)
         return chosen_free(c);
     x = fit(c, files, x);
     c->plan = compactor_plan(c->version, &x, &c->arena);
@@ -307,7 +313,8 @@ static void run_chosen(void *arg)
     chosen *c = arg;
     storage *s = c->storage;
     TABLE_HOLD(c->table, s->env);
-    int r = merge_run(s, c->table, &c->plan, NULL);
+    int r =
+        c->plan.n_inputs ? merge_run(s, c->table, &c->plan, NULL) : overwrites_merge(s, c->table);
     s->compactor->running--;
     c->table->compaction->wanted = r == 0;
     chosen_free(c);

@@ -178,7 +178,8 @@ static void choose_limits(merge *m, uint64_t bytes)
         .small_bytes = m->rule.max_bytes,
         .tiny_bytes = bytes / MANY_PARTS,
         .large_bytes = MAX(MIN(MAX(data / PART_OF_DATA, 2 * shard), room), shard),
-        .room_bytes = room};
+        .room_bytes = room,
+        .wide_share = m->plan.is_frequent ? 1.0 / 16 : 1.0 / 2};
     m->budget_bytes = MAX(data / ALL_PARTS_OF_DATA, m->limits.large_bytes);
 }
 

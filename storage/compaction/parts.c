@@ -124,8 +124,8 @@ static shard_bounds find_dividing_bounds(const merge_part *part, const part_limi
     for (unsigned i = 0; i < part->n; i++)
         if (crosses(&b, limits->partitioner, part->files[i]))
             wide_bytes += sstable_size(part->files[i]);
-    return wide_bytes <= part->bytes / 2 || part->bytes > limits->room_bytes ? b
-                                                                             : (shard_bounds){0};
+    const bool pays = (double)wide_bytes <= limits->wide_share * (double)part->bytes;
+    return pays || part->bytes > limits->room_bytes ? b : (shard_bounds){0};
 }
 
 part_list parts_take_wide(sstable_list *files, const part_limits *limits, arena *a)

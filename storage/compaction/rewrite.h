@@ -43,6 +43,7 @@ typedef struct compaction_plan {
     unsigned n_shadows;
     bool shadow_cells;     /* single cells as well, and those of dropped columns */
     bool is_dry;           /* for rewrite_try */
+    bool is_frequent;      /* a merge that recurs after few flushes, and so must write little */
     double dropped_share;  /* of the inputs, as far as it is known: needs no space */
     shard_bounds bounds;   /* begin another file at each of these */
     sstable_origin origin; /* of the outputs; the round is at least that of each input */

@@ -177,6 +177,22 @@ unsigned strategy_major(const compaction_params *p, const strategy_file *files, 
     return n_sets;
 }
 
+/* A stored schema always has a min_threshold, so only its value shows that the table has set it. */
+uint64_t strategy_mergeable_bytes(const compaction_params *p, const strategy_file *files,
+                                  unsigned n)
+{
+    const bool is_default =
+        p->min_threshold == compaction_params_default.min_threshold && !p->shards.base_count;
+    arena a;
+    arena_init(&a, 4096);
+    table_files t = {.p = p, .at = files, .n = n, .a = &a};
+    file_set idle = idle_files(&t);
+    const uint64_t bytes = file_set_bytes(&t, &idle);
+    const unsigned runs = runs_of(&t, &idle).all.n;
+    arena_done(&a);
+    return runs >= (is_default ? 2 : p->min_threshold) && runs <= p->max_threshold ? bytes : 0;
+}
+
 unsigned strategy_pending(const compaction_params *p, const strategy_file *files, unsigned n,
                           int64_t now_s)
 {

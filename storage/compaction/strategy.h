@@ -65,6 +65,10 @@ bool strategy_next(const compaction_params *p, const strategy_table *t, arena *a
  * one per window, the others one over all. Returns how many. */
 unsigned strategy_major(const compaction_params *p, const strategy_file *files, unsigned n,
                         arena *a, strategy_choice **ret);
+/* Returns the size of all files that are not busy, if the thresholds allow one merge of them; else
+ * 0. With the default min_threshold, and outside UnifiedCompactionStrategy, two runs suffice. */
+uint64_t strategy_mergeable_bytes(const compaction_params *p, const strategy_file *files,
+                                  unsigned n);
 /* How many files of level 0 are more than the strategy wants to stand: they wait for a compaction,
  * or are in one. Time window: none ever, for one file per window is as it should be.
  * It reads only each file's generation, size, level, set_aside, run and pool. */

@@ -44,6 +44,7 @@ unit_programs += {'storage': {
     'storage-log-ownership': ['test_log_ownership.c'],
     'storage-malformed': ['sweeps/test_malformed.c'],
     'storage-offline': ['maintenance/test_offline.c'],
+    'storage-overwrites': ['compaction/test_overwrites.c'],
     'storage-peek': ['maintenance/test_peek.c'],
     'storage-pressure': ['test_pressure.c'],
     'storage-read': ['test_read.c'],

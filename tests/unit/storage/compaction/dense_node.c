@@ -19,6 +19,7 @@ dense_node *dense_new(uint64_t seed)
                              .block_cache_bytes = 1 << 16};
     n->t = storage_table_defaults();
     n->t.gc_grace_s = 10;
+    n->column = 1;
     return n;
 }
 
@@ -76,7 +77,7 @@ void dense_put(dense_node *n, unsigned key)
     for (size_t i = 0; i < sizeof value; i += 8)
         put_be64(value + i, env_random(n->e));
     n->written[key] = ++n->timestamp;
-    cell c = {.column = 1,
+    cell c = {.column = n->column,
               .local_s = NO_DELETION_TIME,
               .timestamp = n->timestamp,
               .value = bytes_of(value, sizeof value)};

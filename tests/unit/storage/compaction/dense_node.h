@@ -16,6 +16,7 @@ typedef struct dense_node {
     storage_table_options t;
     storage *s;
     int64_t timestamp;
+    column_id column;          /* that dense_put writes */
     int64_t written[KEYS_MAX]; /* the timestamp of each key's row; 0: it has none */
     void (*test)(struct dense_node *n);
 } dense_node;
