@@ -7,6 +7,7 @@
 
 enum {
     SHARDS_OF_DATA = 256, /* a merge of four runs then needs under 2 % of the node's data */
+    SHARDS_OF_FLUSH = 6,  /* halving makes that 8; each costs a sync and a choice of codec */
     SHARDS_OF_FREE = 64,
     SHARDS_OF_FREE_WITH_GRAPHS = 8,
     LEVEL_FILES_OF_DISK = 128,
@@ -53,14 +54,15 @@ unsigned shards_count_unified(const shard_params *p, uint64_t run_bytes)
 }
 
 /* Each dense shard has a dictionary, so a node with little memory needs fewer shards. */
-static uint64_t roomy_min_bytes(const storage *s, uint64_t data)
+static uint64_t roomy_min_bytes(const storage *s, run_estimate run)
 {
     const uint64_t count = files_max_dictionaries(s) / DICTIONARIES_PER_SHARD + 1;
-    return s->o.memory_bytes ? MAX(MIN(data / count, MAX_BYTES), ROOMY_MIN_BYTES) : ROOMY_MIN_BYTES;
+    const uint64_t least = MAX(run.is_flush ? run.bytes / SHARDS_OF_FLUSH : 0, ROOMY_MIN_BYTES);
+    return s->o.memory_bytes ? MAX(MIN(run.disk.data / count, MAX_BYTES), least) : least;
 }
 
-/* Only the large merges of the default strategy are divided ahead of need. Flushes and time windows
- * stay whole while there is space, and so do tables with indexes, whose queries visit each
+/* Only the large runs of the default strategy are divided ahead of need. Time windows stay whole
+ * while there is space, and so do tables with indexes, whose queries visit each
  * file. Leveled compaction bounds its files by itself, unless the disk is small. */
 shard_rule shards_choose_rule(const storage *s, const storage_table *t, run_estimate run)
 {
@@ -78,9 +80,8 @@ shard_rule shards_choose_rule(const storage *s, const storage_table *t, run_esti
     if (p->shards.base_count) /* a node's ranges may lie in few of the equal shards */
         rule.max_bytes =
             MIN(rule.max_bytes, MAX(2 * run.bytes / rule.count, p->shards.target_bytes));
-    else if (p->strategy == STRATEGY_SIZE_TIERED && !run.is_flush && !is_indexed &&
-             run.bytes > WHOLE_MAX_BYTES)
-        rule.max_bytes = MIN(rule.max_bytes, MAX(least, roomy_min_bytes(s, run.disk.data)));
+    else if (p->strategy == STRATEGY_SIZE_TIERED && !is_indexed && run.bytes > WHOLE_MAX_BYTES)
+        rule.max_bytes = MIN(rule.max_bytes, MAX(least, roomy_min_bytes(s, run)));
     return rule;
 }
 
