@@ -244,7 +244,6 @@ int storage_drain(storage *s, err_info *err)
 {
     must_be_home(s);
     writers_refuse(s, true);
-    pressure_await(s, true);
     compactor_pause(s, NULL);
     int r = commitlog_end_segments(s->log, s->env, err);
     if (r == 0)
@@ -258,7 +257,6 @@ int storage_drain(storage *s, err_info *err)
     }
     if (r < 0) { /* what cannot be flushed is in the log: the node may as well go on */
         writers_refuse(s, false);
-        pressure_await(s, false);
         compactor_resume(s, NULL);
     }
     return r;

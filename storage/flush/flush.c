@@ -73,7 +73,9 @@ struct table_flushing *flush_table_free(struct table_flushing *f)
 void flush_lock(storage *s, storage_table *t)
 {
     must_be_home(s);
+    pressure_await(s, true);
     co_lock(s->env, &t->flushing->lock);
+    pressure_await(s, false);
 }
 
 void flush_unlock(storage *s, storage_table *t)
@@ -244,12 +246,7 @@ static int co_fn flush_memtables(storage *s, storage_table *t, const flush_obser
     return r;
 }
 
-int flush_table(storage *s, storage_table *t, err_info *err)
-{
-    return flush_observed(s, t, NULL, err);
-}
-
-int flush_observed(storage *s, storage_table *t, const flush_observer *o, err_info *err)
+static int co_fn run_flush(storage *s, storage_table *t, const flush_observer *o, err_info *err)
 {
     struct flushing *f = s->flushing;
     err_info why;
@@ -269,4 +266,22 @@ int flush_observed(storage *s, storage_table *t, const flush_observer *o, err_in
     flush_discard_log(s);
     space_measure(s);
     return failure_report(s, r, &why, err);
+}
+
+int flush_in_background(storage *s, storage_table *t, err_info *err)
+{
+    return run_flush(s, t, NULL, err);
+}
+
+int flush_table(storage *s, storage_table *t, err_info *err)
+{
+    return flush_observed(s, t, NULL, err);
+}
+
+int flush_observed(storage *s, storage_table *t, const flush_observer *o, err_info *err)
+{
+    pressure_await(s, true);
+    const int r = run_flush(s, t, o, err);
+    pressure_await(s, false);
+    return r;
 }

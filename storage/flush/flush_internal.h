@@ -13,7 +13,7 @@ typedef struct pressure {
     uint64_t flush_at, full_at; /* pressure.h */
     _Atomic uint64_t due_at;    /* flush_at, or less if the disk is short of space */
     _Atomic uint64_t stuck;     /* the memory of tables whose flushes fail */
-    atomic_bool awaited;        /* pressure_await */
+    atomic_int awaited;         /* the callers of pressure_await */
 } pressure;
 
 /* gate.c: where one worker's writes pass one by one when memory is short. */
@@ -67,6 +67,10 @@ struct table_flushing {
 
 enum { FLUSHING_MAGIC = 0x464c5553 };
 
+/* ---- flush.c ---- */
+/* Like flush_table, but yields to requests while memory is not short. */
+int co_fn flush_in_background(storage *s, storage_table *t, err_info *err);
+
 /* ---- pressure.c ---- */
 void pressure_init(pressure *p, const storage_options *o);
 /* Scales a memory limit down by the share of memory that is stuck in tables whose flushes fail. */
@@ -76,6 +80,9 @@ uint64_t pressure_scale(const pressure *p, uint64_t bound);
 double pressure_level(const pressure *p);
 /* Returns whether memory use makes a flush due. */
 bool pressure_is_due(const pressure *p);
+/* Begins or ends a caller's wait for a flush. Flushes then also hurry: on a busy core, a large one
+ * would otherwise take a minute. */
+void pressure_await(storage *s, bool on);
 size_t pressure_of_table(storage *s, storage_table *t);
 /* Call this on worker 0 when the set of tables that cannot be flushed has changed. */
 void pressure_measure_stuck(storage *s);

@@ -4,12 +4,13 @@
 #include "storage/flush/space.h"
 #include "storage/format/prelude.h"
 
-enum { PROGRESS_BYTES = 128 << 10, SAMPLES = 4096 };
+enum { PROGRESS_BYTES = 128 << 10, SAMPLES = 4096, GIVE_WAY_ENTRIES = 256 };
 
 /* ---- the size on disk ---- */
 
 /* Keys at equal distances in bytes. */
 typedef struct samples {
+    storage *storage;
     memtable *memtable;
     arena arena;
     shard_bounds keys;
@@ -23,6 +24,7 @@ static void take_samples(void *arg)
     samples *x = arg;
     memtable *m = x->memtable;
     uint64_t distance = m->bytes / SAMPLES + 1;
+    size_t entries = 0;
     buf last = {0};
     arena room;
     arena_init(&room, 4096);
@@ -39,6 +41,8 @@ static void take_samples(void *arg)
             x->keys.keys[x->keys.n++] = arena_copy(&x->arena, buf_view(&last));
         }
         arena_reset(&room);
+        if (++entries % GIVE_WAY_ENTRIES == 0)
+            env_give_way(x->storage->env, pressure_is_felt(x->storage));
     }
     x->first = x->keys.n ? x->keys.keys[0] : BYTES_EMPTY;
     x->last = buf_finish(&last, &x->arena);
@@ -73,7 +77,7 @@ void flush_write_find_shards(flush_write *w, const storage_table *t, arena *a)
     run_estimate run = {w->memtable->bytes, disk_use_of(s), true};
     if (!shard_rule_divides(shards_choose_rule(s, t, run), run.bytes))
         return;
-    samples x = {w->memtable};
+    samples x = {s, w->memtable};
     arena_init_shared(&x.arena, 4096);
     env_offload(s->env, POOL_FLUSH, take_samples, &x);
     run.bytes = x.file_bytes = (uint64_t)((double)x.bytes * size_on_disk_per_byte(t->version));

@@ -140,7 +140,7 @@ static void co_fn flush_one(storage *s, storage_table *t, bool for_memory)
     struct table_flushing *of = t->flushing;
     err_info err = {0};
     int64_t began = env_mono_us(s->env);
-    int r = flush_table(s, t, &err);
+    int r = flush_in_background(s, t, &err);
     int64_t now = env_mono_us(s->env);
     if (for_memory)
         f->log_turn_end = now + (now - began);

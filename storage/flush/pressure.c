@@ -88,7 +88,7 @@ bool pressure_is_felt(const storage *s)
 
 void pressure_await(storage *s, bool on)
 {
-    atomic_store(&s->flushing->pressure.awaited, on);
+    s->flushing->pressure.awaited += on ? 1 : -1;
 }
 
 bool pressure_exceeds_base(const storage *s, uint64_t bytes)

@@ -32,9 +32,6 @@ bool pressure_is_full(const storage *s);
  * the end of a flush can make room. */
 double pressure_pace(const storage *s);
 bool pressure_is_felt(const storage *s); /* flushes hurry (env_give_way) */
-/* Sets whether a caller is waiting for all flushes while no writes arrive. Flushes then also run at
- * full speed. */
-void pressure_await(storage *s, bool on);
 /* Whether the budget is above its base, which would have a flush at so many bytes of memtables. */
 bool pressure_exceeds_base(const storage *s, uint64_t bytes);
 uint64_t pressure_used_bytes(const storage *s);

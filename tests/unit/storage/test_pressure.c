@@ -454,6 +454,40 @@ static void a_slow_flush_slows_writes_without_stopping_them(void **state)
     run(flush_slowly, 1);
 }
 
+static void truncate_the_table(void *arg)
+{
+    node *n = arg;
+    check(storage_truncate(n->s, &TABLE, &(err_info){0}) == 0);
+    n->writers--;
+}
+
+static void await_flushes(void *arg)
+{
+    node *n = arg;
+    node_open(n);
+    void (*const callers[])(void *arg) = {flush_the_table, truncate_the_table};
+    for (size_t i = 0; i < sizeof callers / sizeof *callers; i++) {
+        check(write_key(n, &TABLE, 1, KIB) == 0);
+        flush_lock(n->s, table_get(n->s, &TABLE));
+        check(!pressure_is_felt(n->s));
+        n->writers = 1;
+        env_spawn(n->e, callers[i], n);
+        env_sleep_us(n->e, 100000);
+        check(pressure_is_felt(n->s));
+        flush_unlock(n->s, table_get(n->s, &TABLE));
+        while (n->writers)
+            env_sleep_us(n->e, 1000);
+    }
+    check(!pressure_is_felt(n->s));
+    n->s = storage_close(n->s);
+}
+
+static void a_flush_hurries_while_a_caller_waits(void **state)
+{
+    (void)state;
+    run(await_flushes, 1);
+}
+
 static uint64_t sstables_of(node *n, const uuid *table)
 {
     storage_table_stats t;
@@ -583,6 +617,7 @@ TEST_MAIN()
         cmocka_unit_test(flush_period),
         cmocka_unit_test(standing_request),
         cmocka_unit_test(a_slow_flush_slows_writes_without_stopping_them),
+        cmocka_unit_test(a_flush_hurries_while_a_caller_waits),
         cmocka_unit_test(old_memtables_return_to_the_base),
         cmocka_unit_test(scanned_memtables_keep_the_base),
         cmocka_unit_test(many_throttled_writes_pool_their_pauses),
