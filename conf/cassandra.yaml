@@ -347,9 +347,9 @@ commitlog_sync: periodic
 # nodes_on_machine: 1
 
 # The memory for all memtables, including those being flushed. Default: an eighth of the node's share
-# of the memory, up to 2GiB and 1/16 of the disk. Those two limits do not lower it below its base,
-# 128MiB times the node's scale. Unless this key is set, memtables return to the base when they are
-# ten minutes old.
+# of the memory, up to 2GiB, 1/16 of the disks, and half of commitlog_total_space if that is set.
+# Those limits do not lower it below its base, 128MiB times the node's scale. Unless this key is set,
+# memtables return to the base when they are ten minutes old.
 # memtable_heap_space:
 # The largest memtable is flushed when all memtables reach this fraction of their space. Default:
 # 0.8 / (memtable_flush_writers + 1).

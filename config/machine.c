@@ -82,19 +82,22 @@ static void derive_background_work(config *c, int64_t memory, int64_t scale)
     c->io_threads = at_most(8 * scale, c->concurrent_reads);
 }
 
-/* The memtables follow the node's share of the memory, and the commit log follows them. Neither
- * grows beyond its base on a small disk. */
+/* The memtables follow the node's share of the memory, and the commit log follows them. The log
+ * grows during a flush by as much as the memtables allow, so its disk and a size that the operator
+ * has given it bound them too. */
 static void derive_memtables(config *c, const config_host *h, int64_t scale)
 {
     const int64_t base = clamp(4 * MIB, c->memory_bytes / 8, scale * 128 * MIB);
-    const int64_t most =
-        at_most(MEMTABLES_MAX_BYTES, disk_bytes(h, c->data_file_directories.p[0]) / 16);
+    const int64_t log_disk = disk_bytes(h, c->commitlog_directory);
+    int64_t most = at_most(MEMTABLES_MAX_BYTES, log_disk / 16);
+    most = at_most(most, disk_bytes(h, c->data_file_directories.p[0]) / 16);
+    if (config_is_set(c, &c->commitlog_total_space_bytes))
+        most = at_most(most, c->commitlog_total_space_bytes / 2);
     if (c->memtable_heap_space_bytes == CONFIG_AUTO) {
         c->memtable_base_bytes = base;
         c->memtable_heap_space_bytes = at_least(at_most(c->memory_bytes / 8, most), base);
     }
-    const int64_t log_most =
-        at_most(COMMITLOG_MAX_BYTES, disk_bytes(h, c->commitlog_directory) / 32);
+    const int64_t log_most = at_most(COMMITLOG_MAX_BYTES, log_disk / 32);
     set_unless_given(c, &c->commitlog_total_space_bytes,
                      at_least(at_most(c->memtable_heap_space_bytes / 2, log_most),
                               at_least(c->commitlog_total_space_bytes, scale * 256 * MIB)));

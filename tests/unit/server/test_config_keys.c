@@ -454,6 +454,8 @@ static void a_small_disk_bounds_the_default_memtables_and_log(void **state)
         {1, "# nothing", 128, 128, 256},
         {16, "# nothing", 1024, 128, 512},
         {1000, "# nothing", 2048, 128, 1024},
+        {1000, "commitlog_total_space: 256MiB", 128, 128, 256},
+        {1000, "commitlog_total_space: 8GiB", 2048, 128, 8192},
         {1, "memtable_heap_space: 4GiB\ncommitlog_total_space: 8GiB", 4096, 0, 8192},
     };
     (void)state;
