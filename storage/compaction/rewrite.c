@@ -81,7 +81,8 @@ static int rewrite_emit(rewrite *w, bytes key, bytes value, const row *decoded, 
         return 0;
     }
     if (!w->out.writer) {
-        int r = new_file_begin(&w->out, w->storage, w->directory, &w->options, w->density, err);
+        int r = new_file_begin(&w->out, w->storage, w->directory,
+                               (file_method){&w->options, w->density}, err);
         if (r < 0)
             return r;
         sstable_writer_hurry(w->out.writer, w->hurried);

@@ -36,10 +36,11 @@ static bytes columns_of(const storage *s, const char *directory, arena *a)
     return known ? s->o.columns_of(s->o.name_arg, &id, a) : BYTES_NULL;
 }
 
-int new_file_begin(new_file *f, storage *s, const char *directory, const storage_table_options *o,
-                   block_density density, err_info *err)
+int new_file_begin(new_file *f, storage *s, const char *directory, file_method method,
+                   err_info *err)
 {
     must(directory);
+    const storage_table_options *o = method.options;
     autofree char *dir = xprintf("%s/%s", s->o.data_dir, directory);
     *f = (new_file){.storage = s};
     int r = s->restore ? folder_mark(s->env, dir, err) : env_mkdirs(s->env, dir, err);
@@ -53,7 +54,7 @@ int new_file_begin(new_file *f, storage *s, const char *directory, const storage
     partition_watch watch = s->o.watch ? s->o.watch(s->o.watch_arg) : (partition_watch){0};
     sstable_write_options wo = {o->bloom_fp_chance,           o->compression, watch, f->path,
                                 columns_of(s, directory, &a), (uint8_t)format};
-    wo.density = density;
+    wo.density = method.density;
     /* A flush and a compaction together must fit beside the budgets of a small node. */
     wo.held_bytes = MAX(HELD_BYTES_MIN, s->o.memtable_bytes / 8);
     r = sstable_writer_open(s->env, f->unnamed, &wo, &f->writer, err);

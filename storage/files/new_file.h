@@ -15,9 +15,15 @@ typedef struct new_file {
     uint64_t generation;
 } new_file;
 
+/* How the file is encoded (flush/density.h). */
+typedef struct file_method {
+    const storage_table_options *options;
+    block_density density;
+} file_method;
+
 /* Makes the table's directory (relative to the data directory) if need be. */
-int new_file_begin(new_file *f, storage *s, const char *directory, const storage_table_options *o,
-                   block_density density, err_info *err);
+int new_file_begin(new_file *f, storage *s, const char *directory, file_method method,
+                   err_info *err);
 /* When it fails, nothing of the file is left. */
 int new_file_finish(new_file *f, unsigned level, sstable **ret, err_info *err);
 void new_file_abandon(new_file *f); /* removes the file; nothing begun is fine */

@@ -171,7 +171,9 @@ static int finish_shard(flush_write *x, new_file *f, err_info *err)
 static int next_shard(flush_write *x, new_file *f, err_info *err)
 {
     int r = finish_shard(x, f, err);
-    return r < 0 ? r : new_file_begin(f, x->storage, x->directory, &x->options, x->density, err);
+    return r < 0 ? r
+                 : new_file_begin(f, x->storage, x->directory,
+                                  (file_method){&x->options, x->density}, err);
 }
 
 static int flush_entries(flush_write *x, new_file *f, err_info *err)
@@ -212,7 +214,8 @@ int flush_write_run(flush_write *w, err_info *err)
 {
     new_file f;
     must(w->memtable->sealed && w->directory);
-    int r = new_file_begin(&f, w->storage, w->directory, &w->options, w->density, err);
+    int r =
+        new_file_begin(&f, w->storage, w->directory, (file_method){&w->options, w->density}, err);
     if (r < 0)
         return r;
     r = flush_entries(w, &f, err);

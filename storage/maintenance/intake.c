@@ -78,7 +78,8 @@ static int begin_file(intake *x)
     o.sstable_format = x->source.format;
     if (x->source.format)
         o.compression.kind = x->source.stats.compression;
-    int r = new_file_begin(&x->file, x->storage, x->table->directory, &o, x->density, &x->err);
+    int r = new_file_begin(&x->file, x->storage, x->table->directory, (file_method){&o, x->density},
+                           &x->err);
     if (r < 0)
         return r;
     sstable_writer_mark_streamed(x->file.writer, x->stream_s);

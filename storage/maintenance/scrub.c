@@ -102,7 +102,8 @@ static int scrub_emit(scrub *x, bytes key, size_t partition_size, bytes value, e
     if (x->dry || !value.p)
         return 0;
     if (!x->out.writer) {
-        int r = new_file_begin(&x->out, x->storage, x->directory, &x->options, x->density, err);
+        int r = new_file_begin(&x->out, x->storage, x->directory,
+                               (file_method){&x->options, x->density}, err);
         if (r < 0)
             return r;
     }

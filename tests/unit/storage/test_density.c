@@ -377,7 +377,7 @@ static void dictionaries_come_before_filters_and_pages_main(scene *x)
     enum { FILES = 16, LIMIT = 2 << 20, PAGES = 1000, PAGE_BYTES = 8192 };
     static page_slot slots[PAGES];
     sstable *files[FILES];
-    resident_filter filter = {0};
+    static resident_filter filter;
     page_cache *pages = page_cache_new(LIMIT, NULL);
     const char *path = sstable_path(compact_rows(x, ROWS));
     check(page_cache_begin_filter(pages, &filter, LIMIT / 8 * 7 - (64 << 10), (filter_rank){0}));
