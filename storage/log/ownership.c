@@ -14,44 +14,62 @@ static const directory_id UNNAMED = {"unnamed"};
 
 /* ---- ids ---- */
 
-static bool is_same(const directory_id *a, const directory_id *b)
+static bool begins_with(const char *name, const char *prefix)
 {
-    return strcmp(a->text, b->text) == 0;
+    return strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
-/* A file that is missing or malformed gives an empty id. */
-static int read_id(env *e, const char *dir, const char *name, directory_id *ret, err_info *err)
+static char *id_path(const char *dir, const char *prefix, const directory_id *id)
 {
-    autofree char *path = xprintf("%s/%s", dir, name);
-    arena a;
-    bytes text = BYTES_EMPTY;
+    return xprintf("%s/%s%s", dir, prefix, id->text);
+}
+
+static bool has_id(env *e, const char *dir, const char *prefix, const directory_id *id)
+{
+    autofree char *path = id_path(dir, prefix, id);
+    return env_exists(e, path);
+}
+
+typedef struct id_search {
+    const char *prefix;
+    directory_id *found;
+} id_search;
+
+static void note_id(void *arg, const char *name)
+{
+    const id_search *x = arg;
+    if (!begins_with(name, x->prefix))
+        return;
+    const char *id = name + strlen(x->prefix);
+    if (strlen(id) < sizeof x->found->text && strcmp(id, x->found->text) > 0)
+        strcpy(x->found->text, id);
+}
+
+/* The id is empty if the directory has none. One that was copied over another has several, and
+ * gives the greatest. */
+static int read_id(env *e, const char *dir, const char *prefix, directory_id *ret, err_info *err)
+{
     *ret = (directory_id){0};
-    if (!env_exists(e, path))
-        return 0;
-    arena_init(&a, 256);
-    const int r = env_read_file(e, path, 4096, &a, &text, err);
-    if (r == 0)
-        sscanf(arena_str(&a, text), "%36[-0-9a-z]", ret->text);
-    arena_done(&a);
-    return r;
+    return env_list(e, dir, note_id, &(id_search){prefix, ret}, err);
 }
 
-static int write_id(env *e, const char *dir, const char *name, const directory_id *id,
+/* Replaces the directory's id in one step. */
+static int write_id(env *e, const char *dir, const char *prefix, const directory_id *id,
                     err_info *err)
 {
-    autofree char *path = xprintf("%s/%s", dir, name);
-    autofree char *line = xprintf("%s\n", id->text);
-    return env_write_file(e, path, bytes_str(line), err);
+    directory_id old;
+    int r = read_id(e, dir, prefix, &old, err);
+    if (r < 0)
+        return r;
+    autofree char *from = id_path(dir, prefix, &old);
+    autofree char *to = id_path(dir, prefix, id);
+    r = *old.text ? env_rename(e, from, to, err) : env_write_new(e, to, BYTES_EMPTY, err);
+    return r < 0 ? r : env_sync_dir(e, dir, err);
 }
 
 /* ---- moving a log ---- */
 
 typedef vec(char *) names;
-
-static bool begins_with(const char *name, const char *prefix)
-{
-    return strncmp(name, prefix, strlen(prefix)) == 0;
-}
 
 static void note_log_file(void *arg, const char *name)
 {
@@ -103,7 +121,7 @@ static int set_aside(env *e, const char *log_dir, const directory_id *from, cons
 {
     autofree char *kept = kept_path(log_dir, from);
     const int moved = move_log(e, log_dir, kept, err);
-    const int r = moved < 0 ? moved : write_id(e, log_dir, LOG_OWNER_FILE, to, err);
+    const int r = moved < 0 ? moved : write_id(e, log_dir, LOG_OWNER_PREFIX, to, err);
     return r < 0 ? r : moved;
 }
 
@@ -122,7 +140,7 @@ int ownership_name_directory(env *e, const storage_options *o, bool has_tables, 
 {
     const bool is_restored = has_tables || o->archiving.restore_command;
     directory_id owner, own;
-    int r = read_id(e, o->commitlog_dir, LOG_OWNER_FILE, &owner, err);
+    int r = read_id(e, o->commitlog_dir, LOG_OWNER_PREFIX, &owner, err);
     if (r < 0)
         return r;
     const uint64_t second = env_random(e);
@@ -130,8 +148,8 @@ int ownership_name_directory(env *e, const storage_options *o, bool has_tables, 
     if (is_restored && *owner.text)
         own = owner;
     else if (!is_restored && !*owner.text) /* a log without an owner would be adopted */
-        r = write_id(e, o->commitlog_dir, LOG_OWNER_FILE, &UNNAMED, err);
-    return r < 0 ? r : write_id(e, o->data_dir, DATA_ID_FILE, &own, err);
+        r = write_id(e, o->commitlog_dir, LOG_OWNER_PREFIX, &UNNAMED, err);
+    return r < 0 ? r : write_id(e, o->data_dir, DATA_ID_PREFIX, &own, err);
 }
 
 typedef struct kept_logs {
@@ -155,16 +173,18 @@ int ownership_claim_log(env *e, const storage_options *o, directory_id *ret_disp
 {
     const char *dir = o->commitlog_dir;
     directory_id owner, own;
-    int r = read_id(e, o->data_dir, DATA_ID_FILE, &own, err);
+    int r = read_id(e, o->data_dir, DATA_ID_PREFIX, &own, err);
     if (r == 0)
-        r = read_id(e, dir, LOG_OWNER_FILE, &owner, err);
+        r = read_id(e, dir, LOG_OWNER_PREFIX, &owner, err);
     if (r < 0)
         return r;
     if (!*own.text)
         own = UNNAMED;
+    if (has_id(e, o->data_dir, DATA_ID_PREFIX, &owner))
+        own = owner;
     if (!*owner.text) /* a full disk must not prevent the start */
-        write_id(e, dir, LOG_OWNER_FILE, &own, NULL);
-    else if (!is_same(&owner, &own))
+        write_id(e, dir, LOG_OWNER_PREFIX, &own, NULL);
+    else if (!has_id(e, dir, LOG_OWNER_PREFIX, &own))
         r = set_aside(e, dir, &owner, &own, err);
     if (r > 0)
         *ret_displaced = owner;
@@ -178,9 +198,9 @@ int ownership_claim_log(env *e, const storage_options *o, directory_id *ret_disp
 /* ---- a stop ---- */
 
 /* Any data directory may take an empty log. The deletion of its segments must be durable first. */
-static void disown_if_empty(env *e, const char *log_dir)
+static void disown_if_empty(env *e, const char *log_dir, const directory_id *owner)
 {
-    autofree char *path = xprintf("%s/" LOG_OWNER_FILE, log_dir);
+    autofree char *path = id_path(log_dir, LOG_OWNER_PREFIX, owner);
     names all = {0};
     if (env_list(e, log_dir, note_log_file, &all, NULL) == 0 && !all.n &&
         env_sync_dir(e, log_dir, NULL) == 0)
@@ -192,9 +212,10 @@ void ownership_release_log(env *e, const storage_options *o, const directory_id 
 {
     const char *dir = o->commitlog_dir;
     directory_id own;
+    if (read_id(e, dir, LOG_OWNER_PREFIX, &own, NULL) < 0 || !*own.text)
+        return;
     if (!*displaced->text)
-        disown_if_empty(e, dir);
-    else if (read_id(e, dir, LOG_OWNER_FILE, &own, NULL) == 0 &&
-             set_aside(e, dir, &own, displaced, NULL) >= 0)
+        disown_if_empty(e, dir, &own);
+    else if (set_aside(e, dir, &own, displaced, NULL) >= 0)
         take_back(e, dir, displaced, NULL);
 }

@@ -2,9 +2,9 @@
  *
  * The two may be on different disks, so a node can start with its log and an empty mount point. A
  * replay would then move acknowledged writes into the wrong directory, and delete them from the
- * log. So both directories have a file with the data directory's id. The log of another data
- * directory is moved into a subdirectory, from which a start with that data directory takes it
- * back.
+ * log. So both directories have an empty file, whose name ends in the data directory's id and which
+ * has no content that could be damaged. The log of another data directory is moved into a
+ * subdirectory, from which a start with that data directory takes it back.
  *
  * A crash at any point is harmless, because the next start completes the moves.
  *
@@ -14,8 +14,8 @@
 #pragma once
 #include "storage/core/parts.h"
 
-#define DATA_ID_FILE "DIRECTORY_ID"
-#define LOG_OWNER_FILE "OWNER"
+#define DATA_ID_PREFIX "ID-"
+#define LOG_OWNER_PREFIX "OWNER-"
 
 /* Gives a data directory its id, before it gets its first manifest. One that already has tables was
  * restored, and becomes the owner of the present log. */

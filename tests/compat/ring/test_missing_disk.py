@@ -74,8 +74,8 @@ def killed():
 @pytest.mark.parametrize('end', [Node.stop, Node.kill])
 @pytest.mark.parametrize('has_ids', [True, False], ids=['named', 'of_an_earlier_release'])
 def test_a_single_node_has_its_rows_with_the_right_disk(killed, end, has_ids):
-    for name in [] if has_ids else ['data/DIRECTORY_ID', 'commitlog/OWNER']:
-        pathlib.Path(killed.dir, name).unlink()
+    for pattern in [] if has_ids else ['data/ID-*', 'commitlog/OWNER-*']:
+        next(pathlib.Path(killed.dir).glob(pattern)).unlink()
     with unmounted(killed):
         fill(killed.start(), {1000})
         end(killed)

@@ -213,7 +213,7 @@ static bool is_named(const manifest *m, const char *directory, uint64_t generati
 static bool is_own(const char *name)
 {
     return strcmp(name, "MANIFEST") == 0 || strcmp(name, "LOCK") == 0 ||
-           strcmp(name, "SPARE") == 0 || strcmp(name, DATA_ID_FILE) == 0;
+           strcmp(name, "SPARE") == 0 || strstr(name, DATA_ID_PREFIX) == name;
 }
 
 static bool is_kept_aside(const char *name)
@@ -263,7 +263,7 @@ static void visit_log(void *arg, const char *name)
     store *st = arg;
     uint64_t id;
     int end = 0;
-    if (strncmp(name, "Buffer-", strlen("Buffer-")) == 0 || strcmp(name, LOG_OWNER_FILE) == 0)
+    if (strstr(name, "Buffer-") == name || strstr(name, LOG_OWNER_PREFIX) == name)
         return;
     if (st->lies && strcmp(name, "DAMAGED") == 0) /* a corrupt read has stopped a start */
         return;

@@ -17,15 +17,31 @@ static void fill_right_disk(void *arg)
     close_main(n);
 }
 
+static void note_id(void *arg, const char *name)
+{
+    if (strstr(name, DATA_ID_PREFIX) == name)
+        *(char **)arg = xstrdup(name + strlen(DATA_ID_PREFIX));
+}
+
 /* Like a release before 0.8.0. */
 static void remove_ids(void *arg)
 {
     node *n = arg;
-    autofree char *owner = xprintf("%s/" LOG_OWNER_FILE, n->o.commitlog_dir);
-    check(env_unlink(n->e, RIGHT_DISK "/" DATA_ID_FILE, NULL) == 0);
+    autofree char *id = NULL;
+    check(env_list(n->e, RIGHT_DISK, note_id, &id, NULL) == 0 && id);
+    autofree char *own = xprintf(RIGHT_DISK "/" DATA_ID_PREFIX "%s", id);
+    autofree char *owner = xprintf("%s/" LOG_OWNER_PREFIX "%s", n->o.commitlog_dir, id);
+    check(env_unlink(n->e, own, NULL) == 0);
     check(env_unlink(n->e, owner, NULL) == 0);
     check(env_sync_dir(n->e, RIGHT_DISK, NULL) == 0);
     check(env_sync_dir(n->e, n->o.commitlog_dir, NULL) == 0);
+}
+
+/* As if another data directory had been copied over this one. */
+static void add_second_id(void *arg)
+{
+    node *n = arg;
+    check(env_write_file(n->e, RIGHT_DISK "/" DATA_ID_PREFIX "other", BYTES_EMPTY, NULL) == 0);
 }
 
 /* The start is never confirmed, so the log goes back. */
@@ -79,8 +95,23 @@ static void test_every_fault(void **state)
         }
 }
 
+static void test_a_directory_with_two_ids_replays_its_log(void **state)
+{
+    (void)state;
+    node n;
+    node_init(&n, 1);
+    n.o.data_dir = RIGHT_DISK;
+    assert_true(sim_run_main(n.sim, fill_right_disk, &n));
+    assert_true(sim_run_main(n.sim, add_second_id, &n));
+    assert_true(sim_run_main(n.sim, check_right_disk, &n));
+    sim_free(n.sim);
+}
+
 TEST_MAIN()
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_fault)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_every_fault),
+        cmocka_unit_test(test_a_directory_with_two_ids_replays_its_log),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
