@@ -97,13 +97,15 @@ static void renew(credential_cache *c, credential_source *s, arena *a)
 }
 
 /* Returns once the cache has credentials to serve. The caller holds the lock. Those that were just
- * issued are served even if they seem expired, because the node's clock may be ahead. */
+ * issued are served even if they seem expired, because the node's clock may be ahead. The previous
+ * ones are served during a renewal, unless the bucket has refused them. */
 static int make_ready(credential_cache *c, credential_source *s, arena *a, err_info *err)
 {
     for (const uint64_t before = c->attempts; !atomic_load(s->stop);) {
         const bool has_tried = c->attempts != before;
         const bool is_due = now_ms(c) >= c->held.renew_ms || s->revision != c->revision;
-        if (is_valid(c) && (!is_due || has_tried || c->is_fetching))
+        const bool is_refused = !c->held.renew_ms;
+        if (is_valid(c) && (!is_due || has_tried || (c->is_fetching && !is_refused)))
             return 0;
         if (has_tried && c->failure.code)
             return err_set(err, c->failure.code, "%s", c->failure.text);
