@@ -9,6 +9,7 @@ static const struct {
     {"join", "join the ring"},
     {"bootstrap/resume", "resume its bootstrap"},
     {"decommission", "decommission itself"},
+    {"diagnosis/accept-loss", "accept the loss of rows"},
     {"removenode", "remove a node"},
     {"removenode/force", "force the removal of a node"},
     {"assassinate", "assassinate a node"},
