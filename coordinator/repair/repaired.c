@@ -39,8 +39,8 @@ int64_t co_fn repaired_read_clocks(coordinator *c, request *rq, ring *r, const r
 /* With only_purge_repaired_tombstones or tombstone_gc, storage must know which tombstones are
  * repaired: those written before the whole table was last repaired. The former option has a fixed
  * margin for clock skew, and the latter its propagation delay. With the latter, data without
- * another replica needs no repair. A keyspace without any replica, as while a data center is
- * renamed, cannot be repaired, and its former replicas may differ. */
+ * another replica needs no repair. A node that is a replica of no range, as while its data center
+ * is renamed, cannot repair the rows that it keeps, and the other former replicas may differ. */
 void co_fn repaired_update_storage(coordinator *c, request *rq, const table *t)
 {
     compaction_params p;
@@ -49,13 +49,13 @@ void co_fn repaired_update_storage(coordinator *c, request *rq, const table *t)
     const uint64_t epoch = r->change.epoch;
     const bool by_mode = t->options.tombstone_gc.mode == TOMBSTONE_GC_REPAIR;
     const replication *rep = ring_replication(r, t->in);
-    const bool has_replicas = !rep || ring_count_replicas(r, rep);
+    const bool is_replica = !rep || ring_local_ranges(r, rep, rq->arena).n;
     const bool only_repaired =
         compaction_params_parse(t->options.compaction, &p, NULL) == 0 && p.only_repaired_tombstones;
     if (!(only_repaired || by_mode) || r->other || repair_summarize(c, rq, t, &sum) < 0 ||
         ring_changed_since(c, rq->env, epoch))
         return;
-    const bool needs_none = by_mode && !sum.replicated && has_replicas;
+    const bool needs_none = by_mode && !sum.replicated && is_replica;
     const int64_t at_us = needs_none ? env_now_us(rq->env) : sum.repaired_at_us;
     storage_set_repaired(c->storage, &t->id,
                          (at_us - (only_repaired ? PROOF_CLOCK_SKEW_US : 0)) / 1000000);
