@@ -215,7 +215,8 @@ static void check_losses(admin_request *q, buf *out)
 
 /* ---- snapshots of leftovers ---- */
 
-/* Appends one symptom for each keyspace that has snapshots cleanup-... */
+/* Appends one symptom for each user keyspace that has snapshots cleanup-... Those of system
+ * keyspaces are too small to matter. */
 static void co_fn list_snapshots(admin_request *q, buf *out)
 {
     snapshot_info *all;
@@ -224,8 +225,7 @@ static void co_fn list_snapshots(admin_request *q, buf *out)
     snapshot_list(q->node->storage, &q->arena, &all, &n);
     for (size_t i = 0; i < n; i++) {
         const snapshot_info *x = &all[i];
-        if (strncmp(x->tag, "cleanup-", strlen("cleanup-")) != 0 ||
-            coordinator_is_expendable(q->node->coordinator, x->keyspace))
+        if (strncmp(x->tag, "cleanup-", strlen("cleanup-")) != 0 || keyspace_is_system(x->keyspace))
             continue;
         symptom *s = map_get(&by_keyspace, bytes_str(x->keyspace));
         if (!s) {
