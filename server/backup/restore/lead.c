@@ -144,9 +144,12 @@ static void print_plan(restore_plan *p, const restore_scripts *all)
 
 /* ---- the changes ---- */
 
-/* A build only adds rows, and the merged ones may have moved or deleted some. */
+/* Release 0.7.0 does not repair the views of a merged table, but builds them again, which only adds
+ * rows. So with such a node, they must start empty. */
 static int co_fn empty_merged_views(restore_plan *p)
 {
+    if (!ring_find_earlier(p->job->op.ring, RELEASE_0_8))
+        return 0;
     backup_task *t = &p->job->task;
     schema *s = coordinator_schema(t->node->coordinator, t->node->home);
     int r = 0;

@@ -5,6 +5,7 @@
 #include "coordinator/derived/builder.h"
 #include "coordinator/holdings/losses.h"
 #include "coordinator/order/resets.h"
+#include "coordinator/repair/repair.h"
 #include "coordinator/restore.h"
 #include "cql/auth/login.h"
 #include "server/backup/jobs/placement.h"
@@ -228,18 +229,43 @@ static int co_fn await_builds(backup_task *t, const restore_target *x)
     return r;
 }
 
-/* The import has queued the builds, but the leader has since emptied the views of merged tables. */
+/* Compares the views with their table in this node's primary ranges. */
+static int co_fn repair_views(backup_task *t, const restore_target *x)
+{
+    coordinator *c = t->node->coordinator;
+    const repair_request q = {x->keyspace, {&x->name, 1}, .primary_range = true};
+    repair_status status;
+    unsigned number;
+    int r = repair_begin(c, &q, &number, &t->err);
+    if (r < 0 || !number)
+        return r;
+    while ((r = repair_find(c, number, &status, &t->err)) == 0 && status.state == REPAIR_RUNNING) {
+        if ((r = task_check_stop(t)) < 0) {
+            repair_cancel(c, &status.id);
+            return r;
+        }
+        env_sleep_us(t->node->home, POLL_US);
+    }
+    if (r == 0 && status.error)
+        r = err_set(&t->err, ERR_UNAVAILABLE,
+                    "the rows are restored, but the materialized views of %s.%s are not, because "
+                    "their repair failed: %s",
+                    x->keyspace, x->name, status.error);
+    return r;
+}
+
+/* The import has queued the builds. A build only adds rows, and those that were merged into a table
+ * may have moved or deleted some. A repair corrects that while the views keep serving. */
 int co_fn step_build(backup_task *t, reader *args, buf *answer)
 {
     restore_order o;
     (void)answer;
     int r = restore_order_read(t, args, &o);
-    for (unsigned i = 0; r == 0 && i < o.n; i++)
-        if (o.targets[i].had_rows && has_views(t, &o.targets[i].id)) {
-            coordinator_import_into_views(t->node->coordinator, &o.targets[i].id, false);
-            coordinator_import_into_views(t->node->coordinator, &o.targets[i].id, true);
-        }
-    for (unsigned i = 0; r == 0 && i < o.n; i++)
-        r = await_builds(t, &o.targets[i]);
+    for (unsigned i = 0; r == 0 && i < o.n; i++) {
+        const restore_target *x = &o.targets[i];
+        r = await_builds(t, x);
+        if (r == 0 && x->had_rows && has_views(t, &x->id))
+            r = repair_views(t, x);
+    }
     return r;
 }

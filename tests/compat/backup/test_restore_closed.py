@@ -268,6 +268,42 @@ def test_a_table_stays_closed_until_every_node_has_loaded_it(ring):
         assert_restored(session)
 
 
+@pytest.mark.parametrize('factor', [1, 3])
+def test_the_view_of_a_merged_table_keeps_serving(ring, factor):
+    def write(keys, offset, timestamp):
+        rows = ''.join(f'INSERT INTO live.t (k, v) VALUES ({k}, {k + offset});' for k in keys)
+        execute(f'BEGIN UNLOGGED BATCH USING TIMESTAMP {timestamp} {rows} APPLY BATCH')
+
+    def execute(text):
+        return session.execute(SimpleStatement(text, consistency_level=CL.ALL))
+
+    def view():
+        return {(row.k, row.v) for row in execute('SELECT k, v FROM live.by_v')}
+
+    stay, move, vanish, revive = range(50), range(50, 60), range(60, 70), range(70, 80)
+    session = ring.connect()
+    ring.execute('DROP KEYSPACE IF EXISTS live')
+    ring.execute(f"""{KEYSPACE.format('live', factor)}; CREATE TABLE live.t (k int PRIMARY KEY, v int);
+        CREATE MATERIALIZED VIEW live.by_v AS SELECT k, v FROM live.t WHERE v IS NOT NULL AND k IS NOT NULL PRIMARY KEY (v, k)""")
+    write([*stay, *revive], 0, 1)
+    write(move, 1000, 5)
+    execute(f'DELETE FROM live.t USING TIMESTAMP 5 WHERE k IN {tuple(vanish)}')
+    ring.tool('backup', '--name', f'live{factor}')
+    execute('TRUNCATE live.t')
+    write(range(70), 0, 1)
+    kept = {(k, k) for k in stay}
+    eventually(lambda: len(view()) == 70)
+
+    restore = threading.Thread(target=ring.tool, args=('restore', f'live{factor}', '--table', 'live.t', '--merge'))
+    restore.start()
+    try:
+        while restore.is_alive():
+            assert kept <= view()
+    finally:
+        restore.join()
+    assert view() == kept | {(k, k + 1000) for k in move} | {(k, k) for k in revive}
+
+
 def test_dropping_the_last_closed_table_deletes_the_downloaded_files(ring):
     ring.execute('DROP KEYSPACE IF EXISTS shop')
     interrupt(ring, '--keyspace', 'shop', node=2)
