@@ -16,8 +16,8 @@ static const char *const FIELDS[] = {
     "\"customer_id\":\"5ca4bbc7%x%x%x%x%x%x\"",
     "\"created_at\":\"2026-0%d-1%dT1%d:00:00Z\"",
     "\"status\":\"%s\"",
-    "\"shipping_address\":{\"street\":\"%d%d %w "
-    "Avenue\",\"city\":\"%w\",\"postal_code\":\"%d%d%d00\"}",
+    ("\"shipping_address\":{\"street\":\"%d%d %w Avenue\","
+     "\"city\":\"%w\",\"postal_code\":\"%d%d%d00\"}"),
     "\"payment\":{\"method\":\"credit_card\",\"state\":\"%s\",\"reference\":\"%t\"}",
     "\"total_amount\":%d%d.99",
     "\"product\":{\"name\":\"%w %w\",\"category\":\"%w\",\"image\":\"/img/%t.jpg\"}",
