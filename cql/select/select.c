@@ -48,15 +48,19 @@ static uint32_t batch_rows(selection *s, uint32_t wanted, uint32_t page)
     return s->batch;
 }
 
-/* After a read that a limit has ended. A larger one would be wasted on the rest of a partition that
- * has reached PER PARTITION LIMIT. */
-static void adapt_batch(selection *s, const read_result *res)
+/* Sizes the next read after one that a limit has ended, and that gave `taken` rows of the answer. A
+ * larger one would be wasted on the rest of a partition that has reached PER PARTITION LIMIT, or on
+ * the rows after the page. So it is at most half again what the page needs at the same yield. */
+static void adapt_batch(selection *s, const read_result *res, uint32_t taken)
 {
     uint32_t last = res->n_partitions ? res->partitions[res->n_partitions - 1].n_rows : 0;
     if (!res->partition_finished && cursor_partition_is_full(&s->at) && last > res->live_rows / 2)
         s->batch /= 2;
     else
         s->batch *= s->n_rows ? 2 : 4;
+    const uint64_t wanted = MIN(s->at.page_left, s->at.limit_left);
+    if (taken)
+        s->batch = (uint32_t)MIN(s->batch, wanted * res->live_rows / taken * 3 / 2 + BATCH_MIN);
 }
 
 /* Sets the limits of the next read. */
@@ -274,6 +278,7 @@ static void pass_partition(selection *s, const partition *part, bool unfinished)
 
 static int select_take_answer(selection *s, const read_result *res, arena *a)
 {
+    const uint32_t page_left = s->at.page_left;
     for (uint32_t i = 0; i < res->n_partitions; i++) {
         bool unfinished = res->more && !res->partition_finished && i + 1 == res->n_partitions;
         int r = selection_take(s, &res->partitions[i], unfinished, a, &s->at.stopped);
@@ -282,7 +287,7 @@ static int select_take_answer(selection *s, const read_result *res, arena *a)
         pass_partition(s, &res->partitions[i], unfinished);
     }
     if (s->batch && res->more)
-        adapt_batch(s, res);
+        adapt_batch(s, res, page_left - s->at.page_left);
     thresholds_advance(s, cursor_advance(&s->at, res));
     s->at.stopped = cursor_is_full(&s->at) && !s->at.finished;
     return 0;
