@@ -44,6 +44,15 @@ int64_t losses_find_ms(const coordinator *c, const uuid *table)
     return first_ms;
 }
 
+int64_t losses_latest_ms(const coordinator *c)
+{
+    const loss_list *all = &c->holdings->losses;
+    int64_t latest_ms = 0;
+    for (size_t i = 0; i < all->n; i++)
+        latest_ms = all->p[i].time_ms > latest_ms ? all->p[i].time_ms : latest_ms;
+    return latest_ms;
+}
+
 /* ---- ending ---- */
 
 static void remove_loss(loss_list *all, size_t i)

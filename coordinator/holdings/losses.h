@@ -30,6 +30,8 @@ void losses_forget_dropped(coordinator *c, const schema *s);
 int co_fn losses_end(coordinator *c, const uuid *table, int64_t after_ms, err_info *err);
 /* The time of the table's first loss, or 0 if it has none. */
 int64_t losses_find_ms(const coordinator *c, const uuid *table);
+/* The time of the latest loss of any table, or 0 if there is none. */
+int64_t losses_latest_ms(const coordinator *c);
 
 void losses_encode(const loss_list *all, buf *out);
 /* Adds the encoded entries. Returns false if they are malformed. */

@@ -47,10 +47,12 @@ static int co_fn run_step(node *n, effort *e, unsigned step, reader *args, buf *
                           err_info *err)
 {
     static step_fn *const steps[STEP_KINDS] = {
-        [STEP_HOLD] = step_hold,         [STEP_UPLOAD] = step_upload,   [STEP_PURGE] = step_purge,
-        [STEP_SHIP_LOG] = step_ship_log, [STEP_INSPECT] = step_inspect, [STEP_FETCH] = step_fetch,
-        [STEP_BEGIN] = step_begin,       [STEP_LOAD] = step_load,       [STEP_BUILD] = step_build,
-        [STEP_CLEAN] = step_clean,
+        [STEP_HOLD] = step_hold,           [STEP_UPLOAD] = step_upload,
+        [STEP_PURGE] = step_purge,         [STEP_SHIP_LOG] = step_ship_log,
+        [STEP_INSPECT] = step_inspect,     [STEP_FETCH] = step_fetch,
+        [STEP_BEGIN] = step_begin,         [STEP_LOAD] = step_load,
+        [STEP_BUILD] = step_build,         [STEP_CLEAN] = step_clean,
+        [STEP_FIND_LOSS] = step_find_loss,
     };
     backup_task t;
     task_init(&t, n, e);

@@ -47,12 +47,13 @@ typedef enum step_kind {
     STEP_LOAD,
     STEP_BUILD,
     STEP_CLEAN,
+    STEP_FIND_LOSS, /* since 0.8.0 */
     STEP_KINDS
 } step_kind;
 
 /* A step must check args->bad (step_check_args) before it acts. */
 typedef int co_fn step_fn(backup_task *t, reader *args, buf *answer);
-step_fn step_hold, step_upload, step_purge, step_ship_log;
+step_fn step_hold, step_upload, step_purge, step_ship_log, step_find_loss;
 
 /* A kind of job. It need not release its claims. */
 typedef struct job job;

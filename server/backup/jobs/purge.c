@@ -11,6 +11,8 @@
 
 #include "base/must.h"
 #include "config/backup.h"
+#include "coordinator/holdings/losses.h"
+#include "gossip/releases.h"
 #include "runtime/rare_path.h"
 #include "server/backup/catalog/log_coverage.h"
 #include "server/backup/jobs/damage.h"
@@ -116,9 +118,30 @@ typedef struct purging {
     const char **expired; /* those of them that were beyond the retention */
     map dead;             /* names of unused records, to their record_name */
     bool spares_deleted;  /* a deleted backup stays, and may need any commit log */
+    int64_t loss_ms;      /* of the latest loss of rows that a node reports; 0: none */
 } purging;
 
 /* ---- retention ---- */
+
+int co_fn step_find_loss(backup_task *t, reader *args, buf *answer)
+{
+    buf_be64(answer, (uint64_t)losses_latest_ms(t->node->coordinator));
+    return step_check_args(t, args);
+}
+
+/* Backups from after a loss of rows are complete, but only the earlier ones have those rows. */
+static int co_fn find_loss(job *j, purging *p)
+{
+    if (j->order.kind != OPERATION_BACKUP || ring_find_earlier(j->op.ring, RELEASE_0_8))
+        return 0;
+    const int r = job_run_step(j, STEP_FIND_LOSS, &(buf){0});
+    for (unsigned i = 0; r == 0 && i < j->op.n; i++) {
+        const participant *x = &j->op.nodes[i];
+        if (!x->lost && x->answer.n == 8)
+            p->loss_ms = MAX(p->loss_ms, (int64_t)get_be64(x->answer.p));
+    }
+    return r;
+}
 
 static bool counts_for_retention(const backup_task *t, const catalog_entry *e)
 {
@@ -170,6 +193,7 @@ static int apply_retention(backup_task *t, purging *p)
     for (unsigned i = p->catalog.n; r == 0 && i-- > 0;) {
         catalog_entry *e = &p->catalog.entries[i];
         if (e->is_own && has_expired(t, &p->catalog, e) && e->pinned_until_ms < task_now_ms(t) &&
+            e->manifest.id.started_ms > p->loss_ms &&
             strcmp(e->manifest.id.name, p->job->name) != 0)
             r = expire(t, p, e);
     }
@@ -381,6 +405,8 @@ int co_fn purge(job *j, const char *deleted)
     if (deleted)
         map_put(&p.deleted, bytes_str(deleted), &p);
     int r = j->order.skips_grace ? 0 : schedule_check_clock(j->task.node->backups, &j->task.err);
+    if (r == 0)
+        r = find_loss(j, &p);
     if (r == 0)
         r = task_run(&j->task, purge_as_leader, &p);
     for (unsigned i = 0; i < p.n_expired; i++) {

@@ -40,6 +40,27 @@ def test_a_loss_is_reported_until_an_earlier_backup_is_restored(tmp_path):
         assert logs_of(ring) == LOGS and lost(first) == lost(second) == []
 
 
+def test_the_retention_keeps_the_backups_from_before_a_loss(tmp_path):
+    config = f'backup_destination: file://{tmp_path}\nbackup_retention: 1\nbackup_retention_includes_manual: true\n'
+    with a_shop(config=config) as ring:
+        first, second, third = ring.nodes
+
+        def kept_after(name, node):
+            ring.nodetool(node, 'backup', '--name', name)
+            return set(re.findall(r'(?m)^(b\d)\b', ring.nodetool(node, 'listbackups')))
+
+        write_logs(ring)
+        assert kept_after('b1', first) == {'b1'}
+        removed = host_id(ring, third)
+        stop(ring, third)
+        ring.nodetool(first, 'removenode', removed)
+        assert kept_after('b2', first) == {'b1', 'b2'}
+        assert kept_after('b3', second) == {'b1', 'b3'}
+        ring.nodetool(first, 'restore', '--keyspace', 'logs', '--merge', 'b1')
+        assert logs_of(ring) == LOGS
+        assert kept_after('b4', first) == {'b4'}
+
+
 def test_the_scrub_of_an_only_replica_is_reported_until_the_loss_is_accepted():
     with a_shop(1) as ring:
         node = ring.nodes[0]
