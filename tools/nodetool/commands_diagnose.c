@@ -239,7 +239,7 @@ static int show_verdict(session *s, err_info *err)
 
 static int accept_loss(session *s, const char *keyspace, err_info *err)
 {
-    buf query = query_new(API "diagnosis/accept-loss");
+    buf query = query_new(API "diagnosis/accept_loss");
     query_add(&query, "keyspace", keyspace);
     return session_post(s, &query, err);
 }

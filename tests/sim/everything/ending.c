@@ -202,7 +202,7 @@ static bool co_fn diagnosis_has(world *w, const char *kind)
 static void co_fn accept_losses(world *w)
 {
     if (w->lost_us && diagnosis_has(w, "rows_lost"))
-        nodetool_run(host_first_serving(w), "diagnosis/accept-loss");
+        nodetool_run(host_first_serving(w), "diagnosis/accept_loss");
 }
 
 /* The operator follows the verdict's advice, which must cost no row. */
