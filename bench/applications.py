@@ -1,8 +1,7 @@
-"""YCSB, a time series and a chat beside Cassandra 5.0, with ten times as much data as memory, on a delayed disk."""
+"""YCSB, a time series and a chat beside Cassandra 5.0, with more data than memory, on a delayed disk."""
 
 import contextlib
 import itertools
-import math
 import os
 import time
 from collections.abc import Iterator, Sequence
@@ -11,6 +10,7 @@ from typing import NamedTuple
 import cassandra5
 import limited_rings
 import slow_disk
+import values
 from checked_client import ONE, QUORUM, Client, Outcome, Request, prepare
 from connection import Connection
 from limited_rings import Ring
@@ -18,7 +18,6 @@ from parts import Row, ratio_of, tell
 from servers import CLIENT, SERVER, cpu_s, in_turns, pin, stopped
 from workloads import Kind
 
-GOAL, DATA_OVER_MEMORY, ILION_LEAST_MIB = 5, 10, 64
 CONNECTIONS, IN_FLIGHT, LOAD_IN_FLIGHT = 12, 96, 48
 WARM_UP_ROUND_S, SCHEMA_S = 10, 3  # the second one lets a new table reach all nodes of a ring
 
@@ -26,15 +25,15 @@ WARM_UP_ROUND_S, SCHEMA_S = 10, 3  # the second one lets a new table reach all n
 class Settings(NamedTuple):
     daemon: str
     megabytes: int  # of values on each node
+    values: str  # their kind
+    mib: int  # of a node's memory
     least_cassandra_mib: int
     kinds: Sequence[Kind]
     turns: int
     seconds: float
     warm_up_s: float | None  # of each load; None means until Cassandra is warm
-
-    @property
-    def mib(self) -> int:
-        return max(ILION_LEAST_MIB, math.ceil(self.megabytes * 10**6 / DATA_OVER_MEMORY / 2**20))
+    rate_goal: float  # over Cassandra's
+    size_goal: float | None = None
 
     @property
     def cassandra_mib(self) -> int:
@@ -65,7 +64,7 @@ def lasting(seconds: float, requests: Iterator[Request]) -> Iterator[Request]:
 class Side:
     """A ring, with the table of one workload."""
 
-    def __init__(self, ring: Ring, kind: Kind, size: int) -> None:
+    def __init__(self, ring: Ring, kind: Kind, settings: Settings) -> None:
         self.ring, self.outcomes = ring, list[Outcome]()
         nodes = len(ring.addresses)
         self.connections = [Connection(ring.addresses[i % nodes], ring.port) for i in range(CONNECTIONS)]
@@ -75,18 +74,22 @@ class Side:
                           f"CREATE TABLE large.t {kind.definition}{chunks if ring.name == 'Cassandra' else ''}"):
             self.connections[0].ask(statement)
             time.sleep(SCHEMA_S if nodes > 1 else 0)
-        self.workload = kind(size, QUORUM if nodes > 1 else ONE, lambda text: prepare(self.connections, text))
+        self.workload = kind(settings.megabytes * 10**6, values.pool_of(settings.values), QUORUM if nodes > 1 else ONE,
+                             lambda text: prepare(self.connections, text))
         self.client = Client(self.connections)
 
-    def load(self) -> None:
+    def load(self) -> float:
+        """Returns the megabytes that a node stores when its compactions have ended."""
+        tell(f"loading {self.ring.name}")
         self.ring.disk.restart_count(0)
         outcome = self.client.run(self.workload.load(), LOAD_IN_FLIGHT)
         for settle in self.ring.settles:
             settle()
         self.ring.disk.restart_count()
-        stored = sum(f.stat().st_size for f in self.ring.disk.root.rglob("data/large/t-*/*") if f.is_file())
-        tell(f"{self.ring.name} has loaded {stored / 10**6 / len(self.ring.addresses):,.0f} MB into each node, "
-             f"with {outcome.errors} errors")
+        files = (f for f in self.ring.disk.root.rglob("data/large/t-*/*") if f.is_file())
+        megabytes = sum(f.stat().st_size for f in files) / 10**6 / len(self.ring.addresses)
+        tell(f"{self.ring.name} has loaded {megabytes:,.0f} MB into each node, with {outcome.errors} errors")
+        return megabytes
 
     def times(self) -> list[float]:
         clocks = cpu_s, cassandra5.compilers_s, cassandra5.collectors_s
@@ -159,7 +162,8 @@ def compare(ours: Side, theirs: Side, mix: str, settings: Settings) -> Iterator[
     failures = [(sum(o.errors for o in side.outcomes), sum(o.wrong for o in side.outcomes)) for side in sides]
     rows: list[Row] = [
         (f"{mix}, per CPU-second", f"{a.per_cpu_second:,.0f}/s", f"{b.per_cpu_second:,.0f}/s",
-         f"{ratio:.1f} x; turns {spread}", f"{GOAL} x a warm Cassandra", is_warm and ratio >= GOAL),
+         f"{ratio:.1f} x; turns {spread}", f"{settings.rate_goal:g} x a warm Cassandra",
+         is_warm and ratio >= settings.rate_goal),
         (f"{mix}, per second", f"{a.right / a.seconds:,.0f}/s", f"{b.right / b.seconds:,.0f}/s", "", "", True),
         (f"{mix}, device reads; KiB for a request", device_text(a), device_text(b), "", "", True),
         (f"{mix}, CPU time in the JVM's compilers; collectors", "",
@@ -176,17 +180,24 @@ def device_text(turn: Turn) -> str:
     return f"{turn.device_reads / turn.right:.2f}; {turn.device_bytes / 1024 / turn.right:.1f}"
 
 
+def size_row(kind: Kind, ours_mb: float, theirs_mb: float, goal: float | None) -> Row:
+    ratio = ours_mb / theirs_mb
+    return (f"{' and '.join(kind.mixes)}, size after the load", f"{ours_mb:,.0f} MB", f"{theirs_mb:,.0f} MB", f"{ratio:.2f} x",
+            f"at most {goal:g} x" if goal else "", not goal or ratio <= goal)
+
+
 def measure(settings: Settings, nodes: int) -> Iterator[Row]:
-    size = settings.megabytes * 10**6
-    disk_bytes = 4 * size + 12 * 10**9  # with room for Cassandra's commit log
-    with limited_rings.cassandra(nodes, settings.cassandra_mib, disk_bytes) as cassandra, \
-            limited_rings.ilion(nodes, settings.mib, disk_bytes, settings.daemon) as ilion:
+    """Cassandra runs throughout, so that it stays warm."""
+    disk_bytes = (4 * settings.megabytes + 12_000) * 10**6  # with room for Cassandra's commit log
+    with limited_rings.cassandra(nodes, settings.cassandra_mib, disk_bytes) as cassandra:
         for kind in settings.kinds:
-            ours, theirs = Side(ilion, kind, size), Side(cassandra, kind, size)
-            ours.load()
-            theirs.load()
-            for mix in kind.mixes:
-                yield from compare(ours, theirs, mix, settings)
+            theirs = Side(cassandra, kind, settings)
+            theirs_mb = theirs.load()
+            with limited_rings.ilion(nodes, settings.mib, disk_bytes, settings.daemon) as ilion:
+                ours = Side(ilion, kind, settings)
+                yield size_row(kind, ours.load(), theirs_mb, settings.size_goal)
+                for mix in kind.mixes:
+                    yield from compare(ours, theirs, mix, settings)
 
 
 def method(settings: Settings, nodes: int) -> str:
@@ -196,9 +207,9 @@ def method(settings: Settings, nodes: int) -> str:
     if settings.mib < settings.cassandra_mib == limited_rings.CASSANDRA_LEAST_MIB:
         cassandra += ", the least in which it was found to run"
     warmed = "until its rate is flat" if settings.warm_up_s is None else f"for {settings.warm_up_s:g} s"
-    return (f"{servers}. Each node has {settings.megabytes:,} MB of values that do not compress. A control group leaves "
-            f"Ilion {settings.mib:,} MiB, its page cache included, and Cassandra {cassandra}. The device delays each read by "
-            f"{slow_disk.DELAY_MS} ms, and its `read_ahead_kb` is {limited_rings.READ_AHEAD_KIB}. Cassandra "
+    return (f"{servers}. Each node has {settings.megabytes:,} MB of {values.DESCRIPTIONS[settings.values]}. A control group "
+            f"leaves Ilion {settings.mib:,} MiB, its page cache included, and Cassandra {cassandra}. The device delays each read "
+            f"by {slow_disk.DELAY_MS} ms, and its `read_ahead_kb` is {limited_rings.READ_AHEAD_KIB}. Cassandra "
             f"{cassandra5.VERSION} has a heap of {limited_rings.heap_mib(settings.cassandra_mib):,} MiB, BTI, trie memtables, "
             "and compression chunks of 4 KiB for YCSB and 16 KiB otherwise. YCSB has Zipfian keys and ten fields of 100 bytes. "
             "The time series has 30 daily windows: 50 % inserts of 200 bytes, 40 % reads of the latest 10 rows, and 10 % "

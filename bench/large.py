@@ -2,6 +2,7 @@
 
 import argparse
 import functools
+import math
 import os
 import signal
 import sys
@@ -18,6 +19,7 @@ from parts import Row
 from servers import DAEMON
 
 PARTS = "cold", "rocksdb", "node", "ring"
+RATE_GOAL, DATA_OVER_MEMORY, LEAST_MIB = 5, 10, 64
 
 
 class Section(NamedTuple):
@@ -52,8 +54,9 @@ def arguments() -> argparse.Namespace:
 
 def sections(args: argparse.Namespace) -> dict[str, Section]:
     cold = cold_reads.Settings(args.iliond, args.megabytes)
-    loads = applications.Settings(args.iliond, args.megabytes, args.cassandra_memory,
-                                  [workloads.KINDS[name] for name in args.loads], args.turns, args.seconds, args.warm_up)
+    mib = max(LEAST_MIB, math.ceil(args.megabytes * 10**6 / DATA_OVER_MEMORY / 2**20))
+    loads = applications.Settings(args.iliond, args.megabytes, "random", mib, args.cassandra_memory,
+                                  [workloads.KINDS[name] for name in args.loads], args.turns, args.seconds, args.warm_up, RATE_GOAL)
 
     def beside_cassandra(title: str, nodes: int) -> Section:
         return Section(title, "Cassandra", functools.partial(applications.measure, loads, nodes),

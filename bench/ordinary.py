@@ -1,162 +1,115 @@
-"""A node with default settings on the whole machine, with gigabytes of rows of 1 KB."""
+"""A node with default settings on an ordinary machine, with gigabytes of data."""
 
 import argparse
-import contextlib
+import os
 import pathlib
-import statistics
+import signal
 import sys
-import time
-from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
-from typing import NamedTuple
+from collections.abc import Iterator
 
+import applications
+import limited_rings
+import rates
 import report
-from parts import Row, tell
-from servers import DAEMON, Figures, Ilion, free_port, read_files, settle, stress
+import soak
+import values
+import workloads
+from parts import Row
+from servers import DAEMON
 
-ROW_BYTES = 1000
-VALUES = {"letters": "-u", "json": "-j"}
-PHASES = {"load": ("write", "-s"), "overwrite": ("write",), "read": ("read",), "half reads": ("mixed",)}
-RATE_GOAL, P99_GOAL_MS, START_GOAL_S = 1.5, 5, 15
-OVERWRITES, MEAN_SPACE_GOAL, PEAK_SPACE_GOAL = 8, 1.8, 2.5
-SAMPLE_S = 0.5
+APPLICATIONS_MIB, RATE_GOAL, SIZE_GOAL, TURNS, TURN_S = 2048, 4, 0.6, 4, 10
 
-
-class Figure(NamedTuple):
-    value: float
-    text: str
-    at_most: float | None = None  # its goal; None: it has none, or is a rate
+Section = tuple[str, str, Iterator[Row]]  # its title, method and rows
 
 
-Findings = dict[str, Figure]
+def rows_of(args: argparse.Namespace, default_megabytes: int) -> int:
+    return int((args.megabytes or default_megabytes) * 10**6 // values.VALUE_BYTES)
 
 
-class Node:
-    """It has one core, and the client has the other."""
-
-    def __init__(self, daemon: str, rows: int, values: str) -> None:
-        self.rows, self.values, self.admin_port = rows, values, free_port()
-        self.ilion = Ilion(more={"admin_port": self.admin_port}, command=(daemon,)).wait()
-        self.data = pathlib.Path(self.ilion.dir, "data")
-
-    def close(self) -> None:
-        self.ilion.close()
-
-    def ask(self, kind: str, *more: object) -> Figures:
-        return stress(kind, self.ilion.native,
-                      ["-k", self.rows, "-n", self.rows, "-v", ROW_BYTES, VALUES[self.values], "-c", 16, "-q", 8, *more])
-
-    def size(self, directory: str) -> int:
-        total = 0
-        for path in (self.data / directory).rglob("*"):
-            with contextlib.suppress(OSError):  # it was deleted meanwhile
-                total += path.stat().st_size if path.is_file() and path.name != "SPARE" else 0
-        return total
-
-    def written_bytes(self) -> int:
-        lines = pathlib.Path(f"/proc/{self.ilion.process.pid}/io").read_text(encoding="ascii").splitlines()
-        return next(int(line.split()[1]) for line in lines if line.startswith("wchar"))
-
-    def samples(self, directory: str, work: Callable[[], object]) -> Iterator[int]:
-        """Yields the size of a directory now and then, until the work is done."""
-        with ThreadPoolExecutor() as pool:
-            running = pool.submit(work)
-            while not running.done():
-                yield self.size(directory)
-                time.sleep(SAMPLE_S)
-            running.result()
+def setup_text(rows: int) -> str:
+    return (f"A node has default settings, one core, the machine's memory and {rows:,} rows of {values.VALUE_BYTES} bytes, "
+            "which the kernel caches. 128 requests are in flight.")
 
 
-def start_after_kill_s(node: Node) -> float:
-    """Kills the node when its commit log is about as large as it gets."""
-    def overwrite() -> None:
-        node.ask("write", "-x", "-n", node.rows // 50 + 1)
-
-    largest = max(node.samples("commitlog", lambda: node.ask("write", "-x")))
-    for _ in range(100):
-        if node.size("commitlog") >= 0.9 * largest:
-            break
-        overwrite()
-    tell(f"killing the node with {node.size('commitlog') >> 20} MiB in its commit log")
-    node.ilion.process.kill()
-    node.ilion.process.wait()
-    begun = time.monotonic()
-    node.ilion.start().wait()
-    return time.monotonic() - begun
+def rates_section(args: argparse.Namespace) -> Section:
+    rows = rows_of(args, 3000)
+    peer = (f" Cassandra has a heap of {limited_rings.machine_heap_mib():,} MiB, BTI and trie memtables, and is warm. "
+            f"Its read phases have {rates.CASSANDRA_READ_SHARE:.0%} of the requests.")
+    return ("On an ordinary machine",
+            f"{setup_text(rows)} Each phase has as many requests as there are rows, runs once, and counts until its "
+            f"compactions have ended. Rates are per CPU-second.{peer * args.cassandra}",
+            rates.measure_rates(args.iliond, args.vs and str(args.vs.resolve()), args.cassandra, rows, args.values))
 
 
-def rates(node: Node) -> Findings:
-    found = {}
-    for phase, call in PHASES.items():
-        read_files([node.data / "data"])
-        before_s = node.ilion.cpu_s()
-        result = node.ask(*call)
-        settle(node.admin_port)
-        rate = node.rows / (node.ilion.cpu_s() - before_s)
-        tell(f"{phase}: {rate:,.0f} per CPU-second, {result['ops_per_second']:,.0f} per second, "
-             f"at most {result['max'] / 1000:.0f} ms; {node.size('data') / 1e6:,.0f} MB of files, "
-             f"{node.ilion.rss_kib() >> 10} MiB of memory")
-        found[f"{phase}, per CPU-second"] = Figure(rate, f"{rate:,.0f}")
-    p99_ms = node.ask("mixed", "-x", "-w", "-r", int(result["ops_per_second"] / 2))["server_p99"] / 1000
-    found["p99 of half reads, at half of the peak rate"] = Figure(p99_ms, f"{p99_ms:.1f} ms", P99_GOAL_MS)
-    start_s = start_after_kill_s(node)
-    found["start after a kill"] = Figure(start_s, f"{start_s:.1f} s", START_GOAL_S)
-    return found
+def stalls_section(args: argparse.Namespace) -> Section:
+    rows = rows_of(args, 3000)
+    return ("Stalls on an ordinary machine",
+            f"{setup_text(rows)} The p99 is of {rates.P99_S} s at half of the peak rate, without pauses of the machine.",
+            (row for kind in args.values for row in rates.measure_stalls(args.iliond, rows, kind)))
 
 
-def overwrites(node: Node) -> Findings:
-    node.ask("write", "-s")
-    settle(node.admin_port)
-    live, before = node.size("data"), node.written_bytes()
-    sizes = list(node.samples("data", lambda: node.ask("write", "-x", "-n", OVERWRITES * node.rows)))
-    settle(node.admin_port)
-    mean, peak = statistics.mean(sizes) / live, max(sizes) / live
-    written = (node.written_bytes() - before) / (OVERWRITES * node.rows * ROW_BYTES)
-    return {"disk over live data, mean": Figure(mean, f"{mean:.2f}", MEAN_SPACE_GOAL),
-            "disk over live data, peak": Figure(peak, f"{peak:.2f}", PEAK_SPACE_GOAL),
-            "bytes written for each byte, with the commit log": Figure(written, f"{written:.2f}")}
+def overwrites_section(args: argparse.Namespace) -> Section:
+    rows = rows_of(args, 3000)
+    return ("Sustained overwrites", f"{setup_text(rows)} Each row is written {rates.OVERWRITES} times on average.",
+            (row for kind in args.values for row in rates.measure_overwrites(args.iliond, rows, kind)))
 
 
-PARTS = {"rates": rates, "overwrites": overwrites}
+def applications_section(args: argparse.Namespace) -> Section:
+    runs = [applications.Settings(args.iliond, args.megabytes or 12_000, kind, APPLICATIONS_MIB, 0,
+                                  [workloads.KINDS[name] for name in args.loads], TURNS, TURN_S, args.warm_up, RATE_GOAL, SIZE_GOAL)
+            for kind in args.values]
+    return ("More data than memory, at equal memory", " ".join(applications.method(run, 1) for run in runs),
+            ((f"{run.values}: {row[0]}", *row[1:]) for run in runs for row in applications.measure(run, 1)))
 
 
-def measure(part: str, daemon: str, rows: int, values: str) -> Findings:
-    tell(f"{part} with {values}: {daemon}")
-    with contextlib.closing(Node(daemon, rows, values)) as node:
-        return PARTS[part](node)
+def soak_section(args: argparse.Namespace) -> Section:
+    rows, kind = rows_of(args, 30_000), args.values[-1]
+    return ("A long run",
+            f"A node with default settings, one worker and {soak.MEMORY_MIB:,} MiB has {rows:,} rows of "
+            f"{values.DESCRIPTIONS[kind]}. For {args.minutes} minutes, it gets {soak.RATE:,} random requests a second, half of "
+            "them overwrites.",
+            soak.measure(args.iliond, rows, kind, args.minutes))
 
 
-def row_of(name: str, ours: Figure, theirs: Figure | None) -> Row:
-    beside = (theirs.text, f"{ours.value / theirs.value:.2f} x") if theirs else ("", "")
-    if ours.at_most:
-        return name, ours.text, *beside, f"at most {ours.at_most:g}", ours.value <= ours.at_most
-    if theirs and name.endswith("per CPU-second"):
-        return name, ours.text, *beside, f"{RATE_GOAL:g} x", ours.value >= RATE_GOAL * theirs.value
-    return name, ours.text, *beside, "", True
+PARTS = {"rates": rates_section, "stalls": stalls_section, "overwrites": overwrites_section,
+         "applications": applications_section, "soak": soak_section}
+
+
+def arguments() -> argparse.Namespace:
+    p = argparse.ArgumentParser(prog="bench/run ordinary", description=__doc__)
+    p.add_argument("--only", nargs="+", choices=PARTS, default=["rates", "stalls", "overwrites"])
+    p.add_argument("--megabytes", type=int, metavar="N", help="of values (3,000; applications: 12,000; soak: 30,000)")
+    p.add_argument("--values", nargs="+", choices=values.STRESS_OPTIONS, default=list(values.STRESS_OPTIONS),
+                   help="the soak takes the last kind")
+    p.add_argument("--iliond", default=DAEMON, help="the build to measure")
+    p.add_argument("--vs", metavar="ILIOND", type=pathlib.Path, help="of rates: another build; the goals refer to 0.6.0")
+    p.add_argument("--cassandra", action="store_true", help="of rates: also measure Cassandra 5.0")
+    p.add_argument("--loads", nargs="+", choices=workloads.KINDS, default=list(workloads.KINDS), help="of applications")
+    p.add_argument("--warm-up", type=float, metavar="S", help="of each application; without it, until Cassandra's rate is flat")
+    p.add_argument("--minutes", type=int, default=90, metavar="N", help="of the soak")
+    p.add_argument("--write", metavar="FILE", help="also put the tables into their sections of this file")
+    args = p.parse_args()
+    if (args.megabytes is not None and args.megabytes < 1) or args.minutes < 4:
+        p.error("at least one megabyte and four minutes")
+    if os.geteuid() and {"stalls", "applications"} & set(args.only):
+        p.error("stalls and applications need root, for real-time priority and the delayed disk")
+    return args
+
+
+def run(part: str, args: argparse.Namespace) -> bool:
+    """Returns whether all goals are met."""
+    conditions = report.Conditions()
+    title, method, measured = PARTS[part](args)
+    rows = list(measured)
+    table = report.table(("what", "Ilion", "baseline", "ratio", "goal"), rows)
+    report.publish(title, f"Measured by `bench/run ordinary --only {part}` {conditions.text()}. {method}\n\n{table}", args.write)
+    return all(row[-1] for row in rows)
 
 
 def main() -> int:
-    p = argparse.ArgumentParser(prog="bench/run ordinary", description=__doc__)
-    p.add_argument("--only", nargs="+", choices=PARTS, default=list(PARTS))
-    p.add_argument("--megabytes", type=int, default=3000, metavar="N", help="of live rows")
-    p.add_argument("--values", nargs="+", choices=VALUES, default=list(VALUES))
-    p.add_argument("--vs", metavar="ILIOND", type=pathlib.Path, help="another build; the goals for rates refer to 0.6.0")
-    p.add_argument("--write", metavar="FILE", help="also put the table into its section of this file")
-    args = p.parse_args()
-    if args.megabytes < 1:
-        p.error("at least one megabyte")
-    conditions, n, rows = report.Conditions(), args.megabytes * 10**6 // ROW_BYTES, list[Row]()
-    for part, values in ((part, values) for part in args.only for values in args.values):
-        ours = measure(part, DAEMON, n, values)
-        theirs = measure(part, str(args.vs.resolve()), n, values) if args.vs else {}
-        rows += (row_of(f"{values}: {name}", figure, theirs.get(name)) for name, figure in ours.items())
-    text = (f"Measured by `bench/run ordinary` {conditions.text()}. A node has default settings, one core and {n:,} rows of "
-            f"{ROW_BYTES} bytes, which the kernel caches. Each phase has as many requests as there are rows, 128 at a time, "
-            f"runs once, and counts until its compactions have ended. Sustained overwrites write each row {OVERWRITES} times "
-            "on average.\n\n"
-            + report.table(("what", "Ilion", "baseline", "ratio", "goal"), rows))
-    report.publish("On an ordinary machine", text, args.write)
-    return 0 if all(r[-1] for r in rows) else 1
+    args = arguments()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the servers end, and the disks are unmounted
+    return 0 if all([run(part, args) for part in args.only]) else 1
 
 
 if __name__ == "__main__":

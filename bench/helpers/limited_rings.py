@@ -70,12 +70,21 @@ def heap_mib(mib: int) -> int:
     return min(mib // 2, mib - 640, 31 << 10)
 
 
+def machine_mib() -> int:
+    return os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20
+
+
+def machine_heap_mib() -> int:
+    """A third of the memory, which leaves the kernel enough to cache the benchmark's files."""
+    return min(machine_mib() // 3, 31 << 10)
+
+
 @contextlib.contextmanager
-def cassandra_node(home: pathlib.Path, address: str, seed: str, mib: int) -> Iterator[cassandra5.Cassandra]:
+def cassandra_node(home: pathlib.Path, address: str, seed: str, mib: int, heap: int) -> Iterator[cassandra5.Cassandra]:
     if real_cassandra.listens(address):
         sys.exit(f"bench: {address}:{cassandra5.PORT} is in use; wait for the other comparison or benchmark to end")
-    tell(f"Cassandra {cassandra5.VERSION} starts on {address}, with a heap of {heap_mib(mib)} MiB in {mib} MiB")
-    heap, jmx_port = heap_mib(mib), free_port()
+    tell(f"Cassandra {cassandra5.VERSION} starts on {address}, with a heap of {heap} MiB in {mib} MiB")
+    jmx_port = free_port()
     sizes = {"memtable_heap_space": f"{heap // 6}MiB", "memtable_offheap_space": f"{heap // 6}MiB",
              "networking_cache_size": f"{min(128, heap // 16)}MiB", **TIMEOUTS}
     home.mkdir()
@@ -112,5 +121,14 @@ def cassandra(nodes: int, mib: int, disk_bytes: int) -> Iterator[Ring]:
     read_files([real_cassandra.jars(cassandra5.VERSION), java.parent.parent / "lib"])
     with contextlib.ExitStack() as ends:
         disk = ends.enter_context(slow_disk.mounted(nodes * disk_bytes, READ_AHEAD_KIB))
-        running = [ends.enter_context(cassandra_node(disk.root / a, a, addresses[0], mib)) for a in addresses]
+        running = [ends.enter_context(cassandra_node(disk.root / a, a, addresses[0], mib, heap_mib(mib))) for a in addresses]
         yield Ring("Cassandra", [c.process for c in running], addresses, cassandra5.PORT, disk, [c.settle for c in running])
+
+
+@contextlib.contextmanager
+def cassandra_on_machine() -> Iterator[cassandra5.Cassandra]:
+    """One node with the machine's memory and its own disk. It can run beside a ring."""
+    address = "127.0.14.1"
+    with tempfile.TemporaryDirectory(prefix="ilion-bench-") as top, \
+            cassandra_node(pathlib.Path(top, address), address, address, machine_mib(), machine_heap_mib()) as node:
+        yield node

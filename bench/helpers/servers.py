@@ -77,6 +77,20 @@ def cpu_s(process: Process) -> float:
     return time.clock_gettime(~process.pid << 3 | 2)  # as clock_getcpuclockid() makes them
 
 
+def rss_kib(process: Process) -> int:
+    with open(f"/proc/{process.pid}/status", encoding="ascii") as f:
+        return next(int(line.split()[1]) for line in f if line.startswith("VmRSS"))
+
+
+def size_of(directory: pathlib.Path) -> int:
+    """The bytes of its files, except the one in which a node reserves space."""
+    total = 0
+    for path in directory.rglob("*"):
+        with contextlib.suppress(OSError):  # it was deleted meanwhile
+            total += path.stat().st_size if path.is_file() and path.name != "SPARE" else 0
+    return total
+
+
 def read_files(directories: Iterable[str | pathlib.Path]) -> None:
     """Into the page cache: a virtual machine may reclaim pages that were not used for a while."""
     for path in (p for directory in directories for p in pathlib.Path(directory).rglob("*")):
@@ -152,13 +166,20 @@ class Ilion:
         self.process.terminate()
         self.process.wait()
 
+    def restart_after_kill_s(self) -> float:
+        """Kills the node, and returns how long it takes to listen again."""
+        self.process.kill()
+        self.process.wait()
+        begun = time.monotonic()
+        self.start().wait()
+        return time.monotonic() - begun
+
     def close(self) -> None:
         self.stop()
         shutil.rmtree(self.dir)
 
     def rss_kib(self) -> int:
-        with open(f"/proc/{self.process.pid}/status", encoding="ascii") as f:
-            return next(int(line.split()[1]) for line in f if line.startswith("VmRSS"))
+        return rss_kib(self.process)
 
     def cpu_s(self) -> float:
         return cpu_s(self.process)

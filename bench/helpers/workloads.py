@@ -1,6 +1,4 @@
-"""Applications for data that is larger than memory. Each knows what its table must hold, and checks every read.
-
-Values are slices of a pool of random bytes, chosen by a hash, so they do not compress and need not be remembered."""
+"""Applications for data that is larger than memory. Each knows what its table must hold, and checks every read."""
 
 import abc
 import functools
@@ -12,24 +10,14 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from checked_client import ALL, BATCH, Request, Statement, batch, rows_of
+from values import value_of
 
-POOL_BYTES = 1 << 24
 INT, BIGINT = struct.Struct(">ii"), struct.Struct(">iq")
 DAY_S = 86_400
 UNIFIED = "{'class': 'UnifiedCompactionStrategy'}"
 
 Prepare = Callable[[str], Statement]
 Mix = Mapping[Callable[[], Request], float]  # the kinds of request, and their weights
-
-
-@functools.cache
-def pool() -> bytes:
-    return random.Random(0).randbytes(POOL_BYTES + 1000)
-
-
-def noise(size: int, *identity: int) -> bytes:
-    at = hash(identity) % POOL_BYTES
-    return pool()[at:at + size]
 
 
 def result_of(rows: Sequence[bytes]) -> bytes:
@@ -43,8 +31,8 @@ class Workload(abc.ABC):
     chunk_kib: int  # the compression chunk that suits Cassandra
     mixes: Sequence[str]
 
-    def __init__(self, consistency: int) -> None:
-        self.consistency, self.random = consistency, random.Random(1)
+    def __init__(self, pool: bytes, consistency: int) -> None:
+        self.pool, self.consistency, self.random = pool, consistency, random.Random(1)
         self.clock_us = time.time_ns() // 1000
 
     @abc.abstractmethod
@@ -89,8 +77,8 @@ class Ycsb(Workload):
     definition = f"(k text PRIMARY KEY, {', '.join(f'{n} blob' for n in NAMES)}) WITH compaction = {UNIFIED}"
     chunk_kib, mixes = 4, tuple(READS)
 
-    def __init__(self, size: int, consistency: int, prepare: Prepare) -> None:
-        super().__init__(consistency)
+    def __init__(self, size: int, pool: bytes, consistency: int, prepare: Prepare) -> None:
+        super().__init__(pool, consistency)
         self.rows = size // (self.FIELDS * self.FIELD_BYTES)
         self.keys, self.version = Zipfian(self.rows, self.random), 0
         self.acknowledged: dict[int, tuple[int, ...]] = {}  # the versions of the fields of updated rows
@@ -105,7 +93,7 @@ class Ycsb(Workload):
         return b"\0\0\0\x10user%012d" % row
 
     def field(self, row: int, field: int, version: int) -> bytes:
-        return INT.pack(self.FIELD_BYTES, version) + noise(self.FIELD_BYTES - 4, row, field, version)
+        return INT.pack(self.FIELD_BYTES, version) + value_of(self.pool, self.FIELD_BYTES - 4, row, field, version)
 
     def fields(self, row: int, versions: Sequence[int]) -> bytes:
         return b"".join([self.field(row, field, version) for field, version in enumerate(versions)])
@@ -148,8 +136,8 @@ class Partitioned(Workload):
 
     LEAST_PARTITIONS = 128  # more than there are requests in flight
 
-    def __init__(self, consistency: int, partitions: int) -> None:
-        super().__init__(consistency)
+    def __init__(self, pool: bytes, consistency: int, partitions: int) -> None:
+        super().__init__(pool, consistency)
         self.partitions = max(self.LEAST_PARTITIONS, partitions)
         self.busy: set[int] = set()
 
@@ -180,8 +168,8 @@ class TimeSeries(Partitioned):
                   "'TimeWindowCompactionStrategy', 'compaction_window_unit': 'DAYS', 'compaction_window_size': 1}")
     chunk_kib, mixes = 16, ("time series",)
 
-    def __init__(self, size: int, consistency: int, prepare: Prepare) -> None:
-        super().__init__(consistency, size // (self.DAYS * self.DAILY_ROWS * self.PAYLOAD_BYTES))
+    def __init__(self, size: int, pool: bytes, consistency: int, prepare: Prepare) -> None:
+        super().__init__(pool, consistency, size // (self.DAYS * self.DAILY_ROWS * self.PAYLOAD_BYTES))
         self.first_ms = 1000 * (int(time.time()) // DAY_S - self.DAYS) * DAY_S
         self.counts = [self.DAYS * self.DAILY_ROWS] * self.partitions
         self.insert = prepare("INSERT INTO large.t (k, at, payload) VALUES (?, ?, ?)")
@@ -192,7 +180,7 @@ class TimeSeries(Partitioned):
         return self.first_ms + row * 1000 * DAY_S // self.DAILY_ROWS
 
     def cells(self, sensor: int, row: int) -> bytes:
-        return struct.pack(">iqi", 8, self.time_ms(row), self.PAYLOAD_BYTES) + noise(self.PAYLOAD_BYTES, sensor, row)
+        return struct.pack(">iqi", 8, self.time_ms(row), self.PAYLOAD_BYTES) + value_of(self.pool, self.PAYLOAD_BYTES, sensor, row)
 
     def load(self) -> Iterator[Request]:
         for first in range(0, self.DAYS * self.DAILY_ROWS, self.DAILY_ROWS):
@@ -232,8 +220,8 @@ class Chat(Partitioned):
                   f"AND compaction = {UNIFIED}")
     chunk_kib, mixes = 16, ("chat",)
 
-    def __init__(self, size: int, consistency: int, prepare: Prepare) -> None:
-        super().__init__(consistency, size // (self.SESSIONS * self.SESSION_ROWS * self.TEXT_BYTES))
+    def __init__(self, size: int, pool: bytes, consistency: int, prepare: Prepare) -> None:
+        super().__init__(pool, consistency, size // (self.SESSIONS * self.SESSION_ROWS * self.TEXT_BYTES))
         self.channels = Zipfian(self.partitions, self.random)
         self.firsts, self.ends = [0] * self.partitions, [0] * self.partitions  # the ids that are not cleared
         self.versions: list[dict[int, int]] = [{} for _ in range(self.partitions)]  # of edited and deleted messages
@@ -248,7 +236,7 @@ class Chat(Partitioned):
         return self.channels.draw()
 
     def body(self, channel: int, message: int) -> bytes:
-        text = noise(self.TEXT_BYTES, channel, message, self.versions[channel].get(message, 0))
+        text = value_of(self.pool, self.TEXT_BYTES, channel, message, self.versions[channel].get(message, 0))
         return len(text).to_bytes(4, "big") + text
 
     def cells(self, channel: int, message: int) -> bytes:
