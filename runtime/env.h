@@ -223,6 +223,7 @@ void stream_abort(stream *s);
 enum { FILE_READ = 1, FILE_WRITE = 2, FILE_CREATE = 4, FILE_TRUNCATE = 8, FILE_EXCLUSIVE = 16 };
 enum { FILE_PRIVATE = 32 };      /* a new file is for this user alone, whatever the umask */
 enum { FILE_WRITE_BEHIND = 64 }; /* a new file goes to disk while it grows, so its sync is short */
+enum { FILE_RARELY_READ = 128 }; /* file_close drops its synced pages from the kernel's cache */
 int env_open(env *e, const char *path, int flags, file **ret_file, err_info *err);
 void file_close(file *f); /* NULL is fine */
 const char *file_path(const file *f);

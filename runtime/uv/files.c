@@ -27,7 +27,7 @@ enum { USUAL_REQUEST_BYTES = 256 << 10 };
 typedef struct posix_file {
     file base; /* first */
     int fd;
-    bool filled, writes_behind;
+    bool filled, writes_behind, is_rarely_read;
     uint64_t end;               /* with either: where the next bytes go */
     _Atomic off_t written_back; /* start_writeback has come this far */
     mapping mapped;
@@ -73,12 +73,15 @@ int posix_open(env *e, const char *path, int flags, file **ret_file, err_info *e
         return failed(err, errno, "open", path);
     *ret_file = file_new(e, path, fd);
     ((posix_file *)*ret_file)->writes_behind = (flags & FILE_WRITE_BEHIND) && !skips_syncs(e);
+    ((posix_file *)*ret_file)->is_rarely_read = (flags & FILE_RARELY_READ) && !skips_syncs(e);
     return 0;
 }
 
 void posix_close(file *f)
 {
     mapping_done(&((posix_file *)f)->mapped);
+    if (((posix_file *)f)->is_rarely_read)
+        posix_fadvise(fd_of(f), 0, 0, POSIX_FADV_DONTNEED);
     close(fd_of(f));
     free(f->path);
     free(f);

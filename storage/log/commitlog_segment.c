@@ -132,9 +132,13 @@ static bool begin_in_idle(commitlog *l, env *e, unsigned stream, log_segment *g)
 
 /* ---- making one ---- */
 
-static int begin_in_new(env *e, unsigned stream, log_segment *g, err_info *err)
+/* Creates the segment's file. Unless that will be overwritten or archived, only a replay reads it,
+ * so a finished one leaves the kernel's cache to the SSTables. */
+static int begin_in_new(const commitlog *l, env *e, unsigned stream, log_segment *g, err_info *err)
 {
-    int r = env_open(e, g->path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &g->file, err);
+    const int caching = g->fills || l->o.archive ? 0 : FILE_RARELY_READ;
+    int r =
+        env_open(e, g->path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE | caching, &g->file, err);
     if (r == 0)
         r = log_segment_reserve(g, g->full_bytes + SEGMENT_SPARE, err);
     return r == 0 ? log_segment_write_header(g, stream, false, err) : r;
@@ -148,7 +152,7 @@ int log_segment_create(commitlog *l, env *e, unsigned stream, log_segment **ret,
     g->path = commitlog_path(l->o.dir, g->id);
     g->full_bytes = l->full_bytes;
     g->fills = l->o.sync != SYNC_PERIODIC;
-    int r = begin_in_idle(l, e, stream, g) ? 0 : begin_in_new(e, stream, g, err);
+    int r = begin_in_idle(l, e, stream, g) ? 0 : begin_in_new(l, e, stream, g, err);
     if (r == 0)
         r = env_sync_dir(e, l->o.dir, err);
     if (r < 0) {
