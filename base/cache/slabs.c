@@ -7,7 +7,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 
-enum { BLOCKS = SLAB_BYTES / SLAB_BLOCK, ALL_FREE = (1 << BLOCKS) - 1 };
+enum { BLOCKS = SLAB_BYTES / SLAB_BLOCK, ALL_FREE = (1 << BLOCKS) - 1, UNUSED_MARK = 1 };
 
 struct slab {
     list link; /* of slabs.open or slabs.unused */
@@ -55,12 +55,23 @@ static slab *slab_new(slabs *s)
     return b;
 }
 
-/* One with free blocks; others stay as they are while one is half used. */
+/* The system may have reclaimed an unused slab, which then reads as zeros. Its addresses would get
+ * small pages from then on, so it is mapped again. */
+static slab *slab_reuse(slab *b)
+{
+    if (*b->at != UNUSED_MARK) {
+        munmap(b->at, SLAB_BYTES);
+        b->at = map_page();
+    }
+    return b;
+}
+
+/* Returns a slab with free blocks. One that is partly used comes first. */
 static slab *slab_open(slabs *s)
 {
     if (list_empty(&s->open)) {
         list *kept = list_pop(&s->unused);
-        slab *b = kept ? container_of(kept, slab, link) : slab_new(s);
+        slab *b = kept ? slab_reuse(container_of(kept, slab, link)) : slab_new(s);
         list_push(&s->open, &b->link);
     }
     return container_of(s->open.next, slab, link);
@@ -88,6 +99,7 @@ void slab_give(slab *b, void *block)
     b->free |= 1u << (unsigned)(((uint8_t *)block - b->at) / SLAB_BLOCK);
     if (b->free == ALL_FREE) {
         list_remove(&b->link);
+        *b->at = UNUSED_MARK;
         madvise(b->at, SLAB_BYTES, MADV_FREE); /* refused: then it keeps its memory */
         list_push(&s->unused, &b->link);
     }

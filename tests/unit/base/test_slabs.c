@@ -5,6 +5,7 @@
 /* cmocka needs the above first */
 #include <cmocka.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include "base/arena.h"
 #include "base/cache/slabs.h"
@@ -60,6 +61,21 @@ static void blocks_do_not_overlap(void **state)
     slabs_done(&s); /* which wants all of them back */
 }
 
+static void a_reclaimed_slab_is_usable(void **state)
+{
+    (void)state;
+    slabs s;
+    taken t = {0};
+    slabs_init(&s);
+    for (uint8_t round = 1; round <= 3; round++) {
+        uint8_t *block = t.block = slabs_take(&s, &t.from);
+        fill(&t, round);
+        give(&t);
+        assert_int_equal(madvise(block, SLAB_BYTES, MADV_DONTNEED), 0);
+    }
+    slabs_done(&s);
+}
+
 static void arenas_take_their_large_chunks_there(void **state)
 {
     (void)state;
@@ -85,6 +101,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(blocks_do_not_overlap),
+        cmocka_unit_test(a_reclaimed_slab_is_usable),
         cmocka_unit_test(arenas_take_their_large_chunks_there),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
