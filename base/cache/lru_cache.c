@@ -43,9 +43,12 @@ void cached_unref(cached *x)
         free(x);
 }
 
+/* The allocator rounds up to one of four sizes between two powers of two. A block of just over
+ * 4 KiB therefore takes 5 KiB. */
 static uint64_t taken(const cached *x)
 {
-    return x->size + SLOT_BYTES;
+    const uint64_t step = (UINT64_C(1) << (63 - __builtin_clzll(x->size | 64))) / 4;
+    return ((x->size + step - 1) & -step) + SLOT_BYTES;
 }
 
 static void drop(shard *s, cached *x)
