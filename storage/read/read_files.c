@@ -24,10 +24,14 @@ static bool is_left_out(const reading *r, const sstable *t)
     return r->skips_unreadable && sstable_is_unreadable(t);
 }
 
+/* The first bytes decide, unless they equal those of the file's least or greatest key. */
 bool read_file_spans(const reading *r, unsigned i, bytes prefix)
 {
     const key_span *span = &r->version->spans[i];
-    return key_head(prefix, 0xff) >= span->first && key_head(prefix, 0) <= span->last &&
+    const uint64_t least = key_head(prefix, 0), greatest = key_head(prefix, 0xff);
+    if (greatest < span->first || least > span->last)
+        return false;
+    return (least > span->first && greatest < span->last) ||
            read_in_span(r->version->sstables[i], prefix);
 }
 

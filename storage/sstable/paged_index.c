@@ -1,14 +1,16 @@
 /* paged_index.c: see paged_index.h. */
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
+#include "base/prefetch.h"
 #include "model/key.h"
 #include "storage/sstable/compressor.h"
 #include "storage/sstable/paged_format.h"
 #include "storage/sstable/paged_internal.h"
 
-enum { SECTION_SUMMARY_MIN = 6 };
+enum { SECTION_SUMMARY_MIN = 6, GUESSED_RECORDS = 32 };
 
 static uint32_t blocks_of(const section *s)
 {
@@ -306,6 +308,30 @@ static bool block_begins_by(const uint8_t *records, uint32_t n, uint32_t i, byte
     return bytes_cmp(block_separator(records, n, i), key) <= 0;
 }
 
+typedef struct record_range {
+    uint32_t first, n;
+} record_range;
+
+/* Tokens are spread evenly, so a key's distance from its section's ends predicts its record. This
+ * prefetches the records around that one, and returns them if they include the key's block. Else it
+ * returns all records. */
+static record_range guess_records(const paged_index *x, uint32_t i, const uint8_t *records,
+                                  uint64_t head)
+{
+    const uint32_t n = blocks_of(&x->sections[i]), wanted = (uint32_t)(head >> 32);
+    const uint64_t *ends = x->heads.numbers + i;
+    if (n <= GUESSED_RECORDS || i + 1 == x->heads.n || head <= ends[0] || head >= ends[1])
+        return (record_range){0, n};
+    const double middle = (double)(head - ends[0]) / (double)(ends[1] - ends[0]) * n;
+    const uint32_t first =
+        (uint32_t)MIN(MAX(middle - GUESSED_RECORDS / 2.0, 0), n - GUESSED_RECORDS);
+    const uint32_t end = first + GUESSED_RECORDS;
+    prefetch_to_read(records + (size_t)first * RECORD_BYTES, (GUESSED_RECORDS + 1) * RECORD_BYTES);
+    const bool includes = (first == 0 || record_field(records, first, RECORD_HEAD) < wanted) &&
+                          (end == n || record_field(records, end, RECORD_HEAD) > wanted);
+    return includes ? (record_range){first, GUESSED_RECORDS} : (record_range){0, n};
+}
+
 int paged_find_block(const paged_index *x, page_hold *h, bytes key, uint32_t *ret_block,
                      err_info *err)
 {
@@ -316,8 +342,9 @@ int paged_find_block(const paged_index *x, page_hold *h, bytes key, uint32_t *re
     if (r < 0 || x->facts.blocks == 0)
         return r;
     const uint8_t *records = h->page->bytes;
-    uint32_t n = blocks_of(s), low = 0, wanted = (uint32_t)(key_head(key, 0) >> 32);
-    for (uint32_t left = n; left > 1; left -= left / 2) {
+    const record_range among = guess_records(x, i, records, key_head(key, 0));
+    uint32_t n = blocks_of(s), low = among.first, wanted = (uint32_t)(key_head(key, 0) >> 32);
+    for (uint32_t left = among.n; left > 1; left -= left / 2) {
         uint32_t middle = low + left / 2, head = record_field(records, middle, RECORD_HEAD);
         __builtin_prefetch(records + (size_t)(low + left / 4) * RECORD_BYTES);
         __builtin_prefetch(records + (size_t)(middle + left / 4) * RECORD_BYTES);
