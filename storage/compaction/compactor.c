@@ -257,7 +257,7 @@ static strategy_choice fit(chosen *c, strategy_file *files, strategy_choice firs
 static chosen *choose_of_table(storage *s, storage_table *t)
 {
     const bool is_leveled = t->options.compaction.strategy == STRATEGY_LEVELED;
-    t->compaction->live_bytes = MIN(t->compaction->live_bytes, t->version->bytes);
+    overwrites_follow(t);
     /* Another compaction could write into the gaps between the parts of a level. */
     if (!t->version->n_sstables || (is_leveled && t->compaction->merges_in_parts))
         return NULL;

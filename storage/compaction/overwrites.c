@@ -15,6 +15,7 @@
 #define STRIDE 0.61803398875 /* the golden ratio spreads any number of places evenly */
 enum {
     LEAST_TABLE_BYTES = 8 << 20, /* a smaller table has too little to free */
+    PARTITIONS_PER_TOMBSTONE = 8,
     FIRST_PLACES = 32,
     PLACES = 256, /* for a standard error of about 3 % */
 };
@@ -29,6 +30,32 @@ static sstable_list find_idle_files(const storage_table *t)
         if (!compaction_is_busy(t->version->sstables[i]))
             vec_push(&found, sstable_ref(t->version->sstables[i]));
     return found;
+}
+
+typedef struct table_counts {
+    uint64_t partitions, tombstones;
+} table_counts;
+
+static table_counts count_table(const table_version *v)
+{
+    table_counts sum = {0};
+    for (unsigned i = 0; i < v->n_sstables; i++) {
+        sum.partitions += sstable_get_stats(v->sstables[i])->partitions;
+        sum.tombstones += sstable_get_stats(v->sstables[i])->tombstones;
+    }
+    return sum;
+}
+
+void overwrites_follow(storage_table *t)
+{
+    struct table_compaction *c = t->compaction;
+    const table_counts now = count_table(t->version);
+    c->live_bytes = MIN(c->live_bytes, t->version->bytes);
+    c->tombstones = MIN(c->tombstones, now.tombstones);
+    if (now.tombstones - c->tombstones > now.partitions / PARTITIONS_PER_TOMBSTONE) {
+        c->live_bytes = 0;
+        c->tombstones = now.tombstones;
+    }
 }
 
 /* A tight disk has its own rules (reclaim.h). A merge in parts needs room for its largest file. */

@@ -16,6 +16,9 @@
 #pragma once
 #include "storage/compaction/compaction.h"
 
+/* Call it when the table's files have changed. Lowers what is known of them if they have shrunk,
+ * and forgets the live size if many tombstones have arrived, which may be small and delete much. */
+void overwrites_follow(storage_table *t);
 /* Whether the table has grown enough for overwrites_merge. p: its parameters. */
 bool overwrites_are_due(storage *s, storage_table *t, const compaction_params *p);
 /* Samples the table, and merges it if that would halve it. The caller holds a compactor, and

@@ -117,6 +117,20 @@ static void truncate_and_overwrite(dense_node *n)
     dense_check(n, 3 * KEYS);
 }
 
+static void delete_most(dense_node *n)
+{
+    dense_fill(n, 0, 2 * KEYS);
+    dense_settle(n);
+    const uint64_t before = dense_stats(n).live_bytes;
+    for (unsigned key = 0; key < 2 * KEYS; key++)
+        if (key % 10)
+            dense_delete(n, key);
+    dense_flush(n);
+    dense_settle(n);
+    check(dense_stats(n).live_bytes < before / 5);
+    dense_check(n, 2 * KEYS);
+}
+
 /* Whole flushes would tie the merge into one part, which needs room for a copy of the table. */
 static void merge_large_flushes_in_parts(dense_node *n)
 {
@@ -223,6 +237,7 @@ TEST_MAIN()
         TEST(wait_for_the_threshold),
         TEST(wait_until_enabled),
         TEST(truncate_and_overwrite),
+        TEST(delete_most),
         TEST(update_a_small_table),
         TEST(merge_below_min_sstable_size),
         TEST(lift_the_limit_for_a_backlog),
