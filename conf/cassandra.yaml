@@ -359,11 +359,11 @@ commitlog_sync: periodic
 
 # The cache of SSTable blocks, bloom filters and indexes, in addition to the operating system's page
 # cache. Default: a fifth of the node's share of the memory beyond 1GiB; on small nodes 1/32 of the
-# memory, and up to 1/16 to reach 32MiB. A quarter holds rows that were read by their primary key; by
-# default at most 48MiB times the node's scale. Filters and indexes take up to three quarters of the
-# rest, and 4MiB even if that is less. Vector graphs borrow up to half of it. If this key is not set,
-# filters and indexes may always take 1/8 of the node's share (1/16 below 512MiB). If it is set, it
-# bounds them too.
+# memory, and up to 1/16 to reach 32MiB. A quarter holds rows that were read by their primary key.
+# Filters and indexes take up to three quarters of the rest, and 4MiB even if that is less. Vector
+# graphs borrow up to half of it. If this key is not set, the rows begin with at most 48MiB times the
+# node's scale, and on a large node grow to three quarters of the cache; filters and indexes may always
+# take 1/8 of the node's share (1/16 below 512MiB). If it is set, it bounds them too.
 # file_cache_size:
 
 # The key cache remembers which SSTables hold a partition. It serves tables with 12 or more

@@ -78,6 +78,7 @@ typedef struct config {
     int64_t hints_memory_bytes;   /* of hints that are not written yet */
     int64_t index_cache_bytes;    /* for filters and index pages; 0: within file_cache_size */
     int64_t hot_rows_bytes;       /* the part of file_cache_size for rows */
+    bool hot_rows_may_grow;       /* into the rest of it */
     int64_t memtable_base_bytes;  /* see storage_options; 0: memtable_heap_space is set */
     int64_t flush_threads;        /* at least memtable_flush_writers */
     int64_t io_threads;           /* for disk reads and syncs; at most concurrent_reads */

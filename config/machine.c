@@ -105,10 +105,9 @@ static void derive_memtables(config *c, const config_host *h, int64_t scale)
     c->flush_threads = c->memtable_flush_writers + (c->memtable_heap_space_bytes > base);
 }
 
-/* With the memtables, the caches stay within a third of the node's share. Only the blocks follow a
- * large share: they make reads three times as fast, and the cache of rows, which cannot grow on
- * demand, would add little to that. A file_cache_size that the operator has set also bounds the
- * filters and index pages. */
+/* With the memtables, the caches stay within a third of the node's share. The hot rows start
+ * small, and borrow from the blocks when they are full. A file_cache_size that the operator has set
+ * is divided in fixed parts, and also bounds the filters and index pages. */
 static void derive_caches(config *c, int64_t memory, int64_t scale)
 {
     const int64_t share = c->memory_bytes;
@@ -118,6 +117,7 @@ static void derive_caches(config *c, int64_t memory, int64_t scale)
         c->file_cache_size_bytes =
             at_least(at_most(base, share / (share < 512 * MIB ? 16 : 7)), (share - 1024 * MIB) / 5);
         c->hot_rows_bytes = at_most(c->file_cache_size_bytes, scale * 192 * MIB) / 4;
+        c->hot_rows_may_grow = c->file_cache_size_bytes > base;
         c->index_cache_bytes = share / (share < 512 * MIB ? 16 : 8);
     }
     if (share < 512 * MIB || scale > 1) /* else the node's default */

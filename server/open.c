@@ -157,6 +157,7 @@ static int co_fn open_storage(node *n, err_info *err)
         .block_cache_bytes = (uint64_t)(c->file_cache_size_bytes - c->hot_rows_bytes),
         .index_cache_bytes = (uint64_t)c->index_cache_bytes,
         .hot_rows_bytes = (uint64_t)c->hot_rows_bytes,
+        .hot_rows_may_grow = c->hot_rows_may_grow,
         .caches = {[CACHE_KEYS] =
                        cache_of(key_cache, c->key_cache_save_period_ms, c->key_cache_keys_to_save),
                    [CACHE_ROWS] = cache_of(c->row_cache_size_bytes, c->row_cache_save_period_ms,

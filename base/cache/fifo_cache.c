@@ -3,6 +3,8 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/param.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/buf.h"
@@ -12,11 +14,15 @@
 
 enum {
     BUCKET_SLOTS = 8,
-    BYTES_PER_BUCKET = 1024,    /* of the capacity, the bucket included */
-    ITEMS_MIN = 8,              /* of the largest size, in a shard */
-    SMALL_PAGE_BYTES = 2 << 20, /* of a log, so that few entries take little memory */
+    BYTES_PER_BUCKET = 1024, /* of the capacity, the bucket included */
+    ITEMS_MIN = 8,           /* of the largest size, in a shard */
+    HUGE_PAGE_BYTES = 2 << 20,
+    LEAST_GROWTH = 4, /* a smaller factor is not worth the loss of the entries */
     TAG_BITS = 16,
     TICKETS = 256, /* of a shard */
+    PUTS_PER_HIT = 4,
+    CREDIT_MAX = 1 << 16,
+    PUTS_PER_PROBE = 8, /* without credit, one of so many is stored */
 };
 
 /* A slot has the count of bytes written before its record, modulo 2^48, above bits of the hash. */
@@ -29,78 +35,213 @@ typedef struct record {
     uint8_t content[];
 } record;
 
-/* The members and slots are written under the lock. fifo_cache_expect reads them without it. */
+/* One mapping with an index and a log. It never changes. */
+typedef struct area {
+    bucket *buckets; /* the start of the mapping; NULL: there is none */
+    size_t n_buckets;
+    uint8_t *log;
+    size_t log_bytes;
+} area;
+
+/* The members and slots are written under the lock. fifo_cache_expect reads them without it, so the
+ * small area stays mapped when the large one replaces it. */
 typedef struct shard {
     pthread_mutex_t lock;
-    bucket *buckets; /* the start of its mapping */
-    uint8_t *log;
-    _Atomic uint64_t written;  /* bytes, counting what was skipped at the log's end */
-    _Atomic size_t at;         /* of the next record */
+    _Atomic(const area *) in;
+    _Atomic uint64_t written; /* bytes, counting what was skipped at the log's end */
+    _Atomic size_t at;        /* of the next record */
+    area small, large;
+    size_t granted;            /* how far this lap of the log may go */
+    size_t touched;            /* how much of the large log takes memory */
+    bool is_full;              /* the log has begun a second lap */
+    uint64_t appended, voided; /* records in this lap: added; replaced or removed */
+    uint64_t credit, refusals; /* of puts: earned by hits; for lack of credit */
     uint32_t tickets[TICKETS]; /* count the changes of keys, by their tags */
 } __attribute__((aligned(64))) shard;
 
 struct fifo_cache {
     unsigned n_shards;
-    size_t n_buckets, log_bytes; /* of each */
+    atomic_bool has_grown;
+    fifo_lender lender;
     shard shards[];
 };
 
-static size_t shard_bytes(const fifo_cache *c)
+/* ---- memory ---- */
+
+static size_t area_bytes(const area *a)
 {
-    return c->n_buckets * BYTES_PER_BUCKET;
+    return a->n_buckets * BYTES_PER_BUCKET;
 }
 
-static void shard_init(const fifo_cache *c, shard *s)
+static size_t index_bytes(const area *a)
 {
-    size_t size = shard_bytes(c), index_bytes = size - c->log_bytes;
-    size_t small = (index_bytes / SMALL_PAGE_BYTES + 1) * SMALL_PAGE_BYTES;
-    uint8_t *p = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    must(p != MAP_FAILED);
+    return area_bytes(a) - a->log_bytes;
+}
+
+/* The first bytes get small pages, and the others huge ones. Returns false if the system refuses.
+ */
+static bool area_map(area *a, size_t n_buckets, size_t small_page_bytes)
+{
+    const size_t size = n_buckets * BYTES_PER_BUCKET;
+    uint8_t *p = mmap(NULL, size, PROT_READ | PROT_WRITE,
+                      MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (p == MAP_FAILED)
+        return false;
     madvise(p, size, MADV_NOHUGEPAGE);
-    if (size > small)
-        madvise(p + small, size - small, MADV_HUGEPAGE);
-    short_mutex_init(&s->lock);
-    s->buckets = (bucket *)p;
-    s->log = p + index_bytes;
-    s->written = c->log_bytes + 1; /* so an empty slot is too old */
+    if (size > small_page_bytes)
+        madvise(p + small_page_bytes, size - small_page_bytes, MADV_HUGEPAGE);
+    *a = (area){(bucket *)p, n_buckets, p + n_buckets * sizeof(bucket),
+                size - n_buckets * sizeof(bucket)};
+    return true;
+}
+
+/* Returns the whole pages from this address to the area's end to the system. */
+static void area_release(const area *a, const uint8_t *from)
+{
+    const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
+    const size_t at = ((size_t)(from - (uint8_t *)a->buckets) + page_bytes - 1) & -page_bytes;
+    if (at < area_bytes(a))
+        madvise((uint8_t *)a->buckets + at, area_bytes(a) - at, MADV_DONTNEED);
+}
+
+/* Makes the shard empty, in an area whose slots are zeros. */
+static void shard_enter(shard *s, const area *a)
+{
+    s->in = a;
+    s->written = a->log_bytes + 1; /* so an empty slot is too old */
+    s->at = 0;
 }
 
 fifo_cache *fifo_cache_new(uint64_t capacity, unsigned shards)
 {
-    size_t n_buckets = capacity / shards / BYTES_PER_BUCKET;
+    const size_t n_buckets = capacity / shards / BYTES_PER_BUCKET;
     if (n_buckets == 0)
         return NULL;
     fifo_cache *c = xzalloc_apart(sizeof *c + shards * sizeof(shard));
     c->n_shards = shards;
-    c->n_buckets = n_buckets;
-    c->log_bytes = n_buckets * (BYTES_PER_BUCKET - sizeof(bucket));
-    for (unsigned i = 0; i < shards; i++)
-        shard_init(c, &c->shards[i]);
+    for (shard *s = c->shards; s < c->shards + shards; s++) {
+        /* With small pages at the start, few entries take little memory. */
+        const size_t small = (n_buckets * sizeof(bucket) / HUGE_PAGE_BYTES + 1) * HUGE_PAGE_BYTES;
+        const bool is_mapped = area_map(&s->small, n_buckets, small);
+        must(is_mapped);
+        short_mutex_init(&s->lock);
+        shard_enter(s, &s->small);
+        s->granted = s->small.log_bytes;
+    }
     return c;
+}
+
+void fifo_cache_allow_growth(fifo_cache *c, const fifo_lender *lender)
+{
+    c->lender = *lender;
+}
+
+bool fifo_cache_has_grown(const fifo_cache *c)
+{
+    return atomic_load_explicit(&c->has_grown, memory_order_relaxed);
+}
+
+/* Reports a change of a shard's borrowed memory. Returns the most that a shard may borrow. */
+static size_t borrow(const fifo_cache *c, int64_t change)
+{
+    return c->lender.lend ? c->lender.lend(c->lender.arg, change) / c->n_shards : 0;
 }
 
 fifo_cache *fifo_cache_free(fifo_cache *c)
 {
     for (unsigned i = 0; c && i < c->n_shards; i++) {
-        munmap(c->shards[i].buckets, shard_bytes(c));
-        pthread_mutex_destroy(&c->shards[i].lock);
+        shard *s = &c->shards[i];
+        munmap(s->small.buckets, area_bytes(&s->small));
+        if (s->large.buckets) {
+            munmap(s->large.buckets, area_bytes(&s->large));
+            borrow(c, -(int64_t)(index_bytes(&s->large) + s->touched));
+        }
+        pthread_mutex_destroy(&s->lock);
     }
     free(c);
     return NULL;
 }
 
+/* A log whose records are soon replaced or removed would only fill more memory with them. */
+static bool is_mostly_live(const shard *s)
+{
+    return s->voided < s->appended / 2;
+}
+
+/* Moves a full shard to a large area, if the lender offers enough. Its entries are lost. */
+static bool shard_grow(fifo_cache *c, shard *s)
+{
+    const size_t most = s->large.buckets || !is_mostly_live(s) ? 0 : borrow(c, 0);
+    if (most < LEAST_GROWTH * area_bytes(&s->small) ||
+        !area_map(&s->large, most / BYTES_PER_BUCKET, 0))
+        return false;
+    shard_enter(s, &s->large);
+    area_release(&s->small, (uint8_t *)s->small.buckets);
+    s->granted = s->touched = s->small.log_bytes;
+    s->is_full = false;
+    borrow(c, (int64_t)(index_bytes(&s->large) + s->touched));
+    c->has_grown = true;
+    return true;
+}
+
+/* Lets this lap of a large log go one step further, if the lender allows that. */
+static bool shard_extend(const fifo_cache *c, shard *s)
+{
+    const size_t end = s->granted + MIN(HUGE_PAGE_BYTES, s->small.log_bytes);
+    if (end > s->in->log_bytes || (end > s->touched && !is_mostly_live(s)) ||
+        index_bytes(s->in) + end > borrow(c, 0))
+        return false;
+    s->granted = end;
+    if (end > s->touched) {
+        borrow(c, (int64_t)(end - s->touched));
+        s->touched = end;
+    }
+    return true;
+}
+
+/* Begins the next lap. The skipped rest of the log counts as written, so the entries there become
+ * too old, and their memory can go back. */
+static void shard_wrap(const fifo_cache *c, shard *s)
+{
+    s->written += s->in->log_bytes - s->at;
+    s->at = 0;
+    s->is_full = true;
+    s->appended = s->voided = 0;
+    if (s->touched > s->granted) {
+        area_release(s->in, s->in->log + s->granted);
+        borrow(c, -(int64_t)(s->touched - s->granted));
+        s->touched = s->granted;
+    }
+    s->granted = s->small.log_bytes;
+}
+
+/* ---- entries ---- */
+
 /* Where a key belongs. Shard, bucket and tag come from different bits of its hash. */
 typedef struct place {
     shard *shard;
+    const area *area;
     bucket *bucket;
     uint16_t tag;
 } place;
 
-static place place_of(fifo_cache *c, uint64_t hash)
+static shard *fifo_shard_of(fifo_cache *c, uint64_t hash)
 {
-    shard *s = &c->shards[(hash >> 48) * c->n_shards >> 16];
-    size_t i = (uint64_t)(uint32_t)(hash >> TAG_BITS) * c->n_buckets >> 32;
-    return (place){s, &s->buckets[i], (uint16_t)hash};
+    return &c->shards[(hash >> 48) * c->n_shards >> 16];
+}
+
+static place place_in(shard *s, uint64_t hash)
+{
+    const area *a = atomic_load_explicit(&s->in, memory_order_acquire);
+    size_t i = (uint64_t)(uint32_t)(hash >> TAG_BITS) * a->n_buckets >> 32;
+    return (place){s, a, &a->buckets[i], (uint16_t)hash};
+}
+
+static place lock_place(fifo_cache *c, uint64_t hash)
+{
+    shard *s = fifo_shard_of(c, hash);
+    pthread_mutex_lock(&s->lock);
+    return place_in(s, hash);
 }
 
 /* Bytes written since the start of the slot's record. */
@@ -127,13 +268,13 @@ static _Atomic uint64_t *oldest_slot(const place *p)
 }
 
 /* The record with the tag, or NULL. Without the lock, it is only some address in the log. */
-static const record *fetch_record(const fifo_cache *c, const place *p)
+static const record *fetch_record(const place *p)
 {
     const _Atomic uint64_t *slot = slot_with_tag(p);
     uint64_t age = slot ? age_of(p->shard, *slot) : UINT64_MAX, at = p->shard->at;
-    if (age > c->log_bytes)
+    if (age > p->area->log_bytes)
         return NULL;
-    const uint8_t *found = p->shard->log + (age > at ? c->log_bytes : 0) + at - age;
+    const uint8_t *found = p->area->log + (age > at ? p->area->log_bytes : 0) + at - age;
     prefetch_to_read(found, 4 * CACHE_LINE);
     return (const void *)found;
 }
@@ -141,10 +282,10 @@ static const record *fetch_record(const fifo_cache *c, const place *p)
 void fifo_cache_expect(fifo_cache *c, const uint64_t *hashes, unsigned n)
 {
     for (unsigned i = 0; i < n; i++)
-        __builtin_prefetch(place_of(c, hashes[i]).bucket);
+        __builtin_prefetch(place_in(fifo_shard_of(c, hashes[i]), hashes[i]).bucket);
     for (unsigned i = 0; i < n; i++) {
-        place p = place_of(c, hashes[i]);
-        fetch_record(c, &p);
+        place p = place_in(fifo_shard_of(c, hashes[i]), hashes[i]);
+        fetch_record(&p);
     }
 }
 
@@ -155,13 +296,13 @@ static bool has_key(const record *r, fifo_key key)
 
 bytes fifo_cache_get(fifo_cache *c, fifo_key key, arena *a, uint32_t *ret_ticket)
 {
-    place p = place_of(c, key.hash);
+    const place p = lock_place(c, key.hash);
     bytes value = BYTES_NULL;
-    __builtin_prefetch(p.bucket);
-    pthread_mutex_lock(&p.shard->lock);
-    const record *r = fetch_record(c, &p);
-    if (has_key(r, key))
+    const record *r = fetch_record(&p);
+    if (has_key(r, key)) {
         value = arena_copy(a, bytes_of(r->content + r->key_size, r->value_size));
+        p.shard->credit += PUTS_PER_HIT;
+    }
     *ret_ticket = p.shard->tickets[p.tag % TICKETS];
     pthread_mutex_unlock(&p.shard->lock);
     return value;
@@ -170,12 +311,10 @@ bytes fifo_cache_get(fifo_cache *c, fifo_key key, arena *a, uint32_t *ret_ticket
 /* Appends a record of `size` bytes to the log. Returns the count of bytes written before it. */
 static uint64_t append_record(const fifo_cache *c, shard *s, size_t size, bytes key, bytes value)
 {
-    uint64_t written = s->written, at = s->at;
-    if (at + size > c->log_bytes) {
-        written += c->log_bytes - at;
-        at = 0;
-    }
-    record *r = (record *)(s->log + at);
+    if (s->at + size > s->granted && !shard_extend(c, s))
+        shard_wrap(c, s);
+    const uint64_t written = s->written, at = s->at;
+    record *r = (record *)(s->in->log + at);
     *r = (record){(uint16_t)key.n, (uint16_t)value.n, (uint16_t)value.n};
     put_bytes(put_bytes(r->content, key), value);
     atomic_store_explicit(&s->written, written + size, memory_order_relaxed);
@@ -184,26 +323,41 @@ static uint64_t append_record(const fifo_cache *c, shard *s, size_t size, bytes 
 }
 
 /* A null value, or one that does not fit, only removes the one before. */
-static void store(const fifo_cache *c, const place *p, fifo_key key, bytes value)
+static void store(fifo_cache *c, place p, fifo_key key, bytes value)
 {
-    shard *s = p->shard;
+    shard *s = p.shard;
     size_t n = key.bytes.n + value.n, size = sizeof(record) + n + n % 2;
-    bool fits = value.p && n <= FIFO_CACHE_ITEM_MAX && size <= c->log_bytes / ITEMS_MIN;
-    _Atomic uint64_t *slot = slot_with_tag(p);
+    bool fits = value.p && n <= FIFO_CACHE_ITEM_MAX && size <= s->small.log_bytes / ITEMS_MIN;
+    if (fits && s->at + size > s->granted && shard_grow(c, s))
+        p = place_in(s, key.hash);
+    _Atomic uint64_t *slot = slot_with_tag(&p);
+    s->voided += slot && age_of(s, *slot) <= p.area->log_bytes;
+    s->appended += fits;
     uint64_t position =
-        fits ? append_record(c, s, size, key.bytes, value) : s->written - c->log_bytes - 1;
+        fits ? append_record(c, s, size, key.bytes, value) : s->written - p.area->log_bytes - 1;
     if (slot || fits)
-        atomic_store_explicit(slot ? slot : oldest_slot(p), position << TAG_BITS | p->tag,
+        atomic_store_explicit(slot ? slot : oldest_slot(&p), position << TAG_BITS | p.tag,
                               memory_order_relaxed);
+}
+
+/* Once the log is full, puts need the credit that hits earn. So random reads of far more than fits
+ * neither pay for the copies nor evict the entries that are read often. */
+static bool admits(shard *s)
+{
+    if (!s->is_full)
+        return true;
+    if (s->credit == 0)
+        return ++s->refusals % PUTS_PER_PROBE == 0;
+    s->credit = MIN(s->credit, CREDIT_MAX) - 1;
+    return true;
 }
 
 void fifo_cache_put(fifo_cache *c, fifo_key key, bytes value, uint32_t ticket)
 {
-    place p = place_of(c, key.hash);
-    pthread_mutex_lock(&p.shard->lock);
+    const place p = lock_place(c, key.hash);
     if (p.shard->tickets[p.tag % TICKETS] == ticket) {
         p.shard->tickets[p.tag % TICKETS]++;
-        store(c, &p, key, value);
+        store(c, p, key, admits(p.shard) ? value : BYTES_NULL);
     }
     pthread_mutex_unlock(&p.shard->lock);
 }
@@ -211,17 +365,16 @@ void fifo_cache_put(fifo_cache *c, fifo_key key, bytes value, uint32_t ticket)
 /* A value that fits stays in its place, so that writes do not push other entries out. */
 void fifo_cache_change(fifo_cache *c, fifo_key key, fifo_change_fn *fn, void *arg)
 {
-    place p = place_of(c, key.hash);
-    pthread_mutex_lock(&p.shard->lock);
+    const place p = lock_place(c, key.hash);
     p.shard->tickets[p.tag % TICKETS]++;
-    record *r = (record *)fetch_record(c, &p);
+    record *r = (record *)fetch_record(&p);
     if (has_key(r, key)) {
         const bytes value = fn(arg, bytes_of(r->content + r->key_size, r->value_size));
         if (value.p && value.n <= r->value_capacity) {
             put_bytes(r->content + r->key_size, value);
             r->value_size = (uint16_t)value.n;
         } else {
-            store(c, &p, key, value);
+            store(c, p, key, value);
         }
     }
     pthread_mutex_unlock(&p.shard->lock);

@@ -1,8 +1,12 @@
 /* fifo_cache.h: a size-limited cache of copies of small values. The oldest are evicted first.
  *
  * It minimizes CPU cache misses. A lookup has one for a bucket of the index, and one for the
- * record, which is contiguous in a circular log. A hit writes nothing. An entry may also vanish
- * early, when its bucket overflows. Memory is touched only as entries are added.
+ * record, which is contiguous in a circular log. A hit reorders nothing. An entry may also vanish
+ * early, when its bucket overflows. Memory is touched only as entries are added. A full cache with
+ * few hits ignores most puts.
+ *
+ * A cache that fills up can grow with borrowed memory. Its log then gets longer step by step, and
+ * wraps earlier when the lender offers less.
  *
  * Owner:  fifo_cache_free.
  * Thread: any; each shard has a short mutex.
@@ -17,6 +21,16 @@ typedef struct fifo_cache fifo_cache;
 /* Returns NULL if the capacity is too small for a cache. */
 fifo_cache *fifo_cache_new(uint64_t capacity, unsigned shards);
 fifo_cache *fifo_cache_free(fifo_cache *c); /* NULL is fine; returns NULL */
+
+typedef struct fifo_lender {
+    /* Counts more or fewer borrowed bytes, and returns the most that may be borrowed in all. It is
+     * called under the lock of a shard. */
+    uint64_t (*lend)(void *arg, int64_t change);
+    void *arg;
+} fifo_lender;
+/* Call it before the cache is used. The lender must outlive the cache. */
+void fifo_cache_allow_growth(fifo_cache *c, const fifo_lender *lender);
+bool fifo_cache_has_grown(const fifo_cache *c);
 
 /* The caller hashes its keys. Of keys with the same hash, the cache keeps only the last. */
 typedef struct fifo_key {

@@ -7,7 +7,7 @@
 enum {
     PARTITION_COUNTERS = 1 << 14, /* of each table that has hot rows */
     REMOVED_ROWS_MAX = 8,         /* of one write */
-    MERGED_BYTES_MAX = 2048,      /* a merge holds the lock of a shard */
+    MERGED_BYTES_MAX = 4096,      /* a merge holds the lock of a shard */
     MERGED_CELLS_MAX = 32,        /* a merge decodes them all, however small the write */
 };
 
@@ -20,13 +20,20 @@ typedef struct __attribute__((packed)) stamp {
     bool lacks_static; /* the read has asked for the static row too */
 } stamp;
 
-struct hot_rows *hot_rows_new(uint64_t capacity, unsigned workers)
+struct hot_rows *hot_rows_new(uint64_t capacity, unsigned workers, const fifo_lender *lender)
 {
     fifo_cache *rows = fifo_cache_new(capacity, workers);
-    struct hot_rows *c = rows ? xzalloc(sizeof *c) : NULL;
-    if (c)
-        c->rows = rows;
+    if (!rows)
+        return NULL;
+    fifo_cache_allow_growth(rows, lender);
+    struct hot_rows *c = xzalloc(sizeof *c);
+    c->rows = rows;
     return c;
+}
+
+bool hot_rows_have_grown(const struct hot_rows *c)
+{
+    return fifo_cache_has_grown(c->rows);
 }
 
 struct hot_rows *hot_rows_free(struct hot_rows *c)

@@ -20,8 +20,11 @@
 #include "model/read/read.h"
 #include "storage/table/table.h"
 
-struct hot_rows *hot_rows_new(uint64_t capacity, unsigned workers); /* NULL: too small */
-struct hot_rows *hot_rows_free(struct hot_rows *c);                 /* returns NULL */
+/* Returns NULL if the capacity is too small. A lender without a function keeps it fixed. */
+struct hot_rows *hot_rows_new(uint64_t capacity, unsigned workers, const fifo_lender *lender);
+struct hot_rows *hot_rows_free(struct hot_rows *c); /* returns NULL */
+/* Whether the rows take their memory from the block cache. */
+bool hot_rows_have_grown(const struct hot_rows *c);
 
 /* Returns the hash of a partition. If the table has no clustering columns, this is also the hash of
  * the partition's only row. */

@@ -93,6 +93,7 @@ typedef struct storage_options {
     /* Filters and index pages may take this much, if it is more than their share of the above. */
     uint64_t index_cache_bytes;
     uint64_t hot_rows_bytes; /* for rows that were read by their key (cache/hot_rows.h) */
+    bool hot_rows_may_grow;  /* at the expense of the block cache */
     /* New SSTables are numbered from the clock's milliseconds at the start, so that a name is not
      * used again after a restore or on a new disk. Backup tools identify files by name. */
     bool generations_from_clock;

@@ -15,6 +15,7 @@ struct files {
     lru_cache *blocks;
     uint64_t cache_bytes;
     _Atomic uint64_t lent_bytes; /* of them */
+    _Atomic uint64_t rows_bytes; /* that the hot rows have borrowed */
     page_cache *pages;
     atomic_uint format;     /* of new SSTables */
     atomic_int descriptors; /* that SSTables may still keep */
@@ -91,11 +92,18 @@ void files_return_memory(struct files *f, size_t n)
     page_cache_charge(f->pages, -(int64_t)n);
 }
 
+uint64_t files_lend_to_rows(void *files, int64_t change)
+{
+    struct files *f = files;
+    f->rows_bytes += (uint64_t)change;
+    return page_cache_lend(f->pages, change);
+}
+
 uint64_t files_cached_bytes(const storage *s)
 {
     cache_figures blocks;
     lru_cache_get_figures(s->files->blocks, &blocks);
-    return blocks.bytes + page_cache_bytes(s->files->pages);
+    return blocks.bytes + page_cache_bytes(s->files->pages) + s->files->rows_bytes;
 }
 
 uint64_t files_max_dictionaries(const storage *s)

@@ -19,8 +19,10 @@ int co_fn files_open_derived(storage *s, const char *path, sstable **ret, err_in
  * more bytes would exceed that. */
 bool files_borrow_memory(struct files *f, size_t n);
 void files_return_memory(struct files *f, size_t n);
+/* Lends memory of the block cache to the hot rows; a fifo_lender's function. Any thread. */
+uint64_t files_lend_to_rows(void *files, int64_t change);
 bool files_is_lending_most(const struct files *f); /* whether over 3/4 of that limit is lent */
-/* The memory of the cached blocks, index pages and bloom filters. */
+/* The memory of the cached blocks, index pages and bloom filters, and what is lent to rows. */
 uint64_t files_cached_bytes(const storage *s);
 /* The number of dictionaries that fit in half of the memory for filters and index pages. */
 uint64_t files_max_dictionaries(const storage *s);

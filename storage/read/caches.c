@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "storage/cache/hot_rows.h"
+#include "storage/files/files.h"
 #include "storage/files/filter_loader.h"
 #include "storage/read/read_internal.h"
 
@@ -23,7 +24,8 @@ struct cache_keeper *caches_new(storage *s)
         s->caches[kind] = lru_cache_new(s->o.caches[kind].bytes);
         k->keys_to_save[kind] = s->o.caches[kind].keys_to_save;
     }
-    s->hot_rows = hot_rows_new(s->o.hot_rows_bytes, s->env->workers);
+    const fifo_lender lender = {s->o.hot_rows_may_grow ? files_lend_to_rows : NULL, s->files};
+    s->hot_rows = hot_rows_new(s->o.hot_rows_bytes, s->env->workers, &lender);
     return k;
 }
 

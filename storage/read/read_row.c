@@ -29,6 +29,7 @@ typedef struct single {
     bytes static_value, value;
     bytes decoded; /* the value that `known` comes from */
     row known;
+    bool spares_blocks; /* the row goes to the hot rows, which compete with them for memory */
     arena *large; /* for large values on their way, freed even if the read is repeated; or NULL */
 } single;
 
@@ -253,6 +254,8 @@ static int ask_sstable(single *x, unsigned i, uint8_t parts)
     row_cursors *cursors = r->command->cursors;
     sstable_iter *it =
         cursors ? row_cursors_take(cursors, t, r->arena) : sstable_iter_new_for(t, r->arena);
+    if (x->spares_blocks)
+        sstable_iter_spare_cache(it);
     sstable_count_reads(t, read_weight(r));
     r->files++;
     uint8_t prelude = parts & ~SSTABLE_HAS_RANGES;
@@ -409,6 +412,7 @@ static int ask_hot_rows_or_sources(single *x)
     x->value = hot_rows_get(c, &hot);
     if (x->value.p)
         return 0;
+    x->spares_blocks = hot_rows_have_grown(c);
     int result = ask_sources(x);
     if (result == 0 && x->value.p && deletion_is_none(x->p.deletion) && !x->p.n_ranges &&
         !x->static_value.p && !r->skips_unreadable)

@@ -23,7 +23,7 @@ struct page_cache {
     uint64_t pages, bytes, min_bytes;
     list filters;          /* those that can be evicted, the lowest rank first */
     uint64_t filter_bytes; /* of all that are resident */
-    uint64_t charged;
+    uint64_t charged, lent;
     lru_cache *blocks;
     uint64_t budget, reserved; /* reserved: what the block cache has given up */
     uint64_t extra;            /* beside the budget, and not for blocks */
@@ -56,7 +56,7 @@ page_cache *page_cache_free(page_cache *c)
 {
     if (!c)
         return NULL;
-    must(c->pages == 0 && c->filter_bytes == 0 && c->charged == 0);
+    must(c->pages == 0 && c->filter_bytes == 0 && c->charged == 0 && c->lent == 0);
     pthread_mutex_destroy(&c->lock);
     free(c);
     return NULL;
@@ -111,7 +111,7 @@ static uint64_t taken_from_blocks(const page_cache *c)
 /* Resizing locks every shard, so it waits until the difference is a whole step. */
 static void resize_blocks(page_cache *c)
 {
-    uint64_t taken = taken_from_blocks(c), step = c->budget / STEPS;
+    uint64_t taken = taken_from_blocks(c) + c->lent, step = c->budget / STEPS;
     taken = taken < c->budget ? taken : c->budget;
     if (taken <= c->reserved + step && taken + step >= c->reserved)
         return;
@@ -264,6 +264,16 @@ void page_cache_charge(page_cache *c, int64_t bytes)
     c->charged += (uint64_t)bytes;
     evict(c);
     pthread_mutex_unlock(&c->lock);
+}
+
+uint64_t page_cache_lend(page_cache *c, int64_t bytes)
+{
+    pthread_mutex_lock(&c->lock);
+    c->lent += (uint64_t)bytes;
+    resize_blocks(c);
+    const uint64_t most = minus(c->budget / 4 * 3, taken_from_blocks(c));
+    pthread_mutex_unlock(&c->lock);
+    return most;
 }
 
 void page_cache_put(page_cache *c, page_slot *s, page *p, bool is_scan)

@@ -51,6 +51,9 @@ uint64_t page_cache_bytes(page_cache *c);   /* of the filters and pages */
 uint64_t page_cache_limit(page_cache *c);
 /* Counts memory that cannot be evicted against the shared budget, or returns it (negative). */
 void page_cache_charge(page_cache *c, int64_t bytes);
+/* Takes memory from the block cache alone, or returns it (negative). Returns the most that should
+ * be lent in all: three quarters of the budget, less what filters, pages and charges take. */
+uint64_t page_cache_lend(page_cache *c, int64_t bytes);
 
 /* Whether a page of this size would displace neither a page nor a block. */
 bool page_cache_has_free_memory(page_cache *c, size_t size);

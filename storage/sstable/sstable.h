@@ -242,6 +242,8 @@ sstable_iter *sstable_iter_new(sstable *t);
 sstable_iter *sstable_iter_new_for(sstable *t, const arena *a);
 /* Before the first seek: its blocks go into the cache even if that is full. */
 void sstable_iter_keep_blocks(sstable_iter *it);
+/* Before the first seek: its blocks seldom go into the cache, because the caller caches the row. */
+void sstable_iter_spare_cache(sstable_iter *it);
 /* Before a seek: the iterator reads the expected entries at once, and reads ahead no further than
  * the end. This holds until the next call, and slice->end must stay valid as long. It only stores
  * the two values. */

@@ -3,22 +3,28 @@
 #include "storage/sstable/read_ahead.h"
 #include "storage/sstable/sstable_internal.h"
 
+enum { READS_PER_FILL = 8, SPARING_READS_PER_FILL = 32 };
+
 struct sstable_iter {
     sstable *table;
     const sstable_content *content; /* NULL until the first seek */
     sstable_content *uncached;      /* the content of a sequential iterator; or NULL */
     table_cursor cursor;
     read_ahead ahead; /* also has the direction and the account */
-    bytes key;        /* null: the cursor does not stand on data */
+    bool spares_cache;
+    bytes key; /* null: the cursor does not stand on data */
 };
 
 /* Once the cache is full, one read in eight leaves its blocks there, drawn evenly and out of step
  * with any pattern of reads. What is read often gets there soon; random reads of far more than fits
  * neither push it out nor pay for turning the cache over. */
-static bool fills_cache(const sstable *t)
+static bool fills_cache(const sstable_iter *it)
 {
-    return (t->cache && !lru_cache_is_full(t->cache)) ||
-           sstable_reads(t) * 0x9e3779b97f4a7c15 >> 61 == 0;
+    const sstable *t = it->table;
+    const uint64_t draw = sstable_reads(t) * 0x9e3779b97f4a7c15;
+    if (it->spares_cache)
+        return draw < UINT64_MAX / SPARING_READS_PER_FILL;
+    return (t->cache && !lru_cache_is_full(t->cache)) || draw < UINT64_MAX / READS_PER_FILL;
 }
 
 sstable_iter *sstable_iter_new(sstable *t)
@@ -38,6 +44,11 @@ sstable_iter *sstable_iter_new_for(sstable *t, const arena *a)
 void sstable_iter_keep_blocks(sstable_iter *it)
 {
     it->ahead.keeps_blocks = true;
+}
+
+void sstable_iter_spare_cache(sstable_iter *it)
+{
+    it->spares_cache = true;
 }
 
 void sstable_iter_expect(sstable_iter *it, const sstable_slice *slice)
@@ -94,8 +105,7 @@ static int iter_begin(sstable_iter *it, err_info *err)
     int r = sstable_get_index(it->table, &x, err);
     if (r < 0)
         return r;
-    iter_begin_in(it, &x->content, fills_cache(it->table) | it->ahead.keeps_blocks,
-                  SSTABLE_READ_AHEAD);
+    iter_begin_in(it, &x->content, fills_cache(it) | it->ahead.keeps_blocks, SSTABLE_READ_AHEAD);
     return 0;
 }
 

@@ -145,6 +145,7 @@ static void draw_store(lives *l, sim *s)
     l->st.o.memtable_bytes = (16u << random_below(&l->random, 6)) << 10;
     l->st.o.block_cache_bytes = one_in(l, 2) ? 1 << 20 : 0;
     l->st.o.hot_rows_bytes = l->st.o.block_cache_bytes / 64;
+    l->st.o.hot_rows_may_grow = true;
     l->st.o.incremental_backups = one_in(l, 2);
     l->st.o.shard_bytes = one_in(l, 2) ? 1024u << random_below(&l->random, 5) : 0;
     l->st.o.max_open_sstables = one_in(l, 2) ? 3 : 0;

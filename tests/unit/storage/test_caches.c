@@ -245,6 +245,37 @@ static void deletions_leave_the_hot_rows_of_other_tables(void **state)
     on_node(deletions_main);
 }
 
+static uint64_t files_for_many_rows(node *n, int rows)
+{
+    const table_counters *c = table_counters_of(table_find(n->s, &TABLE), 0);
+    const uint64_t before = c->files_read;
+    for (int i = 0; i < rows; i++)
+        check(count_row(n, &TABLE, i) == 1);
+    return c->files_read - before;
+}
+
+static void growth_main(void *arg)
+{
+    enum { ROWS = 200 };
+    node *n = arg;
+    n->o.hot_rows_bytes = 2 << 10;
+    n->o.hot_rows_may_grow = true;
+    n->o.block_cache_bytes = 64 << 20;
+    open_main(n);
+    check(n->result == 0);
+    fill(n, &TABLE, ROWS);
+    check(files_for_many_rows(n, ROWS) >= ROWS);
+    check(files_for_many_rows(n, ROWS) < ROWS / 2);
+    check(files_for_many_rows(n, ROWS) == 0);
+    close_main(n);
+}
+
+static void hot_rows_grow_into_the_block_cache(void **state)
+{
+    (void)state;
+    on_node(growth_main);
+}
+
 static void deleted_files_main(void *arg)
 {
     node *n = arg;
@@ -419,6 +450,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rows_come_from_memory),
         cmocka_unit_test(blocks_of_deleted_files_leave_the_cache),
+        cmocka_unit_test(hot_rows_grow_into_the_block_cache),
         cmocka_unit_test(deletions_leave_the_hot_rows_of_other_tables),
         cmocka_unit_test(first_rows_answer_limits),
         cmocka_unit_test(keys_tell_files),

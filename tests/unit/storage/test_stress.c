@@ -542,7 +542,8 @@ static void run_stress(void (*fn)(void *arg), commitlog_sync sync, uint64_t memt
         .commitlog_total_bytes = 512 << 10,
         .memtable_bytes = memtable_bytes,
         .block_cache_bytes = 1 << 20,
-        .hot_rows_bytes = 64 << 10,
+        .hot_rows_bytes = 16 << 10,
+        .hot_rows_may_grow = true,
         .caches = {[CACHE_KEYS] = {.bytes = 1 << 20}, [CACHE_ROWS] = {.bytes = 2 << 20}},
         .key_cache_min_files = 2};
     t.r = runtime_new_uv(&ro);
