@@ -74,6 +74,7 @@ typedef struct config {
     int64_t restore_until;        /* greatest timestamp to be replayed; INT64_MAX: any */
     int64_t restore_until_us;     /* the same moment in microseconds; 0: none */
     int64_t memory_bytes;         /* the node's share of the machine's, or of the cgroup's limit */
+    int64_t disk_bytes;           /* the size of the data disk; 0: unknown */
     int64_t memory_ceiling_bytes; /* see memory_budget.h; 0 from 1 GiB of memory on */
     int64_t hints_memory_bytes;   /* of hints that are not written yet */
     int64_t index_cache_bytes;    /* for filters and index pages; 0: within file_cache_size */

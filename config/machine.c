@@ -1,6 +1,7 @@
 /* machine.c: settings that follow from the CPUs, the memory and the disks that this process may
  * use. */
 #include <sched.h>
+#include <sys/param.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -26,11 +27,6 @@ static int64_t at_most(int64_t n, int64_t limit)
     return limit > 0 && limit < n ? limit : n;
 }
 
-static int64_t at_least(int64_t n, int64_t limit)
-{
-    return n > limit ? n : limit;
-}
-
 static int64_t usable_cores(void)
 {
     cpu_set_t allowed;
@@ -38,7 +34,8 @@ static int64_t usable_cores(void)
                                                                : sysconf(_SC_NPROCESSORS_ONLN);
 }
 
-/* The size of the disk on which the directory is or will be. 0: unknown. */
+/* The size of the disk on which the directory is or will be, without the blocks that the file
+ * system reserves. 0: unknown. */
 static int64_t disk_bytes(const config_host *h, const char *directory)
 {
     if (h->disk || h->memory)
@@ -48,7 +45,7 @@ static int64_t disk_bytes(const config_host *h, const char *directory)
     for (char *slash; statvfs(path, &disk) < 0; *slash = 0)
         if (!(slash = strrchr(path, '/')))
             return 0;
-    return (int64_t)(disk.f_blocks * disk.f_frsize);
+    return (int64_t)((disk.f_blocks - disk.f_bfree + disk.f_bavail) * disk.f_frsize);
 }
 
 static void set_if_auto(int64_t *setting, int64_t value)
@@ -90,17 +87,17 @@ static void derive_memtables(config *c, const config_host *h, int64_t scale)
     const int64_t base = clamp(4 * MIB, c->memory_bytes / 8, scale * 128 * MIB);
     const int64_t log_disk = disk_bytes(h, c->commitlog_directory);
     int64_t most = at_most(MEMTABLES_MAX_BYTES, log_disk / 16);
-    most = at_most(most, disk_bytes(h, c->data_file_directories.p[0]) / 16);
+    most = at_most(most, c->disk_bytes / 16);
     if (config_is_set(c, &c->commitlog_total_space_bytes))
         most = at_most(most, c->commitlog_total_space_bytes / 2);
     if (c->memtable_heap_space_bytes == CONFIG_AUTO) {
         c->memtable_base_bytes = base;
-        c->memtable_heap_space_bytes = at_least(at_most(c->memory_bytes / 8, most), base);
+        c->memtable_heap_space_bytes = MAX(at_most(c->memory_bytes / 8, most), base);
     }
     const int64_t log_most = at_most(COMMITLOG_MAX_BYTES, log_disk / 32);
     set_unless_given(c, &c->commitlog_total_space_bytes,
-                     at_least(at_most(c->memtable_heap_space_bytes / 2, log_most),
-                              at_least(c->commitlog_total_space_bytes, scale * 256 * MIB)));
+                     MAX(at_most(c->memtable_heap_space_bytes / 2, log_most),
+                         MAX(c->commitlog_total_space_bytes, scale * 256 * MIB)));
     /* A schema change or a snapshot must not wait for the large flush of another table. */
     c->flush_threads = c->memtable_flush_writers + (c->memtable_heap_space_bytes > base);
 }
@@ -115,7 +112,7 @@ static void derive_caches(config *c, int64_t memory, int64_t scale)
     if (c->file_cache_size_bytes == CONFIG_AUTO) {
         const int64_t base = clamp(at_most(32 * MIB, memory / 16), memory / 32, scale * 192 * MIB);
         c->file_cache_size_bytes =
-            at_least(at_most(base, share / (share < 512 * MIB ? 16 : 7)), (share - 1024 * MIB) / 5);
+            MAX(at_most(base, share / (share < 512 * MIB ? 16 : 7)), (share - 1024 * MIB) / 5);
         c->hot_rows_bytes = at_most(c->file_cache_size_bytes, scale * 192 * MIB) / 4;
         c->hot_rows_may_grow = c->file_cache_size_bytes > base;
         c->index_cache_bytes = share / (share < 512 * MIB ? 16 : 8);
@@ -160,7 +157,8 @@ void config_derive_from_machine(config *c, const config_host *h)
         cores = c->available_processors;
     if (c->worker_threads < 1)
         c->worker_threads = clamp(1, cores, CORES_MAX);
-    c->memory_bytes = at_least(memory / c->nodes_on_machine, at_most(memory, SHARE_MIN_BYTES));
+    c->memory_bytes = MAX(memory / c->nodes_on_machine, at_most(memory, SHARE_MIN_BYTES));
+    c->disk_bytes = disk_bytes(h, c->data_file_directories.p[0]);
     if (memory < 1024 * MIB && !h->memory)
         c->memory_ceiling_bytes = memory - at_most(memory / 4, 128 * MIB);
     derive_background_work(c, memory, scale_of(c, memory));

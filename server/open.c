@@ -140,6 +140,7 @@ static int co_fn open_storage(node *n, err_info *err)
         .segment_bytes = (uint64_t)c->commitlog_segment_size_bytes,
         .commitlog_total_bytes = (uint64_t)c->commitlog_total_space_bytes,
         .memory_bytes = (uint64_t)c->memory_bytes,
+        .disk_bytes = (uint64_t)c->disk_bytes,
         .memtable_bytes = (uint64_t)c->memtable_heap_space_bytes,
         .memtable_base_bytes = (uint64_t)c->memtable_base_bytes,
         .memtable_cleanup = c->memtable_cleanup_threshold,

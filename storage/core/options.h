@@ -82,6 +82,7 @@ typedef struct storage_options {
     uint64_t segment_bytes;         /* a value over half of it is ERR_TOO_LARGE */
     uint64_t commitlog_total_bytes; /* flush the oldest when exceeded */
     uint64_t memory_bytes;          /* the node's, with the kernel's cache; 0: unknown */
+    uint64_t disk_bytes;            /* of the data disk, with other programs' files; 0: unknown */
     uint64_t memtable_bytes;        /* global budget, not exceeded */
     /* The smaller budget that memtables return to when they are old, and that a table with a vector
      * index keeps (flush/pressure.h). 0: memtable_bytes. */

@@ -17,6 +17,7 @@ enum {
     /* A smaller run takes too little of the kernel's cache to matter. */
     LEAST_OF_MEMORY = 32,
     LEAST_BYTES_MAX = 64 << 20,
+    NEGLIGIBLE_OF_FREE = 8,
 };
 
 static uint64_t data_bytes(const sstable *x)
@@ -124,12 +125,18 @@ static uint64_t bound_growth(const storage *s, const density_job *job, const com
     return sum;
 }
 
-/* The share of slack while outputs with this growth lie beside their inputs. */
+/* The share of slack while outputs with this growth lie beside their inputs. Other programs' files
+ * make the disk tight too, unless the node's data is too small to matter. */
 static double slack_after(const storage *s, const density_job *job, uint64_t growth)
 {
     const uint64_t beside =
         sstables_size(job->inputs, job->n_inputs) + job->claimed_bytes + space_get(s)->log;
-    return space_slack_share_after(s, growth ? growth + beside : 0);
+    const uint64_t taken = growth ? growth + beside : 0;
+    const space_figures *f = space_get(s);
+    const double own = space_slack_share_after(s, taken);
+    if (!s->o.disk_bytes || f->data <= f->free / NEGLIGIBLE_OF_FREE)
+        return own;
+    return MIN(own, ((double)f->slack - (double)taken) / (double)s->o.disk_bytes);
 }
 
 /* A weaker compression or an older format would take the space that a rewrite is meant to free. */

@@ -282,6 +282,17 @@ static void a_tight_disk_makes_every_file_dense_main(scene *x)
     check(is_dense(merge_newest(x, 2, 0)) && is_dense(flush_rows(x, ROWS, 3)));
 }
 
+static void other_programs_can_make_the_disk_tight_main(scene *x)
+{
+    const uint64_t size = sstable_size(flush_rows(x, 8 * ROWS, 1));
+    x->n.s->o.disk_bytes = 1000 * size;
+    sim_disk_space(x->n.sim, 100 * size);
+    check(space_measure(x->n.s) && !is_dense(flush_rows(x, ROWS, 2)));
+    sim_disk_space(x->n.sim, 7 * size);
+    check(space_measure(x->n.s) && space_slack_share(x->n.s) > 2 * SPACE_TIGHT);
+    check(is_dense(flush_rows(x, ROWS, 3)));
+}
+
 /* As after an upgrade from 0.7.0, all files are dense. The disk is not tight, but LZ4 would make it
  * so. */
 static void dense_files_grow_only_into_ample_space_main(scene *x)
@@ -633,6 +644,7 @@ TEST_MAIN()
         STORY(a_large_level_is_dense),
         STORY(a_whole_time_window_is_dense),
         STORY(a_tight_disk_makes_every_file_dense),
+        STORY(other_programs_can_make_the_disk_tight),
         STORY(dense_files_grow_only_into_ample_space),
         STORY(a_rewrite_of_one_file_keeps_its_method),
         STORY(a_full_disk_keeps_the_denser_format),
