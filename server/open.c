@@ -345,6 +345,7 @@ static int co_fn open_coordinator(node *n, err_info *err)
         r = restore_finish(n, err);
     }
     if (r == 0) {
+        storage_flush_unindexed(n->storage);
         storage_start_caches(n->storage);
         open_cql(n);
     }

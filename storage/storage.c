@@ -114,6 +114,21 @@ int storage_flush(storage *s, const uuid *table, err_info *err)
     return t ? flush_table(s, t, err) : 0;
 }
 
+void storage_flush_unindexed(storage *s)
+{
+    must_be_home(s);
+    for (storage_table *t = NULL; (t = table_next(s, t));) {
+        TABLE_HOLD(t, s->env);
+        size_t size = 0;
+        for (unsigned i = 0; i < t->version->n_memtables; i++)
+            size += t->version->memtables[i]->bytes;
+        if ((!t->has_graphs && !t->indexers.n) || !pressure_exceeds_base(s, size))
+            continue;
+        log_info(s->env->log, "Flushing %zu MiB of replayed rows, to index them", size >> 20);
+        flush_table(s, t, &(err_info){0});
+    }
+}
+
 int storage_truncate(storage *s, const uuid *table, err_info *err)
 {
     must_be_home(s);

@@ -80,11 +80,12 @@ static storage_table *overdue(storage *s)
     return t;
 }
 
-/* A vector search reads all rows of a memtable, and a scan of the batch log all its tombstones. */
+/* Whether a large memtable would slow the table's reads, or is old. A vector search reads all its
+ * rows, and so does an index query after a replay. Dead rows go only in flushes and compactions. */
 static bool counts_toward_base(const storage *s, const storage_table *t)
 {
-    return t->has_graphs || t->priority == PRIORITY_TRANSIENT ||
-           t->flushing->since + OLD_US <= env_mono_us(s->env);
+    return t->has_graphs || t->indexers.n || t->has_dead_rows ||
+           t->priority == PRIORITY_TRANSIENT || t->flushing->since + OLD_US <= env_mono_us(s->env);
 }
 
 /* The table with the largest of the memtables that the base budget is for, if they exceed the size
@@ -133,6 +134,7 @@ static storage_table *next_to_flush(storage *s, bool *ret_for_memory)
     return t ? t : beyond_base(s);
 }
 
+/* A flush that was requested hurries, because reads are slow until it ends. */
 static void co_fn flush_one(storage *s, storage_table *t, bool for_memory)
 {
     flusher *f = &s->flushing->flusher;
@@ -140,7 +142,7 @@ static void co_fn flush_one(storage *s, storage_table *t, bool for_memory)
     struct table_flushing *of = t->flushing;
     err_info err = {0};
     int64_t began = env_mono_us(s->env);
-    int r = flush_in_background(s, t, &err);
+    int r = of->is_wanted ? flush_table(s, t, &err) : flush_in_background(s, t, &err);
     int64_t now = env_mono_us(s->env);
     if (for_memory)
         f->log_turn_end = now + (now - began);

@@ -12,7 +12,8 @@
  *
  * A budget above memtable_base_bytes is for bursts of writes. Memtables that are ten minutes old
  * return to that base, so that snapshots, estimates and tombstone purges do not wait for them for
- * long. Tables with a vector index, the batch log and the Paxos state keep it always.
+ * long. Tables with indexes, those whose reads pass many dead rows, the batch log and the Paxos
+ * state keep it always.
  *
  * A table whose flushes fail keeps its memory. The others share what is left, by the same rules;
  * writes to it are refused when it has taken a part that they cannot do without.

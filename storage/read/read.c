@@ -19,7 +19,7 @@
 
 /* After so many reads into which writes came, memtable rows are copied: at first so many, and more
  * if the read gets to their end. Writers of the memtable's stripe wait during a copy. */
-enum { TRIES_MAX = 3, COPIED_FIRST = 1024, COPIED_GROWTH = 4 };
+enum { TRIES_MAX = 3, COPIED_FIRST = 1024, COPIED_GROWTH = 4, MANY_DEAD_ROWS = 1000 };
 
 /* ---- small things ---- */
 
@@ -153,6 +153,13 @@ static void begin_scan(reading *r)
     r->scan.weight = read_weight(r);
     r->scan.reader = (scan_reader){read_demand, r};
     r->scan.spares_caches = !r->command->key.p && caches_is_long_scan(r);
+}
+
+/* A live row takes up to two steps, one of them for its partition. */
+static void note_dead_rows(const reading *r)
+{
+    if (r->steps > 2 * (uint64_t)r->result->live_rows + MANY_DEAD_ROWS && !r->table->has_dead_rows)
+        r->table->has_dead_rows = true;
 }
 
 static bool finished_before(const read_command *c)
@@ -402,6 +409,7 @@ static int read_once(reading *r)
         result = c->key.p ? read_one(r) : read_partitions(r);
         scan_done(&r->scan);
         r->files += r->scan.files;
+        note_dead_rows(r);
         counters_add_examined(r->counters, r->scan.entries, r->scan.bytes);
     }
     head_unref(r->head);

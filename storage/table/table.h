@@ -47,6 +47,7 @@ typedef struct storage_table {
     _Atomic uint32_t cached_rows; /* options.caching.rows_per_partition, for readers */
     atomic_bool cached_keys;      /* options.caching.keys, for readers */
     atomic_bool has_hot_rows;     /* has_hot_rows has been set in all `users` */
+    atomic_bool has_dead_rows;    /* a read has passed many since the last memtable switch */
     _Atomic uint32_t *_Atomic partition_writes; /* cache/hot_rows.c; set before has_hot_rows */
     memtable *_Atomic taking_writes; /* the version's first memtable; only for comparing pointers */
     /* options.priority, for writers; PRIORITY_ESSENTIAL until the options are set. */

@@ -549,6 +549,64 @@ static void scanned_memtables_keep_the_base(void **state)
     run(fill_scanned_tables, 1);
 }
 
+static void delete_key(node *n, uint32_t key)
+{
+    const mutation m = {.table = TABLE, .key = bytes_of(&key, 4), .deletion = {2, 1}}, *p = &m;
+    check(storage_apply(n->s, REQUEST(n->e, NULL, &(err_info){0}), &p, 1, WRITE_LOGGED) == 0);
+}
+
+static void scan_table(node *n)
+{
+    const read_command all = {.table = TABLE, .limit = UINT32_MAX, .partition_limit = UINT32_MAX};
+    read_result *result;
+    arena a;
+    arena_init(&a, 4096);
+    check(storage_read(n->s, REQUEST(n->e, &a, &(err_info){0}), &all, &result) == 0);
+    arena_done(&a);
+}
+
+static void read_dead_rows(void *arg)
+{
+    enum { KEYS = 4000 };
+    node *n = arg;
+    open_with_base(n);
+    for (uint32_t key = 0; key < KEYS; key++)
+        check(write_key(n, &TABLE, key, KIB) == 0);
+    scan_table(n);
+    for (uint32_t key = 0; key < KEYS; key++)
+        delete_key(n, key);
+    env_sleep_us(n->e, 3000000);
+    check(!sstables_of(n, &TABLE));
+    scan_table(n);
+    env_sleep_us(n->e, 3000000);
+    check(sstables_of(n, &TABLE) == 1 && in_memory(n) < MIB);
+    n->s = storage_close(n->s);
+}
+
+static void reads_of_dead_rows_return_a_table_to_the_base(void **state)
+{
+    (void)state;
+    run(read_dead_rows, 1);
+}
+
+static void flush_unindexed(void *arg)
+{
+    node *n = arg;
+    open_with_base(n);
+    write_until(n, &TABLE, 8 * MIB);
+    write_until(n, &OTHER, 16 * MIB);
+    table_get(n->s, &OTHER)->has_graphs = true;
+    storage_flush_unindexed(n->s);
+    check(sstables_of(n, &OTHER) && !sstables_of(n, &TABLE));
+    n->s = storage_close(n->s);
+}
+
+static void a_start_flushes_the_large_memtables_of_indexed_tables(void **state)
+{
+    (void)state;
+    run(flush_unindexed, 1);
+}
+
 /* ---- throttling ---- */
 
 enum { PAUSE_US = 2000, THROTTLED_WRITES = 50 };
@@ -620,6 +678,8 @@ TEST_MAIN()
         cmocka_unit_test(a_flush_hurries_while_a_caller_waits),
         cmocka_unit_test(old_memtables_return_to_the_base),
         cmocka_unit_test(scanned_memtables_keep_the_base),
+        cmocka_unit_test(reads_of_dead_rows_return_a_table_to_the_base),
+        cmocka_unit_test(a_start_flushes_the_large_memtables_of_indexed_tables),
         cmocka_unit_test(many_throttled_writes_pool_their_pauses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
