@@ -11,7 +11,7 @@
 #include "storage/read/row_cursors.h"
 #include "storage/sstable/sstable_filter.h"
 
-enum { SMALL_ROW_BYTES = 4096, KNOWN_CELLS_MAX = 4096 };
+enum { SMALL_ROW_BYTES = 4096, KNOWN_CELLS_MAX = 4096, SMALL_MEMTABLE_BYTES = 16 << 20 };
 
 bool read_is_single_row(const read_command *c)
 {
@@ -400,12 +400,20 @@ static int ask_sources(single *x)
     return result < 0 ? result : h ? ask_head(x, h) : ask_sstables(x);
 }
 
-/* The rows of a memtable alone, of the row cache and of Paxos are not worth a second copy. */
+/* A search of such a memtable stays within the CPU's caches. The flag is tested first, because all
+ * writers change the memtable's size. */
+static bool is_in_small_memtable(const reading *r)
+{
+    return !r->version->n_sstables && !r->table->has_hot_rows &&
+           r->version->memtables[0]->bytes < SMALL_MEMTABLE_BYTES;
+}
+
+/* The rows of a small memtable, of the row cache and of Paxos are not worth a second copy. */
 static int ask_hot_rows_or_sources(single *x)
 {
     reading *r = x->reading;
     struct hot_rows *c = r->storage->hot_rows;
-    if (!c || r->command->cursors || !r->version->n_sstables ||
+    if (!c || r->command->cursors || is_in_small_memtable(r) ||
         r->table->priority == PRIORITY_TRANSIENT || read_uses_row_cache(r))
         return ask_sources(x);
     hot_read hot = {r->table, r->version, r->command, x->key, r->arena};

@@ -276,6 +276,28 @@ static void hot_rows_grow_into_the_block_cache(void **state)
     on_node(growth_main);
 }
 
+static void large_memtable_main(void *arg)
+{
+    node *n = arg;
+    n->o.hot_rows_bytes = 1 << 20;
+    n->o.memtable_bytes = n->o.commitlog_total_bytes = 256 << 20;
+    open_main(n);
+    check(n->result == 0 && write_row(n, &TABLE, 0) == 0 && count_row(n, &TABLE, 0) == 1);
+    const storage_table *t = table_find(n->s, &TABLE);
+    check(!t->has_hot_rows);
+    for (int i = 0; t->version->memtables[0]->bytes < 16 << 20; i++)
+        check(write_row(n, &TABLE, i % 100) == 0);
+    check(count_row(n, &TABLE, 0) == 1 && t->has_hot_rows && !t->version->n_sstables);
+    check(storage_truncate(n->s, &TABLE, &n->err) == 0 && count_row(n, &TABLE, 0) == 0);
+    close_main(n);
+}
+
+static void rows_of_a_large_memtable_are_hot(void **state)
+{
+    (void)state;
+    on_node(large_memtable_main);
+}
+
 static void deleted_files_main(void *arg)
 {
     node *n = arg;
@@ -451,6 +473,7 @@ TEST_MAIN()
         cmocka_unit_test(rows_come_from_memory),
         cmocka_unit_test(blocks_of_deleted_files_leave_the_cache),
         cmocka_unit_test(hot_rows_grow_into_the_block_cache),
+        cmocka_unit_test(rows_of_a_large_memtable_are_hot),
         cmocka_unit_test(deletions_leave_the_hot_rows_of_other_tables),
         cmocka_unit_test(first_rows_answer_limits),
         cmocka_unit_test(keys_tell_files),
