@@ -116,13 +116,14 @@ int storage_flush(storage *s, const uuid *table, err_info *err)
 
 void storage_flush_unindexed(storage *s)
 {
+    enum { SCANNABLE_BYTES = 32 << 20 };
     must_be_home(s);
     for (storage_table *t = NULL; (t = table_next(s, t));) {
         TABLE_HOLD(t, s->env);
         size_t size = 0;
         for (unsigned i = 0; i < t->version->n_memtables; i++)
             size += t->version->memtables[i]->bytes;
-        if ((!t->has_graphs && !t->indexers.n) || !pressure_exceeds_base(s, size))
+        if ((!t->has_graphs && !t->indexers.n) || size <= SCANNABLE_BYTES)
             continue;
         log_info(s->env->log, "Flushing %zu MiB of replayed rows, to index them", size >> 20);
         flush_table(s, t, &(err_info){0});

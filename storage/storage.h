@@ -71,7 +71,7 @@ void storage_expect_rows(storage *s, const expected_row *rows, unsigned n);
 /* Flushes the memtables of one table (NULL: of all) to disk and waits. */
 int co_fn storage_flush(storage *s, const uuid *table, err_info *err);
 /* Replayed memtables have no index, so queries scan them. Call this at the start, once the indexes
- * are declared. It flushes those above the base size; the flusher retries what fails. */
+ * are declared. It flushes the large ones; the flusher retries what fails. */
 void co_fn storage_flush_unindexed(storage *s);
 /* Forgets all rows of a table, durably; the table may be used on. */
 int co_fn storage_truncate(storage *s, const uuid *table, err_info *err);

@@ -592,9 +592,10 @@ static void reads_of_dead_rows_return_a_table_to_the_base(void **state)
 static void flush_unindexed(void *arg)
 {
     node *n = arg;
-    open_with_base(n);
-    write_until(n, &TABLE, 8 * MIB);
-    write_until(n, &OTHER, 16 * MIB);
+    n->o.memtable_bytes = n->o.commitlog_total_bytes = 256 * MIB;
+    node_open(n);
+    write_until(n, &TABLE, 35 * MIB);
+    write_until(n, &OTHER, 70 * MIB);
     table_get(n->s, &OTHER)->has_graphs = true;
     storage_flush_unindexed(n->s);
     check(sstables_of(n, &OTHER) && !sstables_of(n, &TABLE));
