@@ -168,8 +168,9 @@ compaction_plan compactor_plan(const table_version *v, const strategy_choice *x,
                              .move = x->move};
 }
 
-/* On a tight disk flushes are small, and a tier of all files below min_sstable_size would be merged
- * again after every few of them. */
+/* Adapts the table's parameters to its reads and to the disk. While reads pass many dead rows, all
+ * files below Cassandra's min_sstable_size form one tier, so that rows meet their tombstones soon.
+ * On a tight disk flushes are small, and such a tier would be merged again after every few. */
 compaction_params compactor_params(const storage *s, const storage_table *t)
 {
     compaction_params p = t->options.compaction;
@@ -178,6 +179,8 @@ compaction_params compactor_params(const storage *s, const storage_table *t)
     const uint64_t shard_bytes = shards_choose_rule(s, t, (run_estimate){0, disk}).max_bytes;
     if (p.strategy == STRATEGY_LEVELED)
         p.sstable_bytes = MIN(p.sstable_bytes, shard_bytes);
+    if (t->had_dead_rows)
+        p.min_sstable_bytes = p.min_split_bytes;
     if (space_slack_share(s) < SPACE_TIGHT)
         p.min_sstable_bytes = MIN(p.min_sstable_bytes, space_flush_bytes(s));
     return p;

@@ -141,7 +141,7 @@ void flush_switch(storage *s, storage_table *t)
     must(f->lock.held);
     f->since = env_mono_us(s->env);
     f->is_wanted = false;
-    t->has_dead_rows = false;
+    t->had_dead_rows = atomic_exchange(&t->has_dead_rows, false);
     if (is_untouched(t) && !(s->log && f->of_replay))
         return;
     uint64_t *positions = NULL;

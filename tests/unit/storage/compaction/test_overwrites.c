@@ -174,6 +174,23 @@ static void merge_below_min_sstable_size(dense_node *n)
     check(dense_stats(n).sstables == 1);
 }
 
+/* A queue that once had a backlog: its tombstones are in far smaller files than its rows. */
+static void merge_a_small_table_whose_reads_pass_dead_rows(dense_node *n)
+{
+    dense_fill(n, 0, KEYS);
+    const uint64_t before = dense_stats(n).live_bytes;
+    for (unsigned key = 0; key < KEYS; key++) {
+        dense_delete(n, key);
+        if ((key + 1) % (KEYS / 3))
+            continue;
+        dense_check(n, KEYS);
+        dense_flush(n);
+        dense_settle(n);
+    }
+    check(dense_stats(n).live_bytes < before / 5);
+    dense_check(n, KEYS);
+}
+
 /* ---- the elastic limit: times are simulated ---- */
 
 static void start_limited(dense_node *n, unsigned files)
@@ -240,6 +257,7 @@ TEST_MAIN()
         TEST(delete_most),
         TEST(update_a_small_table),
         TEST(merge_below_min_sstable_size),
+        TEST(merge_a_small_table_whose_reads_pass_dead_rows),
         TEST(lift_the_limit_for_a_backlog),
         TEST(follow_the_writes),
         TEST(keep_to_a_limit_that_is_set),
