@@ -3,6 +3,7 @@
 #include "storage/truncate.h"
 
 #include "storage/attached/attached.h"
+#include "storage/cache/hot_rows.h"
 #include "storage/compaction/compaction.h"
 #include "storage/core/failure.h"
 #include "storage/files/publish.h"
@@ -47,6 +48,7 @@ static void truncate_let_go(storage *s, storage_table *t, const table_version *v
     unopened_remove(s, t);
     table_set_version(t, &(version_parts){.memtables = v->memtables, .n_memtables = 1});
     caches_forget(s, &t->id);
+    hot_rows_forget(s->hot_rows, t);
     attached_update(s);
     flush_forgive(t);
 }

@@ -63,6 +63,7 @@ struct fifo_cache {
     unsigned n_shards;
     atomic_bool has_grown;
     fifo_lender lender;
+    uint64_t dead_bytes;
     shard shards[];
 };
 
@@ -213,6 +214,32 @@ static void shard_wrap(const fifo_cache *c, shard *s)
         s->touched = s->granted;
     }
     s->granted = s->small.log_bytes;
+}
+
+static void shard_clear(const fifo_cache *c, shard *s)
+{
+    pthread_mutex_lock(&s->lock);
+    s->granted = s->small.log_bytes;
+    shard_wrap(c, s);
+    s->written += s->in->log_bytes + 1; /* so every slot is too old */
+    s->is_full = false;
+    pthread_mutex_unlock(&s->lock);
+}
+
+void fifo_cache_note_dead(fifo_cache *c, uint64_t bytes)
+{
+    uint64_t used = 0;
+    for (shard *s = c->shards; s < c->shards + c->n_shards; s++) {
+        pthread_mutex_lock(&s->lock);
+        used += s->is_full ? MAX(s->touched, s->small.log_bytes) : s->at;
+        pthread_mutex_unlock(&s->lock);
+    }
+    c->dead_bytes += bytes;
+    if (c->dead_bytes < used / 2)
+        return;
+    c->dead_bytes = 0;
+    for (shard *s = c->shards; s < c->shards + c->n_shards; s++)
+        shard_clear(c, s);
 }
 
 /* ---- entries ---- */

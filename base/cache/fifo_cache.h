@@ -32,6 +32,11 @@ typedef struct fifo_lender {
 void fifo_cache_allow_growth(fifo_cache *c, const fifo_lender *lender);
 bool fifo_cache_has_grown(const fifo_cache *c);
 
+/* Notes that entries with at most so many bytes will never be looked up again. Once they may fill
+ * half of the cache, it is emptied, and returns the memory that it has borrowed. One thread only.
+ */
+void fifo_cache_note_dead(fifo_cache *c, uint64_t bytes);
+
 /* The caller hashes its keys. Of keys with the same hash, the cache keeps only the last. */
 typedef struct fifo_key {
     bytes bytes;

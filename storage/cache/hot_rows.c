@@ -9,6 +9,7 @@ enum {
     REMOVED_ROWS_MAX = 8,         /* of one write */
     MERGED_BYTES_MAX = 4096,      /* a merge holds the lock of a shard */
     MERGED_CELLS_MAX = 32,        /* a merge decodes them all, however small the write */
+    SIZE_SAMPLING = 64,           /* one of so many rows counts in its table's hot_bytes */
 };
 
 struct hot_rows {
@@ -104,9 +105,17 @@ bytes hot_rows_get(struct hot_rows *c, hot_read *x)
 void hot_rows_put(struct hot_rows *c, const hot_read *x, bytes value)
 {
     const stamp s = {x->version->epoch, x->partition_writes, x->command->with_static};
-    if (x->key.bytes.p && value.n < FIFO_CACHE_ITEM_MAX)
-        fifo_cache_put(c->rows, x->key, arena_join(x->arena, bytes_of(&s, sizeof s), value),
-                       x->ticket);
+    if (!x->key.bytes.p || value.n >= FIFO_CACHE_ITEM_MAX)
+        return;
+    fifo_cache_put(c->rows, x->key, arena_join(x->arena, bytes_of(&s, sizeof s), value), x->ticket);
+    if (x->key.hash % SIZE_SAMPLING == 0)
+        x->table->hot_bytes += SIZE_SAMPLING * (x->key.bytes.n + sizeof s + value.n);
+}
+
+void hot_rows_forget(struct hot_rows *c, storage_table *t)
+{
+    if (c && t->hot_bytes)
+        fifo_cache_note_dead(c->rows, atomic_exchange(&t->hot_bytes, 0));
 }
 
 /* ---- writing ---- */

@@ -47,6 +47,9 @@ bytes hot_rows_get(struct hot_rows *c, hot_read *x);
  * must have found no deletion that covers more than the row, and no static row. */
 void hot_rows_put(struct hot_rows *c, const hot_read *x, bytes value);
 
+/* Call it on worker 0 when a table has lost all its rows, so that their memory can be reused. */
+void hot_rows_forget(struct hot_rows *c, storage_table *t);
+
 /* Call hot_rows_write before memtable_end_put, so that no read finds the write in the memtable
  * while the cache lacks it. */
 typedef struct hot_write {

@@ -49,6 +49,7 @@ typedef struct storage_table {
     atomic_bool has_hot_rows;     /* has_hot_rows has been set in all `users` */
     atomic_bool has_dead_rows;    /* a read has passed many since the last memtable switch */
     bool had_dead_rows;           /* its value at that switch, for worker 0 */
+    _Atomic uint64_t hot_bytes;   /* that were offered to cache/hot_rows.c */
     _Atomic uint32_t *_Atomic partition_writes; /* cache/hot_rows.c; set before has_hot_rows */
     memtable *_Atomic taking_writes; /* the version's first memtable; only for comparing pointers */
     /* options.priority, for writers; PRIORITY_ESSENTIAL until the options are set. */

@@ -185,6 +185,26 @@ static void grows_with_its_entries_within_the_offer(void **state)
     arena_done(&a);
 }
 
+static void returns_its_memory_when_half_is_dead(void **state)
+{
+    (void)state;
+    loan l = {8 << 20};
+    arena a;
+    arena_init(&a, 4096);
+    fifo_cache *c = fifo_cache_new(256 << 10, 1);
+    fifo_cache_allow_growth(c, &(fifo_lender){lend, &l});
+    read_through(c, 0, 4000, &a);
+    read_through(c, 0, 4000, &a);
+    fifo_cache_note_dead(c, 3 << 19);
+    assert_true(read_through(c, 0, 4000, &a) > 3900);
+    fifo_cache_note_dead(c, 3 << 19);
+    assert_in_range(l.borrowed, 1, 1 << 20);
+    assert_int_equal(read_through(c, 0, 4000, &a), 0);
+    assert_true(read_through(c, 0, 4000, &a) > 3900);
+    fifo_cache_free(c);
+    arena_done(&a);
+}
+
 static void does_not_grow_for_entries_that_are_removed(void **state)
 {
     (void)state;
@@ -241,6 +261,7 @@ TEST_MAIN()
         cmocka_unit_test(returns_only_the_latest_value),
         cmocka_unit_test(keeps_what_fits),
         cmocka_unit_test(grows_with_its_entries_within_the_offer),
+        cmocka_unit_test(returns_its_memory_when_half_is_dead),
         cmocka_unit_test(does_not_grow_for_entries_that_are_removed),
         cmocka_unit_test(a_full_cache_resists_a_flood_and_still_learns),
         cmocka_unit_test(values_that_shrink_and_grow_evict_nothing),
