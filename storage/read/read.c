@@ -19,7 +19,8 @@
 
 /* After so many reads into which writes came, memtable rows are copied: at first so many, and more
  * if the read gets to their end. Writers of the memtable's stripe wait during a copy. */
-enum { TRIES_MAX = 3, COPIED_FIRST = 1024, COPIED_GROWTH = 4, MANY_DEAD_ROWS = 1000 };
+enum { TRIES_MAX = 3, COPIED_FIRST = 1024, COPIED_GROWTH = 4 };
+enum { MANY_DEAD_ROWS = 1000, MANY_CELLS_BYTES = 8 * MANY_DEAD_ROWS };
 
 /* ---- small things ---- */
 
@@ -66,8 +67,11 @@ int read_take_deletion(reading *r, partition *p, bytes value)
     return 0;
 }
 
-static int count_row(reading *r, const row *x)
+/* A collection with so many cells is probably a queue, whose dead cells only a flush removes. */
+static int count_row(reading *r, const row *x, bytes value)
 {
+    if (value.n > MANY_CELLS_BYTES && row_count_items(value) > MANY_DEAD_ROWS)
+        r->table->has_dead_rows = true;
     return read_met_tombstones(r, tombstones_of_row(&r->command->counting, x, r->command->now_s));
 }
 
@@ -88,7 +92,7 @@ int read_take_static(reading *r, partition *p, bytes value)
         return 0;
     p->static_row = x;
     r->bytes += value.n;
-    return count_row(r, x);
+    return count_row(r, x, value);
 }
 
 /* Does d leave nothing of the encoded row? No threshold bounds a run of such rows, so this check
@@ -142,7 +146,7 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
         r->partition_live++;
         r->result->live_rows++;
     }
-    return count_row(r, x);
+    return count_row(r, x, value);
 }
 
 /* ---- whole reads ---- */

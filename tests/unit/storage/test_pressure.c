@@ -583,10 +583,44 @@ static void read_dead_rows(void *arg)
     n->s = storage_close(n->s);
 }
 
+static void read_a_large_collection(void *arg)
+{
+    enum { CELLS = 1500 };
+    static uint8_t value[KIB];
+    node *n = arg;
+    open_with_base(n);
+    for (uint32_t i = 0; i < CELLS; i++) {
+        cell c = {.column = 1,
+                  .path = bytes_of(&i, 4),
+                  .local_s = NO_DELETION_TIME,
+                  .timestamp = 1,
+                  .value = bytes_of(value, KIB)};
+        row r = {.clustering = CLUSTERING_EMPTY,
+                 .live = LIVENESS_NONE,
+                 .deletion = DELETION_NONE,
+                 .n_cells = 1,
+                 .cells = &c};
+        const mutation m = {.table = TABLE,
+                            .key = bytes_str("k"),
+                            .deletion = DELETION_NONE,
+                            .n_rows = 1,
+                            .rows = &r},
+                       *p = &m;
+        check(storage_apply(n->s, REQUEST(n->e, NULL, &(err_info){0}), &p, 1, WRITE_LOGGED) == 0);
+    }
+    env_sleep_us(n->e, 3000000);
+    check(!sstables_of(n, &TABLE));
+    scan_table(n);
+    env_sleep_us(n->e, 3000000);
+    check(sstables_of(n, &TABLE) == 1);
+    n->s = storage_close(n->s);
+}
+
 static void reads_of_dead_rows_return_a_table_to_the_base(void **state)
 {
     (void)state;
     run(read_dead_rows, 1);
+    run(read_a_large_collection, 1);
 }
 
 static void flush_unindexed(void *arg)
