@@ -70,12 +70,16 @@ static void compressor(tool *t, const sstable *x)
               NULL);
 }
 
+/* Shows how the blocks are stored, where the table's compressor does not tell. */
 static void dictionary(tool *t, const sstable *x)
 {
     const sstable_encoding e = sstable_get_encoding(x);
     if (e.dictionary_bytes)
         field("Compression dictionary", arena_printf(&t->arena, "%u bytes", e.dictionary_bytes),
               e.compression == COMPRESSION_LZ4 ? "LZ4" : "Zstandard");
+    else if (e.compression == COMPRESSION_ZSTD &&
+             sstable_get_stats(x)->compression != e.compression)
+        field("Block compression", "Zstandard", NULL);
 }
 
 static void token(tool *t, const target *x, const char *name, bytes storage_key)

@@ -122,6 +122,7 @@ def test_the_previous_release_streams_and_reads_zstandard_without_a_dictionary(r
     ring.nodetool(new, 'compact', 'ks')
     dense, = directory(new, 'ks', 't').glob('*-Data.ldb')
     assert dense.stat().st_size < 0.6 * light_size and 'dictionary' not in tool('sstablemetadata', dense)
+    assert 'Block compression: Zstandard' in tool('sstablemetadata', dense)
     joins.path = earlier
     joins.start()
     check_rows(ring, new, joins, value=rows.get)
