@@ -15,6 +15,13 @@ static size_t beyond_allowance(size_t n)
     return n > ACCOUNT_ALLOWANCE ? n - ACCOUNT_ALLOWANCE : 0;
 }
 
+static void wake_waiters(const memory_budget *b)
+{
+    void (*wake)(void *arg) = b->waiting ? b->wake : NULL;
+    if (wake)
+        wake(b->wake_arg);
+}
+
 /* Brings the budget's counters up to date with what the account holds. */
 static void settle(memory_account *a)
 {
@@ -26,15 +33,25 @@ static void settle(memory_account *a)
     size_t before = atomic_exchange(&a->shared, shared);
     a->budget->shared_used += (int64_t)shared - (int64_t)before;
     a->connection->shared_all += shared - before;
+    if (shared < before)
+        wake_waiters(a->budget);
 }
 
-static bool take_reserve(memory_account *a)
+/* A waiter that does not get the reserve claims it, unless an earlier one has. */
+static bool take_reserve(memory_account *a, int64_t turn)
 {
-    if (!a->has_reserve && !atomic_exchange(&a->budget->reserve_taken, true)) {
-        a->has_reserve = a->connection->uses_reserve = true;
-        settle(a);
-    }
-    return a->has_reserve;
+    memory_budget *b = a->budget;
+    if (a->has_reserve)
+        return true;
+    int64_t first = b->reserve_turn;
+    while (turn && (!first || turn < first))
+        if (atomic_compare_exchange_weak(&b->reserve_turn, &first, turn))
+            first = turn;
+    if (first != turn || atomic_exchange(&b->reserve_taken, true))
+        return false;
+    a->has_reserve = true;
+    settle(a);
+    return true;
 }
 
 static void return_reserve(memory_account *a)
@@ -42,9 +59,9 @@ static void return_reserve(memory_account *a)
     if (!a->has_reserve || !atomic_exchange(&a->has_reserve, false))
         return;
     settle(a);
-    a->connection->uses_reserve = false;
     atomic_store_explicit(&a->budget->reserve_used, 0, memory_order_relaxed);
     atomic_store(&a->budget->reserve_taken, false);
+    wake_waiters(a->budget);
 }
 
 memory_account *account_new(memory_budget *b)
@@ -77,6 +94,7 @@ void account_leave(memory_account *a)
     a->connection->shared_all -= a->shared;
     a->connection = a;
     a->shared_all = a->shared;
+    wake_waiters(a->budget);
 }
 
 void account_charge(memory_account *a, size_t n)
@@ -116,10 +134,17 @@ bool account_fits(const memory_account *a, size_t n)
            (int64_t)a->connection->shared_all + more <= (int64_t)a->budget->shared_max - used;
 }
 
-size_t account_connection_bytes(const memory_account *connection)
+void account_count_unsent(memory_account *a, int64_t change)
 {
-    return connection->shared_all +
-           (connection->uses_reserve ? connection->budget->reserve_used : 0);
+    a->connection->unsent += (size_t)change;
+    a->budget->unsent += (size_t)change;
+    wake_waiters(a->budget);
+}
+
+bool account_awaits_readers(const memory_account *a)
+{
+    return a->budget->unsent > a->budget->shared_max / 4 ||
+           a->connection->unsent > a->connection->shared_all / 2;
 }
 
 void account_yield_reserve(memory_account *a)
@@ -139,22 +164,41 @@ static bool stays_below_ceiling(memory_account *a, size_t n)
     return true;
 }
 
-bool account_try_large(memory_account *a, size_t n)
+/* A waiter that could not use the reserve now must not keep it from the others, who may hold the
+ * memory that it lacks. */
+bool account_try_in_turn(memory_account *a, size_t n, int64_t turn)
 {
     const size_t cap = a->cap;
     if (a->held + n <= a->promised)
         return true;
-    if ((!cap || a->held + n <= cap) && !account_exceeds(a, n) && stays_below_ceiling(a, n)) {
-        if (account_fits(a, n)) {
-            return_reserve(a);
-            return true;
-        }
-        if (take_reserve(a))
-            return true;
+    if ((cap && a->held + n > cap) || account_exceeds(a, n) || !stays_below_ceiling(a, n)) {
+        account_end_turn(a, turn);
+    } else if (account_fits(a, n)) {
+        return_reserve(a);
+        return true;
+    } else if (take_reserve(a, turn)) {
+        return true;
     }
     a->wanted = a->held + n;
-    a->refusals++;
     return false;
+}
+
+void account_end_turn(memory_account *a, int64_t turn)
+{
+    if (turn && atomic_compare_exchange_strong(&a->budget->reserve_turn, &turn, 0))
+        wake_waiters(a->budget);
+}
+
+bool account_try_overdraft(memory_account *a, size_t n)
+{
+    if (!a || a->held + n <= ACCOUNT_ALLOWANCE)
+        return true;
+    const memory_budget *b = a->budget;
+    const size_t unused = b->request_max - MIN(b->reserve_used, b->request_max);
+    const int64_t most = (int64_t)(b->shared_max + MIN(unused, b->shared_max));
+    return (!a->cap && !account_exceeds(a, n) && b->shared_used + (int64_t)n <= most &&
+            stays_below_ceiling(a, n)) ||
+           account_try_in_turn(a, n, 0);
 }
 
 bool account_promise(memory_account *a, size_t n)

@@ -12,7 +12,7 @@
  *            and some always remains for smaller requests.
  *   reserve  Room for one request of the largest size. It goes to a request that the shared part
  *            cannot serve, so one can always finish and requests never wait for each other in a
- *            circle.
+ *            circle. Requests that wait for it get it in order.
  * The first ACCOUNT_ALLOWANCE bytes of an account are always granted and touch no shared counter.
  *
  * Flushes, compactions and sockets hold copies of large values that no account pays for. Where
@@ -50,6 +50,12 @@ typedef struct memory_budget {
     _Atomic size_t reserve_used;
     atomic_bool reserve_taken;
     _Atomic unsigned waiting; /* requests that wait for memory now */
+    /* The turn of the first of them that needs the reserve; 0: there is none. */
+    _Atomic int64_t reserve_turn;
+    _Atomic size_t unsent; /* the bytes that are held for answers which clients have not read */
+    /* Called after a change that may matter to the waiters (runtime/memory_line.h). */
+    void (*_Atomic wake)(void *arg);
+    void *_Atomic wake_arg;
     /* The numbers of requests that had to wait, and of those that exceeded request_max. */
     _Atomic uint64_t waits, refused;
 } memory_budget;
@@ -62,8 +68,11 @@ typedef struct memory_account {
     _Atomic size_t shared; /* the part of `held` that the shared budget counts */
     /* For a connection: `shared`, plus that of its requests. */
     _Atomic size_t shared_all;
+    _Atomic size_t unsent;           /* of a connection: its part of the budget's */
     _Atomic unsigned waiting;        /* of a connection: its requests that wait for memory */
     _Atomic unsigned waiting_writes; /* those of them that are no reads */
+    _Atomic unsigned queued_writes;  /* of a connection: its writes that wait for their window */
+    _Atomic int64_t excused_us;      /* of a request: its waits that do not count */
     /* The bytes that the account was allowed to hold when the ceiling was last checked. */
     _Atomic size_t cleared;
     /* The bytes that it would have held if the last refused account_try had succeeded. */
@@ -71,11 +80,9 @@ typedef struct memory_account {
     /* The part of `held` that was spent on earlier Paxos proposals, including the request's own. */
     size_t for_others;
     _Atomic size_t cap, promised; /* values of `held`; 0: none */
-    _Atomic unsigned refusals;
     _Atomic unsigned extensions;
     _Atomic unsigned refs;
     atomic_bool has_reserve;
-    atomic_bool uses_reserve; /* of a connection: one of its requests has the reserve */
 } memory_account;
 
 /* The account of the request that this thread runs now; NULL during the node's own work. Each
@@ -104,8 +111,10 @@ void account_release(memory_account *a, size_t n);
 /* For a buffer outside any arena: changes its charge from *charged to n. */
 void account_resize(memory_account *a, size_t *charged, size_t n);
 
-/* The bytes of the budget that a connection and its requests hold. */
-size_t account_connection_bytes(const memory_account *connection);
+/* Notes that more or fewer of the bytes of a's connection are held for unsent answers. */
+void account_count_unsent(memory_account *a, int64_t change);
+/* Whether unsent answers hold much of the budget, or of what a's connection has. */
+bool account_awaits_readers(const memory_account *a);
 /* Gives the reserve back if the shared part has room for the account now. */
 void account_yield_reserve(memory_account *a);
 
@@ -120,6 +129,9 @@ static inline void account_set_cap(memory_account *a, size_t cap)
 {
     atomic_store_explicit(&a->cap, cap, memory_order_relaxed);
 }
+/* Like account_try, for n bytes that other nodes have already produced. Without a cap, they may
+ * exceed the shared part by as much again, as far as the reserve is unused. */
+bool account_try_overdraft(memory_account *a, size_t n);
 /* Like account_try, but also sets the n bytes aside until account_end_promise. */
 bool account_promise(memory_account *a, size_t n);
 void account_end_promise(memory_account *a);
@@ -148,10 +160,13 @@ typedef struct account_mark {
 account_mark account_mark_now(const memory_account *a);
 void account_excuse_since(memory_account *a, account_mark m);
 size_t account_own(const memory_account *a);
-bool account_try_large(memory_account *a, size_t n);
+/* account_try for a waiter. `turn` is positive, and lower for those that came earlier; 0 is after
+ * all of them. Call account_end_turn when the wait is over. */
+bool account_try_in_turn(memory_account *a, size_t n, int64_t turn);
+void account_end_turn(memory_account *a, int64_t turn);
 /* Whether n more bytes may be allocated now. Takes the reserve if that is necessary and it is free.
  * Returns true if there is no account. */
 static inline bool account_try(memory_account *a, size_t n)
 {
-    return !a || a->held + n <= ACCOUNT_ALLOWANCE || account_try_large(a, n);
+    return !a || a->held + n <= ACCOUNT_ALLOWANCE || account_try_in_turn(a, n, 0);
 }

@@ -174,6 +174,9 @@ rpc_port: 9160
 # native_transport_max_request_data_in_flight: 256MiB
 # native_transport_max_request_data_in_flight_per_ip: 64MiB
 
+# Whether those requests are also refused for clients that do not send THROW_ON_OVERLOAD.
+# native_transport_throw_on_overload: false
+
 # The most client connections of both protocols. -1 allows one for each 64KiB of the node's memory,
 # at most 30,000.
 # native_transport_max_concurrent_connections: -1
@@ -439,6 +442,14 @@ commitlog_sync: periodic
 # write_request_timeout: 2s
 # counter_write_request_timeout: 5s
 # truncate_request_timeout: 60s
+
+# How long a client's request may wait before it starts. A write that reaches this limit gets
+# Overloaded, and is not applied. Raise it for loaders that wait longer. 0ms: no limit.
+# native_transport_timeout: 12s
+
+# With QUEUE, a write's timeout runs from its arrival, so an overload refuses writes instead of
+# slowing them. That suits applications, and fails bulk loads with many writes in flight.
+# cql_start_time: REQUEST
 
 # Requests that take longer are logged and listed in the dashboard. 0ms: off.
 # slow_query_log_timeout: 500ms

@@ -33,6 +33,7 @@ enum { COMMITLOG_PERIODIC, COMMITLOG_BATCH, COMMITLOG_GROUP };
 enum { COMPATIBLE_CASSANDRA_4, COMPATIBLE_UPGRADING, COMPATIBLE_NONE }; /* storage */
 enum { COMPRESS_NONE, COMPRESS_DC, COMPRESS_ALL };                      /* internode_compression */
 enum { ENCRYPT_NONE, ENCRYPT_DC, ENCRYPT_RACK, ENCRYPT_ALL };           /* internode_encryption */
+enum { START_AT_REQUEST, START_AT_QUEUE };                              /* cql_start_time */
 /* The values of admin_login. */
 enum { ADMIN_LOGIN_NEVER, ADMIN_LOGIN_REMOTE, ADMIN_LOGIN_EXCEPT_MONITORING, ADMIN_LOGIN_ALWAYS };
 

@@ -28,6 +28,8 @@ typedef struct coordinator_options {
     unsigned n_virtuals;
     int64_t read_timeout_us, range_timeout_us, write_timeout_us, truncate_timeout_us;
     int64_t counter_timeout_us, cas_timeout_us;
+    int64_t queue_timeout_us; /* native_transport_timeout; 0: none */
+    bool counts_queue_time;   /* cql_start_time: QUEUE */
     proximity_options proximity;
     bool auto_snapshot;                /* before TRUNCATE and DROP */
     bool auto_heal;                    /* recovery/heal.h */

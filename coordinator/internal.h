@@ -25,7 +25,9 @@ struct coordinator {
 
     struct {
         _Atomic int64_t read_us, range_us, write_us, truncate_us, counter_us, cas_us;
-    } timeouts; /* timeouts.h */
+    } timeouts;               /* timeouts.h */
+    int64_t queue_timeout_us; /* of a client's request before it starts */
+    bool counts_queue_time;   /* against the timeout of a write */
     uint32_t tombstones_max, tombstones_warn;
     size_t mutation_max, unawaited_max; /* bytes */
     bool auto_snapshot, requires_login;

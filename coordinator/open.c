@@ -164,6 +164,8 @@ static coordinator *coordinator_new(env *e, const coordinator_options *o)
     c->timeouts.truncate_us = o->truncate_timeout_us;
     c->timeouts.counter_us = o->counter_timeout_us;
     c->timeouts.cas_us = o->cas_timeout_us;
+    c->queue_timeout_us = o->queue_timeout_us ? o->queue_timeout_us : NO_DEADLINE / 2;
+    c->counts_queue_time = o->counts_queue_time;
     c->tombstones_max = o->tombstones_max;
     c->tombstones_warn = o->tombstones_warn ? o->tombstones_warn : UINT32_MAX;
     c->mutation_max = o->mutation_max ? o->mutation_max : 16 << 20;

@@ -85,6 +85,8 @@ static void put_reply(task *t, int result, err_info *err)
     if (result < 0) {
         if (!err->code)
             err_set(err, result, "%s", err_text(result));
+        if (err->code == ERR_NEEDS_MEMORY) /* its code on the wire */
+            err->code = ERR_OVERLOADED;
         f.flags |= FRAME_ERROR;
         t->reply.n = 0;
         error_body_encode(err, &t->reply);
@@ -220,7 +222,7 @@ static bool is_crowded(const lane *l, task_kind kind)
 }
 
 /* If not, the connection has a request of that kind whose end will wake the backlog. */
-static bool can_start(const backlog *b)
+static bool can_start(const parked_requests *b)
 {
     const incoming *c = b->of;
     const message_volume running = c->running[b->kind];
@@ -230,7 +232,7 @@ static bool can_start(const backlog *b)
 
 static bool is_unparking(const incoming *c)
 {
-    return c->writes.is_unparking || c->reads.is_unparking;
+    return c->writes.frames.n || c->reads.frames.n;
 }
 
 /* Without room for the other requests, the connection is not read. */
@@ -305,50 +307,63 @@ static int start_request(incoming *c, const internode_frame *f, bool is_refused,
 
 /* ---- parked writes and reads ---- */
 
-static void backlog_init(backlog *b, incoming *c, task_kind kind, size_t *lane_bytes)
+static bool can_unpark(const backlog *frames, const backlog_entry *first)
 {
-    *b = (backlog){c, kind};
-    parked_init(&b->frames, lane_bytes);
+    (void)first;
+    const parked_requests *b = container_of(frames, parked_requests, frames);
+    return b->of->gone || can_start(b);
 }
 
-/* Starts the parked requests as others end. It drops those that are past their deadline: the
- * coordinator has given up the reads, and has stored hints for the writes. */
-static void co_fn unpark(void *arg)
+/* Decodes a parked frame, with its timeout shortened by its wait. Returns false if none is left. */
+static bool decode_parked(const backlog_entry *e, int64_t now_us, internode_frame *ret)
 {
-    backlog *b = arg;
+    size_t size;
+    const int r = internode_read_frame(bytes_of(e->frame, e->size), ret, &size, NULL);
+    must(r == 0);
+    if (ret->timeout_ms == UINT32_MAX)
+        return true;
+    const int64_t left_ms = ret->timeout_ms - (now_us - e->arrived_us) / 1000;
+    ret->timeout_ms = left_ms > 0 ? (uint32_t)left_ms : 0;
+    return left_ms > 0;
+}
+
+/* Starts a parked request once the peer has read most replies. Drops one that is past its deadline:
+ * the coordinator has given up the read, or has stored a hint for the write. */
+static void co_fn unpark(backlog *frames, const backlog_entry *first)
+{
+    const parked_requests *b = container_of(frames, parked_requests, frames);
     incoming *c = b->of;
-    env *e = c->lane->env;
-    while (parked_first(&b->frames) && !c->gone) {
-        internode_frame f;
-        if (!can_start(b) || stream_unsent(c->channel.stream) > UNSENT_MAX) {
-            co_wait(e, &c->settled, env_mono_us(e) + PARKED_PATIENCE_US);
-            continue;
-        }
-        if (!parked_decode_first(&b->frames, env_mono_us(e), &f))
-            stat_add(&c->lane->stats.replies[class_of(&f)].dropped, 1);
-        else if (start_request(c, &f, false, NULL) < 0)
-            stream_shut(c->channel.stream);
-        parked_pop(&b->frames);
-        co_signal(e, &c->settled);
-        env_yield_if_due(e);
-    }
-    b->is_unparking = false;
-    co_signal(e, &c->settled);
+    internode_frame f;
+    if (!c->gone && stream_unsent(c->channel.stream) > UNSENT_MAX)
+        stream_drain(c->channel.stream, UNSENT_MAX / 2, NO_DEADLINE);
+    *b->lane_bytes -= sizeof *first + first->size;
+    if (c->gone)
+        return;
+    if (!decode_parked(first, env_mono_us(frames->env), &f))
+        stat_add(&c->lane->stats.replies[class_of(&f)].dropped, 1);
+    else if (start_request(c, &f, false, NULL) < 0)
+        stream_shut(c->channel.stream);
 }
 
-static bool can_park(const backlog *b)
+static void parked_init(parked_requests *b, incoming *c, task_kind kind, size_t *lane_bytes)
 {
-    return !parked_first(&b->frames) || *b->frames.lane_bytes < b->of->lane->m->queue_bytes;
+    *b = (parked_requests){{c->lane->env, &c->settled, can_unpark, unpark}, c, kind, lane_bytes};
+    backlog_init(&b->frames);
+}
+
+static bool can_park(const parked_requests *b)
+{
+    return !b->frames.n || *b->lane_bytes < b->of->lane->m->queue_bytes;
 }
 
 /* While the parked requests start without much delay, those behind them wait in the socket.
  * Otherwise they are refused, and the coordinator sends them again, asks another replica or stores
  * hints. */
-static void co_fn await_parking_space(backlog *b)
+static void co_fn await_parking_space(parked_requests *b)
 {
     env *e = b->of->lane->env;
     while (!can_park(b)) {
-        const int64_t until_us = parked_first(&b->frames)->arrived_us + PARKED_PATIENCE_US;
+        const int64_t until_us = backlog_first(&b->frames)->arrived_us + PARKED_PATIENCE_US;
         if (env_mono_us(e) >= until_us)
             return;
         co_wait(e, &b->of->settled, until_us);
@@ -359,16 +374,15 @@ static void co_fn await_parking_space(backlog *b)
 static int take_request(incoming *c, const internode_frame *f, bytes encoded, err_info *e)
 {
     const task_kind kind = kind_of(f);
-    backlog *b = kind == TASK_WRITE ? &c->writes : kind == TASK_READ ? &c->reads : NULL;
-    if (!b || (!b->is_unparking && can_start(b)))
+    parked_requests *b = kind == TASK_WRITE ? &c->writes : kind == TASK_READ ? &c->reads : NULL;
+    if (!b || (!b->frames.n && can_start(b)))
         return start_request(c, f, false, e);
     if (!can_park(b))
         return start_request(c, f, true, e);
-    parked_push(&b->frames, encoded, env_mono_us(c->lane->env));
-    if (!b->is_unparking) {
-        b->is_unparking = true;
-        env_spawn(c->lane->env, unpark, b);
-    }
+    backlog_entry *entry = backlog_entry_new(encoded.n, env_mono_us(c->lane->env));
+    memcpy(entry->frame, encoded.p, encoded.n);
+    *b->lane_bytes += sizeof *entry + entry->size;
+    backlog_push(&b->frames, entry);
     return 0;
 }
 
@@ -431,8 +445,8 @@ static void co_fn run_connection(void *arg)
     lane *l = c->lane;
     l->n_incoming++;
     co_event_init(&c->settled);
-    backlog_init(&c->writes, c, TASK_WRITE, &l->parked_write_bytes);
-    backlog_init(&c->reads, c, TASK_READ, &l->parked_read_bytes);
+    parked_init(&c->writes, c, TASK_WRITE, &l->parked_write_bytes);
+    parked_init(&c->reads, c, TASK_READ, &l->parked_read_bytes);
     list_push(&l->incoming, &c->link);
     err_info e = {0};
     if (incoming_greet(c) == 0)
@@ -442,8 +456,6 @@ static void co_fn run_connection(void *arg)
     c->gone = true;
     while (total_running(c).n || is_unparking(c))
         co_wait(l->env, &c->settled, NO_DEADLINE);
-    parked_done(&c->writes.frames);
-    parked_done(&c->reads.frames);
     list_remove(&c->link);
     l->n_incoming--;
 }

@@ -5,7 +5,7 @@
  */
 #pragma once
 #include "gossip/lanes.h"
-#include "gossip/parked.h"
+#include "runtime/backlog.h"
 
 /* Each has its own limit, so that one kind does not wait for another. */
 typedef enum task_kind {
@@ -17,12 +17,12 @@ typedef enum task_kind {
 } task_kind;
 
 /* The writes or the reads of a connection that cannot start yet. */
-typedef struct backlog {
+typedef struct parked_requests {
+    backlog frames;
     struct incoming *of;
     task_kind kind;
-    parked_frames frames;
-    bool is_unparking; /* a coroutine starts them */
-} backlog;
+    size_t *lane_bytes; /* of that kind, on all connections of the worker */
+} parked_requests;
 
 typedef struct incoming {
     lane *lane;
@@ -33,7 +33,7 @@ typedef struct incoming {
     bool moved;                           /* here from another worker, which has secured it */
     char peer[INTERNODE_ADDRESS_MAX + 1]; /* broadcast address; "": before the handshake */
     message_volume running[TASK_KINDS];
-    backlog writes, reads;
+    parked_requests writes, reads;
     bool gone; /* nobody reads replies any more */
     message_volume received;
     co_event settled;

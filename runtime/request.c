@@ -1,8 +1,11 @@
 #include "runtime/request.h"
 
+#include <sys/param.h>
+
+#include "base/must.h"
+#include "runtime/memory_line.h"
+
 enum {
-    POLL_FIRST_US = 500,
-    POLL_MAX_US = 16000,
     WAIT_MAX_US = 60000000,
     COPY_PIECE_BYTES = 1 << 20,
     SAMPLE_NS = 20000000,
@@ -27,38 +30,90 @@ int request_check_size(const request *rq, size_t n)
 
 int64_t request_wait_deadline(const request *rq)
 {
-    const request_limit *l = rq->work ? &rq->work->limit : NULL;
-    const bool is_timed = l && l->only_reads && !rq->has_timeout;
-    const int64_t own =
-        env_mono_us(rq->env) + (is_timed ? l->timeout_us - l->waited_us : WAIT_MAX_US);
-    return rq->deadline < own ? rq->deadline : own;
+    const request_limit *l = rq->work && !rq->has_timeout ? &rq->work->limit : NULL;
+    int64_t left_us = WAIT_MAX_US;
+    if (l && l->only_reads)
+        left_us = MIN(l->timeout_us, l->queue_timeout_us) - l->waited_us;
+    else if (l && l->queue_timeout_us && !l->has_begun)
+        left_us = l->queue_timeout_us - l->queued_us;
+    return MIN(rq->deadline, env_mono_us(rq->env) + left_us);
+}
+
+/* A client that is slow itself is excused without a limit. */
+int64_t request_excuse_wait(const request *rq, int64_t us)
+{
+    memory_account *a = rq->account;
+    if (!rq->work || !rq->work->limit.only_reads ||
+        (a->excused_us >= WAIT_MAX_US && !a->connection->unsent))
+        return 0;
+    a->excused_us += us;
+    rq->work->delay_us += us;
+    return us;
 }
 
 void request_end_wait(const request *rq, int64_t mark_us)
 {
-    const int64_t waited_us = env_mono_us(rq->env) - mark_us;
+    const int64_t waited_us = request_clock_us(rq) - mark_us;
     request_work *w = rq->work;
-    if (w && waited_us > w->delay_us)
+    if (!w)
+        return;
+    if (waited_us > w->delay_us)
         w->delay_us = waited_us;
-    if (w && w->limit.only_reads && waited_us > w->limit.waited_us)
+    if (!w->limit.only_reads)
+        w->limit.queued_us += waited_us;
+    else if (waited_us > w->limit.waited_us)
         w->limit.waited_us = waited_us;
 }
 
-/* Other workers free memory, too, so a waiter polls. */
+typedef struct reservation {
+    memory_waiter waiter;
+    const request *rq;
+    size_t bytes;
+    int64_t turn;
+    bool is_granted;
+    co_event granted;
+} reservation;
+
+static bool retry_reservation(memory_waiter *w)
+{
+    reservation *r = container_of(w, reservation, waiter);
+    memory_account *a = r->rq->account;
+    r->is_granted = r->is_granted || account_try_in_turn(a, r->bytes, r->turn);
+    memory_waiter_excuse(r->rq->env, w, !r->is_granted && account_awaits_readers(a));
+    if (r->is_granted)
+        co_signal(r->rq->env, &r->granted);
+    return r->is_granted;
+}
+
+/* Returns whether the bytes may be allocated. */
+static bool co_fn wait_in_line(const request *rq, size_t n)
+{
+    env *e = rq->env;
+    memory_budget *b = rq->account->budget;
+    reservation r = {{.retry = retry_reservation}, rq, n, env_mono_us(e) + 1};
+    co_event_init(&r.granted);
+    memory_line_join(e, b, &r.waiter);
+    for (int64_t deadline = request_wait_deadline(rq);
+         !r.is_granted && env_mono_us(e) < deadline;) {
+        co_wait(e, &r.granted, MIN(deadline, memory_line_recheck_us(e, b)));
+        retry_reservation(&r.waiter);
+        deadline += request_excuse_wait(rq, r.waiter.excused_us);
+        deadline = MIN(deadline, rq->deadline);
+        r.waiter.excused_us = 0;
+    }
+    account_end_turn(rq->account, r.turn);
+    memory_line_leave(e, &r.waiter);
+    return r.is_granted;
+}
+
 static int co_fn wait_for_memory(const request *rq, size_t n)
 {
-    memory_account *a = rq->account, *connection = account_ref(a->connection);
-    const int64_t deadline = request_wait_deadline(rq), mark_us = request_begin_wait(rq);
-    int64_t pause_us = POLL_FIRST_US;
-    bool granted = false;
+    memory_account *connection = account_ref(rq->account->connection);
+    const int64_t mark_us = request_begin_wait(rq);
     const bool is_write = !rq->work || !rq->work->limit.only_reads;
     account_count_waiter(connection, 1);
     connection->waiting_writes += is_write;
-    while (!granted && env_mono_us(rq->env) < deadline) {
-        env_sleep_us(rq->env, pause_us);
-        pause_us = pause_us < POLL_MAX_US ? 2 * pause_us : pause_us;
-        granted = account_try(a, n);
-    }
+    const bool granted = wait_in_line(rq, n);
     connection->waiting_writes -= is_write;
     account_count_waiter(connection, -1);
     account_unref(connection);
@@ -73,7 +128,7 @@ static int co_fn wait_for_memory(const request *rq, size_t n)
 static int co_fn reserve_slowly(const request *rq, size_t n)
 {
     if (rq->account->cap && rq->is_replica_read)
-        return err_set(rq->err, ERR_OVERLOADED, "the read is large, and needs admission");
+        return err_set(rq->err, ERR_NEEDS_MEMORY, "the read is large, and needs admission");
     account_set_cap(rq->account, 0);
     return account_try(rq->account, n) ? 0 : wait_for_memory(rq, n);
 }

@@ -11,6 +11,7 @@
 #pragma once
 #include "base/memory_budget.h"
 #include "runtime/env.h"
+#include "runtime/ticket_queue.h"
 
 struct statement_shape;
 struct trace;
@@ -25,12 +26,16 @@ typedef struct request_limit {
     /* Set by the front end: whether the client can no longer get an answer. NULL: not known. */
     bool (*has_left)(void *connection);
     void *connection;
-    int64_t queued_us; /* set by the front end: how long the request has waited for its start */
+    /* How long the request has waited for its start. The front end sets it, and a write's later
+     * waits add to it. */
+    int64_t queued_us;
     /* Set by coordinator_limit_request. */
-    int64_t timeout_us; /* of one step; 0: the request is never ended */
+    int64_t timeout_us;       /* of one step; 0: the request is never ended */
+    int64_t queue_timeout_us; /* the limit of its waits; 0: they are not limited */
     bool only_reads;
-    /* How long a read has waited for its start, admission or memory, or has spent on attempts that
-     * it had to repeat. That shortens each later timeout of the request. */
+    bool has_begun; /* it has passed coordinator/admit/write_queue.h, and cannot be refused */
+    /* The time that shortens each later timeout of the request. For a read, that is its waits for
+     * its start, admission or memory, and the attempts that it had to repeat. */
     _Atomic int64_t waited_us;
     /* The state of request_checkpoint, which samples the processor time now and then. */
     unsigned samples;
@@ -54,16 +59,15 @@ typedef struct read_admission {
     unsigned readers; /* running reads; the other members are valid while there is one */
     admission_state state;
     size_t held_before; /* by the account, when the first of them began */
-    int64_t began_us;   /* when it got its slot */
     size_t read_bytes;  /* by the request's earlier large reads; always valid */
+    ticket ticket;
     /* While it waits. */
-    list link;
-    co_event changed;
     memory_account *account;
     size_t bytes;  /* to be promised */
     uint32_t hash; /* of the read that has asked for admission */
     uint8_t flow;  /* coordinator/request/flow.h */
     bool lacks_memory;
+    int64_t excused_us; /* of its queue, when it last looked */
 } read_admission;
 
 /* What a client's request has cost so far, for the statistics of its statement and its limit. */
@@ -95,7 +99,7 @@ typedef struct request {
     bool has_paused;   /* storage_pause has throttled it, so its writes do not pause again */
     bool has_fallback; /* another node can take its write, so it does not wait for disk space */
     /* It reads on a replica for a coordinator, so it ends at its deadline, and fails with
-     * ERR_OVERLOADED at its account's cap. Any other work lifts the cap. */
+     * ERR_NEEDS_MEMORY at its account's cap. Any other work lifts the cap. */
     bool is_replica_read;
     /* It writes on a replica for a coordinator, which gives up at the deadline and stores a hint.
      */
@@ -118,8 +122,8 @@ static inline int64_t request_time_left_us(const request *rq, int64_t timeout_us
     const int64_t left_us = (own_us > timeout_us ? own_us : timeout_us) - waited_us;
     return left_us < timeout_us ? left_us : timeout_us;
 }
-/* When a wait that begins now has to end. A client's read has the rest of its timeout. Other
- * requests have a minute, so that a bulk load is slowed instead of failed. */
+/* When a wait that begins now has to end. A client's read has the rest of its timeout, and a write
+ * that has not begun the rest of its queue timeout. Other requests have a minute. */
 int64_t request_wait_deadline(const request *rq);
 static inline bool request_has_waited_too_long(const request *rq)
 {
@@ -134,11 +138,20 @@ static inline int64_t request_write_expiry(const request *rq)
     return rq->is_replica_write && rq->deadline != NO_DEADLINE ? rq->deadline + EXPIRY_GRACE_US
                                                                : NO_DEADLINE;
 }
+/* The clock of a request's waits. It stands for the time that request_excuse_wait has excused. */
+static inline int64_t request_clock_us(const request *rq)
+{
+    return env_mono_us(rq->env) - (rq->account ? rq->account->excused_us : 0);
+}
+/* Call it after a request has lacked memory for `us` while unsent answers held that
+ * (account_awaits_readers). For a read that time does not count, because shedding it would save no
+ * work. Returns the time that it has excused. */
+int64_t request_excuse_wait(const request *rq, int64_t us);
 /* These two surround a wait, which then counts as a delay, and against the timeout of a client's
  * read. The first returns a mark for the second. Waits that overlap count once. */
 static inline int64_t request_begin_wait(const request *rq)
 {
-    return env_mono_us(rq->env) - (rq->work ? rq->work->limit.waited_us : 0);
+    return request_clock_us(rq) - (rq->work ? rq->work->limit.waited_us : 0);
 }
 void request_end_wait(const request *rq, int64_t mark_us);
 

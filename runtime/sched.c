@@ -18,6 +18,7 @@ void sched_init(sched *s, size_t stack_bytes, bool trims)
     list_init(&s->later);
     list_init(&s->long_work);
     list_init(&s->hooks);
+    list_init(&s->memory_line);
     co_pool_init(&s->pool, stack_bytes);
     s->trim = (sched_timer){.fn = on_trim, .arg = s};
 }
@@ -44,6 +45,9 @@ void sched_abandon(sched *s)
     s->stopped = false;
     s->timers.n = 0;
     s->ran = false;
+    list_init(&s->memory_line);
+    s->memory_waiters = 0;
+    s->is_memory_retry_due = false;
     co_pool_abandon(&s->pool);
 }
 

@@ -9,6 +9,8 @@
  * Order:  first in, first out for ready coroutines; timers by deadline, then by age.
  */
 #pragma once
+#include <stdatomic.h>
+
 #include "base/list.h"
 #include "base/vec.h"
 #include "runtime/co.h"
@@ -38,6 +40,10 @@ typedef struct sched {
     co_pool pool;
     sched_timer trim;
     bool trims; /* gives surplus stacks back after a while */
+    /* Of memory_line.c. Any thread reads the last two. */
+    list memory_line;
+    _Atomic unsigned memory_waiters;
+    atomic_bool is_memory_retry_due;
 } sched;
 
 void sched_init(sched *s, size_t stack_bytes, bool trims);

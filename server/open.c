@@ -309,6 +309,8 @@ static int co_fn open_coordinator(node *n, err_info *err)
         .truncate_timeout_us = c->truncate_request_timeout_ms * 1000,
         .counter_timeout_us = c->counter_write_request_timeout_ms * 1000,
         .cas_timeout_us = c->cas_contention_timeout_ms * 1000,
+        .queue_timeout_us = c->native_transport_timeout_ms * 1000,
+        .counts_queue_time = c->cql_start_time == START_AT_QUEUE,
         .proximity = {.off = !c->dynamic_snitch,
                       .update_us = c->dynamic_snitch_update_interval_ms * 1000,
                       .reset_us = c->dynamic_snitch_reset_interval_ms * 1000,
@@ -572,6 +574,7 @@ node *node_new(const config *c, env *home, err_info *err)
         w->memory_share = n->client_memory.shared_max / n->n_workers;
         list_init(&w->tasks);
         list_init(&w->idle_tasks);
+        co_event_init(&w->has_room);
         co_mutex_init(&w->next_burst);
         co_mutex_init(&w->next_start);
         list_init(&w->listeners);

@@ -25,8 +25,8 @@ __attribute__((cold)) static int co_fn read_when_memory_is_free(storage *s, stor
 {
     request own = *rq;
     own.account = arena_account(rq->arena);
-    int r = ERR_OVERLOADED;
-    while (r == ERR_OVERLOADED && own.account) {
+    int r = ERR_NEEDS_MEMORY;
+    while (r == ERR_NEEDS_MEMORY && own.account) {
         if ((r = request_reserve_refused(&own)) < 0)
             return r;
         r = read_table(s, t, rq, c, ret);
@@ -45,7 +45,7 @@ int co_fn storage_read(storage *s, request *rq, const read_command *c, read_resu
     TABLE_HOLD(t, rq->env);
     int64_t start_ns = env_tick_ns(rq->env);
     int r = read_table(s, t, rq, c, ret);
-    if (__builtin_expect(r == ERR_OVERLOADED, 0))
+    if (__builtin_expect(r == ERR_NEEDS_MEMORY, 0))
         r = read_when_memory_is_free(s, t, rq, c, ret);
     if (r < 0)
         failure_note(s, r, rq->err);

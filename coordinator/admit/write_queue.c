@@ -4,132 +4,265 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "coordinator/request/errors.h"
 #include "coordinator/request/flow.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
+/* Shares of the write timeout. A window may delay its writes by the first. Up to SMALL_WINDOW_BYTES
+ * it may delay them longer, because that can be the distance of the replicas. Large writes yield
+ * first, so small ones keep their window on a shared link. */
+#define DELAY_SHARE 0.125
+#define SMALL_WRITES_DELAY_SHARE 0.5
+#define LARGE_WRITES_DELAY_SHARE 0.375
 enum {
-    WINDOW_MIN_BYTES = 1 << 20,
+    LARGE_WRITE_BYTES = 16 << 10,
+    MESSAGE_BYTES = 512, /* what each write costs besides its mutations */
+    FIRST_WINDOW_BYTES = 128 << 10,
+    SMALL_WINDOW_BYTES = 1 << 20,
     WINDOW_MAX_BYTES = 64 << 20,
-    SLOW_PART = 8, /* of the write timeout: a write that takes longer has had too much company */
-    USUAL_SAMPLES = 8, /* the length of the moving average */
-    STUCK_FACTOR = 8,  /* times the usual duration */
-    USUAL_MIN_US = 2500,
-    FIRST_USUAL_US = 25000,
-    WAIT_MAX_TIMEOUTS = 4,
+    SPARE_BYTES = 8 << 10, /* added to each window, which evens out those that share a link */
+    TIMELY_US = 100000,    /* a window does not shrink for this long after a timely write */
+    PROBE_US = 500000,     /* a write that has waited less runs even if its client has left */
+    /* In write timeouts: how soon clients that leave again start shedding, and for how long. */
+    LEAVES_AGAIN_MAX = 15,
+    RECONNECTION_MAX = 4,
 };
 
+/* What all workers know of a flow. A client that reconnects may get another worker. */
+typedef struct shedding {
+    _Atomic int64_t until_us;
+    _Atomic int64_t abandoned_us; /* when a client last left an overdue write; 0: never */
+} shedding;
+
 struct write_queue {
-    list waiting, running; /* of write_ticket, the oldest first */
+    shedding *shedding;
+    ticket_queue tickets;
     size_t window_bytes, running_bytes;
-    int64_t usual_us; /* how long recent writes have taken, if they have succeeded */
+    int64_t shrinks_from_us;
 } __attribute__((aligned(64)));
 
 write_queue *write_queues_new(const env *home)
 {
     const size_t n = (size_t)home->workers * FLOWS;
-    write_queue *all = xzalloc_apart(n * sizeof *all);
+    write_queue *all = xzalloc_apart(n * sizeof *all + FLOWS * sizeof(shedding));
     for (write_queue *q = all; q < all + n; q++) {
-        list_init(&q->waiting);
-        list_init(&q->running);
-        q->window_bytes = WINDOW_MIN_BYTES;
-        q->usual_us = FIRST_USUAL_US;
+        q->shedding = (shedding *)(all + n) + (q - all) % FLOWS;
+        ticket_queue_init(&q->tickets);
+        q->window_bytes = FIRST_WINDOW_BYTES;
     }
     return all;
 }
 
 static write_ticket *first_of(const list *l)
 {
-    return list_empty(l) ? NULL : container_of(l->next, write_ticket, link);
+    return list_empty(l) ? NULL : container_of(ticket_first(l), write_ticket, ticket);
 }
 
-static void admit(write_queue *q, env *e, write_ticket *t)
+/* ---- the limit ---- */
+
+/* Starts the ticket's clock. USING TIMEOUT can lengthen the limit, and ends the wait. */
+static void init_ticket(coordinator *c, request *rq, unsigned flow, write_ticket *t)
 {
-    list_remove(&t->link);
-    list_push(&q->running, &t->link);
-    q->running_bytes += t->bytes;
-    t->began_us = env_mono_us(e);
-    t->is_admitted = true;
-    co_signal(e, &t->changed);
+    const request_limit *l = rq->work ? &rq->work->limit : NULL;
+    const bool can_refuse = l && l->queue_timeout_us && !l->only_reads && !l->has_begun;
+    const int64_t now_us = env_mono_us(rq->env);
+    *t = (write_ticket){.queue = &c->write_queues[rq->env->worker * FLOWS + flow],
+                        .may_be_shed = can_refuse && !rq->has_timeout,
+                        .arrived_us = now_us - (can_refuse ? l->queued_us : 0),
+                        .expiry_us = rq->deadline};
+    if (!can_refuse)
+        return;
+    const int64_t own_us = rq->has_timeout ? rq->deadline - now_us : 0;
+    if (rq->has_timeout && c->counts_queue_time)
+        rq->deadline -= l->queued_us;
+    t->expiry_us = MIN(rq->deadline, t->arrived_us + MAX(l->queue_timeout_us, own_us));
 }
 
-static void stop_counting(write_queue *q, write_ticket *t)
+/* The short limit leaves the usual duration of a write, and a quarter of its timeout to spare. */
+static int64_t expiry_of(const coordinator *c, const write_ticket *t, int64_t now_us)
 {
-    list_remove(&t->link);
-    q->running_bytes -= t->bytes;
+    if (!t->may_be_shed || (!c->counts_queue_time && now_us >= t->queue->shedding->until_us))
+        return t->expiry_us;
+    const int64_t timeout_us = c->timeouts.write_us;
+    const int64_t short_us = MAX(3 * timeout_us / 4 - t->queue->tickets.usual_us, timeout_us / 8);
+    return MIN(t->expiry_us, t->arrived_us + MIN(short_us, timeout_us / 2));
 }
 
-/* When the oldest running write stops counting. */
-static int64_t stuck_at_us(const write_queue *q)
+static void shed_until(shedding *s, int64_t until_us)
 {
-    const write_ticket *oldest = first_of(&q->running);
-    return oldest ? oldest->began_us + STUCK_FACTOR * MAX(q->usual_us, USUAL_MIN_US) : NO_DEADLINE;
+    if (until_us > s->until_us)
+        s->until_us = until_us;
 }
 
-static void admit_waiters(write_queue *q, env *e)
+static void expire(const coordinator *c, write_ticket *t, int64_t now_us)
 {
-    while (env_mono_us(e) >= stuck_at_us(q))
-        stop_counting(q, first_of(&q->running));
-    while (first_of(&q->waiting) && q->running_bytes < q->window_bytes)
-        admit(q, e, first_of(&q->waiting));
+    t->state = TICKET_EXPIRED;
+    if (t->may_be_shed)
+        shed_until(t->queue->shedding, now_us + c->timeouts.write_us);
 }
 
-/* The first waiter watches for stuck writes. It has to look again after each change. */
-static void wake_first_waiter(const write_queue *q, env *e)
+static int refuse(const coordinator *c, request *rq, const write_ticket *t, consistency cl)
 {
-    if (first_of(&q->waiting))
-        co_signal(e, &first_of(&q->waiting)->changed);
+    REACHED("a write is refused for its wait");
+    if (env_mono_us(rq->env) >= rq->deadline) {
+        rq->err->write_type = consistency_is_serial(cl) ? "CAS" : "SIMPLE";
+        return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &(answer_count){cl, 0, 1, 0});
+    }
+    return err_set(rq->err, ERR_OVERLOADED,
+                   "Query timed out before it could start: the write has waited for %lld ms, and "
+                   "was not applied. Send fewer writes at once, or see %s",
+                   (long long)(env_mono_us(rq->env) - t->arrived_us) / 1000,
+                   c->counts_queue_time ? "cql_start_time" : "native_transport_timeout");
 }
 
-static void co_fn await_admission(write_queue *q, const request *rq, write_ticket *t,
-                                  int64_t until_us)
+/* Drops a write whose client has left. The Java driver replaces a connection on which it has given
+ * up many requests, so its writes never reach the limit. Unlike a loader that is killed, it does
+ * that again and again, which starts shedding. */
+static int drop(const coordinator *c, const request *rq, const write_ticket *t)
+{
+    shedding *s = t->queue->shedding;
+    const int64_t now_us = env_mono_us(rq->env), timeout_us = c->timeouts.write_us;
+    if (now_us - t->arrived_us >= timeout_us) {
+        const int64_t last_us = atomic_exchange(&s->abandoned_us, now_us);
+        if (last_us && now_us - last_us > timeout_us / 2 &&
+            now_us - last_us < LEAVES_AGAIN_MAX * timeout_us)
+            shed_until(s, now_us + RECONNECTION_MAX * timeout_us);
+    }
+    return err_set(rq->err, ERR_OVERLOADED, "The client left before the write could start");
+}
+
+/* Ends the wait of a write that has not expired. After this, its request cannot be refused. */
+static int co_fn begin(const coordinator *c, const request *rq, const write_ticket *t)
+{
+    request_limit *l = rq->work ? &rq->work->limit : NULL;
+    if (!l || l->only_reads || l->has_begun)
+        return 0;
+    const int64_t waited_us = env_mono_us(rq->env) - t->arrived_us;
+    if (waited_us >= PROBE_US && l->has_left && l->has_left(l->connection))
+        return drop(c, rq, t);
+    l->has_begun = true;
+    if (waited_us > rq->work->delay_us)
+        rq->work->delay_us = waited_us;
+    if (c->counts_queue_time)
+        l->waited_us = waited_us;
+    return 0;
+}
+
+int co_fn write_queue_pass_slow(coordinator *c, request *rq, const uuid *table, consistency cl)
+{
+    const int64_t now_us = env_mono_us(rq->env);
+    write_ticket t;
+    init_ticket(c, rq, flow_of(table, cl, false), &t);
+    if (t.arrived_us == now_us || now_us < expiry_of(c, &t, now_us))
+        return begin(c, rq, &t);
+    expire(c, &t, now_us);
+    return refuse(c, rq, &t, cl);
+}
+
+/* ---- the window ---- */
+
+static void admit(write_ticket *t, int64_t now_us)
+{
+    write_queue *q = t->queue;
+    ticket_begin(&q->tickets, &t->ticket, now_us);
+    t->window_bytes = q->running_bytes += t->bytes;
+    t->state = TICKET_ADMITTED;
+}
+
+static void stop_counting(write_ticket *t)
+{
+    if (list_empty(&t->ticket.link))
+        return;
+    list_remove(&t->ticket.link);
+    t->queue->running_bytes -= t->bytes;
+}
+
+/* Admits or expires the first waiters. Wakes the next one if it must take over their timer. */
+static void advance(const coordinator *c, write_queue *q, env *e)
+{
+    const int64_t now_us = env_mono_us(e);
+    const write_ticket *first = first_of(&q->tickets.waiting);
+    write_ticket *t;
+    while (now_us >= ticket_stuck_at_us(&q->tickets))
+        stop_counting(first_of(&q->tickets.running));
+    while ((t = first_of(&q->tickets.waiting))) {
+        const bool has_expired = now_us >= expiry_of(c, t, now_us);
+        if (!has_expired && q->running_bytes >= q->window_bytes)
+            break;
+        list_remove(&t->ticket.link);
+        if (has_expired)
+            expire(c, t, now_us);
+        else
+            admit(t, now_us);
+        co_signal(e, &t->ticket.changed);
+    }
+    if (t && t != first)
+        co_signal(e, &t->ticket.changed);
+}
+
+static void co_fn await_turn(const coordinator *c, const request *rq, write_ticket *t)
 {
     env *e = rq->env;
-    const int64_t mark_us = request_begin_wait(rq);
-    REACHED("a large write waits for admission");
-    TRACE(rq, "Waiting for the admission of a large write");
-    while (!t->is_admitted && env_mono_us(e) < until_us) {
-        const bool is_first = first_of(&q->waiting) == t;
-        co_wait(e, &t->changed, is_first ? MIN(until_us, stuck_at_us(q)) : until_us);
-        admit_waiters(q, e);
+    write_queue *q = t->queue;
+    memory_account *connection = account_ref(rq->account->connection);
+    REACHED("a write waits for its window");
+    TRACE(rq, "Waiting for the admission of a write");
+    connection->queued_writes++;
+    while (t->state == TICKET_WAITING) {
+        ticket_wait(&q->tickets, &t->ticket, e, expiry_of(c, t, env_mono_us(e)));
+        advance(c, q, e);
+        if (t->state == TICKET_WAITING && env_mono_us(e) >= expiry_of(c, t, env_mono_us(e))) {
+            list_remove(&t->ticket.link); /* it had waited longer elsewhere than those before it */
+            expire(c, t, env_mono_us(e));
+        }
     }
-    if (!t->is_admitted)
-        admit(q, e, t);
-    wake_first_waiter(q, e);
-    request_end_wait(rq, mark_us);
+    connection->queued_writes--;
+    account_unref(connection);
 }
 
-void co_fn write_queue_enter(coordinator *c, const request *rq, const write_request *w, size_t size,
-                             write_ticket *t)
+int co_fn write_queue_enter(coordinator *c, request *rq, const write_request *w, size_t size,
+                            write_ticket *t)
 {
-    const unsigned flow = flow_of(&w->mutations[0]->table, w->cl, false);
-    write_queue *q = &c->write_queues[rq->env->worker * FLOWS + flow];
-    *t = (write_ticket){.queue = q, .bytes = size};
-    co_event_init(&t->changed);
-    list_push(&q->waiting, &t->link);
-    admit_waiters(q, rq->env);
-    if (!t->is_admitted)
-        await_admission(q, rq, t,
-                        coordinator_deadline(rq, WAIT_MAX_TIMEOUTS * c->timeouts.write_us));
+    const bool is_large = size >= LARGE_WRITE_BYTES;
+    init_ticket(c, rq, flow_of(&w->mutations[0]->table, w->cl, is_large), t);
+    t->is_large = is_large;
+    t->bytes = size + MESSAGE_BYTES;
+    ticket_enqueue(&t->queue->tickets, &t->ticket);
+    advance(c, t->queue, rq->env);
+    if (t->state == TICKET_WAITING)
+        await_turn(c, rq, t);
+    if (t->state == TICKET_EXPIRED)
+        return refuse(c, rq, t, w->cl);
+    const int r = begin(c, rq, t);
+    if (r < 0)
+        write_queue_leave(c, rq, t, r);
+    return r;
 }
 
-/* After a write that has succeeded. In one round of writes the window can halve or grow by half. */
-static void adapt_window(write_queue *q, size_t size, int64_t took_us, int64_t timeout_us)
+/* After a write that has succeeded. The window grows only while it holds writes back, and at most
+ * doubles in one round of them. */
+static void adapt_window(const write_ticket *t, int64_t now_us, int64_t timeout_us)
 {
-    q->usual_us = (q->usual_us * (USUAL_SAMPLES - 1) + took_us) / USUAL_SAMPLES;
-    if (took_us > timeout_us / SLOW_PART)
-        q->window_bytes -= MIN(size / 2, q->window_bytes - WINDOW_MIN_BYTES);
-    else if (!list_empty(&q->waiting))
-        q->window_bytes = MIN(q->window_bytes + size / 2, WINDOW_MAX_BYTES);
+    write_queue *q = t->queue;
+    const int64_t took_us = ticket_note_success(&q->tickets, &t->ticket, now_us) + 1;
+    const double per_timeout = (double)t->window_bytes * (double)timeout_us / (double)took_us;
+    const double share = t->is_large ? LARGE_WRITES_DELAY_SHARE : SMALL_WRITES_DELAY_SHARE;
+    const double fit = MAX(DELAY_SHARE * per_timeout, MIN(share * per_timeout, SMALL_WINDOW_BYTES));
+    const size_t goal = (size_t)MIN(fit + SPARE_BYTES, WINDOW_MAX_BYTES);
+    if (fit >= (double)t->window_bytes)
+        q->shrinks_from_us = now_us + TIMELY_US;
+    if (goal > q->window_bytes && !list_empty(&q->tickets.waiting))
+        q->window_bytes = MIN(q->window_bytes + t->bytes, goal);
+    else if (goal < q->window_bytes && now_us >= q->shrinks_from_us)
+        q->window_bytes = goal;
 }
 
 void write_queue_leave(coordinator *c, const request *rq, write_ticket *t, int result)
 {
-    write_queue *q = t->queue;
     if (result == 0)
-        adapt_window(q, t->bytes, env_mono_us(rq->env) - t->began_us, c->timeouts.write_us);
-    if (!list_empty(&t->link))
-        stop_counting(q, t);
-    admit_waiters(q, rq->env);
-    wake_first_waiter(q, rq->env);
+        adapt_window(t, env_mono_us(rq->env), c->timeouts.write_us);
+    stop_counting(t);
+    if (!list_empty(&t->queue->tickets.waiting))
+        advance(c, t->queue, rq->env);
 }

@@ -1,38 +1,66 @@
-/* write_queue.h: limits the bytes of large writes that a worker has sent and that are not answered.
+/* write_queue.h: decides when a client's write starts, and refuses one that has waited too long.
  *
- * Without the limit, a client with many large writes in flight fills the connections between the
- * nodes. Its own writes then time out there, and so do the small ones of other clients behind them.
- * So large writes wait here in the order of their arrival, before their timeout begins.
+ * The window. In a ring, a worker limits the bytes of the writes that it has sent and that are not
+ * answered. Otherwise an overload would wait on the connections between the nodes, where writes can
+ * no longer be refused, and delay all other requests. Further writes wait here in order.
  *
- * The limit is a window, which grows while it holds writes back and they end soon, and shrinks
- * while they are slow. A write that takes far longer than the others waits for something else, such
- * as a frozen replica, and no longer counts.
+ * Each write that succeeds shows the rate at which its window drains (Little's law). The window
+ * follows what drains within a part of the write timeout. It shrinks only while all writes are
+ * slow, so those that need one slow replica do not hold up the rest. A write that is stuck
+ * (runtime/ticket_queue.h) no longer counts.
+ *
+ * The limit. A write has one clock from its arrival: on its connection, while it waits for memory,
+ * and here. At native_transport_timeout it is refused. That starts shedding, in which the limit is
+ * so short that an admitted write can be answered within the write timeout of its arrival. Shedding
+ * ends when no write has been refused for a write timeout. So a bulk load is only slowed, and an
+ * application that retries recovers from a burst. With cql_start_time: QUEUE, the short limit
+ * always applies. A write that has waited for a while is dropped if its client has left, and
+ * clients that leave again and again start shedding too.
+ *
+ * Only the first write of a request can be refused, so a refused request has had no effect.
  *
  * Owner:  the coordinator has a queue for each worker and flow (request/flow.h), so a load that
- *         needs a slow replica holds up no other. Thread: the request's worker.
+ *         needs a slow replica holds up no other, and small writes pass large ones.
+ * Thread: the request's worker.
+ * Errors: ERR_OVERLOADED; ERR_WRITE_TIMEOUT at the deadline of USING TIMEOUT.
  */
 #pragma once
 #include "coordinator/internal.h"
-
-enum { LARGE_WRITE_BYTES = 16 << 10 };
+#include "runtime/ticket_queue.h"
 
 typedef struct write_queue write_queue;
 
+typedef enum ticket_state { TICKET_WAITING, TICKET_ADMITTED, TICKET_EXPIRED } ticket_state;
+
 /* A write's place in the queue, and then in the window. It lives on the caller's stack. */
 typedef struct write_ticket {
+    ticket ticket;
     write_queue *queue;
-    list link;
+    ticket_state state;
+    bool is_large;
+    bool may_be_shed; /* it can be refused, and has no timeout of its own */
     size_t bytes;
-    int64_t began_us; /* when it was admitted */
-    bool is_admitted;
-    co_event changed;
+    size_t window_bytes;           /* in use once it was admitted, with its own */
+    int64_t arrived_us, expiry_us; /* the second is without shedding */
 } write_ticket;
 
 /* Returns an array, which free() releases. */
 write_queue *write_queues_new(const env *home);
 
-/* These two surround a client's write of at least LARGE_WRITE_BYTES. The first never fails: a write
- * goes on after a few write timeouts, or at the deadline that its client has chosen. */
-void co_fn write_queue_enter(coordinator *c, const request *rq, const write_request *w, size_t size,
-                             write_ticket *t);
+/* These two surround a client's write of `size` bytes in a ring. After an error, do not leave. */
+int co_fn write_queue_enter(coordinator *c, request *rq, const write_request *w, size_t size,
+                            write_ticket *t);
 void write_queue_leave(coordinator *c, const request *rq, write_ticket *t, int result);
+
+int co_fn write_queue_pass_slow(coordinator *c, request *rq, const uuid *table, consistency cl);
+/* Applies only the limit, to a write that has no window: on a single node, or by Paxos. */
+static inline int co_fn write_queue_pass(coordinator *c, request *rq, const uuid *table,
+                                         consistency cl)
+{
+    if (!rq->work)
+        return 0;
+    if (__builtin_expect(rq->work->limit.queued_us, 0))
+        return write_queue_pass_slow(c, rq, table, cl);
+    rq->work->limit.has_begun = true;
+    return 0;
+}

@@ -37,6 +37,7 @@ void coordinator_limit_request(coordinator *c, const request *rq, limited_reques
     if (!rq->work)
         return;
     rq->work->limit.only_reads = kind != LIMITED_WRITE;
+    rq->work->limit.queue_timeout_us = c->queue_timeout_us;
     rq->work->limit.waited_us = kind != LIMITED_WRITE ? rq->work->limit.queued_us : 0;
     rq->work->limit.timeout_us = kind == LIMITED_WRITE  ? c->timeouts.write_us
                                  : kind == LIMITED_READ ? c->timeouts.read_us

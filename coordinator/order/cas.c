@@ -2,6 +2,7 @@
 #include "base/must.h"
 #include "coordinator/admit/admit.h"
 #include "coordinator/admit/rate_limiter.h"
+#include "coordinator/admit/write_queue.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/order/capture.h"
 #include "coordinator/order/group.h"
@@ -262,13 +263,16 @@ static int co_fn cas_with_lock(coordinator *c, request *rq, const cas_request *q
 int co_fn coordinate_cas(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
 {
     int64_t start_ns = env_tick_ns(rq->env);
+    int r = write_queue_pass(c, rq, &q->table->id, q->serial);
+    if (r < 0)
+        return r;
     cas_request own = *q;
     if (table_is_transactional(q->table)) /* a local quorum would miss transactions */
         own.serial = CL_SERIAL;
     request throttled = *rq;
     if (is_alone(c, rq)) /* in a ring, the statements of a partition share their rounds */
         storage_pause(c->storage, &throttled);
-    int r = cas_with_lock(c, &throttled, &own, ret_applied);
+    r = cas_with_lock(c, &throttled, &own, ret_applied);
     latency_add(c, rq->env, REQUEST_CAS, (env_tick_ns(rq->env) - start_ns) / 1000);
     return r;
 }

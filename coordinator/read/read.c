@@ -41,7 +41,8 @@ static int co_fn read_only_here(coordinator *c, request *rq, const read_request 
         work_add_read(rq, *ret);
         work_add_time(rq, (*ret)->took_ns);
     }
-    if (r == ERR_TIMEOUT || (r == 0 && coordinator_is_overdue(rq)))
+    if (r == ERR_TIMEOUT || (r == 0 && coordinator_is_overdue(rq)) ||
+        (r == ERR_OVERLOADED && env_mono_us(rq->env) >= request_wait_deadline(rq)))
         return time_out(rq, q->cl);
     if (r == ERR_IO || r == ERR_CORRUPT)
         return coordinator_failure_here(c, rq, r, &(answer_count){q->cl, 0, 1, 1});
@@ -95,11 +96,6 @@ static int co_fn read_replicas(coordinator *c, request *rq, const read_request *
 
 /* ---- admit ---- */
 
-static unsigned count_refusals(const request *rq)
-{
-    return rq->account ? atomic_load_explicit(&rq->account->refusals, memory_order_relaxed) : 0;
-}
-
 /* After an attempt that ended with r and began at mark_us: returns 0 once the next one may begin.
  */
 __attribute__((cold)) static int co_fn await_next_attempt(coordinator *c, request *rq,
@@ -124,11 +120,10 @@ int co_fn read_admitted(coordinator *c, request *rq, const read_request *asked, 
     const bool is_queued = read_queue_applies(rq);
     int r = is_queued && read_queue_enter(c, rq, q) < 0 ? time_out(rq, q->cl) : 0;
     while (r == 0) {
-        const unsigned refusals = count_refusals(rq);
         const int64_t mark_us = request_begin_wait(rq);
         q = asked->command->index.next ? read_choose_index(c, rq, asked) : asked;
         r = read_replicas(c, rq, q, ret);
-        if (r == 0 || (r < 0 && (r == ERR_TOO_LARGE || count_refusals(rq) == refusals)))
+        if (r != RING_CHANGED && r != ERR_NEEDS_MEMORY)
             break;
         r = await_next_attempt(c, rq, q, r, mark_us);
     }

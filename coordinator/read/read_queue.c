@@ -6,26 +6,24 @@
 #include "base/hash.h"
 #include "base/must.h"
 #include "coordinator/request/flow.h"
+#include "runtime/memory_line.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
 enum {
     WINDOW_MAX_BYTES = 16 << 20, /* more reads at a time would only delay each other */
     FIRST_USUAL_BYTES = 1 << 20,
-    SLOW_PART = 8,     /* of its timeout: a read that runs longer has had too much company */
-    USUAL_SAMPLES = 8, /* the length of the moving average */
+    SLOW_PART = 8, /* of its timeout: a read that runs longer has had too much company */
     SLOTS_MIN = 4,
-    STUCK_FACTOR = 8, /* times the usual duration: such a read waits for something else */
-    USUAL_MIN_US = 2500,
-    FIRST_USUAL_US = 25000,
     KNOWN_LARGE = 2048,
     LONG_REQUEST_BYTES = 1 << 20, /* a request that has read as much, and goes on, is long */
-    POLL_US = 2000,               /* other workers and slow clients free memory without a signal */
 };
 
 struct read_queue {
-    list waiting; /* of read_admission */
-    list holders; /* of the slots, the oldest first */
+    env *env;
+    memory_waiter line; /* the queue's entry, while `lacking` is not 0 */
+    unsigned lacking;   /* waiting requests that lack memory */
+    ticket_queue tickets; /* of read_admission; those that run hold the slots */
     unsigned slots;
     unsigned running; /* requests that hold a slot */
     unsigned early;   /* those of them that are ADMISSION_EARLY */
@@ -34,18 +32,19 @@ struct read_queue {
         unsigned waiting, admitted;
     } flows[FLOWS];
     size_t usual_bytes;                /* what recent large reads have held at their end */
-    int64_t usual_us;                  /* and how long the successful ones have run */
     uint32_t known_large[KNOWN_LARGE]; /* hashes of reads that were too large for their cap */
 } __attribute__((aligned(64)));
+
+static bool retry_waiters(memory_waiter *w);
 
 read_queue *read_queues_new(const env *home)
 {
     read_queue *all = xzalloc_apart(home->workers * sizeof *all);
     for (unsigned i = 0; i < home->workers; i++) {
-        list_init(&all[i].waiting);
-        list_init(&all[i].holders);
+        all[i].env = home->peers[i];
+        all[i].line.retry = retry_waiters;
+        ticket_queue_init(&all[i].tickets);
         all[i].slots = SLOTS_MIN;
-        all[i].usual_us = FIRST_USUAL_US;
         all[i].usual_bytes = FIRST_USUAL_BYTES;
     }
     return all;
@@ -73,16 +72,21 @@ static void count_in_flow(read_queue *q, const read_admission *t, int waiting, i
     q->starved += is_starved(f);
 }
 
+static read_admission *admission_of(list *link)
+{
+    return container_of(link, read_admission, ticket.link);
+}
+
 static void take_slot(read_queue *q, read_admission *t)
 {
-    list_push(&q->holders, &t->link);
+    ticket_begin(&q->tickets, &t->ticket, env_mono_us(q->env));
     q->running++;
     q->early += t->state == ADMISSION_EARLY;
 }
 
 static void return_slot(read_queue *q, read_admission *t)
 {
-    list_remove(&t->link);
+    list_remove(&t->ticket.link);
     q->running--;
     q->early -= t->state == ADMISSION_EARLY;
     if (t->state != ADMISSION_GRANTED)
@@ -91,28 +95,16 @@ static void return_slot(read_queue *q, read_admission *t)
     count_in_flow(q, t, 0, -1);
 }
 
-/* In an overload all reads are slow. One that is far slower than the others waits for a silent
- * replica or a disk, and goes on without its slot. */
-static void reclaim_slots(read_queue *q, int64_t now_us)
-{
-    while (!list_empty(&q->holders)) {
-        read_admission *t = container_of(q->holders.next, read_admission, link);
-        if (now_us - t->began_us < STUCK_FACTOR * MAX(q->usual_us, USUAL_MIN_US))
-            return;
-        return_slot(q, t);
-    }
-}
-
 /* After a large read that has succeeded. The slots follow the memory that such reads take, and grow
  * by one at a time while they end soon. */
 static void adapt_slots(read_queue *q, const request *rq, size_t bytes)
 {
-    const int64_t took_us = env_mono_us(rq->env) - rq->work->admission.began_us;
+    const int64_t took_us =
+        ticket_note_success(&q->tickets, &rq->work->admission.ticket, env_mono_us(rq->env));
     const bool was_slow = took_us > rq->work->limit.timeout_us / SLOW_PART;
     const unsigned wanted =
         was_slow ? q->slots - 1 : q->slots + (q->early >= q->slots / 2 || q->running >= q->slots);
-    q->usual_bytes = (q->usual_bytes * (USUAL_SAMPLES - 1) + bytes) / USUAL_SAMPLES;
-    q->usual_us = (q->usual_us * (USUAL_SAMPLES - 1) + took_us) / USUAL_SAMPLES;
+    q->usual_bytes = (q->usual_bytes * (TICKET_SAMPLES - 1) + bytes) / TICKET_SAMPLES;
     q->slots = (unsigned)MAX(MIN(wanted, window_bytes(rq) / q->usual_bytes), SLOTS_MIN);
 }
 
@@ -120,14 +112,14 @@ static void adapt_slots(read_queue *q, const request *rq, size_t bytes)
 static int64_t give_up_us(const request *rq)
 {
     const int64_t deadline = request_wait_deadline(rq);
-    return deadline - (deadline - request_begin_wait(rq)) / 4;
+    return deadline - (deadline - env_mono_us(rq->env) + rq->work->limit.waited_us) / 4;
 }
 
 /* A scan is seldom small, so it may take any free slot. */
 static bool may_start_early(const read_queue *q, const request *rq, const read_command *cmd)
 {
     return q->running < q->slots && (q->early < q->slots / 2 || !cmd->key.p) &&
-           list_empty(&q->waiting) &&
+           list_empty(&q->tickets.waiting) &&
            !atomic_load_explicit(&rq->account->budget->waiting, memory_order_relaxed) &&
            (!rq->work->limit.waited_us || env_mono_us(rq->env) < give_up_us(rq));
 }
@@ -166,54 +158,77 @@ static bool is_known_large(read_queue *q, const read_command *cmd)
 
 /* ---- the queue ---- */
 
-static void set_lacks_memory(read_admission *t, bool lacks)
+static void set_lacks_memory(read_queue *q, read_admission *t, bool lacks)
 {
-    if (t->lacks_memory != lacks)
-        account_count_waiter(t->account, lacks ? 1 : -1);
+    if (t->lacks_memory == lacks)
+        return;
     t->lacks_memory = lacks;
+    account_count_waiter(t->account, lacks ? 1 : -1);
+    if (lacks && q->lacking++ == 0) {
+        memory_line_join(q->env, t->account->budget, &q->line);
+    } else if (!lacks && --q->lacking == 0) {
+        memory_waiter_excuse(q->env, &q->line, false);
+        memory_line_leave(q->env, &q->line);
+    }
 }
 
 static read_admission *first_waiter(const read_queue *q)
 {
-    return list_empty(&q->waiting) ? NULL : container_of(q->waiting.next, read_admission, link);
+    return list_empty(&q->tickets.waiting) ? NULL : admission_of(q->tickets.waiting.next);
 }
 
-/* Wakes the request, and its successor if that has to take over the polling. */
+/* Wakes the request, and the first waiter, which sets the timer for the slots anew. */
 static void dequeue(read_queue *q, env *e, read_admission *t, admission_state next)
 {
-    const bool was_first = first_waiter(q) == t;
-    list_remove(&t->link);
-    set_lacks_memory(t, false);
+    list_remove(&t->ticket.link);
+    set_lacks_memory(q, t, false);
     count_in_flow(q, t, -1, next == ADMISSION_GRANTED);
     t->state = next;
-    t->began_us = env_mono_us(e);
     if (next == ADMISSION_GRANTED)
         take_slot(q, t);
-    co_signal(e, &t->changed);
-    if (was_first && first_waiter(q))
-        co_signal(e, &first_waiter(q)->changed);
+    co_signal(e, &t->ticket.changed);
+    if (first_waiter(q))
+        co_signal(e, &first_waiter(q)->ticket.changed);
 }
 
 /* Gives the free slots to the first requests whose memory is available. A flow that has no slot
- * gets one more. */
+ * gets one more. If slots stay free because unsent answers hold the memory, the wait is excused. */
 static void admit_waiters(read_queue *q, env *e)
 {
-    reclaim_slots(q, env_mono_us(e));
-    for (list *l = q->waiting.next; l != &q->waiting && (q->running < q->slots || q->starved);) {
-        read_admission *t = container_of(l, read_admission, link);
+    bool awaits_readers = false;
+    while (env_mono_us(e) >= ticket_stuck_at_us(&q->tickets))
+        return_slot(q, admission_of(q->tickets.running.next));
+    for (list *l = q->tickets.waiting.next;
+         l != &q->tickets.waiting && (q->running < q->slots || q->starved);) {
+        read_admission *t = admission_of(l);
         memory_account *a = t->account;
         l = l->next;
         if (q->running >= q->slots && q->flows[t->flow].admitted)
             continue;
         const bool has_share =
             account_fits(a, t->bytes) || !a->budget->reserve_taken || a->has_reserve;
-        set_lacks_memory(t, !has_share || !account_promise(a, t->bytes));
-        if (!has_share)
-            continue;
-        if (t->lacks_memory)
+        set_lacks_memory(q, t, !has_share || !account_promise(a, t->bytes));
+        awaits_readers |= t->lacks_memory && account_awaits_readers(a);
+        if (!t->lacks_memory)
+            dequeue(q, e, t, ADMISSION_GRANTED);
+        else if (has_share && !a->budget->reserve_turn)
             break; /* the process is at its ceiling, which holds for the others too */
-        dequeue(q, e, t, ADMISSION_GRANTED);
     }
+    memory_waiter_excuse(e, &q->line, awaits_readers && q->running < q->slots);
+}
+
+/* The admitted reads have their promises, so the line can go on. */
+static bool retry_waiters(memory_waiter *w)
+{
+    read_queue *q = container_of(w, read_queue, line);
+    admit_waiters(q, q->env);
+    return false;
+}
+
+/* For how long the queue's waits have been excused in all. */
+static int64_t excused_us(read_queue *q)
+{
+    return memory_waiter_excuse(q->env, &q->line, q->line.excused_since_us);
 }
 
 /* A few very large reads must not make every other one wait for as much memory. The holder of the
@@ -228,24 +243,31 @@ static void enqueue(read_queue *q, const request *rq, read_admission *t)
     t->bytes = goal > held ? goal - held : 0;
     t->account = a;
     t->state = ADMISSION_WAITING;
+    t->excused_us = excused_us(q);
     account_set_cap(a, 0);
-    co_event_init(&t->changed);
-    list_push(&q->waiting, &t->link);
+    ticket_enqueue(&q->tickets, &t->ticket);
     count_in_flow(q, t, 1, 0);
     if (a->has_reserve)
         dequeue(q, rq->env, t, ADMISSION_GRANTED);
     admit_waiters(q, rq->env);
 }
 
+/* The first waiter also wakes for what gives no signal: a read that gets stuck, and the ceiling. */
 static void co_fn await_slot(read_queue *q, const request *rq, read_admission *t)
 {
     env *e = rq->env;
-    const int64_t mark_us = request_begin_wait(rq), until_us = give_up_us(rq);
-    while (t->state == ADMISSION_WAITING && env_mono_us(e) < until_us) {
-        const bool polls = first_waiter(q) == t;
-        co_wait(e, &t->changed, polls ? MIN(until_us, env_mono_us(e) + POLL_US) : until_us);
-        if (polls)
+    const int64_t mark_us = request_begin_wait(rq);
+    const int64_t give_up_by_clock_us = give_up_us(rq) - rq->account->excused_us;
+    while (t->state == ADMISSION_WAITING) {
+        int64_t until_us = MIN(give_up_by_clock_us + rq->account->excused_us, rq->deadline);
+        if (env_mono_us(e) >= until_us)
+            break;
+        if (first_waiter(q) == t && q->lacking)
+            until_us = MIN(until_us, memory_line_recheck_us(e, rq->account->budget));
+        if (ticket_wait(&q->tickets, &t->ticket, e, until_us) < 0 && first_waiter(q) == t)
             admit_waiters(q, e);
+        request_excuse_wait(rq, excused_us(q) - t->excused_us);
+        t->excused_us = excused_us(q);
     }
     if (t->state == ADMISSION_WAITING)
         dequeue(q, e, t, ADMISSION_EXPIRED);
@@ -291,7 +313,6 @@ int co_fn read_queue_enter(coordinator *c, const request *rq, const read_request
             may_start_early(q, rq, cmd) && !SURPRISE("a read starts without a slot");
         t->state = is_early ? ADMISSION_EARLY : ADMISSION_CAPPED;
         t->held_before = a->held;
-        t->began_us = env_mono_us(rq->env);
         if (is_early)
             take_slot(q, t);
     }
@@ -321,10 +342,10 @@ void read_queue_leave(coordinator *c, const request *rq)
         adapt_slots(q, rq, a->held - t->held_before);
     if (!is_large && !rq->err->code && t->state == ADMISSION_GRANTED)
         *place_of(q, t->hash) = 0;
-    if (!list_empty(&t->link))
+    if (!list_empty(&t->ticket.link))
         return_slot(q, t);
     if (is_large)
         t->read_bytes += a->held - t->held_before;
-    if (!list_empty(&q->waiting))
+    if (!list_empty(&q->tickets.waiting))
         admit_waiters(q, rq->env);
 }

@@ -12,7 +12,7 @@
  * they run slowly. So an overload waits here, where it costs nothing, and not on the replicas. A
  * request that has used three quarters of its time gives up, because its answer would come too
  * late. One whose connection holds too much memory is passed over, so a slow client delays only
- * itself.
+ * itself. Its wait for memory that unsent answers hold does not count (request_excuse_wait).
  *
  * A read that runs far longer than the others loses its slot, and each flow (request/flow.h) may
  * always run one read. So reads that wait for a frozen replica delay no others, and neither do
@@ -39,6 +39,6 @@ static inline bool read_queue_applies(const request *rq)
  * before. ERR_TIMEOUT: it has given up, and must only leave. */
 int co_fn read_queue_enter(coordinator *c, const request *rq, const read_request *asked);
 void read_queue_leave(coordinator *c, const request *rq);
-/* After the request's account has refused memory: waits until the read can be repeated. Errors:
+/* After an attempt has ended with ERR_NEEDS_MEMORY: waits until the read can be repeated. Errors:
  * ERR_TIMEOUT, and those of request_reserve. */
 int co_fn read_queue_wait(coordinator *c, const request *rq, const read_request *asked);

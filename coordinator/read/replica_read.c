@@ -229,6 +229,8 @@ static int co_fn reading_collect(reading *x, int64_t hurry)
         unsigned received = reading_counted(x, &enough);
         if (enough && first_data(x))
             return 0;
+        if (x->replies->needs_admission)
+            return err_set(x->rq->err, ERR_NEEDS_MEMORY, "%s", err_text(ERR_NEEDS_MEMORY));
         if (env_mono_us(x->rq->env) >= deadline)
             return read_too_few(x, false, received);
         if (x->q->omits_spares && !x->tombstones_failed &&

@@ -174,6 +174,11 @@ void gather_time(const gather_reply *r)
                      env_mono_us(g->env) - r->asked_us);
 }
 
+static bool is_reading(verb v)
+{
+    return v == VERB_READ || v == VERB_READ_HASH || v == VERB_RANGE_READ;
+}
+
 static bool is_writing(verb v)
 {
     return v == VERB_MUTATION || v == VERB_PAXOS_PREPARE || v == VERB_PAXOS_PROPOSE;
@@ -202,10 +207,7 @@ static void reply_arrived(gather_reply *r, int code)
     gather *g = r->of;
     must_be(g, GATHER_MAGIC);
     r->code = code;
-    if (code == ERR_OVERLOADED && r->is_capped && !g->left) {
-        g->needs_admission = true;
-        g->memory.account->refusals++;
-    }
+    g->needs_admission |= code == ERR_NEEDS_MEMORY && is_reading(r->verb);
     proximity_note_ended(current_proximity(g->c, g->env), g->ring, r->endpoint);
     if (is_watched(r))
         proximity_end_write(current_proximity(g->c, g->env), g->ring, r->endpoint, r->asked_us,
@@ -223,18 +225,18 @@ static void reply_arrived(gather_reply *r, int code)
         gather_free(g);
 }
 
-/* Rows are copied once more by the reader. coordinate_read repeats a read that this has failed. */
+/* Rows are copied once more by the reader. */
 static bool has_room_for(const gather_reply *r, bytes body)
 {
     bool rows = r->verb == VERB_READ || r->verb == VERB_RANGE_READ;
-    return !rows || account_try(r->of->memory.account, 2 * body.n);
+    return !rows || account_try_overdraft(r->of->memory.account, 2 * body.n);
 }
 
-/* A slow replica keeps the gather alive, but must not keep the memory of the other promises. */
+/* A slow replica keeps the gather alive, but must not keep the memory of the other answers. */
 static void keep_body(gather_reply *r, bytes body)
 {
     gather *g = r->of;
-    if (r->verb != VERB_PAXOS_PREPARE || body.n <= ACCOUNT_ALLOWANCE) {
+    if (body.n <= ACCOUNT_ALLOWANCE) {
         r->body = arena_copy(&g->memory, body);
     } else if (!g->left) {
         memory_account *outer = account_enter(g->memory.account);
@@ -251,8 +253,9 @@ static void on_reply(message_wait *w, int result, bytes body, const err_info *er
         result = ERR_CLOSED;
     if (result == 0)
         TRACE(r->of, "Processing response from /%s", address_of(r->of, r->endpoint));
-    if (result == 0 && !r->of->left && !has_room_for(r, body))
-        result = ERR_OVERLOADED;
+    if (result == 0 ? !r->of->left && !has_room_for(r, body)
+                    : result == ERR_OVERLOADED && r->is_capped)
+        result = ERR_NEEDS_MEMORY;
     if (result == 0 && !r->of->left)
         keep_body(r, body);
     reply_arrived(r, result);
@@ -357,11 +360,6 @@ static void begin_watch(const gather_reply *r)
     const gather *g = r->of;
     if (is_watched(r))
         proximity_begin_write(current_proximity(g->c, g->env), g->ring, r->endpoint, r->asked_us);
-}
-
-static bool is_reading(verb v)
-{
-    return v == VERB_READ || v == VERB_READ_HASH || v == VERB_RANGE_READ;
 }
 
 /* If this node lags far behind the other replicas, it misses writes like a peer whose send queue is

@@ -11,7 +11,8 @@
  * replica that responds with an error is not asked again.
  *
  * While the request's account has a cap, so have the reads that it asks for. If one of them is too
- * large, the gather ends at once, and the account counts a refusal (read/read_queue.h).
+ * large, the gather ends at once with `needs_admission` (read/read_queue.h). It also ends
+ * like that if an answer does not even fit into the budget's overdraft.
  *
  * Owner:   the caller, until gather_leave. Thread: one worker. Suspend: functions marked co_fn.
  */
@@ -60,7 +61,7 @@ typedef struct gather {
     void (*settled)(struct gather *g); /* NULL at first; must not suspend */
     void *settled_arg;                 /* in the gather's memory; NULL at first */
     bool repeated;                     /* a replica may have got its request twice */
-    bool needs_admission;              /* a capped read was too large */
+    bool needs_admission;              /* a read was too large for its memory */
     bool left;                         /* the caller has left */
     int64_t retry_until_us; /* a long USING TIMEOUT must not delay a drain for a dead node */
     int64_t again_us;       /* when the lost ones are retried */
@@ -70,7 +71,7 @@ typedef struct gather {
     gather_reply **replies; /* in the order asked */
     /* Holds the gather and all its data, and a reference to the request's account. */
     arena memory;
-    arena large;        /* of large responses to Paxos, until the caller leaves */
+    arena large;        /* of large responses, until the caller leaves */
     arena here;         /* of this node's answer */
     err_info *why_here; /* why this node failed, if it did */
 } gather;

@@ -170,7 +170,8 @@ void replica_apply_thresholds(coordinator *c, request *rq, read_command *cmd)
 /* Whether a read has ended at its deadline or its cap. Its coordinator deals with that. */
 static bool is_shed(const request *rq, int r)
 {
-    return rq->is_replica_read && (r == ERR_TIMEOUT || r == ERR_OVERLOADED);
+    return rq->is_replica_read &&
+           (r == ERR_TIMEOUT || r == ERR_OVERLOADED || r == ERR_NEEDS_MEMORY);
 }
 
 static void log_failure(coordinator *c, const request *rq, const read_command *cmd, int r)

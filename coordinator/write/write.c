@@ -1,7 +1,7 @@
 /* The path of a write without a condition. It passes three stages, each of which calls only
  * downward (docs/internals/life-of-a-write.md):
  *
- *     admit/      checks sizes, constraints and rate limits, and queues large writes.
+ *     admit/      checks sizes, constraints and rate limits, and lets it wait for its turn.
  *     order/      orders it among other writes: by timestamp, at a counter's leader, or by Paxos.
  *     replicate/  sends it to the replicas.
  */
@@ -29,22 +29,28 @@ static inline int co_fn order_write(coordinator *c, request *rq, const write_req
     return w->kind == WRITE_COUNTER ? counter_write(c, rq, w) : plain_write(c, rq, w, NULL);
 }
 
-__attribute__((noinline)) static int co_fn order_large_write(coordinator *c, request *rq,
-                                                             const write_request *w, size_t size)
+__attribute__((noinline)) static int co_fn order_in_window(coordinator *c, request *rq,
+                                                           const write_request *w, size_t size)
 {
     write_ticket ticket;
-    write_queue_enter(c, rq, w, size, &ticket);
-    const int r = order_write(c, rq, w);
+    int r = write_queue_enter(c, rq, w, size, &ticket);
+    if (r < 0)
+        return r;
+    r = order_write(c, rq, w);
     write_queue_leave(c, rq, &ticket, r);
     return r;
 }
 
-/* For a write that has passed its checks, and is not a transaction. A single node sends nothing. */
+/* For a write that has passed its checks, and is not a transaction. An internal one has no size,
+ * and does not wait. A single node sends nothing, so it needs no window. */
 static inline int co_fn order_and_count(coordinator *c, request *rq, const write_request *w,
                                         size_t size, int64_t start_ns)
 {
-    const bool is_queued = size >= LARGE_WRITE_BYTES && current_ring(c, rq->env)->n_endpoints > 1;
-    int r = is_queued ? order_large_write(c, rq, w, size) : order_write(c, rq, w);
+    int r = 0;
+    if (size && current_ring(c, rq->env)->n_endpoints > 1)
+        r = order_in_window(c, rq, w, size);
+    else if (!size || (r = write_queue_pass(c, rq, &w->mutations[0]->table, w->cl)) == 0)
+        r = order_write(c, rq, w);
     latency_add_write(c, rq, w, start_ns);
     return r;
 }

@@ -1,14 +1,8 @@
 #include "server/clients/client_io.h"
 
-#include <sys/param.h>
-
-#include "coordinator/timeouts.h"
-
 enum {
-    STALL_BYTES_PER_S = 25 << 10,
+    STALL_BYTES = 250 << 10,
     STALL_US = 10000000,
-    MUCH_BYTES = 1 << 20,
-    BLOCKING_MIN_US = 1000000,
     CHECK_US = 250000,
     PROMPT_US = 1000, /* the kernel takes an answer within this time unless its buffer is full */
     CONNECTION_INPUT = 128 << 10, /* the most that a stream buffers unless it is limited */
@@ -30,32 +24,17 @@ void co_fn client_io_end(connection *c)
     worker_remove(c->worker, c);
 }
 
-/* How long a connection that holds much may keep others waiting. */
-static int64_t blocking_limit_us(const connection *c)
-{
-    return MAX(coordinator_timeout_us(c->worker->node->coordinator, "read") / 3, BLOCKING_MIN_US);
-}
-
-/* Moves the mark if enough bytes have followed it. Returns whether it is limit_us old. */
-static bool has_stopped(progress_mark *m, int64_t now_us, uint64_t moved, int64_t limit_us)
-{
-    if (!m->at_us || moved - m->bytes >= (uint64_t)limit_us * STALL_BYTES_PER_S / 1000000)
-        *m = (progress_mark){now_us, moved};
-    return now_us - m->at_us >= limit_us;
-}
-
-/* Logs why the connection has to be closed, if it has to. */
+/* Whether a transfer has moved almost nothing for STALL_US, and others wait for memory. Logs why
+ * the connection has to be closed then. */
 static bool is_stalled(const connection *c, transfer *t, uint64_t moved, const char *what)
 {
     env *e = c->worker->env;
     const int64_t now_us = env_mono_us(e);
-    const bool is_awaited = c->account->budget->waiting > c->account->waiting;
-    const bool is_old = has_stopped(&t->last, now_us, moved, STALL_US);
-    if (!is_awaited || account_connection_bytes(c->account) < MUCH_BYTES)
-        t->last_while_awaited = (progress_mark){now_us, moved};
-    if (!is_awaited)
-        return false;
-    if (!is_old && !has_stopped(&t->last_while_awaited, now_us, moved, blocking_limit_us(c)))
+    if (!t->advanced_us || moved - t->moved >= STALL_BYTES) {
+        t->advanced_us = now_us;
+        t->moved = moved;
+    }
+    if (now_us - t->advanced_us < STALL_US || c->account->budget->waiting <= c->account->waiting)
         return false;
     log_warn(e->log,
              "Closing the connection of %s: the client stopped %s, and other clients are waiting "
@@ -101,6 +80,7 @@ int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t receiv
 
 static void charge_output(connection *c, size_t unsent)
 {
+    account_count_unsent(c->account, (int64_t)unsent - (int64_t)c->unsent_charged);
     account_resize(c->account, &c->unsent_charged, unsent);
 }
 

@@ -2,8 +2,7 @@
  *
  * Unsent answers are charged to the connection's account. A client may be as slow as it likes until
  * other connections wait for memory. Then a connection that holds memory, and has moved almost
- * nothing for ten seconds, is closed. One that holds much is closed sooner, so that the reads which
- * wait for it can still finish.
+ * nothing for ten seconds, is closed. The reads that wait for it do not time out meanwhile.
  *
  * Thread: the connection's worker.
  * Errors: those of stream_wait and stream_drain; any of them ends the connection.
@@ -28,16 +27,11 @@ int64_t client_idle_deadline(const worker *w);
  * in, or needs no login. */
 int co_fn client_wait(connection *c, size_t n, bool trusted);
 
-typedef struct progress_mark {
-    int64_t at_us;  /* 0: there is none */
-    uint64_t bytes; /* moved until then */
-} progress_mark;
-
 /* The progress of a message or of answers that hold memory. It begins with zeros. */
 typedef struct transfer {
-    memory_account *account;          /* of the request whose message arrives */
-    progress_mark last;               /* when it last advanced */
-    progress_mark last_while_awaited; /* or when others began to wait, if that is later */
+    memory_account *account; /* that the arriving message is charged to */
+    int64_t advanced_us;     /* when it last advanced; 0: it has not begun */
+    uint64_t moved;          /* its bytes until then */
 } transfer;
 /* Waits for n bytes of input, after `received` bytes of the message. */
 int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t received);

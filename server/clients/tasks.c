@@ -27,6 +27,7 @@ task *task_new(connection *c, const char *client)
     t->connection = c;
     t->arena.account->connection = c->account;
     atomic_store_explicit(&t->arena.account->extensions, 0, memory_order_relaxed);
+    atomic_store_explicit(&t->arena.account->excused_us, 0, memory_order_relaxed);
     t->arena.account->for_others = 0;
     t->rq = (request){w->env, &t->arena, &t->err, NO_DEADLINE, client, .account = t->arena.account};
     t->message = BYTES_NULL;
@@ -66,6 +67,8 @@ void task_free(task *t)
     must(t->rq.arena == &t->arena && t->rq.err == &t->err);
     account_enter(NULL);
     tally_add(&w->stats.active, -1);
+    if (__builtin_expect(w->next_start.held, 0) && !tasks_are_too_many(w))
+        co_signal(w->env, &w->has_room);
     list_remove(&t->link);
     arena_reset(&t->arena);
     if (account->held != t->arena.used || account->shared || account->has_reserve ||
@@ -89,15 +92,15 @@ void tasks_done(worker *w)
     w->n_idle_tasks = 0;
 }
 
-/* The first waiter goes on after a few polls, in case the running requests are stalled. */
+/* The first waiter goes on after a short time, in case the running requests are stalled. */
 int64_t co_fn tasks_wait_for_start(worker *w)
 {
-    enum { POLL_US = 1000, POLLS = 5 };
+    enum { PATIENCE_US = 5000 };
     const int64_t began_us = env_mono_us(w->env);
     const int64_t deadline = began_us + coordinator_timeout_us(w->node->coordinator, "read");
     if (co_lock_until(w->env, &w->next_start, deadline) == 0) {
-        for (int i = 0; i < POLLS && tasks_are_too_many(w); i++)
-            env_sleep_us(w->env, POLL_US);
+        if (tasks_are_too_many(w))
+            co_wait(w->env, &w->has_room, env_mono_us(w->env) + PATIENCE_US);
         co_unlock(w->env, &w->next_start);
     }
     return env_mono_us(w->env) - began_us;

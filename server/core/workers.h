@@ -66,6 +66,7 @@ typedef struct worker {
     unsigned suspended;  /* requests that have begun to wait in the current burst (tasks.h) */
     co_mutex next_burst; /* the connections that wait for the next one, in order */
     co_mutex next_start; /* the connections that wait for fewer requests to run, in order */
+    co_event has_room;   /* for the first of them */
     list listeners;      /* connections that registered for events (native/events.c) */
     list connections;    /* of struct connection */
     unsigned receiving;  /* the tasks whose message has not arrived whole */

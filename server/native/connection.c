@@ -6,7 +6,7 @@
 #include "server/clients/admission.h"
 #include "server/native/handoff.h"
 
-enum { PAUSE_US = 2000, OLD_HEADER = 8 };
+enum { OLD_HEADER = 8 };
 
 void native_finish(native_connection *c, size_t at)
 {
@@ -30,6 +30,20 @@ void native_answer_error(native_connection *c, int16_t stream, const err_info *e
     native_finish(c, at);
     tally_add(&c->worker->stats.client_errors[client_error_of(e->code)], 1);
     client_send(&c->base);
+}
+
+/* The probe is the version byte of the next message, or an empty frame. */
+bool native_probe_client(native_connection *c)
+{
+    if (stream_has_ended(c->stream) && !c->streaming && !c->probed) {
+        if (c->checked)
+            checked_put_empty(stream_output(c->stream), c->compression == NATIVE_LZ4);
+        else
+            stream_send_ahead(c->stream, (uint8_t)(c->version | 0x80));
+        stream_kick(c->stream);
+        c->probed = true;
+    }
+    return stream_is_broken(c->stream);
 }
 
 /* Versions 1 and 2 have an 8-byte header with a one-byte stream; the answer is in their form. */
@@ -101,11 +115,24 @@ static int native_check_header(native_connection *c, const native_header *h)
     return r;
 }
 
+/* Whether the client prefers an error to backpressure, and the message with those that are parked
+ * would exceed a limit on data in flight. */
+static bool throws_instead_of_parking(native_connection *c, const native_header *h)
+{
+    return c->throw_on_overload &&
+           native_is_overload(c, h->length + c->parked_memory->held, &c->refused);
+}
+
 /* Starts or parks the whole message at the beginning of the input, or hands it off with those that
- * follow. ERR_OVERLOADED: it has to wait for others. */
-static int take_message(native_connection *c, const native_header *h, bytes in)
+ * follow. If too many bytes are in flight, it only waits until they are fewer. */
+static int co_fn take_message(native_connection *c, const native_header *h, bytes in)
 {
     if (native_parks_writes(c)) {
+        if (throws_instead_of_parking(c, h)) {
+            native_consume(c, NATIVE_HEADER + (size_t)h->length);
+            native_answer_error(c, h->stream, &c->refused);
+            return 0;
+        }
         if (native_park(c, h, in))
             return 0;
     } else if (handoff_is_due(c, NATIVE_HEADER + (size_t)h->length) ||
@@ -120,8 +147,10 @@ static int take_message(native_connection *c, const native_header *h, bytes in)
             c->requests + EXPECTED_ROWS_MAX * (native_look_ahead(c->worker, in) ? 1 : 16);
     }
     bool overload = native_is_overload(c, h->length, &c->refused);
-    if (overload && !c->throw_on_overload)
-        return ERR_OVERLOADED;
+    if (overload && !c->throw_on_overload) {
+        native_wait_for_flight(c, h->length);
+        return 0; /* the input may have moved meanwhile */
+    }
     /* Before the request runs: STARTUP changes the form of the input. */
     native_consume(c, NATIVE_HEADER + (size_t)h->length);
     if (overload) {
@@ -138,12 +167,10 @@ static int take_message(native_connection *c, const native_header *h, bytes in)
 static int co_fn admit_large(native_connection *c, const native_header *h, task *t)
 {
     request rq = t->rq;
-    while (native_parks_writes(c))
-        co_wait(rq.env, &c->settled, NO_DEADLINE);
-    while (native_is_overload(c, h->length, &c->refused)) {
+    if (native_is_overload(c, h->length, &c->refused)) {
         if (c->throw_on_overload)
             return (t->err = c->refused).code;
-        env_sleep_us(rq.env, PAUSE_US);
+        native_wait_for_flight(c, h->length);
     }
     if (c->throw_on_overload)
         rq.deadline = env_mono_us(rq.env);
@@ -154,13 +181,24 @@ static int co_fn admit_large(native_connection *c, const native_header *h, task 
  * refused is answered at once and skipped. */
 static int co_fn take_large_message(native_connection *c, const native_header *h)
 {
-    task *t = task_new(&c->base, c->peer);
+    env *e = c->worker->env;
     native_consume(c, NATIVE_HEADER);
+    const int64_t arrived_us = native_arrived_us(c);
+    if (native_parks_writes(c) && throws_instead_of_parking(c, h)) {
+        native_answer_error(c, h->stream, &c->refused);
+        return native_receive(c, c->base.account, NULL, h->length);
+    }
+    while (native_parks_writes(c) && !native_can_park(c, h->length))
+        native_wait_for_an_end(c);
+    if (native_parks_writes(c))
+        return native_park_large(c, h, arrived_us);
+    task *t = task_new(&c->base, c->peer);
     c->worker->receiving++;
     uint8_t *body = admit_large(c, h, t) == 0 ? arena_alloc(&t->arena, h->length) : NULL;
     if (!body)
         native_answer_error(c, h->stream, &t->err);
-    int r = native_receive(c, t, body, h->length);
+    c->queued_us = client_clock_us(&c->base, e) - arrived_us; /* its transfer is no wait */
+    int r = native_receive(c, t->rq.account, body, h->length);
     c->worker->receiving--;
     t->message = bytes_of(body, h->length);
     if (body && r == 0)
@@ -189,7 +227,7 @@ static int64_t judge_message(native_connection *c, bytes in, native_header *ret)
 
 static bool can_take_message(const native_connection *c)
 {
-    return native_has_room(c) && (!native_parks_writes(c) || native_can_park(c));
+    return native_has_room(c) && (!native_parks_writes(c) || native_can_park(c, 0));
 }
 
 /* Whether there is nothing to do until the next header arrives. */
@@ -200,8 +238,7 @@ static bool is_caught_up(const native_connection *c)
 }
 
 /* Starts every whole message that has arrived. Returns how many bytes of the stream the next one
- * needs (0: it waits for requests in flight), or an error: ERR_OVERLOADED passes, others end the
- * connection. */
+ * needs (0: it waits for requests in flight), or an error that ends the connection. */
 static int64_t co_fn native_take_messages(native_connection *c)
 {
     for (unsigned taken = 1; !c->base.closing && can_take_message(c); taken++) {
@@ -238,16 +275,10 @@ static void co_fn native_run(native_connection *c)
     for (;;) {
         c->looked_ahead = 0;
         int64_t need = native_take_messages(c);
-        if (need == ERR_OVERLOADED) {
-            env_sleep_us(c->worker->env, PAUSE_US);
-            continue;
-        }
         if (need < 0 || c->base.closing)
             return;
-        while (!can_take_message(c)) {
-            native_note_input(c);
-            co_wait(c->worker->env, &c->settled, env_mono_us(c->worker->env) + ARRIVALS_PERIOD_US);
-        }
+        while (!can_take_message(c))
+            native_wait_for_an_end(c);
         if (stream_input(c->stream).n >= (size_t)need)
             continue;
         int r = client_wait(&c->base, (size_t)need, native_is_trusted(c));
@@ -269,14 +300,17 @@ void co_fn native_serve(worker *w, stream *s, client_port port)
     c.of_ip = admission_load(w->node->admission, stream_peer_ip(s));
     c.client.unprepared = &c.unprepared;
     co_event_init(&c.settled);
+    c.throw_on_overload = w->node->config->native_transport_throw_on_overload;
+    native_parked_init(&c);
     list_init(&c.listening);
     co_event_init(&c.turn);
     client_io_begin(w, &c.base, s, port);
     native_run(&c);
     list_remove(&c.listening);
-    while (c.in_flight || c.n_parked)
-        co_wait(w->env, &c.settled, NO_DEADLINE);
+    while (c.in_flight || c.parked.n)
+        native_wait_for_an_end(&c);
     client_io_end(&c.base);
+    native_parked_done(&c);
     buf_done(&c.deferred);
     buf_done(&c.unwrapped);
     buf_done(&c.startup);

@@ -13,6 +13,7 @@
 #include "cql/statement/unprepared_ids.h"
 #include "proto/native/checked.h"
 #include "proto/native/native.h"
+#include "runtime/backlog.h"
 #include "server/clients/client_io.h"
 #include "server/clients/request_load.h"
 #include "server/clients/tasks.h"
@@ -48,8 +49,8 @@ typedef struct native_connection {
     uint64_t last_waiting; /* the number of the last request that suspended without yielding */
     char peer[64];         /* "ip:port" */
     unsigned in_flight;
-    unsigned n_parked; /* whole messages that wait in `parked` (parked_writes.c) */
-    buf parked;
+    backlog parked;                /* parked_writes.c */
+    memory_account *parked_memory; /* it does not reduce the share of the running requests */
     atomic_int large_answers; /* unsent ones, with those of its proxies, which change it too */
     request_load *of_ip;      /* bytes of requests of this client's address */
     bool throw_on_overload, knows_rate_limit_error;
@@ -60,7 +61,7 @@ typedef struct native_connection {
     size_t ended_bytes;               /* of a proxy: the bodies of the requests to report */
     uint64_t request_ns;              /* how long a request runs until it first waits, on average */
     uint64_t stay_until;              /* no worker was idle: ask again at this number of requests */
-    /* For the deadlines of reads. */
+    /* For the clocks of requests. */
     uint64_t consumed; /* bytes of the stream */
     int64_t queued_us; /* how long the request that starts next has waited in the input */
     arrivals arrivals; /* by client_clock_us */
@@ -84,19 +85,26 @@ static inline buf *native_output(native_connection *c)
 }
 /* Appends an ERROR. */
 void native_answer_error(native_connection *c, int16_t stream, const err_info *e);
+/* Whether the client can no longer get an answer. If its input has ended, this sends it output that
+ * changes no message, so that a later call can tell. */
+bool native_probe_client(native_connection *c);
 int native_refuse_before_login(size_t length, err_info *e);
 /* Ends the response that begins at `at`, in the form that was agreed. */
 void native_finish(native_connection *c, size_t at);
 
 /* ---- requests in flight (in_flight.c) ---- */
 /* Whether a request of so many bytes would exceed a limit on data in flight. */
-bool native_is_overload(const native_connection *c, uint32_t bytes, err_info *e);
+bool native_is_overload(const native_connection *c, size_t size, err_info *e);
+/* Waits until it does not. */
+void co_fn native_wait_for_flight(native_connection *c, size_t size);
+/* Waits for `settled`, but at most until the next note of arrivals is due. */
+void co_fn native_wait_for_an_end(native_connection *c);
 /* Whether several requests with so many bytes together stay within those limits. */
 bool native_fits_in_flight(const native_connection *c, uint32_t bytes);
 /* Whether another request may start. If not, one is in flight, and `settled` tells its end. */
 bool native_has_room(const native_connection *c);
-/* Whether so many writes wait for storage or memory that the connection may start no further one.
- * If so, a request is in flight. */
+/* Whether so many writes wait for storage, memory or their window that the connection may start no
+ * further one. If so, a request is in flight. */
 bool native_delays_writes(const native_connection *c);
 /* Both count n requests, whose bodies have `bytes` together. The second sends their answers. */
 void native_begin_requests(native_connection *c, unsigned n, size_t bytes);
@@ -122,14 +130,20 @@ static inline void co_fn native_pace(native_connection *c, uint64_t started)
 bool native_has_few_requests(native_connection *c);
 
 /* ---- delayed writes (parked_writes.c) ---- */
+/* Call them at the start and the end of a connection. */
+void native_parked_init(native_connection *c);
+void native_parked_done(native_connection *c);
 static inline bool native_parks_writes(const native_connection *c)
 {
-    return c->n_parked || native_delays_writes(c);
+    return c->parked.n || native_delays_writes(c);
 }
-/* Whether there is space for another parked message. If not, `settled` tells when to ask again. */
-bool native_can_park(const native_connection *c);
+/* Whether there is space to park a body of this length. If not, `settled` tells when to ask again.
+ */
+bool native_can_park(const native_connection *c, size_t length);
 /* Parks and consumes the whole message at the beginning of the input, unless it is no write. */
 bool native_park(native_connection *c, const native_header *h, bytes in);
+/* Receives and parks a large message whose header was consumed. Fails like native_receive. */
+int co_fn native_park_large(native_connection *c, const native_header *h, int64_t arrived_us);
 
 /* ---- pipelined messages (look_ahead.c) ---- */
 /* Prefetches for the first EXPECTED_ROWS_MAX. Returns false if none of them reads a row by its key.
@@ -155,12 +169,19 @@ static inline int64_t native_queued_us(native_connection *c)
                                   client_clock_us(&c->base, c->worker->env))
                : 0;
 }
+/* When that message arrived, by the client's clock. */
+static inline int64_t native_arrived_us(native_connection *c)
+{
+    const int64_t queued_us = native_queued_us(c);
+    return client_clock_us(&c->base, c->worker->env) -
+           (queued_us > c->queued_us ? queued_us : c->queued_us);
+}
 /* The first message needs so many bytes. 0: there is more of it now. Else how many bytes of the
  * stream must have come for that, or an error that was answered. */
 int64_t native_unwrap(native_connection *c, size_t need);
-/* Takes the next n bytes of a large message as they come; `to` NULL discards them. An error ends
- * the connection. */
-int co_fn native_receive(native_connection *c, const task *t, uint8_t *to, size_t n);
+/* Takes the next n bytes of a large message as they come; `to` NULL discards them. They are charged
+ * to `a`. An error ends the connection. */
+int co_fn native_receive(native_connection *c, memory_account *a, uint8_t *to, size_t n);
 
 /* ---- events (events.c) ---- */
 /* Any worker: tell every registered connection of the node. A schema change, whichever node made

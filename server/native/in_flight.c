@@ -2,6 +2,7 @@
 #include <sys/param.h>
 
 #include "base/must.h"
+#include "runtime/memory_line.h"
 #include "server/clients/admission.h"
 #include "server/native/handoff.h"
 
@@ -11,17 +12,20 @@ enum { SEGMENT_WAIT_US = 200000, ORDERED_SEGMENT_WAIT_US = 2000000 };
 
 static void count_bytes(native_connection *c, int64_t bytes)
 {
-    request_load_add(admission_total_load(c->worker->node->admission), c->worker->env->worker,
-                     bytes);
+    request_load *total = admission_total_load(c->worker->node->admission);
+    request_load_add(total, c->worker->env->worker, bytes);
     request_load_add(c->of_ip, c->worker->env->worker, bytes);
+    if (bytes < 0 && __builtin_expect(total->waiting, 0))
+        memory_line_wake(c->worker->env);
 }
 
 /* One request alone is never too much. Nor is one small request of a connection: a long and large
  * one of another client must not hold it up. */
-bool native_is_overload(const native_connection *c, uint32_t bytes, err_info *e)
+bool native_is_overload(const native_connection *c, size_t size, err_info *e)
 {
-    if (!c->in_flight && bytes <= SMALL_REQUEST_BYTES)
+    if (!c->in_flight && size <= SMALL_REQUEST_BYTES)
         return false;
+    const int64_t bytes = (int64_t)size;
     const config *o = c->worker->node->config;
     int64_t max = o->native_transport_max_request_data_in_flight_bytes;
     int64_t max_of_ip = o->native_transport_max_request_data_in_flight_per_ip_bytes;
@@ -35,6 +39,51 @@ bool native_is_overload(const native_connection *c, uint32_t bytes, err_info *e)
             "%lld/%lld bytes.) See native_transport_max_request_data_in_flight and _per_ip.",
             (long long)of_ip, (long long)max_of_ip, (long long)all, (long long)max);
     return true;
+}
+
+/* If the running reads are excused meanwhile (request_excuse_wait), so are those behind them.
+ * The probe lets the waiting writes of a client that has left be dropped. */
+void co_fn native_wait_for_an_end(native_connection *c)
+{
+    env *e = c->worker->env;
+    const memory_account *a = c->base.account;
+    const bool is_excused = a->waiting > a->waiting_writes && account_awaits_readers(a);
+    const int64_t before_us = client_clock_us(&c->base, e);
+    native_note_input(c);
+    if (co_wait(e, &c->settled, env_mono_us(e) + ARRIVALS_PERIOD_US) < 0 &&
+        (c->parked.n || a->queued_writes || native_input(c).n))
+        native_probe_client(c);
+    if (is_excused)
+        c->base.unread_us += client_clock_us(&c->base, e) - before_us;
+}
+
+typedef struct flight_waiter {
+    memory_waiter waiter;
+    native_connection *connection;
+    size_t size;
+} flight_waiter;
+
+static bool retry_flight(memory_waiter *w)
+{
+    const flight_waiter *x = container_of(w, flight_waiter, waiter);
+    native_connection *c = x->connection;
+    if (native_is_overload(c, x->size, &c->refused))
+        return false;
+    co_signal(c->worker->env, &c->settled);
+    return true;
+}
+
+void co_fn native_wait_for_flight(native_connection *c, size_t size)
+{
+    env *e = c->worker->env;
+    request_load *total = admission_total_load(c->worker->node->admission);
+    flight_waiter x = {{.retry = retry_flight}, c, size};
+    total->waiting++;
+    memory_line_join(e, c->base.account->budget, &x.waiter);
+    while (native_is_overload(c, size, &c->refused))
+        native_wait_for_an_end(c);
+    memory_line_leave(e, &x.waiter);
+    total->waiting--;
 }
 
 bool native_fits_in_flight(const native_connection *c, uint32_t bytes)
@@ -71,13 +120,23 @@ bool native_has_room(const native_connection *c)
     return c->in_flight < REQUESTS_IN_FLIGHT_MAX && !awaits_segment(c);
 }
 
+/* Writes that wait for their window leave a quarter of the room to reads. They also leave most of
+ * the memory to parked writes, which need much less of it. */
+static bool has_queued_enough(const native_connection *c)
+{
+    const memory_account *a = c->base.account;
+    return a->queued_writes && (c->in_flight >= REQUESTS_IN_FLIGHT_MAX / 4 * 3 ||
+                                a->shared_all > a->budget->shared_max / 8 ||
+                                tasks_allowance_bytes(c->worker) > c->worker->memory_share / 4 * 3);
+}
+
 /* Delayed writes do not stop a connection with few requests. Writes that wait for memory keep what
  * they have, so further ones would leave them only the budget's reserve, one at a time. */
 bool native_delays_writes(const native_connection *c)
 {
     return c->in_flight >= REQUESTS_IN_FLIGHT_MIN &&
            (storage_held_writes(c->worker->node->storage, c->worker->env) >= HELD_WRITES_MAX ||
-            c->base.account->waiting_writes >= REQUESTS_IN_FLIGHT_MIN);
+            c->base.account->waiting_writes >= REQUESTS_IN_FLIGHT_MIN || has_queued_enough(c));
 }
 
 /* The origin counts the bytes of a proxy's requests. */

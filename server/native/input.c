@@ -71,9 +71,9 @@ int64_t native_unwrap(native_connection *c, size_t need)
     return 0;
 }
 
-int co_fn native_receive(native_connection *c, const task *t, uint8_t *to, size_t n)
+int co_fn native_receive(native_connection *c, memory_account *a, uint8_t *to, size_t n)
 {
-    transfer progress = {.account = t->rq.account};
+    transfer progress = {.account = a};
     int64_t r = 0;
     c->receiving = true;
     for (size_t at = 0; at < n && r >= 0;) {

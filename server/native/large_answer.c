@@ -96,10 +96,13 @@ static void count_large_answers(native_connection *c, int n)
 /* Sends the message on the origin's worker. Until then, neither a proxy nor its origin starts
  * further requests. The origin must learn that before this worker suspends, because it would take
  * the worker for idle and hand it more. */
-static void co_fn deliver(native_connection *c, large_message *m)
+static void co_fn deliver(native_connection *c, memory_account *a, large_message *m)
 {
+    const int64_t held = (int64_t)a->held;
     count_large_answers(c, 1);
+    account_count_unsent(a, held);
     handoff_call_origin(c, send_message, m);
+    account_count_unsent(a, -held);
     count_large_answers(c, -1);
 }
 
@@ -146,7 +149,8 @@ int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, 
         put_be32(message.p + NATIVE_HEADER - 4, (uint32_t)(size - NATIVE_HEADER));
         if (whole)
             compress_whole(c, &message, rows->values, n);
-        deliver(c, &(large_message){buf_view(&message), rows->values, whole ? 0 : n});
+        deliver(c, r->rq->account,
+                &(large_message){buf_view(&message), rows->values, whole ? 0 : n});
     }
     account_resize(r->rq->account, &charged, 0);
     buf_done(&message);

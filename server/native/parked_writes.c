@@ -1,10 +1,18 @@
-/* While storage delays many writes, a connection's further writes wait in a buffer, where they need
- * no stack. The reads behind them start at once. */
+/* While many writes are delayed, a connection's further writes wait in a backlog, and the reads
+ * behind them start at once. The backlog may grow long, because the node cannot tell the age of a
+ * write that it leaves in the socket (coordinator/admit/write_queue.h). An entry has a
+ * native_header and the body. */
 #include <ctype.h>
+#include <stdlib.h>
 
+#include "base/must.h"
 #include "server/native/connection.h"
 
-enum { PARKED_MAX_BYTES = 1 << 20, INSPECTED_MAX_BYTES = 8 << 10 };
+enum {
+    STREAMS = 1 << 15,   /* of the protocol */
+    OWN_BYTES = 1 << 20, /* what a connection may park, however much the others have */
+    INSPECTED_MAX_BYTES = 8 << 10,
+};
 
 static bool begins_with_select(bytes query_body)
 {
@@ -54,51 +62,82 @@ static bool may_be_compressed_write(const native_connection *c, native_header h,
     return result;
 }
 
-static bool may_start_parked(const native_connection *c, const native_header *h)
+static native_header header_of(const backlog_entry *e)
 {
-    return !c->in_flight ||
-           (native_has_room(c) && !native_delays_writes(c) && native_fits_in_flight(c, h->length));
+    native_header h;
+    memcpy(&h, e->frame, sizeof h);
+    return h;
 }
 
-static void co_fn start_parked(void *arg)
+static bool can_start(const backlog *b, const backlog_entry *first)
 {
-    native_connection *c = arg;
-    env *e = c->worker->env;
-    for (size_t at = 0; c->n_parked;) {
-        native_header h;
-        native_read_header(bytes_from(buf_view(&c->parked), at), &h, NULL);
-        while (!may_start_parked(c, &h))
-            co_wait(e, &c->settled, NO_DEADLINE);
-        native_start_copy(c, &h, c->parked.p + at + NATIVE_HEADER);
-        at += NATIVE_HEADER + (size_t)h.length;
-        if (at > c->parked.n / 2) {
-            buf_shift(&c->parked, at);
-            account_release(c->base.account, at);
-            at = 0;
-        }
-        c->n_parked--;
-        co_signal(e, &c->settled);
-    }
-    buf_done(&c->parked);
+    const native_connection *c = container_of(b, native_connection, parked);
+    return !c->in_flight || (native_has_room(c) && !native_delays_writes(c) &&
+                             native_fits_in_flight(c, header_of(first).length));
 }
 
-bool native_can_park(const native_connection *c)
+/* The connection's reader may have set queued_us for its own next request. */
+static void start(backlog *b, const backlog_entry *first)
 {
-    return c->in_flight + c->n_parked < REQUESTS_IN_FLIGHT_MAX && c->parked.n < PARKED_MAX_BYTES &&
-           account_fits(c->base.account, 0);
+    native_connection *c = container_of(b, native_connection, parked);
+    const native_header h = header_of(first);
+    const int64_t readers_queued_us = c->queued_us;
+    c->queued_us = client_clock_us(&c->base, b->env) - first->arrived_us;
+    account_release(c->parked_memory, sizeof *first + first->size);
+    native_start_copy(c, &h, first->frame + sizeof h);
+    c->queued_us = readers_queued_us;
+}
+
+void native_parked_init(native_connection *c)
+{
+    c->parked = (backlog){c->worker->env, &c->settled, can_start, start};
+    backlog_init(&c->parked);
+    c->parked_memory = account_new(&c->worker->node->client_memory);
+}
+
+void native_parked_done(native_connection *c)
+{
+    c->parked_memory = account_unref(c->parked_memory);
+}
+
+static backlog_entry *entry_new(native_connection *c, const native_header *h, int64_t arrived_us)
+{
+    backlog_entry *e = backlog_entry_new(sizeof *h + h->length, arrived_us);
+    memcpy(e->frame, h, sizeof *h);
+    account_charge(c->parked_memory, sizeof *e + e->size);
+    return e;
+}
+
+/* Long backlogs leave three eighths of the shared memory to the requests that run. */
+bool native_can_park(const native_connection *c, size_t length)
+{
+    const memory_account *a = c->parked_memory;
+    return c->in_flight + c->parked.n < STREAMS &&
+           ((a->held + length < OWN_BYTES && account_fits(a, length)) ||
+            a->budget->shared_used + (int64_t)length < (int64_t)a->budget->shared_max / 8 * 5);
 }
 
 bool native_park(native_connection *c, const native_header *h, bytes in)
 {
-    const size_t size = NATIVE_HEADER + (size_t)h->length;
     const bytes body = bytes_of(in.p + NATIVE_HEADER, h->length);
     if (!(h->flags & NATIVE_COMPRESSED ? may_be_compressed_write(c, *h, body)
                                        : may_be_write(c->worker, h, body)))
         return false;
-    buf_put(&c->parked, in.p, size);
-    account_charge(c->base.account, size);
-    native_consume(c, size);
-    if (c->n_parked++ == 0)
-        env_spawn(c->worker->env, start_parked, c);
+    native_consume(c, NATIVE_HEADER + body.n); /* the body stays until the reader suspends */
+    backlog_entry *e = entry_new(c, h, native_arrived_us(c));
+    memcpy(e->frame + sizeof *h, body.p, body.n);
+    backlog_push(&c->parked, e);
     return true;
+}
+
+/* After an error the connection ends, and its account with it. */
+int co_fn native_park_large(native_connection *c, const native_header *h, int64_t arrived_us)
+{
+    backlog_entry *e = entry_new(c, h, arrived_us);
+    const int r = native_receive(c, c->parked_memory, e->frame + sizeof *h, h->length);
+    if (r < 0)
+        free(e);
+    else
+        backlog_push(&c->parked, e);
+    return r;
 }

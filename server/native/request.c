@@ -255,19 +255,9 @@ static cql_client *client_of(native_call *r)
     return c;
 }
 
-/* A client whose input has ended may still wait for its answers. Only output shows whether it does,
- * so it gets what changes no message: the version byte of the next one, or an empty frame. */
 static void probe_client(native_connection *c, void *ret_has_left)
 {
-    if (stream_has_ended(c->stream) && !c->streaming && !c->probed) {
-        if (c->checked)
-            checked_put_empty(stream_output(c->stream), c->compression == NATIVE_LZ4);
-        else
-            stream_send_ahead(c->stream, (uint8_t)(c->version | 0x80));
-        stream_kick(c->stream);
-        c->probed = true;
-    }
-    *(bool *)ret_has_left = stream_is_broken(c->stream);
+    *(bool *)ret_has_left = native_probe_client(c);
 }
 
 static bool co_fn has_left(void *arg)

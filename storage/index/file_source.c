@@ -244,7 +244,7 @@ static int co_fn await_turn_or_file(file_source *s)
 {
     lookup *x = s->x;
     const request *rq = x->rq;
-    const int64_t deadline = request_wait_deadline(rq), mark_us = request_begin_wait(rq);
+    const int64_t deadline = request_wait_deadline(rq);
     attached_file *f;
     int r = 0;
     for (int64_t pause_us = REST_FIRST_US;
@@ -256,6 +256,7 @@ static int co_fn await_turn_or_file(file_source *s)
             return err_set(rq->err, ERR_UNAVAILABLE,
                            "The secondary index '%s' is not yet available",
                            x->q.terms.index->base.name);
+        const int64_t mark_us = request_begin_wait(rq);
         env_sleep_us(rq->env, pause_us);
         request_end_wait(rq, mark_us);
         if (env_mono_us(rq->env) >= deadline)

@@ -9,7 +9,7 @@
  * groups around the ends are taken, and the caller checks the rows of their postings.
  *
  * Owner:  embeds; postings_done. The file is borrowed.
- * Errors: those of lookup_step; ERR_CORRUPT, ERR_IO and ERR_OVERLOADED of the terms file.
+ * Errors: those of lookup_step; ERR_CORRUPT, ERR_IO and ERR_NEEDS_MEMORY of the terms file.
  */
 #pragma once
 #include "storage/index/lookup.h"

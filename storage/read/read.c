@@ -80,7 +80,7 @@ int read_take_static(reading *r, partition *p, bytes value)
     if (!r->command->with_static && !r->command->static_only)
         return 0;
     if (read_reserve(r, value.n) < 0)
-        return ERR_OVERLOADED;
+        return ERR_NEEDS_MEMORY;
     row *x = arena_alloc(r->arena, sizeof *x);
     int result = row_decode(arena_copy(r->arena, value), r->arena, x, r->err);
     if (result < 0)
@@ -124,7 +124,7 @@ static int decode_columns(reading *r, bytes value, row *ret)
 int read_take_row(reading *r, partition *p, bytes clustering, bytes value, deletion d)
 {
     if (read_reserve(r, value.n) < 0)
-        return ERR_OVERLOADED;
+        return ERR_NEEDS_MEMORY;
     if (r->passing_covered && is_covered(value, d))
         return 0;
     row *x = arena_alloc(r->arena, sizeof *x);

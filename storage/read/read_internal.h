@@ -41,7 +41,7 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
 /* A read holds files and memtables, so it does not wait for memory: storage_read repeats it. */
 static inline int read_reserve(reading *r, size_t n)
 {
-    return account_try(arena_account(r->arena), n) ? 0 : ERR_OVERLOADED;
+    return account_try(arena_account(r->arena), n) ? 0 : ERR_NEEDS_MEMORY;
 }
 int read_corrupt_entry(reading *r, const char *what);
 /* Counts them (model/read/tombstones.h). ERR_READ_FAILURE: there were too many. */

@@ -249,7 +249,7 @@ static int ranges_tell(range_walk *w, range_source *s)
     if (last && bytes_eq(last->start, t.start) && bytes_eq(last->end, t.end))
         return 0; /* by the slice before */
     if (read_reserve(r, sizeof t + t.start.n + t.end.n) < 0)
-        return ERR_OVERLOADED;
+        return ERR_NEEDS_MEMORY;
     t.start = arena_copy(r->arena, t.start);
     t.end = arena_copy(r->arena, t.end);
     p->ranges = arena_grow(r->arena, p->ranges, p->n_ranges, sizeof t);

@@ -238,7 +238,7 @@ void co_fn sstable_start_blocks(sstable *t, bytes key, bool backward, const ssta
  * An iterator reads ahead by itself while its blocks follow each other (read_ahead.h). */
 typedef struct sstable_iter sstable_iter;
 sstable_iter *sstable_iter_new(sstable *t);
-/* One whose large blocks are charged to the account of an arena. ERR_OVERLOADED: that refused. */
+/* One whose large blocks are charged to the account of an arena. ERR_NEEDS_MEMORY: that refused. */
 sstable_iter *sstable_iter_new_for(sstable *t, const arena *a);
 /* Before the first seek: its blocks go into the cache even if that is full. */
 void sstable_iter_keep_blocks(sstable_iter *it);

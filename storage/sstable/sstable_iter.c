@@ -123,7 +123,7 @@ static int iter_settle(sstable_iter *it, int result, const err_info *why, err_in
 {
     const table_cursor *c = &it->cursor;
     it->key = result == 0 && c->valid ? sstable_data_key(it->table, buf_view(&c->key)) : BYTES_NULL;
-    if (result == ERR_OVERLOADED)
+    if (result == ERR_NEEDS_MEMORY)
         return err_set(err, result, "%s", why->text);
     return result == 0 ? 0 : sstable_damage_met(it->table, it->content, c->number, why, err);
 }

@@ -207,7 +207,7 @@ static int seek_inside(table_cursor *c, bytes key, err_info *err)
 static int charge(table_cursor *c, size_t size, err_info *err)
 {
     if (!account_try(c->account, size))
-        return err_set(err, ERR_OVERLOADED, "no memory for a block of %zu bytes", size);
+        return err_set(err, ERR_NEEDS_MEMORY, "no memory for a block of %zu bytes", size);
     account_resize(c->account, &c->charged, size);
     return 0;
 }

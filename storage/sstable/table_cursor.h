@@ -2,7 +2,7 @@
  *
  * Owner:   embeds; table_cursor_done.
  * Thread:  one; the table outlives it.
- * Errors:  those of reading block `number`; the cursor then has no position. ERR_OVERLOADED: the
+ * Errors:  those of reading block `number`; the cursor then has no position. ERR_NEEDS_MEMORY: the
  *          memory account refused the block.
  * Suspend: every function that moves the cursor.
  */

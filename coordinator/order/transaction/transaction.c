@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "coordinator/admit/rate_limiter.h"
+#include "coordinator/admit/write_queue.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/order/transaction/transaction_internal.h"
 #include "coordinator/paxos/turns.h"
@@ -180,12 +181,15 @@ int co_fn transaction_run(transaction *t, const transaction_request *q)
 {
     if (!t->n) /* IN () */
         return q->evaluate(q->arg, q->after_us, &(mutations){0});
+    int r = write_queue_pass(t->c, t->rq, &(uuid){0}, CL_SERIAL); /* all have one flow */
+    if (r < 0)
+        return r;
     int64_t begun_us = now_us(t);
     t->q = q;
     t->until_us =
         coordinator_client_deadline(t->rq, t->c->timeouts.write_us + t->c->timeouts.cas_us);
     TRACE(t->rq, "Beginning a transaction on %u partitions", t->n);
-    int r = plan_participants(t);
+    r = plan_participants(t);
     if (r == 0)
         r = await_pause(t);
     t->observes = true;

@@ -5,6 +5,7 @@ import pathlib
 import signal
 import socket
 import struct
+import time
 
 import pytest
 
@@ -251,6 +252,47 @@ def test_more_requests_than_may_run(node, handoffs):  # noqa: F811
         with Connection(node) as c, handoffs.counting(node):
             answers = pipeline(c, [query('SELECT v FROM m.small WHERE k = 1', stream=i) for i in range(5000)])
         assert all(body.endswith(b'\xca\xfe') for _, body in answers.values())
+
+
+def count_written(node):
+    with Connection(node) as c:
+        c.send(query('SELECT count(*) FROM m.small WHERE k >= 10 ALLOW FILTERING'))
+        return int.from_bytes(c.answer()[2][-8:], 'big')
+
+
+def test_a_write_that_waits_too_long_is_refused_and_not_applied(slow_disk):
+    node = slow_disk('native_transport_timeout: 1s\n')
+    messages = writes(1500)
+    with Connection(node) as c:
+        c.send(messages[-1])  # a worker's first write waits for a segment, and holds up all others
+        assert c.answer()[0] == RESULT
+        with writes_held(node):
+            c.send(b''.join(reversed(messages)))
+            eventually(lambda: active(node) > 100)
+            time.sleep(2)
+        errors = [body for opcode, _, body in (c.answer() for _ in messages) if opcode == ERROR]
+    assert errors and all(body.startswith(struct.pack('>I', OVERLOADED)) and b'native_transport_timeout' in body for body in errors)
+    assert count_written(node) == len(messages) - len(errors)
+
+
+def test_the_waiting_writes_of_a_client_that_has_left_are_dropped(slow_disk):
+    node = slow_disk()
+    with writes_held(node):
+        with Connection(node) as c:
+            c.send(b''.join(writes(1500)))
+            eventually(lambda: active(node) > 100)
+        time.sleep(2)
+        running = active(node)
+    eventually(lambda: metric(node, 'ilion_connections') == 0)
+    assert count_written(node) == running < 1500
+
+
+def test_a_setting_refuses_instead_of_slowing(slow_disk):
+    node = slow_disk('native_transport_throw_on_overload: true\nnative_transport_max_request_data_in_flight: 20000B\n')
+    with Connection(node) as c, writes_held(node):
+        c.send(b''.join(writes(30, padding=1000)))
+        code, text = c.error()
+    assert code == OVERLOADED and 'breached limit on bytes in flight' in text
 
 
 def fill_data_in_flight(node, limit, throw, counting):

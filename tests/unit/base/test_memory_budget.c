@@ -79,13 +79,33 @@ static void the_reserve_is_given_back_once_the_shared_part_has_room(void **state
     account_charge(a, OWN);
     account_yield_reserve(a);
     assert_true(b.reserve_taken);
-    assert_int_equal(account_connection_bytes(connection), OWN);
+    assert_int_equal(b.reserve_used, OWN);
     account_unref(other);
     account_yield_reserve(a);
     assert_false(b.reserve_taken);
-    assert_int_equal(account_connection_bytes(connection), OWN - ACCOUNT_ALLOWANCE);
+    assert_int_equal(connection->shared_all, OWN - ACCOUNT_ALLOWANCE);
     account_unref(a);
     account_unref(connection);
+}
+
+static void waiters_get_the_reserve_in_order(void **state)
+{
+    (void)state;
+    enum { SIZE = 7 * MIB, EARLY = 1, LATE = 2 };
+    memory_budget b = {.shared_max = MIB, .request_max = REQUEST_MAX};
+    memory_account *holder = account_new(&b), *early = account_new(&b), *late = account_new(&b);
+    assert_true(account_try(holder, SIZE));
+    assert_false(account_try_in_turn(late, SIZE, LATE));
+    assert_false(account_try_in_turn(early, SIZE, EARLY));
+    account_leave(holder);
+    assert_false(account_try(holder, SIZE));
+    assert_false(account_try_in_turn(late, SIZE, LATE));
+    assert_true(account_try_in_turn(early, SIZE, EARLY));
+    account_end_turn(early, EARLY);
+    account_unref(early);
+    assert_true(account_try_in_turn(late, SIZE, LATE));
+    account_unref(late);
+    account_unref(holder);
 }
 
 static void arenas_keep_their_accounts_exact(void **state)
@@ -215,6 +235,7 @@ TEST_MAIN()
         cmocka_unit_test(large_requests_wait_at_the_ceiling),
         cmocka_unit_test(one_connection_leaves_half_to_the_others),
         cmocka_unit_test(the_reserve_is_given_back_once_the_shared_part_has_room),
+        cmocka_unit_test(waiters_get_the_reserve_in_order),
         cmocka_unit_test(arenas_keep_their_accounts_exact),
         cmocka_unit_test(shared_arenas_are_not_charged),
         cmocka_unit_test(an_arena_that_outlives_its_request_keeps_the_account),

@@ -28,6 +28,7 @@ unit_programs += {'coordinator': {
     'missed-writes': ['test_missed_writes.c'],
     'no-replicas': ['test_no_replicas.c'],
     'old-data': ['test_old_data.c'],
+    'overloads': ['test_overloads.c'],
     'owed': ['test_owed.c'],
     'paged-reads': ['test_paged_reads.c'],
     'plan': ['test_plan.c'],

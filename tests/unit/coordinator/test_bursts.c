@@ -194,6 +194,57 @@ static void reads_that_need_a_frozen_replica_fail_no_other(void **state)
     small_ring_run(LARGE_BUDGET, read_beside_a_stream_of_stuck_reads);
 }
 
+/* The spare replica's answer arrives while other reads hold the memory. */
+static void co_fn read_at_quorum_beside_a_frozen_replica(small_ring *r)
+{
+    burst b;
+    fill(r);
+    open_burst(r, &b);
+    sim_node_pause(r->members[1].host, true);
+    send_burst(&b, "SELECT * FROM ks.b", CL_QUORUM, 4);
+    finish_burst(&b);
+    check(b.timeouts == 0);
+    small_ring_sleep_ms(r, 100);
+    check(r->members[0].node->client_memory.shared_used < ROWS * VALUE_BYTES);
+    sim_node_pause(r->members[1].host, false);
+}
+
+static void a_frozen_replica_fails_no_scan_that_lacks_memory(void **state)
+{
+    (void)state;
+    small_ring_run("request_memory_budget: 6MiB\nmax_request_memory: 4MiB\n",
+                   read_at_quorum_beside_a_frozen_replica);
+}
+
+/* One client reads nothing for nine seconds, while the others wait for the memory that it holds. */
+static void co_fn read_after_a_pause(void *arg, unsigned connection)
+{
+    if (connection == 0)
+        env_sleep_us(((burst *)arg)->env, 9 * SECOND_US);
+    read_answers(arg, connection);
+}
+
+static void co_fn export_with_a_pause(small_ring *r)
+{
+    const native_params p = client_params(CL_QUORUM);
+    burst b;
+    fill(r);
+    open_burst(r, &b);
+    for (int i = 0; i < CLIENT_STREAMS / 2; i++)
+        client_ask(b.clients, LARGE_READ, &p);
+    small_ring_sleep_ms(r, 200);
+    send_burst(&b, LARGE_READ, CL_QUORUM, 4);
+    env_each(b.env, CONNECTIONS, CONNECTIONS, read_after_a_pause, &b);
+    check(r->members[0].node->client_memory.waits > 0);
+    check(b.timeouts == 0);
+}
+
+static void a_client_that_pauses_gets_all_its_answers(void **state)
+{
+    (void)state;
+    small_ring_run("request_memory_budget: 4MiB\nmax_request_memory: 3MiB\n", export_with_a_pause);
+}
+
 enum { ROUND_TRIP_US = 700000 };
 
 /* Starts counts of large partitions on a slow network. Each reads a few of them at a time. */
@@ -465,6 +516,8 @@ TEST_MAIN()
         cmocka_unit_test(the_holder_of_the_reserve_does_not_wait),
         cmocka_unit_test(waiting_reads_end_within_one_timeout),
         cmocka_unit_test(reads_that_need_a_frozen_replica_fail_no_other),
+        cmocka_unit_test(a_frozen_replica_fails_no_scan_that_lacks_memory),
+        cmocka_unit_test(a_client_that_pauses_gets_all_its_answers),
         cmocka_unit_test(aggregates_take_turns_and_all_finish),
         cmocka_unit_test(a_short_read_passes_aggregates),
         cmocka_unit_test(the_wait_on_a_connection_counts),

@@ -327,7 +327,7 @@ static size_t scan_for(scene *s, sstable *t, memory_account *account)
     sstable_iter_free(it);
     arena_done(&a);
     account_enter(outer);
-    check(account->held == 0 && account->refusals == 0 && !s->budget.reserve_taken);
+    check(account->held == 0 && account->wanted == 0 && !s->budget.reserve_taken);
     check_few_device_reads(s, t);
     return most;
 }

@@ -1,0 +1,291 @@
+/* More writes than the links of a ring carry: an application that retries recovers from a burst,
+ * and a bulk load is only slowed. All times are virtual. */
+#include "tests/unit/coordinator/small_ring.h"
+#include "tests/unit/test_main.h"
+
+enum { SECOND_US = 1000000, TICK_US = 20000, PATIENCE_US = 600 * SECOND_US };
+enum { STREAMS = 1 << 15, SECONDS_MAX = 120, TRIES = 4, APPLICATION_TIMEOUT_US = 2 * SECOND_US };
+enum { BURST_FROM_S = 4, BURST_UNTIL_S = 8 };
+
+#define CONFIG "request_memory_budget: 256MiB\nmax_request_memory: 192MiB\nrequest_handoff: false\n"
+
+/* The links carry about `capacity` such writes in a second. */
+static const struct load {
+    int value_bytes;
+    unsigned capacity;
+    uint64_t link_bytes_per_s;
+} SMALL = {200, 200, 66000}, LARGE = {20000, 50, 1010000}, *load;
+
+/* ---- a client ---- */
+
+typedef struct attempt {
+    int64_t sent_us;
+    unsigned number; /* among the attempts of its write; 0: it is answered or given up */
+} attempt;
+
+/* It has one connection, and uses each stream once. A write has its stream as its key. */
+typedef struct writer {
+    env *env;
+    client client;
+    const char *using; /* a clause of its statements */
+    unsigned tries;
+    attempt attempts[STREAMS];
+    unsigned sent, given_up; /* the streams below these */
+    unsigned results, refusals, timeouts;
+    int64_t began_us, slowest_us;
+    unsigned in_time[SECONDS_MAX]; /* results of attempts that were not given up */
+} writer;
+
+static void limit_links(small_ring *r, uint64_t bytes_per_s, int64_t delay_us)
+{
+    for (unsigned i = 1; i < 3; i++) {
+        sim_link_get(r->members[0].host, r->members[i].host)->bytes_per_s = bytes_per_s;
+        sim_link_get(r->members[i].host, r->members[0].host)->delay_us = delay_us;
+    }
+}
+
+/* The simulator's tiny commit log segments would limit the rate. */
+static writer *co_fn writer_new(small_ring *r, unsigned tries)
+{
+    check(small_ring_query(r, 0, CL_ONE, "ALTER KEYSPACE ks WITH durable_writes = false") == 0);
+    check(small_ring_query(r, 0, CL_ONE, "CREATE TABLE ks.w (k int PRIMARY KEY, v text)") == 0);
+    small_ring_select(r, 0, CL_ALL, "SELECT k FROM ks.w");
+    writer *w = xzalloc(sizeof *w);
+    w->env = sim_env(r->sim);
+    w->using = "";
+    w->tries = tries;
+    check(client_open(&w->client, w->env, r->members[0].address, 9042, PATIENCE_US,
+                      &(err_info){0}) == 0);
+    limit_links(r, load->link_bytes_per_s, 100);
+    w->began_us = env_mono_us(w->env);
+    return w;
+}
+
+/* Large writes share a row, which saves the flushes. */
+static void send_write(writer *w, unsigned number)
+{
+    check(w->sent < STREAMS);
+    const native_params p = client_params(CL_QUORUM);
+    const native_header h = {.version = 4, .opcode = OP_QUERY, .stream = (int16_t)w->sent};
+    autofree char *text = xprintf("INSERT INTO ks.w (k, v) VALUES (%u, '%0*d') %s",
+                                  load == &SMALL ? w->sent : 0, load->value_bytes, 0, w->using);
+    buf *out = stream_output(w->client.s);
+    const size_t at = native_begin(out, &h);
+    native_put_query(out, h.version, bytes_str(text), &p);
+    native_end(out, at);
+    stream_kick(w->client.s);
+    w->attempts[w->sent++] = (attempt){env_mono_us(w->env), number};
+}
+
+static void retry(writer *w, attempt *a)
+{
+    if (a->number && a->number < w->tries)
+        send_write(w, a->number + 1);
+    a->number = 0;
+}
+
+static unsigned unanswered(const writer *w)
+{
+    return w->sent - w->results - w->refusals - w->timeouts;
+}
+
+static void count_answer(writer *w, attempt *a, const native_response *answer)
+{
+    const int64_t now_us = env_mono_us(w->env), second = (now_us - w->began_us) / SECOND_US;
+    check(second < SECONDS_MAX);
+    w->slowest_us = now_us - a->sent_us > w->slowest_us ? now_us - a->sent_us : w->slowest_us;
+    if (answer->opcode == OP_RESULT) {
+        w->results++;
+        w->in_time[second] += a->number > 0;
+        a->number = 0;
+        return;
+    }
+    check(answer->error.code == ERR_OVERLOADED || answer->error.code == ERR_WRITE_TIMEOUT);
+    w->refusals += answer->error.code == ERR_OVERLOADED;
+    w->timeouts += answer->error.code == ERR_WRITE_TIMEOUT;
+    retry(w, a);
+}
+
+static void co_fn read_for_a_tick(writer *w)
+{
+    stream *s = w->client.s;
+    const int64_t until_us = env_mono_us(w->env) + TICK_US;
+    while (stream_wait(s, NATIVE_HEADER, until_us) == 0) {
+        native_header h;
+        native_response answer;
+        err_info err = {0};
+        check(native_read_header(stream_input(s), &h, &err) == 0);
+        check(stream_wait(s, NATIVE_HEADER + (size_t)h.length, NO_DEADLINE) == 0);
+        const bytes body = bytes_of(stream_input(s).p + NATIVE_HEADER, h.length);
+        check(native_read_response(&h, body, &w->client.arena, &answer, &err) == 0);
+        count_answer(w, &w->attempts[h.stream], &answer);
+        stream_consume(s, NATIVE_HEADER + body.n);
+        arena_reset(&w->client.arena);
+    }
+}
+
+/* Waits for all answers, and checks that no refused write was applied. */
+static void co_fn finish(small_ring *r, writer *w)
+{
+    w->tries = 1;
+    while (unanswered(w))
+        read_for_a_tick(w);
+    client_close(&w->client);
+    limit_links(r, 0, 100);
+    print_message("%u results, %u refusals, %u timeouts, at most %lld ms\n", w->results,
+                  w->refusals, w->timeouts, (long long)w->slowest_us / 1000);
+    const size_t rows = small_ring_select(r, 0, CL_ALL, "SELECT k FROM ks.w");
+    check(load != &SMALL || (rows >= w->results && rows <= w->results + w->timeouts));
+}
+
+/* ---- applications ---- */
+
+/* Starts writes at a steady rate, whatever becomes of the earlier ones. */
+static void co_fn run_second(writer *w, unsigned rate)
+{
+    enum { TICKS = SECOND_US / TICK_US };
+    for (unsigned tick = 0; tick < TICKS; tick++) {
+        for (unsigned i = rate * tick / TICKS; i < rate * (tick + 1) / TICKS; i++)
+            send_write(w, 1);
+        read_for_a_tick(w);
+        for (; w->given_up < w->sent &&
+               w->attempts[w->given_up].sent_us + APPLICATION_TIMEOUT_US < env_mono_us(w->env);
+             w->given_up++)
+            retry(w, &w->attempts[w->given_up]);
+    }
+}
+
+/* 55 % of the capacity, and three times the capacity in a burst. No attempt may fail in the last
+ * five seconds. */
+static void co_fn run_burst(small_ring *r, writer *w, unsigned recovery_s)
+{
+    const unsigned rate = load->capacity * 55 / 100, normal_s = BURST_UNTIL_S + recovery_s;
+    unsigned sent_before = 0;
+    for (unsigned second = 0; second < normal_s + 5; second++) {
+        if (second == normal_s)
+            sent_before = w->sent;
+        run_second(w, second >= BURST_FROM_S && second < BURST_UNTIL_S ? 3 * load->capacity : rate);
+        print_message("%u ", w->in_time[second]);
+    }
+    check(w->sent - sent_before == 5 * rate && unanswered(w) < rate);
+    finish(r, w);
+    check(w->refusals > 0 && w->timeouts == 0);
+}
+
+static void co_fn recover_by_shedding(small_ring *r)
+{
+    autofree writer *w = writer_new(r, TRIES);
+    run_burst(r, w, 30);
+}
+
+static void co_fn recover_by_queue_time(small_ring *r)
+{
+    autofree writer *w = writer_new(r, TRIES);
+    run_burst(r, w, 10);
+    for (unsigned second = BURST_FROM_S + 1; second < BURST_UNTIL_S + 2; second++)
+        check(w->in_time[second] >= load->capacity * 8 / 10);
+}
+
+/* The links are fast, but each write takes more than a quarter of its timeout. */
+static void co_fn write_to_distant_replicas(small_ring *r)
+{
+    enum { RATE = 400, SECONDS = 8 };
+    autofree writer *w = writer_new(r, 1);
+    for (unsigned second = 0; second < SECONDS; second++) {
+        limit_links(r, 0, second < 2 ? 100 : 600000);
+        run_second(w, RATE);
+    }
+    finish(r, w);
+    check(w->results == RATE * SECONDS && w->slowest_us < APPLICATION_TIMEOUT_US * 3 / 4);
+}
+
+/* ---- loaders ---- */
+
+/* Keeps the work of so many seconds in flight, for twice as long. */
+static void co_fn run_loader(small_ring *r, writer *w, unsigned seconds)
+{
+    const unsigned in_flight = seconds * load->capacity;
+    while (w->sent < 3 * in_flight) {
+        while (unanswered(w) < in_flight)
+            send_write(w, 1);
+        read_for_a_tick(w);
+    }
+    finish(r, w);
+}
+
+static void co_fn load_below_the_limit(small_ring *r)
+{
+    autofree writer *w = writer_new(r, 1);
+    run_loader(r, w, 8);
+    check(w->results == w->sent);
+}
+
+static void co_fn load_beyond_the_limit(small_ring *r)
+{
+    autofree writer *w = writer_new(r, 1);
+    run_loader(r, w, 8);
+    check(w->refusals > 0 && w->timeouts == 0 && w->slowest_us < 6 * SECOND_US);
+}
+
+static void co_fn load_with_a_timeout(small_ring *r)
+{
+    autofree writer *w = writer_new(r, 1);
+    w->using = "USING TIMEOUT 20s";
+    run_loader(r, w, 8);
+    check(w->results == w->sent);
+}
+
+/* ---- the tests ---- */
+
+static void run_both(const char *config, void co_fn (*test)(small_ring *r))
+{
+    load = &SMALL;
+    small_ring_run(config, test);
+    load = &LARGE;
+    small_ring_run(config, test);
+}
+
+static void an_overload_ends_although_the_application_retries(void **state)
+{
+    (void)state;
+    run_both(CONFIG, recover_by_shedding);
+}
+
+static void queue_time_keeps_the_answers_in_time(void **state)
+{
+    (void)state;
+    run_both(CONFIG "cql_start_time: QUEUE\n", recover_by_queue_time);
+}
+
+static void distant_replicas_are_no_overload(void **state)
+{
+    (void)state;
+    load = &SMALL;
+    small_ring_run(CONFIG, write_to_distant_replicas);
+}
+
+static void a_loader_is_only_slowed(void **state)
+{
+    (void)state;
+    run_both(CONFIG, load_below_the_limit);
+}
+
+static void a_wait_ends_at_its_limit_unless_the_statement_lengthens_it(void **state)
+{
+    (void)state;
+    load = &SMALL;
+    small_ring_run(CONFIG "native_transport_timeout: 3s\n", load_beyond_the_limit);
+    small_ring_run(CONFIG "native_transport_timeout: 3s\n", load_with_a_timeout);
+}
+
+TEST_MAIN()
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_overload_ends_although_the_application_retries),
+        cmocka_unit_test(queue_time_keeps_the_answers_in_time),
+        cmocka_unit_test(distant_replicas_are_no_overload),
+        cmocka_unit_test(a_loader_is_only_slowed),
+        cmocka_unit_test(a_wait_ends_at_its_limit_unless_the_statement_lengthens_it),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
