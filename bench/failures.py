@@ -1,6 +1,7 @@
 """A ring with one bad node, and a ring in a burst beyond its capacity, beside Cassandra 5.0. Needs root and 16 GiB."""
 
 import argparse
+import itertools
 import sys
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
@@ -8,8 +9,10 @@ from typing import NamedTuple
 import bad_node
 import bursts
 import cassandra5
+import clients
 import real_cassandra
 import report
+import retries
 from impaired_ring import Ring, Start, enter_namespaces, ring_of, start_cassandra, start_ilion
 
 
@@ -44,12 +47,22 @@ def measure_bursts(setup: Setup, seconds: float, only: str) -> Iterator[bursts.R
             yield from bursts.measure(ring, setup.name, seconds, setup.warm_s, only)
 
 
-PARTS = {"node": ("One bad node", measure_bad_node, bad_node), "bursts": ("Bursts", measure_bursts, bursts)}
+def measure_retries(setup: Setup, _: float, only: str) -> Iterator[retries.Row]:
+    """Each case gets a new ring of three, because an overload may never end."""
+    if setup.connect is bad_node.PlainClient and setup.size == 3:
+        for mode, load in itertools.product(retries.MODES, retries.LOADS):
+            if only in f"{mode.name}, writes of {load.name}":
+                with ring_of(setup.start, setup.size, {}, of_all=mode.settings) as ring:
+                    yield retries.measure(ring, setup.name, load, mode, setup.warm_s)
+
+
+PARTS = {"node": ("One bad node", measure_bad_node, bad_node), "bursts": ("Bursts", measure_bursts, bursts),
+         "retries": ("Bursts from an application that retries", measure_retries, retries)}
 
 
 def main() -> int:
     p = argparse.ArgumentParser(description=__doc__)
-    p.add_argument("--only", choices=PARTS, help="one of the two tables")
+    p.add_argument("--only", choices=PARTS, help="one of the tables")
     p.add_argument("--rings", choices=SETUPS, nargs="+", default=list(SETUPS))
     p.add_argument("--seconds", type=float, default=15, help="the length of an impairment or a burst")
     p.add_argument("--row", default="", metavar="TEXT", help="only the cases and loads whose name has this text")
@@ -59,6 +72,8 @@ def main() -> int:
         p.error(f"--seconds must exceed the read timeout of {bursts.READ_TIMEOUT_S} s")
     if "cassandra" in args.rings:
         real_cassandra.jars(cassandra5.VERSION)
+    if args.only in (None, "retries"):
+        clients.java_program("Retrying")  # fetches the driver
     enter_namespaces()
     verdicts = []
     for title, measure, part in (PARTS[name] for name in PARTS if args.only in (None, name)):

@@ -127,14 +127,15 @@ def small_disk(path: pathlib.Path) -> Iterator[dict[str, object]]:
 
 
 @contextlib.contextmanager
-def ring_of(start: Start, size: int, of_victim: Mapping[str, object], with_small_disk: bool = False) -> Iterator[Ring]:
+def ring_of(start: Start, size: int, of_victim: Mapping[str, object], with_small_disk: bool = False,
+            of_all: Mapping[str, object] | None = None) -> Iterator[Ring]:
     """The ring has the keyspace b, with three replicas. of_victim has the settings of its last node."""
     addresses = [f"127.0.0.{i + 1}" for i in range(size)]
     with contextlib.ExitStack() as ends:
         directory = pathlib.Path(ends.enter_context(tempfile.TemporaryDirectory(prefix="ilion-bench-")))
-        settings = {**of_victim, **(ends.enter_context(small_disk(directory / "disk")) if with_small_disk else {})}
+        settings = {**(of_all or {}), **of_victim, **(ends.enter_context(small_disk(directory / "disk")) if with_small_disk else {})}
         for address in addresses[:-1]:
-            ends.enter_context(start(address, {}))
+            ends.enter_context(start(address, of_all or {}))
         with mock.patch.dict(os.environ, LD_PRELOAD=os.path.join(BUILD, "bench/impair.so"), IMPAIR_ADDRESS=addresses[-1],
                              IMPAIR_SYNCS=str(directory / "slow")):
             ring = Ring(addresses, ends.enter_context(start(addresses[-1], settings)), directory)
