@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 import bad_node
+import bulk_work
 import bursts
 import cassandra5
 import clients
@@ -56,8 +57,15 @@ def measure_retries(setup: Setup, _: float, only: str) -> Iterator[retries.Row]:
                     yield retries.measure(ring, setup.name, load, mode, setup.warm_s)
 
 
+def measure_bulk_work(setup: Setup, _: float, only: str) -> Iterator[bulk_work.Row]:
+    if setup is SETUPS["3"]:
+        with ring_of(setup.start, setup.size, {"admin_port": bulk_work.ADMIN_PORT}) as ring:
+            yield from bulk_work.measure(ring, setup.name, only)
+
+
 PARTS = {"node": ("One bad node", measure_bad_node, bad_node), "bursts": ("Bursts", measure_bursts, bursts),
-         "retries": ("Bursts from an application that retries", measure_retries, retries)}
+         "retries": ("Bursts from an application that retries", measure_retries, retries),
+         "bulk": ("Loads and exports", measure_bulk_work, bulk_work)}
 
 
 def main() -> int:

@@ -80,6 +80,10 @@ class Ring(NamedTuple):
     def connect(self) -> Connection:
         return Connection(self.addresses[0], cassandra5.PORT)
 
+    def victim_home(self) -> pathlib.Path:
+        """Of an Ilion node, whose last argument is its configuration directory."""
+        return pathlib.Path(pathlib.Path(f"/proc/{self.victim.pid}/cmdline").read_text().split("\0")[-2]).parent
+
     def prepare(self, statement: str, level: int) -> bytes:
         """Prepares it on every node, and returns what its executions begin with."""
         start = [prepare_on(address, statement) for address in self.addresses][0]
@@ -116,6 +120,23 @@ class Ring(NamedTuple):
 
 
 @contextlib.contextmanager
+def limited_links(ring: Ring, megabits: int, to_clients: bool = False) -> Iterator[None]:
+    """Limits the traffic from the peers to each node, or from each node to its clients. A very slow link gets packets as
+    small as those of Ethernet, because one of 64 KiB would block it for long."""
+    with contextlib.ExitStack() as ends:
+        if megabits < 10:
+            run("ip link set lo mtu 1500 gso_max_segs 1")
+            ends.callback(run, "ip link set lo mtu 65536 gso_max_segs 65535")
+        run("tc qdisc add dev lo root handle 1: htb")
+        ends.callback(run, "tc qdisc del dev lo root")
+        for i, address in enumerate(ring.addresses, 1):
+            run(f"tc class add dev lo parent 1: classid 1:{i} htb rate {megabits}mbit quantum 1500")
+            match = f"src {address} match ip sport {PORTS[0]}" if to_clients else f"dst {address} match ip dport {PORTS[2]}"
+            run(f"tc filter add dev lo parent 1: protocol ip u32 match ip {match} 0xffff flowid 1:{i}")
+        yield
+
+
+@contextlib.contextmanager
 def small_disk(path: pathlib.Path) -> Iterator[dict[str, object]]:
     """Yields the settings that put a node's files there."""
     path.mkdir()
@@ -133,7 +154,8 @@ def ring_of(start: Start, size: int, of_victim: Mapping[str, object], with_small
     addresses = [f"127.0.0.{i + 1}" for i in range(size)]
     with contextlib.ExitStack() as ends:
         directory = pathlib.Path(ends.enter_context(tempfile.TemporaryDirectory(prefix="ilion-bench-")))
-        settings = {**(of_all or {}), **of_victim, **(ends.enter_context(small_disk(directory / "disk")) if with_small_disk else {})}
+        disk = ends.enter_context(small_disk(directory / "disk")) if with_small_disk else {}
+        settings = {**(of_all or {}), **of_victim, **disk}
         for address in addresses[:-1]:
             ends.enter_context(start(address, of_all or {}))
         with mock.patch.dict(os.environ, LD_PRELOAD=os.path.join(BUILD, "bench/impair.so"), IMPAIR_ADDRESS=addresses[-1],

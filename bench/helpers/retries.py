@@ -1,18 +1,17 @@
 """A burst of writes from an application that retries, on links whose capacity does not depend on the processors."""
 
-import contextlib
 import itertools
 import json
 import os
 import subprocess
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 import cassandra5
 import clients
 from bursts import WRITE_TIMEOUT_S, client_of
 from connection import bind, number
-from impaired_ring import PORTS, QUORUM, Ring, run
+from impaired_ring import QUORUM, Ring, limited_links
 from parts import tell
 
 CALM_SHARE, BURST_FACTOR, CALM_S, BURST_S, AFTER_S = 0.55, 3, 8, 4, 45
@@ -37,20 +36,6 @@ class Mode(NamedTuple):
 
 LOADS = Load("200 bytes", 200, 1), Load("20 KB", 20_000, 32)
 MODES = Mode("default settings", {}, 30, 0), Mode("`cql_start_time: QUEUE`", {"cql_start_time": "QUEUE"}, 10, 0.8)
-
-
-@contextlib.contextmanager
-def limited_links(ring: Ring, megabits: int) -> Iterator[None]:
-    """Packets are as small as on Ethernet meanwhile, because one of 64 KiB would block a slow link for long."""
-    with contextlib.ExitStack() as ends:
-        run("ip link set lo mtu 1500 gso_max_segs 1")
-        ends.callback(run, "ip link set lo mtu 65536 gso_max_segs 65535")
-        run("tc qdisc add dev lo root handle 1: htb")
-        ends.callback(run, "tc qdisc del dev lo root")
-        for i, address in enumerate(ring.addresses, 1):
-            run(f"tc class add dev lo parent 1: classid 1:{i} htb rate {megabits}mbit quantum 1500")
-            run(f"tc filter add dev lo parent 1: protocol ip u32 match ip dst {address} match ip dport {PORTS[2]} 0xffff flowid 1:{i}")
-        yield
 
 
 def closed_rate(ring: Ring, load: Load, seconds: float) -> float:
@@ -91,4 +76,5 @@ def describe(_: float) -> str:
     links = " and ".join(f"{load.megabits} Mbit/s for writes of {load.name}" for load in LOADS)
     return (f"The links to each node are limited to {links}. An application with the Java driver and its defaults writes at "
             f"{CALM_SHARE:.0%} of the capacity, and at {BURST_FACTOR} times the capacity for {BURST_S} s. It tries each write "
-            "four times. The share that is answered in time is that of the burst's worst second. Normal means that no attempt fails.")
+            "four times. The share that is answered in time is that of the burst's worst second. "
+            "Normal means that no attempt fails.")

@@ -13,7 +13,7 @@
  * it may delay them longer, because that can be the distance of the replicas. Large writes yield
  * first, so small ones keep their window on a shared link. */
 #define DELAY_SHARE 0.125
-#define SMALL_WRITES_DELAY_SHARE 0.5
+#define SMALL_WRITES_DELAY_SHARE 0.4375
 #define LARGE_WRITES_DELAY_SHARE 0.375
 enum {
     LARGE_WRITE_BYTES = 16 << 10,
@@ -21,9 +21,12 @@ enum {
     FIRST_WINDOW_BYTES = 128 << 10,
     SMALL_WINDOW_BYTES = 1 << 20,
     WINDOW_MAX_BYTES = 64 << 20,
-    SPARE_BYTES = 8 << 10, /* added to each window, which evens out those that share a link */
-    TIMELY_US = 100000,    /* a window does not shrink for this long after a timely write */
-    PROBE_US = 500000,     /* a write that has waited less runs even if its client has left */
+    /* Added to each window, and again for each second that its writes have waited. Windows that
+     * share a link get it in proportion to that, which evens out the waits at their coordinators.
+     */
+    SPARE_BYTES = 2 << 10,
+    TIMELY_US = 100000, /* a window does not shrink for this long after a timely write */
+    PROBE_US = 500000,  /* a write that has waited less runs even if its client has left */
     /* In write timeouts: how soon clients that leave again start shedding, and for how long. */
     LEAVES_AGAIN_MAX = 15,
     RECONNECTION_MAX = 4,
@@ -32,7 +35,7 @@ enum {
 /* What all workers know of a flow. A client that reconnects may get another worker. */
 typedef struct shedding {
     _Atomic int64_t until_us;
-    _Atomic int64_t abandoned_us; /* when a client last left an overdue write; 0: never */
+    _Atomic int64_t abandoned_us; /* when clients last began to leave overdue writes; 0: never */
 } shedding;
 
 struct write_queue {
@@ -79,13 +82,17 @@ static void init_ticket(coordinator *c, request *rq, unsigned flow, write_ticket
     t->expiry_us = MIN(rq->deadline, t->arrived_us + MAX(l->queue_timeout_us, own_us));
 }
 
-/* The short limit leaves the usual duration of a write, and a quarter of its timeout to spare. */
+/* The short limit leaves the time that writes take now, and three eighths of the timeout to spare.
+ */
 static int64_t expiry_of(const coordinator *c, const write_ticket *t, int64_t now_us)
 {
     if (!t->may_be_shed || (!c->counts_queue_time && now_us >= t->queue->shedding->until_us))
         return t->expiry_us;
     const int64_t timeout_us = c->timeouts.write_us;
-    const int64_t short_us = MAX(3 * timeout_us / 4 - t->queue->tickets.usual_us, timeout_us / 8);
+    const ticket_queue *q = &t->queue->tickets;
+    const ticket *oldest = ticket_first(&q->running);
+    const int64_t takes_us = MAX(q->usual_us, oldest ? now_us - oldest->began_us : 0);
+    const int64_t short_us = MAX(5 * timeout_us / 8 - takes_us, timeout_us / 8);
     return MIN(t->expiry_us, t->arrived_us + MIN(short_us, timeout_us / 2));
 }
 
@@ -117,16 +124,16 @@ static int refuse(const coordinator *c, request *rq, const write_ticket *t, cons
 }
 
 /* Drops a write whose client has left. The Java driver replaces a connection on which it has given
- * up many requests, so its writes never reach the limit. Unlike a loader that is killed, it does
- * that again and again, which starts shedding. */
+ * up many requests, so its writes never reach the limit. Unlike a loader that is killed, it then
+ * sends further writes and leaves those too, which starts shedding. */
 static int drop(const coordinator *c, const request *rq, const write_ticket *t)
 {
     shedding *s = t->queue->shedding;
     const int64_t now_us = env_mono_us(rq->env), timeout_us = c->timeouts.write_us;
-    if (now_us - t->arrived_us >= timeout_us) {
-        const int64_t last_us = atomic_exchange(&s->abandoned_us, now_us);
-        if (last_us && now_us - last_us > timeout_us / 2 &&
-            now_us - last_us < LEAVES_AGAIN_MAX * timeout_us)
+    const int64_t last_us = s->abandoned_us;
+    if (now_us - t->arrived_us >= timeout_us && t->arrived_us > last_us) {
+        s->abandoned_us = now_us;
+        if (last_us && now_us - last_us < LEAVES_AGAIN_MAX * timeout_us)
             shed_until(s, now_us + RECONNECTION_MAX * timeout_us);
     }
     return err_set(rq->err, ERR_OVERLOADED, "The client left before the write could start");
@@ -249,7 +256,8 @@ static void adapt_window(const write_ticket *t, int64_t now_us, int64_t timeout_
     const double per_timeout = (double)t->window_bytes * (double)timeout_us / (double)took_us;
     const double share = t->is_large ? LARGE_WRITES_DELAY_SHARE : SMALL_WRITES_DELAY_SHARE;
     const double fit = MAX(DELAY_SHARE * per_timeout, MIN(share * per_timeout, SMALL_WINDOW_BYTES));
-    const size_t goal = (size_t)MIN(fit + SPARE_BYTES, WINDOW_MAX_BYTES);
+    const double spare = SPARE_BYTES * (1 + (double)(t->ticket.began_us - t->arrived_us) / 1e6);
+    const size_t goal = (size_t)MIN(fit + spare, WINDOW_MAX_BYTES);
     if (fit >= (double)t->window_bytes)
         q->shrinks_from_us = now_us + TIMELY_US;
     if (goal > q->window_bytes && !list_empty(&q->tickets.waiting))

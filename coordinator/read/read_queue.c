@@ -21,8 +21,8 @@ enum {
 
 struct read_queue {
     env *env;
-    memory_waiter line; /* the queue's entry, while `lacking` is not 0 */
-    unsigned lacking;   /* waiting requests that lack memory */
+    memory_waiter line;   /* the queue's entry, while `lacking` is not 0 */
+    unsigned lacking;     /* waiting requests that lack memory */
     ticket_queue tickets; /* of read_admission; those that run hold the slots */
     unsigned slots;
     unsigned running; /* requests that hold a slot */

@@ -51,8 +51,8 @@ typedef struct native_connection {
     unsigned in_flight;
     backlog parked;                /* parked_writes.c */
     memory_account *parked_memory; /* it does not reduce the share of the running requests */
-    atomic_int large_answers; /* unsent ones, with those of its proxies, which change it too */
-    request_load *of_ip;      /* bytes of requests of this client's address */
+    atomic_int large_answers;      /* unsent ones, with those of its proxies, which change it too */
+    request_load *of_ip;           /* bytes of requests of this client's address */
     bool throw_on_overload, knows_rate_limit_error;
     err_info refused; /* why a frame was not taken */
     co_event settled; /* a request ended */
