@@ -82,6 +82,7 @@ memory_account *account_unref(memory_account *a)
 {
     if (!a || --a->refs)
         return NULL;
+    a->promised = 0;
     account_release(a, a->held);
     return_reserve(a);
     free(a);
@@ -90,6 +91,7 @@ memory_account *account_unref(memory_account *a)
 
 void account_leave(memory_account *a)
 {
+    account_end_promise(a);
     return_reserve(a);
     a->connection->shared_all -= a->shared;
     a->connection = a;
@@ -205,9 +207,14 @@ bool account_promise(memory_account *a, size_t n)
 {
     if (n && !account_try(a, n))
         return false;
+    account_grant(a, n);
+    return true;
+}
+
+void account_grant(memory_account *a, size_t n)
+{
     a->promised = MIN(a->held + n, a->budget->request_max);
     settle(a);
-    return true;
 }
 
 void account_end_promise(memory_account *a)

@@ -102,7 +102,7 @@ memory_account *account_new(memory_budget *b);
 /* NULL is fine for both. The last reference returns all that is held. unref returns NULL. */
 memory_account *account_ref(memory_account *a);
 memory_account *account_unref(memory_account *a);
-/* The request has ended: it leaves its connection and gives the reserve back. */
+/* The request has ended: it leaves its connection, and gives its promise and the reserve back. */
 void account_leave(memory_account *a);
 
 /* NULL is fine for both. */
@@ -113,6 +113,11 @@ void account_resize(memory_account *a, size_t *charged, size_t n);
 
 /* Notes that more or fewer of the bytes of a's connection are held for unsent answers. */
 void account_count_unsent(memory_account *a, int64_t change);
+/* What a request keeps from the others. */
+static inline size_t account_occupied(const memory_account *a)
+{
+    return a->has_reserve ? a->budget->request_max : a->held;
+}
 /* Whether unsent answers hold much of the budget, or of what a's connection has. */
 bool account_awaits_readers(const memory_account *a);
 /* Gives the reserve back if the shared part has room for the account now. */
@@ -129,11 +134,13 @@ static inline void account_set_cap(memory_account *a, size_t cap)
 {
     atomic_store_explicit(&a->cap, cap, memory_order_relaxed);
 }
-/* Like account_try, for n bytes that other nodes have already produced. Without a cap, they may
- * exceed the shared part by as much again, as far as the reserve is unused. */
+/* Like account_try, for a read that has begun, or an answer that has arrived. Without a cap, the
+ * bytes may exceed the shared part by as much again, as far as the reserve is unused. */
 bool account_try_overdraft(memory_account *a, size_t n);
 /* Like account_try, but also sets the n bytes aside until account_end_promise. */
 bool account_promise(memory_account *a, size_t n);
+/* The same without asking, for the little that a request needs to finish. */
+void account_grant(memory_account *a, size_t n);
 void account_end_promise(memory_account *a);
 /* Adds 1 or -1 to the requests that wait for memory, in the budget and in a's connection. */
 void account_count_waiter(memory_account *a, int change);

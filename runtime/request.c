@@ -70,32 +70,44 @@ typedef struct reservation {
     const request *rq;
     size_t bytes;
     int64_t turn;
-    bool is_granted;
-    co_event granted;
+    int result; /* ERR_OVERLOADED while it waits */
+    co_event ended;
 } reservation;
 
+/* A read that has begun overdraws the budget instead of waiting for slow clients. If even that
+ * fails, the local replica's share of a read ends, because its coordinator's deadline is fixed. The
+ * whole read then waits. */
 static bool retry_reservation(memory_waiter *w)
 {
     reservation *r = container_of(w, reservation, waiter);
-    memory_account *a = r->rq->account;
-    r->is_granted = r->is_granted || account_try_in_turn(a, r->bytes, r->turn);
-    memory_waiter_excuse(r->rq->env, w, !r->is_granted && account_awaits_readers(a));
-    if (r->is_granted)
-        co_signal(r->rq->env, &r->granted);
-    return r->is_granted;
+    const request *rq = r->rq;
+    if (r->result != ERR_OVERLOADED)
+        return true;
+    const bool awaits_readers = account_awaits_readers(rq->account);
+    if (awaits_readers && rq->is_replica_read && account_try_overdraft(rq->account, 2 * r->bytes))
+        account_grant(rq->account, 2 * r->bytes);
+    if (account_try_in_turn(rq->account, r->bytes, r->turn))
+        r->result = 0;
+    else if (awaits_readers && rq->is_replica_read && !rq->work)
+        r->result = ERR_NEEDS_MEMORY;
+    memory_waiter_excuse(rq->env, w, awaits_readers);
+    if (r->result == ERR_OVERLOADED)
+        return false;
+    co_signal(rq->env, &r->ended);
+    return true;
 }
 
-/* Returns whether the bytes may be allocated. */
-static bool co_fn wait_in_line(const request *rq, size_t n)
+/* Returns 0 once the bytes may be allocated. */
+static int co_fn wait_in_line(const request *rq, size_t n)
 {
     env *e = rq->env;
     memory_budget *b = rq->account->budget;
-    reservation r = {{.retry = retry_reservation}, rq, n, env_mono_us(e) + 1};
-    co_event_init(&r.granted);
+    reservation r = {{.retry = retry_reservation}, rq, n, env_mono_us(e) + 1, ERR_OVERLOADED};
+    int64_t deadline = request_wait_deadline(rq);
+    co_event_init(&r.ended);
     memory_line_join(e, b, &r.waiter);
-    for (int64_t deadline = request_wait_deadline(rq);
-         !r.is_granted && env_mono_us(e) < deadline;) {
-        co_wait(e, &r.granted, MIN(deadline, memory_line_recheck_us(e, b)));
+    while (r.result == ERR_OVERLOADED && env_mono_us(e) < deadline) {
+        co_wait(e, &r.ended, MIN(deadline, memory_line_recheck_us(e, b)));
         retry_reservation(&r.waiter);
         deadline += request_excuse_wait(rq, r.waiter.excused_us);
         deadline = MIN(deadline, rq->deadline);
@@ -103,25 +115,25 @@ static bool co_fn wait_in_line(const request *rq, size_t n)
     }
     account_end_turn(rq->account, r.turn);
     memory_line_leave(e, &r.waiter);
-    return r.is_granted;
+    return r.result;
 }
 
 static int co_fn wait_for_memory(const request *rq, size_t n)
 {
     memory_account *connection = account_ref(rq->account->connection);
     const int64_t mark_us = request_begin_wait(rq);
-    const bool is_write = !rq->work || !rq->work->limit.only_reads;
+    const bool is_write = !rq->is_replica_read && (!rq->work || !rq->work->limit.only_reads);
     account_count_waiter(connection, 1);
     connection->waiting_writes += is_write;
-    const bool granted = wait_in_line(rq, n);
+    const int r = wait_in_line(rq, n);
     connection->waiting_writes -= is_write;
     account_count_waiter(connection, -1);
     account_unref(connection);
     request_end_wait(rq, mark_us);
-    return granted ? 0
-                   : err_set(rq->err, ERR_OVERLOADED,
-                             "Other requests hold the node's memory for requests "
-                             "(request_memory_budget): retry later");
+    return r == 0 ? 0
+                  : err_set(rq->err, r,
+                            "Other requests hold the node's memory for requests "
+                            "(request_memory_budget): retry later");
 }
 
 /* After the account has refused n bytes. */

@@ -15,6 +15,9 @@ enum {
     FIRST_USUAL_BYTES = 1 << 20,
     SLOW_PART = 8, /* of its timeout: a read that runs longer has had too much company */
     SLOTS_MIN = 4,
+    ANSWER_BYTES =
+        512 << 10, /* with a part of the rows: what it takes to build and send an answer */
+    ANSWER_PART = 8,
     KNOWN_LARGE = 2048,
     LONG_REQUEST_BYTES = 1 << 20, /* a request that has read as much, and goes on, is long */
 };
@@ -192,10 +195,10 @@ static void dequeue(read_queue *q, env *e, read_admission *t, admission_state ne
 }
 
 /* Gives the free slots to the first requests whose memory is available. A flow that has no slot
- * gets one more. If slots stay free because unsent answers hold the memory, the wait is excused. */
+ * gets one more. The wait is excused while requests lack memory that unsent answers hold. That
+ * includes the reads in the slots. */
 static void admit_waiters(read_queue *q, env *e)
 {
-    bool awaits_readers = false;
     while (env_mono_us(e) >= ticket_stuck_at_us(&q->tickets))
         return_slot(q, admission_of(q->tickets.running.next));
     for (list *l = q->tickets.waiting.next;
@@ -205,16 +208,19 @@ static void admit_waiters(read_queue *q, env *e)
         l = l->next;
         if (q->running >= q->slots && q->flows[t->flow].admitted)
             continue;
-        const bool has_share =
-            account_fits(a, t->bytes) || !a->budget->reserve_taken || a->has_reserve;
+        if (t->read_bytes && account_try_overdraft(a, t->bytes)) /* it already holds rows */
+            account_grant(a, t->bytes);
+        const bool has_share = a->promised >= a->held + t->bytes || account_fits(a, t->bytes) ||
+                               !a->budget->reserve_taken || a->has_reserve;
         set_lacks_memory(q, t, !has_share || !account_promise(a, t->bytes));
-        awaits_readers |= t->lacks_memory && account_awaits_readers(a);
         if (!t->lacks_memory)
             dequeue(q, e, t, ADMISSION_GRANTED);
         else if (has_share && !a->budget->reserve_turn)
             break; /* the process is at its ceiling, which holds for the others too */
     }
-    memory_waiter_excuse(e, &q->line, awaits_readers && q->running < q->slots);
+    const memory_account *first = first_waiter(q) ? first_waiter(q)->account : NULL;
+    memory_waiter_excuse(e, &q->line,
+                         first && first->budget->waiting && account_awaits_readers(first));
 }
 
 /* The admitted reads have their promises, so the line can go on. */
@@ -346,6 +352,8 @@ void read_queue_leave(coordinator *c, const request *rq)
         return_slot(q, t);
     if (is_large)
         t->read_bytes += a->held - t->held_before;
+    if (is_large && !rq->err->code) /* it frees its rows only by sending them */
+        account_grant(a, ANSWER_BYTES + (a->held - t->held_before) / ANSWER_PART);
     if (!list_empty(&q->tickets.waiting))
         admit_waiters(q, rq->env);
 }

@@ -113,7 +113,8 @@ void client_watch_output(connection *c)
     env_spawn(c->worker->env, watch_output, c);
 }
 
-/* Waits until fewer than `below` bytes are unsent, and stops the client's clock if that is slow. */
+/* Waits until fewer than `below` bytes are unsent, and stops the client's clock if that is slow.
+ * All memory of the connection then counts as unsent, because its other answers wait too. */
 static int co_fn await_reader(connection *c, size_t below)
 {
     env *e = c->worker->env;
@@ -123,7 +124,10 @@ static int co_fn await_reader(connection *c, size_t below)
     const bool stops_clock = !c->unread_since_us;
     if (stops_clock)
         c->unread_since_us = env_mono_us(e);
+    const int64_t held = stops_clock ? (int64_t)c->account->shared_all : 0;
+    account_count_unsent(c->account, held);
     r = stream_drain(c->stream, below, NO_DEADLINE);
+    account_count_unsent(c->account, -held);
     if (stops_clock) {
         c->unread_us += env_mono_us(e) - c->unread_since_us;
         c->unread_since_us = 0;

@@ -98,7 +98,7 @@ static void count_large_answers(native_connection *c, int n)
  * the worker for idle and hand it more. */
 static void co_fn deliver(native_connection *c, memory_account *a, large_message *m)
 {
-    const int64_t held = (int64_t)a->held;
+    const int64_t held = (int64_t)account_occupied(a);
     count_large_answers(c, 1);
     account_count_unsent(a, held);
     handoff_call_origin(c, send_message, m);

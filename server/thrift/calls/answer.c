@@ -62,7 +62,7 @@ static int co_fn send_large(thrift_session *s, const request *rq, const thrift_c
         if (s->framed)
             buf_be32(&piece, (uint32_t)r.size);
         r.sink.drain = send_piece;
-        const int64_t held = (int64_t)rq->account->held;
+        const int64_t held = (int64_t)account_occupied(rq->account);
         account_count_unsent(rq->account, held);
         s->base.closing |= encode_in_pieces(&r, call, reply) < 0;
         account_count_unsent(rq->account, -held);

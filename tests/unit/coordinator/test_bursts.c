@@ -239,10 +239,32 @@ static void co_fn export_with_a_pause(small_ring *r)
     check(b.timeouts == 0);
 }
 
+/* The first reads are admitted with less memory than they need, and lack the rest in their slots.
+ */
+static void co_fn export_on_a_new_node(small_ring *r)
+{
+    enum { MORE_ROWS = 112, READS = 24 };
+    const native_params p = client_params(CL_ALL);
+    burst b;
+    fill(r);
+    for (int c = ROWS; c < ROWS + MORE_ROWS; c++) {
+        autofree char *text =
+            xprintf("INSERT INTO ks.b (k, c, v) VALUES (1, %d, '%0*d')", c, VALUE_BYTES, c);
+        check(small_ring_query(r, 0, CL_ALL, text) == 0);
+    }
+    open_burst(r, &b);
+    for (int i = 0; i < READS; i++)
+        client_ask(b.clients, LARGE_READ, &p);
+    env_each(b.env, CONNECTIONS, CONNECTIONS, read_after_a_pause, &b);
+    check(b.results == READS);
+}
+
 static void a_client_that_pauses_gets_all_its_answers(void **state)
 {
     (void)state;
     small_ring_run("request_memory_budget: 4MiB\nmax_request_memory: 3MiB\n", export_with_a_pause);
+    small_ring_run("request_memory_budget: 32MiB\nmax_request_memory: 16MiB\n",
+                   export_on_a_new_node);
 }
 
 enum { ROUND_TRIP_US = 700000 };
