@@ -4,6 +4,8 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/placement/plan.h"
 #include "coordinator/request/errors.h"
 #include "coordinator/request/flow.h"
 #include "runtime/rare_path.h"
@@ -11,10 +13,12 @@
 
 /* Shares of the write timeout. A window may delay its writes by the first. Up to SMALL_WINDOW_BYTES
  * it may delay them longer, because that can be the distance of the replicas. Large writes yield
- * first, so small ones keep their window on a shared link. */
+ * first, so small ones keep their window on a shared link. A straggler may be slow whatever its
+ * load, so small writes to it are held back only when they come close to their timeout. */
 #define DELAY_SHARE 0.125
 #define SMALL_WRITES_DELAY_SHARE 0.4375
 #define LARGE_WRITES_DELAY_SHARE 0.375
+#define STRAGGLER_DELAY_SHARE 0.875
 enum {
     LARGE_WRITE_BYTES = 16 << 10,
     MESSAGE_BYTES = 512, /* what each write costs besides its mutations */
@@ -32,7 +36,10 @@ enum {
     RECONNECTION_MAX = 4,
 };
 
-/* What all workers know of a flow. A client that reconnects may get another worker. */
+/* A flow has a queue for each combination of these. */
+enum { HAS_TIMEOUT = 1, NEEDS_STRAGGLER = 2, KINDS = 4, QUEUES = FLOWS * KINDS };
+
+/* What all workers know of a queue. A client that reconnects may get another worker. */
 typedef struct shedding {
     _Atomic int64_t until_us;
     _Atomic int64_t abandoned_us; /* when clients last began to leave overdue writes; 0: never */
@@ -43,16 +50,16 @@ struct write_queue {
     ticket_queue tickets;
     size_t window_bytes, running_bytes;
     int64_t shrinks_from_us;
-} __attribute__((aligned(64)));
+};
 
 write_queue *write_queues_new(const env *home)
 {
-    const size_t n = (size_t)home->workers * FLOWS;
-    write_queue *all = xzalloc_apart(n * sizeof *all + FLOWS * sizeof(shedding));
+    const size_t n = (size_t)home->workers * QUEUES;
+    write_queue *all = xzalloc_apart(n * sizeof *all + QUEUES * sizeof(shedding));
     for (write_queue *q = all; q < all + n; q++) {
-        q->shedding = (shedding *)(all + n) + (q - all) % FLOWS;
+        q->shedding = (shedding *)(all + n) + (q - all) % QUEUES;
         ticket_queue_init(&q->tickets);
-        q->window_bytes = FIRST_WINDOW_BYTES;
+        q->window_bytes = (q - all) & NEEDS_STRAGGLER ? SMALL_WINDOW_BYTES : FIRST_WINDOW_BYTES;
     }
     return all;
 }
@@ -62,21 +69,53 @@ static write_ticket *first_of(const list *l)
     return list_empty(l) ? NULL : container_of(ticket_first(l), write_ticket, ticket);
 }
 
+/* ---- the choice of a queue ---- */
+
+/* Whether a mutation's level cannot be met without a replica that lags. */
+static bool needs_lagging(coordinator *c, const request *rq, const write_request *w, size_t i)
+{
+    request planning = *rq;
+    replica_plan p = {.ring = current_ring(c, rq->env), .cl = w->cl, .writes = true};
+    uint16_t sound[RING_NODES_MAX];
+    unsigned n = 0, counted;
+    planning.err = &(err_info){0}; /* the write itself reports it */
+    if (plan_for_key(&p, &planning, current_keyspace(c, &planning, w->keyspaces[i]),
+                     w->mutations[i]->key) < 0)
+        return false;
+    for (const uint16_t *at = p.replicas; at < p.replicas + p.n; at++)
+        if (p.ring->endpoints[*at].alive && !replica_is_impaired(c, rq->env, p.ring, *at))
+            sound[n++] = *at;
+    return !plan_enough(&p, sound, n, &counted);
+}
+
+static bool needs_straggler(coordinator *c, const request *rq, const write_request *w)
+{
+    if (proximity_has_stragglers(current_proximity(c, rq->env), env_mono_us(rq->env)))
+        for (size_t i = 0; i < w->n; i++)
+            if (needs_lagging(c, rq, w, i))
+                return true;
+    return false;
+}
+
 /* ---- the limit ---- */
 
 /* Starts the ticket's clock. USING TIMEOUT can lengthen the limit, and ends the wait. */
-static void init_ticket(coordinator *c, request *rq, unsigned flow, write_ticket *t)
+static void init_ticket(coordinator *c, request *rq, unsigned flow, bool is_slow, write_ticket *t)
 {
     const request_limit *l = rq->work ? &rq->work->limit : NULL;
     const bool can_refuse = l && l->queue_timeout_us && !l->only_reads && !l->has_begun;
     const int64_t now_us = env_mono_us(rq->env);
-    *t = (write_ticket){.queue = &c->write_queues[rq->env->worker * FLOWS + flow],
-                        .may_be_shed = can_refuse && !rq->has_timeout,
+    const int64_t own_us = rq->has_timeout ? rq->deadline - now_us : 0;
+    const unsigned index = flow * KINDS + is_slow * NEEDS_STRAGGLER + rq->has_timeout * HAS_TIMEOUT;
+    *t = (write_ticket){.queue = &c->write_queues[rq->env->worker * QUEUES + index],
+                        .needs_straggler = is_slow,
+                        .can_refuse = can_refuse,
+                        .is_always_shed = c->counts_queue_time && !rq->has_timeout,
+                        .timeout_us = rq->has_timeout ? own_us : c->timeouts.write_us,
                         .arrived_us = now_us - (can_refuse ? l->queued_us : 0),
                         .expiry_us = rq->deadline};
     if (!can_refuse)
         return;
-    const int64_t own_us = rq->has_timeout ? rq->deadline - now_us : 0;
     if (rq->has_timeout && c->counts_queue_time)
         rq->deadline -= l->queued_us;
     t->expiry_us = MIN(rq->deadline, t->arrived_us + MAX(l->queue_timeout_us, own_us));
@@ -84,16 +123,15 @@ static void init_ticket(coordinator *c, request *rq, unsigned flow, write_ticket
 
 /* The short limit leaves the time that writes take now, and three eighths of the timeout to spare.
  */
-static int64_t expiry_of(const coordinator *c, const write_ticket *t, int64_t now_us)
+static int64_t expiry_of(const write_ticket *t, int64_t now_us)
 {
-    if (!t->may_be_shed || (!c->counts_queue_time && now_us >= t->queue->shedding->until_us))
+    if (!t->can_refuse || (!t->is_always_shed && now_us >= t->queue->shedding->until_us))
         return t->expiry_us;
-    const int64_t timeout_us = c->timeouts.write_us;
     const ticket_queue *q = &t->queue->tickets;
     const ticket *oldest = ticket_first(&q->running);
     const int64_t takes_us = MAX(q->usual_us, oldest ? now_us - oldest->began_us : 0);
-    const int64_t short_us = MAX(5 * timeout_us / 8 - takes_us, timeout_us / 8);
-    return MIN(t->expiry_us, t->arrived_us + MIN(short_us, timeout_us / 2));
+    const int64_t short_us = MAX(t->timeout_us / 8 * 5 - takes_us, t->timeout_us / 8);
+    return MIN(t->expiry_us, t->arrived_us + MIN(short_us, t->timeout_us / 2));
 }
 
 static void shed_until(shedding *s, int64_t until_us)
@@ -105,7 +143,7 @@ static void shed_until(shedding *s, int64_t until_us)
 static void expire(const coordinator *c, write_ticket *t, int64_t now_us)
 {
     t->state = TICKET_EXPIRED;
-    if (t->may_be_shed)
+    if (t->can_refuse)
         shed_until(t->queue->shedding, now_us + c->timeouts.write_us);
 }
 
@@ -160,8 +198,8 @@ int co_fn write_queue_pass_slow(coordinator *c, request *rq, const uuid *table, 
 {
     const int64_t now_us = env_mono_us(rq->env);
     write_ticket t;
-    init_ticket(c, rq, flow_of(table, cl, false), &t);
-    if (t.arrived_us == now_us || now_us < expiry_of(c, &t, now_us))
+    init_ticket(c, rq, flow_of(table, cl, false), false, &t);
+    if (t.arrived_us == now_us || now_us < expiry_of(&t, now_us))
         return begin(c, rq, &t);
     expire(c, &t, now_us);
     return refuse(c, rq, &t, cl);
@@ -194,7 +232,7 @@ static void advance(const coordinator *c, write_queue *q, env *e)
     while (now_us >= ticket_stuck_at_us(&q->tickets))
         stop_counting(first_of(&q->tickets.running));
     while ((t = first_of(&q->tickets.waiting))) {
-        const bool has_expired = now_us >= expiry_of(c, t, now_us);
+        const bool has_expired = now_us >= expiry_of(t, now_us);
         if (!has_expired && q->running_bytes >= q->window_bytes)
             break;
         list_remove(&t->ticket.link);
@@ -217,9 +255,9 @@ static void co_fn await_turn(const coordinator *c, const request *rq, write_tick
     TRACE(rq, "Waiting for the admission of a write");
     connection->queued_writes++;
     while (t->state == TICKET_WAITING) {
-        ticket_wait(&q->tickets, &t->ticket, e, expiry_of(c, t, env_mono_us(e)));
+        ticket_wait(&q->tickets, &t->ticket, e, expiry_of(t, env_mono_us(e)));
         advance(c, q, e);
-        if (t->state == TICKET_WAITING && env_mono_us(e) >= expiry_of(c, t, env_mono_us(e))) {
+        if (t->state == TICKET_WAITING && env_mono_us(e) >= expiry_of(t, env_mono_us(e))) {
             list_remove(&t->ticket.link); /* it had waited longer elsewhere than those before it */
             expire(c, t, env_mono_us(e));
         }
@@ -232,7 +270,8 @@ int co_fn write_queue_enter(coordinator *c, request *rq, const write_request *w,
                             write_ticket *t)
 {
     const bool is_large = size >= LARGE_WRITE_BYTES;
-    init_ticket(c, rq, flow_of(&w->mutations[0]->table, w->cl, is_large), t);
+    const bool is_slow = needs_straggler(c, rq, w);
+    init_ticket(c, rq, flow_of(&w->mutations[0]->table, w->cl, is_large), is_slow, t);
     t->is_large = is_large;
     t->bytes = size + MESSAGE_BYTES;
     ticket_enqueue(&t->queue->tickets, &t->ticket);
@@ -248,14 +287,17 @@ int co_fn write_queue_enter(coordinator *c, request *rq, const write_request *w,
 }
 
 /* After a write that has succeeded. The window grows only while it holds writes back, and at most
- * doubles in one round of them. */
-static void adapt_window(const write_ticket *t, int64_t now_us, int64_t timeout_us)
+ * doubles in one round of them. It follows USING TIMEOUT only down to half of the write timeout,
+ * because a shorter delay can be the distance of the replicas. */
+static void adapt_window(const write_ticket *t, int64_t now_us, int64_t write_us)
 {
     write_queue *q = t->queue;
+    const int64_t timeout_us = MAX(MIN(t->timeout_us, write_us), write_us / 2);
     const int64_t took_us = ticket_note_success(&q->tickets, &t->ticket, now_us) + 1;
     const double per_timeout = (double)t->window_bytes * (double)timeout_us / (double)took_us;
     const double share = t->is_large ? LARGE_WRITES_DELAY_SHARE : SMALL_WRITES_DELAY_SHARE;
-    const double fit = MAX(DELAY_SHARE * per_timeout, MIN(share * per_timeout, SMALL_WINDOW_BYTES));
+    const double least = t->needs_straggler && !t->is_large ? STRAGGLER_DELAY_SHARE : DELAY_SHARE;
+    const double fit = MAX(least * per_timeout, MIN(share * per_timeout, SMALL_WINDOW_BYTES));
     const double spare = SPARE_BYTES * (1 + (double)(t->ticket.began_us - t->arrived_us) / 1e6);
     const size_t goal = (size_t)MIN(fit + spare, WINDOW_MAX_BYTES);
     if (fit >= (double)t->window_bytes)
@@ -266,10 +308,21 @@ static void adapt_window(const write_ticket *t, int64_t now_us, int64_t timeout_
         q->window_bytes = goal;
 }
 
+/* After a write that has timed out without being stuck. It leaves the window but is still on its
+ * way, so the same window would fill the connections further with each round. */
+static void halve_window(const write_ticket *t, int64_t now_us)
+{
+    write_queue *q = t->queue;
+    if (now_us >= q->shrinks_from_us && !list_empty(&t->ticket.link))
+        q->window_bytes = MIN(q->window_bytes, t->window_bytes / 2 + SPARE_BYTES);
+}
+
 void write_queue_leave(coordinator *c, const request *rq, write_ticket *t, int result)
 {
     if (result == 0)
         adapt_window(t, env_mono_us(rq->env), c->timeouts.write_us);
+    else if (result == ERR_WRITE_TIMEOUT)
+        halve_window(t, env_mono_us(rq->env));
     stop_counting(t);
     if (!list_empty(&t->queue->tickets.waiting))
         advance(c, t->queue, rq->env);

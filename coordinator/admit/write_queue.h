@@ -19,8 +19,10 @@
  *
  * Only the first write of a request can be refused, so a refused request has had no effect.
  *
- * Owner:  the coordinator has a queue for each worker and flow (request/flow.h), so a load that
- *         needs a slow replica holds up no other, and small writes pass large ones.
+ * Owner:  the coordinator has queues for each worker and flow (request/flow.h), so a load that
+ *         needs a slow replica holds up no other, and small writes pass large ones. In a flow,
+ *         the writes that need a straggler (placement/proximity.h) wait apart. So do those with
+ *         USING TIMEOUT, which are shed by their own timeout, and only after one has expired.
  * Thread: the request's worker.
  * Errors: ERR_OVERLOADED; ERR_WRITE_TIMEOUT at the deadline of USING TIMEOUT.
  */
@@ -37,8 +39,9 @@ typedef struct write_ticket {
     ticket ticket;
     write_queue *queue;
     ticket_state state;
-    bool is_large;
-    bool may_be_shed; /* it can be refused, and has no timeout of its own */
+    bool is_large, needs_straggler;
+    bool can_refuse, is_always_shed;
+    int64_t timeout_us; /* its own, or the configured one */
     size_t bytes;
     size_t window_bytes;           /* in use once it was admitted, with its own */
     int64_t arrived_us, expiry_us; /* the second is without shedding */

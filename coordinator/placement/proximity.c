@@ -75,6 +75,7 @@ void proximity_end_write(proximity *p, const ring *r, uint16_t endpoint, int64_t
         return;
     s->lag_us = MAX(s->took_us, now < s->lags_until_us ? s->lag_us : 0);
     s->lags_until_us = MAX(s->lags_until_us, now + MIN(LAG_MEMORY * s->took_us, LAG_MEMORY_MAX_US));
+    p->lags_until_us = MAX(p->lags_until_us, s->lags_until_us);
 }
 
 static int64_t watched_for_us(const proximity_score *s, int64_t now)
@@ -93,6 +94,16 @@ int64_t proximity_lag_us(const proximity *p, const ring *r, uint16_t endpoint, i
     if (s->unanswered_us)
         us = MAX(us, now - s->unanswered_us);
     return us < SILENT_US ? 0 : us;
+}
+
+bool proximity_has_stragglers(const proximity *p, int64_t now)
+{
+    if (now >= p->lags_until_us)
+        return false;
+    unsigned n = 0;
+    for (unsigned i = 0; i < p->ring->n_endpoints; i++)
+        n += now < p->scores[i].lags_until_us;
+    return 2 * n < p->ring->n_endpoints;
 }
 
 bool proximity_is_stalled(const proximity *p, const ring *r, uint16_t endpoint, int64_t now,

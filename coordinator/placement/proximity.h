@@ -36,6 +36,7 @@ typedef struct proximity {
     const ring *ring; /* the worker's current ring, which `scores` is indexed by; borrowed */
     proximity_score *scores;
     int64_t update_us, reset_us; /* when each is due */
+    int64_t lags_until_us;       /* the latest of the scores */
 } proximity;
 
 /* Call it before the worker releases its previous ring. NULL frees the scores. */
@@ -59,6 +60,9 @@ void proximity_end_write(proximity *p, const ring *r, uint16_t endpoint, int64_t
                          int64_t now);
 /* How far the endpoint lags: 0 if it is not impaired, and INT64_MAX if it refuses writes. */
 int64_t proximity_lag_us(const proximity *p, const ring *r, uint16_t endpoint, int64_t now);
+/* Whether some nodes have answered writes late, but fewer than half. If more have, the cause is an
+ * overload, or this node's own network. */
+bool proximity_has_stragglers(const proximity *p, int64_t now);
 /* Whether the endpoint lags, and its current or last write has taken at least limit_us. */
 bool proximity_is_stalled(const proximity *p, const ring *r, uint16_t endpoint, int64_t now,
                           int64_t limit_us);

@@ -5,7 +5,7 @@
 
 enum { SECOND_US = 1000000, TICK_US = 20000, PATIENCE_US = 600 * SECOND_US };
 enum { STREAMS = 1 << 15, SECONDS_MAX = 120, TRIES = 4, APPLICATION_TIMEOUT_US = 2 * SECOND_US };
-enum { BURST_FROM_S = 4, BURST_UNTIL_S = 8 };
+enum { BURST_FROM_S = 4, BURST_UNTIL_S = 8, PROMPT_US = 50000 };
 
 #define CONFIG "request_memory_budget: 256MiB\nmax_request_memory: 192MiB\nrequest_handoff: false\n"
 
@@ -14,7 +14,9 @@ static const struct load {
     int value_bytes;
     unsigned capacity;
     uint64_t link_bytes_per_s;
-} SMALL = {200, 200, 66000}, LARGE = {20000, 50, 1010000}, *load;
+    unsigned rows; /* large writes share a few, which saves the flushes */
+} SMALL = {200, 200, 66000, STREAMS}, LARGE = {20000, 50, 1010000, 1}, UNLIMITED = {5000, 0, 0, 40},
+  *load;
 
 /* ---- a client ---- */
 
@@ -23,7 +25,7 @@ typedef struct attempt {
     unsigned number; /* among the attempts of its write; 0: it is answered or given up */
 } attempt;
 
-/* It has one connection, and uses each stream once. A write has its stream as its key. */
+/* It has one connection, and uses each stream once. A write's key follows from its stream. */
 typedef struct writer {
     env *env;
     client client;
@@ -32,6 +34,8 @@ typedef struct writer {
     attempt attempts[STREAMS];
     unsigned sent, given_up; /* the streams below these */
     unsigned results, refusals, timeouts;
+    unsigned prompt; /* results within PROMPT_US */
+    int64_t timeout_us;
     int64_t began_us, slowest_us;
     unsigned in_time[SECONDS_MAX]; /* results of attempts that were not given up */
 } writer;
@@ -54,6 +58,7 @@ static writer *co_fn writer_new(small_ring *r, unsigned tries)
     w->env = sim_env(r->sim);
     w->using = "";
     w->tries = tries;
+    w->timeout_us = APPLICATION_TIMEOUT_US;
     check(client_open(&w->client, w->env, r->members[0].address, 9042, PATIENCE_US,
                       &(err_info){0}) == 0);
     limit_links(r, load->link_bytes_per_s, 100);
@@ -61,14 +66,13 @@ static writer *co_fn writer_new(small_ring *r, unsigned tries)
     return w;
 }
 
-/* Large writes share a row, which saves the flushes. */
 static void send_write(writer *w, unsigned number)
 {
     check(w->sent < STREAMS);
     const native_params p = client_params(CL_QUORUM);
     const native_header h = {.version = 4, .opcode = OP_QUERY, .stream = (int16_t)w->sent};
     autofree char *text = xprintf("INSERT INTO ks.w (k, v) VALUES (%u, '%0*d') %s",
-                                  load == &SMALL ? w->sent : 0, load->value_bytes, 0, w->using);
+                                  w->sent % load->rows, load->value_bytes, 0, w->using);
     buf *out = stream_output(w->client.s);
     const size_t at = native_begin(out, &h);
     native_put_query(out, h.version, bytes_str(text), &p);
@@ -96,6 +100,7 @@ static void count_answer(writer *w, attempt *a, const native_response *answer)
     w->slowest_us = now_us - a->sent_us > w->slowest_us ? now_us - a->sent_us : w->slowest_us;
     if (answer->opcode == OP_RESULT) {
         w->results++;
+        w->prompt += now_us - a->sent_us < PROMPT_US;
         w->in_time[second] += a->number > 0;
         a->number = 0;
         return;
@@ -149,7 +154,7 @@ static void co_fn run_second(writer *w, unsigned rate)
             send_write(w, 1);
         read_for_a_tick(w);
         for (; w->given_up < w->sent &&
-               w->attempts[w->given_up].sent_us + APPLICATION_TIMEOUT_US < env_mono_us(w->env);
+               w->attempts[w->given_up].sent_us + w->timeout_us < env_mono_us(w->env);
              w->given_up++)
             retry(w, &w->attempts[w->given_up]);
     }
@@ -169,7 +174,7 @@ static void co_fn run_burst(small_ring *r, writer *w, unsigned recovery_s)
     }
     check(w->sent - sent_before == 5 * rate && unanswered(w) < rate);
     finish(r, w);
-    check(w->refusals > 0 && w->timeouts == 0);
+    check(w->refusals > 0 && (w->timeouts == 0 || *w->using));
 }
 
 static void co_fn recover_by_shedding(small_ring *r)
@@ -184,6 +189,54 @@ static void co_fn recover_by_queue_time(small_ring *r)
     run_burst(r, w, 10);
     for (unsigned second = BURST_FROM_S + 1; second < BURST_UNTIL_S + 2; second++)
         check(w->in_time[second] >= load->capacity * 8 / 10);
+}
+
+static void co_fn recover_with_a_short_timeout(small_ring *r)
+{
+    autofree writer *w = writer_new(r, TRIES);
+    w->using = "USING TIMEOUT 1s";
+    run_burst(r, w, 30);
+}
+
+static void co_fn recover_with_a_very_short_timeout(small_ring *r)
+{
+    autofree writer *w = writer_new(r, TRIES);
+    w->using = "USING TIMEOUT 200ms";
+    run_burst(r, w, 30);
+}
+
+static void co_fn recover_with_a_long_timeout(small_ring *r)
+{
+    autofree writer *w = writer_new(r, TRIES);
+    w->using = "USING TIMEOUT 3s";
+    w->timeout_us = 3 * SECOND_US;
+    run_burst(r, w, 30);
+}
+
+/* Each partition has one replica. Returns how many writes of some seconds were answered at once. */
+static unsigned co_fn count_prompt_writes(small_ring *r, writer *w, int64_t delay_us)
+{
+    enum { RATE = 400, SETTLING_S = 3, SECONDS = 4 };
+    sim_link_get(r->members[2].host, r->members[0].host)->delay_us = delay_us;
+    for (unsigned second = 0; second < SETTLING_S + SECONDS; second++) {
+        if (second == SETTLING_S)
+            w->prompt = 0;
+        run_second(w, RATE);
+    }
+    return w->prompt;
+}
+
+static void co_fn write_beside_a_slow_replica(small_ring *r)
+{
+    autofree writer *w = writer_new(r, 1);
+    check(small_ring_query(r, 0, CL_ONE,
+                           "ALTER KEYSPACE ks WITH replication = "
+                           "{'class': 'SimpleStrategy', 'replication_factor': 1}") == 0);
+    const unsigned elsewhere = count_prompt_writes(r, w, 2 * PROMPT_US);
+    const unsigned beside_slow = count_prompt_writes(r, w, 1500000);
+    print_message("%u of %u writes were prompt\n", beside_slow, elsewhere);
+    finish(r, w);
+    check(elsewhere > 500 && beside_slow >= elsewhere * 99 / 100 && w->results == w->sent);
 }
 
 /* The links are fast, but each write takes more than a quarter of its timeout. */
@@ -257,6 +310,21 @@ static void queue_time_keeps_the_answers_in_time(void **state)
     run_both(CONFIG "cql_start_time: QUEUE\n", recover_by_queue_time);
 }
 
+static void an_overload_ends_although_the_statements_have_timeouts(void **state)
+{
+    (void)state;
+    run_both(CONFIG, recover_with_a_short_timeout);
+    run_both(CONFIG, recover_with_a_long_timeout);
+    run_both(CONFIG, recover_with_a_very_short_timeout);
+}
+
+static void a_slow_replica_delays_only_the_writes_that_need_it(void **state)
+{
+    (void)state;
+    load = &UNLIMITED;
+    small_ring_run(CONFIG, write_beside_a_slow_replica);
+}
+
 static void distant_replicas_are_no_overload(void **state)
 {
     (void)state;
@@ -283,6 +351,8 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_overload_ends_although_the_application_retries),
         cmocka_unit_test(queue_time_keeps_the_answers_in_time),
+        cmocka_unit_test(an_overload_ends_although_the_statements_have_timeouts),
+        cmocka_unit_test(a_slow_replica_delays_only_the_writes_that_need_it),
         cmocka_unit_test(distant_replicas_are_no_overload),
         cmocka_unit_test(a_loader_is_only_slowed),
         cmocka_unit_test(a_wait_ends_at_its_limit_unless_the_statement_lengthens_it),
