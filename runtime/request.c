@@ -154,9 +154,13 @@ int co_fn request_reserve(const request *rq, size_t n)
 
 int co_fn request_reserve_refused(const request *rq)
 {
-    size_t wanted = rq->account->wanted, held = rq->account->held;
+    memory_account *a = rq->account;
+    const size_t wanted = a->wanted, held = a->held;
     *rq->err = (err_info){0};
-    return request_reserve(rq, wanted > held ? wanted - held : 0);
+    const int r = request_reserve(rq, wanted > held ? wanted - held : 0);
+    if (r == 0 && wanted > a->held && wanted > a->promised)
+        account_grant(a, wanted - a->held);
+    return r;
 }
 
 int co_fn request_yield(const request *rq)

@@ -181,7 +181,8 @@ static inline void request_charge_time(const request *rq, int64_t ns)
     if (rq->work)
         rq->work->limit.step_ns += ns;
 }
-/* After a step that cannot wait was refused by account_try: waits until it can be repeated. */
+/* After a step that cannot wait was refused by account_try: waits until it can be repeated, and
+ * promises it that memory, which others could otherwise take again meanwhile. */
 int co_fn request_reserve_refused(const request *rq);
 /* arena_copy for a value of any size: reserves, and yields between pieces. Null stays null. */
 int co_fn request_copy(const request *rq, bytes from, bytes *ret);

@@ -2,6 +2,8 @@
  * write.c, the start and the end in open.c, figures in figures.c. See storage.h. */
 #include "storage/storage.h"
 
+#include <sys/param.h>
+
 #include "storage/cache/hot_rows.h"
 #include "storage/compaction/compaction.h"
 #include "storage/core/failure.h"
@@ -18,18 +20,31 @@
 #include "storage/truncate.h"
 #include "storage/write.h"
 
+/* Repeats a read that has lacked memory. A failed attempt frees its rows, and the next one waits
+ * for twice as much, so the attempts together take at most twice the time of the last. */
 __attribute__((cold)) static int co_fn read_when_memory_is_free(storage *s, storage_table *t,
                                                                 const request *rq,
                                                                 const read_command *c,
                                                                 read_result **ret)
 {
+    enum { FIRST_CHUNK_BYTES = 4 << 10 };
+    arena rows;
     request own = *rq;
-    own.account = arena_account(rq->arena);
+    memory_account *a = own.account = arena_account(rq->arena);
+    own.arena = &rows;
     int r = ERR_NEEDS_MEMORY;
-    while (r == ERR_NEEDS_MEMORY && own.account) {
+    while (r == ERR_NEEDS_MEMORY && a) {
+        const size_t lacking = a->wanted - MIN(a->held, a->wanted);
+        if (!account_exceeds(a, 2 * lacking))
+            a->wanted += lacking;
         if ((r = request_reserve_refused(&own)) < 0)
             return r;
-        r = read_table(s, t, rq, c, ret);
+        arena_init(&rows, FIRST_CHUNK_BYTES);
+        rows.account = account_ref(a);
+        r = read_table(s, t, &own, c, ret);
+        if (r == 0)
+            arena_adopt(rq->arena, &rows);
+        arena_done(&rows);
     }
     return r;
 }

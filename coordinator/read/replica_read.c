@@ -47,6 +47,7 @@ typedef struct reading {
     const replicated_read *q;
     bytes question; /* the command, in the gather's memory */
     gather *replies;
+    arena large;            /* for large answers, which a read that must be repeated frees */
     uint16_t *order;        /* whom to ask, best first */
     unsigned n_order, next; /* next: the first not asked yet */
     read_answer *answers;
@@ -138,13 +139,14 @@ static gather *open_gather(reading *x, int64_t deadline)
 static int take_data(reading *x, gather_reply *r, read_result **ret)
 {
     if (r->data) {
-        arena_adopt(x->rq->arena, &r->of->here);
+        arena_adopt(&x->large, &r->of->here);
         *ret = r->data;
         return 0;
     }
     err_info err = {0};
-    read_result *data = arena_new(x->rq->arena, read_result);
-    int code = read_result_decode(arena_copy(x->rq->arena, r->body), x->rq->arena, data, &err);
+    arena *a = r->body.n > ACCOUNT_ALLOWANCE ? &x->large : x->rq->arena;
+    read_result *data = arena_new(a, read_result);
+    int code = read_result_decode(arena_copy(a, r->body), a, data, &err);
     if (code < 0)
         log_warn(x->rq->env->log, "/%s sent a malformed read response: %s",
                  r->of->ring->endpoints[r->endpoint].address, err.text);
@@ -589,6 +591,7 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
 {
     reading *x = arena_alloc(rq->arena, sizeof *x);
     *x = (reading){.c = c, .rq = rq, .q = with_end_in_digests(q, rq->arena)};
+    arena_init(&x->large, ACCOUNT_ALLOWANCE);
     x->order = arena_array(rq->arena, uint16_t, q->plan.n);
     x->n_order = plan_read_order(&q->plan, x->order);
     int64_t deadline = coordinator_client_deadline(rq, read_timeout_us(c, q->command));
@@ -606,6 +609,9 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
         code = read_and_compare(x, ret);
     } while (code < 0 && prepare_again(x, deadline));
     gather_leave(x->replies);
+    if (code != ERR_NEEDS_MEMORY)
+        arena_adopt(rq->arena, &x->large);
+    arena_done(&x->large);
     if (code == 0)
         work_add_read(rq, *ret);
     else if (rq->work && x->tombstones_failed)

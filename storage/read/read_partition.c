@@ -9,6 +9,7 @@
  */
 #include <sys/param.h>
 
+#include "model/read/read_limits.h"
 #include "storage/read/read_ranges.h"
 
 enum { YIELD_EVERY = 64, SHORT_PAGE_BYTES = 16 << 10 };
@@ -31,15 +32,24 @@ int read_checkpoint(reading *r)
                : err_set(r->err, ERR_TIMEOUT, "the read has passed its deadline");
 }
 
-/* A page that may end by its size also ends before an entry for which there is no memory now. A
- * capped read fails there instead, or it would pass the admission of large reads in small pages. */
+/* Whether a read ends before n bytes that its account has refused, instead of waiting for them. A
+ * capped read does not, or it would pass the admission of large reads in small pages. One whose
+ * digest is compared waits for other requests, because a mismatch takes far more memory. */
+static bool ends_for_memory(const reading *r, size_t n)
+{
+    const memory_account *a = arena_account(r->arena);
+    const bool is_compared = r->command->max_bytes & READ_END_TOLD;
+    return !a->cap && (!is_compared || account_exceeds(a, n) || account_fits(a, n));
+}
+
+/* A page that may end by its size can also end for lack of memory. */
 bool read_page_is_full(reading *r)
 {
     const read_command *c = r->command;
     if (r->result->live_rows >= c->limit || (c->max_bytes && r->bytes >= c->max_bytes))
         return true;
     return c->max_bytes && r->bytes >= SHORT_PAGE_BYTES && read_reserve(r, r->scan.value.n) < 0 &&
-           !arena_account(r->arena)->cap;
+           ends_for_memory(r, r->scan.value.n);
 }
 
 bool read_partition_is_full(const reading *r, const partition *p)
