@@ -211,6 +211,12 @@ bool account_promise(memory_account *a, size_t n)
     return true;
 }
 
+void account_promise_overdraft(memory_account *a, size_t n)
+{
+    if (a->held + n <= a->budget->shared_max / 2 && account_try_overdraft(a, n))
+        account_grant(a, n);
+}
+
 void account_grant(memory_account *a, size_t n)
 {
     a->promised = MIN(a->held + n, a->budget->request_max);

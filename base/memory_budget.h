@@ -139,6 +139,9 @@ static inline void account_set_cap(memory_account *a, size_t cap)
 bool account_try_overdraft(memory_account *a, size_t n);
 /* Like account_try, but also sets the n bytes aside until account_end_promise. */
 bool account_promise(memory_account *a, size_t n);
+/* The same by account_try_overdraft, if that succeeds. A request that is larger than a connection's
+ * share gets nothing, because it needs the reserve. */
+void account_promise_overdraft(memory_account *a, size_t n);
 /* The same without asking, for the little that a request needs to finish. */
 void account_grant(memory_account *a, size_t n);
 void account_end_promise(memory_account *a);

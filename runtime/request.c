@@ -84,8 +84,8 @@ static bool retry_reservation(memory_waiter *w)
     if (r->result != ERR_OVERLOADED)
         return true;
     const bool awaits_readers = account_awaits_readers(rq->account);
-    if (awaits_readers && rq->is_replica_read && account_try_overdraft(rq->account, 2 * r->bytes))
-        account_grant(rq->account, 2 * r->bytes);
+    if (awaits_readers && rq->is_replica_read)
+        account_promise_overdraft(rq->account, 2 * r->bytes);
     if (account_try_in_turn(rq->account, r->bytes, r->turn))
         r->result = 0;
     else if (awaits_readers && rq->is_replica_read && !rq->work)

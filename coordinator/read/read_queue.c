@@ -208,8 +208,8 @@ static void admit_waiters(read_queue *q, env *e)
         l = l->next;
         if (q->running >= q->slots && q->flows[t->flow].admitted)
             continue;
-        if (t->read_bytes && account_try_overdraft(a, t->bytes)) /* it already holds rows */
-            account_grant(a, t->bytes);
+        if (t->read_bytes) /* it already holds rows */
+            account_promise_overdraft(a, t->bytes);
         const bool has_share = a->promised >= a->held + t->bytes || account_fits(a, t->bytes) ||
                                !a->budget->reserve_taken || a->has_reserve;
         set_lacks_memory(q, t, !has_share || !account_promise(a, t->bytes));
@@ -315,6 +315,8 @@ int co_fn read_queue_enter(coordinator *c, const request *rq, const read_request
     if (t->readers++ == 0) {
         if (t->state == ADMISSION_GRANTED) /* the next page has its own time to wait */
             rq->work->limit.waited_us = 0;
+        if (t->read_bytes) /* the grant was for an answer, not for further rows */
+            account_end_promise(a);
         const bool is_early =
             may_start_early(q, rq, cmd) && !SURPRISE("a read starts without a slot");
         t->state = is_early ? ADMISSION_EARLY : ADMISSION_CAPPED;
