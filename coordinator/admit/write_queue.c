@@ -48,7 +48,7 @@ typedef struct shedding {
 struct write_queue {
     shedding *shedding;
     ticket_queue tickets;
-    size_t window_bytes, running_bytes;
+    size_t window_bytes, running_bytes; /* the first is 0 until a write comes */
     int64_t shrinks_from_us;
 };
 
@@ -59,7 +59,6 @@ write_queue *write_queues_new(const env *home)
     for (write_queue *q = all; q < all + n; q++) {
         q->shedding = (shedding *)(all + n) + (q - all) % QUEUES;
         ticket_queue_init(&q->tickets);
-        q->window_bytes = (q - all) & NEEDS_STRAGGLER ? SMALL_WINDOW_BYTES : FIRST_WINDOW_BYTES;
     }
     return all;
 }
@@ -266,24 +265,45 @@ static void co_fn await_turn(const coordinator *c, const request *rq, write_tick
     account_unref(connection);
 }
 
-int co_fn write_queue_enter(coordinator *c, request *rq, const write_request *w, size_t size,
-                            write_ticket *t)
+/* Takes an initialized ticket through its queue. */
+static int co_fn enter(coordinator *c, request *rq, write_ticket *t, size_t size, consistency cl)
 {
-    const bool is_large = size >= LARGE_WRITE_BYTES;
-    const bool is_slow = needs_straggler(c, rq, w);
-    init_ticket(c, rq, flow_of(&w->mutations[0]->table, w->cl, is_large), is_slow, t);
-    t->is_large = is_large;
+    t->is_large = size >= LARGE_WRITE_BYTES;
     t->bytes = size + MESSAGE_BYTES;
+    if (!t->queue->window_bytes)
+        t->queue->window_bytes =
+            t->needs_straggler && !t->is_large ? SMALL_WINDOW_BYTES : FIRST_WINDOW_BYTES;
     ticket_enqueue(&t->queue->tickets, &t->ticket);
     advance(c, t->queue, rq->env);
     if (t->state == TICKET_WAITING)
         await_turn(c, rq, t);
     if (t->state == TICKET_EXPIRED)
-        return refuse(c, rq, t, w->cl);
+        return refuse(c, rq, t, cl);
     const int r = begin(c, rq, t);
     if (r < 0)
         write_queue_leave(c, rq, t, r);
     return r;
+}
+
+int co_fn write_queue_enter(coordinator *c, request *rq, const write_request *w, size_t size,
+                            write_ticket *t)
+{
+    const unsigned flow = flow_of(&w->mutations[0]->table, w->cl, size >= LARGE_WRITE_BYTES);
+    init_ticket(c, rq, flow, needs_straggler(c, rq, w), t);
+    return enter(c, rq, t, size, w->cl);
+}
+
+/* The mutations are not known yet, so the request's memory stands for their size. */
+int co_fn write_queue_enter_paxos(coordinator *c, request *rq, const uuid *table, consistency cl,
+                                  write_ticket *t)
+{
+    if (!rq->work || rq->work->limit.only_reads || current_ring(c, rq->env)->n_endpoints == 1) {
+        t->queue = NULL;
+        return write_queue_pass(c, rq, table, cl);
+    }
+    const size_t size = rq->arena->used;
+    init_ticket(c, rq, flow_of(table, cl, size >= LARGE_WRITE_BYTES), false, t);
+    return enter(c, rq, t, size, cl);
 }
 
 /* After a write that has succeeded. The window grows only while it holds writes back, and at most
@@ -319,6 +339,8 @@ static void halve_window(const write_ticket *t, int64_t now_us)
 
 void write_queue_leave(coordinator *c, const request *rq, write_ticket *t, int result)
 {
+    if (!t->queue)
+        return;
     if (result == 0)
         adapt_window(t, env_mono_us(rq->env), c->timeouts.write_us);
     else if (result == ERR_WRITE_TIMEOUT)

@@ -37,7 +37,7 @@ typedef enum ticket_state { TICKET_WAITING, TICKET_ADMITTED, TICKET_EXPIRED } ti
 /* A write's place in the queue, and then in the window. It lives on the caller's stack. */
 typedef struct write_ticket {
     ticket ticket;
-    write_queue *queue;
+    write_queue *queue; /* NULL: the write has no window */
     ticket_state state;
     bool is_large, needs_straggler;
     bool can_refuse, is_always_shed;
@@ -54,9 +54,12 @@ write_queue *write_queues_new(const env *home);
 int co_fn write_queue_enter(coordinator *c, request *rq, const write_request *w, size_t size,
                             write_ticket *t);
 void write_queue_leave(coordinator *c, const request *rq, write_ticket *t, int result);
+/* The same for a conditional write or a transaction, also on a single node. */
+int co_fn write_queue_enter_paxos(coordinator *c, request *rq, const uuid *table, consistency cl,
+                                  write_ticket *t);
 
 int co_fn write_queue_pass_slow(coordinator *c, request *rq, const uuid *table, consistency cl);
-/* Applies only the limit, to a write that has no window: on a single node, or by Paxos. */
+/* Applies only the limit, to a write on a single node, which has no window. */
 static inline int co_fn write_queue_pass(coordinator *c, request *rq, const uuid *table,
                                          consistency cl)
 {

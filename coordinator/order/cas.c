@@ -263,7 +263,8 @@ static int co_fn cas_with_lock(coordinator *c, request *rq, const cas_request *q
 int co_fn coordinate_cas(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
 {
     int64_t start_ns = env_tick_ns(rq->env);
-    int r = write_queue_pass(c, rq, &q->table->id, q->serial);
+    write_ticket ticket;
+    int r = write_queue_enter_paxos(c, rq, &q->table->id, q->serial, &ticket);
     if (r < 0)
         return r;
     cas_request own = *q;
@@ -273,6 +274,7 @@ int co_fn coordinate_cas(coordinator *c, request *rq, const cas_request *q, bool
     if (is_alone(c, rq)) /* in a ring, the statements of a partition share their rounds */
         storage_pause(c->storage, &throttled);
     r = cas_with_lock(c, &throttled, &own, ret_applied);
+    write_queue_leave(c, rq, &ticket, r);
     latency_add(c, rq->env, REQUEST_CAS, (env_tick_ns(rq->env) - start_ns) / 1000);
     return r;
 }

@@ -9,6 +9,7 @@
 enum {
     WEIGHT = 8, /* a new sample has the weight 1 / WEIGHT */
     SILENT_US = 200000,
+    STRAGGLER_FACTOR = 8, /* by which it is slower than most nodes */
     /* A late write counts for this multiple of its duration, so a short hiccup is soon forgotten.
      */
     LAG_MEMORY = 4,
@@ -100,9 +101,13 @@ bool proximity_has_stragglers(const proximity *p, int64_t now)
 {
     if (now >= p->lags_until_us)
         return false;
+    const proximity_score *end = p->scores + p->ring->n_endpoints;
+    int64_t worst_us = 0;
     unsigned n = 0;
-    for (unsigned i = 0; i < p->ring->n_endpoints; i++)
-        n += now < p->scores[i].lags_until_us;
+    for (const proximity_score *s = p->scores; s < end; s++)
+        worst_us = MAX(worst_us, now < s->lags_until_us ? s->lag_us : 0);
+    for (const proximity_score *s = p->scores; s < end; s++)
+        n += now < s->lags_until_us || s->took_us * STRAGGLER_FACTOR > worst_us;
     return 2 * n < p->ring->n_endpoints;
 }
 

@@ -181,7 +181,8 @@ int co_fn transaction_run(transaction *t, const transaction_request *q)
 {
     if (!t->n) /* IN () */
         return q->evaluate(q->arg, q->after_us, &(mutations){0});
-    int r = write_queue_pass(t->c, t->rq, &(uuid){0}, CL_SERIAL); /* all have one flow */
+    write_ticket ticket;
+    int r = write_queue_enter_paxos(t->c, t->rq, &(uuid){0}, CL_SERIAL, &ticket); /* one flow */
     if (r < 0)
         return r;
     int64_t begun_us = now_us(t);
@@ -199,6 +200,7 @@ int co_fn transaction_run(transaction *t, const transaction_request *q)
     while (r == PAXOS_RETRY && (r = await_pause(t)) == 0)
         r = run_queued(t);
     r = r < 0 ? explain(t, r) : 0;
+    write_queue_leave(t->c, t->rq, &ticket, r);
     for (unsigned i = 0; i < t->n; i++)
         proposer_done(&t->all[i]->proposer);
     count(t, r, now_us(t) - begun_us);

@@ -15,8 +15,8 @@ static const struct load {
     unsigned capacity;
     uint64_t link_bytes_per_s;
     unsigned rows; /* large writes share a few, which saves the flushes */
-} SMALL = {200, 200, 66000, STREAMS}, LARGE = {20000, 50, 1010000, 1}, UNLIMITED = {5000, 0, 0, 40},
-  *load;
+} SMALL = {200, 200, 66000, STREAMS}, LARGE = {20000, 50, 1010000, 1},
+  CONDITIONAL = {2000, 50, 230000, STREAMS}, UNLIMITED = {5000, 0, 0, 40}, *load;
 
 /* ---- a client ---- */
 
@@ -191,6 +191,14 @@ static void co_fn recover_by_queue_time(small_ring *r)
         check(w->in_time[second] >= load->capacity * 8 / 10);
 }
 
+/* Paxos sends each value twice. */
+static void co_fn recover_with_conditions(small_ring *r)
+{
+    autofree writer *w = writer_new(r, TRIES);
+    w->using = "IF NOT EXISTS";
+    run_burst(r, w, 30);
+}
+
 static void co_fn recover_with_a_short_timeout(small_ring *r)
 {
     autofree writer *w = writer_new(r, TRIES);
@@ -318,6 +326,14 @@ static void an_overload_ends_although_the_statements_have_timeouts(void **state)
     run_both(CONFIG, recover_with_a_very_short_timeout);
 }
 
+static void an_overload_of_conditional_writes_ends(void **state)
+{
+    (void)state;
+    load = &CONDITIONAL;
+    small_ring_run(CONFIG, recover_with_conditions);
+    small_ring_run(CONFIG "cql_start_time: QUEUE\n", recover_with_conditions);
+}
+
 static void a_slow_replica_delays_only_the_writes_that_need_it(void **state)
 {
     (void)state;
@@ -352,6 +368,7 @@ TEST_MAIN()
         cmocka_unit_test(an_overload_ends_although_the_application_retries),
         cmocka_unit_test(queue_time_keeps_the_answers_in_time),
         cmocka_unit_test(an_overload_ends_although_the_statements_have_timeouts),
+        cmocka_unit_test(an_overload_of_conditional_writes_ends),
         cmocka_unit_test(a_slow_replica_delays_only_the_writes_that_need_it),
         cmocka_unit_test(distant_replicas_are_no_overload),
         cmocka_unit_test(a_loader_is_only_slowed),
