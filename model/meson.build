@@ -1,11 +1,12 @@
 # The shared stemmer library would cost every idle node 600 KiB of relocations and relocated tables.
 text_analysis = [cc.find_library('unistring'), cc.find_library('stemmer', static: true),
-  dependency('libpcre2-8')]
+  dependency('libpcre2-8'), dependency('jansson')]
 model_lib = static_library('model',
   'consistency.c', 'password_format.c', 'key.c', 'mutation.c', 'paxos.c', 'token.c',
   'cdc/before.c', 'cdc/cdc_options.c', 'cdc/changes.c', 'cdc/deltas.c', 'cdc/generation.c', 'cdc/log_row.c',
   'cdc/log_table.c', 'cdc/short_ttl.c', 'cdc/streams.c',
-  'index/analyzer.c', 'index/entries.c', 'index/index_options.c', 'index/vector_options.c',
+  'index/analyzer.c', 'index/entries.c', 'index/index_options.c', 'index/matcher.c',
+  'index/named_analyzers.c', 'index/vector_options.c',
   'read/merkle.c', 'read/nearest.c', 'read/read.c', 'read/read_digest.c', 'read/read_limits.c', 'read/read_merge.c', 'read/repair.c',
   'read/page_position.c', 'read/tombstones.c',
   'row/counter.c', 'row/ranges.c', 'row/raw_clustering.c', 'row/row.c', 'row/row_builder.c',

@@ -20,8 +20,9 @@ enum {
 bool read_lacks_index(const endpoint *e, const read_command *cmd)
 {
     for (const index_clause *q = &cmd->index; q && q->value.p; q = q->next)
-        if (e->unbuilt_indexes & index_bit(&q->id))
-            return true;
+        for (const index_clause *one = q; one; one = one->other)
+            if (e->unbuilt_indexes & index_bit(&one->id))
+                return true;
     return false;
 }
 

@@ -35,7 +35,7 @@ typedef struct search {
     request *rq;
     const nearest_request *q;
     nearest_command cmd;
-    const index_def *index; /* of the command's index clause, or NULL */
+    const index_def *index; /* of the command's index clause; NULL: it has none, or a union */
     index_search clause;
     float *room;
     arena scratch; /* of one page, or of the candidates that are read together */
@@ -133,7 +133,7 @@ static bool is_slow(const search *x)
 /* Without an index clause or a partition, the ordinary read would scan the table. */
 static int co_fn keep_pace(search *x)
 {
-    bool bounded = x->index || x->cmd.rows.key.p;
+    bool bounded = x->cmd.rows.index.value.p || x->cmd.rows.key.p;
     int r = 0;
     while (r >= 0 && bounded && !x->exact.finished && is_slow(x))
         r = take_page(x, &x->exact, x->rejected > PAGE_ROWS_MIN ? x->rejected : PAGE_ROWS_MIN);
@@ -292,7 +292,7 @@ static nearest_command command_of(const nearest_request *q, arena *a)
 static void bind_clause(search *x)
 {
     const index_clause *clause = &x->cmd.rows.index;
-    x->index = clause->value.p ? index_of_clause(x->q->table, clause) : NULL;
+    x->index = clause->value.p && !clause->other ? index_of_clause(x->q->table, clause) : NULL;
     if (x->index)
         x->clause = index_search_of(x->index, clause, x->rq->arena);
 }

@@ -21,7 +21,6 @@ static const struct {
     {"list", "service_levels", NO_SERVICE_LEVELS},
     {"list", "attached", NO_SERVICE_LEVELS},
     {"list", "effective", NO_SERVICE_LEVELS},
-    {"select", "or", "OR is not supported in WHERE. Use IN, or one query for each alternative"},
     {"update", "like", "LIKE is not supported in IF. Read the value, and use it with ="},
     {"delete", "like", "LIKE is not supported in IF. Read the value, and use it with ="},
 };

@@ -133,6 +133,9 @@ typedef enum ast_operator {
     AST_NOT_CONTAINS,
     AST_NOT_CONTAINS_KEY,
     AST_BETWEEN, /* values has the two bounds */
+    AST_IS,      /* IS NULL, like AST_IS_NOT */
+    AST_MATCHES, /* DataStax's `:` */
+    AST_OR,      /* of an AST_REL_OR */
 } ast_operator;
 
 typedef enum ast_relation_kind {
@@ -140,7 +143,13 @@ typedef enum ast_relation_kind {
     AST_REL_TOKEN,        /* token(a, b) op value */
     AST_REL_TUPLE,        /* (a, b) op value */
     AST_REL_CUSTOM_INDEX, /* expr(index, value): columns[0] names the index */
+    AST_REL_OR,           /* has branches; columns has those of all their relations */
 } ast_relation_kind;
+
+enum { AST_OR_DEPTH_MAX = 16, AST_OR_RELATIONS_MAX = 1024 };
+
+/* Joined by AND. */
+typedef ast_list(struct ast_relation) ast_relations;
 
 /* One relation of WHERE. IN with a list has values (maybe none) and no value; `IN ?` has value. */
 typedef struct ast_relation {
@@ -151,9 +160,9 @@ typedef struct ast_relation {
     const ast_term *value;
     ast_terms values;
     bytes raw; /* the left side as written, up to its first token's end */
+    ast_list(ast_relations) branches;
+    unsigned depth; /* of the ORs in it, with its own */
 } ast_relation;
-
-typedef ast_list(ast_relation) ast_relations;
 
 /* One condition of IF: column, column[key] or column.field. value and values as in a relation. */
 typedef struct ast_condition {

@@ -294,6 +294,51 @@ ast_relation *parser_relation(parser *p, ast_relation_kind kind, bytes raw)
     return r;
 }
 
+ast_relations parser_and(parser *p, ast_relations left, ast_relations right)
+{
+    for (uint32_t i = 0; i < right.n; i++)
+        push(p, &left, right.at[i]);
+    return left;
+}
+
+static bool is_lone_or(ast_relations all)
+{
+    return all.n == 1 && all.at->kind == AST_REL_OR;
+}
+
+/* The branches of an OR within an OR become its own. */
+static void add_branch(parser *p, ast_relation *to, ast_relations branch)
+{
+    if (is_lone_or(branch)) {
+        for (uint32_t i = 0; i < branch.at->branches.n && !p->failed; i++)
+            add_branch(p, to, branch.at->branches.at[i]);
+        return;
+    }
+    push(p, &to->branches, branch);
+    for (const ast_relation *r = branch.at; r < branch.at + branch.n && !p->failed; r++) {
+        to->depth = r->depth < to->depth ? to->depth : r->depth + 1;
+        for (uint32_t i = 0; i < r->columns.n && to->columns.n <= AST_OR_RELATIONS_MAX; i++)
+            push(p, &to->columns, r->columns.at[i]);
+        if (to->columns.n > AST_OR_RELATIONS_MAX || to->depth > AST_OR_DEPTH_MAX)
+            parser_refuse(p, arena_printf(p->arena,
+                                          "An OR may have at most %d conditions, and be nested %d "
+                                          "deep. Use IN, or several queries",
+                                          AST_OR_RELATIONS_MAX, AST_OR_DEPTH_MAX));
+    }
+}
+
+ast_relations parser_or(parser *p, ast_relations left, ast_relations right, bytes at)
+{
+    if (!is_lone_or(left)) {
+        ast_relation *r = parser_relation(p, AST_REL_OR, at);
+        r->op = AST_OR;
+        add_branch(p, r, left);
+        left = (ast_relations){r, 1, 1};
+    }
+    add_branch(p, left.at, right);
+    return left;
+}
+
 ast_assignment *parser_assign(parser *p, ast_assignment_kind kind, ast_ident column,
                               ast_ident other, const ast_term *value)
 {

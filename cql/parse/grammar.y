@@ -410,8 +410,15 @@ opt_filtering(A) ::= ALLOW FILTERING. { A = true; }
 %type relation {ast_relation *}
 opt_where(A) ::= .         { A = (ast_relations){0}; }
 opt_where(A) ::= where(A).
-where(A) ::= WHERE relation(R).        { A = (ast_relations){0}; push(p, &A, *R); }
-where(A) ::= where(A) AND relation(R). { push(p, &A, *R); }
+where(A) ::= WHERE any_of(R). { A = R; }
+%type any_of {ast_relations}
+%type all_of {ast_relations}
+any_of(A) ::= all_of(A).
+any_of(A) ::= any_of(A) OR(T) all_of(R).      { A = parser_or(p, A, R, T); }
+all_of(A) ::= relation(R).                    { A = (ast_relations){R, 1, 1}; }
+all_of(A) ::= all_of(A) AND relation(R).      { push(p, &A, *R); }
+all_of(A) ::= LP any_of(R) RP.                { A = R; }
+all_of(A) ::= all_of(A) AND LP any_of(R) RP.  { A = parser_and(p, A, R); }
 
 %type compare {ast_operator}
 compare(A) ::= EQ. { A = AST_EQ; }
@@ -450,8 +457,12 @@ relation(A) ::= left(A) NOT CONTAINS KEY term(T).  { A->op = AST_NOT_CONTAINS_KE
 relation(A) ::= left(A) between(T).                { A->op = AST_BETWEEN; A->values = T; }
 relation(A) ::= left_token(A) between(T).          { A->op = AST_BETWEEN; A->values = T; }
 relation(A) ::= left_tuple(A) between(T).          { A->op = AST_BETWEEN; A->values = T; }
-relation(A) ::= left(A) IS NOT NULL(T). {
-    A->op = AST_IS_NOT;
+relation(A) ::= left(A) COLON term(T).             { A->op = AST_MATCHES; A->value = T; }
+%type is {ast_operator}
+is(A) ::= IS.     { A = AST_IS; }
+is(A) ::= IS NOT. { A = AST_IS_NOT; }
+relation(A) ::= left(A) is(O) NULL(T). {
+    A->op = O;
     A->value = parser_literal(p, AST_NULL, T);
 }
 relation(A) ::= left(A) in(O) LP opt_terms(T) RP.  { A->op = O; A->values = T; }
@@ -461,7 +472,6 @@ relation(A) ::= left_token(A) compare(O) term(T).  { A->op = O; A->value = T; }
 relation(A) ::= left_tuple(A) compare(O) term(T).  { A->op = O; A->value = T; }
 relation(A) ::= left_tuple(A) in(O) LP opt_terms(T) RP. { A->op = O; A->values = T; }
 relation(A) ::= left_tuple(A) in(O) marker(T).     { A->op = O; A->value = T; }
-relation(A) ::= LP relation(R) RP.                 { A = R; }
 relation(A) ::= EXPR(B) ident(N) COMMA term(T) RP. {
     A = parser_relation(p, AST_REL_CUSTOM_INDEX, B);
     push(p, &A->columns, N);
@@ -1354,6 +1364,25 @@ statement ::= CREATE KEYSPACE if_not_exists(E) ident(N). {
     if (!E)
         parser_fail(p, BYTES_NULL, "mismatched input '<EOF>' expecting K_WITH");
     parser_done(p, AST_CREATE_KEYSPACE, s);
+}
+
+/* Amazon Keyspaces adds and drops tags, which is read like setting them. */
+%type tags {ast_properties}
+tags(A) ::= ident(N) map_literal(M). {
+    parser_expect(p, N, "tags");
+    A = parser_properties(p, (ast_properties){0}, N, M);
+}
+%type changed_tags {ast_properties}
+changed_tags(A) ::= ADD if_not_exists tags(T). { A = T; }
+changed_tags(A) ::= DROP if_exists tags(T).    { A = T; }
+table_change(A) ::= changed_tags(P). {
+    A = NEW(ast_alter);
+    *A = (ast_alter){.what = AST_ALTER_WITH, .properties = P};
+}
+statement ::= ALTER KEYSPACE if_exists(E) ident(N) changed_tags(P). {
+    ast_keyspace *s = NEW(ast_keyspace);
+    *s = (ast_keyspace){.name = N, .if_exists = E, .properties = P};
+    parser_done(p, AST_ALTER_KEYSPACE, s);
 }
 
 /* Some releases of ScyllaDB omit the WITH of a view that they describe WITH INTERNALS. */

@@ -30,7 +30,7 @@ static bool is_value(int kind, int before)
     case TK_QMARK:
         return true;
     default:
-        return kind == TK_NULL && before != TK_NOT;
+        return kind == TK_NULL && before != TK_NOT && before != TK_IS;
     }
 }
 

@@ -267,6 +267,9 @@ const char *ast_operator_text(ast_operator op)
         [AST_NOT_CONTAINS] = "NOT CONTAINS",
         [AST_NOT_CONTAINS_KEY] = "NOT CONTAINS KEY",
         [AST_BETWEEN] = "BETWEEN",
+        [AST_IS] = "IS",
+        [AST_MATCHES] = ":",
+        [AST_OR] = "OR",
     };
     return texts[op];
 }
@@ -294,9 +297,25 @@ static void print_left(printer *p, const ast_relation *r)
         buf_str(&p->b, ")");
 }
 
+static const char *branches_text(const ast_relation *r, arena *a)
+{
+    buf b = {0};
+    for (uint32_t i = 0; i < r->branches.n; i++)
+        for (uint32_t k = 0; k < r->branches.at[i].n; k++)
+            buf_printf(&b, "%s%s",
+                       k   ? " AND "
+                       : i ? " OR "
+                           : "(",
+                       ast_relation_text(&r->branches.at[i].at[k], a));
+    buf_str(&b, ")");
+    return buf_finish_str(&b, a);
+}
+
 const char *ast_relation_text(const ast_relation *r, arena *a)
 {
     printer p = {.a = a};
+    if (r->kind == AST_REL_OR)
+        return branches_text(r, a);
     print_left(&p, r);
     if (r->kind == AST_REL_CUSTOM_INDEX)
         buf_str(&p.b, ", ");

@@ -2,7 +2,9 @@
 #include "cql/schema/ddl_foreign.h"
 
 #include <strings.h>
+#include <sys/param.h>
 
+#include "base/text.h"
 #include "coordinator/cluster/features.h"
 #include "model/schema/options/option_values.h"
 
@@ -149,13 +151,49 @@ static int check_consistency(ddl_step *s, const char *name, const ast_term *valu
                          name);
 }
 
+/* Amazon Keyspaces has a map for each of these. */
+static const struct {
+    const char *name, *reason;
+} custom_properties[] = {
+    {"capacity_mode", "the nodes' resources limit the throughput"},
+    {"cdc_specification", "cdc = {'enabled': true} writes a table's changes to a log table"},
+    {"client_side_timestamps", "every cell has a timestamp, which a client may set"},
+    {"encryption_specification", "the files are NOT encrypted. Use an encrypted volume"},
+    {"point_in_time_recovery", "the table can only be restored from the backups that you set up"},
+    {"replica_specifications", "the keyspace's replication places the replicas"},
+    {"replica_updates", "the keyspace's replication places the replicas"},
+    {"ttl", "any write may have a TTL"},
+    {"warm_throughput", "the nodes' resources limit the throughput"},
+};
+
+static int check_custom(ddl_step *s, const char *name, const ast_term *value)
+{
+    options given;
+    int r = ddl_map_options(s, name, value, &given);
+    for (unsigned i = 0; r == 0 && i < given.n; i++) {
+        size_t k = 0;
+        while (k < ARRAY_LEN(custom_properties) &&
+               strcasecmp(custom_properties[k].name, given.p[i].name) != 0)
+            k++;
+        if (k == ARRAY_LEN(custom_properties))
+            return err_set(s->rq->err, ERR_CONFIG, "Unknown key '%.100s' in %s", given.p[i].name,
+                           name);
+        ddl_warn(s->d, "%s has no effect in Ilion: %s", custom_properties[k].name,
+                 custom_properties[k].reason);
+    }
+    return r;
+}
+
 static const struct foreign_rule {
     const char *name;
     unsigned scopes;
     value_check *check;
     const char *warning; /* if the check returns DIFFERS */
 } rules[] = {
+    {"autoscaling_settings", OF_TABLE, any_map,
+     "autoscaling_settings has no effect in Ilion: the nodes' resources limit the throughput"},
     {"consistency", OF_KEYSPACE, check_consistency},
+    {"custom_properties", OF_KEYSPACE | OF_TABLE, check_custom},
     {"fast_path", OF_ALL, check_fast_path,
      "fast_path has no effect in Ilion: a transaction needs a quorum of the replicas"},
     {"graph_engine", OF_KEYSPACE, any_word,
@@ -176,6 +214,7 @@ static const struct foreign_rule {
     {"synchronous_updates", OF_VIEW, check_synchronous},
     {"tablets", OF_ALL, any_map,
      "tablets has no effect in Ilion: the token ring places the replicas of all tables"},
+    {"tags", OF_KEYSPACE | OF_TABLE, any_map, "tags has no effect in Ilion: they are not stored"},
 };
 
 int foreign_property(ddl_step *s, const char *name, const ast_term *value)
@@ -327,18 +366,34 @@ int foreign_translate_map(ddl_step *s, const char *property, options *map)
 
 /* ---- replication ---- */
 
-/* One replica for each node that the ring has now. */
-static int translate_everywhere(ddl_step *s, options *map)
+/* One replica for each node that the ring has now, up to a limit for each data center. */
+static options replicate_to_nodes(const ddl_step *s, unsigned most)
 {
     const ring *r = s->d->ring;
-    if (map->n > 1)
-        return err_set(s->rq->err, ERR_CONFIG, "EverywhereStrategy takes no options");
     option_list l = option_list_new(s->rq->arena, r->n_dcs + 1);
     option_put(&l, "class", replication_class(STRATEGY_NETWORK_TOPOLOGY));
     for (unsigned i = 0; i < r->n_dcs; i++)
         option_put(&l, arena_strdup(s->rq->arena, r->dcs[i].name),
-                   arena_printf(s->rq->arena, "%u", r->dcs[i].nodes));
-    *map = (options){l.n, l.p};
+                   arena_printf(s->rq->arena, "%u", MIN(r->dcs[i].nodes, most)));
+    return (options){l.n, l.p};
+}
+
+/* Amazon Keyspaces keeps three replicas. More than there are nodes would fail its LOCAL_QUORUM. */
+static int translate_single_region(ddl_step *s, options *map)
+{
+    if (map->n > 1)
+        return err_set(s->rq->err, ERR_CONFIG, "SingleRegionStrategy takes no options");
+    *map = replicate_to_nodes(s, 3);
+    ddl_warn(s->d, "SingleRegionStrategy is read as NetworkTopologyStrategy with three replicas in "
+                   "each data center, or with one on each node where there are fewer now");
+    return 0;
+}
+
+static int translate_everywhere(ddl_step *s, options *map)
+{
+    if (map->n > 1)
+        return err_set(s->rq->err, ERR_CONFIG, "EverywhereStrategy takes no options");
+    *map = replicate_to_nodes(s, UINT32_MAX);
     ddl_warn(s->d,
              "EverywhereStrategy is read as NetworkTopologyStrategy with a replica on each node "
              "that the cluster has now. After you add or remove a node, run ALTER KEYSPACE with "
@@ -366,6 +421,8 @@ int foreign_read_replication(ddl_step *s, const ast_term *value, options *ret)
     const char *class = options_get(*ret, "class");
     if (class && strategy_is_everywhere(class))
         return translate_everywhere(s, ret);
+    if (class && !strcmp(text_short_class(class), "SingleRegionStrategy"))
+        return translate_single_region(s, ret);
     for (unsigned i = 0; i < ret->n; i++) {
         const ast_term *racks = value->items.at[2 * i + 1];
         if (racks->kind != AST_LIST)
@@ -376,5 +433,9 @@ int foreign_read_replication(ddl_step *s, const ast_term *value, options *ret)
         ddl_warn(s->d, "A list of racks is read as a replication factor, its length: Ilion spreads "
                        "the replicas over all racks of the data center");
     }
+    /* ScyllaDB's default. ddl_map_options has left room for it. */
+    if (!class && ret->n && s->d->ast->kind == AST_CREATE_KEYSPACE)
+        ((option *)ret->p)[ret->n++] =
+            (option){"class", replication_class(STRATEGY_NETWORK_TOPOLOGY)};
     return 0;
 }

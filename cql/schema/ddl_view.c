@@ -228,6 +228,10 @@ static int check_relation(wanted_view *w, const ast_relation *r)
                        "WHERE clause for materialized view '%s' cannot contain custom index "
                        "expressions",
                        w->name);
+    if (r->op == AST_OR || r->op == AST_IS || r->op == AST_MATCHES)
+        return err_set(w->s->rq->err, ERR_INVALID,
+                       "The WHERE clause of a materialized view cannot have %s",
+                       ast_relation_text(r, w->s->rq->arena));
     if (r->kind == AST_REL_TUPLE)
         return err_set(
             w->s->rq->err, ERR_NOT_SUPPORTED,

@@ -69,7 +69,7 @@ static int check_restrictions(compiler *c, const restrictions *w)
                           "not supported");
     bool slices = w->key_complete || (are_indexed(t, w->prefix, w->n_prefix) &&
                                       are_indexed(t, w->bounds, w->n_bounds));
-    return slices && are_indexed(t, w->filters, w->n_filters)
+    return slices && are_indexed(t, w->compared, w->n_compared)
                ? 0
                : invalid(c, "ANN ordering by vector requires all restricted column(s) to be "
                             "indexed");
@@ -98,8 +98,9 @@ int compile_ann(compiler *c, const ast_select *ast, select_plan *p)
 int ann_refuse_restrictions(compiler *c, const restrictions *w)
 {
     bool refused = w->index && index_is_vector(w->index);
-    for (unsigned i = 0; i < w->n_filters; i++)
-        refused |= vector_index_on(c->table, w->filters[i]->columns[0]) != NULL;
+    for (unsigned i = 0; i < w->n_compared; i++)
+        refused |= !operator_tests_null(w->compared[i]->op) &&
+                   vector_index_on(c->table, w->compared[i]->columns[0]) != NULL;
     return refused ? invalid(c, VECTOR_INDEX_ONLY_ANN) : 0;
 }
 
@@ -134,7 +135,9 @@ static int check_request(selection *s)
                                   page, limit, limit));
     s->at.page_left = UINT32_MAX;
     /* selection_begin has checked this for an index in the WHERE clause. */
-    return s->at.keys || s->p->where.index ? 0 : guard_use(x, GUARD_SCATTERED_INDEX);
+    return s->at.keys || s->p->where.index || s->p->where.relies_on_unions
+               ? 0
+               : guard_use(x, GUARD_SCATTERED_INDEX);
 }
 
 static int bind_vector(selection *s, bytes *ret)

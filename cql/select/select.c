@@ -38,12 +38,14 @@ static uint32_t with_spare(const selection *s, uint32_t limit)
 }
 
 /* How many rows a statement that filters or groups reads next. It begins with twice the rows that
- * it can return, and adapt_batch goes on from there. Replicas may apply several index clauses
- * themselves, and then search long for each further row, so such a read begins with no more. */
+ * it can return, and adapt_batch goes on from there. A read begins with no more if its filters
+ * only repeat its index clauses, because replicas may search long for each further row. */
 static uint32_t batch_rows(selection *s, uint32_t wanted, uint32_t page)
 {
     const uint64_t rows = MIN(wanted, s->at.partition_limit);
-    const uint64_t first = s->cmd.index.next ? rows : MAX(2 * rows, BATCH_MIN);
+    const index_clause *ix = &s->cmd.index;
+    const bool is_likely_exact = ix->next || ix->other || (ix->value.p && s->cmd.reversed);
+    const uint64_t first = is_likely_exact ? rows : MAX(2 * rows, BATCH_MIN);
     s->batch = (uint32_t)MIN(s->batch ? MAX(s->batch, BATCH_MIN) : first, page);
     return s->batch;
 }
@@ -335,12 +337,13 @@ static bool page_is_large(const selection *s)
             SURPRISE("a page for a client ends early"));
 }
 
-/* The next page could not continue an open group, so that group becomes the last of this page. */
+/* The next page could not continue an open group, so that group becomes the last of this page. Nor
+ * would it know that a partition has rows if none was taken, and might return its static row. */
 static void end_page_early(selection *s)
 {
     if (s->group_open)
         s->at.page_left = 1;
-    else
+    else if (!s->p->static_alone || !s->has_rows || s->at.partition_rows || !s->at.clustering.p)
         s->at.stopped = true;
 }
 
@@ -455,8 +458,8 @@ static int co_fn rows_to_json(exec *x, const select_plan *p, cql_result *ret)
 static bool restricts_partitions(const restrictions *w)
 {
     bool any = w->has_token || (w->indexed && w->indexed->columns[0]->kind == COLUMN_PARTITION);
-    for (unsigned i = 0; i < w->n_filters; i++)
-        any |= w->filters[i]->columns[0]->kind == COLUMN_PARTITION;
+    for (unsigned i = 0; i < w->n_compared; i++)
+        any |= w->compared[i]->columns[0]->kind == COLUMN_PARTITION;
     return any;
 }
 

@@ -129,8 +129,8 @@ static bool selects(const select_plan *p, const column *column)
 static bool restricts_rows(const restrictions *w)
 {
     bool by_row = w->has_clustering || (w->index && w->index->column->kind == COLUMN_REGULAR);
-    for (unsigned i = 0; i < w->n_filters; i++)
-        by_row |= w->filters[i]->columns[0]->kind == COLUMN_REGULAR;
+    for (unsigned i = 0; i < w->n_compared; i++)
+        by_row |= w->compared[i]->columns[0]->kind == COLUMN_REGULAR;
     return by_row;
 }
 
@@ -205,7 +205,7 @@ static int compile_order(compiler *c, const ast_select *ast, select_plan *p)
     bool *desc = arena_array(c->rq.arena, bool, c->table->n_clustering + 1);
     if (!ast->order_by.n || p->ann_index)
         return 0;
-    if (p->where.index)
+    if (p->where.index && !p->where.key_complete)
         return err_set(c->rq.err, ERR_INVALID, "ORDER BY with 2ndary indexes is not supported.");
     if (!p->where.key_complete)
         return err_set(c->rq.err, ERR_INVALID,
@@ -228,6 +228,8 @@ static int compile_order(compiler *c, const ast_select *ast, select_plan *p)
         reversed = is_reversed;
     }
     p->reversed = reversed == 1;
+    if (p->reversed && p->where.index)
+        restrictions_filter_indexed(&p->where, c->rq.arena);
     p->sort_rows = !p->where.key_single;
     p->wants_clustering |= p->sort_rows;
     p->order_columns = (unsigned)next;
@@ -355,13 +357,12 @@ static void plan_statics(const compiler *c, select_plan *p)
     p->one_per_partition = p->distinct || (table_is_static_compact(t) && !c->names_hidden);
     for (unsigned i = 0; i < p->n_columns; i++)
         note_columns(p->columns[i], p);
-    for (unsigned i = 0; i < p->where.n_filters; i++) {
-        const column *col = p->where.filters[i]->columns[0];
+    for (unsigned i = 0; i < p->where.n_compared; i++) {
+        const column *col = p->where.compared[i]->columns[0];
         p->wants_statics |= col->kind == COLUMN_STATIC;
         p->wants_clustering |= col->kind == COLUMN_CLUSTERING;
     }
-    p->static_alone =
-        table_has_static(t) && !p->where.has_clustering && p->where.filters_statics_only;
+    p->static_alone = table_has_static(t) && p->where.passes_static_row;
     p->wants_statics |= p->static_alone || (p->one_per_partition && table_has_static(t));
 }
 
@@ -388,8 +389,8 @@ static const column_filter *queried_columns(const select_plan *p, arena *a)
     bool *marks = arena_array(a, bool, t->n_columns);
     for (unsigned i = 0; i < p->n_columns; i++)
         mark_columns(p->columns[i], marks);
-    for (unsigned i = 0; i < p->where.n_filters; i++)
-        marks[p->where.filters[i]->columns[0]->ordinal] = true;
+    for (unsigned i = 0; i < p->where.n_compared; i++)
+        marks[p->where.compared[i]->columns[0]->ordinal] = true;
     if (p->where.indexed)
         marks[p->where.indexed->columns[0]->ordinal] = true;
     column_id *ids = NULL;

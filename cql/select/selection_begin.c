@@ -123,7 +123,7 @@ static int guard_partitions(selection *s)
     const restrictions *w = &s->p->where;
     if (!guards_of_read(x, s->p->table->keyspace) || table_is_cdc_log(s->p->table))
         return 0;
-    if (w->index && !w->key_complete)
+    if ((w->index || w->relies_on_unions) && !w->key_complete)
         return guard_use(x, GUARD_SCATTERED_INDEX);
     return guard_amount(x, GUARD_KEYS_IN_SELECT, s->p->table->name, s->at.n_keys);
 }

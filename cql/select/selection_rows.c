@@ -281,7 +281,8 @@ static int take_selected_row(selection *s, row_values *v, bool *ret_stop)
 {
     bytes room[8];
     int r = pace_check(&s->x->pace, &s->x->rq,
-                       sizeof(bytes) * s->p->n_columns + (size_t)PACE_STEP_BYTES * s->n_filters);
+                       sizeof(bytes) * s->p->n_columns +
+                           (size_t)PACE_STEP_BYTES * s->p->where.n_compared);
     if (r == 0)
         r = read_clustering(s->p, v, room, s->x->rq.err);
     if (r < 0 || (s->n_filters && (r = filters_match(s->filters, s->n_filters, v, &s->x->rq)) <= 0))

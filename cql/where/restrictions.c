@@ -1,6 +1,8 @@
 /* WHERE, analysed: which relations name partitions, which rows, and which are left to filter. */
 #include "cql/where/restrictions.h"
 
+#include "cql/where/index_unions.h"
+#include "cql/where/usable_indexes.h"
 #include "model/index/entries.h"
 
 #define FILTERING                                                                                  \
@@ -18,6 +20,8 @@ typedef struct where {
     unsigned n;
     restriction *all;
     bool *used; /* became part of a key or a slice */
+    unsigned n_ors;
+    restriction *ors; /* which are not among `all` */
 } where;
 
 static bool is_lower(ast_operator op)
@@ -100,6 +104,10 @@ static int column_relation(where *w, const ast_relation *rel, restriction *r)
     r->n_columns = 1;
     const type *type = col->type;
     const char *name = col->name;
+    if (operator_tests_null(rel->op)) {
+        r->op = rel->op;
+        return 0;
+    }
     if (rel->key) {
         if (type->kind != TYPE_MAP)
             return err_set(c->rq.err, ERR_INVALID, "Column %s cannot be used as a map", name);
@@ -260,6 +268,8 @@ static void split_between(restriction *r, restriction *ret_upper)
     ret_upper->values++;
 }
 
+static int or_relation(where *w, const ast_relation *rel);
+
 static int one_relation(where *w, const ast_relation *rel, restrictions *ret)
 {
     compiler *c = w->c;
@@ -267,7 +277,10 @@ static int one_relation(where *w, const ast_relation *rel, restrictions *ret)
         return err_set(
             c->rq.err, ERR_NOT_SUPPORTED,
             "Custom index expressions (expr()) are not supported; restrict the column instead");
-    if (rel->op == AST_IS_NOT || (rel->op == AST_NE && rel->kind == AST_REL_TOKEN))
+    const bool only_filters =
+        operator_tests_null(rel->op) || rel->op == AST_MATCHES || rel->op == AST_OR;
+    if ((only_filters && w->use != WHERE_SELECT) ||
+        (rel->op == AST_NE && rel->kind == AST_REL_TOKEN))
         return err_set(c->rq.err, ERR_INVALID, "Unsupported \"%s\" relation: %s",
                        ast_operator_text(rel->op), ast_relation_text(rel, c->rq.arena));
     if (rel->op == AST_LIKE && (w->use != WHERE_SELECT || rel->kind != AST_REL_COLUMN || rel->key))
@@ -277,6 +290,8 @@ static int one_relation(where *w, const ast_relation *rel, restrictions *ret)
                        ast_relation_text(rel, c->rq.arena));
     if (rel->kind == AST_REL_TOKEN)
         return token_relation(w, rel, ret);
+    if (rel->kind == AST_REL_OR)
+        return or_relation(w, rel);
     restriction *r = &w->all[w->n];
     int rc = rel->kind == AST_REL_TUPLE ? tuple_relation(w, rel, r) : column_relation(w, rel, r);
     if (rc == 0)
@@ -287,11 +302,6 @@ static int one_relation(where *w, const ast_relation *rel, restrictions *ret)
 }
 
 /* ---- conflicts between relations on one column ---- */
-
-static bool contains_op(const restriction *r)
-{
-    return operator_tests_members(r->op) || r->map_key;
-}
 
 /* b comes after a, and they share a column. */
 static int check_pair(where *w, const restriction *a, const restriction *b)
@@ -339,7 +349,8 @@ static int check_conflicts(where *w)
     int rc = 0;
     for (unsigned i = 0; i < w->n && w->n > 1 && rc == 0; i++) {
         restriction *r = &w->all[i];
-        if (contains_op(r) || operator_is_exclusion(r->op) || r->op == AST_LIKE)
+        if (restriction_tests_members(r) || operator_is_exclusion(r->op) || r->op == AST_LIKE ||
+            r->op == AST_MATCHES || operator_tests_null(r->op))
             continue;
         for (unsigned k = 0; k < r->n_columns && rc == 0; k++) {
             bytes key = column_key(r->columns[k]);
@@ -354,86 +365,85 @@ static int check_conflicts(where *w)
     return rc < 0 ? rc : check_exclusions(w, &first);
 }
 
-/* ---- indexes that can answer a relation ---- */
-
-static bool has_target(const index_def *ix, const restriction *r)
-{
-    if (r->n_columns != 1 || ix->column != r->columns[0])
-        return false;
-    switch (ix->target) {
-    case INDEX_VALUE:
-        return !contains_op(r);
-    case INDEX_VALUES:
-        return r->op == AST_CONTAINS || r->op == AST_NOT_CONTAINS;
-    case INDEX_KEYS:
-        return operator_tests_keys(r->op);
-    default:
-        return (r->op == AST_EQ || r->op == AST_NE) && r->map_key;
-    }
-}
-
-static bool tokenizes(const index_def *ix)
-{
-    return ix->analyzer && ix->analyzer->tokenizer;
-}
-
-/* Ranges compare values as they are, and so does = where an index has only their parts. */
-static const index_def *find_rules(const table *t, const restriction *r)
-{
-    for (unsigned i = 0; i < t->n_indexes && !operator_is_slice(r->op); i++) {
-        const index_def *ix = &t->indexes[i];
-        if (has_target(ix, r) && (r->op == AST_LIKE ? ix->ordered : ix->analyzer && !tokenizes(ix)))
-            return ix;
-    }
-    return NULL;
-}
-
-static bool index_serves(const index_def *ix, const restriction *r)
-{
-    const analyzer *an = ix->analyzer;
-    if (!has_target(ix, r) || r->op == AST_IN || operator_is_negated(r->op))
-        return false;
-    if (r->rules || r->op == AST_LIKE)
-        return ix == r->rules;
-    if (an && an->like_only)
-        return false;
-    return !operator_is_slice(r->op) || (ix->ordered && !(an && an->folding));
-}
-
-static const index_def *find_index(const table *t, const restriction *r)
-{
-    for (unsigned i = 0; i < t->n_indexes; i++)
-        if (index_serves(&t->indexes[i], r))
-            return &t->indexes[i];
-    return NULL;
-}
-
-static const index_def *find_sai(const table *t, const restriction *r)
-{
-    for (unsigned i = 0; i < t->n_indexes; i++)
-        if (index_serves(&t->indexes[i], r) && index_options_are_sai(t->indexes[i].options))
-            return &t->indexes[i];
-    return NULL;
-}
-
-/* SAI answers (a, b) = (1, 2), or an IN with one tuple, if each column has such an index. Returns
- * that of the first column. */
-static const index_def *find_tuple_index(const table *t, const restriction *r)
-{
-    const index_def *ix = NULL;
-    const bool is_one = r->op == AST_EQ || (r->op == AST_IN && !r->list && r->n_values == 1);
-    if (!is_one || r->rules || r->columns[0]->kind != COLUMN_CLUSTERING)
-        return NULL;
-    for (unsigned k = r->n_columns; k-- > 0;)
-        if (!(ix = find_sai(t, &(restriction){AST_EQ, 1, r->columns + k})))
-            break;
-    return ix;
-}
+/* ---- all relations ---- */
 
 static bool maps_addresses(const table *t, const restriction *r)
 {
-    const index_def *ix = operator_is_slice(r->op) ? find_index(t, r) : NULL;
+    const index_def *ix = operator_is_slice(r->op) ? restriction_find_index(t, r) : NULL;
     return ix && index_maps_addresses(ix);
+}
+
+static int read_relations(where *w, const ast_relations *rels, restrictions *ret)
+{
+    *ret = (restrictions){.table = w->t};
+    size_t n = rels->n;
+    for (uint32_t i = 0; i < rels->n; i++)
+        n += rels->at[i].op == AST_BETWEEN;
+    int rc = request_reserve(&w->c->rq, n * sizeof *w->all);
+    if (rc < 0)
+        return rc;
+    w->all = arena_array(w->c->rq.arena, restriction, n + 1);
+    w->used = arena_array(w->c->rq.arena, bool, n + 1);
+    for (uint32_t i = 0; i < rels->n; i++) {
+        rc = one_relation(w, &rels->at[i], ret);
+        if (rc < 0)
+            return rc;
+    }
+    return check_conflicts(w);
+}
+
+/* Finds the indexes whose rules apply to the restrictions of a SELECT. */
+static int apply_index_rules(where *w)
+{
+    for (restriction *r = w->all; r < w->all + w->n; r++) {
+        r->rules = restriction_find_rules(w->t, r);
+        r->maps_addresses = maps_addresses(w->t, r);
+        if (r->op == AST_MATCHES && !r->rules)
+            return err_set(w->c->rq.err, ERR_INVALID,
+                           ": restriction is only supported on properly indexed columns. Create an "
+                           "SAI index with the option index_analyzer on %s",
+                           r->columns[0]->name);
+    }
+    return 0;
+}
+
+static int read_branch(const where *of, const ast_relations *rels, conjunction *ret)
+{
+    restrictions tokens;
+    where w = {of->c, of->t, of->use};
+    int rc = read_relations(&w, rels, &tokens);
+    if (rc < 0 || (rc = apply_index_rules(&w)) < 0)
+        return rc;
+    if (tokens.has_token)
+        return err_set(w.c->rq.err, ERR_INVALID,
+                       "The token function cannot be used within OR. Use one query for each range");
+    restriction *all = arena_array(w.c->rq.arena, restriction, w.n + w.n_ors);
+    for (unsigned i = 0; i < w.n + w.n_ors; i++)
+        all[i] = i < w.n ? w.all[i] : w.ors[i - w.n];
+    *ret = (conjunction){w.n + w.n_ors, all};
+    return 0;
+}
+
+static int or_relation(where *w, const ast_relation *rel)
+{
+    arena *a = w->c->rq.arena;
+    conjunction *branches = arena_array(a, conjunction, rel->branches.n);
+    int rc = 0;
+    for (uint32_t i = 0; i < rel->branches.n && rc == 0; i++)
+        rc = read_branch(w, &rel->branches.at[i], &branches[i]);
+    *array_add(a, w->ors, w->n_ors) =
+        (restriction){AST_OR, .n_branches = rel->branches.n, .branches = branches};
+    return rc;
+}
+
+/* A partition key is never null, so IS NOT NULL on it restricts nothing. */
+static void drop_key_null_tests(where *w)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < w->n; i++)
+        if (w->all[i].op != AST_IS_NOT || w->all[i].columns[0]->kind != COLUMN_PARTITION)
+            w->all[n++] = w->all[i];
+    w->n = n;
 }
 
 /* ---- partition key ---- */
@@ -451,8 +461,8 @@ static int place_key(where *w, restrictions *ret)
             key[r->columns[0]->position] = r;
             n_exact++;
             n_eq += r->op == AST_EQ;
-        } else if (!w->allow_filtering && !contains_op(r)) {
-            if (w->use == WHERE_SELECT && find_sai(t, r))
+        } else if (!w->allow_filtering && !restriction_tests_members(r)) {
+            if (w->use == WHERE_SELECT && restriction_find_sai(t, r))
                 continue;
             if (w->use == WHERE_SELECT)
                 return err_set(w->c->rq.err, ERR_INVALID, FILTERING);
@@ -544,7 +554,7 @@ static int clustering_gap(where *w, const restrictions *r, const column *col)
 static bool place_other_end(where *w, restrictions *ret, const restriction *r)
 {
     if (!ret->index || !ret->index->ordered || ret->until || !operator_is_slice(r->op) ||
-        !operator_is_slice(ret->indexed->op) || !has_target(ret->index, r))
+        !operator_is_slice(ret->indexed->op) || !index_has_target(ret->index, r))
         return false;
     ret->until = r;
     w->used[r - w->all] = true;
@@ -564,8 +574,8 @@ static const index_def *index_for(const where *w, const restrictions *ret, unsig
     const restriction *r = &w->all[i];
     if (!is_left(w, ret, i))
         return NULL;
-    const index_def *ix = find_index(w->t, r);
-    return ix || w->allow_filtering ? ix : find_tuple_index(w->t, r);
+    const index_def *ix = restriction_find_index(w->t, r);
+    return ix || w->allow_filtering ? ix : restriction_find_tuple_index(w->t, r);
 }
 
 /* The first restriction that has an index; one that names a value is preferred to a range. */
@@ -586,15 +596,21 @@ static void choose_index(const where *w, restrictions *ret)
 
 /* As in Cassandra, the relations on one column are one condition, and an SAI index that answers one
  * of them is enough: v > 0 AND v != 2, or m CONTAINS KEY 1 AND m CONTAINS 2. */
-static bool all_have_sai(const where *w, const restrictions *ret)
+static bool all_have_sai(const where *w, const restrictions *ret, bool with_unions)
 {
+    arena *a = w->c->rq.arena;
+    for (unsigned i = 0; i < w->n_ors; i++)
+        if (!with_unions || !restriction_find_unions(w->t, &w->ors[i], a).is_sai)
+            return false;
     bool *answered = arena_array(w->c->rq.arena, bool, w->t->n_columns);
     for (unsigned i = 0; i < w->n; i++)
-        answered[w->all[i].columns[0]->ordinal] |= find_sai(w->t, &w->all[i]) != NULL;
+        answered[w->all[i].columns[0]->ordinal] |=
+            with_unions ? restriction_find_unions(w->t, &w->all[i], a).is_sai
+                        : restriction_find_sai(w->t, &w->all[i]) != NULL;
     for (unsigned i = 0; i < w->n; i++) {
         const restriction *r = &w->all[i];
         const bool is_answered = r->n_columns == 1 && answered[r->columns[0]->ordinal];
-        if (is_left(w, ret, i) && !is_answered && !find_tuple_index(w->t, r))
+        if (is_left(w, ret, i) && !is_answered && !restriction_find_tuple_index(w->t, r))
             return false;
     }
     return true;
@@ -626,9 +642,9 @@ static void list_alternatives(const where *w, restrictions *ret)
 /* Returns how many restrictions nothing but an index or a filter can serve. */
 static unsigned place_index(where *w, restrictions *ret)
 {
-    unsigned n = 0;
+    unsigned n = w->n_ors;
     choose_index(w, ret);
-    const bool sai_filters = ret->index && all_have_sai(w, ret);
+    const bool sai_filters = ret->index && all_have_sai(w, ret, false);
     for (unsigned i = 0; i < w->n; i++) {
         const restriction *r = &w->all[i];
         if (is_left(w, ret, i) && (r == ret->indexed || !place_other_end(w, ret, r)))
@@ -643,13 +659,43 @@ static unsigned place_index(where *w, restrictions *ret)
     return n;
 }
 
-static int check_index(where *w, const restrictions *ret, unsigned n_left)
+/* ---- unions for IN and OR ---- */
+
+/* Adds the unions for a restriction. Returns whether it would need no ALLOW FILTERING on its own.
+ */
+static bool add_unions(const where *w, const restriction *r, index_union *all, unsigned *n)
 {
-    if (ret->key_complete && !ret->key_single)
-        return err_set(w->c->rq.err, ERR_INVALID,
-                       "Select on indexed columns and with IN clause for the PRIMARY KEY are not "
-                       "supported");
-    return n_left > 1 && !w->allow_filtering ? err_set(w->c->rq.err, ERR_INVALID, FILTERING) : 0;
+    const union_choices found = restriction_find_unions(w->t, r, w->c->rq.arena);
+    for (unsigned i = 0; i < found.n && *n < INDEX_CLAUSES_MAX; i++)
+        all[(*n)++] = found.at[i];
+    return found.is_allowed;
+}
+
+/* Where the key says what to read, unions are taken only to do without ALLOW FILTERING. `is_sai`:
+ * SAI answers all conditions. */
+static void place_unions(where *w, restrictions *ret, unsigned n_left, bool is_sai)
+{
+    if (w->allow_filtering && ret->key_complete && !ret->index)
+        return;
+    index_union *all = arena_array(w->c->rq.arena, index_union, INDEX_CLAUSES_MAX);
+    bool is_allowed = false;
+    for (unsigned i = 0; i < w->n; i++)
+        if (restriction_is_union(&w->all[i]) && is_left(w, ret, i))
+            is_allowed = add_unions(w, &w->all[i], all, &ret->n_unions);
+    for (unsigned i = 0; i < w->n_ors; i++)
+        is_allowed = add_unions(w, &w->ors[i], all, &ret->n_unions);
+    ret->unions = all;
+    ret->relies_on_unions =
+        !w->allow_filtering && ret->n_unions && (is_sai || (is_allowed && n_left == 1));
+    w->allow_filtering |= ret->relies_on_unions;
+}
+
+static bool has_unions(const where *w)
+{
+    bool any = w->n_ors;
+    for (unsigned i = 0; i < w->n; i++)
+        any |= restriction_is_union(&w->all[i]);
+    return any;
 }
 
 /* ---- what is left is filtered ---- */
@@ -662,52 +708,120 @@ static bool key_index_allows_filter(const where *w, const restrictions *ret)
     for (unsigned i = 0; i < w->n; i++) {
         const column *col = w->all[i].columns[0];
         if (w->used[i])
-            indexed |= find_index(w->t, &w->all[i]) != NULL;
+            indexed |= restriction_find_index(w->t, &w->all[i]) != NULL;
         else if ((col->kind == COLUMN_CLUSTERING && ret->has_clustering) ||
-                 (filtered && (col != filtered || contains_op(&w->all[i]))))
+                 (filtered && (col != filtered || restriction_tests_members(&w->all[i]))))
             return false;
         else
             filtered = col;
     }
-    return indexed && ret->key_single;
+    return indexed && ret->key_single && !w->n_ors;
 }
 
 /* The index may not be read, or it finds more: values that have further terms, addresses of the
  * other family, or rows that match only the first column of a tuple. */
 static bool filters_indexed(const restrictions *r)
 {
-    return r->n_alternatives || restrictions_skip_index(r) || r->indexed->n_columns > 1 ||
-           index_maps_addresses(r->index) || (tokenizes(r->index) && r->indexed->op == AST_EQ);
+    return r->n_alternatives || r->n_unions || restrictions_skip_index(r) ||
+           r->indexed->n_columns > 1 || index_maps_addresses(r->index) ||
+           (index_tokenizes(r->index) && r->indexed->op == AST_EQ);
+}
+
+/* As in ScyllaDB, a test for null on a clustering column needs no ALLOW FILTERING if the columns
+ * before it are given or tested too. Returns how many leading columns are. */
+static unsigned count_given_columns(const where *w, const restrictions *ret)
+{
+    bool *tested = arena_array(w->c->rq.arena, bool, w->t->n_clustering + 1);
+    for (const restriction *r = w->all; r < w->all + w->n; r++)
+        if (operator_tests_null(r->op) && r->columns[0]->kind == COLUMN_CLUSTERING)
+            tested[r->columns[0]->position] = true;
+    unsigned n = ret->prefix_columns;
+    while (tested[n])
+        n++;
+    return n;
+}
+
+static int refuse_filter(where *w, const restrictions *ret, const restriction *r)
+{
+    const column *col = r->columns[0];
+    if (col->kind != COLUMN_CLUSTERING || !ret->key_complete || restriction_tests_members(r))
+        return err_set(w->c->rq.err, ERR_INVALID, FILTERING);
+    return clustering_gap(w, ret, col);
+}
+
+/* Whether the row that a partition without rows gives for its static columns can pass a filter. */
+static bool can_pass_static_row(const restriction *r)
+{
+    for (const conjunction *b = r->branches; r->n_branches && b < r->branches + r->n_branches;
+         b++) {
+        unsigned i = 0;
+        while (i < b->n && can_pass_static_row(&b->all[i]))
+            i++;
+        if (i == b->n)
+            return true;
+    }
+    return r->op == AST_IS || (r->op != AST_OR && (r->columns[0]->kind == COLUMN_STATIC ||
+                                                   r->columns[0]->kind == COLUMN_PARTITION));
+}
+
+static void add_compared(restrictions *ret, const restriction *r, arena *a)
+{
+    for (unsigned i = 0; i < r->n_branches; i++)
+        for (unsigned k = 0; k < r->branches[i].n; k++)
+            add_compared(ret, &r->branches[i].all[k], a);
+    if (r->op == AST_OR)
+        return;
+    *array_add(a, ret->compared, ret->n_compared) = r;
+    ret->has_clustering |= r->columns[0]->kind == COLUMN_CLUSTERING;
+}
+
+static void add_filter(restrictions *ret, const restriction *r, arena *a)
+{
+    *array_add(a, ret->filters, ret->n_filters) = r;
+    ret->passes_static_row &= can_pass_static_row(r);
+    add_compared(ret, r, a);
+}
+
+void restrictions_filter_indexed(restrictions *r, arena *a)
+{
+    for (unsigned i = 0; i < r->n_filters; i++)
+        if (r->filters[i] == r->indexed)
+            return;
+    add_filter(r, r->indexed, a);
+    if (r->until)
+        add_filter(r, r->until, a);
 }
 
 static int place_filters(where *w, restrictions *ret)
 {
-    const restriction **filters = arena_array(w->c->rq.arena, const restriction *, w->n + 1);
-    unsigned n_left = place_index(w, ret);
-    if (ret->index && check_index(w, ret, n_left) < 0)
-        return ERR_INVALID;
-    w->allow_filtering |= key_index_allows_filter(w, ret);
-    ret->filters = filters;
-    ret->filters_statics_only = !ret->index || ret->index->column->kind != COLUMN_REGULAR;
-    for (unsigned i = 0; i < w->n; i++) {
-        if (w->used[i])
-            continue;
-        const restriction *r = &w->all[i];
-        const column *col = r->columns[0];
-        filters[ret->n_filters++] = r;
-        ret->has_clustering |= col->kind == COLUMN_CLUSTERING;
-        ret->filters_statics_only &= col->kind == COLUMN_STATIC || col->kind == COLUMN_PARTITION;
-        if (w->allow_filtering)
-            continue;
-        if (col->kind == COLUMN_CLUSTERING && ret->key_complete && !contains_op(r))
-            return clustering_gap(w, ret, col);
+    arena *a = w->c->rq.arena;
+    const bool may_have_unions = has_unions(w);
+    const bool is_sai = may_have_unions && all_have_sai(w, ret, true);
+    const unsigned n_left = place_index(w, ret);
+    if (!ret->index || n_left <= 1)
+        w->allow_filtering |= key_index_allows_filter(w, ret);
+    if (may_have_unions)
+        place_unions(w, ret, n_left, is_sai);
+    if (!w->allow_filtering && (w->n_ors || (ret->index && n_left > 1)))
         return err_set(w->c->rq.err, ERR_INVALID, FILTERING);
+    ret->passes_static_row =
+        !ret->has_clustering && (!ret->index || ret->index->column->kind != COLUMN_REGULAR);
+    int n_given = -1;
+    for (const restriction *r = w->all; r < w->all + w->n; r++) {
+        if (w->used[r - w->all])
+            continue;
+        const bool tests_key = operator_tests_null(r->op) && ret->key_complete &&
+                               r->columns[0]->kind == COLUMN_CLUSTERING;
+        if (tests_key && n_given < 0)
+            n_given = (int)count_given_columns(w, ret);
+        if (!w->allow_filtering && !(tests_key && r->columns[0]->position < n_given))
+            return refuse_filter(w, ret, r);
+        add_filter(ret, r, a);
     }
-    if (ret->index && filters_indexed(ret)) {
-        filters[ret->n_filters++] = ret->indexed;
-        if (ret->until)
-            filters[ret->n_filters++] = ret->until;
-    }
+    for (unsigned i = 0; i < w->n_ors; i++)
+        add_filter(ret, &w->ors[i], a);
+    if (ret->index && filters_indexed(ret))
+        restrictions_filter_indexed(ret, a);
     if (!ret->key_complete && ret->has_clustering && !w->allow_filtering && !ret->index)
         return err_set(w->c->rq.err, ERR_INVALID, FILTERING);
     return 0;
@@ -742,25 +856,6 @@ static int check_modify(where *w, const restrictions *ret)
     return 0;
 }
 
-static int read_relations(where *w, const ast_relations *rels, restrictions *ret)
-{
-    *ret = (restrictions){.table = w->t};
-    size_t n = rels->n;
-    for (uint32_t i = 0; i < rels->n; i++)
-        n += rels->at[i].op == AST_BETWEEN;
-    int rc = request_reserve(&w->c->rq, n * sizeof *w->all);
-    if (rc < 0)
-        return rc;
-    w->all = arena_array(w->c->rq.arena, restriction, n + 1);
-    w->used = arena_array(w->c->rq.arena, bool, n + 1);
-    for (uint32_t i = 0; i < rels->n; i++) {
-        rc = one_relation(w, &rels->at[i], ret);
-        if (rc < 0)
-            return rc;
-    }
-    return check_conflicts(w);
-}
-
 int compile_comparisons(compiler *c, const ast_relations *rels, unsigned *ret_n,
                         const restriction **ret)
 {
@@ -781,11 +876,11 @@ int compile_comparisons(compiler *c, const ast_relations *rels, unsigned *ret_n,
 int compile_where(compiler *c, const ast_relations *rels, where_use use, bool allow_filtering,
                   restrictions *ret)
 {
-    where w = {c, c->table, use, allow_filtering, 0, NULL, NULL};
+    where w = {c, c->table, use, allow_filtering};
     int rc = read_relations(&w, rels, ret);
-    for (restriction *r = w.all; rc == 0 && use == WHERE_SELECT && r < w.all + w.n; r++) {
-        r->rules = find_rules(w.t, r);
-        r->maps_addresses = maps_addresses(w.t, r);
+    if (rc == 0 && use == WHERE_SELECT) {
+        drop_key_null_tests(&w);
+        rc = apply_index_rules(&w);
     }
     if (rc == 0)
         rc = place_key(&w, ret);

@@ -29,8 +29,21 @@ static inline bool operator_tests_members(ast_operator op)
     return op == AST_CONTAINS || op == AST_NOT_CONTAINS || operator_tests_keys(op);
 }
 
+/* IS [NOT] NULL */
+static inline bool operator_tests_null(ast_operator op)
+{
+    return op == AST_IS || op == AST_IS_NOT;
+}
+
+/* Restrictions that are joined by AND. */
+typedef struct conjunction {
+    unsigned n;
+    const struct restriction *all;
+} conjunction;
+
 /* The restriction of one column or tuple of columns. = has one value, [NOT] IN has several, and
- * [NOT] IN ? has one term of a list type. BETWEEN becomes two restrictions, >= and <=. */
+ * [NOT] IN ? has one term of a list type. BETWEEN becomes two restrictions, >= and <=. An OR has
+ * only branches. */
 typedef struct restriction {
     ast_operator op;
     unsigned n_columns;
@@ -44,7 +57,15 @@ typedef struct restriction {
      * as they are. A LIKE without one is a filter with a pattern of like.h. */
     const index_def *rules;
     bool maps_addresses; /* a range that orders addresses as an index does (index_maps_addresses) */
+    unsigned n_branches;
+    const conjunction *branches;
 } restriction;
+
+/* Whether it gives the members of a collection, or an entry of a map. */
+static inline bool restriction_tests_members(const restriction *r)
+{
+    return operator_tests_members(r->op) || r->map_key;
+}
 
 /* A restriction that an index can answer. */
 typedef struct index_condition {
@@ -52,6 +73,12 @@ typedef struct index_condition {
     const restriction *r;
     const restriction *until; /* the other end of a range, or NULL */
 } index_condition;
+
+/* Conditions of which a row must meet one. One with IN is a lookup for each value. */
+typedef struct index_union {
+    unsigned n;
+    index_condition *any;
+} index_union;
 
 typedef struct restrictions {
     const table *table;
@@ -71,15 +98,21 @@ typedef struct restrictions {
     bool row_exact;      /* every clustering column by = */
     bool has_clustering; /* any clustering restriction */
     unsigned n_filters;
-    const restriction *const *filters;
-    bool filters_statics_only;
-    const index_def *index;     /* the index that finds the rows */
-    const restriction *indexed; /* the restriction that it answers, or NULL */
-    const restriction *until;   /* of an ordered index: the other end, or NULL */
+    const restriction **filters;
+    unsigned n_compared;
+    const restriction **compared; /* the filters, with the conditions of an OR in its place */
+    bool passes_static_row;       /* a partition's static row may match on its own */
+    const index_def *index;       /* the index that finds the rows */
+    const restriction *indexed;   /* the restriction that it answers, or NULL */
+    const restriction *until;     /* of an ordered index: the other end, or NULL */
     /* Other conditions whose index may be read instead (index_clauses.h). Where there are any, or
      * the index is skipped, `indexed` and `until` are among the filters. */
     unsigned n_alternatives;
     const index_condition *alternatives;
+    /* For IN and OR: unions that may be read instead (index_unions.h). */
+    unsigned n_unions;
+    const index_union *unions;
+    bool relies_on_unions; /* without them, the statement would need ALLOW FILTERING */
 } restrictions;
 
 /* A single row is read by its key, and not found through a SASI or SAI index. */
@@ -91,6 +124,8 @@ static inline bool restrictions_skip_index(const restrictions *r)
 typedef enum where_use { WHERE_SELECT, WHERE_UPDATE, WHERE_DELETE } where_use;
 int compile_where(compiler *c, const ast_relations *where, where_use use, bool allow_filtering,
                   restrictions *ret);
+/* Adds the restriction of the index to the filters, so that a read may do without the index. */
+void restrictions_filter_indexed(restrictions *r, arena *a);
 /* Compiles each relation of a materialized view's WHERE clause separately, without deciding how a
  * read would use it. */
 int compile_comparisons(compiler *c, const ast_relations *where, unsigned *ret_n,

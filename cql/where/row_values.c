@@ -170,13 +170,16 @@ static int co_fn bind_pattern(filter *f, exec *x)
 
 static int bind_search(filter *f, exec *x)
 {
-    index_clause q = index_clause_like(f->r->rules, f->values[0], x->rq.arena);
+    const bool is_like = f->r->op == AST_LIKE;
+    index_clause q = is_like
+                         ? index_clause_like(f->r->rules, f->values[0], x->rq.arena)
+                         : index_clause_equal(f->r->rules, BYTES_NULL, f->values[0], x->rq.arena);
     index_search *s = arena_new(x->rq.arena, index_search);
     *s = index_search_of(f->r->rules, &q, x->rq.arena);
     f->search = s;
-    return s->cut ? err_set(x->rq.err, ERR_INVALID,
-                            "The LIKE pattern for column %s has more than %d terms",
-                            f->r->columns[0]->name, INDEX_TERMS_MAX)
+    return s->cut ? err_set(x->rq.err, ERR_INVALID, "The %s for column %s has more than %d terms",
+                            is_like ? "LIKE pattern" : "search", f->r->columns[0]->name,
+                            INDEX_TERMS_MAX)
                   : 0;
 }
 
@@ -205,8 +208,24 @@ static int check_tuples(const filter *f, exec *x)
     return rc;
 }
 
+static int bind_branches(const restriction *r, exec *x, filter *f)
+{
+    int rc = 0;
+    f->r = r;
+    f->branches = arena_array(x->rq.arena, filter *, r->n_branches);
+    for (unsigned i = 0; i < r->n_branches && rc == 0; i++) {
+        const conjunction *b = &r->branches[i];
+        f->branches[i] = arena_array(x->rq.arena, filter, b->n);
+        for (unsigned k = 0; k < b->n && rc == 0; k++)
+            rc = filter_bind(&b->all[k], x, &f->branches[i][k]);
+    }
+    return rc;
+}
+
 int filter_bind(const restriction *r, exec *x, filter *f)
 {
+    if (r->op == AST_OR)
+        return bind_branches(r, x, f);
     int rc = bind_values(r, x, f);
     if (rc == 0 && operator_is_exclusion(r->op))
         rc = check_tuples(f, x);
@@ -214,7 +233,7 @@ int filter_bind(const restriction *r, exec *x, filter *f)
         f->n_values = restriction_sort(r, f->values, f->n_values);
     if (rc < 0)
         return rc;
-    if (r->op == AST_LIKE)
+    if (r->op == AST_LIKE || r->op == AST_MATCHES)
         return r->rules ? bind_search(f, x) : bind_pattern(f, x);
     return r->rules ? bind_forms(f, x) : 0;
 }
@@ -348,12 +367,14 @@ static bool co_fn match_by_rules(const filter *f, const row_values *v, pace *pac
     return found != operator_is_negated(op);
 }
 
-/* A null matches nothing, not even a negated operator. */
+/* A null matches only IS NULL, not even a negated operator. */
 static bool co_fn filter_match(const filter *f, const row_values *v, pace *pace)
 {
     const restriction *r = f->r;
     const column *col = r->columns[0];
     bool contains = operator_tests_members(r->op);
+    if (operator_tests_null(r->op))
+        return !row_values_value(v, col).p == (r->op == AST_IS);
     if (r->rules)
         return match_by_rules(f, v, pace);
     if (r->op == AST_NOT_IN)
@@ -376,15 +397,34 @@ static int co_fn match_pattern(const filter *f, const row_values *v, const reque
     return text.p ? like_matches(f->pattern, text, rq, pace) : 0;
 }
 
+static int co_fn match_all(const filter *f, unsigned n, const row_values *v, const request *rq,
+                           pace *pace);
+
+static int co_fn match_any(const filter *f, const row_values *v, const request *rq, pace *pace)
+{
+    int r = 0;
+    for (unsigned i = 0; i < f->r->n_branches && r == 0; i++)
+        r = match_all(f->branches[i], f->r->branches[i].n, v, rq, pace);
+    return r;
+}
+
+static int co_fn match_all(const filter *f, unsigned n, const row_values *v, const request *rq,
+                           pace *pace)
+{
+    int r = 1;
+    for (const filter *end = f + n; f < end && r > 0; f++)
+        r = f->branches  ? match_any(f, v, rq, pace)
+            : f->pattern ? match_pattern(f, v, rq, pace)
+                         : filter_match(f, v, pace);
+    return r;
+}
+
 int co_fn filters_match(const filter *f, unsigned n, const row_values *v, const request *rq)
 {
     pace pace = {0};
     map cache = {.arena = v->a};
     row_values own = *v;
-    if (n > 1 && !own.cache)
+    if ((n > 1 || (n && f->branches)) && !own.cache)
         own.cache = &cache;
-    int r = 1;
-    for (unsigned i = 0; i < n && r > 0; i++)
-        r = f[i].pattern ? match_pattern(&f[i], &own, rq, &pace) : filter_match(&f[i], &own, &pace);
-    return r;
+    return match_all(f, n, &own, rq, &pace);
 }

@@ -32,9 +32,10 @@ typedef struct filter {
     bytes map_key;
     struct like_pattern *pattern; /* LIKE without an index's rules */
     /* Where the restriction has an index's rules: */
-    const struct index_search *search; /* LIKE */
+    const struct index_search *search; /* LIKE, and `:` */
     /* For other operators: the values after analysis, sorted. */
     bytes *forms;
+    struct filter **branches; /* of an OR: the filters of each */
 } filter;
 bool operator_holds(ast_operator op, int cmp);
 int filter_bind(const restriction *r, exec *x, filter *f);

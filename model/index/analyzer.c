@@ -179,6 +179,23 @@ static void split_words(const analyzer *an, bytes text, arena *a, text_terms *al
     }
 }
 
+/* Into runs of letters, or of all characters but white space. */
+static void split_runs(const analyzer *an, bytes text, arena *a, text_terms *all)
+{
+    for (size_t start = 0, end = 0; end <= text.n;) {
+        ucs4_t c = ' ';
+        const size_t size = end < text.n ? (size_t)u8_mbtouc(&c, text.p + end, text.n - end) : 1;
+        const bytes run = bytes_of(text.p + start, end - start);
+        end += size;
+        if (an->tokenizer == TOKENIZE_LETTERS ? uc_is_general_category(c, UC_LETTER)
+                                              : !uc_is_space(c))
+            continue;
+        if (run.n && !(an->skips_stop_words && is_stop_word(run)))
+            add_term(all, run, a);
+        start = end;
+    }
+}
+
 static void stem_terms(const char *language, arena *a, text_terms *all)
 {
     struct sb_stemmer *stemmer = sb_stemmer_new(language, NULL);
@@ -204,8 +221,10 @@ text_terms analyzer_terms(const analyzer *an, bytes text, arena *a)
     }
     if (an->tokenizer == TOKENIZE_DELIMITER)
         split_at(text, an->delimiter, a, &all);
-    else
+    else if (an->tokenizer == TOKENIZE_WORDS)
         split_words(an, text, a, &all);
+    else
+        split_runs(an, text, a, &all);
     if (an->stemmer)
         stem_terms(an->stemmer, a, &all);
     return all;

@@ -14,7 +14,13 @@ typedef enum case_folding {
     FOLD_UPPER, /* also equates a sharp s with "ss", as converting to upper case does */
 } case_folding;
 
-typedef enum tokenizer { TOKENIZE_NONE, TOKENIZE_WORDS, TOKENIZE_DELIMITER } tokenizer;
+typedef enum tokenizer {
+    TOKENIZE_NONE,
+    TOKENIZE_WORDS,
+    TOKENIZE_DELIMITER,
+    TOKENIZE_LETTERS,
+    TOKENIZE_WHITESPACE
+} tokenizer;
 
 typedef struct analyzer {
     bool composes; /* to Unicode normalization form C */

@@ -321,14 +321,6 @@ bool index_search_matches(const table *t, const index_def *ix, const index_searc
     return s->n || (any && !all.n);
 }
 
-bool index_row_has(const table *t, const index_def *ix, const partition *p, const row *r,
-                   const read_command *cmd, arena *a)
-{
-    index_search s = index_search_of(ix, &cmd->index, a);
-    return index_search_matches(
-        t, ix, &s, p->key, ix->column->kind == COLUMN_STATIC ? p->static_row : r, cmd->now_s, a);
-}
-
 /* ---- forms ---- */
 
 bytes index_form(const index_def *ix, bytes key, bytes value, arena *a)

@@ -49,9 +49,6 @@ bool index_form_matches(const index_def *ix, const index_search *s, bytes form, 
  * is live. */
 bool index_search_matches(const table *t, const index_def *ix, const index_search *s, bytes key,
                           const row *r, int64_t now_s, arena *a);
-/* Like index_search_matches, for the clause of a read command and a row of partition p. */
-bool index_row_has(const table *t, const index_def *ix, const partition *p, const row *r,
-                   const read_command *cmd, arena *a);
 
 /* The clauses for =, CONTAINS and the like, and for LIKE 'a%', '%a', '%a%' and 'a'. */
 index_clause index_clause_equal(const index_def *ix, bytes key, bytes value, arena *a);

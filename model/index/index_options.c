@@ -4,6 +4,7 @@
 #include <unistr.h>
 
 #include "base/text.h"
+#include "model/index/named_analyzers.h"
 #include "model/schema/options/option_values.h"
 
 #define ANALYZERS "org.apache.cassandra.index.sasi.analyzer."
@@ -71,8 +72,23 @@ static const char *language_of(const index_def *ix, arena *a)
     return language;
 }
 
+/* NULL: the index has none. SASI has always stored the option, without effect. */
+static const char *named_analyzer_of(const index_def *ix)
+{
+    return index_options_are_sai(ix->options) ? options_get(ix->options, INDEX_OPTION_ANALYZER)
+                                              : NULL;
+}
+
+bool index_options_analyze(const index_def *ix)
+{
+    return index_options_are_sai(ix->options) && (ix->analyzer || named_analyzer_of(ix));
+}
+
 static analyzer read_analyzer(const index_def *ix, arena *a)
 {
+    analyzer named;
+    if (named_analyzer_of(ix) && named_analyzer_read(named_analyzer_of(ix), a, &named, NULL) == 0)
+        return named;
     const char *delimiter = options_get(ix->options, "delimiter"), *language = language_of(ix, a);
     analyzer an = {.composes = is_set(ix, "normalize", "true"),
                    .to_ascii = is_set(ix, "ascii", "true"),
@@ -106,7 +122,8 @@ static bool is_among(const char *name, const char *list, arena *a)
 }
 
 #define GENERAL " class_name target mode "
-#define SAI_ANALYSIS " case_sensitive normalize ascii "
+#define SAI_FOLDING " case_sensitive normalize ascii "
+#define SAI_ANALYSIS SAI_FOLDING INDEX_OPTION_ANALYZER " "
 #define SAI_VECTORS                                                                                \
     " similarity_function optimize_for maximum_node_connections construction_beam_width "
 #define SASI_CASE " normalize_lowercase normalize_uppercase "
@@ -123,7 +140,7 @@ static int check_booleans(const index_def *ix, arena *a, err_info *err)
     for (unsigned i = 0; i < ix->options.n; i++) {
         const option *o = &ix->options.p[i];
         if (!is_among(o->name,
-                      SAI_ANALYSIS SASI_CASE SASI_WORDS SASI_LANGUAGE "analyzed is_literal ", a))
+                      SAI_FOLDING SASI_CASE SASI_WORDS SASI_LANGUAGE "analyzed is_literal ", a))
             continue;
         if (!*o->value)
             return err_set(err, ERR_INVALID, "Empty value for boolean option '%s'", o->name);
@@ -143,6 +160,21 @@ static options choose(options all, const char *list, bool among, arena *a)
         if (is_among(all.p[i].name, list, a) == among)
             chosen[n++] = all.p[i];
     return (options){n, chosen};
+}
+
+static int check_named_analyzer(const index_def *ix, arena *a, err_info *err)
+{
+    analyzer an;
+    if (choose(ix->options, SAI_FOLDING, true, a).n)
+        return err_set(err, ERR_INVALID,
+                       "Cannot specify case_sensitive, normalize or ascii together with "
+                       "index_analyzer. Use its filters lowercase and asciifolding");
+    if (named_analyzer_read(named_analyzer_of(ix), a, &an, err) < 0)
+        return ERR_INVALID;
+    return an.tokenizer && ix->target != INDEX_VALUE
+               ? err_set(err, ERR_INVALID,
+                         "An index_analyzer with a tokenizer needs a text column, not a collection")
+               : 0;
 }
 
 static int check_sai(const index_def *ix, arena *a, err_info *err)
@@ -165,7 +197,7 @@ static int check_sai(const index_def *ix, arena *a, err_info *err)
                        found);
     if (analysis.n && !has_text(ix))
         return err_set(err, ERR_INVALID, "CQL type %s cannot be analyzed.", type_name);
-    return 0;
+    return named_analyzer_of(ix) ? check_named_analyzer(ix, a, err) : 0;
 }
 
 static int check_mode(const index_def *ix, err_info *err)
@@ -212,11 +244,11 @@ static bool has_effect(const index_def *ix, const analyzer *an, const option *o,
     bool on = option_is_true(o->value), words = an->tokenizer == TOKENIZE_WORDS;
     if (!strcmp(o->name, "mode"))
         return !index_options_are_sai(ix->options);
-    if (is_among(o->name, SAI_VECTORS, a))
+    if (is_among(o->name, SAI_VECTORS INDEX_OPTION_ANALYZER " ", a))
         return index_options_are_sai(ix->options);
     if (is_among(o->name, GENERAL "is_literal ", a))
         return true;
-    if (is_among(o->name, SAI_ANALYSIS SASI_CASE "analyzed ", a))
+    if (is_among(o->name, SAI_FOLDING SASI_CASE "analyzed ", a))
         return has_text(ix);
     if (!strcmp(o->name, "analyzer_class"))
         return an->tokenizer || names_analyzer(ix, "NonTokenizingAnalyzer") ||

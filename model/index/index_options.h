@@ -15,6 +15,8 @@ const analyzer *index_options_analyzer(const index_def *ix, arena *a);
  * a message about options that have no effect, or to NULL if there are none. */
 int index_options_check(const index_def *ix, arena *a, const char **ret_warning, err_info *err);
 bool index_options_are_sai(options o);
+/* Whether it is an SAI index with text options, which the operator `:` needs. */
+bool index_options_analyze(const index_def *ix);
 
 /* A legacy index has this option if it was created as ScyllaDB's local index, ON t((p), v). It
  * changes only how the index is described, and what counts as its duplicate. */

@@ -66,7 +66,8 @@ enum {
     COMMAND_WITH_STATIC = 4,
     COMMAND_RANGES = 8,
     COMMAND_CLAUSES = 16,
-    COMMAND_FLAGS = 31
+    COMMAND_UNIONS = 32,
+    COMMAND_FLAGS = 63
 };
 
 static void put_clause(buf *out, const index_clause *q)
@@ -77,11 +78,25 @@ static void put_clause(buf *out, const index_clause *q)
     buf_nullable(out, q->to);
 }
 
-static void put_further_clauses(buf *out, const index_clause *first)
+static bool has_unions(const index_clause *first)
+{
+    for (const index_clause *q = first; q; q = q->next)
+        if (q->other)
+            return true;
+    return false;
+}
+
+/* With unions, a byte after each clause says whether an alternative follows. */
+static void put_clauses(buf *out, const index_clause *first, bool with_unions)
 {
     for (const index_clause *q = first; q; q = q->next) {
-        put_clause(out, q);
-        buf_u8(out, q->next != NULL);
+        for (const index_clause *one = q; one; one = one->other) {
+            put_clause(out, one);
+            if (with_unions)
+                buf_u8(out, one->other != NULL);
+        }
+        if (q != first)
+            buf_u8(out, q->next != NULL);
     }
 }
 
@@ -96,13 +111,13 @@ static void put_range_set(buf *out, const range_set *only)
 
 void read_command_encode(const read_command *c, buf *out)
 {
-    const index_clause *further = c->index.next;
+    const bool with_unions = has_unions(&c->index);
     buf_u8(out, c->index.value.p ? READ_VERSION_INDEX : READ_VERSION);
     buf_bytes(out, uuid_bytes(&c->table));
     buf_u8(out, (uint8_t)c->partitioner);
     buf_u8(out, (c->reversed ? COMMAND_REVERSED : 0) | (c->static_only ? COMMAND_STATIC_ONLY : 0) |
                     (c->with_static ? COMMAND_WITH_STATIC : 0) | (c->only ? COMMAND_RANGES : 0) |
-                    (further ? COMMAND_CLAUSES : 0));
+                    (c->index.next ? COMMAND_CLAUSES : 0) | (with_unions ? COMMAND_UNIONS : 0));
     buf_nullable(out, c->key);
     buf_nullable(out, c->from);
     buf_nullable(out, c->to);
@@ -119,8 +134,7 @@ void read_command_encode(const read_command *c, buf *out)
     buf_nullable(out, c->resume_clustering);
     buf_vint(out, c->resume_partition_rows);
     if (c->index.value.p)
-        put_clause(out, &c->index);
-    put_further_clauses(out, further);
+        put_clauses(out, &c->index, with_unions);
     if (c->only)
         put_range_set(out, c->only);
 }
@@ -136,14 +150,26 @@ static void take_clause(reader *r, index_clause *q)
     r->bad |= (unsigned)q->match > INDEX_CONTAINS;
 }
 
-static void take_index(reader *r, arena *a, bool has_further, read_command *c)
+static void take_union(reader *r, arena *a, uint8_t flags, index_clause *last)
 {
-    index_clause *last = &c->index;
     take_clause(r, last);
-    r->bad |= c->reversed;
-    for (unsigned n = 1, more = has_further; more && !r->bad; n++) {
+    for (unsigned n = 1, more; flags & COMMAND_UNIONS && !r->bad && (more = rd_u8(r)); n++) {
         index_clause *q = arena_new(a, index_clause);
         take_clause(r, q);
+        last->other = q;
+        last = q;
+        r->bad |= more > 1 || n == INDEX_UNION_MAX;
+    }
+}
+
+static void take_index(reader *r, arena *a, uint8_t flags, read_command *c)
+{
+    index_clause *last = &c->index;
+    take_union(r, a, flags, last);
+    r->bad |= c->reversed && !c->key.p;
+    for (unsigned n = 1, more = flags & COMMAND_CLAUSES; more && !r->bad; n++) {
+        index_clause *q = arena_new(a, index_clause);
+        take_union(r, a, flags, q);
         last->next = q;
         last = q;
         more = rd_u8(r);
@@ -208,9 +234,9 @@ int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e)
     c.resume_clustering = rd_nullable(&r);
     c.resume_partition_rows = take_u32(&r);
     if (version == READ_VERSION_INDEX)
-        take_index(&r, a, flags & COMMAND_CLAUSES, &c);
+        take_index(&r, a, flags, &c);
     else
-        r.bad |= flags & COMMAND_CLAUSES;
+        r.bad |= flags & (COMMAND_CLAUSES | COMMAND_UNIONS);
     if (flags & COMMAND_RANGES)
         take_range_set(&r, a, &c);
     r.bad |= (flags & ~COMMAND_FLAGS) || (unsigned)c.partitioner > PARTITIONER_BYTE_ORDERED ||

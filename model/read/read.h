@@ -42,8 +42,11 @@ typedef struct index_clause {
     /* A further clause that the rows must meet, or NULL. A replica reads the index of any one of
      * them, and may leave out the rows that fail the others. The caller must check all of them. */
     const struct index_clause *next;
+    /* An alternative, or NULL. Alternatives form a union, which a row meets if it meets one of
+     * them. Only the first has a `next`. 0.7.0 knows no unions. */
+    const struct index_clause *other;
 } index_clause;
-enum { INDEX_CLAUSES_MAX = 8 };
+enum { INDEX_CLAUSES_MAX = 8, INDEX_UNION_MAX = 256 };
 
 /* At least one range. They ascend without overlap, the last ends where the command does, and their
  * bounds are those of tokens. Only the first may have a null start. */
@@ -82,7 +85,7 @@ typedef struct read_command {
     uint32_t resume_partition_rows; /* rows of that partition already returned */
     /* Not sent: how far partition_limit exceeds the need, in place of rows of dropped columns. */
     uint32_t spare_rows;
-    index_clause index; /* not reversed then */
+    index_clause index; /* reversed only with a key, and not by 0.7.0 */
     /* The parts of the range that are read; NULL: all of it. */
     const range_set *only;
     /* Not sent: a range read may skip the SSTables that have only older timestamps. 0: none. */

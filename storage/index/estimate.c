@@ -144,6 +144,15 @@ static int co_fn count_in_file(const comparison *c, counter *k, sstable *of)
 
 /* ---- the turns ---- */
 
+/* Goes on with the next lookup of a union. */
+static void count_other(counter *k)
+{
+    const lookup before = k->x;
+    lookup_done(&k->x);
+    lookup_init(&k->x, before.storage, before.table, before.rq, before.q.other);
+    k->source = 0;
+}
+
 static int co_fn take_turn(const comparison *c, counter *k)
 {
     const table_version *v = c->version;
@@ -155,6 +164,8 @@ static int co_fn take_turn(const comparison *c, counter *k)
         k->last = NULL;
         k->stripe = k->in_memtable = 0;
     }
+    if (k->source == v->n_memtables + v->n_sstables && k->x.q.other)
+        count_other(k);
     k->estimate->is_partial = k->source < v->n_memtables + v->n_sstables;
     return r < 0 ? r : lookup_step(&k->x, 0);
 }
@@ -219,8 +230,8 @@ int index_compare_lookups(storage *s, const request *rq, index_estimate *all, un
         lookup_init(&counters[i].x, s, t, rq, all[i].lookup);
         all[i] = (index_estimate){all[i].lookup, .is_partial = true};
         counters[i].estimate = &all[i];
-        if (all[i].lookup->terms.is_static)
-            c.partition_rows = average_partition_rows(v);
+        for (const index_lookup *q = all[i].lookup; q && !c.partition_rows; q = q->other)
+            c.partition_rows = q->terms.is_static ? average_partition_rows(v) : 0;
     }
     int r = run_turns(&c, counters, n);
     for (unsigned i = 0; i < n; i++)

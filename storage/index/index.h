@@ -56,6 +56,7 @@ typedef struct index_lookup {
     bytes partition; /* the prefix of the only partition that is asked for; or null */
     bytes start;     /* the storage key that the cursor will seek first */
     int64_t now_s;   /* values that have expired by then may be left out */
+    const struct index_lookup *other; /* for estimates: one whose candidates are added; or NULL */
 } index_lookup;
 
 typedef struct index_estimate {

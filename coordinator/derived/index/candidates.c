@@ -1,5 +1,7 @@
 #include "coordinator/derived/index/candidates.h"
 
+enum { MARKED_MAX = 8 }; /* sources; marking stale rows in more costs more than it saves */
+
 /* ---- the position, which only advances ---- */
 
 static void advance_to(candidates *x, bytes key)
@@ -47,37 +49,48 @@ int co_fn candidates_pass_deleted(candidates *x, index_position end, deletion by
 {
     buf key = {0};
     encode_key(x, end.key, end.clustering.p ? PART_ROW : PART_END, end.clustering, &key);
-    int r = bytes_cmp(buf_view(&x->at), buf_view(&key)) < 0
-                ? index_cursor_pass_older(x->cursor, buf_view(&key), by.timestamp)
-                : 0;
+    const bool is_ahead = bytes_cmp(buf_view(&x->at), buf_view(&key)) < 0;
+    int r = 0;
+    for (unsigned i = 0; is_ahead && i < x->n && r == 0; i++)
+        r = index_cursor_pass_older(x->sources[i].cursor, buf_view(&key), by.timestamp);
+    x->has_heads &= !is_ahead;
     buf_done(&key);
     return r;
 }
 
-void candidates_intersect(candidates *x, const candidates *other)
+void candidates_intersect(candidates *x, const term_search *terms)
 {
-    index_cursor_intersect(x->cursor, &other->lookup.terms);
+    for (unsigned i = 0; i < x->n; i++)
+        index_cursor_intersect(x->sources[i].cursor, terms);
+    x->is_intersected = true;
+    x->has_heads = false;
 }
 
 /* Whether every row with a term of the lookup matches. That is not so if the search has several
  * terms, or a bound that was cut. */
-static bool is_lookup_exact(const candidates *x)
+static bool is_lookup_exact(const candidate_source *s)
 {
-    const term_search *terms = &x->lookup.terms;
-    if (x->search.n != 1 || terms->match == TERM_ANY || terms->accepts)
+    const term_search *terms = &s->lookup.terms;
+    const index_search *search = &s->clause->search;
+    if (search->n != 1 || terms->match == TERM_ANY || terms->accepts)
         return false;
     return terms->match == TERM_EQUAL ||
-           (terms->from.n < INDEX_FORM_MAX && x->search.to.n < INDEX_FORM_MAX);
+           (terms->from.n < INDEX_FORM_MAX && search->to.n < INDEX_FORM_MAX);
 }
 
+/* The sources of a union seek ahead, so `jumps` does not show where an intersection has left out
+ * their candidates. */
 void candidates_mark_stale(candidates *x, index_position first, index_position last)
 {
     buf from = {0}, to = {0};
-    if (!is_lookup_exact(x))
+    if (x->n > MARKED_MAX || (x->n > 1 && x->is_intersected))
         return;
     encode_key(x, first.key, PART_ROW, first.clustering, &from);
     encode_key(x, last.key, PART_ROW, last.clustering, &to);
-    index_cursor_mark_stale(x->cursor, buf_view(&from), buf_view(&to));
+    for (const candidate_source *s = x->sources; s < x->sources + x->n; s++)
+        if (is_lookup_exact(s))
+            index_cursor_mark_stale(s->cursor, buf_view(&from), buf_view(&to));
+    x->has_heads = false;
     buf_done(&from);
     buf_done(&to);
 }
@@ -86,8 +99,8 @@ void candidates_mark_stale(candidates *x, index_position first, index_position l
 static void seek_start(candidates *x)
 {
     const read_command *c = x->q.cmd;
-    bool names_rows = index_names_rows(x->q.index);
-    if (c->key.p && names_rows && c->n_slices)
+    x->at.n = 0;
+    if (c->key.p && x->names_rows && c->n_slices)
         advance_in(x, c->key, PART_ROW, c->slices[0].start);
     else if (c->key.p)
         advance_in(x, c->key, 0, BYTES_EMPTY);
@@ -95,7 +108,7 @@ static void seek_start(candidates *x)
         advance_to(x, c->from);
     if (c->resume_key.p && !c->resume_clustering.p)
         candidates_skip_partition(x, c->resume_key);
-    else if (c->resume_key.p && names_rows)
+    else if (c->resume_key.p && x->names_rows && !c->reversed)
         candidates_skip_through(x, (index_position){c->resume_key, c->resume_clustering});
     else if (c->resume_key.p)
         advance_in(x, c->resume_key, 0, BYTES_EMPTY);
@@ -105,56 +118,135 @@ static bytes end_of_partition(const candidates *x, bytes prefix)
 {
     const read_command *c = x->q.cmd;
     arena *a = x->q.rq->arena;
-    if (!c->n_slices || !index_names_rows(x->q.index))
+    if (!c->n_slices || !x->names_rows)
         return arena_join(a, prefix, bytes_of(&(uint8_t){PART_END}, 1));
     return arena_join(a, arena_join(a, prefix, bytes_of(&(uint8_t){PART_ROW}, 1)),
                       c->slices[c->n_slices - 1].end);
 }
 
-void candidates_init(candidates *x, const index_query *q)
+/* What the lookups of all sources have in common. */
+static index_lookup range_of_lookups(candidates *x)
 {
-    const read_command *c = q->cmd;
-    arena *a = q->rq->arena;
-    *x = (candidates){*q, index_search_of(q->index, q->clause, a),
-                      table_indexer_of(c->partitioner, q->table, q->index)};
-    x->lookup = (index_lookup){c->table, table_indexer_search(&x->indexer, &x->search, a), c->to};
-    x->lookup.now_s = c->now_s;
-    x->lookup.terms.is_static = q->index->column->kind == COLUMN_STATIC;
+    const read_command *c = x->q.cmd;
+    arena *a = x->q.rq->arena;
+    index_lookup q = {c->table, .end = c->to, .now_s = c->now_s};
     if (c->key.p) {
-        x->lookup.partition = key_partition_prefix(c->partitioner, c->key, a);
-        x->lookup.end = end_of_partition(x, x->lookup.partition);
+        q.partition = key_partition_prefix(c->partitioner, c->key, a);
+        q.end = end_of_partition(x, q.partition);
     }
     seek_start(x);
-    x->lookup.start = x->at.n ? arena_copy(a, buf_view(&x->at)) : BYTES_EMPTY;
+    q.start = x->at.n ? arena_copy(a, buf_view(&x->at)) : BYTES_EMPTY;
+    return q;
+}
+
+void candidates_init(candidates *x, const index_query *q, bool names_rows)
+{
+    const index_matcher *m = &q->matcher;
+    arena *a = q->rq->arena;
+    *x = (candidates){*q, names_rows};
+    if (!(names_rows ? m->names_rows : m->names_partitions))
+        return;
+    const index_lookup range = range_of_lookups(x);
+    x->sources = arena_array(a, candidate_source, m->n);
+    x->heap = arena_array(a, candidate_source *, m->n);
+    for (const clause_search *c = m->all; c < m->all + m->n; c++) {
+        if (index_names_rows(c->index) != names_rows)
+            continue;
+        candidate_source *s = x->heap[x->n] = &x->sources[x->n];
+        *s =
+            (candidate_source){c, table_indexer_of(q->cmd->partitioner, q->table, c->index), range};
+        s->lookup.terms = table_indexer_search(&s->indexer, &c->search, a);
+        s->lookup.terms.is_static = c->index->column->kind == COLUMN_STATIC;
+        if (x->n++)
+            s[-1].lookup.other = &s->lookup;
+    }
 }
 
 int candidates_open(candidates *x)
 {
-    return index_cursor_open(x->q.c->storage, x->q.rq, &x->lookup, &x->cursor);
+    int r = 0;
+    for (candidate_source *s = x->sources; s < x->sources + x->n && r == 0; s++)
+        r = index_cursor_open(x->q.c->storage, x->q.rq, &s->lookup, &s->cursor);
+    return r;
+}
+
+static void close_cursors(candidates *x)
+{
+    for (unsigned i = 0; i < x->n; i++) {
+        index_cursor_close(x->sources[i].cursor);
+        x->sources[i].cursor = NULL;
+    }
+    x->has_heads = false;
+}
+
+int candidates_rewind(candidates *x)
+{
+    close_cursors(x);
+    seek_start(x);
+    return candidates_open(x);
 }
 
 void candidates_done(candidates *x)
 {
-    index_cursor_close(x->cursor);
+    close_cursors(x);
     buf_done(&x->at);
 }
 
 /* ---- the next one ---- */
 
-/* The first key of the index within the command's ranges; null: there is none. */
-static int co_fn seek_key(candidates *x, bytes *ret)
+static bool precedes(const candidate_source *a, const candidate_source *b)
 {
-    for (;;) {
-        const uint64_t omissions = index_cursor_omissions(x->cursor);
-        int r = index_cursor_seek(x->cursor, buf_view(&x->at), ret);
-        if (r == 0)
-            x->found = index_cursor_found(x->cursor);
-        bytes next = r == 0 && ret->p ? read_command_skip(x->q.cmd, *ret, &x->range) : BYTES_NULL;
-        x->jumps += next.p || (r == 0 && index_cursor_omissions(x->cursor) != omissions);
-        if (!next.p)
+    return a->head.p && (!b->head.p || bytes_cmp(a->head, b->head) < 0);
+}
+
+/* Moves the source at a place of the heap to the position, and then down the heap. */
+static int co_fn advance_source(candidates *x, unsigned i)
+{
+    candidate_source *s = x->heap[i];
+    const uint64_t omissions = index_cursor_omissions(s->cursor);
+    const int r = index_cursor_seek(s->cursor, buf_view(&x->at), &s->head);
+    if (r < 0)
+        return r;
+    x->jumps += index_cursor_omissions(s->cursor) != omissions;
+    for (unsigned child; (child = 2 * i + 1) < x->n; i = child) {
+        child += child + 1 < x->n && precedes(x->heap[child + 1], x->heap[child]);
+        if (!precedes(x->heap[child], s))
+            break;
+        x->heap[i] = x->heap[child];
+    }
+    x->heap[i] = s;
+    return 0;
+}
+
+/* Brings the first key at or after the position to the top of the heap. */
+static int co_fn advance_sources(candidates *x)
+{
+    int r = 0;
+    for (unsigned i = x->n; !x->has_heads && r == 0 && i-- > 0;)
+        if ((r = advance_source(x, i)) == 0 && i)
+            r = request_checkpoint(x->q.rq);
+    x->has_heads = true;
+    while (r == 0 && (*x->heap)->head.p && bytes_cmp((*x->heap)->head, buf_view(&x->at)) < 0)
+        r = advance_source(x, 0);
+    return r;
+}
+
+int co_fn candidates_peek(candidates *x, bytes *ret)
+{
+    *ret = BYTES_NULL;
+    while (x->n) {
+        const int r = advance_sources(x);
+        if (r < 0)
             return r;
+        *ret = (*x->heap)->head;
+        x->found = index_cursor_found((*x->heap)->cursor);
+        const bytes next = ret->p ? read_command_skip(x->q.cmd, *ret, &x->range) : BYTES_NULL;
+        if (!next.p)
+            break;
+        x->jumps++;
         advance_to(x, next);
     }
+    return 0;
 }
 
 /* After a row outside the slices, the next slice begins; or the next partition. */
@@ -185,13 +277,13 @@ int co_fn candidates_next(candidates *x, arena *a, index_position *ret)
     partitioner p = x->q.cmd->partitioner;
     bytes key;
     int r;
-    while ((r = seek_key(x, &key)) == 0 && key.p) {
+    while ((r = candidates_peek(x, &key)) == 0 && key.p) {
         size_t n = key_partition_length(p, key);
         if (n == 0 || n == key.n)
             return err_set(x->q.rq->err, ERR_CORRUPT, "an entry of index %s is malformed",
-                           x->q.index->name);
+                           (*x->heap)->clause->index->name);
         *ret = (index_position){key_decode_partition(p, key, a), BYTES_NULL};
-        if (!index_names_rows(x->q.index)) {
+        if (!x->names_rows) {
             candidates_skip_partition(x, ret->key);
             return 1;
         }

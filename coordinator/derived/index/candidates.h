@@ -1,4 +1,6 @@
-/* candidates.h: the rows or partitions that an index names for a read, in the order of their keys.
+/* candidates.h: the rows or partitions that indexes name for a read, in the order of their keys.
+ *
+ * The clauses of a union are merged, so each candidate comes once.
  *
  * Owner:  embeds, and stays in place; candidates_done.
  * Thread: the request's worker.
@@ -8,26 +10,44 @@
 #include "coordinator/derived/index/indexer.h"
 #include "storage/index/index.h"
 
-typedef struct candidates {
-    index_query q;
-    index_search search;
+/* The lookup of one clause. */
+typedef struct candidate_source {
+    const clause_search *clause;
     table_indexer indexer;
     index_lookup lookup;
     index_cursor *cursor; /* NULL until it is opened */
-    found_row found;      /* of the last candidate; valid until the next */
-    buf at;               /* the least storage key that is still of interest */
-    uint64_t jumps;       /* grows whenever a candidate may have been passed over */
-    uint32_t range;       /* the first of the command's ranges that has not been passed */
+    bytes head;           /* the key that it has found last; null: it has no more */
+} candidate_source;
+
+typedef struct candidates {
+    index_query q;
+    bool names_rows; /* else partitions */
+    unsigned n;      /* may be 0 */
+    candidate_source *sources;
+    candidate_source **heap; /* by head, those without one last */
+    bool has_heads;          /* false: all sources must seek */
+    bool is_intersected;
+    found_row found; /* of the last candidate; valid until the next */
+    buf at;          /* the least storage key that is still of interest */
+    uint64_t jumps;  /* grows whenever a candidate may have been passed over */
+    uint32_t range;  /* the first of the command's ranges that has not been passed */
 } candidates;
 
-/* Prepares the lookup, from the command's start or resume position. */
-void candidates_init(candidates *x, const index_query *q);
+/* Prepares the lookups of the query's clauses that name rows, or of those that name partitions,
+ * from the command's start or resume position. The rows of a reversed read still ascend, from the
+ * start of its slices. */
+void candidates_init(candidates *x, const index_query *q, bool names_rows);
 int candidates_open(candidates *x);
+/* Opens the lookups again, at their start. */
+int candidates_rewind(candidates *x);
+/* Finds the storage key of the next one without passing it. It is null if there is none, and valid
+ * until the next call. */
+int co_fn candidates_peek(candidates *x, bytes *ret);
 /* Returns 1 and the next one, in the arena; 0 if there is none; or an error. A row may lie outside
  * the command's slices. The following ones then lie in the next slice or partition. */
 int co_fn candidates_next(candidates *x, arena *a, index_position *ret);
-/* From now on, leaves out most rows that do not match the other's clause. */
-void candidates_intersect(candidates *x, const candidates *other);
+/* From now on, leaves out most rows that do not match this search too. */
+void candidates_intersect(candidates *x, const term_search *terms);
 /* Reports that no row from `first` to `last` matches. They must be all candidates between these
  * two, so `jumps` was the same for both. */
 void co_fn candidates_mark_stale(candidates *x, index_position first, index_position last);

@@ -99,8 +99,9 @@ void index_page_take_row(index_page *x, const partition *p, const row *r)
 
 /* The next page resumes after the result's last row. So the result must end with the last row that
  * was checked, as an empty row if it did not match. */
-void index_page_end_early(index_page *x, bool names_rows)
+void index_page_end_early(index_page *x)
 {
+    const bool names_rows = x->last.clustering.p;
     partition *own = index_page_partition(x, &(partition){.key = x->last.key});
     x->out->more = true;
     x->out->partition_finished = !names_rows;

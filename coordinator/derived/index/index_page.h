@@ -31,4 +31,4 @@ void index_page_append(index_page *x, partition *to, const row *r);
 /* Appends and counts a live row of p. */
 void index_page_take_row(index_page *x, const partition *p, const row *r);
 /* Ends a page that is full before the candidates end. */
-void index_page_end_early(index_page *x, bool names_rows);
+void index_page_end_early(index_page *x);

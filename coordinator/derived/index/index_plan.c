@@ -13,14 +13,38 @@ enum { STALE_PER_REJECTED_MAX = 16 };
 
 /* ---- the choice ---- */
 
+/* Of its first alternative. */
+static const char *index_name(const planned_clause *c)
+{
+    return c->q.matcher.all->index->name;
+}
+
 /* Breaks ties between estimates, whatever the order of the statement's conditions. */
 static int by_match_and_name(const void *first, const void *second)
 {
-    const index_query *a = &((const planned_clause *)first)->candidates.q;
-    const index_query *b = &((const planned_clause *)second)->candidates.q;
-    int order = (int)a->clause->match - (int)b->clause->match;
-    order = order ? order : strcmp(a->index->name, b->index->name);
+    const planned_clause *a = first, *b = second;
+    int order = (int)a->q.matcher.n - (int)b->q.matcher.n;
+    order = order ? order : (int)a->clause->match - (int)b->clause->match;
+    order = order ? order : strcmp(index_name(a), index_name(b));
     return order ? order : bytes_cmp(a->clause->value, b->clause->value);
+}
+
+static bool names_vector_index(const table *t, const index_clause *first)
+{
+    for (const index_clause *q = first; q; q = q->other) {
+        const index_def *ix = index_of_clause(t, q);
+        if (ix && index_is_vector(ix))
+            return true;
+    }
+    return false;
+}
+
+/* The lookups of a clause, as a list for an estimate. */
+static const index_lookup *lookups_of(planned_clause *c)
+{
+    if (c->rows.n && c->partitions.n)
+        c->rows.sources[c->rows.n - 1].lookup.other = &c->partitions.sources->lookup;
+    return &(c->rows.n ? c->rows.sources : c->partitions.sources)->lookup;
 }
 
 static int list_clauses(index_plan *p, const index_query *of)
@@ -29,19 +53,17 @@ static int list_clauses(index_plan *p, const index_query *of)
     for (const index_clause *q = &of->cmd->index; q; q = q->next)
         n++;
     planned_clause *all = arena_array(of->rq->arena, planned_clause, n);
-    index_query own = *of;
     n = 0;
-    for (own.clause = &of->cmd->index; own.clause; own.clause = own.clause->next, position++) {
-        own.index = index_of_clause(of->table, own.clause);
-        if (own.index && index_is_vector(own.index))
+    for (const index_clause *q = &of->cmd->index; q; q = q->next, position++) {
+        if (names_vector_index(of->table, q))
             return err_set(of->rq->err, ERR_INVALID, VECTOR_INDEX_ONLY_ANN);
-        if (own.index)
-            all[n++] = (planned_clause){{own}, position};
+        all[n] = (planned_clause){*of, q, .position = position};
+        n += index_matcher_init(&all[n].q.matcher, of->table, q, of->cmd->now_s, of->rq->arena);
     }
     qsort(all, n, sizeof *all, by_match_and_name);
     for (p->clauses = all; p->n < n; p->n++) {
-        own = all[p->n].candidates.q;
-        candidates_init(&all[p->n].candidates, &own);
+        candidates_init(&all[p->n].rows, &all[p->n].q, true);
+        candidates_init(&all[p->n].partitions, &all[p->n].q, false);
     }
     return n ? 0 : err_set(of->rq->err, ERR_IO, "The secondary index is not known to this node");
 }
@@ -50,10 +72,10 @@ static void trace_choice(const index_plan *p, request *rq, const index_estimate 
 {
     buf text = {0};
     for (unsigned i = 0; i < p->n; i++)
-        buf_printf(&text, "%s%s %s %" PRIu64, i ? ", " : "", p->clauses[i].candidates.q.index->name,
+        buf_printf(&text, "%s%s %s %" PRIu64, i ? ", " : "", index_name(&p->clauses[i]),
                    estimates[i].is_partial ? "at least" : "about", estimates[i].candidates);
     TRACE(rq, "Index candidates: %s.", buf_finish_str(&text, rq->arena));
-    TRACE(rq, "Scanning with %s.", p->clauses[p->chosen].candidates.q.index->name);
+    TRACE(rq, "Scanning with %s.", index_name(&p->clauses[p->chosen]));
 }
 
 int index_plan_make(index_plan *p, const index_query *of)
@@ -64,7 +86,7 @@ int index_plan_make(index_plan *p, const index_query *of)
         return r;
     index_estimate *estimates = arena_array(of->rq->arena, index_estimate, p->n);
     for (unsigned i = 0; i < p->n; i++)
-        estimates[i].lookup = &p->clauses[i].candidates.lookup;
+        estimates[i].lookup = lookups_of(&p->clauses[i]);
     r = index_compare_lookups(of->c->storage, of->rq, estimates, p->n, of->cmd->limit);
     if (r < 0)
         return r;
@@ -77,42 +99,45 @@ int index_plan_make(index_plan *p, const index_query *of)
 
 void index_plan_done(index_plan *p)
 {
-    for (unsigned i = 0; i < p->n; i++)
-        candidates_done(&p->clauses[i].candidates);
+    for (unsigned i = 0; i < p->n; i++) {
+        candidates_done(&p->clauses[i].rows);
+        candidates_done(&p->clauses[i].partitions);
+    }
 }
 
 /* ---- the other clauses ---- */
 
-/* A search that tests every term or row is never intersected: a row is cheaper to check. Nor is any
- * while nearly all candidates are stale, because only an unbroken run of those is remembered. */
+/* A union, or a search that tests every term or row, is never intersected: a row is cheaper to
+ * check. Nor is any while nearly all candidates are stale, because only an unbroken run of those is
+ * remembered. */
 static void count_rejection(index_plan *p, planned_clause *by)
 {
-    const term_search *terms = &by->candidates.lookup.terms;
+    const index_lookup *lookup = lookups_of(by);
+    const term_search *terms = &lookup->terms;
     const uint64_t enough = terms->match == TERM_EQUAL ? EQUALITY_ROWS : RANGE_ROWS;
     if (!by->rejected && SURPRISE("indexes are intersected at once"))
         by->rejected = enough - 1;
-    if (++by->rejected < enough || by->is_intersected || terms->match == TERM_ANY ||
-        terms->accepts || p->stale > STALE_PER_REJECTED_MAX * by->rejected)
+    if (++by->rejected < enough || by->is_intersected || lookup->other ||
+        terms->match == TERM_ANY || terms->accepts ||
+        p->stale > STALE_PER_REJECTED_MAX * by->rejected)
         return;
     by->is_intersected = true;
-    TRACE(by->candidates.q.rq, "Intersecting with %s.", by->candidates.q.index->name);
-    candidates_intersect(&p->clauses[p->chosen].candidates, &by->candidates);
+    TRACE(by->q.rq, "Intersecting with %s.", index_name(by));
+    candidates_intersect(&p->clauses[p->chosen].rows, terms);
 }
 
 /* A static value cannot be checked if the command does not read it. */
-static bool meets_clause(const candidates *of, const partition *in, const row *r, arena *a)
+static bool meets_clause(const index_query *q, const partition *in, const row *r, arena *a)
 {
-    const index_query *q = &of->q;
-    const bool is_static = of->lookup.terms.is_static;
-    return (is_static && !q->cmd->with_static) ||
-           index_search_matches(q->table, q->index, &of->search, in->key,
-                                is_static ? in->static_row : r, q->cmd->now_s, a);
+    const index_matcher *m = &q->matcher;
+    return (m->reads_static && !q->cmd->with_static) || index_matcher_has_row(m, in->key, r, a) ||
+           index_matcher_has_partition(m, in, a);
 }
 
 bool index_plan_check_row(index_plan *p, const partition *in, const row *r, arena *a)
 {
     for (unsigned i = 0; i < p->n; i++)
-        if (i != p->chosen && !meets_clause(&p->clauses[i].candidates, in, r, a)) {
+        if (i != p->chosen && !meets_clause(&p->clauses[i].q, in, r, a)) {
             count_rejection(p, &p->clauses[i]);
             return false;
         }

@@ -1,8 +1,9 @@
 /* index_plan.h: how a replica answers a read with one or more index clauses.
  *
- * It reads the index that has the fewest candidates here, and checks the other clauses on the rows.
- * Once a clause has rejected enough rows to pay for opening its index, the two indexes are
- * intersected, so that most of the further rows that it would reject are not read.
+ * It reads the index, or the union of indexes, that has the fewest candidates here, and checks the
+ * other clauses on the rows. Once a clause has rejected enough rows to pay for opening its index,
+ * the two indexes are intersected, so that most of the further rows that it would reject are not
+ * read.
  *
  * Owner:  embeds; index_plan_done, even after an error. It borrows the command and the schema.
  * Thread: the request's worker.
@@ -11,9 +12,11 @@
 #include "coordinator/derived/index/candidates.h"
 
 typedef struct planned_clause {
-    candidates candidates; /* only those of the chosen clause are opened */
-    unsigned position;     /* among the command's clauses */
-    uint64_t rejected;     /* rows */
+    index_query q;
+    const index_clause *clause;
+    candidates rows, partitions; /* only those of the chosen clause are opened */
+    unsigned position;           /* among the command's clauses */
+    uint64_t rejected;           /* rows */
     bool is_intersected;
 } planned_clause;
 
@@ -23,7 +26,7 @@ typedef struct index_plan {
     uint64_t stale;          /* candidates of the chosen clause that no longer matched it */
 } index_plan;
 
-/* `of` has no index and no clause. ERR_IO: this node can serve none of the clauses. */
+/* `of` has no matcher. ERR_IO: this node can serve none of the clauses. */
 int co_fn index_plan_make(index_plan *p, const index_query *of);
 /* Whether a row that matches the chosen clause meets the others. */
 bool index_plan_check_row(index_plan *p, const partition *in, const row *r, arena *a);

@@ -6,10 +6,10 @@ typedef struct reconciling {
     coordinator *c;
     request *rq;
     const read_request *q;
-    const table *table;
-    const index_def *index;
+    const index_matcher *matcher;
     read_result *found; /* the candidates */
-    read_request *reads;
+    read_result **now;  /* what each of their partitions has at the consistency level */
+    bool *is_whole;     /* for each of them: it is read and judged as a whole, not by its rows */
 } reconciling;
 
 /* Makes the command select the partition's candidate rows, one slice for each. */
@@ -18,7 +18,7 @@ static void name_rows(reconciling *x, const partition *p, read_command *own)
     arena *a = x->rq->arena;
     clustering_slice *slices = arena_array(a, clustering_slice, p->n_rows);
     for (uint32_t i = 0; i < p->n_rows; i++)
-        slices[i] = slice_of_row(p->rows[i]->clustering, a);
+        slices[own->reversed ? p->n_rows - 1 - i : i] = slice_of_row(p->rows[i]->clustering, a);
     own->slices = slices;
     own->n_slices = p->n_rows;
     own->limit = own->partition_limit = p->n_rows ? UINT32_MAX : 1; /* no slices mean all rows */
@@ -27,25 +27,27 @@ static void name_rows(reconciling *x, const partition *p, read_command *own)
     own->max_bytes = 0;
 }
 
-static void prepare_read(reconciling *x, uint32_t i)
+static read_request prepare_read(reconciling *x, uint32_t i)
 {
     const partition *p = &x->found->partitions[i];
     read_command *own = arena_new(x->rq->arena, read_command);
     *own = *x->q->command;
     read_command_set_key(own, p->key);
-    if (index_names_rows(x->index)) {
+    if (!x->is_whole[i]) {
         name_rows(x, p, own);
     } else if (!own->resume_key.p || !bytes_eq(own->resume_key, p->key)) {
         own->resume_key = own->resume_clustering = BYTES_NULL;
         own->resume_partition_rows = 0;
     }
-    own->with_static |= x->index->column->kind == COLUMN_STATIC;
-    x->reads[i] = (read_request){x->q->keyspace, own, x->q->cl};
+    own->with_static |= x->matcher->reads_static;
+    return (read_request){x->q->keyspace, own, x->q->cl};
 }
 
-static bool has_value(const reconciling *x, const partition *p, const row *r)
+static bool matches_partition(const reconciling *x, uint32_t i)
 {
-    return index_row_has(x->table, x->index, p, r, x->q->command, x->rq->arena);
+    const partition bare = {.key = x->found->partitions[i].key};
+    const partition *p = x->now[i]->n_partitions ? x->now[i]->partitions : &bare;
+    return index_matcher_has_partition(x->matcher, p, x->rq->arena);
 }
 
 /* Whether the result continues after a partition, ends after it, or ends inside it. */
@@ -62,7 +64,8 @@ static row *empty_row(const reconciling *x, bytes clustering)
 static bool is_match(const reconciling *x, const partition *p, const row *r)
 {
     const read_command *c = x->q->command;
-    return row_is_live(r, c->now_s) && read_command_selects(c, r->clustering) && has_value(x, p, r);
+    return row_is_live(r, c->now_s) && read_command_selects(c, r->clustering) &&
+           index_matcher_has_row(x->matcher, p->key, r, x->rq->arena);
 }
 
 /* Keeps the candidates that still match. If the candidates had filled the partition's limit and no
@@ -92,14 +95,12 @@ static continuation keep_rows(reconciling *x, partition *to, const partition *no
 }
 
 /* A partition matches as a whole or not at all, so the second read alone decides its rows in the
- * result and where they end. A partition key cannot have changed, so only a static value is
- * rechecked. */
-static continuation keep_partition(reconciling *x, partition *to, const read_result *now,
-                                   continuation before)
+ * result and where they end. */
+static continuation keep_partition(reconciling *x, partition *to, uint32_t i, continuation before)
 {
+    const read_result *now = x->now[i];
     const partition *p = now->partitions;
-    bool kept =
-        now->n_partitions && (x->index->column->kind != COLUMN_STATIC || has_value(x, p, NULL));
+    const bool kept = now->n_partitions && matches_partition(x, i);
     *to = kept ? *p : (partition){.key = to->key, .deletion = DELETION_NONE};
     x->found->live_rows += kept ? now->live_rows : 0;
     if (kept && now->more && !now->partition_finished)
@@ -107,9 +108,10 @@ static continuation keep_partition(reconciling *x, partition *to, const read_res
     return before == NEXT_PARTITION ? before : ENDS_AFTER;
 }
 
-static void keep_all(reconciling *x, read_result **now)
+static void keep_all(reconciling *x)
 {
     static const partition none;
+    read_result **now = x->now;
     read_result *found = x->found;
     continuation last = !found->more                ? NEXT_PARTITION
                         : found->partition_finished ? ENDS_AFTER
@@ -121,9 +123,9 @@ static void keep_all(reconciling *x, read_result **now)
         partition p = found->partitions[i];
         bool others = i + 1 < found->n_partitions;
         continuation before = others ? NEXT_PARTITION : last;
-        after = index_names_rows(x->index)
-                    ? keep_rows(x, &p, now[i]->n_partitions ? now[i]->partitions : &none, before)
-                    : keep_partition(x, &p, now[i], before);
+        after = x->is_whole[i]
+                    ? keep_partition(x, &p, i, before)
+                    : keep_rows(x, &p, now[i]->n_partitions ? now[i]->partitions : &none, before);
         if (after == NEXT_PARTITION && others && found->live_rows >= x->q->command->limit)
             after = ENDS_AFTER;
         if (p.n_rows || p.static_row || after != NEXT_PARTITION)
@@ -134,22 +136,40 @@ static void keep_all(reconciling *x, read_result **now)
     found->partition_finished = after == ENDS_AFTER;
 }
 
-static int co_fn read_again(reconciling *x)
+/* Reads all partitions of the candidates again, or only those that are judged as a whole. */
+static int co_fn read_again(reconciling *x, bool only_whole)
 {
-    uint32_t n = x->found->n_partitions;
-    read_result **now = arena_array(x->rq->arena, read_result *, n);
-    x->reads = arena_array(x->rq->arena, read_request, n);
-    for (uint32_t i = 0; i < n; i++)
-        prepare_read(x, i);
-    int r = coordinate_reads(x->c, x->rq, x->reads, n, now);
-    if (r == 0)
-        keep_all(x, now);
+    const uint32_t all = x->found->n_partitions;
+    read_request *reads = arena_array(x->rq->arena, read_request, all);
+    read_result **results = arena_array(x->rq->arena, read_result *, all);
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < all; i++)
+        if (!only_whole || x->is_whole[i])
+            reads[n++] = prepare_read(x, i);
+    const int r = n ? coordinate_reads(x->c, x->rq, reads, n, results) : 0;
+    for (uint32_t i = 0; i < all && r == 0; i++)
+        if (!only_whole || x->is_whole[i])
+            x->now[i] = *results++;
     return r;
 }
 
+/* In a union of both kinds, the read of a partition's rows shows whether it matches as a whole. */
 int co_fn index_reconcile_by_key(const index_query *q, const read_request *from,
                                  read_result *merged)
 {
-    reconciling x = {q->c, q->rq, from, q->table, q->index, merged};
-    return merged->n_partitions ? read_again(&x) : 0;
+    const uint32_t n = merged->n_partitions;
+    const index_matcher *m = &q->matcher;
+    arena *a = q->rq->arena;
+    reconciling x = {
+        q->c, q->rq, from, m, merged, arena_array(a, read_result *, n), arena_array(a, bool, n)};
+    memset(x.is_whole, !m->names_rows, n * sizeof *x.is_whole);
+    int r = read_again(&x, false);
+    if (r == 0 && m->names_rows && m->names_partitions) {
+        for (uint32_t i = 0; i < n; i++)
+            x.is_whole[i] = matches_partition(&x, i);
+        r = read_again(&x, true);
+    }
+    if (r == 0 && n)
+        keep_all(&x);
+    return r;
 }

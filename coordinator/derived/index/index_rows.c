@@ -46,7 +46,7 @@ static bool follows_in_partition(const rows_read *x, const index_row *row)
 static int co_fn read_one(const rows_read *x, request *rq, row_cursors *cursors, index_row *row)
 {
     read_command own = index_base_command(x->cmd);
-    own.cursors = cursors;
+    own.cursors = x->cmd->reversed ? NULL : cursors;
     cursors->found = row->stored;
     own.with_static = own.with_static && !follows_in_partition(x, row);
     clustering_slice one = slice_of_row(row->at.clustering, rq->arena);

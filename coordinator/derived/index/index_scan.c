@@ -5,6 +5,7 @@
 #include "coordinator/derived/index/index_page.h"
 #include "coordinator/derived/index/index_plan.h"
 #include "coordinator/derived/index/index_rows.h"
+#include "coordinator/derived/index/last_candidates.h"
 #include "runtime/rare_path.h"
 
 enum {
@@ -29,7 +30,9 @@ typedef struct index_scan {
     arena ahead;   /* the base rows that were read last */
     index_reader reader;
     index_plan *plan;
-    candidates *candidates; /* of the plan's chosen clause */
+    candidates *rows, *partitions; /* of the plan's chosen clause; only a union has both */
+    last_candidates backward;      /* the rows of a reversed read */
+    bool has_rows_next;            /* the last candidate is a partition, and its rows follow */
     index_page page;
     size_t checked;      /* candidates, matching or not */
     index_position seen; /* the last candidate that was listed; null key: none */
@@ -44,28 +47,34 @@ typedef struct index_scan {
     } stale; /* the latest run of consecutive candidates that did not match */
 } index_scan;
 
-static bool names_rows(const index_scan *x)
+static bool names_only_rows(const index_scan *x)
 {
-    return index_names_rows(x->q.index);
+    return !x->partitions->n;
+}
+
+static bool goes_backward(const index_scan *x)
+{
+    return x->q.cmd->reversed && names_only_rows(x);
+}
+
+/* The clustering before which a reversed read goes on; null: it begins at the end. */
+static bytes reversed_position(const index_scan *x)
+{
+    return x->seen.key.p ? x->seen.clustering : x->q.cmd->resume_clustering;
 }
 
 /* ---- base rows ---- */
 
-static bool scan_matches(const index_scan *x, const partition *p, const row *r)
-{
-    return index_search_matches(x->q.table, x->q.index, &x->candidates->search, p->key, r,
-                                x->q.cmd->now_s, x->q.rq->arena);
-}
-
 static bool is_match(const index_scan *x, const partition *p, const row *r)
 {
-    return r && row_is_live(r, x->q.cmd->now_s) && scan_matches(x, p, r);
+    return r && row_is_live(r, x->q.cmd->now_s) &&
+           index_matcher_has_row(&x->q.matcher, p->key, r, x->q.rq->arena);
 }
 
 static void co_fn end_stale_run(index_scan *x)
 {
-    if (x->stale.n >= STALE_RUN_MIN)
-        candidates_mark_stale(x->candidates, x->stale.first, x->stale.last);
+    if (x->stale.n >= STALE_RUN_MIN && !x->q.cmd->reversed)
+        candidates_mark_stale(x->rows, x->stale.first, x->stale.last);
     x->stale.n = 0;
 }
 
@@ -106,14 +115,9 @@ static request begin_base_read(index_scan *x)
     return own;
 }
 
-static bool key_matches(const index_scan *x, const partition *p)
-{
-    const row any = {.live = {0, NO_TTL, NO_DELETION_TIME}, .deletion = DELETION_NONE};
-    return scan_matches(x, p, &any);
-}
-
 /* The value applies to the whole partition, if that is live. A static value is returned even
- * without rows, because the replicas that have the rows may have missed it. */
+ * without rows, because the replicas that have the rows may have missed it. Returns 1 if the
+ * partition is taken. */
 static int co_fn take_named_partition(index_scan *x, bytes key)
 {
     read_command own = index_base_command(x->q.cmd);
@@ -124,7 +128,7 @@ static int co_fn take_named_partition(index_scan *x, bytes key)
         own.resume_key = own.resume_clustering = BYTES_NULL;
         own.resume_partition_rows = 0;
     }
-    own.with_static |= x->q.index->column->kind == COLUMN_STATIC;
+    own.with_static |= x->q.matcher.reads_static;
     request rq = begin_base_read(x);
     int r = storage_read(x->q.c->storage, &rq, &own, &found);
     if (r < 0 || !found->n_partitions)
@@ -132,9 +136,9 @@ static int co_fn take_named_partition(index_scan *x, bytes key)
     const partition *p = &found->partitions[0];
     for (uint32_t i = 0; i < p->n_rows; i++)
         x->page.bytes += index_page_row_bytes(p->rows[i]);
-    if (x->q.index->column->kind == COLUMN_STATIC
-            ? !scan_matches(x, p, p->static_row)
-            : (!found->live_rows && !found->more) || !key_matches(x, p))
+    const bool has_static = x->q.matcher.reads_static && p->static_row;
+    if ((!found->live_rows && !found->more && !has_static) ||
+        !index_matcher_has_partition(&x->q.matcher, p, x->q.rq->arena))
         return 0;
     partition *to = index_page_partition(&x->page, p);
     for (uint32_t i = 0; i < p->n_rows; i++)
@@ -144,7 +148,7 @@ static int co_fn take_named_partition(index_scan *x, bytes key)
     x->page.out->sstables += found->sstables;
     x->page.out->more = found->more;
     x->page.out->partition_finished = found->partition_finished;
-    return 0;
+    return 1;
 }
 
 /* ---- candidates ---- */
@@ -156,7 +160,43 @@ static uint32_t candidates_wanted(const index_scan *x)
     const read_command *c = x->q.cmd;
     size_t rows = MIN(c->limit - x->page.out->live_rows, c->partition_limit);
     size_t stale = x->checked - MIN(x->checked, x->page.out->live_rows);
-    return names_rows(x) ? (uint32_t)MIN(rows + stale, LISTED_MAX) : 1;
+    return names_only_rows(x) ? (uint32_t)MIN(rows + stale, LISTED_MAX) : 1;
+}
+
+static bytes partition_of_key(const index_scan *x, bytes key)
+{
+    return bytes_of(key.p, key_partition_length(x->q.cmd->partitioner, key));
+}
+
+/* Like candidates_next, for both kinds. A partition comes before its rows. */
+static int co_fn next_candidate(index_scan *x, arena *a, index_position *ret)
+{
+    bytes row_key, partition_key;
+    if (!x->rows->n || !x->partitions->n)
+        return candidates_next(x->rows->n ? x->rows : x->partitions, a, ret);
+    int r = candidates_peek(x->rows, &row_key);
+    if (r < 0 || (r = candidates_peek(x->partitions, &partition_key)) < 0)
+        return r;
+    const int order =
+        !partition_key.p ? 1
+        : !row_key.p     ? -1
+                     : bytes_cmp(partition_of_key(x, partition_key), partition_of_key(x, row_key));
+    x->has_rows_next = order == 0;
+    return candidates_next(order > 0 ? x->rows : x->partitions, a, ret);
+}
+
+/* Like list_candidates, for the rows of a reversed read. */
+static int list_backward(index_scan *x, index_rows *ret)
+{
+    arena *a = x->q.rq->arena;
+    for (uint32_t wanted = candidates_wanted(x); ret->n < wanted;) {
+        const bytes clustering = last_candidates_take(&x->backward, reversed_position(x), a);
+        if (!clustering.p)
+            return !x->backward.is_listed;
+        x->seen = (index_position){x->q.cmd->key, clustering};
+        array_add(a, ret->p, ret->n)->at = x->seen;
+    }
+    return 1;
 }
 
 /* Lists the next candidates, without rows outside the slices. Returns 1 if there may be more. */
@@ -166,18 +206,18 @@ static int co_fn list_candidates(index_scan *x, index_rows *ret)
     int r = 1;
     for (uint32_t i = 0, wanted = candidates_wanted(x); i < wanted && r == 1; i++) {
         index_position at;
-        r = candidates_next(x->candidates, a, &at);
+        r = next_candidate(x, a, &at);
         if (r <= 0)
             break;
         x->seen = at;
-        if (names_rows(x) && !read_command_selects(x->q.cmd, at.clustering)) {
+        if (at.clustering.p && !read_command_selects(x->q.cmd, at.clustering)) {
             x->page.bytes += ENTRY_BYTES;
             continue;
         }
         ret->p = arena_grow(a, ret->p, ret->n, sizeof *ret->p);
-        const found_row *found = &x->candidates->found;
+        const found_row *found = &x->rows->found;
         ret->p[ret->n++] =
-            (index_row){at, x->candidates->jumps, {found->in, arena_copy(a, found->value)}};
+            (index_row){at, x->rows->jumps, {found->in, arena_copy(a, found->value)}};
     }
     return r;
 }
@@ -212,26 +252,35 @@ static int co_fn pass_deletions(index_scan *x, const index_row *row)
     bytes at = row->at.clustering;
     int r = 0;
     if (p && !deletion_is_none(p->deletion))
-        r = candidates_pass_deleted(x->candidates, (index_position){p->key}, p->deletion);
+        r = candidates_pass_deleted(x->rows, (index_position){p->key}, p->deletion);
     for (uint32_t i = 0; p && i < p->n_ranges && r == 0; i++) {
         const range_tombstone *t = &p->ranges[i];
         if (bytes_cmp(t->start, at) <= 0 && bytes_cmp(at, t->end) < 0)
-            r = candidates_pass_deleted(x->candidates, (index_position){p->key, t->end},
-                                        t->deletion);
+            r = candidates_pass_deleted(x->rows, (index_position){p->key, t->end}, t->deletion);
     }
     return r;
+}
+
+/* The page must not end with a partition that does not match if some of its rows may. */
+static int co_fn check_partition(index_scan *x, index_position at)
+{
+    const int r = take_named_partition(x, at.key);
+    if (r == 1 && x->rows->n)
+        candidates_skip_partition(x->rows, at.key);
+    x->seen = x->page.last = r == 0 && x->has_rows_next ? x->page.last : at;
+    return r < 0 ? r : 0;
 }
 
 /* Checks candidate i, and adds what it names to the result. */
 static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
 {
     const index_row *row = &rows->p[i];
-    x->page.last = row->at;
     x->page.bytes += ENTRY_BYTES + row->at.key.n;
-    if (!names_rows(x))
-        return take_named_partition(x, row->at.key);
+    if (!row->at.clustering.p)
+        return check_partition(x, row->at);
+    x->page.last = row->at;
     if (index_page_has_all_of(&x->page, row->at.key)) {
-        candidates_skip_partition(x->candidates, row->at.key);
+        candidates_skip_partition(x->rows, row->at.key);
         end_stale_run(x);
         return 0;
     }
@@ -240,7 +289,8 @@ static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
         return r;
     take_named_row(x, row);
     x->checked++;
-    return i + 1 == rows->n && !index_page_is_full(&x->page) ? pass_deletions(x, row) : 0;
+    const bool goes_on = i + 1 == rows->n && !index_page_is_full(&x->page) && !x->q.cmd->reversed;
+    return goes_on ? pass_deletions(x, row) : 0;
 }
 
 /* Copies a position into an arena. */
@@ -274,7 +324,8 @@ static int co_fn scan_step(index_scan *x, bool *ret_finished)
 {
     index_rows rows = {0};
     uint32_t i = 0;
-    int more = list_candidates(x, &rows), r = more < 0 ? more : 0;
+    const int more = goes_backward(x) ? list_backward(x, &rows) : list_candidates(x, &rows);
+    int r = more < 0 ? more : 0;
     for (; i < rows.n && r == 0 && !x->page.out->more && !index_page_is_full(&x->page); i++)
         r = take_named(x, &rows, i);
     if (i == rows.n && x->page.out->live_rows < x->q.cmd->limit)
@@ -340,8 +391,10 @@ static read_command next_rows_command(const index_scan *x)
     own.limit = MIN(x->dense.is_on ? SCANNED_ROWS : PROBED_ROWS, c->limit - x->page.out->live_rows);
     own.partition_limit = UINT32_MAX;
     own.max_bytes = MIN(MIN(AHEAD_BYTES, x->page.bytes + 1), index_page_bytes_left(&x->page));
-    own.resume_key = x->page.last.key;
-    own.resume_clustering = x->page.last.clustering;
+    if (x->page.last.key.p) {
+        own.resume_key = x->page.last.key;
+        own.resume_clustering = x->page.last.clustering;
+    }
     own.resume_partition_rows = 0;
     return own;
 }
@@ -365,16 +418,33 @@ static int co_fn scan_rows(index_scan *x, bool *ret_finished)
         tally.matches * CANDIDATES_ONE_IN > tally.rows && tally.taken * TAKEN_ONE_IN > tally.rows;
     x->dense.takes_most = 2 * tally.taken > tally.rows && 2 * tally.taken_bytes > tally.bytes;
     x->dense.probe_at = (uint64_t)PROBE_GROWTH * x->page.out->live_rows + 1;
-    candidates_skip_through(x->candidates, x->page.last);
+    if (!x->q.cmd->reversed)
+        candidates_skip_through(x->rows, x->page.last);
     end_step(x);
     return 0;
 }
 
 static bool scans_next(const index_scan *x)
 {
-    return names_rows(x) && !x->q.cmd->static_only && x->page.last.key.p &&
+    return names_only_rows(x) && !x->q.cmd->static_only && x->page.last.key.p &&
            (x->dense.is_on || x->page.out->live_rows >= x->dense.probe_at ||
             SURPRISE("an index query scans some rows"));
+}
+
+/* A reversed read scans some rows whenever a step has not finished the listing. */
+static int co_fn take_step(index_scan *x, bool *ret_finished)
+{
+    if (goes_backward(x) && index_page_has_all_of(&x->page, x->q.cmd->key)) {
+        *ret_finished = true;
+        return 0;
+    }
+    if (scans_next(x))
+        return scan_rows(x, ret_finished);
+    if (!goes_backward(x) || x->backward.is_listed)
+        return scan_step(x, ret_finished);
+    const int r = last_candidates_list(&x->backward, x->rows, reversed_position(x), x->q.rq->arena);
+    end_step(x);
+    return r < 0 || x->backward.is_listed ? r : scan_rows(x, ret_finished);
 }
 
 /* Takes steps until the candidates end or the result is full. */
@@ -384,10 +454,10 @@ static int co_fn scan_all(index_scan *x)
     int r = 0;
     while (r == 0 && !finished && !x->page.out->more) {
         if (index_page_is_full(&x->page)) {
-            index_page_end_early(&x->page, names_rows(x));
+            index_page_end_early(&x->page);
             break;
         }
-        r = scans_next(x) ? scan_rows(x, &finished) : scan_step(x, &finished);
+        r = take_step(x, &finished);
         if (!finished)
             env_yield_if_due(x->q.rq->env);
     }
@@ -397,20 +467,27 @@ static int co_fn scan_all(index_scan *x)
 
 int co_fn index_scan_run(index_plan *plan, read_result **ret)
 {
-    candidates *chosen = &plan->clauses[plan->chosen].candidates;
+    planned_clause *chosen = &plan->clauses[plan->chosen];
     const index_query *q = &chosen->q;
     arena step;
     request own = *q->rq;
-    index_scan x = {.q = *q, .plan = plan, .candidates = chosen, .dense.probe_at = FIRST_PROBE_AT};
+    index_scan x = {.q = *q,
+                    .plan = plan,
+                    .rows = &chosen->rows,
+                    .partitions = &chosen->partitions,
+                    .dense.probe_at = FIRST_PROBE_AT};
     arena_init(&step, 4 << 10);
     arena_init(&x.ahead, 4 << 10);
     own.arena = &step;
     x.q.rq = &own;
     *ret = arena_new(q->rq->arena, read_result);
     x.page = (index_page){q->cmd, q->rq->arena, *ret};
-    int r = candidates_open(chosen);
+    int r = candidates_open(x.rows);
+    if (r == 0)
+        r = candidates_open(x.partitions);
     if (r == 0 && q->cmd->limit)
         r = scan_all(&x);
+    last_candidates_done(&x.backward);
     row_cursors_done(&x.reader.cursors);
     arena_done(&x.ahead);
     arena_done(&step);

@@ -7,7 +7,7 @@
  */
 #pragma once
 #include "coordinator/internal.h"
-#include "model/index/entries.h"
+#include "model/index/matcher.h"
 
 /* A read that names an index. */
 typedef struct index_query {
@@ -15,8 +15,7 @@ typedef struct index_query {
     request *rq;
     const read_command *cmd;
     const table *table;
-    const index_def *index;
-    const index_clause *clause; /* of the command, for this index */
+    index_matcher matcher; /* of one of the command's clauses, with its alternatives */
 } index_query;
 
 typedef struct index_position {
@@ -33,9 +32,3 @@ int co_fn index_scan_run(struct index_plan *plan, read_result **ret);
  * the same consistency level, and stays only if it still matches. */
 int co_fn index_reconcile_by_key(const index_query *q, const read_request *from,
                                  read_result *merged);
-
-/* Does the index name rows? Otherwise it names partitions. */
-static inline bool index_names_rows(const index_def *ix)
-{
-    return ix->column->kind == COLUMN_CLUSTERING || ix->column->kind == COLUMN_REGULAR;
-}

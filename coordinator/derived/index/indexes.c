@@ -109,9 +109,10 @@ int co_fn indexes_reconcile(coordinator *c, request *rq, const read_request *q, 
     const read_command *cmd = q->command;
     schema *s = coordinator_schema(c, rq->env);
     const table *t = schema_table_by_id(s, &cmd->table);
-    const index_query query = {c, rq, cmd, t, index_of_clause(t, &cmd->index), &cmd->index};
-    int r = query.index ? index_reconcile_by_key(&query, q, *ret)
-                        : err_set(rq->err, ERR_INVALID, "The secondary index has been dropped");
+    index_query query = {c, rq, cmd, t};
+    int r = index_matcher_init(&query.matcher, t, &cmd->index, cmd->now_s, rq->arena)
+                ? index_reconcile_by_key(&query, q, *ret)
+                : err_set(rq->err, ERR_INVALID, "The secondary index has been dropped");
     schema_unref(s);
     return r;
 }

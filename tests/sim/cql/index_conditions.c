@@ -1,4 +1,5 @@
-/* Queries with two indexed conditions on a ring of four, with replication 3. Clients write each of
+/* Queries with two indexed conditions, joined by AND or OR, on a ring of four with replication 3.
+ * Some read one partition in descending order. Clients write each of
  * the two columns apart, so the replicas that have missed a write differ from column to column.
  * Hints and read repair are off, so that these differences last.
  *
@@ -43,7 +44,9 @@ typedef struct conditions_query {
     unsigned values[COLUMNS];
     consistency cl;
     int64_t begun_us;
-    int64_t shown[ROWS][COLUMNS]; /* the timestamps in the answer; 0: the row is missing */
+    bool is_or, is_descending;
+    bool has_row[ROWS];
+    int64_t shown[ROWS][COLUMNS]; /* the timestamps in the answer; 0: there is no cell */
 } conditions_query;
 
 static int64_t now_us(const conditions *w)
@@ -69,10 +72,13 @@ static int co_fn send_text(conditions *w, unsigned node, const char *text, condi
         const bytes *values = r.rows.values + (1 + COLUMNS) * i;
         const uint32_t row = get_be32(values[0].p);
         must(row < ROWS);
-        if (q->shown[row][0])
+        if (q->has_row[row])
             report_failure(w->report, "row %u comes twice", row);
+        if (q->is_descending && i && row > get_be32(values[-1 - COLUMNS].p))
+            report_failure(w->report, "row %u is out of order", row);
+        q->has_row[row] = true;
         for (unsigned k = 0; k < COLUMNS; k++)
-            q->shown[row][k] = (int64_t)get_be64(values[1 + k].p);
+            q->shown[row][k] = values[1 + k].p ? (int64_t)get_be64(values[1 + k].p) : 0;
     }
     if (c.s)
         client_close(&c);
@@ -95,38 +101,55 @@ static void co_fn write_cell(conditions *w, unsigned node)
         w->cells[row][column].p[at].end_us = now_us(w);
 }
 
-/* Returns whether the query must see that the cell matches. */
-static bool check_cell(conditions *w, const conditions_query *q, unsigned row, unsigned column)
+typedef struct cell_verdict {
+    bool matches;    /* as the answer shows it */
+    bool must_match; /* the query must see that it does */
+} cell_verdict;
+
+static cell_verdict check_cell(conditions *w, const conditions_query *q, unsigned row,
+                               unsigned column)
 {
     const int64_t shown = q->shown[row][column];
-    bool must_match = false;
+    cell_verdict v = {0};
     for (size_t i = 0; i < w->cells[row][column].n; i++) {
         const cell_write *x = &w->cells[row][column].p[i];
         const bool is_seen = q->cl == CL_QUORUM && x->end_us < q->begun_us;
-        must_match = is_seen && x->value == q->values[column];
-        if (x->timestamp == shown && x->value != q->values[column])
-            report_failure(w->report, "row %u does not match in column %u", row, column);
-        if (shown && is_seen && x->timestamp > shown)
+        v.must_match = is_seen && x->value == q->values[column];
+        v.matches |= x->timestamp == shown && x->value == q->values[column];
+        if (q->has_row[row] && is_seen && x->timestamp > shown)
             report_failure(w->report, "row %u is stale in column %u", row, column);
     }
-    return must_match;
+    return v;
+}
+
+static bool holds(const conditions_query *q, bool first, bool second)
+{
+    return q->is_or ? first || second : first && second;
 }
 
 /* Returns whether the query was answered. */
 static bool co_fn query_rows(conditions *w, unsigned node, consistency cl)
 {
-    char text[160];
+    char text[200], order[48] = "";
     conditions_query q = {{below(w, VALUES), below(w, VALUES)}, cl, now_us(w)};
-    const unsigned first = below(w, COLUMNS);
-    snprintf(text, sizeof text,
-             "SELECT c, writetime(v0), writetime(v1) FROM sim.rows WHERE v%u = %u AND v%u = %u "
-             "ALLOW FILTERING",
-             first, q.values[first], !first, q.values[!first]);
+    const unsigned first = below(w, COLUMNS), key = below(w, ROWS / WIDTH);
+    q.is_or = below(w, 2);
+    q.is_descending = !below(w, 3);
+    if (q.is_descending)
+        snprintf(order, sizeof order, "AND k = %u ORDER BY c DESC", key);
+    snprintf(
+        text, sizeof text,
+        "SELECT c, writetime(v0), writetime(v1) FROM sim.rows WHERE (v%u = %u %s v%u = %u) %s %s",
+        first, q.values[first], q.is_or ? "OR" : "AND", !first, q.values[!first], order,
+        q.is_or ? "" : "ALLOW FILTERING");
     if (send_text(w, node, text, &q) < 0)
         return false;
     for (unsigned row = 0; row < ROWS; row++) {
-        const bool first_matches = check_cell(w, &q, row, 0);
-        if (check_cell(w, &q, row, 1) && first_matches && !q.shown[row][0])
+        const cell_verdict a = check_cell(w, &q, row, 0), b = check_cell(w, &q, row, 1);
+        const bool is_asked = !q.is_descending || row / WIDTH == key;
+        if (q.has_row[row] && !(is_asked && holds(&q, a.matches, b.matches)))
+            report_failure(w->report, "row %u does not match %s", row, text);
+        if (!q.has_row[row] && is_asked && holds(&q, a.must_match, b.must_match))
             report_failure(w->report, "row %u is missing in %s", row, text);
     }
     return true;

@@ -221,11 +221,19 @@ static void types(buf *b, const char *head, const ast_types *list)
 
 /* ---- clauses ---- */
 
+static void where(buf *b, const ast_relations *list);
+
 static void relation(buf *b, const ast_relation *r)
 {
     static const char *const heads[] = {
         [AST_REL_TOKEN] = "token", [AST_REL_TUPLE] = "", [AST_REL_CUSTOM_INDEX] = "index"};
     open_list(b, ast_operator_text(r->op));
+    if (r->kind == AST_REL_OR) {
+        for (uint32_t i = 0; i < r->branches.n; i++)
+            where(b, &r->branches.at[i]);
+        close_list(b);
+        return;
+    }
     if (r->kind != AST_REL_COLUMN)
         idents(b, heads[r->kind], &r->columns);
     else

@@ -1,0 +1,132 @@
+"""IN and OR by indexes, and an index with IN on the partition key or with ORDER BY: rules, limits and costs.
+
+test_index_answers.py compares their rows with those of a table without indexes."""
+import pytest
+
+from backup_clusters import BackupCluster
+from conftest import require_program
+from read_cost import cluster_with_keyspace, local_reads, pages, write_all
+from releases import PREVIOUS, with_release
+
+from cassandra import InvalidRequest  # noqa: E402
+
+ROWS = 12000
+
+
+@pytest.fixture(scope='module')
+def single():
+    """Column a has 4 rows for each value, b has 10, and the legacy index l has 4. All rows have common = 1."""
+    with cluster_with_keyspace(1) as cluster:
+        cluster.execute('CREATE TABLE t (p int, c int, a int, b int, common int, l int, u int, s int static, PRIMARY KEY (p, c));'
+                        + ''.join(f"CREATE INDEX ON t ({c}) USING 'sai';" for c in ('a', 'b', 'common', 's'))
+                        + 'CREATE INDEX ON t (l)')
+        write_all(cluster, [f'INSERT INTO t (p, c, a, b, common, l, u) VALUES ({i // 6000}, {i}, {i % 3000}, {i % 1200}, 1, '
+                            f'{i % 3000}, {i})' for i in range(ROWS)] + ['INSERT INTO t (p, c, s) VALUES (7, -1, 7)'])
+        cluster.tool('flush')
+        yield cluster
+
+
+def keys(cluster, where, page=5000):
+    return [c for rows in pages(cluster, f'SELECT c FROM t WHERE {where}', page) for c, in rows]
+
+
+@pytest.mark.parametrize('page', [1, 3, 5000])
+@pytest.mark.parametrize('where, matches', [
+    ('a IN (1, 2, 2, 5000)', lambda c: c % 3000 in (1, 2)),
+    ('l IN (1, 2) ALLOW FILTERING', lambda c: c % 3000 in (1, 2)),
+    ('a = 1 OR b = 1', lambda c: c % 3000 == 1 or c % 1200 == 1),
+    ('l = 1 OR a > 5 AND a <= 7', lambda c: c % 3000 in (1, 6, 7)),
+    ('common = 1 AND a IN (1, 2)', lambda c: c % 3000 in (1, 2)),
+    ('(common = 1 AND a = 1) OR (a = 2 AND common = 1)', lambda c: c % 3000 in (1, 2)),
+    ('a = 1 OR s = 7', lambda c: c == -1 or c % 3000 == 1),
+    ('p IN (0, 1, 2) AND a = 1', lambda c: c % 3000 == 1),
+    ('p = 1 AND b IN (3, 4) ORDER BY c DESC', lambda c: c >= 6000 and c % 1200 in (3, 4)),
+    ('p = 1 AND common = 1 ORDER BY c DESC LIMIT 4', lambda c: c >= ROWS - 4)])
+def test_only_matching_rows_are_read(single, where, matches, page):
+    before = local_reads(single, 't')
+    found = keys(single, where, page)
+    assert sorted(found) == [c for c in range(-1, ROWS) if matches(c) and (c >= 0 or 's =' in where)]
+    assert 'DESC' not in where or found == sorted(found, reverse=True)
+    assert local_reads(single, 't') - before <= 2 * len(found) + 2
+
+
+def test_a_descending_read_passes_more_candidates_than_it_keeps(single):
+    assert keys(single, 'p = 0 AND b < 1100 ORDER BY c DESC', 700) == [c for c in range(5999, -1, -1) if c % 1200 < 1100]
+
+
+@pytest.mark.parametrize('where', ['a = 1 OR u = 1', 'u IN (1, 2)', 'a = 1 OR p = 1', 'a = 1 OR a != 2', 'a = 1 OR a IS NULL',
+                                   '(l = 1 AND a = 1) OR b = 2', 'l IN (1, 2) AND a = 1', 'a IN (1, 2) AND u = 1'])
+def test_a_condition_without_an_index_needs_filtering(single, where):
+    with pytest.raises(InvalidRequest, match='ALLOW FILTERING'):
+        keys(single, where)
+    assert keys(single, where + ' LIMIT 1 ALLOW FILTERING')
+
+
+def test_and_binds_more_tightly_than_or(single):
+    assert sorted(keys(single, 'u = 1 OR u = 2 AND a = 3 OR u = 4 ALLOW FILTERING')) == [1, 4]
+    assert keys(single, '(u = 1 OR u = 2) AND (a = 2 OR (u = 4)) ALLOW FILTERING') == [2]
+
+
+def test_markers(single):
+    select = single.session.prepare('SELECT c FROM t WHERE p = ? AND (a IN ? OR b = :b) ORDER BY c DESC LIMIT ?')
+    assert [r.c for r in single.session.execute(select, (0, [1, 2], 3, 3))] == [4803, 3603, 3002]
+    assert [r.c for r in single.session.execute(select, (0, [], 3, 1))] == [4803]
+    with pytest.raises(InvalidRequest, match='null value'):
+        single.session.execute(select, (0, [1], None, 3))
+
+
+def test_limits(single):
+    values = [str(v) for v in range(257)]
+    assert len(keys(single, f'a IN ({", ".join(values[1:])})')) == 4 * 256
+    with pytest.raises(InvalidRequest, match='more than 256 index lookups'):
+        keys(single, f'a IN ({", ".join(values)})')
+    assert len(keys(single, f'a IN ({", ".join(values)}) ALLOW FILTERING')) == 4 * 257
+    for where in ' OR '.join(['a = 1'] * 1025), '(a = 1 OR b = 1 AND ' * 17 + 'l = 1' + ')' * 17:
+        with pytest.raises(InvalidRequest, match='at most 1024 conditions, and be nested 16 deep'):
+            keys(single, where + ' ALLOW FILTERING')
+
+
+@pytest.mark.parametrize('statement', [
+    'DELETE FROM t WHERE p = 1 OR p = 2', 'UPDATE t SET u = 1 WHERE p = 1 AND (c = 1 OR c = 2)',
+    'SELECT * FROM t WHERE token(p) > 1 OR a = 1 ALLOW FILTERING', 'SELECT * FROM t WHERE a = 1 ORDER BY c',
+    'SELECT DISTINCT p FROM t WHERE s = 7 OR a = 1',
+    'CREATE MATERIALIZED VIEW v AS SELECT p, c FROM t WHERE p IS NOT NULL AND (c = 1 OR c = 2) PRIMARY KEY (c, p)'])
+def test_refusals(single, statement):
+    with pytest.raises(InvalidRequest):
+        single.execute(statement)
+
+
+def test_vector_search_with_alternatives(single):
+    single.execute("CREATE TABLE near (k int PRIMARY KEY, a int, b int, e vector<float, 2>)"
+                   + ''.join(f"; CREATE INDEX ON near ({c}) USING 'sai'" for c in 'abe'))
+    write_all(single, [f'INSERT INTO near (k, a, b, e) VALUES ({k}, {k % 100}, {k}, [1, {k / 1000}])' for k in range(1000)])
+    found = single.execute('SELECT k FROM near WHERE a IN (7, 50) OR b = 20 ORDER BY e ANN OF [1, 0] LIMIT 4')
+    assert [k for k, in found] == [7, 20, 50, 107]
+
+
+@pytest.mark.rings
+@with_release(PREVIOUS)
+def test_a_ring_of_two_releases(earlier):
+    ring = BackupCluster(2, None)
+    try:
+        ring.nodes[1].path = earlier
+        ring.start()
+        ring.execute("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}; USE ks;"
+                     "CREATE TABLE t (p int, c int, a int, w text, PRIMARY KEY (p, c)); CREATE INDEX ON t (a) USING 'sai'")
+        write_all(ring, [f'INSERT INTO t (p, c, a) VALUES ({i % 10}, {i}, {i % 20})' for i in range(60)])
+        ring.session = ring.connect(node=ring.nodes[0])
+        ring.session.execute('USE ks')
+        for statement in 'SELECT c FROM t WHERE a IN (1, 2)', "CREATE INDEX ON t (w) USING 'sai' WITH OPTIONS = {'index_analyzer': 'standard'}":
+            with pytest.raises(InvalidRequest, match='require all nodes to be upgraded'):
+                ring.session.execute(statement)
+        assert len(keys(ring, 'a = 1 OR a IN (2, 3) ALLOW FILTERING')) == 9
+        for p in range(10):
+            assert keys(ring, f'p = {p} AND a = {p} ORDER BY c DESC') == [p + 40, p + 20, p]
+        ring.nodes[1].path = require_program()
+        ring.restart(1)
+        ring.session = ring.connect(node=ring.nodes[1])
+        ring.session.execute('USE ks')
+        assert len(keys(ring, 'a IN (1, 2)')) == 6
+    finally:
+        ring.disconnect()
+        ring.remove()
