@@ -576,6 +576,37 @@ static bool is_same_bound(bytes a, bytes b)
     return !a.p == !b.p && bytes_eq(a, b);
 }
 
+/* A union of n alternatives stands between two single clauses. */
+static int recode_union(unsigned n, arena *a, read_command *ret)
+{
+    index_clause *any = arena_array(a, index_clause, n);
+    for (unsigned i = 0; i < n; i++)
+        any[i] =
+            (index_clause){.value = arena_be(a, i, 2), .other = i + 1 < n ? &any[i + 1] : NULL};
+    any->next = &(index_clause){.value = BYTES_LIT("last")};
+    buf out = {0};
+    read_command_encode(&(read_command){.index = {.value = BYTES_LIT("first"), .next = any}}, &out);
+    return read_command_decode(buf_finish(&out, a), a, ret, NULL);
+}
+
+static void test_command_unions_codec(void **state)
+{
+    (void)state;
+    arena a;
+    read_command back;
+    arena_init(&a, 4096);
+    for (unsigned n = 1; n <= INDEX_UNION_MAX; n *= 2) {
+        unsigned count = 0;
+        assert_int_equal(recode_union(n, &a, &back), 0);
+        for (const index_clause *q = back.index.next; q; q = q->other)
+            assert_int_equal(get_be16(q->value.p), count++);
+        assert_true(count == n && !back.index.other);
+        assert_true(bytes_eq_str(back.index.next->next->value, "last"));
+    }
+    assert_int_equal(recode_union(INDEX_UNION_MAX + 1, &a, &back), ERR_CORRUPT);
+    arena_done(&a);
+}
+
 /* Each run of these ranges, with and without an index clause, which precedes them. */
 static void test_command_ranges_codec(void **state)
 {
@@ -670,6 +701,7 @@ TEST_MAIN()
         cmocka_unit_test(test_result_codec),
         cmocka_unit_test(test_command_codec),
         cmocka_unit_test(test_command_ranges_codec),
+        cmocka_unit_test(test_command_unions_codec),
         cmocka_unit_test(test_malformed_command_ranges),
     };
     arena_init(&A, 65536);
