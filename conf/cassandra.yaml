@@ -393,6 +393,10 @@ commitlog_sync: periodic
 # between 16MiB and 256MiB.
 # max_schema_memory:
 
+# Refuse the CQL that Cassandra 5.0 lacks: that of Cassandra 6.0, ScyllaDB, DSE and Amazon Keyspaces,
+# and Ilion's further index queries. It is for tests of an application that runs on Cassandra.
+# strict_cql: false
+
 # The most characters that COMMENT ON may set. The table option `comment` has no such limit.
 # max_comment_length: 128
 

@@ -38,6 +38,7 @@ typedef struct cql_limits {
     atomic_bool changes_replication; /* ALTER KEYSPACE moves rows by a ring change */
     int64_t function_warn_ms, function_fail_ms; /* for one call; 0: no limit */
     const guardrails *_Atomic guards;           /* NULL: none */
+    bool is_strict;                             /* clients may use no extension of Cassandra 5.0 */
     bool late_expiry; /* writes may expire after 2038 once all nodes run this release */
     overflow_policy overflow_policy;
     const char *const *memtables; /* the configurations that tables may name, besides "default" */

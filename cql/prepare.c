@@ -10,6 +10,7 @@
 #include "cql/schema/ddl.h"
 #include "cql/select/select.h"
 #include "cql/statement/shape.h"
+#include "cql/statement/strict.h"
 #include "cql/statement/unprepared_ids.h"
 #include "cql/system/written_rows.h"
 #include "cql/terms/column_masks.h"
@@ -192,6 +193,8 @@ int statement_new(cql *q, const request *rq, const char *keyspace, bytes text, s
     int r = statement_parse(rq, text, &s->arena, &s->ast);
     if (r == 0)
         s->info.text = (const char *)s->ast->text.p;
+    if (r == 0)
+        r = strict_check(q, rq, ERR_SYNTAX, s->ast->extension);
     if (r == 0 && s->ast->marker_count > MARKERS_MAX)
         r = err_set(rq->err, ERR_INVALID,
                     "Too many markers(?). %u markers exceed the allowed maximum of %d",

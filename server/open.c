@@ -242,6 +242,7 @@ static void co_fn open_cql(node *n)
         .functions_disabled = !c->functions,
         .function_warn_ms = c->functions_warn_timeout_ms,
         .function_fail_ms = c->functions_fail_timeout_ms,
+        .is_strict = c->strict_cql,
         .late_expiry = c->storage_compatibility_mode != COMPATIBLE_CASSANDRA_4,
         .overflow_policy = (overflow_policy)c->expiry_overflow_policy,
         .memtables = c->memtable_configurations.p,

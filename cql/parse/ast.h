@@ -633,6 +633,7 @@ struct ast_statement {
     bytes text;                /* the whole text given to cql_parse(); a NUL follows it */
     const char **ignored;      /* of a schema change: warnings about syntax that has no effect */
     uint32_t n_ignored;
+    const char *extension; /* the name of some syntax in it that Cassandra 5.0 lacks; or NULL */
     union {
         const void *any;
 #define X(kind, member, type, ddl, text) const type *member;

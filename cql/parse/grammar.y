@@ -13,6 +13,7 @@ enum { MOD_JSON = 1, MOD_DISTINCT = 2 };
 typedef struct yyParser yyParser;
 static void report_syntax_error(yyParser *yypParser, int token, bytes text);
 
+#define EXTENSION(name) (p->statement->extension = (name))
 #define NO_IDENT ((ast_ident){{0}, {0}})
 }
 %name cql_grammar
@@ -398,7 +399,7 @@ opt_limit(A) ::= .                  { A = NULL; }
 opt_limit(A) ::= LIMIT int_value(X). { A = X; }
 /* ScyllaDB's readers of CDC logs send it. A log has no row cache or key cache to bypass. */
 opt_bypass ::= .
-opt_bypass ::= BYPASS CACHE.
+opt_bypass ::= BYPASS CACHE. { EXTENSION("BYPASS CACHE"); }
 %type opt_filtering {bool}
 opt_filtering(A) ::= .                { A = false; }
 opt_filtering(A) ::= ALLOW FILTERING. { A = true; }
@@ -414,11 +415,20 @@ where(A) ::= WHERE any_of(R). { A = R; }
 %type any_of {ast_relations}
 %type all_of {ast_relations}
 any_of(A) ::= all_of(A).
-any_of(A) ::= any_of(A) OR(T) all_of(R).      { A = parser_or(p, A, R, T); }
+any_of(A) ::= any_of(A) OR(T) all_of(R). {
+    EXTENSION("OR");
+    A = parser_or(p, A, R, T);
+}
 all_of(A) ::= relation(R).                    { A = (ast_relations){R, 1, 1}; }
 all_of(A) ::= all_of(A) AND relation(R).      { push(p, &A, *R); }
-all_of(A) ::= LP any_of(R) RP.                { A = R; }
-all_of(A) ::= all_of(A) AND LP any_of(R) RP.  { A = parser_and(p, A, R); }
+all_of(A) ::= grouped(A).
+all_of(A) ::= all_of(A) AND grouped(R).       { A = parser_and(p, A, R); }
+%type grouped {ast_relations}
+grouped(A) ::= LP any_of(R) RP. {
+    if (R.n > 1)
+        EXTENSION("AND in parentheses");
+    A = R;
+}
 
 %type compare {ast_operator}
 compare(A) ::= EQ. { A = AST_EQ; }
@@ -444,22 +454,45 @@ left_token(A) ::= TOKEN(B) LP idents(N) RP. {
 
 %type in {ast_operator}
 in(A) ::= IN.     { A = AST_IN; }
-in(A) ::= NOT IN. { A = AST_NOT_IN; }
+in(A) ::= NOT IN. {
+    EXTENSION("NOT IN");
+    A = AST_NOT_IN;
+}
 %type between {ast_terms}
-between(A) ::= BETWEEN term(L) AND term(H). { A = (ast_terms){0}; push(p, &A, L); push(p, &A, H); }
+between(A) ::= BETWEEN term(L) AND term(H). {
+    EXTENSION("BETWEEN");
+    A = (ast_terms){0};
+    push(p, &A, L);
+    push(p, &A, H);
+}
 
 relation(A) ::= left(A) compare(O) term(T).        { A->op = O; A->value = T; }
 relation(A) ::= left(A) LIKE term(T).              { A->op = AST_LIKE; A->value = T; }
 relation(A) ::= left(A) CONTAINS term(T).          { A->op = AST_CONTAINS; A->value = T; }
 relation(A) ::= left(A) CONTAINS KEY term(T).      { A->op = AST_CONTAINS_KEY; A->value = T; }
-relation(A) ::= left(A) NOT CONTAINS term(T).      { A->op = AST_NOT_CONTAINS; A->value = T; }
-relation(A) ::= left(A) NOT CONTAINS KEY term(T).  { A->op = AST_NOT_CONTAINS_KEY; A->value = T; }
+relation(A) ::= left(A) NOT CONTAINS term(T). {
+    EXTENSION("NOT CONTAINS");
+    A->op = AST_NOT_CONTAINS;
+    A->value = T;
+}
+relation(A) ::= left(A) NOT CONTAINS KEY term(T). {
+    EXTENSION("NOT CONTAINS KEY");
+    A->op = AST_NOT_CONTAINS_KEY;
+    A->value = T;
+}
 relation(A) ::= left(A) between(T).                { A->op = AST_BETWEEN; A->values = T; }
 relation(A) ::= left_token(A) between(T).          { A->op = AST_BETWEEN; A->values = T; }
 relation(A) ::= left_tuple(A) between(T).          { A->op = AST_BETWEEN; A->values = T; }
-relation(A) ::= left(A) COLON term(T).             { A->op = AST_MATCHES; A->value = T; }
+relation(A) ::= left(A) COLON term(T). {
+    EXTENSION("the operator :");
+    A->op = AST_MATCHES;
+    A->value = T;
+}
 %type is {ast_operator}
-is(A) ::= IS.     { A = AST_IS; }
+is(A) ::= IS. {
+    EXTENSION("IS NULL");
+    A = AST_IS;
+}
 is(A) ::= IS NOT. { A = AST_IS_NOT; }
 relation(A) ::= left(A) is(O) NULL(T). {
     A->op = O;
@@ -515,7 +548,10 @@ using(A) ::= using(A) AND TTL int_value(T).       { A.ttl = T; }
 
 opt_timeout ::= .
 opt_timeout ::= USING timeout.
-timeout ::= TIMEOUT literal(T). { push(p, &p->statement->timeouts, T); }
+timeout ::= TIMEOUT literal(T). {
+    EXTENSION("USING TIMEOUT");
+    push(p, &p->statement->timeouts, T);
+}
 
 statement ::= insert(S). { parser_done(p, AST_INSERT, S); }
 statement ::= update(S). { parser_done(p, AST_UPDATE, S); }
@@ -660,7 +696,10 @@ operands(A) ::= operands(A) COMMA operand(T). { push(p, &A, T); }
 statement ::= begin_transaction lets returned guarded_writes COMMIT TRANSACTION. {
     parser_done(p, AST_TRANSACTION, p->transaction);
 }
-begin_transaction ::= BEGIN TRANSACTION. { p->transaction = NEW(ast_transaction); }
+begin_transaction ::= BEGIN TRANSACTION. {
+    EXTENSION("BEGIN TRANSACTION");
+    p->transaction = NEW(ast_transaction);
+}
 lets ::= .
 lets ::= lets LET ident(N) EQ LP select(S) RP SEMI. {
     push(p, &p->transaction->lets, (ast_let){N, parser_nested(p, AST_SELECT, S)});
@@ -779,6 +818,7 @@ statement ::= CREATE COLUMNFAMILY if_not_exists(E) name(N) LP table_items(T) RP 
     parser_done(p, AST_CREATE_TABLE, s);
 }
 statement ::= CREATE COLUMNFAMILY if_not_exists(E) name(N) LIKE name(L) table_copy(S). {
+    EXTENSION("CREATE TABLE ... LIKE");
     S->name = N;
     S->if_not_exists = E;
     S->like = L;
@@ -826,9 +866,16 @@ constraints(A) ::= .                      { A = (ast_constraints){0}; }
 constraints(A) ::= checks(A).
 constraints(A) ::= not_null(N).           { A = (ast_constraints){0}; push(p, &A, N); }
 constraints(A) ::= not_null(N) checks(C). { A = C; push(p, &A, N); }
-checks(A) ::= CHECK check(C).         { A = (ast_constraints){0}; push(p, &A, C); }
+checks(A) ::= CHECK check(C). {
+    EXTENSION("CHECK");
+    A = (ast_constraints){0};
+    push(p, &A, C);
+}
 checks(A) ::= checks(A) AND check(C). { push(p, &A, C); }
-not_null(A) ::= NOT NULL. { A = (ast_constraint){BYTES_LIT("not_null")}; }
+not_null(A) ::= NOT NULL. {
+    EXTENSION("the constraint NOT NULL");
+    A = (ast_constraint){BYTES_LIT("not_null")};
+}
 check(A) ::= not_null(A).
 check(A) ::= ident(N).       { A = (ast_constraint){N.name}; }
 check(A) ::= ident(N) LP RP. { A = (ast_constraint){N.name, true}; }
@@ -914,7 +961,10 @@ table_change(A) ::= ALTER if_exists(E) ident(N) check_change(C). {
 }
 %type check_change {ast_constraints}
 check_change(A) ::= checks(A).
-check_change(A) ::= DROP CHECK. { A = (ast_constraints){0}; }
+check_change(A) ::= DROP CHECK. {
+    EXTENSION("DROP CHECK");
+    A = (ast_constraints){0};
+}
 %type mask_change {const ast_term *}
 mask_change(A) ::= mask(A).
 mask_change(A) ::= DROP MASKED. { A = NULL; }
@@ -965,6 +1015,7 @@ statement ::= CREATE opt_custom(C) INDEX if_not_exists(E) opt_name(N) ON name(T)
 %type index_columns {ast_create_index *}
 index_columns(A) ::= index_targets(I). { A = NEW(ast_create_index); A->targets = I; }
 index_columns(A) ::= LP idents(K) RP COMMA index_targets(I). {
+    EXTENSION("a local index");
     A = NEW(ast_create_index);
     A->partition_key = K;
     A->targets = I;
@@ -1087,10 +1138,12 @@ statement ::= CREATE TRIGGER if_not_exists(E) ident(N) ON name(T) USING STRING(S
 /* ---- comments and security labels ---- */
 
 statement ::= COMMENT ON annotated(A) IS annotation(T). {
+    EXTENSION("COMMENT ON");
     A->text = T;
     parser_done(p, AST_COMMENT, A);
 }
 statement ::= SECURITY LABEL opt_provider(P) ON annotated(A) IS annotation(T). {
+    EXTENSION("SECURITY LABEL");
     A->text = T;
     A->provider = P;
     parser_done(p, AST_SECURITY_LABEL, A);
@@ -1266,7 +1319,10 @@ statement ::= LIST ROLES opt_of(N) opt_norecursive(F). {
     parser_roles(p, AST_LIST_ROLES, BYTES_NULL, N)->no_recursive = F;
 }
 statement ::= LIST USERS. { parser_roles(p, AST_LIST_ROLES, BYTES_NULL, BYTES_NULL)->users = true; }
-statement ::= LIST SUPERUSERS. { parser_roles(p, AST_LIST_SUPERUSERS, BYTES_NULL, BYTES_NULL); }
+statement ::= LIST SUPERUSERS. {
+    EXTENSION("LIST SUPERUSERS");
+    parser_roles(p, AST_LIST_SUPERUSERS, BYTES_NULL, BYTES_NULL);
+}
 %type opt_of {bytes}
 opt_of(A) ::= .                { A = BYTES_NULL; }
 opt_of(A) ::= OF role_name(X). { A = X; }
@@ -1350,8 +1406,8 @@ service_level_change ::= ALTER service_level role_name WITH service_options.
 service_level_change ::= DROP service_level if_exists role_name.
 service_level_change ::= ATTACH service_level role_name TO role_name.
 service_level_change ::= DETACH service_level FROM role_name.
-service_level ::= SERVICE LEVEL.
-service_level ::= SERVICE_LEVEL.
+service_level ::= SERVICE LEVEL. { EXTENSION("a service level"); }
+service_level ::= SERVICE_LEVEL. { EXTENSION("a service level"); }
 opt_service_options ::= .
 opt_service_options ::= WITH service_options.
 service_options ::= ident EQ literal.
@@ -1359,6 +1415,7 @@ service_options ::= service_options AND ident EQ literal.
 
 /* A new keyspace needs its replication all the same. */
 statement ::= CREATE KEYSPACE if_not_exists(E) ident(N). {
+    EXTENSION("CREATE KEYSPACE without WITH");
     ast_keyspace *s = NEW(ast_keyspace);
     *s = (ast_keyspace){.name = N, .if_not_exists = E};
     if (!E)
@@ -1369,6 +1426,7 @@ statement ::= CREATE KEYSPACE if_not_exists(E) ident(N). {
 /* Amazon Keyspaces adds and drops tags, which is read like setting them. */
 %type tags {ast_properties}
 tags(A) ::= ident(N) map_literal(M). {
+    EXTENSION("TAGS");
     parser_expect(p, N, "tags");
     A = parser_properties(p, (ast_properties){0}, N, M);
 }
@@ -1391,9 +1449,13 @@ view_options(A) ::= options_without_with(A).
 %type first_and {parser_options *}
 options_without_with(A) ::= first_and(A) option.
 options_without_with(A) ::= options_without_with(A) AND option.
-first_and(A) ::= AND. { A = p->options = NEW(parser_options); }
+first_and(A) ::= AND. {
+    EXTENSION("AND in place of WITH");
+    A = p->options = NEW(parser_options);
+}
 
 option ::= graph_label. {
+    EXTENSION("a graph label");
     parser_ignore(p, "VERTEX LABEL and EDGE LABEL are ignored: this is an ordinary table, because "
                      "Ilion has no graph queries");
 }
@@ -1404,6 +1466,7 @@ edge_end ::= ident LP partition_key COMMA idents RP.
 
 traits ::= .
 traits ::= traits trait. {
+    EXTENSION("DETERMINISTIC or MONOTONIC");
     parser_ignore(p, "DETERMINISTIC and MONOTONIC are ignored: the function is evaluated like any "
                      "other");
 }
@@ -1412,6 +1475,7 @@ trait ::= MONOTONIC.
 trait ::= MONOTONIC ON ident.
 opt_reduce ::= .
 opt_reduce ::= REDUCEFUNC ident. {
+    EXTENSION("REDUCEFUNC");
     parser_ignore(p, "REDUCEFUNC is ignored: the state function gets every row");
 }
 

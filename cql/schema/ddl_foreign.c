@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "coordinator/cluster/features.h"
+#include "cql/statement/strict.h"
 #include "model/schema/options/option_values.h"
 
 #define ENCRYPTION_REFUSAL                                                                         \
@@ -222,7 +223,9 @@ int foreign_property(ddl_step *s, const char *name, const ast_term *value)
     for (const struct foreign_rule *rule = rules; rule < rules + ARRAY_LEN(rules); rule++) {
         if (!(rule->scopes & scope_of(s)) || strcmp(rule->name, name) != 0)
             continue;
-        int r = rule->check(s, name, value);
+        int r = strict_check(s->d->q, s->rq, ERR_SYNTAX, name);
+        if (r == 0)
+            r = rule->check(s, name, value);
         if (r == DIFFERS)
             ddl_warn(s->d, "%s", rule->warning);
         return r < 0 ? r : 0;
@@ -308,11 +311,13 @@ static int translate_class(ddl_step *s, const char *property, const char *key, o
     if (!strcmp(property, "compression") && !strncmp(name, "Encrypt", strlen("Encrypt")))
         return err_set(s->rq->err, ERR_CONFIG, ENCRYPTION_REFUSAL,
                        "the encrypting compressor and its options");
-    if (!strcmp(property, "compression") && coordinator_writes_dictionaries(s->d->q->c))
-        return 0;
     for (const struct foreign_class *c = classes; c < classes + ARRAY_LEN(classes); c++) {
         if (strcmp(c->property, property) != 0 || strcmp(c->name, name) != 0)
             continue;
+        if (strict_check(s->d->q, s->rq, ERR_CONFIG, c->name) < 0)
+            return ERR_CONFIG;
+        if (!strcmp(property, "compression") && coordinator_writes_dictionaries(s->d->q->c))
+            return 0;
         option_put(l, key, c->instead);
         for (unsigned i = 0; i < ARRAY_LEN(c->own_keys) && c->own_keys[i]; i++)
             remove_key(l, c->own_keys[i]);
@@ -355,7 +360,9 @@ int foreign_translate_map(ddl_step *s, const char *property, options *map)
     int r = translate_class(s, property, "class", &l);
     if (r == 0)
         r = translate_class(s, property, "sstable_compression", &l);
-    if (r == 0 && !strcmp(property, "caching"))
+    if (r < 0 || strict_applies(s->d->q, s->rq)) /* the foreign keys are then unknown ones */
+        return r;
+    if (!strcmp(property, "caching"))
         r = translate_caching(s, &l);
     for (const struct idle_key *k = idle_keys; k < idle_keys + ARRAY_LEN(idle_keys); k++)
         if (!strcmp(k->property, property) && remove_key(&l, k->key))
@@ -416,7 +423,7 @@ static int check_racks(ddl_step *s, const char *key, const ast_term *racks)
 int foreign_read_replication(ddl_step *s, const ast_term *value, options *ret)
 {
     int r = ddl_map_options(s, "replication", value, ret);
-    if (r < 0)
+    if (r < 0 || strict_applies(s->d->q, s->rq))
         return r;
     const char *class = options_get(*ret, "class");
     if (class && strategy_is_everywhere(class))

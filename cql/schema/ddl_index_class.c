@@ -3,7 +3,9 @@
 #include <strings.h>
 
 #include "base/text.h"
+#include "cql/statement/strict.h"
 #include "model/index/index_options.h"
+#include "model/index/named_analyzers.h"
 #include "model/schema/options/option_values.h"
 
 /* These options change the speed or the recall of another database's index, but not which rows
@@ -32,6 +34,8 @@ static int read_view_properties(ddl_step *s, const ast_properties *given)
     ast_property *idle = arena_array(a, ast_property, given->n);
     option *names = arena_array(a, option, given->n);
     uint32_t n = 0;
+    if (given->n && strict_check(s->d->q, s->rq, ERR_SYNTAX, "the options of a legacy index") < 0)
+        return ERR_SYNTAX;
     for (const ast_property *p = given->at; p < given->at + given->n; p++) {
         if (bytes_eq_str_nocase(p->name.name, "options"))
             return refuse(s, "Cannot specify options for a non-CUSTOM index");
@@ -106,6 +110,16 @@ static int refuse_class(const ddl_step *s, const char *class)
                        : "");
 }
 
+/* Returns what Cassandra 5.0 lacks of a custom index, or NULL. */
+static const char *find_extension(const index_class *c, options given)
+{
+    const bool is_sai = index_options_are_sai(c->options);
+    for (const option *o = given.p; is_sai && o < given.p + given.n; o++)
+        if (!strcmp(o->name, INDEX_OPTION_ANALYZER) || !options_get(c->options, o->name))
+            return o->name;
+    return c->only_vectors ? "vector_index" : NULL;
+}
+
 int ddl_read_index_class(ddl_step *s, const ast_create_index *ast, index_class *ret)
 {
     const char *class = ast->using_class.p ? arena_str(s->rq->arena, ast->using_class) : NULL;
@@ -120,7 +134,8 @@ int ddl_read_index_class(ddl_step *s, const ast_create_index *ast, index_class *
         return refuse_class(s, class);
     options given;
     int r = read_options(s, &ast->properties, &given);
-    if (r == 0)
-        choose_options(s, class, given, ret);
-    return r;
+    if (r < 0)
+        return r;
+    choose_options(s, class, given, ret);
+    return strict_check(s->d->q, s->rq, ERR_CONFIG, find_extension(ret, given));
 }

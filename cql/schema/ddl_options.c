@@ -1,5 +1,6 @@
 /* Table options: a table of names, where they live and what values they may have. */
 #include "cql/schema/ddl_foreign.h"
+#include "cql/statement/strict.h"
 #include "cql/terms/json.h"
 #include "model/cdc/cdc_options.h"
 #include "model/schema/options/option_values.h"
@@ -238,10 +239,21 @@ static int set_cdc_flag(ddl_step *s, const ast_term *t, table_options *to)
     return r;
 }
 
+/* Whether Cassandra 5.0 lacks the option, or this form of it. */
+static bool is_extension(const struct table_option *o, const ast_term *t)
+{
+    const bool is_foreign_map = o->kind == OPTION_CDC || !strcmp(o->name, "memtable");
+    return o->kind == OPTION_RATE_LIMITS || o->kind == OPTION_TOMBSTONE_GC ||
+           o->kind == OPTION_AUTO_REPAIR || o->kind == OPTION_MODE || o->kind == OPTION_MIGRATION ||
+           (is_foreign_map && t->kind == AST_MAP);
+}
+
 static int set_table_option(ddl_step *s, const struct table_option *o, const ast_term *t,
                             table_options *to)
 {
     void *at = (char *)to + o->at;
+    if (is_extension(o, t) && strict_check(s->d->q, s->rq, ERR_SYNTAX, o->name) < 0)
+        return ERR_SYNTAX;
     if (o->kind == OPTION_RATE_LIMITS)
         return set_rate_limits(s, o->name, t, to);
     if (o->kind == OPTION_TOMBSTONE_GC)

@@ -2,6 +2,7 @@
 #include "cql/select/ann.h"
 #include "cql/select/select.h"
 #include "cql/select/select_row.h"
+#include "cql/statement/strict.h"
 
 /* ---- result columns ---- */
 
@@ -418,6 +419,17 @@ static int compile_rows(compiler *c, const ast_select *ast, select_plan *p)
     return r < 0 ? r : ann_refuse_restrictions(c, &p->where);
 }
 
+/* Returns what Cassandra 5.0 lacks of the statement's use of indexes, or NULL. */
+static const char *find_index_extension(const ast_select *ast, const select_plan *p)
+{
+    const restrictions *w = &p->where;
+    if (w->relies_on_unions)
+        return "IN on an indexed column without ALLOW FILTERING";
+    if (w->index && w->key_complete && !w->key_single)
+        return "an index together with IN on the partition key";
+    return w->index && ast->order_by.n && !p->ann_index ? "an index together with ORDER BY" : NULL;
+}
+
 static int compile_selection(compiler *c, const ast_select *ast, statement *s)
 {
     int r = compile_table(c, &ast->table, &c->table);
@@ -436,6 +448,8 @@ static int compile_selection(compiler *c, const ast_select *ast, statement *s)
         (r = compile_int_term(c, ast->per_partition_limit, TYPE_INT, "[per_partition_limit]",
                               &p->per_partition_limit)) < 0 ||
         (r = compile_int_term(c, ast->limit, TYPE_INT, "[limit]", &p->limit)) < 0)
+        return r;
+    if ((r = strict_check(c->q, &c->rq, ERR_INVALID, find_index_extension(ast, p))) < 0)
         return r;
     if (p->aggregate && p->per_partition_limit)
         return err_set(c->rq.err, ERR_INVALID,

@@ -1,6 +1,7 @@
 /* WHERE, analysed: which relations name partitions, which rows, and which are left to filter. */
 #include "cql/where/restrictions.h"
 
+#include "cql/statement/strict.h"
 #include "cql/where/index_unions.h"
 #include "cql/where/usable_indexes.h"
 #include "model/index/entries.h"
@@ -390,6 +391,20 @@ static int read_relations(where *w, const ast_relations *rels, restrictions *ret
             return rc;
     }
     return check_conflicts(w);
+}
+
+/* Returns what Cassandra 5.0 lacks of a restriction that it can parse, or NULL. */
+static const char *find_extension(const restriction *r)
+{
+    if (r->op == AST_NE)
+        return "!= in WHERE";
+    if (r->op == AST_IS_NOT)
+        return "IS NOT NULL outside of a materialized view";
+    if (r->op == AST_LIKE && (!r->rules || index_options_are_sai(r->rules->options)))
+        return "LIKE without a SASI index";
+    return r->map_key && !type_is_multicell(r->columns[0]->type)
+               ? "a condition on an entry of a frozen map"
+               : NULL;
 }
 
 /* Finds the indexes whose rules apply to the restrictions of a SELECT. */
@@ -878,13 +893,14 @@ int compile_where(compiler *c, const ast_relations *rels, where_use use, bool al
 {
     where w = {c, c->table, use, allow_filtering};
     int rc = read_relations(&w, rels, ret);
-    if (rc == 0 && use == WHERE_SELECT) {
-        drop_key_null_tests(&w);
+    if (rc == 0 && use == WHERE_SELECT)
         rc = apply_index_rules(&w);
-    }
-    if (rc == 0)
-        rc = place_key(&w, ret);
+    for (unsigned i = 0; i < w.n && rc == 0; i++)
+        rc = strict_check(c->q, &c->rq, ERR_INVALID, find_extension(&w.all[i]));
     if (rc < 0)
+        return rc;
+    drop_key_null_tests(&w);
+    if ((rc = place_key(&w, ret)) < 0)
         return rc;
     place_clustering(&w, ret);
     return use == WHERE_SELECT ? place_filters(&w, ret) : check_modify(&w, ret);

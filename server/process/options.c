@@ -6,7 +6,7 @@
 
 const char options_usage[] =
     "usage: iliond [-f] [-p PIDFILE] [-c CONFDIR] [-Dname=value ...]\n"
-    "       iliond --temporary [-Dname=value ...]\n"
+    "       iliond --temporary [--strict-cql] [-Dname=value ...]\n"
     "\n"
     "Starts an Ilion node. Without -f, returns once the node serves clients.\n"
     "\n"
@@ -16,6 +16,7 @@ const char options_usage[] =
     "  -Dname=value  set a property, such as -Dcassandra.rpc_port=9160\n"
     "  --temporary   run a node for a test, on free ports and in a temporary directory. It\n"
     "                prints its ports as JSON, and ends with its parent, leaving nothing\n"
+    "  --strict-cql  refuse the CQL that Cassandra 5.0 lacks (the key strict_cql)\n"
     "  --check-config  check that a node can start with the configuration, and exit\n"
     "  -v            print the version of Cassandra that clients see\n"
     "  --version     print Ilion's version\n"
@@ -72,6 +73,9 @@ static int parse_word(parsing *p, int letter, err_info *e)
     case 'T':
         o->temporary = true;
         return 0;
+    case 'S':
+        add_property(p, "cassandra.settings.strict_cql=true");
+        return 0;
     case 'C':
         o->check_config = true;
         return 0;
@@ -114,11 +118,10 @@ static void take_properties(launch_options *o)
 
 int options_parse(int argc, char **argv, launch_options *ret, err_info *e)
 {
-    static const struct option longs[] = {{"help", no_argument, NULL, 'h'},
-                                          {"version", no_argument, NULL, 'V'},
-                                          {"temporary", no_argument, NULL, 'T'},
-                                          {"check-config", no_argument, NULL, 'C'},
-                                          {0}};
+    static const struct option longs[] = {
+        {"help", no_argument, NULL, 'h'},         {"version", no_argument, NULL, 'V'},
+        {"temporary", no_argument, NULL, 'T'},    {"strict-cql", no_argument, NULL, 'S'},
+        {"check-config", no_argument, NULL, 'C'}, {0}};
     parsing p = {.o = ret};
     int letter, r = 0;
     *ret = (launch_options){.source = {.conf_dir = environment("CASSANDRA_CONF"),

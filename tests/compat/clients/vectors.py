@@ -40,6 +40,7 @@ def cassio(session):
 
 
 def langchain(session):
+    from cassio.table.cql import STANDARD_ANALYZER
     from langchain_community.vectorstores import Cassandra
     from langchain_core.embeddings import Embeddings
 
@@ -65,6 +66,9 @@ def langchain(session):
     found['after deletion'] = texts(store.similarity_search('41', k=2))
     found['deleted by filter'] = store.delete_by_metadata_filter({'tens': False})
     found['after filter'] = texts(store.similarity_search('41', k=2))
+    words = Cassandra(Angles(), session, keyspace='clients', table_name='words', body_index_options=[STANDARD_ANALYZER])
+    words.add_texts(['Red shoes', 'red hats', 'blue shoes'])
+    found['words'] = [d.page_content for d in words.similarity_search('0', body_search=['red', 'SHOES'])]
     store.clear()
     return found | {'after clear': texts(store.similarity_search('41'))}
 

@@ -96,3 +96,8 @@ def test_a_refused_start_leaves_nothing(launch, tmp_path, argument, error):
     output, errors = process.communicate()
     assert process.returncode == 1 and output == '' and error in errors
     assert is_empty(tmp_path)
+
+
+def test_it_can_refuse_what_cassandra_lacks(launch):
+    with Connection(ready(launch('--strict-cql'))) as c, pytest.raises(AssertionError, match='strict_cql refuses it'):
+        c.ask('SELECT * FROM system.local USING TIMEOUT 5s')

@@ -49,4 +49,4 @@ def test_langchain(run, python):
     assert run(python, 'langchain') == {
         'all': [40, 45, 35], 'filter': [45, 35], 'two filters': [30, 60], 'diverse': [40, 50],
         'metadata': [0, 30, 60, 90, 120, 150], 'after deletion': [45, 35],
-        'deleted by filter': 18, 'after filter': [50, 30], 'after clear': []}
+        'deleted by filter': 18, 'after filter': [50, 30], 'words': ['Red shoes'], 'after clear': []}
