@@ -423,9 +423,10 @@ commitlog_sync: periodic
 # The size above which flushes and merges divide their output into shards
 # (docs/operate/compaction.md). Default: chosen by the node's data and free space.
 # compaction_shard_size:
-# The newest format of SSTables that the node writes. With 2, its files are about twice as large,
-# but release 0.6.0 can read them (docs/reference/old-releases.md).
-# max_sstable_format: 3
+# The newest format of SSTables that the node writes. With 3, queries also read the large values
+# that they do not select, but release 0.7.0 can read the files (docs/operate/upgrading.md). With 2,
+# they are about twice as large, but release 0.6.0 can read them (docs/reference/old-releases.md).
+# max_sstable_format: 4
 # The space of the data disk that writes must leave for deletions, cleanup and compaction
 # (docs/operate/full-disks.md). 0B lets them fill the disk. Default: about 3 % of the node's
 # data, or more for a large SSTable.

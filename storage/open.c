@@ -214,12 +214,11 @@ int open_sstables(storage *s, const manifest_table *mt, err_info *err)
     return r;
 }
 
-/* A node that has a file of the newest format cannot be downgraded, so it need not wait. */
+/* A node that has a file of a newer format cannot be downgraded, so it need not wait for that. */
 static void keep_newest_format(storage *s, const table_version *v)
 {
-    for (unsigned i = 0; s->o.may_raise_format && i < v->n_sstables; i++)
-        if (sstable_format(v->sstables[i]) == SSTABLE_FORMAT_NEWEST)
-            files_set_format(s, SSTABLE_FORMAT_NEWEST);
+    for (unsigned i = 0; i < v->n_sstables; i++)
+        files_raise_format(s, sstable_format(v->sstables[i]));
 }
 
 static int open_tables(storage *s, err_info *err)

@@ -2,6 +2,9 @@
  * level asks for. When they differ, everybody's data is read and merged, what each lacks is
  * written back, and only then the client is answered (blocking read repair).
  *
+ * The first answers may lack large values that the client has not selected. A repair needs whole
+ * rows, so after a mismatch such answers are read again with all values.
+ *
  * A page of a scan differs if any of its rows does, which is common while the table is written. So
  * after a mismatch, the table's next scans ask all replicas for data, and need no second round.
  *
@@ -63,6 +66,20 @@ typedef struct reading {
 } reading;
 
 /* ---- asking ---- */
+
+/* From now on, the replicas are asked for all values. */
+static void ask_for_all_values(reading *x)
+{
+    if (!x->q->command->valued)
+        return;
+    replicated_read *own = arena_alloc(x->rq->arena, sizeof *own);
+    read_command *command = arena_alloc(x->rq->arena, sizeof *command);
+    *command = *x->q->command;
+    command->valued = NULL;
+    *own = *x->q;
+    own->command = command;
+    x->q = own;
+}
 
 static atomic_uint *scans_without_digests(const reading *x)
 {
@@ -291,18 +308,19 @@ static void put_answered_first(reading *x)
     memcpy(x->order + x->next, others, n * sizeof *others);
 }
 
-/* Asks those that sent only a digest for their data. Other replicas stand in for them as in the
- * first round. */
+/* Asks those that sent only a digest, or rows without some values, for their data. Other replicas
+ * stand in for them as in the first round. */
 static int co_fn fetch_data(reading *x)
 {
     gather *first = x->replies;
     const unsigned n = x->n_answers;
     put_answered_first(x);
+    ask_for_all_values(x);
     x->replies = open_gather(x, first->deadline);
     gather_leave(first);
     x->n_answers = x->failures = 0;
     for (unsigned i = 0; i < n; i++)
-        if (x->answers[i].data)
+        if (x->answers[i].data && !x->answers[i].data->lacks_values)
             x->answers[x->n_answers++] = x->answers[i];
         else
             reading_ask(x, i, true);
@@ -592,6 +610,10 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
     reading *x = arena_alloc(rq->arena, sizeof *x);
     *x = (reading){.c = c, .rq = rq, .q = with_end_in_digests(q, rq->arena)};
     arena_init(&x->large, ACCOUNT_ALLOWANCE);
+    /* Pending replicas may get the result as a write. */
+    if (q->command->valued &&
+        (read_has_pending(&q->plan) || ring_find_earlier(q->plan.ring, RELEASE_0_8)))
+        ask_for_all_values(x);
     x->order = arena_array(rq->arena, uint16_t, q->plan.n);
     x->n_order = plan_read_order(&q->plan, x->order);
     int64_t deadline = coordinator_client_deadline(rq, read_timeout_us(c, q->command));

@@ -365,6 +365,8 @@ static int co_fn select_pages(selection *s)
     int r = 0;
     if (!counts_itself(s) && !s->cmd.index.value.p)
         s->cmd.columns = select_few_columns(s->p, s->x->rq.arena);
+    if (!s->x->transaction && !s->cmd.index.value.p)
+        s->cmd.valued = s->p->valued;
     while (r == 0 && reads_on(s)) {
         r = s->scratch ? select_scratch_page(s) : select_page(s, s->x->rq.arena);
         if (r == 0 && reads_on(s)) {

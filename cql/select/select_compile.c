@@ -408,6 +408,18 @@ static const column_filter *queried_columns(const select_plan *p, arena *a)
     return f;
 }
 
+/* The queried columns, if another one can have large values; otherwise NULL. */
+static const column_filter *valued_columns(const select_plan *p)
+{
+    static const column_filter none = {0};
+    const table *t = p->table;
+    for (const column *c = t->columns; c < t->columns + t->n_columns; c++)
+        if ((c->kind == COLUMN_REGULAR || c->kind == COLUMN_STATIC) &&
+            !type_has_fixed_size(c->type) && !column_filter_has(p->queried, c->id))
+            return p->queried ? p->queried : &none;
+    return NULL;
+}
+
 /* As in Cassandra, the tables of system_views are filtered without ALLOW FILTERING. */
 static int compile_rows(compiler *c, const ast_select *ast, select_plan *p)
 {
@@ -445,6 +457,7 @@ static int compile_selection(compiler *c, const ast_select *ast, statement *s)
     /* Drivers must always be able to read the schema, however many tombstones it has. */
     p->has_thresholds = !p->ann_index && !keyspace_is_local(p->table->keyspace);
     p->queried = ast->all || p->table->pivot_of ? NULL : queried_columns(p, c->rq.arena);
+    p->valued = ast->all || p->table->pivot_of ? NULL : valued_columns(p);
     if (ast->json) {
         column_spec *json = arena_new(c->rq.arena, column_spec);
         *json = (column_spec){p->table->keyspace, p->table->name, "[json]", type_native(TYPE_TEXT)};

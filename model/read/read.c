@@ -66,7 +66,8 @@ enum {
     COMMAND_WITH_STATIC = 4,
     COMMAND_RANGES = 8,
     COMMAND_CLAUSES = 16,
-    COMMAND_FLAGS = 31
+    COMMAND_VALUED = 32,
+    COMMAND_FLAGS = 63
 };
 
 static void put_clause(buf *out, const index_clause *q)
@@ -94,6 +95,13 @@ static void put_range_set(buf *out, const range_set *only)
     }
 }
 
+static void put_columns(buf *out, const column_filter *f)
+{
+    buf_vint(out, f->n);
+    for (uint32_t i = 0; i < f->n; i++)
+        buf_be32(out, f->ids[i]);
+}
+
 void read_command_encode(const read_command *c, buf *out)
 {
     const index_clause *further = c->index.next;
@@ -102,7 +110,7 @@ void read_command_encode(const read_command *c, buf *out)
     buf_u8(out, (uint8_t)c->partitioner);
     buf_u8(out, (c->reversed ? COMMAND_REVERSED : 0) | (c->static_only ? COMMAND_STATIC_ONLY : 0) |
                     (c->with_static ? COMMAND_WITH_STATIC : 0) | (c->only ? COMMAND_RANGES : 0) |
-                    (further ? COMMAND_CLAUSES : 0));
+                    (further ? COMMAND_CLAUSES : 0) | (c->valued ? COMMAND_VALUED : 0));
     buf_nullable(out, c->key);
     buf_nullable(out, c->from);
     buf_nullable(out, c->to);
@@ -123,6 +131,8 @@ void read_command_encode(const read_command *c, buf *out)
     put_further_clauses(out, further);
     if (c->only)
         put_range_set(out, c->only);
+    if (c->valued)
+        put_columns(out, c->valued);
 }
 
 static void take_clause(reader *r, index_clause *q)
@@ -182,6 +192,19 @@ static void take_range_set(reader *r, arena *a, read_command *c)
     c->only = only;
 }
 
+static const column_filter *take_columns(reader *r, arena *a)
+{
+    uint64_t n = take_count(r, 4);
+    column_id *ids = arena_array(a, column_id, n);
+    for (uint64_t i = 0; i < n; i++) {
+        ids[i] = rd_be32(r);
+        r->bad |= i && ids[i - 1] >= ids[i];
+    }
+    column_filter *f = arena_new(a, column_filter);
+    *f = (column_filter){(uint32_t)n, ids};
+    return f;
+}
+
 int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e)
 {
     reader r = reader_of(encoded);
@@ -213,6 +236,9 @@ int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e)
         r.bad |= flags & COMMAND_CLAUSES;
     if (flags & COMMAND_RANGES)
         take_range_set(&r, a, &c);
+    if (flags & COMMAND_VALUED)
+        c.valued = take_columns(&r, a);
+    r.bad |= c.valued && version == READ_VERSION_INDEX;
     r.bad |= (flags & ~COMMAND_FLAGS) || (unsigned)c.partitioner > PARTITIONER_BYTE_ORDERED ||
              c.key.n > PARTITION_KEY_MAX || c.resume_key.n > PARTITION_KEY_MAX;
     if (r.bad || rd_left(&r))
@@ -222,7 +248,13 @@ int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e)
 }
 
 /* ---- results ---- */
-enum { RESULT_MORE = 1, RESULT_FINISHED = 2, RESULT_COUNTED = 4, RESULT_FLAGS = 7 };
+enum {
+    RESULT_MORE = 1,
+    RESULT_FINISHED = 2,
+    RESULT_COUNTED = 4,
+    RESULT_LACKS_VALUES = 8,
+    RESULT_FLAGS = 15
+};
 enum { PARTITION_DELETED = 1, PARTITION_HAS_STATIC = 2, PARTITION_FLAGS = 3 };
 
 static void put_partition(buf *out, const partition *p)
@@ -245,7 +277,8 @@ static void put_partition(buf *out, const partition *p)
 void read_result_encode(const read_result *r, buf *out)
 {
     buf_u8(out, READ_VERSION);
-    buf_u8(out, (r->more ? RESULT_MORE : 0) | (r->partition_finished ? RESULT_FINISHED : 0));
+    buf_u8(out, (r->more ? RESULT_MORE : 0) | (r->partition_finished ? RESULT_FINISHED : 0) |
+                    (r->lacks_values ? RESULT_LACKS_VALUES : 0));
     buf_vint(out, r->live_rows);
     buf_vint(out, r->tombstones);
     buf_vint(out, r->n_partitions);
@@ -296,6 +329,7 @@ int read_result_decode(bytes encoded, arena *a, read_result *ret, err_info *e)
     uint8_t flags = rd_u8(&r);
     x.more = flags & RESULT_MORE;
     x.partition_finished = flags & RESULT_FINISHED;
+    x.lacks_values = flags & RESULT_LACKS_VALUES;
     x.live_rows = take_u32(&r);
     x.tombstones = take_u32(&r);
     r.bad |= (flags & ~RESULT_FLAGS) != 0;

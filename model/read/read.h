@@ -76,6 +76,9 @@ typedef struct read_command {
     tombstone_rules counting;                /* not sent; zero: the coordinator sets it */
     /* Not sent: rows may lack other columns. Only for an answer that is not compared. NULL: all. */
     const column_filter *columns;
+    /* Other columns may lack their large values (model/row/large_values.h). NULL: all are needed.
+     * Release 0.7.0 refuses it. */
+    const column_filter *valued;
     /* Resume: position of the last row returned (partition key, clustering); null = the start. */
     bytes resume_key;
     bytes resume_clustering;        /* null with resume_key set: that partition is finished */
@@ -139,6 +142,7 @@ typedef struct read_result {
     bool range_ended;    /* it reaches the end of a token range; not sent */
     bool differed;       /* it was merged from answers that were not alike; not sent */
     bool lacks_rows;     /* see read_result_forget_dropped; not sent */
+    bool lacks_values;   /* by the command's `valued`; such rows must not be stored */
     int64_t took_ns;     /* by whoever read it or had it read; not sent */
 } read_result;
 
@@ -175,6 +179,7 @@ int read_result_decode(bytes encoded, arena *a, read_result *ret, err_info *e);
  * tombstones are cut and what they cover besides what was asked for and answered, nor rows and
  * partitions without content. Results must be as storage and read_result_merge give them to
  * the command: rows normalized, without what the partition's deletion and range tombstones cover.
+ * Only the `valued` columns count with their values and ttls.
  * An expired cell counts as the tombstone that a compaction makes of it. With READ_END_TOLD,
  * answers that have `more` and equal digests end at the same place. */
 void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16]);

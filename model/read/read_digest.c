@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "model/read/read.h"
 #include "model/read/read_limits.h"
+#include "model/row/large_values.h"
 
 typedef struct digester {
     const read_command *command;
@@ -15,8 +16,9 @@ typedef struct digester {
 } digester;
 
 /* A cell that has expired by now_s counts as a tombstone. */
-static void digest_cell(buf *out, const cell *c, int64_t now_s)
+static void digest_cell(buf *out, const cell *c, const read_command *command)
 {
+    const int64_t now_s = command->now_s;
     const uint8_t flags =
         c->flags & CELL_EXPIRING && !cell_is_live(c, now_s) ? CELL_TOMBSTONE : c->flags;
     buf_be32(out, c->column);
@@ -25,12 +27,13 @@ static void digest_cell(buf *out, const cell *c, int64_t now_s)
     buf_nullable(out, c->path);
     if (flags & CELL_TOMBSTONE)
         return;
-    buf_be32(out, (uint32_t)c->ttl_s);
+    const bool is_valued = !command->valued || cell_is_valued(c, command->valued);
+    buf_be32(out, is_valued ? (uint32_t)c->ttl_s : 0);
     buf_be32(out, time_stored(c->local_s));
-    buf_vbytes(out, c->value);
+    buf_vbytes(out, is_valued ? c->value : BYTES_EMPTY);
 }
 
-static void digest_row(buf *out, const row *r, int64_t now_s)
+static void digest_row(buf *out, const row *r, const read_command *command)
 {
     buf_vbytes(out, r->clustering);
     buf_be64(out, (uint64_t)r->live.timestamp);
@@ -44,7 +47,7 @@ static void digest_row(buf *out, const row *r, int64_t now_s)
     }
     buf_vint(out, r->n_cells);
     for (uint32_t i = 0; i < r->n_cells; i++)
-        digest_cell(out, &r->cells[i], now_s);
+        digest_cell(out, &r->cells[i], command);
 }
 
 /* What a range covers of the positions from `from` to `to`; false: nothing. Null: no bound. */
@@ -126,13 +129,13 @@ static bool digest_partition(digester *d, const partition *p, bool open)
     size_t head = out->n;
     if (p->static_row && !row_is_empty(p->static_row)) {
         buf_u8(out, 's');
-        digest_row(out, p->static_row, d->command->now_s);
+        digest_row(out, p->static_row, d->command);
     }
     for (uint32_t i = 0; i < p->n_rows; i++) {
         if (row_is_empty(p->rows[i]))
             continue;
         buf_u8(out, 'r');
-        digest_row(out, p->rows[i], d->command->now_s);
+        digest_row(out, p->rows[i], d->command);
     }
     digest_ranges(out, d->command, p, open, &d->scratch);
     if (out->n == head && deletion_is_none(p->deletion))

@@ -292,6 +292,7 @@ read_result *read_result_merge(const read_command *c, const read_result *const *
     for (size_t i = 0; i < n; i++) {
         m.sources[i].result = results[i];
         source_load(&m, &m.sources[i]);
+        m.out->lacks_values |= results[i]->lacks_values;
         if (results[i]->sstables > m.out->sstables)
             m.out->sstables = results[i]->sstables;
         if (results[i]->tombstones > m.out->tombstones)

@@ -1,5 +1,7 @@
 #include "model/read/repair.h"
 
+#include "base/must.h"
+
 static const partition *find_partition(const read_result *r, bytes key)
 {
     for (uint32_t i = 0; i < r->n_partitions; i++)
@@ -63,6 +65,7 @@ static bool diff_partition(const read_command *c, const partition *merged, const
 void read_result_diff(const read_command *c, const read_result *merged, const read_result *theirs,
                       arena *a, mutations *ret)
 {
+    must(!merged->lacks_values);
     for (uint32_t i = 0; i < merged->n_partitions; i++) {
         const partition *p = &merged->partitions[i];
         mutation m;

@@ -154,6 +154,8 @@ typedef struct column_filter {
     const column_id *ids;
     const struct column_filter *dropped; /* the columns that were ever dropped; NULL: none */
 } column_filter;
+/* Whether a filter, which may be NULL, names the column. */
+bool column_filter_has(const column_filter *f, column_id column);
 /* As row_decode, but it leaves out the live cells of other columns after the first one that keeps
  * the row alive, which a cell of a dropped column does not.
  * Such a row must not be merged, compared or stored. */

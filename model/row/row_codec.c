@@ -387,8 +387,7 @@ static uint64_t skip_cells(reader *r, uint8_t live_head, uint64_t until)
     return n;
 }
 
-/* Whether a filter, which may be NULL, names the column. */
-static bool filter_has(const column_filter *f, column_id column)
+bool column_filter_has(const column_filter *f, column_id column)
 {
     for (uint32_t i = 0; f && i < f->n && f->ids[i] <= column; i++)
         if (f->ids[i] == column)
@@ -420,7 +419,7 @@ int row_decode_columns(bytes encoded, const column_filter *f, int64_t now_s, are
             ret->cells = arena_grow(a, ret->cells, ret->n_cells, sizeof c);
             ret->cells[ret->n_cells++] = c;
         }
-        alive = alive || (plain && !filter_has(f->dropped, c.column));
+        alive = alive || (plain && !column_filter_has(f->dropped, c.column));
         if (alive && all_live && next == end)
             return 0;
         if (alive && all_live)

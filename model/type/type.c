@@ -20,6 +20,11 @@ static const type natives[TYPE_KIND_COUNT] = {
 #undef X
 };
 
+bool type_has_fixed_size(const type *t)
+{
+    return type_infos[t->kind].size > 0;
+}
+
 const type *type_native(type_kind kind)
 {
     must(type_is_native(kind));

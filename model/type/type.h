@@ -90,6 +90,8 @@ static inline bool type_is_float_vector(const type *t)
     return t->kind == TYPE_VECTOR && t->args[0]->kind == TYPE_FLOAT;
 }
 
+bool type_has_fixed_size(const type *t);
+
 const type *type_native(type_kind kind);
 /* All of it, to outlive where it was made. */
 const type *type_copy(arena *a, const type *t);

@@ -13,7 +13,6 @@
 #include "server/membership/membership.h"
 #include "server/membership/safeguards.h"
 #include "server/membership/schema_sync.h"
-#include "storage/maintenance/maintenance.h"
 
 enum {
     RETRY_US = 200000,
@@ -326,7 +325,7 @@ int co_fn bootstrap_run(node *n, err_info *err)
     if (r < 0)
         return r;
     load_stream_checkpoint(n);
-    storage_raise_format(n->storage); /* so that it can take the blocks of the others */
+    cluster_allow_new_format(n); /* so that it can take the blocks of the others */
     log_info(n->home->log, "JOINING: Starting to bootstrap...");
     if (n->cluster->same_address_replace)
         membership_log_lost_rows(n->cluster->membership, &n->host_id);

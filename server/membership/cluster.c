@@ -22,6 +22,8 @@
 #include "server/native/connection.h"
 #include "server/observe/storage_guards.h"
 #include "server/observe/tracing.h"
+#include "storage/maintenance/maintenance.h"
+#include "storage/sstable/sstable.h"
 #include "storage/storage.h"
 
 /* What a worker leaves unsent to a peer. All workers together stay within a quarter of the shared
@@ -114,6 +116,22 @@ static void tell_clients(void *arg, ring_news news, const endpoint *e)
     events_address(arg, events[news].kind, events[news].change, e->rpc_address, e->native_port);
 }
 
+/* Release 0.7.0 cannot read SSTable format 4. Any node may go back to that release until all have
+ * been upgraded. */
+static void raise_format_if_due(node *n)
+{
+    if (n->cluster->allows_new_format)
+        storage_raise_format(n->storage, ring_find_earlier(n->ring, RELEASE_0_8)
+                                             ? SSTABLE_FORMAT_3
+                                             : SSTABLE_FORMAT_4);
+}
+
+void cluster_allow_new_format(node *n)
+{
+    n->cluster->allows_new_format = true;
+    raise_format_if_due(n);
+}
+
 static void take_ring(void *arg, ring *r)
 {
     node *n = arg;
@@ -126,6 +144,7 @@ static void take_ring(void *arg, ring *r)
     ring_unref(n->ring);
     n->ring = r;
     membership_see_ring(n->cluster->membership, r);
+    raise_format_if_due(n);
 }
 
 static void take_change(void *arg, const gossip_change *c)

@@ -30,8 +30,9 @@ struct cluster {
     struct schema_sync *schema_sync;
     struct peer_list *peer_list;
 
-    bool expelled;   /* gossip says that this node has left the ring, or was removed */
-    bool join_waits; /* join.h */
+    bool allows_new_format; /* cluster_allow_new_format */
+    bool expelled;          /* gossip says that this node has left the ring, or was removed */
+    bool join_waits;        /* join.h */
     bool retirement_is_due;
     disk_usage disk; /* as last announced */
     co_mutex stopping_messaging;

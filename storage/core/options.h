@@ -139,9 +139,10 @@ typedef struct storage_options {
     unsigned max_open_sstables; /* the most SSTables that keep a file descriptor; 0: all */
     /* Space kept free on the data disk (flush/space.h); 0: writes may fill it. */
     uint64_t reserve_bytes;
-    unsigned sstable_format; /* of new SSTables: 2 or 3; 0: the newest */
-    /* storage_raise_format may change that, and so does a start that finds the newest format. */
-    bool may_raise_format;
+    unsigned sstable_format; /* the newest that new SSTables get, from 2 on; 0: the newest */
+    /* Up to this, storage_raise_format raises it, and so does a start that finds a newer file. */
+    unsigned max_sstable_format;
+    size_t large_value_bytes; /* see sstable_write_options; only tests set it */
 } storage_options;
 #define RESERVE_AUTO UINT64_MAX /* the reserve depends on the size of the node's data */
 

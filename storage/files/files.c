@@ -65,6 +65,20 @@ int files_open_derived(storage *s, const char *path, sstable **ret, err_info *er
     return sstable_open(s->env, &from, ret, err);
 }
 
+bool files_raise_format(storage *s, unsigned format)
+{
+    format = format < s->o.max_sstable_format ? format : s->o.max_sstable_format;
+    if (format <= files_format(s))
+        return false;
+    files_set_format(s, format);
+    return true;
+}
+
+unsigned files_least_format(const storage *s)
+{
+    return files_format(s) == SSTABLE_FORMAT_4 ? SSTABLE_FORMAT_3 : files_format(s);
+}
+
 unsigned files_format(const storage *s)
 {
     return s->files->format;

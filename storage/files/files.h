@@ -28,6 +28,10 @@ uint64_t files_cached_bytes(const storage *s);
 uint64_t files_max_dictionaries(const storage *s);
 /* The format of new SSTables. See storage_options.sstable_format. */
 unsigned files_format(const storage *s);
+/* Raises it to this one, as far as the options allow. Returns whether it has changed. */
+bool files_raise_format(storage *s, unsigned format);
+/* The format that every new SSTable has at least: only those with large values get format 4. */
+unsigned files_least_format(const storage *s);
 void files_set_format(storage *s, unsigned format);
 /* Returns the generation for a new file, which is greater than all earlier ones. */
 uint64_t files_next_generation(storage *s);

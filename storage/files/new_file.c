@@ -55,6 +55,7 @@ int new_file_begin(new_file *f, storage *s, const char *directory, file_method m
     sstable_write_options wo = {o->bloom_fp_chance,           o->compression, watch, f->path,
                                 columns_of(s, directory, &a), (uint8_t)format};
     wo.density = method.density;
+    wo.large_value_bytes = s->o.large_value_bytes;
     /* A flush and a compaction together must fit beside the budgets of a small node. */
     wo.held_bytes = MAX(HELD_BYTES_MIN, s->o.memtable_bytes / 8);
     r = sstable_writer_open(s->env, f->unnamed, &wo, &f->writer, err);

@@ -112,13 +112,19 @@ static compression_kind compressor_of(const sstable *x, const compression_params
                : sstable_get_encoding(x).compression;
 }
 
+/* Format 4 is no denser than format 3. */
+static bool has_denser_format(const storage *s, const sstable *x)
+{
+    return sstable_format(x) >= SSTABLE_FORMAT_3 && files_format(s) < SSTABLE_FORMAT_3;
+}
+
 /* An upper bound: an input that the options may store less densely does not shrink at all. */
 static uint64_t bound_growth(const storage *s, const density_job *job, const compression_params *p)
 {
     uint64_t sum = 0;
     for (unsigned i = 0; i < job->n_inputs; i++) {
         const sstable *x = job->inputs[i];
-        if (is_dense(x) || sstable_format(x) > files_format(s) ||
+        if (is_dense(x) || has_denser_format(s, x) ||
             strength_of(compressor_of(x, p)) > strength_of(p->kind))
             sum += data_bytes(x) - MIN(data_bytes(x), sstable_size(x));
     }
@@ -147,8 +153,8 @@ static void keep_options(const storage *s, const density_job *job, storage_table
         const compression_kind kind = compressor_of(job->inputs[i], &o->compression);
         if (strength_of(kind) > strength_of(strongest))
             strongest = kind;
-        if (sstable_format(job->inputs[i]) > files_format(s))
-            o->sstable_format = sstable_format(job->inputs[i]);
+        if (has_denser_format(s, job->inputs[i]))
+            o->sstable_format = SSTABLE_FORMAT_3;
     }
     if (strongest == o->compression.kind)
         return;

@@ -357,7 +357,7 @@ static int announce(export_window *w, sstable *t)
     buf_u8(w->out, w->copies ? (uint8_t)(encoding.format - 1) : 0);
     buf_vbytes(w->out, buf_view(&part));
     int r = 0;
-    if (w->copies && encoding.format == SSTABLE_FORMAT_3) {
+    if (w->copies && encoding.format >= SSTABLE_FORMAT_3) {
         part.n = 0;
         r = inner_blocks_read_dictionary(t, &part, &w->err);
         buf_u8(w->out, (uint8_t)encoding.compression);

@@ -181,8 +181,8 @@ static int take_file(intake *x, reader *in)
     uint64_t level = rd_vint(in);
     const unsigned blocks = rd_u8(in), format = blocks ? blocks + 1 : 0;
     const bytes stats = rd_vbytes(in);
-    const uint8_t compression = format == SSTABLE_FORMAT_3 ? rd_u8(in) : 0;
-    const bytes dictionary = format == SSTABLE_FORMAT_3 ? rd_vbytes(in) : BYTES_EMPTY;
+    const uint8_t compression = format >= SSTABLE_FORMAT_3 ? rd_u8(in) : 0;
+    const bytes dictionary = format >= SSTABLE_FORMAT_3 ? rd_vbytes(in) : BYTES_EMPTY;
     int r = in->bad || format > files_format(x->storage) ? garbled(x) : end_file(x);
     if (r == 0)
         r = refuse(x, sstable_stats_decode(stats, &x->source.keys, &x->source.stats, &x->err));
@@ -190,7 +190,7 @@ static int take_file(intake *x, reader *in)
         return r;
     x->source.level = level < LEVELS_MAX ? (unsigned)level : LEVELS_MAX - 1;
     x->source.format = format;
-    x->source.compression = format == SSTABLE_FORMAT_3 ? compression : x->source.stats.compression;
+    x->source.compression = format >= SSTABLE_FORMAT_3 ? compression : x->source.stats.compression;
     x->source.dictionary = arena_copy(&x->source.keys, dictionary);
     return 0;
 }

@@ -255,7 +255,10 @@ static bool takes_any(const storage_table *t, const compaction_plan *p, const ss
 static bool has_other_format(const storage_table *t, const compaction_plan *p, const sstable *x)
 {
     (void)t;
-    return sstable_format(x) != p->wanted_format;
+    const unsigned format = sstable_format(x);
+    if (format == SSTABLE_FORMAT_3 && p->wanted_format == SSTABLE_FORMAT_4)
+        return false; /* it would keep its format, unless it has large values */
+    return format != p->wanted_format;
 }
 
 unsigned storage_format(const storage *s)
@@ -263,14 +266,15 @@ unsigned storage_format(const storage *s)
     return files_format(s);
 }
 
-void storage_raise_format(storage *s)
+void storage_raise_format(storage *s, unsigned format)
 {
     must_be_home(s);
-    if (!s->o.may_raise_format || files_format(s) == SSTABLE_FORMAT_NEWEST)
-        return;
-    files_set_format(s, SSTABLE_FORMAT_NEWEST);
-    log_info(s->env->log, "New SSTables have format 3, which releases before 0.7.0 "
-                          "cannot read; nodetool upgradesstables rewrites the others");
+    if (files_raise_format(s, SSTABLE_FORMAT_3))
+        log_info(s->env->log, "New SSTables have format 3, which releases before 0.7.0 "
+                              "cannot read; nodetool upgradesstables rewrites the others");
+    if (files_raise_format(s, format))
+        log_info(s->env->log,
+                 "New SSTables with large values have format 4, which release 0.7.0 cannot read");
 }
 
 int storage_upgrade_until(storage *s, const uuid *table, bool all, int64_t created_s, err_info *err)

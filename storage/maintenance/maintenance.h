@@ -66,12 +66,12 @@ typedef struct cleanup_cursor {
     bool lacks_space; /* a file was passed over, and the last step fails with ERR_NO_SPACE */
 } cleanup_cursor;
 int co_fn storage_cleanup_step(storage *s, cleanup_cursor *c, err_info *err);
-/* Returns the format of new SSTables. Any thread. */
+/* Returns the newest format that new SSTables get. Any thread. */
 unsigned storage_format(const storage *s);
-/* From now on, new SSTables have the newest format, if the options allow that. Releases before
- * 0.7.0 cannot read it, so call this only once no failed start would take the node back to one. */
-void storage_raise_format(storage *s);
-/* Rewrites the SSTables whose format is not storage_format, or with `all` every SSTable, one at a
+/* From now on, new SSTables get this format, 3 or 4, as far as the options allow. Older releases
+ * cannot read it, so call this only once no failed start would take the node back to one. */
+void storage_raise_format(storage *s, unsigned format);
+/* Rewrites the SSTables in a format that it no longer writes, or with `all` every SSTable, one at a
  * time. A nonzero created_s limits this to those created by that time, in seconds since 1970. */
 int co_fn storage_upgrade_until(storage *s, const uuid *table, bool all, int64_t created_s,
                                 err_info *err);

@@ -75,6 +75,31 @@ static int count_row(reading *r, const row *x, bytes value)
     return read_met_tombstones(r, tombstones_of_row(&r->command->counting, x, r->command->now_s));
 }
 
+static void copy_cells(reading *r, row *x)
+{
+    for (uint32_t i = 0; i < x->n_cells; i++) {
+        x->cells[i].path = arena_copy(r->arena, x->cells[i].path);
+        x->cells[i].value = arena_copy(r->arena, x->cells[i].value);
+    }
+}
+
+static bool may_omit_values(const reading *r, bytes value)
+{
+    return value.n >= LARGE_VALUE_BYTES && r->values.valued;
+}
+
+/* Omits the values that a file of format 4 would have omitted, and takes them off *size. So a page
+ * ends at the same row on each replica, wherever that has its rows. */
+static int decode_valued(reading *r, bytes value, row *ret, size_t *size)
+{
+    int result = row_decode(value, r->arena, ret, r->err);
+    if (result < 0)
+        return result;
+    *size -= row_omit_values(ret, &r->values);
+    copy_cells(r, ret);
+    return 0;
+}
+
 int read_take_static(reading *r, partition *p, bytes value)
 {
     if (!r->command->with_static && !r->command->static_only)
@@ -82,7 +107,10 @@ int read_take_static(reading *r, partition *p, bytes value)
     if (read_reserve(r, value.n) < 0)
         return ERR_NEEDS_MEMORY;
     row *x = arena_alloc(r->arena, sizeof *x);
-    int result = row_decode(arena_copy(r->arena, value), r->arena, x, r->err);
+    size_t size = value.n;
+    int result = may_omit_values(r, value)
+                     ? decode_valued(r, value, x, &size)
+                     : row_decode(arena_copy(r->arena, value), r->arena, x, r->err);
     if (result < 0)
         return result;
     x->clustering = BYTES_NULL;
@@ -91,7 +119,7 @@ int read_take_static(reading *r, partition *p, bytes value)
     if (row_is_empty(x))
         return 0;
     p->static_row = x;
-    r->bytes += value.n;
+    r->bytes += size;
     return count_row(r, x, value);
 }
 
@@ -113,10 +141,7 @@ static int decode_columns(reading *r, bytes value, row *ret)
 {
     const read_command *c = r->command;
     int result = row_decode_columns(value, c->columns, c->now_s, r->arena, ret, r->err);
-    for (uint32_t i = 0; i < ret->n_cells; i++) {
-        ret->cells[i].path = arena_copy(r->arena, ret->cells[i].path);
-        ret->cells[i].value = arena_copy(r->arena, ret->cells[i].value);
-    }
+    copy_cells(r, ret);
     return result;
 }
 
@@ -128,7 +153,9 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
     if (r->passing_covered && is_covered(value, d))
         return 0;
     row *x = arena_alloc(r->arena, sizeof *x);
-    int result = r->command->columns && deletion_is_none(d)
+    size_t size = value.n;
+    int result = may_omit_values(r, value) ? decode_valued(r, value, x, &size)
+                 : r->command->columns && deletion_is_none(d)
                      ? decode_columns(r, value, x)
                      : row_decode(arena_copy(r->arena, value), r->arena, x, r->err);
     if (result < 0)
@@ -141,7 +168,7 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
         return 0;
     p->rows = arena_grow(r->arena, p->rows, p->n_rows, sizeof *p->rows);
     p->rows[p->n_rows++] = x;
-    r->bytes += clustering.n + value.n + SCAN_ROW_OVERHEAD_BYTES;
+    r->bytes += clustering.n + size + SCAN_ROW_OVERHEAD_BYTES;
     if (row_is_live(x, r->command->now_s)) {
         r->partition_live++;
         r->result->live_rows++;
@@ -155,6 +182,7 @@ static void begin_scan(reading *r)
 {
     scan_init(&r->scan, r->command->partitioner, r->arena);
     r->scan.weight = read_weight(r);
+    r->scan.values = read_value_filter(r);
     r->scan.reader = (scan_reader){read_demand, r};
     r->scan.spares_caches = !r->command->key.p && caches_is_long_scan(r);
 }
@@ -285,7 +313,9 @@ static int read_by_key(reading *r, bytes key, bytes prefix)
                    r->counters, &own,        r->arena,
                    r->err,      r->deadline, prefix};
     one.skips_unreadable = r->skips_unreadable;
+    one.values = r->values;
     int result = read_unchanged(&one);
+    r->values = one.values;
     if (result < 0)
         return result;
     if (one.result->n_partitions)
@@ -534,6 +564,7 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
     r.version = whole;
     r.counters = table_counters_of(t, rq->env->worker);
     r.command = c;
+    r.values.valued = c->valued;
     r.arena = rq->arena;
     r.err = rq->err;
     r.deadline = rq->is_replica_read ? rq->deadline : NO_DEADLINE;
@@ -552,6 +583,7 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
     }
     if (result == 0) {
         r.result->sstables = r.files;
+        r.result->lacks_values = r.values.has_omitted;
         *ret = r.result;
     }
     TRACE(rq, "Read %u live and %u tombstoned cells from %u memtables and %u sstables",

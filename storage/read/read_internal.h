@@ -24,6 +24,7 @@ typedef struct reading {
     uint32_t resumed_rows;   /* those of it on pages before */
     bool passing_covered;    /* a deletion covered all of the last row */
     bool skips_unreadable;   /* best_effort, after an I/O error: the answer may be old */
+    value_filter values;     /* of the command's `valued` */
     scan scan;               /* of a read that is not of one row; scan_init */
 } reading;
 
@@ -32,6 +33,12 @@ typedef struct reading {
 static inline unsigned read_weight(const reading *r)
 {
     return (r->counters->reads.n + r->counters->scans.n) * 0x9e3779b97f4a7c15 >> 60 ? 0 : 16;
+}
+
+/* The filter for the read's SSTable iterators, or NULL. */
+static inline value_filter *read_value_filter(reading *r)
+{
+    return r->values.valued ? &r->values : NULL;
 }
 
 bytes read_key(reading *r, bytes prefix, int part, bytes rest);

@@ -105,7 +105,9 @@ static int co_fn ranges_open_file(void *arg, scan_source *x)
     int r = ranges_collect(w, x->it, overlap ? UINT32_MAX : FEW, &w->arrived, &all);
     if (r == 0 && !all) {
         w->arrived.n = before;
-        add_source(w)->it = sstable_iter_new_for(x->table, w->r->arena);
+        sstable_iter *it = sstable_iter_new_for(x->table, w->r->arena);
+        sstable_iter_filter_values(it, read_value_filter(w->r));
+        add_source(w)->it = it;
     }
     return r;
 }

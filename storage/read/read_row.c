@@ -254,6 +254,8 @@ static int ask_sstable(single *x, unsigned i, uint8_t parts)
     row_cursors *cursors = r->command->cursors;
     sstable_iter *it =
         cursors ? row_cursors_take(cursors, t, r->arena) : sstable_iter_new_for(t, r->arena);
+    if (!cursors) /* those outlive the read */
+        sstable_iter_filter_values(it, read_value_filter(r));
     if (x->spares_blocks)
         sstable_iter_spare_cache(it);
     sstable_count_reads(t, read_weight(r));
@@ -423,7 +425,7 @@ static int ask_hot_rows_or_sources(single *x)
     x->spares_blocks = hot_rows_have_grown(c);
     int result = ask_sources(x);
     if (result == 0 && x->value.p && deletion_is_none(x->p.deletion) && !x->p.n_ranges &&
-        !x->static_value.p && !r->skips_unreadable)
+        !x->static_value.p && !r->skips_unreadable && !r->values.has_omitted)
         hot_rows_put(c, &hot, x->value);
     return result;
 }

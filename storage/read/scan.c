@@ -20,6 +20,7 @@ void scan_init(scan *s, partitioner p, arena *a)
     s->heap = NULL;
     s->backward = s->valid = s->sequential = s->keeps_blocks = s->spares_caches = false;
     s->is_uncharged = false;
+    s->values = NULL;
     s->weight = 1;
     s->files = 0;
     s->entries = s->bytes = 0;
@@ -197,6 +198,8 @@ static int open_file(scan *s, scan_source *x, err_info *err)
         x->it =
             s->is_uncharged ? sstable_iter_new(x->table) : sstable_iter_new_for(x->table, s->arena);
     }
+    if (r == 0 && s->values)
+        sstable_iter_filter_values(x->it, s->values);
     if (r == 0 && s->keeps_blocks)
         sstable_iter_keep_blocks(x->it);
     if (r == 0 && s->spares_caches)

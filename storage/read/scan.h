@@ -68,6 +68,7 @@ typedef struct scan {
     bool keeps_blocks;       /* sstable_iter_keep_blocks; likewise */
     bool spares_caches;      /* sstable_iter_mark_scan; likewise */
     bool is_uncharged;       /* no account pays for its blocks, or can refuse them; likewise */
+    value_filter *values;    /* sstable_iter_filter_values, or NULL; likewise */
     unsigned weight;         /* how many reads of each SSTable it counts as; 1 at first */
     unsigned files;          /* SSTables that were asked */
     uint64_t entries, bytes; /* that it has taken from its sources */

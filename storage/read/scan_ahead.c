@@ -60,12 +60,20 @@ static bool is_in_prelude(const scan *s)
     return s->partition.p && !s->rows.from.p;
 }
 
+/* The expected entries are read ahead by their average size, which would include large values. */
+static bool skips_values(const scan *s, const scan_source *x)
+{
+    return s->values && sstable_format(x->table) == SSTABLE_FORMAT_4;
+}
+
 /* The files that the merge has opened together share the demand. */
 static sstable_slice slice_of(const scan *s, const scan_source *x)
 {
     if (is_in_prelude(s))
         return (sstable_slice){0};
     bytes end = s->backward ? s->rows.from : s->partition.p ? s->rows.to : s->end;
+    if (skips_values(s, x))
+        return (sstable_slice){end};
     return (sstable_slice){end, entries_for(s->reader.demand(s->reader.arg), x) / s->n_sharing};
 }
 
@@ -108,7 +116,7 @@ static void co_fn start_blocks(const scan *s, const scan_source *x)
     if (needs_two_blocks(s, x))
         sstable_start_blocks(x->table, s->partition, false, NULL);
     sstable_slice slice = slice_of(s, x);
-    if (x->expected)
+    if (x->expected && !skips_values(s, x))
         slice.entries = x->expected;
     slice.is_scan = s->spares_caches;
     sstable_start_blocks(x->table, first_key_of(s, x), s->backward, &slice);

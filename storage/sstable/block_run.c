@@ -28,7 +28,7 @@ int block_run_take(block_run *run, stored_block *ret, err_info *err)
 {
     reader index = reader_of(run->index), data = reader_of(run->data);
     bytes separator = rd_vbytes(&index);
-    uint64_t length = rd_vint(&index);
+    const uint64_t marked = rd_vint(&index), length = marked & ~(uint64_t)RECORD_IS_VALUE;
     bytes stored = rd_take(&data, rd_vint(&index));
     uint32_t check = rd_be32(&data);
     if (index.bad || data.bad || !stored.n || stored.n > length || length > BLOCK_BYTES_MAX ||
@@ -41,7 +41,7 @@ int block_run_take(block_run *run, stored_block *ret, err_info *err)
     run->offset += stored.n + CHUNK_CHECK;
     run->index = rd_take(&index, rd_left(&index));
     run->data = rd_take(&data, rd_left(&data));
-    *ret = (stored_block){separator, stored, (uint32_t)length};
+    *ret = (stored_block){separator, stored, (uint32_t)length, marked != length};
     return 0;
 }
 
@@ -53,11 +53,15 @@ static int find_numbers(table_cursor *c, key_range k, inner_blocks *b, err_info 
     int r = table_cursor_seek(c, k.from, err);
     if (r < 0 || !c->valid)
         return r;
-    uint32_t first = c->number;
+    uint32_t first = c->number, values = 0;
+    if (c->has_value_blocks)
+        r = paged_count_values(table_value_index(c->table), &c->page, first, &values, err);
+    if (r < 0)
+        return r;
     r = k.to.p ? table_cursor_seek_before(c, k.to, err)
                : table_cursor_last(c, table_blocks(c->table) - 1, err);
     if (r == 0 && c->valid && c->number > first) {
-        b->next = first + 1;
+        b->next = first + 1 + values;
         b->end = c->number;
     }
     return r;
@@ -146,7 +150,7 @@ static int plan_run(run_reader *q, size_t max_bytes)
             q->run.filter = buf_view(&q->filter);
         }
         buf_vbytes(&q->index, f.separator);
-        buf_vint(&q->index, f.place.length);
+        buf_vint(&q->index, f.place.length | (f.place.is_value ? RECORD_IS_VALUE : 0));
         buf_vint(&q->index, f.place.stored_bytes - CHUNK_CHECK);
         q->run.data.n += f.place.stored_bytes;
         q->run.content_bytes += f.content_bytes;

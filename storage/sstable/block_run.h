@@ -22,6 +22,7 @@ typedef struct stored_block {
     bytes separator;
     bytes stored;    /* without the checksum */
     uint32_t length; /* before compression */
+    bool is_value;   /* value_blocks.h */
 } stored_block;
 
 /* Sets r->bad if the bytes are malformed. The run points into them. */
@@ -43,5 +44,5 @@ int inner_blocks_find(inner_blocks *b, sstable *t, key_range k, err_info *err);
 /* Appends the next run. It ends with its section, or with the block that reaches max_bytes. */
 int inner_blocks_read(inner_blocks *b, sstable *t, size_t max_bytes, buf *out, err_info *err);
 void inner_blocks_done(inner_blocks *b);
-/* Appends the packed dictionary of a file of format 3, if it has one. */
+/* Appends the packed dictionary of a file of format 3 or 4, if it has one. */
 int inner_blocks_read_dictionary(sstable *t, buf *out, err_info *err);

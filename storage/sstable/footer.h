@@ -16,7 +16,8 @@ typedef struct byte_source {
 } byte_source;
 
 /* Format 1 is a LevelDB table: a plain one, which has no such footer, or one in chunks. */
-enum { FORMAT_PLAIN = 0, FORMAT_CHUNKS = 1, FORMAT_PAGED = 2, FORMAT_NEWEST = 3 };
+enum { FORMAT_PLAIN = 0, FORMAT_CHUNKS = 1, FORMAT_PAGED = 2, FORMAT_DENSE = 3 };
+enum { FORMAT_VALUE_BLOCKS = 4, FORMAT_NEWEST = FORMAT_VALUE_BLOCKS };
 enum { FOOTER_BYTES = 40 };
 
 typedef struct file_footer {

@@ -125,6 +125,7 @@ static void put_record(paged_builder *b, bytes separator, uint32_t length)
     buf_be32(&b->section.records, (uint32_t)b->section.separators.n);
     buf_be32(&b->section.records, (uint32_t)(b->offset - b->section.offset));
     buf_be32(&b->section.records, length);
+    b->has_value_blocks |= (length & RECORD_IS_VALUE) != 0;
 }
 
 static void write_block(paged_builder *b, const block_draft *d, bytes content)
@@ -135,11 +136,12 @@ static void write_block(paged_builder *b, const block_draft *d, bytes content)
     else
         block_encode(&b->encoder, content, b->out);
     put_check(b, from);
-    put_record(b, buf_view(&d->separator), (uint32_t)content.n);
+    put_record(b, buf_view(&d->separator),
+               (uint32_t)content.n | (d->is_value ? RECORD_IS_VALUE : 0));
     for (size_t i = 0; i < d->hashes.n; i++)
         vec_push(&b->section.hashes, d->hashes.p[i]);
     b->section.content_bytes += d->content_bytes;
-    if (is_section_full(b))
+    if (!d->precedes_value && is_section_full(b))
         end_section(b);
 }
 
@@ -196,6 +198,7 @@ static void end_block(paged_builder *b)
     else
         write_block(b, &b->draft, content);
     b->draft.hashes.n = b->draft.content_bytes = b->items = 0;
+    b->draft.is_value = b->draft.precedes_value = false;
 }
 
 /* The separator is the shortest possible. If the block begins a partition, the separator is
@@ -227,7 +230,8 @@ void paged_builder_begin_copy(paged_builder *b, bytes filter)
 
 bool paged_builder_copy_block(paged_builder *b, bytes separator, bytes stored, uint32_t length)
 {
-    if (b->offset - b->section.offset >= SECTION_BYTES_MAX ||
+    const uint64_t most = SECTION_BYTES_MAX + (length & RECORD_IS_VALUE ? BLOCK_BYTES_MAX : 0);
+    if (b->offset - b->section.offset >= most ||
         b->section.records.n + b->section.separators.n >= COPIED_PAGE_BYTES_MAX)
         return false;
     put_checked(b, stored);
@@ -279,7 +283,7 @@ void paged_builder_note_prelude(paged_builder *b, bytes key)
     vec_push(&b->draft.hashes, prelude_second_hash(hash));
 }
 
-void paged_builder_add(paged_builder *b, bytes key, size_t partition_size, bytes value)
+static inline void put_entry(paged_builder *b, bytes key, size_t partition_size, bytes value)
 {
     const size_t shared = bytes_common(buf_view(&b->last), key);
     if (b->block.entries.n == 0)
@@ -291,9 +295,33 @@ void paged_builder_add(paged_builder *b, bytes key, size_t partition_size, bytes
     block_builder_add(&b->block, buf_view(&b->last), shared, key, value);
     b->last.n = shared;
     buf_bytes(&b->last, bytes_from(key, shared));
+}
+
+void paged_builder_add(paged_builder *b, bytes key, size_t partition_size, bytes value)
+{
+    put_entry(b, key, partition_size, value);
     if (block_builder_size(&b->block) >= b->layout.block_bytes ||
         (b->layout.block_items && b->items >= b->layout.block_items))
         end_block(b);
+}
+
+void paged_builder_add_split(paged_builder *b, bytes key, size_t partition_size, bytes stub,
+                             const bytes *values, size_t n)
+{
+    buf separator = {0};
+    put_entry(b, key, partition_size, stub);
+    buf_bytes(&separator, buf_view(&b->draft.separator));
+    for (size_t i = 0; i < n; i++) {
+        b->draft.precedes_value = true;
+        end_block(b);
+        b->draft.is_value = true;
+        b->draft.content_bytes = values[i].n;
+        b->draft.separator.n = 0;
+        buf_bytes(&b->draft.separator, buf_view(&separator));
+        block_builder_add(&b->block, BYTES_EMPTY, 0, BYTES_EMPTY, values[i]);
+    }
+    end_block(b);
+    buf_done(&separator);
 }
 
 void paged_builder_finish(paged_builder *b, bytes statistics, bytes columns)
@@ -309,7 +337,9 @@ void paged_builder_finish(paged_builder *b, bytes statistics, bytes columns)
     buf_bytes(&summary, buf_view(&b->summary));
     buf_vbytes(&summary, columns);
     buf_vbytes(&summary, statistics);
-    file_footer f = {.format = has_format_2(b) ? FORMAT_PAGED : FORMAT_NEWEST,
+    file_footer f = {.format = has_format_2(b)       ? FORMAT_PAGED
+                               : b->has_value_blocks ? FORMAT_VALUE_BLOCKS
+                                                     : FORMAT_DENSE,
                      .kind = (uint8_t)b->encoder.compressor.params.kind,
                      .n = b->sections,
                      .size = b->content_bytes,

@@ -1,4 +1,4 @@
-/* paged_builder.h: encodes sorted entries as an SSTable of format 2 or 3. See paged_format.h.
+/* paged_builder.h: encodes sorted entries as an SSTable of format 2 to 4. See paged_format.h.
  *
  * It holds one block, one page and the summary, which is about 1/20,000 of the file. For format 3
  * it also holds up to 1 MiB of filters, and up to 4 MiB of the first blocks until it has chosen
@@ -15,7 +15,7 @@ typedef struct table_layout {
     compression_params compression;
     size_t block_bytes, page_bytes; /* a block or page ends when it reaches this size */
     unsigned filter_bits;           /* for each key of the filter; 0: no filter */
-    unsigned format;                /* FORMAT_PAGED; or else the newest is written */
+    unsigned format;                /* FORMAT_PAGED; or else 3, and 4 if there are value blocks */
     /* A block also ends at this number of entries plus partitions; 0: it does not. */
     unsigned block_items;
     pause_hook pause;
@@ -29,6 +29,8 @@ typedef struct block_draft {
     buf separator;
     vec(uint32_t) hashes;   /* for the filter */
     uint64_t content_bytes; /* of its keys and values */
+    bool is_value;
+    bool precedes_value; /* so it must not end its section */
 } block_draft;
 
 typedef struct paged_builder {
@@ -36,7 +38,7 @@ typedef struct paged_builder {
     block_encoder encoder;
     buf *out;        /* the file is appended to it; the caller takes from it in pauses too */
     uint64_t offset; /* where `out` ends in the file */
-    bool has_blocks;
+    bool has_blocks, has_value_blocks;
     buf last; /* the previous key, or the separator of a copied block */
     block_builder block;
     block_draft draft;
@@ -63,6 +65,9 @@ void paged_builder_done(paged_builder *b);
 /* Keys must ascend. partition_size is the size of the key's partition prefix if the key begins a
  * partition, and 0 otherwise. */
 void paged_builder_add(paged_builder *b, bytes key, size_t partition_size, bytes value);
+/* The same for the stub of a row, and its n > 0 large values (value_blocks.h). */
+void paged_builder_add_split(paged_builder *b, bytes key, size_t partition_size, bytes stub,
+                             const bytes *values, size_t n);
 /* Before adding a partition deletion or a static row: puts its key into the filter too. */
 void paged_builder_note_prelude(paged_builder *b, bytes key);
 /* Chooses the encoding by the blocks that are held, and writes them. */
@@ -73,7 +78,8 @@ void paged_builder_release(paged_builder *b);
 bool paged_builder_adopt(paged_builder *b, compression_kind kind, bytes dictionary);
 /* Ends the current section, and begins one of blocks from that file. The filter must be theirs. */
 void paged_builder_begin_copy(paged_builder *b, bytes filter);
-/* Separators must ascend. Returns false if the section would become too large. */
+/* Separators must ascend. `length` is as in the block's record. Returns false if the section would
+ * become too large. */
 bool paged_builder_copy_block(paged_builder *b, bytes separator, bytes stored, uint32_t length);
 /* Call this before adding the next entry. last_key is the last key of the last copied block. */
 void paged_builder_end_copy(paged_builder *b, bytes last_key);

@@ -1,4 +1,4 @@
-/* paged_format.h: SSTable formats 2 and 3, which paged_builder.h writes (docs/internals/formats.md,
+/* paged_format.h: SSTable formats 2 to 4, which paged_builder.h writes (docs/internals/formats.md,
  * "SSTable").
  *
  *   file      sections | the last filters | dictionary | summary | footer
@@ -8,6 +8,7 @@
  *
  * Format 2 has no dictionary, and each section's filter is the first part of its page.
  * A block's separator is greater than all keys before the block, and not greater than its first.
+ * A value block of format 4 (value_blocks.h) repeats the separator of the block before it.
  */
 #pragma once
 #include "base/buf.h"
@@ -20,6 +21,7 @@ enum {
     RECORD_LENGTH = 12,       /* of the block before compression */
     RECORD_BYTES = 16,
 };
+#define RECORD_IS_VALUE (UINT32_C(1) << 31) /* a bit of the length: it is a value block */
 /* Format 1 has the first limit, too. A block may have 64 MiB before its last entry. */
 enum { ENTRY_BYTES_MAX = 1 << 30, BLOCK_BYTES_MAX = ENTRY_BYTES_MAX + (65 << 20) };
 

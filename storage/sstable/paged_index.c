@@ -221,16 +221,36 @@ static uint32_t record_begin(const uint8_t *records, uint32_t i, unsigned field)
     return i ? record_field(records, i - 1, field) : 0;
 }
 
+static uint32_t record_length(const uint8_t *records, uint32_t i)
+{
+    return record_field(records, i, RECORD_LENGTH) & ~RECORD_IS_VALUE;
+}
+
+static bool record_is_value(const uint8_t *records, uint32_t i)
+{
+    return record_field(records, i, RECORD_LENGTH) & RECORD_IS_VALUE;
+}
+
+/* From a value block back to that of its row. A page does not begin with a value block. */
+static uint32_t record_of_row(const uint8_t *records, uint32_t i)
+{
+    while (record_is_value(records, i))
+        i--;
+    return i;
+}
+
 /* Do its separators fill the page, and its blocks the section? */
-static bool is_well_formed(const section *s, const page *p)
+static bool is_well_formed(const paged_index *x, const section *s, const page *p)
 {
     uint64_t separators = 0, blocks = 0, n = blocks_of(s);
     for (uint32_t i = 0; i < n; i++) {
         uint32_t separator_end = record_field(p->bytes, i, RECORD_SEPARATOR_END);
         uint32_t block_end = record_field(p->bytes, i, RECORD_BLOCK_END);
-        uint32_t length = record_field(p->bytes, i, RECORD_LENGTH);
+        uint32_t length = record_length(p->bytes, i);
         uint64_t stored = block_end - blocks - CHUNK_CHECK;
         if (separator_end < separators || stored > length || length > BLOCK_BYTES_MAX)
+            return false;
+        if (record_is_value(p->bytes, i) && (i == 0 || x->facts.format < FORMAT_VALUE_BLOCKS))
             return false;
         separators = separator_end;
         blocks = block_end;
@@ -271,7 +291,7 @@ static int co_fn fetch_page(const paged_index *x, page_hold *h, err_info *err)
     int r = paged_read_part(x, &part, x->from.cache, &p, err);
     if (r < 0)
         return r;
-    if (!is_well_formed(s, p)) {
+    if (!is_well_formed(x, s, p)) {
         page_release(p);
         return err_set(err, ERR_CORRUPT, "the index page at offset %" PRIu64 " is malformed",
                        part.offset);
@@ -351,7 +371,7 @@ int paged_find_block(const paged_index *x, page_hold *h, bytes key, uint32_t *re
         bool by = head == wanted ? block_begins_by(records, n, middle, key) : head < wanted;
         low = by ? middle : low;
     }
-    *ret_block += low;
+    *ret_block += record_of_row(records, low);
     return 0;
 }
 
@@ -372,13 +392,14 @@ int paged_find_share(const paged_index *x, page_hold *h, double share, uint32_t 
     const uint8_t *records = h->page->bytes;
     double length = 0;
     for (uint32_t k = 0; k < blocks_of(s); k++)
-        length += record_field(records, k, RECORD_LENGTH);
+        length += record_length(records, k);
     double left = length * (at - (double)s->content_offset) /
                   (double)(s[1].content_offset - s->content_offset + 1);
     for (uint32_t k = 0; k + 1 < blocks_of(s) && left >= 0; k++) {
-        left -= record_field(records, k, RECORD_LENGTH);
+        left -= record_length(records, k);
         *ret_block += left >= 0;
     }
+    *ret_block = s->first_block + record_of_row(records, *ret_block - s->first_block);
     return 0;
 }
 
@@ -392,8 +413,28 @@ int paged_place(const paged_index *x, page_hold *h, uint32_t block, block_place 
         return r;
     const uint8_t *records = h->page->bytes;
     uint32_t i = block - s->first_block, from = record_begin(records, i, RECORD_BLOCK_END);
-    *ret = (block_place){block, s->offset + from, record_field(records, i, RECORD_BLOCK_END) - from,
-                         record_field(records, i, RECORD_LENGTH), h->is_scan};
+    *ret = (block_place){block,
+                         s->offset + from,
+                         record_field(records, i, RECORD_BLOCK_END) - from,
+                         record_length(records, i),
+                         h->is_scan,
+                         record_is_value(records, i)};
+    return 0;
+}
+
+int paged_count_values(const paged_index *x, page_hold *h, uint32_t block, uint32_t *ret,
+                       err_info *err)
+{
+    block_place at;
+    int r = paged_place(x, h, block, &at, err);
+    if (r < 0)
+        return r;
+    const section *s = &x->sections[h->section];
+    const uint32_t first = block - s->first_block + 1;
+    uint32_t end = first;
+    while (end < blocks_of(s) && record_is_value(h->page->bytes, end))
+        end++;
+    *ret = end - first;
     return 0;
 }
 

@@ -1,4 +1,4 @@
-/* paged_index.h: finds partitions and blocks in an SSTable of format 2 or 3 (paged_format.h).
+/* paged_index.h: finds partitions and blocks in an SSTable of format 2 to 4 (paged_format.h).
  *
  * The summary stays in memory, and so do the filters once they are loaded, while the page cache has
  * room for them. Pages and the dictionary are read when they are needed, through that cache.
@@ -32,6 +32,7 @@ typedef struct block_place {
     size_t stored_bytes; /* with the checksum */
     size_t length;       /* before compression */
     bool is_scan;        /* of the hold that found it */
+    bool is_value;       /* value_blocks.h */
 } block_place;
 
 /* What a copy of a block needs. The bytes are valid while its page is held. */
@@ -83,7 +84,8 @@ int co_fn paged_copy_dictionary(const paged_index *x, buf *out, err_info *err);
 /* Whether the last attempt to read it failed so. Then hardly any block can be decoded. */
 bool paged_has_corrupt_dictionary(const paged_index *x);
 
-/* These two also set *ret_block on an error, to the first block of the page that failed. */
+/* These two also set *ret_block on an error, to the first block of the page that failed. They find
+ * no value block. */
 /* Finds the last block whose separator is not greater than the key. If the file has no blocks, the
  * result is 0, the number of blocks. */
 int co_fn paged_find_block(const paged_index *x, page_hold *h, bytes key, uint32_t *ret_block,
@@ -94,6 +96,9 @@ int co_fn paged_find_share(const paged_index *x, page_hold *h, double share, uin
 
 int co_fn paged_place(const paged_index *x, page_hold *h, uint32_t block, block_place *ret,
                       err_info *err);
+/* Counts the value blocks that follow a block. */
+int co_fn paged_count_values(const paged_index *x, page_hold *h, uint32_t block, uint32_t *ret,
+                             err_info *err);
 int co_fn paged_describe(const paged_index *x, page_hold *h, uint32_t block, block_facts *ret,
                          err_info *err);
 /* Where a section lies in the file: its blocks, and then its page. */

@@ -293,7 +293,8 @@ static bool keeps_block(const read_ahead *a, bool cursor_keeps)
     return cache && !lru_cache_is_full(cache);
 }
 
-int read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, err_info *err)
+int read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, block **ret,
+                     err_info *err)
 {
     read_ahead *a = c->ahead;
     const extent b = locate(a, at);
@@ -302,7 +303,7 @@ int read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, err_in
     const byte_source buffer = {read_buffered, a};
     const block_read q = {at, keeps_block(a, c->keep), a->buffered ? &buffer : NULL};
     add_to_run(a, b);
-    return table_read_block(c->table, &q, &c->block, err);
+    return table_read_block(c->table, &q, ret, err);
 }
 
 void read_ahead_end(read_ahead *a)

@@ -52,9 +52,10 @@ typedef struct read_ahead {
     size_t buffered, capacity;
 } read_ahead;
 
-/* Reads c->block through c->ahead. `hop` is the number of blocks that the cursor has moved by; 0:
+/* Reads a block through c->ahead. `hop` is the number of blocks that the cursor has moved by; 0:
  * it had no block. */
-int co_fn read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, err_info *err);
+int co_fn read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, block **ret,
+                           err_info *err);
 /* See sstable_iter_start_blocks. */
 void co_fn read_ahead_start_blocks(const read_ahead *a, const uint32_t *numbers, unsigned n);
 void read_ahead_end(read_ahead *a);

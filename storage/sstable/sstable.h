@@ -1,8 +1,9 @@
 /* sstable.h: one immutable file of sorted entries (docs/internals/formats.md, "SSTable").
  *
- * In formats 2 and 3, a small summary stays in memory, and the bloom filter if it fits
+ * From format 2 on, a small summary stays in memory, and the bloom filter if it fits
  * (sstable_filter.h); the block index is paged. Format 3 has denser blocks (block_codec.h). Format
- * 1 is no longer written. It is a LevelDB table whose filter and index are read whole.
+ * 4 adds blocks for large values (value_blocks.h), and only a file that has some gets it. Format 1
+ * is no longer written. It is a LevelDB table whose filter and index are read whole.
  *
  * Owner:   refcounted; one marked obsolete (it is unnamed) is unlinked with the last reference.
  * Thread:  any; an iterator belongs to one thread, and the table outlives it.
@@ -11,14 +12,15 @@
  */
 #pragma once
 #include "base/cache/lru_cache.h"
+#include "model/row/large_values.h"
 #include "model/schema/options/table_params.h"
 #include "runtime/env.h"
 #include "storage/sstable/block_density.h"
 #include "storage/sstable/page_cache.h"
 #include "storage/sstable/sstable_stats.h"
 
-enum { SSTABLE_FORMAT_1 = 1, SSTABLE_FORMAT_2, SSTABLE_FORMAT_3 };
-enum { SSTABLE_FORMAT_NEWEST = SSTABLE_FORMAT_3 };
+enum { SSTABLE_FORMAT_1 = 1, SSTABLE_FORMAT_2, SSTABLE_FORMAT_3, SSTABLE_FORMAT_4 };
+enum { SSTABLE_FORMAT_NEWEST = SSTABLE_FORMAT_4 };
 
 /* ---- writing: on a plain stack of any thread ---- */
 typedef struct sstable_writer sstable_writer;
@@ -28,10 +30,11 @@ typedef struct sstable_write_options {
     partition_watch watch;
     const char *name;  /* that the watcher is told; outlives the writer */
     bytes columns;     /* model/schema/column_types.h; copied. Empty: unknown */
-    uint8_t format;    /* 2 or 3; 0: the newest */
+    uint8_t format;    /* the newest that it may get, from 2 on; 0: the newest */
     bool is_derived;   /* its values are not rows, so its statistics only count its entries */
     size_t held_bytes; /* the most memory for choosing the compression; 0: the default */
     block_density density;
+    size_t large_value_bytes; /* the least that gets a block; 0: LARGE_VALUE_BYTES */
 } sstable_write_options;
 /* Makes the file; it must not exist. */
 int sstable_writer_open(env *e, const char *path, const sstable_write_options *o,
@@ -244,6 +247,9 @@ sstable_iter *sstable_iter_new_for(sstable *t, const arena *a);
 void sstable_iter_keep_blocks(sstable_iter *it);
 /* Before the first seek: its blocks seldom go into the cache, because the caller caches the row. */
 void sstable_iter_spare_cache(sstable_iter *it);
+/* Before the first seek: it reads only the value blocks that the filter needs, so its rows may lack
+ * values (model/row/large_values.h). The filter outlives the iterator. */
+void sstable_iter_filter_values(sstable_iter *it, value_filter *f);
 /* Before a seek: the iterator reads the expected entries at once, and reads ahead no further than
  * the end. This holds until the next call, and slice->end must stay valid as long. It only stores
  * the two values. */

@@ -58,6 +58,7 @@ static sstable_damage co_fn damage_around(const sstable_content *content, uint32
     d.after = key_at(&c, r, a);
     while ((r = table_cursor_first(&c, behind, NULL)) == ERR_CORRUPT)
         behind++;
+    behind = c.number; /* after any value blocks */
     d.before = key_at(&c, r, a);
     d.from = table_locate_block(content->table, first);
     d.to = table_locate_block(content->table, behind);

@@ -2,6 +2,7 @@
 #include "base/must.h"
 #include "storage/sstable/read_ahead.h"
 #include "storage/sstable/sstable_internal.h"
+#include "storage/sstable/value_blocks.h"
 
 enum { READS_PER_FILL = 8, SPARING_READS_PER_FILL = 32 };
 
@@ -11,6 +12,7 @@ struct sstable_iter {
     sstable_content *uncached;      /* the content of a sequential iterator; or NULL */
     table_cursor cursor;
     read_ahead ahead; /* also has the direction and the account */
+    joined_row joined;
     bool spares_cache;
     bytes key; /* null: the cursor does not stand on data */
 };
@@ -51,6 +53,11 @@ void sstable_iter_spare_cache(sstable_iter *it)
     it->spares_cache = true;
 }
 
+void sstable_iter_filter_values(sstable_iter *it, value_filter *f)
+{
+    it->joined.filter = f;
+}
+
 void sstable_iter_expect(sstable_iter *it, const sstable_slice *slice)
 {
     it->ahead.end_key = slice->end;
@@ -89,6 +96,8 @@ sstable_iter *sstable_iter_free(sstable_iter *it)
 {
     if (!it)
         return NULL;
+    if (it->cursor.has_value_blocks)
+        joined_row_release(&it->joined, &it->cursor);
     table_cursor_done(&it->cursor);
     read_ahead_done(&it->ahead);
     if (it->uncached) {
@@ -116,6 +125,14 @@ void sstable_iter_mark_scan(sstable_iter *it, size_t buffer_max)
     it->cursor.page.is_scan = true;
     it->cursor.keep &= it->table->cache && !lru_cache_is_full(it->table->cache);
     it->ahead.buffer_max = buffer_max;
+}
+
+/* Completes the row at which a move of the cursor has ended with this result. */
+static inline int iter_join(sstable_iter *it, int result, err_info *why)
+{
+    return it->cursor.has_value_blocks && result == 0
+               ? joined_row_load(&it->joined, &it->cursor, why)
+               : result;
 }
 
 /* After each step; why: what its result is about. */
@@ -146,7 +163,7 @@ int sstable_iter_seek(sstable_iter *it, bytes key, bool backward, err_info *err)
     else
         r = table_cursor_last(c, blocks - 1, &why);
     buf_done(&room);
-    return iter_settle(it, r, &why, err);
+    return iter_settle(it, iter_join(it, r, &why), &why, err);
 }
 
 int sstable_iter_seek_share(sstable_iter *it, double share, err_info *err)
@@ -156,7 +173,8 @@ int sstable_iter_seek_share(sstable_iter *it, double share, err_info *err)
         return r;
     err_info why;
     it->ahead.backward = false;
-    return iter_settle(it, table_cursor_seek_share(&it->cursor, share, &why), &why, err);
+    r = table_cursor_seek_share(&it->cursor, share, &why);
+    return iter_settle(it, iter_join(it, r, &why), &why, err);
 }
 
 uint64_t sstable_iter_place(const sstable_iter *it)
@@ -172,7 +190,7 @@ int sstable_iter_seek_place(sstable_iter *it, uint64_t place, err_info *err)
     err_info why;
     it->ahead.backward = false;
     r = table_cursor_seek_offset(&it->cursor, (uint32_t)(place >> 32), (uint32_t)place, &why);
-    r = iter_settle(it, r, &why, err);
+    r = iter_settle(it, iter_join(it, r, &why), &why, err);
     if (r == 0 && (!it->key.p || sstable_iter_place(it) != place))
         return err_set(err, ERR_NOT_FOUND, "%s has no row at a place that its index names",
                        it->table->path);
@@ -205,17 +223,16 @@ int sstable_iter_next(sstable_iter *it, err_info *err)
     err_info why;
     int r = it->ahead.backward ? table_cursor_prev(&it->cursor, &why)
                                : table_cursor_next(&it->cursor, &why);
-    return iter_settle(it, r, &why, err);
+    return iter_settle(it, iter_join(it, r, &why), &why, err);
 }
 
 int sstable_iter_skip(sstable_iter *it, err_info *err)
 {
     must(!it->ahead.backward && it->content);
     err_info why;
-    uint32_t behind = it->cursor.number;
     int r;
     do
-        r = table_cursor_first(&it->cursor, ++behind, &why);
+        r = iter_join(it, table_cursor_first(&it->cursor, it->cursor.number + 1, &why), &why);
     while (r == ERR_CORRUPT);
     return iter_settle(it, r, &why, err);
 }

@@ -11,6 +11,7 @@
 #include "storage/sstable/paged_builder.h"
 #include "storage/sstable/paged_format.h"
 #include "storage/sstable/sstable.h"
+#include "storage/sstable/value_blocks.h"
 
 enum {
     OUTPUT_BUFFER = 256 << 10,
@@ -18,7 +19,8 @@ enum {
     BLOCK_BYTES_MOST = 64 << 20,
     BYTES_PER_ITEM = 32,
     PAGE_BYTES = 8192,
-    GIVE_WAY_BYTES = 16 << 10
+    GIVE_WAY_BYTES = 16 << 10,
+    SURPRISE_VALUE_BYTES = 4
 };
 
 struct sstable_writer {
@@ -32,9 +34,11 @@ struct sstable_writer {
     err_info why;
     stats_builder stats;
     buf columns;
-    bool has_copies;       /* of another file's blocks */
-    uint64_t copied_bytes; /* of their keys and values */
-    bool ends_copied;      /* no entry has followed the last copied block */
+    bool has_copies;          /* of another file's blocks */
+    uint64_t copied_bytes;    /* of their keys and values */
+    bool ends_copied;         /* no entry has followed the last copied block */
+    size_t large_value_bytes; /* SIZE_MAX: the file gets no value blocks */
+    split_row split;
     paged_builder paged;
 };
 
@@ -104,6 +108,15 @@ static table_layout layout_of(sstable_writer *w, const sstable_write_options *o)
     return layout;
 }
 
+static size_t large_value_bytes_of(const sstable_write_options *o)
+{
+    if (o->is_derived || (o->format && o->format < SSTABLE_FORMAT_4))
+        return SIZE_MAX;
+    if (SURPRISE("an SSTable has value blocks for small values"))
+        return SURPRISE_VALUE_BYTES;
+    return o->large_value_bytes ? o->large_value_bytes : LARGE_VALUE_BYTES;
+}
+
 int sstable_writer_open(env *e, const char *path, const sstable_write_options *o,
                         sstable_writer **ret, err_info *err)
 {
@@ -116,6 +129,7 @@ int sstable_writer_open(env *e, const char *path, const sstable_write_options *o
     table_layout layout = layout_of(w, o);
     w->env = e;
     w->file = f;
+    w->large_value_bytes = large_value_bytes_of(o);
     paged_builder_init(&w->paged, &layout, &w->output);
     stats_builder_init(&w->stats, env_now_us(e) / 1000000);
     w->stats.is_derived = o->is_derived;
@@ -152,6 +166,16 @@ static bool is_prelude(const sstable_entry *e)
                                                  e->key.p[e->partition_size] == PART_STATIC);
 }
 
+/* Sets w->split if the entry is a row with large values. */
+static bool splits_entry(sstable_writer *w, const sstable_entry *e)
+{
+    if (e->value.n < w->large_value_bytes)
+        return false;
+    const uint8_t part = e->key.p[e->partition_size];
+    return (part == PART_ROW || part == PART_STATIC) &&
+           split_row_set(&w->split, e->value, w->large_value_bytes);
+}
+
 int sstable_writer_add(sstable_writer *w, const sstable_entry *e, err_info *err)
 {
     must(w->file);
@@ -166,7 +190,12 @@ int sstable_writer_add(sstable_writer *w, const sstable_entry *e, err_info *err)
         return r;
     if (is_prelude(e))
         paged_builder_note_prelude(&w->paged, e->key);
-    paged_builder_add(&w->paged, e->key, first ? e->partition_size : 0, e->value);
+    const size_t partition_size = first ? e->partition_size : 0;
+    if (splits_entry(w, e))
+        paged_builder_add_split(&w->paged, e->key, partition_size, buf_view(&w->split.stub),
+                                w->split.values.p, w->split.values.n);
+    else
+        paged_builder_add(&w->paged, e->key, partition_size, e->value);
     w->ends_copied = false;
     return advance(w, size, err);
 }
@@ -185,15 +214,19 @@ int sstable_writer_adopt(sstable_writer *w, compression_kind kind, bytes diction
                : err_set(err, ERR_CORRUPT, "the compressor or its dictionary is malformed");
 }
 
-static int copy_block(paged_builder *b, block_run *run, err_info *err)
+static int copy_block(sstable_writer *w, block_run *run, err_info *err)
 {
+    paged_builder *b = &w->paged;
     stored_block x;
     int r = block_run_take(run, &x, err);
     if (r < 0)
         return r;
-    if (bytes_cmp(x.separator, buf_view(&b->last)) <= 0)
+    const int order = bytes_cmp(x.separator, buf_view(&b->last));
+    const bool may_be_value = w->large_value_bytes != SIZE_MAX && b->section.records.n > 0;
+    if (x.is_value ? !may_be_value || order != 0 : order <= 0)
         return out_of_order(err);
-    return paged_builder_copy_block(b, x.separator, x.stored, x.length)
+    return paged_builder_copy_block(b, x.separator, x.stored,
+                                    x.length | (x.is_value ? RECORD_IS_VALUE : 0))
                ? 0
                : err_set(err, ERR_CORRUPT, "a section is too large");
 }
@@ -210,7 +243,7 @@ int sstable_writer_copy(sstable_writer *w, const block_run *run, err_info *err)
     w->paged.section.content_bytes += run->content_bytes;
     int r = 0;
     for (block_run rest = *run; r == 0 && rest.index.n;)
-        r = copy_block(&w->paged, &rest, err);
+        r = copy_block(w, &rest, err);
     return r < 0 ? r : advance(w, run->data.n, err);
 }
 
@@ -278,6 +311,7 @@ sstable_writer *sstable_writer_free(sstable_writer *w)
     file_close(w->file);
     buf_done(&w->output);
     buf_done(&w->columns);
+    split_row_done(&w->split);
     stats_builder_done(&w->stats);
     free(w);
     return NULL;

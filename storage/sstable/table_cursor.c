@@ -9,8 +9,11 @@ enum { PASSED_MAX = 64 << 10, PREFETCH_MAX = 2 << 10 };
 
 void table_cursor_init(table_cursor *c, const table_reader *t, bool keep)
 {
-    *c = (table_cursor){
-        .table = t, .keep = keep, .number = table_blocks(t), .paged = table_is_paged(t)};
+    *c = (table_cursor){.table = t,
+                        .keep = keep,
+                        .number = table_blocks(t),
+                        .paged = table_is_paged(t),
+                        .has_value_blocks = table_value_index(t) != NULL};
 }
 
 void table_cursor_done(table_cursor *c)
@@ -221,7 +224,7 @@ static int read_block(table_cursor *c, uint32_t number, int64_t hop, err_info *e
     if (r == 0 && c->account)
         r = charge(c, at.length > ACCOUNT_ALLOWANCE ? 2 * at.length : at.length, err);
     if (r == 0 && c->ahead)
-        r = read_ahead_block(c, &at, hop, err);
+        r = read_ahead_block(c, &at, hop, &c->block, err);
     else if (r == 0)
         r = table_read_block(c->table, &(block_read){&at, c->keep}, &c->block, err);
     if (c->charged)
@@ -263,19 +266,38 @@ static int enter(table_cursor *c, uint32_t number, err_info *err)
     return get_block(c, number, hop, err);
 }
 
+/* Moves *number by steps of 1 or -1 until it is no value block. */
+static int pass_values(table_cursor *c, uint32_t *number, int direction, err_info *err)
+{
+    for (; *number < table_blocks(c->table); *number += (uint32_t)direction) {
+        block_place at;
+        int r = table_place_block(c->table, &c->page, *number, &at, err);
+        if (r < 0)
+            leave(c, *number);
+        if (r < 0 || !at.is_value)
+            return r;
+    }
+    return 0;
+}
+
 int table_cursor_first(table_cursor *c, uint32_t number, err_info *err)
 {
+    int r = c->has_value_blocks ? pass_values(c, &number, 1, err) : 0;
+    if (r < 0)
+        return r;
     if (number >= table_blocks(c->table)) {
         leave(c, table_blocks(c->table));
         return 0;
     }
-    int r = enter(c, number, err);
+    r = enter(c, number, err);
     return r < 0 ? r : arrive(c, step_to_whole(c, 0, err));
 }
 
 int table_cursor_last(table_cursor *c, uint32_t number, err_info *err)
 {
-    int r = enter(c, number, err);
+    int r = c->has_value_blocks ? pass_values(c, &number, -1, err) : 0;
+    if (r == 0)
+        r = enter(c, number, err);
     return r < 0 ? r : arrive(c, step_before(c, c->block->end, err));
 }
 
@@ -335,7 +357,8 @@ static uint32_t whole_before(const block *b, uint32_t offset)
 
 int table_cursor_seek_offset(table_cursor *c, uint32_t number, uint32_t offset, err_info *err)
 {
-    int r = enter_found(c, 0, number, err);
+    int r = c->has_value_blocks ? pass_values(c, &number, 1, err) : 0;
+    r = enter_found(c, r, number, err);
     if (r < 0 || !c->block)
         return r;
     uint32_t i = whole_before(c->block, offset);
@@ -359,4 +382,25 @@ int table_cursor_prev(table_cursor *c, err_info *err)
         return table_cursor_last(c, c->number - 1, err);
     c->valid = false;
     return 0;
+}
+
+/* ---- value blocks ---- */
+
+int table_cursor_count_values(table_cursor *c, uint32_t *ret, err_info *err)
+{
+    if (c->valid && is_at_end(c))
+        return paged_count_values(table_value_index(c->table), &c->page, c->number, ret, err);
+    *ret = 0;
+    return 0;
+}
+
+int table_cursor_read_value(table_cursor *c, const block_place *at, block **ret, err_info *err)
+{
+    block *cached_block = table_cached_block(c->table, at->number);
+    if (cached_block) {
+        *ret = cached_block;
+        return 0;
+    }
+    return c->ahead ? read_ahead_block(c, at, 1, ret, err)
+                    : table_read_block(c->table, &(block_read){at, c->keep}, ret, err);
 }

@@ -1,5 +1,7 @@
 /* table_cursor.h: walks over a table's entries, in both directions.
  *
+ * It steps over value blocks, and gives the stubs of their rows as they are (value_blocks.h).
+ *
  * Owner:   embeds; table_cursor_done.
  * Thread:  one; the table outlives it.
  * Errors:  those of reading block `number`; the cursor then has no position. ERR_NEEDS_MEMORY: the
@@ -28,7 +30,8 @@ typedef struct table_cursor {
     uint32_t number; /* the block's number; table_blocks() when past the last block */
     block *block;    /* or NULL */
     page_hold page;
-    bool paged; /* the table has format 2 or 3 */
+    bool paged;            /* the table has format 2 or later */
+    bool has_value_blocks; /* it has format 4 */
     cursor_entry entry;
     buf unpacked; /* the value, if that was packed */
     /* Entries of the block that a backward step has passed, kept for further backward steps. */
@@ -50,8 +53,16 @@ int co_fn table_cursor_seek_share(table_cursor *c, double share, err_info *err);
 int co_fn table_cursor_seek_offset(table_cursor *c, uint32_t number, uint32_t offset,
                                    err_info *err);
 /* These move to the first and to the last entry of a block. With the number table_blocks(),
- * table_cursor_first moves past the end. */
+ * table_cursor_first moves past the end. From a value block, the first goes on forward, and the
+ * second backward. */
 int co_fn table_cursor_first(table_cursor *c, uint32_t number, err_info *err);
 int co_fn table_cursor_last(table_cursor *c, uint32_t number, err_info *err);
 int co_fn table_cursor_next(table_cursor *c, err_info *err);
 int co_fn table_cursor_prev(table_cursor *c, err_info *err);
+
+/* For a file with value blocks. Neither moves the cursor. */
+/* Counts the value blocks of the current entry, which follow the cursor's block. */
+int co_fn table_cursor_count_values(table_cursor *c, uint32_t *ret, err_info *err);
+/* Reads one of them. The caller accounts for its memory, and releases it. */
+int co_fn table_cursor_read_value(table_cursor *c, const block_place *at, block **ret,
+                                  err_info *err);

@@ -18,6 +18,7 @@ enum { BLOCK_MAX = 1 << 30, SNAPPY_RATIO_MAX = 64 };
 struct table_reader {
     table_input in;
     uint32_t blocks;
+    const paged_index *value_index;
     /* The rest is of format 1. */
     number_index index; /* of the separators */
     uint64_t *offsets;  /* of the blocks, and where the last ends */
@@ -211,6 +212,8 @@ int table_reader_open(const table_input *in, table_reader **ret, err_info *err)
     t->in = *in;
     int r = in->paged ? 0 : read_index(t, err);
     t->blocks = in->paged ? paged_index_facts(in->paged)->blocks : t->index.n;
+    if (in->paged && paged_index_facts(in->paged)->format == FORMAT_VALUE_BLOCKS)
+        t->value_index = in->paged;
     *ret = r == 0 ? t : table_reader_free(t);
     return r;
 }
@@ -290,6 +293,11 @@ uint32_t table_blocks(const table_reader *t)
 bool table_is_paged(const table_reader *t)
 {
     return t->in.paged;
+}
+
+const paged_index *table_value_index(const table_reader *t)
+{
+    return t->value_index;
 }
 
 uint64_t table_locate_block(const table_reader *t, uint32_t i)

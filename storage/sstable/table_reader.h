@@ -1,6 +1,6 @@
 /* table_reader.h: finds and reads the block of an SSTable that holds a key, in all formats.
  *
- * Formats 2 and 3 have their index in paged_index.h. For format 1 the reader keeps about 21 bytes
+ * Formats 2 to 4 have their index in paged_index.h. For format 1 the reader keeps about 21 bytes
  * for each block: its offset, and a key that is not less than the block's keys and less than those
  * of the next block.
  *
@@ -51,6 +51,8 @@ uint64_t table_reader_bytes(const table_reader *t); /* in memory */
 /* Blocks are numbered from 0 on. */
 uint32_t table_blocks(const table_reader *t);
 bool table_is_paged(const table_reader *t);
+/* The index, if the file has value blocks (value_blocks.h); otherwise NULL. */
+const paged_index *table_value_index(const table_reader *t);
 /* On an error, both functions set *ret to a block that cannot be located. table_find_block finds
  * a block such that the first key >= `key` is in it or begins the next one. A result of
  * table_blocks() means that there is no such key. */

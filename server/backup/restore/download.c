@@ -259,11 +259,23 @@ static int co_fn run_phase(download *d, fetch_phase phase, unsigned first, unsig
     return r;
 }
 
+/* A node that has returned to release 0.7.0 would report the files of format 4 as damaged. */
+static int check_releases(download *d)
+{
+    const endpoint *earlier = ring_find_earlier(d->job->op.ring, RELEASE_0_8);
+    if (!earlier || storage_format(d->task->node->storage) < SSTABLE_FORMAT_4)
+        return 0;
+    return err_set(&d->task->err, ERR_NOT_SUPPORTED,
+                   "/%s runs release 0.7.0, which cannot read the SSTable format that this node "
+                   "writes. Upgrade it first, or restore an older backup by a request to that node",
+                   earlier->address);
+}
+
 /* Plans the files, and refuses them if they lack ranges. Then has the nodes measure them. */
 static int co_fn measure(download *d)
 {
     int r = task_run(d->task, plan_files, d);
-    if (r < 0 || (r = check_coverage(d)) < 0)
+    if (r < 0 || (r = check_coverage(d)) < 0 || (r = check_releases(d)) < 0)
         return r;
     r = run_phase(d, FETCH_MEASURE, 0, d->work.n_files);
     d->is_tight = SURPRISE("a restore has little space");

@@ -59,7 +59,7 @@ def test_upgradesstables_writes_format_3():
         ok(node, 'upgradesstables', 'kept')
         ok(node, 'verify', '--check-version', 'kept')
         node.restart()
-        assert formats(node, 'kept') == {3}
+        assert formats(node, 'kept') == {3, 4}  # some have large values
         assert stored_data.answers(node, stored_data.questions_of(text)) == text
         assert node.stop() == 0
         file = next(directory(node, 'kept', 'natives').glob('*-Data.ldb'))

@@ -1,11 +1,11 @@
-"""max_sstable_format holds a node at format 2, or takes it back, also in a ring of two releases."""
+"""max_sstable_format holds a node at an older format, or takes it back, also in a ring of two releases."""
 import random
 
 import pytest
 
 from conftest import require_program
 from releases import PREVIOUS, with_release
-from rings import SOON_SURE, Ring, change_config, wait_log
+from rings import SOON_SURE, Ring, change_config, quorum, wait_log
 from table_files import directory, formats, tool
 
 ROWS = 3000
@@ -128,3 +128,50 @@ def test_the_previous_release_streams_and_reads_zstandard_without_a_dictionary(r
     check_rows(ring, new, joins, value=rows.get)
     replace(new, earlier)
     check_rows(ring, new, joins, value=rows.get)
+
+
+@with_release(PREVIOUS)
+def test_format_4_waits_for_the_ring_and_is_taken_back(ring, earlier):
+    new, old, joins = ring.nodes
+    bodies = {k: random.Random(k).randbytes(100_000) for k in range(30)}
+
+    def check_files(*nodes):
+        ring.wait_states({'UN': len(nodes)}, nodes)
+        for node in nodes:
+            with ring.cluster(node) as cluster:
+                session = cluster.connect()
+                assert {row.k for row in session.execute(quorum('SELECT k FROM ks.t'))} == set(bodies)
+                assert dict(map(tuple, session.execute(quorum('SELECT k, v FROM ks.t')))) == bodies
+
+    new.path = old.path = joins.path = earlier
+    for node in new, old:
+        node.start()
+    ring.wait_states({'UN': 2}, [new, old])
+    replace(new, require_program())
+    ring.wait_states({'UN': 2}, [new, old])
+    with ring.cluster(new) as cluster:
+        session = cluster.connect()
+        session.execute("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
+        session.execute('CREATE TABLE ks.t (k int PRIMARY KEY, v blob)')
+        insert = session.prepare('INSERT INTO ks.t (k, v) VALUES (?, ?)')
+        for row in bodies.items():
+            session.execute(insert, row)
+    check_files(new, old)
+    ring.nodetool(new, 'flush')
+    assert formats(new, 'ks') == {3}
+    replace(old, require_program())
+    for node in new, old:
+        wait_log(node, 'have format 4')
+        ring.nodetool(node, 'flush')
+        ring.nodetool(node, 'upgradesstables', '-a', 'ks')
+        assert formats(node, 'ks') == {4}
+    ring.wait_states({'UN': 2}, [new, old])
+    joins.start()
+    check_files(new, old, joins)
+    assert formats(joins, 'ks') == {3}
+    change_config(old, SOON_SURE, SOON_SURE + 'max_sstable_format: 3\n')
+    old.restart()
+    ring.nodetool(old, 'upgradesstables')
+    assert formats(old) == {3}
+    replace(old, earlier)
+    check_files(new, old, joins)

@@ -111,7 +111,7 @@ int store_open(store *st, err_info *err)
     st->s = NULL;
     int r = storage_open(st->e, &st->o, &st->s, err);
     if (r == 0)
-        files_set_format(st->s, st->legacy_lives > 0 ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_3);
+        files_set_format(st->s, st->legacy_lives > 0 ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_NEWEST);
     st->legacy_lives -= st->legacy_lives > 0;
     return r;
 }

@@ -540,6 +540,7 @@ static void test_command_codec(void **state)
                       .partition_limit = 7,
                       .max_bytes = 1 << 20,
                       .now_s = -5,
+                      .valued = &(column_filter){2, (column_id[]){3, 9}},
                       .resume_key = BYTES_LIT("key"),
                       .resume_partition_rows = 3},
                  back;
@@ -551,6 +552,7 @@ static void test_command_codec(void **state)
     assert_null(back.from.p);
     assert_non_null(back.to.p);
     assert_true(back.reversed && back.limit == UINT32_MAX && back.now_s == -5);
+    assert_true(back.valued->n == 2 && back.valued->ids[1] == 9);
     for (size_t n = 0; n < b.n; n++)
         assert_int_equal(read_command_decode(bytes_of(b.p, n), &A, &back, NULL), ERR_CORRUPT);
     buf_done(&b);

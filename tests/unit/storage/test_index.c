@@ -259,7 +259,7 @@ static void change_index(world *w)
 static void start(world *w)
 {
     scene_start(&w->x);
-    files_set_format(w->x.n.s, w->shape.is_legacy ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_3);
+    files_set_format(w->x.n.s, w->shape.is_legacy ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_4);
     declare_indexes(w);
 }
 
@@ -628,6 +628,7 @@ static void fill_and_compact(world *w)
 
 static void search_full_table(world *w)
 {
+    w->x.n.s->o.large_value_bytes = 0; /* estimates take blocks to have equally many rows */
     fill_and_compact(w);
     for (unsigned i = 0; i < 10; i++)
         look_up(w);

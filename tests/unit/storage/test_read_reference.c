@@ -234,13 +234,33 @@ static void resume_behind(read_command *c, const read_result *page)
         page->partition_finished ? BYTES_NULL : p->rows[p->n_rows - 1]->clustering;
 }
 
+/* A read that needs the values of only one column. */
+static void co_fn digest_valued(world *w, read_command *c, uint8_t ret[16])
+{
+    static const column_id ids[] = {1, 2};
+    column_filter *valued = arena_new(&w->a, column_filter);
+    err_info e = {0};
+    read_result *page;
+    *valued = (column_filter){1, ids + below(w, 2)};
+    c->valued = valued;
+    ok(storage_read(w->s, REQUEST(w->e, &w->a, &e), c, &page));
+    read_result_digest(c, page, ret);
+}
+
+/* The read without some values comes first, because it must leave nothing in the caches. */
 static void co_fn compare_pages(world *w, read_command c)
 {
     for (unsigned number = 1;; number++) {
         err_info e = {0};
         read_result *page;
         const char *difference;
+        read_command valued = c;
+        uint8_t digests[2][16];
+        digest_valued(w, &valued, digests[0]);
         ok(reference_check_read(w->s, REQUEST(w->e, &w->a, &e), &c, &page, &difference));
+        read_result_digest(&valued, page, digests[1]);
+        if (!difference && !c.max_bytes && memcmp(digests[0], digests[1], 16) != 0)
+            difference = "the digest without some values";
         if (difference)
             fail_msg("Seed %" PRIu64 ": the readers differ in %s on page %u (%s, reversed %d, %u "
                      "slices, limits %u and %u, %" PRIu64 " bytes, static %d/%d)",
@@ -290,6 +310,7 @@ static void co_fn open_world(world *w)
                          .memtable_bytes = 1 << 24,
                          .key_cache_min_files = 2};
     o.block_cache_bytes = one_in(w, 2) ? 1 << 20 : 1 << 14;
+    o.large_value_bytes = one_in(w, 2) ? 1 + below(w, 500) : 0;
     o.hot_rows_bytes = one_in(w, 2) ? 1 << 20 : 0;
     o.caches[CACHE_KEYS].bytes = one_in(w, 2) ? 1 << 20 : 0;
     o.caches[CACHE_ROWS].bytes = 1 << 20;
@@ -319,7 +340,8 @@ static void co_fn run_seed(void *arg)
     for (w->window = 0; w->window < w->windows; w->window++) {
         for (unsigned files = 1 + one_in(w, 3); files > 0; files--) {
             write_window(w);
-            files_set_format(w->s, one_in(w, 5) ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_3);
+            files_set_format(w->s,
+                             one_in(w, 5) ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_3 + below(w, 2));
             ok(storage_flush(w->s, &TABLE, &e));
         }
     }

@@ -16,7 +16,7 @@ static unsigned format; /* that is written */
 
 static void on_sim(void (*fn)(void *))
 {
-    for (format = 1; format <= SSTABLE_FORMAT_NEWEST; format++) {
+    for (format = 1; format <= SSTABLE_FORMAT_3; format++) {
         sim *s = sim_new(1);
         check(sim_run_main(s, fn, sim_env(s)));
         sim_free(s);

@@ -194,16 +194,22 @@ static void run(uint64_t seed, void (*fn)(void *arg))
 
 /* ---- the same entries ---- */
 
+static unsigned draw_format(copy *x)
+{
+    return draw(x, 5) == 0 ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_3 + draw(x, 2);
+}
+
 static void any_main(void *arg)
 {
     copy *x = arg;
+    x->n.o.large_value_bytes = VALUE_MAX - draw(x, VALUE_MAX / 2);
     open_main(&x->n);
     for (unsigned files = 1 + draw(x, 4); files > 0; files--) {
         set_options(x, &TABLE, draw(x, COMPRESSION_ZSTD + 1), STRATEGY_SIZE_TIERED);
-        files_set_format(x->n.s, draw(x, 5) == 0 ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_3);
+        files_set_format(x->n.s, draw_format(x));
         write_file(x, 1 + draw(x, 900));
     }
-    files_set_format(x->n.s, draw(x, 5) == 0 ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_3);
+    files_set_format(x->n.s, draw_format(x));
     write_rows(x, draw(x, 100));
     draw_ranges(x);
     x->window_bytes = 2000 << draw(x, 9);
@@ -261,6 +267,35 @@ static void blocks_stay_compressed_and_outlive_a_compaction(void **state)
 {
     (void)state;
     run(1, sizes_main);
+}
+
+static void value_blocks_main(void *arg)
+{
+    copy *x = arg;
+    x->n.o.large_value_bytes = VALUE_MAX / 2;
+    open_main(&x->n);
+    write_file(x, 1500);
+    bytes expected = entries_of(x, &TABLE, x->ranges, 1);
+    for (unsigned format = SSTABLE_FORMAT_4; format >= SSTABLE_FORMAT_3; format--) {
+        export_size size;
+        files_set_format(x->n.s, format);
+        check(storage_export_size(x->n.s, &(export_order){TABLE, x->ranges, 1, .format = format},
+                                  &size, &x->n.err) == 0);
+        check(size.copyable == (format == SSTABLE_FORMAT_4) && copy_all(x) == 0);
+        const table_version *v = table_find(x->n.s, &OTHER)->version;
+        unsigned alike = 0;
+        for (unsigned i = 0; i < v->n_sstables; i++)
+            alike += sstable_format(v->sstables[i]) == format;
+        check(alike == 1);
+        check_copy(x, expected);
+    }
+    close_main(&x->n);
+}
+
+static void value_blocks_are_copied_if_the_receiver_writes_them(void **state)
+{
+    (void)state;
+    run(1, value_blocks_main);
 }
 
 static void large_memtable_main(void *arg)
@@ -430,6 +465,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_windows_make_the_same_table),
         cmocka_unit_test(blocks_stay_compressed_and_outlive_a_compaction),
+        cmocka_unit_test(value_blocks_are_copied_if_the_receiver_writes_them),
         cmocka_unit_test(a_large_memtable_is_flushed),
         cmocka_unit_test(no_strategy_rewrites_a_stream),
         cmocka_unit_test(a_corrupt_block_is_refused),

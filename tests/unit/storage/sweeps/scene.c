@@ -36,6 +36,7 @@ void scene_init(scene *x, uint64_t seed)
     x->n.o.block_cache_bytes = 0;
     x->n.o.commit_failure = POLICY_IGNORE;
     x->n.o.columns_of = columns_of;
+    x->n.o.large_value_bytes = 24;
     arena_init(&x->arena, 4096);
     x->rq = *REQUEST(x->n.e, &x->arena, &x->n.err);
     sim_log(x->n.sim, LOG_INFO, count_warning, x);
@@ -140,7 +141,7 @@ void scene_fill(scene *x)
 {
     scene_start(x);
     for (uint64_t file = 1; file <= 3; file++) {
-        files_set_format(x->n.s, file == 1 ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_3);
+        files_set_format(x->n.s, SSTABLE_FORMAT_1 + (unsigned)file);
         scene_write(x, &TABLE, file, CHANGES);
         check(storage_flush(x->n.s, &TABLE, &x->n.err) == 0);
     }
