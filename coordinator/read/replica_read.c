@@ -605,14 +605,22 @@ static const replicated_read *with_end_in_digests(const replicated_read *q, aren
     return own;
 }
 
+/* Release 0.7.0 cannot omit values, and pending replicas may get the result as a write. */
+static bool needs_all_values(const replica_plan *p)
+{
+    for (unsigned i = 0; i < p->n; i++)
+        if (p->replicas[i] != p->ring->local &&
+            p->ring->endpoints[p->replicas[i]].release < RELEASE_0_8)
+            return true;
+    return read_has_pending(p);
+}
+
 int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q, read_result **ret)
 {
     reading *x = arena_alloc(rq->arena, sizeof *x);
     *x = (reading){.c = c, .rq = rq, .q = with_end_in_digests(q, rq->arena)};
     arena_init(&x->large, ACCOUNT_ALLOWANCE);
-    /* Pending replicas may get the result as a write. */
-    if (q->command->valued &&
-        (read_has_pending(&q->plan) || ring_find_earlier(q->plan.ring, RELEASE_0_8)))
+    if (q->command->valued && needs_all_values(&q->plan))
         ask_for_all_values(x);
     x->order = arena_array(rq->arena, uint16_t, q->plan.n);
     x->n_order = plan_read_order(&q->plan, x->order);

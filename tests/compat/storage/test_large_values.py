@@ -9,6 +9,7 @@ from cassandra.query import SimpleStatement
 
 import driver
 import loading
+from backup_clusters import started
 from nodetool_runs import ok
 from rings import SOON_SURE, a_ring, change_config
 from table_files import directory, formats, tool
@@ -145,3 +146,17 @@ def test_replicas_agree_in_all_formats_and_are_repaired_with_values():
             mismatches = ring.netstats(first)['mismatches']
             assert rows(session, 'SELECT body FROM ks.files', everywhere) == [(body(i, size),) for i in range(n + 2)]
             assert ring.netstats(first)['mismatches'] == mismatches
+
+
+def test_a_backup_is_restored_with_its_values(tmp_path):
+    n, size = 20, 100_000
+    with started(2, tmp_path.as_uri()) as cluster:
+        session = cluster.connect()
+        create(session)
+        insert = session.prepare('INSERT INTO ks.files (folder, id, body) VALUES (?, 0, ?)')
+        for i in range(n):
+            session.execute(insert, (i, body(i, size)))
+        cluster.tool('backup', '--name', 'first')
+        cluster.tool('restore', 'first', '--keyspace', 'ks', '--as', 'restored')
+        assert set().union(*(formats(node, 'restored') for node in cluster.nodes)) == {4}
+        assert dict(cluster.rows('SELECT folder, body FROM restored.files')) == {i: body(i, size) for i in range(n)}

@@ -41,6 +41,7 @@ void store_init(store *st, sim *s, unsigned number)
         .caches = {[CACHE_KEYS] = {64 << 10, 5, 100}, [CACHE_ROWS] = {1 << 20, 3, 0}},
         .saved_caches_dir = "/n/caches",
         .key_cache_min_files = 2,
+        .large_value_bytes = 64,
         .on_failure = on_failure,
         .failure_arg = st};
 }

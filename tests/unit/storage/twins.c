@@ -1,8 +1,10 @@
 /* twins.c: see twins.h. */
 #include "tests/unit/storage/twins.h"
 
+#include "storage/files/files.h"
 #include "storage/maintenance/digest.h"
 #include "storage/maintenance/maintenance.h"
+#include "storage/sstable/sstable.h"
 
 enum { MARGIN_S = 5 };
 
@@ -32,6 +34,7 @@ void twins_age(twins *x, unsigned which)
 {
     err_info e = {0};
     uint64_t what = random_below(&x->random, 12);
+    files_set_format(x->node.s, which ? SSTABLE_FORMAT_3 : SSTABLE_FORMAT_4);
     if (what < 3)
         ok(storage_flush(x->node.s, &twins_ids[which], &e));
     else if (what == 3)
@@ -119,6 +122,7 @@ void twins_run(const change_style *style, uint64_t seeds, void (*fn)(twins *x))
         kept_table_clear(&x->kept);
         x->node.o.memtable_bytes = 4 << 20;
         x->node.o.segment_bytes = 64 << 10;
+        x->node.o.large_value_bytes = 12;
         check(sim_run_main(x->node.sim, run_main, call));
         sim_free(x->node.sim);
         free(call);
