@@ -70,6 +70,7 @@ typedef struct part_table {
     /* Where this replica is incomplete. Parts of release 0.4.0 do not say. */
     key_ranges damaged; /* it has lost entries, which may have been tombstones */
     key_ranges behind;  /* it has yet to get rows from other nodes */
+    bool has_format_4;  /* one of its SSTables */
 } part_table;
 
 typedef struct backup_part {

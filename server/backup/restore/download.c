@@ -259,16 +259,17 @@ static int co_fn run_phase(download *d, fetch_phase phase, unsigned first, unsig
     return r;
 }
 
-/* A node that has returned to release 0.7.0 would report the files of format 4 as damaged. */
+/* Release 0.7.0 would report the files of format 4 as damaged. */
 static int check_releases(download *d)
 {
     const endpoint *earlier = ring_find_earlier(d->job->op.ring, RELEASE_0_8);
-    if (!earlier || storage_format(d->task->node->storage) < SSTABLE_FORMAT_4)
-        return 0;
-    return err_set(&d->task->err, ERR_NOT_SUPPORTED,
-                   "/%s runs release 0.7.0, which cannot read the SSTable format that this node "
-                   "writes. Upgrade it first, or restore an older backup by a request to that node",
-                   earlier->address);
+    for (unsigned i = 0; earlier && i < d->n_sources; i++)
+        if (d->sources[i].table->has_format_4)
+            return err_set(&d->task->err, ERR_NOT_SUPPORTED,
+                           "The backup has SSTables of format 4, which /%s cannot read because it "
+                           "runs an earlier release. Upgrade that node first",
+                           earlier->address);
+    return 0;
 }
 
 /* Plans the files, and refuses them if they lack ranges. Then has the nodes measure them. */

@@ -69,3 +69,20 @@ def test_either_release_resumes_a_restore_in_a_mixed_ring(earlier, tmp_path):
     finally:
         cluster.disconnect()
         cluster.remove()
+
+
+@with_release(PREVIOUS)
+def test_a_backup_with_format_4_is_not_restored_to_the_earlier_release(earlier, tmp_path):
+    with started(1, tmp_path.as_uri()) as source:
+        source.execute(f"""CREATE KEYSPACE ks WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': 1}};
+            CREATE TABLE ks.t (k int PRIMARY KEY, v text); INSERT INTO ks.t (k, v) VALUES (1, '{'v' * 100_000}')""")
+        source.tool('backup', '--name', 'b')
+    cluster = BackupCluster(2, tmp_path.as_uri())
+    cluster.nodes[1].path = earlier
+    try:
+        cluster.start()
+        assert 'Upgrade that node first' in cluster.refusal('restore', 'b')
+        assert cluster.keyspaces() == []
+    finally:
+        cluster.disconnect()
+        cluster.remove()
