@@ -71,7 +71,7 @@ unsigned storage_format(const storage *s);
 /* From now on, new SSTables get this format, 3 or 4, as far as the options allow. Older releases
  * cannot read it, so call this only once no failed start would take the node back to one. */
 void storage_raise_format(storage *s, unsigned format);
-/* Rewrites the SSTables in a format that it no longer writes, or with `all` every SSTable, one at a
+/* Rewrites the SSTables of formats that are not written now, or with `all` every SSTable, one at a
  * time. A nonzero created_s limits this to those created by that time, in seconds since 1970. */
 int co_fn storage_upgrade_until(storage *s, const uuid *table, bool all, int64_t created_s,
                                 err_info *err);

@@ -75,28 +75,26 @@ static int count_row(reading *r, const row *x, bytes value)
     return read_met_tombstones(r, tombstones_of_row(&r->command->counting, x, r->command->now_s));
 }
 
-static void copy_cells(reading *r, row *x)
+/* Decodes a copy of the row, of only these columns unless they are NULL. It omits the values that a
+ * file of format 4 would have omitted, and takes them off *size. So a page ends at the same row on
+ * each replica, wherever that has its rows. */
+static inline int copy_row(reading *r, bytes value, const column_filter *columns, row *ret,
+                           size_t *size)
 {
-    for (uint32_t i = 0; i < x->n_cells; i++) {
-        x->cells[i].path = arena_copy(r->arena, x->cells[i].path);
-        x->cells[i].value = arena_copy(r->arena, x->cells[i].value);
-    }
-}
-
-static bool may_omit_values(const reading *r, bytes value)
-{
-    return value.n >= LARGE_VALUE_BYTES && r->values.valued;
-}
-
-/* Omits the values that a file of format 4 would have omitted, and takes them off *size. So a page
- * ends at the same row on each replica, wherever that has its rows. */
-static int decode_valued(reading *r, bytes value, row *ret, size_t *size)
-{
-    int result = row_decode(value, r->arena, ret, r->err);
+    const bool may_omit = value.n >= LARGE_VALUE_BYTES && r->values.valued;
+    if (!columns && !may_omit)
+        return row_decode(arena_copy(r->arena, value), r->arena, ret, r->err);
+    int result = columns
+                     ? row_decode_columns(value, columns, r->command->now_s, r->arena, ret, r->err)
+                     : row_decode(value, r->arena, ret, r->err);
     if (result < 0)
         return result;
-    *size -= row_omit_values(ret, &r->values);
-    copy_cells(r, ret);
+    if (may_omit)
+        *size -= row_omit_values(ret, &r->values);
+    for (uint32_t i = 0; i < ret->n_cells; i++) {
+        ret->cells[i].path = arena_copy(r->arena, ret->cells[i].path);
+        ret->cells[i].value = arena_copy(r->arena, ret->cells[i].value);
+    }
     return 0;
 }
 
@@ -108,9 +106,7 @@ int read_take_static(reading *r, partition *p, bytes value)
         return ERR_NEEDS_MEMORY;
     row *x = arena_alloc(r->arena, sizeof *x);
     size_t size = value.n;
-    int result = may_omit_values(r, value)
-                     ? decode_valued(r, value, x, &size)
-                     : row_decode(arena_copy(r->arena, value), r->arena, x, r->err);
+    int result = copy_row(r, value, NULL, x, &size);
     if (result < 0)
         return result;
     x->clustering = BYTES_NULL;
@@ -137,14 +133,6 @@ static bool is_covered(bytes value, deletion d)
     return decoded && row_is_empty(&x);
 }
 
-static int decode_columns(reading *r, bytes value, row *ret)
-{
-    const read_command *c = r->command;
-    int result = row_decode_columns(value, c->columns, c->now_s, r->arena, ret, r->err);
-    copy_cells(r, ret);
-    return result;
-}
-
 /* Appends a row (clustering and value are copied) unless deletion d leaves nothing of it. */
 int read_take_row(reading *r, partition *p, bytes clustering, bytes value, deletion d)
 {
@@ -154,10 +142,7 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
         return 0;
     row *x = arena_alloc(r->arena, sizeof *x);
     size_t size = value.n;
-    int result = may_omit_values(r, value) ? decode_valued(r, value, x, &size)
-                 : r->command->columns && deletion_is_none(d)
-                     ? decode_columns(r, value, x)
-                     : row_decode(arena_copy(r->arena, value), r->arena, x, r->err);
+    int result = copy_row(r, value, deletion_is_none(d) ? r->command->columns : NULL, x, &size);
     if (result < 0)
         return result;
     x->clustering = arena_copy(r->arena, clustering);

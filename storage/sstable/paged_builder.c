@@ -305,20 +305,19 @@ void paged_builder_add(paged_builder *b, bytes key, size_t partition_size, bytes
         end_block(b);
 }
 
-void paged_builder_add_split(paged_builder *b, bytes key, size_t partition_size, bytes stub,
-                             const bytes *values, size_t n)
+void paged_builder_add_split(paged_builder *b, bytes key, size_t partition_size, const split_row *r)
 {
     buf separator = {0};
-    put_entry(b, key, partition_size, stub);
+    put_entry(b, key, partition_size, buf_view(&r->stub));
     buf_bytes(&separator, buf_view(&b->draft.separator));
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0; i < r->values.n; i++) {
         b->draft.precedes_value = true;
         end_block(b);
         b->draft.is_value = true;
-        b->draft.content_bytes = values[i].n;
+        b->draft.content_bytes = r->values.p[i].n;
         b->draft.separator.n = 0;
         buf_bytes(&b->draft.separator, buf_view(&separator));
-        block_builder_add(&b->block, BYTES_EMPTY, 0, BYTES_EMPTY, values[i]);
+        block_builder_add(&b->block, BYTES_EMPTY, 0, BYTES_EMPTY, r->values.p[i]);
     }
     end_block(b);
     buf_done(&separator);

@@ -10,6 +10,7 @@
 #pragma once
 #include "storage/sstable/block_builder.h"
 #include "storage/sstable/block_codec.h"
+#include "storage/sstable/value_blocks.h"
 
 typedef struct table_layout {
     compression_params compression;
@@ -65,9 +66,9 @@ void paged_builder_done(paged_builder *b);
 /* Keys must ascend. partition_size is the size of the key's partition prefix if the key begins a
  * partition, and 0 otherwise. */
 void paged_builder_add(paged_builder *b, bytes key, size_t partition_size, bytes value);
-/* The same for the stub of a row, and its n > 0 large values (value_blocks.h). */
-void paged_builder_add_split(paged_builder *b, bytes key, size_t partition_size, bytes stub,
-                             const bytes *values, size_t n);
+/* The same for a row with at least one large value. */
+void paged_builder_add_split(paged_builder *b, bytes key, size_t partition_size,
+                             const split_row *r);
 /* Before adding a partition deletion or a static row: puts its key into the filter too. */
 void paged_builder_note_prelude(paged_builder *b, bytes key);
 /* Chooses the encoding by the blocks that are held, and writes them. */

@@ -192,8 +192,7 @@ int sstable_writer_add(sstable_writer *w, const sstable_entry *e, err_info *err)
         paged_builder_note_prelude(&w->paged, e->key);
     const size_t partition_size = first ? e->partition_size : 0;
     if (splits_entry(w, e))
-        paged_builder_add_split(&w->paged, e->key, partition_size, buf_view(&w->split.stub),
-                                w->split.values.p, w->split.values.n);
+        paged_builder_add_split(&w->paged, e->key, partition_size, &w->split);
     else
         paged_builder_add(&w->paged, e->key, partition_size, e->value);
     w->ends_copied = false;

@@ -294,7 +294,11 @@ static int seek_stub(world *w, bytes stub, bytes value)
     stats_builder_init(&facts, 1);
     stats_builder_encode(&facts, &stats);
     paged_builder_init(&b, &(table_layout){.block_bytes = 4096, .page_bytes = 4096}, &content);
-    paged_builder_add_split(&b, BYTES_LIT("key"), 0, stub, &value, 1);
+    split_row split = {0};
+    buf_bytes(&split.stub, stub);
+    vec_push(&split.values, value);
+    paged_builder_add_split(&b, BYTES_LIT("key"), 0, &split);
+    split_row_done(&split);
     paged_builder_finish(&b, buf_view(&stats), BYTES_EMPTY);
     check(env_open(w->n.e, "/t", FILE_WRITE | FILE_CREATE, &f, NULL) == 0);
     check(file_append(f, content.p, content.n, NULL) == 0);
