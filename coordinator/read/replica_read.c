@@ -2,6 +2,9 @@
  * level asks for. When they differ, everybody's data is read and merged, what each lacks is
  * written back, and only then the client is answered (blocking read repair).
  *
+ * The first answers may lack large values that the client has not selected. A repair needs whole
+ * rows, so after a mismatch such answers are read again with all values.
+ *
  * A page of a scan differs if any of its rows does, which is common while the table is written. So
  * after a mismatch, the table's next scans ask all replicas for data, and need no second round.
  *
@@ -63,6 +66,20 @@ typedef struct reading {
 } reading;
 
 /* ---- asking ---- */
+
+/* From now on, the replicas are asked for all values. */
+static void ask_for_all_values(reading *x)
+{
+    if (!x->q->command->valued)
+        return;
+    replicated_read *own = arena_alloc(x->rq->arena, sizeof *own);
+    read_command *command = arena_alloc(x->rq->arena, sizeof *command);
+    *command = *x->q->command;
+    command->valued = NULL;
+    *own = *x->q;
+    own->command = command;
+    x->q = own;
+}
 
 static atomic_uint *scans_without_digests(const reading *x)
 {
@@ -147,6 +164,8 @@ static int take_data(reading *x, gather_reply *r, read_result **ret)
     arena *a = r->body.n > ACCOUNT_ALLOWANCE ? &x->large : x->rq->arena;
     read_result *data = arena_new(a, read_result);
     int code = read_result_decode(arena_copy(a, r->body), a, data, &err);
+    if (code == 0 && data->lacks_values && !x->q->command->valued)
+        code = err_set(&err, ERR_CORRUPT, "it lacks values that were asked for");
     if (code < 0)
         log_warn(x->rq->env->log, "/%s sent a malformed read response: %s",
                  r->of->ring->endpoints[r->endpoint].address, err.text);
@@ -291,18 +310,19 @@ static void put_answered_first(reading *x)
     memcpy(x->order + x->next, others, n * sizeof *others);
 }
 
-/* Asks those that sent only a digest for their data. Other replicas stand in for them as in the
- * first round. */
+/* Asks those that sent only a digest, or rows without some values, for their data. Other replicas
+ * stand in for them as in the first round. */
 static int co_fn fetch_data(reading *x)
 {
     gather *first = x->replies;
     const unsigned n = x->n_answers;
     put_answered_first(x);
+    ask_for_all_values(x);
     x->replies = open_gather(x, first->deadline);
     gather_leave(first);
     x->n_answers = x->failures = 0;
     for (unsigned i = 0; i < n; i++)
-        if (x->answers[i].data)
+        if (x->answers[i].data && !x->answers[i].data->lacks_values)
             x->answers[x->n_answers++] = x->answers[i];
         else
             reading_ask(x, i, true);
@@ -587,11 +607,23 @@ static const replicated_read *with_end_in_digests(const replicated_read *q, aren
     return own;
 }
 
+/* Release 0.7.0 cannot omit values, and pending replicas may get the result as a write. */
+static bool needs_all_values(const replica_plan *p)
+{
+    for (unsigned i = 0; i < p->n; i++)
+        if (p->replicas[i] != p->ring->local &&
+            p->ring->endpoints[p->replicas[i]].release < RELEASE_0_8)
+            return true;
+    return read_has_pending(p);
+}
+
 int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q, read_result **ret)
 {
     reading *x = arena_alloc(rq->arena, sizeof *x);
     *x = (reading){.c = c, .rq = rq, .q = with_end_in_digests(q, rq->arena)};
     arena_init(&x->large, ACCOUNT_ALLOWANCE);
+    if (q->command->valued && needs_all_values(&q->plan))
+        ask_for_all_values(x);
     x->order = arena_array(rq->arena, uint16_t, q->plan.n);
     x->n_order = plan_read_order(&q->plan, x->order);
     int64_t deadline = coordinator_client_deadline(rq, read_timeout_us(c, q->command));

@@ -75,6 +75,29 @@ static int count_row(reading *r, const row *x, bytes value)
     return read_met_tombstones(r, tombstones_of_row(&r->command->counting, x, r->command->now_s));
 }
 
+/* Decodes a copy of the row, of only these columns unless they are NULL. It omits the values that a
+ * file of format 4 would have omitted, and takes them off *size. So a page ends at the same row on
+ * each replica, wherever that has its rows. */
+static inline int copy_row(reading *r, bytes value, const column_filter *columns, row *ret,
+                           size_t *size)
+{
+    const bool may_omit = value.n >= LARGE_VALUE_BYTES && r->values.valued;
+    if (!columns && !may_omit)
+        return row_decode(arena_copy(r->arena, value), r->arena, ret, r->err);
+    int result = columns
+                     ? row_decode_columns(value, columns, r->command->now_s, r->arena, ret, r->err)
+                     : row_decode(value, r->arena, ret, r->err);
+    if (result < 0)
+        return result;
+    if (may_omit)
+        *size -= row_omit_values(ret, &r->values);
+    for (uint32_t i = 0; i < ret->n_cells; i++) {
+        ret->cells[i].path = arena_copy(r->arena, ret->cells[i].path);
+        ret->cells[i].value = arena_copy(r->arena, ret->cells[i].value);
+    }
+    return 0;
+}
+
 int read_take_static(reading *r, partition *p, bytes value)
 {
     if (!r->command->with_static && !r->command->static_only)
@@ -82,7 +105,8 @@ int read_take_static(reading *r, partition *p, bytes value)
     if (read_reserve(r, value.n) < 0)
         return ERR_NEEDS_MEMORY;
     row *x = arena_alloc(r->arena, sizeof *x);
-    int result = row_decode(arena_copy(r->arena, value), r->arena, x, r->err);
+    size_t size = value.n;
+    int result = copy_row(r, value, NULL, x, &size);
     if (result < 0)
         return result;
     x->clustering = BYTES_NULL;
@@ -91,7 +115,7 @@ int read_take_static(reading *r, partition *p, bytes value)
     if (row_is_empty(x))
         return 0;
     p->static_row = x;
-    r->bytes += value.n;
+    r->bytes += size;
     return count_row(r, x, value);
 }
 
@@ -109,17 +133,6 @@ static bool is_covered(bytes value, deletion d)
     return decoded && row_is_empty(&x);
 }
 
-static int decode_columns(reading *r, bytes value, row *ret)
-{
-    const read_command *c = r->command;
-    int result = row_decode_columns(value, c->columns, c->now_s, r->arena, ret, r->err);
-    for (uint32_t i = 0; i < ret->n_cells; i++) {
-        ret->cells[i].path = arena_copy(r->arena, ret->cells[i].path);
-        ret->cells[i].value = arena_copy(r->arena, ret->cells[i].value);
-    }
-    return result;
-}
-
 /* Appends a row (clustering and value are copied) unless deletion d leaves nothing of it. */
 int read_take_row(reading *r, partition *p, bytes clustering, bytes value, deletion d)
 {
@@ -128,9 +141,8 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
     if (r->passing_covered && is_covered(value, d))
         return 0;
     row *x = arena_alloc(r->arena, sizeof *x);
-    int result = r->command->columns && deletion_is_none(d)
-                     ? decode_columns(r, value, x)
-                     : row_decode(arena_copy(r->arena, value), r->arena, x, r->err);
+    size_t size = value.n;
+    int result = copy_row(r, value, deletion_is_none(d) ? r->command->columns : NULL, x, &size);
     if (result < 0)
         return result;
     x->clustering = arena_copy(r->arena, clustering);
@@ -141,7 +153,7 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
         return 0;
     p->rows = arena_grow(r->arena, p->rows, p->n_rows, sizeof *p->rows);
     p->rows[p->n_rows++] = x;
-    r->bytes += clustering.n + value.n + SCAN_ROW_OVERHEAD_BYTES;
+    r->bytes += clustering.n + size + SCAN_ROW_OVERHEAD_BYTES;
     if (row_is_live(x, r->command->now_s)) {
         r->partition_live++;
         r->result->live_rows++;
@@ -155,6 +167,7 @@ static void begin_scan(reading *r)
 {
     scan_init(&r->scan, r->command->partitioner, r->arena);
     r->scan.weight = read_weight(r);
+    r->scan.values = read_value_filter(r);
     r->scan.reader = (scan_reader){read_demand, r};
     r->scan.spares_caches = !r->command->key.p && caches_is_long_scan(r);
 }
@@ -285,7 +298,9 @@ static int read_by_key(reading *r, bytes key, bytes prefix)
                    r->counters, &own,        r->arena,
                    r->err,      r->deadline, prefix};
     one.skips_unreadable = r->skips_unreadable;
+    one.values = r->values;
     int result = read_unchanged(&one);
+    r->values = one.values;
     if (result < 0)
         return result;
     if (one.result->n_partitions)
@@ -534,6 +549,7 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
     r.version = whole;
     r.counters = table_counters_of(t, rq->env->worker);
     r.command = c;
+    r.values.valued = c->valued;
     r.arena = rq->arena;
     r.err = rq->err;
     r.deadline = rq->is_replica_read ? rq->deadline : NO_DEADLINE;
@@ -552,6 +568,7 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
     }
     if (result == 0) {
         r.result->sstables = r.files;
+        r.result->lacks_values = r.values.has_omitted;
         *ret = r.result;
     }
     TRACE(rq, "Read %u live and %u tombstoned cells from %u memtables and %u sstables",

@@ -41,6 +41,7 @@ void store_init(store *st, sim *s, unsigned number)
         .caches = {[CACHE_KEYS] = {64 << 10, 5, 100}, [CACHE_ROWS] = {1 << 20, 3, 0}},
         .saved_caches_dir = "/n/caches",
         .key_cache_min_files = 2,
+        .large_value_bytes = 64,
         .on_failure = on_failure,
         .failure_arg = st};
 }
@@ -111,7 +112,7 @@ int store_open(store *st, err_info *err)
     st->s = NULL;
     int r = storage_open(st->e, &st->o, &st->s, err);
     if (r == 0)
-        files_set_format(st->s, st->legacy_lives > 0 ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_3);
+        files_set_format(st->s, st->legacy_lives > 0 ? SSTABLE_FORMAT_2 : SSTABLE_FORMAT_NEWEST);
     st->legacy_lives -= st->legacy_lives > 0;
     return r;
 }
