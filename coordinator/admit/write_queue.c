@@ -6,8 +6,10 @@
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/placement/plan.h"
+#include "coordinator/replicas/key_lock.h"
 #include "coordinator/request/errors.h"
 #include "coordinator/request/flow.h"
+#include "coordinator/request/rmw.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
@@ -348,4 +350,12 @@ void write_queue_leave(coordinator *c, const request *rq, write_ticket *t, int r
     stop_counting(t);
     if (!list_empty(&t->queue->tickets.waiting))
         advance(c, t->queue, rq->env);
+}
+
+void write_queue_leave_if_locked(coordinator *c, const request *rq, write_ticket *t, uint64_t hash)
+{
+    if (!t->queue || !key_lock_is_held(rmw_locks(c), hash))
+        return;
+    write_queue_leave(c, rq, t, ERR_CANCELLED);
+    t->queue = NULL;
 }

@@ -57,6 +57,9 @@ void write_queue_leave(coordinator *c, const request *rq, write_ticket *t, int r
 /* The same for a conditional write or a transaction, also on a single node. */
 int co_fn write_queue_enter_paxos(coordinator *c, request *rq, const uuid *table, consistency cl,
                                   write_ticket *t);
+/* Call it before such a write takes its partition's lock. If it must wait there, it leaves the
+ * window early, so that one hot partition holds up no other. */
+void write_queue_leave_if_locked(coordinator *c, const request *rq, write_ticket *t, uint64_t hash);
 
 int co_fn write_queue_pass_slow(coordinator *c, request *rq, const uuid *table, consistency cl);
 /* Applies only the limit, to a write on a single node, which has no window. */

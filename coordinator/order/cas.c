@@ -273,6 +273,7 @@ int co_fn coordinate_cas(coordinator *c, request *rq, const cas_request *q, bool
     request throttled = *rq;
     if (is_alone(c, rq)) /* in a ring, the statements of a partition share their rounds */
         storage_pause(c->storage, &throttled);
+    write_queue_leave_if_locked(c, rq, &ticket, key_lock_hash(&q->table->id, q->key));
     r = cas_with_lock(c, &throttled, &own, ret_applied);
     write_queue_leave(c, rq, &ticket, r);
     latency_add(c, rq->env, REQUEST_CAS, (env_tick_ns(rq->env) - start_ns) / 1000);

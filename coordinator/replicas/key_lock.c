@@ -82,6 +82,15 @@ static key_hold *find_hold(const stripe *s, uint64_t hash)
     return NULL;
 }
 
+bool key_lock_is_held(key_lock *k, uint64_t hash)
+{
+    stripe *s = &k->stripes[hash % k->n_stripes];
+    pthread_mutex_lock(&s->mutex);
+    const bool is_held = find_hold(s, hash) != NULL;
+    pthread_mutex_unlock(&s->mutex);
+    return is_held;
+}
+
 /* Returns false if it had to join the queue. */
 static bool take_or_queue(stripe *s, uint64_t hash, key_waiter *w)
 {

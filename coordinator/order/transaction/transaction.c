@@ -109,12 +109,14 @@ static int co_fn run_attempts(transaction *t)
 }
 
 /* Transactions of one coordinator do not compete: they queue for its partition locks. */
-static int co_fn run_queued(transaction *t)
+static int co_fn run_queued(transaction *t, write_ticket *ticket)
 {
     arena *a = t->rq->arena;
     key_locks locks = {t->n, 0, arena_array(a, uint64_t, t->n), arena_array(a, key_hold *, t->n)};
     for (unsigned i = 0; i < t->n; i++)
         locks.hashes[i] = key_lock_hash(&t->all[i]->proposer.table->id, t->all[i]->proposer.key);
+    for (unsigned i = 0; i < t->n; i++)
+        write_queue_leave_if_locked(t->c, t->rq, ticket, locks.hashes[i]);
     if (key_lock_take_all(rmw_locks(t->c), t->rq->env, &locks, t->until_us) < 0)
         return time_out(t);
     int r = run_attempts(t);
@@ -198,7 +200,7 @@ int co_fn transaction_run(transaction *t, const transaction_request *q)
         r = transaction_attempt(t);
     t->observes = false;
     while (r == PAXOS_RETRY && (r = await_pause(t)) == 0)
-        r = run_queued(t);
+        r = run_queued(t, &ticket);
     r = r < 0 ? explain(t, r) : 0;
     write_queue_leave(t->c, t->rq, &ticket, r);
     for (unsigned i = 0; i < t->n; i++)

@@ -5,7 +5,7 @@
 
 enum { SECOND_US = 1000000, TICK_US = 20000, PATIENCE_US = 600 * SECOND_US };
 enum { STREAMS = 1 << 15, SECONDS_MAX = 120, TRIES = 4, APPLICATION_TIMEOUT_US = 2 * SECOND_US };
-enum { BURST_FROM_S = 4, BURST_UNTIL_S = 8, PROMPT_US = 50000 };
+enum { BURST_FROM_S = 4, BURST_UNTIL_S = 8, PROMPT_US = 50000, COLD_ONE_IN = 4 };
 
 #define CONFIG "request_memory_budget: 256MiB\nmax_request_memory: 192MiB\nrequest_handoff: false\n"
 
@@ -31,6 +31,7 @@ typedef struct writer {
     client client;
     const char *using; /* a clause of its statements */
     unsigned tries;
+    bool has_hot_row; /* it gets all writes but one in COLD_ONE_IN */
     attempt attempts[STREAMS];
     unsigned sent, given_up; /* the streams below these */
     unsigned results, refusals, timeouts;
@@ -71,8 +72,10 @@ static void send_write(writer *w, unsigned number)
     check(w->sent < STREAMS);
     const native_params p = client_params(CL_QUORUM);
     const native_header h = {.version = 4, .opcode = OP_QUERY, .stream = (int16_t)w->sent};
-    autofree char *text = xprintf("INSERT INTO ks.w (k, v) VALUES (%u, '%0*d') %s",
-                                  w->sent % load->rows, load->value_bytes, 0, w->using);
+    autofree char *text =
+        xprintf("INSERT INTO ks.w (k, v) VALUES (%u, '%0*d') %s",
+                w->has_hot_row && w->sent % COLD_ONE_IN ? 0 : w->sent % load->rows,
+                load->value_bytes, 0, w->using);
     buf *out = stream_output(w->client.s);
     const size_t at = native_begin(out, &h);
     native_put_query(out, h.version, bytes_str(text), &p);
@@ -247,6 +250,20 @@ static void co_fn write_beside_a_slow_replica(small_ring *r)
     check(elsewhere > 500 && beside_slow >= elsewhere * 99 / 100 && w->results == w->sent);
 }
 
+/* The transactions of one partition run one at a time, and cannot keep up. */
+static void co_fn transact_beside_a_hot_partition(small_ring *r)
+{
+    enum { RATE = 400, SECONDS = 6 };
+    autofree writer *w = writer_new(r, 1);
+    check(small_ring_query(r, 0, CL_ONE, "ALTER TABLE ks.w WITH transactional_mode = 'full'") == 0);
+    limit_links(r, 0, 5000);
+    w->has_hot_row = true;
+    for (unsigned second = 0; second < SECONDS; second++)
+        run_second(w, RATE);
+    finish(r, w);
+    check(w->timeouts > 0 && w->prompt >= RATE * SECONDS / COLD_ONE_IN * 95 / 100);
+}
+
 /* The links are fast, but each write takes more than a quarter of its timeout. */
 static void co_fn write_to_distant_replicas(small_ring *r)
 {
@@ -341,6 +358,13 @@ static void a_slow_replica_delays_only_the_writes_that_need_it(void **state)
     small_ring_run(CONFIG, write_beside_a_slow_replica);
 }
 
+static void a_hot_partition_holds_up_no_other(void **state)
+{
+    (void)state;
+    load = &CONDITIONAL;
+    small_ring_run(CONFIG, transact_beside_a_hot_partition);
+}
+
 static void distant_replicas_are_no_overload(void **state)
 {
     (void)state;
@@ -370,6 +394,7 @@ TEST_MAIN()
         cmocka_unit_test(an_overload_ends_although_the_statements_have_timeouts),
         cmocka_unit_test(an_overload_of_conditional_writes_ends),
         cmocka_unit_test(a_slow_replica_delays_only_the_writes_that_need_it),
+        cmocka_unit_test(a_hot_partition_holds_up_no_other),
         cmocka_unit_test(distant_replicas_are_no_overload),
         cmocka_unit_test(a_loader_is_only_slowed),
         cmocka_unit_test(a_wait_ends_at_its_limit_unless_the_statement_lengthens_it),
