@@ -170,7 +170,7 @@ static int check_named_analyzer(const index_def *ix, arena *a, err_info *err)
                        "Cannot specify case_sensitive, normalize or ascii together with "
                        "index_analyzer. Use its filters lowercase and asciifolding");
     if (named_analyzer_read(named_analyzer_of(ix), a, &an, err) < 0)
-        return ERR_INVALID;
+        return ERR_CONFIG;
     return an.tokenizer && ix->target != INDEX_VALUE
                ? err_set(err, ERR_INVALID,
                          "An index_analyzer with a tokenizer needs a text column, not a collection")

@@ -49,7 +49,7 @@ typedef struct reading {
 
 static int refuse_malformed(const reading *x, const char *why)
 {
-    return err_set(x->err, ERR_INVALID, "Invalid value for " INDEX_OPTION_ANALYZER ": %s", why);
+    return err_set(x->err, ERR_CONFIG, "Invalid value for " INDEX_OPTION_ANALYZER ": %s", why);
 }
 
 static int add_named(reading *x, const char *kind, const named *all, const char *name)
@@ -58,7 +58,7 @@ static int add_named(reading *x, const char *kind, const named *all, const char 
     for (; all->name && strcasecmp(all->name, name) != 0; all++)
         known = arena_add_to_message(x->arena, known, all->name);
     if (!all->name)
-        return err_set(x->err, ERR_INVALID, "Ilion has no %s '%.100s'. It has %s", kind, name,
+        return err_set(x->err, ERR_CONFIG, "Ilion has no %s '%.100s'. It has %s", kind, name,
                        *known ? known : "none");
     const analyzer *step = &all->does;
     if (step->stemmer && x->an.stemmer)
@@ -79,7 +79,7 @@ static int set_language(reading *x, const char *given)
     x->an.stemmer = language;
     return analyzer_has_stemmer(language)
                ? 0
-               : err_set(x->err, ERR_INVALID, "Ilion has no stemmer for '%.100s'", given);
+               : err_set(x->err, ERR_CONFIG, "Ilion has no stemmer for '%.100s'", given);
 }
 
 /* {"name": ..., "args": {...}} */
@@ -97,7 +97,7 @@ static int add_step(reading *x, const char *kind, const named *all, json_t *step
             break;
         r = !strcasecmp(name, SNOWBALL) && !strcmp(key, "language") && json_is_string(value)
                 ? set_language(x, json_string_value(value))
-                : err_set(x->err, ERR_INVALID, "Ilion's %s '%s' has no argument '%.100s'", kind,
+                : err_set(x->err, ERR_CONFIG, "Ilion's %s '%s' has no argument '%.100s'", kind,
                           name, key);
     }
     return r;

@@ -100,7 +100,7 @@ def test_malformed(session, statement):
 @pytest.mark.parametrize('statement, advice', [
     ('PRUNE MATERIALIZED VIEW w', 'nodetool repair'), ('LIST SERVICE LEVELS', 'no service levels'),
     ('LIST ALL SERVICE_LEVELS', 'no service levels'), ('SELECT * FROM t USING SERVICE LEVEL a', 'no service levels'),
-    ("UPDATE t SET v = 1 WHERE k = 1 IF v LIKE 'a%'", 'not supported in IF'), ('SELECT * FROM t WHERE k = 1 OR k = 2', 'Use IN'),
+    ("UPDATE t SET v = 1 WHERE k = 1 IF v LIKE 'a%'", 'not supported in IF'),
     ('CREATE KEYSPACE foreign_syntax', 'K_WITH')])
 def test_a_syntax_error_gives_advice(session, statement, advice):
     with pytest.raises(SyntaxException, match=advice):

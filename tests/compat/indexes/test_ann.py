@@ -83,7 +83,7 @@ ANN = 'ORDER BY v ANN OF [1, 0]'
     (f'SELECT k FROM t WHERE u = 1 {ANN} LIMIT 1', 'requires all restricted column(s) to be indexed'),
     (f'SELECT k FROM t WHERE u = 1 {ANN} LIMIT 1 ALLOW FILTERING', 'requires all restricted column(s) to be indexed'),
     (f'SELECT k FROM t WHERE c = 1 {ANN} LIMIT 1 ALLOW FILTERING', 'requires all restricted column(s) to be indexed'),
-    (f"SELECT k FROM t WHERE x IN ('a', 'b') {ANN} LIMIT 1", 'use ALLOW FILTERING'),
+    (f"SELECT k FROM t WHERE x != 'a' {ANN} LIMIT 1", 'use ALLOW FILTERING'),
     (f'SELECT k FROM t WHERE k IN (2, 3) {ANN} LIMIT 1', 'with IN clause for the PRIMARY KEY are not supported'),
     (f'SELECT k FROM t {ANN}', 'Top-K queries must have a limit specified'),
     (f'SELECT k FROM t {ANN} LIMIT 1001', 'not greater than 1000. LIMIT was 1001'),

@@ -61,8 +61,8 @@ def test_classes_and_options(session):
             ("INDEX ON o (t) WITH nope = 1", SyntaxException, "Unknown property 'nope'"),
             ("CUSTOM INDEX ON o (t) USING 'vector_index'", InvalidRequest, 'needs a vector column'),
             ("CUSTOM INDEX ON o (f) USING 'vector_index' WITH OPTIONS = {'nope': '1'}", ConfigurationException, 'not understood'),
-            ("CUSTOM INDEX ON o (t) USING 'sai' WITH OPTIONS = {'index_analyzer': 'standard'}", ConfigurationException,
-             'index_analyzer'),
+            ("CUSTOM INDEX ON o (t) USING 'sai' WITH OPTIONS = {'query_analyzer': 'standard'}", ConfigurationException,
+             'query_analyzer'),
             ("CUSTOM INDEX ON o (t) USING 'com.datastax.bdp.search.solr.Cql3SolrSecondaryIndex'", ConfigurationException,
              'no DSE Search')):
         with pytest.raises(error, match=message):

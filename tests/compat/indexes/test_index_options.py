@@ -182,9 +182,10 @@ def test_conditions_with_sai_need_no_allow_filtering(session):
                   'j > 0 AND d < 2', 'c = 1 AND d = 1 AND v = 1', "m['a'] = 1 AND m['b'] = 1",
                   "m['b'] = 1 AND m CONTAINS KEY 'a' AND m NOT CONTAINS 2",
                   'k = 1 AND j = 1 AND d = 1 AND v = 1', 'k = 1 AND j = 1 AND c = 1 AND d = 1 AND v = 1 AND w = 1 AND s = 1',
+                  'v = 1 AND w = 1 AND d IN (1, 2)',
                   'token(k, j) >= token(1, 1) AND v = 1 AND w = 1', 'c < 2 AND (c, d) > (0, 0) ALLOW FILTERING'):
         assert found(session, where) == [1], where
-    for other in 'legacy = 1', 'sasi = 1', 'none = 1', 'k = 1', 'k > 1', 'd IN (1, 2)', 'm CONTAINS 1':
+    for other in 'legacy = 1', 'sasi = 1', 'none = 1', 'k = 1', 'k > 1', 'm CONTAINS 1':
         with pytest.raises(InvalidRequest, match='ALLOW FILTERING'):
             found(session, f'v = 1 AND w = 1 AND {other}')
 
@@ -218,8 +219,8 @@ def test_bad_and_idle_options(session):
     keyspace_of(session, 'options')
     session.execute('CREATE TABLE t (k int, c text, v text, n int, l list<text>, PRIMARY KEY (k, c))')
     for target, using, options, error, message in (
-            ('v', 'sai', {'index_analyzer': 'x'}, ConfigurationException,
-             'Properties specified [index_analyzer] are not understood by StorageAttachedIndex'),
+            ('v', 'sai', {'query_analyzer': 'x'}, ConfigurationException,
+             'Properties specified [query_analyzer] are not understood by StorageAttachedIndex'),
             ('v', 'sai', {'case_sensitive': 'maybe'}, InvalidRequest, "Illegal value for boolean option 'case_sensitive': maybe"),
             ('n', 'sai', NO_CASE, InvalidRequest, 'CQL type int cannot be analyzed.'),
             ('c', 'sai', NO_CASE, InvalidRequest, "not supported on primary key columns, but found {'case_sensitive': 'false'}"),

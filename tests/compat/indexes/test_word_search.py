@@ -7,6 +7,7 @@ from driver import connected, keyspace_of
 from nodetool_runs import ok
 
 from cassandra import InvalidRequest  # noqa: E402
+from cassandra.protocol import ConfigurationException  # noqa: E402
 
 TEXTS = 'The Running shoes, size 42', 'a run\tin Köln', 'running'
 
@@ -68,5 +69,5 @@ def test_with_other_conditions(session):
     ({'filters': 'lowercase'}, 'body', 'in a list'), ('{"tokenizer": ', 'body', 'malformed'), ({'tokeniser': {}}, 'body', 'only keys'),
     ('standard', 'n', 'cannot be analyzed'), ('standard', 'tags', 'not a collection')])
 def test_what_ilion_lacks_is_refused_by_name(session, analyzer, column, message):
-    with pytest.raises(InvalidRequest, match=message):
+    with pytest.raises(ConfigurationException if column == 'body' else InvalidRequest, match=message):
         create(session, analyzer, column)
