@@ -7,7 +7,7 @@
 #include "cql/modify/transaction_plan.h"
 #include "cql/prepare.h"
 #include "cql/schema/schema.h"
-#include "cql/select/select.h"
+#include "cql/select/paged_lists.h"
 #include "cql/statement/guards.h"
 #include "cql/statement/shape.h"
 #include "cql/system/written_rows.h"
@@ -222,7 +222,9 @@ int co_fn cql_execute(cql *q, request *rq, cql_client *cl, const query *o, cql_r
 int co_fn cql_query(cql *q, request *rq, cql_client *cl, const query *o, cql_result *ret)
 {
     query parsed = *o;
-    int r = statement_new(q, rq, cl->keyspace, o->text, &parsed.statement);
+    parsed.statement =
+        o->paging_state.p ? paged_lists_statement(q->paged, cl->keyspace, o->text) : NULL;
+    int r = parsed.statement ? 0 : statement_new(q, rq, cl->keyspace, o->text, &parsed.statement);
     if (r < 0)
         return r;
     r = cql_execute(q, rq, cl, &parsed, ret);

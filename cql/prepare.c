@@ -8,7 +8,7 @@
 #include "cql/modify/batch.h"
 #include "cql/modify/transaction_plan.h"
 #include "cql/schema/ddl.h"
-#include "cql/select/select.h"
+#include "cql/select/paged_lists.h"
 #include "cql/statement/shape.h"
 #include "cql/statement/strict.h"
 #include "cql/statement/unprepared_ids.h"
@@ -32,6 +32,7 @@ cql *cql_new(coordinator *c, size_t prepared_cache_bytes)
     q->limits = cql_limits_default;
     q->by_id = prepared_cache_new(prepared_cache_bytes);
     q->by_thrift_id = prepared_cache_new(prepared_cache_bytes / 2);
+    q->paged = paged_lists_new(prepared_cache_bytes);
     return q;
 }
 
@@ -41,6 +42,7 @@ cql *cql_free(cql *q)
         return NULL;
     prepared_cache_free(q->by_id);
     prepared_cache_free(q->by_thrift_id);
+    paged_lists_free(q->paged);
     auth_free(q->auth);
     written_rows_free(q->written);
     free(q->ran);

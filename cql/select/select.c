@@ -3,8 +3,8 @@
 #include <sys/param.h>
 
 #include "cql/select/ann.h"
+#include "cql/select/paged_lists.h"
 #include "cql/select/select_row.h"
-#include "cql/select/selection.h"
 #include "cql/statement/transact.h"
 #include "cql/system/virtual.h"
 #include "cql/terms/json_text.h"
@@ -200,7 +200,8 @@ static int co_fn select_read(selection *s, arena *a, read_result **ret)
         return pivot_read(x, &rq, &q, s->p->table, ret);
     if (s->at.n_keys > 1 && !s->at.key.p && !s->scratch)
         return read_whole_partition(s, ret);
-    return coordinate_read(x->q->c, &rq, &q, ret);
+    return slice_window_applies(&s->cmd) ? slice_window_read(x->q->c, &rq, &q, ret)
+                                         : coordinate_read(x->q->c, &rq, &q, ret);
 }
 
 /* Whether the result has a live row, static or not. */
@@ -368,7 +369,7 @@ static int co_fn select_pages(selection *s)
     int r = 0;
     if (!counts_itself(s) && !s->cmd.index.value.p)
         s->cmd.columns = select_few_columns(s->p, s->x->rq.arena);
-    if (!s->x->transaction && !s->cmd.index.value.p)
+    if (!s->x->transaction)
         s->cmd.valued = s->p->valued;
     while (r == 0 && reads_on(s)) {
         r = s->scratch ? select_scratch_page(s) : select_page(s, s->x->rq.arena);
@@ -552,6 +553,10 @@ static int co_fn select_rows(exec *x, const select_plan *p, cql_result *ret)
     ret->n_rows = s.n_rows;
     ret->values = s.values;
     ret->paging_state = promises_more(&s) ? cursor_state(&s.at, x->rq.arena) : BYTES_NULL;
+    if (ret->paging_state.p && !s.has_kept_lists)
+        paged_lists_keep(&s);
+    else if (!ret->paging_state.p && s.has_kept_lists)
+        paged_lists_forget(&s);
     if (p->aggregate || p->grouped)
         warn_aggregate(x, p);
     if (s.tombstones.most && s.cmd.from_client)

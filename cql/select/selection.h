@@ -22,9 +22,10 @@ typedef struct selection {
     cursor at;
     read_command cmd;
     read_ahead ahead;
-    unsigned counted; /* the cursor's keys before this one have passed the rate limit */
-    uint32_t spare;   /* rows to read beyond the limits, in place of rows of dropped columns */
-    uint32_t batch;   /* rows of the next read, if they are filtered or grouped; else 0 */
+    unsigned counted;    /* the cursor's keys before this one have passed the rate limit */
+    uint32_t spare;      /* rows to read beyond the limits, in place of rows of dropped columns */
+    uint32_t batch;      /* rows of the next read, if they are filtered or grouped; else 0 */
+    bool has_kept_lists; /* its keys and slices come from paged_lists.h */
     unsigned n_filters;
     filter *filters;
     /* Rows are read into temporary memory, so values that are kept must be copied. */
@@ -74,6 +75,12 @@ bool selection_any_live_row(const partition *part, int64_t now_s);
 /* Call it after the last row. Produces the result row of the open group, or of the aggregate over
  * all rows. */
 int selection_end(selection *s);
+
+/* ---- slice_window.c ---- */
+/* Whether the command reads so many slices of one partition that a page may need only some. */
+bool slice_window_applies(const read_command *c);
+/* Has the result of coordinate_read, but sends only the slices that the page reaches. */
+int co_fn slice_window_read(coordinator *c, request *rq, const read_request *q, read_result **ret);
 
 /* ---- thresholds.c ---- */
 /* The row limit for a read that would like to take `wanted` rows ahead. */

@@ -1,5 +1,5 @@
 /* The start of a SELECT: limits, partitions, slices, and the paging state it goes on from. */
-#include "cql/select/selection.h"
+#include "cql/select/paged_lists.h"
 #include "cql/statement/guards.h"
 #include "cql/where/index_clauses.h"
 
@@ -72,10 +72,14 @@ static int plan_keys(selection *s)
     return restrictions_key(w, s->x, key);
 }
 
+/* Sets the partition keys, or the token range. */
 static int plan_sources(selection *s)
 {
     const restrictions *w = &s->p->where;
     bytes from = BYTES_NULL, to = BYTES_NULL;
+    s->has_kept_lists = paged_lists_load(s);
+    if (s->has_kept_lists && w->key_complete)
+        return 0;
     int r = w->key_complete ? plan_keys(s) : 0;
     if (r < 0 || !w->has_token)
         return r;
@@ -160,7 +164,7 @@ static void name_only_row(selection *s)
 static int selection_find(selection *s)
 {
     const restrictions *w = &s->p->where;
-    bool all;
+    bool all = !w->n_prefix && !w->n_bounds;
     int r = plan_sources(s);
     if (r == 0 && consistency_is_serial(s->x->query->cl) && s->at.n_keys > 1)
         r = err_set(s->x->rq.err, ERR_INVALID,
@@ -168,7 +172,7 @@ static int selection_find(selection *s)
                     "time");
     if (r == 0 && s->x->q->limits.guards)
         r = guard_partitions(s);
-    if (r == 0)
+    if (r == 0 && !s->has_kept_lists)
         r = restrictions_slices(w, s->x, &all, &s->cmd.n_slices, &s->cmd.slices);
     if (r == 0)
         r = resume_selection(s);

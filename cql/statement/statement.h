@@ -22,6 +22,7 @@ typedef struct select_plan select_plan;
 typedef struct batch_plan batch_plan;
 typedef struct transaction_plan transaction_plan;
 typedef struct prepared_cache prepared_cache;
+typedef struct paged_lists paged_lists;
 
 /* Counted by one worker. */
 typedef struct executions {
@@ -33,6 +34,7 @@ struct cql {
     coordinator *c;
     struct auth *auth;
     prepared_cache *by_id, *by_thrift_id;
+    paged_lists *paged;
     executions *ran; /* by worker */
     cql_limits limits;
     virtual_fn *(*find_view)(const char *table);

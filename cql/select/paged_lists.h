@@ -1,0 +1,22 @@
+/* paged_lists.h: keeps the long IN lists of a SELECT from one page to the next.
+ *
+ * A client sends the whole statement again for each page. Parsing, sorting and encoding a long list
+ * costs much more than reading a small page. So the node keeps the statement, its partition keys
+ * and its slices for the latest few queries. A query that it does not find computes them again.
+ *
+ * Thread: any worker.
+ */
+#pragma once
+#include "cql/select/selection.h"
+
+paged_lists *paged_lists_new(size_t bytes_max);
+paged_lists *paged_lists_free(paged_lists *all);
+
+/* Returns a reference to the kept statement with this text, or NULL. */
+statement *paged_lists_statement(paged_lists *all, const char *keyspace, bytes text);
+/* Copies the keys and slices that are kept for the query into s. Returns false if none are. */
+bool paged_lists_load(selection *s);
+/* Call it after a page that has a successor. It ignores short lists. */
+void paged_lists_keep(const selection *s);
+/* Call it after the last page of a query whose lists were loaded. */
+void paged_lists_forget(const selection *s);
