@@ -310,19 +310,30 @@ static void put_answered_first(reading *x)
     memcpy(x->order + x->next, others, n * sizeof *others);
 }
 
-/* Asks those that sent only a digest, or rows without some values, for their data. Other replicas
- * stand in for them as in the first round. */
-static int co_fn fetch_data(reading *x)
+/* read_repair = 'NONE': writes of one statement stay whole, for nothing is written back. */
+static bool repairs(const reading *x)
+{
+    if (x->q->command->index.value.p) /* rows that differ are read anew by their keys */
+        return false;
+    const schema *s = current_schema(x->c, x->rq->env);
+    const table *t = schema_table_by_id(s, &x->q->command->table);
+    return !t || strcasecmp(t->options.read_repair, "NONE");
+}
+
+/* Asks those that sent only a digest for their data, and for a repair also those that omitted
+ * values. Other replicas stand in for them as in the first round. */
+static int co_fn fetch_data(reading *x, bool is_for_repair)
 {
     gather *first = x->replies;
     const unsigned n = x->n_answers;
     put_answered_first(x);
-    ask_for_all_values(x);
+    if (is_for_repair)
+        ask_for_all_values(x);
     x->replies = open_gather(x, first->deadline);
     gather_leave(first);
     x->n_answers = x->failures = 0;
     for (unsigned i = 0; i < n; i++)
-        if (x->answers[i].data && !x->answers[i].data->lacks_values)
+        if (x->answers[i].data && !(is_for_repair && x->answers[i].data->lacks_values))
             x->answers[x->n_answers++] = x->answers[i];
         else
             reading_ask(x, i, true);
@@ -446,21 +457,12 @@ static int co_fn reading_repair(reading *x, const read_result *merged)
     return r;
 }
 
-/* read_repair = 'NONE': writes of one statement stay whole, for nothing is written back. */
-static bool repairs(const reading *x)
-{
-    if (x->q->command->index.value.p) /* rows that differ are read anew by their keys */
-        return false;
-    const schema *s = current_schema(x->c, x->rq->env);
-    const table *t = schema_table_by_id(s, &x->q->command->table);
-    return !t || strcasecmp(t->options.read_repair, "NONE");
-}
-
 static int co_fn reading_reconcile(reading *x, read_result **ret)
 {
     request_stats_count_read_repair(x->c);
     TRACE(x->rq, "Digest mismatch: initiating read repair");
-    int r = fetch_data(x);
+    const bool will_repair = repairs(x);
+    int r = fetch_data(x, will_repair);
     if (r < 0)
         return r;
     const read_result **all = arena_array(x->rq->arena, const read_result *, x->n_answers);
@@ -468,7 +470,7 @@ static int co_fn reading_reconcile(reading *x, read_result **ret)
         all[i] = x->answers[i].data;
     *ret = read_result_merge(x->q->command, all, x->n_answers, x->rq->arena);
     (*ret)->differed = true;
-    return repairs(x) ? reading_repair(x, *ret) : 0;
+    return will_repair ? reading_repair(x, *ret) : 0;
 }
 
 /* ---- the whole ---- */

@@ -265,7 +265,6 @@ int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e)
         take_range_set(&r, a, &c);
     if (flags & COMMAND_VALUED)
         c.valued = take_columns(&r, a);
-    r.bad |= c.valued && version == READ_VERSION_INDEX;
     r.bad |= (flags & ~COMMAND_FLAGS) || (unsigned)c.partitioner > PARTITIONER_BYTE_ORDERED ||
              c.key.n > PARTITION_KEY_MAX || c.resume_key.n > PARTITION_KEY_MAX;
     if (r.bad || rd_left(&r))

@@ -21,7 +21,8 @@ struct file_source {
     bool awaits_file; /* it scans only until the file is built */
     postings postings;
     sstable_iter *rows;
-    buf key; /* of a large candidate */
+    value_filter values; /* of `rows` */
+    buf key;             /* of a large candidate */
     bool has_begun;
     unsigned unchecked;  /* rows that may still pass a test without a lookup */
     place_range stale;   /* the next run of stale postings; zero: not yet looked up */
@@ -77,6 +78,9 @@ static void reset_rows(file_source *s)
 {
     sstable_iter_free(s->rows);
     s->rows = sstable_iter_new_for(s->of, s->x->rq->arena);
+    s->values.valued = s->x->q.terms.valued;
+    if (s->values.valued)
+        sstable_iter_filter_values(s->rows, &s->values);
     if (s->file)
         sstable_iter_keep_blocks(s->rows); /* the caller reads these rows next */
 }
@@ -296,7 +300,9 @@ found_row file_source_found(const file_source *s)
 {
     const bool is_small =
         sstable_iter_valid(s->rows) && sstable_iter_value(s->rows).n <= FOUND_ROW_BYTES;
-    return is_small ? (found_row){s->of, sstable_iter_value(s->rows)} : (found_row){0};
+    /* The caller may cache the row, so it must be whole. */
+    return is_small && !s->values.has_omitted ? (found_row){s->of, sstable_iter_value(s->rows)}
+                                              : (found_row){0};
 }
 
 /* ---- intersections ---- */

@@ -47,6 +47,8 @@ typedef struct term_search {
     bool (*accepts)(const void *arg, bytes term, arena *scratch); /* NULL: all */
     const void *arg;
     bool is_static; /* only static rows have terms */
+    /* The terms need no large values of other columns; NULL: they may. */
+    const column_filter *valued;
 } term_search;
 
 typedef struct index_lookup {

@@ -254,8 +254,7 @@ static int ask_sstable(single *x, unsigned i, uint8_t parts)
     row_cursors *cursors = r->command->cursors;
     sstable_iter *it =
         cursors ? row_cursors_take(cursors, t, r->arena) : sstable_iter_new_for(t, r->arena);
-    if (!cursors) /* those outlive the read */
-        sstable_iter_filter_values(it, read_value_filter(r));
+    sstable_iter_filter_values(it, read_value_filter(r));
     if (x->spares_blocks)
         sstable_iter_spare_cache(it);
     sstable_count_reads(t, read_weight(r));
@@ -264,8 +263,8 @@ static int ask_sstable(single *x, unsigned i, uint8_t parts)
     int result = prelude ? single_take_prelude(x, it, prelude) : 0;
     if (result == 0 && (!prelude || sstable_stats_touch_slice(st, row->start, row->end)))
         result = take_row_of_file(x, i, it);
-    if (cursors)
-        row_cursors_give_back(cursors, t, it, result);
+    if (cursors) /* the next read must not take a row without its values for a whole one */
+        row_cursors_give_back(cursors, t, it, result == 0 && !r->values.has_omitted);
     else
         sstable_iter_free(it);
     return result;

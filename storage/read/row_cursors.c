@@ -18,10 +18,10 @@ static void close_cursor(row_cursors *c, unsigned i)
     c->open[i].of = sstable_unref(c->open[i].of);
 }
 
-void row_cursors_give_back(row_cursors *c, sstable *of, sstable_iter *it, int result)
+void row_cursors_give_back(row_cursors *c, sstable *of, sstable_iter *it, bool is_usable)
 {
     const bool keeps =
-        result == 0 && sstable_iter_valid(it) && sstable_iter_value(it).n <= KEPT_ROW_BYTES_MAX;
+        is_usable && sstable_iter_valid(it) && sstable_iter_value(it).n <= KEPT_ROW_BYTES_MAX;
     for (unsigned i = 0; i < ROW_CURSORS_MAX; i++) {
         if (c->open[i].of != of)
             continue;

@@ -27,6 +27,7 @@ typedef struct row_cursors {
 
 /* Returns an iterator of the SSTable. The caller returns it with row_cursors_give_back. */
 struct sstable_iter *row_cursors_take(row_cursors *c, struct sstable *of, const arena *a);
-/* Frees the iterator unless it is worth keeping. `result` is the result of its last move. */
-void row_cursors_give_back(row_cursors *c, struct sstable *of, struct sstable_iter *it, int result);
+/* Frees the iterator unless it is worth keeping. It is not usable after a failed move. */
+void row_cursors_give_back(row_cursors *c, struct sstable *of, struct sstable_iter *it,
+                           bool is_usable);
 void row_cursors_done(row_cursors *c);

@@ -247,8 +247,8 @@ sstable_iter *sstable_iter_new_for(sstable *t, const arena *a);
 void sstable_iter_keep_blocks(sstable_iter *it);
 /* Before the first seek: its blocks seldom go into the cache, because the caller caches the row. */
 void sstable_iter_spare_cache(sstable_iter *it);
-/* Before the first seek: it reads only the value blocks that the filter needs, so its rows may lack
- * values (model/row/large_values.h). The filter outlives the iterator. */
+/* Its next moves read only the value blocks that the filter needs, so its rows may lack values
+ * (model/row/large_values.h). The filter must outlive these moves. */
 void sstable_iter_filter_values(sstable_iter *it, value_filter *f);
 /* Before a seek: the iterator reads the expected entries at once, and reads ahead no further than
  * the end. This holds until the next call, and slice->end must stay valid as long. It only stores

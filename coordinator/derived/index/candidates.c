@@ -157,6 +157,7 @@ void candidates_init(candidates *x, const index_query *q, bool names_rows)
             (candidate_source){c, table_indexer_of(q->cmd->partitioner, q->table, c->index), range};
         s->lookup.terms = table_indexer_search(&s->indexer, &c->search, a);
         s->lookup.terms.is_static = c->index->column->kind == COLUMN_STATIC;
+        s->lookup.terms.valued = q->cmd->valued;
         if (x->n++)
             s[-1].lookup.other = &s->lookup;
     }

@@ -27,6 +27,7 @@ def body(i, size):
 def create(session, factor=1):
     session.execute(f"CREATE KEYSPACE ks WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': {factor}}}")
     session.execute(TABLE)
+    session.execute("CREATE INDEX ON ks.files (name) USING 'sai'")
 
 
 def fill(session, ids, size, level=ConsistencyLevel.ALL):
@@ -59,7 +60,9 @@ def listings(n):
         'SELECT name FROM ks.files WHERE folder = 1 AND id >= 2 AND id < 9': names[2:9],
         'SELECT name FROM ks.files WHERE folder = 1 ORDER BY id DESC': names[::-1],
         'SELECT name FROM ks.files': names,
-        "SELECT id FROM ks.files WHERE name = 'name4' ALLOW FILTERING": [(4,)],
+        "SELECT id FROM ks.files WHERE name LIKE '%e4' AND id < 9 ALLOW FILTERING": [(4,)],
+        "SELECT id FROM ks.files WHERE name IN ('name4', 'name7')": [(4,), (7,)],
+        "SELECT name FROM ks.files WHERE folder = 1 AND name > 'a' ORDER BY id DESC": names[::-1],
         'SELECT count(*) FROM ks.files': [(n,)],
         'SELECT DISTINCT folder FROM ks.files': [(1,)],
         'SELECT writetime(name), ttl(name) FROM ks.files LIMIT 2': [(7, None)] * 2,
@@ -102,7 +105,7 @@ def test_what_needs_the_values_gets_them(make_node):
         assert json.loads(as_json[0]) == {'body': '0x' + body(0, size).hex()}
         rename = session.prepare("UPDATE ks.files SET name = 'name1' WHERE folder = 1 AND id = 1 IF body = ?")
         assert session.execute(rename, (body(1, size),)).was_applied
-        session.execute('CREATE INDEX ON ks.files (name)')
+        assert rows(session, "SELECT id FROM ks.files WHERE name = 'name5'") == [(5,)]
         assert rows(session, "SELECT body FROM ks.files WHERE name = 'name5'") == [(body(5, size),)]
         for command in ('flush',), ('compact',), ('scrub',), ('verify', '-e', '--check-version'):
             ok(node, *command, 'ks')
@@ -142,6 +145,7 @@ def test_replicas_agree_in_all_formats_and_are_repaired_with_values():
             ring.nodetool(first, 'flush')
             last.start()
             ring.wait_states({'UN': 3})
+            assert rows(session, f"SELECT id FROM ks.files WHERE name = 'name{n}'", everywhere) == [(n,)]
             assert len(rows(session, 'SELECT name FROM ks.files WHERE folder = 1', everywhere)) == n + 2
             mismatches = ring.netstats(first)['mismatches']
             assert rows(session, 'SELECT body FROM ks.files', everywhere) == [(body(i, size),) for i in range(n + 2)]
