@@ -182,6 +182,9 @@ def test_masked_keys(db):
 @pytest.mark.parametrize('statement, columns', [
     ("SELECT v FROM t WHERE v = 'secret'", 'v'),
     ("SELECT v FROM t WHERE n > 41 AND m CONTAINS KEY 'secret' ALLOW FILTERING", 'm, n'),
+    ("SELECT v FROM t WHERE v IN ('secret', 'other')", 'v'),
+    ("SELECT v FROM t WHERE plain = 'none' OR (k = 1 AND n > 41) ALLOW FILTERING", 'n'),
+    ("SELECT v FROM t WHERE n IS NOT NULL ALLOW FILTERING", 'n'),
     ("SELECT v, writetime(m['secret']) FROM t", 'm'),
     ("SELECT c FROM keys WHERE k = 'secret0' AND (c) > ('secret1')", 'k, c'),
     ("SELECT c FROM keys WHERE token(k) = token('secret0')", 'k'),
