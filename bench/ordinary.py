@@ -50,7 +50,7 @@ def stalls_section(args: argparse.Namespace) -> Section:
 
 def overwrites_section(args: argparse.Namespace) -> Section:
     rows = rows_of(args, 3000)
-    return ("Sustained overwrites", f"{setup_text(rows)} Each row is written {rates.OVERWRITES} times on average.",
+    return ("Sustained overwrites", f"{setup_text(rows)} Each row is written {rates.OVERWRITES} times on average at each rate.",
             (row for kind in args.values for row in rates.measure_overwrites(args.iliond, rows, kind)))
 
 

@@ -2,6 +2,7 @@
 and its disk space under sustained overwrites."""
 
 import contextlib
+import functools
 import pathlib
 import statistics
 import time
@@ -143,13 +144,19 @@ def written_bytes(process: Process) -> int:
 
 
 def measure_overwrites(daemon: str, rows: int, values: str) -> Iterator[Row]:
+    """Overwrites as fast as the node allows, and then at half of that rate."""
     with ilion(daemon) as (_, server):
         server.ask(rows, values, "write", "-s", "-n", rows)
         server.settle()
-        live, before = size_of(server.data), written_bytes(server.process)
-        sizes = list(samples(server.data, lambda: server.ask(rows, values, "write", "-n", OVERWRITES * rows)))
-        server.settle()
-        written = (written_bytes(server.process) - before) / (OVERWRITES * rows * VALUE_BYTES)
-    yield at_most(f"{values}: disk over live data, mean", statistics.mean(sizes) / live, "", MEAN_SPACE_GOAL, 2)
-    yield at_most(f"{values}: disk over live data, peak", max(sizes) / live, "", PEAK_SPACE_GOAL, 2)
-    yield f"{values}: bytes written for each byte, with the commit log", f"{written:.2f}", "", "", "", True
+        live, requests = size_of(server.data), OVERWRITES * rows
+        limit: tuple[object, ...] = ()
+        for pace in "the peak rate", "half of it":
+            before, began_s = written_bytes(server.process), time.monotonic()
+            sizes = list(samples(server.data, functools.partial(server.ask, rows, values, "write", "-n", requests, *limit)))
+            rate = requests / (time.monotonic() - began_s)
+            server.settle()
+            limit, label = ("-r", int(rate / 2)), f"{values}, {pace}, {rate:,.0f}/s"
+            written = (written_bytes(server.process) - before) / (requests * VALUE_BYTES)
+            yield at_most(f"{label}: disk over live data, mean", statistics.mean(sizes) / live, "", MEAN_SPACE_GOAL, 2)
+            yield at_most(f"{label}: disk over live data, peak", max(sizes) / live, "", PEAK_SPACE_GOAL, 2)
+            yield f"{label}: bytes written for each byte, with the commit log", f"{written:.2f}", "", "", "", True

@@ -8,6 +8,7 @@
 #include "storage/compaction/compactor_internal.h"
 #include "storage/compaction/control.h"
 #include "storage/compaction/garbage.h"
+#include "storage/compaction/overwrites.h"
 #include "storage/flush/pressure.h"
 
 enum {
@@ -112,8 +113,8 @@ void backlog_weigh(storage *s)
     const bool is_pressed = space_slack_share(s) < SPACE_PRESSED;
     for (storage_table *t = NULL; (t = table_next(s, t));) {
         unsigned n = waiting_files(s, t);
-        atomic_store_explicit(&t->compaction->hurried, is_pressed || n >= HURRY_FROM,
-                              memory_order_relaxed);
+        const bool must_hurry = is_pressed || n >= HURRY_FROM || overwrites_pile_up(t);
+        atomic_store_explicit(&t->compaction->hurried, must_hurry, memory_order_relaxed);
         if (!compactor_allows(s, t))
             n = 0;
         gate_slow_table(t, pause_for(n));

@@ -44,6 +44,7 @@ struct table_compaction {
     unsigned merges_in_parts;
     uint64_t merged_bytes; /* its size after the last merge for space (reclaim.h) */
     uint64_t live_bytes;   /* overwrites.c: what a merge of all files would keep, as last known */
+    bool is_overwritten;   /* overwrites.c: its last sample has led to a merge */
     uint64_t tombstones;   /* overwrites.c: of its files when live_bytes was last forgotten */
     bool configured;       /* its options are known */
     bool wanted;           /* something has changed */

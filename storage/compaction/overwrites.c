@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "runtime/rare_path.h"
+#include "storage/compaction/backlog.h"
 #include "storage/compaction/compactor_internal.h"
 #include "storage/compaction/merge.h"
 #include "storage/read/read_internal.h"
@@ -77,6 +78,13 @@ bool overwrites_are_due(storage *s, storage_table *t, const compaction_params *p
     const uint64_t bytes = strategy_mergeable_bytes(p, compactor_files(s, t, v, &a), v->n_sstables);
     arena_done(&a);
     return (double)bytes > due_bytes;
+}
+
+bool overwrites_pile_up(const storage_table *t)
+{
+    const struct table_compaction *c = t->compaction;
+    return c->is_overwritten && t->options.compaction.strategy == STRATEGY_SIZE_TIERED &&
+           (double)t->version->bytes > GROWTH * (double)c->live_bytes;
 }
 
 /* ---- the sample ---- */
@@ -192,17 +200,20 @@ int overwrites_merge(storage *s, storage_table *t)
     double share;
     const bool is_sampled = sample_files(s, t, &files, &share);
     int r = is_sampled ? 0 : ERR_CANCELLED;
+    t->compaction->is_overwritten = is_sampled && share <= MOST_KEPT_SHARE;
     if (is_sampled)
         *live_bytes = (uint64_t)(bytes * fmax(share, MOST_KEPT_SHARE));
-    if (is_sampled && share <= MOST_KEPT_SHARE) {
+    if (t->compaction->is_overwritten) {
         REACHED("a table is merged for its overwritten rows");
         const compaction_plan plan = {.kind = COMPACTION_NORMAL,
                                       .inputs = files.p,
                                       .n_inputs = (unsigned)files.n,
                                       .is_frequent = true};
+        *live_bytes = (uint64_t)(bytes * share);
+        backlog_weigh(s);
         r = merge_run(s, t, &plan, NULL);
-        if (r == 0)
-            *live_bytes = (uint64_t)(bytes * share);
+        if (r < 0)
+            *live_bytes = (uint64_t)(bytes * MOST_KEPT_SHARE);
     } else {
         file_list_release(s, files.p, files.n);
     }

@@ -1,6 +1,7 @@
 /* What size tiers keep and write under overwrites and other loads, and the elastic limit. */
 #include <math.h>
 
+#include "storage/compaction/backlog.h"
 #include "tests/unit/storage/compaction/dense_node.h"
 #include "tests/unit/test_main.h"
 
@@ -98,6 +99,28 @@ static void wait_until_enabled(dense_node *n)
     dense_settle(n);
     check(dense_stats(n).sstables == 1);
     dense_check(n, KEYS);
+}
+
+/* Whether the compactions hurry once three flushes have arrived that they have had no time for. */
+static bool hurries_after_flushes(dense_node *n, unsigned first_key, unsigned step)
+{
+    storage_enable_compaction(n->s, &TABLE, false);
+    for (unsigned i = 0; i < 3; i++)
+        dense_fill(n, first_key + i * step, KEYS);
+    env_sleep_us(n->e, 1000000);
+    const bool hurries = backlog_is_long(table_find(n->s, &TABLE));
+    storage_enable_compaction(n->s, &TABLE, true);
+    dense_settle(n);
+    check(!backlog_is_long(table_find(n->s, &TABLE)));
+    return hurries;
+}
+
+static void hurry_while_overwrites_pile_up(dense_node *n)
+{
+    check(!hurries_after_flushes(n, 0, 0));
+    check(hurries_after_flushes(n, 0, 0));
+    hurries_after_flushes(n, KEYS, KEYS); /* its sample shows that the table now grows */
+    check(!hurries_after_flushes(n, 4 * KEYS, KEYS));
 }
 
 /* The live size before a truncation does not count after it. */
@@ -253,6 +276,7 @@ TEST_MAIN()
         TEST(add_columns),
         TEST(wait_for_the_threshold),
         TEST(wait_until_enabled),
+        TEST(hurry_while_overwrites_pile_up),
         TEST(truncate_and_overwrite),
         TEST(delete_most),
         TEST(update_a_small_table),
