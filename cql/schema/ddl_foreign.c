@@ -193,6 +193,8 @@ static const struct foreign_rule {
 } rules[] = {
     {"autoscaling_settings", OF_TABLE, any_map,
      "autoscaling_settings has no effect in Ilion: the nodes' resources limit the throughput"},
+    {"client_side_timestamps", OF_KEYSPACE, any_map,
+     "client_side_timestamps has no effect in Ilion: every table accepts them"},
     {"consistency", OF_KEYSPACE, check_consistency},
     {"custom_properties", OF_KEYSPACE | OF_TABLE, check_custom},
     {"fast_path", OF_ALL, check_fast_path,
@@ -248,6 +250,7 @@ bool foreign_is_described(const ast_properties *all)
 /* ---- classes and keys in the maps of a table ---- */
 
 #define STCS "SizeTieredCompactionStrategy"
+#define IS_DEFAULT "that is the default in Ilion"
 #define NEEDS_FORMAT_3 "it requires max_sstable_format 3"
 #define CLASS(property, name, instead, effect, ...)                                                \
     {                                                                                              \
@@ -264,11 +267,13 @@ static const struct foreign_class {
           "Ilion sizes its SSTables itself, and ignores sstable_size_in_mb and "
           "space_amplification_goal",
           "sstable_size_in_mb", "space_amplification_goal"),
+    CLASS("compaction", "DefaultCompaction", STCS, IS_DEFAULT, NULL),
     CLASS("compaction", "InMemoryCompactionStrategy", STCS, "SSTables are on disk", NULL),
     CLASS("compaction", "MemoryOnlyStrategy", STCS, "SSTables are on disk", NULL),
     CLASS("compaction", "TieredCompactionStrategy", STCS,
           "SSTables do not move between kinds of storage", "tiering_strategy", "config",
           "max_tier_ages"),
+    CLASS("compression", "DefaultCompression", "LZ4Compressor", IS_DEFAULT, NULL),
     CLASS("compression", "LZ4WithDictsCompressor", "LZ4Compressor", NEEDS_FORMAT_3, NULL),
     CLASS("compression", "ZstdWithDictsCompressor", "ZstdCompressor", NEEDS_FORMAT_3, NULL),
     CLASS("compression", "ZstdDictionaryCompressor", "ZstdCompressor", NEEDS_FORMAT_3,
@@ -316,7 +321,7 @@ static int translate_class(ddl_step *s, const char *property, const char *key, o
             continue;
         if (strict_check(s->d->q, s->rq, ERR_CONFIG, c->name) < 0)
             return ERR_CONFIG;
-        if (!strcmp(property, "compression") && coordinator_writes_dictionaries(s->d->q->c))
+        if (strstr(c->name, "Dict") && coordinator_writes_dictionaries(s->d->q->c))
             return 0;
         option_put(l, key, c->instead);
         for (unsigned i = 0; i < ARRAY_LEN(c->own_keys) && c->own_keys[i]; i++)
@@ -326,9 +331,16 @@ static int translate_class(ddl_step *s, const char *property, const char *key, o
     return 0;
 }
 
-/* ScyllaDB has one switch for all caching of a table. The list has room for two more keys. */
+/* Amazon Keyspaces names a class, and ScyllaDB has one switch for all caching of a table. The list
+ * has room for two more keys. */
 static int translate_caching(ddl_step *s, option_list *l)
 {
+    const char *class = options_get((options){l->n, l->p}, "class");
+    if (class && !strcmp(text_short_class(class), "DefaultCaching")) {
+        remove_key(l, "class");
+        option_put(l, "keys", "ALL");
+        ddl_warn(s->d, "DefaultCaching is read as {'keys': 'ALL'}: " IS_DEFAULT);
+    }
     const char *enabled = options_get((options){l->n, l->p}, "enabled");
     if (!enabled)
         return 0;
@@ -386,13 +398,15 @@ static options replicate_to_nodes(const ddl_step *s, unsigned most)
 }
 
 /* Amazon Keyspaces keeps three replicas. More than there are nodes would fail its LOCAL_QUORUM. */
-static int translate_single_region(ddl_step *s, options *map)
+static int translate_single_region(ddl_step *s, const char *name, options *map)
 {
     if (map->n > 1)
-        return err_set(s->rq->err, ERR_CONFIG, "SingleRegionStrategy takes no options");
+        return err_set(s->rq->err, ERR_CONFIG, "%s takes no options", name);
     *map = replicate_to_nodes(s, 3);
-    ddl_warn(s->d, "SingleRegionStrategy is read as NetworkTopologyStrategy with three replicas in "
-                   "each data center, or with one on each node where there are fewer now");
+    ddl_warn(s->d,
+             "%s is read as NetworkTopologyStrategy with three replicas in "
+             "each data center, or with one on each node where there are fewer now",
+             name);
     return 0;
 }
 
@@ -428,8 +442,9 @@ int foreign_read_replication(ddl_step *s, const ast_term *value, options *ret)
     const char *class = options_get(*ret, "class");
     if (class && strategy_is_everywhere(class))
         return translate_everywhere(s, ret);
-    if (class && !strcmp(text_short_class(class), "SingleRegionStrategy"))
-        return translate_single_region(s, ret);
+    const char *name = class ? text_short_class(class) : "";
+    if (!strcmp(name, "SingleRegionStrategy") || !strcmp(name, "DefaultReplication"))
+        return translate_single_region(s, name, ret);
     for (unsigned i = 0; i < ret->n; i++) {
         const ast_term *racks = value->items.at[2 * i + 1];
         if (racks->kind != AST_LIST)

@@ -42,6 +42,20 @@ def test_each_option_without_effect_has_a_warning(session):
         session.execute("ALTER TABLE shop.t ADD labels {'a': 'b'}")
 
 
+def test_a_described_schema_loads(session):
+    def of_class(name):
+        return f"{name} = {{'class': 'com.amazonaws.cassandra.Default{name.capitalize()}'}}"
+
+    assert warned(session, f"CREATE KEYSPACE described WITH {of_class('replication')} AND "
+                           "CLIENT_SIDE_TIMESTAMPS = {'status': 'ENABLED'}") == ['DefaultReplication', 'client_side_timestamps']
+    maps = ' AND '.join(map(of_class, ('caching', 'compaction', 'compression')))
+    assert warned(session, f'CREATE TABLE described.t (k int PRIMARY KEY) WITH {maps} AND crc_check_chance = 1.0') == [
+        'DefaultCaching', 'DefaultCompaction', 'DefaultCompression']
+    session.execute('CREATE TABLE described.plain (k int PRIMARY KEY)')
+    first, second = session.execute("SELECT caching, compaction, compression FROM system_schema.tables WHERE keyspace_name = 'described'")
+    assert first == second
+
+
 @pytest.mark.parametrize('key', ['replication_factor', 'datacenter1'])
 def test_a_new_keyspace_needs_no_class(session, key):
     session.execute(f"CREATE KEYSPACE by_{key} WITH replication = {{'{key}': 1}}")
