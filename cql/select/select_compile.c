@@ -3,6 +3,7 @@
 #include "cql/select/select.h"
 #include "cql/select/select_row.h"
 #include "cql/statement/strict.h"
+#include "model/index/index_options.h"
 
 /* ---- result columns ---- */
 
@@ -431,15 +432,29 @@ static int compile_rows(compiler *c, const ast_select *ast, select_plan *p)
     return r < 0 ? r : ann_refuse_restrictions(c, &p->where);
 }
 
+/* Cassandra's SAI answers no range of texts, so that is a filter there. */
+static bool is_text_range(const index_def *ix, const restriction *r)
+{
+    const type_kind kind = ix->column->type->kind;
+    return index_options_are_sai(ix->options) && operator_is_slice(r->op) &&
+           (kind == TYPE_TEXT || kind == TYPE_ASCII);
+}
+
 /* Returns what Cassandra 5.0 lacks of the statement's use of indexes, or NULL. */
 static const char *find_index_extension(const ast_select *ast, const select_plan *p)
 {
     const restrictions *w = &p->where;
     if (w->relies_on_unions)
         return "IN on an indexed column without ALLOW FILTERING";
-    if (w->index && w->key_complete && !w->key_single)
+    bool uses_index = w->index && !is_text_range(w->index, w->indexed);
+    if (w->index && !uses_index && !ast->allow_filtering)
+        return "a range on a text column by SAI, without ALLOW FILTERING";
+    for (unsigned i = 0; i < w->n_alternatives; i++)
+        uses_index |= !is_text_range(w->alternatives[i].index, w->alternatives[i].r);
+    if (uses_index && w->key_complete && !w->key_single)
         return "an index together with IN on the partition key";
-    return w->index && ast->order_by.n && !p->ann_index ? "an index together with ORDER BY" : NULL;
+    return uses_index && ast->order_by.n && !p->ann_index ? "an index together with ORDER BY"
+                                                          : NULL;
 }
 
 static int compile_selection(compiler *c, const ast_select *ast, statement *s)

@@ -8,9 +8,11 @@ from cassandra.protocol import ConfigurationException, SyntaxException  # noqa: 
 
 SCHEMA = ['CREATE TABLE t (p int, c int, v int, w text, x text, e set<int>, f frozen<map<int, int>>, n vector<float, 2>, '
           'PRIMARY KEY (p, c))', "CREATE INDEX ON t (v) USING 'sai'",
+          'CREATE TABLE names (p int, c int, name text, PRIMARY KEY (p, c))', "CREATE INDEX ON names (name) USING 'sai'",
           "CREATE INDEX ON t (w) USING 'sai' WITH OPTIONS = {'case_sensitive': 'false'}"]
 ACCEPTED = ['SELECT * FROM t WHERE (p = 1) AND ((c > 1))', 'SELECT * FROM t WHERE v IN (1, 2) ALLOW FILTERING',
             "SELECT * FROM t WHERE p = 1 AND v = 1 AND w = 'a'", 'SELECT * FROM t WHERE p IN (1, 2) AND c = 1',
+            "SELECT * FROM names WHERE p = 1 AND name > 'a' ORDER BY c DESC ALLOW FILTERING",
             'UPDATE t SET v = 1 WHERE p = 1 AND c = 1 IF v != 2',
             "ALTER TABLE t WITH cdc = false AND caching = {'keys': 'ALL'} AND compression = {'class': 'ZstdCompressor'}"]
 WHERE = ['v = 1 OR v = 2', '(p = 1 AND c = 1)', 'v IN (1, 2)', 'p IN (1, 2) AND v = 1', 'p = 1 AND v = 1 ORDER BY c DESC', "w : 'a'",
@@ -22,6 +24,7 @@ OPTIONS = ["per_partition_rate_limit = {'max_reads_per_second': 9}", "tombstone_
            "compaction = {'class': 'IncrementalCompactionStrategy'}", "compression = {'class': 'ZstdDictionaryCompressor'}"]
 EXTENSIONS = [*(f'SELECT * FROM t WHERE {where}' for where in WHERE), *(f'ALTER TABLE t WITH {option}' for option in OPTIONS),
               'DELETE FROM t WHERE p = 1 AND c != 1', 'BEGIN BATCH DELETE FROM t WHERE p = 1 AND c BETWEEN 1 AND 2; APPLY BATCH',
+              "SELECT * FROM names WHERE name > 'a'",
               'CREATE TABLE u LIKE t', 'CREATE TABLE checked (k int PRIMARY KEY, v int CHECK v > 0)', "COMMENT ON TABLE t IS 'a'",
               "ALTER TABLE t ADD TAGS {'a': 'b'}", 'CREATE SERVICE LEVEL s', 'CREATE INDEX ON t ((p), c)',
               'CREATE INDEX ON t (e) WITH synchronous_updates = true', "CREATE CUSTOM INDEX ON t (n) USING 'vector_index'",
