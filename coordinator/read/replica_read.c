@@ -2,8 +2,8 @@
  * level asks for. When they differ, everybody's data is read and merged, what each lacks is
  * written back, and only then the client is answered (blocking read repair).
  *
- * The first answers may lack large values that the client has not selected. A repair needs whole
- * rows, so after a mismatch such answers are read again with all values.
+ * The answers may lack large values that the client has not selected. If a repair needs one of
+ * these, they are read again with all values.
  *
  * A page of a scan differs if any of its rows does, which is common while the table is written. So
  * after a mismatch, the table's next scans ask all replicas for data, and need no second round.
@@ -310,30 +310,18 @@ static void put_answered_first(reading *x)
     memcpy(x->order + x->next, others, n * sizeof *others);
 }
 
-/* read_repair = 'NONE': writes of one statement stay whole, for nothing is written back. */
-static bool repairs(const reading *x)
-{
-    if (x->q->command->index.value.p) /* rows that differ are read anew by their keys */
-        return false;
-    const schema *s = current_schema(x->c, x->rq->env);
-    const table *t = schema_table_by_id(s, &x->q->command->table);
-    return !t || strcasecmp(t->options.read_repair, "NONE");
-}
-
-/* Asks those that sent only a digest for their data, and for a repair also those that omitted
- * values. Other replicas stand in for them as in the first round. */
-static int co_fn fetch_data(reading *x, bool is_for_repair)
+/* Asks for the data of those that sent only a digest, or omitted values that are needed now. Other
+ * replicas stand in for them as in the first round. */
+static int co_fn fetch_data(reading *x)
 {
     gather *first = x->replies;
     const unsigned n = x->n_answers;
     put_answered_first(x);
-    if (is_for_repair)
-        ask_for_all_values(x);
     x->replies = open_gather(x, first->deadline);
     gather_leave(first);
     x->n_answers = x->failures = 0;
     for (unsigned i = 0; i < n; i++)
-        if (x->answers[i].data && !(is_for_repair && x->answers[i].data->lacks_values))
+        if (x->answers[i].data && (x->q->command->valued || !x->answers[i].data->lacks_values))
             x->answers[x->n_answers++] = x->answers[i];
         else
             reading_ask(x, i, true);
@@ -347,9 +335,8 @@ static bytes encode_repair(const reading *x, gather *g, const mutations *ms)
     return gather_keep(g, &body);
 }
 
-static void repair_one(reading *x, gather *g, read_answer *a, const read_result *merged)
+static void repair_one(reading *x, gather *g, const read_answer *a)
 {
-    read_result_diff(x->q->command, merged, a->data, x->rq->arena, &a->lacking);
     if (!a->lacking.n)
         return;
     REACHED("a read repairs a replica");
@@ -442,12 +429,12 @@ static int repair_failed(reading *x, const gather *g)
     return gather_explain(g, x->rq->err);
 }
 
-static int co_fn reading_repair(reading *x, const read_result *merged)
+static int co_fn reading_repair(reading *x)
 {
     gather *g = gather_new(x->c, x->rq, x->replies->ring, x->replies->deadline);
     g->retry = true;
     for (unsigned i = 0; i < x->n_answers; i++)
-        repair_one(x, g, &x->answers[i], merged);
+        repair_one(x, g, &x->answers[i]);
     await_repairs(x, g);
     x->unrepaired = arena_array(x->rq->arena, bool, g->ring->n_endpoints);
     for (unsigned i = 0; i < g->n; i++)
@@ -457,12 +444,19 @@ static int co_fn reading_repair(reading *x, const read_result *merged)
     return r;
 }
 
-static int co_fn reading_reconcile(reading *x, read_result **ret)
+/* read_repair = 'NONE': writes of one statement stay whole, for nothing is written back. */
+static bool repairs(const reading *x)
 {
-    request_stats_count_read_repair(x->c);
-    TRACE(x->rq, "Digest mismatch: initiating read repair");
-    const bool will_repair = repairs(x);
-    int r = fetch_data(x, will_repair);
+    if (x->q->command->index.value.p) /* rows that differ are read anew by their keys */
+        return false;
+    const schema *s = current_schema(x->c, x->rq->env);
+    const table *t = schema_table_by_id(s, &x->q->command->table);
+    return !t || strcasecmp(t->options.read_repair, "NONE");
+}
+
+static int co_fn fetch_and_merge(reading *x, read_result **ret)
+{
+    int r = fetch_data(x);
     if (r < 0)
         return r;
     const read_result **all = arena_array(x->rq->arena, const read_result *, x->n_answers);
@@ -470,7 +464,32 @@ static int co_fn reading_reconcile(reading *x, read_result **ret)
         all[i] = x->answers[i].data;
     *ret = read_result_merge(x->q->command, all, x->n_answers, x->rq->arena);
     (*ret)->differed = true;
-    return will_repair ? reading_repair(x, *ret) : 0;
+    return 0;
+}
+
+/* Finds what each replica lacks. Returns false if that takes a value that was omitted. */
+static bool find_lacking(reading *x, const read_result *merged)
+{
+    bool is_complete = true;
+    for (read_answer *a = x->answers; a < x->answers + x->n_answers; a++) {
+        a->lacking = (mutations){0};
+        is_complete &= read_result_diff(x->q->command, merged, a->data, x->rq->arena, &a->lacking);
+    }
+    return is_complete;
+}
+
+static int co_fn reading_reconcile(reading *x, read_result **ret)
+{
+    request_stats_count_read_repair(x->c);
+    TRACE(x->rq, "Digest mismatch: initiating read repair");
+    int r = fetch_and_merge(x, ret);
+    if (r < 0 || !repairs(x))
+        return r;
+    while (r == 0 && !find_lacking(x, *ret)) {
+        ask_for_all_values(x);
+        r = fetch_and_merge(x, ret);
+    }
+    return r < 0 ? r : reading_repair(x);
 }
 
 /* ---- the whole ---- */

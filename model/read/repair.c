@@ -1,6 +1,8 @@
 #include "model/read/repair.h"
 
 #include "base/must.h"
+#include "model/row/large_values.h"
+#include "model/row/row_format.h"
 
 static const partition *find_partition(const read_result *r, bytes key)
 {
@@ -21,14 +23,54 @@ static const row *find_row(const partition *p, bytes clustering, uint32_t *at)
     return NULL;
 }
 
-static void diff_rows(const partition *merged, const partition *theirs, arena *a, mutation *m)
+typedef struct differ {
+    const read_command *command;
+    const column_filter *valued; /* NULL: no value was omitted */
+    arena *arena;
+    bool needs_values;
+} differ;
+
+static bool may_lack_value(const differ *d, const cell *c)
+{
+    return !c->value.n && !(c->flags & CELL_TOMBSTONE) && !cell_is_valued(c, d->valued);
+}
+
+static bool is_same_write(const cell *a, const cell *b)
+{
+    return cell_order(a, b) == 0 && a->timestamp == b->timestamp && a->flags == b->flags &&
+           a->local_s == b->local_s;
+}
+
+/* Returns the row without the cells that may lack their values, which `theirs` must have already.
+ */
+static row without_omitted(differ *d, const row *merged, const row *theirs)
+{
+    row r = *merged;
+    if (!d->valued)
+        return r;
+    const uint32_t n_theirs = theirs ? theirs->n_cells : 0;
+    r.cells = arena_array(d->arena, cell, merged->n_cells);
+    r.n_cells = 0;
+    for (uint32_t i = 0, k = 0; i < merged->n_cells; i++) {
+        const cell *c = &merged->cells[i];
+        while (k < n_theirs && cell_order(&theirs->cells[k], c) < 0)
+            k++;
+        if (!may_lack_value(d, c))
+            r.cells[r.n_cells++] = *c;
+        else if (k == n_theirs || !is_same_write(&theirs->cells[k], c))
+            d->needs_values = true;
+    }
+    return r;
+}
+
+static void diff_rows(differ *d, const partition *merged, const partition *theirs, mutation *m)
 {
     uint32_t at = 0;
-    m->rows = arena_array(a, row, merged->n_rows);
+    m->rows = arena_array(d->arena, row, merged->n_rows);
     for (uint32_t i = 0; i < merged->n_rows; i++) {
         const row *other = find_row(theirs, merged->rows[i]->clustering, &at);
         if (!row_is_empty(merged->rows[i]) && (!other || !row_eq(merged->rows[i], other)))
-            m->rows[m->n_rows++] = *merged->rows[i];
+            m->rows[m->n_rows++] = without_omitted(d, merged->rows[i], other);
     }
 }
 
@@ -45,31 +87,34 @@ static bool ranges_equal(const partition *a, const partition *b)
     return true;
 }
 
-static bool diff_partition(const read_command *c, const partition *merged, const partition *theirs,
-                           arena *a, mutation *m)
+static bool diff_partition(differ *d, const partition *merged, const partition *theirs, mutation *m)
 {
-    *m = (mutation){.table = c->table, .key = merged->key, .deletion = DELETION_NONE};
+    *m = (mutation){.table = d->command->table, .key = merged->key, .deletion = DELETION_NONE};
     if (!theirs || merged->deletion.timestamp > theirs->deletion.timestamp)
         m->deletion = merged->deletion;
     if (merged->static_row && !row_is_empty(merged->static_row) &&
-        (!theirs || !theirs->static_row || !row_eq(merged->static_row, theirs->static_row)))
-        m->static_row = merged->static_row;
+        (!theirs || !theirs->static_row || !row_eq(merged->static_row, theirs->static_row))) {
+        m->static_row = arena_new(d->arena, row);
+        *m->static_row = without_omitted(d, merged->static_row, theirs ? theirs->static_row : NULL);
+    }
     if (merged->n_ranges && !ranges_equal(merged, theirs)) {
         m->ranges = merged->ranges;
         m->n_ranges = merged->n_ranges;
     }
-    diff_rows(merged, theirs, a, m);
+    diff_rows(d, merged, theirs, m);
     return m->n_rows || m->n_ranges || m->static_row || !deletion_is_none(m->deletion);
 }
 
-void read_result_diff(const read_command *c, const read_result *merged, const read_result *theirs,
+bool read_result_diff(const read_command *c, const read_result *merged, const read_result *theirs,
                       arena *a, mutations *ret)
 {
-    must(!merged->lacks_values);
+    must(!merged->lacks_values || c->valued);
+    differ d = {c, merged->lacks_values ? c->valued : NULL, a};
     for (uint32_t i = 0; i < merged->n_partitions; i++) {
         const partition *p = &merged->partitions[i];
         mutation m;
-        if (diff_partition(c, p, find_partition(theirs, p->key), a, &m))
+        if (diff_partition(&d, p, find_partition(theirs, p->key), &m))
             *mutations_add(ret, a) = m;
     }
+    return !d.needs_values;
 }

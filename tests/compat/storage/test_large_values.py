@@ -141,10 +141,16 @@ def test_replicas_agree_in_all_formats_and_are_repaired_with_values():
 
             assert last.stop() == 0
             ring.wait_states({'UN': 2, 'DN': 1}, [first])
+            rows(session, "UPDATE ks.files SET name = 'new' WHERE folder = 1 AND id = 0", ConsistencyLevel.QUORUM)
             fill(session, [n, n + 1], size, ConsistencyLevel.QUORUM)
             ring.nodetool(first, 'flush')
             last.start()
             ring.wait_states({'UN': 3})
+            for expected in 1, 0:  # the repair of a small value needs no large one
+                mismatches = ring.netstats(first)['mismatches']
+                found, read = measure([first], lambda: rows(session, 'SELECT name FROM ks.files WHERE folder = 1 AND id < 2', everywhere))
+                assert found == [('new',), ('name1',)] and read < size / 2
+                assert ring.netstats(first)['mismatches'] == mismatches + expected
             assert rows(session, f"SELECT id FROM ks.files WHERE name = 'name{n}'", everywhere) == [(n,)]
             assert len(rows(session, 'SELECT name FROM ks.files WHERE folder = 1', everywhere)) == n + 2
             mismatches = ring.netstats(first)['mismatches']
