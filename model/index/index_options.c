@@ -79,6 +79,11 @@ static const char *named_analyzer_of(const index_def *ix)
                                               : NULL;
 }
 
+bool index_has_named_analyzer(const index_def *ix)
+{
+    return named_analyzer_of(ix) != NULL;
+}
+
 bool index_options_analyze(const index_def *ix)
 {
     return index_options_are_sai(ix->options) && (ix->analyzer || named_analyzer_of(ix));

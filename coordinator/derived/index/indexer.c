@@ -4,9 +4,11 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "model/index/index_options.h"
 #include "model/index/vector_options.h"
 
 enum { TERMS_VERSION = 1 }; /* raise it when the terms of a row change, to rebuild all indexes */
+enum { NAMED_ANALYZER = 0x80 };
 
 bool index_has_terms(const index_def *ix)
 {
@@ -34,13 +36,14 @@ static term_list terms_of_row(const indexer *base, bytes prefix, const row *r, a
 }
 
 /* The id stands for the options and the target. A column's type can be altered or merged. Mapped
- * addresses count as blobs, so that the files of 0.6.0, which has not mapped them, are rebuilt. */
+ * addresses count as blobs, so that the files of 0.6.0, which has not mapped them, are rebuilt.
+ * 0.7.0 ignores index_analyzer, so neither release must take the other's files of such an index. */
 static uint64_t definition_of(const index_def *ix)
 {
     const type *t = ix->column->type;
     const type_kind of_terms = index_maps_addresses(ix) ? TYPE_BLOB : index_term_type(ix)->kind;
-    uint8_t facts[3 + sizeof ix->id] = {TERMS_VERSION, (uint8_t)t->kind, (uint8_t)of_terms},
-                             hash[16];
+    const uint8_t version = TERMS_VERSION | (index_has_named_analyzer(ix) ? NAMED_ANALYZER : 0);
+    uint8_t facts[3 + sizeof ix->id] = {version, (uint8_t)t->kind, (uint8_t)of_terms}, hash[16];
     put_bytes(facts + 3, uuid_bytes(&ix->id));
     hash_xxh128(bytes_of(facts, sizeof facts), hash);
     return get_be64(hash);
