@@ -175,6 +175,8 @@ typedef struct view_progress {
     uint64_t done, total; /* bytes of rows */
 } view_progress;
 void coordinator_get_view_progress(coordinator *c, view_progress *ret);
+/* Returns the position of the command's clause whose index this node would read, or an error. */
+int co_fn coordinator_choose_clause(coordinator *c, request *rq, const read_command *cmd);
 /* Rebuilds an index from this node's rows; name NULL: all indexes of the table. Worker 0. */
 int co_fn coordinator_rebuild_index(coordinator *c, request *rq, const uuid *table,
                                     const char *name);

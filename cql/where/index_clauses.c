@@ -2,11 +2,13 @@
 
 #include "coordinator/cluster/features.h"
 #include "cql/statement/guards.h"
+#include "cql/where/index_unions.h"
 #include "cql/where/row_values.h"
 #include "model/index/matcher.h"
 
 /* With ALLOW FILTERING, more lookups may cost more than the scan. */
 enum { OPTIONAL_UNION_MAX = 32 };
+enum { ESTIMATED_ROWS = 100 }; /* the page for which the lookups of a branch are compared */
 
 /* The least form behind all that compare equal. */
 static bytes form_behind(bytes form, arena *a)
@@ -46,6 +48,17 @@ static int bind_value(const index_condition *by, const filter *f, unsigned i, ex
     return 0;
 }
 
+/* ---- the lookups of a union ---- */
+
+/* Clauses that are linked by `other`. */
+typedef struct lookups {
+    index_clause *first, *last;
+    unsigned n;                        /* TOO_MANY: the list is incomplete */
+    bool names_rows, names_partitions; /* some of its indexes do */
+} lookups;
+
+enum { TOO_MANY = INDEX_UNION_MAX + 1 };
+
 /* The clauses of a read, while they are being bound. */
 typedef struct binding {
     exec *x;
@@ -53,49 +66,115 @@ typedef struct binding {
     index_clause *last; /* NULL: there is none yet */
     unsigned n;
     bool finds_nothing;
+    unsigned most;      /* lookups of one clause */
+    bool saves_lookups; /* each branch takes its fewest lookups instead of its fewest rows */
 } binding;
 
-/* Adds the union as a further clause, unless it has more than `most` lookups. */
-static int co_fn bind_union(binding *b, const index_condition *any, unsigned n, unsigned most)
+static int co_fn bind_condition(const binding *b, const index_condition *by, lookups *ret)
 {
-    exec *x = b->x;
-    index_clause *first = NULL;
-    unsigned lookups = 0;
-    for (const index_condition *by = any + n; by-- > any;) {
-        filter f = {0};
-        int r = filter_bind(by->r, x, &f);
-        if (r < 0)
-            return r;
-        if (f.search && !f.search->n)
-            continue;
-        if ((lookups += f.n_values) > most)
-            return 0;
-        for (unsigned i = 0; i < f.n_values; i++) {
-            index_clause *q = arena_new(x->rq.arena, index_clause);
-            if ((r = bind_value(by, &f, i, x, q)) < 0)
-                return r;
-            q->other = first;
-            first = q;
-        }
+    filter f = {0};
+    int r = filter_bind(by->r, b->x, &f);
+    if (r < 0 || (f.search && !f.search->n))
+        return r;
+    const bool names_rows = index_names_rows(by->index);
+    *ret = (lookups){NULL, NULL, f.n_values > b->most ? TOO_MANY : f.n_values, names_rows,
+                     !names_rows};
+    for (unsigned i = 0; ret->n != TOO_MANY && i < f.n_values && r == 0; i++) {
+        index_clause *q = arena_new(b->x->rq.arena, index_clause);
+        r = bind_value(by, &f, i, b->x, q);
+        q->other = ret->first;
+        ret->first = q;
+        ret->last = i ? ret->last : q;
     }
-    b->finds_nothing |= !first;
-    if (!first)
-        return 0;
-    if (b->last)
-        b->last->next = first;
-    else
-        b->cmd->index = *first;
-    b->last = b->n++ ? first : &b->cmd->index;
-    return 0;
+    return r;
 }
 
-/* A replica cannot read rows and whole partitions together in descending order. */
-static bool has_both_kinds(const index_union *u)
+/* Returns the position of the list that finds the fewest rows on this node, or an error. The node
+ * may have no replica of the statement's partitions, so all its rows count. */
+static int co_fn estimate_cheapest(const binding *b, const lookups *all, unsigned n)
 {
-    for (unsigned i = 1; i < u->n; i++)
-        if (index_names_rows(u->any[i].index) != index_names_rows(u->any->index))
-            return true;
-    return false;
+    index_clause clauses[INDEX_CLAUSES_MAX];
+    for (unsigned i = 0; i < n; i++) {
+        clauses[i] = *all[i].first;
+        clauses[i].next = i + 1 < n ? &clauses[i + 1] : NULL;
+    }
+    const read_command cmd = {.table = b->cmd->table,
+                              .partitioner = b->cmd->partitioner,
+                              .limit = ESTIMATED_ROWS,
+                              .now_s = b->cmd->now_s,
+                              .index = clauses[0]};
+    return coordinator_choose_clause(b->x->q->c, &b->x->rq, &cmd);
+}
+
+static int co_fn bind_lookups(const binding *b, const index_union *u, lookups *ret);
+
+static int co_fn bind_branch(const binding *b, const union_choices *choices, lookups *ret)
+{
+    lookups usable[INDEX_CLAUSES_MAX];
+    unsigned n = 0;
+    ret->n = TOO_MANY;
+    for (const index_union *u = choices->at; u < choices->at + choices->n; u++) {
+        const int r = bind_lookups(b, u, &usable[n]);
+        if (r < 0)
+            return r;
+        *ret = usable[n].n < ret->n ? usable[n] : *ret;
+        n += usable[n].n != TOO_MANY;
+    }
+    if (n < 2 || !ret->n || b->saves_lookups)
+        return 0;
+    const int position = estimate_cheapest(b, usable, n);
+    if (position >= 0)
+        *ret = usable[position];
+    return position < 0 ? position : 0;
+}
+
+static void join_lookups(lookups *all, lookups more, unsigned most)
+{
+    if (more.first)
+        more.last->other = all->first;
+    *all = (lookups){more.first ? more.first : all->first, all->first ? all->last : more.last,
+                     all->n + more.n > most ? TOO_MANY : all->n + more.n,
+                     all->names_rows || more.names_rows,
+                     all->names_partitions || more.names_partitions};
+}
+
+static int co_fn bind_lookups(const binding *b, const index_union *u, lookups *ret)
+{
+    int r = 0;
+    *ret = (lookups){0};
+    if (!u->n_branches)
+        return bind_condition(b, &u->by, ret);
+    for (unsigned i = 0; i < u->n_branches && r == 0 && ret->n != TOO_MANY; i++) {
+        lookups more = {0};
+        r = bind_branch(b, &u->branches[i], &more);
+        join_lookups(ret, more, b->most);
+    }
+    return r;
+}
+
+/* ---- the clauses of a read ---- */
+
+/* Adds the union as a further clause, unless it has too many lookups. A replica cannot read rows
+ * and whole partitions together in descending order. */
+static int co_fn bind_union(binding *b, const index_union *u)
+{
+    lookups all;
+    binding thrifty = *b;
+    thrifty.saves_lookups = true;
+    int r = bind_lookups(b, u, &all);
+    if (r == 0 && all.n == TOO_MANY && u->n_branches)
+        r = bind_lookups(&thrifty, u, &all);
+    if (r < 0 || all.n == TOO_MANY || (b->cmd->reversed && all.names_rows && all.names_partitions))
+        return r;
+    b->finds_nothing |= !all.first;
+    if (!all.first)
+        return 0;
+    if (b->last)
+        b->last->next = all.first;
+    else
+        b->cmd->index = *all.first;
+    b->last = b->n++ ? all.first : &b->cmd->index;
+    return 0;
 }
 
 static bool is_upgraded(const exec *x)
@@ -114,13 +193,12 @@ static bool skips_unions(const restrictions *w, const exec *x)
 static int co_fn bind_unions(const restrictions *w, binding *b)
 {
     exec *x = b->x;
-    const unsigned most = w->relies_on_unions ? INDEX_UNION_MAX : OPTIONAL_UNION_MAX;
+    b->most = w->relies_on_unions ? INDEX_UNION_MAX : OPTIONAL_UNION_MAX;
     const unsigned n = skips_unions(w, x) ? 0 : w->n_unions;
     int r = 0;
     for (const index_union *u = w->unions; u < w->unions + n && b->n < INDEX_CLAUSES_MAX && r == 0;
          u++)
-        if (!b->cmd->reversed || !has_both_kinds(u))
-            r = bind_union(b, u->any, u->n, most);
+        r = bind_union(b, u);
     if (r < 0 || b->n || b->finds_nothing || !w->relies_on_unions || w->key_complete)
         return r;
     r = coordinator_require_release(x->q->c, &x->rq, RELEASE_0_8,
@@ -135,12 +213,12 @@ static int co_fn bind_unions(const restrictions *w, binding *b)
 /* 0.7.0 cannot read an index in descending order, so the partition is then filtered. */
 int co_fn index_clauses_bind(const restrictions *w, exec *x, read_command *cmd, bool *ret_nothing)
 {
-    binding b = {x, cmd};
+    binding b = {x, cmd, .most = 1};
     int r = 0;
     if (w->index && !restrictions_skip_index(w) && (!cmd->reversed || is_upgraded(x))) {
-        r = bind_union(&b, &(index_condition){w->index, w->indexed, w->until}, 1, 1);
+        r = bind_union(&b, &(index_union){{w->index, w->indexed, w->until}});
         for (unsigned i = 0; i < w->n_alternatives && r == 0; i++)
-            r = bind_union(&b, &w->alternatives[i], 1, 1);
+            r = bind_union(&b, &(index_union){w->alternatives[i]});
     }
     if (r == 0 && w->n_unions)
         r = bind_unions(w, &b);

@@ -7,7 +7,7 @@
 #pragma once
 #include "cql/where/restrictions.h"
 
-/* Each of them has all rows that meet one restriction, and a replica reads the cheapest. */
+/* Each of them finds all rows of a restriction or a branch, so only the cheapest is read. */
 typedef struct union_choices {
     unsigned n; /* 0: no index can answer the restriction */
     index_union at[INDEX_CLAUSES_MAX];
@@ -20,4 +20,5 @@ static inline bool restriction_is_union(const restriction *r)
     return r->op == AST_OR || (r->op == AST_IN && r->n_columns == 1);
 }
 
+/* Returns at most one choice. */
 union_choices restriction_find_unions(const table *t, const restriction *r, arena *a);

@@ -676,13 +676,12 @@ static unsigned place_index(where *w, restrictions *ret)
 
 /* ---- unions for IN and OR ---- */
 
-/* Adds the unions for a restriction. Returns whether it would need no ALLOW FILTERING on its own.
- */
+/* Adds a restriction's union. Returns whether it would need no ALLOW FILTERING on its own. */
 static bool add_unions(const where *w, const restriction *r, index_union *all, unsigned *n)
 {
     const union_choices found = restriction_find_unions(w->t, r, w->c->rq.arena);
-    for (unsigned i = 0; i < found.n && *n < INDEX_CLAUSES_MAX; i++)
-        all[(*n)++] = found.at[i];
+    if (found.n && *n < INDEX_CLAUSES_MAX)
+        all[(*n)++] = found.at[0];
     return found.is_allowed;
 }
 

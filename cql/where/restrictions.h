@@ -74,10 +74,12 @@ typedef struct index_condition {
     const restriction *until; /* the other end of a range, or NULL */
 } index_condition;
 
-/* Conditions of which a row must meet one. One with IN is a lookup for each value. */
+/* The lookups that find all rows of one restriction: one for each value of a condition, or for an
+ * OR those of one choice in each branch (index_unions.h). */
 typedef struct index_union {
-    unsigned n;
-    index_condition *any;
+    index_condition by;
+    unsigned n_branches;
+    const struct union_choices *branches;
 } index_union;
 
 typedef struct restrictions {

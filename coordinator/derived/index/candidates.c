@@ -163,6 +163,33 @@ void candidates_init(candidates *x, const index_query *q, bool names_rows)
     }
 }
 
+static int co_fn choose_term(const index_query *q, candidate_source *s)
+{
+    const index_search *search = &s->clause->search;
+    const unsigned n = search->n;
+    index_lookup *lookups = arena_array(q->rq->arena, index_lookup, n);
+    index_estimate *estimates = arena_array(q->rq->arena, index_estimate, n);
+    for (unsigned i = 0; i < n; i++) {
+        lookups[i] = s->lookup;
+        lookups[i].terms.from = index_term(search->terms[i], q->rq->arena);
+        lookups[i].other = NULL;
+        estimates[i].lookup = &lookups[i];
+    }
+    const int r = index_compare_lookups(q->c->storage, q->rq, estimates, n, q->cmd->limit);
+    if (r >= 0)
+        s->lookup.terms.from = lookups[r].terms.from;
+    return r < 0 ? r : 0;
+}
+
+int co_fn candidates_choose_terms(candidates *x)
+{
+    int r = 0;
+    for (unsigned i = 0; i < x->n && r == 0; i++)
+        if (x->sources[i].lookup.terms.match == TERM_EQUAL && x->sources[i].clause->search.n > 1)
+            r = choose_term(&x->q, &x->sources[i]);
+    return r;
+}
+
 int candidates_open(candidates *x)
 {
     int r = 0;

@@ -37,6 +37,8 @@ typedef struct candidates {
  * from the command's start or resume position. The rows of a reversed read still ascend, from the
  * start of its slices. */
 void candidates_init(candidates *x, const index_query *q, bool names_rows);
+/* Makes each search for several words look up the rarest one. */
+int co_fn candidates_choose_terms(candidates *x);
 int candidates_open(candidates *x);
 /* Opens the lookups again, at their start. */
 int candidates_rewind(candidates *x);

@@ -82,6 +82,9 @@ int index_plan_make(index_plan *p, const index_query *of)
 {
     *p = (index_plan){0};
     int r = list_clauses(p, of);
+    for (unsigned i = 0; i < p->n && r == 0; i++)
+        if ((r = candidates_choose_terms(&p->clauses[i].rows)) == 0)
+            r = candidates_choose_terms(&p->clauses[i].partitions);
     if (r < 0 || p->n == 1)
         return r;
     index_estimate *estimates = arena_array(of->rq->arena, index_estimate, p->n);

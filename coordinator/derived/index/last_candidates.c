@@ -3,7 +3,7 @@
 #include "runtime/rare_path.h"
 
 enum {
-    STEP_ENTRIES = 1024,
+    STEP_ENTRIES = 64, /* they cost about as much as the caller's scan between two steps */
     KEPT_MAX = 4096,
     KEPT_MAX_BYTES = 1 << 20 /* by the size of the first clustering */
 };

@@ -38,6 +38,8 @@ def keys(cluster, where, page=5000):
     ('l = 1 OR a > 5 AND a <= 7', lambda c: c % 3000 in (1, 6, 7)),
     ('common = 1 AND a IN (1, 2)', lambda c: c % 3000 in (1, 2)),
     ('(common = 1 AND a = 1) OR (a = 2 AND common = 1)', lambda c: c % 3000 in (1, 2)),
+    ('(common = 1 AND a = 1) OR (b = 2 AND common = 1) OR (common = 1 AND (b = 3 OR a = 4 AND common = 1)) OR (a = 5 AND common = 1)',
+     lambda c: c % 3000 in (1, 4, 5) or c % 1200 in (2, 3)),
     ('a = 1 OR s = 7', lambda c: c == -1 or c % 3000 == 1),
     ('p IN (0, 1, 2) AND a = 1', lambda c: c % 3000 == 1),
     ('p = 1 AND b IN (3, 4) ORDER BY c DESC', lambda c: c >= 6000 and c % 1200 in (3, 4)),
@@ -48,6 +50,26 @@ def test_only_matching_rows_are_read(single, where, matches, page):
     assert sorted(found) == [c for c in range(-1, ROWS) if matches(c) and (c >= 0 or 's =' in where)]
     assert 'DESC' not in where or found == sorted(found, reverse=True)
     assert local_reads(single, 't') - before <= 2 * len(found) + 2
+
+
+def test_branches_take_their_short_lists_rather_than_be_refused(single):
+    many = ', '.join(map(str, range(200, 400)))
+    assert len(keys(single, f'(a IN ({many}) AND common = 1) OR (b IN ({many}) AND common = 1)')) == sum(
+        200 <= c % 3000 < 400 or 200 <= c % 1200 < 400 for c in range(ROWS))
+
+
+@pytest.mark.parametrize('is_flushed', [False, True])
+def test_a_search_for_words_reads_the_rows_of_the_rarest(single, is_flushed):
+    table = f'logs{is_flushed:d}'
+    single.execute(f"CREATE TABLE {table} (k int PRIMARY KEY, line text);"
+                   f"CREATE INDEX ON {table} (line) USING 'sai' WITH OPTIONS = {{'index_analyzer': 'standard'}}")
+    write_all(single, [f"INSERT INTO {table} (k, line) VALUES ({k}, 'connection to host{k % 100} closed')" for k in range(200)])
+    if is_flushed:
+        single.tool('flush')
+    for words in 'host7 connection', 'connection closed host7':
+        before = local_reads(single, table)
+        assert sorted(k for k, in single.execute(f"SELECT k FROM {table} WHERE line : '{words}'")) == [7, 107]
+        assert local_reads(single, table) - before <= 2
 
 
 def test_a_descending_read_passes_more_candidates_than_it_keeps(single):
