@@ -12,6 +12,7 @@ fuzz_targets = {
   'http': [simulated_nodes],
   'yaml': [config],
   'thrift': [proto_thrift, proto_detect],
+  'proxy': [proto_proxy],
   'cql': [cql_parse],
   'cql2': [cql2_parse],
   'native': [native],
