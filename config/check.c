@@ -99,10 +99,12 @@ static int check_directories(config *c, err_info *e)
 
 static int check_ports(config *c, err_info *e)
 {
-    const int64_t *ports[] = {&c->native_transport_port, &c->rpc_port, &c->storage_port,
-                              &c->admin_port};
-    for (int i = 0; i < 4; i++)
-        for (int j = 0; j < i; j++) {
+    const int64_t *ports[] = {&c->native_transport_port, &c->rpc_port,
+                              &c->storage_port,          &c->admin_port,
+                              &c->proxy_native_port,     &c->proxy_native_tls_port,
+                              &c->proxy_rpc_port};
+    for (size_t i = 0; i < ARRAY_LEN(ports); i++)
+        for (size_t j = 0; j < i; j++) {
             if (*ports[i] == 0 || *ports[i] != *ports[j])
                 continue;
             config_where at = config_origin(c, ports[i]), other = config_origin(c, ports[j]);
@@ -110,6 +112,32 @@ static int check_ports(config *c, err_info *e)
                 return config_fail(e, &other, "%d is also the %s", (int)*ports[i], at.name);
             return config_fail(e, &at, "%d is also the %s", (int)*ports[i], other.name);
         }
+    return 0;
+}
+
+static int check_proxy_ports(config *c, err_info *e)
+{
+    const int64_t *ports[] = {&c->proxy_native_port, &c->proxy_native_tls_port, &c->proxy_rpc_port};
+    bool has_port = false;
+    for (size_t i = 0; i < ARRAY_LEN(ports); i++) {
+        if (!*ports[i])
+            continue;
+        has_port = true;
+        config_where at = config_origin(c, ports[i]);
+        const bool is_rpc = ports[i] == &c->proxy_rpc_port;
+        if (!c->proxy_networks.n)
+            return config_fail(e, &at,
+                               "requires proxy_protocol_trusted_networks; list the addresses of "
+                               "the load balancers there");
+        if (ports[i] == &c->proxy_native_tls_port && !c->client_encryption)
+            return config_fail(e, &at, "requires enabled: true in client_encryption_options");
+        if (!(is_rpc ? c->start_rpc : c->start_native_transport))
+            config_warn(c, "%s stays closed at the start, because %s is false", at.name,
+                        is_rpc ? "start_rpc" : "start_native_transport");
+    }
+    if (!has_port && (c->proxy_networks.n || config_is_set(c, &c->proxy_header_timeout_ms)))
+        config_warn(c, "proxy_protocol_trusted_networks and proxy_protocol_header_timeout have no "
+                       "effect without a port such as native_transport_port_proxy_protocol");
     return 0;
 }
 
@@ -267,7 +295,8 @@ int config_check(config *c, err_info *e)
         check_ports,         check_interfaces,       config_check_levels,
         check_authorizer,    check_logins,           config_check_encryption,
         check_certificates,  check_admin_host_names, check_release_version,
-        config_check_backup, check_admin_login,      check_node_name};
+        config_check_backup, check_admin_login,      check_node_name,
+        check_proxy_ports};
     int r = 0;
     for (size_t i = 0; i < sizeof checks / sizeof *checks && r == 0; i++)
         r = checks[i](c, e);

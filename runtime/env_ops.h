@@ -8,9 +8,9 @@
  * An implementation embeds the structs below as the first member of its own.
  */
 #pragma once
+#include "runtime/certificates.h"
 #include "runtime/env.h"
 #include "runtime/sched.h"
-#include "runtime/tls.h"
 
 struct stream {
     env *env;
@@ -74,6 +74,8 @@ struct env_ops {
     int (*connect)(env *e, const char *address, uint16_t port, int64_t deadline,
                    stream **ret_stream, err_info *err);
     int (*stream_wait)(stream *s, size_t n, int64_t deadline);
+    /* NULL: there is no TLS, so stream_wait will do. */
+    int (*stream_read_preamble)(stream *s, uint8_t *to, size_t n, int64_t deadline);
     void (*stream_take_output)(stream *s); /* out.p is NULL: provide memory, or leave it */
     void (*stream_kick)(stream *s);
     int (*stream_drain)(stream *s, size_t below, int64_t deadline);
@@ -89,6 +91,7 @@ struct env_ops {
     int (*tls_new)(env *e, const tls_options *o, tls **ret, err_info *err);
     void (*tls_free)(tls *t);
     int (*tls_reload)(tls *t, err_info *err);
+    certificate_list (*tls_list_certificates)(tls *t, arena *a);
     int (*stream_secure)(stream *s, const tls_handshake *h);
     bool (*stream_is_secure)(stream *s, const char **ret_protocol, const char **ret_cipher);
     bool (*stream_is_certified_for)(stream *s, const char *ip);

@@ -20,6 +20,11 @@ int tls_reload(tls *t, err_info *err)
     return t->env->ops->tls_reload(t, err);
 }
 
+certificate_list tls_list_certificates(tls *t, arena *a)
+{
+    return t->env->ops->tls_list_certificates(t, a);
+}
+
 int co_fn stream_secure(stream *s, tls *t, tls_side side, int64_t deadline, err_info *err)
 {
     return s->env->ops->stream_secure(s, &(tls_handshake){t, side, deadline, err});

@@ -19,8 +19,8 @@ thrift_columns = declare_dependency(link_with: thrift_columns_lib, dependencies:
 
 subdir('backup')
 
-server_needs = [base, config, process, native, thrift_columns, cql2_parse, proto_detect, cql, gossip, zlib,
-  jansson, nettle]
+server_needs = [base, config, process, native, thrift_columns, cql2_parse, proto_detect, proto_proxy, cql, gossip,
+  zlib, jansson, nettle]
 server_lib = static_library('server', backup_sources,
   'core/client_errors.c', 'core/corruption_advice.c', 'core/encryption.c', 'core/key_text.c',
   'core/lifecycle.c', 'core/state.c', 'core/workers.c',
@@ -41,7 +41,7 @@ server_lib = static_library('server', backup_sources,
   'native/audit.c', 'native/clients.c', 'native/connection.c', 'native/events.c', 'native/handoff.c',
   'native/in_flight.c', 'native/input.c', 'native/large_answer.c', 'native/load.c', 'native/login.c',
   'native/look_ahead.c', 'native/arrivals.c', 'native/parked_writes.c', 'native/request.c', 'native/slow.c',
-  'listen/accept.c', 'listen/listen.c',
+  'listen/accept.c', 'listen/balancers.c', 'listen/listen.c',
   'membership/acks.c', 'membership/agreement.c', 'membership/allocation.c', 'membership/bootstrap.c',
   'membership/checkpoint.c', 'membership/clock_skew.c', 'membership/cluster.c', 'membership/companions.c',
   'membership/replication_changes.c',

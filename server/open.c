@@ -380,7 +380,9 @@ int co_fn node_start(node *n, err_info *err)
     log_info(log, "Thrift API version: %s", n->info.thrift_version);
     log_info(log, "CQL supported versions: %s (default: %s)", n->info.cql_version,
              n->info.cql_version);
-    int r = encryption_open(n, err);
+    int r = listeners_configure(n, err);
+    if (r == 0)
+        r = encryption_open(n, err);
     if (r == 0)
         r = audit_start(n->audit, err);
     if (r == 0)

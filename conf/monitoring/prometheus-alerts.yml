@@ -211,3 +211,21 @@ groups:
           summary: '{{ $labels.instance }} does not upload its commit log.'
           description: The commit log grows until backup_destination takes it. The node's log has the error.
           runbook_url: 'http://{{ $labels.instance }}/runbooks/backup-failed.md'
+  - name: ilion-certificates
+    rules:
+      - alert: IlionCertificateExpiring
+        expr: (min without (use) (ilion_certificate_expiry_time_seconds) - time()) / 86400 < 30 >= 7
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The certificate {{ $labels.subject }} of {{ $labels.instance }} expires in {{ printf "%.0f" $value }} days.'
+          description: nodetool diagnose names its file. Replace it, and run nodetool reloadssl.
+          runbook_url: 'http://{{ $labels.instance }}/runbooks/certificate-expires.md'
+      - alert: IlionCertificateExpiryImminent
+        expr: (min without (use) (ilion_certificate_expiry_time_seconds) - time()) / 86400 < 7
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The certificate {{ $labels.subject }} of {{ $labels.instance }} expires within a week, or has expired.'
+          description: New connections fail once it has expired. Replace it, and run nodetool reloadssl.
+          runbook_url: 'http://{{ $labels.instance }}/runbooks/certificate-expires.md'

@@ -17,7 +17,7 @@ static cidr with_prefix(cidr c, unsigned bits)
     return c;
 }
 
-static bool contains(const cidr *network, const cidr *address)
+bool cidr_contains(const cidr *network, const cidr *address)
 {
     const cidr cut = with_prefix(*address, network->prefix_bits);
     return memcmp(&cut, network, sizeof cut) == 0;
@@ -81,7 +81,7 @@ static int longest_prefix(const cidr_group *g, const cidr *address)
 {
     int longest = -1;
     for (const cidr *c = g->at; c < g->at + g->n; c++)
-        if (c->prefix_bits > longest && contains(c, address))
+        if (c->prefix_bits > longest && cidr_contains(c, address))
             longest = c->prefix_bits;
     return longest;
 }

@@ -17,6 +17,7 @@ typedef struct cidr {
 int cidr_parse(const char *text, cidr *ret, err_info *e);
 /* Parses one address as a network with the longest prefix. An IPv4-mapped address becomes IPv4. */
 bool cidr_parse_address(bytes text, cidr *ret);
+bool cidr_contains(const cidr *network, const cidr *address);
 const char *cidr_text(const cidr *c, arena *a);
 
 typedef struct cidr_group {

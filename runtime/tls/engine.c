@@ -8,6 +8,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "runtime/tls/expiry.h"
 #include "runtime/tls/store.h"
 
 /* A peer has no reason to send more records than this without any data in them. */
@@ -356,6 +357,7 @@ static void end(tls_session *s)
 const tls_engine ilion_tls_engine = {
     .context_new = context_new,
     .context_free = context_free,
+    .list_certificates = tls_context_list_certificates,
     .session_new = session_new,
     .session_free = session_free,
     .handshake = handshake,

@@ -9,6 +9,7 @@
 #pragma once
 #include <sys/types.h>
 
+#include "runtime/certificates.h"
 #include "runtime/tls.h"
 
 typedef struct tls_context tls_context; /* keys, certificates and rules */
@@ -27,6 +28,8 @@ typedef struct tls_engine {
     /* `log` receives messages about options that have no effect. It may be NULL. */
     int (*context_new)(const tls_options *o, logger *log, tls_context **ret, err_info *err);
     void (*context_free)(tls_context *c); /* its existing sessions keep working */
+    /* As tls_list_certificates, but the caller frees `at`. */
+    certificate_list (*list_certificates)(tls_context *c);
     tls_session *(*session_new)(tls_context *c, const tls_session_options *o);
     void (*session_free)(tls_session *s);
     /* Call it again once the socket is ready for the input or output that the result asks for. */

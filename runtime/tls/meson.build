@@ -1,5 +1,5 @@
 openssl = dependency('openssl')
-tls_stores_lib = static_library('tls_stores', 'store.c', 'jks.c', 'pkcs12.c', pic: true,
+tls_stores_lib = static_library('tls_stores', 'store.c', 'expiry.c', 'jks.c', 'pkcs12.c', pic: true,
   include_directories: inc, dependencies: [base, openssl])
 tls_stores = declare_dependency(link_with: tls_stores_lib, include_directories: inc,
   dependencies: [base, openssl])

@@ -30,8 +30,9 @@ typedef struct uv_tls {
     const tls_engine *engine;
     const tls_options *options;
     pthread_mutex_t lock;
-    tls_context *context;   /* replaced by tls_reload */
-    handshakes accepting[]; /* by worker */
+    tls_context *context;          /* replaced by tls_reload */
+    certificate_list certificates; /* of the context */
+    handshakes accepting[];        /* by worker */
 } uv_tls;
 
 static int load_engine(const tls_engine **ret, err_info *err)
@@ -52,6 +53,7 @@ int uv_tls_new(env *e, const tls_options *o, tls **ret, err_info *err)
         return r;
     uv_tls *t = xzalloc(sizeof *t + e->workers * sizeof *t->accepting);
     *t = (uv_tls){.base = {e}, .engine = engine, .options = o, .context = c};
+    t->certificates = engine->list_certificates(c);
     pthread_mutex_init(&t->lock, NULL);
     for (unsigned i = 0; i < e->workers; i++)
         list_init(&t->accepting[i].all);
@@ -63,6 +65,7 @@ void uv_tls_free(tls *base)
 {
     uv_tls *t = (uv_tls *)base;
     t->engine->context_free(t->context);
+    free(t->certificates.at);
     pthread_mutex_destroy(&t->lock);
     free(t);
 }
@@ -75,28 +78,29 @@ int uv_tls_reload(tls *base, err_info *err)
         t->engine->context_new(t->options, t->options->quiet ? NULL : base->env->log, &loaded, err);
     if (r < 0)
         return r;
+    const certificate_list certificates = t->engine->list_certificates(loaded);
     pthread_mutex_lock(&t->lock);
     tls_context *old = t->context;
     t->context = loaded;
+    free(t->certificates.at);
+    t->certificates = certificates;
     pthread_mutex_unlock(&t->lock);
     t->engine->context_free(old);
     return 0;
 }
 
-/* ---- the handshake ---- */
-
-/* Until the socket is ready for that: nothing is received meanwhile. */
-static int co_fn wait_ready(sock *s, int event, int64_t deadline)
+certificate_list uv_tls_list_certificates(tls *base, arena *a)
 {
-    if (s->shut)
-        return ERR_CLOSED;
-    s->connecting = true;
-    sock_watch(s, event);
-    int r = co_wait(s->base.env, &s->writable, deadline);
-    s->connecting = false;
-    sock_watch(s, 0);
-    return s->shut ? ERR_CLOSED : r;
+    uv_tls *t = (uv_tls *)base;
+    pthread_mutex_lock(&t->lock);
+    const unsigned n = t->certificates.n;
+    const certificate_list copy = {n, arena_array(a, certificate, n + 1)};
+    memcpy(copy.at, t->certificates.at, n * sizeof *copy.at);
+    pthread_mutex_unlock(&t->lock);
+    return copy;
 }
+
+/* ---- the handshake ---- */
 
 /* A record of a handshake begins with 22; no other protocol here does. */
 static int co_fn begins_with_tls(sock *s, int64_t deadline, bool *ret)
@@ -104,7 +108,7 @@ static int co_fn begins_with_tls(sock *s, int64_t deadline, bool *ret)
     uint8_t first;
     ssize_t k;
     while ((k = recv(s->fd, &first, 1, MSG_PEEK)) < 0 && (errno == EAGAIN || errno == EINTR)) {
-        int r = wait_ready(s, UV_READABLE, deadline);
+        int r = sock_wait_ready(s, UV_READABLE, deadline);
         if (r < 0)
             return r;
     }
@@ -150,7 +154,8 @@ static int co_fn shake_hands(sock *s, const tls_handshake *h)
         tls_step step = s->engine->handshake(s->tls, s->base.peer, h->err);
         if (step == TLS_DONE || step == TLS_FAILED)
             return step == TLS_DONE ? 0 : ERR_IO;
-        int r = wait_ready(s, step == TLS_WANTS_INPUT ? UV_READABLE : UV_WRITABLE, h->deadline);
+        int r =
+            sock_wait_ready(s, step == TLS_WANTS_INPUT ? UV_READABLE : UV_WRITABLE, h->deadline);
         if (r < 0)
             return wait_failed(s, h, r);
     }

@@ -124,10 +124,14 @@ void uv_stream_shut(stream *s);
 void uv_stream_close(stream *s);
 /* move.c */
 bool uv_stream_move(stream *s, env *to, void (*on_accept)(void *arg, stream *s), void *arg);
+/* preamble.c */
+int uv_stream_read_preamble(stream *s, uint8_t *to, size_t n, int64_t deadline);
+
 /* tls.c */
 int uv_tls_new(env *e, const tls_options *o, tls **ret, err_info *err);
 void uv_tls_free(tls *t);
 int uv_tls_reload(tls *t, err_info *err);
+certificate_list uv_tls_list_certificates(tls *t, arena *a);
 int uv_stream_secure(stream *s, const tls_handshake *h);
 bool uv_stream_is_secure(stream *s, const char **ret_protocol, const char **ret_cipher);
 bool uv_stream_is_certified_for(stream *s, const char *ip);

@@ -97,6 +97,24 @@ void admission_leave(admission *a, const char *ip)
     pthread_mutex_unlock(&a->lock);
 }
 
+bool admission_enter_unnamed(admission *a, uint64_t *ret_refused)
+{
+    pthread_mutex_lock(&a->lock);
+    bool ok = a->clients < a->max;
+    a->clients += ok;
+    a->refused += !ok;
+    *ret_refused = a->refused;
+    pthread_mutex_unlock(&a->lock);
+    return ok;
+}
+
+void admission_leave_unnamed(admission *a)
+{
+    pthread_mutex_lock(&a->lock);
+    a->clients--;
+    pthread_mutex_unlock(&a->lock);
+}
+
 request_load *admission_load(admission *a, const char *ip)
 {
     pthread_mutex_lock(&a->lock);

@@ -5,11 +5,12 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/must.h"
+#include "config/backup.h"
 #include "config/config.h"
 #include "runtime/background.h"
 
 enum { HANDSHAKE_US = 10000000 };
-enum { CLIENTS, ADMIN, INCOMING, OUTGOING, CONTEXTS };
+enum { CLIENTS, ADMIN, INCOMING, OUTGOING, BUCKET, CONTEXTS };
 
 typedef struct context {
     tls_options options;
@@ -120,6 +121,13 @@ static tls_options of_outgoing(const config *c)
     return o;
 }
 
+/* Backups connect through libcurl. This context only shows when the bucket's CAs expire. */
+static tls_options of_bucket(const config *c)
+{
+    const char *file = c->backup ? c->backup->location.ca_file : NULL;
+    return (tls_options){.truststore = file, .verify = true, .quiet = true};
+}
+
 /* ---- reloading ---- */
 
 typedef struct watched {
@@ -155,7 +163,7 @@ static uint32_t checksum_file(env *e, const char *path, uint32_t sum)
 
 static uint32_t checksum_stores(env *e, const tls_options *o)
 {
-    uint32_t sum = o->keystore_pem ? 0 : checksum_file(e, o->keystore, 0);
+    uint32_t sum = o->keystore && !o->keystore_pem ? checksum_file(e, o->keystore, 0) : 0;
     return o->verify && !o->truststore_pem ? checksum_file(e, o->truststore, sum) : sum;
 }
 
@@ -178,7 +186,8 @@ static void reload_contexts(void *arg)
             continue;
         if (tls_reload(w->tls, &err) == 0) {
             w->checksum = checksum;
-            log_info(e->log, "Reloaded the TLS certificates of %s", w->options->keystore);
+            log_info(e->log, "Reloaded the TLS certificates of %s",
+                     w->options->keystore ? w->options->keystore : w->options->truststore);
             continue;
         }
         log_error(e->log, "Failed to reload TLS certificates; the old ones stay in use: %s",
@@ -272,6 +281,7 @@ static void configure(const config *c, context ret[CONTEXTS])
     ret[ADMIN] = (context){of_admin(c), c->admin_encryption};
     ret[INCOMING] = (context){of_incoming(c), peers};
     ret[OUTGOING] = (context){of_outgoing(c), peers};
+    ret[BUCKET] = (context){of_bucket(c), false};
 }
 
 int encryption_check(env *home, const config *c, err_info *err)
@@ -312,6 +322,16 @@ static void offer_to_clients(node *n)
                  why.text);
 }
 
+static void watch_bucket_trust(node *n)
+{
+    err_info why = {0};
+    if (load(n, &n->encryption->contexts[BUCKET], &why) < 0)
+        log_warn(n->home->log,
+                 "The expiry of the certificates in the ca_file of backup_destination is not "
+                 "monitored until the next start: %s",
+                 why.text);
+}
+
 int encryption_open(node *n, err_info *err)
 {
     encryption *e = n->encryption;
@@ -323,6 +343,8 @@ int encryption_open(node *n, err_info *err)
         r = x->required ? load(n, x, err) : 0;
     if (r < 0)
         return r;
+    if (e->contexts[BUCKET].options.truststore)
+        watch_bucket_trust(n);
     warn_of_exposure(n);
     if (e->watch && e->watch->interval_us)
         background_every(&e->watch->tasks, e->watch->interval_us, reload_changed_stores, e->watch);
@@ -346,6 +368,40 @@ encryption *encryption_free(encryption *e)
 tls *encryption_of_admin(const node *n)
 {
     return n->encryption->contexts[ADMIN].tls;
+}
+
+/* ---- certificates ---- */
+
+static void add_certificate(node_certificates *to, const node_certificate *new, arena *a)
+{
+    for (const node_certificate *c = to->at; c && c < to->at + to->n; c++)
+        if (strcmp(c->use, new->use) == 0 && c->is->kind == new->is->kind &&
+            strcmp(c->is->serial, new->is->serial) == 0 &&
+            strcmp(c->is->subject, new->is->subject) == 0)
+            return;
+    to->at = arena_grow(a, to->at, to->n, sizeof *to->at);
+    to->at[to->n++] = *new;
+}
+
+node_certificates encryption_list_certificates(const node *n, arena *a)
+{
+    static const char *const uses[CONTEXTS] = {[CLIENTS] = "client",
+                                               [ADMIN] = "management",
+                                               [INCOMING] = "internode",
+                                               [OUTGOING] = "internode",
+                                               [BUCKET] = "backup"};
+    node_certificates all = {0};
+    for (size_t i = 0; i < CONTEXTS; i++) {
+        const context *x = &n->encryption->contexts[i];
+        const certificate_list loaded =
+            x->tls ? tls_list_certificates(x->tls, a) : (certificate_list){0};
+        for (unsigned k = 0; k < loaded.n; k++) {
+            const bool is_trusted = loaded.at[k].kind == CERTIFICATE_TRUSTED;
+            const char *store = is_trusted ? x->options.truststore : x->options.keystore;
+            add_certificate(&all, &(node_certificate){&loaded.at[k], uses[i], store}, a);
+        }
+    }
+    return all;
 }
 
 /* ---- other nodes ---- */
@@ -398,7 +454,7 @@ static void log_failed_handshake(worker *w, const char *why)
                  (unsigned long long)failed, why);
 }
 
-bool co_fn encryption_accept_client(worker *w, stream *s, client_port port)
+bool co_fn encryption_accept_client(worker *w, stream *s, client_port port, bool requires_tls)
 {
     err_info why = {0};
     connection c = {0}; /* registered so that a stop can close it */
@@ -406,8 +462,8 @@ bool co_fn encryption_accept_client(worker *w, stream *s, client_port port)
     if (!t)
         return true;
     worker_add(w, &c, s, port);
-    int r = stream_secure(s, t,
-                          w->node->config->client_encryption_optional ? TLS_ACCEPT_ANY : TLS_ACCEPT,
+    const bool is_optional = w->node->config->client_encryption_optional && !requires_tls;
+    int r = stream_secure(s, t, is_optional ? TLS_ACCEPT_ANY : TLS_ACCEPT,
                           env_mono_us(w->env) + HANDSHAKE_US, &why);
     worker_remove(w, &c);
     if (r < 0 && r != ERR_EOF && !c.closing)

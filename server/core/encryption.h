@@ -5,6 +5,7 @@
  */
 #pragma once
 #include "gossip/messaging.h"
+#include "runtime/certificates.h"
 #include "runtime/tls.h"
 #include "server/core/node.h"
 
@@ -27,5 +28,18 @@ messaging_tls encryption_of_peers(node *n);
  * a connection is not encrypted. */
 bool encryption_of_probes(const config *c, tls_options *ret);
 /* Runs the TLS handshake of a new client, if TLS is on. Returns false if the caller must close the
- * connection. */
-bool co_fn encryption_accept_client(worker *w, stream *s, client_port port);
+ * connection. requires_tls overrides client_encryption_options.optional. */
+bool co_fn encryption_accept_client(worker *w, stream *s, client_port port, bool requires_tls);
+
+typedef struct node_certificate {
+    const certificate *is;
+    const char *use;   /* "client", "management", "internode" or "backup" */
+    const char *store; /* the file, or the name of the key in cassandra.yaml */
+} node_certificate;
+typedef struct node_certificates {
+    unsigned n;
+    node_certificate *at;
+} node_certificates;
+/* Lists the certificates that are loaded now. No two have the same use, kind, subject and serial
+ * number. */
+node_certificates encryption_list_certificates(const node *n, arena *a);

@@ -20,8 +20,10 @@ typedef struct worker_stats {
     tally active;      /* requests in flight */
 } worker_stats;
 
-/* rpc_port, which also serves the binary protocol, and native_transport_port. */
+/* rpc_port, which also serves the binary protocol, and native_transport_port. Each includes its
+ * ports for the PROXY protocol. */
 typedef enum client_port { PORT_THRIFT = 1, PORT_NATIVE = 2, PORTS_ALL = 3 } client_port;
+enum { PROXY_NATIVE, PROXY_NATIVE_TLS, PROXY_THRIFT, PROXY_PORTS };
 
 /* The part of a client connection that all protocols share. */
 typedef struct connection {
@@ -75,6 +77,7 @@ typedef struct worker {
     /* The statements executed last, by ID. Most requests find theirs here without a lock. */
     recent_statement recent[RECENT_STATEMENTS];
     listener *native, *thrift;
+    listener *proxied[PROXY_PORTS];
     worker_stats stats;
 } __attribute__((aligned(64))) worker;
 

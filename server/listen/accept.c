@@ -4,31 +4,9 @@
 #include "server/clients/admission.h"
 #include "server/clients/client_io.h"
 #include "server/core/encryption.h"
+#include "server/listen/listen.h"
 #include "server/native/connection.h"
 #include "server/thrift/connection.h"
-
-/* Refusals are told at the 1st, 2nd, 4th, 8th, ... so that a flood does not fill the log. */
-static bool enter(worker *w, stream *s)
-{
-    uint64_t refused;
-    if (admission_enter(w->node->admission, stream_peer_ip(s), &refused))
-        return true;
-    if ((refused & (refused - 1)) == 0)
-        log_warn(w->env->log, "Too many client connections: refused %s, %llu so far",
-                 stream_peer(s), (unsigned long long)refused);
-    return false;
-}
-
-void co_fn accept_native(void *arg, stream *s)
-{
-    worker *w = arg;
-    if (enter(w, s)) {
-        if (encryption_accept_client(w, s, PORT_NATIVE))
-            native_serve(w, s, PORT_NATIVE);
-        admission_leave(w->node->admission, stream_peer_ip(s));
-    }
-    stream_close(s);
-}
 
 /* A client that sends too little to tell what it speaks is waited for; one that leaves is silent.
  */
@@ -71,13 +49,73 @@ static void co_fn serve_any(worker *w, stream *s)
     }
 }
 
-void co_fn accept_any(void *arg, stream *s)
+/* Refusals are told at the 1st, 2nd, 4th, 8th, ... so that a flood does not fill the log. */
+static void log_refusal(worker *w, stream *s, uint64_t refused)
 {
-    worker *w = arg;
-    if (enter(w, s)) {
-        if (encryption_accept_client(w, s, PORT_THRIFT))
+    if ((refused & (refused - 1)) == 0)
+        log_warn(w->env->log, "Too many client connections: refused %s, %llu so far",
+                 stream_peer(s), (unsigned long long)refused);
+}
+
+static void co_fn serve(worker *w, stream *s, client_port port, bool requires_tls)
+{
+    uint64_t refused;
+    if (admission_enter(w->node->admission, stream_peer_ip(s), &refused)) {
+        const bool is_open = encryption_accept_client(w, s, port, requires_tls);
+        if (is_open && port == PORT_NATIVE)
+            native_serve(w, s, port);
+        else if (is_open)
             serve_any(w, s);
         admission_leave(w->node->admission, stream_peer_ip(s));
+    } else {
+        log_refusal(w, s, refused);
     }
     stream_close(s);
+}
+
+void co_fn accept_native(void *arg, stream *s)
+{
+    serve(arg, s, PORT_NATIVE, false);
+}
+
+void co_fn accept_any(void *arg, stream *s)
+{
+    serve(arg, s, PORT_THRIFT, false);
+}
+
+/* ---- behind a load balancer ---- */
+
+static bool co_fn learn_client(worker *w, stream *s, client_port port)
+{
+    uint64_t refused;
+    if (!admission_enter_unnamed(w->node->admission, &refused)) {
+        log_refusal(w, s, refused);
+        return false;
+    }
+    const bool is_known = balancers_accept(listeners_balancers(w->node), w, s, port);
+    admission_leave_unnamed(w->node->admission);
+    return is_known;
+}
+
+static void co_fn serve_proxied(worker *w, stream *s, client_port port, bool requires_tls)
+{
+    if (learn_client(w, s, port))
+        serve(w, s, port, requires_tls);
+    else
+        stream_abort(s);
+}
+
+void co_fn accept_proxied_native(void *arg, stream *s)
+{
+    serve_proxied(arg, s, PORT_NATIVE, false);
+}
+
+void co_fn accept_proxied_native_tls(void *arg, stream *s)
+{
+    serve_proxied(arg, s, PORT_NATIVE, true);
+}
+
+void co_fn accept_proxied_any(void *arg, stream *s)
+{
+    serve_proxied(arg, s, PORT_THRIFT, false);
 }

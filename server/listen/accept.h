@@ -7,3 +7,8 @@ void co_fn accept_native(void *arg, stream *s);
 /* The port that serves all: the first bytes tell framed Thrift, unframed Thrift and the binary
  * protocol apart. */
 void co_fn accept_any(void *arg, stream *s);
+
+/* The same for the ports on which a PROXY header comes first. */
+void co_fn accept_proxied_native(void *arg, stream *s);
+void co_fn accept_proxied_native_tls(void *arg, stream *s);
+void co_fn accept_proxied_any(void *arg, stream *s);

@@ -10,6 +10,7 @@ enum { END_CONNECTIONS_US = 5000000 };
 
 struct listeners {
     atomic_uint open; /* of client_port */
+    balancers *balancers;
 };
 
 listeners *listeners_new(void)
@@ -19,8 +20,19 @@ listeners *listeners_new(void)
 
 listeners *listeners_free(listeners *l)
 {
+    balancers_free(l->balancers);
     free(l);
     return NULL;
+}
+
+int listeners_configure(node *n, err_info *err)
+{
+    return balancers_new(n->config, n->home->log, &n->listeners->balancers, err);
+}
+
+balancers *listeners_balancers(const node *n)
+{
+    return n->listeners->balancers;
 }
 
 bool listeners_are_open(const node *n, client_port ports)
@@ -31,6 +43,33 @@ bool listeners_are_open(const node *n, client_port ports)
 static listener **listener_of(worker *w, client_port port)
 {
     return port == PORT_NATIVE ? &w->native : &w->thrift;
+}
+
+typedef struct proxy_port {
+    client_port with; /* it opens and closes with this port */
+    int64_t number;   /* 0: it is off */
+    void co_fn (*on_accept)(void *arg, stream *s);
+    const char *clients;
+} proxy_port;
+
+static proxy_port proxy_port_at(const config *c, unsigned i)
+{
+    const proxy_port all[PROXY_PORTS] = {
+        [PROXY_NATIVE] = {PORT_NATIVE, c->proxy_native_port, accept_proxied_native, "CQL"},
+        [PROXY_NATIVE_TLS] = {PORT_NATIVE, c->proxy_native_tls_port, accept_proxied_native_tls,
+                              "encrypted CQL"},
+        [PROXY_THRIFT] = {PORT_THRIFT, c->proxy_rpc_port, accept_proxied_any, "Thrift"}};
+    return all[i];
+}
+
+static void close_here(worker *w, void *arg)
+{
+    const client_port port = *(const client_port *)arg;
+    listener **l = listener_of(w, port);
+    *l = listener_close(*l);
+    for (unsigned i = 0; i < PROXY_PORTS; i++)
+        if (proxy_port_at(w->node->config, i).with == port)
+            w->proxied[i] = listener_close(w->proxied[i]);
 }
 
 /* ---- opening ---- */
@@ -50,15 +89,35 @@ static void listen_here(worker *w, void *arg)
         o->result = env_listen(
             w->env, c->rpc_address, (uint16_t)(native ? c->native_transport_port : c->rpc_port),
             native ? accept_native : accept_any, w, listener_of(w, o->port), o->err);
+    for (unsigned i = 0; i < PROXY_PORTS && o->result == 0; i++) {
+        const proxy_port p = proxy_port_at(c, i);
+        if (p.with == o->port && p.number)
+            o->result = env_listen(w->env, c->rpc_address, (uint16_t)p.number, p.on_accept, w,
+                                   &w->proxied[i], o->err);
+    }
+}
+
+static void log_proxy_ports(const node *n, client_port port)
+{
+    for (unsigned i = 0; i < PROXY_PORTS; i++) {
+        const proxy_port p = proxy_port_at(n->config, i);
+        if (p.with == port && p.number)
+            log_info(n->home->log, "Accepting %s clients by the PROXY protocol on /%s:%d",
+                     p.clients, n->config->rpc_address, (int)p.number);
+    }
 }
 
 static int co_fn open_port(node *n, client_port port, err_info *err)
 {
     opening o = {port, err};
     workers_visit(n, listen_here, &o);
-    if (o.result == 0)
-        n->listeners->open |= port;
-    return o.result;
+    if (o.result < 0) {
+        workers_visit(n, close_here, &port);
+        return o.result;
+    }
+    n->listeners->open |= port;
+    log_proxy_ports(n, port);
+    return 0;
 }
 
 int co_fn node_listen_native(node *n, err_info *err)
@@ -87,12 +146,6 @@ int co_fn node_listen_thrift(node *n, err_info *err)
 }
 
 /* ---- closing ---- */
-
-static void close_here(worker *w, void *arg)
-{
-    listener **l = listener_of(w, *(const client_port *)arg);
-    *l = listener_close(*l);
-}
 
 static void co_fn close_port(node *n, client_port port, const char *message)
 {

@@ -4,11 +4,16 @@
  */
 #pragma once
 #include "server/core/node.h"
+#include "server/listen/balancers.h"
 
 typedef struct listeners listeners;
 listeners *listeners_new(void);
 listeners *listeners_free(listeners *l);
+/* Call it before a port opens. It has the errors of balancers_new. */
+int listeners_configure(node *n, err_info *err);
+balancers *listeners_balancers(const node *n); /* NULL before listeners_configure */
 
+/* Each opens its port and those for the PROXY protocol. After an error, none of them is open. */
 int co_fn node_listen_native(node *n, err_info *err);
 int co_fn node_listen_thrift(node *n, err_info *err);
 /* Whether any of these ports is open. */

@@ -5,6 +5,7 @@
 #include "base/must.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/backup/backup.h"
+#include "server/core/encryption.h"
 #include "server/core/version.h"
 #include "server/inspect/metrics/exposition.h"
 #include "server/inspect/metrics/figures.h"
@@ -122,6 +123,12 @@ static uint64_t all_errors(const node_figures *f)
     return sum;
 }
 
+static uint64_t refused_on_proxy_ports(const node *n)
+{
+    const balancers *b = listeners_balancers(n);
+    return b ? balancers_refused(b) : 0;
+}
+
 static unsigned schema_disagreements(const ring *r)
 {
     unsigned n = 0;
@@ -212,6 +219,22 @@ static void put_ilion_disk_free_bytes(scrape *s)
 static void put_ilion_disk_busy_seconds_total(scrape *s)
 {
     put_disks(s, busy_seconds(&s->figures.data_disk), busy_seconds(&s->figures.commitlog_disk));
+}
+
+static void put_ilion_certificate_expiry_time_seconds(scrape *s)
+{
+    static const char *const kinds[] = {[CERTIFICATE_OWN] = "own",
+                                        [CERTIFICATE_CHAIN] = "chain",
+                                        [CERTIFICATE_TRUSTED] = "trusted"};
+    const node_certificates all = encryption_list_certificates(s->node, s->x.arena);
+    for (unsigned i = 0; i < all.n; i++) {
+        const certificate *c = all.at[i].is;
+        const char *labels = expose_label(&s->x, "", "use", all.at[i].use);
+        labels = expose_label(&s->x, labels, "kind", kinds[c->kind]);
+        labels = expose_label(&s->x, labels, "subject", c->subject);
+        labels = expose_label(&s->x, labels, "serial", c->serial);
+        expose_value(&s->x, labels, (double)c->expires_s);
+    }
 }
 
 static void put_ilion_build_info(scrape *s)

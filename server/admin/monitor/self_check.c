@@ -3,6 +3,7 @@
 
 #include "base/unicode.h"
 #include "coordinator/replicas/traffic.h"
+#include "server/admin/monitor/certificate_check.h"
 #include "server/admin/monitor/monitor.h"
 #include "server/observe/statement_stats.h"
 #include "storage/compaction/control.h"
@@ -244,6 +245,7 @@ void co_fn self_check(admin_request *q, bool unattended, buf *out)
     if (!unattended || outcomes_mark_requests(&m->outcomes, q->node))
         statements = statement_stats_list(q->node, &q->rq, true);
     outcomes_check(&m->outcomes, q, &statements, out);
+    certificates_check(q, out);
     saturation_encode(&m->saturation, out);
     for (unsigned i = 0; i < peers.n; i++)
         check_peer(q, &peers.at[i], &peers.all, out);

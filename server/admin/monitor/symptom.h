@@ -34,8 +34,11 @@ typedef enum symptom_kind {
     SYMPTOM_LOST,      /* key: the keyspace; text: the names of some of its tables with lost rows */
     SYMPTOM_SNAPSHOTS, /* of leftovers; key: the keyspace; text: the tag of the oldest */
     SYMPTOM_RESTORE,   /* an interrupted one; text: its command, if known */
+    SYMPTOM_CERTIFICATE, /* one that expires; key: its store; text: its subject and serial number */
     SYMPTOM_KINDS
 } symptom_kind;
+
+typedef enum expiry_stage { EXPIRY_NEAR, EXPIRY_IMMINENT, EXPIRY_PAST } expiry_stage;
 
 enum { SYMPTOM_NUMBERS = 6 };
 enum { TOMBSTONE_READS_MIN = 3 }; /* in the window, for SYMPTOM_TOMBSTONES */
@@ -110,6 +113,9 @@ typedef struct symptom {
         struct {
             uint64_t is_incomplete;
         } restore;
+        struct {
+            uint64_t stage, expires_s, is_trusted; /* stage: an expiry_stage */
+        } certificate;
     };
 } symptom;
 

@@ -4,6 +4,7 @@
 #include "server/backup/destination/destination.h"
 #include "server/core/encryption.h"
 #include "server/core/state.h"
+#include "server/listen/balancers.h"
 #include "server/observe/audit/audit.h"
 #include "server/process/file_modes.h"
 #include "storage/files/manifest.h"
@@ -13,7 +14,8 @@
 static bool uses_port(const config *c, int64_t port)
 {
     return c && (port == c->native_transport_port || port == c->rpc_port ||
-                 port == c->storage_port || port == c->admin_port);
+                 port == c->storage_port || port == c->admin_port || port == c->proxy_native_port ||
+                 port == c->proxy_native_tls_port || port == c->proxy_rpc_port);
 }
 
 static int try_ports(env *home, const config *c, const config *running, err_info *err)
@@ -25,6 +27,9 @@ static int try_ports(env *home, const config *c, const config *running, err_info
     } ports[] = {
         {c->rpc_address, c->native_transport_port, c->start_native_transport},
         {c->rpc_address, c->rpc_port, c->start_rpc},
+        {c->rpc_address, c->proxy_native_port, c->start_native_transport},
+        {c->rpc_address, c->proxy_native_tls_port, c->start_native_transport},
+        {c->rpc_address, c->proxy_rpc_port, c->start_rpc},
         {c->listen_address, c->storage_port, true},
         {c->admin_address ? c->admin_address : c->listen_address, c->admin_port, true},
     };
@@ -91,7 +96,8 @@ typedef struct file_checks {
 static void check_files(void *arg)
 {
     static int (*const checks[])(env *, const config *, err_info *) = {
-        encryption_check, check_directories, check_audit, check_data, check_backups};
+        balancers_check, encryption_check, check_directories,
+        check_audit,     check_data,       check_backups};
     file_checks *x = arg;
     for (size_t i = 0; i < ARRAY_LEN(checks) && x->result == 0; i++)
         x->result = checks[i](x->env, x->config, x->err);

@@ -15,6 +15,7 @@ import clients
 import thrift_client
 import wire
 from admin_client import ask
+from certificates import for_clients, keys  # noqa: F401
 from conftest import ROOT, Node, free_ports, require_program
 from monitor_client import metrics
 from rings import Ring, nodetool
@@ -90,8 +91,8 @@ def node():
 
 
 @pytest.fixture(scope='module')
-def ring():
-    r = Ring(config='auto_repair: {enabled: false}\n')
+def ring(keys):  # noqa: F811
+    r = Ring(config='auto_repair: {enabled: false}\n' + for_clients(keys, optional='true'))
     try:
         r.start()
         yield r
@@ -274,6 +275,8 @@ ALERTS = {
     'IlionBackupDamaged': [('ilion_backup_damaged', '0+0', '1+0')],
     'IlionBackupOverdue': [('ilion_backup_overdue', '0+0', '1+0')],
     'IlionContinuousBackupBehind': [('ilion_backup_commitlog_behind', '0+0', '1+0')],
+    'IlionCertificateExpiring': [('ilion_certificate_expiry_time_seconds{serial="01"}', f'{31 * 86400}+0', f'{29 * 86400}+0')],
+    'IlionCertificateExpiryImminent': [('ilion_certificate_expiry_time_seconds{serial="02"}', f'{31 * 86400}+0', '60+0')],
 }
 
 
@@ -343,7 +346,7 @@ def test_every_query_returns_data(ring, prometheus):
     queries = [target['expr'] for panel in DASHBOARD['panels'] for target in panel.get('targets', [])]
     queries += [re.sub(r'label_values\((.*), (\w+)\)', r'\1 and {\2!=""}', variable['query'])
                 for variable in DASHBOARD['templating']['list'] if variable['type'] == 'query']
-    queries += [re.sub(r' (==|>) [\d.]+$', '', rule['query']) for rule in eventually(rules)]  # without thresholds
+    queries += [re.sub(r'( (==|>=?|<) [\d.]+)+$', '', rule['query']) for rule in eventually(rules)]  # without thresholds
     queries += ['sum(ilion_nodes_up) == 9']
     device = os.stat(ring.nodes[0].dir).st_dev
     if not pathlib.Path(f'/sys/dev/block/{os.major(device)}:{os.minor(device)}').exists():

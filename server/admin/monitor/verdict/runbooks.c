@@ -27,6 +27,7 @@ static const struct {
      {"operation_stalled", "replication_waiting", "node_unstreamed", "replicas_lack_data",
       "rows_unshared"}},
     {"/runbooks/replace-node.md", {"rows_lost"}},
+    {"/runbooks/certificate-expires.md", {"certificate_expiring", "certificate_expired"}},
 };
 
 const char *runbook_of(const char *kind)

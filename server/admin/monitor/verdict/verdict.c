@@ -585,6 +585,7 @@ static void co_fn (*const rules[])(const findings *f) = {
     check_quorums,        /* ranges with too few live replicas */
     check_other_ring,     /* a second cluster of this name */
     check_all_nodes,      /* the table `checks` */
+    certificates_find,    /* those that have expired, or soon will */
     causes_find,          /* why requests are slow */
     ownership_check,      /* uneven shares of the ring */
     check_backups,        /* failed, missing, damaged or overdue */
