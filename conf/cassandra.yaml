@@ -120,6 +120,17 @@ native_transport_port: 9042
 start_rpc: true
 rpc_port: 9160
 
+# Ports for load balancers that send the PROXY protocol, version 1 or 2; 0: none. They serve CQL, CQL
+# only with TLS, and what rpc_port serves. See docs/operate/load-balancers.md.
+# native_transport_port_proxy_protocol: 0
+# native_transport_port_ssl_proxy_protocol: 0
+# rpc_port_proxy_protocol: 0
+# The addresses or networks of the load balancers, such as [10.0.1.5, 10.0.2.0/28]. Only they may
+# connect to these ports, and they can claim any client address.
+# proxy_protocol_trusted_networks: []
+# How long a connection to these ports may take to send its PROXY header.
+# proxy_protocol_header_timeout: 10s
+
 # The management port (HTTP), for nodetool, the dashboard and metrics. JMX_PORT in cassandra-env.sh
 # overrides it.
 # admin_port: 7199
@@ -557,6 +568,8 @@ authorizer: AllowAllAuthorizer
 
 # How often the node checks its keystores and truststores for changes and reloads them; 0s: never.
 # tls_reload_interval: 10m
+# How long before a certificate expires nodetool diagnose reports it; 0s: only once it has expired.
+# tls_expiry_warn_threshold: 30d
 
 # The audit log (docs/operate/audit-log.md), as lines of JSON. Filters are comma-separated lists. The
 # directory is audit/ beside system.log unless it is set.
