@@ -52,7 +52,8 @@ def test_a_described_schema_loads(session):
     assert warned(session, f'CREATE TABLE described.t (k int PRIMARY KEY) WITH {maps} AND crc_check_chance = 1.0') == [
         'DefaultCaching', 'DefaultCompaction', 'DefaultCompression']
     session.execute('CREATE TABLE described.plain (k int PRIMARY KEY)')
-    first, second = session.execute("SELECT caching, compaction, compression FROM system_schema.tables WHERE keyspace_name = 'described'")
+    first, second = session.execute('SELECT caching, compaction, compression FROM system_schema.tables '
+                                    "WHERE keyspace_name = 'described'")
     assert first == second
 
 

@@ -15,12 +15,14 @@ ACCEPTED = ['SELECT * FROM t WHERE (p = 1) AND ((c > 1))', 'SELECT * FROM t WHER
             "SELECT * FROM names WHERE p = 1 AND name > 'a' ORDER BY c DESC ALLOW FILTERING",
             'UPDATE t SET v = 1 WHERE p = 1 AND c = 1 IF v != 2',
             "ALTER TABLE t WITH cdc = false AND caching = {'keys': 'ALL'} AND compression = {'class': 'ZstdCompressor'}"]
-WHERE = ['v = 1 OR v = 2', '(p = 1 AND c = 1)', 'v IN (1, 2)', 'p IN (1, 2) AND v = 1', 'p = 1 AND v = 1 ORDER BY c DESC', "w : 'a'",
-         'p IS NOT NULL', 'p = 1 AND c IS NULL', 'p = 1 AND c BETWEEN 1 AND 2', 'p = 1 AND c != 1', 'p = 1 AND c NOT IN (1)',
+WHERE = ['v = 1 OR v = 2', '(p = 1 AND c = 1)', 'v IN (1, 2)', 'p IN (1, 2) AND v = 1', 'p = 1 AND v = 1 ORDER BY c DESC',
+         "w : 'a'", 'p IS NOT NULL', 'p = 1 AND c IS NULL', 'p = 1 AND c BETWEEN 1 AND 2', 'p = 1 AND c != 1',
+         'p = 1 AND c NOT IN (1)',
          'e NOT CONTAINS 1 ALLOW FILTERING', "w LIKE 'a%'", "x LIKE 'a%' ALLOW FILTERING", 'f[1] = 1 ALLOW FILTERING',
          'p = 1 BYPASS CACHE', 'p = 1 USING TIMEOUT 5s']
-OPTIONS = ["per_partition_rate_limit = {'max_reads_per_second': 9}", "tombstone_gc = {'mode': 'timeout'}", "cdc = {'enabled': false}",
-           "transactional_mode = 'off'", "nodesync = {'enabled': 'true'}", "TAGS = {'a': 'b'}", "caching = {'enabled': 'true'}",
+OPTIONS = ["per_partition_rate_limit = {'max_reads_per_second': 9}", "tombstone_gc = {'mode': 'timeout'}",
+           "cdc = {'enabled': false}", "transactional_mode = 'off'", "nodesync = {'enabled': 'true'}", "TAGS = {'a': 'b'}",
+           "caching = {'enabled': 'true'}",
            "compaction = {'class': 'IncrementalCompactionStrategy'}", "compression = {'class': 'ZstdDictionaryCompressor'}"]
 EXTENSIONS = [*(f'SELECT * FROM t WHERE {where}' for where in WHERE), *(f'ALTER TABLE t WITH {option}' for option in OPTIONS),
               'DELETE FROM t WHERE p = 1 AND c != 1', 'BEGIN BATCH DELETE FROM t WHERE p = 1 AND c BETWEEN 1 AND 2; APPLY BATCH',

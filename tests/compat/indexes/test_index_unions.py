@@ -38,8 +38,8 @@ def keys(cluster, where, page=5000):
     ('l = 1 OR a > 5 AND a <= 7', lambda c: c % 3000 in (1, 6, 7)),
     ('common = 1 AND a IN (1, 2)', lambda c: c % 3000 in (1, 2)),
     ('(common = 1 AND a = 1) OR (a = 2 AND common = 1)', lambda c: c % 3000 in (1, 2)),
-    ('(common = 1 AND a = 1) OR (b = 2 AND common = 1) OR (common = 1 AND (b = 3 OR a = 4 AND common = 1)) OR (a = 5 AND common = 1)',
-     lambda c: c % 3000 in (1, 4, 5) or c % 1200 in (2, 3)),
+    ('(common = 1 AND a = 1) OR (b = 2 AND common = 1) OR (common = 1 AND (b = 3 OR a = 4 AND common = 1)) '
+     'OR (a = 5 AND common = 1)', lambda c: c % 3000 in (1, 4, 5) or c % 1200 in (2, 3)),
     ('a = 1 OR s = 7', lambda c: c == -1 or c % 3000 == 1),
     ('p IN (0, 1, 2) AND a = 1', lambda c: c % 3000 == 1),
     ('p = 1 AND b IN (3, 4) ORDER BY c DESC', lambda c: c >= 6000 and c % 1200 in (3, 4)),
@@ -138,7 +138,8 @@ def test_a_ring_of_two_releases(earlier):
         write_all(ring, [f'INSERT INTO t (p, c, a) VALUES ({i % 10}, {i}, {i % 20})' for i in range(60)])
         ring.session = ring.connect(node=ring.nodes[0])
         ring.session.execute('USE ks')
-        for statement in 'SELECT c FROM t WHERE a IN (1, 2)', "CREATE INDEX ON t (w) USING 'sai' WITH OPTIONS = {'index_analyzer': 'standard'}":
+        for statement in ('SELECT c FROM t WHERE a IN (1, 2)',
+                          "CREATE INDEX ON t (w) USING 'sai' WITH OPTIONS = {'index_analyzer': 'standard'}"):
             with pytest.raises(InvalidRequest, match='require all nodes to be upgraded'):
                 ring.session.execute(statement)
         assert len(keys(ring, 'a = 1 OR a IN (2, 3) ALLOW FILTERING')) == 9

@@ -148,7 +148,8 @@ def test_replicas_agree_in_all_formats_and_are_repaired_with_values():
             ring.wait_states({'UN': 3})
             for expected in 1, 0:  # the repair of a small value needs no large one
                 mismatches = ring.netstats(first)['mismatches']
-                found, read = measure([first], lambda: rows(session, 'SELECT name FROM ks.files WHERE folder = 1 AND id < 2', everywhere))
+                query = 'SELECT name FROM ks.files WHERE folder = 1 AND id < 2'
+                found, read = measure([first], lambda: rows(session, query, everywhere))
                 assert found == [('new',), ('name1',)] and read < size / 2
                 assert ring.netstats(first)['mismatches'] == mismatches + expected
             assert rows(session, f"SELECT id FROM ks.files WHERE name = 'name{n}'", everywhere) == [(n,)]
