@@ -41,23 +41,37 @@ static char *percent_decode(char *text)
     return text;
 }
 
+static bool parse_credentials(const char *name, backup_credentials *ret)
+{
+    if (strcmp(name, "instance-role") == 0)
+        *ret = BACKUP_CREDENTIALS_INSTANCE_ROLE;
+    else if (strcmp(name, "pod-identity") == 0)
+        *ret = BACKUP_CREDENTIALS_POD_IDENTITY;
+    else
+        return false;
+    return true;
+}
+
 static const char *parse_parameters(char *query, backup_location *ret)
 {
+    const char *credentials = NULL;
     for (char *name; (name = strtok_r(query, "&", &query));) {
         char *value = strchr(name, '=');
         if (value)
             *value++ = 0;
-        const char **field = strcmp(name, "endpoint") == 0     ? &ret->endpoint
-                             : strcmp(name, "region") == 0     ? &ret->region
-                             : strcmp(name, "ca_file") == 0    ? &ret->ca_file
-                             : strcmp(name, "addressing") == 0 ? &ret->addressing
-                                                               : NULL;
+        const char **field = strcmp(name, "endpoint") == 0      ? &ret->endpoint
+                             : strcmp(name, "region") == 0      ? &ret->region
+                             : strcmp(name, "ca_file") == 0     ? &ret->ca_file
+                             : strcmp(name, "addressing") == 0  ? &ret->addressing
+                             : strcmp(name, "credentials") == 0 ? &credentials
+                                                                : NULL;
         if (!field || !value || !*value)
             return "the parameters are endpoint=, region=, addressing= and ca_file=. Credentials "
-                   "belong in "
-                   "backup_credentials_file";
+                   "belong in backup_credentials_file, unless credentials= names their source";
         *field = percent_decode(value);
     }
+    if (credentials && !parse_credentials(credentials, &ret->credentials))
+        return "credentials= must be instance-role or pod-identity";
     if (ret->region && !consists_of(ret->region, ALPHANUMERIC "-_"))
         return "the region must be a name such as us-east-1";
     if (ret->addressing && strcmp(ret->addressing, "path") != 0 &&
@@ -250,6 +264,9 @@ int config_check_backup(config *c, err_info *e)
     backup_settings *s = arena_new(&c->mem, backup_settings);
     int r = refuse(c, &c->backup_destination,
                    backup_location_parse(c->backup_destination, &c->mem, &s->location), e);
+    if (r == 0 && s->location.credentials && c->backup_credentials_file)
+        r = refuse(c, &c->backup_credentials_file,
+                   "backup_destination has credentials=. Remove one of them", e);
     if (r == 0 && c->backup_schedule) {
         backup_schedule *schedule = arena_new(&c->mem, backup_schedule);
         s->schedule = schedule;

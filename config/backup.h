@@ -6,12 +6,20 @@
 #include "base/arena.h"
 #include "base/errors.h"
 
+/* What credentials= in a bucket's URL selects. */
+typedef enum backup_credentials {
+    BACKUP_CREDENTIALS_DEFAULT, /* backup_credentials_file, or the usual variables and files */
+    BACKUP_CREDENTIALS_INSTANCE_ROLE,
+    BACKUP_CREDENTIALS_POD_IDENTITY,
+} backup_credentials;
+
 typedef struct backup_location {
     const char *directory; /* the path of a file:// URL; NULL for a bucket */
     const char *bucket;
     const char *prefix;                      /* "", or with a final '/' */
     const char *endpoint, *region, *ca_file; /* NULL: not given */
     const char *addressing;                  /* "path", "virtual" or NULL */
+    backup_credentials credentials;
 } backup_location;
 
 /* A fixed interval, or the fields of a crontab line as bit sets, in UTC. */

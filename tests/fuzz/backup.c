@@ -4,6 +4,7 @@
 #include "base/must.h"
 #include "server/backup/catalog/saved_schema.h"
 #include "server/backup/destination/credentials.h"
+#include "server/backup/destination/pod_identity.h"
 #include "server/backup/destination/s3_client.h"
 #include "server/backup/destination/seal.h"
 #include "server/backup/jobs/roles.h"
@@ -94,6 +95,7 @@ static void settings(bytes in, arena *a)
 {
     backup_location location;
     backup_schedule schedule;
+    must(!pod_identity_url_is_safe(arena_str(a, in)) || in.p[0] == 'h');
     if (!backup_location_parse(arena_str(a, in), a, &location))
         must(location.directory ? *location.directory == '/' : !strstr(location.prefix, "/../"));
     if (!backup_schedule_parse(arena_str(a, in), &schedule))

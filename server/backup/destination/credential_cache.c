@@ -58,7 +58,14 @@ static s3_credentials copy_of(const s3_credentials *from, arena *a)
                             .renew_ms = from->renew_ms};
 }
 
-/* Schedules the next attempt after one has failed, so that not every request makes one. */
+/* Delays a renewal that is due, so that not every request makes an attempt. */
+static void postpone_renewal(credential_cache *c)
+{
+    c->held.renew_ms = now_ms(c) + RETRY_MS;
+    if (c->held.expires_ms && c->held.expires_ms < c->held.renew_ms)
+        c->held.renew_ms = c->held.expires_ms;
+}
+
 static void keep_after_failure(credential_cache *c, const err_info *why)
 {
     if (!c->failure.code)
@@ -66,9 +73,18 @@ static void keep_after_failure(credential_cache *c, const err_info *why)
                  "Cannot renew the credentials for the bucket; using the previous ones until they "
                  "expire: %s",
                  why->text);
-    c->held.renew_ms = now_ms(c) + RETRY_MS;
-    if (c->held.expires_ms && c->held.expires_ms < c->held.renew_ms)
-        c->held.renew_ms = c->held.expires_ms;
+    postpone_renewal(c);
+}
+
+static void hold(credential_cache *c, const credential_source *s, const s3_credentials *fetched)
+{
+    const bool is_repeated =
+        s->repeats && c->held.key_id && strcmp(c->held.key_id, fetched->key_id) == 0;
+    arena_reset(&c->strings);
+    c->held = copy_of(fetched, &c->strings);
+    c->held.renew_ms = s3_credentials_renewal_ms(fetched, now_ms(c));
+    if (is_repeated && c->held.renew_ms <= now_ms(c))
+        postpone_renewal(c);
 }
 
 /* Makes one attempt, and releases the lock during it. An attempt that its task has stopped says
@@ -84,13 +100,10 @@ static void renew(credential_cache *c, credential_source *s, arena *a)
     c->is_fetching = false;
     if (r < 0 && atomic_load(s->stop))
         return;
-    if (r == 0) {
-        arena_reset(&c->strings);
-        c->held = copy_of(&fetched, &c->strings);
-        c->held.renew_ms = s3_credentials_renewal_ms(&fetched, now_ms(c));
-    } else if (is_valid(c)) {
+    if (r == 0)
+        hold(c, s, &fetched);
+    else if (is_valid(c))
         keep_after_failure(c, &why);
-    }
     c->failure = r < 0 ? why : (err_info){0};
     c->revision = s->revision;
     c->attempts++;

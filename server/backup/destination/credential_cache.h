@@ -1,8 +1,8 @@
 /* credential_cache.h: the temporary credentials that all tasks and lanes of a node share.
  *
  * The cache renews them shortly before they expire, with one request at a time. If that fails, it
- * serves them until they expire. It holds only one set, because the process's environment chooses
- * the source, the role and the service, and does not change.
+ * serves them until they expire. It holds only one set, because the destination's URL and the
+ * process's environment choose the source, the role and the service, and neither changes.
  *
  * Owner:  the node. Thread: a plain stack of any thread; credential_cache_get blocks.
  * Errors: those of the source; ERR_CANCELLED once *stop is true.
@@ -22,6 +22,8 @@ struct credential_source {
     int (*fetch)(credential_source *s, arena *a, s3_credentials *ret, err_info *err);
     /* A hash of what the source presents to the service. A change makes a renewal due. */
     uint64_t revision;
+    /* The service returns the same credentials until it has renewed them itself. */
+    bool repeats;
     const atomic_bool *stop;
 };
 

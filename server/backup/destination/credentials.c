@@ -108,7 +108,7 @@ static const char *member(const json_t *object, const char *name, arena *a)
     return value && *value ? arena_strdup(a, value) : NULL;
 }
 
-int s3_credentials_parse_output(bytes text, arena *a, s3_credentials *ret, err_info *err)
+s3_credentials s3_credentials_parse_json(bytes text, const char *token_name, arena *a)
 {
     unsigned brackets = 0; /* Jansson recurses */
     for (size_t i = 0; i < text.n; i++)
@@ -116,15 +116,21 @@ int s3_credentials_parse_output(bytes text, arena *a, s3_credentials *ret, err_i
     json_t *all =
         brackets > BRACKETS_MAX ? NULL : json_loadb((const char *)text.p, text.n, 0, NULL);
     s3_credentials c = {member(all, "AccessKeyId", a), member(all, "SecretAccessKey", a),
-                        member(all, "SessionToken", a)};
+                        member(all, token_name, a)};
     const char *expiration = member(all, "Expiration", a);
     json_decref(all);
+    if (expiration && !timestamp_parse(bytes_str(expiration), &c.expires_ms))
+        c.expires_ms = 0;
+    return c;
+}
+
+int s3_credentials_parse_output(bytes text, arena *a, s3_credentials *ret, err_info *err)
+{
+    const s3_credentials c = s3_credentials_parse_json(text, "SessionToken", a);
     if (!c.key_id || !c.secret)
         return err_set(err, ERR_CONFIG,
                        "credential_process did not print a JSON object with AccessKeyId and "
                        "SecretAccessKey");
-    if (expiration && !timestamp_parse(bytes_str(expiration), &c.expires_ms))
-        c.expires_ms = 0;
     *ret = c;
     return 0;
 }
@@ -166,15 +172,16 @@ const char *s3_configured_region(env *e, arena *a)
     return c.region;
 }
 
-int s3_credentials_read_token(env *e, const char *path, arena *a, const char **ret, err_info *err)
+int s3_credentials_read_token(env *e, const char *kind, const char *path, arena *a,
+                              const char **ret, err_info *err)
 {
     bytes text;
     err_info why = {0};
     if (env_read_file(e, path, FILE_MAX, a, &text, &why) < 0)
-        return err_set(err, ERR_CONFIG, "Cannot read the web identity token: %s", why.text);
+        return err_set(err, ERR_CONFIG, "Cannot read the %s token: %s", kind, why.text);
     const char *token = trim(arena_str(a, unicode_of_file(text, a, NULL)));
     if (!*token)
-        return err_set(err, ERR_CONFIG, "The web identity token in %s is empty", path);
+        return err_set(err, ERR_CONFIG, "The %s token in %s is empty", kind, path);
     *ret = token;
     return 0;
 }
@@ -208,7 +215,7 @@ static int find_default(env *e, arena *a, s3_credentials *c, err_info *err)
     return r;
 }
 
-static bool is_printable(const char *text)
+bool s3_is_printable(const char *text)
 {
     for (; text && *text; text++)
         if (*text <= ' ' || *text > '~')
@@ -218,7 +225,7 @@ static bool is_printable(const char *text)
 
 int s3_credentials_check(const s3_credentials *c, err_info *err)
 {
-    if (is_printable(c->key_id) && is_printable(c->secret) && is_printable(c->token))
+    if (s3_is_printable(c->key_id) && s3_is_printable(c->secret) && s3_is_printable(c->token))
         return 0;
     return err_set(err, ERR_CONFIG,
                    "The credentials for the bucket contain a space or a character that is not "

@@ -1,7 +1,8 @@
 /* credentials.h: the access key for a bucket, from a file, the environment or a credential_process;
  * or a web identity, for which web_identity.h gets a key.
  *
- * No other source is tried, so the node never calls a cloud's metadata service.
+ * None of these calls a cloud's metadata service. Only the destination's URL can select
+ * instance_role.h or pod_identity.h, which then replace all of them.
  *
  * Thread: a plain stack of any thread.
  * Errors: ERR_CONFIG. An error's text never quotes a file or a program's output.
@@ -26,8 +27,12 @@ int s3_credentials_load(env *e, const char *file, const atomic_bool *stop, arena
 /* Returns when credentials that are obtained now are to be loaded again. */
 int64_t s3_credentials_renewal_ms(const s3_credentials *c, int64_t now_ms);
 
-/* Reads the token of a web identity into the arena. */
-int s3_credentials_read_token(env *e, const char *path, arena *a, const char **ret, err_info *err);
+/* Reads a token into the arena. `kind` names it in errors, such as "web identity". */
+int s3_credentials_read_token(env *e, const char *kind, const char *path, arena *a,
+                              const char **ret, err_info *err);
+
+/* Whether the text is NULL, or ASCII without spaces and control characters. */
+bool s3_is_printable(const char *text);
 
 /* Fails unless the keys can go into HTTP headers. */
 int s3_credentials_check(const s3_credentials *c, err_info *err);
@@ -37,6 +42,8 @@ const char *s3_configured_region(env *e, arena *a);
 
 /* A profile of a file in the format of ~/.aws/credentials. What it lacks is NULL. */
 s3_credentials s3_credentials_parse_file(bytes text, const char *profile, arena *a);
+/* A JSON object whose member `token_name` has the session token. What it lacks is NULL or 0. */
+s3_credentials s3_credentials_parse_json(bytes text, const char *token_name, arena *a);
 /* The output of a credential_process. */
 int s3_credentials_parse_output(bytes text, arena *a, s3_credentials *ret, err_info *err);
 /* Returns the environment variable, or NULL if it is unset or empty. */

@@ -116,6 +116,12 @@ static void perform(void *session, http_exchange *x)
     curl_slist_free_all(headers);
 }
 
+static void perform_within(void *session, http_exchange *x, long timeout_s)
+{
+    curl_easy_setopt(session, CURLOPT_TIMEOUT, timeout_s);
+    perform(session, x);
+}
+
 static void initialize(void)
 {
     curl_global_init(CURL_GLOBAL_DEFAULT);
@@ -128,4 +134,4 @@ static void *open_session(void)
     return curl_easy_init();
 }
 
-const http_engine ilion_http_engine = {open_session, curl_easy_cleanup, perform};
+const http_engine ilion_http_engine = {open_session, curl_easy_cleanup, perform, perform_within};

@@ -35,4 +35,6 @@ typedef struct http_engine {
     void *(*open)(void); /* returns NULL if libcurl cannot be initialized */
     void (*close)(void *session);
     void (*perform)(void *session, http_exchange *x);
+    /* As `perform`, but the whole exchange fails after the timeout. */
+    void (*perform_within)(void *session, http_exchange *x, long timeout_s);
 } http_engine;

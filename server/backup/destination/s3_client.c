@@ -14,6 +14,8 @@
 #include "base/must.h"
 #include "base/text.h"
 #include "server/backup/destination/http_engine.h"
+#include "server/backup/destination/instance_role.h"
+#include "server/backup/destination/pod_identity.h"
 #include "server/backup/destination/s3_address.h"
 #include "server/backup/destination/web_identity.h"
 
@@ -275,15 +277,34 @@ static void pause_after(const s3_client *c, unsigned attempts)
         usleep(FIRST_PAUSE_US);
 }
 
-/* Gets the node's temporary credentials for the web identity that `found` names. */
-static int get_with_retries(s3_client *c, const s3_credentials *found, err_info *err)
+/* Gets the node's temporary credentials from the source that the destination selects, or else for
+ * the web identity that `found` names. */
+static int get_from_cache(s3_client *c, const s3_credentials *found, err_info *err)
 {
     const driver *d = c->driver;
-    const sts_client sts = {d->env, c->engine, c->session, d->stop, c->region, c->ca_file};
+    const credential_client client = {d->env,  c->engine, c->session,
+                                      d->stop, c->region, c->ca_file};
+    instance_role role;
+    pod_identity pod;
+    web_identity web;
+    credential_source *source;
+    if (d->location->credentials == BACKUP_CREDENTIALS_INSTANCE_ROLE) {
+        instance_role_init(&role, &client);
+        source = &role.source;
+    } else if (d->location->credentials == BACKUP_CREDENTIALS_POD_IDENTITY) {
+        pod_identity_init(&pod, &client, &c->secrets);
+        source = &pod.source;
+    } else {
+        web_identity_init(&web, &client, found, &c->secrets);
+        source = &web.source;
+    }
+    return credential_cache_get(c->cache, source, &c->secrets, &c->credentials, err);
+}
+
+static int get_with_retries(s3_client *c, const s3_credentials *found, err_info *err)
+{
     for (unsigned attempts = 1;; attempts++) {
-        web_identity w;
-        web_identity_init(&w, &sts, found, &c->secrets);
-        int r = credential_cache_get(c->cache, &w.source, &c->secrets, &c->credentials, err);
+        int r = get_from_cache(c, found, err);
         if (r != ERR_UNAVAILABLE || attempts == ATTEMPTS)
             return r;
         pause_after(c, attempts);
@@ -294,13 +315,16 @@ static int get_with_retries(s3_client *c, const s3_credentials *found, err_info 
 static int load_credentials(s3_client *c, err_info *err)
 {
     const driver *d = c->driver;
-    s3_credentials found;
+    const bool has_selected_source = d->location->credentials != BACKUP_CREDENTIALS_DEFAULT;
+    s3_credentials found = {0};
     if (env_now_us(d->env) / 1000 < c->credentials.renew_ms)
         return 0;
     arena_reset(&c->secrets);
     c->credentials = (s3_credentials){0};
-    int r = s3_credentials_load(d->env, c->credentials_file, d->stop, &c->secrets, &found, err);
-    c->uses_cache = r == 0 && found.token_file;
+    int r = 0;
+    if (!has_selected_source)
+        r = s3_credentials_load(d->env, c->credentials_file, d->stop, &c->secrets, &found, err);
+    c->uses_cache = has_selected_source || found.token_file;
     if (c->uses_cache)
         r = get_with_retries(c, &found, err);
     else if (r == 0)

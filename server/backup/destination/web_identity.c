@@ -44,7 +44,7 @@ static const char *make_form(const web_identity *w, arena *a)
 
 /* Chooses the service as Amazon's SDKs do. The bucket's certificate authority applies only to a
  * configured one. */
-static int choose_service(const sts_client *sts, http_exchange *x, arena *a, err_info *err)
+static int choose_service(const credential_client *sts, http_exchange *x, arena *a, err_info *err)
 {
     const char *variable =
         s3_variable("AWS_ENDPOINT_URL_STS") ? "AWS_ENDPOINT_URL_STS" : "AWS_ENDPOINT_URL";
@@ -104,7 +104,7 @@ static int read_response(const sts_call *call, s3_credentials *c, arena *a, err_
 static int exchange(credential_source *s, arena *a, s3_credentials *ret, err_info *err)
 {
     const web_identity *w = container_of(s, web_identity, source);
-    const sts_client *sts = w->sts;
+    const credential_client *sts = w->sts;
     if (!w->token)
         return err_set(err, ERR_CONFIG, "%s", w->token_error.text);
     static const char *const headers[] = {"Content-Type: application/x-www-form-urlencoded",
@@ -129,9 +129,11 @@ static int exchange(credential_source *s, arena *a, s3_credentials *ret, err_inf
 }
 
 /* A new token may be that of another subject, so it makes a renewal due. */
-void web_identity_init(web_identity *w, const sts_client *sts, const s3_credentials *c, arena *a)
+void web_identity_init(web_identity *w, const credential_client *sts, const s3_credentials *c,
+                       arena *a)
 {
     *w = (web_identity){{.fetch = exchange, .stop = sts->stop}, sts, c->role};
-    if (s3_credentials_read_token(sts->env, c->token_file, a, &w->token, &w->token_error) == 0)
+    if (s3_credentials_read_token(sts->env, "web identity", c->token_file, a, &w->token,
+                                  &w->token_error) == 0)
         w->source.revision = hash_fast(bytes_str(w->token));
 }

@@ -9,6 +9,7 @@
 #include "base/must.h"
 #include "config/backup.h"
 #include "server/backup/catalog/log_coverage.h"
+#include "server/backup/destination/pod_identity.h"
 #include "server/backup/destination/seal.h"
 #include "tests/unit/test_main.h"
 
@@ -67,6 +68,46 @@ static void locations_have_no_credentials_and_no_way_up(void **state)
     for (size_t i = 0; i < ARRAY_LEN(refused); i++)
         assert_non_null(backup_location_parse(refused[i], &a, &l));
     arena_done(&a);
+}
+
+static void only_the_url_selects_a_source_of_credentials(void **state)
+{
+    arena a = {0};
+    backup_location l;
+    (void)state;
+    assert_null(backup_location_parse("s3://b?credentials=instance-role", &a, &l));
+    assert_int_equal(l.credentials, BACKUP_CREDENTIALS_INSTANCE_ROLE);
+    assert_null(backup_location_parse("s3://b?region=r&credentials=pod-identity", &a, &l));
+    assert_int_equal(l.credentials, BACKUP_CREDENTIALS_POD_IDENTITY);
+    assert_null(backup_location_parse("s3://b", &a, &l));
+    assert_int_equal(l.credentials, BACKUP_CREDENTIALS_DEFAULT);
+    assert_non_null(backup_location_parse("s3://b?credentials=key:secret", &a, &l));
+    assert_non_null(backup_location_parse("s3://b?credentials=", &a, &l));
+    arena_done(&a);
+}
+
+/* This only parses text, and sends no request. */
+static void a_pods_token_leaves_the_machine_only_with_tls(void **state)
+{
+    static const char *const safe[] = {"http://127.0.0.1", "http://127.1.2.3:80/v1/credentials",
+                                       "http://localhost/", "http://[::1]:80/a",
+                                       "https://agent.invalid/a"};
+    static const char *const unsafe[] = {"",
+                                         "http://",
+                                         "http://[",
+                                         "127.0.0.1",
+                                         "file:///token",
+                                         "http://agent.invalid/",
+                                         "http://192.0.2.1/",
+                                         "http://127.0.0.1.invalid/",
+                                         "http://127.0.0.1@agent.invalid/",
+                                         "http://127.0.0.1:80@agent.invalid/",
+                                         "http://[::1]@agent.invalid/"};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(safe); i++)
+        assert_true(pod_identity_url_is_safe(safe[i]));
+    for (size_t i = 0; i < ARRAY_LEN(unsafe); i++)
+        assert_false(pod_identity_url_is_safe(unsafe[i]));
 }
 
 /* ---- sealed objects ---- */
@@ -309,6 +350,8 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(schedules_name_their_next_time),
         cmocka_unit_test(locations_have_no_credentials_and_no_way_up),
+        cmocka_unit_test(only_the_url_selects_a_source_of_credentials),
+        cmocka_unit_test(a_pods_token_leaves_the_machine_only_with_tls),
         cmocka_unit_test(sealed_objects_open_only_unchanged),
         cmocka_unit_test(the_first_key_encrypts_and_all_decrypt),
         WITH_LOGS(a_replay_takes_the_segments_between_the_backup_and_the_time),

@@ -1,0 +1,69 @@
+/* credential_service.c: see credential_service.h. */
+#include "server/backup/destination/credential_service.h"
+
+#include "base/must.h"
+
+enum { RESPONSE_MAX = 64 << 10, TIMEOUT_S = 5 };
+
+typedef struct call {
+    http_exchange http;
+    buf response;
+} call;
+
+static bool write_response(http_exchange *x, bytes piece)
+{
+    buf *response = &container_of(x, call, http)->response;
+    buf_bytes(response, piece);
+    return response->n <= RESPONSE_MAX;
+}
+
+static int judge(const call *done, const credential_request *q, err_info *err)
+{
+    const http_exchange *x = &done->http;
+    if (done->response.n > RESPONSE_MAX)
+        return err_set(err, ERR_CONFIG, "%s answered with more than %d bytes", q->service,
+                       RESPONSE_MAX);
+    if (*x->error)
+        return err_set(err, x->permanent ? ERR_CONFIG : ERR_UNAVAILABLE,
+                       "%s did not answer: %s. %s", q->service, x->error, q->advice);
+    if (x->status >= 500 || x->status == 408 || x->status == 429)
+        return err_set(err, ERR_UNAVAILABLE, "%s answered %ld", q->service, x->status);
+    if (x->status != 200)
+        return err_set(err, ERR_CONFIG, "%s answered %ld. %s", q->service, x->status, q->advice);
+    return 0;
+}
+
+int credential_service_ask(const credential_client *c, const credential_request *q, arena *a,
+                           const char **ret, err_info *err)
+{
+    const char *const headers[] = {q->header, NULL};
+    call x = {.http = {.method = q->method,
+                       .url = q->url,
+                       .headers = headers,
+                       .ca_file = s3_variable("AWS_CA_BUNDLE"),
+                       .stop = c->stop,
+                       .write = write_response}};
+    c->engine->perform_within(c->session, &x.http, TIMEOUT_S);
+    const int r = judge(&x, q, err);
+    if (r == 0)
+        *ret = x.response.n ? arena_str(a, buf_view(&x.response)) : "";
+    buf_done(&x.response);
+    return r;
+}
+
+int credential_service_fetch(const credential_client *c, const credential_request *q, arena *a,
+                             s3_credentials *ret, err_info *err)
+{
+    const char *json;
+    int r = credential_service_ask(c, q, a, &json, err);
+    if (r < 0)
+        return r;
+    const s3_credentials issued = s3_credentials_parse_json(bytes_str(json), "Token", a);
+    if (!issued.key_id || !issued.secret || !issued.token)
+        return err_set(err, ERR_CONFIG, "%s answered without credentials. %s", q->service,
+                       q->advice);
+    r = s3_credentials_check(&issued, err);
+    if (r == 0)
+        *ret = issued;
+    return r;
+}

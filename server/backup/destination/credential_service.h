@@ -1,0 +1,34 @@
+/* credential_service.h: requests to the HTTP services that issue temporary credentials.
+ *
+ * Thread: a plain stack of any thread; it blocks.
+ * Errors: ERR_CONFIG, or ERR_UNAVAILABLE if a retry may succeed. No text quotes a request's headers
+ *         or a response, because both hold secrets.
+ */
+#pragma once
+#include "server/backup/destination/credential_cache.h"
+#include "server/backup/destination/http_engine.h"
+
+/* What a source of credentials borrows from the bucket's client. */
+typedef struct credential_client {
+    env *env;
+    const http_engine *engine;
+    void *session;
+    const atomic_bool *stop;
+    const char *region;  /* of the bucket */
+    const char *ca_file; /* of the bucket; NULL: none */
+} credential_client;
+
+/* A request without a body, to a service on the node's machine. */
+typedef struct credential_request {
+    const char *service; /* its name in errors */
+    const char *method, *url, *header;
+    const char *advice; /* what to do if the request fails */
+} credential_request;
+
+/* Returns the body of the response in the arena. */
+int credential_service_ask(const credential_client *c, const credential_request *q, arena *a,
+                           const char **ret, err_info *err);
+
+/* Returns the credentials of a JSON response, with their strings in the arena. */
+int credential_service_fetch(const credential_client *c, const credential_request *q, arena *a,
+                             s3_credentials *ret, err_info *err);

@@ -1,0 +1,21 @@
+/* pod_identity.h: the credentials of a pod's service account, from the agent of EKS Pod Identity.
+ * Only a destination with credentials=pod-identity uses this.
+ *
+ * Thread and errors: as in credential_service.h.
+ */
+#pragma once
+#include "server/backup/destination/credential_service.h"
+
+typedef struct pod_identity {
+    credential_source source;
+    const credential_client *client;
+    const char *url, *token;
+    err_info error; /* why the URL or the token is unusable; its code is 0 if both are usable */
+} pod_identity;
+
+/* Makes a source for credential_cache.h. It reads the token into the arena, so call it for each
+ * use: Kubernetes renews the token. It sends no request. */
+void pod_identity_init(pod_identity *p, const credential_client *client, arena *a);
+
+/* Whether the token may go to this URL: over HTTPS, or to loopback or the agent's own address. */
+bool pod_identity_url_is_safe(const char *url);
