@@ -64,6 +64,10 @@ test('migration-long', find_program('/usr/bin/python3'),
 test('distribution-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/distribution_long.py')],
   suite: 'long', timeout: 7200, is_parallel: false)
+# The Helm chart's scripts with real nodes and a mock of Kubernetes.
+test('chart-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/chart_long.py')],
+  suite: 'long', timeout: 3600, is_parallel: false)
 # The Helm chart and containers/kubernetes.yaml on a real Kubernetes, under load.
 test('kubernetes-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rsP', '-p', 'no:cacheprovider', files('compat/long/kubernetes_long.py')],

@@ -90,8 +90,26 @@ serviceAccount:
   name: ""
   annotations: {}
 
+# The contact point for clients. It has the management port too.
 service:
+  # ClusterIP, NodePort or LoadBalancer
+  type: ClusterIP
   annotations: {}
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+
+# For clients outside Kubernetes: each node gets a Service POD-external, and announces its address to all drivers.
+externalAccess:
+  enabled: false
+  # LoadBalancer; or NodePort or ClusterIP behind a proxy of your own, which needs `addresses`.
+  type: LoadBalancer
+  # By pod: the IP address or host name to announce, in place of the load balancer's.
+  addresses: {}
+  annotations: {}
+  # By pod: further annotations of its Service.
+  annotationsByPod: {}
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
 
 # The jobs before and after a deployment.
 job:
@@ -108,6 +126,10 @@ networkPolicy:
 
 # `hard` never puts two nodes on one machine, and `soft` avoids it.
 podAntiAffinityPreset: soft
+# Of the nodes' pods. A podAntiAffinity here replaces the preset.
+affinity: {}
+# One without a labelSelector counts the nodes' pods.
+topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
@@ -123,6 +145,9 @@ podSecurityContext:
 extraEnvVars: []
 extraVolumes: []
 extraVolumeMounts: []
+# Further containers of the nodes' pods.
+extraContainers: []
+extraInitContainers: []
 clusterDomain: cluster.local
 
 # Of all objects and pods, but not of the claims.

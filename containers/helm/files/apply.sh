@@ -109,25 +109,57 @@ restart_pods() {
     [[ ! $replaced${pods[broken]}${pods[outdated]} ]]
 }
 
-# The claims record what has run, because they last as long as the data.
-record() {
-    for pod in $PODS; do await kube PATCH "$claims/data-$pod" "${CLAIM_PATCH/@SCRIPTS@/$scripts}"; done
+cqlsh() { env HOME=/tmp cqlsh ${SSL_CERTFILE:+--ssl} --credentials /tmp/login --request-timeout 60 "$NAME.$DOMAIN" "$@"; }
+
+# The rows of a SELECT JSON go to /tmp/rows.
+query() { # STATEMENT
+    cqlsh -e "$1" >/tmp/answer 2>&1 || ! say "cqlsh failed: $(tr -s ' \n' ' ' </tmp/answer)" || return
+    sed -n '/^ *{/p' /tmp/answer >/tmp/rows
+}
+
+# Gives each node a replica, up to three. It keeps a replication that this job cannot have set.
+replicate_roles() {
+    local factor=$(wc -w <<<"$PODS")
+    ((factor < 3)) || factor=3
+    await query "SELECT JSON replication FROM system_schema.keyspaces WHERE keyspace_name = 'system_auth'"
+    jq -e --arg factor "$factor" '.replication | del(.class) | . == {replication_factor: "1"}
+        or (keys == [env.DATACENTER] and (.[] | IN("1", "2", "3") and . != $factor))' /tmp/rows >/dev/null || return 0
+    say "Setting the replication factor of system_auth to $factor"
+    await query "ALTER KEYSPACE system_auth WITH replication = {'class': 'NetworkTopologyStrategy', '$DATACENTER': $factor}"
+}
+
+# ALTER KEYSPACE returns before the new replicas have the rows. Until they do, a lost volume loses roles.
+roles_are_replicated() {
+    node "$NAME" operations || return
+    ! grep -q 'keyspace system_auth changes' /tmp/answer || ! say "Waiting for the new replicas of system_auth"
+}
+
+# A role without a login records that a script has run. Unlike a keyspace of the chart's own, it
+# cannot prevent a decommission or a restore. CREATE ROLE would fail in a cluster without passwords.
+record_script() { # CHECKSUM
+    [[ $recorded != *ilion_script_$1* ]] || return 0
+    await query "CONSISTENCY QUORUM; INSERT INTO system_auth.roles (role, can_login, is_superuser) VALUES ('ilion_script_$1', false, false)"
+    recorded+=" ilion_script_$1"
+}
+
+# The charts up to 0.7.0 recorded the scripts on the claims. Those annotations stay for a rollback.
+adopt_claims() {
+    for pod in $PODS; do
+        await kube PATCH "$claims/data-$pod" "$CLAIM_PATCH"
+        for sum in $(jq -r '.metadata.annotations["ilion/scripts"] // "" | scan("[0-9a-f]{16}")' /tmp/answer); do record_script "$sum"; done
+    done
 }
 
 run_scripts() {
-    local cqlsh=(env HOME=/tmp cqlsh ${SSL_CERTFILE:+--ssl} --credentials /tmp/login --request-timeout 60 "$NAME.$DOMAIN")
-    (umask 077 && printf '[plain_text_auth]\nusername = cassandra\npassword = %s\n' "$(</secrets/password)" >/tmp/login)
-    for pod in $PODS; do await kube GET "$claims/data-$pod" && cat /tmp/answer >>/tmp/claims; done
-    scripts=$(jq -rs '[.[].metadata.annotations["ilion/scripts"] // "" | splits(" ")] | unique | join(" ")' /tmp/claims)
-    grep -q ilion/founded /tmp/claims ||
-        await "${cqlsh[@]}" -e "ALTER KEYSPACE system_auth WITH replication = {'class': 'NetworkTopologyStrategy', '$DATACENTER': 3}"
-    record
+    await query "CONSISTENCY QUORUM; SELECT JSON role FROM system_auth.roles"
+    recorded=$(grep -o 'ilion_script_[0-9a-f]*' /tmp/rows || true)
+    adopt_claims
     for file in /init/*; do
         [[ $file == *.cql ]] || fail "${file##*/} is not a CQL script. Remove it, or give it a name that ends in .cql"
         sum=$(sha256sum <"$file" | cut -c 1-16)
-        [[ $scripts != *$sum* ]] && say "Running ${file##*/}" || continue
-        "${cqlsh[@]}" -f "$file" || fail "${file##*/} failed. Correct it and deploy again, which runs the whole script again"
-        scripts+=" $sum" && record
+        [[ $recorded != *ilion_script_$sum* ]] && say "Running ${file##*/}" || continue
+        cqlsh -f "$file" || fail "${file##*/} failed. Correct it and deploy again, which runs the whole script again"
+        record_script "$sum"
     done
 }
 
@@ -139,6 +171,9 @@ apply() {
     await restart_pods
     await log_in && await find_surplus
     [[ ! $surplus ]] || fail "These members of the ring have no pod: $surplus. $COUNT_ADVICE"
+    (umask 077 && printf '[plain_text_auth]\nusername = cassandra\npassword = %s\n' "$(</secrets/password)" >/tmp/login)
+    replicate_roles
+    await roles_are_replicated
     run_scripts
     [[ $DELETE_CLAIMS != true ]] || { await ring_has_only_these_pods && delete "$claims" node \
         '[.items[].metadata.name] - (env.PODS / " " | map("data-" + .)) | .[] | select(startswith("data-\(env.NAME)-"))'; }

@@ -7,7 +7,11 @@ conf=/tmp/conf account=/var/run/secrets/kubernetes.io/serviceaccount founds=fals
 await() { "${@:2}" || { echo "Waiting for $1" && until "${@:2}"; do sleep 1; done; }; } # WHAT COMMAND...
 addresses_of() { nslookup -type=a "$1" 2>/dev/null | sed -n '/^Name:/,$s/^Address: *//p'; }
 answers() { curl -fs -m 2 -o /dev/null "http://$1.$DOMAIN:7199/$2"; } # SERVICE PATH
-find_own_service() { service=$(addresses_of "$POD-node.$DOMAIN") && [[ $service ]]; }
+find_own_service() { announced=$(addresses_of "$POD-node.$DOMAIN") && [[ $announced ]]; }
+kube() { # PATH [CURL_OPTION...]
+    curl -sS -m 30 --cacert $account/ca.crt -H "Authorization: Bearer $(<$account/token)" "${@:2}" \
+        "https://$KUBERNETES_SERVICE_HOST:$KUBERNETES_SERVICE_PORT/api/v1/namespaces/${DOMAIN%%.*}/$1"
+}
 seeds_are_current() { ((SECONDS > 60)) || grep -qxF "$CASSANDRA_LISTEN_ADDRESS" <(addresses_of "$CASSANDRA_SEEDS"); }
 
 # The first pod founds the cluster, but only if every other pod reports an empty volume.
@@ -21,11 +25,25 @@ can_start() {
 
 # Reads the password from its Secret, which it creates if need be. As the field manager, Helm can later take that over.
 store_password() {
-    local kube=(curl -sS -m 30 -o "$conf/secret" --cacert "$account/ca.crt" -H "Authorization: Bearer $(<$account/token)")
-    local url=https://$KUBERNETES_SERVICE_HOST:$KUBERNETES_SERVICE_PORT/api/v1/namespaces/${DOMAIN%%.*}/secrets/$NAME
-    [[ $("${kube[@]}" -w '%{http_code}' "$url") != 404 ]] || echo "${NEW_SECRET/@PASSWORD@/$password}" |
-        "${kube[@]}" -X PATCH -H 'Content-Type: application/apply-patch+yaml' -d @- "$url?fieldManager=helm"
+    [[ $(kube "secrets/$NAME" -o $conf/secret -w '%{http_code}') != 404 ]] || echo "${NEW_SECRET/@PASSWORD@/$password}" |
+        kube "secrets/$NAME?fieldManager=helm" -o $conf/secret -X PATCH -H 'Content-Type: application/apply-patch+yaml' -d @-
     jq -e .data $conf/secret >/dev/null && password=$(jq -r '.data["cassandra-password"] // "" | @base64d' $conf/secret)
+}
+
+find_load_balancer() {
+    host=$(kube "services/$POD-external" --fail | jq -er '.status.loadBalancer.ingress[0] | .ip // .hostname')
+}
+
+# Drivers accept only addresses. Of several, the node announces the same one after each restart.
+resolve_host() {
+    if [[ $host =~ ^[0-9.]+$ ]]; then announced=$host; else announced=$(addresses_of "$host" | sort | sed -n 1p); fi
+    [[ $announced ]]
+}
+
+find_external_address() {
+    host=$(jq -r '.[env.POD] // ""' <<<"$EXTERNAL_ADDRESSES")
+    [[ $host ]] || await "the load balancer of the Service $POD-external" find_load_balancer
+    await "$host to resolve" resolve_host
 }
 
 write_keystore() {
@@ -35,6 +53,7 @@ write_keystore() {
 
 rm -rf $conf && mkdir -m 700 $conf $conf/web && touch $conf/web/empty
 await "the Service $POD-node" find_own_service
+[[ ! -v EXTERNAL_ADDRESSES ]] || find_external_address
 await "$CASSANDRA_SEEDS to list this pod" seeds_are_current
 if ! can_start; then
     httpd -f -p 7199 -h $conf/web &
@@ -57,5 +76,5 @@ fi
 settings=("node_name=$POD" "may_found_cluster=$founds" auto_rejoin=true)
 [[ ! -e /tmp/lost-password ]] || settings+=({rpc,admin}_address=127.0.0.1 admin_login=remote authenticator=AllowAllAuthenticator
     authorizer=AllowAllAuthorizer network_authorizer=AllowAllNetworkAuthorizer cidr_authorizer=AllowAllCIDRAuthorizer)
-export CASSANDRA_CONF=$conf CASSANDRA_BROADCAST_RPC_ADDRESS=$service
+export CASSANDRA_CONF=$conf CASSANDRA_BROADCAST_RPC_ADDRESS=$announced
 exec docker-entrypoint.sh cassandra -f $(printf -- '-Dcassandra.settings.%s ' "${settings[@]}")

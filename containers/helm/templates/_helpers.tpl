@@ -84,6 +84,22 @@ Raise replicaCount, or decommission those nodes first. See the section Remove no
 {{ if not (or .Values.dbUser.password .Values.dbUser.existingSecret) }}true{{ end }}
 {{- end }}
 
+{{/* The Services from which pods read their load balancer's address, separated by spaces. */}}
+{{- define "ilion.servicesToRead" -}}
+{{- $services := list }}
+{{- range include "ilion.pods" . | splitList " " }}
+  {{- if and $.Values.externalAccess.enabled (not (hasKey $.Values.externalAccess.addresses .)) }}
+    {{- $services = append $services (print . "-external") }}
+  {{- end }}
+{{- end }}
+{{- join " " $services }}
+{{- end }}
+
+{{/* Not empty if the nodes' pods call the API of Kubernetes. */}}
+{{- define "ilion.callsKubernetes" -}}
+{{ if or (include "ilion.generatesPassword" .) (include "ilion.servicesToRead" .) }}true{{ end }}
+{{- end }}
+
 {{- define "ilion.passwordSecret" -}}
 {{ .Values.dbUser.existingSecret | default (include "ilion.name" .) }}
 {{- end }}
@@ -123,7 +139,7 @@ securityContext:
   "log_to_file" false }}
 {{- $defaults := dict
   "authenticator" "PasswordAuthenticator"
-  "authorizer" "CassandraAuthorizer"
+  "authorizer" (toString .Values.config.authenticator | hasSuffix "AllowAllAuthenticator" | ternary "AllowAllAuthorizer" "CassandraAuthorizer")
   "num_tokens" 16
   "partitioner" "org.apache.cassandra.dht.Murmur3Partitioner"
   "start_native_transport" true
@@ -159,6 +175,10 @@ securityContext:
 {{- range $key, $value := $defaults }}
   {{- if not (hasKey $config $key) }}{{ $_ := set $config $key $value }}{{ end }}
 {{- end }}
+{{- /* The jobs call the nodes by this name. Without a login, a node refuses a name that is not listed. */}}
+{{- $hosts := get $config "admin_host_names" | default list }}
+{{- if kindIs "string" $hosts }}{{ $hosts = splitList "," (nospace $hosts) }}{{ end }}
+{{- $_ := append $hosts (print (include "ilion.name" .) "." (include "ilion.domain" .)) | uniq | set $config "admin_host_names" }}
 {{- range $key, $value := $config }}{{ $key }}: {{ toJson $value }}
 {{ end }}
 {{- end }}

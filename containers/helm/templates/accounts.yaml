@@ -14,7 +14,12 @@ subjects: [{kind: ServiceAccount, name: {{ quote .account }}, namespace: {{ quot
 {{- end }}
 
 {{- define "ilion.nodeRules" }}
+{{- with include "ilion.servicesToRead" . }}
+- {apiGroups: [""], resources: [services], verbs: [get], resourceNames: {{ splitList " " . | toJson }}}
+{{- end }}
+{{- if include "ilion.generatesPassword" . }}
 - {apiGroups: [""], resources: [secrets], verbs: [get, create, patch], resourceNames: [{{ include "ilion.name" . | quote }}]}
+{{- end }}
 {{- end }}
 
 {{- define "ilion.jobRules" }}
@@ -24,7 +29,7 @@ subjects: [{kind: ServiceAccount, name: {{ quote .account }}, namespace: {{ quot
 - {apiGroups: [apps], resources: [statefulsets], verbs: [list]}
 - {apiGroups: [""], resources: [pods], verbs: [list]}
 - {apiGroups: [""], resources: [pods/eviction], verbs: [create], resourceNames: {{ toJson $pods }}}
-- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, patch], resourceNames: {{ toJson $claims }}}
+- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [patch], resourceNames: {{ toJson $claims }}}
 {{- if .Values.scaleDown.deleteClaims }}
 - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list, delete]}
 {{- end }}
@@ -47,6 +52,6 @@ apiVersion: v1
 kind: ServiceAccount
 {{- include "ilion.metadata" (dict "root" . "name" $nodes "annotations" .Values.serviceAccount.annotations) }}
 {{- end }}
-{{- if include "ilion.generatesPassword" . }}
+{{- if include "ilion.callsKubernetes" . }}
 {{- include "ilion.role" (dict "root" . "name" $name "account" $nodes "rules" (include "ilion.nodeRules" .)) }}
 {{- end }}

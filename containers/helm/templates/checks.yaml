@@ -42,6 +42,24 @@
       {{- fail (printf "backup.%s has no effect alone. Set backup.destination" $key) }}
     {{- end }}
   {{- end }}
+  {{- if and .backup.credentialsSecret (regexMatch "[?&]credentials=" .backup.destination) }}
+    {{- fail "backup.destination has credentials=. Remove that or backup.credentialsSecret" }}
+  {{- end }}
+  {{- if and (hasKey .affinity "podAntiAffinity") (eq .podAntiAffinityPreset "hard") }}
+    {{- fail "affinity.podAntiAffinity replaces podAntiAffinityPreset. Set only one of them" }}
+  {{- end }}
+  {{- range $section, $service := pick . "service" "externalAccess" }}
+    {{- range $key, $value := pick $service "loadBalancerClass" "loadBalancerSourceRanges" }}
+      {{- if and $value (ne $service.type "LoadBalancer") }}
+        {{- fail (printf "%s.%s has no effect unless %s.type is LoadBalancer" $section $key $section) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- range $key, $value := .externalAccess }}
+    {{- if and $value (ne (toString $value) "LoadBalancer") (not $.Values.externalAccess.enabled) }}
+      {{- fail (printf "externalAccess.%s has no effect alone. Set externalAccess.enabled" $key) }}
+    {{- end }}
+  {{- end }}
   {{- if and .metrics.serviceMonitor.labels (not .metrics.serviceMonitor.enabled) }}
     {{- fail "metrics.serviceMonitor.labels has no effect alone. Set metrics.serviceMonitor.enabled" }}
   {{- end }}
@@ -51,8 +69,28 @@
     {{- fail (printf "The name %s-%s exceeds 52 characters. Choose a shorter release name" $name $rack) }}
   {{- end }}
 {{- end }}
-{{- /* The other checks see the cluster only under Helm and Flux. They refuse early what would otherwise fail later. */}}
 {{- $pods := include "ilion.pods" . | splitList " " }}
+{{- with .Values.externalAccess }}
+  {{- /* An entry may be for a pod that a higher replicaCount will add. */}}
+  {{- $ownPod := printf "^%s-(%s)-[0-9]+$" $name (keys $racks | join "|") }}
+  {{- range keys .addresses .annotationsByPod | sortAlpha }}
+    {{- if not (regexMatch $ownPod .) }}
+      {{- fail (printf "externalAccess names %s, which is not a pod of this release. Use names such as %s" . (first $pods)) }}
+    {{- end }}
+  {{- end }}
+  {{- if ne (values .addresses | uniq | len) (len .addresses) }}
+    {{- fail "Two pods have the same entry in externalAccess.addresses. Each node needs an address of its own" }}
+  {{- end }}
+  {{- range $pod := .enabled | ternary $pods list }}
+    {{- if and (ne $.Values.externalAccess.type "LoadBalancer") (not (hasKey $.Values.externalAccess.addresses $pod)) }}
+      {{- fail (printf "Without a load balancer, each pod needs an address. Set externalAccess.addresses.%s" $pod) }}
+    {{- end }}
+    {{- if gt (len (print $pod "-external")) 63 }}
+      {{- fail (printf "The name %s-external exceeds 63 characters. Choose a shorter release name" $pod) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- /* The other checks see the cluster only under Helm and Flux. They refuse early what would otherwise fail later. */}}
 {{- $stopped := list }}
 {{- range include "ilion.findOwn" (list . "Pod") | fromJsonArray }}
   {{- $pod := .metadata.name }}

@@ -61,7 +61,6 @@ spec:
         - name: {{ $job }}
           {{- include "ilion.container" . | nindent 10 }}
           command: [bash, /chart/apply.sh, {{ $job }}]
-          {{- $claim := merge (dict "ilion/founded" "true" "ilion/scripts" "@SCRIPTS@") (include "ilion.keep" . | fromYaml) }}
           env:
             {{- range $key, $value := dict
               "NAME" $name
@@ -75,7 +74,7 @@ spec:
               "DECOMMISSION" .Values.scaleDown.decommission
               "DELETE_CLAIMS" .Values.scaleDown.deleteClaims
               "HAS_UNIQUE_NAME" (ne $suffix "")
-              "CLAIM_PATCH" (dict "metadata" (dict "annotations" $claim) | toJson)
+              "CLAIM_PATCH" (dict "metadata" (dict "annotations" (include "ilion.keep" . | fromYaml)) | toJson)
               "HAS_NEW_PASSWORD" (ne .Values.dbUser.password "")
               "PASSWORD_ADVICE" "dbUser.password or the Secret must have the current one of the role cassandra. To change it, run ALTER ROLE first"
               "COUNT_ADVICE" (include "ilion.scaleDownAdvice" .) }}

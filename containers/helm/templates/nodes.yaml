@@ -51,10 +51,14 @@ spec:
       serviceAccountName: {{ include "ilion.serviceAccount" . | quote }}
       # Kubernetes copies the name to this field, and would restore it from there when a rollback removes it.
       serviceAccount: {{ include "ilion.serviceAccount" . | quote }}
-      automountServiceAccountToken: {{ not (empty $generates) }}
+      automountServiceAccountToken: {{ not (empty (include "ilion.callsKubernetes" .)) }}
       terminationGracePeriodSeconds: 3600 # the preStop hook may wait, and then SIGTERM drains the node
       nodeSelector: {{ toJson $machines }}
       affinity:
+        {{- range $kind, $rules := .Values.affinity }}
+        {{ $kind }}: {{ toJson $rules }}
+        {{- end }}
+        {{- if not (hasKey .Values.affinity "podAntiAffinity") }}
         podAntiAffinity:
           {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "ilion.nodeLabels" . | fromYaml)) }}
           {{- if eq .Values.podAntiAffinityPreset "hard" }}
@@ -62,6 +66,16 @@ spec:
           {{- else }}
           preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ toJson $term }}}]
           {{- end }}
+        {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- range . }}
+        - {{ .labelSelector | default (dict "matchLabels" (include "ilion.nodeLabels" $ | fromYaml)) | set (deepCopy .) "labelSelector" | toJson }}
+        {{- end }}
+      {{- end }}
+      {{- with .Values.extraInitContainers }}
+      initContainers: {{ toJson . }}
+      {{- end }}
       containers:
         - name: ilion
           {{- include "ilion.container" . | nindent 10 }}
@@ -78,6 +92,9 @@ spec:
             - {name: CASSANDRA_RACK, value: {{ quote $rack }}}
             {{- if $generates }}
             - {name: NEW_SECRET, value: {{ include "ilion.newSecret" . | fromYaml | toJson | quote }}}
+            {{- end }}
+            {{- if .Values.externalAccess.enabled }}
+            - {name: EXTERNAL_ADDRESSES, value: {{ toJson .Values.externalAccess.addresses | quote }}}
             {{- end }}
             {{- range .Values.extraEnvVars }}
             - {{ toJson . }}
@@ -133,6 +150,9 @@ spec:
             {{- range .Values.extraVolumeMounts }}
             - {{ toJson . }}
             {{- end }}
+        {{- range .Values.extraContainers }}
+        - {{ toJson . }}
+        {{- end }}
       volumes:
         - {name: tmp, emptyDir: {medium: Memory, sizeLimit: 16Mi}}
         - name: chart

@@ -1,3 +1,14 @@
+{{- /* The type of a Service with its options. Takes the values `service` or `externalAccess`. */}}
+{{- define "ilion.serviceType" -}}
+type: {{ .type }}
+{{- with .loadBalancerClass }}
+loadBalancerClass: {{ quote . }}
+{{- end }}
+{{- with .loadBalancerSourceRanges }}
+loadBalancerSourceRanges: {{ toJson . }}
+{{- end }}
+{{- end }}
+
 {{- include "ilion.defaults" . }}
 {{- $name := include "ilion.name" . }}
 # The contact point for clients.
@@ -5,13 +16,17 @@ apiVersion: v1
 kind: Service
 {{- include "ilion.metadata" (dict "root" . "name" $name "annotations" .Values.service.annotations) }}
 spec:
+  {{- /* Without the field, a type that was set with kubectl stays. */}}
+  {{- if ne .Values.service.type "ClusterIP" }}
+  {{- include "ilion.serviceType" .Values.service | nindent 2 }}
+  {{- end }}
   selector: {{- include "ilion.nodeLabels" . | nindent 4 }}
   ports:
     - {name: cql, port: 9042}
     - {name: management, port: 7199}
 {{- range include "ilion.pods" . | splitList " " }}
 ---
-# A node announces this address to drivers, so that they find it after a restart.
+# Without externalAccess, a node announces this address to drivers, so that they find it after a restart.
 apiVersion: v1
 kind: Service
 {{- include "ilion.metadata" (dict "root" $ "name" (print . "-node") "labels" (dict "app.kubernetes.io/component" "address")) }}
@@ -22,6 +37,26 @@ spec:
     - {name: cql, port: 9042}
     - {name: thrift, port: 9160}
     - {name: management, port: 7199}
+{{- $external := $.Values.externalAccess }}
+{{- if $external.enabled }}
+---
+apiVersion: v1
+kind: Service
+{{- include "ilion.metadata" (dict "root" $ "name" (print . "-external") "labels" (dict "app.kubernetes.io/component" "external")
+  "annotations" (merge (dict) (get $external.annotationsByPod . | default dict) $external.annotations)) }}
+spec:
+  {{- include "ilion.serviceType" $external | nindent 2 }}
+  {{- if eq $external.type "LoadBalancer" }}
+  externalTrafficPolicy: Local # Kubernetes then keeps the client's address
+  {{- end }}
+  publishNotReadyAddresses: true
+  selector: {statefulset.kubernetes.io/pod-name: {{ quote . }}}
+  ports:
+    - {name: cql, port: 9042}
+    {{- if eq (toString $.Values.config.start_rpc) "true" }}
+    - {name: thrift, port: 9160}
+    {{- end }}
+{{- end }}
 {{- end }}
 ---
 # The seed name. It lists pods that are not ready too, because they must find each other first.

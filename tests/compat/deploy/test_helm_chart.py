@@ -1,4 +1,4 @@
-"""What the Helm chart renders and refuses. long/kubernetes_long.py runs it."""
+"""What the Helm chart renders and refuses. long/chart_long.py and long/kubernetes_long.py run it."""
 import json
 import shutil
 import subprocess
@@ -6,43 +6,11 @@ import subprocess
 import pytest
 import yaml
 
-import clients
 from conftest import ROOT
+from helm_chart import CHART, annotations, chart_of, environment, helm, of_kind, pod_of, render
 
-CHART = ROOT / 'containers/helm'
 VERSION = (ROOT / 'VERSION').read_text().strip()
 SET = 'StatefulSet', 'shop-ilion-rack1'
-
-
-def helm(*words, chart=CHART, **values):
-    program = clients.conda_program('helm', 'kubernetes-helm')
-    return subprocess.run([program, *words, chart, '--kube-version=1.34.0', '-f', '-'], capture_output=True, text=True,
-                          input=json.dumps({'image': {'repository': 'ilion'}} | values))
-
-
-def render(*options, release='shop', **values):
-    done = helm('template', release, *options, **values)
-    assert done.returncode == 0, done.stderr
-    items = [item for item in yaml.safe_load_all(done.stdout) if item]
-    objects = {(item['kind'], item['metadata']['name']): item for item in items}
-    assert len(objects) == len(items)
-    return objects
-
-
-def of_kind(objects, wanted):
-    return {name: item for (kind, name), item in objects.items() if kind == wanted}
-
-
-def pod_of(item):
-    return item['spec']['template']['spec']
-
-
-def environment(item):
-    return {entry['name']: entry.get('value') for entry in pod_of(item)['containers'][0]['env']}
-
-
-def annotations(item):
-    return item['spec']['template']['metadata']['annotations']
 
 
 def test_the_chart_has_the_version_of_the_image():
@@ -147,10 +115,12 @@ def test_two_subcharts(tmp_path):
         'shop-ilion-rack1': 'ilion', 'shop-two-rack1': 'two'}
 
 
-def test_reused_values_of_release_0_6_0_get_the_defaults(tmp_path):
+@pytest.mark.parametrize('revision', ['ec0e7d2b', '389f9425'], ids=['0.6.0', '0.7.0'])
+def test_reused_values_of_an_earlier_release_get_the_defaults(tmp_path, revision):
     """helm upgrade --reuse-values ignores the new values.yaml."""
     chart = shutil.copytree(CHART, tmp_path / 'chart')
-    (chart / 'values.yaml').write_bytes(subprocess.check_output(['git', 'show', 'ec0e7d2b:containers/helm/values.yaml'], cwd=ROOT))
+    values = subprocess.check_output(['git', 'show', f'{revision}:containers/helm/values.yaml'], cwd=ROOT)
+    (chart / 'values.yaml').write_bytes(values)
     assert render(chart=chart, scaleDown={'deleteClaims': True}) == render(scaleDown={'deleteClaims': True})
 
 
@@ -171,6 +141,65 @@ def test_the_service_monitor_selects_one_service():
             if monitor['spec']['selector']['matchLabels'].items() <= item['metadata']['labels'].items()] == ['shop-ilion-headless']
 
 
+def test_an_upgrade_from_release_0_7_0_replaces_no_object(tmp_path):
+    before, after = (render('--api-versions=batch/v1/Job', chart=chart) for chart in (chart_of('389f9425', tmp_path), CHART))
+    assert before.keys() == after.keys()
+    assert [key for key in before if before[key].get('spec') != after[key].get('spec') and key[0] != 'Job'] == [SET]
+    assert before[SET]['spec'] | {'template': None} == after[SET]['spec'] | {'template': None}
+
+
+def test_external_services_have_only_the_ports_of_clients():
+    objects = render(dbUser={'password': 'a'}, config={'start_rpc': True}, service={'type': 'NodePort'}, externalAccess={
+        'enabled': True, 'addresses': {'shop-ilion-rack1-0': 'db0.example.org'}, 'loadBalancerSourceRanges': ['10.0.0.0/8'],
+        'loadBalancerClass': 'example.org/private', 'annotations': {'a': 'all', 'b': 'all'},
+        'annotationsByPod': {'shop-ilion-rack1-1': {'b': 'own'}}})
+    services = of_kind(objects, 'Service')
+    assert {name: item['spec']['type'] for name, item in services.items() if 'type' in item['spec']} == {
+        'shop-ilion': 'NodePort'} | {f'shop-ilion-rack1-{i}-external': 'LoadBalancer' for i in range(3)}
+    for i, expected in enumerate(['all', 'own', 'all']):
+        service = services[f'shop-ilion-rack1-{i}-external']
+        spec = service['spec']
+        assert service['metadata']['annotations'] == {'a': 'all', 'b': expected}
+        assert spec['selector'] == {'statefulset.kubernetes.io/pod-name': f'shop-ilion-rack1-{i}'}
+        assert [port['port'] for port in spec['ports']] == [9042, 9160]
+        assert (spec['loadBalancerSourceRanges'], spec['loadBalancerClass']) == (['10.0.0.0/8'], 'example.org/private')
+    assert pod_of(objects[SET])['automountServiceAccountToken']
+    assert objects['Role', 'shop-ilion']['rules'] == [{'apiGroups': [''], 'resources': ['services'], 'verbs': ['get'],
+                                                       'resourceNames': [f'shop-ilion-rack1-{i}-external' for i in (1, 2)]}]
+
+
+def test_given_addresses_need_no_access_to_kubernetes():
+    objects = render(dbUser={'password': 'a'}, replicaCount=1, externalAccess={
+        'enabled': True, 'type': 'ClusterIP', 'addresses': {'shop-ilion-rack1-0': '192.0.2.1', 'shop-ilion-rack1-1': '192.0.2.2'}})
+    assert not pod_of(objects[SET])['automountServiceAccountToken'] and ('Role', 'shop-ilion') not in objects
+
+
+def test_more_load_balancers_restart_no_pod():
+    three, five = (render(replicaCount=count, externalAccess={'enabled': True})[SET] for count in (3, 5))
+    assert three['spec']['template'] == five['spec']['template']
+
+
+def test_placement_and_further_containers():
+    plain = render()[SET]['spec']['template']
+    machines = {'preferredDuringSchedulingIgnoredDuringExecution': [{'weight': 1, 'preference': {}}]}
+    spread, other = {'maxSkew': 1, 'topologyKey': 'rack'}, {'labelSelector': {'matchLabels': {'app': 'other'}}}
+    agent, prepare = {'name': 'agent', 'image': 'agent:1'}, {'name': 'prepare', 'image': 'prepare:1'}
+    pod = pod_of(render(affinity={'nodeAffinity': machines}, topologySpreadConstraints=[spread, spread | other],
+                        extraContainers=[agent], extraInitContainers=[prepare])[SET])
+    nodes = {key: value for key, value in plain['metadata']['labels'].items() if key != 'ilion/rack'}
+    assert pod == plain['spec'] | {
+        'affinity': plain['spec']['affinity'] | {'nodeAffinity': machines},
+        'topologySpreadConstraints': [spread | {'labelSelector': {'matchLabels': nodes}}, spread | other],
+        'containers': [*plain['spec']['containers'], agent], 'initContainers': [prepare]}
+    assert pod_of(render(affinity={'podAntiAffinity': {}})[SET])['affinity'] == {'podAntiAffinity': {}}
+
+
+@pytest.mark.parametrize('given', [['a', 'b'], 'a, b'])
+def test_the_nodes_accept_the_name_that_the_jobs_use(given):
+    config = yaml.safe_load(annotations(render('--namespace=web', config={'admin_host_names': given})[SET])['ilion/config'])
+    assert config['admin_host_names'] == ['a', 'b', 'shop-ilion.web.svc.cluster.local']
+
+
 @pytest.mark.parametrize('values, message', [
     ({'image': {'repository': ''}}, 'Set image.repository'),
     ({'replicas': 5}, 'replicas'),
@@ -188,6 +217,14 @@ def test_the_service_monitor_selects_one_service():
     ({'config': {'admin_login': 'always'}}, 'probes cannot log in'),
     ({'config': {'cluster_name': 'Other'}}, 'Remove config.cluster_name'),
     ({'config': {'may_found_cluster': True}}, 'Remove config.may_found_cluster'),
+    ({'backup': {'destination': 's3://b?credentials=pod-identity', 'credentialsSecret': 'a'}}, 'has credentials='),
+    ({'affinity': {'podAntiAffinity': {}}, 'podAntiAffinityPreset': 'hard'}, 'only one'),
+    ({'service': {'loadBalancerSourceRanges': ['10.0.0.0/8']}}, 'unless service.type is LoadBalancer'),
+    ({'externalAccess': {'type': 'NodePort'}}, 'Set externalAccess.enabled'),
+    ({'externalAccess': {'enabled': True, 'type': 'NodePort'}}, 'Set externalAccess.addresses.shop-ilion-rack1-0'),
+    ({'externalAccess': {'enabled': True, 'addresses': {'ilion-0': 'a'}}}, 'not a pod of this release'),
+    ({'externalAccess': {'enabled': True, 'addresses': {'shop-ilion-rack1-0': 'a:9042'}}}, 'a:9042'),
+    ({'externalAccess': {'enabled': True, 'addresses': {'shop-ilion-rack1-0': 'a', 'shop-ilion-rack1-1': 'a'}}}, 'of its own'),
 ])
 def test_refusals(values, message):
     done = helm('template', 'shop', **values)

@@ -461,9 +461,41 @@ def test_a_release_of_the_previous_chart(previous):
             done = cluster.helm('upgrade', 'ilion', CHART, '--reuse-values', f'--set=image.tag={tag}', f'--timeout={PATIENCE_S}s')
             assert done.returncode == 0, done.stderr + cluster.job_log()
         assert [pod['spec']['containers'][0]['image'] for pod in cluster.get('pods').values()] == [f'ilion:{tag}'] * 3
+        assert 'Running' not in cluster.job_log()
     assert (cluster.host_ids(), cluster.password()) == (hosts, password)
     cluster.upgrade(replicaCount=4)
     assert len(cluster.ring()) == 4
+    with cluster.scenario('All volumes replaced'):
+        for pod in cluster.get('pods'):
+            cluster.kubectl('delete', f'pvc/data-{pod}', f'pod/{pod}')
+            cluster.await_nodes(4)
+        cluster.upgrade()
+    assert 'Running' not in cluster.job_log()
+
+
+def test_a_client_outside(kube, namespace):
+    """The test assigns the load balancers' addresses, as a cloud does, and kube-proxy forwards them."""
+    cluster, addresses = namespace, [f'10.246.0.{i + 1}' for i in range(3)]
+    kube.run('ip', 'route', 'replace', '10.246.0.0/24', 'dev', 'pods')
+    sidecar = {'name': 'sidecar', 'image': f'ilion:{VERSION}', 'command': ['bash', '-c', 'trap exit TERM; sleep 1d & wait'],
+               'securityContext': {'allowPrivilegeEscalation': False, 'capabilities': {'drop': ['ALL']}}}
+    machine = {'key': 'kubernetes.io/hostname', 'operator': 'Exists'}
+    values = SMALL | {
+        'initDB': {'shop.cql': SCRIPT}, 'externalAccess': {'enabled': True}, 'service': {'type': 'NodePort'},
+        'extraContainers': [sidecar], 'extraInitContainers': [sidecar | {'name': 'prepare', 'command': ['true']}],
+        'affinity': {'nodeAffinity': {'requiredDuringSchedulingIgnoredDuringExecution': {
+            'nodeSelectorTerms': [{'matchExpressions': [machine]}]}}},
+        'topologySpreadConstraints': [{'maxSkew': 1, 'topologyKey': machine['key'], 'whenUnsatisfiable': 'DoNotSchedule'}]}
+    cluster.failed_upgrade(timeout_s=20, **values)
+    for i, address in enumerate(addresses):
+        cluster.kubectl('patch', f'service/ilion-rack1-{i}-external', '--subresource=status', '--type=merge',
+                        '-p', json.dumps({'status': {'loadBalancer': {'ingress': [{'ip': address}]}}}))
+    cluster.upgrade(**values)
+    peers = cluster.inside('cqlsh', '-u', 'cassandra', '-p', cluster.password(), '-e', 'SELECT rpc_address FROM system.peers')
+    assert sorted(re.findall(r'10\.[0-9.]+', peers)) == addresses[1:]
+    cluster.start_load(host=addresses[0], user='shop', password='shop secret')
+    with cluster.scenario('A client outside during a restart'):
+        cluster.upgrade(podAnnotations={'restart': '1'})
 
 
 def test_helm_template_with_pruning(kube, namespace):

@@ -1,0 +1,15 @@
+"""The Helm chart's scripts with real nodes and a mock of Kubernetes. It needs no root, unlike kubernetes_long.py."""
+import shutil
+
+import pytest
+
+from clients import conda_program
+from conftest import HERE, require_program
+from own_network import run_in_own_network
+
+
+@pytest.mark.skipif(not all(map(shutil.which, ['busybox', 'curl', 'jq'])), reason='needs busybox, curl and jq')
+def test_the_chart():
+    require_program()
+    conda_program('helm', 'kubernetes-helm')  # while the network can be reached
+    run_in_own_network(HERE / 'long/chart_cases.py')
