@@ -27,11 +27,12 @@ from helm_chart import CHART, annotations, environment, of_kind, pod_of, render
 from own_network import ENVIRONMENT, require_own_network
 
 MACHINE, DOMAIN = '10.244.0.1', 'default.svc.cluster.local'
+VERSION = (ROOT / 'VERSION').read_text().strip()
 ACCOUNT = 'var/run/secrets/kubernetes.io/serviceaccount'
 ENTER = '''set -e
 for name in usr etc dev proc sys; do mount --rbind /$name "$0/$name"; done
 mount --bind "$0/resolv.conf" "$0/etc/resolv.conf"
-mount --bind "$0/../image" "$0/opt/ilion"
+mount --bind "$0/image" "$0/opt/ilion"
 mount --bind "$1" "$0/var/lib/cassandra"
 shift
 exec /usr/sbin/chroot "$0" "$@"'''
@@ -138,11 +139,11 @@ class MockKubernetes:
     def __init__(self, directory):
         self.dir, self.lock, self.numbers, self.slots = directory, threading.RLock(), itertools.count(2), {}
         self.objects, self.pods, self.claims, self.balancers, self.hosts, self.password = {}, {}, {}, {}, {}, None
-        self.make_image()
+        self.add_image(VERSION, require_program())
 
-    def make_image(self):
-        image = self.dir / 'image'
-        for source, folder in [(require_program(), 'libexec/ilion'), (TOOLS / 'cqlsh', 'bin'), (ROOT / 'bin/cassandra', 'bin'),
+    def add_image(self, tag, iliond):
+        image = self.dir / f'ilion:{tag}'
+        for source, folder in [(iliond, 'libexec/ilion'), (TOOLS / 'cqlsh', 'bin'), (ROOT / 'bin/cassandra', 'bin'),
                                (ROOT / 'bin/cassandra.in.sh', 'bin'), (ROOT / 'containers/docker-entrypoint.sh', 'bin')]:
             (image / folder).mkdir(parents=True, exist_ok=True)
             shutil.copy(source, image / folder)
@@ -155,6 +156,7 @@ class MockKubernetes:
             (root / folder).mkdir(parents=True)
         for link in 'bin', 'lib', 'lib64':
             (root / link).symlink_to(f'usr/{link}')
+        (root / 'image').symlink_to(self.dir / pod_of(workload)['containers'][0]['image'])
         write(root / 'resolv.conf', f'nameserver {MACHINE}\n')
         if self.password:
             write(root / 'secrets/password', self.password)
@@ -250,7 +252,9 @@ class MockKubernetes:
 
     def attempt(self, chart=CHART, **values):
         """Installs or upgrades as Helm does. Returns the exit code and the logs of the jobs."""
-        config = values.pop('config', {}) | {'nodes_on_machine': NODES_ON_MACHINE}
+        config = values.pop('config', {})
+        if chart == CHART and 'image' not in values:  # an older release lacks the key
+            config = config | {'nodes_on_machine': NODES_ON_MACHINE}
         objects = render('--api-versions=batch/v1/Job', '--namespace=default', release='ilion', chart=chart, config=config,
                          restartPauseSeconds=0, job={'patienceSeconds': 90}, **values)
         code, checked = self.run_job(objects, 'check') if self.objects else (0, '')

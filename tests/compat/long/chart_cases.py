@@ -12,6 +12,7 @@ from cassandra.policies import RoundRobinPolicy
 import clients
 from helm_chart import chart_of
 from mock_kubernetes import mock_kubernetes
+from releases import REVISIONS, program
 from waiting import eventually
 
 PODS = [f'ilion-rack1-{i}' for i in range(3)]
@@ -31,6 +32,13 @@ SCRIPTS = {'shop.cql': table(3) + "CREATE ROLE IF NOT EXISTS shop WITH PASSWORD 
 def kube(tmp_path):
     with mock_kubernetes(tmp_path) as kube:
         yield kube
+
+
+@pytest.fixture
+def earlier(kube, tmp_path_factory):
+    """The chart of release 0.7.0, whose image has that release's node."""
+    kube.add_image('0.7.0', program('0.7.0'))
+    return chart_of(REVISIONS['0.7.0'], tmp_path_factory.mktemp('chart'))
 
 
 @contextlib.contextmanager
@@ -64,12 +72,11 @@ def await_ring(kube):
     eventually(is_whole, lambda: [pod.output.read_text()[-1000:] for pod in kube.pods.values()], 300)
 
 
-def test_scripts_run_once_across_an_upgrade_from_0_7_0_and_new_volumes(kube, tmp_path_factory):
-    earlier = chart_of('389f9425', tmp_path_factory.mktemp('chart'))
+def test_scripts_run_once_across_an_upgrade_from_0_7_0_and_new_volumes(kube, earlier):
     assert 'Running shop.cql' in kube.deploy(chart=earlier, initDB=SCRIPTS)
     execute(kube, 'UPDATE shop.prices SET price = 20 WHERE item = 1', 'DROP ROLE shop')
-    log = kube.deploy(initDB=SCRIPTS)
-    assert log.count('Restarting') == 3 and 'Running' not in log and 'system_auth' not in log
+    log = kube.deploy(image={'repository': 'ilion', 'tag': '0.7.0'}, initDB=SCRIPTS)
+    assert log.count('Restarting') == 3 and 'Running' not in log and 'Setting the replication' not in log
     assert 'Running' not in kube.deploy(chart=earlier, initDB=SCRIPTS)
     more = SCRIPTS | {'then.cql': 'CREATE TABLE shop.once (key int PRIMARY KEY);'}
     assert re.findall('Running (.*)', kube.deploy(initDB=more)) == ['then.cql']
@@ -77,15 +84,15 @@ def test_scripts_run_once_across_an_upgrade_from_0_7_0_and_new_volumes(kube, tmp
         kube.restart(pod, new_claim=True)
         await_ring(kube)
     log = kube.deploy(initDB=more)
-    assert 'Running' not in log and 'system_auth' not in log
+    assert 'Running' not in log and 'Setting the replication' not in log
     assert execute(kube, 'SELECT price FROM shop.prices') == [(20,)]
     assert [role for role, _, can_login, *_ in execute(kube, 'LIST ROLES') if can_login] == ['cassandra']
     assert all(claim['helm.sh/resource-policy'] == 'keep' for claim in kube.claims.values())
 
 
-def test_the_roles_have_a_replica_on_each_of_up_to_three_nodes(kube, tmp_path_factory):
+def test_the_roles_have_a_replica_on_each_of_up_to_three_nodes(kube, earlier):
     values = {'initDB': {'shop.cql': table(1)}, 'scaleDown': {'decommission': True}}
-    kube.deploy(chart=chart_of('389f9425', tmp_path_factory.mktemp('chart')), replicaCount=1, **values)
+    kube.deploy(chart=earlier, replicaCount=1, **values)
     assert 'no_quorum' in kube.pods[PODS[0]].nodetool('diagnose')
     for count in 1, 2, 4, 1:
         assert 'Running' not in kube.deploy(replicaCount=count, **values)
@@ -99,7 +106,7 @@ def test_a_failed_script_runs_again_and_a_chosen_replication_stays(kube):
     execute(kube, 'CREATE TABLE shop.later (key int PRIMARY KEY)',
             "ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
     log = kube.deploy(replicaCount=2, initDB={'a.cql': table(1), 'b.cql': 'SELECT * FROM shop.later;'})
-    assert re.findall('Running (.*)', log) == ['b.cql'] and 'system_auth' not in log
+    assert re.findall('Running (.*)', log) == ['b.cql'] and 'Setting the replication' not in log
 
 
 def test_without_passwords(kube):

@@ -5,11 +5,15 @@ import pytest
 
 from clients import conda_program
 from conftest import HERE, require_program
+from machines import sh
 from own_network import run_in_own_network
+from releases import REVISIONS, program
 
 
 @pytest.mark.skipif(not all(map(shutil.which, ['busybox', 'curl', 'jq'])), reason='needs busybox, curl and jq')
 def test_the_chart():
     require_program()
     conda_program('helm', 'kubernetes-helm')  # while the network can be reached
+    if not program('0.7.0').is_file():
+        sh('scripts/build-releases "$1"', REVISIONS['0.7.0'])
     run_in_own_network(HERE / 'long/chart_cases.py')
