@@ -9,6 +9,7 @@
 #include "storage/compaction/compactor_internal.h"
 #include "storage/compaction/garbage.h"
 #include "storage/compaction/merge.h"
+#include "storage/compaction/outgrown.h"
 #include "storage/compaction/overlap.h"
 #include "storage/compaction/overwrites.h"
 #include "storage/compaction/reclaim.h"
@@ -261,6 +262,7 @@ static chosen *choose_of_table(storage *s, storage_table *t)
 {
     const bool is_leveled = t->options.compaction.strategy == STRATEGY_LEVELED;
     overwrites_follow(t);
+    outgrown_follow(s, t);
     /* Another compaction could write into the gaps between the parts of a level. */
     if (!t->version->n_sstables || (is_leveled && t->compaction->merges_in_parts))
         return NULL;
@@ -281,7 +283,7 @@ static chosen *choose_of_table(storage *s, storage_table *t)
     if (!(has_choice && x.expired) && overwrites_are_due(s, t, &params))
         return c;
     if (!has_choice)
-        return chosen_free(c);
+        return outgrown_choose(s, t, &c->arena, &c->plan) ? c : chosen_free(c);
     x = fit(c, files, x);
     c->plan = compactor_plan(c->version, &x, &c->arena);
     return c;

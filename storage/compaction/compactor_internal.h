@@ -46,8 +46,9 @@ struct table_compaction {
     uint64_t live_bytes;   /* overwrites.c: what a merge of all files would keep, as last known */
     bool is_overwritten;   /* overwrites.c: its last sample has led to a merge */
     uint64_t tombstones;   /* overwrites.c: of its files when live_bytes was last forgotten */
-    bool configured;       /* its options are known */
-    bool wanted;           /* something has changed */
+    uint64_t early_generation; /* outgrown.c: of its last file before the data outgrew the memory */
+    bool configured;           /* its options are known */
+    bool wanted;               /* something has changed */
     /* The operator's override: 1 enables compaction, -1 disables it, and 0 follows the table's
      * options. */
     int by_hand;

@@ -57,6 +57,16 @@ static node_census count_node(storage *s)
     return n;
 }
 
+uint64_t density_node_bytes(storage *s)
+{
+    return count_node(s).data_bytes;
+}
+
+uint64_t density_least_run_bytes(const storage *s)
+{
+    return MIN(s->o.memory_bytes / LEAST_OF_MEMORY, LEAST_BYTES_MAX);
+}
+
 static int64_t newest_timestamp(sstable *const *files, unsigned n)
 {
     int64_t newest = INT64_MIN;
@@ -79,9 +89,7 @@ static uint64_t window_bytes(const storage_table *t, const density_job *job)
     return sum;
 }
 
-/* Whether the run that the outputs belong to is a large part of its table, or of its time window.
- * A level is one run. */
-static bool is_large(const storage *s, const storage_table *t, const density_job *job)
+bool density_is_large(const storage *s, const storage_table *t, const density_job *job)
 {
     const bool has_windows = t->options.compaction.strategy == STRATEGY_TIME_WINDOW;
     uint64_t whole = 0, level = 0;
@@ -92,7 +100,7 @@ static bool is_large(const storage *s, const storage_table *t, const density_job
     }
     whole = (has_windows ? window_bytes(t, job) : whole) + (job->n_inputs ? 0 : job->bytes);
     const uint64_t run = MAX(job->bytes, level);
-    return run >= MIN(s->o.memory_bytes / LEAST_OF_MEMORY, LEAST_BYTES_MAX) &&
+    return run >= density_least_run_bytes(s) &&
            run >=
                whole / (has_windows || job->kind == WRITER_FLUSH ? LARGE_OF_YOUNG : LARGE_OF_TABLE);
 }
@@ -183,7 +191,7 @@ density_choice density_choose(storage *s, const storage_table *t, const density_
     d.must_not_grow = slack < (growth ? SPACE_AMPLE : SPACE_TIGHT) ||
                       (job->n_inputs == 1 && !is_command && is_dense(job->inputs[0]));
     d.is_dense = d.must_not_grow || is_command || o->compression.kind == COMPRESSION_ZSTD ||
-                 (exceeds_memory && is_large(s, t, job));
+                 (exceeds_memory && density_is_large(s, t, job));
     /* With more dictionaries than fit in memory, most reads would have to load one. */
     d.may_train =
         node.dictionaries < files_max_dictionaries(s) + replaced || (d.must_not_grow && replaced);

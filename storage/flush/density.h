@@ -8,7 +8,7 @@
  *   - the node's data exceeds its memory, and the file's run is a large part of its table;
  *   - it replaces one dense file, so that a cleanup or a scrub does not double that.
  *
- * Thread: density_choose on worker 0; density_of on any.
+ * Thread: worker 0; density_of on any.
  */
 #pragma once
 #include "storage/table/table.h"
@@ -40,5 +40,11 @@ typedef struct density_choice {
  * if those are denser. */
 density_choice density_choose(storage *s, const storage_table *t, const density_job *job,
                               storage_table_options *o);
+/* Whether the run that the outputs belong to is a large part of its table, or of its time window.
+ * A level is one run. */
+bool density_is_large(const storage *s, const storage_table *t, const density_job *job);
+/* No run below this size is large. It and the node's data count before compression. */
+uint64_t density_least_run_bytes(const storage *s);
+uint64_t density_node_bytes(storage *s);
 /* For a copy of a file or of its parts, which is no larger than the file. */
 block_density density_of(const sstable *x);

@@ -246,6 +246,33 @@ static void all_shards_of_a_large_merge_are_dense_main(scene *x)
         check(is_dense(t->version->sstables[i]));
 }
 
+/* Returns how many compactions have ended when the table has nothing left to do. */
+static uint64_t let_compactions_run(scene *x)
+{
+    compaction_totals totals;
+    storage_enable_compaction(x->n.s, &TABLE, true);
+    env_sleep_us(x->n.e, 200000000);
+    storage_enable_compaction(x->n.s, &TABLE, false);
+    storage_compaction_totals(x->n.s, &totals);
+    return totals.completed;
+}
+
+/* Random values stay in LZ4, and are not tried again. */
+static void an_outgrown_run_is_rewritten_once_main(scene *x)
+{
+    const storage_table *t = table_find(x->n.s, &TABLE);
+    x->n.s->o.memory_bytes = 8 << 20;
+    flush_rows(x, 8 * ROWS, 1);
+    x->alphabet = 256;
+    flush_rows(x, 3 * ROWS, 2);
+    check(let_compactions_run(x) == 0);
+    x->n.s->o.memory_bytes /= 2;
+    check(let_compactions_run(x) == 0);
+    x->n.s->o.memory_bytes /= 2;
+    check(let_compactions_run(x) == 2 && t->version->n_sstables == 2);
+    check(is_dense(t->version->sstables[0]) + is_dense(t->version->sstables[1]) == 1);
+}
+
 static void a_large_level_is_dense_main(scene *x)
 {
     sstable_set_level(flush_rows(x, 20 * ROWS, 1), 2);
@@ -641,6 +668,7 @@ TEST_MAIN()
         STORY(data_that_fits_in_memory_gets_lz4),
         STORY(large_runs_are_dense_beyond_the_memory),
         STORY(all_shards_of_a_large_merge_are_dense),
+        STORY(an_outgrown_run_is_rewritten_once),
         STORY(a_large_level_is_dense),
         STORY(a_whole_time_window_is_dense),
         STORY(a_tight_disk_makes_every_file_dense),
