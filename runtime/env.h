@@ -120,10 +120,12 @@ typedef enum env_pool {
     POOL_LONG,
     POOL_LOGINS,
     POOL_NAMES,
-    POOL_BACKUP, /* waits for a backup's destination */
-    POOL_STREAM, /* long work in short steps, which must not queue behind a compaction's */
+    POOL_BACKUP,   /* waits for a backup's destination */
+    POOL_STREAM,   /* long work in short steps, which must not queue behind a compaction's */
+    POOL_IDENTITY, /* waits for a directory, or for the keys of tokens */
     POOL_COMMANDS
 } env_pool;
+enum { POOL_IDENTITY_THREADS = 9 };
 void co_fn env_offload(env *e, env_pool pool, void (*fn)(void *arg), void *arg);
 /* env_offload and env_call for work that can fail: they return its result. The job always gets an
  * err_info; the caller's may be NULL, and is written only if the result is negative. */

@@ -93,6 +93,7 @@ struct env_ops {
     bool (*stream_is_secure)(stream *s, const char **ret_protocol, const char **ret_cipher);
     bool (*stream_is_certified_for)(stream *s, const char *ip);
     bytes (*stream_certified_uri)(stream *s, const char *prefix, arena *a);
+    bytes (*stream_certified_name)(stream *s, arena *a);
 
     int (*open)(env *e, const char *path, int flags, file **ret_file, err_info *err);
     void (*file_close)(file *f);

@@ -36,6 +36,12 @@ bool stream_is_certified_for(stream *s, const char *ip)
     return s->env->ops->stream_is_certified_for && s->env->ops->stream_is_certified_for(s, ip);
 }
 
+bytes stream_certified_name(stream *s, arena *a)
+{
+    return s->env->ops->stream_certified_name ? s->env->ops->stream_certified_name(s, a)
+                                              : BYTES_NULL;
+}
+
 bytes stream_certified_uri(stream *s, const char *prefix, arena *a)
 {
     return s->env->ops->stream_certified_uri ? s->env->ops->stream_certified_uri(s, prefix, a)

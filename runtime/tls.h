@@ -62,3 +62,6 @@ bool stream_is_certified_for(stream *s, const char *ip);
  * certificate. The result is empty if there is no such name, and null if there is no such
  * certificate. */
 bytes stream_certified_uri(stream *s, const char *prefix, arena *a);
+/* Returns the common name of the peer's trusted certificate, in UTF-8. The result is empty unless
+ * the subject has exactly one, and null if there is no such certificate. */
+bytes stream_certified_name(stream *s, arena *a);

@@ -299,6 +299,24 @@ static bytes certified_uri(tls_session *s, const char *prefix, arena *a)
     return found;
 }
 
+/* With several common names, the issuer may have checked only one of them. */
+static bytes certified_name(tls_session *s, arena *a)
+{
+    X509 *c = SSL_get0_peer_certificate(s->ssl);
+    if (!c || SSL_get_verify_result(s->ssl) != X509_V_OK)
+        return BYTES_NULL;
+    const X509_NAME *subject = X509_get_subject_name(c);
+    const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
+        return BYTES_EMPTY;
+    unsigned char *text = NULL;
+    int n = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+    const bytes name = n > 0 ? arena_copy(a, bytes_of(text, (size_t)n)) : BYTES_EMPTY;
+    OPENSSL_free(text);
+    ERR_clear_error();
+    return name;
+}
+
 static void describe(tls_session *s, const char **ret_protocol, const char **ret_cipher)
 {
     *ret_protocol = SSL_get_version(s->ssl);
@@ -364,5 +382,6 @@ const tls_engine ilion_tls_engine = {
     .end = end,
     .is_certified_for = is_certified_for,
     .certified_uri = certified_uri,
+    .certified_name = certified_name,
     .describe = describe,
 };

@@ -38,6 +38,7 @@ typedef struct tls_engine {
     void (*end)(tls_session *s); /* nothing more is sent */
     bool (*is_certified_for)(tls_session *s, const char *ip);
     bytes (*certified_uri)(tls_session *s, const char *prefix, arena *a);
+    bytes (*certified_name)(tls_session *s, arena *a);
     void (*describe)(tls_session *s, const char **ret_protocol, const char **ret_cipher);
 } tls_engine;
 

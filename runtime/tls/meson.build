@@ -3,5 +3,6 @@ tls_stores_lib = static_library('tls_stores', 'store.c', 'jks.c', 'pkcs12.c', pi
   include_directories: inc, dependencies: [base, openssl])
 tls_stores = declare_dependency(link_with: tls_stores_lib, include_directories: inc,
   dependencies: [base, openssl])
-tls_module = shared_module('ilion-tls', 'engine.c', name_prefix: '', dependencies: tls_stores,
+signatures = declare_dependency(sources: files('signature.c'), include_directories: inc, dependencies: openssl)
+tls_module = shared_module('ilion-tls', 'engine.c', name_prefix: '', dependencies: [tls_stores, signatures],
   install: true, install_dir: program_dir)

@@ -37,6 +37,7 @@ runtime *runtime_new_uv(const runtime_options *o)
     r->pools[POOL_NAMES] = pool_new("ilion-names", 1, 0);
     r->pools[POOL_BACKUP] = pool_new("ilion-backup", BACKUP_THREADS, LONG_NICE);
     r->pools[POOL_STREAM] = pool_new("ilion-stream", STREAM_THREADS, LONG_NICE);
+    r->pools[POOL_IDENTITY] = pool_new("ilion-identity", POOL_IDENTITY_THREADS, 0);
     r->pools[POOL_COMMANDS] = pool_new("ilion-commands", 1, 0);
     r->workers = xzalloc(o->workers * sizeof *r->workers);
     r->envs = xzalloc(o->workers * sizeof *r->envs);
@@ -140,6 +141,7 @@ runtime *runtime_free(runtime *r)
     pool_free(r->pools[POOL_NAMES]);
     pool_free(r->pools[POOL_BACKUP]);
     pool_free(r->pools[POOL_STREAM]);
+    pool_free(r->pools[POOL_IDENTITY]);
     pool_free(r->pools[POOL_COMMANDS]);
     for (signal_watch *s = r->signals; s; s = s->next)
         uv_close((uv_handle_t *)&s->handle, on_signal_closed);

@@ -218,6 +218,12 @@ bytes uv_stream_certified_uri(stream *base, const char *prefix, arena *a)
     return s->tls ? s->engine->certified_uri(s->tls, prefix, a) : BYTES_NULL;
 }
 
+bytes uv_stream_certified_name(stream *base, arena *a)
+{
+    const sock *s = (sock *)base;
+    return s->tls ? s->engine->certified_name(s->tls, a) : BYTES_NULL;
+}
+
 bool uv_stream_is_secure(stream *base, const char **ret_protocol, const char **ret_cipher)
 {
     const sock *s = (sock *)base;

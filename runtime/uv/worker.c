@@ -366,6 +366,7 @@ const struct env_ops uv_ops = {
     .stream_is_secure = uv_stream_is_secure,
     .stream_is_certified_for = uv_stream_is_certified_for,
     .stream_certified_uri = uv_stream_certified_uri,
+    .stream_certified_name = uv_stream_certified_name,
     .open = posix_open,
     .file_close = posix_close,
     .file_append = posix_append,

@@ -132,6 +132,7 @@ int uv_stream_secure(stream *s, const tls_handshake *h);
 bool uv_stream_is_secure(stream *s, const char **ret_protocol, const char **ret_cipher);
 bool uv_stream_is_certified_for(stream *s, const char *ip);
 bytes uv_stream_certified_uri(stream *s, const char *prefix, arena *a);
+bytes uv_stream_certified_name(stream *s, arena *a);
 
 /* Takes the connected fd. */
 stream *socket_new(worker *w, int fd);
