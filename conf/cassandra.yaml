@@ -467,14 +467,38 @@ commitlog_sync: periodic
 
 # ---- Security ------------------------------------------------------------------------------
 
-# AllowAllAuthenticator asks for no password. With PasswordAuthenticator, clients log in
-# (docs/operate/authentication.md). A new cluster has one superuser, cassandra, with the password
-# cassandra.
+# AllowAllAuthenticator asks for no password. With PasswordAuthenticator, clients log in as
+# roles (docs/operate/authentication.md). A new cluster has one superuser, cassandra, with the
+# password cassandra. For logins with client certificates, the value is a map of class_name and
+# parameters. The validator takes the identity from a spiffe:// URI, or from the common name.
 authenticator: AllowAllAuthenticator
-# For logins with client certificates, the value is a map, such as
-# {class_name: MutualTlsAuthenticator, parameters: {validator_class_name: SpiffeCertificateValidator}}
+#   {class_name: MutualTlsAuthenticator, parameters: {validator_class_name: SpiffeCertificateValidator}}
 # Another password for that superuser. It applies only when the role is created.
 # initial_superuser_password:
+
+# An LDAP directory checks the passwords of the names that ADD IDENTITY 'ldap:NAME' has bound to a
+# role (docs/operate/external-logins.md). Set use_ssl (port 636) or use_tls (port 389). The
+# truststore is a PEM file. Each server has the timeout for one login, and its verdict holds for
+# credentials_validity, which is at most a minute.
+# ldap_options:
+#     server_host: ldap1.example.org, ldap2.example.org
+#     use_ssl: true
+#     truststore_path: conf/ldap-ca.pem
+#     search_dn: cn=ilion,ou=services,dc=example,dc=org
+#     search_password:
+#     user_search_base: ou=people,dc=example,dc=org
+#     user_search_filter: (uid={0})
+#     timeout: 2s
+#     credentials_validity: 1m
+
+# A JSON Web Token can be the password of the role that 'jwt:ISSUER#SUBJECT' is bound to. See
+# docs/operate/external-logins.md. The issuer's public keys are a JSON Web Key Set, in keys_file or
+# in the output of keys_command.
+# jwt_options:
+#     issuer: https://login.example.org
+#     audience: shop-cluster
+#     keys_command: curl -fsS https://login.example.org/keys
+#     keys_reload_interval: 5m
 
 # With CassandraNetworkAuthorizer, a role can be limited to some data centers.
 # network_authorizer: AllowAllNetworkAuthorizer

@@ -263,11 +263,12 @@ static int check_node_name(config *c, err_info *e)
 int config_check(config *c, err_info *e)
 {
     static int (*const checks[])(config *, err_info *) = {
-        check_tokens,        check_commitlog_sync,   check_directories,
-        check_ports,         check_interfaces,       config_check_levels,
-        check_authorizer,    check_logins,           config_check_encryption,
-        check_certificates,  check_admin_host_names, check_release_version,
-        config_check_backup, check_admin_login,      check_node_name};
+        check_tokens,         check_commitlog_sync,   check_directories,
+        check_ports,          check_interfaces,       config_check_levels,
+        check_authorizer,     check_logins,           config_check_encryption,
+        check_certificates,   check_admin_host_names, check_release_version,
+        config_check_backup,  check_admin_login,      check_node_name,
+        config_check_identity};
     int r = 0;
     for (size_t i = 0; i < sizeof checks / sizeof *checks && r == 0; i++)
         r = checks[i](c, e);

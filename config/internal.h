@@ -117,6 +117,7 @@ int config_set_refused(config *c, const config_key *k, const char *text, const c
 
 int config_check_encryption(config *c, err_info *e);                        /* encryption.c */
 int config_check_backup(config *c, err_info *e);                            /* backup.c */
+int config_check_identity(config *c, err_info *e);                          /* identity.c */
 int config_check_jvm_files(config *c, const config_source *s, err_info *e); /* jvm_files.c */
 int config_resolve_addresses(config *c, const config_host *h, err_info *e); /* address.c */
 int config_settle_seeds(config *c, const config_host *h, err_info *e);      /* address.c */

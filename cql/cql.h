@@ -81,10 +81,11 @@ typedef struct auth_params {
     _Atomic int64_t credentials_us;
     int64_t rights_refresh_us; /* age at which rights are read again in the background */
     unsigned cached_logins;    /* roles without a connection that stay cached */
-    unsigned bcrypt_cost, max_bcrypt_cost; /* of new hashes, of any hash; 0: the default */
-    unsigned hash_threads, pending_hashes; /* limits of the bcrypt queue; 0: the default */
-    const char *initial_password;          /* of the default role; NULL: "cassandra" */
-    consistency read, write;               /* of system_auth */
+    unsigned bcrypt_cost, max_bcrypt_cost;  /* of new hashes, of any hash; 0: the default */
+    unsigned hash_threads, pending_hashes;  /* limits of the bcrypt queue; 0: the default */
+    const char *initial_password;           /* of the default role; NULL: "cassandra" */
+    consistency read, write;                /* of system_auth */
+    const struct external_logins *external; /* cql/auth/login.h; NULL: there are none */
 } auth_params;
 /* Before the first request. */
 void cql_set_auth(cql *q, const auth_params *p);

@@ -30,7 +30,7 @@ def add_programs(build: pathlib.Path, bundle: Bundle) -> None:
         bundle.add(system.path(loader_of(program)), home / 'lib/loaders' / program.name)
         bundle.add_libraries(program)
     for module in (build / 'runtime/tls/ilion-tls.so', build / 'server/backup/ilion-http.so',
-                   build / 'tools/launcher/libilion-names.so'):
+                   build / 'server/identity/ilion-ldap.so', build / 'tools/launcher/libilion-names.so'):
         copy_stripped(module, home / 'lib' / module.name, system)
         bundle.add_libraries(module)
     copy_stripped(build / 'tools/launcher/launcher', home / 'libexec/ilion/launcher', system)

@@ -18,10 +18,11 @@ thrift_columns = declare_dependency(link_with: thrift_columns_lib, dependencies:
   include_directories: inc)
 
 subdir('backup')
+subdir('identity')
 
 server_needs = [base, config, process, native, thrift_columns, cql2_parse, proto_detect, cql, gossip, zlib,
-  jansson, nettle]
-server_lib = static_library('server', backup_sources,
+  jansson, nettle, tokens]
+server_lib = static_library('server', backup_sources, identity_sources,
   'core/client_errors.c', 'core/corruption_advice.c', 'core/encryption.c', 'core/key_text.c',
   'core/lifecycle.c', 'core/state.c', 'core/workers.c',
   'observe/compaction_history.c', 'observe/slow_queries.c', 'observe/statement_stats.c',
@@ -71,4 +72,4 @@ subdir('admin')
 
 iliond_exe = executable('iliond', 'main.c', include_directories: inc, c_args: quick_build,
   dependencies: [whole_program, jemalloc, admin, server, runtime_uv], install: true, install_dir: program_dir,
-  build_rpath: '$ORIGIN/../runtime/tls:$ORIGIN/backup', install_rpath: '$ORIGIN')
+  build_rpath: '$ORIGIN/../runtime/tls:$ORIGIN/backup:$ORIGIN/identity', install_rpath: '$ORIGIN')

@@ -22,6 +22,7 @@
 #include "server/core/encryption.h"
 #include "server/core/state.h"
 #include "server/core/version.h"
+#include "server/identity/services.h"
 #include "server/inspect/virtual_tables/virtual_tables.h"
 #include "server/listen/listen.h"
 #include "server/membership/cluster.h"
@@ -250,7 +251,8 @@ static void co_fn open_cql(node *n)
         .annotation_max = {c->max_comment_length, c->max_security_label_length},
         .guards = guardrails_for_statements(n),
     };
-    const auth_params auth = logins_configured(c, n->n_workers);
+    auth_params auth = logins_configured(c, n->n_workers);
+    auth.external = identity_services_logins(n);
     n->cql = cql_new(n->coordinator, (size_t)c->prepared_statements_cache_size_bytes);
     cql_set_limits(n->cql, &limits);
     cql_set_auth(n->cql, &auth);
@@ -382,6 +384,8 @@ int co_fn node_start(node *n, err_info *err)
              n->info.cql_version);
     int r = encryption_open(n, err);
     if (r == 0)
+        r = identity_services_open(n, err);
+    if (r == 0)
         r = audit_start(n->audit, err);
     if (r == 0)
         r = open_storage(n, err);
@@ -478,6 +482,7 @@ static bool co_fn end_requests(node *n, admin *port, watchdog *dog)
 {
     operator_work work = {n, port};
     background waiting;
+    identity_services_interrupt(n);
     background_init(&waiting, n->home);
     background_spawn(&waiting, await_operator_work, &work);
     background_join_until(&waiting, env_mono_us(n->home) + OPERATOR_WORK_WAIT_US);
@@ -490,6 +495,7 @@ static bool co_fn end_requests(node *n, admin *port, watchdog *dog)
     watchdog_enter(dog, STOP_MANAGEMENT);
     background_join(&waiting);
     encryption_stop(n);
+    identity_services_stop(n);
     if (n->cql)
         cql_stop_logins(n->cql, n->home);
     return ended;
@@ -616,6 +622,7 @@ node *node_free(node *n)
     cluster_free(n->cluster);
     listeners_free(n->listeners);
     column_mover_free(n->column_mover);
+    identity_services_free(n->identity_services);
     admission_free(n->admission);
     statement_stats_free(n->statement_stats);
     slow_queries_free(n->slow_queries);

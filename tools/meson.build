@@ -79,7 +79,7 @@ more_programs += executable('sstableloader', 'loader/main.c', include_directorie
   dependencies: [sstableloader], install: true, install_dir: program_dir)
 
 # What scripts/start builds: all but the tests.
-programs = [commitlogdump_exe, iliond_exe, tls_module, http_module, stress_exe, nodetool_exe, cqlsh_exe,
+programs = [commitlogdump_exe, iliond_exe, tls_module, http_module, ldap_module, stress_exe, nodetool_exe, cqlsh_exe,
   cli_exe, sstabledump_exe, sstablemetadata_exe, sstablescrub_exe, sstableverify_exe, more_programs]
 alias_target('programs', programs)
 

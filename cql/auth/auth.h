@@ -159,6 +159,10 @@ typedef struct credentials {
     password_hash hash;
     bool unusable_hash; /* one is stored, but it is malformed or too costly, and `hash` is empty */
 } credentials;
+static inline bool credentials_have_password(const credentials *c)
+{
+    return c->hash.text[0] || c->unusable_hash;
+}
 int co_fn credentials_read(cql *q, const request *rq, bytes name, credentials *ret);
 /* The stored partition of one role, or (key null) the first of the table. With `everywhere`, the
  * read asks every node of the ring, and repairs them all. */
@@ -211,7 +215,18 @@ int co_fn grants_drop_resource(cql *q, const request *rq, const resource *r);
 /* Grants the creator of a resource all permissions on it. */
 int co_fn grant_to_maker(cql *q, const request *rq, const resource *r);
 
-/* ---- logins (login.c, login_log.c, default_role.c) ---- */
+/* ---- logins (login.c, external_login.c, login_log.c, default_role.c) ---- */
+/* The role that an external service has admitted a client to. */
+typedef struct external_role {
+    bytes name; /* null: the client was refused */
+    credentials stored;
+    const char *refusal; /* the reason, for the log; may be NULL */
+} external_role;
+/* Asks auth_params.external about a name that has no stored password. A refusal is not an error.
+ * Errors: ERR_UNAVAILABLE from the service; ERR_BAD_CREDENTIALS if system_auth cannot be read. */
+int co_fn external_find_role(cql *q, request *rq, const login_attempt *attempt, external_role *ret);
+/* Turns the error of a read of system_auth into that of a login. */
+int login_cannot_authenticate(request *rq);
 /* The place in the hash queue of rq->client, acting as `name`. */
 hash_ticket auth_ticket(auth *a, const request *rq, bytes name);
 /* Waits for a turn and hashes a new password. */

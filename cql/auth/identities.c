@@ -1,4 +1,5 @@
-/* The identities of client certificates, and the roles that they log in as. */
+/* The identities of certificates, directory entries and tokens, and the roles that they log in as.
+ */
 #include "cql/auth/access.h"
 #include "cql/auth/auth.h"
 

@@ -46,6 +46,7 @@ typedef struct login {
     request *rq;
     const login_attempt *attempt;
     cached_login now; /* the credentials to check against, and the digest of the given password */
+    external_role external;
 } login;
 
 static void use_credentials(login *l, const credentials *c)
@@ -61,7 +62,7 @@ static bool was_verified(const login *l)
     return cached.of.exists && password_digest_eq(&cached.digest, &l->now.digest);
 }
 
-static int cannot_authenticate(request *rq)
+int login_cannot_authenticate(request *rq)
 {
     const char *why = arena_strdup(rq->arena, rq->err->text);
     *rq->err = (err_info){0};
@@ -92,7 +93,7 @@ static int co_fn find_credentials(login *l)
         return 0;
     }
     if (!falls_back)
-        return cannot_authenticate(l->rq);
+        return login_cannot_authenticate(l->rq);
     *own.err = (err_info){0};
     l->now.retry_us = env_mono_us(own.env) + a->params.credentials_us;
     return 0;
@@ -144,7 +145,8 @@ static int co_fn enter(cql *q, request *rq, user *who, user **ret)
 {
     request own = *rq;
     own.user = who;
-    int r = auth_load_rights(q, &own) < 0 ? cannot_authenticate(rq) : auth_check_address(q, &own);
+    int r =
+        auth_load_rights(q, &own) < 0 ? login_cannot_authenticate(rq) : auth_check_address(q, &own);
     if (r < 0)
         user_unref(who);
     else
@@ -169,21 +171,44 @@ static void log_failure(const login *l)
                 "Its salted_hash is not a bcrypt hash with a cost of at most %u "
                 "(auth_max_bcrypt_cost)",
                 l->q->auth->params.max_bcrypt_cost);
+    else if (l->external.refusal)
+        err_set(&why, ERR_BAD_CREDENTIALS, "%s", l->external.refusal);
     cql_log_failed_login(l->q, &own, l->attempt->name);
 }
 
+static int co_fn enter_by_password(const login *l, user **ret)
+{
+    const bytes name = l->attempt->name;
+    int r = check_password(l);
+    if (r < 0)
+        return r;
+    return l->now.of.can_login
+               ? enter(l->q, l->rq, users_enter(l->q->auth, l->rq->env, name, &l->now), ret)
+               : refuse_role(l->rq, name);
+}
+
+/* No login is cached for the role, because that cache lasts as long as a stored hash. */
+static int co_fn enter_role(cql *q, request *rq, bytes name, const credentials *stored, user **ret)
+{
+    return stored->can_login ? enter(q, rq, cql_trust_role(q, rq->env, name, stored->created), ret)
+                             : refuse_role(rq, name);
+}
+
+/* A name that an external service refuses goes on like an unknown one, so it gets the error and the
+ * delay of a wrong password. */
 int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret)
 {
     login l = {.q = q, .rq = rq, .attempt = attempt};
     int r = find_credentials(&l);
+    if (r == 0 && q->auth->params.external && !credentials_have_password(&l.now.of))
+        r = external_find_role(q, rq, attempt, &l.external);
     if (r == 0)
-        r = check_password(&l);
-    if (r == 0 && !l.now.of.can_login)
-        r = refuse_role(rq, attempt->name);
-    if (r == 0)
-        r = enter(q, rq, users_enter(q->auth, rq->env, attempt->name, &l.now), ret);
+        r = l.external.name.p ? enter_role(q, rq, l.external.name, &l.external.stored, ret)
+                              : enter_by_password(&l, ret);
     if (r < 0)
         log_failure(&l);
+    if (r == ERR_UNAVAILABLE) /* only the log names the service's address and failure */
+        err_set(rq->err, r, "The identity service is unavailable; retry later");
     return r;
 }
 
@@ -197,15 +222,14 @@ static int co_fn enter_identity(cql *q, request *rq, bytes identity, user **ret)
         return err_set(rq->err, ERR_BAD_CREDENTIALS,
                        "Unable to extract Spiffe from the certificate");
     if (identity_read_role(q, rq, identity, &role) < 0)
-        return cannot_authenticate(rq);
+        return login_cannot_authenticate(rq);
     if (!role)
         return err_set(rq->err, ERR_BAD_CREDENTIALS, "Certificate identity '%s' not authorized",
                        login_name_text(identity, rq->arena));
     const bytes name = bytes_str(role);
     if (credentials_read(q, rq, name, &stored) < 0)
-        return cannot_authenticate(rq);
-    return stored.can_login ? enter(q, rq, cql_trust_role(q, rq->env, name, stored.created), ret)
-                            : refuse_role(rq, name);
+        return login_cannot_authenticate(rq);
+    return enter_role(q, rq, name, &stored, ret);
 }
 
 int co_fn cql_login_identity(cql *q, request *rq, bytes identity, user **ret)

@@ -19,11 +19,23 @@ typedef struct login_attempt {
     unsigned failures;
 } login_attempt;
 
+/* The services that prove an identity for a name without a stored password
+ * (docs/operate/external-logins.md). Each function returns ERR_BAD_CREDENTIALS for a refusal, and
+ * ERR_UNAVAILABLE if it cannot decide. Their messages are for the log, not for the client. */
+typedef struct external_logins {
+    void *arg;
+    /* NULL: there is no directory. */
+    int co_fn (*check_password)(void *arg, const request *rq, bytes name, bytes password);
+    /* The identity is in rq's arena. NULL: tokens are off. */
+    int co_fn (*check_token)(void *arg, const request *rq, bytes token, bytes *ret_identity);
+} external_logins;
+
 /* Checks a name and a password, and logs a failure. A password that was correct before costs one
  * read of system_auth, and keeps working while system_auth is unavailable. Others wait for bcrypt
  * in a queue that is fair between the addresses in rq->client.
  * Returns ERR_BAD_CREDENTIALS if the credentials are wrong or cannot be checked, and ERR_OVERLOADED
- * if that queue is full. */
+ * if that queue is full. ERR_UNAVAILABLE: an external service cannot decide now, and the client
+ * must not get an answer that it takes for a refusal. */
 int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret);
 /* Logs in as the role of the identity in a verified certificate. `identity` is empty if the
  * certificate has none. */

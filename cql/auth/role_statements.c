@@ -238,6 +238,12 @@ static int co_fn alter_role(exec *x, const ast_role *ast)
     if (is_own_name(x, name) && old.created != user_created(x->rq.user))
         return err_set(x->rq.err, ERR_UNAUTHORIZED,
                        "Role %s was dropped after this connection logged in; log in again", name);
+    /* The password would still work after the external service has removed the person. */
+    if (is_own_name(x, name) && ast->password.p && x->q->auth->params.external &&
+        !credentials_have_password(&old))
+        return err_set(x->rq.err, ERR_UNAUTHORIZED,
+                       "Role %s logs in without a stored password, and cannot give itself one",
+                       name);
     return update_role(x, ast, name, hash);
 }
 

@@ -1,5 +1,7 @@
 #include "server/clients/client_io.h"
 
+#include "server/identity/services.h"
+
 enum {
     STALL_BYTES = 250 << 10,
     STALL_US = 10000000,
@@ -44,6 +46,11 @@ static bool is_stalled(const connection *c, transfer *t, uint64_t moved, const c
 }
 
 /* ---- input ---- */
+
+size_t client_max_before_login(const connection *c)
+{
+    return node_takes_tokens(c->worker->node) ? TOKEN_LOGIN_MAX : BEFORE_LOGIN_MAX;
+}
 
 int64_t client_idle_deadline(const worker *w)
 {

@@ -12,6 +12,7 @@
 
 enum {
     BEFORE_LOGIN_MAX = 8 << 10, /* of a message, of buffered input and of unsent answers */
+    TOKEN_LOGIN_MAX = 32 << 10, /* of a message before a login, if the node takes tokens */
     UNSENT_MAX = 1 << 20,       /* no request starts while more than this is unsent */
     ANSWER_PIECE = 256 << 10,   /* larger answers are encoded while the client reads them */
 };
@@ -22,6 +23,8 @@ void client_io_begin(worker *w, connection *c, stream *s, client_port port);
 void co_fn client_io_end(connection *c);
 
 /* ---- input ---- */
+/* The largest message of a client that has not logged in. */
+size_t client_max_before_login(const connection *c);
 int64_t client_idle_deadline(const worker *w);
 /* Waits for n bytes of input, up to the idle timeout. `trusted` means that the client has logged
  * in, or needs no login. */

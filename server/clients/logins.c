@@ -2,6 +2,7 @@
 
 #include "base/must.h"
 #include "runtime/tls.h"
+#include "server/identity/services.h"
 
 enum { FAILED_LOGINS_MAX = 10 };
 
@@ -58,6 +59,10 @@ static int refuse(node *n, request *rq, bytes name, const char *why)
 /* Null: the connection has no certificate that the authenticator would use. */
 static bytes identity_of(const node *n, const connection *c, arena *a)
 {
+    if (node_takes_common_names(n)) {
+        const bytes name = stream_certified_name(c->stream, a);
+        return name.n ? arena_join(a, BYTES_LIT("cn:"), name) : name;
+    }
     return strncmp(n->config->authenticator, "MutualTls", strlen("MutualTls")) == 0
                ? stream_certified_uri(c->stream, "spiffe://", a)
                : BYTES_NULL;
@@ -69,6 +74,14 @@ bool connection_needs_password(const node *n, const connection *c, arena *a)
            !identity_of(n, c, a).p;
 }
 
+/* Drivers take any error in reply to a login for a refusal, after which Python's stops
+ * reconnecting. They do retry after a closed connection. */
+static void close_undecided(connection *c)
+{
+    c->login_undecided = c->closing = true;
+    stream_shut(c->stream);
+}
+
 int co_fn connection_login(node *n, connection *c, request *rq, bytes name, bytes password)
 {
     if (c->logging_in)
@@ -78,12 +91,16 @@ int co_fn connection_login(node *n, connection *c, request *rq, bytes name, byte
     const bytes identity = identity_of(n, c, rq->arena);
     if (!identity.p && !connection_needs_password(n, c, rq->arena))
         return refuse(n, rq, BYTES_EMPTY, "No certificate present on connection");
+    if (identity.p && !identity.n && node_takes_common_names(n))
+        return refuse(n, rq, BYTES_EMPTY, "The certificate does not have exactly one common name");
     const login_attempt attempt = {name, password, c->stream, c->failed_logins};
     user *logged_in;
     c->logging_in = true;
     int r = identity.p ? cql_login_identity(n->cql, rq, identity, &logged_in)
                        : cql_attempt_login(n->cql, rq, &attempt, &logged_in);
     c->logging_in = false;
+    if (r == ERR_UNAVAILABLE)
+        close_undecided(c);
     c->failed_logins = r < 0 ? c->failed_logins + 1 : 0;
     if (r < 0)
         return r;

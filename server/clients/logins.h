@@ -11,5 +11,6 @@ auth_params logins_configured(const config *c, unsigned workers);
  * name and the password. */
 bool connection_needs_password(const node *n, const connection *c, arena *a);
 /* Sets c->user. A connection has one login in progress at a time, and a limited number of failures
- * in a row. Errors: those of cql_attempt_login. */
+ * in a row. Errors: those of cql_attempt_login. After ERR_UNAVAILABLE, c->login_undecided is set,
+ * the connection is closing, and the caller must not answer. */
 int co_fn connection_login(node *n, connection *c, request *rq, bytes name, bytes password);

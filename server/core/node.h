@@ -56,6 +56,7 @@ struct node {
     struct audit_log *audit;
     struct slow_queries *slow_queries;
     struct statement_stats *statement_stats;
+    struct identity_services *identity_services; /* NULL: there are no external logins */
     struct admission *admission;
     struct column_mover *column_mover;
     struct listeners *listeners;

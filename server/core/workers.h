@@ -34,6 +34,7 @@ typedef struct connection {
     user *user;             /* NULL: not logged in */
     unsigned failed_logins; /* since the last successful one */
     bool logging_in;
+    bool login_undecided; /* an identity service is down, so it closes without an answer */
     /* For connections that carry requests (client_io.h). */
     bool requires_login;
     bool watched; /* a coroutine monitors its unsent responses */

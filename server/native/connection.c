@@ -66,12 +66,12 @@ static int64_t refuse_old_version(native_connection *c, bytes in)
     return ERR_PROTOCOL;
 }
 
-int native_refuse_before_login(size_t length, err_info *e)
+int native_refuse_before_login(const native_connection *c, size_t length, err_info *e)
 {
     return err_set(
         e, ERR_PROTOCOL,
-        "Request is too big: length %zu exceeds the %d bytes that are allowed before login", length,
-        BEFORE_LOGIN_MAX);
+        "Request is too big: length %zu exceeds the %zu bytes that are allowed before login",
+        length, client_max_before_login(&c->base));
 }
 
 /* Judges a header: 0, or an error that was answered and ends the connection. */
@@ -103,8 +103,8 @@ static int native_check_header(native_connection *c, const native_header *h)
                     "Request is too big: length %u exceeds maximum allowed length %zu "
                     "(native_transport_max_frame_size)",
                     h->length, max);
-    else if (h->length > BEFORE_LOGIN_MAX && !native_is_trusted(c))
-        r = native_refuse_before_login(h->length, e);
+    else if (!native_is_trusted(c) && h->length > client_max_before_login(&c->base))
+        r = native_refuse_before_login(c, h->length, e);
     if (r == 0) {
         c->version = h->version;
         return 0;

@@ -88,7 +88,7 @@ void native_answer_error(native_connection *c, int16_t stream, const err_info *e
 /* Whether the client can no longer get an answer. If its input has ended, this sends it output that
  * changes no message, so that a later call can tell. */
 bool native_probe_client(native_connection *c);
-int native_refuse_before_login(size_t length, err_info *e);
+int native_refuse_before_login(const native_connection *c, size_t length, err_info *e);
 /* Ends the response that begins at `at`, in the form that was agreed. */
 void native_finish(native_connection *c, size_t at);
 

@@ -59,8 +59,8 @@ int64_t native_unwrap(native_connection *c, size_t need)
     checked_frame f;
     int r = checked_read(in, c->compression == NATIVE_LZ4, b, &f, &c->refused);
     size_t length = f.bytes > b->n ? f.bytes : b->n;
-    if (!c->ready && length > 2 * BEFORE_LOGIN_MAX)
-        r = native_refuse_before_login(length, &c->refused);
+    if (!c->ready && length > 2 * client_max_before_login(&c->base))
+        r = native_refuse_before_login(c, length, &c->refused);
     if (r == ERR_EOF)
         return (int64_t)f.bytes;
     if (r == 0)

@@ -477,8 +477,8 @@ static void co_fn inflate_elsewhere(inflation *x, size_t n)
 static int co_fn inflate_body(native_call *r, bytes *body)
 {
     size_t n = native_inflated_size(r->c->compression, *body);
-    if (!native_is_trusted(r->c) && n > BEFORE_LOGIN_MAX)
-        return native_refuse_before_login(n, r->rq->err);
+    if (!native_is_trusted(r->c) && n > client_max_before_login(&r->c->base))
+        return native_refuse_before_login(r->c, n, r->rq->err);
     bool allowed = n <= (size_t)r->c->worker->node->config->native_transport_max_frame_size_bytes;
     inflation x = {r, r->rq->arena, *body, allowed ? request_reserve(r->rq, n) : 0};
     if (x.result < 0)
@@ -571,7 +571,8 @@ void co_fn native_handle(native_connection *c, const native_header *h, bytes bod
         if (!rq->err->text[0])
             err_set(rq->err, e, "%s", err_text(e));
         TRACE(rq, "%s", audit_request_traced_error(r.audit, e));
-        answer_error(&r);
+        if (!c->base.login_undecided)
+            answer_error(&r);
     }
     if (__builtin_expect(!r.audit && e == 0, 1))
         return;

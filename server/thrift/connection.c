@@ -30,11 +30,11 @@ static void refuse_call(thrift_session *s, task *t)
     stream_kick(s->stream);
 }
 
-static int refuse_stranger(task *t)
+static int refuse_stranger(const thrift_session *s, task *t)
 {
     return err_set(&t->err, ERR_INVALID,
-                   "You have not logged in; until then a call may have at most %d bytes",
-                   BEFORE_LOGIN_MAX);
+                   "You have not logged in; until then a call may have at most %zu bytes",
+                   client_max_before_login(&s->base));
 }
 
 /* Takes the next n bytes off the stream; `to` NULL discards them. */
@@ -62,7 +62,7 @@ static int co_fn receive_frame(thrift_session *s, task *t, size_t n)
     int r = client_wait(&s->base, FRAME_LENGTH + CALL_HEAD_MAX, is_trusted(s));
     if (r < 0)
         return r;
-    r = is_trusted(s) ? request_reserve(&t->rq, n) : refuse_stranger(t);
+    r = is_trusted(s) ? request_reserve(&t->rq, n) : refuse_stranger(s, t);
     if (r < 0)
         refuse_call(s, t);
     uint8_t *body = r < 0 ? NULL : arena_alloc(&t->arena, n);
@@ -94,7 +94,7 @@ static int co_fn receive_unframed(thrift_session *s, task *t, thrift_transport *
     int r = 0;
     while (r == 0) {
         size_t have = stream_input(s->stream).n, needed = 2 * have + UNFRAMED_STEP;
-        r = is_trusted(s) ? request_reserve(&t->rq, needed - charged) : refuse_stranger(t);
+        r = is_trusted(s) ? request_reserve(&t->rq, needed - charged) : refuse_stranger(s, t);
         if (r < 0) {
             refuse_call(s, t);
             break;
@@ -118,7 +118,7 @@ static int co_fn receive_message(thrift_session *s, task *t, thrift_transport *t
 {
     for (;;) {
         bytes in = stream_input(s->stream), message;
-        size_t used, small = is_trusted(s) ? ACCOUNT_ALLOWANCE : BEFORE_LOGIN_MAX;
+        size_t used, small = is_trusted(s) ? ACCOUNT_ALLOWANCE : client_max_before_login(&s->base);
         int r = next_message(t, transport, in, &message, &used);
         if (r < 0)
             return r;

@@ -182,7 +182,7 @@ void co_fn thrift_run(thrift_session *s, const thrift_call *call, const request 
     }
     x.rq.user = s->base.user;
     int r = run_call(&x);
-    if (r < 0)
+    if (r < 0 && !s->base.login_undecided)
         thrift_answer_error(&x, r);
     if (x.audit) {
         audit_thrift_describe(x.audit, &x);

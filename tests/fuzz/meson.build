@@ -28,6 +28,7 @@ fuzz_targets = {
   'sections': [storage, internode, runtime_sim],
   'cassandra': [storage, runtime_sim],
   'keystore': [tls_stores],
+  'token': [tokens, signatures],
   'backup': [server, runtime_sim],
 }
 

@@ -3,6 +3,7 @@
 
 #include "server/admin/endpoints/handlers.h"
 #include "server/admin/endpoints/settings.h"
+#include "server/identity/services.h"
 
 #define MIB_MAX (INT64_C(1) << 24)
 
@@ -34,6 +35,7 @@ int co_fn admin_clear_row_cache(admin_request *q)
 int co_fn admin_forget_auth(admin_request *q)
 {
     cql_forget_rights(q->node->cql);
+    identity_services_forget(q->node);
     return 0;
 }
 

@@ -43,6 +43,8 @@ static int co_fn log_in(admin_request *q, bytes name, bytes password)
     ++a->logins.n, ++*own;
     int r = cql_attempt_login(q->node->cql, &q->rq, &attempt, &q->rq.user);
     --a->logins.n, --*own;
+    if (r == ERR_UNAVAILABLE)
+        q->status = HTTP_STATUS_SERVICE_UNAVAILABLE;
     return r;
 }
 

@@ -8,7 +8,7 @@ import pytest
 from conftest import ROOT, require_program
 
 TOOLS = sorted(f'tools/{path.name}' for path in (ROOT / 'bin').iterdir() if path.resolve().name == 'tool' != path.name)
-MODULES = ['runtime/tls/ilion-tls.so', 'server/backup/ilion-http.so']
+MODULES = ['runtime/tls/ilion-tls.so', 'server/backup/ilion-http.so', 'server/identity/ilion-ldap.so']
 
 
 @pytest.mark.parametrize('name', ['server/iliond', *TOOLS, *MODULES])

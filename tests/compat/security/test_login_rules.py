@@ -241,3 +241,31 @@ def test_other_settings(make_node, keys):
     log = pathlib.Path(node.output).read_text()
     assert 'Role cassandra accessed from unauthorized IP 127.0.0.1, CIDR group []' in log
     assert 'has no effect in Ilion: cidr_authorizer.parameters.ip_cache_max_size' in log
+
+
+# ---- common names ----
+
+def test_common_name_logs_in_as_its_role(tmp_path, make_node):
+    subjects = {'shop': '/O=Example/CN=shöp', 'stranger': '/CN=cassandra', 'nameless': '/O=shöp', 'twice': '/CN=shöp/CN=shöp'}
+    for name, subject in {**subjects, 'forged': subjects['shop']}.items():
+        openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-utf8', '-subj', subject,
+                '-addext', f"subjectAltName={NAMES['shop']}", '-keyout', tmp_path / f'{name}.key', '-out', tmp_path / f'{name}.pem')
+    (tmp_path / 'clients.pem').write_text(''.join((tmp_path / f'{name}.pem').read_text() for name in subjects))
+    make_certificate(tmp_path, 'node')
+    node = make_node(config=CONFIG.format(authenticator=FALLBACK, keys=tmp_path).replace('Spiffe', 'CommonName'))
+    node.keys = tmp_path
+    with RoleClient(node, 'cassandra') as admin:
+        admin.execute('CREATE ROLE shop WITH LOGIN = true')
+        for identity in 'cn:shöp', 'spiffe://example.org/shop':
+            admin.execute(f"ADD IDENTITY '{identity}' TO ROLE 'shop'")
+    with Client(node, certificate='shop') as shop:
+        assert 'User shop has no' in shop.refusal('SELECT * FROM system_auth.roles')
+        assert 'cannot give itself one' in shop.refusal("ALTER ROLE shop WITH PASSWORD = 'a'")
+    with pytest.raises(thrift_client.generated()[1].InvalidRequestException, match='User shop has no'):
+        over_thrift(node, {}, certificate='shop').system_drop_keyspace('ks')
+    for certificate, message in (('stranger', "Certificate identity 'cn:cassandra' not authorized"),
+                                 ('nameless', 'exactly one common name'), ('twice', 'exactly one common name')):
+        with pytest.raises(Refused, match=message):
+            Client(node, certificate=certificate)
+    with pytest.raises((OSError, TypeError)):  # the handshake fails
+        Client(node, certificate='forged')

@@ -1,0 +1,102 @@
+/* identity.c: checks ldap_options and jwt_options. */
+#include "base/must.h"
+#include "config/internal.h"
+
+static bool is_given(const char *text)
+{
+    return text && *text;
+}
+
+/* Whether the yaml or a property has set a key below this map. */
+static bool has_keys(const config *c, const char *map)
+{
+    for (size_t i = 0; i < config_n_keys; i++)
+        if (config_keys[i].type < T_MAP && c->state->row[i].set &&
+            strncmp(config_keys[i].name, map, strlen(map)) == 0)
+            return true;
+    return false;
+}
+
+static int missing(err_info *e, const char *key, const char *what)
+{
+    return err_set(e, ERR_CONFIG, "%s is not set; set it to %s", key, what);
+}
+
+static bool is_host(const char *text)
+{
+    static const char name[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
+    const bool is_ipv6 = strchr(text, ':') != strrchr(text, ':');
+    return *text && !text[strspn(text, is_ipv6 ? "0123456789abcdefABCDEF:." : name)];
+}
+
+static int check_servers(config *c, err_info *e)
+{
+    config_where at = config_origin(c, &c->ldap_hosts);
+    if (!c->ldap_hosts.n)
+        return missing(e, "ldap_options.server_host", "the directory's host names");
+    for (size_t i = 0; i < c->ldap_hosts.n; i++)
+        if (!is_host(c->ldap_hosts.p[i]))
+            return config_fail(e, &at,
+                               "'%s' is not a host name or an address; write it without a scheme "
+                               "or a port, and separate several with commas",
+                               c->ldap_hosts.p[i]);
+    if (c->ldap_use_ssl == c->ldap_use_tls)
+        return err_set(e, ERR_CONFIG,
+                       "ldap_options needs either use_ssl: true (LDAPS) or use_tls: true "
+                       "(StartTLS), because the node sends passwords to the directory");
+    if (!is_given(c->ldap_truststore))
+        return missing(e, "ldap_options.truststore_path", "a PEM file with the directory's CA");
+    if (c->ldap_port == CONFIG_AUTO)
+        c->ldap_port = c->ldap_use_ssl ? 636 : 389;
+    return 0;
+}
+
+static int check_search(config *c, err_info *e)
+{
+    config_where at = config_origin(c, &c->ldap_search_filter);
+    if (!is_given(c->ldap_search_base))
+        return missing(e, "ldap_options.user_search_base", "the entry below which people are");
+    if (!c->ldap_search_filter || !strstr(c->ldap_search_filter, "{0}"))
+        return config_fail(e, &at, "must contain {0}, which stands for the login name");
+    if (is_given(c->ldap_search_dn) != is_given(c->ldap_search_password))
+        return err_set(e, ERR_CONFIG,
+                       "ldap_options needs both search_dn and search_password, or neither for an "
+                       "anonymous search");
+    return 0;
+}
+
+static int check_directory(config *c, err_info *e)
+{
+    int r = check_servers(c, e);
+    return r < 0 ? r : check_search(c, e);
+}
+
+static int check_tokens(config *c, err_info *e)
+{
+    if (!is_given(c->jwt_issuer))
+        return missing(e, "jwt_options.issuer", "the iss claim of the tokens");
+    if (!is_given(c->jwt_audience))
+        return missing(e, "jwt_options.audience", "the aud claim of the tokens for this cluster");
+    if (is_given(c->jwt_keys_file) == is_given(c->jwt_keys_command))
+        return err_set(e, ERR_CONFIG, "jwt_options needs either keys_file or keys_command");
+    return 0;
+}
+
+/* Without an authenticator they only warn, so that an operator can turn logins off with one key. */
+int config_check_identity(config *c, err_info *e)
+{
+    static const struct {
+        const char *name;
+        int (*check)(config *, err_info *);
+    } maps[] = {{"ldap_options", check_directory}, {"jwt_options", check_tokens}};
+    int r = 0;
+    for (size_t i = 0; i < ARRAY_LEN(maps) && r == 0; i++) {
+        if (!has_keys(c, maps[i].name))
+            continue;
+        if (strcmp(c->authenticator, "AllowAllAuthenticator") == 0)
+            config_warn(c, "%s has no effect with AllowAllAuthenticator", maps[i].name);
+        else
+            r = maps[i].check(c, e);
+    }
+    return r;
+}

@@ -1,0 +1,22 @@
+/* issuer.h: verifies the tokens of the issuer in jwt_options, and keeps its keys up to date.
+ *
+ * The keys are loaded in the background: at the start, periodically, and at a limited rate when a
+ * token names an unknown key. A load that fails leaves the last keys in use.
+ *
+ * Owner:  the caller of issuer_open, which stops the background before issuer_free.
+ * Thread: that of the background, except for issuer_check.
+ */
+#pragma once
+#include "config/config.h"
+#include "runtime/background.h"
+#include "runtime/request.h"
+
+typedef struct issuer issuer;
+
+/* Does not wait for the keys. ERR_CONFIG: OpenSSL cannot be loaded. */
+int issuer_open(const config *c, background *tasks, issuer **ret, err_info *err);
+issuer *issuer_free(issuer *i); /* NULL is fine; returns NULL */
+
+/* Any worker. Returns "jwt:ISSUER#SUBJECT" in rq's arena. ERR_BAD_CREDENTIALS: a refusal.
+ * ERR_UNAVAILABLE: the token's key is unknown, and the keys cannot be loaded. */
+int co_fn issuer_check(issuer *i, const request *rq, bytes text, bytes *ret_identity);

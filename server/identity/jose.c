@@ -1,0 +1,65 @@
+#include "server/identity/jose.h"
+
+#include <ctype.h>
+#include <nettle/base64.h>
+
+enum { DEPTH_MAX = 32 };
+
+bytes jose_decode(bytes text, arena *a)
+{
+    for (size_t i = 0; i < text.n; i++) /* Nettle would skip white space */
+        if (!isalnum(text.p[i]) && text.p[i] != '-' && text.p[i] != '_')
+            return BYTES_NULL;
+    uint8_t *plain = arena_alloc(a, BASE64_DECODE_LENGTH(text.n + 3));
+    size_t n, none;
+    struct base64_decode_ctx decoder;
+    base64url_decode_init(&decoder);
+    const bool valid = text.n % 4 != 1 &&
+                       base64_decode_update(&decoder, &n, plain, text.n, (const char *)text.p) &&
+                       base64_decode_update(&decoder, &none, plain + n, -text.n % 4, "==") &&
+                       base64_decode_final(&decoder);
+    return valid ? bytes_of(plain, n) : BYTES_NULL;
+}
+
+/* Jansson recurses deeper than a coroutine's stack allows. */
+static bool is_too_deep(bytes text)
+{
+    int depth = 0;
+    bool quoted = false;
+    for (size_t i = 0; i < text.n && depth <= DEPTH_MAX; i++) {
+        const uint8_t c = text.p[i];
+        if (quoted && c == '\\')
+            i++;
+        else if (c == '"')
+            quoted = !quoted;
+        else if (!quoted)
+            depth += (c == '[' || c == '{') - (c == ']' || c == '}');
+    }
+    return depth > DEPTH_MAX;
+}
+
+json_t *jose_parse_object(bytes text, err_info *err)
+{
+    if (is_too_deep(text)) {
+        err_set(err, ERR_INVALID, "it is nested deeper than %d levels", DEPTH_MAX);
+        return NULL;
+    }
+    json_error_t error;
+    json_t *all = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
+    if (json_is_object(all))
+        return all;
+    if (all)
+        err_set(err, ERR_INVALID, "it is not a JSON object");
+    else
+        err_set(err, ERR_INVALID, "it %s at line %d, column %d",
+                json_error_code(&error) == json_error_duplicate_key ? "repeats a name"
+                                                                    : "is not valid JSON",
+                error.line, error.column);
+    json_decref(all);
+    return NULL;
+}
+
+const char *jose_text(const json_t *object, const char *name)
+{
+    return json_string_value(json_object_get(object, name));
+}

@@ -1,0 +1,34 @@
+/* key_set.h: the public keys of an issuer, read from a JSON Web Key Set (RFC 7517). Any input is
+ * safe.
+ *
+ * Owner:  reference counted.
+ * Thread: any; a set does not change.
+ */
+#pragma once
+#include <stdatomic.h>
+
+#include "server/identity/token.h"
+
+typedef struct issuer_key {
+    const char *id; /* NULL: it has none */
+    public_key key;
+} issuer_key;
+
+typedef struct key_set {
+    atomic_uint refs;
+    arena mem;
+    unsigned n;
+    issuer_key *at;
+    /* Issuers also publish keys for encryption and for other algorithms. */
+    unsigned n_skipped;
+    const char *first_skipped; /* which key, and why */
+} key_set;
+
+/* The set may be empty. ERR_INVALID: the text is not a key set. */
+int key_set_read(bytes text, key_set **ret, err_info *err);
+key_set *key_set_ref(key_set *s);   /* NULL is fine */
+key_set *key_set_unref(key_set *s); /* NULL is fine; returns NULL */
+
+/* ERR_NOT_FOUND: no key has the token's kid. ERR_BAD_CREDENTIALS: the signature is wrong. A key
+ * verifies only with its own algorithm. A token without a kid may be signed by any key. */
+int key_set_verify(const key_set *s, const signature_engine *engine, const token *t, err_info *err);

@@ -1,0 +1,234 @@
+#include "server/identity/ldap_engine.h"
+
+#include <fcntl.h>
+#include <ldap.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/buf.h"
+
+/* libldap's timeouts do not cover a TLS handshake or a part of a record. So the session has its own
+ * descriptor of the socket, through which another thread can shut the connection down. */
+struct ldap_session {
+    ldap_conncb callbacks;
+    pthread_mutex_t lock; /* guards the following members */
+    int socket;           /* -1: not connected yet */
+    bool interrupted;
+};
+
+/* ---- sessions ---- */
+
+static int on_connect(LDAP *ld, Sockbuf *sb, LDAPURLDesc *url, struct sockaddr *address,
+                      ldap_conncb *callbacks)
+{
+    (void)ld, (void)url, (void)address;
+    ldap_session *s = callbacks->lc_arg;
+    ber_socket_t fd = -1;
+    ber_sockbuf_ctrl(sb, LBER_SB_OPT_GET_FD, &fd);
+    pthread_mutex_lock(&s->lock);
+    const bool wanted = !s->interrupted && s->socket < 0;
+    if (wanted)
+        s->socket = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    const bool watched = wanted && s->socket >= 0;
+    pthread_mutex_unlock(&s->lock);
+    return watched ? 0 : -1;
+}
+
+static void on_disconnect(LDAP *ld, Sockbuf *sb, ldap_conncb *callbacks)
+{
+    (void)ld, (void)sb, (void)callbacks;
+}
+
+static ldap_session *session_new(void)
+{
+    ldap_session *s = xzalloc(sizeof *s);
+    s->callbacks = (ldap_conncb){.lc_add = on_connect, .lc_del = on_disconnect, .lc_arg = s};
+    s->socket = -1;
+    pthread_mutex_init(&s->lock, NULL);
+    return s;
+}
+
+static void session_free(ldap_session *s)
+{
+    if (s->socket >= 0)
+        close(s->socket);
+    pthread_mutex_destroy(&s->lock);
+    free(s);
+}
+
+static void interrupt(ldap_session *s)
+{
+    pthread_mutex_lock(&s->lock);
+    s->interrupted = true;
+    if (s->socket >= 0)
+        shutdown(s->socket, SHUT_RDWR);
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* ---- connecting ---- */
+
+/* The server's own text is left out, because it could repeat what it was sent. */
+static int fail(err_info *err, const char *step, int code)
+{
+    return err_set(err, ERR_UNAVAILABLE, "%s: %s", step, ldap_err2string(code));
+}
+
+/* The first call of libldap initializes it, and must not run beside another one. */
+static void initialize_library(void)
+{
+    int version;
+    ldap_get_option(NULL, LDAP_OPT_PROTOCOL_VERSION, &version);
+}
+
+/* These override ldap.conf and libldap's environment variables. */
+static int set_options(LDAP *ld, ldap_session *s, const ldap_check *c, err_info *err)
+{
+    const struct timeval timeout = {c->timeout_ms / 1000, c->timeout_ms % 1000 * 1000};
+    const struct {
+        int option;
+        const void *value;
+    } options[] = {
+        {LDAP_OPT_PROTOCOL_VERSION, &(int){LDAP_VERSION3}},
+        {LDAP_OPT_REFERRALS, LDAP_OPT_OFF},
+        {LDAP_OPT_DEREF, &(int){LDAP_DEREF_NEVER}},
+        {LDAP_OPT_NETWORK_TIMEOUT, &timeout},
+        {LDAP_OPT_TIMEOUT, &timeout},
+        {LDAP_OPT_CONNECT_CB, &s->callbacks},
+        {LDAP_OPT_X_TLS_REQUIRE_CERT, &(int){LDAP_OPT_X_TLS_HARD}},
+        {LDAP_OPT_X_TLS_PROTOCOL_MIN, &(int){LDAP_OPT_X_TLS_PROTOCOL_TLS1_2}},
+        {LDAP_OPT_X_TLS_CACERTDIR, NULL},
+        {LDAP_OPT_X_TLS_CACERTFILE, c->truststore},
+    };
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        if (ldap_set_option(ld, options[i].option, options[i].value) != LDAP_OPT_SUCCESS)
+            return err_set(err, ERR_UNAVAILABLE, "libldap lacks the option %#x", options[i].option);
+    if (ldap_set_option(ld, LDAP_OPT_X_TLS_NEWCTX, &(int){0}) != LDAP_OPT_SUCCESS)
+        return err_set(err, ERR_UNAVAILABLE, "cannot load truststore_path %s", c->truststore);
+    return 0;
+}
+
+static int connect_securely(LDAP *ld, ldap_session *s, const ldap_check *c, err_info *err)
+{
+    int code = ldap_connect(ld);
+    if (code == LDAP_SUCCESS && c->start_tls)
+        code = ldap_start_tls_s(ld, NULL, NULL);
+    if (code == LDAP_SUCCESS && ldap_tls_inplace(ld))
+        return 0;
+    if (s->socket < 0) /* only this thread writes it */
+        return err_set(err, ERR_UNAVAILABLE, "cannot connect");
+    if (code > 0)
+        return fail(err, "it refuses StartTLS", code);
+    return err_set(err, ERR_UNAVAILABLE,
+                   "the TLS handshake failed; check that the port fits use_ssl or use_tls, and "
+                   "that truststore_path trusts a valid certificate for this host");
+}
+
+/* ---- searching and binding ---- */
+
+static int bind_as(LDAP *ld, const char *dn, bytes password)
+{
+    struct berval secret = {password.n, (char *)password.p};
+    return ldap_sasl_bind_s(ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
+}
+
+/* The caller frees the result. Escaping keeps * and parentheses from changing the filter. */
+static char *filter_for(const char *pattern, bytes name)
+{
+    struct berval plain = {name.n, (char *)name.p}, escaped = {0};
+    buf filter = {0};
+    ldap_bv2escaped_filter_value(&plain, &escaped);
+    for (const char *mark; (mark = strstr(pattern, "{0}")); pattern = mark + strlen("{0}")) {
+        buf_put(&filter, pattern, (size_t)(mark - pattern));
+        buf_put(&filter, escaped.bv_val, escaped.bv_len);
+    }
+    buf_put(&filter, pattern, strlen(pattern) + 1);
+    ldap_memfree(escaped.bv_val);
+    return (char *)filter.p;
+}
+
+/* References to other servers are not entries. Active Directory adds them to most results. */
+static int take_single_entry(LDAP *ld, int code, LDAPMessage *found, char **ret_dn, err_info *err)
+{
+    if (code != LDAP_SUCCESS && code != LDAP_SIZELIMIT_EXCEEDED)
+        return fail(err, "the search with user_search_base and user_search_filter failed", code);
+    const int entries = ldap_count_entries(ld, found);
+    if (code == LDAP_SIZELIMIT_EXCEEDED || entries > 1)
+        return err_set(err, ERR_BAD_CREDENTIALS, "The directory has several entries for the name");
+    if (entries < 1)
+        return err_set(err, ERR_BAD_CREDENTIALS,
+                       "The directory has no entry for the name that matches user_search_filter");
+    char *dn = ldap_get_dn(ld, ldap_first_entry(ld, found));
+    if (dn && *dn) { /* an empty name would make the bind anonymous */
+        *ret_dn = dn;
+        return 0;
+    }
+    ldap_memfree(dn);
+    return err_set(err, ERR_UNAVAILABLE, "it returned an entry without a name");
+}
+
+static int find_entry(LDAP *ld, const ldap_check *c, char **ret_dn, err_info *err)
+{
+    enum { ENTRIES_MAX = 2 };
+    if (c->search_dn && *c->search_dn) {
+        const int code = bind_as(ld, c->search_dn, bytes_str(c->search_password));
+        if (code != LDAP_SUCCESS)
+            return fail(err, "the bind as search_dn failed", code);
+    }
+    char *filter autofree = filter_for(c->filter, c->name);
+    char *attributes[] = {LDAP_NO_ATTRS, NULL};
+    LDAPMessage *found = NULL;
+    const int code = ldap_search_ext_s(ld, c->base, LDAP_SCOPE_SUBTREE, filter, attributes, 0, NULL,
+                                       NULL, NULL, ENTRIES_MAX, &found);
+    const int r = take_single_entry(ld, code, found, ret_dn, err);
+    ldap_msgfree(found);
+    return r;
+}
+
+static int judge_bind(int code, err_info *err)
+{
+    switch (code) {
+    case LDAP_SUCCESS:
+        return 0;
+    case LDAP_INVALID_CREDENTIALS:
+    /* Some servers report a locked or disabled account, or one without a password, by these. */
+    case LDAP_INAPPROPRIATE_AUTH:
+    case LDAP_INSUFFICIENT_ACCESS:
+    case LDAP_UNWILLING_TO_PERFORM:
+    case LDAP_CONSTRAINT_VIOLATION:
+    case LDAP_NO_SUCH_OBJECT:
+        return err_set(err, ERR_BAD_CREDENTIALS, "The directory refused the password: %s",
+                       ldap_err2string(code));
+    default:
+        return fail(err, "the bind failed", code);
+    }
+}
+
+static int check(ldap_session *s, const ldap_check *c, err_info *err)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, initialize_library);
+    LDAP *ld;
+    const int code = ldap_initialize(&ld, c->url);
+    if (code != LDAP_SUCCESS)
+        return fail(err, "the address is not valid", code);
+    char *dn = NULL;
+    int r = set_options(ld, s, c, err);
+    if (r == 0)
+        r = connect_securely(ld, s, c, err);
+    if (r == 0)
+        r = find_entry(ld, c, &dn, err);
+    if (r == 0)
+        r = judge_bind(bind_as(ld, dn, c->password), err);
+    ldap_memfree(dn);
+    ldap_unbind_ext_s(ld, NULL, NULL);
+    return r;
+}
+
+const ldap_engine ilion_ldap_engine = {.session_new = session_new,
+                                       .session_free = session_free,
+                                       .check = check,
+                                       .interrupt = interrupt};

@@ -1,0 +1,34 @@
+/* services.h: the node's directory and issuer of tokens (docs/operate/external-logins.md).
+ *
+ * node.identity_services stays NULL unless the node has external logins.
+ *
+ * Thread: worker 0, except for the inline functions.
+ */
+#pragma once
+#include "cql/auth/login.h"
+#include "server/core/node.h"
+
+static inline bool node_takes_tokens(const node *n)
+{
+    return n->config->jwt_issuer && node_requires_login(n);
+}
+
+/* Whether the identity of a client's certificate is its common name. */
+static inline bool node_takes_common_names(const node *n)
+{
+    const config *c = n->config;
+    return strncmp(c->authenticator, "MutualTls", strlen("MutualTls")) == 0 &&
+           strcmp(c->certificate_validator, "CommonNameCertificateValidator") == 0;
+}
+
+/* Waits for no service. ERR_CONFIG: a module cannot be loaded. */
+int identity_services_open(node *n, err_info *err);
+/* For auth_params; NULL if the node has no external logins. */
+const external_logins *identity_services_logins(const node *n);
+/* Forgets the directory's verdicts. */
+void identity_services_forget(node *n);
+/* Makes the logins that wait for a service fail, and all later ones that would. May be repeated. */
+void identity_services_interrupt(node *n);
+/* The same, and waits for the background work. */
+void co_fn identity_services_stop(node *n);
+void identity_services_free(struct identity_services *s); /* after the stop; NULL is fine */

@@ -1,0 +1,24 @@
+/* token.h: reads a JSON Web Token (RFC 7519) and checks its claims. Any input is safe.
+ *
+ * The signature is not verified here, so nothing in the result is proven yet.
+ */
+#pragma once
+#include "base/arena.h"
+#include "base/errors.h"
+#include "runtime/tls/signature.h"
+
+typedef struct token_rules {
+    const char *issuer, *audience;
+    int64_t now_s;
+} token_rules;
+
+typedef struct token {
+    signature_algorithm algorithm;
+    const char *key_id; /* NULL: the header has none */
+    const char *subject;
+    bytes signed_part, signature;
+} token;
+
+/* The result points into the text and the arena. ERR_BAD_CREDENTIALS, with a message that quotes no
+ * part of the text. */
+int token_read(bytes text, const token_rules *rules, arena *a, token *ret, err_info *err);

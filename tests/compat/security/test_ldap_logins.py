@@ -1,0 +1,343 @@
+"""Logins that a real slapd checks (docs/operate/external-logins.md)."""
+import concurrent.futures
+import contextlib
+import socket
+import subprocess
+
+import pytest
+from cassandra.auth import PlainTextAuthProvider
+from cassandra.policies import ConstantReconnectionPolicy
+
+import driver
+import wire
+from admin_client import ROOT_LOGIN, ask, nodetool
+from browser import log_in
+from certificates import CQLSH, make_certificate
+from conftest import free_ports
+from external_logins import (ACCEPTED, REFUSED, UNDECIDED, await_log, bind, everywhere, libraries, logged_reason, over_cql,
+                             over_http, over_thrift, running, superuser)
+from logins import LOCAL, PERMISSIONS, Greeted, login, rows, whole_log
+from role_client import CHEAP_HASH, RoleClient
+from slapd import PEOPLE, Slapd, password_of
+from waiting import eventually
+
+pytest_plugins = ['browser']
+SECRETS = ['secret-of-']
+
+
+@pytest.fixture(scope='module')
+def directory(tmp_path_factory):
+    with Slapd(tmp_path_factory.mktemp('slapd')) as server:
+        server.add('ann')
+        yield server
+
+
+@pytest.fixture(scope='module')
+def node(directory):
+    with running(directory.options(), SECRETS) as started:
+        bind(started, 'ldap:ann', 'ann')
+        with superuser(started) as admin:
+            admin.execute('GRANT SELECT ON ALL MBEANS TO ann')
+        yield started
+
+
+@pytest.fixture
+def person(node, directory):
+    """Adds an entry and its role, and returns the credentials."""
+    def add(name, **entry):
+        directory.add(name, **entry)
+        bind(node, f'ldap:{name}', name)
+        return name, password_of(name)
+    return add
+
+
+@contextlib.contextmanager
+def node_with(directory, environment=None, **options):
+    with running(directory.options(**options), SECRETS, environment=environment) as started:
+        bind(started, 'ldap:ann', 'ann')
+        yield started
+
+
+ANN = 'ann', password_of('ann')
+
+
+# ---- who may log in ----
+
+@pytest.mark.parametrize('password', [ANN[1], 'secret-of-bob', ANN[1].upper(), ANN[1] + ' ', ANN[1][:-1], '*'])
+def test_the_node_agrees_with_ldapwhoami(node, directory, password):
+    assert everywhere(node, 'ann', password) == (ACCEPTED if directory.who_am_i('ann', password) else REFUSED)
+
+
+def test_unchanged_clients(node):
+    with driver.connected(node, auth_provider=PlainTextAuthProvider(*ANN)) as session:
+        assert session.execute(LOCAL).one()
+    shown = subprocess.run([CQLSH, node.host, str(node.native_port), '-u', ANN[0], '-p', ANN[1], '-e', 'LIST ROLES'],
+                           capture_output=True, text=True)
+    assert 'ann' in shown.stdout, shown
+    assert nodetool(node, '-u', ANN[0], '-pw', ANN[1], 'status').returncode == 0
+    assert 'incorrect' in nodetool(node, '-u', ANN[0], '-pw', 'secret-of-bob', 'status').stderr
+    assert 'User ann has no' in nodetool(node, '-u', ANN[0], '-pw', ANN[1], 'flush').stderr
+
+
+def test_the_dashboard(node, browser):
+    page = browser.open(node)
+    page.getByRole('button', name='Log in').first().click()
+    log_in(page, *ANN)
+    page.getByRole('button', name='Log out').waitFor()
+
+
+def test_the_authenticator_keeps_its_name(node):
+    with wire.Connection(node, startup=False) as c:
+        c.send(wire.frame(wire.STARTUP, wire.HELLO))
+        assert c.answer()[2][2:] == b'org.apache.cassandra.auth.PasswordAuthenticator'
+
+
+def test_the_client_becomes_the_bound_role(node, directory):
+    directory.add('dora')
+    bind(node, 'ldap:dora', 'analysts')
+    with RoleClient(node, 'dora', password_of('dora')) as client, superuser(node) as admin:
+        assert 'User analysts has no' in client.refusal('SELECT * FROM system_auth.roles')
+        assert everywhere(node, 'analysts', password_of('dora')) == REFUSED
+        admin.execute('ALTER ROLE analysts WITH LOGIN = false')
+        assert login(node, 'dora', password_of('dora'))[1] == 'analysts is not permitted to log in'
+        admin.execute('ALTER ROLE analysts WITH LOGIN = true')
+        admin.execute("DROP IDENTITY 'ldap:dora'")
+        assert everywhere(node, 'dora', password_of('dora')) == REFUSED
+
+
+def test_a_namesake_does_not_get_a_role_without_a_password(node, directory):
+    directory.add('shop')
+    bind(node, 'spiffe://example.org/shop', 'shop')
+    assert everywhere(node, 'shop', password_of('shop')) == REFUSED
+    assert 'uid=shop' not in directory.log()
+
+
+@pytest.mark.parametrize('name, stored, outcome', [('usable', CHEAP_HASH, ACCEPTED), ('unusable', 'x', REFUSED), ('empty', '', REFUSED)])
+def test_a_stored_hash_decides_alone(node, directory, person, name, stored, outcome):
+    credentials = person(name)
+    with superuser(node) as admin:
+        admin.execute(f"UPDATE system_auth.roles SET salted_hash = '{stored}' WHERE role = '{name}'")
+        assert (everywhere(node, *credentials), everywhere(node, name, 'a')) == (REFUSED, outcome)
+        assert f'uid={name}' not in directory.log()
+        admin.execute(f"DELETE salted_hash FROM system_auth.roles WHERE role = '{name}'")
+        assert (everywhere(node, *credentials), everywhere(node, name, 'a')) == (ACCEPTED, REFUSED)
+
+
+def test_no_password_outlives_the_directory(node, directory, person):
+    with RoleClient(node, *person('eve')) as eve:
+        for change in "ROLE eve WITH PASSWORD = 'a'", f"ROLE eve WITH HASHED PASSWORD = '{CHEAP_HASH}'", "USER eve WITH PASSWORD 'a'":
+            assert 'cannot give itself one' in eve.refusal(f'ALTER {change}')
+    directory.add('fay')
+    bind(node, 'ldap:fay', 'shared', "LOGIN = true AND PASSWORD = 'a'")
+    assert 'which has a stored password' in logged_reason(node, 'fay', password_of('fay'))
+    with RoleClient(node, 'shared') as shared:
+        shared.execute("ALTER ROLE shared WITH PASSWORD = 'b'")
+
+
+def test_an_empty_password_is_not_an_anonymous_bind(node, directory, person):
+    name, password = person('gil')
+    for wrong in '', password + '\0', '\0':
+        assert over_thrift(node, name, wrong) == REFUSED
+    assert over_http(node, name, '') == everywhere(node, name, 'x' * 2000) == REFUSED
+    assert directory.binds(name) == 0
+    assert directory.who_am_i(name, '') == 'anonymous'
+
+
+def test_the_name_is_escaped(node, directory):
+    for name in 'an*', 'ann)(uid=*', r'\61nn', '{0}':
+        bind(node, f'ldap:{name}', 'odd')
+        assert 'has no entry' in logged_reason(node, name, ANN[1])
+    directory.add('hal', uid='h*(l)\\ö')
+    bind(node, 'ldap:h*(l)\\ö', 'odd')
+    assert everywhere(node, 'h*(l)\\ö', password_of('hal')) == ACCEPTED
+
+
+def test_odd_names_are_refused(node):
+    for name in b'\xff\xfe', b'x' * 7000, b'ANN':
+        assert over_cql(node, name, ANN[1]) == REFUSED
+    for name in '', 'ann\0':
+        assert over_thrift(node, name, ANN[1]) == REFUSED
+
+
+def test_the_search_must_find_one_entry(node, directory, person):
+    assert 'has no entry' in logged_reason(node, *person('guest', kind='guest'))
+    twin = person('twin')
+    for other in 'second', 'third':
+        directory.add(other, uid='twin')
+        assert 'several entries' in logged_reason(node, twin[0], password_of(other))
+    assert everywhere(node, *twin) == REFUSED
+
+
+def test_referrals_are_not_followed(node, directory, person):
+    with socket.create_server(('127.0.0.1', 0)) as other:
+        directory.change(f'dn: ou=far,{PEOPLE}\nobjectClass: referral\nobjectClass: extensibleObject\nou: far\n'
+                         f'ref: ldap://127.0.0.1:{other.getsockname()[1]}/ou=far,{PEOPLE}\n')
+        try:
+            assert everywhere(node, *person('near')) == ACCEPTED
+        finally:
+            directory.change(f'dn: ou=far,{PEOPLE}\nchangetype: delete\n')
+        other.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            other.accept()
+
+
+# ---- remembered verdicts ----
+
+def test_polling_and_retries_bind_once(node, directory, person):
+    name, password = person('ivy')
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        for given, outcome in (password, ACCEPTED), ('secret-of-old', REFUSED):
+            assert set(pool.map(lambda _: everywhere(node, name, given), range(16))) == {outcome}
+    assert directory.binds(name) == 2
+    directory.remove(name)
+    assert everywhere(node, name, password) == ACCEPTED
+    assert nodetool(node, '-u', 'cassandra', '-pw', 'cassandra', 'invalidatecredentialscache').returncode == 0
+    assert everywhere(node, name, password) == REFUSED
+
+
+def test_logins_do_not_prolong_a_verdict(directory):
+    directory.add('joe')
+    with node_with(directory, credentials_validity_in_ms=300) as node:
+        bind(node, 'ldap:joe', 'joe')
+        with RoleClient(node, 'joe', password_of('joe')) as joe:
+            directory.remove('joe')
+            eventually(lambda: over_cql(node, 'joe', password_of('joe')) == REFUSED)
+            assert rows(joe, LOCAL)
+        directory.add('joe')
+        eventually(lambda: over_cql(node, 'joe', password_of('joe')) == ACCEPTED)
+
+
+# ---- TLS ----
+
+def test_start_tls_and_an_anonymous_search(directory):
+    with node_with(directory, use_ssl=None, use_tls='true', server_port=directory.plain_port, search_dn=None,
+                   search_password=None) as node:
+        before = len(directory.log())
+        assert everywhere(node, *ANN) == ACCEPTED
+        assert directory.log().index('TLS established', before) < directory.log().index('SRCH', before)
+
+
+@pytest.mark.parametrize('fault', ['issuer', 'host', 'start_tls', 'file'])
+def test_no_password_goes_to_an_unverified_server(directory, tmp_path, fault):
+    make_certificate(tmp_path, 'other')
+    options = {'issuer': {'truststore_path': tmp_path / 'other.pem'}, 'host': {'server_host': '127.0.0.2'},
+               'start_tls': {'truststore_path': tmp_path / 'other.pem', 'use_ssl': None, 'use_tls': 'true',
+                             'server_port': directory.plain_port},
+               'file': {'truststore_path': tmp_path / 'missing.pem'}}[fault]
+    lax = {'LDAPTLS_REQCERT': 'never', 'LDAPTLS_CACERT': str(directory.path / 'server.pem'), 'LDAPTLS_CACERTDIR': str(directory.path)}
+    with node_with(directory, lax, **options) as node:
+        binds = directory.log().count(' BIND ')
+        assert 'truststore_path' in logged_reason(node, *ANN, UNDECIDED)
+        assert directory.log().count(' BIND ') == binds
+
+
+# ---- outages ----
+
+def test_a_stopped_directory(node, directory, person):
+    known, new = person('kim'), person('lee')
+    with RoleClient(node, *known) as kim, directory.stopped():
+        assert everywhere(node, *new) == UNDECIDED
+        assert everywhere(node, *known) == everywhere(node, *ROOT_LOGIN) == ACCEPTED
+        assert everywhere(node, 'nobody', 'a') == REFUSED
+        assert rows(kim, LOCAL)
+        assert ask(node, 'GET /api/v1/session', new).json == {'error': 'The identity service is unavailable; retry later'}
+        assert 'identity service is unavailable' in nodetool(node, '-u', new[0], '-pw', new[1], 'status').stderr
+    assert everywhere(node, *new) == ACCEPTED
+    await_log(node, 'checks passwords again')
+    assert whole_log(node).count('cannot check passwords: cannot connect') == 1
+
+
+def test_a_frozen_directory_delays_no_stored_password(node, directory, person):
+    people = [person(f'waiting{i}') for i in range(12)]
+    with contextlib.ExitStack() as stack:
+        with directory.frozen():
+            waiting = [stack.enter_context(Greeted(node)).offer(*credentials) for credentials in people * 3]
+            with superuser(node) as admin:
+                admin.execute("CREATE ROLE fresh WITH LOGIN = true AND PASSWORD = 'b'")
+            assert (everywhere(node, 'fresh', 'b'), everywhere(node, 'fresh', 'c')) == (ACCEPTED, REFUSED)
+            assert not any(c.is_answered() for c in waiting)
+        assert [c.outcome() for c in waiting] == [None] * len(waiting)
+
+
+def test_a_frozen_directory_delays_no_start_or_stop(directory):
+    with directory.frozen(), contextlib.ExitStack() as stack, node_with(directory) as node:
+        stack.enter_context(Greeted(node)).offer(*ANN)
+        eventually(lambda: 'libgnutls' in libraries(node) and over_cql(node, *ROOT_LOGIN) == ACCEPTED)
+        assert node.stop() == 0 and 'did not close in time' not in whole_log(node)
+
+
+def test_a_frozen_directory_times_out(directory):
+    with directory.frozen(), node_with(directory, timeout='100ms') as node:
+        assert everywhere(node, *ANN) == UNDECIDED
+        await_log(node, 'no answer within 100 ms')
+
+
+def test_the_next_server_is_tried(directory):
+    with node_with(directory, server_host='127.0.0.3, 127.0.0.2, 127.0.0.1', credentials_validity='0s') as node:
+        assert everywhere(node, *ANN) == ACCEPTED
+        assert whole_log(node).count('cannot check passwords') == 2
+
+
+@pytest.mark.parametrize('options, reason', [({'search_password': 'secret-of-nobody'}, 'search_dn failed: Invalid credentials'),
+                                             ({'user_search_base': f'ou=none,{PEOPLE}'}, 'No such object'),
+                                             ({'user_search_filter': '(uid={0}'}, 'Bad search filter')])
+def test_a_wrong_setting_is_an_outage(directory, options, reason):
+    with node_with(directory, **options) as node:
+        assert reason in logged_reason(node, *ANN, UNDECIDED)
+
+
+def test_the_python_driver_reconnects_after_an_outage(directory):
+    with node_with(directory) as node, driver.connected(node, auth_provider=PlainTextAuthProvider(*ANN),
+                                                        reconnection_policy=ConstantReconnectionPolicy(0.1, None)) as session:
+        session.cluster.connect_timeout = 1  # the driver waits this long after a closed connection
+        host, = session.cluster.metadata.all_hosts()
+        with directory.stopped():
+            node.stop()
+            with contextlib.suppress(Exception):
+                session.execute(LOCAL)
+            eventually(lambda: not host.is_up)
+            node.start()
+            await_log(node, 'cannot check passwords')
+        eventually(lambda: host.is_up)
+
+
+# ---- configuration ----
+
+def test_the_search_password_is_hidden(node):
+    with superuser(node) as admin:
+        settings = dict(rows(admin, 'SELECT name, value FROM system_views.settings'))
+    assert settings[b'ldap_options.user_search_base'] == PEOPLE.encode() and b'secret-of-' not in b' '.join(settings.values())
+
+
+@pytest.mark.parametrize('use_ssl, use_tls, port', [('true', 'false', b'636'), ('false', 'true', b'389')])
+def test_the_default_port(directory, use_ssl, use_tls, port):
+    with node_with(directory, server_port=None, use_ssl=use_ssl, use_tls=use_tls) as node, superuser(node) as admin:
+        assert rows(admin, "SELECT value FROM system_views.settings WHERE name = 'ldap_options.server_port'") == [(port,)]
+
+
+def test_a_node_without_these_keys_loads_no_library(node, make_node):
+    plain = make_node(config=PERMISSIONS)
+    assert over_cql(plain, 'ann', 'a') == REFUSED
+    for library in 'libldap', 'libgnutls', 'libcrypto':
+        assert library not in libraries(plain)
+    assert 'libldap' in libraries(node)
+
+
+def test_without_an_authenticator_the_keys_only_warn(make_node):
+    node = make_node(config=f'ldap_options:\n  server_port: {free_ports(1)[0]}\n  server_host: 127.0.0.1\njwt_options:\n  issuer: x\n')
+    for name in 'ldap_options', 'jwt_options':
+        assert f'{name} has no effect with AllowAllAuthenticator' in whole_log(node)
+    assert 'libldap' not in libraries(node) and 'libcrypto' not in libraries(node)
+
+
+@pytest.mark.parametrize('options, message', [
+    ({'server_host': None}, 'server_host is not set'), ({'server_host': 'ldaps://127.0.0.1'}, 'without a scheme'),
+    ({'server_host': '127.0.0.1:636'}, 'without a scheme'), ({'use_ssl': None}, 'either use_ssl'), ({'use_tls': 'true'}, 'either use_ssl'),
+    ({'truststore_path': None}, 'truststore_path is not set'), ({'truststore_type': 'jks'}, 'a PEM file'),
+    ({'truststore_password': 'secret-of-store'}, 'a PEM file'), ({'user_search_base': None}, 'user_search_base is not set'),
+    ({'user_search_filter': '(uid=%s)'}, 'must contain {0}'), ({'search_password': ''}, 'both search_dn and search_password'),
+    ({'credentials_validity': '2m'}, 'credentials_validity'), ({'group_search_type': 'memberof_search'}, 'group_search_type')])
+def test_wrong_options_stop_the_start(directory, make_node, options, message):
+    with pytest.raises(RuntimeError) as refused:
+        make_node(config=PERMISSIONS + directory.options(**options))
+    assert message in str(refused.value) and 'secret-of-' not in str(refused.value)
