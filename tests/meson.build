@@ -44,6 +44,10 @@ test('medusa-long', find_program('/usr/bin/python3'),
 test('backup-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/backup_long.py')],
   suite: 'long', timeout: 7200, is_parallel: false)
+# Logins against Samba as a domain controller, and with Vault's tokens.
+test('external-logins-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/external_logins_long.py')],
+  suite: 'long', timeout: 3600, is_parallel: false)
 # Vectors through the Java and Python drivers, cassio and LangChain.
 test('vector-clients-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/vector_clients_long.py')],
