@@ -139,10 +139,12 @@ rpc_port: 9160
 # The dashboard's CQL console. Turn it off if a firewall closes the client ports but not the
 # management port.
 # admin_cql_console_enabled: true
-# TLS on the management port. The keystore defaults to that of client_encryption_options.
+# TLS on the management port. The keystore defaults to that of client_encryption_options. With
+# certificate_logins, callers may log in with the certificates that CQL clients use.
 # admin_encryption_options:
 #   enabled: false
 #   optional: false
+#   certificate_logins: false
 #   keystore: conf/.keystore
 #   keystore_password: cassandra
 # The IP address of the management port. If blank, it is listen_address, and also 127.0.0.1 if the

@@ -1,4 +1,4 @@
-/* identity.c: checks ldap_options and jwt_options. */
+/* identity.c: checks the options of external logins. */
 #include "base/must.h"
 #include "config/internal.h"
 
@@ -82,6 +82,24 @@ static int check_tokens(config *c, err_info *e)
     return 0;
 }
 
+static int check_admin_certificates(config *c, err_info *e)
+{
+    config_where at = config_origin(c, &c->admin_certificate_logins);
+    if (!c->admin_encryption || !c->admin_certificate_logins)
+        return 0;
+    if (strcmp(c->authenticator, "AllowAllAuthenticator") == 0) {
+        config_warn(c, "%s has no effect with AllowAllAuthenticator", at.name);
+        c->admin_certificate_logins = false;
+        return 0;
+    }
+    if (strncmp(c->authenticator, "MutualTls", strlen("MutualTls")) == 0 && c->client_encryption &&
+        c->client_require_client_auth)
+        return 0;
+    return config_fail(e, &at,
+                       "requires a MutualTls authenticator, and client_encryption_options with "
+                       "enabled: true and require_client_auth: true");
+}
+
 /* Without an authenticator they only warn, so that an operator can turn logins off with one key. */
 int config_check_identity(config *c, err_info *e)
 {
@@ -89,7 +107,7 @@ int config_check_identity(config *c, err_info *e)
         const char *name;
         int (*check)(config *, err_info *);
     } maps[] = {{"ldap_options", check_directory}, {"jwt_options", check_tokens}};
-    int r = 0;
+    int r = check_admin_certificates(c, e);
     for (size_t i = 0; i < ARRAY_LEN(maps) && r == 0; i++) {
         if (!has_keys(c, maps[i].name))
             continue;

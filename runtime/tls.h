@@ -23,6 +23,7 @@ typedef struct tls_options {
     const char *keystore_pem, *truststore_pem;
     bool trust_key_chain; /* the issuers of a key entry in the truststore are trusted, too */
     bool verify;          /* the peer must present a trusted certificate */
+    bool allow_anonymous; /* despite `verify`, a client may present no certificate at all */
     /* The certificate must also match the peer's address. This applies only when connecting or
      * accepting clients: a node that connects is checked with stream_is_certified_for once it has
      * named its address. */

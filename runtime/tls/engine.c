@@ -182,7 +182,9 @@ static int trust_store(SSL_CTX *c, const tls_options *o, logger *log, err_info *
         r = err_set(err, ERR_CONFIG, "%s: it contains no certificate", o->truststore);
     /* A certificate in there is trusted itself, whoever has signed it. */
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(c), X509_V_FLAG_PARTIAL_CHAIN);
-    SSL_CTX_set_verify(c, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_certificate);
+    SSL_CTX_set_verify(c,
+                       SSL_VERIFY_PEER | (o->allow_anonymous ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),
+                       on_certificate);
     tls_store_done(&s);
     return r;
 }

@@ -56,22 +56,28 @@ static int refuse(node *n, request *rq, bytes name, const char *why)
     return ERR_BAD_CREDENTIALS;
 }
 
-/* Null: the connection has no certificate that the authenticator would use. */
-static bytes identity_of(const node *n, const connection *c, arena *a)
+bytes certificate_identity(const node *n, stream *s, arena *a)
 {
     if (node_takes_common_names(n)) {
-        const bytes name = stream_certified_name(c->stream, a);
+        const bytes name = stream_certified_name(s, a);
         return name.n ? arena_join(a, BYTES_LIT("cn:"), name) : name;
     }
     return strncmp(n->config->authenticator, "MutualTls", strlen("MutualTls")) == 0
-               ? stream_certified_uri(c->stream, "spiffe://", a)
+               ? stream_certified_uri(s, "spiffe://", a)
                : BYTES_NULL;
+}
+
+int co_fn certificate_login(node *n, request *rq, bytes identity, user **ret)
+{
+    if (!identity.n && node_takes_common_names(n))
+        return refuse(n, rq, BYTES_EMPTY, "The certificate does not have exactly one common name");
+    return cql_login_identity(n->cql, rq, identity, ret);
 }
 
 bool connection_needs_password(const node *n, const connection *c, arena *a)
 {
     return strcmp(n->config->authenticator, "MutualTlsAuthenticator") != 0 &&
-           !identity_of(n, c, a).p;
+           !certificate_identity(n, c->stream, a).p;
 }
 
 /* Drivers take any error in reply to a login for a refusal, after which Python's stops
@@ -88,15 +94,13 @@ int co_fn connection_login(node *n, connection *c, request *rq, bytes name, byte
         return refuse(n, rq, name, "Another login is in progress on this connection");
     if (c->failed_logins >= FAILED_LOGINS_MAX)
         return refuse(n, rq, name, "Too many failed logins on this connection; open a new one");
-    const bytes identity = identity_of(n, c, rq->arena);
+    const bytes identity = certificate_identity(n, c->stream, rq->arena);
     if (!identity.p && !connection_needs_password(n, c, rq->arena))
         return refuse(n, rq, BYTES_EMPTY, "No certificate present on connection");
-    if (identity.p && !identity.n && node_takes_common_names(n))
-        return refuse(n, rq, BYTES_EMPTY, "The certificate does not have exactly one common name");
     const login_attempt attempt = {name, password, c->stream, c->failed_logins};
     user *logged_in;
     c->logging_in = true;
-    int r = identity.p ? cql_login_identity(n->cql, rq, identity, &logged_in)
+    int r = identity.p ? certificate_login(n, rq, identity, &logged_in)
                        : cql_attempt_login(n->cql, rq, &attempt, &logged_in);
     c->logging_in = false;
     if (r == ERR_UNAVAILABLE)

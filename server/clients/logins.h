@@ -7,6 +7,12 @@
 
 auth_params logins_configured(const config *c, unsigned workers);
 
+/* The identity in the peer's certificate. It is empty if the certificate has none, and null if
+ * there is no certificate that the authenticator would use. */
+bytes certificate_identity(const node *n, stream *s, arena *a);
+/* Logs in with such an identity, which is not null. Errors: those of cql_login_identity. */
+int co_fn certificate_login(node *n, request *rq, bytes identity, user **ret);
+
 /* Returns false if the client's certificate decides the login. connection_login then ignores the
  * name and the password. */
 bool connection_needs_password(const node *n, const connection *c, arena *a);

@@ -63,7 +63,8 @@ static tls_options of_clients(const config *c)
     return o;
 }
 
-/* Without a keystore of its own, the management port uses that of the clients. */
+/* Without a keystore of its own, the management port uses that of the clients. It judges
+ * certificates as the client ports do. */
 static tls_options of_admin(const config *c)
 {
     tls_options clients = of_clients(c);
@@ -72,6 +73,14 @@ static tls_options of_admin(const config *c)
         .keystore_pem = c->admin_keystore ? NULL : clients.keystore_pem,
         .keystore_password =
             c->admin_keystore_password ? c->admin_keystore_password : clients.keystore_password,
+        .truststore = clients.truststore,
+        .truststore_password = clients.truststore_password,
+        .truststore_pem = clients.truststore_pem,
+        .trust_key_chain = clients.trust_key_chain,
+        .verify = c->admin_certificate_logins,
+        .allow_anonymous = true,
+        .verify_address = c->admin_certificate_logins && clients.verify_address,
+        .max_validity_ms = clients.max_validity_ms,
         .n_protocols = c->admin_protocols.n,
         .protocols = c->admin_protocols.p,
         .n_ciphers = c->admin_cipher_suites.n,

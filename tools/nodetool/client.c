@@ -93,6 +93,8 @@ static void set_security(CURL *curl, const node_address *at)
         curl_easy_setopt(curl, CURLOPT_CAINFO, at->ca_file);
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
     }
+    if (at->key_file)
+        curl_easy_setopt(curl, CURLOPT_SSLCERT, at->key_file);
     if (at->skip_verification) {
         curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
         curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
@@ -167,6 +169,14 @@ static int transfer_failed(const node_address *at, CURL *curl, CURLcode code, co
                            err);
     case CURLE_SSL_CACERT_BADFILE:
         return unreachable(at, detail, ". The file must be readable and in PEM format", err);
+    case CURLE_SSL_CERTPROBLEM:
+    case CURLE_BAD_FUNCTION_ARGUMENT: /* libcurl's code for a missing key */
+        return unreachable(
+            at, detail,
+            at->key_file
+                ? ". The file of --ssl-cert must hold a certificate and its key in PEM format"
+                : "",
+            err);
     case CURLE_GOT_NOTHING:
         return closes_every_request(at)
                    ? foreign(at, err)

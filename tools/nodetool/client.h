@@ -20,7 +20,8 @@ typedef struct node_address {
     int port;
     const char *user, *password; /* no login without a password */
     bool tls, skip_verification;
-    const char *ca_file; /* NULL: the system's certificates */
+    const char *ca_file;  /* NULL: the system's certificates */
+    const char *key_file; /* a client key and its certificate as PEM; NULL: none */
 } node_address;
 
 /* `path` includes the encoded query. The caller owns *ret, whose strings are printable. */

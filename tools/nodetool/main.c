@@ -89,7 +89,8 @@ static node_address address_of(const nodetool_options *o)
     return (node_address){.host = o->host ? o->host : "127.0.0.1",
                           .port = o->port ? port_of_text(o->port) : port_default(),
                           .user = o->username,
-                          .tls = o->ssl || o->ssl_ca || o->ssl_no_verify,
+                          .tls = o->ssl || o->ssl_ca || o->ssl_cert || o->ssl_no_verify,
+                          .key_file = o->ssl_cert,
                           .skip_verification = o->ssl_no_verify != NULL,
                           .ca_file = ca_file && *ca_file ? ca_file : NULL};
 }

@@ -44,6 +44,8 @@
     X(ssl, "ssl", "ssl", false, "", "connect with TLS")                                            \
     X(ssl_ca, "ssl-ca", "ssl-ca", true, "",                                                        \
       "PEM certificates to trust ($SSL_CERTFILE); implies --ssl")                                  \
+    X(ssl_cert, "ssl-cert", "ssl-cert", true, "",                                                  \
+      "log in with the certificate and key in this PEM file; implies --ssl")                       \
     X(ssl_no_verify, "ssl-no-verify", "ssl-no-verify", false, "",                                  \
       "accept any certificate; implies --ssl")                                                     \
     X(print_port, "pp", "print-port", false, "", "show the ports of nodes, too")                   \

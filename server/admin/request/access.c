@@ -7,6 +7,7 @@
 #include "cql/auth/login.h"
 #include "server/admin/request/audit.h"
 #include "server/backup/backup.h"
+#include "server/clients/logins.h"
 
 /* ---- logging in ---- */
 
@@ -26,7 +27,8 @@ static bool requires_login(const admin_request *q)
 }
 
 /* Logins wait for system_auth, whose replicas may hang. The limit lies above that of the queue for
- * bcrypt, and each address has a few slots beyond it, so a flood does not crowd out the others. */
+ * bcrypt, and each address has a few slots beyond it, so a flood does not crowd out the others.
+ * With a null password, the name is the identity of a certificate. */
 static int co_fn log_in(admin_request *q, bytes name, bytes password)
 {
     enum { READING_MAX = 128, ASSURED = 4 };
@@ -41,17 +43,28 @@ static int co_fn log_in(admin_request *q, bytes name, bytes password)
                        "(auth_max_pending_hashes + %d); retry later",
                        a->logins.n, READING_MAX);
     ++a->logins.n, ++*own;
-    int r = cql_attempt_login(q->node->cql, &q->rq, &attempt, &q->rq.user);
+    int r = password.p ? cql_attempt_login(q->node->cql, &q->rq, &attempt, &q->rq.user)
+                       : certificate_login(q->node, &q->rq, name, &q->rq.user);
     --a->logins.n, --*own;
     if (r == ERR_UNAVAILABLE)
         q->status = HTTP_STATUS_SERVICE_UNAVAILABLE;
     return r;
 }
 
-static int co_fn log_in_by_header(admin_request *q)
+/* Null unless admin_encryption_options.certificate_logins makes the port ask for certificates. */
+static bytes identity_of(admin_request *q)
+{
+    return certificate_identity(q->node, q->connection->stream, &q->arena);
+}
+
+/* A password goes before a certificate, which a browser may send unasked. */
+static int co_fn log_in_by_request(admin_request *q)
 {
     const char *header = http_header(&q->http, "Authorization");
+    const bytes identity = header ? BYTES_NULL : identity_of(q);
     bytes name, password;
+    if (identity.p)
+        return log_in(q, identity, BYTES_NULL);
     if (!header)
         return err_set(&q->err, ERR_BAD_CREDENTIALS,
                        "The management port requires a role name and a password");
@@ -63,17 +76,17 @@ static int co_fn log_in_by_header(admin_request *q)
 
 int co_fn access_authenticate(admin_request *q)
 {
-    bool has_credentials = http_header(&q->http, "Authorization");
+    bool has_credentials = http_header(&q->http, "Authorization") || identity_of(q).p;
     if (!access_has_logins(q->node) || (!has_credentials && !requires_login(q)))
         return 0;
-    return log_in_by_header(q);
+    return log_in_by_request(q);
 }
 
 int co_fn access_require_role(admin_request *q)
 {
     if (q->rq.user || !node_requires_login(q->node))
         return 0;
-    int r = log_in_by_header(q);
+    int r = log_in_by_request(q);
     if (r == 0)
         admin_audit_login(q);
     return r;

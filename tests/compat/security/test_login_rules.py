@@ -245,6 +245,9 @@ def test_other_settings(make_node, keys):
 
 # ---- common names ----
 
+ADMIN_TLS = 'admin_login: always\nadmin_encryption_options:\n  enabled: true\n  certificate_logins: true\n'
+
+
 def test_common_name_logs_in_as_its_role(tmp_path, make_node):
     subjects = {'shop': '/O=Example/CN=shöp', 'stranger': '/CN=cassandra', 'nameless': '/O=shöp', 'twice': '/CN=shöp/CN=shöp'}
     for name, subject in {**subjects, 'forged': subjects['shop']}.items():
@@ -252,7 +255,7 @@ def test_common_name_logs_in_as_its_role(tmp_path, make_node):
                 '-addext', f"subjectAltName={NAMES['shop']}", '-keyout', tmp_path / f'{name}.key', '-out', tmp_path / f'{name}.pem')
     (tmp_path / 'clients.pem').write_text(''.join((tmp_path / f'{name}.pem').read_text() for name in subjects))
     make_certificate(tmp_path, 'node')
-    node = make_node(config=CONFIG.format(authenticator=FALLBACK, keys=tmp_path).replace('Spiffe', 'CommonName'))
+    node = make_node(config=CONFIG.format(authenticator=FALLBACK, keys=tmp_path).replace('Spiffe', 'CommonName') + ADMIN_TLS)
     node.keys = tmp_path
     with RoleClient(node, 'cassandra') as admin:
         admin.execute('CREATE ROLE shop WITH LOGIN = true')
@@ -269,3 +272,27 @@ def test_common_name_logs_in_as_its_role(tmp_path, make_node):
             Client(node, certificate=certificate)
     with pytest.raises((OSError, TypeError)):  # the handshake fails
         Client(node, certificate='forged')
+
+    def flush(certificate, *more):
+        store = tmp_path / 'client.store'
+        store.write_text(''.join((tmp_path / f'{certificate}.{kind}').read_text() for kind in ('pem', 'key')))
+        return nodetool(node, '--ssl-ca', tmp_path / 'node.pem', '--ssl-cert', store, *more, 'flush')
+
+    assert 'User shop has no' in flush('shop').stderr
+    assert "'cn:cassandra' not authorized" in flush('stranger').stderr
+    assert 'exactly one common name' in flush('twice').stderr
+    assert flush('shop', '-u', 'cassandra', '-pw', 'a').returncode == 0
+    assert 'incorrect' in flush('shop', '-u', 'shop', '-pw', '').stderr
+    assert flush('forged', '-u', 'cassandra', '-pw', 'a').returncode != 0
+    assert 'requires a role name' in nodetool(node, '--ssl-no-verify', 'flush').stderr
+    for file in 'shop.pem', 'missing':
+        assert 'a certificate and its key' in nodetool(node, '--ssl-cert', tmp_path / file, 'flush').stderr
+    restart_with(node, ('certificate_logins: true', 'certificate_logins: false'))
+    assert 'requires a role name' in flush('shop').stderr
+
+
+def test_certificate_logins_need_their_authenticator(keys, make_node):
+    config = ADMIN_TLS.replace('always', 'remote') + f'  keystore: {keys}/node.store\n'
+    assert 'certificate_logins has no effect with AllowAllAuthenticator' in pathlib.Path(make_node(config=config).output).read_text()
+    with pytest.raises(RuntimeError, match='requires a MutualTls authenticator'):
+        make_node(config=config + 'authenticator: PasswordAuthenticator\n')
