@@ -11,10 +11,17 @@ enum { KEYS_MAX = 100, MODULUS_BYTES_MIN = 256, MODULUS_BYTES_MAX = 1024, EXPONE
 
 /* ---- one key; the readers return why it is unusable, or NULL ---- */
 
+/* Some serializers write null for a missing member. */
+static bool is_missing(const json_t *object, const char *name)
+{
+    const json_t *value = json_object_get(object, name);
+    return !value || json_is_null(value);
+}
+
 static bool is_missing_or(const json_t *object, const char *name, const char *text)
 {
     const char *given = jose_text(object, name);
-    return given ? strcmp(given, text) == 0 : !json_object_get(object, name);
+    return given ? strcmp(given, text) == 0 : is_missing(object, name);
 }
 
 /* Without leading zeros. Some issuers pad their base64. Empty if the member is not valid. */
@@ -62,7 +69,7 @@ static const char *read_p256(const json_t *object, arena *a, public_key *ret)
 static const char *read_key(const json_t *object, arena *a, issuer_key *ret)
 {
     const char *type = jose_text(object, "kty"), *id = jose_text(object, "kid");
-    if (!id && json_object_get(object, "kid"))
+    if (!id && !is_missing(object, "kid"))
         return "its kid is not a string";
     if (!is_missing_or(object, "use", "sig"))
         return "its use is not sig";

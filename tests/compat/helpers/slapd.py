@@ -110,8 +110,9 @@ class Slapd:
         return self.log().count(f'BIND dn="cn={name},{PEOPLE}" method=')
 
     def run(self, tool, dn, password, *arguments, text=''):
-        return subprocess.run([tool, '-x', '-H', f'ldaps://127.0.0.1:{self.port}', '-D', dn, '-w', password, *arguments], input=text,
-                              text=True, capture_output=True, env={**os.environ, 'LDAPTLS_CACERT': str(self.path / 'server.pem')})
+        command = [tool, '-x', '-H', f'ldaps://127.0.0.1:{self.port}', '-D', dn, '-w', password, *arguments]
+        return subprocess.run(command, input=text, text=True, capture_output=True,
+                              env={**os.environ, 'LDAPTLS_CACERT': str(self.path / 'server.pem')})
 
     def change(self, ldif):
         done = self.run('ldapmodify', MANAGER, MANAGER_PASSWORD, '-a', '-M', text=ldif)

@@ -20,7 +20,7 @@ from waiting import eventually
 
 @contextlib.contextmanager
 def process(log, *command, **options):
-    with open(log, 'ab') as output, subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output, stderr=output, **options) as started:
+    with open(log, 'ab') as out, subprocess.Popen(command, stdin=subprocess.PIPE, stdout=out, stderr=out, **options) as started:
         try:
             yield started
         finally:
@@ -78,8 +78,9 @@ def samba(tmp_path_factory):
 
 @contextlib.contextmanager
 def member_of(samba, transport):
-    options = yaml_map('ldap_options', server_host=HOST, truststore_path=samba.path / 'server.pem', search_dn='search@example.test',
-                       search_password=PASSWORD, user_search_base=DOMAIN, user_search_filter=FILTER, timeout='30s', **{transport: 'true'})
+    options = yaml_map('ldap_options', server_host=HOST, truststore_path=samba.path / 'server.pem',
+                       search_dn='search@example.test', search_password=PASSWORD, user_search_base=DOMAIN,
+                       user_search_filter=FILTER, timeout='30s', **{transport: 'true'})
     with running(options, [PASSWORD]) as node:
         for name in 'ann', 'bob', 'disabled', 'outsider':
             bind(node, f'ldap:{name}', name)
@@ -136,12 +137,14 @@ class Vault:
 
 def test_the_tokens_of_vault(tmp_path):
     vault = Vault()
-    with process(tmp_path / 'log', conda_program('vault', 'vault'), 'server', '-dev', '-dev-root-token-id=root', '-dev-no-store-token',
-                 f'-dev-listen-address={vault.address}', env={'HOME': str(tmp_path), 'PATH': os.environ['PATH']}) as server:
+    with process(tmp_path / 'log', conda_program('vault', 'vault'), 'server', '-dev', '-dev-root-token-id=root',
+                 '-dev-no-store-token', f'-dev-listen-address={vault.address}',
+                 env={'HOME': str(tmp_path), 'PATH': os.environ['PATH']}) as server:
         eventually(vault.is_ready, (tmp_path / 'log').read_text)
         login, subject = vault.add_program()
-        for role in ('rsa', 'RS256'), ('ec', 'ES256'), ('ed', 'EdDSA'), ('other', 'ES256', 'other'), ('brief', 'ES256', 'shop-cluster', '2s'):
+        for role in ('rsa', 'RS256'), ('ec', 'ES256'), ('ed', 'EdDSA'), ('other', 'ES256', 'other'):
             vault.add_role(*role)
+        vault.add_role('brief', 'ES256', ttl='2s')
 
         def token(role):
             return vault.call(f'identity/oidc/token/{role}', login)['data']['token']
@@ -149,7 +152,8 @@ def test_the_tokens_of_vault(tmp_path):
         command = f'curl -fsS --noproxy 127.0.0.1 {vault.issuer}/.well-known/keys'
         with running(yaml_map('jwt_options', issuer=vault.issuer, audience='shop-cluster', keys_command=command), ['eyJ']) as node:
             bind(node, f'jwt:{vault.issuer}#{subject}', 'shop')
-            assert [everywhere(node, 'shop', token(role)) for role in ('rsa', 'ec', 'ed', 'other')] == [ACCEPTED] * 2 + [REFUSED] * 2
+            for role, outcome in ('rsa', ACCEPTED), ('ec', ACCEPTED), ('ed', REFUSED), ('other', REFUSED):
+                assert everywhere(node, 'shop', token(role)) == outcome
             brief = token('brief')
             eventually(lambda: 'has expired' in logged_reason(node, 'nobody', brief))
             for _ in range(2):  # Vault publishes each key one rotation ahead

@@ -1,6 +1,8 @@
 """Logins that a real slapd checks (docs/operate/external-logins.md)."""
 import concurrent.futures
 import contextlib
+import pathlib
+import select
 import socket
 import subprocess
 
@@ -13,7 +15,6 @@ import wire
 from admin_client import ROOT_LOGIN, ask, nodetool
 from browser import log_in
 from certificates import CQLSH, make_certificate
-from conftest import free_ports
 from external_logins import (ACCEPTED, REFUSED, UNDECIDED, await_log, bind, everywhere, libraries, logged_reason, over_cql,
                              over_http, over_thrift, running, superuser)
 from logins import LOCAL, PERMISSIONS, Greeted, login, rows, whole_log
@@ -112,7 +113,8 @@ def test_a_namesake_does_not_get_a_role_without_a_password(node, directory):
     assert 'uid=shop' not in directory.log()
 
 
-@pytest.mark.parametrize('name, stored, outcome', [('usable', CHEAP_HASH, ACCEPTED), ('unusable', 'x', REFUSED), ('empty', '', REFUSED)])
+@pytest.mark.parametrize('name, stored, outcome', [('usable', CHEAP_HASH, ACCEPTED), ('unusable', 'x', REFUSED),
+                                                   ('empty', '', REFUSED)])
 def test_a_stored_hash_decides_alone(node, directory, person, name, stored, outcome):
     credentials = person(name)
     with superuser(node) as admin:
@@ -125,7 +127,8 @@ def test_a_stored_hash_decides_alone(node, directory, person, name, stored, outc
 
 def test_no_password_outlives_the_directory(node, directory, person):
     with RoleClient(node, *person('eve')) as eve:
-        for change in "ROLE eve WITH PASSWORD = 'a'", f"ROLE eve WITH HASHED PASSWORD = '{CHEAP_HASH}'", "USER eve WITH PASSWORD 'a'":
+        for change in ("ROLE eve WITH PASSWORD = 'a'", f"ROLE eve WITH HASHED PASSWORD = '{CHEAP_HASH}'",
+                       "USER eve WITH PASSWORD 'a'"):
             assert 'cannot give itself one' in eve.refusal(f'ALTER {change}')
     directory.add('fay')
     bind(node, 'ldap:fay', 'shared', "LOGIN = true AND PASSWORD = 'a'")
@@ -224,7 +227,8 @@ def test_no_password_goes_to_an_unverified_server(directory, tmp_path, fault):
                'start_tls': {'truststore_path': tmp_path / 'other.pem', 'use_ssl': None, 'use_tls': 'true',
                              'server_port': directory.plain_port},
                'file': {'truststore_path': tmp_path / 'missing.pem'}}[fault]
-    lax = {'LDAPTLS_REQCERT': 'never', 'LDAPTLS_CACERT': str(directory.path / 'server.pem'), 'LDAPTLS_CACERTDIR': str(directory.path)}
+    lax = {'LDAPTLS_REQCERT': 'never', 'LDAPTLS_CACERT': str(directory.path / 'server.pem'),
+           'LDAPTLS_CACERTDIR': str(directory.path)}
     with node_with(directory, lax, **options) as node:
         binds = directory.log().count(' BIND ')
         assert 'truststore_path' in logged_reason(node, *ANN, UNDECIDED)
@@ -259,10 +263,22 @@ def test_a_frozen_directory_delays_no_stored_password(node, directory, person):
         assert [c.outcome() for c in waiting] == [None] * len(waiting)
 
 
+def test_guesses_for_one_name_leave_room_for_others(node, directory, person):
+    target, other = person('target'), person('other')
+    with contextlib.ExitStack() as stack:
+        with directory.frozen():
+            guesses = [stack.enter_context(Greeted(node)).offer(target[0], f'secret-of-{i}') for i in range(12)]
+            eventually(lambda: len(select.select([c.socket for c in guesses], [], [], 0)[0]) == 8)
+            waiting = stack.enter_context(Greeted(node)).offer(*other)
+        assert waiting.outcome() is None
+        assert sum(c.answer() is not None for c in guesses) == directory.binds(target[0]) == 4
+
+
 def test_a_frozen_directory_delays_no_start_or_stop(directory):
     with directory.frozen(), contextlib.ExitStack() as stack, node_with(directory) as node:
         stack.enter_context(Greeted(node)).offer(*ANN)
-        eventually(lambda: 'libgnutls' in libraries(node) and over_cql(node, *ROOT_LOGIN) == ACCEPTED)
+        threads = pathlib.Path(f'/proc/{node.process.pid}/task')
+        eventually(lambda: 'ilion-identity\n' in (name.read_text() for name in threads.glob('*/comm')))
         assert node.stop() == 0 and 'did not close in time' not in whole_log(node)
 
 
@@ -324,7 +340,7 @@ def test_a_node_without_these_keys_loads_no_library(node, make_node):
 
 
 def test_without_an_authenticator_the_keys_only_warn(make_node):
-    node = make_node(config=f'ldap_options:\n  server_port: {free_ports(1)[0]}\n  server_host: 127.0.0.1\njwt_options:\n  issuer: x\n')
+    node = make_node(config='ldap_options:\n  server_host: 127.0.0.1\njwt_options:\n  issuer: x\n')
     for name in 'ldap_options', 'jwt_options':
         assert f'{name} has no effect with AllowAllAuthenticator' in whole_log(node)
     assert 'libldap' not in libraries(node) and 'libcrypto' not in libraries(node)
@@ -332,7 +348,8 @@ def test_without_an_authenticator_the_keys_only_warn(make_node):
 
 @pytest.mark.parametrize('options, message', [
     ({'server_host': None}, 'server_host is not set'), ({'server_host': 'ldaps://127.0.0.1'}, 'without a scheme'),
-    ({'server_host': '127.0.0.1:636'}, 'without a scheme'), ({'use_ssl': None}, 'either use_ssl'), ({'use_tls': 'true'}, 'either use_ssl'),
+    ({'server_host': '127.0.0.1:636'}, 'without a scheme'), ({'use_ssl': None}, 'either use_ssl'),
+    ({'use_tls': 'true'}, 'either use_ssl'),
     ({'truststore_path': None}, 'truststore_path is not set'), ({'truststore_type': 'jks'}, 'a PEM file'),
     ({'truststore_password': 'secret-of-store'}, 'a PEM file'), ({'user_search_base': None}, 'user_search_base is not set'),
     ({'user_search_filter': '(uid=%s)'}, 'must contain {0}'), ({'search_password': ''}, 'both search_dn and search_password'),

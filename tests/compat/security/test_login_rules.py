@@ -293,6 +293,7 @@ def test_common_name_logs_in_as_its_role(tmp_path, make_node):
 
 def test_certificate_logins_need_their_authenticator(keys, make_node):
     config = ADMIN_TLS.replace('always', 'remote') + f'  keystore: {keys}/node.store\n'
-    assert 'certificate_logins has no effect with AllowAllAuthenticator' in pathlib.Path(make_node(config=config).output).read_text()
+    log = pathlib.Path(make_node(config=config).output).read_text()
+    assert 'certificate_logins has no effect with AllowAllAuthenticator' in log
     with pytest.raises(RuntimeError, match='requires a MutualTls authenticator'):
         make_node(config=config + 'authenticator: PasswordAuthenticator\n')

@@ -38,7 +38,7 @@ def node_with(**changes):
 @pytest.fixture(scope='module')
 def node(tmp_path_factory):
     path = tmp_path_factory.mktemp('keys') / 'keys.json'
-    publish(path, RSA.public(kid='encrypts', use='enc'), {'kty': 'oct', 'k': 'c2VjcmV0'}, EC, RSA)
+    publish(path, RSA.public(kid='encrypts', use='enc'), {'kty': 'oct', 'k': 'c2VjcmV0'}, EC, {**RSA.public(), 'use': None})
     with node_with(keys_file=path) as started:
         await_log(started, 'Loaded 2 of the token keys')
         yield started
@@ -210,7 +210,8 @@ def test_a_failing_command():
 
 
 def test_weak_keys_are_skipped(keys):
-    publish(keys, Key('short', 'RS256', 1024), RSA.public(e='AQ'), RSA.public(alg='PS256'), EC.public(crv='P-384'), EC.public(x='?'))
+    publish(keys, Key('short', 'RS256', 1024), RSA.public(e='AQ'), RSA.public(alg='PS256'),
+            EC.public(crv='P-384'), EC.public(x='?'))
     with node_with(keys_file=keys) as node:
         await_log(node, 'No token can log in')
         assert f'Skipped 5 of the token keys in {keys}, such as key 1, because it does not have 2048' in whole_log(node)
