@@ -483,12 +483,13 @@ authenticator: AllowAllAuthenticator
 # truststore is a PEM file. Each server has the timeout for one login, and its verdict holds for
 # credentials_validity, which is at most a minute.
 # ldap_options:
-#     server_host: ldap1.example.org, ldap2.example.org
-#     use_ssl: true
-#     truststore_path: conf/ldap-ca.pem
-#     search_dn: cn=ilion,ou=services,dc=example,dc=org
+#     server_host:
+#     use_ssl: false
+#     use_tls: false
+#     truststore_path:
+#     search_dn:
 #     search_password:
-#     user_search_base: ou=people,dc=example,dc=org
+#     user_search_base:
 #     user_search_filter: (uid={0})
 #     timeout: 2s
 #     credentials_validity: 1m
@@ -497,9 +498,10 @@ authenticator: AllowAllAuthenticator
 # docs/operate/external-logins.md. The issuer's public keys are a JSON Web Key Set, in keys_file or
 # in the output of keys_command.
 # jwt_options:
-#     issuer: https://login.example.org
-#     audience: shop-cluster
-#     keys_command: curl -fsS https://login.example.org/keys
+#     issuer:
+#     audience:
+#     keys_file:
+#     keys_command:
 #     keys_reload_interval: 5m
 
 # With CassandraNetworkAuthorizer, a role can be limited to some data centers.

@@ -57,10 +57,15 @@ def everywhere(node, name, password):
 
 
 def logged_reason(node, name, password, outcome=REFUSED):
-    """Why the log says that the login failed. Each call has its own address, because those lines are rate limited."""
-    source = next(SOURCES)
-    assert over_cql(node, name, password, source) == outcome, node.log()
-    return eventually(lambda: [line for line in whole_log(node).splitlines() if f' from {source}:' in line], node.log)[0]
+    """Why the log says that the login failed. The log omits some failures, so it tries new addresses until one appears."""
+    sources = []
+
+    def attempt():
+        sources.append(next(SOURCES))
+        assert over_cql(node, name, password, sources[-1]) == outcome, node.log()
+        return [line for line in whole_log(node).splitlines() if any(f' from {source}:' in line for source in sources)]
+
+    return eventually(attempt, node.log)[0]
 
 
 def await_log(node, text):
