@@ -150,10 +150,12 @@ rpc_port: 9160
 # The dashboard's CQL console. Turn it off if a firewall closes the client ports but not the
 # management port.
 # admin_cql_console_enabled: true
-# TLS on the management port. The keystore defaults to that of client_encryption_options.
+# TLS on the management port. The keystore defaults to that of client_encryption_options. With
+# certificate_logins, callers may log in with the certificates that CQL clients use.
 # admin_encryption_options:
 #   enabled: false
 #   optional: false
+#   certificate_logins: false
 #   keystore: conf/.keystore
 #   keystore_password: cassandra
 # The IP address of the management port. If blank, it is listen_address, and also 127.0.0.1 if the
@@ -479,14 +481,40 @@ commitlog_sync: periodic
 
 # ---- Security ------------------------------------------------------------------------------
 
-# AllowAllAuthenticator asks for no password. With PasswordAuthenticator, clients log in
-# (docs/operate/authentication.md). A new cluster has one superuser, cassandra, with the password
-# cassandra.
+# AllowAllAuthenticator asks for no password. With PasswordAuthenticator, clients log in as
+# roles (docs/operate/authentication.md). A new cluster has one superuser, cassandra, with the
+# password cassandra. For logins with client certificates, the value is a map of class_name and
+# parameters. The validator takes the identity from a spiffe:// URI, or from the common name.
 authenticator: AllowAllAuthenticator
-# For logins with client certificates, the value is a map, such as
-# {class_name: MutualTlsAuthenticator, parameters: {validator_class_name: SpiffeCertificateValidator}}
+#   {class_name: MutualTlsAuthenticator, parameters: {validator_class_name: SpiffeCertificateValidator}}
 # Another password for that superuser. It applies only when the role is created.
 # initial_superuser_password:
+
+# An LDAP directory checks the passwords of the names that ADD IDENTITY 'ldap:NAME' has bound to a
+# role (docs/operate/external-logins.md). Set use_ssl (port 636) or use_tls (port 389). The
+# truststore is a PEM file. Each server has the timeout for one login, and its verdict holds for
+# credentials_validity, which is at most a minute.
+# ldap_options:
+#     server_host:
+#     use_ssl: false
+#     use_tls: false
+#     truststore_path:
+#     search_dn:
+#     search_password:
+#     user_search_base:
+#     user_search_filter: (uid={0})
+#     timeout: 2s
+#     credentials_validity: 1m
+
+# A JSON Web Token can be the password of the role that 'jwt:ISSUER#SUBJECT' is bound to. See
+# docs/operate/external-logins.md. The issuer's public keys are a JSON Web Key Set, in keys_file or
+# in the output of keys_command.
+# jwt_options:
+#     issuer:
+#     audience:
+#     keys_file:
+#     keys_command:
+#     keys_reload_interval: 5m
 
 # With CassandraNetworkAuthorizer, a role can be limited to some data centers.
 # network_authorizer: AllowAllNetworkAuthorizer

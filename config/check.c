@@ -296,7 +296,7 @@ int config_check(config *c, err_info *e)
         check_authorizer,    check_logins,           config_check_encryption,
         check_certificates,  check_admin_host_names, check_release_version,
         config_check_backup, check_admin_login,      check_node_name,
-        check_proxy_ports};
+        check_proxy_ports,   config_check_identity};
     int r = 0;
     for (size_t i = 0; i < sizeof checks / sizeof *checks && r == 0; i++)
         r = checks[i](c, e);

@@ -23,6 +23,7 @@ typedef struct tls_options {
     const char *keystore_pem, *truststore_pem;
     bool trust_key_chain; /* the issuers of a key entry in the truststore are trusted, too */
     bool verify;          /* the peer must present a trusted certificate */
+    bool allow_anonymous; /* despite `verify`, a client may present no certificate at all */
     /* The certificate must also match the peer's address. This applies only when connecting or
      * accepting clients: a node that connects is checked with stream_is_certified_for once it has
      * named its address. */
@@ -62,3 +63,6 @@ bool stream_is_certified_for(stream *s, const char *ip);
  * certificate. The result is empty if there is no such name, and null if there is no such
  * certificate. */
 bytes stream_certified_uri(stream *s, const char *prefix, arena *a);
+/* Returns the common name of the peer's trusted certificate, in UTF-8. The result is empty unless
+ * the subject has exactly one, and null if there is no such certificate. */
+bytes stream_certified_name(stream *s, arena *a);
