@@ -10,7 +10,7 @@
 #include "runtime/background.h"
 
 enum { HANDSHAKE_US = 10000000 };
-enum { CLIENTS, ADMIN, INCOMING, OUTGOING, BUCKET, CONTEXTS };
+enum { CLIENTS, ADMIN, INCOMING, OUTGOING, BUCKET, DIRECTORY, CONTEXTS };
 
 typedef struct context {
     tls_options options;
@@ -130,10 +130,9 @@ static tls_options of_outgoing(const config *c)
     return o;
 }
 
-/* Backups connect through libcurl. This context only shows when the bucket's CAs expire. */
-static tls_options of_bucket(const config *c)
+/* For a file of CAs that libcurl or libldap uses. The context only shows when these expire. */
+static tls_options of_foreign_trust(const char *file)
 {
-    const char *file = c->backup ? c->backup->location.ca_file : NULL;
     return (tls_options){.truststore = file, .verify = true, .quiet = true};
 }
 
@@ -290,7 +289,10 @@ static void configure(const config *c, context ret[CONTEXTS])
     ret[ADMIN] = (context){of_admin(c), c->admin_encryption};
     ret[INCOMING] = (context){of_incoming(c), peers};
     ret[OUTGOING] = (context){of_outgoing(c), peers};
-    ret[BUCKET] = (context){of_bucket(c), false};
+    ret[BUCKET] =
+        (context){of_foreign_trust(c->backup ? c->backup->location.ca_file : NULL), false};
+    const bool has_logins = strcmp(c->authenticator, "AllowAllAuthenticator") != 0;
+    ret[DIRECTORY] = (context){of_foreign_trust(has_logins ? c->ldap_truststore : NULL), false};
 }
 
 int encryption_check(env *home, const config *c, err_info *err)
@@ -331,14 +333,13 @@ static void offer_to_clients(node *n)
                  why.text);
 }
 
-static void watch_bucket_trust(node *n)
+static void watch_foreign_trust(node *n, context *x)
 {
     err_info why = {0};
-    if (load(n, &n->encryption->contexts[BUCKET], &why) < 0)
+    if (x->options.truststore && load(n, x, &why) < 0)
         log_warn(n->home->log,
-                 "The expiry of the certificates in the ca_file of backup_destination is not "
-                 "monitored until the next start: %s",
-                 why.text);
+                 "The expiry of the certificates in %s is not monitored until the next start: %s",
+                 x->options.truststore, why.text);
 }
 
 int encryption_open(node *n, err_info *err)
@@ -352,8 +353,8 @@ int encryption_open(node *n, err_info *err)
         r = x->required ? load(n, x, err) : 0;
     if (r < 0)
         return r;
-    if (e->contexts[BUCKET].options.truststore)
-        watch_bucket_trust(n);
+    watch_foreign_trust(n, &e->contexts[BUCKET]);
+    watch_foreign_trust(n, &e->contexts[DIRECTORY]);
     warn_of_exposure(n);
     if (e->watch && e->watch->interval_us)
         background_every(&e->watch->tasks, e->watch->interval_us, reload_changed_stores, e->watch);
@@ -394,11 +395,9 @@ static void add_certificate(node_certificates *to, const node_certificate *new, 
 
 node_certificates encryption_list_certificates(const node *n, arena *a)
 {
-    static const char *const uses[CONTEXTS] = {[CLIENTS] = "client",
-                                               [ADMIN] = "management",
-                                               [INCOMING] = "internode",
-                                               [OUTGOING] = "internode",
-                                               [BUCKET] = "backup"};
+    static const char *const uses[CONTEXTS] = {
+        [CLIENTS] = "client",     [ADMIN] = "management", [INCOMING] = "internode",
+        [OUTGOING] = "internode", [BUCKET] = "backup",    [DIRECTORY] = "ldap"};
     node_certificates all = {0};
     for (size_t i = 0; i < CONTEXTS; i++) {
         const context *x = &n->encryption->contexts[i];

@@ -33,7 +33,7 @@ bool co_fn encryption_accept_client(worker *w, stream *s, client_port port, bool
 
 typedef struct node_certificate {
     const certificate *is;
-    const char *use;   /* "client", "management", "internode" or "backup" */
+    const char *use;   /* "client", "management", "internode", "backup" or "ldap" */
     const char *store; /* the file, or the name of the key in cassandra.yaml */
 } node_certificate;
 typedef struct node_certificates {

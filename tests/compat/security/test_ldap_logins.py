@@ -339,6 +339,10 @@ def test_a_node_without_these_keys_loads_no_library(node, make_node):
     assert 'libldap' in libraries(node)
 
 
+def test_the_expiry_of_the_truststore_is_monitored(node):
+    assert 'ilion_certificate_expiry_time_seconds{use="ldap",kind="trusted"' in ask(node, 'GET /metrics', login=ROOT_LOGIN).text
+
+
 def test_without_an_authenticator_the_keys_only_warn(make_node):
     node = make_node(config='ldap_options:\n  server_host: 127.0.0.1\njwt_options:\n  issuer: x\n')
     for name in 'ldap_options', 'jwt_options':

@@ -1,6 +1,8 @@
 """The PROXY protocol, from HAProxy and from headers that the tests write."""
 import contextlib
+import os
 import re
+import shutil
 import socket
 import struct
 import subprocess
@@ -9,7 +11,6 @@ import types
 import pytest
 
 import audit_files
-import clients
 import thrift_client
 import wire
 from admin_client import ask, nodetool
@@ -78,8 +79,9 @@ def own_address(c):
 
 @contextlib.contextmanager
 def haproxy(directory, config, address):
+    program = shutil.which('haproxy', path=os.environ['PATH'] + ':/usr/sbin') or pytest.skip('haproxy is not installed')
     (directory / 'haproxy.cfg').write_text('global\n maxconn 100\n nbthread 1\n' + config)
-    process = subprocess.Popen([clients.debian_program('haproxy', 'haproxy'), '-db', '-f', directory / 'haproxy.cfg'],
+    process = subprocess.Popen([program, '-db', '-f', directory / 'haproxy.cfg'],
                                stdin=subprocess.DEVNULL)
 
     def listens():
