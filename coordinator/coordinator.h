@@ -132,6 +132,9 @@ tombstone_rules coordinator_tombstone_rules(const table *t, int64_t now_s, arena
 /* Runs several reads concurrently, and returns the first error. */
 int co_fn coordinate_reads(coordinator *c, request *rq, const read_request *q, unsigned n,
                            read_result **ret);
+/* Asks a replica which of the read's index clauses has the fewest rows. Returns its position, or 0
+ * if none has answered in time. */
+unsigned co_fn coordinate_index_choice(coordinator *c, request *rq, const read_request *q);
 /* How many reads from memory are worth running concurrently: one, if the node has no peers. */
 unsigned coordinator_reads_at_once(coordinator *c, env *e);
 typedef enum request_kind {
@@ -175,8 +178,6 @@ typedef struct view_progress {
     uint64_t done, total; /* bytes of rows */
 } view_progress;
 void coordinator_get_view_progress(coordinator *c, view_progress *ret);
-/* Returns the position of the command's clause whose index this node would read, or an error. */
-int co_fn coordinator_choose_clause(coordinator *c, request *rq, const read_command *cmd);
 /* Rebuilds an index from this node's rows; name NULL: all indexes of the table. Worker 0. */
 int co_fn coordinator_rebuild_index(coordinator *c, request *rq, const uuid *table,
                                     const char *name);

@@ -66,7 +66,7 @@ static const coordinator_hooks hooks = {
     .pull_held = recovery_pull_held,
     .write_with_views = views_write,
     .read_by_index = indexes_read,
-    .choose_index_clause = coordinator_choose_clause,
+    .choose_index_clause = indexes_choose_clause,
     .reconcile_index_read = indexes_reconcile,
 };
 

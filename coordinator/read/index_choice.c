@@ -107,18 +107,25 @@ static const read_request *with_one_clause(const read_request *q, unsigned posit
     return own;
 }
 
-/* It returns q without suspending, so the read that follows sees the same ring and replication.
- * That read also reports the errors of the plan. */
-const read_request *read_choose_index(coordinator *c, request *rq, const read_request *q)
+unsigned co_fn coordinate_index_choice(coordinator *c, request *rq, const read_request *q)
 {
     err_info ignored;
     request own = *rq;
     own.err = &ignored;
+    replica_plan p = {.ring = current_ring(c, rq->env), .cl = q->cl};
+    return plan_set_keyspace(&p, current_keyspace(c, rq, q->keyspace), &ignored) < 0
+               ? 0
+               : ask_replicas(c, &own, &p, q->command);
+}
+
+/* It returns q without suspending, so the read that follows sees the same ring and replication.
+ * That read also reports the errors of the plan. */
+const read_request *read_choose_index(coordinator *c, request *rq, const read_request *q)
+{
     ring *r = current_ring(c, rq->env);
     replica_plan p = {.ring = r, .cl = q->cl};
-    if (plan_set_keyspace(&p, current_keyspace(c, rq, q->keyspace), &ignored) < 0)
+    if (plan_set_keyspace(&p, current_keyspace(c, rq, q->keyspace), &(err_info){0}) < 0 ||
+        plan_need(p.replication, p.cl, r->endpoints[r->local].dc) <= 1)
         return q;
-    if (plan_need(p.replication, p.cl, r->endpoints[r->local].dc) <= 1)
-        return q;
-    return with_one_clause(q, ask_replicas(c, &own, &p, q->command), rq->arena);
+    return with_one_clause(q, coordinate_index_choice(c, rq, q), rq->arena);
 }

@@ -202,6 +202,8 @@ int selection_begin(selection *s)
         r = selection_find(s);
     if (r == 0)
         r = x->q->limits.guards ? guard_page_size(s) : 0;
+    if (r == 0 && s->at.key_at < s->at.n_keys)
+        s->cmd.key = s->at.keys[s->at.key_at];
     if (r == 0)
         r = index_clauses_bind(&p->where, x, &s->cmd, &s->at.finished);
     if (r < 0)

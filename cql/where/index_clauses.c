@@ -62,6 +62,7 @@ enum { TOO_MANY = INDEX_UNION_MAX + 1 };
 /* The clauses of a read, while they are being bound. */
 typedef struct binding {
     exec *x;
+    const keyspace *keyspace;
     read_command *cmd;
     index_clause *last; /* NULL: there is none yet */
     unsigned n;
@@ -89,9 +90,8 @@ static int co_fn bind_condition(const binding *b, const index_condition *by, loo
     return r;
 }
 
-/* Returns the position of the list that finds the fewest rows on this node, or an error. The node
- * may have no replica of the statement's partitions, so all its rows count. */
-static int co_fn estimate_cheapest(const binding *b, const lookups *all, unsigned n)
+/* Returns the position of the list that finds the fewest rows. */
+static unsigned co_fn estimate_cheapest(const binding *b, const lookups *all, unsigned n)
 {
     index_clause clauses[INDEX_CLAUSES_MAX];
     for (unsigned i = 0; i < n; i++) {
@@ -100,10 +100,15 @@ static int co_fn estimate_cheapest(const binding *b, const lookups *all, unsigne
     }
     const read_command cmd = {.table = b->cmd->table,
                               .partitioner = b->cmd->partitioner,
+                              .key = b->cmd->key,
+                              .from = b->cmd->from,
+                              .to = b->cmd->to,
                               .limit = ESTIMATED_ROWS,
                               .now_s = b->cmd->now_s,
                               .index = clauses[0]};
-    return coordinator_choose_clause(b->x->q->c, &b->x->rq, &cmd);
+    const read_request q = {b->keyspace, &cmd, CL_ONE};
+    const unsigned position = coordinate_index_choice(b->x->q->c, &b->x->rq, &q);
+    return position < n ? position : 0;
 }
 
 static int co_fn bind_lookups(const binding *b, const index_union *u, lookups *ret);
@@ -120,12 +125,9 @@ static int co_fn bind_branch(const binding *b, const union_choices *choices, loo
         *ret = usable[n].n < ret->n ? usable[n] : *ret;
         n += usable[n].n != TOO_MANY;
     }
-    if (n < 2 || !ret->n || b->saves_lookups)
-        return 0;
-    const int position = estimate_cheapest(b, usable, n);
-    if (position >= 0)
-        *ret = usable[position];
-    return position < 0 ? position : 0;
+    if (n > 1 && ret->n && !b->saves_lookups)
+        *ret = usable[estimate_cheapest(b, usable, n)];
+    return 0;
 }
 
 static void join_lookups(lookups *all, lookups more, unsigned most)
@@ -213,7 +215,7 @@ static int co_fn bind_unions(const restrictions *w, binding *b)
 /* 0.7.0 cannot read an index in descending order, so the partition is then filtered. */
 int co_fn index_clauses_bind(const restrictions *w, exec *x, read_command *cmd, bool *ret_nothing)
 {
-    binding b = {x, cmd, .most = 1};
+    binding b = {x, w->table->in, cmd, .most = 1};
     int r = 0;
     if (w->index && !restrictions_skip_index(w) && (!cmd->reversed || is_upgraded(x))) {
         r = bind_union(&b, &(index_union){{w->index, w->indexed, w->until}});

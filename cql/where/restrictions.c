@@ -685,11 +685,11 @@ static bool add_unions(const where *w, const restriction *r, index_union *all, u
     return found.is_allowed;
 }
 
-/* Where the key says what to read, unions are taken only to do without ALLOW FILTERING. `is_sai`:
- * SAI answers all conditions. */
+/* With the partition key and ALLOW FILTERING, an IN stays a filter, which costs less in a small
+ * partition. `is_sai`: SAI answers all conditions. */
 static void place_unions(where *w, restrictions *ret, unsigned n_left, bool is_sai)
 {
-    if (w->allow_filtering && ret->key_complete && !ret->index)
+    if (w->allow_filtering && ret->key_complete && !ret->index && !w->n_ors)
         return;
     index_union *all = arena_array(w->c->rq.arena, index_union, INDEX_CLAUSES_MAX);
     bool is_allowed = false;

@@ -18,6 +18,7 @@ enum {
     FIRST_PROBE_AT = 256, /* rows of the page */
     PROBE_GROWTH = 4,
     PROBED_ROWS = 64,
+    PROBED_BYTES = 64 << 10,
     SCANNED_ROWS = 512,
     /* A scan pays if more than one of so many rows is a candidate, and is taken. With fewer, an
      * intersection may skip the others. */
@@ -391,6 +392,10 @@ static read_command next_rows_command(const index_scan *x)
     own.limit = MIN(x->dense.is_on ? SCANNED_ROWS : PROBED_ROWS, c->limit - x->page.out->live_rows);
     own.partition_limit = UINT32_MAX;
     own.max_bytes = MIN(MIN(AHEAD_BYTES, x->page.bytes + 1), index_page_bytes_left(&x->page));
+    if (goes_backward(x) && !x->dense.is_on) { /* it races the listing, so its step is as large */
+        own.limit = PROBED_ROWS;
+        own.max_bytes = PROBED_BYTES;
+    }
     if (x->page.last.key.p) {
         own.resume_key = x->page.last.key;
         own.resume_clustering = x->page.last.clustering;

@@ -92,7 +92,7 @@ int co_fn indexes_read(coordinator *c, request *rq, const read_command *cmd, rea
     return r;
 }
 
-int co_fn coordinator_choose_clause(coordinator *c, request *rq, const read_command *cmd)
+int co_fn indexes_choose_clause(coordinator *c, request *rq, const read_command *cmd)
 {
     schema *s = coordinator_schema(c, rq->env);
     index_plan plan;

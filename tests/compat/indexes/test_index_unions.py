@@ -41,6 +41,7 @@ def keys(cluster, where, page=5000):
     ('(common = 1 AND a = 1) OR (b = 2 AND common = 1) OR (common = 1 AND (b = 3 OR a = 4 AND common = 1)) '
      'OR (a = 5 AND common = 1)', lambda c: c % 3000 in (1, 4, 5) or c % 1200 in (2, 3)),
     ('a = 1 OR s = 7', lambda c: c == -1 or c % 3000 == 1),
+    ('p = 1 AND (a = 1 OR b = 2) AND u > 0 ALLOW FILTERING', lambda c: c >= 6000 and (c % 3000 == 1 or c % 1200 == 2)),
     ('p IN (0, 1, 2) AND a = 1', lambda c: c % 3000 == 1),
     ('p = 1 AND b IN (3, 4) ORDER BY c DESC', lambda c: c >= 6000 and c % 1200 in (3, 4)),
     ('p = 1 AND common = 1 ORDER BY c DESC LIMIT 4', lambda c: c >= ROWS - 4)])
@@ -70,6 +71,24 @@ def test_a_search_for_words_reads_the_rows_of_the_rarest(single, is_flushed):
         before = local_reads(single, table)
         assert sorted(k for k, in single.execute(f"SELECT k FROM {table} WHERE line : '{words}'")) == [7, 107]
         assert local_reads(single, table) - before <= 2
+
+
+def test_a_coordinator_without_the_rows_takes_the_rare_conditions():
+    with cluster_with_keyspace(3) as ring:
+        ring.execute("CREATE TABLE t (p int, c int, common int, rare int, PRIMARY KEY (p, c));"
+                     "CREATE INDEX ON t (common) USING 'sai'; CREATE INDEX ON t (rare) USING 'sai'")
+        write_all(ring, [f'INSERT INTO t (p, c, common, rare) VALUES (0, {c}, 1, {c})' for c in range(100)])
+        for node in ring.nodes:
+            before = local_reads(ring, 't')
+            found = ring.connect(node=node).execute('SELECT c FROM ks.t WHERE p = 0 AND '
+                                                    '(common = 1 AND rare = 7 OR rare = 8 AND common = 1)')
+            assert [c for c, in found] == [7, 8] and local_reads(ring, 't') - before <= 4
+
+
+def test_a_descending_read_scans_in_large_steps(single):
+    before = local_reads(single, 't')
+    assert keys(single, 'p = 0 AND b < 600 ORDER BY c DESC LIMIT 2') == [5399, 5398]
+    assert local_reads(single, 't') - before < 20
 
 
 def test_a_descending_read_passes_more_candidates_than_it_keeps(single):
