@@ -50,7 +50,9 @@ def stalls_section(args: argparse.Namespace) -> Section:
 
 def overwrites_section(args: argparse.Namespace) -> Section:
     rows = rows_of(args, 3000)
-    return ("Sustained overwrites", f"{setup_text(rows)} Each row is written {rates.OVERWRITES} times on average at each rate.",
+    return ("Sustained overwrites",
+            f"{setup_text(rows)} Each row is written {rates.OVERWRITES} times, with {rates.FLUSHES} flushes each time. "
+            "The disk is measured when the compactions of a flush have ended, and then under as many writes without a pause.",
             (row for kind in args.values for row in rates.measure_overwrites(args.iliond, rows, kind)))
 
 

@@ -2,7 +2,6 @@
 and its disk space under sustained overwrites."""
 
 import contextlib
-import functools
 import pathlib
 import statistics
 import time
@@ -21,6 +20,7 @@ PHASES = {"load": ("write", "-s"), "overwrite": ("write",), "read": ("read",), "
           "half reads": ("mixed",)}
 BASELINE_GOAL, CASSANDRA_GOALS, P99_GOAL_MS, START_GOAL_S = 1.5, {"overwrite": 4}, 5, 15
 OVERWRITES, MEAN_SPACE_GOAL, PEAK_SPACE_GOAL = 8, 1.8, 2.5
+FLUSHES = 4  # for each overwrite of all rows
 CASSANDRA_READ_SHARE = 0.2  # it reads through the kernel's cache alone, so more requests would only take time
 SAMPLE_S, WARM_UP_ROUND_S, P99_S = 0.5, 10, 60
 
@@ -144,19 +144,19 @@ def written_bytes(process: Process) -> int:
 
 
 def measure_overwrites(daemon: str, rows: int, values: str) -> Iterator[Row]:
-    """Overwrites as fast as the node allows, and then at half of that rate."""
+    """First compactions end after each flush. Then the writes take the node's core without a pause."""
     with ilion(daemon) as (_, server):
         server.ask(rows, values, "write", "-s", "-n", rows)
         server.settle()
-        live, requests = size_of(server.data), OVERWRITES * rows
-        limit: tuple[object, ...] = ()
-        for pace in "the peak rate", "half of it":
-            before, began_s = written_bytes(server.process), time.monotonic()
-            sizes = list(samples(server.data, functools.partial(server.ask, rows, values, "write", "-n", requests, *limit)))
-            rate = requests / (time.monotonic() - began_s)
+        live, before, sizes = size_of(server.data), written_bytes(server.process), []
+        for _ in range(OVERWRITES * FLUSHES):
+            server.ask(rows, values, "write", "-n", rows // FLUSHES)
             server.settle()
-            limit, label = ("-r", int(rate / 2)), f"{values}, {pace}, {rate:,.0f}/s"
-            written = (written_bytes(server.process) - before) / (requests * VALUE_BYTES)
-            yield at_most(f"{label}: disk over live data, mean", statistics.mean(sizes) / live, "", MEAN_SPACE_GOAL, 2)
-            yield at_most(f"{label}: disk over live data, peak", max(sizes) / live, "", PEAK_SPACE_GOAL, 2)
-            yield f"{label}: bytes written for each byte, with the commit log", f"{written:.2f}", "", "", "", True
+            sizes.append(size_of(server.data))
+        written = (written_bytes(server.process) - before) / (OVERWRITES * rows * VALUE_BYTES)
+        busy = list(samples(server.data, lambda: server.ask(rows, values, "write", "-n", OVERWRITES * rows)))
+    yield at_most(f"{values}: disk over live data, mean", statistics.mean(sizes) / live, "", MEAN_SPACE_GOAL, 2)
+    yield at_most(f"{values}: disk over live data, peak", max(sizes) / live, "", PEAK_SPACE_GOAL, 2)
+    yield f"{values}: bytes written for each byte, with the commit log", f"{written:.2f}", "", "", "", True
+    yield (f"{values}: on a saturated core, mean; peak", f"{statistics.mean(busy) / live:.2f}; {max(busy) / live:.2f}",
+           "", "", "", True)

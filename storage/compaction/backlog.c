@@ -111,17 +111,20 @@ void backlog_weigh(storage *s)
     unsigned most = 0;
     int space_pause = pause_for_space(s);
     const bool is_pressed = space_slack_share(s) < SPACE_PRESSED;
+    bool is_behind = is_pressed;
     for (storage_table *t = NULL; (t = table_next(s, t));) {
         unsigned n = waiting_files(s, t);
         const bool must_hurry = is_pressed || n >= HURRY_FROM || overwrites_pile_up(t);
         atomic_store_explicit(&t->compaction->hurried, must_hurry, memory_order_relaxed);
         if (!compactor_allows(s, t))
             n = 0;
+        else if (must_hurry)
+            is_behind = true;
         gate_slow_table(t, pause_for(n));
         worst = n > most ? t : worst;
         most = n > most ? n : most;
     }
-    s->compactor->is_behind = is_pressed || most >= HURRY_FROM;
+    s->compactor->is_behind = is_behind;
     const int pause = pause_for(most);
     const bool was_slow = gate_slow_down(s, space_pause);
     note_backlog(s, pause ? worst : NULL, most);
