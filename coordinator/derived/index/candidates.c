@@ -66,16 +66,27 @@ void candidates_intersect(candidates *x, const term_search *terms)
     x->has_heads = false;
 }
 
-/* Whether every row with a term of the lookup matches. That is not so if the search has several
- * terms, or a bound that was cut. */
+/* Whether no row of a stale run has a term of the lookup. That is not so if the search has several
+ * patterns, or a bound that was cut. */
 static bool is_lookup_exact(const candidate_source *s)
 {
     const term_search *terms = &s->lookup.terms;
     const index_search *search = &s->clause->search;
-    if (search->n != 1 || terms->match == TERM_ANY || terms->accepts)
+    if ((search->n != 1 && !s->word.n) || terms->match == TERM_ANY || terms->accepts)
         return false;
     return terms->match == TERM_EQUAL ||
            (terms->from.n < INDEX_FORM_MAX && search->to.n < INDEX_FORM_MAX);
+}
+
+bool candidates_have_word_of(const candidates *x, bytes key, const row *r, arena *scratch)
+{
+    for (unsigned i = 0; i < x->n; i++) {
+        const candidate_source *s = &x->sources[i];
+        if (s->word.n && index_search_matches(x->q.table, s->clause->index, &s->word, key, r,
+                                              x->q.cmd->now_s, scratch))
+            return true;
+    }
+    return false;
 }
 
 /* The sources of a union seek ahead, so `jumps` does not show where an intersection has left out
@@ -176,9 +187,11 @@ static int co_fn choose_term(const index_query *q, candidate_source *s)
         estimates[i].lookup = &lookups[i];
     }
     const int r = index_compare_lookups(q->c->storage, q->rq, estimates, n, q->cmd->limit);
-    if (r >= 0)
-        s->lookup.terms.from = lookups[r].terms.from;
-    return r < 0 ? r : 0;
+    if (r < 0)
+        return r;
+    s->lookup.terms.from = lookups[r].terms.from;
+    s->word = (index_search){INDEX_EQUAL, 1, search->terms + r};
+    return 0;
 }
 
 int co_fn candidates_choose_terms(candidates *x)

@@ -15,6 +15,7 @@ typedef struct candidate_source {
     const clause_search *clause;
     table_indexer indexer;
     index_lookup lookup;
+    index_search word;    /* that is looked up of several; zero: the search has no choice */
     index_cursor *cursor; /* NULL until it is opened */
     bytes head;           /* the key that it has found last; null: it has no more */
 } candidate_source;
@@ -50,8 +51,12 @@ int co_fn candidates_peek(candidates *x, bytes *ret);
 int co_fn candidates_next(candidates *x, arena *a, index_position *ret);
 /* From now on, leaves out most rows that do not match this search too. */
 void candidates_intersect(candidates *x, const term_search *terms);
-/* Reports that no row from `first` to `last` matches. They must be all candidates between these
- * two, so `jumps` was the same for both. */
+/* Whether the row has a word that is looked up for a search of several. Its entry is then not
+ * stale.
+ */
+bool candidates_have_word_of(const candidates *x, bytes key, const row *r, arena *scratch);
+/* Reports that the entries of all rows from `first` to `last` are stale. They must be all
+ * candidates between these two, so `jumps` was the same for both. */
 void co_fn candidates_mark_stale(candidates *x, index_position first, index_position last);
 /* Leaves out the rows up to and including this one. */
 void candidates_skip_through(candidates *x, index_position row);

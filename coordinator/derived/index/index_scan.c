@@ -97,13 +97,14 @@ static void co_fn take_named_row(index_scan *x, const index_row *row)
     const struct row *r = p && p->n_rows ? p->rows[0] : NULL;
     x->page.out->sstables += found->sstables;
     x->page.bytes += index_page_row_bytes(r);
-    if (!is_match(x, p, r)) {
+    const bool matches = is_match(x, p, r);
+    if (!matches && !(r && candidates_have_word_of(x->rows, p->key, r, x->q.rq->arena))) {
         x->plan->stale++;
         extend_stale_run(x, row);
         return;
     }
     end_stale_run(x);
-    if (index_plan_check_row(x->plan, p, r, x->q.rq->arena))
+    if (matches && index_plan_check_row(x->plan, p, r, x->q.rq->arena))
         index_page_take_row(&x->page, p, r);
 }
 

@@ -73,6 +73,22 @@ def test_a_search_for_words_reads_the_rows_of_the_rarest(single, is_flushed):
         assert local_reads(single, table) - before <= 2
 
 
+def test_a_search_for_words_remembers_only_stale_entries(single):
+    def found(words):
+        return sorted(k for k, in single.execute(f"SELECT k FROM jobs WHERE line : '{words}'"))
+
+    single.execute("CREATE TABLE jobs (k int PRIMARY KEY, line text);"
+                   "CREATE INDEX ON jobs (line) USING 'sai' WITH OPTIONS = {'index_analyzer': 'standard'}")
+    for keys_, line in (range(1000), 'pending job'), (range(10, 1000), 'done job'), (range(1000, 1200), 'other task'):
+        write_all(single, [f"INSERT INTO jobs (k, line) VALUES ({k}, '{line}')" for k in keys_])
+        single.tool('flush')
+        if line == 'done job':
+            assert found('pending job') == list(range(10))
+            before = local_reads(single, 'jobs')
+            assert found('pending job') == list(range(10)) and local_reads(single, 'jobs') - before < 200
+    assert found('task job') == [] and found('task') == list(range(1000, 1200))
+
+
 def test_a_coordinator_without_the_rows_takes_the_rare_conditions():
     with cluster_with_keyspace(3) as ring:
         ring.execute("CREATE TABLE t (p int, c int, common int, rare int, PRIMARY KEY (p, c));"
