@@ -66,15 +66,22 @@ static void check_unref(check *c)
     free(c);
 }
 
-static void forget(check *c)
+/* Returns whether the check was remembered. The caller then has the list's reference. */
+static bool unlist(check *c)
 {
     directory *d = c->directory;
     if (map_get(&d->by_key, key_of(&c->key)) != c)
-        return;
+        return false;
     map_del(&d->by_key, key_of(&c->key));
     list_remove(&c->remembered);
     d->n_remembered--;
-    check_unref(c);
+    return true;
+}
+
+static void forget(check *c)
+{
+    if (unlist(c))
+        check_unref(c);
 }
 
 static check *oldest(const directory *d)
@@ -139,8 +146,8 @@ static void co_fn run_check(void *arg)
     list_remove(&c->pending);
     d->n_pending--;
     co_signal(d->tasks->env, &c->ended);
-    if (c->result == ERR_UNAVAILABLE)
-        forget(c);
+    if (c->result == ERR_UNAVAILABLE && unlist(c))
+        c->refs--; /* this coroutine's remains */
     check_unref(c);
 }
 
