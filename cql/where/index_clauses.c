@@ -4,6 +4,7 @@
 #include "cql/statement/guards.h"
 #include "cql/where/index_unions.h"
 #include "cql/where/row_values.h"
+#include "model/index/index_options.h"
 #include "model/index/matcher.h"
 
 /* With ALLOW FILTERING, more lookups may cost more than the scan. */
@@ -74,7 +75,12 @@ typedef struct binding {
 static int co_fn bind_condition(const binding *b, const index_condition *by, lookups *ret)
 {
     filter f = {0};
-    int r = filter_bind(by->r, b->x, &f);
+    int r = index_has_named_analyzer(by->index) /* 0.7.0 would compare whole values */
+                ? coordinator_require_release(b->x->q->c, &b->x->rq, RELEASE_0_8,
+                                              "Queries by an index with index_analyzer")
+                : 0;
+    if (r == 0)
+        r = filter_bind(by->r, b->x, &f);
     if (r < 0 || (f.search && !f.search->n))
         return r;
     const bool names_rows = index_names_rows(by->index);

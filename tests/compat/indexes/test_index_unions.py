@@ -185,6 +185,11 @@ def test_a_ring_of_two_releases(earlier):
         ring.session = ring.connect(node=ring.nodes[1])
         ring.session.execute('USE ks')
         assert len(keys(ring, 'a IN (1, 2)')) == 6
+        ring.execute("CREATE INDEX ON t (w) USING 'sai' WITH OPTIONS = {'index_analyzer': 'standard'}")
+        ring.nodes[0].path = earlier
+        ring.restart(0)
+        with pytest.raises(InvalidRequest, match='index_analyzer require all nodes to be upgraded'):
+            ring.connect(node=ring.nodes[1]).execute("SELECT c FROM ks.t WHERE w = 'a'")
     finally:
         ring.disconnect()
         ring.remove()
