@@ -241,7 +241,8 @@ def test_replicas_that_fail_are_told_of():
     try:
         for node in ring.nodes[1:]:
             with open(os.path.join(node.dir, 'conf', 'cassandra.yaml'), 'a') as f:
-                f.write('commitlog_segment_size: 1MiB\ndisk_failure_policy: ignore\n')
+                # Healing would end the damage within two seconds of the first failed read.
+                f.write('commitlog_segment_size: 1MiB\ndisk_failure_policy: ignore\nauto_heal: false\n')
         for node in ring.nodes:
             node.start()
         ring.wait_states({'UN': 3})
