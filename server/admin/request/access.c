@@ -28,14 +28,12 @@ static bool requires_login(const admin_request *q)
 
 /* Logins wait for system_auth, whose replicas may hang. The limit lies above that of the queue for
  * bcrypt, and each address has a few slots beyond it, so a flood does not crowd out the others.
- * With a null password, the name is the identity of a certificate. */
-static int co_fn log_in(admin_request *q, bytes name, bytes password)
+ * Without a password, the name is the identity of a certificate. */
+static int co_fn log_in(admin_request *q, bytes name, const bytes *password)
 {
     enum { READING_MAX = 128, ASSURED = 4 };
     admin *a = q->admin;
     unsigned *own = &a->logins.by_address[q->connection->address_hash];
-    const login_attempt attempt = {
-        .name = name, .password = password, .stream = q->connection->stream};
     q->login_name = arena_str(&q->arena, name);
     if (*own >= ASSURED && a->logins.n >= q->node->config->auth_max_pending_hashes + READING_MAX)
         return err_set(&q->err, ERR_OVERLOADED,
@@ -43,8 +41,10 @@ static int co_fn log_in(admin_request *q, bytes name, bytes password)
                        "(auth_max_pending_hashes + %d); retry later",
                        a->logins.n, READING_MAX);
     ++a->logins.n, ++*own;
-    int r = password.p ? cql_attempt_login(q->node->cql, &q->rq, &attempt, &q->rq.user)
-                       : certificate_login(q->node, &q->rq, name, &q->rq.user);
+    int r = password ? cql_attempt_login(q->node->cql, &q->rq,
+                                         &(login_attempt){name, *password, q->connection->stream},
+                                         &q->rq.user)
+                     : certificate_login(q->node, &q->rq, name, &q->rq.user);
     --a->logins.n, --*own;
     if (r == ERR_UNAVAILABLE)
         q->status = HTTP_STATUS_SERVICE_UNAVAILABLE;
@@ -64,14 +64,14 @@ static int co_fn log_in_by_request(admin_request *q)
     const bytes identity = header ? BYTES_NULL : identity_of(q);
     bytes name, password;
     if (identity.p)
-        return log_in(q, identity, BYTES_NULL);
+        return log_in(q, identity, NULL);
     if (!header)
         return err_set(&q->err, ERR_BAD_CREDENTIALS,
                        "The management port requires a role name and a password");
     if (!http_basic_credentials(&q->arena, header, &name, &password))
         return err_set(&q->err, ERR_BAD_CREDENTIALS,
                        "The Authorization header does not hold HTTP Basic credentials");
-    return log_in(q, name, password);
+    return log_in(q, name, &password);
 }
 
 int co_fn access_authenticate(admin_request *q)
