@@ -15,6 +15,9 @@
   {{- if and .dbUser.password .dbUser.existingSecret }}
     {{- fail "Set only one of dbUser.password and dbUser.existingSecret" }}
   {{- end }}
+  {{- if hasKey (get .config "ldap_options" | default dict) "search_password" }}
+    {{- fail "Whoever can read the pods would see config.ldap_options.search_password. Put -Dcassandra.settings.ldap_options.search_password=PASSWORD into a Secret, and pass that as JVM_EXTRA_OPTS in extraEnvVars" }}
+  {{- end }}
   {{- if eq .dbUser.password "cassandra" }}
     {{- fail "dbUser.password is the well-known default. Choose another, or omit it to get a random one" }}
   {{- end }}

@@ -218,6 +218,7 @@ def test_the_nodes_accept_the_name_that_the_jobs_use(given):
     ({'config': {'cluster_name': 'Other'}}, 'Remove config.cluster_name'),
     ({'config': {'may_found_cluster': True}}, 'Remove config.may_found_cluster'),
     ({'backup': {'destination': 's3://b?credentials=pod-identity', 'credentialsSecret': 'a'}}, 'has credentials='),
+    ({'config': {'ldap_options': {'search_password': 'a'}}}, 'into a Secret'),
     ({'affinity': {'podAntiAffinity': {}}, 'podAntiAffinityPreset': 'hard'}, 'only one'),
     ({'service': {'loadBalancerSourceRanges': ['10.0.0.0/8']}}, 'unless service.type is LoadBalancer'),
     ({'externalAccess': {'type': 'NodePort'}}, 'Set externalAccess.enabled'),
