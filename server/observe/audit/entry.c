@@ -82,6 +82,15 @@ static void put_source(buf *out, const char *client)
     buf_printf(out, ",\"port\":%ld", strtol(colon + 1, NULL, 10));
 }
 
+/* A client may send a JSON Web Token as its name by mistake. It is useless without its signature.
+ */
+static bytes user_to_record(const audit_entry *e)
+{
+    const bool is_token = e->type == AUDIT_LOGIN_ERROR && memmem(e->user.p, e->user.n, ".eyJ", 4);
+    const uint8_t *end = is_token ? memrchr(e->user.p, '.', e->user.n) : NULL;
+    return end ? bytes_of(e->user.p, (size_t)(end - e->user.p)) : e->user;
+}
+
 void audit_entry_format(const audit_entry *e, const char *host, buf *out)
 {
     char batch[UUID_TEXT];
@@ -90,7 +99,7 @@ void audit_entry_format(const audit_entry *e, const char *host, buf *out)
     put_time(out, e->timestamp_us);
     buf_str(out, ",\"user\":");
     if (e->user.p)
-        put_string(out, e->user, AUDIT_NAME_MAX);
+        put_string(out, user_to_record(e), AUDIT_NAME_MAX);
     else
         buf_str(out, "null");
     put_text(out, "host", host);

@@ -10,12 +10,14 @@ from cassandra.auth import PlainTextAuthProvider
 from cassandra.policies import ConstantReconnectionPolicy
 from cryptography.hazmat.primitives import serialization
 
+import audit_files
 import driver
 from admin_client import ROOT_LOGIN, nodetool
 from conftest import ROOT
 from external_logins import (ACCEPTED, REFUSED, UNDECIDED, await_log, bind, everywhere, logged_reason, over_cql, over_thrift,
                              running, superuser, yaml_map)
 from logins import LOCAL, PERMISSIONS, Greeted, login, rows, whole_log
+from rings import SOON_SURE, a_ring
 from role_client import RoleClient
 from tokens import AUDIENCE, ISSUER, Key, claims, encoded, publish
 from waiting import eventually
@@ -178,6 +180,26 @@ def test_an_unknown_key_causes_one_load(keys, tmp_path):
                 c.answer()
         assert decided(node, RSA.token()) == ACCEPTED
         assert len((tmp_path / 'loads').read_text()) < len(tokens) / 2
+
+
+def test_a_login_is_undecided_while_the_roles_cannot_be_read(keys):
+    publish(keys, EC)
+    with a_ring(SOON_SURE + PERMISSIONS + options(keys_file=keys)) as ring:
+        node = ring.nodes[0]
+        eventually(lambda: over_cql(node, 'cassandra', 'cassandra') == ACCEPTED)
+        with superuser(node) as admin:
+            admin.execute("ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+        bind(node, f'jwt:{ISSUER}#shop', 'shop')
+        assert [over_cql(each, 'shop', EC.token()) for each in ring.nodes] == [ACCEPTED] * 3
+        assert [other.stop() for other in ring.nodes[1:]] == [0, 0]
+        assert everywhere(node, 'shop', EC.token()) == UNDECIDED
+        assert over_cql(node, 'cassandra', 'cassandra') == ACCEPTED
+
+
+def test_the_audit_log_has_no_signature_of_a_token_that_is_sent_as_the_name(make_node):
+    node, token = make_node(config=PERMISSIONS + 'audit_logging_options:\n  enabled: true\n'), EC.token()
+    assert everywhere(node, token, 'shop') == REFUSED
+    assert eventually(lambda: [e['user'] for e in audit_files.entries_of(node)][2:]) == [token.rpartition('.')[0]]
 
 
 def test_the_last_good_keys_stay(keys):
