@@ -67,6 +67,8 @@ schema *coordinator_newest_schema(coordinator *c);
 /* When a table was created; if that is not recorded, when it was last altered. Worker 0. */
 int64_t coordinator_table_created_us(coordinator *c, const table *t);
 const node_info *coordinator_info(coordinator *c);
+/* The max_tombstones of a request's first read. A command that has it already is not copied. */
+uint32_t coordinator_tombstones_max(const coordinator *c);
 /* Whether the cluster can do without some rows of a keyspace, so that nothing waits for its
  * replicas. That holds for the system keyspaces, except for system_auth if clients must log in. */
 bool coordinator_is_expendable(const coordinator *c, const char *keyspace);

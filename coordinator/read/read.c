@@ -146,18 +146,31 @@ static int co_fn prepare_read(coordinator *c, request *rq, const read_request *q
     return r == 0 && consistency_is_serial(q->cl) ? paxos_before_serial_read(c, rq, q) : r;
 }
 
-/* Returns the command, or its copy in `own` with what is left of tombstone_failure_threshold. */
-static const read_command *limit_tombstones(coordinator *c, request *rq, const read_request *q,
-                                            read_command *own)
+/* What the earlier reads of the request have left of tombstone_failure_threshold; 0: no limit. */
+static uint32_t tombstones_left(const coordinator *c, const read_request *q)
 {
     const uint32_t max = c->tombstones_max, before = q->command->tombstones_before;
     if (!max || (!q->command->from_client && keyspace_has_no_thresholds(q->keyspace->name)))
-        return q->command;
-    *own = *q->command;
+        return 0;
+    return before < max ? max - before : 1;
+}
+
+/* Returns the command if it needs no limit or has this one, and else its limited copy in `own`. */
+static const read_command *limit_tombstones(coordinator *c, request *rq, const read_command *cmd,
+                                            uint32_t max, read_command *own)
+{
+    if (!max || (cmd->max_tombstones == max && cmd->counting.gc_before_s))
+        return cmd;
+    *own = *cmd;
     if (!own->counting.gc_before_s)
         replica_apply_thresholds(c, rq, own);
-    own->max_tombstones = before < max ? max - before : 1;
+    own->max_tombstones = max;
     return own;
+}
+
+uint32_t coordinator_tombstones_max(const coordinator *c)
+{
+    return c->tombstones_max;
 }
 
 static int co_fn read_in_stages(coordinator *c, request *rq, const read_request *asked,
@@ -167,12 +180,14 @@ static int co_fn read_in_stages(coordinator *c, request *rq, const read_request 
     int r = prepare_read(c, rq, asked);
     if (r < 0)
         return r;
-    const read_request q = {asked->keyspace, limit_tombstones(c, rq, asked, &own), asked->cl};
+    const uint32_t max = tombstones_left(c, asked);
+    const read_request q = {asked->keyspace, limit_tombstones(c, rq, asked->command, max, &own),
+                            asked->cl};
     r = read_admitted(c, rq, &q, ret);
     if (r == 0 && (*ret)->more)
         r = read_protect_short(c, rq, &q, ret);
     /* Other replicas know only of their own read. */
-    if (r == 0 && q.command == &own && (*ret)->tombstones >= own.max_tombstones)
+    if (r == 0 && max && (*ret)->tombstones >= max)
         r = read_fail_for_tombstones(c, rq, q.cl);
     return r;
 }

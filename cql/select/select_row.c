@@ -50,6 +50,7 @@ static int bind_command(exec *x, const select_plan *p, read_command *c)
     c->partitioner = coordinator_info(x->q->c)->partitioner;
     c->now_s = x->now_s;
     c->from_client = x->rq.client != NULL;
+    c->max_tombstones = coordinator_tombstones_max(x->q->c);
     c->counting.gc_before_s = (int64_t)x->now_s - p->table->options.gc_grace_s;
     int r = restrictions_key(&p->where, x, &c->key);
     if (r == 0 && p->table->n_clustering)
