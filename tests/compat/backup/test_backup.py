@@ -140,7 +140,7 @@ def test_an_interrupted_restore_resumes(source, target):
     obstacle.touch()
     command = 'restore', 'first', '--keyspace', 'shop', '--as', 'other'
     assert 'again to resume' in target.refusal(*command)
-    assert objects(obstacle.parent, 'orders-*/*-Data.*')
+    assert target.nodes[0].log_lines('Imported', f'into {obstacle.parent}/orders-')  # a compaction is renaming the files
     target.nodes[0].kill()
     obstacle.unlink()
     target.restart(0)
