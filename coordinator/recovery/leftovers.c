@@ -3,7 +3,7 @@
 #include "coordinator/placement/local_ranges.h"
 #include "coordinator/recovery/recovery_internal.h"
 
-enum { RETRY_US = 1000000, RETRY_MAX_US = 64000000 };
+enum { RETRY_US = 1000000, RETRY_MAX_US = 64000000, LAG_MAX_US = 30000000 };
 
 /* Returns 1 if a table has rows in the ranges that belong on other nodes alone. */
 static int co_fn find_leftovers(const keyspace_work *w, key_ranges r)
@@ -102,7 +102,14 @@ static int co_fn check_leaving(const keyspace_work *w, void *arg)
                                 w->ks->name, unstreamed);
 }
 
+/* Another node's ring change makes the record lag for a moment at each step, so this waits. */
 int co_fn recovery_check_leaving(coordinator *c, err_info *err)
 {
-    return recovery_each_keyspace(c, RANGE_KEPT, check_leaving, NULL, err);
+    const int64_t deadline = env_mono_us(c->home) + LAG_MAX_US;
+    int r;
+    while ((r = recovery_each_keyspace(c, RANGE_KEPT, check_leaving, NULL, err)) == ERR_CANCELLED &&
+           env_mono_us(c->home) < deadline &&
+           background_wait_for(&c->tasks, &c->holdings->changed, env_mono_us(c->home) + RETRY_US))
+        *err = (err_info){0};
+    return r;
 }

@@ -204,6 +204,29 @@ static void co_fn leave_before_a_rebuild(small_ring *r)
     check(moving_count(r, 3, CL_ONE) == ROWS);
 }
 
+/* Repeats the check until a node has left the ring. */
+static int co_fn keep_checking(node *n, err_info *err)
+{
+    const transition *t;
+    int r;
+    do {
+        env_sleep_us(n->home, 200);
+        r = check_leaving(n, err);
+        t = &n->ring->change;
+    } while (r == 0 && !(t->kind == TRANSITION_LEAVE && t->step == STEP_DONE));
+    return r;
+}
+
+/* The record of a node's ranges lags behind each step of a ring change for a moment. */
+static void co_fn ask_to_leave_during_a_change(small_ring *r)
+{
+    moving_create(r, 3);
+    moving_insert(r, CL_ALL);
+    small_ring_start(r, 3); /* the others keep its rows */
+    sim_node_run(r->members[2].host, decommission_main, r->members[2].node);
+    check(moving_call(r, 0, keep_checking) == 0);
+}
+
 static void co_fn rebuild_beside_a_stale_replica(small_ring *r)
 {
     moving_create(r, 3);
@@ -230,6 +253,8 @@ RING_TEST(a_node_that_was_away_revives_no_row, NO_CLEANUP, regain_after_an_absen
 RING_TEST(rows_of_unknown_origin_go_to_a_snapshot, NO_CLEANUP, regain_without_a_ledger)
 RING_TEST(a_rebuild_asks_the_former_owners, NO_HINTS, rebuild_the_only_replica)
 RING_TEST(the_only_copy_does_not_leave, NO_HINTS, leave_before_a_rebuild)
+RING_TEST(the_steps_of_another_change_refuse_no_decommission, NO_CLEANUP,
+          ask_to_leave_during_a_change)
 RING_TEST(a_rebuild_needs_every_quorum, NO_HINTS, rebuild_beside_a_stale_replica)
 
 TEST_MAIN()
@@ -244,6 +269,7 @@ TEST_MAIN()
         cmocka_unit_test(rows_of_unknown_origin_go_to_a_snapshot),
         cmocka_unit_test(a_rebuild_asks_the_former_owners),
         cmocka_unit_test(the_only_copy_does_not_leave),
+        cmocka_unit_test(the_steps_of_another_change_refuse_no_decommission),
         cmocka_unit_test(a_rebuild_needs_every_quorum),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
