@@ -72,13 +72,23 @@ static int co_fn check_ownership(sstable *x, const verify_options *o, err_info *
     return r;
 }
 
+/* Checks that the next start can open the file. Reading it shows that only for its blocks, and an
+ * open file can still be read after it was deleted. */
+static int co_fn check_opens(storage *s, sstable *x, err_info *err)
+{
+    const int r = env_offload_job(s->env, POOL_IO, reopen_file, &(reopening){s, x}, err);
+    if (r == ERR_CORRUPT)
+        sstable_set_suspect(x, true);
+    return r;
+}
+
+/* Runs the checks that the options ask for on one file, and returns the first fault. */
 static int co_fn check_file(storage *s, storage_table *t, sstable *x, const verify_options *o,
                             err_info *err)
 {
-    int r = o->quick ? env_offload_job(s->env, POOL_IO, reopen_file, &(reopening){s, x}, err)
-                     : inspect_file(s, t, x, o->check, err);
-    if (o->quick && r == ERR_CORRUPT)
-        sstable_set_suspect(x, true);
+    int r = o->quick ? 0 : inspect_file(s, t, x, o->check, err);
+    if (r == 0)
+        r = check_opens(s, x, err);
     if (r < 0 && o->failure_policy && (o->quick || sstable_is_suspect(x)))
         failure_note(s, r, err);
     if (r == 0 && o->check)

@@ -55,6 +55,19 @@ def test_verify_and_scrub(make_node):
     assert not path.exists()
 
 
+def test_verify_finds_a_deleted_file_that_is_still_open(node, session, keyspace):
+    session.execute('CREATE TABLE t (k int PRIMARY KEY, v int)')
+    fill(session, 't', 9)
+    ok(node, 'flush', keyspace)
+    assert ok(node, 'verify', keyspace) == ''
+    path, = (directory(node, keyspace, 't') / name for name in data_files(directory(node, keyspace, 't')))
+    path.unlink()
+    told = nodetool(node, 'verify', keyspace)
+    assert told.returncode == 2 and str(path) in told.stdout
+    ok(node, 'upgradesstables', '-a', keyspace)
+    assert ok(node, 'verify', keyspace) == '' and len(list(session.execute('SELECT k FROM t'))) == 9
+
+
 def test_upgrade_and_cleanup_alone(node, session, keyspace):
     session.execute('CREATE TABLE t (k int PRIMARY KEY, v int)')
     fill(session, 't', 9)
