@@ -6,6 +6,7 @@
 
 #include "base/hex.h"
 #include "storage/files/files.h"
+#include "storage/files/folder.h"
 #include "storage/log/commitlog.h"
 
 /* ---- manifest edits, one at a time, on an I/O thread ---- */
@@ -92,9 +93,9 @@ void publish_name_directory(storage *s, storage_table *t)
     table_set_directory(t, path ? path : xprintf("unnamed/table-%s", id), false);
 }
 
-void publish_directories(storage *s)
+/* Records the directories of the tables whose names have become known. */
+static void co_fn save_directories(storage *s)
 {
-    must_be_home(s);
     char id[33];
     buf edits = {0};
     vec(uuid) named = {0};
@@ -117,6 +118,44 @@ void publish_directories(storage *s)
     }
     vec_done(&named);
     buf_done(&edits);
+}
+
+typedef struct new_directories {
+    env *env;
+    vec(char *) paths;
+} new_directories;
+
+/* A failure is left to the table's first file, which makes the directory again and syncs it. */
+static void make_directories(void *arg)
+{
+    const new_directories *x = arg;
+    for (size_t i = 0; i < x->paths.n; i++)
+        env_mkdirs(x->env, x->paths.p[i], NULL);
+}
+
+/* Gives each table its directory before it has a file, so that an operator can copy files there. */
+static void co_fn create_directories(storage *s)
+{
+    new_directories x = {s->env};
+    for (storage_table *t = NULL; (t = table_next(s, t));) {
+        if (t->directory_created || !t->directory_saved || t->dropped ||
+            folder_is_index(t->directory))
+            continue;
+        t->directory_created = true;
+        vec_push(&x.paths, xprintf("%s/%s", s->o.data_dir, t->directory));
+    }
+    if (x.paths.n)
+        env_offload(s->env, POOL_IO, make_directories, &x);
+    for (size_t i = 0; i < x.paths.n; i++)
+        free(x.paths.p[i]);
+    vec_done(&x.paths);
+}
+
+void publish_directories(storage *s)
+{
+    must_be_home(s);
+    save_directories(s);
+    create_directories(s);
 }
 
 /* ---- versions ---- */

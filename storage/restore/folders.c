@@ -346,6 +346,21 @@ static int co_fn adopt_replaced(survey *x, err_info *err)
     return adopt(x, all, n, err);
 }
 
+/* Cassandra's recipe deletes *.db before it copies a snapshot in, which leaves all files here. */
+static void warn_of_added_snapshots(const survey *x)
+{
+    for (size_t i = 0; i < x->folders.n; i++) {
+        const folder *f = &x->folders.p[i];
+        if (f->has_list && !f->replaced && n_named(f))
+            log_warn(x->storage->env->log,
+                     "%s is not restored: a snapshot was added to the table's own files, so later "
+                     "writes and deletions remain. To get only the snapshot's rows, stop the node, "
+                     "delete the *.ldb files there, and copy the snapshot again. To keep both, "
+                     "delete " SNAPSHOT_MANIFEST " there",
+                     f->path);
+    }
+}
+
 /* For data of an earlier release. A failure, such as a full disk, leaves it to the next start. */
 static void mark_all(survey *x)
 {
@@ -370,8 +385,10 @@ int restore_folders(storage *s, err_info *err)
     x.all_marked = env_exists(s->env, x.flag);
     find_folders(&x);
     int r = find_replaced(&x) ? adopt_replaced(&x, err) : 0;
-    if (r == 0)
+    if (r == 0) {
+        warn_of_added_snapshots(&x);
         mark_all(&x);
+    }
     for (size_t i = 0; i < x.folders.n; i++) {
         vec_done(&x.folders.p[i].files);
         vec_done(&x.folders.p[i].listed);

@@ -267,6 +267,7 @@ void table_set_directory(storage_table *t, char *path, bool saved)
     if (path != t->directory) { /* a stream reads the name on another thread */
         free(t->directory);
         t->directory = path;
+        t->directory_created = false;
     }
     t->directory_saved = saved;
 }

@@ -42,6 +42,7 @@ typedef struct storage_table {
     storage_table_options options;
     bool dropped;
     bool directory_saved;         /* in the manifest; worker 0 */
+    bool directory_created;       /* by publish_directories, in this run; worker 0 */
     vec(column_drop) drops;       /* worker 0 */
     char *directory;              /* relative to the data directory, NULL until known; worker 0 */
     _Atomic uint32_t cached_rows; /* options.caching.rows_per_partition, for readers */

@@ -175,6 +175,37 @@ def test_import_into_a_cluster_and_into_a_table_that_was_created_again(make_site
     assert sites[0].select('orders') == sorted(rows.items())
 
 
+def test_cassandras_recipe_creates_a_table_copies_files_and_refreshes(make_site):
+    site = with_backup(make_site())
+    site.cql('DROP TABLE shop.orders; CREATE TABLE shop.orders (k int PRIMARY KEY, v int);')
+    site.sh('cp "$BACKUP"/shop/orders-*/* "$(ls -dt "$DATA"/shop/orders-* | head -n 1)"; nodetool refresh shop orders')
+    assert site.select('orders') == sorted(MONDAY.items())
+
+
+def test_a_table_of_an_earlier_release_gets_its_directory_at_the_start(make_site):
+    site = make_site()
+    site.node.start()
+    site.cql(SCHEMA)
+    site.node.stop()
+    site.folder('other').rmdir()
+    site.node.start()
+    assert not list(site.folder('other').iterdir())
+
+
+@pytest.mark.parametrize('compacts', [False, True])
+def test_cassandras_recipe_for_a_stopped_node_says_that_it_restored_nothing(make_site, compacts):
+    site = with_backup(make_site())
+    site.write({0: None})
+    site.sh('nodetool flush' + '; nodetool compact' * compacts)
+    for suffix, rows in ('db', sorted(MONDAY.items())[1:]), ('ldb', sorted(MONDAY.items())):
+        site.sh('nodetool drain')
+        site.node.stop()
+        site.sh(f'cd {site.folder("orders")}; rm -f "$COMMITLOG"/* *.{suffix}; cp "$BACKUP"/shop/orders-*/* .')
+        site.node.start()
+        assert site.select('orders') == rows
+    assert site.log().count(f'{site.folder("orders")} is not restored') == 1
+
+
 def test_pasted_blocks_delete_nothing_without_a_backup(make_site, tmp_path):
     site = with_backup(make_site())
     site.write({7: 2})
