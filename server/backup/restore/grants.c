@@ -376,6 +376,26 @@ static bool is_missed(const planner *p, role_fact f, const resource *on)
     return f.mask && (f.kind == FACT_IDENTITY || !is_superuser(p, f.role));
 }
 
+/* Whether any role has the identity. ADD IDENTITY then fails, and the restore leaves it out. */
+static bool is_bound(const planner *p, const char *identity)
+{
+    for (unsigned i = 0; i < p->current.n_facts; i++) {
+        const role_fact *f = p->current.facts[i];
+        if (f->kind == FACT_IDENTITY && f->mask && !strcmp(f->object, identity))
+            return true;
+    }
+    return false;
+}
+
+/* DROP IDENTITY may have ended a person's or a program's access since the backup. A role that is
+ * new to another cluster has had no access there. */
+static void warn_of_identity(planner *p, const role_fact *f)
+{
+    if ((p->plan->is_own || role_set_role(&p->current, f->role)) && !is_bound(p, f->object))
+        script_add(p->script, SCRIPT_NOTE, "Warning: the identity %s is bound to role %s again",
+                   f->object, f->role);
+}
+
 /* Applies the rule at the top of this file. The statements for the operator go to `offered`. */
 static void add_fact(planner *p, role_fact f, restore_script *offered)
 {
@@ -387,6 +407,8 @@ static void add_fact(planner *p, role_fact f, restore_script *offered)
     const origin role = role_origin(p, f.role), object = resource_origin(p, &on);
     const origin least = MIN(role, object), most = MAX(role, object);
     if (least > DOUBTFUL && most == RESTORED) {
+        if (f.kind == FACT_IDENTITY)
+            warn_of_identity(p, &f);
         change_fact(p, &f, &on, true);
         return;
     }
@@ -484,14 +506,16 @@ static void alter_role(planner *p, const saved_role *r)
     const char *dcs = access_clause(p, "TO", "DATACENTERS", r->datacenters, here->datacenters);
     const char *cidrs = access_clause(p, "FROM", "CIDRS", r->networks, here->networks);
     if (r->login && (!here->login || strcmp(r->hash, here->hash) != 0) && p->plan->is_own)
-        script_add(p->script, SCRIPT_NOTE,
-                   "Warning: role %s can log in with the backup's password again", r->name);
+        script_add(p->script, SCRIPT_NOTE, "Warning: role %s can log in with %s again", r->name,
+                   *r->hash ? "the backup's password" : "its identities");
     if (!*dcs && !*cidrs && !strcmp(r->hash, here->hash) && r->login == here->login &&
         r->superuser == here->superuser)
         return;
     if (strcmp(here->hash, UNFINISHED) != 0)
-        script_add(p->script, SCRIPT_NOTE, "Role %s gets the backup's password and options",
-                   r->name);
+        script_add(p->script, SCRIPT_NOTE, "Role %s %s options", r->name,
+                   *r->hash      ? "gets the backup's password and"
+                   : *here->hash ? "loses its password, and gets the backup's"
+                                 : "gets the backup's");
     script_add(p->script, SCRIPT_ROLE_CHANGE,
                "ALTER ROLE %s WITH HASHED PASSWORD = %s AND LOGIN = %s AND SUPERUSER = %s%s%s;",
                text_quote(p->arena, r->name, '\''), text_quote(p->arena, r->hash, '\''),

@@ -349,6 +349,29 @@ def test_merge_leaves_a_role_alone_and_replace_makes_it_the_backups(cluster):
     assert 'is complete' in output and 'Left out' not in output and auth(cluster) == saved
 
 
+def test_a_restore_names_the_identities_that_return(cluster):
+    cluster.execute('''CREATE ROLE ann WITH LOGIN = true; CREATE ROLE bob WITH LOGIN = true; CREATE ROLE cy WITH LOGIN = true;
+        ADD IDENTITY 'ldap:ann' TO ROLE ann; ADD IDENTITY 'cn:kept' TO ROLE bob; ADD IDENTITY 'cn:dropped' TO ROLE bob''')
+    backup(cluster)
+    saved = auth(cluster)
+    cluster.execute("DROP ROLE ann; DROP IDENTITY 'cn:dropped'; ALTER ROLE cy WITH PASSWORD = 'a'")
+    output = restore(cluster, 'mode=replace', ROOT_LOGIN)
+    assert set(re.findall('Warning: the identity (.*) is bound to role (.*) again', output)) == {
+        ('ldap:ann', 'ann'), ('cn:dropped', 'bob')}
+    assert 'Warning: role ann can log in with its identities again' in output and 'Role cy loses its password' in output
+    assert "backup's password" not in output and auth(cluster) == saved
+
+
+def test_an_identity_stays_with_a_role_that_the_restore_leaves_alone(cluster):
+    cluster.execute("CREATE ROLE ann WITH LOGIN = true; ADD IDENTITY 'ldap:ann' TO ROLE ann")
+    backup(cluster)
+    cluster.execute("DROP ROLE ann; CREATE ROLE later; ADD IDENTITY 'ldap:ann' TO ROLE later")
+    output = restore(cluster, 'mode=replace', ROOT_LOGIN)
+    assert 'is complete' in output and 'is bound to role ann again' not in output
+    assert 'ldap:ann already exists' in output
+    assert cluster.execute('SELECT identity, role FROM system_auth.identity_to_role') == [('ldap:ann', 'later')]
+
+
 def test_a_role_that_a_restore_left_unfinished_is_completed(cluster):
     backup(cluster)
     before = grants(cluster, 'op')
