@@ -8,7 +8,7 @@
 #include "base/alloc.h"
 #include "base/log.h"
 
-enum { RETRY_MS = 10000, POLL_US = 10000 };
+enum { RETRY_MS = 10000, POLL_US = 10000, PATIENCE_US = 25000000 };
 
 struct credential_cache {
     env *env;
@@ -19,6 +19,8 @@ struct credential_cache {
     bool is_fetching;
     uint64_t attempts; /* that have ended */
     err_info failure;  /* of the last attempt; its code is 0 after a success */
+    /* The last series of attempts that found the service unavailable, by the monotonic clock. */
+    int64_t outage_begun_us, outage_seen_us;
 };
 
 credential_cache *credential_cache_new(env *e)
@@ -87,12 +89,22 @@ static void hold(credential_cache *c, const credential_source *s, const s3_crede
         postpone_renewal(c);
 }
 
+/* Call it before c->failure is replaced. After a long time without an attempt, the outage may be
+ * another one. */
+static void note_outage(credential_cache *c, int64_t attempt_begun_us)
+{
+    if (c->failure.code != ERR_UNAVAILABLE || attempt_begun_us - c->outage_seen_us > PATIENCE_US)
+        c->outage_begun_us = attempt_begun_us;
+    c->outage_seen_us = env_mono_us(c->env);
+}
+
 /* Makes one attempt, and releases the lock during it. An attempt that its task has stopped says
  * nothing about the service, so it does not count. */
 static void renew(credential_cache *c, credential_source *s, arena *a)
 {
     s3_credentials fetched;
     err_info why = {0};
+    const int64_t begun_us = env_mono_us(c->env);
     c->is_fetching = true;
     pthread_mutex_unlock(&c->lock);
     const int r = s->fetch(s, a, &fetched, &why);
@@ -104,6 +116,8 @@ static void renew(credential_cache *c, credential_source *s, arena *a)
         hold(c, s, &fetched);
     else if (is_valid(c))
         keep_after_failure(c, &why);
+    if (r == ERR_UNAVAILABLE)
+        note_outage(c, begun_us);
     c->failure = r < 0 ? why : (err_info){0};
     c->revision = s->revision;
     c->attempts++;
@@ -144,6 +158,15 @@ int credential_cache_get(credential_cache *c, credential_source *s, arena *a, s3
         *ret = copy_of(&c->held, a);
     pthread_mutex_unlock(&c->lock);
     return r;
+}
+
+bool credential_cache_has_long_outage(credential_cache *c)
+{
+    pthread_mutex_lock(&c->lock);
+    const bool is_long =
+        c->failure.code == ERR_UNAVAILABLE && c->outage_seen_us - c->outage_begun_us >= PATIENCE_US;
+    pthread_mutex_unlock(&c->lock);
+    return is_long;
 }
 
 void credential_cache_note_refusal(credential_cache *c, const s3_credentials *refused,

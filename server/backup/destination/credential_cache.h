@@ -32,6 +32,10 @@ struct credential_source {
 int credential_cache_get(credential_cache *c, credential_source *s, arena *a, s3_credentials *ret,
                          err_info *err);
 
+/* Whether the attempts of all tasks have found the service unavailable for 25 s. A task should then
+ * not retry: an attempt can take seconds, and other tasks may be waiting for this one. */
+bool credential_cache_has_long_outage(credential_cache *c);
+
 /* Makes a renewal due if the cache still holds these credentials, which the bucket has refused.
  * If the bucket has called them invalid, they are no longer served when that renewal fails. */
 void credential_cache_note_refusal(credential_cache *c, const s3_credentials *refused,

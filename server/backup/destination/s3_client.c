@@ -305,7 +305,8 @@ static int get_with_retries(s3_client *c, const s3_credentials *found, err_info 
 {
     for (unsigned attempts = 1;; attempts++) {
         int r = get_from_cache(c, found, err);
-        if (r != ERR_UNAVAILABLE || attempts == ATTEMPTS)
+        if (r != ERR_UNAVAILABLE || attempts == ATTEMPTS ||
+            credential_cache_has_long_outage(c->cache))
             return r;
         pause_after(c, attempts);
     }

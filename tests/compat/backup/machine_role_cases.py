@@ -104,6 +104,17 @@ def test_faults_of_the_metadata_service(node_with):
         assert x.bucket.requests == []
 
 
+def test_a_silent_service_is_not_asked_for_minutes(node_with):
+    """A hop limit of 1 drops the answer. Each attempt takes 5 s, and the backup waits for the node's check of its claim."""
+    with node_with('instance-role', (403, '')) as x:
+        x.service.faults = {'/latest/api/token': (None, '')}
+        before = len(x.service.paths)
+        assert 'hop limit of 2' in x.refusal()
+        assert 2 <= len(x.service.paths) - before <= 7
+        x.service.faults, x.service.answers = {}, [issued('a')]
+        assert x.used('backup') == 'a'
+
+
 def test_the_token_file_of_a_pod(node_with):
     with node_with('pod-identity', (400, f'invalid token {POD_TOKEN}')) as x:
         assert 'answered 400. Check the log of the add-on' in x.refusal()

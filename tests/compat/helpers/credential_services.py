@@ -37,6 +37,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def serve(self):
         self.server.paths.append(self.path)
         status, text = self.answer()
+        if status is None:
+            self.rfile.read()  # until the node gives up
+            return
         self.send_response(status)
         self.end_headers()
         with contextlib.suppress(OSError):  # the node does not read an oversized answer
@@ -48,7 +51,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 @contextlib.contextmanager
 def credential_services():
     """Answers requests for credentials with its `answers` in turn, repeats the last, and counts them in `fetches`.
-    `faults` has other answers by path. `paths` has all requests, and `tokens` what the agent has received."""
+    `faults` has other answers by path, where a status of None is silence.
+    `paths` has all requests, and `tokens` what the agent has received."""
     with http.server.HTTPServer(('127.0.0.1', 0), Handler) as service:
         service.url = f'http://127.0.0.1:{service.server_port}'
         service.answers, service.faults, service.paths, service.tokens, service.fetches = [], {}, [], [], 0
