@@ -11,6 +11,12 @@ loadBalancerSourceRanges: {{ toJson . }}
 
 {{- include "ilion.defaults" . }}
 {{- $name := include "ilion.name" . }}
+{{- /* No load balancer gets these ports. It could give any client an address that may send PROXY headers. */}}
+{{- $proxyPorts := dict }}
+{{- range $port, $key := dict "cql-proxy" "native_transport_port_proxy_protocol"
+  "cql-tls-proxy" "native_transport_port_ssl_proxy_protocol" "thrift-proxy" "rpc_port_proxy_protocol" }}
+  {{- with get $.Values.config $key | int }}{{ $_ := set $proxyPorts $port . }}{{ end }}
+{{- end }}
 # The contact point for clients.
 apiVersion: v1
 kind: Service
@@ -24,6 +30,9 @@ spec:
   ports:
     - {name: cql, port: 9042}
     - {name: management, port: 7199}
+    {{- range $port, $number := eq .Values.service.type "LoadBalancer" | ternary dict $proxyPorts }}
+    - {name: {{ $port }}, port: {{ $number }}}
+    {{- end }}
 {{- range include "ilion.pods" . | splitList " " }}
 ---
 # Without externalAccess, a node announces this address to drivers, so that they find it after a restart.
@@ -37,6 +46,9 @@ spec:
     - {name: cql, port: 9042}
     - {name: thrift, port: 9160}
     - {name: management, port: 7199}
+    {{- range $port, $number := $proxyPorts }}
+    - {name: {{ $port }}, port: {{ $number }}}
+    {{- end }}
 {{- $external := $.Values.externalAccess }}
 {{- if $external.enabled }}
 ---
@@ -55,6 +67,9 @@ spec:
     - {name: cql, port: 9042}
     {{- if eq (toString $.Values.config.start_rpc) "true" }}
     - {name: thrift, port: 9160}
+    {{- end }}
+    {{- range $port, $number := eq $external.type "LoadBalancer" | ternary dict $proxyPorts }}
+    - {name: {{ $port }}, port: {{ $number }}}
     {{- end }}
 {{- end }}
 {{- end }}
@@ -79,7 +94,7 @@ spec:
   podSelector:
     matchLabels: {{- include "ilion.nodeLabels" . | nindent 6 }}
   ingress:
-    - ports: [{port: 7199}, {port: 9042}, {port: 9160}]
+    - ports: [{port: 7199}, {port: 9042}, {port: 9160}{{ range $proxyPorts }}, {port: {{ . }}}{{ end }}]
     - ports: [{port: 7000}]
       from:
         - podSelector:

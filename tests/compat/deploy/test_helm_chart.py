@@ -168,6 +168,19 @@ def test_external_services_have_only_the_ports_of_clients():
                                                        'resourceNames': [f'shop-ilion-rack1-{i}-external' for i in (1, 2)]}]
 
 
+@pytest.mark.parametrize('kind', ['ClusterIP', 'NodePort', 'LoadBalancer'])
+def test_proxy_ports_are_open_but_not_on_a_load_balancer(kind):
+    config = {'native_transport_port_proxy_protocol': 9043, 'native_transport_port_ssl_proxy_protocol': 0,
+              'rpc_port_proxy_protocol': '9161', 'proxy_protocol_trusted_networks': ['10.0.0.0/8']}
+    objects = render(replicaCount=1, config=config, service={'type': kind}, externalAccess={
+        'enabled': True, 'type': kind, 'addresses': {'shop-ilion-rack1-0': '192.0.2.1'}})
+    assert [port['port'] for port in objects['NetworkPolicy', 'shop-ilion']['spec']['ingress'][0]['ports']] == [
+        7199, 9042, 9160, 9043, 9161]
+    opened = {name for name, item in of_kind(objects, 'Service').items()
+              if {9043, 9161} <= {port['port'] for port in item['spec']['ports']}}
+    assert opened == {'shop-ilion-rack1-0-node', *['shop-ilion', 'shop-ilion-rack1-0-external'] * (kind != 'LoadBalancer')}
+
+
 def test_given_addresses_need_no_access_to_kubernetes():
     objects = render(dbUser={'password': 'a'}, replicaCount=1, externalAccess={
         'enabled': True, 'type': 'ClusterIP', 'addresses': {'shop-ilion-rack1-0': '192.0.2.1', 'shop-ilion-rack1-1': '192.0.2.2'}})
