@@ -1,4 +1,6 @@
 /* identity.c: checks the options of external logins. */
+#include <ctype.h>
+
 #include "base/must.h"
 #include "config/internal.h"
 
@@ -51,6 +53,53 @@ static int check_servers(config *c, err_info *e)
     return 0;
 }
 
+/* Skips "attribute=value" in a search filter. Returns NULL if it is malformed. */
+static const char *skip_comparison(const char *p)
+{
+    const char *attribute = p;
+    while (isalnum((unsigned char)*p) || (*p && strchr("-_.;:", *p)))
+        p++;
+    if (p == attribute)
+        return NULL;
+    p += *p && strchr("~<>", *p);
+    if (*p != '=')
+        return NULL;
+    for (; *p && *p != '(' && *p != ')'; p++) {
+        if (*p != '\\' || (isxdigit((unsigned char)p[1]) && isxdigit((unsigned char)p[2])))
+            continue;
+        if (!*++p || !strchr("*()\\", *p))
+            return NULL;
+    }
+    return p;
+}
+
+static const char *skip_blanks(const char *p)
+{
+    return !p ? NULL : p + strspn(p, " \t\n");
+}
+
+/* Skips a filter in parentheses (RFC 4515), with the blanks that libldap allows in it. Returns NULL
+ * if it is malformed. */
+static const char *skip_filter(const char *p)
+{
+    p = skip_blanks(p + 1);
+    const char sign = *p;
+    unsigned operands = 0;
+    if (sign == '&' || sign == '|' || sign == '!')
+        for (p = skip_blanks(p + 1); p && *p == '('; operands++)
+            p = skip_blanks(skip_filter(p));
+    else
+        p = skip_comparison(p);
+    return p && *p == ')' && (sign != '!' || operands == 1) ? p + 1 : NULL;
+}
+
+/* A single comparison needs no parentheses. */
+static bool is_filter(const char *text)
+{
+    const char *end = *text == '(' ? skip_filter(text) : skip_comparison(text);
+    return end && !*end;
+}
+
 static int check_search(config *c, err_info *e)
 {
     config_where at = config_origin(c, &c->ldap_search_filter);
@@ -58,6 +107,11 @@ static int check_search(config *c, err_info *e)
         return missing(e, "ldap_options.user_search_base", "the entry below which people are");
     if (!c->ldap_search_filter || !strstr(c->ldap_search_filter, "{0}"))
         return config_fail(e, &at, "must contain {0}, which stands for the login name");
+    if (!is_filter(c->ldap_search_filter))
+        return config_fail(e, &at,
+                           "is not a search filter such as (&(uid={0})(ou=staff)); check its "
+                           "parentheses, remove blanks around it, and write (, ) and \\ in a value "
+                           "as \\28, \\29 and \\5c");
     if (is_given(c->ldap_search_dn) != is_given(c->ldap_search_password))
         return err_set(e, ERR_CONFIG,
                        "ldap_options needs both search_dn and search_password, or neither for an "
@@ -97,7 +151,7 @@ static int check_admin_certificates(config *c, err_info *e)
         return 0;
     return config_fail(e, &at,
                        "requires a MutualTls authenticator, and client_encryption_options with "
-                       "enabled: true and require_client_auth: true");
+                       "enabled: true and require_client_auth: true or optional");
 }
 
 /* Without an authenticator they only warn, so that an operator can turn logins off with one key. */

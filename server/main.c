@@ -11,6 +11,7 @@
 #include "server/admin/admin.h"
 #include "server/admin/restart/preflight.h"
 #include "server/core/version.h"
+#include "server/identity/services.h"
 #include "server/membership/cluster.h"
 #include "server/membership/founding.h"
 #include "server/membership/join.h"
@@ -290,6 +291,7 @@ static void co_fn check_start(void *arg)
     err_info err = {0};
     if (preflight_check(runtime_env(d->runtime, 0), d->config, d->config, &err) < 0)
         d->failed = complain(err.text);
+    identity_services_check_files(runtime_env(d->runtime, 0), d->config);
     runtime_stop(d->runtime);
 }
 

@@ -229,3 +229,13 @@ groups:
           summary: 'The certificate {{ $labels.subject }} of {{ $labels.instance }} expires within a week, or has expired.'
           description: New connections fail once it has expired. Replace it, and run nodetool reloadssl.
           runbook_url: 'http://{{ $labels.instance }}/runbooks/certificate-expires.md'
+  - name: ilion-logins
+    rules:
+      - alert: IlionIdentityServiceFailing
+        expr: ilion_identity_service_failing > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot use {{ $labels.name }} for logins.'
+          description: New logins by the directory or by tokens may fail. nodetool diagnose has the error.
+          runbook_url: 'http://{{ $labels.instance }}/runbooks/requests-fail.md'

@@ -14,6 +14,7 @@ enum {
     PENDING_FOR_NAME_MAX = 4,                /* so that guesses for one name leave threads free */
     REMEMBERED_MAX = 4096,
     PASSWORD_BYTES_MAX = 1024,
+    PROBE_INTERVAL_US = 10000000,
 };
 
 /* The check of one name and password, and then its verdict. */
@@ -111,16 +112,38 @@ static check *recall(directory *d, const password_digest *key)
 
 void directory_forget(directory *d)
 {
+    ldap_servers_forget(d->servers);
     while (d->n_remembered)
         forget(oldest(d));
 }
 
 /* ---- running a check ---- */
 
+static bool is_busy(const directory *d)
+{
+    return d->running >= (ldap_servers_allow_concurrency(d->servers) ? RUNNING_MAX : 1);
+}
+
+static void co_fn probe_servers(void *arg)
+{
+    directory *d = arg;
+    if (is_busy(d))
+        return;
+    d->running++;
+    ldap_servers_probe(d->servers);
+    d->running--;
+    co_signal(d->tasks->env, &d->thread_freed);
+}
+
+void directory_list_servers(const directory *d, arena *a, service_statuses *to)
+{
+    ldap_servers_list(d->servers, a, to);
+}
+
 static int co_fn ask_servers(directory *d, const check *c, err_info *err)
 {
     const int64_t deadline = c->begun_us + d->patience_us;
-    while (d->running == RUNNING_MAX)
+    while (is_busy(d))
         if (!background_wait_for(d->tasks, &d->thread_freed, deadline) || now_us(d) >= deadline)
             return err_set(err, ERR_UNAVAILABLE, "The directory is busy with other logins");
     d->running++;
@@ -131,7 +154,7 @@ static int co_fn ask_servers(directory *d, const check *c, err_info *err)
     return r;
 }
 
-/* It has its own coroutine, because a name lookup may outlast the logins that wait for it. */
+/* It has its own coroutine, because it may outlast the logins that wait for it. */
 static void co_fn run_check(void *arg)
 {
     check *c = arg;
@@ -258,6 +281,7 @@ int directory_open(const config *c, background *tasks, directory **ret, err_info
     list_init(&d->remembered);
     list_init(&d->pending);
     co_event_init(&d->thread_freed);
+    background_every(tasks, PROBE_INTERVAL_US, probe_servers, d);
     *ret = d;
     return 0;
 }

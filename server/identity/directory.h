@@ -12,6 +12,7 @@
 #include "config/config.h"
 #include "runtime/background.h"
 #include "runtime/request.h"
+#include "server/identity/status.h"
 
 typedef struct directory directory;
 
@@ -22,5 +23,8 @@ directory *directory_free(directory *d); /* NULL is fine; returns NULL */
 /* Any worker. ERR_BAD_CREDENTIALS: a refusal. ERR_UNAVAILABLE: no server has decided in time, or
  * too many logins wait. */
 int co_fn directory_check(directory *d, const request *rq, bytes name, bytes password);
-/* Later logins use no verdict of a check that has begun by now. */
+/* Later logins use no verdict of a check that has begun by now, and try a refused search_dn again.
+ */
 void directory_forget(directory *d);
+/* Appends the servers. Their strings are in the arena. */
+void directory_list_servers(const directory *d, arena *a, service_statuses *to);

@@ -23,7 +23,7 @@ struct issuer {
     const signature_engine *engine;
     uint64_t loads_begun, loads_ended;
     bool is_wanted;    /* a login waits for a load that has not begun */
-    bool is_failing;   /* the last load has failed */
+    err_info failure;  /* of the last load; its code is 0 after a success */
     uint32_t checksum; /* of the text of the keys */
     unsigned waiting;
     co_event wanted, loaded;
@@ -75,6 +75,26 @@ static int load_on_pool(void *arg, err_info *err)
     return r;
 }
 
+int issuer_check_file(env *e, const config *c, err_info *err)
+{
+    load l = {.issuer = &(issuer){.config = c, .tasks = &(background){.env = e}}};
+    const int r = load_on_pool(&l, err);
+    key_set_unref(l.keys);
+    return r;
+}
+
+service_status issuer_status(const issuer *i, arena *a)
+{
+    const bool has_keys = i->keys && i->keys->n;
+    const char *failure = NULL;
+    if (i->failure.code)
+        failure = arena_strdup(a, i->failure.text);
+    else if (i->keys && !has_keys)
+        failure = arena_printf(a, "%s has no key for RS256 or ES256", source_of(i));
+    return (service_status){
+        .name = i->config->jwt_issuer, .failure = failure, .stops_logins = failure && !has_keys};
+}
+
 static void log_keys(const issuer *i, const key_set *keys)
 {
     logger *log = i->tasks->env->log;
@@ -90,7 +110,7 @@ static void log_keys(const issuer *i, const key_set *keys)
 
 static void use_keys(issuer *i, const load *l)
 {
-    if (!i->keys || i->is_failing || l->checksum != i->checksum)
+    if (!i->keys || i->failure.code || l->checksum != i->checksum)
         log_keys(i, l->keys);
     i->checksum = l->checksum;
     pthread_mutex_lock(&i->lock);
@@ -110,10 +130,10 @@ static void co_fn load_keys(issuer *i)
     const int r = env_offload_job(e, POOL_IDENTITY, load_on_pool, &l, &err);
     if (r == 0)
         use_keys(i, &l);
-    else if (!i->is_failing && !background_is_stopping(i->tasks))
+    else if (!i->failure.code && !background_is_stopping(i->tasks))
         log_warn(e->log, "Failed to load the token keys; %s: %s",
                  i->keys ? "the old ones stay in use" : "no token can log in yet", err.text);
-    i->is_failing = r < 0;
+    i->failure = r < 0 ? err : (err_info){0};
     i->loads_ended++;
     co_signal(e, &i->loaded);
 }
@@ -125,7 +145,7 @@ static void co_fn keep_keys(void *arg)
     while (!background_is_stopping(i->tasks)) {
         load_keys(i);
         const int64_t due_us = env_mono_us(i->tasks->env) +
-                               (i->is_failing && RETRY_US < interval_us ? RETRY_US : interval_us);
+                               (i->failure.code && RETRY_US < interval_us ? RETRY_US : interval_us);
         if (background_sleep_us(i->tasks, PAUSE_US) && !i->is_wanted)
             background_wait_for(i->tasks, &i->wanted, due_us);
     }
@@ -148,7 +168,7 @@ static int co_fn await_load(void *arg, err_info *err)
         if (!background_wait_for(i->tasks, &i->loaded, deadline))
             break;
     i->waiting--;
-    if (i->loads_ended < awaited || i->is_failing)
+    if (i->loads_ended < awaited || i->failure.code)
         return err_set(err, ERR_UNAVAILABLE,
                        "The token's key is unknown, and the token keys cannot be loaded");
     return 0;

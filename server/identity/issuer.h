@@ -10,12 +10,18 @@
 #include "config/config.h"
 #include "runtime/background.h"
 #include "runtime/request.h"
+#include "server/identity/status.h"
 
 typedef struct issuer issuer;
 
 /* Does not wait for the keys. ERR_CONFIG: OpenSSL cannot be loaded. */
 int issuer_open(const config *c, background *tasks, issuer **ret, err_info *err);
 issuer *issuer_free(issuer *i); /* NULL is fine; returns NULL */
+
+/* Any thread. Fails as a load of keys_file would. */
+int issuer_check_file(env *e, const config *c, err_info *err);
+/* Its strings are in the arena, or the configuration's. */
+service_status issuer_status(const issuer *i, arena *a);
 
 /* Any worker. Returns "jwt:ISSUER#SUBJECT" in rq's arena. ERR_BAD_CREDENTIALS: a refusal.
  * ERR_UNAVAILABLE: the token's key is unknown, and the keys cannot be loaded. */

@@ -135,6 +135,15 @@ static int bind_as(LDAP *ld, const char *dn, bytes password)
     return ldap_sasl_bind_s(ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
 }
 
+/* Whether the result of a bind is a verdict on the account. Some servers report a locked or
+ * disabled account, or one without a password, by other codes than the first. */
+static bool is_refusal(int code)
+{
+    return code == LDAP_INVALID_CREDENTIALS || code == LDAP_INAPPROPRIATE_AUTH ||
+           code == LDAP_INSUFFICIENT_ACCESS || code == LDAP_UNWILLING_TO_PERFORM ||
+           code == LDAP_CONSTRAINT_VIOLATION || code == LDAP_NO_SUCH_OBJECT;
+}
+
 /* The caller frees the result. Escaping keeps * and parentheses from changing the filter. */
 static char *filter_for(const char *pattern, bytes name)
 {
@@ -176,7 +185,8 @@ static int find_entry(LDAP *ld, const ldap_check *c, char **ret_dn, err_info *er
     if (c->search_dn && *c->search_dn) {
         const int code = bind_as(ld, c->search_dn, bytes_str(c->search_password));
         if (code != LDAP_SUCCESS)
-            return fail(err, "the bind as search_dn failed", code);
+            return err_set(err, is_refusal(code) ? ERR_UNAUTHORIZED : ERR_UNAVAILABLE,
+                           "the bind as search_dn failed: %s", ldap_err2string(code));
     }
     char *filter autofree = filter_for(c->filter, c->name);
     char *attributes[] = {LDAP_NO_ATTRS, NULL};
@@ -188,23 +198,14 @@ static int find_entry(LDAP *ld, const ldap_check *c, char **ret_dn, err_info *er
     return r;
 }
 
-static int judge_bind(int code, err_info *err)
+/* A server may take a bind with an empty password for an anonymous one, so none is sent. */
+static int check_password(LDAP *ld, const char *dn, bytes password, err_info *err)
 {
-    switch (code) {
-    case LDAP_SUCCESS:
-        return 0;
-    case LDAP_INVALID_CREDENTIALS:
-    /* Some servers report a locked or disabled account, or one without a password, by these. */
-    case LDAP_INAPPROPRIATE_AUTH:
-    case LDAP_INSUFFICIENT_ACCESS:
-    case LDAP_UNWILLING_TO_PERFORM:
-    case LDAP_CONSTRAINT_VIOLATION:
-    case LDAP_NO_SUCH_OBJECT:
+    const int code = password.n ? bind_as(ld, dn, password) : LDAP_INVALID_CREDENTIALS;
+    if (is_refusal(code))
         return err_set(err, ERR_BAD_CREDENTIALS, "The directory refused the password: %s",
                        ldap_err2string(code));
-    default:
-        return fail(err, "the bind failed", code);
-    }
+    return code == LDAP_SUCCESS ? 0 : fail(err, "the bind failed", code);
 }
 
 static int check(ldap_session *s, const ldap_check *c, err_info *err)
@@ -222,7 +223,7 @@ static int check(ldap_session *s, const ldap_check *c, err_info *err)
     if (r == 0)
         r = find_entry(ld, c, &dn, err);
     if (r == 0)
-        r = judge_bind(bind_as(ld, dn, c->password), err);
+        r = check_password(ld, dn, c->password, err);
     ldap_memfree(dn);
     ldap_unbind_ext_s(ld, NULL, NULL);
     return r;

@@ -21,7 +21,7 @@ typedef struct ldap_check {
     const char *search_dn, *search_password; /* NULL or empty: the search is anonymous */
     const char *base, *filter;               /* {0} in the filter stands for the name */
     int64_t timeout_ms;                      /* for connecting, and for each answer */
-    bytes name, password;                    /* the password must not be empty */
+    bytes name, password;                    /* an empty password is refused after the search */
 } ldap_check;
 
 typedef struct ldap_engine {
@@ -29,6 +29,7 @@ typedef struct ldap_engine {
     void (*session_free)(ldap_session *s);
     /* Searches for the name's entry, and binds as that entry with the password.
      * ERR_BAD_CREDENTIALS: the server has no single entry, or refuses the bind.
+     * ERR_UNAUTHORIZED: it refuses the bind as search_dn.
      * ERR_UNAVAILABLE: any other failure. No message contains a password. */
     int (*check)(ldap_session *s, const ldap_check *c, err_info *err);
     /* Makes the check fail at once, or as soon as it has a connection. */

@@ -2,34 +2,74 @@
 
 #include <dlfcn.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "server/identity/ldap_engine.h"
 
+enum { FIRST_PAUSE_S = 60, LONGEST_PAUSE_S = 1800 };
+
 typedef struct ldap_server {
     char *url;
-    bool is_failing;
+    err_info failure;   /* of the last attempt; its code is 0 if the server has decided */
+    int64_t pause_s;    /* after its last refusal of search_dn; 0: it has decided since */
+    int64_t resumes_us; /* the end of that pause */
+    unsigned abandoned; /* attempts that have timed out, and still occupy a thread */
 } ldap_server;
 
 struct ldap_servers {
     const config *config;
     background *tasks;
     const ldap_engine *engine;
+    bool is_account_proven; /* a server has accepted search_dn, and none has refused it since */
     size_t n, preferred;
     ldap_server at[];
 };
 
-/* ---- one server ---- */
+/* ---- one attempt ---- */
 
+/* A name lookup cannot be interrupted, so an attempt may outlive the check that has begun it. */
 typedef struct attempt {
     ldap_servers *servers;
+    ldap_server *server;
     ldap_session *session;
     ldap_check check;
-    err_info *err;
+    err_info err;
     int result;
-    bool has_ended;
+    bool has_ended, is_abandoned;
     co_event ended;
+    uint8_t credentials[]; /* the bytes of check.name and check.password */
 } attempt;
+
+static attempt *attempt_new(ldap_servers *s, ldap_server *server, bytes name, bytes password)
+{
+    const config *c = s->config;
+    attempt *a = xzalloc(sizeof *a + name.n + password.n);
+    *a = (attempt){.servers = s,
+                   .server = server,
+                   .session = s->engine->session_new(),
+                   .check = {.url = server->url,
+                             .start_tls = c->ldap_use_tls,
+                             .truststore = c->ldap_truststore,
+                             .search_dn = c->ldap_search_dn,
+                             .search_password = c->ldap_search_password,
+                             .base = c->ldap_search_base,
+                             .filter = c->ldap_search_filter,
+                             .timeout_ms = c->ldap_timeout_ms,
+                             .name = bytes_of(a->credentials, name.n),
+                             .password = bytes_of(a->credentials + name.n, password.n)}};
+    memcpy(a->credentials, name.p, name.n);
+    memcpy(a->credentials + name.n, password.p, password.n);
+    co_event_init(&a->ended);
+    return a;
+}
+
+static void attempt_free(attempt *a)
+{
+    a->servers->engine->session_free(a->session);
+    explicit_bzero(a->credentials, a->check.name.n + a->check.password.n);
+    free(a);
+}
 
 static int check_on_pool(void *arg, err_info *err)
 {
@@ -41,85 +81,150 @@ static void co_fn run_attempt(void *arg)
 {
     attempt *a = arg;
     env *e = a->servers->tasks->env;
-    a->result = env_offload_job(e, POOL_IDENTITY, check_on_pool, a, a->err);
+    a->result = env_offload_job(e, POOL_IDENTITY, check_on_pool, a, &a->err);
     a->has_ended = true;
-    co_signal(e, &a->ended);
+    if (!a->is_abandoned) {
+        co_signal(e, &a->ended);
+        return;
+    }
+    a->server->abandoned--;
+    attempt_free(a);
 }
 
-static int co_fn await_attempt(attempt *a)
+/* Returns the engine's result, or ERR_UNAVAILABLE after ldap_options.timeout. */
+static int co_fn run_in_time(attempt *a, err_info *err)
 {
     background *tasks = a->servers->tasks;
     const int64_t deadline = env_mono_us(tasks->env) + a->check.timeout_ms * 1000;
+    background_spawn(tasks, run_attempt, a);
     while (!a->has_ended && env_mono_us(tasks->env) < deadline)
         if (!background_wait_for(tasks, &a->ended, deadline))
             break;
-    if (a->has_ended)
-        return a->result;
+    if (a->has_ended) {
+        const int r = a->result < 0 ? err_set(err, a->result, "%s", a->err.text) : 0;
+        attempt_free(a);
+        return r;
+    }
+    a->is_abandoned = true;
+    a->server->abandoned++;
     a->servers->engine->interrupt(a->session);
-    while (!a->has_ended)
-        co_wait(tasks->env, &a->ended, NO_DEADLINE);
-    if (a->result != ERR_UNAVAILABLE)
-        return a->result;
-    return err_set(a->err, ERR_UNAVAILABLE, "no answer within %lld ms (ldap_options.timeout)",
+    return err_set(err, ERR_UNAVAILABLE, "no answer within %lld ms (ldap_options.timeout)",
                    (long long)a->check.timeout_ms);
 }
 
-static int co_fn ask(ldap_servers *s, const char *url, bytes name, bytes password, err_info *err)
+/* ---- one server ---- */
+
+/* Whether the server may be asked now. If not, its last failure says why. */
+static bool is_due(const ldap_servers *s, const ldap_server *server)
 {
-    const config *c = s->config;
-    attempt a = {.servers = s,
-                 .session = s->engine->session_new(),
-                 .check = {.url = url,
-                           .start_tls = c->ldap_use_tls,
-                           .truststore = c->ldap_truststore,
-                           .search_dn = c->ldap_search_dn,
-                           .search_password = c->ldap_search_password,
-                           .base = c->ldap_search_base,
-                           .filter = c->ldap_search_filter,
-                           .timeout_ms = c->ldap_timeout_ms,
-                           .name = name,
-                           .password = password},
-                 .err = err};
-    co_event_init(&a.ended);
-    env_spawn(s->tasks->env, run_attempt, &a);
-    const int r = await_attempt(&a);
-    s->engine->session_free(a.session);
-    return r;
+    return !server->failure.code ||
+           (!server->abandoned && env_mono_us(s->tasks->env) >= server->resumes_us);
 }
 
-/* `failure` is NULL if the server has decided. */
-static void note_outcome(const ldap_servers *s, ldap_server *server, const char *failure)
+/* Checks that ran at the same time count as one refusal. */
+static void pause_after_refusal(ldap_servers *s, ldap_server *server)
 {
-    logger *log = s->tasks->env->log;
-    if (failure && !server->is_failing)
-        log_warn(log, "The directory server %s cannot check passwords: %s", server->url, failure);
-    if (!failure && server->is_failing)
-        log_info(log, "The directory server %s checks passwords again", server->url);
-    server->is_failing = failure != NULL;
+    const int64_t now_us = env_mono_us(s->tasks->env);
+    s->is_account_proven = false;
+    if (now_us < server->resumes_us)
+        return;
+    server->pause_s = server->pause_s ? MIN(2 * server->pause_s, LONGEST_PAUSE_S) : FIRST_PAUSE_S;
+    server->resumes_us = now_us + server->pause_s * 1000000;
+}
+
+static void note_failure(ldap_servers *s, ldap_server *server, const err_info *why)
+{
+    if (why->code != server->failure.code)
+        log_warn(s->tasks->env->log, "The directory server %s cannot check passwords: %s",
+                 server->url, why->text);
+    if (why->code == ERR_UNAUTHORIZED)
+        pause_after_refusal(s, server);
+    server->failure = *why;
+}
+
+static void note_verdict(ldap_servers *s, ldap_server *server)
+{
+    if (server->failure.code)
+        log_info(s->tasks->env->log, "The directory server %s checks passwords again", server->url);
+    server->failure = (err_info){0};
+    server->pause_s = server->resumes_us = 0;
+    s->is_account_proven = true;
+}
+
+static bool is_verdict(int r)
+{
+    return r == 0 || r == ERR_BAD_CREDENTIALS;
+}
+
+/* Returns the engine's result, and records it in the server. */
+static int co_fn ask(ldap_servers *s, ldap_server *server, bytes name, bytes password,
+                     err_info *err)
+{
+    const int r = run_in_time(attempt_new(s, server, name, password), err);
+    if (is_verdict(r))
+        note_verdict(s, server);
+    else if (!background_is_stopping(s->tasks))
+        note_failure(s, server, err);
+    return r;
 }
 
 /* ---- all servers ---- */
 
+/* A refusal of search_dn ends the check, so that no check causes more than one failed bind. */
 int co_fn ldap_servers_check(ldap_servers *s, bytes name, bytes password, err_info *err)
 {
     const size_t first = s->preferred;
-    for (size_t i = 0; i < s->n && !background_is_stopping(s->tasks); i++) {
-        const size_t at = (first + i) % s->n;
-        err_info why = {0};
-        const int r = ask(s, s->at[at].url, name, password, &why);
-        if (r != ERR_UNAVAILABLE) {
-            note_outcome(s, &s->at[at], NULL);
-            s->preferred = at;
-            return r < 0 ? err_set(err, r, "%s", why.text) : 0;
-        }
-        if (background_is_stopping(s->tasks))
-            break;
-        note_outcome(s, &s->at[at], why.text);
-        if (i + 1 == s->n)
-            return err_set(err, r, "The directory is unavailable: %s: %s", s->at[at].url, why.text);
+    ldap_server *server = &s->at[first];
+    err_info why = {0};
+    int r = ERR_UNAVAILABLE;
+    for (size_t i = 0; i < s->n && r == ERR_UNAVAILABLE && !background_is_stopping(s->tasks); i++) {
+        server = &s->at[(first + i) % s->n];
+        r = is_due(s, server) ? ask(s, server, name, password, &why) : ERR_UNAVAILABLE;
     }
-    return err_set(err, ERR_UNAVAILABLE, "The node is stopping");
+    if (is_verdict(r)) {
+        s->preferred = (size_t)(server - s->at);
+        return r < 0 ? err_set(err, r, "%s", why.text) : 0;
+    }
+    if (background_is_stopping(s->tasks))
+        return err_set(err, ERR_UNAVAILABLE, "The node is stopping");
+    return err_set(err, ERR_UNAVAILABLE, "The directory is unavailable: %s: %s", server->url,
+                   server->failure.text);
 }
+
+/* Without a password, the engine binds as no person, even if one has this name. */
+void co_fn ldap_servers_probe(ldap_servers *s)
+{
+    err_info ignored = {0};
+    for (ldap_server *server = s->at; server < s->at + s->n; server++)
+        if (server->failure.code && is_due(s, server) && !background_is_stopping(s->tasks))
+            ask(s, server, BYTES_LIT("ilion-probe"), BYTES_EMPTY, &ignored);
+}
+
+bool ldap_servers_allow_concurrency(const ldap_servers *s)
+{
+    return s->is_account_proven || !s->config->ldap_search_dn || !*s->config->ldap_search_dn;
+}
+
+void ldap_servers_forget(ldap_servers *s)
+{
+    for (size_t i = 0; i < s->n; i++)
+        s->at[i].pause_s = s->at[i].resumes_us = 0;
+}
+
+void ldap_servers_list(const ldap_servers *s, arena *a, service_statuses *to)
+{
+    bool all_fail = true;
+    for (size_t i = 0; i < s->n; i++)
+        all_fail &= s->at[i].failure.code != 0;
+    for (const ldap_server *server = s->at; server < s->at + s->n; server++)
+        *array_add(a, to->at, to->n) = (service_status){
+            .is_directory = true,
+            .name = arena_strdup(a, server->url),
+            .failure = server->failure.code ? arena_strdup(a, server->failure.text) : NULL,
+            .stops_logins = all_fail};
+}
+
+/* ---- life cycle ---- */
 
 int ldap_servers_open(const config *c, background *tasks, ldap_servers **ret, err_info *err)
 {

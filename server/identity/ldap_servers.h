@@ -1,11 +1,15 @@
 /* ldap_servers.h: the servers of ldap_options, which are asked in turn until one decides.
  *
+ * A directory locks an account after some failed binds, and all nodes share search_dn. So a server
+ * that has refused it is left alone for a pause, which doubles with each refusal.
+ *
  * Owner:  the caller of ldap_servers_open. The config and the background must outlive it.
  * Thread: that of the background.
  */
 #pragma once
 #include "config/config.h"
 #include "runtime/background.h"
+#include "server/identity/status.h"
 
 typedef struct ldap_servers ldap_servers;
 
@@ -17,3 +21,13 @@ ldap_servers *ldap_servers_free(ldap_servers *s); /* NULL is fine; returns NULL 
  * the background interrupts it. It occupies one thread of POOL_IDENTITY.
  * ERR_BAD_CREDENTIALS: a server refuses. ERR_UNAVAILABLE: none has decided. */
 int co_fn ldap_servers_check(ldap_servers *s, bytes name, bytes password, err_info *err);
+/* Tries the search on each server that has failed, so that its recovery shows without a login. It
+ * counts as one check. */
+void co_fn ldap_servers_probe(ldap_servers *s);
+/* Whether the caller may run several checks at once. That needs a search_dn that was accepted more
+ * recently than it was refused. */
+bool ldap_servers_allow_concurrency(const ldap_servers *s);
+/* Ends the pauses after refusals of search_dn. */
+void ldap_servers_forget(ldap_servers *s);
+/* Appends the servers. Their strings are in the arena. */
+void ldap_servers_list(const ldap_servers *s, arena *a, service_statuses *to);

@@ -26,24 +26,35 @@ static int co_fn check_token(void *arg, const request *rq, bytes token, bytes *r
 }
 
 /* Only a warning: libldap reads the file for each check, and stored passwords must keep working. */
-static void check_truststore(const node *n)
+static void check_truststore(env *e, const char *path)
 {
     static const char mark[] = "-----BEGIN CERTIFICATE-----";
     enum { FILE_BYTES_MAX = 16 << 20 };
-    const char *path = n->config->ldap_truststore;
     arena a;
     arena_init(&a, 4096);
     bytes text;
     err_info why = {0};
-    if (env_read_file(n->home, path, FILE_BYTES_MAX, &a, &text, &why) == 0 &&
+    if (env_read_file(e, path, FILE_BYTES_MAX, &a, &text, &why) == 0 &&
         !memmem(text.p, text.n, mark, strlen(mark)))
         err_set(&why, ERR_CONFIG, "%s has no certificate in PEM format and ASCII", path);
     if (why.code)
         log_warn(
-            n->home->log,
+            e->log,
             "Logins by the directory will fail until ldap_options.truststore_path is fixed: %s",
             why.text);
     arena_done(&a);
+}
+
+void identity_services_check_files(env *e, const config *c)
+{
+    err_info why = {0};
+    if (strcmp(c->authenticator, "AllowAllAuthenticator") == 0)
+        return;
+    if (c->ldap_hosts.n)
+        check_truststore(e, c->ldap_truststore);
+    if (c->jwt_keys_file && issuer_check_file(e, c, &why) < 0)
+        log_warn(e->log, "Logins by tokens will fail until jwt_options.keys_file is fixed: %s",
+                 why.text);
 }
 
 int identity_services_open(node *n, err_info *err)
@@ -57,7 +68,7 @@ int identity_services_open(node *n, err_info *err)
                                   .check_password = has_directory ? check_password : NULL,
                                   .check_token = node_takes_tokens(n) ? check_token : NULL};
     if (has_directory)
-        check_truststore(n);
+        check_truststore(n->home, n->config->ldap_truststore);
     int r = has_directory ? directory_open(n->config, &s->tasks, &s->directory, err) : 0;
     if (r == 0 && node_takes_tokens(n))
         r = issuer_open(n->config, &s->tasks, &s->issuer, err);
@@ -67,6 +78,17 @@ int identity_services_open(node *n, err_info *err)
 const external_logins *identity_services_logins(const node *n)
 {
     return n->identity_services ? &n->identity_services->logins : NULL;
+}
+
+service_statuses identity_services_list(const node *n, arena *a)
+{
+    const struct identity_services *s = n->identity_services;
+    service_statuses all = {0};
+    if (s && s->directory)
+        directory_list_servers(s->directory, a, &all);
+    if (s && s->issuer)
+        *array_add(a, all.at, all.n) = issuer_status(s->issuer, a);
+    return all;
 }
 
 void identity_services_forget(node *n)

@@ -7,6 +7,7 @@
 #pragma once
 #include "cql/auth/login.h"
 #include "server/core/node.h"
+#include "server/identity/status.h"
 
 static inline bool node_takes_tokens(const node *n)
 {
@@ -25,7 +26,11 @@ static inline bool node_takes_common_names(const node *n)
 int identity_services_open(node *n, err_info *err);
 /* For auth_params; NULL if the node has no external logins. */
 const external_logins *identity_services_logins(const node *n);
-/* Forgets the directory's verdicts. */
+/* Logs a warning for each configured file that a node could not use. Needs no node. */
+void identity_services_check_files(env *e, const config *c);
+/* Lists each server of the directory, and the token keys. The result is in the arena. */
+service_statuses identity_services_list(const node *n, arena *a);
+/* Forgets the directory's verdicts, also those on search_dn. */
 void identity_services_forget(node *n);
 /* Makes the logins that wait for a service fail, and all later ones that would. May be repeated. */
 void identity_services_interrupt(node *n);

@@ -7,6 +7,7 @@
 #include "server/backup/backup.h"
 #include "server/core/encryption.h"
 #include "server/core/version.h"
+#include "server/identity/services.h"
 #include "server/inspect/metrics/exposition.h"
 #include "server/inspect/metrics/figures.h"
 #include "server/listen/listen.h"
@@ -234,6 +235,16 @@ static void put_ilion_certificate_expiry_time_seconds(scrape *s)
         labels = expose_label(&s->x, labels, "subject", c->subject);
         labels = expose_label(&s->x, labels, "serial", c->serial);
         expose_value(&s->x, labels, (double)c->expires_s);
+    }
+}
+
+static void put_ilion_identity_service_failing(scrape *s)
+{
+    const service_statuses all = identity_services_list(s->node, s->x.arena);
+    for (unsigned i = 0; i < all.n; i++) {
+        const service_status *x = &all.at[i];
+        const char *service = expose_label(&s->x, "", "service", x->is_directory ? "ldap" : "jwt");
+        expose_value(&s->x, expose_label(&s->x, service, "name", x->name), x->failure != NULL);
     }
 }
 

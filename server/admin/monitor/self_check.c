@@ -5,6 +5,7 @@
 #include "coordinator/replicas/traffic.h"
 #include "server/admin/monitor/certificate_check.h"
 #include "server/admin/monitor/monitor.h"
+#include "server/identity/services.h"
 #include "server/observe/statement_stats.h"
 #include "storage/compaction/control.h"
 #include "storage/maintenance/survey.h"
@@ -234,6 +235,19 @@ static void check_peer(admin_request *q, const recent_key *k, const window_sums 
                        out);
 }
 
+static void check_identity_services(admin_request *q, buf *out)
+{
+    const service_statuses all = identity_services_list(q->node, &q->arena);
+    for (unsigned i = 0; i < all.n; i++) {
+        const service_status *x = &all.at[i];
+        if (x->failure)
+            symptom_encode(&(symptom){SYMPTOM_IDENTITY_SERVICE, .key = bytes_str(x->name),
+                                      .text = x->failure,
+                                      .identity_service = {x->stops_logins, x->is_directory}},
+                           out);
+    }
+}
+
 /* An idle node that nobody asks does not wake its other workers for their statements. */
 void co_fn self_check(admin_request *q, bool unattended, buf *out)
 {
@@ -246,6 +260,7 @@ void co_fn self_check(admin_request *q, bool unattended, buf *out)
         statements = statement_stats_list(q->node, &q->rq, true);
     outcomes_check(&m->outcomes, q, &statements, out);
     certificates_check(q, out);
+    check_identity_services(q, out);
     saturation_encode(&m->saturation, out);
     for (unsigned i = 0; i < peers.n; i++)
         check_peer(q, &peers.at[i], &peers.all, out);

@@ -35,6 +35,7 @@ typedef enum symptom_kind {
     SYMPTOM_SNAPSHOTS, /* of leftovers; key: the keyspace; text: the tag of the oldest */
     SYMPTOM_RESTORE,   /* an interrupted one; text: its command, if known */
     SYMPTOM_CERTIFICATE, /* one that expires; key: its store; text: its subject and serial number */
+    SYMPTOM_IDENTITY_SERVICE, /* one that fails; key: the server or the issuer; text: why */
     SYMPTOM_KINDS
 } symptom_kind;
 
@@ -116,6 +117,9 @@ typedef struct symptom {
         struct {
             uint64_t stage, expires_s, is_trusted; /* stage: an expiry_stage */
         } certificate;
+        struct {
+            uint64_t stops_logins, is_directory;
+        } identity_service;
     };
 } symptom;
 

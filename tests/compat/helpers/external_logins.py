@@ -2,10 +2,13 @@
 import contextlib
 import itertools
 import pathlib
+import re
 import socket
+import subprocess
 
 import thrift_client
-from admin_client import ask
+from admin_client import ROOT_LOGIN, ask
+from audit_files import entries_of
 from conftest import Node, require_program
 from logins import AUTH_SUCCESS, BAD_CREDENTIALS, PERMISSIONS, Greeted, whole_log
 from role_client import RoleClient
@@ -82,6 +85,14 @@ def bind(node, identity, role, options='LOGIN = true'):
         admin.execute(f"ADD IDENTITY '{identity}' TO ROLE '{role}'")
 
 
+def replicate_roles(ring, admin):
+    """Returns once every node is a replica of system_auth."""
+    n = len(ring.nodes)
+    admin.execute(f"ALTER KEYSPACE system_auth WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': {n}}}")
+    for node in ring.nodes:
+        eventually(lambda: len(ring.nodetool(node, 'getendpoints', 'system_auth', 'roles', 'a').split()) == n)
+
+
 def yaml_map(name, **keys):
     return f'{name}:\n' + ''.join(f"  {key}: '{value}'\n" for key, value in keys.items() if value is not None)
 
@@ -101,5 +112,25 @@ def running(config, secrets=(), **options):
         text = b''.join(path.read_bytes() for path in logs)
         assert b'LOGIN_SUCCESS' in text or b'LOGIN_ERROR' in text
         assert not [secret for secret in secrets if secret.encode() in text]
+    finally:
+        node.remove()
+
+
+def failing_services(node):
+    """The names that the metric reports as failing, and the reasons of the verdict about them."""
+    metrics = ask(node, 'GET /metrics', ROOT_LOGIN).text
+    reasons = ask(node, 'GET /api/v1/diagnosis', ROOT_LOGIN).json['reasons']
+    return (re.findall(r'(?m)^ilion_identity_service_failing\{service="\w+",name="(.*)"\} 1$', metrics),
+            [reason for reason in reasons if reason['kind'] in ('directory_failing', 'token_keys_failing')])
+
+
+def audited_logins(node):
+    return {(e['protocol'], e['user'], e.get('identity')) for e in entries_of(node) if e['type'] == 'LOGIN_SUCCESS'}
+
+
+def check_config(config, base=PERMISSIONS):
+    node = Node(require_program(), config=base + config)
+    try:
+        return subprocess.run([*node.command(), '--check-config'], capture_output=True, text=True, cwd=node.dir)
     finally:
         node.remove()

@@ -277,6 +277,7 @@ ALERTS = {
     'IlionContinuousBackupBehind': [('ilion_backup_commitlog_behind', '0+0', '1+0')],
     'IlionCertificateExpiring': [('ilion_certificate_expiry_time_seconds{serial="01"}', f'{31 * 86400}+0', f'{29 * 86400}+0')],
     'IlionCertificateExpiryImminent': [('ilion_certificate_expiry_time_seconds{serial="02"}', f'{31 * 86400}+0', '60+0')],
+    'IlionIdentityServiceFailing': [('ilion_identity_service_failing{service="ldap"}', '0+0', '1+0')],
 }
 
 
@@ -348,6 +349,7 @@ def test_every_query_returns_data(ring, prometheus):
                 for variable in DASHBOARD['templating']['list'] if variable['type'] == 'query']
     queries += [re.sub(r'( (==|>=?|<) [\d.]+)+$', '', rule['query']) for rule in eventually(rules)]  # without thresholds
     queries += ['sum(ilion_nodes_up) == 9']
+    queries = [query for query in queries if 'ilion_identity_service' not in query]  # the ring has no logins
     device = os.stat(ring.nodes[0].dir).st_dev
     if not pathlib.Path(f'/sys/dev/block/{os.major(device)}:{os.minor(device)}').exists():
         queries = [query for query in queries if 'ilion_disk_busy' not in query]

@@ -15,9 +15,10 @@ import wire
 from admin_client import ROOT_LOGIN, ask, nodetool
 from browser import log_in
 from certificates import CQLSH, make_certificate
-from external_logins import (ACCEPTED, REFUSED, UNDECIDED, await_log, bind, everywhere, libraries, logged_reason, over_cql,
-                             over_http, over_thrift, running, superuser)
+from external_logins import (ACCEPTED, REFUSED, UNDECIDED, audited_logins, await_log, bind, check_config, everywhere,
+                             failing_services, libraries, logged_reason, over_cql, over_http, over_thrift, running, superuser)
 from logins import LOCAL, PERMISSIONS, Greeted, login, rows, whole_log
+from preloading import preloaded
 from role_client import CHEAP_HASH, RoleClient
 from slapd import PEOPLE, Slapd, password_of
 from waiting import eventually
@@ -99,6 +100,10 @@ def test_the_client_becomes_the_bound_role(node, directory):
     with RoleClient(node, 'dora', password_of('dora')) as client, superuser(node) as admin:
         assert 'User analysts has no' in client.refusal('SELECT * FROM system_auth.roles')
         assert everywhere(node, 'analysts', password_of('dora')) == REFUSED
+        admin.execute('GRANT SELECT ON ALL MBEANS TO analysts')
+        assert everywhere(node, 'dora', password_of('dora')) == ACCEPTED
+        eventually(lambda: audited_logins(node) >= {(port, 'analysts', 'ldap:dora') for port in ('native', 'thrift', 'http')})
+        assert {identity for _, role, identity in audited_logins(node) if role == 'cassandra'} == {None}
         admin.execute('ALTER ROLE analysts WITH LOGIN = false')
         assert login(node, 'dora', password_of('dora'))[1] == 'analysts is not permitted to log in'
         admin.execute('ALTER ROLE analysts WITH LOGIN = true')
@@ -292,11 +297,57 @@ def test_the_next_server_is_tried(directory):
     with node_with(directory, server_host='127.0.0.3, 127.0.0.2, 127.0.0.1', credentials_validity='0s') as node:
         assert everywhere(node, *ANN) == ACCEPTED
         assert whole_log(node).count('cannot check passwords') == 2
+        names, (reason,) = failing_services(node)
+        assert names == [f'ldaps://127.0.0.{i}:{directory.port}' for i in (3, 2)] and reason['level'] == 'warning'
+
+
+def test_a_name_lookup_that_hangs_ends_at_the_timeout(directory, tmp_path):
+    gate = tmp_path / 'gate'
+    environment = preloaded('held_lookups.c', tmp_path) | {'HOLD_LOOKUPS': str(gate)}
+    with node_with(directory, environment, server_host='held.invalid, 127.0.0.1', timeout='500ms') as node:
+        gate.touch()
+        try:
+            eventually(lambda: over_cql(node, *ANN) == ACCEPTED)
+            assert f'held.invalid:{directory.port} cannot check passwords: no answer within 500 ms' in whole_log(node)
+        finally:
+            gate.unlink()
+
+
+def test_a_refused_search_dn_is_not_tried_for_each_login(directory):
+    """Several logins arrive at once, as after a restart."""
+    directory.add('service')
+    names = [f'crowd{i}' for i in range(6)]
+    with node_with(directory, search_dn=f'cn=service,{PEOPLE}', search_password='secret-of-tomorrow',
+                   server_host='127.0.0.1, 127.0.0.1') as node, contextlib.ExitStack() as stack:
+        for name in names:
+            bind(node, f'ldap:{name}', name)
+        with directory.frozen():
+            waiting = [stack.enter_context(Greeted(node)).offer(name, 'a') for name in names]
+            assert everywhere(node, *ROOT_LOGIN) == ACCEPTED
+        assert [c.answer() for c in waiting] == [None] * len(names)
+        assert everywhere(node, *ANN) == UNDECIDED
+        assert directory.binds('service') == 2
+        reason, = failing_services(node)[1]
+        assert reason['level'] == 'critical' and 'search_dn failed: Invalid credentials' in reason['evidence']
+        assert 'secret-of-' not in str(reason)
+        directory.change(f'dn: cn=service,{PEOPLE}\nchangetype: modify\nreplace: userPassword\nuserPassword: secret-of-tomorrow\n')
+        assert nodetool(node, '-u', 'cassandra', '-pw', 'cassandra', 'invalidatecredentialscache').returncode == 0
+        assert everywhere(node, *ANN) == ACCEPTED
+
+
+def test_an_outage_is_reported_until_it_ends(node, directory, person):
+    credentials = person('max')
+    assert everywhere(node, *person('may')) == ACCEPTED and failing_services(node) == ([], [])
+    with directory.stopped():
+        assert over_cql(node, *credentials) == UNDECIDED
+        assert failing_services(node)[0] == [f'ldaps://127.0.0.1:{directory.port}']
+        shown = nodetool(node, '-u', 'cassandra', '-pw', 'cassandra', 'diagnose').stdout
+        assert 'CRITICAL (directory_failing)' in shown and 'cannot connect' in shown
+    eventually(lambda: failing_services(node) == ([], []))  # without a login by the directory
 
 
 @pytest.mark.parametrize('options, reason', [({'search_password': 'secret-of-nobody'}, 'search_dn failed: Invalid credentials'),
-                                             ({'user_search_base': f'ou=none,{PEOPLE}'}, 'No such object'),
-                                             ({'user_search_filter': '(uid={0}'}, 'Bad search filter')])
+                                             ({'user_search_base': f'ou=none,{PEOPLE}'}, 'No such object')])
 def test_a_wrong_setting_is_an_outage(directory, options, reason):
     with node_with(directory, **options) as node:
         assert reason in logged_reason(node, *ANN, UNDECIDED)
@@ -318,6 +369,24 @@ def test_the_python_driver_reconnects_after_an_outage(directory):
 
 
 # ---- configuration ----
+
+@pytest.mark.parametrize('text', [
+    'uid={0}', '(&(uid={0})(!(|(sn~=a)(sn>=b))))', '(& (uid={0}) ( sn=a b*) )', '(uid={0}) ', ' (uid={0})',
+    r'(&(uid={0})(sn=\28\)é)(cn;x=*))',
+    '(&(uid={0})(memberOf:1.2.840.113556.1.4.1941:=cn=db,dc=org)(:dn:2.5.13.5:=a)(|))', '(uid={0}', '(&(uid={0})(sn=a)',
+    'uid={0})', '(uid={0}))', '&(uid={0})(sn=a)', '(&(uid={0})sn=a)', '(&(uid={0})(sn))', '(={0})', '(uid={0}(a))', r'(uid=a\,{0})',
+    '(uid={0}\\', '(!(uid={0})(sn=a))', '((uid={0}))'])
+def test_a_filter_is_checked_as_ldapsearch_does(directory, text):
+    searched = directory.run('ldapsearch', '', '', '-b', PEOPLE, text.replace('{0}', 'ann'))
+    checked = check_config(directory.options(user_search_filter=text))
+    assert (checked.returncode, 'is not a search filter' in checked.stderr) == ((1, True) if searched.returncode else (0, False))
+
+
+def test_the_check_of_the_configuration_reads_the_truststore(directory, tmp_path):
+    assert check_config(directory.options()).stderr == ''
+    checked = check_config(directory.options(truststore_path=tmp_path / 'missing'))
+    assert checked.returncode == 0 and 'until ldap_options.truststore_path is fixed' in checked.stderr
+
 
 def test_the_search_password_is_hidden(node):
     with superuser(node) as admin:

@@ -14,8 +14,8 @@ import audit_files
 import driver
 from admin_client import ROOT_LOGIN, nodetool
 from conftest import ROOT
-from external_logins import (ACCEPTED, REFUSED, UNDECIDED, await_log, bind, everywhere, logged_reason, over_cql, over_thrift,
-                             running, superuser, yaml_map)
+from external_logins import (ACCEPTED, REFUSED, UNDECIDED, audited_logins, await_log, bind, check_config, everywhere,
+                             failing_services, logged_reason, over_cql, over_thrift, replicate_roles, running, superuser, yaml_map)
 from logins import LOCAL, PERMISSIONS, Greeted, login, rows, whole_log
 from rings import SOON_SURE, a_ring
 from role_client import RoleClient
@@ -188,7 +188,7 @@ def test_a_login_is_undecided_while_the_roles_cannot_be_read(keys):
         node = ring.nodes[0]
         eventually(lambda: over_cql(node, 'cassandra', 'cassandra') == ACCEPTED)
         with superuser(node) as admin:
-            admin.execute("ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+            replicate_roles(ring, admin)
         bind(node, f'jwt:{ISSUER}#shop', 'shop')
         assert [over_cql(each, 'shop', EC.token()) for each in ring.nodes] == [ACCEPTED] * 3
         assert [other.stop() for other in ring.nodes[1:]] == [0, 0]
@@ -211,8 +211,12 @@ def test_the_last_good_keys_stay(keys):
             assert over_cql(node, 'shop', RSA.token()) == UNDECIDED
             await_log(node, f'the old ones stay in use: {keys} is not a JSON Web Key Set')
             assert everywhere(node, 'shop', EC.token()) == ACCEPTED
+            names, (reason,) = failing_services(node)
+            assert (names, reason['kind'], reason['level']) == ([ISSUER], 'token_keys_failing', 'warning')
             publish(keys, FOREIGN)
             eventually(lambda: over_cql(node, 'shop', EC.token()) == REFUSED)
+            eventually(lambda: failing_services(node) == ([], []))
+            assert ('native', 'shop', f'jwt:{ISSUER}#shop') in audited_logins(node)
             assert rows(shop, LOCAL)
 
 
@@ -229,6 +233,15 @@ def test_a_failing_command():
     with node_with(keys_command='echo eyJ; echo eyJ >&2; exit 7') as node:
         await_log(node, 'no token can log in yet: keys_command ended with status 7')
         assert over_thrift(node, 'shop', EC.token()) == UNDECIDED
+        reason, = failing_services(node)[1]
+        assert reason['level'] == 'critical' and 'status 7' in reason['evidence'] and 'eyJ' not in str(reason)
+
+
+def test_the_check_of_the_configuration_reads_the_keys(keys):
+    checked = check_config(options(keys_file=keys))
+    assert checked.returncode == 0 and 'until jwt_options.keys_file is fixed' in checked.stderr
+    publish(keys, EC)
+    assert check_config(options(keys_file=keys)).stderr == ''
 
 
 def test_weak_keys_are_skipped(keys):

@@ -63,5 +63,6 @@ void findings_add_imbalance(const findings *f, const imbalance *x);
 void outcomes_find(const findings *f);
 void outcomes_find_stalls(const findings *f);
 void certificates_find(const findings *f);
+void identity_services_find(const findings *f);
 void causes_find(const findings *f);
 void co_fn ownership_check(const findings *f);

@@ -16,7 +16,7 @@ static const struct {
     {"/runbooks/node-will-not-start.md", {"other_ring"}},
     {"/runbooks/requests-fail.md",
      {"requests_failing", "no_quorum", "overloaded", "schema_disagreement", "clock_skew",
-      "default_password", "restore_interrupted"}},
+      "default_password", "restore_interrupted", "directory_failing", "token_keys_failing"}},
     {"/runbooks/slow-cluster.md",
      {"hot_partition", "huge_partition", "tombstone_reads", "lwt_contention", "compaction_behind",
       "wasteful_scan", "cpu_saturated", "disk_saturated", "slow_replica", "dominant_client",

@@ -580,15 +580,16 @@ static void check_default_password(const findings *f)
 
 /* Within a level, reasons appear in this order: what clients notice, then what may cause it. */
 static void co_fn (*const rules[])(const findings *f) = {
-    outcomes_find,        /* failing requests, missing data, and work that is owed */
-    outcomes_find_stalls, /* operations without progress */
-    check_quorums,        /* ranges with too few live replicas */
-    check_other_ring,     /* a second cluster of this name */
-    check_all_nodes,      /* the table `checks` */
-    certificates_find,    /* those that have expired, or soon will */
-    causes_find,          /* why requests are slow */
-    ownership_check,      /* uneven shares of the ring */
-    check_backups,        /* failed, missing, damaged or overdue */
+    outcomes_find,          /* failing requests, missing data, and work that is owed */
+    outcomes_find_stalls,   /* operations without progress */
+    check_quorums,          /* ranges with too few live replicas */
+    check_other_ring,       /* a second cluster of this name */
+    check_all_nodes,        /* the table `checks` */
+    certificates_find,      /* those that have expired, or soon will */
+    identity_services_find, /* a directory or token keys that fail */
+    causes_find,            /* why requests are slow */
+    ownership_check,        /* uneven shares of the ring */
+    check_backups,          /* failed, missing, damaged or overdue */
     check_default_password,
 };
 
