@@ -224,7 +224,8 @@ static int check_certificates(config *c, err_info *e)
         return config_fail(e, &at,
                            "authenticator.parameters.validator_class_name is not set; set it to "
                            "SpiffeCertificateValidator");
-    if (!verifies && strcmp(c->authenticator, "MutualTlsAuthenticator") == 0)
+    if ((!verifies || c->client_require_client_auth != CLIENT_AUTH_REQUIRED) &&
+        strcmp(c->authenticator, "MutualTlsAuthenticator") == 0)
         return config_fail(
             e, &at,
             "MutualTlsAuthenticator requires client_encryption_options.enabled to be "

@@ -14,7 +14,9 @@ static void note_map_unused(config *c, const char *map, const char *why)
         const config_key *k = &config_keys[i];
         if (k->type >= T_MAP || !c->state->row[i].set || strncmp(k->name, map, n) != 0)
             continue;
-        bool off = k->type == T_ENUM || (k->type == T_BOOL && !*((bool *)c + k->offset));
+        const void *field = (const char *)c + k->offset;
+        bool off =
+            k->type == T_ENUM ? !*(const int *)field : k->type == T_BOOL && !*(const bool *)field;
         if (!off)
             config_list_add(c, &names, k->name);
     }

@@ -274,6 +274,7 @@ int config_choice_of(const char *choices, const char *word, const char **ret_at)
     return -1;
 }
 
+/* Where true and false are choices, their other spellings count too, such as yes and off. */
 static int set_choice(config *c, const config_key *k, const char *text, const config_where *w,
                       err_info *e)
 {
@@ -282,6 +283,9 @@ static int set_choice(config *c, const config_key *k, const char *text, const co
     if (k->type == T_CLASS && strncmp(text, package, sizeof package - 1) == 0)
         word = strrchr(text, '.') + 1;
     int i = config_choice_of(k->choices, word, &found);
+    bool flag;
+    if (i < 0 && k->type == T_ENUM && config_parse_bool(text, &flag))
+        i = config_choice_of(k->choices, flag ? "true" : "false", NULL);
     if (i < 0) {
         char list[256];
         size_t n = 0;

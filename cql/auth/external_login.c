@@ -24,6 +24,7 @@ static int note_refusal(request *rq, int r, external_role *ret)
 static int co_fn admit(cql *q, request *rq, bytes identity, const char *bound, external_role *ret)
 {
     credentials stored;
+    rq->identity = arena_str(rq->arena, identity);
     if (credentials_read(q, rq, bytes_str(bound), &stored) < 0)
         return login_cannot_authenticate(q, rq);
     if (credentials_have_password(&stored))

@@ -65,8 +65,9 @@ static bool was_verified(const login *l)
 int login_cannot_authenticate(const cql *q, request *rq)
 {
     const char *why = arena_strdup(rq->arena, rq->err->text);
+    const bool has_no_cache = q->auth->params.external || rq->identity;
     *rq->err = (err_info){0};
-    return err_set(rq->err, q->auth->params.external ? ERR_UNAVAILABLE : ERR_BAD_CREDENTIALS,
+    return err_set(rq->err, has_no_cache ? ERR_UNAVAILABLE : ERR_BAD_CREDENTIALS,
                    "Unable to perform authentication: %s", why);
 }
 
@@ -200,6 +201,7 @@ static int co_fn enter_role(cql *q, request *rq, bytes name, const credentials *
 int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret)
 {
     login l = {.q = q, .rq = rq, .attempt = attempt};
+    rq->identity = NULL;
     int r = find_credentials(&l);
     if (r == 0 && q->auth->params.external && !credentials_have_password(&l.now.of))
         r = external_find_role(q, rq, attempt, &l.external);
@@ -235,6 +237,7 @@ static int co_fn enter_identity(cql *q, request *rq, bytes identity, user **ret)
 
 int co_fn cql_login_identity(cql *q, request *rq, bytes identity, user **ret)
 {
+    rq->identity = arena_str(rq->arena, identity);
     int r = enter_identity(q, rq, identity, ret);
     if (r < 0)
         cql_log_failed_login(q, rq, identity);

@@ -35,10 +35,11 @@ typedef struct external_logins {
  * in a queue that is fair between the addresses in rq->client.
  * Returns ERR_BAD_CREDENTIALS if the credentials are wrong or cannot be checked, and ERR_OVERLOADED
  * if that queue is full. ERR_UNAVAILABLE: an external service cannot decide now, and the client
- * must not get an answer that it takes for a refusal. */
+ * must not get an answer that it takes for a refusal. Sets rq->identity. */
 int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret);
 /* Logs in as the role of the identity in a verified certificate. `identity` is empty if the
- * certificate has none. */
+ * certificate has none. Sets rq->identity. ERR_UNAVAILABLE, as above: system_auth cannot be read.
+ */
 int co_fn cql_login_identity(cql *q, request *rq, bytes identity, user **ret);
 /* Logs rq->err for a login that the front end refused itself. Rate limited. */
 void cql_log_failed_login(cql *q, const request *rq, bytes name);

@@ -48,7 +48,8 @@ static tls_options of_clients(const config *c)
         .truststore = c->client_truststore,
         .truststore_password = c->client_truststore_password,
         .trust_key_chain = c->client_trust_key_chain,
-        .verify = c->client_require_client_auth,
+        .verify = c->client_require_client_auth != CLIENT_AUTH_NONE,
+        .allow_anonymous = c->client_require_client_auth == CLIENT_AUTH_OPTIONAL,
         .verify_address = c->client_require_endpoint,
         .max_validity_ms = c->client_max_validity_ms,
         .n_protocols = c->client_protocols.n ? c->client_protocols.n : 1,
@@ -275,7 +276,8 @@ static void warn_of_exposure(const node *n)
                  "Clients can send their passwords to %s unencrypted. Set enabled: true and "
                  "optional: false in client_encryption_options",
                  c->rpc_address);
-    if (n->encryption->contexts[CLIENTS].tls && c->client_require_client_auth)
+    if (n->encryption->contexts[CLIENTS].tls &&
+        c->client_require_client_auth == CLIENT_AUTH_REQUIRED)
         log_warn(n->home->log, "Clients that do not use TLS need no certificate, because "
                                "client_encryption_options.optional is true");
 }

@@ -183,7 +183,7 @@ static tls_options tls_of_config(const config *c)
 {
     if (!c || !c->client_encryption)
         return (tls_options){0};
-    bool mutual = c->client_require_client_auth;
+    bool mutual = c->client_require_client_auth == CLIENT_AUTH_REQUIRED;
     bool trusts = c->client_pem_trusted || access(c->client_truststore, F_OK) == 0;
     const char *password =
         c->client_pem_password ? c->client_pem_password : c->client_keystore_password;

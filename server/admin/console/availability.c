@@ -13,14 +13,28 @@ static bool reaches_cql_port(const admin_request *q)
            (strcmp(c->rpc_address, "0.0.0.0") == 0 && !strchr(own, ':'));
 }
 
+/* Whether the CQL port admits no client without a certificate. */
+static bool needs_certificate(const config *c)
+{
+    return strcmp(c->authenticator, "MutualTlsAuthenticator") == 0 ||
+           (c->client_encryption && !c->client_encryption_optional &&
+            c->client_require_client_auth == CLIENT_AUTH_REQUIRED);
+}
+
+/* A password goes before a certificate, so only a login without that header has used one. */
+static bool has_used_certificate(const admin_request *q)
+{
+    return q->rq.user && q->rq.identity && !http_header(&q->http, "Authorization");
+}
+
 const char *console_unavailable_reason(const admin_request *q)
 {
     const config *c = q->node->config;
     bool secure = q->connection && q->connection->secure;
     if (!c->admin_cql_console)
         return "admin_cql_console_enabled is false";
-    if (c->client_encryption && c->client_require_client_auth)
-        return "CQL clients need certificates, which the management port does not check";
+    if (needs_certificate(c) && !has_used_certificate(q))
+        return "CQL clients need certificates, and this request has not logged in with one";
     if (c->client_encryption && !c->client_encryption_optional && !secure)
         return "CQL clients must use TLS. Enable admin_encryption_options, and open this node's "
                "dashboard with https://";

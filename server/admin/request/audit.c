@@ -50,6 +50,7 @@ void admin_audit_login(admin_request *q)
         !(q->endpoint && q->endpoint->permission == ADMIN_MONITOR))
         write_entry(q, (audit_entry){.type = AUDIT_LOGIN_SUCCESS,
                                      .user = user_of(q),
+                                     .identity = q->rq.identity,
                                      .operation = "LOGIN SUCCESSFUL"});
 }
 

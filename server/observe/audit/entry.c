@@ -102,6 +102,7 @@ void audit_entry_format(const audit_entry *e, const char *host, buf *out)
         put_string(out, user_to_record(e), AUDIT_NAME_MAX);
     else
         buf_str(out, "null");
+    put_text(out, "identity", e->identity);
     put_text(out, "host", host);
     put_source(out, e->client);
     put_text(out, "protocol", e->protocol);

@@ -201,6 +201,7 @@ static void co_fn write_entries(const audit_request *r, int result)
                 write_batch_entry(r, e, result);
             opens_batch = false;
             set_operation(&e, &r->actions[i], &scratch);
+            e.identity = e.type == AUDIT_LOGIN_SUCCESS ? r->rq->identity : NULL;
             e.error = result < 0 && !r->is_batch ? audit_request_error(r, result) : NULL;
             audit_append(r->log, env, &e);
         }

@@ -1,4 +1,5 @@
 """Logins with client certificates, and roles that are limited to networks."""
+import contextlib
 import pathlib
 import socket
 import ssl
@@ -9,9 +10,13 @@ import pytest
 import thrift_client
 import wire
 from admin_client import ask, nodetool
+from audit_files import ENABLED
 from conftest import Node, require_program
+from external_logins import audited_logins, check_config, replicate_roles
+from rings import SOON_SURE, Ring
 from role_client import AUTH_RESPONSE, AUTHENTICATE, Refused, RoleClient
 from certificates import make_certificate, openssl
+from waiting import eventually
 
 from thrift.protocol.TBinaryProtocol import TBinaryProtocol  # noqa: E402
 from thrift.transport import TSocket, TTransport  # noqa: E402
@@ -40,6 +45,7 @@ cidr_authorizer:
 '''
 FALLBACK = 'MutualTlsWithPasswordFallbackAuthenticator'
 NO_ACCESS = 'You do not have access from this IP '
+ONLY_TLS = 'no certificate'
 QUERY = 'SELECT key FROM system.local'
 
 
@@ -72,13 +78,18 @@ def admin(node):
         yield client
 
 
+def tls_with(node, certificate):
+    context = ssl.create_default_context(cafile=node.keys / 'node.pem')
+    if certificate != ONLY_TLS:
+        context.load_cert_chain(node.keys / f'{certificate}.pem', node.keys / f'{certificate}.key')
+    return context
+
+
 def connect(node, port, certificate=None, source='127.0.0.1'):
     plain = socket.create_connection((node.host, port), 60, (source, 0))
     if not certificate:
         return plain
-    context = ssl.create_default_context(cafile=node.keys / 'node.pem')
-    context.load_cert_chain(node.keys / f'{certificate}.pem', node.keys / f'{certificate}.key')
-    return context.wrap_socket(plain, server_hostname=node.host)
+    return tls_with(node, certificate).wrap_socket(plain, server_hostname=node.host)
 
 
 class Client(RoleClient):
@@ -297,3 +308,80 @@ def test_certificate_logins_need_their_authenticator(keys, make_node):
     assert 'certificate_logins has no effect with AllowAllAuthenticator' in log
     with pytest.raises(RuntimeError, match='requires a MutualTls authenticator'):
         make_node(config=config + 'authenticator: PasswordAuthenticator\n')
+
+
+# ---- certificates beside passwords ----
+
+def config_with(keys, client_auth, plain='false', authenticator=FALLBACK):
+    return CONFIG.format(authenticator=authenticator, keys=keys).replace('optional: true', f'optional: {plain}').replace(
+        'require_client_auth: true', f'require_client_auth: {client_auth}')
+
+
+def console(node, certificate, login=None):
+    return ask(node, 'POST /api/v1/cql?statement=USE+system', login, tls=tls_with(node, certificate))
+
+
+def test_optional_certificates_let_passwords_use_tls(keys, make_node):
+    node = make_node(config=config_with(keys, 'optional') + ADMIN_TLS + ENABLED)
+    node.keys, root = keys, ('cassandra', 'a')
+    with Client(node, b'\0cassandra\0a', certificate=ONLY_TLS) as admin:
+        admin.execute('CREATE ROLE shop WITH LOGIN = true')
+        admin.execute('GRANT SELECT ON ALL MBEANS TO shop')
+        admin.execute('GRANT SELECT ON system_views.settings TO shop')
+        admin.execute("ADD IDENTITY 'spiffe://example.org/shop' TO ROLE 'shop'")
+    assert over_thrift(node, {'username': 'cassandra', 'password': 'a'}, certificate=ONLY_TLS).describe_keyspaces()
+    assert 'User shop has no' in Client(node, b'\0cassandra\0a', certificate='shop').refusal('SELECT * FROM system_auth.roles')
+    eventually(lambda: ('native', 'shop', 'spiffe://example.org/shop') in audited_logins(node))
+    with pytest.raises(Refused, match='incorrect'):
+        Client(node, certificate=ONLY_TLS)
+    for certificate in 'forged', None:
+        with pytest.raises((OSError, TypeError)):  # the handshake fails
+            Client(node, b'\0cassandra\0a', certificate=certificate)
+    assert console(node, 'shop').status == console(node, ONLY_TLS, root).status == 200
+
+    restart_with(node, ('require_client_auth: optional', 'require_client_auth: yes'))
+    with pytest.raises((OSError, TypeError)):
+        Client(node, b'\0cassandra\0a', certificate=ONLY_TLS)
+    assert console(node, 'shop').status == 200
+    for certificate in ONLY_TLS, 'stranger':
+        assert 'has not logged in with one' in console(node, certificate, root).text
+    shown = ask(node, 'POST /api/v1/cql?statement=SELECT+value+FROM+system_views.settings+WHERE+name%3D'
+                      '%27client_encryption_options.require_client_auth%27', tls=tls_with(node, 'shop'))
+    assert shown.status == 200 and '"true"' in shown.text, shown.text
+
+    restart_with(node, ('optional: false', 'optional: true'))
+    assert console(node, ONLY_TLS, root).status == 200
+    restart_with(node, (FALLBACK, 'MutualTlsAuthenticator'))
+    assert (console(node, 'shop').status, console(node, ONLY_TLS, root).status) == (200, 403)
+
+
+def test_settings_that_optional_certificates_refuse(keys):
+    only_certificates = config_with(keys, 'optional', authenticator='MutualTlsAuthenticator')
+    assert 'require_client_auth to be true' in check_config(only_certificates, base='').stderr
+    assert "'maybe' is not one of: false, true, optional" in check_config(config_with(keys, 'maybe'), base='').stderr
+
+
+@pytest.mark.rings
+@pytest.mark.parametrize('validator, identity', [('Spiffe', 'spiffe://example.org/shop'), ('CommonName', 'cn:shop')])
+def test_a_certificate_is_not_refused_while_the_roles_cannot_be_read(keys, validator, identity):
+    ring = Ring(2, SOON_SURE + config_with(keys, 'true', 'true').replace('Spiffe', validator))
+    node, other = ring.nodes
+    node.keys = keys
+    try:
+        ring.start()
+        with eventually(lambda: logged_in(node)) as admin:
+            replicate_roles(ring, admin)
+            admin.execute('CREATE ROLE shop WITH LOGIN = true')
+            admin.execute(f"ADD IDENTITY '{identity}' TO ROLE 'shop'")
+        Client(node, certificate='shop').execute(QUERY)
+        assert other.stop() == 0
+        with pytest.raises((OSError, TypeError)):  # the connection closes without an answer
+            Client(node, certificate='shop')
+        eventually(lambda: 'Unable to perform authentication' in node.log())
+    finally:
+        ring.remove()
+
+
+def logged_in(node):
+    with contextlib.suppress(Refused, OSError, TypeError):  # the default role is not there yet
+        return RoleClient(node, 'cassandra')
