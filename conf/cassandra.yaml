@@ -571,7 +571,8 @@ authorizer: AllowAllAuthorizer
 
 # TLS on the client ports (docs/operate/tls.md). A store can be PKCS #12, JKS or PEM, and a relative
 # path starts at CASSANDRA_HOME. With optional, clients may also connect without TLS. With
-# require_client_auth, they need a certificate that the truststore trusts.
+# require_client_auth, they need a certificate that the truststore trusts; its value optional also
+# admits clients without one.
 # client_encryption_options:
 #     enabled: false
 #     optional: false

@@ -34,6 +34,8 @@ enum { COMPATIBLE_CASSANDRA_4, COMPATIBLE_UPGRADING, COMPATIBLE_NONE }; /* stora
 enum { COMPRESS_NONE, COMPRESS_DC, COMPRESS_ALL };                      /* internode_compression */
 enum { ENCRYPT_NONE, ENCRYPT_DC, ENCRYPT_RACK, ENCRYPT_ALL };           /* internode_encryption */
 enum { START_AT_REQUEST, START_AT_QUEUE };                              /* cql_start_time */
+/* The values of client_encryption_options.require_client_auth. */
+enum { CLIENT_AUTH_NONE, CLIENT_AUTH_REQUIRED, CLIENT_AUTH_OPTIONAL };
 /* The values of admin_login. */
 enum { ADMIN_LOGIN_NEVER, ADMIN_LOGIN_REMOTE, ADMIN_LOGIN_EXCEPT_MONITORING, ADMIN_LOGIN_ALWAYS };
 

@@ -90,6 +90,7 @@ typedef struct request {
     const char *client;      /* the client's "ip:port"; NULL for an internal request */
     struct trace *trace;     /* records the request's events (trace.h); NULL if not traced */
     struct user *user;       /* the logged-in user (cql/auth); NULL if there is none */
+    const char *identity;    /* what this request's login has proved; NULL: no more than a role */
     memory_account *account; /* what its memory is charged to; NULL: it has no limit */
     request_work *work;      /* NULL: it is not counted */
     bool has_timeout;        /* the client chose the deadline; it replaces configured timeouts */
