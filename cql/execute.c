@@ -172,6 +172,38 @@ __attribute__((noinline)) static int run_rare_steps(exec *x, const statement *s)
     return s->closed ? restoring_check(s->schema, s->closed, x->rq.err) : exec_apply_timeouts(x, s);
 }
 
+/* Whether a rate applies to the statement: it reads or writes tables of users. */
+static bool is_throttled(const statement *s)
+{
+    const ast_kind kind = s->ast->kind;
+    return kind == AST_BATCH || kind == AST_TRANSACTION ||
+           ((kind == AST_SELECT || s->info.is_batchable) &&
+            !keyspace_is_system(s->info.shape.keyspace));
+}
+
+/* Calls the front end's throttle, and reads the clock again. s is NULL for a batch of the binary
+ * protocol. */
+__attribute__((cold, noinline)) static int co_fn throttle_statement(exec *x, const statement *s)
+{
+    if (s && !is_throttled(s))
+        return 0;
+    const char *warning = NULL;
+    const int r = x->rq.work->limit.throttle(&x->rq, &warning);
+    const exec resumed = exec_of(x->q, &x->rq, x->client, x->query);
+    x->now_us = resumed.now_us;
+    x->now_s = resumed.now_s;
+    if (warning)
+        exec_warn(x, warning);
+    return r;
+}
+
+/* Precedes the timeouts of a statement, so that a pause does not count against them. */
+static inline int co_fn await_rate(exec *x, const statement *s)
+{
+    const request_work *work = x->rq.work;
+    return __builtin_expect(work && work->limit.throttle, 0) ? throttle_statement(x, s) : 0;
+}
+
 static void count_execution(cql *q, const env *e, bool prepared)
 {
     executions *of = &q->ran[e->worker];
@@ -193,7 +225,9 @@ int co_fn cql_execute(cql *q, request *rq, cql_client *cl, const query *o, cql_r
     exec x = exec_of(q, rq, cl, o);
     x.s = anew ? anew : o->statement;
     *ret = (cql_result){.kind = RESULT_VOID};
-    r = bind_values(&x);
+    r = await_rate(&x, x.s);
+    if (r == 0)
+        r = bind_values(&x);
     if (r == 0)
         r = check_access(&x, x.s);
     if (r == 0)
@@ -299,7 +333,7 @@ int co_fn cql_batch(cql *q, request *rq, cql_client *cl, const batch *b, cql_res
     /* Released after the write: mutations point into them. */
     statement **held = arena_array(rq->arena, statement *, n + 1);
     bound_modify *bound = arena_array(rq->arena, bound_modify, n + 1);
-    int r = n ? 0 : access_check(q, &x.rq, &(need){.kind = NEED_LOGIN}, 1);
+    int r = n ? await_rate(&x, NULL) : access_check(q, &x.rq, &(need){.kind = NEED_LOGIN}, 1);
     for (size_t i = 0; i < n && r == 0; i++) {
         r = bind_entry(&x, &b->entries[i], &content, &held[i], &bound[i]);
         if (r == 0)

@@ -13,6 +13,7 @@
 #include "runtime/env.h"
 #include "runtime/ticket_queue.h"
 
+struct request;
 struct statement_shape;
 struct trace;
 struct user;
@@ -29,6 +30,10 @@ typedef struct request_limit {
     /* How long the request has waited for its start. The front end sets it, and a write's later
      * waits add to it. */
     int64_t queued_us;
+    /* Set by the front end if a rate may apply. A statement on user tables calls it once, before
+     * its timeout begins. It may pause, refuse the request, or set a warning for the client. */
+    int co_fn (*throttle)(struct request *rq, const char **ret_warning);
+    int64_t paused_us; /* by that function; no timeout or latency includes it */
     /* Set by coordinator_limit_request. */
     int64_t timeout_us;       /* of one step; 0: the request is never ended */
     int64_t queue_timeout_us; /* the limit of its waits; 0: they are not limited */

@@ -567,6 +567,8 @@ node *node_new(const config *c, env *home, err_info *err)
     n->slow_queries = slow_queries_new(n, c->slow_query_log_timeout_ms);
     n->statement_stats = statement_stats_new(n);
     n->admission = admission_new(c, n->n_workers);
+    if (c->native_transport_rate_limiting_enabled)
+        n->request_rate.per_second = c->native_transport_max_requests_per_second;
     n->column_mover = column_mover_new();
     n->listeners = listeners_new();
     n->cluster = cluster_new(n);

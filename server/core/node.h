@@ -10,6 +10,7 @@
 #include "cql/cql.h"
 #include "gossip/gossiper.h"
 #include "runtime/background.h"
+#include "runtime/token_bucket.h"
 #include "server/core/lifecycle.h"
 #include "server/core/workers.h"
 
@@ -24,6 +25,7 @@ struct node {
     /* Requests of other coordinators have their own budget. Otherwise nodes whose clients had taken
      * all memory would wait for each other. */
     memory_budget client_memory, replica_memory;
+    token_bucket request_rate; /* native_transport_max_requests_per_second */
 
     /* Identity. */
     node_info info;

@@ -31,7 +31,7 @@ typedef struct connection {
     stream *stream;
     client_port port;
     list link;              /* worker->connections */
-    bool closing;           /* takes no more requests */
+    atomic_bool closing;    /* takes no more requests */
     bool native;            /* this struct is the `base` of a native_connection */
     user *user;             /* NULL: not logged in */
     unsigned failed_logins; /* since the last successful one */
@@ -44,6 +44,8 @@ typedef struct connection {
     /* See client_clock_us. The second is 0 unless the clock stands. */
     _Atomic int64_t unread_us, unread_since_us;
     memory_account *account;
+    unsigned paused;    /* its requests that wait for a token (throttle.h) */
+    int64_t resumed_us; /* when the last such pause ended; 0: there was none */
 } connection;
 
 enum { RECENT_STATEMENTS = 16, RECENT_USES = 64 };
@@ -72,7 +74,7 @@ typedef struct worker {
     co_event has_room;   /* for the first of them */
     list listeners;      /* connections that registered for events (native/events.c) */
     list connections;    /* of struct connection */
-    unsigned receiving;  /* the tasks whose message has not arrived whole */
+    unsigned receiving;  /* the tasks whose message has not arrived whole, or that pause */
     size_t memory_share; /* its part of the shared memory budget */
     buf scratch;         /* compression */
     /* The statements executed last, by ID. Most requests find theirs here without a lock. */

@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "runtime/memory_line.h"
 #include "server/listen/accept.h"
 
 enum { END_CONNECTIONS_US = 5000000 };
@@ -190,6 +191,7 @@ static bool co_fn end_connections(node *n, client_port ports, int64_t wait_us)
             break;
         if (env_mono_us(n->home) >= deadline)
             return false;
+        memory_line_wake(n->home); /* ends the pauses of their requests */
         env_sleep_us(n->home, 10000);
     }
     workers_visit(n, do_nothing, NULL); /* runs what the workers have posted to each other */

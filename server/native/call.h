@@ -22,6 +22,13 @@ int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, 
 /* Waits until no large answer is being sent. Returns false if the connection broke in the middle of
  * one. */
 bool co_fn native_wait_for_large_answer(native_connection *c);
+/* Whether a rate may pause the connection's statements, or has done so. */
+static inline bool native_has_rates(const native_connection *c)
+{
+    return (token_bucket_rate(&c->worker->node->request_rate) | c->base.resumed_us) != 0;
+}
+/* If so, call this before a statement runs. It sets the throttle of r->work. */
+void native_apply_rates(native_call *r) __attribute__((cold));
 void native_record_slow(native_call *r, int64_t began_us, int result) __attribute__((cold));
 /* Answers STARTUP with AUTHENTICATE. */
 void native_request_login(native_call *r);

@@ -92,6 +92,12 @@ int native_refuse_before_login(const native_connection *c, size_t length, err_in
 /* Ends the response that begins at `at`, in the form that was agreed. */
 void native_finish(native_connection *c, size_t at);
 
+/* Other requests change the session, or are rare. */
+static inline bool native_is_statement(unsigned opcode)
+{
+    return opcode == OP_EXECUTE || opcode == OP_QUERY || opcode == OP_BATCH;
+}
+
 /* ---- requests in flight (in_flight.c) ---- */
 /* Whether a request of so many bytes would exceed a limit on data in flight. */
 bool native_is_overload(const native_connection *c, size_t size, err_info *e);
@@ -104,7 +110,7 @@ bool native_fits_in_flight(const native_connection *c, uint32_t bytes);
 /* Whether another request may start. If not, one is in flight, and `settled` tells its end. */
 bool native_has_room(const native_connection *c);
 /* Whether so many writes wait for storage, memory or their window that the connection may start no
- * further one. If so, a request is in flight. */
+ * further one, or a statement pauses for a rate. If so, a request is in flight. */
 bool native_delays_writes(const native_connection *c);
 /* Both count n requests, whose bodies have `bytes` together. The second sends their answers. */
 void native_begin_requests(native_connection *c, unsigned n, size_t bytes);
@@ -140,7 +146,8 @@ static inline bool native_parks_writes(const native_connection *c)
 /* Whether there is space to park a body of this length. If not, `settled` tells when to ask again.
  */
 bool native_can_park(const native_connection *c, size_t length);
-/* Parks and consumes the whole message at the beginning of the input, unless it is no write. */
+/* Parks and consumes the whole message at the beginning of the input, unless it is no write. During
+ * a rate's pause, it parks reads too. */
 bool native_park(native_connection *c, const native_header *h, bytes in);
 /* Receives and parks a large message whose header was consumed. Fails like native_receive. */
 int co_fn native_park_large(native_connection *c, const native_header *h, int64_t arrived_us);

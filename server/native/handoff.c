@@ -30,6 +30,7 @@ typedef struct report {
     unsigned requests;
     size_t request_bytes;
     uint64_t request_ns;
+    int64_t resumed_us; /* of the proxy */
 } report;
 
 /* ---- calls to the origin ---- */
@@ -75,6 +76,7 @@ static void co_fn receive_report(void *arg)
         buf_bytes(stream_output(c->stream), buf_view(&r->answers));
     account_release(c->base.account, waiting_bytes + r->request_bytes);
     c->request_ns = r->request_ns;
+    c->base.resumed_us = MAX(c->base.resumed_us, r->resumed_us);
     native_end_requests(c, r->requests, r->request_bytes);
     buf_done(&r->answers);
     free(r);
@@ -90,6 +92,7 @@ static void send_report(handoff *h)
         return;
     report *r = xmalloc(sizeof *r);
     *r = (report){c->origin, c->deferred, h->started - c->in_flight, c->ended_bytes, c->request_ns};
+    r->resumed_us = c->base.resumed_us;
     h->started = c->in_flight;
     h->produced += c->deferred.n;
     c->deferred = (buf){0};
@@ -161,19 +164,13 @@ static void co_fn run_handoff(void *arg)
 
 /* ---- on the saturated worker ---- */
 
-/* Other requests change the session, or are rare. */
-static bool is_statement(unsigned opcode)
-{
-    return opcode == OP_EXECUTE || opcode == OP_QUERY || opcode == OP_BATCH;
-}
-
 /* The size of the first message of the input, if it is all there and may be handed off; else 0. The
  * connection's reader deals with all others, also those that it refuses. */
 static size_t size_to_hand_off(const native_connection *c, bytes in)
 {
     native_header h;
     if (native_read_header(in, &h, NULL) < 0 || h.response || h.version != c->version ||
-        !is_statement(h.opcode) ||
+        !native_is_statement(h.opcode) ||
         h.length > c->worker->node->config->native_transport_max_frame_size_bytes)
         return 0;
     size_t size = NATIVE_HEADER + (size_t)h.length;
@@ -205,6 +202,7 @@ static handoff *handoff_new(native_connection *c, worker *w)
     proxy->worker = w;
     proxy->origin = c;
     proxy->base = (connection){.worker = w, .user = c->base.user, .account = c->base.account};
+    proxy->base.resumed_us = c->base.resumed_us;
     proxy->version = c->version;
     proxy->greeted = proxy->ready = true;
     proxy->checked = c->checked;

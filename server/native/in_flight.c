@@ -134,6 +134,8 @@ static bool has_queued_enough(const native_connection *c)
  * they have, so further ones would leave them only the budget's reserve, one at a time. */
 bool native_delays_writes(const native_connection *c)
 {
+    if (__builtin_expect(c->base.paused, 0))
+        return true;
     return c->in_flight >= REQUESTS_IN_FLIGHT_MIN &&
            (storage_held_writes(c->worker->node->storage, c->worker->env) >= HELD_WRITES_MAX ||
             c->base.account->waiting_writes >= REQUESTS_IN_FLIGHT_MIN || has_queued_enough(c));

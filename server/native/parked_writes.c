@@ -108,10 +108,15 @@ static backlog_entry *entry_new(native_connection *c, const native_header *h, in
     return e;
 }
 
-/* Long backlogs leave three eighths of the shared memory to the requests that run. */
+/* Long backlogs leave three eighths of the shared memory to the requests that run. A rate may
+ * last for good, so the statements that it delays get much less. */
 bool native_can_park(const native_connection *c, size_t length)
 {
     const memory_account *a = c->parked_memory;
+    if (c->base.paused &&
+        (a->held + length >= OWN_BYTES ||
+         a->budget->shared_used + (int64_t)length >= (int64_t)a->budget->shared_max / 4))
+        return false;
     return c->in_flight + c->parked.n < STREAMS &&
            ((a->held + length < OWN_BYTES && account_fits(a, length)) ||
             a->budget->shared_used + (int64_t)length < (int64_t)a->budget->shared_max / 8 * 5);
@@ -120,7 +125,8 @@ bool native_can_park(const native_connection *c, size_t length)
 bool native_park(native_connection *c, const native_header *h, bytes in)
 {
     const bytes body = bytes_of(in.p + NATIVE_HEADER, h->length);
-    if (!(h->flags & NATIVE_COMPRESSED ? may_be_compressed_write(c, *h, body)
+    if (!(c->base.paused && native_is_statement(h->opcode)) &&
+        !(h->flags & NATIVE_COMPRESSED ? may_be_compressed_write(c, *h, body)
                                        : may_be_write(c->worker, h, body)))
         return false;
     native_consume(c, NATIVE_HEADER + body.n); /* the body stays until the reader suspends */

@@ -273,12 +273,15 @@ static inline int64_t begin_statement(native_call *r)
 {
     r->work = (request_work){.limit = {has_left, r->c, r->queued_us}};
     r->rq->work = &r->work;
+    if (__builtin_expect(native_has_rates(r->c), 0))
+        native_apply_rates(r);
     return env_mono_us(r->rq->env);
 }
 
 static inline void end_statement(native_call *r, int64_t began_us, int result)
 {
     node *n = r->c->worker->node;
+    began_us += r->work.limit.paused_us;
     bool brief = r->work.shape && statement_stats_record(n->statement_stats, r->rq, began_us,
                                                          result < 0) == began_us;
     if (!brief && slow_query_is_due(n->slow_queries, r->rq->env, began_us))

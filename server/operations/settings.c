@@ -38,12 +38,16 @@ typedef struct setting_origin {
 struct settings {
     setting_origin origins[SETTINGS_N];
     config auth; /* a shallow copy, with the current settings of the auth caches */
+    bool limits_rate;
+    int64_t requests_per_second; /* it is remembered while the limit is off */
 };
 
 settings *settings_new(const config *c)
 {
     settings *s = xzalloc(sizeof *s);
     s->auth = *c;
+    s->limits_rate = c->native_transport_rate_limiting_enabled;
+    s->requests_per_second = c->native_transport_max_requests_per_second;
     return s;
 }
 
@@ -153,6 +157,10 @@ double setting_get(node *n, setting s)
         return storage_has_backups(n->storage);
     case SETTING_OLD_PROTOCOLS:
         return admission_allows_old_protocols(n->admission);
+    case SETTING_RATE_LIMITING:
+        return n->settings->limits_rate;
+    case SETTING_REQUEST_RATE:
+        return (double)n->settings->requests_per_second;
     case SETTING_TRACE_PROBABILITY:
         return tracing_get_probability(n->tracing);
     case SETTING_LOG_LEVEL:
@@ -189,6 +197,17 @@ static void apply_to_repair(coordinator *c, setting s, double value)
     else
         all.pause_factor = repair_pause_factor(value);
     repair_set_automatic_options(c, &all);
+}
+
+/* Changes one of the two settings of the node's token bucket. */
+static void apply_to_rate(node *n, setting s, int64_t v)
+{
+    settings *all = n->settings;
+    if (s == SETTING_RATE_LIMITING)
+        all->limits_rate = v;
+    else
+        all->requests_per_second = v;
+    token_bucket_set(&n->request_rate, n->home, all->limits_rate ? all->requests_per_second : 0);
 }
 
 static void apply(node *n, setting s, double value)
@@ -247,6 +266,10 @@ static void apply(node *n, setting s, double value)
         break;
     case SETTING_OLD_PROTOCOLS:
         admission_allow_old_protocols(n->admission, v);
+        break;
+    case SETTING_RATE_LIMITING:
+    case SETTING_REQUEST_RATE:
+        apply_to_rate(n, s, v);
         break;
     case SETTING_TRACE_PROBABILITY:
         tracing_set_probability(n->tracing, value);

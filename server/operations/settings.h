@@ -49,6 +49,8 @@ struct node;
     X(ROW_CACHE_KEYS, "row_cache_keys_to_save", INT32_MAX)                                         \
     X(BACKUPS, "incremental_backups", 1)                                                           \
     X(OLD_PROTOCOLS, "native_transport_allow_older_protocols", 1)                                  \
+    X(RATE_LIMITING, "native_transport_rate_limiting_enabled", 1)                                  \
+    X(REQUEST_RATE, "native_transport_max_requests_per_second", INT32_MAX)                         \
     X(TRACE_PROBABILITY, "trace_probability", 1)                                                   \
     X(LOG_LEVEL, "log_level", 3)
 
