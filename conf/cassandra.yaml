@@ -187,6 +187,11 @@ rpc_port: 9160
 # native_transport_max_request_data_in_flight: 256MiB
 # native_transport_max_request_data_in_flight_per_ip: 64MiB
 
+# Whether the node limits the rate of CQL statements on user tables, and to how many. Beyond that, it
+# also applies backpressure, or refuses requests of clients that set THROW_ON_OVERLOAD.
+# native_transport_rate_limiting_enabled: false
+# native_transport_max_requests_per_second: 1000000
+
 # Whether those requests are also refused for clients that do not send THROW_ON_OVERLOAD.
 # native_transport_throw_on_overload: false
 
