@@ -19,7 +19,7 @@ def change(node, name, value):
 def limited(make_node):
     """One statement in a second. A request that waits for half of that gives up."""
     node = make_node(config='native_transport_rate_limiting_enabled: true\nnative_transport_max_requests_per_second: 1\n'
-                     'native_transport_timeout: 500ms\n').start()
+                     'native_transport_timeout: 500ms\n')
     with Connection(node) as c:
         c.ask("CREATE KEYSPACE r WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
         c.ask('CREATE TABLE r.t (k int PRIMARY KEY)')
