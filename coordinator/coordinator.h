@@ -125,6 +125,10 @@ int co_fn coordinate_read(coordinator *c, request *rq, const read_request *q, re
 /* Front ends call it once for each partition that a client's request reads by key, if the table has
  * a limit on reads. Writes are counted by coordinate_write and coordinate_cas. ERR_RATE_LIMITED. */
 int co_fn coordinate_count_read(coordinator *c, request *rq, const table *t, bytes key);
+/* Front ends call it before a request reads several partitions by key, so that it fails before any
+ * work if one of them is on the denylist. ERR_INVALID. */
+int coordinator_check_keys(coordinator *c, request *rq, const table *t, const bytes *keys,
+                           size_t n);
 /* The number of requests that per_partition_rate_limit has refused. Any thread. */
 uint64_t coordinator_rate_limited(const coordinator *c, rate_kind kind);
 /* For read_command.counting, if the caller has the table at hand. */

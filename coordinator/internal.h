@@ -36,10 +36,12 @@ struct coordinator {
     /* Of transactions, likewise: some table is transactional; the end of a pause (pause.h). */
     atomic_bool has_transactional;
     _Atomic int64_t paused_until_us;
-    atomic_bool requested;     /* since streaming last looked; likewise */
-    atomic_bool refuses_reads; /* of some ranges (holdings/holdings.h); likewise */
+    atomic_bool requested;         /* since streaming last looked; likewise */
+    atomic_bool refuses_reads;     /* of some ranges (holdings/holdings.h); likewise */
+    atomic_bool denies_partitions; /* cluster/denylist.h; likewise */
 
     struct versions *versions; /* cluster/ */
+    struct denylist *denylist;
     struct leases *leases;
 
     struct paxos_table *paxos_table; /* proposals/ */
@@ -83,6 +85,7 @@ struct coordinator {
     struct repair_summaries *repair_summaries;
     struct recovery *recovery;
     struct healer *healer;
+    struct denylist_loader *denylist_loader;
 };
 
 /* The deadline of a step with this timeout, or the request's deadline if that is earlier. */

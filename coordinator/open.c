@@ -15,6 +15,7 @@
 #include "coordinator/hints/hints.h"
 #include "coordinator/holdings/holdings.h"
 #include "coordinator/hooks.h"
+#include "coordinator/maintenance/denylist_table.h"
 #include "coordinator/maintenance/truncate.h"
 #include "coordinator/order/counter.h"
 #include "coordinator/order/group.h"
@@ -110,6 +111,7 @@ void coordinator_serve(coordinator *c, messaging *m)
     messaging_handle_at_home(m, VERB_RANGES_HELD, survey_handle, c);
     messaging_handle_at_home(m, VERB_WRITES_MISSED, recovery_handle_missed_writes, c);
     messaging_handle_at_home(m, VERB_ROWS_LOST, recovery_handle_lost_rows, c);
+    messaging_handle_at_home(m, VERB_DENYLIST_RELOAD, denylist_handle_reload, c);
     messaging_guard(m, replica_admit, c);
     for (unsigned i = 0; i < sizeof handlers / sizeof *handlers; i++)
         messaging_handle(m, handlers[i].verb, handlers[i].fn, c);
@@ -211,6 +213,8 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->repairs = repairs_new(c, o->repair);
     c->repair_summaries = repair_summaries_new();
     c->healer = healer_new(o->auto_heal);
+    c->denylist = denylist_new();
+    c->denylist_loader = denylist_loader_new();
 }
 
 int co_fn coordinator_open(env *e, const coordinator_options *o, coordinator **ret, err_info *err)
@@ -238,6 +242,8 @@ coordinator *coordinator_close(coordinator *c)
     if (!c)
         return NULL;
     env *e = c->home;
+    free(c->denylist_loader);
+    denylist_free(c->denylist);
     healer_free(c->healer);
     repair_summaries_free(c->repair_summaries);
     repairs_free(c->repairs);

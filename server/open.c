@@ -9,6 +9,7 @@
 #include "base/must.h"
 #include "config/cgroup.h"
 #include "coordinator/hints/hints.h"
+#include "coordinator/maintenance/denylist_table.h"
 #include "coordinator/recovery/recovery.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
@@ -296,6 +297,24 @@ static uint64_t lower_limit(int64_t a, int64_t b)
     return (uint64_t)(!a || (b && b < a) ? b : a);
 }
 
+/* Passes the denylist's settings to the coordinator. */
+static void configure_denylist(node *n)
+{
+    const config *c = n->config;
+    const denylist_options o = {
+        .enabled = c->partition_denylist_enabled,
+        .denies = {[DENIED_READ] = c->denylist_reads_enabled,
+                   [DENIED_RANGE_READ] = c->denylist_range_reads_enabled,
+                   [DENIED_WRITE] = c->denylist_writes_enabled},
+        .refresh_us = c->denylist_refresh_ms * 1000,
+        .retry_us = c->denylist_initial_load_retry_ms * 1000,
+        .max_keys_per_table = (uint32_t)c->denylist_max_keys_per_table,
+        .max_keys_total = (uint32_t)c->denylist_max_keys_total,
+        .cl = (consistency)c->denylist_level,
+    };
+    denylist_set_options(n->coordinator, &o);
+}
+
 static int co_fn open_coordinator(node *n, err_info *err)
 {
     const config *c = n->config;
@@ -338,6 +357,7 @@ static int co_fn open_coordinator(node *n, err_info *err)
     if (r == 0)
         r = state_system_schema(n, err);
     if (r == 0) {
+        configure_denylist(n);
         coordinator_limit_streams(n->coordinator, STREAM_LIMIT_ALL,
                                   lower_limit(c->stream_throughput_outbound_bytes_per_s,
                                               c->entire_sstable_stream_bytes_per_s));
@@ -420,6 +440,8 @@ int co_fn node_join(node *n, err_info *err)
         r = join_finish(n, err);
     if (r == 0)
         state_secure_identity(n);
+    if (r == 0)
+        denylist_start(n->coordinator);
     if (r == 0 && node_requires_login(n))
         cql_start_logins(n->cql, n->home);
     if (r == 0 && n->config->start_native_transport)

@@ -3,6 +3,7 @@
 #include "coordinator/admit/admit.h"
 #include "coordinator/admit/rate_limiter.h"
 #include "coordinator/admit/write_queue.h"
+#include "coordinator/cluster/denylist.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/order/capture.h"
 #include "coordinator/order/group.h"
@@ -262,6 +263,8 @@ static int co_fn cas_with_lock(coordinator *c, request *rq, const cas_request *q
 
 int co_fn coordinate_cas(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
 {
+    if (denylist_is_active(c) && denylist_check_cas(c, rq, q) < 0)
+        return ERR_INVALID;
     int64_t start_ns = env_tick_ns(rq->env);
     write_ticket ticket;
     int r = write_queue_enter_paxos(c, rq, &q->table->id, q->serial, &ticket);

@@ -6,6 +6,7 @@
  * most selective clause. The answer only affects the cost, so it is not awaited for long. */
 #include <sys/param.h>
 
+#include "coordinator/cluster/denylist.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/read/read.h"
 #include "coordinator/replicas/gather.h"
@@ -109,6 +110,8 @@ static const read_request *with_one_clause(const read_request *q, unsigned posit
 
 unsigned co_fn coordinate_index_choice(coordinator *c, request *rq, const read_request *q)
 {
+    if (denylist_is_active(c) && denylist_denies_read(c, rq, q->command))
+        return 0; /* the read is about to be refused */
     err_info ignored;
     request own = *rq;
     own.err = &ignored;

@@ -1,6 +1,7 @@
 #include "coordinator/read/nearest.h"
 
 #include "base/map.h"
+#include "coordinator/cluster/denylist.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/holdings/holdings.h"
 #include "coordinator/read/nearest_ring.h"
@@ -300,6 +301,8 @@ static void bind_clause(search *x)
 int co_fn coordinate_nearest(coordinator *c, request *rq, const nearest_request *q,
                              read_result **ret)
 {
+    if (denylist_is_active(c) && denylist_check_read(c, rq, q->command) < 0)
+        return ERR_INVALID;
     int64_t start_us = env_mono_us(rq->env);
     request own = *rq;
     own.deadline = coordinator_client_deadline(rq, c->timeouts.range_us);

@@ -6,6 +6,7 @@
  *   protect  goes on where deleted rows have filled the limit (short_read.c) */
 #include "coordinator/read/read.h"
 #include "base/must.h"
+#include "coordinator/cluster/denylist.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hooks.h"
 #include "coordinator/paxos/paxos.h"
@@ -191,6 +192,8 @@ int co_fn coordinate_read(coordinator *c, request *rq, const read_request *q, re
     must_be(c, COORDINATOR_MAGIC);
     must(rq->env && rq->arena && rq->err);
     must(q->keyspace && q->command);
+    if (denylist_is_active(c) && denylist_check_read(c, rq, q->command) < 0)
+        return ERR_INVALID;
     int64_t start_us = env_mono_us(rq->env);
     int r = read_in_stages(c, rq, q, ret);
     /* Asking the clock costs as much as finding a row in memory: who read has done so. */

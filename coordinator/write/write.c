@@ -8,6 +8,7 @@
 #include "base/must.h"
 #include "coordinator/admit/admit.h"
 #include "coordinator/admit/write_queue.h"
+#include "coordinator/cluster/denylist.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/order/counter.h"
 #include "coordinator/order/plain.h"
@@ -60,6 +61,8 @@ int co_fn coordinate_write(coordinator *c, request *rq, const write_request *w)
     must_be(c, COORDINATOR_MAGIC);
     must(rq->env && rq->arena && rq->err);
     must(!w->n || (w->mutations && w->keyspaces));
+    if (denylist_is_active(c) && denylist_check_write(c, rq, w) < 0)
+        return ERR_INVALID;
     if (__builtin_expect(c->has_transactional, 0) &&
         changes_transactional(current_schema(c, rq->env), w))
         return transaction_write(c, rq, w); /* which admits it under its own limits */

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/hints/hints.h"
+#include "coordinator/maintenance/denylist_table.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
 #include "coordinator/timeouts.h"
@@ -95,6 +96,14 @@ static stream_limit stream_limit_of(setting s)
     return s == SETTING_STREAM_RATE ? STREAM_LIMIT_ALL : STREAM_LIMIT_OTHER_DCS;
 }
 
+/* The requests that one of the denylist's three switches concerns. */
+static denied_kind denied_kind_of(setting s)
+{
+    return s == SETTING_DENYLIST_READS    ? DENIED_READ
+           : s == SETTING_DENYLIST_WRITES ? DENIED_WRITE
+                                          : DENIED_RANGE_READ;
+}
+
 /* NULL: it is no setting of the auth caches. */
 static int64_t *auth_field_of(node *n, setting s)
 {
@@ -161,6 +170,16 @@ double setting_get(node *n, setting s)
         return n->settings->limits_rate;
     case SETTING_REQUEST_RATE:
         return (double)n->settings->requests_per_second;
+    case SETTING_DENYLIST:
+        return denylist_get_options(n->coordinator)->enabled;
+    case SETTING_DENYLIST_READS:
+    case SETTING_DENYLIST_RANGE_READS:
+    case SETTING_DENYLIST_WRITES:
+        return denylist_get_options(n->coordinator)->denies[denied_kind_of(s)];
+    case SETTING_DENYLIST_TABLE_KEYS:
+        return denylist_get_options(n->coordinator)->max_keys_per_table;
+    case SETTING_DENYLIST_KEYS:
+        return denylist_get_options(n->coordinator)->max_keys_total;
     case SETTING_TRACE_PROBABILITY:
         return tracing_get_probability(n->tracing);
     case SETTING_LOG_LEVEL:
@@ -208,6 +227,21 @@ static void apply_to_rate(node *n, setting s, int64_t v)
     else
         all->requests_per_second = v;
     token_bucket_set(&n->request_rate, n->home, all->limits_rate ? all->requests_per_second : 0);
+}
+
+/* Changes one of the denylist's options. */
+static void apply_to_denylist(coordinator *c, setting s, int64_t v)
+{
+    denylist_options all = *denylist_get_options(c);
+    if (s == SETTING_DENYLIST)
+        all.enabled = v;
+    else if (s == SETTING_DENYLIST_TABLE_KEYS)
+        all.max_keys_per_table = (uint32_t)v;
+    else if (s == SETTING_DENYLIST_KEYS)
+        all.max_keys_total = (uint32_t)v;
+    else
+        all.denies[denied_kind_of(s)] = v;
+    denylist_set_options(c, &all);
 }
 
 static void apply(node *n, setting s, double value)
@@ -270,6 +304,14 @@ static void apply(node *n, setting s, double value)
     case SETTING_RATE_LIMITING:
     case SETTING_REQUEST_RATE:
         apply_to_rate(n, s, v);
+        break;
+    case SETTING_DENYLIST:
+    case SETTING_DENYLIST_READS:
+    case SETTING_DENYLIST_RANGE_READS:
+    case SETTING_DENYLIST_WRITES:
+    case SETTING_DENYLIST_TABLE_KEYS:
+    case SETTING_DENYLIST_KEYS:
+        apply_to_denylist(n->coordinator, s, v);
         break;
     case SETTING_TRACE_PROBABILITY:
         tracing_set_probability(n->tracing, value);

@@ -51,6 +51,12 @@ struct node;
     X(OLD_PROTOCOLS, "native_transport_allow_older_protocols", 1)                                  \
     X(RATE_LIMITING, "native_transport_rate_limiting_enabled", 1)                                  \
     X(REQUEST_RATE, "native_transport_max_requests_per_second", INT32_MAX)                         \
+    X(DENYLIST, "partition_denylist_enabled", 1)                                                   \
+    X(DENYLIST_READS, "denylist_reads_enabled", 1)                                                 \
+    X(DENYLIST_RANGE_READS, "denylist_range_reads_enabled", 1)                                     \
+    X(DENYLIST_WRITES, "denylist_writes_enabled", 1)                                               \
+    X(DENYLIST_TABLE_KEYS, "denylist_max_keys_per_table", INT32_MAX)                               \
+    X(DENYLIST_KEYS, "denylist_max_keys_total", INT32_MAX)                                         \
     X(TRACE_PROBABILITY, "trace_probability", 1)                                                   \
     X(LOG_LEVEL, "log_level", 3)
 

@@ -246,6 +246,11 @@ static const command commands[] = {
      0, 0, .run = run_decommission},
     {"deletebackup", NULL, "<name> [--now | --undo]", "Delete a backup from backup_destination", 0,
      1, .run = run_delete_backup},
+    {"denylist", NULL,
+     "add|remove [--hex-format] <keyspace> <table> <key> | list [keyspace [table]] | reload | "
+     "enable | disable",
+     "Block partitions for clients in the whole cluster; enable and disable act on this node", 1, 4,
+     .run = run_denylist},
     {"describecluster", NULL, "",
      "Print the name, snitch, partitioner and schema versions of the "
      "cluster",

@@ -129,7 +129,7 @@
     X(force, "f", "force", false, "decommission repair verify import refresh",                     \
       "override the safety checks")                                                                \
     X(quick, "q", "quick", false, "import refresh", "skip reading the whole files")                \
-    X(hex, "hf", "hex-format", false, "getsstables", "the key is in hexadecimal")                  \
+    X(hex, "hf", "hex-format", false, "getsstables denylist", "the key is in hexadecimal")         \
     X(granularity, "g", "granularity", true, "garbagecollect", "ROW (the default) or CELL")        \
     X(jobs, "j", "jobs", true,                                                                     \
       "repair scrub upgradesstables cleanup garbagecollect recompress_sstables relocatesstables",  \

@@ -3,6 +3,7 @@
 
 #include "coordinator/admit/rate_limiter.h"
 #include "coordinator/admit/write_queue.h"
+#include "coordinator/cluster/denylist.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/order/transaction/transaction_internal.h"
 #include "coordinator/paxos/turns.h"
@@ -179,10 +180,26 @@ static int co_fn plan_participants(transaction *t)
     return r;
 }
 
+/* Refuses a transaction that reads or writes a partition on the denylist. */
+static int check_denylist(const transaction *t)
+{
+    int r = 0;
+    for (unsigned i = 0; i < t->n && r == 0; i++) {
+        const proposer *x = &t->all[i]->proposer;
+        if (t->all[i]->used_for[RATE_WRITES])
+            r = denylist_check_key(t->c, t->rq, x->table, x->key, DENIED_WRITE);
+        if (r == 0 && t->all[i]->used_for[RATE_READS])
+            r = denylist_check_key(t->c, t->rq, x->table, x->key, DENIED_READ);
+    }
+    return r;
+}
+
 int co_fn transaction_run(transaction *t, const transaction_request *q)
 {
     if (!t->n) /* IN () */
         return q->evaluate(q->arg, q->after_us, &(mutations){0});
+    if (denylist_is_active(t->c) && check_denylist(t) < 0)
+        return ERR_INVALID;
     write_ticket ticket;
     int r = write_queue_enter_paxos(t->c, t->rq, &(uuid){0}, CL_SERIAL, &ticket); /* one flow */
     if (r < 0)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/must.h"
+#include "coordinator/maintenance/denylist_table.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/backup/backup.h"
 #include "server/core/encryption.h"
@@ -185,6 +186,15 @@ static void put_ilion_rate_limited_requests_total(scrape *s)
     const coordinator *c = s->node->coordinator;
     expose_value(&s->x, "operation=\"read\"", (double)coordinator_rate_limited(c, RATE_READS));
     expose_value(&s->x, "operation=\"write\"", (double)coordinator_rate_limited(c, RATE_WRITES));
+}
+
+/* One value for each kind of request. */
+static void put_ilion_denylist_refusals_total(scrape *s)
+{
+    const coordinator *c = s->node->coordinator;
+    expose_value(&s->x, "operation=\"read\"", (double)denylist_refusals(c, DENIED_READ));
+    expose_value(&s->x, "operation=\"range\"", (double)denylist_refusals(c, DENIED_RANGE_READ));
+    expose_value(&s->x, "operation=\"write\"", (double)denylist_refusals(c, DENIED_WRITE));
 }
 
 static void put_ilion_storage_tombstones_per_read(scrape *s)

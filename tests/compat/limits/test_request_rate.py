@@ -1,8 +1,10 @@
 """native_transport_max_requests_per_second."""
+import time
+
 import pytest
 
 from admin_client import ask
-from handoffs import metric
+from handoffs import handoffs, metric, pipeline, warm_up  # noqa: F401: a fixture
 from memory_load import OVERLOADED, startup
 from waiting import eventually
 from wire import ERROR, HEADER, OPTIONS, READY, RESULT, SUPPORTED, WARNING, Connection, frame, query
@@ -15,15 +17,18 @@ def change(node, name, value):
     return ask(node, f'POST /api/v1/settings/set?name=native_transport_{name}&value={value}').status
 
 
-@pytest.fixture
-def limited(make_node):
-    """One statement in a second. A request that waits for half of that gives up."""
-    node = make_node(config='native_transport_rate_limiting_enabled: true\nnative_transport_max_requests_per_second: 1\n'
-                     'native_transport_timeout: 500ms\n')
+def start_limited(make_node, per_second, config):
+    node = make_node(config='native_transport_rate_limiting_enabled: true\n'
+                     f'native_transport_max_requests_per_second: {per_second}\n{config}')
     with Connection(node) as c:
         c.ask("CREATE KEYSPACE r WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
         c.ask('CREATE TABLE r.t (k int PRIMARY KEY)')
     return node
+
+
+@pytest.fixture
+def limited(make_node):
+    return start_limited(make_node, 1, '')
 
 
 def test_a_client_that_prefers_errors_gets_them_only_for_user_tables(limited):
@@ -43,7 +48,8 @@ def test_a_client_that_prefers_errors_gets_them_only_for_user_tables(limited):
             c.ask(WRITE)
 
 
-def test_paused_statements_let_heartbeats_pass_and_never_time_out(limited):
+def test_paused_statements_let_heartbeats_pass_and_never_time_out(make_node):
+    limited = start_limited(make_node, 1, 'native_transport_timeout: 1500ms\n')  # less than two pauses
     n = 600  # ten minutes at that rate
     with Connection(limited) as c:
         c.send(b''.join(query((WRITE, READ)[i % 2], i) for i in range(n)) + frame(OPTIONS, stream=n))
@@ -80,3 +86,14 @@ def test_a_new_rate_and_a_stop_end_long_pauses(limited):
     assert clients[-1].error()[0] == OVERLOADED
     for c in clients:
         c.close()
+
+
+def test_all_workers_share_the_rate(make_node, handoffs):  # noqa: F811
+    node = start_limited(make_node, 400, handoffs.config)
+    read = f'SELECT * FROM r.t WHERE k IN {tuple(range(60))}'
+    for _ in handoffs.rounds():
+        with warm_up(Connection(node)) as c, handoffs.counting(node):
+            began = time.monotonic()
+            answers = pipeline(c, [query(read, i) for i in range(600)])
+            assert len(answers) <= 400 * (1.1 + time.monotonic() - began)  # a slow machine only helps
+        assert {opcode for opcode, _ in answers.values()} == {RESULT}

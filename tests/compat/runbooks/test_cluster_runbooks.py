@@ -74,6 +74,11 @@ def test_the_cluster_is_slow():
         book.run('1', until_shown=True)
         for step in '234':
             book.run(step)
+        for node in cluster.nodes:
+            book.run('Block one partition', on=node, only='enable')
+        for command in 'denylist add', 'cqlsh', 'denylist remove':
+            book.run('Block one partition', only=command)
+        assert cluster.execute("SELECT count(*) FROM shop.orders WHERE customer = 'acme'") == [(250,)]
         book.run('5', until_shown=True)
         book.assert_followed()
 

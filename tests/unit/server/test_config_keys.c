@@ -232,9 +232,9 @@ static void what_protects_acts_or_stops_the_start(void **state)
     static const struct {
         const char *yaml, *sentence;
     } cases[] = {
-        {"partition_denylist_enabled: true",
-         "c.yaml:1: partition_denylist_enabled: 'true' is not supported; use false, and keep "
-         "clients away from such partitions"},
+        {"write_thresholds_enabled: true",
+         "c.yaml:1: write_thresholds_enabled: 'true' is not supported; use false, and set "
+         "partition_size_warn_threshold"},
         {"network_authorizer: CassandraNetworkAuthorizer",
          "c.yaml:1: network_authorizer: CassandraNetworkAuthorizer requires logins: set "
          "authenticator to PasswordAuthenticator"},
