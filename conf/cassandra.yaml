@@ -195,6 +195,21 @@ rpc_port: 9160
 # Whether those requests are also refused for clients that do not send THROW_ON_OVERLOAD.
 # native_transport_throw_on_overload: false
 
+# Whether this node refuses requests for the partitions in system_distributed.partition_denylist.
+# partition_denylist_enabled: false
+# Which requests it refuses then: writes, reads by key, and reads of a range that has such a key.
+# denylist_writes_enabled: true
+# denylist_reads_enabled: true
+# denylist_range_reads_enabled: true
+# How often it loads the denylist, and how soon it repeats a load that has failed.
+# denylist_refresh: 600s
+# denylist_initial_load_retry: 5s
+# The most keys of the denylist that it loads, for one table and in all.
+# denylist_max_keys_per_table: 1000
+# denylist_max_keys_total: 10000
+# The consistency level at which it reads and changes the denylist. A single node uses ONE.
+# denylist_consistency_level: QUORUM
+
 # The most client connections of both protocols. -1 allows one for each 64KiB of the node's memory,
 # at most 30,000.
 # native_transport_max_concurrent_connections: -1

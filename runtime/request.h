@@ -38,7 +38,8 @@ typedef struct request_limit {
     int64_t timeout_us;       /* of one step; 0: the request is never ended */
     int64_t queue_timeout_us; /* the limit of its waits; 0: they are not limited */
     bool only_reads;
-    bool has_begun; /* it has passed coordinator/admit/write_queue.h, and cannot be refused */
+    bool has_scanned; /* it has read a range (coordinator/cluster/denylist.h) */
+    bool has_begun;   /* it has passed coordinator/admit/write_queue.h, and cannot be refused */
     /* The time that shortens each later timeout of the request. For a read, that is its waits for
      * its start, admission or memory, and the attempts that it had to repeat. */
     _Atomic int64_t waited_us;

@@ -13,6 +13,7 @@ curl = dependency('libcurl')
 jansson = dependency('jansson')
 nodetool_lib = static_library('nodetool', 'nodetool/commands.c', 'nodetool/commands_clients.c', 'nodetool/commands_compaction.c',
   'nodetool/commands_audit.c', 'nodetool/commands_backup.c', 'nodetool/commands_diagnose.c', 'nodetool/commands_membership.c',
+  'nodetool/commands_denylist.c',
   'nodetool/commands_files.c', 'nodetool/commands_guardrails.c', 'nodetool/commands_repair.c', 'nodetool/commands_samples.c', 'nodetool/commands_settings.c', 'nodetool/commands_snapshot.c', 'nodetool/commands_tables.c', 'nodetool/commands_views.c', 'nodetool/format.c', 'nodetool/format_compactions.c', 'nodetool/format_samples.c',
   'nodetool/format_cidr.c', 'nodetool/format_cluster.c', 'nodetool/format_hints.c', 'nodetool/format_node.c', 'nodetool/format_tables.c', 'nodetool/format_tablestats.c',
   'nodetool/addresses.c', 'nodetool/commands_auth_caches.c', 'nodetool/commands_auto_repair.c',

@@ -535,6 +535,9 @@ static int co_fn select_rows(exec *x, const select_plan *p, cql_result *ret)
 {
     selection s = {.x = x, .p = p, .scratch = p->aggregate || p->grouped || p->where.n_filters};
     int r = selection_begin(&s);
+    if (r == 0 && s.at.n_keys > 1 && s.at.key_at < s.at.n_keys && !x->transaction)
+        r = coordinator_check_keys(x->q->c, &x->rq, p->table, s.at.keys + s.at.key_at,
+                                   s.at.n_keys - s.at.key_at);
     if (r == 0 && p->ann_index)
         r = count_reads(&s, s.at.n_keys);
     if (r == 0)

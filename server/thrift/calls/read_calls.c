@@ -231,6 +231,8 @@ static int open_slice(thrift_context *x, slice_call *s)
         r = thrift_check_parent(v, super, x->rq.err);
     if (r == 0)
         r = thrift_check_predicate(v, super, s->predicate, x->rq.err);
+    if (r == 0 && s->keys.n > 1)
+        r = coordinator_check_keys(x->node->coordinator, &x->rq, v->table, s->keys.v, s->keys.n);
     if (r == 0)
         column_query_init(&s->query, v, super, s->predicate);
     return r;
