@@ -161,16 +161,14 @@ static size_t count_in_range(coordinator *c, request *rq, const table *t, const 
     return n - (n && !cmd->resume_clustering.p && denied_keys_has(list, t, from));
 }
 
-/* Counts and words the refusal of a partition. Cassandra prints its DecoratedKey after "0x". */
-static int refuse_key(coordinator *c, request *rq, const table *t, bytes key, denied_kind kind,
-                      const char *action)
+/* Words the refusal of a partition. Cassandra prints its DecoratedKey after "0x". */
+static int refuse_key(coordinator *c, request *rq, const table *t, bytes key, const char *action)
 {
     enum { SHOWN_BYTES = 64 };
     const partitioner p = c->info->partitioner;
     uint8_t room[TOKEN_FIXED_MAX];
     const bytes shown = bytes_of(key.p, key.n < SHOWN_BYTES ? key.n : SHOWN_BYTES);
     const bytes token = token_of(p, p == PARTITIONER_BYTE_ORDERED ? shown : key, room);
-    c->denylist->refusals[kind]++;
     return err_set(rq->err, ERR_INVALID,
                    "Unable to %s denylisted partition [0xDecoratedKey(%s, %s%s)] in %s/%s", action,
                    token_to_text(p, token, rq->arena), hex_text(rq->arena, "", shown),
@@ -179,9 +177,10 @@ static int refuse_key(coordinator *c, request *rq, const table *t, bytes key, de
 
 int denylist_check_key(coordinator *c, request *rq, const table *t, bytes key, denied_kind kind)
 {
-    return denies_key(c, rq, t, key, kind)
-               ? refuse_key(c, rq, t, key, kind, kind == DENIED_WRITE ? "write to" : "read")
-               : 0;
+    if (!denies_key(c, rq, t, key, kind))
+        return 0;
+    c->denylist->refusals[kind]++;
+    return refuse_key(c, rq, t, key, kind == DENIED_WRITE ? "write to" : "read");
 }
 
 int denylist_check_write(coordinator *c, request *rq, const write_request *w)
@@ -197,9 +196,10 @@ int denylist_check_write(coordinator *c, request *rq, const write_request *w)
 
 int denylist_check_cas(coordinator *c, request *rq, const cas_request *q)
 {
-    return denies_key(c, rq, q->table, q->key, DENIED_WRITE)
-               ? refuse_key(c, rq, q->table, q->key, DENIED_WRITE, "CAS write to")
-               : denylist_check_key(c, rq, q->table, q->key, DENIED_READ);
+    if (!denies_key(c, rq, q->table, q->key, DENIED_WRITE))
+        return denylist_check_key(c, rq, q->table, q->key, DENIED_READ);
+    c->denylist->refusals[DENIED_WRITE]++;
+    return refuse_key(c, rq, q->table, q->key, "CAS write to");
 }
 
 /* The token that precedes a range's bound, because Cassandra's ranges exclude their start. */
