@@ -170,7 +170,9 @@ void co_fn disk_space_encode(disk_watch *w, admin_request *q, buf *out)
     disk_figures disk;
     disk_get_figures(q->node->config->data_file_directories.p[0], &disk);
     const uint64_t used = disk.total_bytes - disk.free_bytes;
-    if (!f.is_known || (f.data < f.free && !f.admitted &&
+    storage_totals totals;
+    storage_get_totals(s, &totals);
+    if (!f.is_known || (f.data < f.free && !f.admitted && !totals.refusing_writes &&
                         used * 100 <= disk.total_bytes * (DISK_WARNING_PERCENT - 1))) {
         buf_vint(out, 0);
         return;
@@ -192,7 +194,7 @@ void co_fn disk_space_encode(disk_watch *w, admin_request *q, buf *out)
     const uint64_t known =
         f.free + f.data + v[SNAPSHOTS] + v[INCREMENTAL] + v[BACKUP] + v[HINTS] + f.log;
     v[OTHER] = disk.total_bytes - MIN(disk.total_bytes, known);
-    v[REFUSES] = space_has_given_up(s);
+    v[REFUSES] = totals.refusing_writes;
     v[REFUSES_DELETIONS] = v[REFUSES] && f.admitted > PRIORITY_DELETION;
     buf_vint(out, FIELDS);
     for (unsigned i = 0; i < FIELDS; i++)
@@ -291,6 +293,8 @@ const char *disk_space_describe(const json_t *space, const char *address, arena 
                size_text(a, value_of(space, FREE)), size_text(a, value_of(space, RESERVE)));
     if (json_is_true(json_object_get(space, fields[REFUSES_DELETIONS].key)))
         buf_str(&text, "It refuses writes and deletions. TRUNCATE and DROP still work.");
+    else if (disk_space_is_full(space) && value_of(space, FREE) > 2 * value_of(space, RESERVE))
+        buf_str(&text, "Yet it refuses writes. Check its inodes with df -i, and read its log.");
     else if (disk_space_is_full(space))
         buf_str(&text, "It refuses writes, but still takes deletions.");
     else if (value_of(space, FULL_IN))

@@ -12,8 +12,8 @@ from conftest import Node
 class CrampedNode(Node):
     """All its files, the log too, lie on a small file system of a mount namespace."""
 
-    def mount(self, stack, mib=48):
-        script = f'mount -t tmpfs -o size={mib}m tmpfs "$0" && echo && read _'
+    def mount(self, stack, mib=48, inodes=100000):
+        script = f'mount -t tmpfs -o size={mib}m,nr_inodes={inodes} tmpfs "$0" && echo && read _'
         self.holder = stack.enter_context(subprocess.Popen(
             ['unshare', '-rm', 'sh', '-c', script, self.dir], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
         if not self.holder.stdout.readline():
