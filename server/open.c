@@ -21,6 +21,7 @@
 #include "server/clients/tasks.h"
 #include "server/core/corruption_advice.h"
 #include "server/core/encryption.h"
+#include "server/core/protections.h"
 #include "server/core/state.h"
 #include "server/core/version.h"
 #include "server/identity/services.h"
@@ -421,6 +422,7 @@ int co_fn node_start(node *n, err_info *err)
         r = kept_settings_load(n, err);
     if (r < 0)
         return explain_failure(n, r, err);
+    protections_record(n);
     operations_start(n->operations);
     backups_start(n->backups);
     return 0;

@@ -29,6 +29,7 @@ function nodeSquares([datacenter, nodes]) {
 
 function verdictCard({ verdict, nodes }) {
   const datacenters = groupBy(nodes, 'datacenter');
+  const reasons = [...verdict.reasons, ...verdict.notices ?? []];
   return h('section.card.verdict', { class: verdict.level, 'aria-label': 'Diagnosis' },
     h('div.summary',
       h('span.sign', { 'aria-hidden': 'true' }, verdict.level === 'ok' ? '✓' : '!'),
@@ -36,7 +37,7 @@ function verdictCard({ verdict, nodes }) {
         h('p.muted', `${format.plural(nodes.length, 'node')} in ${format.plural(datacenters.length, 'data center')}`,
           ` · ${format.bytes(sum(nodes, loadBytes))} in SSTables`)),
       h('div.datacenters', datacenters.map(nodeSquares))),
-    verdict.reasons.length > 0 && h('ul.reasons', verdict.reasons.map((reason) => reasonItem(reason, verdict.summary))));
+    reasons.length > 0 && h('ul.reasons', reasons.map((reason) => reasonItem(reason, verdict.summary))));
 }
 
 // A choice's value is the query that it stands for.

@@ -2,7 +2,8 @@
 import { h, href } from './dom.js';
 import { badge } from './widgets.js';
 
-export const levelBadge = (level) => badge(level, level === 'critical' ? 'Critical' : 'Warning');
+export const levelBadge = (level) => (level === 'notice' ? badge('info', 'Notice')
+  : badge(level, level === 'critical' ? 'Critical' : 'Warning'));
 
 // The path can come from another node's records, so it is a link only if it names a runbook on this port.
 export const runbookLink = ({ runbook }) => /^\/runbooks\/[\w.#-]+$/.test(runbook)

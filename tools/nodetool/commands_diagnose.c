@@ -56,13 +56,21 @@ static void put_runbook(session *s, const json_t *reason)
     buf_printf(&s->out, "  %-12s%s\n", "Runbook:", url);
 }
 
+static const char *level_label(const json_t *reason)
+{
+    const char *level = field_str(reason, "level");
+    return !strcmp(level, "critical") ? "CRITICAL"
+           : !strcmp(level, "notice") ? "NOTICE"
+                                      : "WARNING";
+}
+
+/* Prints a problem, present or past, or a notice. */
 static void put_reason(session *s, const json_t *reason)
 {
     buf *out = &s->out;
     const json_t *nodes = json_object_get(reason, "nodes");
-    buf_printf(out, "\n%s (%s): %s\n",
-               strcmp(field_str(reason, "level"), "critical") ? "WARNING" : "CRITICAL",
-               field_str(reason, "kind"), field_str(reason, "text"));
+    buf_printf(out, "\n%s (%s): %s\n", level_label(reason), field_str(reason, "kind"),
+               field_str(reason, "text"));
     put_times(out, reason);
     put_field(out, "Evidence:", reason, "evidence");
     put_field(out, "Statement:", reason, "statement");
@@ -206,7 +214,7 @@ static void point_to_past(session *s)
         ended += !field_bool(json_array_get(findings, i), "ongoing");
     if (ended)
         buf_printf(&s->out,
-                   "\n%zu earlier finding%s ended in the last 24 hours; see nodetool diagnose "
+                   "\n%zu earlier problem%s ended in the last 24 hours; see nodetool diagnose "
                    "--since 24h.\n",
                    ended, ended == 1 ? "" : "s");
 }
@@ -228,6 +236,9 @@ static int show_verdict(session *s, err_info *err)
         buf_printf(&s->out, "%s\n", field_str(answer, "summary"));
     for (size_t i = 0; i < n; i++)
         put_reason(s, json_array_get(reasons, i));
+    const json_t *notices = json_object_get(answer, "notices");
+    for (size_t i = 0; i < json_array_size(notices); i++)
+        put_reason(s, json_array_get(notices, i));
     if (json_array_size(missing)) {
         buf_str(&s->out, "\nNo report on their load came from: ");
         put_addresses(&s->out, missing);

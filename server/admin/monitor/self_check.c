@@ -5,6 +5,7 @@
 #include "coordinator/replicas/traffic.h"
 #include "server/admin/monitor/certificate_check.h"
 #include "server/admin/monitor/monitor.h"
+#include "server/core/protections.h"
 #include "server/identity/services.h"
 #include "server/observe/statement_stats.h"
 #include "storage/compaction/control.h"
@@ -248,6 +249,17 @@ static void check_identity_services(admin_request *q, buf *out)
     }
 }
 
+/* Only the node that compares the reports can tell whether these are a problem. */
+static void report_protections(admin_request *q, buf *out)
+{
+    const int64_t changed_us = q->node->protections_changed_us;
+    const int64_t age_s = (env_now_us(q->node->home) - changed_us) / 1000000;
+    symptom_encode(&(symptom){SYMPTOM_PROTECTIONS,
+                              .text = protections_text(q->node->config, &q->arena),
+                              .protections = {changed_us != 0, age_s > 0 ? (uint64_t)age_s : 0}},
+                   out);
+}
+
 /* An idle node that nobody asks does not wake its other workers for their statements. */
 void co_fn self_check(admin_request *q, bool unattended, buf *out)
 {
@@ -261,6 +273,7 @@ void co_fn self_check(admin_request *q, bool unattended, buf *out)
     outcomes_check(&m->outcomes, q, &statements, out);
     certificates_check(q, out);
     check_identity_services(q, out);
+    report_protections(q, out);
     saturation_encode(&m->saturation, out);
     for (unsigned i = 0; i < peers.n; i++)
         check_peer(q, &peers.at[i], &peers.all, out);

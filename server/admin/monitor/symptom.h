@@ -36,6 +36,7 @@ typedef enum symptom_kind {
     SYMPTOM_RESTORE,   /* an interrupted one; text: its command, if known */
     SYMPTOM_CERTIFICATE, /* one that expires; key: its store; text: its subject and serial number */
     SYMPTOM_IDENTITY_SERVICE, /* one that fails; key: the server or the issuer; text: why */
+    SYMPTOM_PROTECTIONS,      /* not a problem by itself; text: protections_text */
     SYMPTOM_KINDS
 } symptom_kind;
 
@@ -120,6 +121,9 @@ typedef struct symptom {
         struct {
             uint64_t stops_logins, is_directory;
         } identity_service;
+        struct {
+            uint64_t have_changed, age_s; /* of the change */
+        } protections;
     };
 } symptom;
 

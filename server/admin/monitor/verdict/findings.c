@@ -219,11 +219,12 @@ static const struct {
 
 json_t *findings_put(const findings *f, const reason_words *words)
 {
+    static const char *const levels[] = {
+        [LEVEL_WARNING] = "warning", [LEVEL_CRITICAL] = "critical", [LEVEL_NOTICE] = "notice"};
     json_t *reason =
         json_pack("{s:s, s:s, s:s, s:s*, s:s, s:s*, s:[], s:[]}", "kind", words->kind, "level",
-                  words->level == LEVEL_CRITICAL ? "critical" : "warning", "text", words->text,
-                  "evidence", words->evidence, "advice", words->advice, "runbook",
-                  runbook_of(words->kind), "nodes", "keyspaces");
+                  levels[words->level], "text", words->text, "evidence", words->evidence, "advice",
+                  words->advice, "runbook", runbook_of(words->kind), "nodes", "keyspaces");
     json_array_append_new(f->reasons[words->level], reason);
     return reason;
 }

@@ -8,7 +8,9 @@
 #include "server/admin/monitor/symptom.h"
 #include "server/admin/request/request.h"
 
-typedef enum level { LEVEL_WARNING, LEVEL_CRITICAL, LEVELS } level;
+/* A notice needs no attention, so it is listed apart from the reasons, and leaves the verdict ok.
+ */
+typedef enum level { LEVEL_WARNING, LEVEL_CRITICAL, LEVEL_NOTICE, LEVELS } level;
 
 /* The input and the output of every rule. */
 typedef struct findings {
@@ -64,5 +66,6 @@ void outcomes_find(const findings *f);
 void outcomes_find_stalls(const findings *f);
 void certificates_find(const findings *f);
 void identity_services_find(const findings *f);
+void security_find(const findings *f);
 void causes_find(const findings *f);
 void co_fn ownership_check(const findings *f);

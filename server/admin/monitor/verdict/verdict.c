@@ -569,15 +569,6 @@ static void check_backups(const findings *f)
 
 /* ---- the rules ---- */
 
-/* The password is checked only while a client asks for the verdict. */
-static void check_default_password(const findings *f)
-{
-    if (f->q->admin->monitor->default_password.valid && !f->is_stored)
-        add_reason(f, LEVEL_WARNING, "default_password",
-                   "The superuser cassandra has the default password",
-                   "Change it with ALTER ROLE, or create another superuser and drop this one.");
-}
-
 /* Within a level, reasons appear in this order: what clients notice, then what may cause it. */
 static void co_fn (*const rules[])(const findings *f) = {
     outcomes_find,          /* failing requests, missing data, and work that is owed */
@@ -590,7 +581,7 @@ static void co_fn (*const rules[])(const findings *f) = {
     causes_find,            /* why requests are slow */
     ownership_check,        /* uneven shares of the ring */
     check_backups,          /* failed, missing, damaged or overdue */
-    check_default_password,
+    security_find,          /* weak logins, and members that differ in their protections */
 };
 
 /* ---- the summary ---- */
@@ -619,15 +610,16 @@ static json_t *co_fn judge(admin_request *q, bool only_own, bool is_stored)
                         .symptoms = collect_symptoms(q, only_own),
                         .only_own = only_own,
                         .is_stored = is_stored,
-                        .reasons = {json_array(), json_array()}};
+                        .reasons = {json_array(), json_array(), json_array()}};
     for (size_t i = 0; i < ARRAY_LEN(rules); i++)
         rules[i](&f);
     json_t *reasons = f.reasons[LEVEL_CRITICAL];
     json_array_extend(reasons, f.reasons[LEVEL_WARNING]);
     json_decref(f.reasons[LEVEL_WARNING]);
     const json_t *worst = json_object_get(json_array_get(reasons, 0), "level");
-    return json_pack("{s:s, s:s?, s:o}", "level", worst ? json_string_value(worst) : "ok",
-                     "summary", summary_of(&f, reasons), "reasons", reasons);
+    return json_pack("{s:s, s:s?, s:o, s:o}", "level", worst ? json_string_value(worst) : "ok",
+                     "summary", summary_of(&f, reasons), "reasons", reasons, "notices",
+                     f.reasons[LEVEL_NOTICE]);
 }
 
 json_t *co_fn verdict_json(admin_request *q)

@@ -1,0 +1,27 @@
+/* protections.h: the settings that protect a node and its data, which all members should share.
+ *
+ * A node reports them to the others, with the time of their last change. So the verdict can tell a
+ * rolling change from a node that was set up wrongly, which has never had other values.
+ *
+ * Thread: worker 0. Format: docs/internals/formats.md, "kept settings and restarts".
+ */
+#pragma once
+#include "server/core/node.h"
+
+typedef struct protection {
+    const char *key;     /* in cassandra.yaml */
+    const char *subject; /* "logins", "permissions", "encryption" or "backups" */
+    bool is_private;     /* only whether it is set counts; the value may differ, or be a secret */
+} protection;
+
+/* Those of one subject are adjacent. A NULL key ends the array. */
+extern const protection protections[];
+
+/* Lists the protections that differ from their defaults, as lines of the form "key: value". */
+const char *protections_text(const config *c, arena *a);
+/* The value of a protection in such a text, which any release may have written; NULL: the default.
+ */
+const char *protections_find(const char *text, const protection *p, arena *a);
+/* Sets n->protections_changed_us, and stores the protections if they differ from those of the last
+ * start. A failure only makes the next start see the change again. */
+void co_fn protections_record(node *n);
