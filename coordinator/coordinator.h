@@ -160,6 +160,22 @@ void coordinator_get_table_latencies(coordinator *c, const uuid *table, request_
 void coordinator_count_slow_query(coordinator *c, const env *e, const uuid *table);
 uint64_t coordinator_slow_queries(coordinator *c, const uuid *table);
 uint64_t coordinator_latency_sum_us(coordinator *c, request_kind kind);
+typedef enum failure_cause {
+    CAUSE_TIMEOUT,
+    CAUSE_UNAVAILABLE,
+    CAUSE_REPLICA_FAILURE,
+    FAILURE_CAUSES
+} failure_cause;
+/* The operations that have failed since startup, also the node's own. Any thread. */
+uint64_t coordinator_failures(const coordinator *c, request_kind kind, failure_cause cause);
+/* A job repairs one table over the ranges of a session. It ends also if it fails. */
+typedef enum repair_job_event {
+    REPAIR_JOB_STARTED,
+    REPAIR_JOB_ENDED,
+    REPAIR_JOB_EVENTS
+} repair_job_event;
+/* The jobs of a table that this node has led since startup. Any thread. */
+uint64_t coordinator_repair_jobs(coordinator *c, const uuid *table, repair_job_event event);
 /* The number of reads whose replicas differed (blocking read repairs). */
 uint64_t coordinator_blocking_repairs(const coordinator *c);
 typedef enum transaction_event {

@@ -268,8 +268,10 @@ int co_fn coordinate_cas(coordinator *c, request *rq, const cas_request *q, bool
     int64_t start_ns = env_tick_ns(rq->env);
     write_ticket ticket;
     int r = write_queue_enter_paxos(c, rq, &q->table->id, q->serial, &ticket);
-    if (r < 0)
+    if (r < 0) {
+        request_stats_count_failure(c, rq->env, REQUEST_CAS, r);
         return r;
+    }
     cas_request own = *q;
     if (table_is_transactional(q->table)) /* a local quorum would miss transactions */
         own.serial = CL_SERIAL;
@@ -280,5 +282,7 @@ int co_fn coordinate_cas(coordinator *c, request *rq, const cas_request *q, bool
     r = cas_with_lock(c, &throttled, &own, ret_applied);
     write_queue_leave(c, rq, &ticket, r);
     latency_add(c, rq->env, REQUEST_CAS, (env_tick_ns(rq->env) - start_ns) / 1000);
+    if (r < 0)
+        request_stats_count_failure(c, rq->env, REQUEST_CAS, r);
     return r;
 }

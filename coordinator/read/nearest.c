@@ -324,5 +324,7 @@ int co_fn coordinate_nearest(coordinator *c, request *rq, const nearest_request 
     latency_add_of_table(c, rq->env, &q->table->id, REQUEST_SCAN, us);
     if (r == 0)
         *ret = best;
+    else
+        request_stats_count_failure(c, rq->env, REQUEST_SCAN, r);
     return r;
 }

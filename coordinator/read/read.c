@@ -193,9 +193,15 @@ static int co_fn read_in_stages(coordinator *c, request *rq, const read_request 
     return r;
 }
 
+/* Whether the read is of one partition or of a range. */
+static request_kind kind_of(const read_request *q)
+{
+    return q->command->key.p ? REQUEST_READ : REQUEST_SCAN;
+}
+
 static void note_latency(coordinator *c, request *rq, const read_request *q, int64_t us)
 {
-    request_kind kind = q->command->key.p ? REQUEST_READ : REQUEST_SCAN;
+    request_kind kind = kind_of(q);
     latency_add(c, rq->env, kind, us);
     latency_add_of_table(c, rq->env, &q->command->table, kind, us);
     if (consistency_is_serial(q->cl))
@@ -211,6 +217,8 @@ int co_fn coordinate_read(coordinator *c, request *rq, const read_request *q, re
         return ERR_INVALID;
     int64_t start_us = env_mono_us(rq->env);
     int r = read_in_stages(c, rq, q, ret);
+    if (r < 0)
+        request_stats_count_failure(c, rq->env, kind_of(q), r);
     /* Asking the clock costs as much as finding a row in memory: who read has done so. */
     bool told = r == 0 && !consistency_is_serial(q->cl);
     note_latency(c, rq, q, told ? (*ret)->took_ns / 1000 : env_mono_us(rq->env) - start_us);

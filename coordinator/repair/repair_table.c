@@ -4,6 +4,7 @@
 #include "coordinator/repair/repair_round.h"
 #include "coordinator/repair/repair_view.h"
 #include "coordinator/repair/repaired.h"
+#include "coordinator/request/stats.h"
 
 /* The function that repairs each range. */
 typedef struct range_work {
@@ -118,6 +119,7 @@ int co_fn repair_table(coordinator *c, const repair_part *base_part, const repai
     bool is_complete = s->whole && !part.preview && !part.pull;
     if (!s->n_others && !part.table->view)
         return 0;
+    request_stats_count_repair_job(c, &part.table->id, REPAIR_JOB_STARTED);
     arena a;
     arena_init(&a, 4096);
     request *rq = REQUEST(c->home, &a, &(err_info){0});
@@ -137,5 +139,6 @@ int co_fn repair_table(coordinator *c, const repair_part *base_part, const repai
         repaired_record(c, rq, &(repaired_update){&part.table->id, part.ring, s, proven_us});
     }
     arena_done(&a);
+    request_stats_count_repair_job(c, &part.table->id, REPAIR_JOB_ENDED);
     return r < 0 ? r : 0;
 }

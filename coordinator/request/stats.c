@@ -17,7 +17,7 @@ typedef struct table_statistics {
     uuid table;
     unsigned refs; /* under the lock, like `by_worker`: one for each map that has it */
     unsigned workers;
-    _Atomic uint64_t slow_queries, speculative_retries;
+    _Atomic uint64_t slow_queries, speculative_retries, repair_jobs[REPAIR_JOB_EVENTS];
     atomic_uint scans_without_digests;
     table_worker *by_worker[]; /* NULL: the worker has not used it */
 } table_statistics;
@@ -27,6 +27,7 @@ typedef struct worker_stats {
     map tables;
     estimated_histogram took_us[REQUEST_KINDS];
     tally took_sum_us[REQUEST_KINDS];
+    tally failures[REQUEST_KINDS][FAILURE_CAUSES];
     tally transactions[TRANSACTION_EVENTS];
 } __attribute__((aligned(64))) worker_stats;
 
@@ -109,6 +110,27 @@ uint64_t coordinator_latency_sum_us(coordinator *c, request_kind kind)
     return sum;
 }
 
+/* Ignores the errors that the request itself causes, and refusals under overload. */
+void request_stats_count_failure(coordinator *c, const env *e, request_kind kind, int code)
+{
+    tally *by_cause = c->stats->workers[e->worker].failures[kind];
+    if (code == ERR_READ_TIMEOUT || code == ERR_WRITE_TIMEOUT)
+        tally_add(&by_cause[CAUSE_TIMEOUT], 1);
+    else if (code == ERR_UNAVAILABLE)
+        tally_add(&by_cause[CAUSE_UNAVAILABLE], 1);
+    else if (code == ERR_READ_FAILURE || code == ERR_WRITE_FAILURE)
+        tally_add(&by_cause[CAUSE_REPLICA_FAILURE], 1);
+}
+
+/* Sums over the workers. */
+uint64_t coordinator_failures(const coordinator *c, request_kind kind, failure_cause cause)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < c->home->workers; i++)
+        sum += c->stats->workers[i].failures[kind][cause];
+    return sum;
+}
+
 void coordinator_get_latencies(coordinator *c, request_kind kind, estimated_histogram *ret)
 {
     *ret = (estimated_histogram){0};
@@ -152,6 +174,22 @@ uint64_t coordinator_speculative_retries(coordinator *c, const uuid *table)
     pthread_mutex_lock(&c->stats->lock);
     const table_statistics *r = record_in(&c->stats->tables, table);
     uint64_t n = r ? r->speculative_retries : 0;
+    pthread_mutex_unlock(&c->stats->lock);
+    return n;
+}
+
+/* Repairs run on the coordinator's home worker. */
+void request_stats_count_repair_job(coordinator *c, const uuid *table, repair_job_event event)
+{
+    record_of(c, c->home->worker, table)->repair_jobs[event]++;
+}
+
+/* A table without a record has had no job. */
+uint64_t coordinator_repair_jobs(coordinator *c, const uuid *table, repair_job_event event)
+{
+    pthread_mutex_lock(&c->stats->lock);
+    const table_statistics *r = record_in(&c->stats->tables, table);
+    uint64_t n = r ? r->repair_jobs[event] : 0;
     pthread_mutex_unlock(&c->stats->lock);
     return n;
 }

@@ -11,6 +11,9 @@ struct request_stats *request_stats_free(struct request_stats *s, const env *hom
 void latency_add(coordinator *c, const env *e, request_kind kind, int64_t us);
 void latency_add_of_table(coordinator *c, const env *e, const uuid *table, request_kind kind,
                           int64_t us);
+/* code: the error with which an operation has ended. */
+void request_stats_count_failure(coordinator *c, const env *e, request_kind kind, int code);
+void request_stats_count_repair_job(coordinator *c, const uuid *table, repair_job_event event);
 void request_stats_count_read_repair(coordinator *c);
 void request_stats_count_speculation(coordinator *c, const env *e, const uuid *table);
 void request_stats_count_transaction(coordinator *c, const env *e, transaction_event event);

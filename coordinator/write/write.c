@@ -53,6 +53,8 @@ static inline int co_fn order_and_count(coordinator *c, request *rq, const write
     else if (!size || (r = write_queue_pass(c, rq, &w->mutations[0]->table, w->cl)) == 0)
         r = order_write(c, rq, w);
     latency_add_write(c, rq, w, start_ns);
+    if (r < 0)
+        request_stats_count_failure(c, rq->env, REQUEST_WRITE, r);
     return r;
 }
 

@@ -155,6 +155,9 @@ static void count(const transaction *t, int result, int64_t took_us)
                               : result < 0                  ? TRANSACTION_FAILED
                                                             : TRANSACTION_READ_ONLY;
     request_stats_count_transaction(t->c, e, event);
+    if (result < 0 && !(t->q->read_only && t->read_later))
+        request_stats_count_failure(t->c, e, t->q->read_only ? REQUEST_READ : REQUEST_TRANSACTION,
+                                    result);
     if (!t->q->read_only) {
         latency_add(t->c, e, REQUEST_TRANSACTION, took_us);
     } else if (!t->read_later) { /* otherwise coordinate_read has counted */
