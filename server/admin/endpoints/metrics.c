@@ -21,7 +21,7 @@ typedef struct scraped_table {
     storage_table_stats stats;
     latency_histogram reads, writes;
     amount_histogram tombstones, sstables; /* per read */
-    uint64_t slow_queries, snapshot_bytes;
+    uint64_t slow_queries, snapshot_bytes, repairs_started, repairs_ended;
     table_repair repair;
     unsigned pending_compactions;
     int32_t gc_grace_s;
@@ -67,6 +67,9 @@ static void co_fn collect_table(scrape *s, const table *t)
     ret->writes = latency_histogram_of(&h.write_us, ret->stats.write_us);
     ret->pending_compactions = storage_pending_compactions(store, &t->id);
     ret->gc_grace_s = t->options.gc_grace_s;
+    ret->repairs_started =
+        coordinator_repair_jobs(s->node->coordinator, &t->id, REPAIR_JOB_STARTED);
+    ret->repairs_ended = coordinator_repair_jobs(s->node->coordinator, &t->id, REPAIR_JOB_ENDED);
     node_get_table_repair(s->node, t, &ret->repair);
 }
 
@@ -149,19 +152,34 @@ static void put_ilion_requests_total(scrape *s)
 }
 
 /* Serial reads are among the reads, so the operations add up. */
+static const char *const operation_labels[REQUEST_KINDS] = {
+    [REQUEST_READ] = "operation=\"read\"",
+    [REQUEST_SCAN] = "operation=\"range\"",
+    [REQUEST_WRITE] = "operation=\"write\"",
+    [REQUEST_CAS] = "operation=\"cas_write\"",
+    [REQUEST_TRANSACTION] = "operation=\"transaction\""};
+
+/* One histogram for each operation. */
 static void put_ilion_request_latency_seconds(scrape *s)
 {
-    static const char *const names[REQUEST_KINDS] = {[REQUEST_READ] = "read",
-                                                     [REQUEST_SCAN] = "range",
-                                                     [REQUEST_WRITE] = "write",
-                                                     [REQUEST_CAS] = "cas_write",
-                                                     [REQUEST_TRANSACTION] = "transaction"};
     for (request_kind kind = 0; kind < REQUEST_KINDS; kind++) {
         latency_histogram h =
             latency_histogram_of(&s->figures.latency_us[kind], s->figures.latency_sum_us[kind]);
-        if (names[kind])
-            expose_latencies(&s->x, expose_label(&s->x, "", "operation", names[kind]), &h);
+        if (operation_labels[kind])
+            expose_latencies(&s->x, operation_labels[kind], &h);
     }
+}
+
+/* One value for each operation and cause. */
+static void put_ilion_request_failures_total(scrape *s)
+{
+    static const char *const causes[FAILURE_CAUSES] = {[CAUSE_TIMEOUT] = "timeout",
+                                                       [CAUSE_UNAVAILABLE] = "unavailable",
+                                                       [CAUSE_REPLICA_FAILURE] = "replica_failure"};
+    for (request_kind kind = 0; kind < REQUEST_KINDS; kind++)
+        for (failure_cause cause = 0; operation_labels[kind] && cause < FAILURE_CAUSES; cause++)
+            expose_value(&s->x, expose_label(&s->x, operation_labels[kind], "cause", causes[cause]),
+                         (double)coordinator_failures(s->node->coordinator, kind, cause));
 }
 
 static void put_ilion_transactions_total(scrape *s)
@@ -196,6 +214,26 @@ static void put_ilion_denylist_refusals_total(scrape *s)
     expose_value(&s->x, "operation=\"read\"", (double)denylist_refusals(c, DENIED_READ));
     expose_value(&s->x, "operation=\"range\"", (double)denylist_refusals(c, DENIED_RANGE_READ));
     expose_value(&s->x, "operation=\"write\"", (double)denylist_refusals(c, DENIED_WRITE));
+}
+
+static const char *const class_labels[MESSAGE_CLASSES] = {[MESSAGE_LARGE] = "class=\"large\"",
+                                                          [MESSAGE_SMALL] = "class=\"small\"",
+                                                          [MESSAGE_GOSSIP] = "class=\"gossip\""};
+
+/* The column Pending of nodetool netstats. */
+static void put_ilion_internode_pending_messages(scrape *s)
+{
+    for (message_class c = 0; c < MESSAGE_CLASSES; c++)
+        expose_value(&s->x, class_labels[c], (double)s->figures.messages.requests[c].waiting);
+}
+
+/* The column Dropped of nodetool netstats. */
+static void put_ilion_internode_dropped_by_class_total(scrape *s)
+{
+    const messaging_stats *m = &s->figures.messages;
+    for (message_class c = 0; c < MESSAGE_CLASSES; c++)
+        expose_value(&s->x, class_labels[c],
+                     (double)(m->requests[c].dropped + m->replies[c].dropped));
 }
 
 static void put_ilion_storage_tombstones_per_read(scrape *s)
