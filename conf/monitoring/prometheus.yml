@@ -5,6 +5,8 @@ global:
 
 rule_files:
   - prometheus-alerts.yml
+  # For dashboards and alerts that were written for Cassandra's JMX exporter:
+  # - prometheus-jmx-names.yml
 
 scrape_configs:
   # One job for each cluster. The alert IlionScrapeFailing expects a name that starts with "ilion".
