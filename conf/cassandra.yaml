@@ -164,7 +164,7 @@ rpc_port: 9160
 # DNS names under which the dashboard and the HTTP API may be opened, besides localhost and this
 # machine's host name, such as [db1.example.org]. The monitoring routes answer under any name.
 # admin_host_names:
-# Whether /metrics has figures for each table, up to 56 series each (docs/operate/monitoring.md).
+# Whether /metrics has figures for each table, up to 78 series each (docs/operate/monitoring.md).
 # table_metrics_enabled: true
 
 # ---- Client connections --------------------------------------------------------------------

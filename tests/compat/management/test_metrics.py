@@ -5,23 +5,19 @@ import pathlib
 import re
 import signal
 import subprocess
-import urllib.error
-import urllib.parse
-import urllib.request
 
 import pytest
 
-import clients
 import thrift_client
 import wire
 from admin_client import ask
 from certificates import for_clients, keys  # noqa: F401
-from conftest import ROOT, Node, free_ports, require_program
+from conftest import ROOT, Node, require_program
 from monitor_client import metrics
+from real_prometheus import MONITORING, promtool, scraping
 from rings import Ring, nodetool
 from waiting import eventually
 
-MONITORING = ROOT / 'conf' / 'monitoring'
 RULES = MONITORING / 'prometheus-alerts.yml'
 DASHBOARD = json.loads((MONITORING / 'grafana-dashboard.json').read_text())
 ALL = 5  # the consistency level
@@ -71,11 +67,6 @@ def fails(node, statement, consistency=1):
 def repair(node, keyspace):
     number = ask(node, f'POST /api/v1/repair?keyspace={keyspace}').json['number']
     eventually(lambda: ask(node, f'GET /api/v1/repair?number={number}').json['state'] == 'completed')
-
-
-def promtool(*args, **options):
-    return subprocess.run([clients.debian_program('promtool', 'prometheus', 'promtool'), *args], text=True, timeout=120,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **options)
 
 
 @pytest.fixture(scope='module')
@@ -299,32 +290,8 @@ def test_each_alert_fires_for_its_fault_only(tmp_path):
 
 @pytest.fixture
 def prometheus(ring, tmp_path):
-    """A function that calls the API of a Prometheus with the shipped configuration, which scrapes the ring."""
-    program, address = clients.debian_program('prometheus', 'prometheus'), f'127.0.0.1:{free_ports(1)[0]}'
-    config = (MONITORING / 'prometheus.yml').read_text().replace('15s', '1s').replace(RULES.name, str(RULES))
-    targets = [f'{node.host}:{node.admin_port}' for node in ring.nodes]
-    (tmp_path / 'config.yml').write_text(config.replace("['localhost:7199']", str(targets)))
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-
-    def api(path, **params):
-        with opener.open(f'http://{address}/api/v1/{path}?{urllib.parse.urlencode(params)}', timeout=60) as answer:
-            return json.load(answer)['data']
-
-    def ready():
-        assert process.poll() is None
-        try:
-            return api('query', query='1')
-        except (urllib.error.URLError, ConnectionError):
-            return False
-
-    process = subprocess.Popen([program, '--config.file=config.yml', '--storage.tsdb.path=data', '--log.level=warn',
-                                f'--web.listen-address={address}'], cwd=tmp_path, stdin=subprocess.DEVNULL)
-    try:
-        eventually(ready)
+    with scraping(ring.nodes, tmp_path) as api:
         yield api
-    finally:
-        process.kill()
-        process.wait()
 
 
 def test_every_query_returns_data(ring, prometheus):
