@@ -412,10 +412,23 @@ static int declare_drop_trigger(declaration *d)
     return need_superuser(d);
 }
 
-/* As in ScyllaDB, though the statements have no effect. */
+/* As in ScyllaDB. */
 static int declare_service_level(declaration *d)
 {
     return need_superuser(d);
+}
+
+/* A user may see the levels of its own roles. */
+static int declare_list_service_levels(declaration *d)
+{
+    const bytes role = d->ast->list_service_levels->role;
+    if (role.p && user_has_role(&d->x->rq, text_of(d, role)))
+        return need_login(d);
+    needs_add(&d->needs, (need){NEED_PERMISSION,
+                                MAY_DESCRIBE,
+                                {.root = ON_ROLES},
+                                "You are not authorized to view these service levels"});
+    return 0;
 }
 
 /* ---- functions and aggregates ---- */

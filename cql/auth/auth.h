@@ -35,6 +35,14 @@ typedef struct paging_key { /* masked_select.c */
     uint8_t id[8], secret[32];
 } paging_key;
 
+typedef struct level_cache { /* level_cache.c */
+    struct level_copy *copy; /* NULL: none was read yet */
+    int64_t next_read_us;
+    bool is_failing;
+    atomic_bool is_retrying;
+    atomic_uint reads;
+} level_cache;
+
 typedef struct auth {
     auth_params params;
     _Atomic bool has_written_roles;
@@ -57,6 +65,7 @@ typedef struct auth {
         bool matches;
     } default_password;
     paging_key paging_key; /* the last that was used */
+    level_cache levels;
     struct {
         arena mem;
         map counts;                                    /* name -> cidr_count */

@@ -1,5 +1,5 @@
 /* What follows authorization: grants that follow the schema, and the statements about access. */
-#include "cql/auth/auth.h"
+#include "cql/auth/levels.h"
 
 /* ---- what becomes of permissions when the schema changes ---- */
 
@@ -25,6 +25,10 @@ void auth_answer(exec *x, unsigned n, const column_spec *columns, cql_result *re
 
 int co_fn execute_auth(exec *x, cql_result *ret)
 {
+    if (x->s->ast->kind == AST_SERVICE_LEVEL) /* these only warn without an authenticator */
+        return execute_level_statement(x);
+    if (x->s->ast->kind == AST_LIST_SERVICE_LEVELS)
+        return execute_level_list(x, ret);
     if (!x->rq.user && !auth_is_restoring(x))
         return err_set(x->rq.err, ERR_UNAUTHORIZED,
                        "You have to be logged in and not anonymous to perform this request");

@@ -83,7 +83,11 @@ static int co_fn read_rights(cql *q, request *rq, rights *r)
         e = read_access(q, rq, r);
     if (e == 0 && p->cidr)
         e = cidr_read_rule(q, rq, rq->user->name, r->superuser, &r->cidr);
-    return e < 0 ? e : read_identity(q, rq, r);
+    if (e == 0)
+        e = read_identity(q, rq, r);
+    if (e == 0)
+        r->level = level_cache_resolve(q, rq->env, &r->roles, &r->mem);
+    return e;
 }
 
 /* ---- the cache ---- */

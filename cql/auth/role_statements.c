@@ -356,6 +356,8 @@ static int co_fn drop_role(exec *x, const ast_drop *ast)
         return err_set(x->rq.err, ERR_INVALID, "Cannot DROP primary role for current login");
     r = identities_drop_role(x, name);
     if (r == 0)
+        r = levels_drop_role(x->q, &x->rq, name);
+    if (r == 0)
         r = remove_role(x, &held.at[0]);
     if (r == 0)
         r = cidr_drop_rule(x, name);

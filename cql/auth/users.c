@@ -262,6 +262,7 @@ auth *auth_free(auth *a)
     for (list *l; (l = list_pop(&a->used_users));)
         user_free(container_of(l, user, link));
     map_done(&a->users);
+    level_cache_done(a);
     map_done(&a->cidr.counts);
     arena_done(&a->cidr.mem);
     hash_queue_done(&a->hashing);

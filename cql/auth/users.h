@@ -6,7 +6,7 @@
  * Thread: any worker; auth.lock guards what the workers share. Nothing here suspends.
  */
 #pragma once
-#include "cql/auth/auth.h"
+#include "cql/auth/levels.h"
 
 /* What a user may do. Immutable once read, and shared by the workers. */
 typedef struct rights {
@@ -16,6 +16,7 @@ typedef struct rights {
     bool barred;        /* from this data center */
     bool is_superseded; /* the role was dropped, and another one now has its name */
     cidr_rule cidr;
+    role_level level;
     roles roles; /* none: the role was dropped */
     map granted; /* resource name -> grant, of all roles together */
     int64_t read_us;

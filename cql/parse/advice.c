@@ -4,10 +4,6 @@
 
 #include "cql/parse/parser.h"
 
-#define NO_SERVICE_LEVELS                                                                          \
-    "Ilion has no service levels: all roles have the same priority, and USING TIMEOUT sets the "   \
-    "timeout of a statement"
-
 static const struct {
     const char *statement; /* its first word; NULL: any */
     const char *word;      /* at which the parser has failed */
@@ -16,11 +12,8 @@ static const struct {
     {"prune", "prune",
      "ScyllaDB's PRUNE MATERIALIZED VIEW is not supported. Run nodetool repair, which also "
      "repairs views"},
-    {NULL, "service", NO_SERVICE_LEVELS},
-    {"list", "service_level", NO_SERVICE_LEVELS},
-    {"list", "service_levels", NO_SERVICE_LEVELS},
-    {"list", "attached", NO_SERVICE_LEVELS},
-    {"list", "effective", NO_SERVICE_LEVELS},
+    {NULL, "service",
+     "USING SERVICE LEVEL is not supported. Attach the level to a role, and log in as that role"},
     {"update", "like", "LIKE is not supported in IF. Read the value, and use it with ="},
     {"delete", "like", "LIKE is not supported in IF. Read the value, and use it with ="},
 };

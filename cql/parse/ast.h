@@ -510,6 +510,24 @@ typedef struct ast_identity { /* ADD and DROP IDENTITY */
     bool if_not_exists, if_exists;
 } ast_identity;
 
+typedef enum ast_level_verb {
+    AST_LEVEL_CREATE,
+    AST_LEVEL_ALTER,
+    AST_LEVEL_DROP,
+    AST_LEVEL_ATTACH,
+    AST_LEVEL_DETACH,
+    AST_LEVEL_LIST,
+    AST_LEVEL_LIST_ATTACHED,
+    AST_LEVEL_LIST_EFFECTIVE,
+} ast_level_verb;
+
+typedef struct ast_service_level {
+    ast_level_verb verb;
+    bytes name, role;    /* null: the statement has none */
+    bool is_conditional; /* IF EXISTS or IF NOT EXISTS */
+    ast_properties options;
+} ast_service_level;
+
 typedef enum ast_resource_kind {
     AST_RES_NONE,
     AST_RES_ALL_KEYSPACES,
@@ -603,7 +621,8 @@ typedef struct ast_describe {
     X(AST_DROP_TRIGGER, drop_trigger, ast_drop, 1, "DROP TRIGGER")                                 \
     X(AST_COMMENT, comment, ast_annotation, 1, "COMMENT ON")                                       \
     X(AST_SECURITY_LABEL, security_label, ast_annotation, 1, "SECURITY LABEL")                     \
-    X(AST_SERVICE_LEVEL, service_level, ast_name, 1, "SERVICE LEVEL")                              \
+    X(AST_SERVICE_LEVEL, service_level, ast_service_level, 0, "SERVICE LEVEL")                     \
+    X(AST_LIST_SERVICE_LEVELS, list_service_levels, ast_service_level, 0, "LIST SERVICE LEVELS")   \
     X(AST_CREATE_ROLE, create_role, ast_role, 0, "CREATE ROLE")                                    \
     X(AST_ALTER_ROLE, alter_role, ast_role, 0, "ALTER ROLE")                                       \
     X(AST_DROP_ROLE, drop_role, ast_drop, 0, "DROP ROLE")                                          \

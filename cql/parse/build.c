@@ -488,6 +488,13 @@ void parser_permissions(parser *p, ast_kind kind, ast_grant *grant, const parser
     parser_done(p, kind, grant);
 }
 
+void parser_level(parser *p, ast_service_level s)
+{
+    ast_service_level *kept = arena_new(p->arena, ast_service_level);
+    *kept = s;
+    parser_done(p, s.verb >= AST_LEVEL_LIST ? AST_LIST_SERVICE_LEVELS : AST_SERVICE_LEVEL, kept);
+}
+
 ast_grant_role *parser_roles(parser *p, ast_kind kind, bytes role, bytes grantee)
 {
     ast_grant_role *g = arena_new(p->arena, ast_grant_role);

@@ -44,6 +44,7 @@ static void report_syntax_error(yyParser *yypParser, int token, bytes text);
 %token COLUMN COMMENT FIELD FOR LABEL SECURITY SUPERUSERS.
 %token ATTACH DETACH DETERMINISTIC EDGE LEVEL MONOTONIC REDUCEFUNC RESTRICT SEARCH SERVICE
     SERVICE_LEVEL VERTEX.
+%token ATTACHED EFFECTIVE LEVELS SERVICE_LEVELS.
 %token AS_KEYWORD MARKER_COLON. /* AS and COLON where a name or a map key cannot be meant */
 %token QUOTED STRING INTEGER FLOAT BLOB UUID DURATION DURATION_WORD TTL_FN EXPR.
 %token LP RP LB RB LC RC COMMA SEMI COLON DOT RANGE QMARK EQ NE LT LE GT GE PLUSEQ MINUSEQ.
@@ -61,6 +62,7 @@ static void report_syntax_error(yyParser *yypParser, int token, bytes text);
 %fallback IDENT BYPASS CACHE.
 %fallback IDENT COLUMN FIELD FOR LABEL SUPERUSERS.
 %fallback IDENT DETERMINISTIC EDGE LEVEL MONOTONIC REDUCEFUNC SEARCH SERVICE SERVICE_LEVEL VERTEX.
+%fallback IDENT ATTACHED EFFECTIVE LEVELS SERVICE_LEVELS.
 
 %left PLUS MINUS.
 %left STAR SLASH PERCENT.
@@ -1394,24 +1396,53 @@ resource(A) ::= MBEANS STRING(S). {
     A = parser_on(p, AST_RES_MBEAN, (ast_name){.name = parser_string(p, S)}, (ast_types){0});
 }
 
-/* ---- what ScyllaDB and DSE print in their schemas ---- */
+/* ---- service levels ---- */
 
-statement ::= service_level_change. {
-    parser_ignore(p, "Service levels have no effect: the requests of all roles have the same "
-                     "priority, and the timeouts of cassandra.yaml or of USING TIMEOUT");
-    parser_done(p, AST_SERVICE_LEVEL, NEW(ast_name));
+statement ::= CREATE service_level if_not_exists(E) role_name(N) opt_service_options(O). {
+    parser_level(p, (ast_service_level){AST_LEVEL_CREATE, N, .is_conditional = E, .options = O});
 }
-service_level_change ::= CREATE service_level if_not_exists role_name opt_service_options.
-service_level_change ::= ALTER service_level role_name WITH service_options.
-service_level_change ::= DROP service_level if_exists role_name.
-service_level_change ::= ATTACH service_level role_name TO role_name.
-service_level_change ::= DETACH service_level FROM role_name.
+statement ::= ALTER service_level role_name(N) WITH service_options(O). {
+    parser_level(p, (ast_service_level){AST_LEVEL_ALTER, N, .options = O});
+}
+statement ::= DROP service_level if_exists(E) role_name(N). {
+    parser_level(p, (ast_service_level){AST_LEVEL_DROP, N, .is_conditional = E});
+}
+statement ::= ATTACH service_level role_name(N) TO role_name(R). {
+    parser_level(p, (ast_service_level){AST_LEVEL_ATTACH, N, R});
+}
+statement ::= DETACH service_level FROM role_name(R). {
+    parser_level(p, (ast_service_level){AST_LEVEL_DETACH, .role = R});
+}
+statement ::= LIST service_level role_name(N). {
+    parser_level(p, (ast_service_level){AST_LEVEL_LIST, N});
+}
+statement ::= LIST service_levels. { parser_level(p, (ast_service_level){AST_LEVEL_LIST}); }
+statement ::= LIST ALL service_levels. { parser_level(p, (ast_service_level){AST_LEVEL_LIST}); }
+statement ::= LIST ATTACHED service_level OF role_name(R). {
+    parser_level(p, (ast_service_level){AST_LEVEL_LIST_ATTACHED, .role = R});
+}
+statement ::= LIST ALL ATTACHED service_levels. {
+    parser_level(p, (ast_service_level){AST_LEVEL_LIST_ATTACHED});
+}
+statement ::= LIST EFFECTIVE service_level OF role_name(R). {
+    parser_level(p, (ast_service_level){AST_LEVEL_LIST_EFFECTIVE, .role = R});
+}
 service_level ::= SERVICE LEVEL. { EXTENSION("a service level"); }
 service_level ::= SERVICE_LEVEL. { EXTENSION("a service level"); }
-opt_service_options ::= .
-opt_service_options ::= WITH service_options.
-service_options ::= ident EQ literal.
-service_options ::= service_options AND ident EQ literal.
+service_levels ::= SERVICE LEVELS. { EXTENSION("a service level"); }
+service_levels ::= SERVICE_LEVELS. { EXTENSION("a service level"); }
+%type opt_service_options {ast_properties}
+opt_service_options(A) ::= .                         { A = (ast_properties){0}; }
+opt_service_options(A) ::= WITH service_options(X). { A = X; }
+%type service_options {ast_properties}
+service_options(A) ::= ident(N) EQ literal(V). {
+    A = parser_properties(p, (ast_properties){0}, N, V);
+}
+service_options(A) ::= service_options(B) AND ident(N) EQ literal(V). {
+    A = parser_properties(p, B, N, V);
+}
+
+/* ---- what ScyllaDB and DSE print in their schemas ---- */
 
 /* A new keyspace needs its replication all the same. */
 statement ::= CREATE KEYSPACE if_not_exists(E) ident(N). {

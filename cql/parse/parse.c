@@ -422,10 +422,19 @@ static int contextual_keyword(int before, bytes word)
         break;
     case TK_SERVICE:
         WORD(LEVEL);
+        WORD(LEVELS);
         break;
     case TK_LIST:
+    case TK_ALL:
+    case TK_ATTACHED:
+    case TK_EFFECTIVE:
         WORD(SUPERUSERS);
-        break;
+        WORD(ATTACHED);
+        WORD(EFFECTIVE);
+        WORD(SERVICE);
+        WORD(SERVICE_LEVEL);
+        WORD(SERVICE_LEVELS);
+        __attribute__((fallthrough)); /* each may also name a type */
     default: /* these follow a type or a term */
         WORD(DETERMINISTIC);
         WORD(MONOTONIC);

@@ -29,13 +29,6 @@ static int drop_missing(ddl_step *s)
                    lower_case(what + 1, s->rq->arena), ks, (int)ast->name.name.n, ast->name.name.p);
 }
 
-/* The client only gets the warning of ast_statement.ignored. */
-static int change_nothing(ddl_step *s)
-{
-    (void)s;
-    return 0;
-}
-
 static ddl_fn *const changes[AST_KIND_COUNT] = {
     [AST_CREATE_KEYSPACE] = ddl_create_keyspace,
     [AST_ALTER_KEYSPACE] = ddl_alter_keyspace,
@@ -58,7 +51,6 @@ static ddl_fn *const changes[AST_KIND_COUNT] = {
     [AST_DROP_TRIGGER] = drop_missing,
     [AST_COMMENT] = ddl_annotate,
     [AST_SECURITY_LABEL] = ddl_annotate,
-    [AST_SERVICE_LEVEL] = change_nothing,
 };
 
 void ddl_report(ddl_step *s, const char *change, const char *target, const char *ks,

@@ -136,6 +136,10 @@ static const definition definitions[] = {
      "P cidr_group text; cidrs frozen<set<frozen<tuple<inet, smallint>>>>"},
     {"system_auth", "cidr_permissions", "user cidr permissions", NINETY_DAYS,
      "P role text; cidr_groups frozen<set<text>>"},
+    {"system_auth", "ilion_service_levels", "service levels, and the roles that have one",
+     NINETY_DAYS,
+     "P scope text; C kind text; C name text; requests_per_second int; service_level text;"
+     "shares int; timeout duration; workload_type text"},
 };
 
 /* As Cassandra numbers its own tables: system.local is 7ad54392-bcdd-35a6-8417-4e047860b377. */

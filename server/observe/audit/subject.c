@@ -180,6 +180,7 @@ audit_subject audit_subject_of_cql3(const ast_statement *s, bytes keyspace, aren
     case AST_LIST_ROLES:
         return of_roles(AUDIT_LIST_ROLES);
     case AST_SERVICE_LEVEL:
+    case AST_LIST_SERVICE_LEVELS:
         return of_roles(AUDIT_SERVICE_LEVEL);
     case AST_LIST_SUPERUSERS:
         return of_roles(AUDIT_LIST_SUPERUSERS);

@@ -611,6 +611,19 @@ static void dump_identity(buf *b, const ast_identity *s)
         word(b, s->role);
 }
 
+static void dump_service_level(buf *b, const ast_service_level *s)
+{
+    static const char *const verbs[] = {"create", "alter",  "drop",     "attach",
+                                        "detach", "levels", "attached", "effective"};
+    atom(b, verbs[s->verb]);
+    flag(b, s->is_conditional, "conditional");
+    if (s->name.p)
+        word(b, s->name);
+    if (s->role.p)
+        string(b, s->role);
+    properties(b, &s->options);
+}
+
 static void dump_annotation(buf *b, const ast_annotation *s)
 {
     static const char *const kinds[] = {"keyspace", "table", "column", "type", "field"};
@@ -676,6 +689,7 @@ static void dump_any(buf *b, const ast_statement *s)
                  DUMP(ast_create_trigger, dump_create_trigger), DUMP(ast_drop, dump_drop),         \
                  DUMP(ast_role, dump_role), DUMP(ast_identity, dump_identity),                     \
                  DUMP(ast_grant, dump_grant), DUMP(ast_annotation, dump_annotation),               \
+                 DUMP(ast_service_level, dump_service_level),                                      \
                  DUMP(ast_grant_role, dump_grant_role))(b, s->member);                             \
         break;
         AST_STATEMENTS(X)

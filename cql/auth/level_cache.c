@@ -1,0 +1,111 @@
+/* The node's last good copy of the service levels. auth.lock guards auth.levels. */
+#include <sys/param.h>
+
+#include "base/alloc.h"
+#include "cql/auth/levels.h"
+
+/* The rights of many roles share one read in this period. A failed read is repeated as often. */
+enum { PERIOD_US = 1000000 };
+
+typedef struct level_copy {
+    arena mem;
+    service_levels all;
+    unsigned number;  /* of the read; a later one has a higher number */
+    unsigned changes; /* auth.changes before the read */
+} level_copy;
+
+static void copy_free(level_copy *copy)
+{
+    if (copy)
+        arena_done(&copy->mem);
+    free(copy);
+}
+
+void level_cache_done(auth *a)
+{
+    copy_free(a->levels.copy);
+}
+
+/* Replaces the copy, unless a read that began later has done so. Returns the one to free. */
+static level_copy *install(level_cache *cache, level_copy *copy)
+{
+    level_copy *old = cache->copy;
+    if (old && (int)(old->number - copy->number) > 0)
+        return copy;
+    cache->copy = copy;
+    return old;
+}
+
+/* Reads the table into the cache. After a failure, the old copy stays. */
+static void co_fn refresh(cql *q, env *e, int64_t deadline)
+{
+    auth *a = q->auth;
+    level_cache *cache = &a->levels;
+    level_copy *copy = xzalloc(sizeof *copy);
+    const int64_t began_us = env_mono_us(e);
+    err_info err = {0};
+    arena_init_shared(&copy->mem, 1024);
+    request *own = REQUEST(e, &copy->mem, &err);
+    own->deadline = deadline;
+    copy->number = ++cache->reads;
+    copy->changes = a->changes;
+    const bool has_failed = levels_read(q, own, &copy->all) < 0;
+    pthread_mutex_lock(&a->lock);
+    const bool was_failing = cache->is_failing;
+    cache->is_failing = has_failed;
+    if (has_failed) {
+        cache->next_read_us = env_mono_us(e) + PERIOD_US;
+    } else {
+        copy = install(cache, copy);
+        cache->next_read_us = began_us + MIN(PERIOD_US, a->params.rights_refresh_us / 2);
+    }
+    pthread_mutex_unlock(&a->lock);
+    copy_free(copy);
+    if (has_failed && !was_failing)
+        log_warn(e->log, "Failed to read the service levels; using the last known ones: %s",
+                 err.text);
+    else if (was_failing && !has_failed)
+        log_info(e->log, "The service levels can be read again");
+}
+
+typedef struct retry {
+    cql *q;
+    env *env;
+} retry;
+
+/* No request waits for this read, so it may take as long as any other. */
+static void co_fn run_retry(void *arg)
+{
+    const retry x = *(retry *)arg;
+    x.q->auth->refreshes++;
+    refresh(x.q, x.env, NO_DEADLINE);
+    x.q->auth->levels.is_retrying = false;
+    x.q->auth->refreshes--;
+}
+
+role_level co_fn level_cache_resolve(cql *q, env *e, const roles *held, arena *mem)
+{
+    auth *a = q->auth;
+    level_cache *cache = &a->levels;
+    const int64_t now_us = env_mono_us(e);
+    pthread_mutex_lock(&a->lock);
+    const bool is_old = now_us >= cache->next_read_us, is_failing = cache->is_failing;
+    const bool is_outdated = is_old || !cache->copy || cache->copy->changes != a->changes;
+    pthread_mutex_unlock(&a->lock);
+    if (!is_failing && is_outdated)
+        refresh(q, e, now_us + AUTH_PATIENCE_US / 2);
+    else if (is_failing && is_old && !atomic_exchange(&cache->is_retrying, true))
+        env_spawn(e, run_retry, &(retry){q, e});
+    pthread_mutex_lock(&a->lock);
+    const role_level level =
+        cache->copy ? levels_combine(&cache->copy->all, held, mem) : (role_level){0};
+    pthread_mutex_unlock(&a->lock);
+    return level;
+}
+
+/* The read comes first, so that no role's rights are renewed from the old copy. */
+void co_fn level_cache_note_change(cql *q, env *e)
+{
+    refresh(q, e, NO_DEADLINE);
+    q->auth->changes++;
+}

@@ -1,0 +1,96 @@
+/* levels.h: service levels, and the roles that they are attached to.
+ *
+ * Both are rows of one partition of system_auth.ilion_service_levels, which nothing reads or writes
+ * until all nodes run RELEASE_0_8. Each node keeps the last copy that it has read. A role's options
+ * are resolved from that copy whenever its rights are read (rights.c), so they expire together.
+ *
+ * Thread: any worker.
+ * Errors: those of reading and writing system_auth.
+ * Rules:  docs/operate/service-levels.md.
+ */
+#pragma once
+#include "cql/auth/auth.h"
+
+#define LEVELS_TABLE "ilion_service_levels"
+/* The values of its clustering column `kind`. */
+#define KIND_LEVEL "level"
+#define KIND_ATTACHMENT "role"
+
+enum { SERVICE_LEVELS_MAX = 7, LEVEL_NAME_BYTES_MAX = 128, LEVEL_SHARES_MAX = 1000 };
+
+/* Each option is a positive number, or 0 if it is not set. Of several levels, the least wins. */
+typedef enum level_option {
+    LEVEL_WORKLOAD,
+    LEVEL_TIMEOUT, /* in milliseconds */
+    LEVEL_SHARES,  /* always set */
+    LEVEL_RATE,
+    LEVEL_OPTIONS
+} level_option;
+enum { WORKLOAD_BATCH = 1, WORKLOAD_INTERACTIVE };
+
+/* ---- the forms of an option (level_options.c) ---- */
+/* Its name in statements, which is also that of its column. */
+const char *level_option_name(level_option o);
+const type *level_option_type(level_option o);
+/* Converts a literal of a statement. ERR_INVALID says which values the option takes. */
+int level_option_parse(level_option o, const ast_term *literal, arena *a, uint32_t *ret,
+                       err_info *err);
+/* These convert to and from the column's value. An invalid one counts as not set. */
+bytes level_option_encode(level_option o, uint32_t value, arena *a);
+uint32_t level_option_decode(level_option o, bytes stored);
+/* The value as a statement would have it. */
+const char *level_option_literal(level_option o, uint32_t value, arena *a);
+
+/* ---- what is stored (levels.c) ---- */
+typedef struct service_level {
+    const char *name;
+    uint32_t options[LEVEL_OPTIONS];
+} service_level;
+
+typedef struct level_attachment {
+    const char *role, *level;
+} level_attachment;
+
+typedef struct service_levels {
+    unsigned n_levels, n_attachments;
+    service_level *levels;         /* by name */
+    level_attachment *attachments; /* by role; an interrupted statement may leave one behind */
+} service_levels;
+
+/* Whether the node stores levels, which it does once all nodes know their table. */
+bool levels_are_stored(cql *q, env *e);
+/* Reads into the request's arena. The result is empty unless levels_are_stored. */
+int co_fn levels_read(cql *q, const request *rq, service_levels *ret);
+/* Both return NULL if there is none. */
+const service_level *levels_find(const service_levels *all, const char *name);
+const level_attachment *levels_find_attachment(const service_levels *all, const char *role);
+/* Writes the options in `mask` (1 << level_option), and creates the level if it is missing. */
+int co_fn levels_write(cql *q, const request *rq, const service_level *level, unsigned mask);
+int co_fn levels_attach(cql *q, const request *rq, const level_attachment *x);
+/* Deletes a level or an attachment, depending on the kind. */
+int co_fn levels_delete(cql *q, const request *rq, const char *kind, const char *name);
+int co_fn levels_drop_role(cql *q, const request *rq, const char *role);
+
+/* The options of a role, each with the level that it comes from. All zeros: it has no level. */
+typedef struct role_level {
+    uint32_t options[LEVEL_OPTIONS];
+    const char *sources[LEVEL_OPTIONS];
+} role_level;
+/* Combines the levels of these roles. The names are copied to `a`. */
+role_level levels_combine(const service_levels *all, const roles *held, arena *a);
+
+/* ---- the node's copy (level_cache.c) ---- */
+/* levels_combine for the node's copy, which it reads again if that is due. It never fails, and
+ * waits only briefly: without system_auth it uses the last copy, or none. */
+role_level co_fn level_cache_resolve(cql *q, env *e, const roles *held, arena *a);
+/* Call it after a statement has changed the table. */
+void co_fn level_cache_note_change(cql *q, env *e);
+void level_cache_done(auth *a);
+
+/* ---- statements (level_statements.c, level_lists.c) ---- */
+int co_fn execute_level_statement(exec *x);
+int co_fn execute_level_list(exec *x, cql_result *ret);
+/* Warns the client, and returns true, if levels have no effect on this node. */
+bool levels_warn_if_idle(exec *x);
+/* Returns ERR_INVALID for a name in the statement that no level or role can have. */
+int levels_check_names(const request *rq, const ast_service_level *ast);
