@@ -101,6 +101,8 @@ static int co_fn set_attachment(exec *x, const service_levels *all, bytes name, 
     role found;
     if (!level && levels_find_attachment(all, wanted.role))
         return levels_delete(x->q, &x->rq, KIND_ATTACHMENT, wanted.role);
+    if (level && auth_is_restoring(x)) /* the role follows */
+        return levels_attach(x->q, &x->rq, &wanted);
     int r = role_read(x->q, &x->rq, wanted.role, &found);
     if (r < 0)
         return r;

@@ -13,7 +13,7 @@ bool levels_are_stored(cql *q, env *e)
 
 /* ---- reading ---- */
 
-enum { KIND, NAME, ATTACHED_LEVEL, FIRST_OPTION };
+enum { SCOPE, KIND, NAME, RATE, ATTACHED_LEVEL, SHARES, TIMEOUT, WORKLOAD }; /* the columns */
 
 /* A role with MODIFY on the table can write anything into it. */
 static bool is_name(bytes value)
@@ -21,10 +21,10 @@ static bool is_name(bytes value)
     return value.n && !memchr(value.p, 0, value.n);
 }
 
-/* Adds a row of the table, unless it is malformed. */
-static void add_row(service_levels *all, const bytes *row, arena *a)
+void levels_add_row(service_levels *all, const bytes *row, arena *a)
 {
-    if (!is_name(row[NAME]))
+    static const unsigned columns[LEVEL_OPTIONS] = {WORKLOAD, TIMEOUT, SHARES, RATE};
+    if (!bytes_eq_str(row[SCOPE], "cluster") || !is_name(row[NAME]))
         return;
     const char *name = arena_str(a, row[NAME]);
     if (bytes_eq_str(row[KIND], KIND_ATTACHMENT) && is_name(row[ATTACHED_LEVEL]))
@@ -35,23 +35,21 @@ static void add_row(service_levels *all, const bytes *row, arena *a)
     service_level *level = array_add(a, all->levels, all->n_levels);
     level->name = name;
     for (level_option o = 0; o < LEVEL_OPTIONS; o++)
-        level->options[o] = level_option_decode(o, row[FIRST_OPTION + o]);
+        level->options[o] = level_option_decode(o, row[columns[o]]);
 }
 
 int co_fn levels_read(cql *q, const request *rq, service_levels *ret)
 {
     cql_result found = {0};
     int r = levels_are_stored(q, rq->env)
-                ? auth_query(q, rq,
-                             "SELECT kind, name, service_level, " OPTION_COLUMNS " FROM " TABLE
-                             " WHERE scope = 'cluster'",
+                ? auth_query(q, rq, "SELECT * FROM " TABLE " WHERE scope = 'cluster'",
                              NO_VALUES, &found)
                 : 0;
     if (r < 0)
         return r;
     *ret = (service_levels){0};
     for (size_t i = 0; i < found.n_rows; i++)
-        add_row(ret, found.values + i * found.n_columns, rq->arena);
+        levels_add_row(ret, found.values + i * found.n_columns, rq->arena);
     return 0;
 }
 

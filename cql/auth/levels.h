@@ -61,6 +61,8 @@ typedef struct service_levels {
 bool levels_are_stored(cql *q, env *e);
 /* Reads into the request's arena. The result is empty unless levels_are_stored. */
 int co_fn levels_read(cql *q, const request *rq, service_levels *ret);
+/* Adds a row as SELECT * returns it, unless it is malformed. Rows must come in their order. */
+void levels_add_row(service_levels *all, const bytes *row, arena *a);
 /* Both return NULL if there is none. */
 const service_level *levels_find(const service_levels *all, const char *name);
 const level_attachment *levels_find_attachment(const service_levels *all, const char *role);

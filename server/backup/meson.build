@@ -15,5 +15,5 @@ backup_sources = files(
   'restore/choice.c', 'restore/counters.c', 'restore/decisions.c', 'restore/definitions.c', 'restore/download.c',
   'restore/fetch.c', 'restore/grants.c', 'restore/keyspaces.c', 'restore/lead.c', 'restore/load.c', 'restore/order.c',
   'restore/opening.c', 'restore/pieces.c', 'restore/plan.c', 'restore/point_in_time.c', 'restore/replay.c',
-  'restore/script.c', 'restore/survey.c', 'restore/tables.c', 'restore/unfinished.c',
+  'restore/script.c', 'restore/service_levels.c', 'restore/survey.c', 'restore/tables.c', 'restore/unfinished.c',
   'backup.c')

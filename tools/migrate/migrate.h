@@ -68,6 +68,10 @@ int check_run(migration *m, err_info *e);
 /* Warns of what roles_copy() cannot carry over, and of roles with more access on the target. */
 void roles_check(migration *m);
 int roles_copy(migration *m, err_info *e);
+/* Warns of service levels that cannot be copied. */
+void service_levels_check(migration *m);
+/* Call it once the target has the roles. */
+int service_levels_copy(migration *m, err_info *e);
 int rows_copy(migration *m, err_info *e);
 int undo_run(migration *m, err_info *e);
 int verify_run(migration *m, err_info *e);

@@ -423,29 +423,10 @@ static int check_row(migration *m, const cursor *c, const char *role, err_info *
     return 0;
 }
 
-/* A release of ScyllaDB without service levels does not know the statement. */
-static void warn_of_service_levels(migration *m)
-{
-    arena *a = &m->arena;
-    cursor c;
-    err_info e;
-    if (m->sides[SOURCE].product != PRODUCT_SCYLLA)
-        return;
-    cursor_open_system(&c, &m->sides[SOURCE], "LIST ALL SERVICE_LEVELS", NULL, NULL, a);
-    while (cursor_next(&c))
-        migrate_warning(m, arena_printf(a,
-                                        "service level %s is not copied; its roles get the "
-                                        "target's timeouts, and no priority",
-                                        cursor_text(&c, "service_level", a)));
-    if (cursor_close(&c, &e) < 0 && e.code != ERR_SYNTAX)
-        unicode_fprintf(stdout, "Note: the service levels are not checked, and never copied: %s\n",
-                        e.text);
-}
-
 void roles_check(migration *m)
 {
     err_info e;
-    warn_of_service_levels(m);
+    service_levels_check(m);
     warn_of_wider_access(m);
     if (m->options.sides[SOURCE].user && (for_each_row(m, "roles", check_row, &e) < 0 ||
                                           for_each_row(m, "role_permissions", check_row, &e) < 0))
@@ -454,10 +435,10 @@ void roles_check(migration *m)
 
 int roles_copy(migration *m, err_info *e)
 {
-    warn_of_service_levels(m);
     warn_of_wider_access(m);
     if (!m->options.sides[SOURCE].user) {
         puts("Note: roles are not copied, because the source has no login.");
+        service_levels_check(m);
         return 0;
     }
     int r = m->options.sides[TARGET].user ? for_each_row(m, "roles", create_role, e)
@@ -472,6 +453,8 @@ int roles_copy(migration *m, err_info *e)
     for (size_t i = 0; i < ARRAY_LEN(tables) && r == 0 && side_version(&m->sides[SOURCE]) >= 500;
          i++)
         r = copy_auth_table(m, &tables[i], e);
+    if (r == 0)
+        r = service_levels_copy(m, e);
     if (r < 0)
         migrate_problem(
             m,

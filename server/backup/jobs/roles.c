@@ -1,11 +1,10 @@
 #include "server/backup/jobs/roles.h"
 
-#include "cql/auth/auth.h"
 #include "cql/where/row_values.h"
 #include "server/backup/catalog/saved_schema.h"
 
-/* Their order is part of the format. */
-enum { CIDR_GROUPS, GRANTS, RESOURCES, MEMBERS, DATACENTERS, NETWORKS, IDENTITIES, ROLES };
+/* Their order is part of the format. A backup lacks the last one if a node ran 0.7.0 or older. */
+enum { CIDR_GROUPS, GRANTS, RESOURCES, MEMBERS, DATACENTERS, NETWORKS, IDENTITIES, ROLES, LEVELS };
 static const char *const auth_tables[] = {
     [CIDR_GROUPS] = "cidr_groups",
     [GRANTS] = "role_permissions",
@@ -15,6 +14,7 @@ static const char *const auth_tables[] = {
     [NETWORKS] = "cidr_permissions",
     [IDENTITIES] = "identity_to_role",
     [ROLES] = "roles",
+    [LEVELS] = LEVELS_TABLE,
 };
 
 static const table *table_of(const backup_task *t, size_t i)
@@ -54,7 +54,8 @@ static void put_rows(const table *x, const bytes *values, size_t n_rows, buf *ou
 
 int co_fn roles_save(backup_task *t, buf *out)
 {
-    for (size_t i = 0; i < ARRAY_LEN(auth_tables); i++) {
+    const size_t n = LEVELS + levels_are_stored(t->node->cql, t->node->home);
+    for (size_t i = 0; i < n; i++) {
         const table *x = table_of(t, i);
         cql_result all;
         int r = run(t,
@@ -77,6 +78,8 @@ typedef struct saved_rows {
 
 static saved_rows read_rows(reader *in, const table *x, arena *a)
 {
+    if (!rd_left(in) && strcmp(x->name, LEVELS_TABLE) == 0)
+        return (saved_rows){0};
     in->bad |= rd_vint(in) != x->n_columns;
     saved_rows rows = {rd_count(in, x->n_columns)};
     rows.values = arena_array(a, bytes, (size_t)rows.n * x->n_columns + 1);
@@ -182,7 +185,9 @@ role_set roles_decode(backup_task *t, bytes saved)
     reader in = reader_of(saved);
     for (size_t i = 0; i < ARRAY_LEN(auth_tables) && saved.n; i++)
         rows[i] = read_rows(&in, table_of(t, i), a);
-    for (size_t i = ARRAY_LEN(auth_tables); i-- > 0 && !in.bad;) { /* the roles first */
+    for (size_t k = 0; k < rows[LEVELS].n && !in.bad; k++)
+        levels_add_row(&all.levels, rows[LEVELS].values + k * table_of(t, LEVELS)->n_columns, a);
+    for (size_t i = ROLES + 1; i-- > 0 && !in.bad;) { /* the roles first */
         const table *x = table_of(t, i);
         for (size_t k = 0; k < rows[i].n; k++)
             add_row(&all, i, x, rows[i].values + k * x->n_columns, a);

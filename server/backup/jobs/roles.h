@@ -4,6 +4,7 @@
  * Thread: worker 0. Format: docs/internals/formats.md, "backup".
  */
 #pragma once
+#include "cql/auth/levels.h"
 #include "server/backup/catalog/task.h"
 
 int co_fn roles_save(backup_task *t, buf *out);
@@ -45,6 +46,7 @@ typedef struct role_set {
     saved_role **roles;
     role_fact **facts;
     map roles_by_name, facts_by_key;
+    service_levels levels;
 } role_set;
 
 /* Decodes rows that have passed roles_check. */

@@ -70,8 +70,10 @@ int co_fn definitions_plan(restore_plan *plan, restore_scripts *ret)
     plan->findings = buf_finish(&p.findings, p.arena);
     p.script = &ret->roles;
     p.after = ret->schema.rehearsal.schema;
-    if (r == 0)
+    if (r == 0) {
+        service_levels_plan(&p);
         grants_plan(&p);
+    }
     script_end_rehearsal(&ret->schema);
     return r;
 }

@@ -29,6 +29,9 @@ int co_fn counters_check(restore_plan *p);
 /* grants.c: the last step, which also names the roles that can read the result. */
 int co_fn grants_restore_roles(restore_plan *p);
 
+/* service_levels.c: precedes the roles. */
+int co_fn service_levels_restore(restore_plan *p);
+
 /* ---- between these files ---- */
 
 typedef struct planner {
@@ -63,6 +66,9 @@ void co_fn tables_plan_drop(planner *p, const restore_target *x);
 void co_fn tables_plan(planner *p, const restore_target *x);
 /* Whether a restore of the same table from the same backup and time has created this one. */
 bool table_is_restored_from(const restore_plan *p, const restore_target *x, const uuid *id);
+
+/* service_levels.c: after grants_begin. */
+void service_levels_plan(planner *p);
 
 /* grants.c */
 /* Reads `saved` and `current`, if the restore needs them, and checks who may restore roles. */

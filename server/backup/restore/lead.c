@@ -173,8 +173,8 @@ static int co_fn apply(restore_plan *p, const restore_scripts *all)
         (r = empty_merged_views(p)) < 0)
         return r;
     job_say(j, "Building indexes and materialized views");
-    if ((r = run_step(p, STEP_BUILD)) < 0 || (r = grants_restore_roles(p)) < 0 ||
-        (r = opening_run(&j->task, &p->order)) < 0)
+    if ((r = run_step(p, STEP_BUILD)) < 0 || (r = service_levels_restore(p)) < 0 ||
+        (r = grants_restore_roles(p)) < 0 || (r = opening_run(&j->task, &p->order)) < 0)
         return r;
     p->has_opened = true;
     return run_step(p, STEP_CLEAN);
