@@ -92,6 +92,10 @@ void cql_set_auth(cql *q, const auth_params *p);
 /* At any time: takes the times and the size of the caches from p. */
 void cql_set_auth_caches(cql *q, const auth_params *p);
 
+/* The service level of rq->user, which must not be NULL, once access_check has passed the request.
+ * NULL: it has none. The result (cql/auth/levels.h) is valid until the coroutine suspends. */
+const struct role_level *user_level(const request *rq);
+
 /* What a connection remembers between statements. */
 typedef struct cql_client {
     char keyspace[64];                 /* "" = none; USE sets it */
@@ -185,6 +189,12 @@ typedef struct cql_result {
     unsigned n_warnings;
     const char *const *warnings;
 } cql_result;
+
+/* Decides whether rates and its client's service level apply to a request that has rq->work. Call it
+ * before a request reads or writes rows of a keyspace, and before its timeout begins; statements do
+ * so themselves. It runs request_limit.throttle once, and never for a system keyspace. So logins
+ * and the statements on the schema, on roles and on levels are exempt too. */
+int co_fn cql_admit(request *rq, const char *keyspace, const char **ret_warning);
 
 int co_fn cql_execute(cql *q, request *rq, cql_client *cl, const query *o, cql_result *ret);
 /* Parse, analyse, execute; not kept. */

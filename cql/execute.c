@@ -172,23 +172,33 @@ __attribute__((noinline)) static int run_rare_steps(exec *x, const statement *s)
     return s->closed ? restoring_check(s->schema, s->closed, x->rq.err) : exec_apply_timeouts(x, s);
 }
 
-/* Whether a rate applies to the statement: it reads or writes tables of users. */
-static bool is_throttled(const statement *s)
+int co_fn cql_admit(request *rq, const char *keyspace, const char **ret_warning)
 {
-    const ast_kind kind = s->ast->kind;
-    return kind == AST_BATCH || kind == AST_TRANSACTION ||
-           ((kind == AST_SELECT || s->info.is_batchable) &&
-            !keyspace_is_system(s->info.shape.keyspace));
+    request_limit *limit = &rq->work->limit;
+    int co_fn (*throttle)(request *, const char **) = limit->throttle;
+    if (!throttle || keyspace_is_system(keyspace))
+        return 0;
+    limit->throttle = NULL;
+    return throttle(rq, ret_warning);
 }
 
-/* Calls the front end's throttle, and reads the clock again. s is NULL for a batch of the binary
- * protocol. */
+/* Admits a statement that reads or writes rows, for each keyspace that it names. */
+static int co_fn admit_statement(request *rq, const statement *s, const char **ret_warning)
+{
+    const ast_kind kind = s->ast->kind;
+    int r = 0;
+    if (kind == AST_SELECT || kind == AST_TRANSACTION || s->info.is_batchable)
+        return cql_admit(rq, s->info.shape.keyspace, ret_warning);
+    for (unsigned i = 0; kind == AST_BATCH && i < s->batch->n && r == 0; i++)
+        r = cql_admit(rq, s->batch->entries[i]->table->keyspace, ret_warning);
+    return r;
+}
+
+/* The statement may pause, so this reads the clock again. */
 __attribute__((cold, noinline)) static int co_fn throttle_statement(exec *x, const statement *s)
 {
-    if (s && !is_throttled(s))
-        return 0;
     const char *warning = NULL;
-    const int r = x->rq.work->limit.throttle(&x->rq, &warning);
+    const int r = admit_statement(&x->rq, s, &warning);
     const exec resumed = exec_of(x->q, &x->rq, x->client, x->query);
     x->now_us = resumed.now_us;
     x->now_s = resumed.now_s;
@@ -311,7 +321,9 @@ static int bind_entry(exec *x, const batch_entry *b, batch_content *content, sta
                        "bound variables",
                        s->info.n_markers, b->n_values);
     *ret = (bound_modify){s->modify, s, b->values, b->n_values};
-    r = check_access(x, s);
+    r = await_rate(x, s);
+    if (r == 0)
+        r = check_access(x, s);
     if (r == 0)
         r = guard_statement(x, s);
     if (r == 0 && s->has_rare_steps) {
@@ -333,7 +345,7 @@ int co_fn cql_batch(cql *q, request *rq, cql_client *cl, const batch *b, cql_res
     /* Released after the write: mutations point into them. */
     statement **held = arena_array(rq->arena, statement *, n + 1);
     bound_modify *bound = arena_array(rq->arena, bound_modify, n + 1);
-    int r = n ? await_rate(&x, NULL) : access_check(q, &x.rq, &(need){.kind = NEED_LOGIN}, 1);
+    int r = n ? 0 : access_check(q, &x.rq, &(need){.kind = NEED_LOGIN}, 1);
     for (size_t i = 0; i < n && r == 0; i++) {
         r = bind_entry(&x, &b->entries[i], &content, &held[i], &bound[i]);
         if (r == 0)

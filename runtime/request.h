@@ -30,15 +30,19 @@ typedef struct request_limit {
     /* How long the request has waited for its start. The front end sets it, and a write's later
      * waits add to it. */
     int64_t queued_us;
-    /* Set by the front end if a rate may apply. A statement on user tables calls it once, before
-     * its timeout begins. It may pause, refuse the request, or set a warning for the client. */
+    /* Set by the front end if a rate or a service level may apply. cql_admit calls it. It may
+     * pause, refuse the request, or set a warning for the client. */
     int co_fn (*throttle)(struct request *rq, const char **ret_warning);
     int64_t paused_us; /* by that function; no timeout or latency includes it */
+    /* Set by the request's service level. */
+    uint32_t share_class;
+    uint32_t default_timeout_ms;   /* it has set the deadline; 0: not, or USING TIMEOUT has */
+    bool is_interactive, is_batch; /* either replaces cql_start_time */
     /* Set by coordinator_limit_request. */
-    int64_t timeout_us;       /* of one step; 0: the request is never ended */
-    int64_t queue_timeout_us; /* the limit of its waits; 0: they are not limited */
     bool only_reads;
     bool has_begun; /* it has passed coordinator/admit/write_queue.h, and cannot be refused */
+    int64_t timeout_us;       /* of one step; 0: the request is never ended */
+    int64_t queue_timeout_us; /* the limit of its waits; 0: they are not limited */
     /* The time that shortens each later timeout of the request. For a read, that is its waits for
      * its start, admission or memory, and the attempts that it had to repeat. */
     _Atomic int64_t waited_us;
@@ -114,6 +118,17 @@ typedef struct request {
 /* Creates an internal request in place: storage_read(s, REQUEST(e, &a, &err), ...). */
 #define REQUEST(e, a, why)                                                                         \
     (&(request){.env = (e), .arena = (a), .err = (why), .deadline = NO_DEADLINE})
+
+/* The timeout from which its service level has set the request's deadline, or 0. */
+static inline uint32_t request_default_timeout_ms(const request *rq)
+{
+    return rq->has_timeout && rq->work ? rq->work->limit.default_timeout_ms : 0;
+}
+/* Whether USING TIMEOUT has set the deadline. */
+static inline bool request_has_own_timeout(const request *rq)
+{
+    return rq->has_timeout && !request_default_timeout_ms(rq);
+}
 
 /* ---- waiting ---- */
 

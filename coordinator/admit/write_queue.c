@@ -38,8 +38,8 @@ enum {
     RECONNECTION_MAX = 4,
 };
 
-/* A flow has a queue for each combination of these. */
-enum { HAS_TIMEOUT = 1, NEEDS_STRAGGLER = 2, KINDS = 4, QUEUES = FLOWS * KINDS };
+/* A flow has two queues for each of these. The second is for the writes that need a straggler. */
+enum { PATIENT, OWN_TIMEOUT, ALWAYS_SHED, LIMITS, QUEUES = FLOWS * LIMITS * 2 };
 
 /* What all workers know of a queue. A client that reconnects may get another worker. */
 typedef struct shedding {
@@ -100,6 +100,12 @@ static bool needs_straggler(coordinator *c, const request *rq, const write_reque
 
 /* ---- the limit ---- */
 
+/* cql_start_time: QUEUE, unless the workload type of the request's service level decides. */
+static bool counts_queue_time(const coordinator *c, const request_limit *l)
+{
+    return l && (l->is_interactive || l->is_batch) ? l->is_interactive : c->counts_queue_time;
+}
+
 /* Starts the ticket's clock. USING TIMEOUT can lengthen the limit, and ends the wait. */
 static void init_ticket(coordinator *c, request *rq, unsigned flow, bool is_slow, write_ticket *t)
 {
@@ -107,17 +113,20 @@ static void init_ticket(coordinator *c, request *rq, unsigned flow, bool is_slow
     const bool can_refuse = l && l->queue_timeout_us && !l->only_reads && !l->has_begun;
     const int64_t now_us = env_mono_us(rq->env);
     const int64_t own_us = rq->has_timeout ? rq->deadline - now_us : 0;
-    const unsigned index = flow * KINDS + is_slow * NEEDS_STRAGGLER + rq->has_timeout * HAS_TIMEOUT;
+    const unsigned limit = request_has_own_timeout(rq) ? OWN_TIMEOUT
+                           : counts_queue_time(c, l)   ? ALWAYS_SHED
+                                                       : PATIENT;
+    const unsigned index = (flow * LIMITS + limit) * 2 + is_slow;
     *t = (write_ticket){.queue = &c->write_queues[rq->env->worker * QUEUES + index],
                         .needs_straggler = is_slow,
                         .can_refuse = can_refuse,
-                        .is_always_shed = c->counts_queue_time && !rq->has_timeout,
+                        .is_always_shed = limit == ALWAYS_SHED,
                         .timeout_us = rq->has_timeout ? own_us : c->timeouts.write_us,
                         .arrived_us = now_us - (can_refuse ? l->queued_us : 0),
                         .expiry_us = rq->deadline};
     if (!can_refuse)
         return;
-    if (rq->has_timeout && c->counts_queue_time)
+    if (rq->has_timeout && counts_queue_time(c, l))
         rq->deadline -= l->queued_us;
     t->expiry_us = MIN(rq->deadline, t->arrived_us + MAX(l->queue_timeout_us, own_us));
 }
@@ -155,11 +164,14 @@ static int refuse(const coordinator *c, request *rq, const write_ticket *t, cons
         rq->err->write_type = consistency_is_serial(cl) ? "CAS" : "SIMPLE";
         return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &(answer_count){cl, 0, 1, 0});
     }
+    const request_limit *l = rq->work ? &rq->work->limit : NULL;
+    const char *setting = l && l->is_interactive    ? "the workload_type of the service level"
+                          : counts_queue_time(c, l) ? "cql_start_time"
+                                                    : "native_transport_timeout";
     return err_set(rq->err, ERR_OVERLOADED,
                    "Query timed out before it could start: the write has waited for %lld ms, and "
                    "was not applied. Send fewer writes at once, or see %s",
-                   (long long)(env_mono_us(rq->env) - t->arrived_us) / 1000,
-                   c->counts_queue_time ? "cql_start_time" : "native_transport_timeout");
+                   (long long)(env_mono_us(rq->env) - t->arrived_us) / 1000, setting);
 }
 
 /* Drops a write whose client has left. The Java driver replaces a connection on which it has given
@@ -190,7 +202,7 @@ static int co_fn begin(const coordinator *c, const request *rq, const write_tick
     l->has_begun = true;
     if (waited_us > rq->work->delay_us)
         rq->work->delay_us = waited_us;
-    if (c->counts_queue_time)
+    if (counts_queue_time(c, l))
         l->waited_us = waited_us;
     return 0;
 }

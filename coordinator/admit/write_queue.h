@@ -14,15 +14,17 @@
  * so short that an admitted write can be answered within the write timeout of its arrival. Shedding
  * ends when no write has been refused for a write timeout. So a bulk load is only slowed, and an
  * application that retries recovers from a burst. With cql_start_time: QUEUE, the short limit
- * always applies. A write that has waited for a while is dropped if its client has left, and
- * clients that leave again and again start shedding too.
+ * always applies; a service level's workload type replaces that setting. A write that has waited
+ * for a while is dropped if its client has left, and clients that leave again and again start
+ * shedding too.
  *
  * Only the first write of a request can be refused, so a refused request has had no effect.
  *
  * Owner:  the coordinator has queues for each worker and flow (request/flow.h), so a load that
  *         needs a slow replica holds up no other, and small writes pass large ones. In a flow,
  *         the writes that need a straggler (placement/proximity.h) wait apart. So do those with
- *         USING TIMEOUT, which are shed by their own timeout, and only after one has expired.
+ *         USING TIMEOUT, which are shed by their own timeout, and only after one has expired,
+ *         and those that are always shed.
  * Thread: the request's worker.
  * Errors: ERR_OVERLOADED; ERR_WRITE_TIMEOUT at the deadline of USING TIMEOUT.
  */

@@ -38,7 +38,7 @@ static bool can_share_round(const cas_member *m)
 {
     const read_command *cmd = m->q->command;
     return cmd && cmd->limit == UINT32_MAX && cmd->n_slices && cmd->n_slices <= SLICES_MAX &&
-           !m->q->reads_more && !m->rq->trace && !m->rq->has_timeout;
+           !m->q->reads_more && !m->rq->trace && !request_has_own_timeout(m->rq);
 }
 
 void member_enqueue(coordinator *c, cas_member *m)
@@ -58,8 +58,12 @@ void co_fn member_dequeue(cas_member *m)
 
 /* ---- forming and ending ---- */
 
-static bool are_compatible(const cas_request *a, const cas_request *b)
+/* A round has its leader's deadline, so the service levels must have the same timeout. */
+static bool are_compatible(const cas_member *leader, const cas_member *m)
 {
+    const cas_request *a = leader->q, *b = m->q;
+    if (request_default_timeout_ms(leader->rq) != request_default_timeout_ms(m->rq))
+        return false;
     return a->table == b->table && bytes_eq(a->key, b->key) && a->serial == b->serial &&
            a->commit == b->commit && a->command->now_s == b->command->now_s;
 }
@@ -91,7 +95,7 @@ cas_group group_form(coordinator *c, cas_member *leader)
     for (list *l = queue->next; !alone && l != queue && g.n < GROUP_MAX;) {
         cas_member *m = container_of(l, cas_member, link);
         l = l->next;
-        if (!are_compatible(leader->q, m->q))
+        if (!are_compatible(leader, m))
             continue;
         list_remove(&m->link);
         must(m->state == MEMBER_WAITING);

@@ -19,6 +19,7 @@
 #include "cql/auth/resource.h"
 #include "cql/statement/exec.h"
 #include "runtime/background.h"
+#include "runtime/token_bucket.h"
 
 /* How long a request waits for system_auth when it can fall back on the cache. */
 enum { AUTH_PATIENCE_US = 500000 };
@@ -35,7 +36,16 @@ typedef struct paging_key { /* masked_select.c */
     uint8_t id[8], secret[32];
 } paging_key;
 
+enum { SERVICE_LEVELS_MAX = 8 };
+
+/* The rate of a service level on this node. It stays in place, because requests wait for it. */
+typedef struct level_rate {
+    char *level; /* NULL: it is unused */
+    token_bucket bucket;
+} level_rate;
+
 typedef struct level_cache { /* level_cache.c */
+    level_rate rates[SERVICE_LEVELS_MAX];
     struct level_copy *copy; /* NULL: none was read yet */
     int64_t next_read_us;
     bool is_failing;

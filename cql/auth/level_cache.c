@@ -24,15 +24,48 @@ static void copy_free(level_copy *copy)
 void level_cache_done(auth *a)
 {
     copy_free(a->levels.copy);
+    for (unsigned i = 0; i < SERVICE_LEVELS_MAX; i++)
+        free(a->levels.rates[i].level);
+}
+
+/* Returns the rate of a level, or an unused one if `level` is NULL. NULL: there is none. */
+static level_rate *find_rate(level_cache *cache, const char *level)
+{
+    for (level_rate *r = cache->rates; r < cache->rates + SERVICE_LEVELS_MAX; r++)
+        if (level ? r->level && strcmp(r->level, level) == 0 : !r->level)
+            return r;
+    return NULL;
+}
+
+/* Makes the buckets follow the levels. A changed rate wakes the requests that wait for it. */
+static void set_rates(level_cache *cache, const env *e, const service_levels *all)
+{
+    for (level_rate *r = cache->rates; r < cache->rates + SERVICE_LEVELS_MAX; r++) {
+        if (!r->level || levels_find(all, r->level))
+            continue;
+        token_bucket_set(&r->bucket, e, 0);
+        free(r->level);
+        r->level = NULL;
+    }
+    for (unsigned i = 0; i < all->n_levels; i++) {
+        const service_level *level = &all->levels[i];
+        level_rate *r = find_rate(cache, level->name);
+        if (!r && (r = find_rate(cache, NULL)))
+            r->level = xstrdup(level->name);
+        if (r)
+            token_bucket_set(&r->bucket, e, level->options[LEVEL_RATE]);
+    }
 }
 
 /* Replaces the copy, unless a read that began later has done so. Returns the one to free. */
-static level_copy *install(level_cache *cache, level_copy *copy)
+static level_copy *install(cql *q, const env *e, level_copy *copy)
 {
+    level_cache *cache = &q->auth->levels;
     level_copy *old = cache->copy;
     if (old && (int)(old->number - copy->number) > 0)
         return copy;
     cache->copy = copy;
+    set_rates(cache, e, &copy->all);
     return old;
 }
 
@@ -56,7 +89,7 @@ static void co_fn refresh(cql *q, env *e, int64_t deadline)
     if (has_failed) {
         cache->next_read_us = env_mono_us(e) + PERIOD_US;
     } else {
-        copy = install(cache, copy);
+        copy = install(q, e, copy);
         cache->next_read_us = began_us + MIN(PERIOD_US, a->params.rights_refresh_us / 2);
     }
     pthread_mutex_unlock(&a->lock);
@@ -97,8 +130,10 @@ role_level co_fn level_cache_resolve(cql *q, env *e, const roles *held, arena *m
     else if (is_failing && is_old && !atomic_exchange(&cache->is_retrying, true))
         env_spawn(e, run_retry, &(retry){q, e});
     pthread_mutex_lock(&a->lock);
-    const role_level level =
-        cache->copy ? levels_combine(&cache->copy->all, held, mem) : (role_level){0};
+    role_level level = cache->copy ? levels_combine(&cache->copy->all, held, mem) : (role_level){0};
+    level_rate *rate =
+        level.options[LEVEL_RATE] ? find_rate(cache, level.sources[LEVEL_RATE]) : NULL;
+    level.bucket = rate ? &rate->bucket : NULL;
     pthread_mutex_unlock(&a->lock);
     return level;
 }

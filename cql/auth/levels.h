@@ -16,7 +16,7 @@
 #define KIND_LEVEL "level"
 #define KIND_ATTACHMENT "role"
 
-enum { SERVICE_LEVELS_MAX = 7, LEVEL_NAME_BYTES_MAX = 128, LEVEL_SHARES_MAX = 1000 };
+enum { LEVEL_NAME_BYTES_MAX = 128, LEVEL_SHARES_MAX = 1000 };
 
 /* Each option is a positive number, or 0 if it is not set. Of several levels, the least wins. */
 typedef enum level_option {
@@ -77,6 +77,7 @@ int co_fn levels_drop_role(cql *q, const request *rq, const char *role);
 typedef struct role_level {
     uint32_t options[LEVEL_OPTIONS];
     const char *sources[LEVEL_OPTIONS];
+    token_bucket *bucket; /* of the rate's level, from level_cache_resolve; NULL: no rate */
 } role_level;
 /* Combines the levels of these roles. The names are copied to `a`. */
 role_level levels_combine(const service_levels *all, const roles *held, arena *a);

@@ -248,6 +248,12 @@ bool user_is_superuser(const request *rq)
     return rq->user && known(rq)->now->superuser;
 }
 
+const role_level *user_level(const request *rq)
+{
+    const rights *r = known(rq)->now;
+    return r && r->level.sources[LEVEL_SHARES] ? &r->level : NULL;
+}
+
 bool user_has_role(const request *rq, const char *role)
 {
     return roles_have(&known(rq)->now->roles, role);

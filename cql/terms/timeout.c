@@ -45,8 +45,12 @@ int exec_apply_timeouts(exec *x, const statement *s)
         if (r < 0)
             return r;
         int64_t deadline = env_mono_us(x->rq.env) + us;
-        if (deadline < x->rq.deadline)
+        if (request_default_timeout_ms(&x->rq)) {
+            x->rq.work->limit.default_timeout_ms = 0;
             x->rq.deadline = deadline;
+        } else if (deadline < x->rq.deadline) {
+            x->rq.deadline = deadline;
+        }
         x->rq.has_timeout = true;
     }
     return 0;

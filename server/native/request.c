@@ -273,7 +273,7 @@ static inline int64_t begin_statement(native_call *r)
 {
     r->work = (request_work){.limit = {has_left, r->c, r->queued_us}};
     r->rq->work = &r->work;
-    if (__builtin_expect(native_has_rates(r->c), 0))
+    if (__builtin_expect(native_has_rates(r->c) || (r->rq->user && user_level(r->rq)), 0))
         native_apply_rates(r);
     return env_mono_us(r->rq->env);
 }

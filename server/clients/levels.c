@@ -1,0 +1,38 @@
+#include "server/clients/levels.h"
+
+#include "cql/auth/levels.h"
+
+/* Nothing of the level is used after the pause, during which the user's rights may be replaced. */
+int co_fn level_await_rate(throttle how, request *rq, const char **ret_warning)
+{
+    const role_level *level = rq->user ? user_level(rq) : NULL;
+    if (!level || !level->bucket || token_bucket_try(level->bucket, env_mono_us(rq->env)))
+        return 0;
+    const share_class class = level->class;
+    const char *name = login_name_text(bytes_str(level->sources[LEVEL_RATE]), rq->arena);
+    how.bucket = level->bucket;
+    how.name = arena_printf(rq->arena, "service level %s's limit", name);
+    const int r = throttle_request(&how, rq, ret_warning);
+    shares_count_pause(how.runs_on->worker->node->coordinator, rq->env, class,
+                       rq->work->limit.paused_us);
+    return r;
+}
+
+/* The timeout is a default for USING TIMEOUT. It must stay out of request_limit.timeout_us, by
+ * which the read queue judges the reads of all clients. */
+void level_apply(request *rq)
+{
+    const role_level *level = rq->user ? user_level(rq) : NULL;
+    if (!level)
+        return;
+    request_limit *limit = &rq->work->limit;
+    const uint32_t timeout_ms = level->options[LEVEL_TIMEOUT];
+    limit->share_class = level->class;
+    limit->is_interactive = level->options[LEVEL_WORKLOAD] == WORKLOAD_INTERACTIVE;
+    limit->is_batch = level->options[LEVEL_WORKLOAD] == WORKLOAD_BATCH;
+    if (!timeout_ms || rq->has_timeout)
+        return;
+    limit->default_timeout_ms = timeout_ms;
+    rq->deadline = env_mono_us(rq->env) + (int64_t)timeout_ms * 1000;
+    rq->has_timeout = true;
+}
