@@ -60,6 +60,19 @@ typedef struct memory_budget {
     _Atomic uint64_t waits, refused;
 } memory_budget;
 
+enum { SHARES_MAX = 1000, SHARE_LEVELS_MAX = 8 };
+
+/* The service level of a request (runtime/long_work.h). It is a part of the account, because that
+ * follows a request into all its tasks. The other members are valid only if `level` is not 0. */
+typedef struct work_share {
+    uint32_t level;  /* the same number on all nodes */
+    unsigned shares; /* 1 to SHARES_MAX */
+    unsigned slot;   /* 1 to SHARE_LEVELS_MAX on the coordinator, and 0 on a replica */
+    int64_t began_us;
+    _Atomic int64_t slowed_until_us;
+    atomic_bool is_waited_for; /* it has asked for a lock or a turn */
+} work_share;
+
 typedef struct memory_account {
     memory_budget *budget;
     /* The account of a request's connection. An account without one points to itself. */
@@ -83,6 +96,7 @@ typedef struct memory_account {
     _Atomic unsigned extensions;
     _Atomic unsigned refs;
     atomic_bool has_reserve;
+    work_share share;
 } memory_account;
 
 /* The account of the request that this thread runs now; NULL during the node's own work. Each
@@ -96,6 +110,21 @@ static inline memory_account *account_enter(memory_account *a)
     memory_account *outer = account_running;
     account_running = a;
     return outer;
+}
+
+/* Call it before the running request takes something that other requests may wait for. Its service
+ * level then no longer slows it. */
+static inline void account_stop_slowing(void)
+{
+    if (account_running && account_running->share.level)
+        account_running->share.is_waited_for = true;
+}
+
+/* For how much longer its level may slow a request that has one. */
+static inline int64_t account_slowed_for_us(const memory_account *a, int64_t now_us)
+{
+    const int64_t left_us = a->share.slowed_until_us - now_us;
+    return left_us < 0 || a->share.is_waited_for || a->has_reserve ? 0 : left_us;
 }
 
 memory_account *account_new(memory_budget *b);

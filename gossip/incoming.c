@@ -124,6 +124,17 @@ static int co_fn pass_on(task *t, request *rq)
                : r;
 }
 
+/* Gives a request the service level that its coordinator has sent, or none. */
+static void set_share(memory_account *a, const internode_share *s, int64_t now_us)
+{
+    a->share.level = 0;
+    if (s->level)
+        a->share = (work_share){.level = s->level,
+                                .shares = s->shares,
+                                .began_us = now_us,
+                                .slowed_until_us = now_us + s->slowed_ms * 1000LL};
+}
+
 static int co_fn call_handler(task *t, err_info *err)
 {
     incoming *c = t->from;
@@ -153,8 +164,10 @@ static int co_fn call_handler(task *t, err_info *err)
         TRACE(&rq, "Enqueuing forwarded write to /%s", t->to);
     else
         TRACE(&rq, "%s message received from /%s", verb_name(f->verb), c->peer);
-    if (rq.account)
+    if (rq.account) {
         account_set_cap(rq.account, f->is_capped ? rq.account->held + ACCOUNT_SMALL_READ : 0);
+        set_share(rq.account, &f->share, now);
+    }
     int r = l->m->guard ? l->m->guard(l->m->guard_arg, &rq, &q) : 0;
     if (r == 0)
         r = t->to ? pass_on(t, &rq) : h->fn(h->arg, &rq, &q, &t->reply);
@@ -324,6 +337,7 @@ static bool decode_parked(const backlog_entry *e, int64_t now_us, internode_fram
         return true;
     const int64_t left_ms = ret->timeout_ms - (now_us - e->arrived_us) / 1000;
     ret->timeout_ms = left_ms > 0 ? (uint32_t)left_ms : 0;
+    ret->share.slowed_ms = 0; /* it has waited, and others wait for its place */
     return left_ms > 0;
 }
 

@@ -30,6 +30,17 @@ static int find_link(messaging *m, request *rq, const message *q, peer_link **re
     return q->host ? link_check_host(*ret, q->host, rq->err) : 0;
 }
 
+/* The service level of the running request. */
+static internode_share running_share(env *e)
+{
+    const memory_account *a = account_running;
+    if (!a || !a->share.level)
+        return (internode_share){0};
+    const int64_t slowed_ms = account_slowed_for_us(a, env_mono_us(e)) / 1000;
+    return (internode_share){a->share.level, (uint16_t)a->share.shares,
+                             (uint16_t)(slowed_ms < UINT16_MAX ? slowed_ms : UINT16_MAX)};
+}
+
 static internode_frame frame_of(const request *rq, const message *q)
 {
     TRACE(rq, "Sending %s message to /%s", verb_name(q->verb), q->peer);
@@ -40,6 +51,7 @@ static internode_frame frame_of(const request *rq, const message *q)
                              .cl = q->cl,
                              .may_use_reserve = rq->may_use_reserve,
                              .is_capped = q->is_capped,
+                             .share = running_share(rq->env),
                              .body = q->body};
 }
 

@@ -83,11 +83,19 @@ void env_yield(env *e)
 void env_yield_if_due(env *e)
 {
     co *self = co_self();
-    if (!self || !e->ops->tick_ns || !sched_slice_is_over(e->sched, e->hurried, env_tick_ns(e)))
+    if (!self || !e->ops->tick_ns)
+        return;
+    const int64_t now_ns = env_tick_ns(e);
+    if (!sched_slice_is_over(e->sched, e->hurried, now_ns))
         return;
     e->ended_slices++;
-    list_push(&e->sched->long_work, &self->link);
+    sched_add_long_work(e->sched, self, now_ns);
     co_suspend();
+}
+
+void env_add_long_work_times(const env *e, uint32_t level, long_work_times *sum)
+{
+    long_work_add_times(&e->sched->long_work, level, sum);
 }
 
 void co_event_init(co_event *v)
@@ -150,6 +158,7 @@ void co_mutex_init(co_mutex *m)
 
 int co_lock_until(env *e, co_mutex *m, int64_t deadline)
 {
+    account_stop_slowing();
     if (m->held)
         return co_wait(e, &m->freed, deadline); /* co_unlock hands the lock over */
     m->held = true;

@@ -8,6 +8,7 @@
 enum {
     WAIT_MAX_US = 60000000,
     COPY_PIECE_BYTES = 1 << 20,
+    SLOWED_PART = 4, /* of its time: for so long, a service level may slow a request */
     SAMPLE_NS = 20000000,
     GRACE_NS = 500000000,
     ALLOWANCE_NS_PER_BYTE = 60, /* about a second for 16 MiB */
@@ -63,6 +64,22 @@ void request_end_wait(const request *rq, int64_t mark_us)
         w->limit.queued_us += waited_us;
     else if (waited_us > w->limit.waited_us)
         w->limit.waited_us = waited_us;
+}
+
+/* A deadline holds for all reads of a request together, so its part counts from the start. */
+static int64_t last_slowed_us(const request *rq)
+{
+    const int64_t began_us = rq->account->share.began_us;
+    return began_us + (rq->deadline - began_us) / SLOWED_PART;
+}
+
+void request_begin_slowing(const request *rq)
+{
+    const request_limit *l = &rq->work->limit;
+    const int64_t own_us = MIN(l->timeout_us, l->queue_timeout_us) / SLOWED_PART;
+    const int64_t waited_us = l->only_reads ? l->waited_us : l->queued_us;
+    const int64_t until_us = env_mono_us(rq->env) + own_us - waited_us;
+    rq->account->share.slowed_until_us = MIN(until_us, last_slowed_us(rq));
 }
 
 typedef struct reservation {
@@ -209,6 +226,9 @@ int co_fn request_checkpoint(const request *rq)
         return request_yield(rq);
     if (rq->has_timeout && env_mono_us(rq->env) >= rq->deadline)
         return err_set(rq->err, ERR_TIMEOUT, "Operation timed out - received only 0 responses.");
+    if (rq->has_timeout && rq->account && rq->account->share.level) /* it may be newer */
+        rq->account->share.slowed_until_us =
+            MIN(rq->account->share.slowed_until_us, last_slowed_us(rq));
     int r = 0;
     int64_t now_ns = env_tick_ns(rq->env);
     if (!l->sampled_ns)

@@ -154,6 +154,9 @@ static inline int64_t request_begin_wait(const request *rq)
     return request_clock_us(rq) - (rq->work ? rq->work->limit.waited_us : 0);
 }
 void request_end_wait(const request *rq, int64_t mark_us);
+/* For a client's request that has a service level, at its start and before each of its reads. The
+ * level may slow it for a quarter of its timeout, less what it has waited. */
+void request_begin_slowing(const request *rq);
 
 /* ---- memory and time ----
  * These fail with ERR_TOO_LARGE when the request would pass its own limit. While other requests

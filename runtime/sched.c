@@ -11,16 +11,23 @@ static void on_trim(sched_timer *t)
     co_pool_trim(&((sched *)t->arg)->pool);
 }
 
+/* The timer only ends the worker's sleep. */
+static void on_held_back(sched_timer *t)
+{
+    (void)t;
+}
+
 void sched_init(sched *s, size_t stack_bytes, bool trims)
 {
     *s = (sched){.trims = trims};
     list_init(&s->ready);
     list_init(&s->later);
-    list_init(&s->long_work);
+    long_work_init(&s->long_work);
     list_init(&s->hooks);
     list_init(&s->memory_line);
     co_pool_init(&s->pool, stack_bytes);
     s->trim = (sched_timer){.fn = on_trim, .arg = s};
+    s->held_back = (sched_timer){.fn = on_held_back};
 }
 
 void sched_done(sched *s)
@@ -35,7 +42,7 @@ void sched_stop(sched *s)
     s->next_hook = &s->hooks;
     list_init(&s->ready);
     list_init(&s->later);
-    list_init(&s->long_work);
+    long_work_init(&s->long_work);
     list_init(&s->hooks);
 }
 
@@ -44,6 +51,7 @@ void sched_abandon(sched *s)
     sched_stop(s);
     s->stopped = false;
     s->timers.n = 0;
+    s->held_back.at = 0;
     s->ran = false;
     list_init(&s->memory_line);
     s->memory_waiters = 0;
@@ -144,30 +152,50 @@ void sched_begin(sched *s)
 
 bool sched_busy(const sched *s)
 {
-    return !list_empty(&s->ready) || !list_empty(&s->later) || !list_empty(&s->long_work);
+    return !list_empty(&s->ready) || !list_empty(&s->later) ||
+           (s->long_work.n_waiting && !s->held_back.at);
 }
 
+/* While levels compete, a request gets only a quantum before it joins its level's list. Otherwise
+ * the level with the most requests would get the time that each has before its first yield. */
 bool sched_slice_is_over(sched *s, bool hurried, int64_t now_ns)
 {
     if (!s->quantum_end_ns)
         s->quantum_end_ns = now_ns + QUANTUM_NS;
-    if (hurried && now_ns >= s->quantum_end_ns)
+    if (now_ns >= s->quantum_end_ns &&
+        (hurried || long_work_is_divided(&s->long_work, account_running, now_ns)))
         return true;
     return now_ns >= s->now_us * 1000 + SLICE_NS && now_ns >= s->slice_end_ns;
 }
 
+void sched_add_long_work(sched *s, co *self, int64_t now_ns)
+{
+    long_work_push(&s->long_work, self, account_running, now_ns);
+    sched_timer_stop(s, &s->held_back);
+}
+
+/* If the remaining work is held back, the worker sleeps until that ends, or until other work comes.
+ */
 void sched_run_long_work(sched *s, env *e)
 {
-    if (list_empty(&s->long_work))
+    long_work *w = &s->long_work;
+    if (!w->n_waiting)
         return;
+    sched_timer_stop(s, &s->held_back);
     int64_t now_ns = env_tick_ns(e), others_ns = now_ns - s->now_us * 1000, slice_ns = SLICE_NS;
     if (e->hurried && others_ns < SLICE_NS)
         slice_ns = others_ns > QUANTUM_NS ? others_ns : QUANTUM_NS;
     s->slice_end_ns = s->quantum_end_ns = now_ns + slice_ns;
-    s->ran = true;
-    do
-        co_resume(container_of(list_pop(&s->long_work), co, link));
-    while (!list_empty(&s->long_work) && env_tick_ns(e) < s->slice_end_ns);
+    for (long_turn turn; w->n_waiting && now_ns < s->slice_end_ns;) {
+        if (!long_work_take(w, now_ns, &turn)) {
+            sched_timer_set(s, &s->held_back, long_work_awaited_until_ns(w, now_ns) / 1000 + 1);
+            return;
+        }
+        s->ran = true;
+        co_resume(turn.co);
+        now_ns = env_tick_ns(e);
+        long_work_charge(w, &turn, now_ns);
+    }
 }
 
 void sched_run_hooks(sched *s)

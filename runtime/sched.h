@@ -15,6 +15,7 @@
 #include "base/vec.h"
 #include "runtime/co.h"
 #include "runtime/env.h"
+#include "runtime/long_work.h"
 
 typedef struct sched_timer {
     int64_t deadline;
@@ -30,7 +31,6 @@ typedef struct sched {
     bool stopped;              /* by sched_stop */
     list ready;                /* of co.link */
     list later;                /* yielded: ready when the next turn begins */
-    list long_work;            /* yielded in a long computation: take turns */
     int64_t slice_end_ns;      /* of the one that was resumed last */
     int64_t quantum_end_ns;    /* of the running coroutine, if hurried; 0 until it first asks */
     vec(sched_timer *) timers; /* 4-ary heap */
@@ -44,6 +44,8 @@ typedef struct sched {
     list memory_line;
     _Atomic unsigned memory_waiters;
     atomic_bool is_memory_retry_due;
+    sched_timer held_back; /* set while all long work waits for an awaited level */
+    long_work long_work;   /* yielded in a long computation */
 } sched;
 
 void sched_init(sched *s, size_t stack_bytes, bool trims);
@@ -73,6 +75,8 @@ void sched_run(sched *s);
 void sched_run_long_work(sched *s, env *e);
 /* Whether a long computation has to yield now. */
 bool sched_slice_is_over(sched *s, bool hurried, int64_t now_ns);
+/* Adds the running coroutine to the long work. It must then suspend. */
+void sched_add_long_work(sched *s, co *self, int64_t now_ns);
 /* Somebody could run at once. */
 bool sched_busy(const sched *s);
 

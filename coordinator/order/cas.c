@@ -106,6 +106,7 @@ static const mutation *co_fn decide_member(coordinator *c, const cas_group *g, c
     cas_request promised = *m->q;
     promised.after_us = after_us;
     memory_account *leader = account_enter(m->rq->account);
+    account_stop_slowing(); /* the leader holds the lock */
     read_result *present = g->command == m->q->command ? rows : group_rows_of(m, rows);
     m->result = decide(c, m->rq, &promised, present, &own);
     account_enter(leader);

@@ -106,6 +106,7 @@ void co_fn turn_await(proposer *x)
     if (x->turn.ring || known->partition != partition || env_mono_us(e) >= known->until_us ||
         proposer_plan(x) < 0)
         return;
+    account_stop_slowing();
     x->turn.ring = ring_ref(x->plan.ring);
     x->turn.ticket = env_random(e) | 1;
     x->turn.arbiter = x->plan.replicas[0];

@@ -34,8 +34,12 @@ struct read_queue {
     struct flow {
         unsigned waiting, admitted;
     } flows[FLOWS];
-    size_t usual_bytes;                /* what recent large reads have held at their end */
-    uint32_t known_large[KNOWN_LARGE]; /* hashes of reads that were too large for their cap */
+    struct last_read {
+        int64_t ended_us;
+        unsigned shares;
+    } last_reads[1 + SHARE_LEVELS_MAX]; /* the last large one of each share class */
+    size_t usual_bytes;                 /* what recent large reads have held at their end */
+    uint32_t known_large[KNOWN_LARGE];  /* hashes of reads that were too large for their cap */
 } __attribute__((aligned(64)));
 
 static bool retry_waiters(memory_waiter *w);
@@ -98,10 +102,25 @@ static void return_slot(read_queue *q, read_admission *t)
     count_in_flow(q, t, 0, -1);
 }
 
+/* Notes the end of a large read. Returns whether one with more shares has ended while it ran. */
+static bool note_last_read(read_queue *q, const request *rq)
+{
+    const work_share *s = &rq->account->share;
+    const struct last_read own = {env_mono_us(rq->env), s->level ? s->shares : SHARES_MAX};
+    q->last_reads[s->level ? s->slot : 0] = own;
+    for (const struct last_read *l = q->last_reads; l <= q->last_reads + SHARE_LEVELS_MAX; l++)
+        if (l->shares > own.shares && l->ended_us > rq->work->admission.ticket.began_us)
+            return true;
+    return false;
+}
+
 /* After a large read that has succeeded. The slots follow the memory that such reads take, and grow
- * by one at a time while they end soon. */
+ * by one at a time while they end soon. The time of a read that its level has slowed says nothing
+ * about the load. */
 static void adapt_slots(read_queue *q, const request *rq, size_t bytes)
 {
+    if (note_last_read(q, rq))
+        return;
     const int64_t took_us =
         ticket_note_success(&q->tickets, &rq->work->admission.ticket, env_mono_us(rq->env));
     const bool was_slow = took_us > rq->work->limit.timeout_us / SLOW_PART;
@@ -315,6 +334,8 @@ int co_fn read_queue_enter(coordinator *c, const request *rq, const read_request
     if (t->readers++ == 0) {
         if (t->state == ADMISSION_GRANTED) /* the next page has its own time to wait */
             rq->work->limit.waited_us = 0;
+        if (a->share.level)
+            request_begin_slowing(rq);
         if (t->read_bytes) /* the grant was for an answer, not for further rows */
             account_end_promise(a);
         const bool is_early =

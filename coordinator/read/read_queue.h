@@ -18,6 +18,9 @@
  * always run one read. So reads that wait for a frozen replica delay no others, and neither do
  * aggregates and filters. Each page of those has its own time to wait.
  *
+ * Each service level has its own flows, so its next read never waits for the slowed reads of
+ * another. The wait for a slot is a part of the time for which a level may slow a read.
+ *
  * The reads of one request that run at the same time share its slot.
  *
  * Owner:  the coordinator has a queue for each worker. Thread: the request's worker.

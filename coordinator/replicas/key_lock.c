@@ -124,6 +124,7 @@ int co_fn key_lock_take(key_lock *k, env *e, uint64_t hash, int64_t deadline, ke
     stripe *s = &k->stripes[hash % k->n_stripes];
     key_waiter w = {.env = e};
     co_event_init(&w.wake);
+    account_stop_slowing();
     if (!take_or_queue(s, hash, &w) && co_wait(e, &w.wake, deadline) < 0) {
         if (leave_queue(s, &w))
             return ERR_TIMEOUT;

@@ -2,16 +2,26 @@
  *
  * Those of one table and consistency level need the same replicas, and form a flow. The queues for
  * reads and writes keep one flow from holding up the others. Flows are numbered by a hash, so
- * two tables seldom share one, and two levels of one table never do.
+ * two tables seldom share one, and two consistency levels of one table never do. Each service level
+ * has flows of its own (shares.h).
  */
 #pragma once
 #include "base/hash.h"
 #include "coordinator/coordinator.h"
 
-enum { FLOWS = 64 };
+enum {
+    DEFAULT_FLOWS = 64,
+    LEVEL_FLOWS = 24,
+    FLOWS = DEFAULT_FLOWS + SHARE_LEVELS_MAX * LEVEL_FLOWS
+};
 
-/* is_long: a large write, or a request that reads in many steps and has had its turn before. */
+/* The flow of the running request.
+ * is_long: a large write, or a request that reads in many steps and has had its turn before. */
 static inline unsigned flow_of(const uuid *table, consistency cl, bool is_long)
 {
-    return (unsigned)((hash_fast(uuid_bytes(table)) + 2 * (uint64_t)cl + is_long) % FLOWS);
+    const uint64_t hash = hash_fast(uuid_bytes(table)) + 2 * (uint64_t)cl + is_long;
+    const memory_account *a = account_running;
+    if (!a || !a->share.level || !a->share.slot)
+        return (unsigned)(hash % DEFAULT_FLOWS);
+    return DEFAULT_FLOWS + (a->share.slot - 1) * LEVEL_FLOWS + (unsigned)(hash % LEVEL_FLOWS);
 }

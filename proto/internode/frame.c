@@ -1,5 +1,6 @@
 /* Frames. */
 #include "base/hash.h"
+#include "base/memory_budget.h"
 #include "base/must.h"
 #include "proto/internode/internode.h"
 
@@ -34,12 +35,14 @@ enum {
     CONTEXT_LEVEL = 4,
     CONTEXT_RESERVE = 5,
     CONTEXT_CAPPED = 6,
+    CONTEXT_SHARE = 7,
     TRACE_BYTES = 16,
     SINCE_BYTES = 8,
     LEVEL_BYTES = 1,
     FLAG_BYTES = 1,
+    SHARE_BYTES = 8,
     CLIENT_MAX = INTERNODE_CONTEXT_MAX - 2 - (2 + TRACE_BYTES) - (2 + SINCE_BYTES) -
-                 (2 + LEVEL_BYTES) - 2 * (2 + FLAG_BYTES),
+                 (2 + LEVEL_BYTES) - 2 * (2 + FLAG_BYTES) - (2 + SHARE_BYTES),
 };
 
 static void put_item(buf *out, uint8_t kind, bytes value)
@@ -49,6 +52,22 @@ static void put_item(buf *out, uint8_t kind, bytes value)
     buf_u8(out, kind);
     buf_u8(out, (uint8_t)value.n);
     buf_bytes(out, value);
+}
+
+static void put_share(buf *out, const internode_share *s)
+{
+    uint8_t value[SHARE_BYTES];
+    put_be32(value, s->level);
+    put_be16(value + 4, s->shares);
+    put_be16(value + 6, s->slowed_ms);
+    put_item(out, CONTEXT_SHARE, bytes_of(value, sizeof value));
+}
+
+/* Shares that are out of range leave the request without a level. */
+static internode_share read_share(const uint8_t *p)
+{
+    const internode_share s = {get_be32(p), get_be16(p + 4), get_be16(p + 6)};
+    return s.shares >= 1 && s.shares <= SHARES_MAX ? s : (internode_share){0};
 }
 
 static void put_context(buf *out, const internode_frame *f)
@@ -62,6 +81,8 @@ static void put_context(buf *out, const internode_frame *f)
     put_item(out, CONTEXT_LEVEL, bytes_of(&level, f->cl != CL_ANY ? LEVEL_BYTES : 0));
     put_item(out, CONTEXT_RESERVE, bytes_of("\1", f->may_use_reserve ? FLAG_BYTES : 0));
     put_item(out, CONTEXT_CAPPED, bytes_of("\1", f->is_capped ? FLAG_BYTES : 0));
+    if (f->share.level)
+        put_share(out, &f->share);
 }
 
 static int read_context(bytes in, internode_frame *ret, err_info *e)
@@ -76,6 +97,8 @@ static int read_context(bytes in, internode_frame *ret, err_info *e)
             ret->since_us = (int64_t)get_be64(value.p);
         if (in.p[0] == CONTEXT_LEVEL && value.n == LEVEL_BYTES)
             consistency_from_native(value.p[0], &ret->cl);
+        if (in.p[0] == CONTEXT_SHARE && value.n == SHARE_BYTES)
+            ret->share = read_share(value.p);
         ret->may_use_reserve |= in.p[0] == CONTEXT_RESERVE;
         ret->is_capped |= in.p[0] == CONTEXT_CAPPED;
         in = bytes_of(value.p + value.n, in.n - 2 - value.n);

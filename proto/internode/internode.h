@@ -194,6 +194,13 @@ typedef enum internode_flags {
     FRAME_ONE_WAY = 4 /* no reply is wanted */
 } internode_flags;
 
+/* The service level of a request, by which a replica divides its long work. */
+typedef struct internode_share {
+    uint32_t level;     /* 0: it has none */
+    uint16_t shares;    /* 1 to 1,000 */
+    uint16_t slowed_ms; /* for how long the level may slow it */
+} internode_share;
+
 typedef struct internode_frame {
     uint16_t verb; /* may be one that this node does not know */
     uint8_t flags;
@@ -209,6 +216,7 @@ typedef struct internode_frame {
     bytes body;
     bool may_use_reserve; /* as in a request */
     bool is_capped;       /* of a read: it fails with ERR_OVERLOADED unless it is small */
+    internode_share share;
 } internode_frame;
 
 /* Appends a frame. */

@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "base/short_mutex.h"
 #include "base/unicode.h"
+#include "coordinator/request/shares.h"
 #include "runtime/trace.h"
 
 enum { WAYS = 8, SETS = STATEMENTS_MAX / WAYS, LISTED_MAX = 4 * STATEMENTS_MAX };
@@ -196,6 +197,7 @@ int64_t statement_stats_record(statement_stats *s, const request *rq, int64_t be
     e->total.sstables += work->sstables;
     e->total.delayed += work->delay_us >= STATEMENT_DELAY_MS * 1000LL;
     estimated_histogram_add(&e->latency_us, ns / 1000);
+    shares_count_request(s->node->coordinator, rq, ns);
     if (__builtin_expect(rq->trace != NULL, 0))
         e->trace = *trace_session(rq->trace);
     if (sampler_is_due(&w->clients))

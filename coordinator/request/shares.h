@@ -1,0 +1,53 @@
+/* shares.h: the share classes of a node. Each stands for a service level, and counts its requests.
+ *
+ * A request that has entered a class runs its long work with the class's shares, here and on the
+ * replicas (runtime/long_work.h), and has its own flows in the queues (flow.h). Every other request
+ * is in the default class. Requests are counted only while there is a level.
+ *
+ * Owner:  the coordinator.
+ * Thread: any worker. Nothing suspends.
+ */
+#pragma once
+#include "coordinator/coordinator.h"
+
+/* Names a class. That of a dropped level stands for the default class. */
+typedef uint32_t share_class;
+enum { SHARE_CLASS_DEFAULT = 0 };
+
+typedef struct share_level {
+    const char *name; /* not empty */
+    unsigned shares;  /* 1 to SHARES_MAX; 0: SHARES_MAX */
+} share_level;
+
+/* Replaces the node's levels, and copies the names. A level that remains keeps its class and its
+ * counts. Those beyond SHARE_LEVELS_MAX get no class. */
+void shares_set_levels(coordinator *c, const share_level *levels, size_t n);
+/* The class of a level. It depends only on the name, so it may be kept, and may be computed before
+ * the level is set. */
+share_class share_class_of(const char *name);
+
+/* Puts a client's request into a class until it ends. Call it after coordinator_limit_request, and
+ * not at all for a request that has no level or is exempt. */
+void shares_enter(coordinator *c, const request *rq, share_class class);
+
+/* Counts a request that has ended after `ns`, in the class that it has entered.
+ * statement_stats_record calls it. */
+void shares_count_request(coordinator *c, const request *rq, uint64_t ns);
+/* Counts a pause that a rate limiter has imposed on a class. */
+void shares_count_pause(coordinator *c, const env *e, share_class class, int64_t us);
+
+/* What a class has used on this node. */
+typedef struct share_usage {
+    const char *name; /* empty for the default class */
+    unsigned shares;
+    uint64_t requests, request_ns; /* that this node has coordinated */
+    uint64_t long_work_ns;         /* also as a replica */
+    /* Its delays: in the queues and for memory, behind other classes, and by a rate limit. */
+    uint64_t queued_ns, slowed_ns, paused_ns;
+} share_usage;
+/* Writes the default class and each level, with names in the arena, and returns their number. That
+ * is 0 while there is no level. */
+unsigned shares_list_usage(coordinator *c, arena *a, share_usage ret[static 1 + SHARE_LEVELS_MAX]);
+
+struct shares *shares_new(const env *home);
+struct shares *shares_free(struct shares *s);
