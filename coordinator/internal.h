@@ -36,8 +36,9 @@ struct coordinator {
     /* Of transactions, likewise: some table is transactional; the end of a pause (pause.h). */
     atomic_bool has_transactional;
     _Atomic int64_t paused_until_us;
-    atomic_bool requested;     /* since streaming last looked; likewise */
-    atomic_bool refuses_reads; /* of some ranges (holdings/holdings.h); likewise */
+    atomic_bool requested;        /* since streaming last looked; likewise */
+    atomic_bool refuses_reads;    /* of some ranges (holdings/holdings.h); likewise */
+    atomic_bool has_share_levels; /* request/shares.h; likewise */
 
     struct versions *versions; /* cluster/ */
     struct leases *leases;
@@ -62,6 +63,7 @@ struct coordinator {
     struct read_queue *read_queues;
     struct write_queue *write_queues;
     struct rmw *rmw;
+    struct shares *shares;
     struct cas_queues *cas_queues;
     struct contention *contentions;
     struct pruner *pruner;

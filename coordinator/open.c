@@ -41,6 +41,7 @@
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/replicate/batchlog.h"
 #include "coordinator/request/rmw.h"
+#include "coordinator/request/shares.h"
 #include "coordinator/request/stats.h"
 #include "coordinator/schema/budget.h"
 #include "coordinator/schema/schema_manager.h"
@@ -196,6 +197,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->read_queues = read_queues_new(e);
     c->write_queues = write_queues_new(e);
     c->rmw = rmw_new(e);
+    c->shares = shares_new(e);
     c->cas_queues = cas_queues_new(e);
     c->contentions = contentions_new();
     c->pruner = pruner_new();
@@ -254,6 +256,7 @@ coordinator *coordinator_close(coordinator *c)
     pruner_free(c->pruner);
     free(c->contentions);
     free(c->cas_queues);
+    shares_free(c->shares);
     rmw_free(c->rmw);
     free(c->read_queues);
     free(c->write_queues);

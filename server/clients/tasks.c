@@ -29,6 +29,7 @@ task *task_new(connection *c, const char *client)
     atomic_store_explicit(&t->arena.account->extensions, 0, memory_order_relaxed);
     atomic_store_explicit(&t->arena.account->excused_us, 0, memory_order_relaxed);
     t->arena.account->for_others = 0;
+    t->arena.account->share.level = 0;
     t->rq = (request){w->env, &t->arena, &t->err, NO_DEADLINE, client, .account = t->arena.account};
     t->message = BYTES_NULL;
     memset(t->header, 0, sizeof t->header);
