@@ -8,6 +8,7 @@ int64_t coordinator_timeout_us(coordinator *c, const char *kind);
 bool coordinator_set_timeout(coordinator *c, const char *kind, int64_t timeout_us);
 
 /* Lets request_checkpoint end a client's request (request_limit, in runtime/request.h). Only for a
- * request that reads, or that has no checkpoint after its one write: not for TRUNCATE or DDL. */
+ * request that reads, or that has no checkpoint after its one write: not for TRUNCATE or DDL.
+ * The request also enters the share class that its service level has chosen. */
 typedef enum limited_request { LIMITED_READ, LIMITED_SCAN, LIMITED_WRITE } limited_request;
 void coordinator_limit_request(coordinator *c, const request *rq, limited_request kind);

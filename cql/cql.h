@@ -190,9 +190,9 @@ typedef struct cql_result {
     const char *const *warnings;
 } cql_result;
 
-/* Decides whether rates and its client's service level apply to a request that has rq->work. Call it
- * before a request reads or writes rows of a keyspace, and before its timeout begins; statements do
- * so themselves. It runs request_limit.throttle once, and never for a system keyspace. So logins
+/* Decides whether rates and its client's service level apply to a request that has rq->work. Call
+ * it before a request reads or writes rows of a keyspace, and before its timeout begins; statements
+ * do so themselves. It runs request_limit.throttle once, and never for a system keyspace. So logins
  * and the statements on the schema, on roles and on levels are exempt too. */
 int co_fn cql_admit(request *rq, const char *keyspace, const char **ret_warning);
 

@@ -40,8 +40,8 @@ typedef struct request_limit {
     bool is_interactive, is_batch; /* either replaces cql_start_time */
     /* Set by coordinator_limit_request. */
     bool only_reads;
-    bool has_begun; /* it has passed coordinator/admit/write_queue.h, and cannot be refused */
-    int64_t timeout_us;       /* of one step; 0: the request is never ended */
+    bool has_begun;     /* it has passed coordinator/admit/write_queue.h, and cannot be refused */
+    int64_t timeout_us; /* of one step; 0: the request is never ended */
     int64_t queue_timeout_us; /* the limit of its waits; 0: they are not limited */
     /* The time that shortens each later timeout of the request. For a read, that is its waits for
      * its start, admission or memory, and the attempts that it had to repeat. */

@@ -39,7 +39,7 @@ enum {
 };
 
 /* A flow has two queues for each of these. The second is for the writes that need a straggler. */
-enum { PATIENT, OWN_TIMEOUT, ALWAYS_SHED, LIMITS, QUEUES = FLOWS * LIMITS * 2 };
+enum { PATIENT, HAS_TIMEOUT, ALWAYS_SHED, LIMITS, QUEUES = FLOWS * LIMITS * 2 };
 
 /* What all workers know of a queue. A client that reconnects may get another worker. */
 typedef struct shedding {
@@ -113,14 +113,13 @@ static void init_ticket(coordinator *c, request *rq, unsigned flow, bool is_slow
     const bool can_refuse = l && l->queue_timeout_us && !l->only_reads && !l->has_begun;
     const int64_t now_us = env_mono_us(rq->env);
     const int64_t own_us = rq->has_timeout ? rq->deadline - now_us : 0;
-    const unsigned limit = request_has_own_timeout(rq) ? OWN_TIMEOUT
-                           : counts_queue_time(c, l)   ? ALWAYS_SHED
-                                                       : PATIENT;
+    const bool is_always_shed = counts_queue_time(c, l) && !request_has_own_timeout(rq);
+    const unsigned limit = is_always_shed ? ALWAYS_SHED : rq->has_timeout ? HAS_TIMEOUT : PATIENT;
     const unsigned index = (flow * LIMITS + limit) * 2 + is_slow;
     *t = (write_ticket){.queue = &c->write_queues[rq->env->worker * QUEUES + index],
                         .needs_straggler = is_slow,
                         .can_refuse = can_refuse,
-                        .is_always_shed = limit == ALWAYS_SHED,
+                        .is_always_shed = is_always_shed,
                         .timeout_us = rq->has_timeout ? own_us : c->timeouts.write_us,
                         .arrived_us = now_us - (can_refuse ? l->queued_us : 0),
                         .expiry_us = rq->deadline};

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "coordinator/internal.h"
+#include "coordinator/request/shares.h"
 
 static _Atomic int64_t *find(coordinator *c, const char *kind)
 {
@@ -42,4 +43,6 @@ void coordinator_limit_request(coordinator *c, const request *rq, limited_reques
     rq->work->limit.timeout_us = kind == LIMITED_WRITE  ? c->timeouts.write_us
                                  : kind == LIMITED_READ ? c->timeouts.read_us
                                                         : c->timeouts.range_us;
+    if (__builtin_expect(rq->work->limit.share_class, 0))
+        shares_enter(c, rq, rq->work->limit.share_class);
 }

@@ -36,8 +36,6 @@ typedef struct paging_key { /* masked_select.c */
     uint8_t id[8], secret[32];
 } paging_key;
 
-enum { SERVICE_LEVELS_MAX = 8 };
-
 /* The rate of a service level on this node. It stays in place, because requests wait for it. */
 typedef struct level_rate {
     char *level; /* NULL: it is unused */
@@ -45,7 +43,7 @@ typedef struct level_rate {
 } level_rate;
 
 typedef struct level_cache { /* level_cache.c */
-    level_rate rates[SERVICE_LEVELS_MAX];
+    level_rate rates[SHARE_LEVELS_MAX];
     struct level_copy *copy; /* NULL: none was read yet */
     int64_t next_read_us;
     bool is_failing;

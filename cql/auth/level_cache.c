@@ -24,14 +24,14 @@ static void copy_free(level_copy *copy)
 void level_cache_done(auth *a)
 {
     copy_free(a->levels.copy);
-    for (unsigned i = 0; i < SERVICE_LEVELS_MAX; i++)
+    for (unsigned i = 0; i < SHARE_LEVELS_MAX; i++)
         free(a->levels.rates[i].level);
 }
 
 /* Returns the rate of a level, or an unused one if `level` is NULL. NULL: there is none. */
 static level_rate *find_rate(level_cache *cache, const char *level)
 {
-    for (level_rate *r = cache->rates; r < cache->rates + SERVICE_LEVELS_MAX; r++)
+    for (level_rate *r = cache->rates; r < cache->rates + SHARE_LEVELS_MAX; r++)
         if (level ? r->level && strcmp(r->level, level) == 0 : !r->level)
             return r;
     return NULL;
@@ -40,7 +40,7 @@ static level_rate *find_rate(level_cache *cache, const char *level)
 /* Makes the buckets follow the levels. A changed rate wakes the requests that wait for it. */
 static void set_rates(level_cache *cache, const env *e, const service_levels *all)
 {
-    for (level_rate *r = cache->rates; r < cache->rates + SERVICE_LEVELS_MAX; r++) {
+    for (level_rate *r = cache->rates; r < cache->rates + SHARE_LEVELS_MAX; r++) {
         if (!r->level || levels_find(all, r->level))
             continue;
         token_bucket_set(&r->bucket, e, 0);
@@ -57,6 +57,16 @@ static void set_rates(level_cache *cache, const env *e, const service_levels *al
     }
 }
 
+/* Gives the levels to the scheduler. Only simultaneous statements can create too many. */
+static void set_shares(cql *q, const service_levels *all)
+{
+    share_level levels[SHARE_LEVELS_MAX];
+    const unsigned n = MIN(all->n_levels, SHARE_LEVELS_MAX);
+    for (unsigned i = 0; i < n; i++)
+        levels[i] = (share_level){all->levels[i].name, all->levels[i].options[LEVEL_SHARES]};
+    shares_set_levels(q->c, levels, n);
+}
+
 /* Replaces the copy, unless a read that began later has done so. Returns the one to free. */
 static level_copy *install(cql *q, const env *e, level_copy *copy)
 {
@@ -66,6 +76,7 @@ static level_copy *install(cql *q, const env *e, level_copy *copy)
         return copy;
     cache->copy = copy;
     set_rates(cache, e, &copy->all);
+    set_shares(q, &copy->all);
     return old;
 }
 
@@ -135,6 +146,8 @@ role_level co_fn level_cache_resolve(cql *q, env *e, const roles *held, arena *m
         level.options[LEVEL_RATE] ? find_rate(cache, level.sources[LEVEL_RATE]) : NULL;
     level.bucket = rate ? &rate->bucket : NULL;
     pthread_mutex_unlock(&a->lock);
+    if (level.sources[LEVEL_SHARES])
+        level.class = share_class_of(level.sources[LEVEL_SHARES]);
     return level;
 }
 

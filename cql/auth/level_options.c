@@ -15,7 +15,7 @@ static const struct {
     [LEVEL_TIMEOUT] = {"timeout", TYPE_DURATION, TIMEOUT_MAX_MS,
                        "a duration from 1ms to 1000h in whole milliseconds, without days or "
                        "months,"},
-    [LEVEL_SHARES] = {"shares", TYPE_INT, LEVEL_SHARES_MAX, "a whole number from 1 to 1000"},
+    [LEVEL_SHARES] = {"shares", TYPE_INT, SHARES_MAX, "a whole number from 1 to 1000"},
     [LEVEL_RATE] = {"requests_per_second", TYPE_INT, 1000000000,
                     "a whole number from 1 to 1000000000"},
 };
@@ -55,7 +55,7 @@ uint32_t level_option_decode(level_option o, bytes stored)
     const int64_t number = stored.n ? number_of(o, stored) : 0;
     if (number > 0 && number <= forms[o].max)
         return (uint32_t)number;
-    return o == LEVEL_SHARES ? LEVEL_SHARES_MAX : 0;
+    return o == LEVEL_SHARES ? SHARES_MAX : 0;
 }
 
 bytes level_option_encode(level_option o, uint32_t value, arena *a)

@@ -78,11 +78,11 @@ static int co_fn detach_from_all(exec *x, const service_levels *all, const char 
 /* An ATTACH at the time of an earlier DROP may have left an attachment with this name. */
 static int co_fn create_level(exec *x, const service_levels *all, const service_level *level)
 {
-    if (all->n_levels >= SERVICE_LEVELS_MAX)
+    if (all->n_levels >= SHARE_LEVELS_MAX)
         return err_set(x->rq.err, ERR_INVALID,
                        "Can't create service level: a cluster has at most %d. Drop another one, or "
                        "attach it to several roles",
-                       SERVICE_LEVELS_MAX);
+                       SHARE_LEVELS_MAX);
     int r = detach_from_all(x, all, level->name);
     return r < 0 ? r : levels_write(x->q, &x->rq, level, ALL_OPTIONS);
 }
@@ -139,7 +139,7 @@ int co_fn execute_level_statement(exec *x)
 {
     const ast_service_level *ast = x->s->ast->service_level;
     service_level level = {ast->name.p ? arena_str(x->rq.arena, ast->name) : NULL,
-                           {[LEVEL_SHARES] = LEVEL_SHARES_MAX}};
+                           {[LEVEL_SHARES] = SHARES_MAX}};
     service_levels all;
     unsigned mask = 0;
     if (levels_warn_if_idle(x))

@@ -42,8 +42,8 @@ int co_fn levels_read(cql *q, const request *rq, service_levels *ret)
 {
     cql_result found = {0};
     int r = levels_are_stored(q, rq->env)
-                ? auth_query(q, rq, "SELECT * FROM " TABLE " WHERE scope = 'cluster'",
-                             NO_VALUES, &found)
+                ? auth_query(q, rq, "SELECT * FROM " TABLE " WHERE scope = 'cluster'", NO_VALUES,
+                             &found)
                 : 0;
     if (r < 0)
         return r;

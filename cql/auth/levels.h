@@ -9,6 +9,7 @@
  * Rules:  docs/operate/service-levels.md.
  */
 #pragma once
+#include "coordinator/request/shares.h"
 #include "cql/auth/auth.h"
 
 #define LEVELS_TABLE "ilion_service_levels"
@@ -16,7 +17,7 @@
 #define KIND_LEVEL "level"
 #define KIND_ATTACHMENT "role"
 
-enum { LEVEL_NAME_BYTES_MAX = 128, LEVEL_SHARES_MAX = 1000 };
+enum { LEVEL_NAME_BYTES_MAX = 128 };
 
 /* Each option is a positive number, or 0 if it is not set. Of several levels, the least wins. */
 typedef enum level_option {
@@ -77,7 +78,9 @@ int co_fn levels_drop_role(cql *q, const request *rq, const char *role);
 typedef struct role_level {
     uint32_t options[LEVEL_OPTIONS];
     const char *sources[LEVEL_OPTIONS];
-    token_bucket *bucket; /* of the rate's level, from level_cache_resolve; NULL: no rate */
+    /* Only from level_cache_resolve. */
+    share_class class;    /* of the level that sets the shares */
+    token_bucket *bucket; /* of the level that sets the rate; NULL: there is no rate */
 } role_level;
 /* Combines the levels of these roles. The names are copied to `a`. */
 role_level levels_combine(const service_levels *all, const roles *held, arena *a);

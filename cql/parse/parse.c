@@ -435,7 +435,7 @@ static int contextual_keyword(int before, bytes word)
         WORD(SERVICE_LEVEL);
         WORD(SERVICE_LEVELS);
         __attribute__((fallthrough)); /* each may also name a type */
-    default: /* these follow a type or a term */
+    default:                          /* these follow a type or a term */
         WORD(DETERMINISTIC);
         WORD(MONOTONIC);
         WORD(REDUCEFUNC);

@@ -1,6 +1,7 @@
 #include "server/clients/levels.h"
 
 #include "cql/auth/levels.h"
+#include "server/core/node.h"
 
 /* Nothing of the level is used after the pause, during which the user's rights may be replaced. */
 int co_fn level_await_rate(throttle how, request *rq, const char **ret_warning)

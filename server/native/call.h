@@ -27,7 +27,8 @@ static inline bool native_has_rates(const native_connection *c)
 {
     return (token_bucket_rate(&c->worker->node->request_rate) | c->base.resumed_us) != 0;
 }
-/* If so, or if the user has a service level, call this before a statement runs. It sets the throttle of r->work. */
+/* If so, or if the user has a service level, call this before a statement runs. It sets the
+ * throttle of r->work. */
 void native_apply_rates(native_call *r) __attribute__((cold));
 void native_record_slow(native_call *r, int64_t began_us, int result) __attribute__((cold));
 /* Answers STARTUP with AUTHENTICATE. */

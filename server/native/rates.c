@@ -1,16 +1,20 @@
 /* The limits on the rate of statements. While one of a connection's statements pauses, the next
  * ones are parked (parked_writes.c), and other messages pass them. */
-#include "server/clients/throttle.h"
+#include "server/clients/levels.h"
 #include "server/native/call.h"
 
-/* Takes the statement's token. The signal lets the connection's next statement start. */
+/* Takes the statement's tokens, and applies its service level. The signal lets the connection's
+ * next statement start. */
 static int co_fn throttle_statement(request *rq, const char **ret_warning)
 {
     native_connection *c = rq->work->limit.connection;
     const native_connection *client = c->origin ? c->origin : c;
     const throttle t = {&c->base, &client->base, &c->worker->node->request_rate, "global limit",
                         client->throw_on_overload};
-    const int r = throttle_request(&t, rq, ret_warning);
+    int r = level_await_rate(t, rq, ret_warning);
+    if (r == 0)
+        r = throttle_request(&t, rq, ret_warning);
+    level_apply(rq);
     co_signal(rq->env, &c->settled);
     return r;
 }

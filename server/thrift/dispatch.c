@@ -2,6 +2,7 @@
 
 #include "base/must.h"
 #include "coordinator/timeouts.h"
+#include "server/clients/levels.h"
 #include "server/observe/audit/audit.h"
 #include "server/observe/slow_queries.h"
 #include "server/observe/statement_stats.h"
@@ -110,8 +111,31 @@ static bool has_left(void *s)
     return stream_is_broken(s);
 }
 
+typedef struct call_work {
+    request_work work;
+    thrift_session *session;
+} call_work;
+
+/* The protocol has no warnings, and no option by which a client could refuse a pause. */
+static int co_fn enter_level(request *rq, const char **ret_warning)
+{
+    connection *c = &container_of(rq->work, call_work, work)->session->base;
+    const int r = level_await_rate((throttle){c, c}, rq, NULL);
+    (void)ret_warning;
+    level_apply(rq);
+    return r;
+}
+
+/* For a call that reads or writes rows of the session's keyspace. */
+static int co_fn limit_rows(thrift_context *x, limited_request kind)
+{
+    const int r = x->rq.work->limit.throttle ? cql_admit(&x->rq, x->keyspace, NULL) : 0;
+    coordinator_limit_request(x->node->coordinator, &x->rq, kind);
+    return r;
+}
+
 /* A call that carries a statement gets its limit when the statement's kind is known. */
-static void limit_call(thrift_context *x)
+static int co_fn limit_call(thrift_context *x)
 {
     switch (x->call->method) {
     case THRIFT_METHOD_GET:
@@ -120,13 +144,11 @@ static void limit_call(thrift_context *x)
     case THRIFT_METHOD_MULTIGET_SLICE:
     case THRIFT_METHOD_MULTIGET_COUNT:
     case THRIFT_METHOD_GET_MULTI_SLICE:
-        coordinator_limit_request(x->node->coordinator, &x->rq, LIMITED_READ);
-        break;
+        return limit_rows(x, LIMITED_READ);
     case THRIFT_METHOD_GET_RANGE_SLICES:
     case THRIFT_METHOD_GET_INDEXED_SLICES:
     case THRIFT_METHOD_GET_PAGED_SLICE:
-        coordinator_limit_request(x->node->coordinator, &x->rq, LIMITED_SCAN);
-        break;
+        return limit_rows(x, LIMITED_SCAN);
     case THRIFT_METHOD_INSERT:
     case THRIFT_METHOD_ADD:
     case THRIFT_METHOD_CAS:
@@ -134,10 +156,9 @@ static void limit_call(thrift_context *x)
     case THRIFT_METHOD_REMOVE_COUNTER:
     case THRIFT_METHOD_BATCH_MUTATE:
     case THRIFT_METHOD_ATOMIC_BATCH_MUTATE:
-        coordinator_limit_request(x->node->coordinator, &x->rq, LIMITED_WRITE);
-        break;
+        return limit_rows(x, LIMITED_WRITE);
     default:
-        break;
+        return 0;
     }
 }
 
@@ -153,11 +174,16 @@ static int co_fn run_call(thrift_context *x)
     int r = access_is_checked(x->node->cql) ? thrift_check_access(x) : 0;
     if (r < 0)
         return r;
-    request_work work = {.limit = {has_left, x->session->stream, x->session->queued_us}};
-    x->rq.work = &work;
-    limit_call(x);
+    call_work own = {{.limit = {has_left, x->session->stream, x->session->queued_us}}, x->session};
+    x->rq.work = &own.work;
+    if (x->rq.user && user_level(&x->rq))
+        own.work.limit.throttle = enter_level;
     int64_t began_us = env_mono_us(x->rq.env);
-    r = handlers[method](x);
+    if ((r = limit_call(x)) == 0)
+        r = handlers[method](x);
+    began_us += own.work.limit.paused_us;
+    x->rq.deadline = NO_DEADLINE; /* the level's timeout does not cover the trace */
+    x->rq.has_timeout = false;
     x->schema = schema_unref(x->schema);
     thrift_note_shape(x, NULL, THRIFT_READ);
     bool failed = r < 0 && !(r == ERR_NOT_FOUND && method == THRIFT_METHOD_GET);

@@ -1,5 +1,6 @@
 /* service_levels.c: copies the service levels of ScyllaDB or Ilion, and their attachments. Both
  * show them with the same statements. What the target already has stays. */
+#include "base/must.h"
 #include "base/text.h"
 #include "base/unicode.h"
 #include "tools/migrate/migrate.h"
@@ -105,8 +106,9 @@ static void copy_level(migration *m, const entry *level, const char *present)
 {
     arena *a = &m->arena;
     if (present && strcmp(present, level->value) != 0)
-        migrate_warning(m, arena_printf(a, "service level %s stays %s on the target, but is %s on "
-                                           "the source",
+        migrate_warning(m, arena_printf(a,
+                                        "service level %s stays %s on the target, but is %s on "
+                                        "the source",
                                         level->key, present, level->value));
     if (!present && change_target(m, arena_printf(a, "CREATE SERVICE_LEVEL %s %s",
                                                   text_quote(a, level->key, '\''), level->value)))
@@ -121,8 +123,9 @@ static void copy_attachment(migration *m, const entry *attachment, const char *p
                                       text_quote(a, attachment->value, '\''),
                                       text_quote(a, attachment->key, '\'')));
     else if (strcmp(present, attachment->value) != 0)
-        migrate_warning(m, arena_printf(a, "role %s keeps its service level %s on the target, but "
-                                           "has %s on the source",
+        migrate_warning(m, arena_printf(a,
+                                        "role %s keeps its service level %s on the target, but "
+                                        "has %s on the source",
                                         attachment->key, present, attachment->value));
 }
 

@@ -101,6 +101,17 @@ static const struct kind {
     [CQL2_ALTER_TABLE] = {declare_alter_table, cql2_alter_table},
 };
 
+/* For a statement that reads or writes rows. Its needs name the keyspaces. */
+static int co_fn limit_statement(cql2_run *q, const needs *all)
+{
+    int r = 0;
+    for (const need *n = all->at; n < all->at + all->n && r == 0; n++)
+        r = n->on.keyspace ? cql_admit(&q->x->rq, n->on.keyspace, NULL) : 0;
+    coordinator_limit_request(q->x->node->coordinator, &q->x->rq,
+                              q->statement->kind == CQL2_BATCH ? LIMITED_WRITE : LIMITED_SCAN);
+    return r;
+}
+
 static int co_fn check_and_run(cql2_run *q, thrift_cql_result *ret)
 {
     const struct kind *kind = &kinds[q->statement->kind];
@@ -108,9 +119,8 @@ static int co_fn check_and_run(cql2_run *q, thrift_cql_result *ret)
     int r = kind->declare ? kind->declare(q, &all) : 0;
     if (r == 0)
         r = access_check(q->x->node->cql, &q->x->rq, all.at, all.n);
-    if (q->statement->kind == CQL2_SELECT || q->statement->kind == CQL2_BATCH)
-        coordinator_limit_request(q->x->node->coordinator, &q->x->rq,
-                                  q->statement->kind == CQL2_BATCH ? LIMITED_WRITE : LIMITED_SCAN);
+    if (r == 0 && (q->statement->kind == CQL2_SELECT || q->statement->kind == CQL2_BATCH))
+        r = limit_statement(q, &all);
     return r < 0 ? r : kind->run(q, ret);
 }
 
