@@ -5,6 +5,7 @@
  * only that comparison decides what is written. */
 #include <stdlib.h>
 
+#include "coordinator/cluster/new_tables.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/repair/repair_round.h"
 #include "coordinator/repair/repaired.h"
@@ -213,7 +214,7 @@ static int64_t co_fn measure_lag_s(coordinator *c, const repair_part *p)
 int co_fn repair_recent(coordinator *c, const repair_part *p, int64_t since_s, repair_sums *sums,
                         err_info *err)
 {
-    if (!may_rely_on_time(c, p, since_s))
+    if (!may_rely_on_time(c, p, since_s) || !ring_knows_table(p->ring, p->table))
         return repair_compare(c, p, sums, err);
     REACHED("a node fetches only recent writes");
     return run_steps(c, p, since_s - measure_lag_s(c, p) - ARRIVAL_MARGIN_S, sums, err);

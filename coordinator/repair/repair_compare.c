@@ -1,5 +1,6 @@
 /* repair_compare.c: see repair_compare.h. */
 #include "coordinator/repair/repair_compare.h"
+#include "coordinator/cluster/new_tables.h"
 
 #include "coordinator/cluster/versions.h"
 #include "coordinator/holdings/holdings.h"
@@ -279,6 +280,8 @@ static int co_fn compare_range(repair_context *x, unsigned level, bytes from, by
 
 int co_fn repair_compare(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err)
 {
+    if (!ring_knows_table(p->ring, p->table))
+        return 0;
     bool *flags = xzalloc((p->n_others + 1) * sizeof *flags);
     repair_context x = {.c = c, .env = c->home, .part = p, .sums = sums, .differs = flags};
     int r = compare_range(&x, 0, p->from, p->to, err);

@@ -1,4 +1,5 @@
 /* Repairs one table over the ranges of a session, one range at a time. See repair_compare.h. */
+#include "coordinator/cluster/new_tables.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/repair/repair_round.h"
@@ -122,7 +123,7 @@ int co_fn repair_table(coordinator *c, const repair_part *base_part, const repai
     arena_init(&a, 4096);
     request *rq = REQUEST(c->home, &a, &(err_info){0});
     const int64_t proven_us = is_complete ? repaired_read_clocks(c, rq, part.ring, s) : 0;
-    if (is_complete && part.round && !part.table->view &&
+    if (is_complete && part.round && !part.table->view && ring_knows_table(part.ring, part.table) &&
         (int64_t)part.round * 1000 < proven_us + PROOF_CLOCK_SKEW_US)
         repair_round_begin(c, rq, &round);
     part.others = s->others;

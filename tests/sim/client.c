@@ -124,6 +124,16 @@ int co_fn client_open_lz4(client *c, env *e, const char *ip, uint16_t port, int6
     return open_with(c, e, ip, port, timeout_us, NATIVE_LZ4, err);
 }
 
+int co_fn client_log_in(client *c, int64_t timeout_us, err_info *err)
+{
+    native_response answer;
+    size_t at;
+    begin(c, OP_AUTH_RESPONSE, &at);
+    native_put_bytes(stream_output(c->s), BYTES_LIT("\0cassandra\0cassandra"));
+    end(c, at);
+    return answer_of(c, timeout_us, &answer, err);
+}
+
 void client_close(client *c)
 {
     if (c->s)

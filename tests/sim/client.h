@@ -24,6 +24,8 @@ int co_fn client_open(client *c, env *e, const char *ip, uint16_t port, int64_t 
                       err_info *err);
 int co_fn client_open_lz4(client *c, env *e, const char *ip, uint16_t port, int64_t timeout_us,
                           err_info *err);
+/* After client_open, as the default superuser with its default password. */
+int co_fn client_log_in(client *c, int64_t timeout_us, err_info *err);
 void client_close(client *c);
 /* Waits for a free id among CLIENT_STREAMS never: the caller has at most so many asked. */
 int client_ask(client *c, const char *text, const native_params *p);

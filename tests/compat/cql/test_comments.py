@@ -133,7 +133,7 @@ def test_thrift_keeps_them(node, session):
 
 def test_the_words_stay_names(session):
     words = ('comment comments security label labels for column field superusers attach detach restrict search service '
-             'service_level level edge vertex deterministic monotonic reducefunc').split()
+             'service_level service_levels level levels attached effective edge vertex deterministic monotonic reducefunc').split()
     for word in words:
         for statement in ('CREATE TYPE @ (@ int)', 'CREATE TABLE @ (k int PRIMARY KEY, @ int, list @)', 'CREATE INDEX @ ON @ (@)',
                           "COMMENT ON COLUMN @.@ IS 'x'", 'SELECT @ -1 FROM @ WHERE k = 1 AND @ = 1', 'DROP INDEX @',

@@ -28,6 +28,8 @@ def session(node):
     ("ATTACH SERVICE LEVEL reports TO 'app'", 'Service levels', None),
     ('DETACH SERVICE_LEVEL FROM app', 'Service levels', None),
     ('DROP SERVICE LEVEL IF EXISTS reports', 'Service levels', None),
+    ('CREATE SERVICE LEVEL reports WITH unknown = 1', 'Set an authenticator', None),
+    ('LIST ALL SERVICE LEVELS', 'Set an authenticator', None),
     ("CREATE TABLE person (k int PRIMARY KEY) WITH comment = 'x' AND VERTEX LABEL \"Person\"", 'no graph', 'SELECT k FROM person'),
     ('CREATE TABLE place (k int PRIMARY KEY) WITH VERTEX LABEL AND gc_grace_seconds = 1', 'no graph', 'SELECT k FROM place'),
     ('CREATE TABLE visits (a int, b int, c int, d int, PRIMARY KEY (a, b, c, d)) WITH CLUSTERING ORDER BY (b ASC, c ASC, d ASC) '
@@ -98,8 +100,7 @@ def test_malformed(session, statement):
 
 
 @pytest.mark.parametrize('statement, advice', [
-    ('PRUNE MATERIALIZED VIEW w', 'nodetool repair'), ('LIST SERVICE LEVELS', 'no service levels'),
-    ('LIST ALL SERVICE_LEVELS', 'no service levels'), ('SELECT * FROM t USING SERVICE LEVEL a', 'no service levels'),
+    ('PRUNE MATERIALIZED VIEW w', 'nodetool repair'), ('SELECT * FROM t USING SERVICE LEVEL a', 'Attach the level to a role'),
     ("UPDATE t SET v = 1 WHERE k = 1 IF v LIKE 'a%'", 'not supported in IF'),
     ('CREATE KEYSPACE foreign_syntax', 'K_WITH')])
 def test_a_syntax_error_gives_advice(session, statement, advice):

@@ -2,6 +2,7 @@
 import pytest
 
 import conftest
+import mock_source
 from migration_pairs import AUTH, login, make_pair
 
 
@@ -41,3 +42,30 @@ def test_access_that_the_source_has_revoked_is_reported(pair):
     pair.source('REVOKE staff FROM app', 'REVOKE SELECT ON KEYSPACE @ FROM app', 'DROP ROLE boss')
     output = pair.run('check')
     assert all(text in output for text in ('app is a member of staff only', 'app has SELECT on', 'boss is not on the source'))
+
+
+def test_service_levels_are_copied_and_those_of_the_target_stay(pair):
+    pair.source('CREATE ROLE app', 'CREATE ROLE spark', 'CREATE SERVICE LEVEL taken WITH shares = 5', 'ATTACH SERVICE LEVEL taken TO app',
+                """CREATE SERVICE LEVEL "It's" WITH timeout = 1m30s AND workload_type = 'batch' AND requests_per_second = 3""",
+                "ATTACH SERVICE LEVEL 'It''s' TO spark")
+    pair.target('CREATE ROLE app', 'CREATE SERVICE LEVEL taken', 'CREATE SERVICE LEVEL own', 'ATTACH SERVICE LEVEL own TO app')
+    for _ in range(2):
+        output = pair.run('copy')
+        assert 'level taken stays WITH shares = 1000' in output and 'app keeps its service level own' in output
+        assert 'Warnings: 2.' in output
+    assert pair.target("LIST SERVICE LEVEL 'It''s'") == pair.source("LIST SERVICE LEVEL 'It''s'")
+    assert dict(pair.target('LIST ALL ATTACHED SERVICE LEVELS')) == {'app': 'own', 'spark': "It's"}
+
+
+def test_service_levels_are_copied_from_scylladb(pair):
+    """Its open-source releases have no shares."""
+    pair.source('CREATE ROLE spark')
+    local = {'host_id': 'mock', 'data_center': 'east', 'partitioner': 'org.apache.cassandra.dht.Murmur3Partitioner',
+             'release_version': '3.0.8', 'supported_features': 'CDC'}
+    answers = {'FROM system.local': [local], 'ATTACHED SERVICE_LEVELS': [{'role': 'spark', 'service_level': 'olap'}],
+               'SERVICE_LEVELS': [{'service_level': 'olap', 'workload_type': 'batch'}],
+               r'system_views|column_masks|system\.roles|system_auth.(network|cidr|identity)': mock_source.INVALID}
+    with mock_source.serving(pair.old, answers) as source:
+        assert 'Created service level olap.' in pair.run('copy', sides=(source, pair.new))
+    assert pair.target('LIST SERVICE LEVEL olap') == [('olap', None, 'batch', 1000, None)]
+    assert dict(pair.target('LIST ALL ATTACHED SERVICE LEVELS')) == {'spark': 'olap'}

@@ -1,6 +1,6 @@
 """Service levels on one node: their statements, and what they do to a role's requests."""
-import contextlib
 import itertools
+import re
 import struct
 
 import pytest
@@ -19,10 +19,7 @@ from cassandra import InvalidRequest  # noqa: E402
 from cassandra.auth import PlainTextAuthProvider  # noqa: E402
 from cassandra.util import Duration  # noqa: E402
 
-READ_TIMEOUT = 0x1200
 ROOT = 'cassandra', 'cassandra'
-ROWS = 4000
-SLOW = "SELECT count(*) FROM ks.wide WHERE v LIKE '%b%' ALLOW FILTERING"  # takes many milliseconds
 WRITE = "INSERT INTO ks.t (k, v) VALUES (1, 'a')"
 numbers = itertools.count()
 
@@ -48,9 +45,6 @@ def session(node):
         driver.keyspace_of(s, 'ks')
         s.execute('CREATE TABLE t (k int PRIMARY KEY, v text)')
         s.execute('CREATE TABLE wide (key text, column1 text, v text, PRIMARY KEY (key, column1)) WITH COMPACT STORAGE')
-        for first in range(0, ROWS, 1000):
-            s.execute('BEGIN UNLOGGED BATCH ' + ' '.join(f"INSERT INTO wide (key, column1, v) VALUES ('k', '{c}', '{'a' * 500}')"
-                                                         for c in range(first, first + 1000)) + ' APPLY BATCH')
         yield s
 
 
@@ -85,12 +79,11 @@ def warnings_of(session, statement):
     return session.execute(statement).response_future.warnings or []
 
 
-@contextlib.contextmanager
-def thrift_of(node, role):
-    with thrift_client.connected(node) as client:
-        client.login(thrift_client.generated()[1].AuthenticationRequest({'username': role, 'password': PASSWORD}))
-        client.set_keyspace('ks')
-        yield client
+def usage(node, metric, cause=''):
+    """A metric of the level `own`."""
+    value, = re.findall(f'(?m)^ilion_service_level_{metric}{{service_level="own".*{cause}.*}} (.*)',
+                        ask(node, 'GET /metrics', ROOT).text)
+    return float(value)
 
 
 # ---- the statements ----
@@ -188,41 +181,10 @@ def test_malformed_rows_are_ignored(user, admin):
           insert('shares', "'level', '', 1") + ';' + insert('service_level', "'role', 'cassandra', 'gone'"))
     assert admin('CREATE SERVICE LEVEL gone; LIST SERVICE LEVEL own') == [('own', None, None, 1000, None)]
     assert admin('LIST ALL ATTACHED SERVICE LEVELS') == [(user.name, 'own')]
-    user.execute(SLOW)
+    user.execute(WRITE)
 
 
-# ---- the timeout ----
-
-def test_the_timeout_reaches_open_connections_and_yields_to_using_timeout(user, admin):
-    admin('ALTER SERVICE LEVEL own WITH timeout = 1ms')
-    for execute in user.execute, user.execute_prepared:
-        with pytest.raises(Refused) as why:
-            execute(SLOW)
-        assert why.value.code == READ_TIMEOUT
-    user.execute(SLOW + ' USING TIMEOUT 30s')
-    admin(SLOW + '; ALTER SERVICE LEVEL own WITH timeout = 1m')
-    user.execute(SLOW)
-    assert refused(user, SLOW + ' USING TIMEOUT 1ms')[0] == READ_TIMEOUT
-    admin(f'ALTER SERVICE LEVEL own WITH timeout = 1ms; DETACH SERVICE LEVEL FROM {user.name}')
-    user.execute(SLOW)
-
-
-def test_the_timeout_covers_thrift(node, user, admin):
-    _, types = thrift_client.generated()
-    whole = types.SlicePredicate(slice_range=types.SliceRange(b'', b'', count=ROWS))
-    with thrift_of(node, user.name) as client:
-        calls = [lambda: client.get_count(b'k', types.ColumnParent('wide'), whole, 1),
-                 lambda: client.execute_cql_query(b'SELECT FIRST 9000 * FROM wide', types.Compression.NONE),
-                 lambda: client.execute_cql3_query(SLOW.encode(), types.Compression.NONE, 1)]
-        for call in calls:
-            call()
-        admin('ALTER SERVICE LEVEL own WITH timeout = 1ms')
-        for call in calls:
-            with pytest.raises(types.TimedOutException):
-                call()
-
-
-# ---- the rate ----
+# ---- requests ----
 
 def impatient(node, role):
     """A connection that gets an error instead of a pause."""
@@ -258,8 +220,10 @@ def test_a_level_never_applies_to_what_could_remove_it(node, user, admin):
                           'CREATE TABLE IF NOT EXISTS ks.u (k int PRIMARY KEY)', 'LIST ALL SERVICE LEVELS']:
             assert count_refusals(client.execute, statement) == 0
         client.execute('SELECT * FROM system_schema.columns')
-        assert 'error' not in run(node, SLOW, (user.name, PASSWORD))
+        before = usage(node, 'requests_total')
+        assert 'error' not in run(node, WRITE, (user.name, PASSWORD))
         with RoleClient(node, user.name) as again:
+            assert usage(node, 'requests_total') == before > 0
             again.execute('DROP SERVICE LEVEL own')
         assert count_refusals(client.execute, WRITE) == 0
 
@@ -277,12 +241,13 @@ def test_the_rate_pauses_only_its_level_and_not_against_the_timeout(node, sessio
 
 
 def test_the_rate_pauses_thrift(node, user, admin):
-    def paused():
-        lines = ask(node, 'GET /metrics', ROOT).text.splitlines()
-        return sum(float(line.split()[-1]) for line in lines if 'own' in line and 'rate' in line)
-
     _, types = thrift_client.generated()
-    admin('ALTER SERVICE LEVEL own WITH requests_per_second = 20')
-    with thrift_of(node, user.name) as client:
-        eventually(lambda: [client.insert(b'other', types.ColumnParent('wide'), types.Column(b'c', b'v', 1), 1)
-                            for _ in range(25)] and paused())
+    admin('ALTER SERVICE LEVEL own WITH requests_per_second = 5')
+    with thrift_client.connected(node) as client:
+        client.login(types.AuthenticationRequest({'username': user.name, 'password': PASSWORD}))
+        client.set_keyspace('ks')
+        for call in [lambda: client.insert(b'k', types.ColumnParent('wide'), types.Column(b'c', b'v', 1), 1),
+                     lambda: client.execute_cql_query(b'SELECT * FROM wide', types.Compression.NONE),
+                     lambda: client.execute_cql3_query(WRITE.encode(), types.Compression.NONE, 1)]:
+            before = usage(node, 'delay_seconds_total', 'rate')
+            eventually(lambda: (call(), call(), usage(node, 'delay_seconds_total', 'rate') > before)[-1])

@@ -24,11 +24,41 @@ static void disconnect(small_ring *r)
     r->client = (client){0};
 }
 
+/* The default role may not exist yet. */
+void co_fn small_ring_connect(small_ring *r, unsigned member, client *ret)
+{
+    err_info err = {0};
+    for (unsigned i = 0;; i++) {
+        check(client_open(ret, sim_env(r->sim), r->members[member].address, 9042, PATIENCE_US,
+                          &err) == 0);
+        if (!r->logs_in || client_log_in(ret, PATIENCE_US, &err) == 0)
+            return;
+        check(i < SELECT_TRIES);
+        client_close(ret);
+        small_ring_sleep_ms(r, POLL_MS);
+    }
+}
+
 int co_fn small_ring_query(small_ring *r, unsigned member, consistency cl, const char *text)
 {
+    const native_params p = client_params(cl);
+    int id;
     disconnect(r);
-    return client_run(&r->client, sim_env(r->sim), r->members[member].address, text, cl,
-                      PATIENCE_US, &r->last);
+    if (!r->logs_in)
+        return client_run(&r->client, sim_env(r->sim), r->members[member].address, text, cl,
+                          PATIENCE_US, &r->last);
+    small_ring_connect(r, member, &r->client);
+    client_ask(&r->client, text, &p);
+    check(client_receive(&r->client, NO_DEADLINE, &id, &r->last, &(err_info){0}) == 0);
+    return r->last.opcode == OP_ERROR ? r->last.error.code : 0;
+}
+
+void co_fn small_ring_set_level(small_ring *r, const char *options)
+{
+    autofree char *alter = xprintf("ALTER SERVICE LEVEL own WITH %s", options);
+    check(small_ring_query(r, 0, CL_ONE, "CREATE SERVICE LEVEL IF NOT EXISTS own") == 0);
+    check(small_ring_query(r, 0, CL_ONE, alter) == 0);
+    check(small_ring_query(r, 0, CL_ONE, "ATTACH SERVICE LEVEL own TO cassandra") == 0);
 }
 
 size_t co_fn small_ring_select(small_ring *r, unsigned member, consistency cl, const char *text)
@@ -120,6 +150,8 @@ static void run_on_cluster(sim_cluster_options o, ring_test x)
     sim *s = sim_new(1);
     sim_cluster *c = sim_cluster_new(s, &o);
     x.ring = (small_ring){s, c->members};
+    x.ring.logs_in = x.is_prepared && o.config &&
+                     strncmp(o.config, SMALL_RING_LOGINS, strlen(SMALL_RING_LOGINS)) == 0;
     assert_true(sim_run_main(s, test_main, &x));
     sim_free(s);
     sim_cluster_free(c);

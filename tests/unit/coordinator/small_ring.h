@@ -16,7 +16,11 @@ typedef struct small_ring {
     sim_member *members;
     client client;
     native_response last; /* valid until the next statement */
+    bool logs_in;         /* as the default superuser */
 } small_ring;
+
+/* A configuration of small_ring_run that begins with this makes its clients log in. */
+#define SMALL_RING_LOGINS "authenticator: PasswordAuthenticator\nauth_bcrypt_cost: 4\n"
 
 /* Runs a test on a new ring. config: more lines of cassandra.yaml, or NULL. */
 void small_ring_run(const char *config, void co_fn (*test)(small_ring *r));
@@ -26,6 +30,10 @@ void small_ring_run_unstarted(sim_cluster_options o, void co_fn (*test)(small_ri
 void co_fn small_ring_start(small_ring *r, unsigned member);
 void co_fn small_ring_sleep_ms(small_ring *r, int64_t ms);
 
+/* Opens a connection, which the caller closes. */
+void co_fn small_ring_connect(small_ring *r, unsigned member, client *ret);
+/* Gives the default superuser a service level with this WITH clause, through the first member. */
+void co_fn small_ring_set_level(small_ring *r, const char *options);
 int co_fn small_ring_query(small_ring *r, unsigned member, consistency cl, const char *text);
 /* Repeats a SELECT until it succeeds, and returns its number of rows. */
 size_t co_fn small_ring_select(small_ring *r, unsigned member, consistency cl, const char *text);

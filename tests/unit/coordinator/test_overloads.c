@@ -3,7 +3,7 @@
 #include "tests/unit/coordinator/small_ring.h"
 #include "tests/unit/test_main.h"
 
-enum { SECOND_US = 1000000, TICK_US = 20000, PATIENCE_US = 600 * SECOND_US };
+enum { SECOND_US = 1000000, TICK_US = 20000 };
 enum { STREAMS = 1 << 15, SECONDS_MAX = 120, TRIES = 4, APPLICATION_TIMEOUT_US = 2 * SECOND_US };
 enum { BURST_FROM_S = 4, BURST_UNTIL_S = 8, PROMPT_US = 50000, COLD_ONE_IN = 4 };
 
@@ -60,8 +60,7 @@ static writer *co_fn writer_new(small_ring *r, unsigned tries)
     w->using = "";
     w->tries = tries;
     w->timeout_us = APPLICATION_TIMEOUT_US;
-    check(client_open(&w->client, w->env, r->members[0].address, 9042, PATIENCE_US,
-                      &(err_info){0}) == 0);
+    small_ring_connect(r, 0, &w->client);
     limit_links(r, load->link_bytes_per_s, 100);
     w->began_us = env_mono_us(w->env);
     return w;
@@ -313,6 +312,26 @@ static void co_fn load_with_a_timeout(small_ring *r)
     check(w->results == w->sent);
 }
 
+/* ---- service levels ---- */
+
+static void co_fn recover_as_an_interactive_role(small_ring *r)
+{
+    small_ring_set_level(r, "workload_type = 'interactive'");
+    recover_by_queue_time(r);
+}
+
+static void co_fn recover_as_an_interactive_role_with_a_timeout(small_ring *r)
+{
+    small_ring_set_level(r, "workload_type = 'interactive' AND timeout = 2s");
+    recover_by_queue_time(r);
+}
+
+static void co_fn load_as_a_batch_role(small_ring *r)
+{
+    small_ring_set_level(r, "workload_type = 'batch'");
+    load_below_the_limit(r);
+}
+
 /* ---- the tests ---- */
 
 static void run_both(const char *config, void co_fn (*test)(small_ring *r))
@@ -386,6 +405,15 @@ static void a_wait_ends_at_its_limit_unless_the_statement_lengthens_it(void **st
     small_ring_run(CONFIG "native_transport_timeout: 3s\n", load_with_a_timeout);
 }
 
+static void a_workload_type_replaces_the_start_time_of_the_node(void **state)
+{
+    (void)state;
+    load = &SMALL;
+    small_ring_run(SMALL_RING_LOGINS CONFIG, recover_as_an_interactive_role);
+    small_ring_run(SMALL_RING_LOGINS CONFIG, recover_as_an_interactive_role_with_a_timeout);
+    small_ring_run(SMALL_RING_LOGINS CONFIG "cql_start_time: QUEUE\n", load_as_a_batch_role);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -398,6 +426,7 @@ TEST_MAIN()
         cmocka_unit_test(distant_replicas_are_no_overload),
         cmocka_unit_test(a_loader_is_only_slowed),
         cmocka_unit_test(a_wait_ends_at_its_limit_unless_the_statement_lengthens_it),
+        cmocka_unit_test(a_workload_type_replaces_the_start_time_of_the_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
