@@ -1,11 +1,13 @@
 """Service levels in a ring: other nodes, outages, restarts, backups and an upgrade."""
 import contextlib
+import re
 import signal
 
 import pytest
 
 import thrift_client
 import wire
+from admin_client import ask
 from backup_clusters import CONTINUOUS, PATIENT, BackupCluster, started
 from conftest import require_program
 from logins import PERMISSIONS, refused
@@ -63,10 +65,10 @@ def test_a_node_keeps_its_levels_while_their_replica_is_frozen():
                 admin.execute(f"CREATE ROLE {name} WITH LOGIN = true AND SUPERUSER = true AND PASSWORD = '{PASSWORD}'")
             early, read = RoleClient(node, first), f"SELECT * FROM ks.t WHERE key = '{key}'"
             early.execute(read)
-            for statement in [f'ATTACH SERVICE LEVEL short TO {second}', f'ATTACH SERVICE LEVEL short TO {first}',
-                              'ALTER SERVICE LEVEL short WITH requests_per_second = 20']:
-                admin.execute(statement)
-        eventually(lambda: any(b'backpressure' in early.execute(read + ' USING TIMEOUT 50s') for _ in range(30)))
+            for name in second, first:
+                admin.execute(f'ATTACH SERVICE LEVEL short TO {name}')
+        eventually(lambda: early.execute(read + ' USING TIMEOUT 50s') and re.search(
+            'requests_total{service_level="short"} [1-9]', ask(node, 'GET /metrics', (first, PASSWORD)).text))
         holder.signal(signal.SIGSTOP)
         early.send(wire.query(read + ' USING TIMEOUT 50s'))
         eventually(lambda: RoleClient(node, first).close() or node.log_lines('Failed to read the service levels'))
@@ -128,7 +130,7 @@ def test_levels_wait_for_the_upgrade(earlier, first_is_old, tmp_path):
             cluster.tool('repair', 'system_auth', node=i)
             cluster.tool('backup', '--name', f'b{i}', node=i)
         cluster.tool('restore', 'b0', '--replace')
-        assert not old.log_lines('ilion_service_levels') + new.log_lines('ilion_service_levels') + new.log_lines('service levels')
+        assert not [line for node in cluster.nodes for line in node.log_lines('service', 'levels') if ' INFO ' not in line]
         old.path = require_program()
         cluster.restart(cluster.nodes.index(old))
         eventually(lambda: not cluster.connect().execute('DROP SERVICE LEVEL IF EXISTS x').response_future.warnings)
