@@ -186,7 +186,7 @@ static int64_t wake_time(const sim_worker *w, int64_t now_us)
     if (w->node->paused)
         return NO_DEADLINE;
     bool busy = w->preempted || !list_empty(&w->accepts) || !list_empty(&w->dirty) ||
-                !list_empty(&q->ready) || !list_empty(&q->later) || !list_empty(&q->long_work);
+                !list_empty(&q->ready) || !list_empty(&q->later) || q->long_work.n_waiting;
     int64_t wake = busy ? now_us : q->timers.n ? q->timers.p[0]->deadline : NO_DEADLINE;
     return wake > w->busy_until ? wake : w->busy_until;
 }
