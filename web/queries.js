@@ -1,4 +1,4 @@
-// The page Statements: statistics by statement for the cluster, #/queries/ID for one statement with
+// The page Statements: statistics by service level and by statement, #/queries/ID for one statement with
 // its slow examples, and #/queries/trace/ID for a trace.
 import { nodeLink, sum } from './cluster.js';
 import { fill, h, href, useStyle } from './dom.js';
@@ -49,6 +49,32 @@ const LEGEND = 'Rows returned, and rows, tombstones and SSTables scanned, are fo
 const tableLink = ({ keyspace, table: name }) => name && h('a', { href: href(['keyspaces', keyspace, name]) }, `${keyspace}.${name}`);
 const traceLink = (id) => id && h('a', { href: href(['queries', 'trace', id]) }, 'Trace');
 
+// ---- service levels ----
+
+const LEVEL_COUNTS = ['requests', 'total_us', 'long_work_us', 'queued_us', 'slowed_us', 'paused_us'];
+const LEVEL_LEGEND = 'Since each node started. Shares divide the long work. Requests are queued for admission or memory, '
+  + 'slowed by other levels, and paused by a rate limit.';
+
+// Returns a card that is hidden while there is no level, and a function that shows the nodes' answers in it.
+function levelsCard() {
+  const duration = (title, name, minor) => numeric(title, (row) => row[name], time, minor);
+  const list = table([
+    { title: 'Service level', value: (row) => row.name, show: (name) => (name ? h('code', name) : h('span.muted', 'No level')) },
+    numeric('Shares', (row) => row.shares, format.count),
+    numeric('Requests', (row) => row.requests, format.number, false),
+    duration('Request time', 'total_us', false), duration('Long work', 'long_work_us'),
+    duration('Queued', 'queued_us'), duration('Slowed', 'slowed_us'), duration('Paused', 'paused_us'),
+  ], { sort: 'Request time' });
+  const element = h('div', { hidden: true }, card('By service level', list, h('small', LEVEL_LEGEND)));
+  function show(sources) {
+    const levels = sources.flatMap(({ answer }) => answer.service_levels || []); // 0.7.0 has none
+    element.hidden = levels.length === 0;
+    list.setRows([...Map.groupBy(levels, (level) => level.name).values()].map((entries) => (
+      { ...entries[0], ...Object.fromEntries(LEVEL_COUNTS.map((name) => [name, sum(entries, (entry) => entry[name])])) })));
+  }
+  return { element, show };
+}
+
 // ---- all statements ----
 
 function isShown(row, { system, search: words = '' }) {
@@ -58,6 +84,7 @@ function isShown(row, { system, search: words = '' }) {
 
 function listPage(page) {
   let statements = null, slow = [];
+  const levels = levelsCard();
   const slowOf = (row) => slow.filter((query) => query.statement_id === row.id).length;
   const list = table([
     { title: 'Statement', value: (row) => row.statement,
@@ -76,13 +103,13 @@ function listPage(page) {
     render();
   }
   const following = [
-    followNodes(page, 'statements', (sources) => { statements = entriesOf(sources); render(); }, page.signal),
+    followNodes(page, 'statements', (sources) => { statements = entriesOf(sources); levels.show(sources); render(); }, page.signal),
     followNodes(page, 'slowqueries', (sources) => { slow = rowsOf(sources, (answer) => answer.queries); render(); }, page.signal),
   ];
   page.root.append(
     heading('Statements', segments('Period', PERIODS, page.query.period || 'total', (period) => change({ period })),
       nodeSelect(page, 'All nodes', () => following.forEach(({ refresh }) => refresh()))),
-    following[0].element,
+    following[0].element, levels.element,
     card(['By statement', checkbox('System and schema', { checked: Boolean(page.query.system), onchange: ({ target }) => change({ system: target.checked ? 'true' : '' }) }),
       search('Search statements', page.query.search, (words) => change({ search: words }))], list, h('small', LEGEND)));
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/must.h"
+#include "coordinator/request/shares.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/backup/backup.h"
 #include "server/core/encryption.h"
@@ -35,6 +36,8 @@ typedef struct scrape {
     storage_table_stats tables_sum;
     amount_histogram tombstones, sstables; /* per read, of all tables */
     uint64_t running_compactions, clock_skew_us, resident_bytes, machine_bytes;
+    unsigned n_levels;
+    share_usage levels[1 + SHARE_LEVELS_MAX];
     unsigned n_tables;
     scraped_table *tables;
 } scrape;
@@ -94,6 +97,7 @@ static void co_fn collect(scrape *s)
     memory_usage(&s->resident_bytes, &s->machine_bytes);
     node_get_repair_figures(n, &s->repairs);
     s->backups = backups_get_health(n->backups);
+    s->n_levels = shares_list_usage(n->coordinator, s->x.arena, s->levels);
     snapshot_measure_space(n->storage);
     collect_tables(s);
 }
@@ -185,6 +189,49 @@ static void put_ilion_rate_limited_requests_total(scrape *s)
     const coordinator *c = s->node->coordinator;
     expose_value(&s->x, "operation=\"read\"", (double)coordinator_rate_limited(c, RATE_READS));
     expose_value(&s->x, "operation=\"write\"", (double)coordinator_rate_limited(c, RATE_WRITES));
+}
+
+static const char *level_label(scrape *s, const share_usage *u)
+{
+    return expose_label(&s->x, "", "service_level", u->name);
+}
+
+static void put_ilion_service_level_shares(scrape *s)
+{
+    for (const share_usage *u = s->levels; u < s->levels + s->n_levels; u++)
+        expose_value(&s->x, level_label(s, u), u->shares);
+}
+
+static void put_ilion_service_level_requests_total(scrape *s)
+{
+    for (const share_usage *u = s->levels; u < s->levels + s->n_levels; u++)
+        expose_value(&s->x, level_label(s, u), (double)u->requests);
+}
+
+static void put_ilion_service_level_request_seconds_total(scrape *s)
+{
+    for (const share_usage *u = s->levels; u < s->levels + s->n_levels; u++)
+        expose_value(&s->x, level_label(s, u), seconds(u->request_ns / 1000));
+}
+
+static void put_ilion_service_level_long_work_seconds_total(scrape *s)
+{
+    for (const share_usage *u = s->levels; u < s->levels + s->n_levels; u++)
+        expose_value(&s->x, level_label(s, u), seconds(u->long_work_ns / 1000));
+}
+
+static void put_level_delay(scrape *s, const share_usage *u, const char *cause, uint64_t ns)
+{
+    expose_value(&s->x, expose_label(&s->x, level_label(s, u), "cause", cause), seconds(ns / 1000));
+}
+
+static void put_ilion_service_level_delay_seconds_total(scrape *s)
+{
+    for (const share_usage *u = s->levels; u < s->levels + s->n_levels; u++) {
+        put_level_delay(s, u, "queue", u->queued_ns);
+        put_level_delay(s, u, "shares", u->slowed_ns);
+        put_level_delay(s, u, "rate", u->paused_ns);
+    }
 }
 
 static void put_ilion_storage_tombstones_per_read(scrape *s)

@@ -1,4 +1,6 @@
-/* statements.c: this node's statistics by statement, and a table's top partitions. */
+/* statements.c: this node's statistics by statement and by service level, and a table's top
+ * partitions. */
+#include "coordinator/request/shares.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/inspect/top_partitions.h"
 #include "server/observe/statement_stats.h"
@@ -34,6 +36,24 @@ static json_t *statement_json(arena *a, const statement_figures *f)
                      uuid_eq(f->trace, (uuid){0}) ? NULL : uuid_format(f->trace, trace));
 }
 
+/* What each service level has used. The requests without one have no name. */
+static json_t *levels_json(admin_request *q)
+{
+    share_usage all[1 + SHARE_LEVELS_MAX];
+    const unsigned n = shares_list_usage(q->node->coordinator, &q->arena, all);
+    json_t *list = json_array();
+    for (const share_usage *u = all; u < all + n; u++)
+        json_array_append_new(list, json_pack("{s:s?, s:i, s:I, s:I, s:I, s:I, s:I, s:I}", "name",
+                                              *u->name ? u->name : NULL, "shares", (int)u->shares,
+                                              "requests", (json_int_t)u->requests, "total_us",
+                                              (json_int_t)(u->request_ns / 1000), "long_work_us",
+                                              (json_int_t)(u->long_work_ns / 1000), "queued_us",
+                                              (json_int_t)(u->queued_ns / 1000), "slowed_us",
+                                              (json_int_t)(u->slowed_ns / 1000), "paused_us",
+                                              (json_int_t)(u->paused_ns / 1000)));
+    return list;
+}
+
 int co_fn admin_statements(admin_request *q)
 {
     statement_list all = statement_stats_list(q->node, &q->rq, false);
@@ -42,7 +62,8 @@ int co_fn admin_statements(admin_request *q)
         json_array_append_new(list, statement_json(&q->arena, all.at[i]));
         env_yield_if_due(q->rq.env);
     }
-    q->json = json_pack("{s:i, s:o}", "recent_s", WINDOW_S, "statements", list);
+    q->json = json_pack("{s:i, s:o, s:o}", "recent_s", WINDOW_S, "statements", list,
+                        "service_levels", levels_json(q));
     return 0;
 }
 
