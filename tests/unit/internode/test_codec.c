@@ -112,7 +112,7 @@ static void context_items_are_optional(void **state)
     (void)state;
     char long_name[300];
     memset(long_name, 'x', sizeof long_name);
-    const bytes clients[] = {BYTES_NULL, bytes_str("[::1]:9"), bytes_of(long_name, 216),
+    const bytes clients[] = {BYTES_NULL, bytes_str("[::1]:9"), bytes_of(long_name, 206),
                              bytes_of(long_name, sizeof long_name)};
     const bytes traces[] = {BYTES_NULL, bytes_str("sixteen bytes id")};
     for (unsigned i = 0; i < 8; i++) {
@@ -123,6 +123,7 @@ static void context_items_are_optional(void **state)
                               .cl = i % 2 ? CL_LOCAL_ONE : CL_ANY,
                               .may_use_reserve = i % 2,
                               .is_capped = i % 2,
+                              .share = {i % 2 ? 0xfedcba98 : 0, 100, 2500},
                               .body = bytes_str("the body")},
                         got;
         size_t size;
@@ -132,6 +133,24 @@ static void context_items_are_optional(void **state)
         assert_true(bytes_eq(got.trace, in.trace) && bytes_eq(got.body, in.body));
         assert_true(got.since_us == in.since_us && got.cl == in.cl);
         assert_true(got.may_use_reserve == in.may_use_reserve && got.is_capped == in.is_capped);
+        assert_int_equal(got.share.level, in.share.level);
+        assert_true(!in.share.level || (got.share.shares == 100 && got.share.slowed_ms == 2500));
+        buf_done(&out);
+    }
+}
+
+/* The scheduler divides by the shares. */
+static void shares_out_of_range_are_no_level(void **state)
+{
+    (void)state;
+    const uint16_t shares[] = {0, 1, 1000, 1001};
+    for (unsigned i = 0; i < 4; i++) {
+        buf out = {0};
+        internode_frame got;
+        size_t size;
+        internode_put_frame(&out, &(internode_frame){.share = {7, shares[i], 1}});
+        assert_int_equal(internode_read_frame(buf_view(&out), &got, &size, NULL), 0);
+        assert_int_equal(got.share.level, i == 1 || i == 2 ? 7 : 0);
         buf_done(&out);
     }
 }
@@ -308,6 +327,7 @@ TEST_MAIN()
         cmocka_unit_test(garbage_is_told_at_once),
         cmocka_unit_test(frames_find_flipped_bits),
         cmocka_unit_test(context_items_are_optional),
+        cmocka_unit_test(shares_out_of_range_are_no_level),
         cmocka_unit_test(gossip_round_trip),
         cmocka_unit_test(mutations_round_trip),
         cmocka_unit_test(errors_round_trip),
