@@ -42,6 +42,7 @@ unit_programs += {'coordinator': {
     'replication-changes': ['test_replication_changes.c'],
     'scan-digests': ['test_scan_digests.c'],
     'seeds': ['test_seeds.c'],
+    'shares': ['test_shares.c'],
     'starting': ['test_starting.c'],
     'stream': ['test_stream.c'],
     'votes': ['test_votes.c'],

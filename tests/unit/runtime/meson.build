@@ -4,6 +4,7 @@ unit_programs += {'runtime': {
   'tests': {
     'runtime_background': ['test_background.c'],
     'runtime_co': ['test_co.c'],
+    'runtime_long_work': ['test_long_work.c'],
     'runtime_sim': ['test_sim.c'],
     'runtime_surprises': ['test_surprises.c'],
     'runtime_trace': ['test_trace.c'],
