@@ -43,6 +43,7 @@ unit_programs += {'coordinator': {
     'scan-digests': ['test_scan_digests.c'],
     'seeds': ['test_seeds.c'],
     'service-levels': ['test_service_levels.c'],
+    'shares': ['test_shares.c'],
     'starting': ['test_starting.c'],
     'stream': ['test_stream.c'],
     'votes': ['test_votes.c'],
