@@ -40,6 +40,7 @@ typedef struct request_limit {
     bool is_interactive, is_batch; /* either replaces cql_start_time */
     /* Set by coordinator_limit_request. */
     bool only_reads;
+    bool has_scanned;   /* it has read a range (coordinator/cluster/denylist.h) */
     bool has_begun;     /* it has passed coordinator/admit/write_queue.h, and cannot be refused */
     int64_t timeout_us; /* of one step; 0: the request is never ended */
     int64_t queue_timeout_us; /* the limit of its waits; 0: they are not limited */
