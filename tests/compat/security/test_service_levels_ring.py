@@ -110,6 +110,22 @@ def test_levels_survive_a_restart_and_a_restore(tmp_path):
 
 
 @with_release(PREVIOUS)
+def test_levels_outlast_a_return_to_the_earlier_release(earlier, tmp_path):
+    with started(1, tmp_path.as_uri(), PERMISSIONS) as cluster:
+        cluster.execute(LEVELS)
+        saved = levels(cluster)
+        cluster.tool('backup', '--name', 'b')
+        cluster.nodes[0].path = earlier
+        cluster.restart(0)
+        cluster.execute('DROP ROLE other')
+        cluster.tool('restore', 'b')
+        assert len(cluster.execute('LIST ROLES')) == 3
+        cluster.nodes[0].path = require_program()
+        cluster.restart(0)
+        assert levels(cluster) == saved
+
+
+@with_release(PREVIOUS)
 @pytest.mark.parametrize('first_is_old', [True, False])
 def test_levels_wait_for_the_upgrade(earlier, first_is_old, tmp_path):
     """The earlier release lacks their table, which must hinder no join, repair or backup."""
