@@ -145,10 +145,13 @@ def test_comments_are_copied(pair):
     assert pair.target('DESCRIBE KEYSPACE @') == pair.source('DESCRIBE KEYSPACE @')
 
 
-def test_service_levels_are_named(pair):
+def test_service_levels_that_the_target_cannot_take_are_named(pair):
     answers = SCYLLA | {'SERVICE_LEVELS': [{'service_level': 'olap', 'shares': 100}], 'FROM system.roles': mock_source.INVALID}
-    for command in 'check', 'copy':
-        assert 'Warning: service level olap is not copied' in run(pair, answers, command, status=None)
+    with (mock_source.serving(pair.old, answers) as source,
+          mock_source.serving(pair.new, {'SERVICE_LEVELS': mock_source.SYNTAX_ERROR}) as target):
+        for command in 'check', 'copy':
+            assert 'Warning: service level olap is not copied, because the target has no service levels' in pair.run(
+                command, sides=(source, target), status=None)
     assert 'service levels are not checked' in run(pair, answers | {'SERVICE_LEVELS': mock_source.INVALID}, 'check')
     assert 'service level' not in run(pair, answers | {'SERVICE_LEVELS': mock_source.SYNTAX_ERROR}, 'check')
 

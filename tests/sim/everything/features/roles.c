@@ -1,4 +1,5 @@
-/* roles.c: clients must log in, and an administrator creates and drops roles.
+/* roles.c: clients must log in, and an administrator creates and drops roles, and changes
+ * the clients' service level.
  *
  * Each role is created once, and dropped at most once. It must exist in between, and never again.
  * In about half of the runs, system_auth keeps its default of one replica. */
@@ -44,6 +45,18 @@ static void co_fn drop_role(world *w)
         roles.p[n].dropped_us = q.end_us;
 }
 
+/* No option here may fail a request. The level can be lost with its only replica. */
+static void co_fn change_level(world *w)
+{
+    QUERY(q, CL_ONE);
+    if (query_run(w, &q, "CREATE SERVICE LEVEL IF NOT EXISTS clients") &&
+        query_run(w, &q, "ALTER SERVICE LEVEL clients WITH shares = %u AND workload_type = 'batch'",
+                  1 + world_choose(w, 1000)))
+        query_run(w, &q, "%s",
+                  world_choose(w, 4) ? "ATTACH SERVICE LEVEL clients TO cassandra"
+                                     : "DROP SERVICE LEVEL clients");
+}
+
 /* ---- checking ---- */
 
 static void co_fn check_role(world *w, const sim_query *read, size_t n, bool exists)
@@ -84,11 +97,13 @@ static void co_fn check(world *w, const sim_query *read)
 static void co_fn send_request(world *w, space *k)
 {
     QUERY(q, CL_QUORUM);
-    const unsigned choice = world_choose(w, 5);
+    const unsigned choice = world_choose(w, 6);
     if (choice < 2)
         create_role(w);
     else if (choice < 4)
         drop_role(w);
+    else if (choice < 5)
+        change_level(w);
     else if (query_run(w, &q, SELECT_ROLES) && world_checks(w, space_promises(k, q.begin_us)))
         check(w, &q);
 }
