@@ -1,23 +1,38 @@
-"""What one client can do to the others: the p99 of their point reads beside it, over their p99 without it.
+"""What one client can do to the others.
 
-The node has core 0 and no special setting; all clients share core 1. The other clients read random rows in an open
-loop, so latency counts from when a read was due. Each round measures them alone and then beside the one client.
+flood   The p99 of their point reads beside it, over their p99 without it. The node has core 0 and no special setting;
+        all clients share core 1. The other clients read random rows in an open loop, so latency counts from when a
+        read was due. Each round measures them alone and then beside the one client.
+shares  How service levels divide the work between one scan and sixteen. Each figure takes the time of all rounds.
+burst   An interactive role's burst beside a bulk loader, and the time of all rounds after it. Needs root.
 """
 
 import argparse
+import math
 import statistics
 import subprocess
 import sys
+from collections.abc import Sequence
 from typing import NamedTuple
 
+import clients
 import report
+import service_levels
 from connection import REPLAY, Connection, Recording, bind, number
+from impaired_ring import enter_namespaces
 from servers import CLIENT, Ilion, stress
 
 GOAL = 3
 PAGE_ROWS = 5000
 PAGE_SIZE_FLAG = 4
 START_S = 0.3  # until the one client is at full speed
+
+
+class Table(NamedTuple):
+    title: str
+    text: str
+    head: Sequence[str]
+    rows: Sequence[Sequence[object]]  # each ends with whether it has met its goal
 
 
 class Attack(NamedTuple):
@@ -69,15 +84,7 @@ def measure(node: Ilion, attack: Attack, args: argparse.Namespace) -> tuple[str,
             f"{disturbed / 1000:.2f} ms", f"{ratio:.1f} x", f"{GOAL} x", ratio <= GOAL)
 
 
-def main() -> int:
-    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--rounds", type=int, default=5)
-    p.add_argument("--seconds", type=float, default=5)
-    p.add_argument("--rows", type=int, default=200_000)
-    p.add_argument("--rate", type=int, default=10_000, help="point reads per second of the other clients")
-    p.add_argument("--write", metavar="FILE", help="also put the table into this file")
-    args = p.parse_args()
-    conditions = report.Conditions()
+def flood(args: argparse.Namespace) -> Table:
     node = Ilion().wait()
     try:
         stress("write", node.native, ["-k", args.rows, "-n", args.rows, "-s", "-q", 16])
@@ -85,12 +92,47 @@ def main() -> int:
         rows = [measure(node, attack, args) for attack in attacks()]
     finally:
         node.close()
-    text = (f"Measured by `bench/run isolation` {conditions.text()}. Sixteen clients read {args.rate:,} random rows a "
+    text = (f"Sixteen clients read {args.rate:,} random rows a "
             f"second of {args.rows:,}, from a node with one worker. One more client takes all that it can get, on one "
-            f"connection. Medians of {args.rounds} rounds of {args.seconds:g} s, without the pauses of the whole machine.\n\n"
-            + report.table(("the one client", "its rate", "others' p99 alone", "beside it", "ratio", "goal"), rows))
-    report.publish("Isolation of clients", text, args.write)
-    return 0 if all(row[-1] for row in rows) else 1
+            f"connection. Medians of {args.rounds} rounds of {args.seconds:g} s, without the pauses of the whole machine.")
+    return Table("Isolation of clients", text,
+                 ("the one client", "its rate", "others' p99 alone", "beside it", "ratio", "goal"), rows)
+
+
+def shares(args: argparse.Namespace) -> Table:
+    seconds = args.rounds * args.seconds
+    return Table("Shares of service levels", service_levels.describe_scans(args.scanned_rows, seconds),
+                 service_levels.SCANS_HEAD, list(service_levels.measure_scans(args.scanned_rows, seconds)))
+
+
+def burst(args: argparse.Namespace) -> Table:
+    clients.java_program("Retrying")  # fetches the driver
+    enter_namespaces()
+    return Table("A burst beside a bulk load", service_levels.describe_burst(), service_levels.BURST_HEAD,
+                 [service_levels.measure_burst(math.ceil(args.rounds * args.seconds))])
+
+
+PARTS = {"flood": flood, "shares": shares, "burst": burst}
+
+
+def main() -> int:
+    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    p.add_argument("--only", choices=PARTS, help="one of the tables")
+    p.add_argument("--rounds", type=int, default=5)
+    p.add_argument("--seconds", type=float, default=5, help="of a round")
+    p.add_argument("--rows", type=int, default=200_000)
+    p.add_argument("--scanned-rows", type=int, default=10_000, help="of each scan in the table of shares")
+    p.add_argument("--rate", type=int, default=10_000, help="point reads per second of the other clients")
+    p.add_argument("--write", metavar="FILE", help="also put the tables into this file")
+    args = p.parse_args()
+    verdicts = []
+    for name in [args.only] if args.only else PARTS:
+        conditions = report.Conditions()
+        table = PARTS[name](args)
+        text = f"Measured by `bench/run isolation` {conditions.text()}. {table.text}"
+        report.publish(table.title, f"{text}\n\n{report.table(table.head, table.rows)}", args.write)
+        verdicts += [row[-1] for row in table.rows]
+    return 0 if all(verdicts) else 1
 
 
 if __name__ == "__main__":

@@ -9,11 +9,13 @@ import subprocess
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
+from cassandra.auth import PlainTextAuthProvider
 from cassandra.cluster import EXEC_PROFILE_DEFAULT, Cluster, ExecutionProfile, Session
 from cassandra.concurrent import execute_concurrent_with_args
 from cassandra.policies import WhiteListRoundRobinPolicy
 
 import cassandra5
+from connection import Login
 from impaired_ring import QUORUM, Ring, limited_links
 from parts import tell
 from servers import BUILD
@@ -27,10 +29,11 @@ Row = tuple[str, str, str, str, bool]
 
 
 @contextlib.contextmanager
-def session_of(addresses: Sequence[str]) -> Iterator[Session]:
+def session_of(addresses: Sequence[str], login: Login | None = None) -> Iterator[Session]:
     """The driver has its default timeouts. It fails requests by itself while its socket is full, so that gets a large buffer."""
     profile = ExecutionProfile(WhiteListRoundRobinPolicy(addresses), consistency_level=QUORUM)
     with Cluster(addresses, cassandra5.PORT, execution_profiles={EXEC_PROFILE_DEFAULT: profile},
+                 auth_provider=PlainTextAuthProvider(*login) if login else None,
                  sockopts=[(socket.SOL_SOCKET, SO_SNDBUFFORCE, 64 << 20)]) as cluster:
         yield cluster.connect("b")
 

@@ -60,7 +60,7 @@ def fill(ring: Ring) -> None:
 
 
 def client_of(ring: Ring) -> contextlib.closing[OpenLoop]:
-    return contextlib.closing(OpenLoop(ring.addresses, cassandra5.PORT, CONNECTIONS_EACH))
+    return contextlib.closing(OpenLoop(ring.addresses, cassandra5.PORT, CONNECTIONS_EACH, ring.login))
 
 
 def rate_in_time(outcomes: list[Outcome], load: Load, from_s: float, to_s: float) -> float:

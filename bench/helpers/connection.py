@@ -6,13 +6,15 @@ import socket
 import struct
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from servers import BUILD, Figures
 
 REPLAY = os.path.join(BUILD, "bench/replay")
 CONNECTIONS = 16  # the kernel deals them to the workers
+READY_WAIT_S = 60
 
 
 def number(n: int) -> bytes:
@@ -25,18 +27,26 @@ def bind(*values: bytes) -> bytes:
     return len(values).to_bytes(2, "big") + b"".join(number(len(v)) + v for v in values)
 
 
+class Login(NamedTuple):
+    role: str
+    password: str
+
+
 class Connection:
     """Sends prepared statements and does not look at the rows: a driver would need longer for them than a server."""
 
-    STARTUP, PREPARE, EXECUTE, QUERY, ERROR = 1, 9, 10, 7, 0
+    STARTUP, PREPARE, EXECUTE, QUERY, AUTH_RESPONSE, ERROR = 1, 9, 10, 7, 15, 0
     HEADER = struct.Struct(">BBHBI")
     IN_FLIGHT = 256
 
-    def __init__(self, host: str, port: int) -> None:
+    def __init__(self, host: str, port: int, login: Login | None = None) -> None:
         self.socket = socket.create_connection((host, port), timeout=300)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.answers = self.socket.makefile("rb")
         self.call(self.STARTUP, struct.pack(">HH11sH5s", 1, 11, b"CQL_VERSION", 5, b"3.0.0"))
+        if login:
+            token = f"\0{login.role}\0{login.password}".encode()
+            self.call(self.AUTH_RESPONSE, number(len(token)) + token)
 
     def send(self, frames: list[tuple[int, bytes]]) -> None:
         self.socket.sendall(b"".join(self.HEADER.pack(4, 0, 0, opcode, len(body)) + body for opcode, body in frames))
@@ -72,6 +82,18 @@ class Connection:
             before = len(some)
         for _ in range(before):
             self.receive()
+
+
+def connect_when_ready(address: str, port: int, login: Login | None) -> Connection:
+    """A new cluster creates its first role some time after its start."""
+    end_s = time.monotonic() + READY_WAIT_S
+    while True:
+        try:
+            return Connection(address, port, login)
+        except AssertionError:
+            if time.monotonic() > end_s:
+                raise
+            time.sleep(0.2)
 
 
 class Target(Protocol):

@@ -17,7 +17,7 @@ from typing import NamedTuple
 from unittest import mock
 
 import cassandra5
-from connection import Connection, bind, number
+from connection import Connection, Login, bind, connect_when_ready, number
 from open_loop import OpenLoop
 from servers import BUILD, Ilion, Process
 
@@ -60,12 +60,12 @@ def start_cassandra(address: str, settings: Mapping[str, object]) -> Iterator[Pr
         node.process.send_signal(signal.SIGKILL)  # it would drain for a minute
 
 
-def prepare_on(address: str, statement: str) -> bytes:
+def prepare_on(address: str, statement: str, login: Login | None) -> bytes:
     """A Cassandra node learns of a new table some time after its creation has returned."""
     end_s = time.monotonic() + SCHEMA_WAIT_S
     while True:
         try:
-            return bytes(Connection(address, cassandra5.PORT).prepare(statement))
+            return bytes(Connection(address, cassandra5.PORT, login).prepare(statement))
         except AssertionError as error:
             if "does not exist" not in str(error) or time.monotonic() > end_s:
                 raise
@@ -76,9 +76,10 @@ class Ring(NamedTuple):
     addresses: list[str]
     victim: Process  # of the last address
     directory: pathlib.Path  # has the victim's small disk, if there is one
+    login: Login | None = None  # of its clients
 
     def connect(self) -> Connection:
-        return Connection(self.addresses[0], cassandra5.PORT)
+        return connect_when_ready(self.addresses[0], cassandra5.PORT, self.login)
 
     def victim_home(self) -> pathlib.Path:
         """Of an Ilion node, whose last argument is its configuration directory."""
@@ -86,7 +87,7 @@ class Ring(NamedTuple):
 
     def prepare(self, statement: str, level: int) -> bytes:
         """Prepares it on every node, and returns what its executions begin with."""
-        start = [prepare_on(address, statement) for address in self.addresses][0]
+        start = [prepare_on(address, statement, self.login) for address in self.addresses][0]
         return start[:-3] + struct.pack(">H", level) + start[-1:]
 
     def slow_down(self, repairs: contextlib.ExitStack) -> None:
@@ -149,7 +150,7 @@ def small_disk(path: pathlib.Path) -> Iterator[dict[str, object]]:
 
 @contextlib.contextmanager
 def ring_of(start: Start, size: int, of_victim: Mapping[str, object], with_small_disk: bool = False,
-            of_all: Mapping[str, object] | None = None) -> Iterator[Ring]:
+            of_all: Mapping[str, object] | None = None, login: Login | None = None) -> Iterator[Ring]:
     """The ring has the keyspace b, with three replicas. of_victim has the settings of its last node."""
     addresses = [f"127.0.0.{i + 1}" for i in range(size)]
     with contextlib.ExitStack() as ends:
@@ -160,6 +161,6 @@ def ring_of(start: Start, size: int, of_victim: Mapping[str, object], with_small
             ends.enter_context(start(address, of_all or {}))
         with mock.patch.dict(os.environ, LD_PRELOAD=os.path.join(BUILD, "bench/impair.so"), IMPAIR_ADDRESS=addresses[-1],
                              IMPAIR_SYNCS=str(directory / "slow")):
-            ring = Ring(addresses, ends.enter_context(start(addresses[-1], settings)), directory)
+            ring = Ring(addresses, ends.enter_context(start(addresses[-1], settings)), directory, login)
         ring.connect().ask("CREATE KEYSPACE b WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
         yield ring

@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from connection import Connection
+from connection import Connection, Login
 
 HEADER = Connection.HEADER
 STREAMS = 32768
@@ -43,8 +43,8 @@ class OpenLoop:
 
     UNSENT_MAX = 8 << 20
 
-    def __init__(self, hosts: Sequence[str], port: int, connections_each: int) -> None:
-        self.connections = [Connection(host, port) for host in hosts for _ in range(connections_each)]
+    def __init__(self, hosts: Sequence[str], port: int, connections_each: int, login: Login | None = None) -> None:
+        self.connections = [Connection(host, port, login) for host in hosts for _ in range(connections_each)]
         self.links = [Link(c.socket) for c in self.connections]
         self.turns = itertools.cycle(self.links)
         self.selector = selectors.DefaultSelector()

@@ -48,9 +48,18 @@ def closed_rate(ring: Ring, load: Load, seconds: float) -> float:
 def run_application(ring: Ring, load: Load, rates: Sequence[int]) -> list[list[int]]:
     """Returns the successful and the failed attempts of each second."""
     command = [*clients.java_program("Retrying"), ring.addresses[0], cassandra5.PORT, load.value_bytes, *rates]
-    seconds: list[list[int]] = json.loads(subprocess.run(list(map(str, command)), check=True, capture_output=True).stdout)
+    login = {"ROLE": ring.login.role, "PASSWORD": ring.login.password} if ring.login else {}
+    done = subprocess.run(list(map(str, command)), check=True, capture_output=True, env={**os.environ, "ROLE": "", **login})
+    seconds: list[list[int]] = json.loads(done.stdout)
     tell("successes in each second: " + " ".join(str(successes) for successes, _ in seconds))
+    tell("failures in each second: " + " ".join(str(failures) for _, failures in seconds))
     return seconds
+
+
+def seconds_to_recover(seconds: list[list[int]], least_rate: float) -> int:
+    """The last second after the burst in which an attempt failed, or too few succeeded."""
+    after = enumerate(seconds[CALM_S + BURST_S:], 1)
+    return max((i for i, (successes, failures) in after if failures or successes < least_rate), default=0)
 
 
 def measure(ring: Ring, name: str, load: Load, mode: Mode, warm_s: float) -> Row:
@@ -62,8 +71,7 @@ def measure(ring: Ring, name: str, load: Load, mode: Mode, warm_s: float) -> Row
         calm, burst = round(CALM_SHARE * capacity), round(BURST_FACTOR * capacity)
         seconds = run_application(ring, load, [calm] * CALM_S + [burst] * BURST_S + [calm] * AFTER_S)
     share = min(successes for successes, _ in seconds[CALM_S + 1:CALM_S + BURST_S + WRITE_TIMEOUT_S]) / capacity
-    after = enumerate(seconds[CALM_S + BURST_S:], 1)
-    recovery_s = max((i for i, (successes, failures) in after if failures or successes < 0.9 * calm), default=0)
+    recovery_s = seconds_to_recover(seconds, 0.9 * calm)
     row = (f"{name}, {mode.name}, writes of {load.name}", f"{capacity:,.0f}/s", f"{100 * share:.0f} %",
            f"{recovery_s} s" if recovery_s < AFTER_S else f"more than {AFTER_S} s",
            f"{100 * mode.share_goal:.0f} %; " * bool(mode.share_goal) + f"{mode.recovery_goal_s} s",

@@ -1,8 +1,9 @@
 // An application that starts writes at given rates, whatever becomes of the earlier ones, and tries
 // each four times. The driver has its defaults. Arguments: HOST PORT VALUE_BYTES, and then the rate
 // of each second. Prints a JSON list with the successful and the failed attempts that have ended in
-// each second.
+// each second. It logs in if the environment has ROLE and PASSWORD.
 import com.datastax.oss.driver.api.core.CqlSession;
+import com.datastax.oss.driver.api.core.CqlSessionBuilder;
 import com.datastax.oss.driver.api.core.DefaultConsistencyLevel;
 import com.datastax.oss.driver.api.core.cql.BoundStatement;
 import com.datastax.oss.driver.api.core.cql.PreparedStatement;
@@ -36,11 +37,14 @@ public class Retrying
 
     public static void main(String[] args)
     {
-        CqlSession session =
+        CqlSessionBuilder builder =
             CqlSession.builder()
                 .addContactPoint(new InetSocketAddress(args[0], Integer.parseInt(args[1])))
-                .withLocalDatacenter("datacenter1")
-                .build();
+                .withLocalDatacenter("datacenter1");
+        String role = System.getenv().getOrDefault("ROLE", "");
+        if (!role.isEmpty())
+            builder.withAuthCredentials(role, System.getenv("PASSWORD"));
+        CqlSession session = builder.build();
         PreparedStatement insert = session.prepare("INSERT INTO b.retried (k, v) VALUES (?, ?)");
         Random random = new Random(1);
         byte[] value = new byte[Integer.parseInt(args[2])];
