@@ -3,13 +3,13 @@
 #include <stdlib.h>
 
 #include "base/must.h"
-#include "coordinator/request/shares.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/backup/backup.h"
 #include "server/core/encryption.h"
 #include "server/core/version.h"
 #include "server/inspect/metrics/exposition.h"
 #include "server/inspect/metrics/figures.h"
+#include "server/inspect/metrics/levels.h"
 #include "server/listen/listen.h"
 #include "server/observe/slow_queries.h"
 #include "storage/maintenance/maintenance.h"
@@ -97,7 +97,7 @@ static void co_fn collect(scrape *s)
     memory_usage(&s->resident_bytes, &s->machine_bytes);
     node_get_repair_figures(n, &s->repairs);
     s->backups = backups_get_health(n->backups);
-    s->n_levels = shares_list_usage(n->coordinator, s->x.arena, s->levels);
+    s->n_levels = node_list_levels(n, n->home, s->x.arena, s->levels);
     snapshot_measure_space(n->storage);
     collect_tables(s);
 }

@@ -1,7 +1,7 @@
 /* statements.c: this node's statistics by statement and by service level, and a table's top
  * partitions. */
-#include "coordinator/request/shares.h"
 #include "server/admin/endpoints/handlers.h"
+#include "server/inspect/metrics/levels.h"
 #include "server/inspect/top_partitions.h"
 #include "server/observe/statement_stats.h"
 
@@ -37,10 +37,10 @@ static json_t *statement_json(arena *a, const statement_figures *f)
 }
 
 /* What each service level has used. The requests without one have no name. */
-static json_t *levels_json(admin_request *q)
+static json_t *co_fn levels_json(admin_request *q)
 {
     share_usage all[1 + SHARE_LEVELS_MAX];
-    const unsigned n = shares_list_usage(q->node->coordinator, &q->arena, all);
+    const unsigned n = node_list_levels(q->node, q->rq.env, &q->arena, all);
     json_t *list = json_array();
     for (const share_usage *u = all; u < all + n; u++)
         json_array_append_new(list, json_pack("{s:s?, s:i, s:I, s:I, s:I, s:I, s:I, s:I}", "name",

@@ -54,7 +54,7 @@ def nodes():
 
 
 def scrape(node):
-    return ask(node, 'GET /metrics', ROOT_LOGIN).text
+    return ask(node, 'GET /metrics').text
 
 
 def figure(node, name, level, more=''):
@@ -125,6 +125,14 @@ def test_a_request_does_not_inherit_the_level_of_the_last_one(nodes):
             for client in low, root:
                 client.execute('SELECT * FROM ks.t WHERE k = 1 AND c = 1')
     assert [figure(node, 'requests_total', level) - 5 for level in ('low', '')] == before
+
+
+def test_a_node_without_clients_forgets_a_dropped_level(nodes):
+    with RoleClient(nodes[0], *ROOT_LOGIN) as root:
+        root.execute('CREATE SERVICE LEVEL brief')
+        eventually(lambda: 'service_level="brief"' in scrape(nodes[1]))
+        root.execute('DROP SERVICE LEVEL brief')
+        eventually(lambda: 'service_level="brief"' not in scrape(nodes[1]))
 
 
 def test_the_metrics_and_the_dashboard_show_a_level_until_it_is_dropped(nodes, browser):

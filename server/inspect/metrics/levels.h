@@ -1,0 +1,11 @@
+/* levels.h: what each service level has used on this node, for the metrics and the dashboard.
+ *
+ * Thread: any worker.
+ */
+#pragma once
+#include "coordinator/request/shares.h"
+#include "server/core/node.h"
+
+/* shares_list_usage for the current levels. It waits only briefly if they cannot be read. */
+unsigned co_fn node_list_levels(node *n, env *e, arena *a,
+                                share_usage ret[static 1 + SHARE_LEVELS_MAX]);
