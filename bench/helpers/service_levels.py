@@ -17,7 +17,7 @@ from servers import Ilion, free_port, pin
 
 PASSWORD = "bench"
 ROOT = Login("cassandra", PASSWORD)
-SETTINGS = {"authenticator": "PasswordAuthenticator", "initial_superuser_password": PASSWORD}
+SETTINGS: dict[str, object] = {"authenticator": "PasswordAuthenticator", "initial_superuser_password": PASSWORD}
 
 HIGH_SHARES, LOW_SHARES, LOW_SCANS, SHARE_GOAL = 1000, 100, 16, 0.8
 SCAN = "SELECT k FROM b.scanned WHERE v = ? ALLOW FILTERING"
@@ -54,7 +54,7 @@ def replica_and_coordinator() -> Iterator[tuple[Ilion, Ilion]]:
     with contextlib.ExitStack() as ends:
         nodes = []
         for i in range(2):
-            settings = {**SETTINGS, "num_tokens": 1, "initial_token": i}
+            settings: dict[str, object] = {**SETTINGS, "num_tokens": 1, "initial_token": i}
             nodes.append(ends.enter_context(contextlib.closing(Ilion(f"127.0.0.{i + 1}", ports, False, settings))))
             pin(nodes[-1].wait().process, str(i))
             connect_when_ready(nodes[-1].address, nodes[-1].native, ROOT)
@@ -71,11 +71,12 @@ def run_scans(node: Ilion, scanners: Sequence[Scanner], seconds: float) -> tuple
         def run(client: OpenLoop, scanner: Scanner) -> float:
             from_s = client.now_s() + SCAN_WARM_S
             client.run_closed(scanner.in_flight, SCAN_WARM_S + seconds, bodies)
-            rate = sum(o.has_result and o.ended_s > from_s for o in client.outcomes) / seconds
+            per_s = sum(o.has_result and o.ended_s > from_s for o in client.outcomes) / seconds
             client.drain(DRAIN_S)
-            return rate
+            return per_s
 
-        return list(pool.map(run, clients, scanners)), sum(not o.has_result for c in clients for o in c.outcomes)
+        rates = list(pool.map(run, clients, scanners))
+    return rates, sum(not o.has_result for c in clients for o in c.outcomes)
 
 
 def measure_scans(rows: int, seconds: float) -> Iterator[ScansRow]:

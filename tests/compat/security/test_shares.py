@@ -111,10 +111,14 @@ def test_a_lone_level_is_never_slowed(nodes):
 
 @pytest.mark.parametrize('through', [0, 1], ids=['replica', 'other'])
 def test_the_least_share_is_slowed_but_does_not_time_out(nodes, through):
-    """By its share alone, the scan would take a thousand times as long as another."""
-    with RoleClient(nodes[through], 'least') as least, scanning(nodes[0], 'high', 4) as finished:
+    """By their share alone, these scans would take as long as 16,000 others."""
+    def scan(_):
+        with RoleClient(nodes[through], 'least') as least:
+            least.execute(SCAN + ' USING TIMEOUT 6s')
+
+    with scanning(nodes[0], 'high', 4) as finished, ThreadPoolExecutor(SCANS) as pool:
         eventually(lambda: finished)
-        least.execute(SCAN + ' USING TIMEOUT 6s')
+        list(pool.map(scan, range(SCANS)))
 
 
 def test_a_request_does_not_inherit_the_level_of_the_last_one(nodes):
