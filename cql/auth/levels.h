@@ -9,7 +9,7 @@
  * Rules:  docs/operate/service-levels.md.
  */
 #pragma once
-#include "coordinator/request/shares.h"
+#include "coordinator/cluster/shares.h"
 #include "cql/auth/auth.h"
 
 #define LEVELS_TABLE "ilion_service_levels"

@@ -3,7 +3,7 @@
  * Thread: any worker.
  */
 #pragma once
-#include "coordinator/request/shares.h"
+#include "coordinator/cluster/shares.h"
 #include "server/core/node.h"
 
 /* shares_list_usage for the current levels. It waits only briefly if they cannot be read. */
