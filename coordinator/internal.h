@@ -39,7 +39,7 @@ struct coordinator {
     atomic_bool requested;         /* since streaming last looked; likewise */
     atomic_bool refuses_reads;     /* of some ranges (holdings/holdings.h); likewise */
     atomic_bool denies_partitions; /* cluster/denylist.h; likewise */
-    atomic_bool has_share_levels;  /* request/shares.h; likewise */
+    atomic_bool has_share_levels;  /* cluster/shares.h; likewise */
 
     struct versions *versions; /* cluster/ */
     struct denylist *denylist;

@@ -2,8 +2,8 @@
 
 #include <strings.h>
 
+#include "coordinator/cluster/shares.h"
 #include "coordinator/internal.h"
-#include "coordinator/request/shares.h"
 
 static _Atomic int64_t *find(coordinator *c, const char *kind)
 {

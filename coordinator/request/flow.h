@@ -3,7 +3,7 @@
  * Those of one table and consistency level need the same replicas, and form a flow. The queues for
  * reads and writes keep one flow from holding up the others. Flows are numbered by a hash, so
  * two tables seldom share one, and two consistency levels of one table never do. Each service level
- * has flows of its own (shares.h).
+ * has flows of its own (cluster/shares.h).
  */
 #pragma once
 #include "base/hash.h"

@@ -7,7 +7,7 @@
 #include "base/map.h"
 #include "base/short_mutex.h"
 #include "base/unicode.h"
-#include "coordinator/request/shares.h"
+#include "coordinator/cluster/shares.h"
 #include "runtime/trace.h"
 
 enum { WAYS = 8, SETS = STATEMENTS_MAX / WAYS, LISTED_MAX = 4 * STATEMENTS_MAX };

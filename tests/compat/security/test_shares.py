@@ -54,7 +54,7 @@ def nodes():
 
 
 def scrape(node):
-    return ask(node, 'GET /metrics', ROOT_LOGIN).text
+    return ask(node, 'GET /metrics').text
 
 
 def figure(node, name, level, more=''):
@@ -111,10 +111,14 @@ def test_a_lone_level_is_never_slowed(nodes):
 
 @pytest.mark.parametrize('through', [0, 1], ids=['replica', 'other'])
 def test_the_least_share_is_slowed_but_does_not_time_out(nodes, through):
-    """By its share alone, the scan would take a thousand times as long as another."""
-    with RoleClient(nodes[through], 'least') as least, scanning(nodes[0], 'high', 4) as finished:
+    """By their share alone, these scans would take as long as 16,000 others."""
+    def scan(_):
+        with RoleClient(nodes[through], 'least') as least:
+            least.execute(SCAN + ' USING TIMEOUT 6s')
+
+    with scanning(nodes[0], 'high', 4) as finished, ThreadPoolExecutor(SCANS) as pool:
         eventually(lambda: finished)
-        least.execute(SCAN + ' USING TIMEOUT 6s')
+        list(pool.map(scan, range(SCANS)))
 
 
 def test_a_request_does_not_inherit_the_level_of_the_last_one(nodes):
@@ -125,6 +129,14 @@ def test_a_request_does_not_inherit_the_level_of_the_last_one(nodes):
             for client in low, root:
                 client.execute('SELECT * FROM ks.t WHERE k = 1 AND c = 1')
     assert [figure(node, 'requests_total', level) - 5 for level in ('low', '')] == before
+
+
+def test_a_node_without_clients_forgets_a_dropped_level(nodes):
+    with RoleClient(nodes[0], *ROOT_LOGIN) as root:
+        root.execute('CREATE SERVICE LEVEL brief')
+        eventually(lambda: 'service_level="brief"' in scrape(nodes[1]))
+        root.execute('DROP SERVICE LEVEL brief')
+        eventually(lambda: 'service_level="brief"' not in scrape(nodes[1]))
 
 
 def test_the_metrics_and_the_dashboard_show_a_level_until_it_is_dropped(nodes, browser):

@@ -1,9 +1,9 @@
 /* Share classes in the coordinator: their life, their place in the read queue, and what ends their
  * slowing. All times are virtual. */
+#include "coordinator/cluster/shares.h"
 #include "coordinator/read/read_queue.h"
 #include "coordinator/replicas/key_lock.h"
 #include "coordinator/request/rmw.h"
-#include "coordinator/request/shares.h"
 #include "coordinator/timeouts.h"
 #include "tests/unit/coordinator/small_ring.h"
 #include "tests/unit/test_main.h"

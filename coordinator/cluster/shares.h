@@ -1,8 +1,8 @@
 /* shares.h: the share classes of a node. Each stands for a service level, and counts its requests.
  *
  * A request that has entered a class runs its long work with the class's shares, here and on the
- * replicas (runtime/long_work.h), and has its own flows in the queues (flow.h). Every other request
- * is in the default class. Requests are counted only while there is a level.
+ * replicas (runtime/long_work.h), and has its own flows in the queues (request/flow.h). Every other
+ * request is in the default class. Requests are counted only while there is a level.
  *
  * Owner:  the coordinator.
  * Thread: any worker. Nothing suspends.

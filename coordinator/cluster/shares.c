@@ -1,4 +1,4 @@
-#include "coordinator/request/shares.h"
+#include "coordinator/cluster/shares.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
