@@ -45,7 +45,8 @@ def test_access_that_the_source_has_revoked_is_reported(pair):
 
 
 def test_service_levels_are_copied_and_those_of_the_target_stay(pair):
-    pair.source('CREATE ROLE app', 'CREATE ROLE spark', 'CREATE SERVICE LEVEL taken WITH shares = 5', 'ATTACH SERVICE LEVEL taken TO app',
+    pair.source('CREATE ROLE app', 'CREATE ROLE spark', 'CREATE SERVICE LEVEL taken WITH shares = 5',
+                'ATTACH SERVICE LEVEL taken TO app',
                 """CREATE SERVICE LEVEL "It's" WITH timeout = 1m30s AND workload_type = 'batch' AND requests_per_second = 3""",
                 "ATTACH SERVICE LEVEL 'It''s' TO spark")
     pair.target('CREATE ROLE app', 'CREATE SERVICE LEVEL taken', 'CREATE SERVICE LEVEL own', 'ATTACH SERVICE LEVEL own TO app')

@@ -162,13 +162,14 @@ def test_each_option_is_inherited_on_its_own(admin):
             admin(f'LIST EFFECTIVE SERVICE LEVEL OF {role}')
     assert admin('ATTACH SERVICE LEVEL c TO child; ATTACH SERVICE LEVEL e TO elder; LIST EFFECTIVE SERVICE LEVEL OF child') == [
         ('workload_type', 'e', 'batch'), ('timeout', 'c', '10s'), ('shares', 'e', '200'), ('requests_per_second', 'e', '9')]
-    assert admin('ALTER SERVICE LEVEL e WITH workload_type = null AND timeout = null; LIST EFFECTIVE SERVICE LEVEL OF parent')[:2] == [
-        ('workload_type', 'e', 'unspecified'), ('timeout', 'e', None)]
+    admin('ALTER SERVICE LEVEL e WITH workload_type = null AND timeout = null')
+    assert admin('LIST EFFECTIVE SERVICE LEVEL OF parent')[:2] == [('workload_type', 'e', 'unspecified'), ('timeout', 'e', None)]
     assert admin('LIST EFFECTIVE SERVICE LEVEL OF child')[:2] == [('workload_type', 'c', 'interactive'), ('timeout', 'c', '10s')]
 
 
 def test_a_role_sees_only_its_own_level(node, admin):
-    admin(f"CREATE ROLE plain WITH LOGIN = true AND PASSWORD = '{PASSWORD}'; CREATE SERVICE LEVEL p; ATTACH SERVICE LEVEL p TO plain")
+    admin(f"CREATE ROLE plain WITH LOGIN = true AND PASSWORD = '{PASSWORD}'")
+    admin('CREATE SERVICE LEVEL p; ATTACH SERVICE LEVEL p TO plain')
     with RoleClient(node, 'plain') as plain:
         assert b'shares' in plain.execute('LIST EFFECTIVE SERVICE LEVEL OF plain')
         for statement in 'DETACH SERVICE LEVEL FROM plain', 'LIST ATTACHED SERVICE LEVEL OF cassandra', 'LIST SERVICE LEVEL p':
