@@ -12,6 +12,7 @@ FOLDER = pathlib.Path(__file__).parents[1] / 'stored/recoveries'
 PARTS = 'data', 'commitlog', 'saved_caches'
 CONFIG = 'commitlog_segment_size: 1MiB\nhinted_handoff_enabled: false\nauto_repair:\n  enabled: false\n'
 ROWS = 40
+NEWER_TABLE = 'ilion_service_levels'  # the stored releases lack it
 QUERIES = ['SELECT object_type, table_name, column_name, comment FROM system_views.schema_comments',
            'SELECT object_type, table_name, column_name, security_label FROM system_views.schema_security_labels',
            'SELECT k FROM kept.rows WHERE tags CONTAINS 3']
@@ -38,7 +39,8 @@ def records(cluster):
     described = '\n'.join(row[-1] for row in execute(session, 'DESCRIBE KEYSPACE kept', 'ONE'))
     return {'schema': [line for line in described.splitlines() if line],
             'repaired': get(cluster.nodes[0], 'repaired?keyspace=kept')['tables'],
-            **{query: sorted(execute(session, query, 'ONE'), key=repr) for query in QUERIES}}
+            **{query: sorted((row for row in execute(session, query, 'ONE') if NEWER_TABLE not in row), key=repr)
+               for query in QUERIES}}
 
 
 def events(node, until_ms):
