@@ -19,6 +19,7 @@
 #include "cql/auth/resource.h"
 #include "cql/statement/exec.h"
 #include "runtime/background.h"
+#include "runtime/token_bucket.h"
 
 /* How long a request waits for system_auth when it can fall back on the cache. */
 enum { AUTH_PATIENCE_US = 500000 };
@@ -34,6 +35,21 @@ typedef struct paging_key { /* masked_select.c */
     bool exists;
     uint8_t id[8], secret[32];
 } paging_key;
+
+/* The rate of a service level on this node. It stays in place, because requests wait for it. */
+typedef struct level_rate {
+    char *level; /* NULL: it is unused */
+    token_bucket bucket;
+} level_rate;
+
+typedef struct level_cache { /* level_cache.c */
+    level_rate rates[SHARE_LEVELS_MAX];
+    struct level_copy *copy; /* NULL: none was read yet */
+    int64_t next_read_us;
+    bool is_failing;
+    atomic_bool is_retrying;
+    atomic_uint reads;
+} level_cache;
 
 typedef struct auth {
     auth_params params;
@@ -57,6 +73,7 @@ typedef struct auth {
         bool matches;
     } default_password;
     paging_key paging_key; /* the last that was used */
+    level_cache levels;
     struct {
         arena mem;
         map counts;                                    /* name -> cidr_count */
