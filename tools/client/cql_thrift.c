@@ -12,6 +12,16 @@ static const void *call(client *c, enum thrift_method method, const void *args, 
     return reply;
 }
 
+static int log_in(client *c, err_info *e)
+{
+    thrift_pair_bytes_bytes pairs[] = {
+        {BYTES_LIT("username"), bytes_str(c->user)},
+        {BYTES_LIT("password"), bytes_str(c->password ? c->password : "")}};
+    const thrift_login_args args = {{{2, pairs}}};
+    return call(c, THRIFT_METHOD_LOGIN, &args, c->options->connect_timeout_s, e) ? 0 : e->code;
+}
+
+/* Asks for the server's version, logs in if the client has a user, and sets the version of CQL. */
 static int handshake(client *c, int version, err_info *e)
 {
     (void)version;
@@ -23,6 +33,8 @@ static int handshake(client *c, int version, err_info *e)
         return e->code;
     snprintf(c->protocol_name, sizeof c->protocol_name, "Thrift protocol %s",
              arena_str(&c->arena, api->success));
+    if (c->user && log_in(c, e) < 0)
+        return e->code;
     thrift_set_cql_version_args cql = {bytes_str(o->cql_version ? o->cql_version : "3.0.0")};
     return call(c, THRIFT_METHOD_SET_CQL_VERSION, &cql, o->connect_timeout_s, e) ? 0 : e->code;
 }

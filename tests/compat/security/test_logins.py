@@ -1,10 +1,11 @@
 """Logins on one node: passwords, role names, dropped roles, floods, and the rules of role statements."""
 import contextlib
+import subprocess
 import time
 
 import pytest
 
-from conftest import Node, require_program
+from conftest import TOOLS, Node, require_program
 from logins import (BAD_CREDENTIALS, INVALID, LOCAL, LOGINS, OVERLOADED, PERMISSIONS, Greeted, login, refused, rows, thrift_login,
                     whole_log)
 from role_client import RoleClient
@@ -52,6 +53,15 @@ def test_bcrypt_uses_72_bytes(server, admin, length):
     create(admin, name, 'x' * length)
     admin.execute(f"ALTER ROLE {name} WITH PASSWORD = '{'é' * length}'")
     assert [login(server, name, 'é' * n) is None for n in (35, 36, 600)] == [False, True, True]
+
+
+def test_cqlsh_logs_in_over_thrift(server, tmp_path):
+    def cqlsh(password):
+        return subprocess.run([TOOLS / 'cqlsh', '--thrift', server.host, str(server.rpc_port), '-u', 'cassandra', '-p', password,
+                               '-e', 'SELECT key FROM system.local'], capture_output=True, text=True, env={'HOME': tmp_path})
+
+    assert 'local' in cqlsh('cassandra').stdout
+    assert 'are incorrect' in cqlsh('wrong').stderr
 
 
 def test_zero_bytes_and_empty_passwords(server, admin):
