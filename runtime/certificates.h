@@ -18,13 +18,15 @@ typedef struct certificate {
     char subject[200], serial[48];
 } certificate;
 
-enum { CERTIFICATES_MAX = 100 };
+/* A truststore with more certificates is a bundle of public CAs, such as the system's. Its vendor
+ * renews it, and it always has some that have expired and that nothing uses. */
+enum { TRUSTED_CERTIFICATES_MAX = 50 };
 
 typedef struct certificate_list {
     unsigned n;
     certificate *at;
 } certificate_list;
 
-/* Copies the list into the arena. It is ordered by kind and then by expiry, and ends after
- * CERTIFICATES_MAX, so a large truststore gives those that expire first. */
+/* Copies the list into the arena. It is ordered by kind and then by expiry, and leaves out the
+ * certificates of a bundle. */
 certificate_list tls_list_certificates(tls *t, arena *a);

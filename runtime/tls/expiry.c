@@ -66,11 +66,10 @@ certificate_list tls_context_list_certificates(tls_context *c)
         add(&all, own, CERTIFICATE_OWN);
     for (int i = 0; i < n_chain; i++)
         add(&all, sk_X509_value(chain, i), CERTIFICATE_CHAIN);
-    for (int i = 0; i < n_trusted; i++)
+    for (int i = 0; i < n_trusted && n_trusted <= TRUSTED_CERTIFICATES_MAX; i++)
         add(&all, sk_X509_value(trusted, i), CERTIFICATE_TRUSTED);
     sk_X509_pop_free(trusted, X509_free);
     ERR_clear_error();
     qsort(all.at, all.n, sizeof *all.at, by_kind_and_expiry);
-    all.n = MIN(all.n, (unsigned)CERTIFICATES_MAX);
     return all;
 }

@@ -118,10 +118,12 @@ def test_the_stages_of_a_certificate(make_node, tmp_path):
 
     load(issue('node', 6, root).store, root.pem, [('certificate_expiring', 'critical')])
     assert '"CN=old"' in load(issue('node', 90, old_issuer).store + old_issuer.pem, root.pem, [('certificate_expired', 'critical')])
-    many = b''.join(issue(f'ca{i}', 20 if i >= 140 else 500).pem for i in range(150))
+    many = b''.join(issue(f'ca{i}', 20 if i >= 40 else 500).pem for i in range(50))
     text = load(good.store, many, [('certificate_expiring', 'warning')])
-    assert 'A trusted certificate' in text and text.count('"CN=ca14') == 3 and METRIC in text
-    assert sum(use == 'client' for use, _, _ in ends(node)) == 100
+    assert 'A trusted certificate' in text and len(re.findall(r'"CN=ca4\d', text)) == 3 and METRIC in text
+    assert sum(use == 'client' for use, _, _ in ends(node)) == 51
+    load(good.store, many + old_issuer.pem, [])  # a bundle
+    assert sum(use == 'client' for use, _, _ in ends(node)) == 1
 
     before = ends(node)
     (tmp_path / 'key').write_text('unreadable')
