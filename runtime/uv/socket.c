@@ -22,6 +22,7 @@
 
 #include "base/alloc.h"
 #include "runtime/uv/sock.h"
+#include "runtime/uv/socket_calls.h"
 
 enum { LINGER_US = 5000000, SWEEP_US = 5000000, KEEP_MAX = 128 * 1024, KEEPALIVE_S = 5 };
 
@@ -214,7 +215,7 @@ static void output_blocked(sock *s)
 
 static ssize_t send_some(sock *s, const uint8_t *from, size_t n)
 {
-    return s->tls ? s->engine->send(s->tls, from, n) : send(s->fd, from, n, MSG_NOSIGNAL);
+    return s->tls ? s->engine->send(s->tls, from, n) : socket_send(s->fd, from, n);
 }
 
 static void flush(sock *s)
@@ -383,7 +384,7 @@ static void receive(sock *s)
     size_t most = s->base.input_max;
     if (most && most < room && !s->tls) /* the rest of a TLS record would raise no event */
         room = most;
-    ssize_t k = s->tls ? s->engine->receive(s->tls, at, room) : recv(s->fd, at, room, 0);
+    ssize_t k = s->tls ? s->engine->receive(s->tls, at, room) : socket_receive(s->fd, at, room);
     if (k < 0 && (errno == EAGAIN || errno == EINTR)) {
         s->in_shared = false;
         return;
