@@ -521,6 +521,7 @@ authenticator: AllowAllAuthenticator
 #     truststore_path:
 #     search_dn:
 #     search_password:
+#     search_password_file:
 #     user_search_base:
 #     user_search_filter: (uid={0})
 #     timeout: 2s

@@ -180,8 +180,9 @@ static void derive_directories(config *c)
 static void derive_stores(config *c)
 {
     const char **const stores[] = {
-        &c->client_keystore,   &c->client_truststore, &c->server_keystore, &c->server_truststore,
-        &c->outbound_keystore, &c->admin_keystore,    &c->ldap_truststore, &c->jwt_keys_file};
+        &c->client_keystore,   &c->client_truststore, &c->server_keystore,
+        &c->server_truststore, &c->outbound_keystore, &c->admin_keystore,
+        &c->ldap_truststore,   &c->jwt_keys_file,     &c->ldap_search_password_file};
     for (size_t i = 0; i < ARRAY_LEN(stores); i++)
         if (*stores[i] && **stores[i] != '/')
             *stores[i] = arena_printf(&c->mem, "%s/%s", c->home, *stores[i]);

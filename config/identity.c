@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "base/must.h"
+#include "base/unicode.h"
 #include "config/internal.h"
 
 static bool is_given(const char *text)
@@ -100,6 +101,29 @@ static bool is_filter(const char *text)
     return end && !*end;
 }
 
+/* Sets search_password to the only line of search_password_file, if that is given. */
+static int read_search_password(config *c, err_info *e)
+{
+    const config_where at = config_origin(c, &c->ldap_search_password_file);
+    const char *path = c->ldap_search_password_file;
+    err_info why = {0};
+    bytes text;
+    if (!is_given(path))
+        return 0;
+    if (is_given(c->ldap_search_password))
+        return config_fail(e, &at, "cannot be set together with search_password");
+    if (config_slurp(c, path, &text, &why) < 0)
+        return config_fail(e, &at, "%s", why.text);
+    text = unicode_of_file_verbatim(text, &c->mem, NULL);
+    while (text.n && (text.p[text.n - 1] == '\n' || text.p[text.n - 1] == '\r'))
+        text.n--;
+    c->ldap_search_password = arena_str(&c->mem, text);
+    if (!text.n || strcspn(c->ldap_search_password, "\r\n") != text.n)
+        return config_fail(e, &at, "%s must have one line, with only the password", path);
+    return 0;
+}
+
+/* Checks the keys by which a person's entry is found. */
 static int check_search(config *c, err_info *e)
 {
     config_where at = config_origin(c, &c->ldap_search_filter);
@@ -112,6 +136,8 @@ static int check_search(config *c, err_info *e)
                            "is not a search filter such as (&(uid={0})(ou=staff)); check its "
                            "parentheses, remove blanks around it, and write (, ) and \\ in a value "
                            "as \\28, \\29 and \\5c");
+    if (read_search_password(c, e) < 0)
+        return e->code;
     if (is_given(c->ldap_search_dn) != is_given(c->ldap_search_password))
         return err_set(e, ERR_CONFIG,
                        "ldap_options needs both search_dn and search_password, or neither for an "

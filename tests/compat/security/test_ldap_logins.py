@@ -20,7 +20,7 @@ from external_logins import (ACCEPTED, REFUSED, UNDECIDED, audited_logins, await
 from logins import LOCAL, PERMISSIONS, Greeted, login, rows, whole_log
 from preloading import preloaded
 from role_client import CHEAP_HASH, RoleClient
-from slapd import PEOPLE, Slapd, password_of
+from slapd import MANAGER_PASSWORD, PEOPLE, Slapd, password_of
 from waiting import eventually
 
 pytest_plugins = ['browser']
@@ -388,6 +388,14 @@ def test_the_check_of_the_configuration_reads_the_truststore(directory, tmp_path
     assert checked.returncode == 0 and 'until ldap_options.truststore_path is fixed' in checked.stderr
 
 
+@pytest.mark.parametrize('encoding, end', [('utf-8', ''), ('utf-16', '\r\n')])
+def test_the_search_password_comes_from_a_file(directory, tmp_path, encoding, end):
+    path = tmp_path / 'password'
+    path.write_bytes((MANAGER_PASSWORD + end).encode(encoding))
+    with node_with(directory, search_password=None, search_password_file=str(path)) as node:
+        assert everywhere(node, *ANN) == ACCEPTED
+
+
 def test_the_search_password_is_hidden(node):
     with superuser(node) as admin:
         settings = dict(rows(admin, 'SELECT name, value FROM system_views.settings'))
@@ -426,6 +434,9 @@ def test_without_an_authenticator_the_keys_only_warn(make_node):
     ({'truststore_path': None}, 'truststore_path is not set'), ({'truststore_type': 'jks'}, 'a PEM file'),
     ({'truststore_password': 'secret-of-store'}, 'a PEM file'), ({'user_search_base': None}, 'user_search_base is not set'),
     ({'user_search_filter': '(uid=%s)'}, 'must contain {0}'), ({'search_password': ''}, 'both search_dn and search_password'),
+    ({'search_password_file': '/dev/null'}, 'together with search_password'),
+    ({'search_password': None, 'search_password_file': '/dev/null'}, 'must have one line'),
+    ({'search_password': None, 'search_password_file': '/absent'}, '/absent: no such file'),
     ({'credentials_validity': '2m'}, 'credentials_validity'), ({'group_search_type': 'memberof_search'}, 'group_search_type')])
 def test_wrong_options_stop_the_start(directory, make_node, options, message):
     with pytest.raises(RuntimeError) as refused:
