@@ -158,23 +158,36 @@ static void virtual_add_partition(const read_command *cmd, read_result *r, const
     }
 }
 
-bool virtual_answers(const exec *x, const table *t)
+static bool has_pivots(const schema *s)
 {
-    const schema *s = x->s->schema;
     bool pivots = false;
-    if (t->flags & TABLE_VIRTUAL || strcmp(t->keyspace, "system_schema") ||
-        strcmp(t->name, "columns"))
-        return t->flags & TABLE_VIRTUAL;
     for (unsigned i = 0; i < s->n_tables && !pivots; i++)
         pivots = s->tables[i]->pivot != NULL;
     return pivots;
+}
+
+/* The provider of a stored table whose rows clients see in another form; NULL: there is none. */
+static virtual_fn *find_shown(const schema *s, const table *t)
+{
+    if (strcmp(t->keyspace, "system_schema") != 0)
+        return NULL;
+    if (strcmp(t->name, "functions") == 0)
+        return virtual_shown_functions;
+    if (strcmp(t->name, "aggregates") == 0)
+        return virtual_shown_aggregates;
+    return strcmp(t->name, "columns") == 0 && has_pivots(s) ? virtual_shown_columns : NULL;
+}
+
+bool virtual_answers(const exec *x, const table *t)
+{
+    return t->flags & TABLE_VIRTUAL || find_shown(x->s->schema, t);
 }
 
 int co_fn virtual_read(exec *x, const table *t, const read_command *cmd, arena *a,
                        read_result **ret)
 {
     must(virtual_answers(x, t));
-    virtual_fn *fn = t->flags & TABLE_VIRTUAL ? virtual_find(x->q, t) : virtual_shown_columns;
+    virtual_fn *fn = t->flags & TABLE_VIRTUAL ? virtual_find(x->q, t) : find_shown(x->s->schema, t);
     virtual_rows v = {
         .x = x, .command = cmd, .around = x->q->around, .table = t, .a = a, .schema = x->s->schema};
     found_row *rows;

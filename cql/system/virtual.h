@@ -7,8 +7,8 @@
 #pragma once
 #include "cql/statement/exec.h"
 
-/* Not storage does: the table is virtual, or has the columns of tables, of which CQL shows others
- * than are stored (table.pivot). */
+/* Whether a provider answers instead of storage: the table is virtual, or is a schema table whose
+ * rows clients see in another form than the stored one. */
 bool virtual_answers(const exec *x, const table *t);
 /* The answer that storage would give. */
 int co_fn virtual_read(exec *x, const table *t, const read_command *cmd, arena *a,
@@ -60,3 +60,5 @@ virtual_fn virtual_keyspaces, virtual_tables, virtual_columns;
 virtual_fn virtual_schema_comments, virtual_schema_security_labels;
 virtual_fn virtual_cdc_generations, virtual_cdc_streams;
 virtual_fn virtual_shown_columns; /* system_schema.columns, as CQL shows tables */
+/* shown_functions.c: system_schema.functions and system_schema.aggregates. */
+virtual_fn virtual_shown_functions, virtual_shown_aggregates;

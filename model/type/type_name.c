@@ -38,13 +38,13 @@ static void put_identifier(buf *b, const char *s, bool quote_reserved)
         text_put_quoted(b, bytes_str(s), '"');
 }
 
-static void put_class(buf *b, const type *t, bool in_frozen);
+static void put_class(buf *b, const type *t, bool in_frozen, bool for_clients);
 
 static void put_cql(buf *b, const type *t, bool quote_reserved)
 {
     if (t->kind == TYPE_CUSTOM || t->kind == TYPE_COMPOSITE) {
         buf_u8(b, '\'');
-        put_class(b, t, false);
+        put_class(b, t, false, false);
         buf_u8(b, '\'');
         return;
     }
@@ -68,8 +68,18 @@ static void put_cql(buf *b, const type *t, bool quote_reserved)
         buf_u8(b, '>');
 }
 
-/* Inside FrozenType(...) nothing is marked again, except in a vector, which freezes nothing. */
-static void put_class(buf *b, const type *t, bool in_frozen)
+/* Whether the parts of t go without FrozenType(...). Cassandra marks nothing inside a frozen type
+ * or a tuple. Stored names must not change: they mark the fields of a tuple, and start over in a
+ * vector. */
+static bool implies_frozen(const type *t, bool in_frozen, bool for_clients)
+{
+    if (for_clients)
+        return in_frozen || t->frozen || t->kind == TYPE_TUPLE;
+    return (in_frozen || t->frozen) && t->kind != TYPE_VECTOR;
+}
+
+/* Appends the class name of t. in_frozen: an enclosing type implies that t is frozen. */
+static void put_class(buf *b, const type *t, bool in_frozen, bool for_clients)
 {
     if (t->kind == TYPE_CUSTOM) {
         buf_str(b, t->name);
@@ -90,7 +100,7 @@ static void put_class(buf *b, const type *t, bool in_frozen)
             hex_put(b, "", bytes_str(t->fields[i]));
             buf_u8(b, ':');
         }
-        put_class(b, t->args[i], (in_frozen || t->frozen) && t->kind != TYPE_VECTOR);
+        put_class(b, t->args[i], implies_frozen(t, in_frozen, for_clients), for_clients);
     }
     if (t->dimension)
         buf_printf(b, " , %u", t->dimension);
@@ -119,6 +129,13 @@ const char *type_signature_name(arena *a, const type *t)
 const char *type_class_name(arena *a, const type *t)
 {
     buf b = {0};
-    put_class(&b, t, false);
+    put_class(&b, t, false, false);
+    return buf_finish_str(&b, a);
+}
+
+const char *type_client_class_name(arena *a, const type *t)
+{
+    buf b = {0};
+    put_class(&b, t, false, true);
     return buf_finish_str(&b, a);
 }

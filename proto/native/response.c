@@ -104,7 +104,7 @@ static void put_class_name(buf *out, const type *t)
     arena a;
     arena_init(&a, 256);
     buf_be16(out, 0);
-    native_put_text(out, type_class_name(&a, t));
+    native_put_text(out, type_client_class_name(&a, t));
     arena_done(&a);
 }
 
@@ -207,6 +207,17 @@ void native_put_prepared(buf *out, int version, const native_prepared *p)
     native_put_metadata(out, version, &none);
 }
 
+/* A signature omits frozen<> around a tuple. Drivers look the function up in system_schema by these
+ * names, so they must have it as they do there. */
+static void put_argument_type(buf *out, bytes name)
+{
+    const bool tuple = name.n > 6 && memcmp(name.p, "tuple<", 6) == 0;
+    buf text = {0};
+    buf_printf(&text, tuple ? "frozen<%.*s>" : "%.*s", (int)name.n, (const char *)name.p);
+    native_put_string(out, buf_view(&text));
+    buf_done(&text);
+}
+
 /* "plus(int, map<text, int>)": the name, then the types as a list. */
 static void put_signature(buf *out, const char *text)
 {
@@ -221,7 +232,7 @@ static void put_signature(buf *out, const char *text)
         if (!last && (*at != ',' || depth))
             continue;
         if (at > from)
-            native_put_string(out, bytes_of(from, (size_t)(at - from))), n++;
+            put_argument_type(out, bytes_of(from, (size_t)(at - from))), n++;
         from = at + 2;
     }
     put_be16(out->p + count_at, (uint16_t)n);
