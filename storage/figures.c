@@ -2,6 +2,7 @@
 #include "storage/figures.h"
 
 #include "storage/attached/attached.h"
+#include "storage/files/files.h"
 #include "storage/files/unopened.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
@@ -105,6 +106,41 @@ bool storage_has_rows(storage *s, const uuid *table)
         has_rows |= !memtable_is_empty(v->memtables[i]);
     table_version_unref(v);
     return has_rows;
+}
+
+/* Adds one SSTable to the sums that need nothing else. */
+static void add_file(const sstable *x, file_sums *sums)
+{
+    const sstable_stats *st = sstable_get_stats(x);
+    const unsigned level = sstable_level(x);
+    const uint64_t duration_us = (uint64_t)st->max_timestamp - (uint64_t)st->min_timestamp;
+    sums->level_bytes[level < LEVELS_MAX ? level : LEVELS_MAX - 1] += sstable_size(x);
+    sums->data_bytes += st->data_bytes;
+    if (sstable_size(x) > sums->max_sstable_bytes)
+        sums->max_sstable_bytes = sstable_size(x);
+    if (st->max_timestamp > st->min_timestamp && duration_us > sums->max_duration_us)
+        sums->max_duration_us = duration_us;
+}
+
+file_sums storage_sum_files(storage *s, const uuid *table, int64_t gc_before_s)
+{
+    file_sums sums = {0};
+    storage_table *t = table_find(s, table);
+    if (!t)
+        return sums;
+    table_version *v = table_version_ref(t);
+    double elements = 0, droppable = 0;
+    for (unsigned i = 0; i < v->n_sstables; i++) {
+        const sstable_stats *st = sstable_get_stats(v->sstables[i]);
+        add_file(v->sstables[i], &sums);
+        sums.old_sstables += sstable_format(v->sstables[i]) < files_least_format(s);
+        elements += (double)st->elements;
+        droppable += (double)st->elements * sstable_stats_droppable(st, gc_before_s);
+    }
+    sums.droppable_ratio = elements > 0 ? droppable / elements : 0;
+    sums.pending_flushes = v->n_memtables > 1 ? v->n_memtables - 1 : 0;
+    table_version_unref(v);
+    return sums;
 }
 
 unsigned storage_list_sstables(storage *s, const uuid *table, arena *a, const sstable_figures **ret)

@@ -11,3 +11,15 @@ typedef struct sstable_figures {
 /* Lists the table's SSTables in the arena, and returns their number: 0 for an unknown table. */
 unsigned storage_list_sstables(storage *s, const uuid *table, arena *a,
                                const sstable_figures **ret);
+
+/* What a table's SSTables and memtables add up to, beyond storage_table_stats. */
+typedef struct file_sums {
+    uint64_t old_sstables; /* that upgradesstables would rewrite */
+    uint64_t max_sstable_bytes, level_bytes[LEVELS_MAX];
+    uint64_t data_bytes;      /* before compression */
+    uint64_t max_duration_us; /* the widest span of timestamps in one SSTable */
+    uint64_t pending_flushes;
+    double droppable_ratio; /* of tombstones and expired cells from before gc_before_s */
+} file_sums;
+/* Zeros for an unknown table. */
+file_sums storage_sum_files(storage *s, const uuid *table, int64_t gc_before_s);

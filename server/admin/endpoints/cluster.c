@@ -91,6 +91,23 @@ static json_t *states_of(const member *m, json_t *versions)
     return states;
 }
 
+/* The states about a node's ports, each with its value and version. They stay out of `states`, all
+ * of which nodetool prints. */
+static json_t *port_states_of(const member *m)
+{
+    static const application_state shown[] = {STATE_RPC_READY, STATE_STORAGE_PORT,
+                                              STATE_NATIVE_PORT};
+    json_t *states = json_object();
+    for (size_t i = 0; i < ARRAY_LEN(shown); i++) {
+        bytes v = member_value(m, shown[i]);
+        if (v.p)
+            json_object_set_new(states, application_state_name(shown[i]),
+                                json_pack("{s:s%, s:i}", "value", v.p, v.n, "version",
+                                          (int)m->states[shown[i]].version));
+    }
+    return states;
+}
+
 int co_fn admin_gossipinfo(admin_request *q)
 {
     const gossip *g = gossiper_state(q->node->gossiper);
@@ -98,10 +115,11 @@ int co_fn admin_gossipinfo(admin_request *q)
     for (size_t i = 0; i < gossip_size(g); i++) {
         const member *m = gossip_member(g, i);
         json_t *versions = json_pack("{s:i}", "TOKENS", (int)m->states[STATE_TOKENS].version);
-        json_array_append_new(list, json_pack("{s:s, s:i, s:i, s:o, s:o}", "address", m->address,
-                                              "generation", (int)m->generation, "heartbeat",
-                                              (int)m->heartbeat, "states", states_of(m, versions),
-                                              "versions", versions));
+        json_array_append_new(list,
+                              json_pack("{s:s, s:i, s:i, s:o, s:o, s:o}", "address", m->address,
+                                        "generation", (int)m->generation, "heartbeat",
+                                        (int)m->heartbeat, "states", states_of(m, versions),
+                                        "versions", versions, "ports", port_states_of(m)));
     }
     return 0;
 }

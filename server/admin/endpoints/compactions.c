@@ -52,6 +52,30 @@ static json_t *unbuilt_index_json(admin_request *q, const schema *s)
                      "done_bytes", (json_int_t)b.done_bytes);
 }
 
+/* The tables that have pending compactions. */
+static json_t *pending_json(node *n, const schema *s)
+{
+    json_t *list = json_array();
+    for (unsigned i = 0; i < s->n_tables; i++) {
+        const table *t = s->tables[i];
+        unsigned pending = storage_pending_compactions(n->storage, &t->id);
+        if (pending)
+            json_array_append_new(list, json_pack("{s:s, s:s, s:i}", "keyspace", t->keyspace,
+                                                  "table", t->name, "pending", (int)pending));
+    }
+    return list;
+}
+
+/* The compactions since the start. */
+static json_t *totals_json(node *n)
+{
+    compaction_totals x;
+    storage_compaction_totals(n->storage, &x);
+    return json_pack("{s:I, s:I, s:I, s:I}", "completed", (json_int_t)x.completed, "failed",
+                     (json_int_t)x.failed, "bytes_in", (json_int_t)x.bytes_in, "uptime_s",
+                     (json_int_t)((env_now_us(n->home) - n->info.started_us) / 1000000));
+}
+
 int co_fn admin_compactionstats(admin_request *q)
 {
     node *n = q->node;
@@ -67,6 +91,8 @@ int co_fn admin_compactionstats(admin_request *q)
         "active", active, "concurrent", (int)storage_concurrent_compactions(n->storage),
         "throughput_bytes_per_s", (json_int_t)storage_compaction_throughput(n->storage),
         "unbuilt_index", unbuilt_index_json(q, s));
+    json_object_set_new(q->json, "pending_tables", pending_json(n, s));
+    json_object_set_new(q->json, "totals", totals_json(n));
     return 0;
 }
 

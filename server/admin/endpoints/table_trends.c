@@ -10,7 +10,7 @@ enum { RECENT_POINTS = 300 / TREND_STEP_S };
 /* A table's counters at one moment. */
 typedef struct trend_counters {
     trend_point sums;
-    estimated_histogram tombstones;
+    estimated_histogram tombstones, rows;
 } trend_counters;
 
 typedef struct table_trend {
@@ -30,6 +30,7 @@ static void read_counters(node *n, const uuid *table, trend_counters *ret)
         (trend_point){x.reads, x.writes, x.read_us, x.write_us, x.sstables_read, x.tombstones_read};
     ret->sums.slow_queries = (uint32_t)coordinator_slow_queries(n->coordinator, table);
     ret->tombstones = h.read_tombstones;
+    ret->rows = h.read_rows;
 }
 
 static trend_point point_between(const trend_counters *from, const trend_counters *to)
@@ -45,6 +46,12 @@ static trend_point point_between(const trend_counters *from, const trend_counter
     for (unsigned i = 0; p.tombstones_read && i < ESTIMATED_BUCKETS; i++)
         if (to->tombstones.counts[i] != from->tombstones.counts[i])
             p.max_tombstones = (uint32_t)estimated_histogram_limit(i);
+    for (unsigned i = 0; p.reads && i < ESTIMATED_BUCKETS; i++) {
+        if (to->rows.counts[i] <= from->rows.counts[i])
+            continue;
+        p.max_rows = estimated_histogram_limit(i);
+        p.rows_read += p.max_rows * (to->rows.counts[i] - from->rows.counts[i]);
+    }
     return p;
 }
 
@@ -57,6 +64,9 @@ static void point_add(trend_point *to, const trend_point *p)
     to->sstables_read += p->sstables_read;
     to->tombstones_read += p->tombstones_read;
     to->slow_queries += p->slow_queries;
+    to->rows_read += p->rows_read;
+    if (p->max_rows > to->max_rows)
+        to->max_rows = p->max_rows;
     if (p->max_tombstones > to->max_tombstones)
         to->max_tombstones = p->max_tombstones;
 }

@@ -1,6 +1,6 @@
 /* table_trends.h: the last hour of each table's figures on this node, in memory.
  *
- * A table's 14 KiB are allocated at its first read or write, and freed when it is dropped.
+ * A table's 17 KiB are allocated at its first read or write, and freed when it is dropped.
  *
  * Owner: the management port, whose monitor samples it. Thread: worker 0.
  */
@@ -14,6 +14,7 @@ typedef struct trend_point {
     uint64_t reads, writes, read_us, write_us, sstables_read, tombstones_read;
     uint32_t max_tombstones; /* of one read, rounded up to a histogram's bucket */
     uint32_t slow_queries;
+    uint64_t rows_read, max_rows; /* live rows of each read, rounded up likewise */
 } trend_point;
 
 /* Ends the step in which time_s lies. `all` is keyed by table id. */

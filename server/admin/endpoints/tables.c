@@ -4,17 +4,52 @@
 #include "server/admin/endpoints/handlers.h"
 #include "server/admin/endpoints/table_trends.h"
 #include "server/inspect/metrics/figures.h"
+#include "storage/figures.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/storage.h"
 
-static void put_levels(json_t *o, const storage_table_stats *x, unsigned fanout)
+/* A number for each level. */
+static json_t *levels_json(const uint64_t *numbers)
 {
     json_t *levels = json_array();
     for (unsigned i = 0; i < LEVELS_MAX; i++)
-        json_array_append_new(levels, json_integer((json_int_t)x->level_sstables[i]));
-    json_object_set_new(o, "level_sstables", levels);
-    json_object_set_new(o, "fanout", json_integer(fanout));
+        json_array_append_new(levels, json_integer((json_int_t)numbers[i]));
+    return levels;
+}
+
+/* The fields that only the tables of one compaction strategy have. */
+static void put_strategy(json_t *o, const table *t, const storage_table_stats *x,
+                         const file_sums *files)
+{
+    compaction_params p;
+    if (compaction_params_parse(t->options.compaction, &p, NULL) < 0)
+        return;
+    if (p.strategy == STRATEGY_LEVELED) {
+        json_object_set_new(o, "level_sstables", levels_json(x->level_sstables));
+        json_object_set_new(o, "level_bytes", levels_json(files->level_bytes));
+        json_object_set_new(o, "fanout", json_integer(p.fanout));
+    }
+    if (p.strategy == STRATEGY_TIME_WINDOW) {
+        const char *size = options_get(t->options.compaction, "compaction_window_size");
+        const char *unit = options_get(t->options.compaction, "compaction_window_unit");
+        json_object_set_new(o, "window",
+                            json_sprintf("%s %s", size ? size : "1", unit ? unit : "DAYS"));
+        json_object_set_new(o, "max_duration_s",
+                            json_integer((json_int_t)(files->max_duration_us / 1000000)));
+    }
+}
+
+/* Counts the table's SAI and SASI indexes, and those that this node has built. */
+static void put_indexes(json_t *o, coordinator *c, const table *t)
+{
+    int all = 0, built = 0;
+    for (const index_def *ix = t->indexes; ix < t->indexes + t->n_indexes; ix++) {
+        all += ix->ordered;
+        built += ix->ordered && coordinator_has_built(c, t, ix);
+    }
+    json_object_set_new(o, "sai_indexes", json_integer(all));
+    json_object_set_new(o, "built_sai_indexes", json_integer(built));
 }
 
 static json_t *table_json(admin_request *q, const table *t)
@@ -23,7 +58,8 @@ static json_t *table_json(admin_request *q, const table *t)
     trend_point recent = table_trends_recent(&q->admin->table_trends, q->node, &t->id);
     storage *s = coordinator_storage(c);
     storage_table_stats x;
-    compaction_params p;
+    const int64_t now_s = env_now_us(q->node->home) / 1000000;
+    const file_sums files = storage_sum_files(s, &t->id, now_s - t->options.gc_grace_s);
     unsigned min, max;
     storage_histograms h;
     storage_stats(s, &t->id, &x);
@@ -36,6 +72,10 @@ static json_t *table_json(admin_request *q, const table *t)
     } fields[] = {
         {"sstables", x.sstables},
         {"unreadable_sstables", x.unreadable_sstables},
+        {"old_sstables", files.old_sstables},
+        {"max_sstable_bytes", files.max_sstable_bytes},
+        {"data_bytes", files.data_bytes},
+        {"pending_flushes", files.pending_flushes},
         {"live_bytes", x.live_bytes},
         {"total_bytes", x.total_bytes},
         {"index_file_bytes", x.attached_bytes},
@@ -58,6 +98,9 @@ static json_t *table_json(admin_request *q, const table *t)
         {"recent_sstables_read", recent.sstables_read},
         {"recent_tombstones_read", recent.tombstones_read},
         {"recent_max_tombstones", recent.max_tombstones},
+        {"recent_rows_read", recent.rows_read},
+        {"recent_max_rows", recent.max_rows},
+        {"bloom_memory_bytes", x.bloom_memory_bytes},
         {"bloom_false_positives", x.bloom_false_positives},
         {"bloom_bytes", x.bloom_bytes},
         {"index_bytes", x.index_bytes},
@@ -74,9 +117,9 @@ static json_t *table_json(admin_request *q, const table *t)
         json_object_set_new(o, fields[i].name, json_integer((json_int_t)fields[i].value));
     json_object_set_new(o, "compression_ratio", json_real(x.compression_ratio));
     json_object_set_new(o, "autocompaction", json_boolean(storage_compaction_enabled(s, &t->id)));
-    if (compaction_params_parse(t->options.compaction, &p, NULL) == 0 &&
-        p.strategy == STRATEGY_LEVELED)
-        put_levels(o, &x, p.fanout);
+    json_object_set_new(o, "droppable_ratio", json_real(files.droppable_ratio));
+    put_strategy(o, t, &x, &files);
+    put_indexes(o, c, t);
     return o;
 }
 
