@@ -57,12 +57,47 @@ static void relabel(json_t *v, const json_t *labels)
     }
 }
 
+void add_storage_ports(json_t *v, const json_t *status)
+{
+    json_t *labels =
+        labels_of(json_object_get(status, "nodes"), &(nodetool_options){.print_port = ""});
+    relabel(v, labels);
+    json_decref(labels);
+}
+
+/* describering -pp of 5.0 gives each replica's CQL port, which gossip knows. */
+static int add_native_ports(session *s, json_t *ranges, err_info *err)
+{
+    json_t *gossip, *range, *replica, *node;
+    size_t i, k;
+    int r = session_get(s, API "gossipinfo", &gossip, err);
+    if (r < 0)
+        return r;
+    json_t *ports = json_object();
+    json_array_foreach(json_object_get(gossip, "endpoints"), i, node)
+        json_object_set(ports, field_str(node, "address"),
+                        json_object_get(json_object_get(node, "ports"), "NATIVE_PORT"));
+    json_array_foreach(ranges, i, range)
+        json_array_foreach(json_object_get(range, "endpoints"), k, replica)
+    {
+        const char *port = field_str(json_object_get(ports, field_str(replica, "host")), "value");
+        if (*port)
+            json_object_set_new(replica, "rpc_address",
+                                json_sprintf("%s:%s", field_str(replica, "rpc_address"), port));
+    }
+    json_decref(ports);
+    return 0;
+}
+
 int session_name_nodes(session *s, json_t *answer, err_info *err)
 {
     json_t *status;
     if (!s->options->resolve_ip && !s->options->print_port)
         return 0;
     int r = session_get(s, API "status", &status, err);
+    json_t *ranges = json_object_get(answer, "ranges");
+    if (r == 0 && ranges && s->options->print_port && layout_is_5())
+        r = add_native_ports(s, ranges, err);
     if (r < 0)
         return r;
     json_t *labels = labels_of(json_object_get(status, "nodes"), s->options);

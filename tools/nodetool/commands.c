@@ -87,6 +87,8 @@ static int run_describe_cluster(session *s, err_info *err)
         r = session_name_nodes(s, cluster, err);
     if (r == 0)
         r = session_get(s, API "status", &status, err);
+    if (r == 0 && layout_is_5() && !s->options->print_port)
+        add_storage_ports(json_object_get(cluster, "database_versions"), status);
     if (r == 0)
         format_describecluster(&s->out, cluster, status);
     return r;
@@ -134,12 +136,40 @@ static int run_netstats(session *s, err_info *err)
     return r;
 }
 
+/* Copies a field of another request's answer into this one. */
+static int borrow_field(session *s, json_t *answer, const char *path, const char *field,
+                        err_info *err)
+{
+    json_t *other;
+    int r = session_get(s, path, &other, err);
+    if (r == 0)
+        json_object_set(answer, field, json_object_get(other, field));
+    return r;
+}
+
+/* The layout of 5.0 also shows the node's mode and sums of its tables. */
 static int run_info(session *s, err_info *err)
 {
     json_t *answer;
     int r = ask(s, &answer, err);
+    if (r == 0 && layout_is_5())
+        r = borrow_field(s, answer, API "netstats", "mode", err);
+    if (r == 0 && layout_is_5())
+        r = borrow_field(s, answer, API "tables", "keyspaces", err);
     if (r == 0)
         format_info(&s->out, answer, s->options->tokens);
+    return r;
+}
+
+/* The layout of 5.0 always shows the ports. */
+static int run_pending_hints(session *s, err_info *err)
+{
+    json_t *answer, *status;
+    int r = ask(s, &answer, err);
+    if (r == 0 && layout_is_5() && (r = session_get(s, API "status", &status, err)) == 0)
+        add_storage_ports(answer, status);
+    if (r == 0)
+        format_pending_hints(&s->out, answer);
     return r;
 }
 
@@ -161,7 +191,9 @@ static int run_version(session *s, err_info *err)
     if (r < 0)
         return r;
     format_version(&s->out, answer);
-    if (s->options->verbose || isatty(STDOUT_FILENO))
+    if (layout_is_5())
+        buf_str(&s->out, s->options->verbose ? "GitSHA: Unknown\n" : "");
+    else if (s->options->verbose || isatty(STDOUT_FILENO))
         buf_printf(&s->out, "IlionVersion: %s\n", field_str(answer, "ilion_version"));
     return 0;
 }
@@ -219,7 +251,7 @@ static const command commands[] = {
     {"bootstrap", NULL, "resume", "Resume the bootstrap of a joining node", 1, 1,
      .run = run_bootstrap},
     {"checktokenmetadata", NULL, "", "No effect: gossip and the ring cannot disagree", 0, 0,
-     NO_EFFECT},
+     NO_EFFECT, .format = format_token_check},
     {"cidrfilteringstats", NULL, "", "Print the counts and latencies of CIDR checks", 0, 0,
      GET("cidr/stats"), .format = format_cidr_stats},
     {"cleanup", NULL, "[keyspace] [tables...]",
@@ -405,7 +437,7 @@ static const command commands[] = {
     {"gettimeout", NULL, "<type>",
      "Print a request timeout: read, range, write, counterwrite, cascontention, truncate or misc "
      "(which has no effect)",
-     1, 1, GET("timeout"), .params = {"type"}, .format = format_timeout},
+     1, 1, .run = run_get_timeout},
     {"gettraceprobability", NULL, "", "Print the trace probability", 0, 0, GET("info"),
      .format = format_trace_probability},
     {"gossipinfo", NULL, "[-r]", "Print the gossip state of each node", 0, 0, GET("gossipinfo"),
@@ -435,7 +467,7 @@ static const command commands[] = {
     {"listcidrgroups", NULL, "[group]", "Print the CIDR groups, or the networks of one", 0, 1,
      GET("cidr/groups"), .params = {"group"}, .format = format_cidr_groups},
     {"listpendinghints", NULL, "", "Print the pending hints by target node", 0, 0, GET("hints"),
-     .format = format_pending_hints},
+     .run = run_pending_hints},
     {"join", NULL, "", "Join the ring after a start with join_ring=false", 0, 0, POST("join")},
     {"listbackups", NULL, "", "Print the backups in backup_destination", 0, 0, GET("backups"),
      .format = format_backups},
@@ -601,14 +633,8 @@ static const command commands[] = {
     {"setstreamthroughput", NULL, "<Mb/s> | -m <MiB/s>",
      "Set the throughput limit for streams until the next start; 0: no limit", 1, 1,
      .run = run_set_stream_limit},
-    {"settimeout",
-     NULL,
-     "<type> <ms>",
-     "Set a request timeout (see gettimeout) until the next start",
-     2,
-     2,
-     POST("timeout/set"),
-     {"type", "ms"}},
+    {"settimeout", NULL, "<type> <ms>",
+     "Set a request timeout (see gettimeout) until the next start", 2, 2, .run = run_set_timeout},
     {"settraceprobability",
      NULL,
      "<0..1>",

@@ -27,6 +27,8 @@ int session_post(session *s, buf *query, err_info *err);
 int session_set(session *s, const char *setting, const char *value, err_info *err);
 /* -r and -pp: replaces the addresses of nodes in an answer. addresses.c */
 int session_name_nodes(session *s, json_t *answer, err_info *err);
+/* Appends its port to each address in `v` that names a node of the answer `status`. */
+void add_storage_ports(json_t *v, const json_t *status);
 /* Copies the address of the node that has this address or, as status -r prints it, this name. */
 int session_find_node(session *s, const char *host, char **ret_address, err_info *err);
 
@@ -46,6 +48,8 @@ void commands_missing_near(nearest *n);
 int command_run(session *s, err_info *err);
 /* commands_settings.c */
 int run_set_logging_level(session *s, err_info *err);
+int run_get_timeout(session *s, err_info *err);
+int run_set_timeout(session *s, err_info *err);
 int run_set_default_rf(session *s, err_info *err);
 int run_reload_seeds(session *s, err_info *err);
 int run_disable_binary(session *s, err_info *err);

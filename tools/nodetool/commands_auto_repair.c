@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/must.h"
 #include "base/unicode.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
@@ -91,22 +92,65 @@ static void put_duration(buf *out, const char *name, const char *ms_text)
     buf_printf(out, "\t%s: %lld%s\n", name, ms / units[i].ms, units[i].name);
 }
 
+/* In the order of printing. A line has a duration from a setting, or a fixed value. */
+static const struct config_line {
+    bool own; /* Ilion's own layout has it too */
+    const char *name, *value, *setting;
+} scheduler_lines[] =
+    {
+        {true, "repair_check_interval", NULL, "auto_repair.repair_check_interval"},
+        {false, "repair_task_min_duration", "0s"},
+        {false, "history_clear_delete_hosts_buffer_interval", "0s"},
+        {false, "mixed_major_version_repair_enabled", "true"},
+},
+  full_lines[] = {
+      {true, "min_repair_interval", NULL, "auto_repair.max_repair_interval"},
+      {false, "repair_by_keyspace", "false"},
+      {true, "number_of_repair_threads", "1"},
+      {false, "sstable_upper_threshold", "0"},
+      {false, "table_max_repair_time", "0s"},
+      {false, "ignore_dcs", "[]"},
+      {true, "repair_primary_token_range_only", "true"},
+      {false, "parallel_repair_count", "0"},
+      {false, "parallel_repair_percentage", "0"},
+      {false, "allow_parallel_replica_repair", "true"},
+      {false, "allow_parallel_replica_repair_across_schedules", "true"},
+      {true, "materialized_view_repair_enabled", "true"},
+      {true, "initial_scheduler_delay", NULL, "auto_repair.initial_scheduler_delay"},
+      {false, "repair_session_timeout", "0s"},
+      {false, "force_repair_new_node", "false"},
+      {false, "repair_max_retries", "0"},
+      {false, "repair_retry_backoff", "0s"},
+      {false, "token_range_splitter", "none"},
+};
+
+/* Prints the lines that the layout has. */
+static void put_lines(buf *out, const json_t *settings, const struct config_line *lines, size_t n)
+{
+    for (const struct config_line *l = lines; l < lines + n; l++) {
+        if (!l->own && !layout_is_5())
+            continue;
+        if (l->setting)
+            put_duration(out, l->name, field_str(settings, l->setting));
+        else
+            buf_printf(out, "\t%s: %s\n", l->name, l->value);
+    }
+}
+
 void format_auto_repair_config(buf *out, const json_t *settings)
 {
     const char *enabled = field_str(settings, "auto_repair.enabled");
-    if (strcmp(enabled, "true") != 0)
+    if (strcmp(enabled, "true") != 0) {
         buf_str(out, NOT_ENABLED);
+        if (layout_is_5())
+            return;
+    }
     buf_str(out, "repair scheduler configuration:\n");
-    put_duration(out, "repair_check_interval",
-                 field_str(settings, "auto_repair.repair_check_interval"));
+    put_lines(out, settings, scheduler_lines, ARRAY_LEN(scheduler_lines));
     buf_printf(out, "configuration for repair_type: full\n\tenabled: %s\n", enabled);
-    put_duration(out, "min_repair_interval",
-                 field_str(settings, "auto_repair.max_repair_interval"));
-    buf_str(out, "\tnumber_of_repair_threads: 1\n\trepair_primary_token_range_only: true\n"
-                 "\tmaterialized_view_repair_enabled: true\n");
-    put_duration(out, "initial_scheduler_delay",
-                 field_str(settings, "auto_repair.initial_scheduler_delay"));
-    buf_printf(out, "\tcore_share: %s\n", field_str(settings, "auto_repair.core_share"));
+    put_lines(out, settings, full_lines, ARRAY_LEN(full_lines));
+    if (!layout_is_5())
+        buf_printf(out, "\tcore_share: %s\n", field_str(settings, "auto_repair.core_share"));
     buf_str(out, "configuration for repair_type: incremental\n\tenabled: false\n"
                  "configuration for repair_type: preview_repaired\n\tenabled: false\n");
 }

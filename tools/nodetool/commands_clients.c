@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/arena.h"
+#include "base/clock.h"
 #include "base/must.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
@@ -54,28 +55,34 @@ static void put_connections(buf *out, const json_t *clients, bool with_options)
 
 static bool is_listed(const text_table *t, const char *version, const char *address)
 {
-    for (size_t i = 0; i < t->rows; i++)
-        if (!strcmp(t->cells[2 * i], version) && !strcmp(t->cells[2 * i + 1], address))
+    for (size_t i = 0; i < t->rows * t->columns; i += t->columns)
+        if (!strcmp(t->cells[i], version) && !strcmp(t->cells[i + 1], address))
             return true;
     return false;
 }
 
-/* Those connected now: each address once for every version that it speaks. */
+/* Those connected now, which is when they were last seen: each address once for every version that
+ * it speaks. */
 static void put_versions(buf *out, const json_t *clients)
 {
     text_table t;
     size_t i;
     json_t *c;
-    text_table_begin(&t, (const char *[]){"Protocol-Version", "IP-Address"}, 2);
+    text_table_begin(&t, (const char *[]){"Protocol-Version", "IP-Address", "Last-Seen"},
+                     layout_is_5() ? 3 : 2);
+    const char *now = clock_local_text(&t.arena, "%b %d, %Y %H:%M:%S", clock_wall_us() / 1000000);
     json_array_foreach(clients, i, c)
     {
         long long number = field_int(c, "protocol_version");
         const char *version = arena_printf(&t.arena, "%lld/v%lld", number, number);
-        if (!is_listed(&t, version, field_str(c, "address")))
-            text_table_add(&t, (const char *[]){version, field_str(c, "address")});
+        const char *address =
+            arena_printf(&t.arena, "%s%s", layout_is_5() ? "/" : "", field_str(c, "address"));
+        if (!is_listed(&t, version, address))
+            text_table_add(&t, (const char *[]){version, address, now});
     }
     buf_str(out, "Clients by protocol version\n\n");
     text_table_end(&t, out);
+    buf_str(out, layout_is_5() ? "\n" : "");
 }
 
 static void put_users(buf *out, const json_t *clients)

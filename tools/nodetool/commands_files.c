@@ -1,6 +1,7 @@
 /* commands_files.c: commands that check, mend and load the files of tables. */
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/unicode.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
@@ -133,14 +134,22 @@ static int load(session *s, buf *query, err_info *err)
     if (r < 0)
         return r;
     json_array_foreach(json_object_get(answer, "loaded"), i, one)
-        buf_printf(&s->out, "%lld SSTables loaded from %s\n", field_int(one, "files"),
-                   field_str(one, "directory"));
+    {
+        char *line autofree = xprintf("%lld SSTables loaded from %s\n", field_int(one, "files"),
+                                      field_str(one, "directory"));
+        if (layout_is_5()) /* Cassandra prints nothing, but the operator must learn of a zero */
+            unicode_fprintf(stderr, "%s", line);
+        else
+            buf_str(&s->out, line);
+    }
     return 0;
 }
 
 int run_refresh(session *s, err_info *err)
 {
     buf query = query_of_tables(API "load", s->options);
+    if (layout_is_5())
+        buf_str(&s->out, "nodetool refresh is deprecated, use nodetool import instead\n");
     return load(s, &query, err);
 }
 
@@ -182,20 +191,20 @@ int run_get_sstables(session *s, err_info *err)
 
 static void format_datapaths(buf *out, const json_t *datapaths)
 {
-    const char *keyspace = "";
+    const char *keyspace = "", *rule = layout_is_5() ? "" : "----------------\n";
     size_t i;
     json_t *t;
     json_array_foreach(json_object_get(datapaths, "tables"), i, t)
     {
         if (strcmp(field_str(t, "keyspace"), keyspace) != 0) {
-            buf_str(out, i ? "----------------\n" : "");
+            buf_str(out, i ? rule : "");
             keyspace = field_str(t, "keyspace");
             buf_printf(out, "Keyspace: %s\n", keyspace);
         }
         buf_printf(out, "\tTable: %s\n\tPaths:\n\t\t%s\n\n", field_str(t, "table"),
                    field_str(t, "path"));
     }
-    buf_str(out, i ? "----------------\n" : "");
+    buf_str(out, i ? rule : "");
 }
 
 /* {"ks": {"table": ["path"]}} */

@@ -30,8 +30,10 @@ int run_removenode(session *s, err_info *err)
     const char *what = s->options->args[0];
     if (!strcmp(what, "status"))
         return removal_status(s, err);
-    if (!strcmp(what, "force"))
-        return post(s, API "removenode/force", NULL, NULL, err);
+    if (!strcmp(what, "force")) {
+        int r = layout_is_5() ? removal_status(s, err) : 0;
+        return r < 0 ? r : post(s, API "removenode/force", NULL, NULL, err);
+    }
     return post(s, API "removenode", "host_id", what, err);
 }
 

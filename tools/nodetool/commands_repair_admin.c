@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/arena.h"
+#include "base/clock.h"
 #include "base/must.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
@@ -16,9 +17,34 @@ static buf query_of_range(const char *path, const nodetool_options *o)
     return query;
 }
 
+/* Adds a repair in the columns of 5.0. Its participants are not recorded. */
+static void add_session(text_table *t, const session *s, const json_t *repair)
+{
+    const char *state = field_str(repair, "state");
+    const long long ended_ms = field_int(repair, "ended_ms");
+    const long long idle_s = ended_ms ? (clock_wall_us() / 1000 - ended_ms) / 1000 : 0;
+    state = !strcmp(state, "running")  ? "REPAIRING"
+            : !strcmp(state, "failed") ? "FAILED"
+                                       : "FINALIZED";
+    text_table_add(t, (const char *[]){field_str(repair, "id"), state,
+                                       arena_printf(&t->arena, "%lld (s)", idle_s),
+                                       arena_printf(&t->arena, "/%s", s->at.host), "", ""});
+}
+
+/* Adds a repair in Ilion's own columns. */
+static void add_repair(text_table *t, const json_t *repair)
+{
+    const char *number = arena_printf(&t->arena, "#%lld", field_int(repair, "number"));
+    text_table_add(t, (const char *[]){field_str(repair, "id"), number,
+                                       field_str(repair, "keyspace"), field_str(repair, "state")});
+}
+
+/* Lists the running repairs, and with -a the recent ones too. */
 static int list(session *s, err_info *err)
 {
     static const char *const head[] = {"id", "command", "keyspace", "state"};
+    static const char *const head_of_5[] = {"id",          "state",        "last activity",
+                                            "coordinator", "participants", "participants_wp"};
     json_t *answer, *one;
     size_t i;
     text_table t;
@@ -26,21 +52,23 @@ static int list(session *s, err_info *err)
     int r = session_send(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
-    text_table_begin(&t, head, ARRAY_LEN(head));
+    text_table_begin(&t, layout_is_5() ? head_of_5 : head,
+                     layout_is_5() ? ARRAY_LEN(head_of_5) : ARRAY_LEN(head));
     json_array_foreach(json_object_get(answer, "repairs"), i, one)
     {
         if (!s->options->all_sstables && !s->options->each &&
             strcmp(field_str(one, "state"), "running") != 0)
             continue;
-        const char *number = arena_printf(&t.arena, "#%lld", field_int(one, "number"));
-        text_table_add(&t, (const char *[]){field_str(one, "id"), number,
-                                            field_str(one, "keyspace"), field_str(one, "state")});
+        if (layout_is_5())
+            add_session(&t, s, one);
+        else
+            add_repair(&t, one);
     }
-    if (t.rows == 1)
+    if (t.rows == 1) {
         buf_str(&s->out, "no sessions\n");
-    else
-        format_table(&s->out, t.cells, t.rows, t.columns);
-    arena_done(&t.arena);
+        t.rows = 0;
+    }
+    (layout_is_5() ? text_table_end_ruled : text_table_end)(&t, &s->out);
     return 0;
 }
 
@@ -103,19 +131,14 @@ static void put_summary(buf *out, const json_t *tables, size_t columns)
 {
     static const char *const head[] = {"keyspace", "table", "min_repaired", "max_repaired",
                                        "detail"};
-    size_t n = json_array_size(tables);
-    int width[SUMMARY_COLUMNS] = {0};
-    arena a;
-    arena_init(&a, 4096);
-    const char **cells = arena_array(&a, const char *, (n + 1) * SUMMARY_COLUMNS);
-    memcpy(cells, head, sizeof head);
-    for (size_t i = 0; i < n; i++)
-        summarize_table(json_array_get(tables, i), cells + (i + 1) * SUMMARY_COLUMNS, &a);
-    for (size_t i = 0; i <= n; i++)
-        format_widen(width, cells + i * SUMMARY_COLUMNS, columns);
-    for (size_t i = 0; i <= n; i++)
-        format_row(out, width, cells + i * SUMMARY_COLUMNS, columns, " | ");
-    arena_done(&a);
+    const char *row[SUMMARY_COLUMNS];
+    text_table t;
+    text_table_begin(&t, head, columns);
+    for (size_t i = 0; i < json_array_size(tables); i++) {
+        summarize_table(json_array_get(tables, i), row, &t.arena);
+        text_table_add(&t, row);
+    }
+    text_table_end_ruled(&t, out);
 }
 
 static int summarize(session *s, err_info *err)

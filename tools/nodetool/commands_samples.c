@@ -84,7 +84,7 @@ int run_profile_load(session *s, err_info *err)
     buf_done(&query);
     if (r < 0)
         return r;
-    format_samples(&s->out, answer);
+    format_samples(&s->out, answer, !o->samplers);
     json_decref(answer);
     return 0;
 }

@@ -1,15 +1,60 @@
 /* commands_settings.c: settings of the node, and what of them can be changed while it runs. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/alloc.h"
+#include "base/must.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-void format_timeout(buf *out, const json_t *answer)
+/* The key of a timeout between nodes, which only the layout of 5.0 accepts; NULL for any other. */
+static const char *internode_key(const char *type)
 {
-    buf_printf(out, "Current timeout for type %s: %lld ms\n", field_str(answer, "type"),
-               field_int(answer, "ms"));
+    static const char *const keys[][2] = {
+        {"internodeconnect", "internode_tcp_connect_timeout"},
+        {"internodeuser", "internode_tcp_user_timeout"},
+        {"internodestreaminguser", "internode_streaming_tcp_user_timeout"}};
+    for (size_t i = 0; i < ARRAY_LEN(keys) && layout_is_5(); i++)
+        if (strcmp(keys[i][0], type) == 0)
+            return keys[i][1];
+    return NULL;
+}
+
+/* A timeout between nodes that the node lacks is zero. */
+int run_get_timeout(session *s, err_info *err)
+{
+    const char *type = s->options->args[0], *key = internode_key(type);
+    json_t *answer;
+    buf query = query_new(key ? API "settings" : API "timeout");
+    query_add(&query, "type", key ? NULL : type);
+    int r = session_send(s, "GET", &query, &answer, err);
+    if (r == 0)
+        buf_printf(&s->out, "Current timeout for type %s: %lld ms\n", type,
+                   key ? strtoll(field_str(answer, key), NULL, 10) : field_int(answer, "ms"));
+    return r;
+}
+
+/* In the layout of 5.0, a timeout that cannot be set is a warning, so that a script goes on. */
+int run_set_timeout(session *s, err_info *err)
+{
+    const char *type = s->options->args[0], *ms = s->options->args[1];
+    json_t *answer;
+    if (!internode_key(type) && !(layout_is_5() && strcasecmp(type, "misc") == 0)) {
+        buf query = query_new(API "timeout/set");
+        query_add(&query, "type", type);
+        query_add(&query, "ms", ms);
+        return session_post(s, &query, err);
+    }
+    if (!*ms || ms[strspn(ms, "0123456789")])
+        return err_set(err, ERR_INVALID, "The timeout must be a number of milliseconds, not '%s'",
+                       ms);
+    int r = session_get(s, API "version", &answer, err);
+    if (r == 0)
+        fprintf(stderr, "Warning: Ilion cannot set the timeout %s, so nothing has changed.\n",
+                type);
+    return r;
 }
 
 /* setlogginglevel [class] [level]: there is one logger, whatever class is named. */
@@ -87,6 +132,6 @@ void format_gcstats(buf *out, const json_t *info)
     buf_printf(out, "%20s%20s%20s%20s%20s%20s%25s\n", "Interval (ms)", "Max GC Elapsed (ms)",
                "Total GC Elapsed (ms)", "Stdev GC Elapsed (ms)", "GC Reclaimed (MB)", "Collections",
                "Direct Memory Bytes");
-    buf_printf(out, "%20lld%20d%20d%20d%20d%20d%25lld\n", 1000 * field_int(info, "uptime_s"), 0, 0,
-               0, 0, 0, field_int(info, "memory_bytes"));
+    buf_printf(out, "%20lld%20d%20d%20s%20d%20d%25lld\n", 1000 * field_int(info, "uptime_s"), 0, 0,
+               layout_is_5() ? "NaN" : "0", 0, 0, field_int(info, "memory_bytes"));
 }

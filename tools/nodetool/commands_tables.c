@@ -5,7 +5,7 @@
 
 #include "base/alloc.h"
 #include "tools/nodetool/commands.h"
-#include "tools/nodetool/format.h"
+#include "tools/nodetool/table_lines.h"
 
 /* "ks", "ks.table": is this table meant? */
 static bool is_named(const char *arg, const char *ks, const char *table)
@@ -30,7 +30,7 @@ static void drop_unwanted(const nodetool_options *o, json_t *keyspaces)
         for (size_t k = json_array_size(tables); k-- > 0;)
             if (!is_wanted(o, field_str(ks, "name"), field_str(json_array_get(tables, k), "name")))
                 json_array_remove(tables, k);
-        if (o->n_args && json_array_size(tables) == 0)
+        if ((o->n_args || layout_is_5()) && json_array_size(tables) == 0)
             json_array_remove(keyspaces, i);
     }
 }
@@ -68,6 +68,15 @@ static size_t count_tables(const json_t *keyspaces)
     return n;
 }
 
+/* Prints an object in the format of -F, and frees it. */
+static int put_object(session *s, json_t *object, err_info *err)
+{
+    int r = format_object(&s->out, object, s->options->format, err);
+    json_decref(object);
+    return r;
+}
+
+/* -s and -t. */
 static int put_sorted(session *s, const json_t *answer, size_t total, err_info *err)
 {
     const nodetool_options *o = s->options;
@@ -76,39 +85,56 @@ static int put_sorted(session *s, const json_t *answer, size_t total, err_info *
     tables_order order = {o->sort ? o->sort : "space_used_total", top, total};
     if (*end || (o->top && !top))
         return err_set(err, ERR_INVALID, "'%s' is not a valid number of tables", o->top);
-    return format_sorted_tables(&s->out, answer, &order, o->human)
-               ? 0
-               : err_set(err, ERR_INVALID,
-                         "argument for sort must be one of the names that -F json "
-                         "has, such as local_read_count, not %s",
-                         order.key);
+    if (!tables_can_sort(order.key))
+        return err_set(err, ERR_INVALID,
+                       "argument for sort must be one of the names that -F json "
+                       "has, such as local_read_count, not %s",
+                       order.key);
+    if (o->format)
+        return put_object(s, sorted_tables_object(answer, &order, o->human), err);
+    format_sorted_tables(&s->out, answer, &order, o->human);
+    return 0;
 }
 
-/* Its old name has the old layout. */
+/* In Ilion's own layout, a command that is called by its old name prints what 2.0 did. */
+static bool is_as_in_2(const session *s, const char *old_name)
+{
+    return !layout_is_5() && strcasecmp(s->options->command, old_name) == 0;
+}
+
+/* Prints the tables in the form that the options ask for. Ilion's own layout sorts only text. */
 static int put_tables(session *s, const json_t *answer, size_t total, err_info *err)
 {
-    const char *format = s->options->format;
-    if (!format && (s->options->sort || s->options->top))
+    const nodetool_options *o = s->options;
+    if ((o->sort || o->top) && (!o->format || layout_is_5()))
         return put_sorted(s, answer, total, err);
-    if (!format && strcasecmp(s->options->command, "cfstats") == 0 && !s->options->location_check)
+    if (o->format)
+        return put_object(s, tablestats_object(answer, total, o->human), err);
+    if (is_as_in_2(s, "cfstats") && !o->location_check)
         format_tables(&s->out, answer);
-    else if (!format)
-        format_tablestats(&s->out, answer, total, s->options->human);
-    if (!format)
-        return 0;
-    json_t *all = tablestats_object(answer, total, s->options->human);
-    int r = format_object(&s->out, all, format, err);
-    json_decref(all);
-    return r;
+    else
+        format_tablestats(&s->out, answer, total, o->human);
+    return 0;
 }
 
-/* -l: a node has one data directory, so no SSTable can be in the wrong one. */
-static void add_location_check(json_t *keyspaces)
+/* Adds what is printed but is not in the answer. Cassandra 5.0 sums all tables of a keyspace,
+ * whichever it shows. For -l, no SSTable can be in the wrong place: there is one data directory. */
+static void prepare_tables(const nodetool_options *o, json_t *keyspaces)
 {
     size_t i, k;
     json_t *ks, *t;
-    json_array_foreach(keyspaces, i, ks) json_array_foreach(json_object_get(ks, "tables"), k, t)
-        json_object_set_new(t, "in_correct_location", json_true());
+    json_array_foreach(keyspaces, i, ks)
+    {
+        json_t *tables = json_object_get(ks, "tables");
+        if (layout_is_5())
+            json_object_set_new(ks, "summed", json_copy(tables));
+        json_array_foreach(tables, k, t)
+        {
+            table_lines_prepare(t);
+            if (o->location_check)
+                json_object_set_new(t, "in_correct_location", json_true());
+        }
+    }
 }
 
 int run_tables(session *s, err_info *err)
@@ -120,9 +146,10 @@ int run_tables(session *s, err_info *err)
     json_t *keyspaces = json_object_get(answer, "keyspaces");
     size_t total = count_tables(keyspaces);
     r = check_names(s->options, keyspaces, err);
+    prepare_tables(s->options, keyspaces);
     drop_unwanted(s->options, keyspaces);
-    if (s->options->location_check)
-        add_location_check(keyspaces);
+    if (layout_is_5())
+        total = count_tables(keyspaces);
     return r < 0 ? r : put_tables(s, answer, total, err);
 }
 
@@ -137,7 +164,7 @@ static int put_histograms(session *s, const char *ks, const char *table, err_inf
     int r = session_send(s, "GET", &path, &answer, err);
     if (r < 0)
         return r;
-    if (strcasecmp(s->options->command, "cfhistograms") != 0)
+    if (!is_as_in_2(s, "cfhistograms"))
         format_tablehistograms(&s->out, answer);
     else
         (s->options->compact ? format_histograms_compact : format_histograms)(&s->out, answer);

@@ -5,7 +5,8 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-static int put_nodes(buf *out, const json_t *nodes)
+/* Lists the nodes unless all are done, and returns the number of those that are not. */
+static int put_nodes(buf *out, const char *keyspace, const char *view, const json_t *nodes)
 {
     size_t i;
     json_t *node;
@@ -15,6 +16,9 @@ static int put_nodes(buf *out, const json_t *nodes)
         strcmp(field_str(node, "status"), "SUCCESS") != 0;
     if (!unfinished)
         return 0;
+    if (layout_is_5())
+        buf_printf(out, "%s.%s has not finished building; node status is below.\n\n", keyspace,
+                   view);
     text_table_begin(&t, (const char *[]){"Host", "Info"}, 2);
     json_array_foreach(nodes, i, node)
         text_table_add(&t, (const char *[]){field_str(node, "address"), field_str(node, "status")});
@@ -40,7 +44,7 @@ int run_view_build_status(session *s, err_info *err)
     int r = session_send(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
-    int unfinished = put_nodes(&s->out, json_object_get(answer, "nodes"));
+    int unfinished = put_nodes(&s->out, keyspace, view, json_object_get(answer, "nodes"));
     if (unfinished)
         return err_set(err, ERR_INVALID, "%s.%s has not finished building: %d nodes are not done",
                        keyspace, view, unfinished);

@@ -70,6 +70,17 @@ void format_size(double size_bytes, char out[32])
     snprintf(out, 32, "%s %s", number, units[i].unit);
 }
 
+void format_load(double size_bytes, char out[32])
+{
+    char number[24];
+    format_size(size_bytes, out);
+    if (size_bytes >= 1024 || !layout_is_5())
+        return;
+    snprintf(number, sizeof number, "%.2f", size_bytes / 1024);
+    trim_zeros(number);
+    snprintf(out, 32, "%s KiB", number);
+}
+
 void format_double(double v, char out[40])
 {
     buf text = {0};
@@ -102,13 +113,20 @@ void format_row(buf *out, const int *width, const char *const *cells, size_t col
                    i == columns - 1 ? "\n" : between);
 }
 
-void format_table(buf *out, const char *const *cells, size_t rows, size_t columns)
+/* Appends the rows, each column as wide as its widest cell. */
+static void put_table(buf *out, const char *const *cells, size_t rows, size_t columns,
+                      const char *between)
 {
     int width[FORMAT_COLUMNS_MAX] = {0};
     for (size_t i = 0; i < rows; i++)
         format_widen(width, cells + i * columns, columns);
     for (size_t i = 0; i < rows; i++)
-        format_row(out, width, cells + i * columns, columns, " ");
+        format_row(out, width, cells + i * columns, columns, between);
+}
+
+void format_table(buf *out, const char *const *cells, size_t rows, size_t columns)
+{
+    put_table(out, cells, rows, columns, " ");
 }
 
 void text_table_begin(text_table *t, const char *const *head, size_t columns)
@@ -131,13 +149,8 @@ void text_table_end(text_table *t, buf *out)
     arena_done(&t->arena);
 }
 
-int format_object(buf *out, json_t *v, const char *format, err_info *err)
+void text_table_end_ruled(text_table *t, buf *out)
 {
-    if (strcmp(format, "json") == 0)
-        format_json(out, v);
-    else if (strcmp(format, "yaml") == 0)
-        format_yaml(out, v, 0);
-    else
-        return err_set(err, ERR_INVALID, "arguments for -F are json,yaml only.");
-    return 0;
+    put_table(out, t->cells, t->rows, t->columns, " | ");
+    arena_done(&t->arena);
 }

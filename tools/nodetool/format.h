@@ -1,10 +1,10 @@
 /* format.h: from the node's JSON (docs/operate/management-port.md) to what nodetool has always
  * printed.
  *
- * Scripts read these lines, so widths, blanks and spelling are those of Cassandra 4.1's nodetool;
- * cfstats and cfhistograms have the layout of 2.0. Fields that are missing count as 0 or "".
+ * Scripts read these lines, so widths, blanks and spelling must not change. They depend on the
+ * layout (layout.h). Fields that are missing count as 0 or "".
  *
- * Thread: pure, any.
+ * Thread: any.
  */
 #pragma once
 #include <jansson.h>
@@ -12,6 +12,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/errors.h"
+#include "tools/nodetool/layout.h"
 
 /* ---- parts ---- */
 const char *field_str(const json_t *o, const char *name);
@@ -23,6 +24,8 @@ const char *field_text(const json_t *o, const char *name, arena *a);
 const char *field_size(const json_t *o, const char *name, arena *a);
 /* "91.15 KiB", "512 bytes"; 1024 to the step, at most two places. */
 void format_size(double size_bytes, char out[32]);
+/* The same for a node's load. The layout of 5.0 has at least KiB: monitoring agents expect that. */
+void format_load(double size_bytes, char out[32]);
 /* The shortest decimal that reads back as the same number: "0.137", "5.0E-4", "NaN". */
 void format_double(double v, char out[40]);
 /* Cells row by row; shown whole, however long. */
@@ -43,11 +46,13 @@ void text_table_begin(text_table *t, const char *const *head, size_t columns);
 void text_table_add(text_table *t, const char *const *cells);
 /* Prints the table and frees it. */
 void text_table_end(text_table *t, buf *out);
+/* The same with " | " between the columns. */
+void text_table_end_ruled(text_table *t, buf *out);
 
 /* Of a leveled table, "[2, 10, 37]"; a level with too many files shows how many there may be. */
 void format_levels(buf *out, const json_t *table);
-void format_json(buf *out, const json_t *v);
-void format_yaml(buf *out, json_t *v, int depth); /* an object */
+/* Like json_real, but it also takes NaN, which format_object prints as Cassandra does. */
+json_t *format_real(double v);
 /* -F json, -F yaml. */
 int format_object(buf *out, json_t *v, const char *format, err_info *err);
 
@@ -65,6 +70,7 @@ void format_endpoints(buf *out, const json_t *endpoints);
 void format_describecluster(buf *out, const json_t *cluster, const json_t *status);
 void format_gossipinfo(buf *out, const json_t *gossipinfo);
 void format_failuredetector(buf *out, const json_t *detector);
+/* The layout of 5.0 also takes "mode" of netstats, and "keyspaces" of tables. */
 void format_info(buf *out, const json_t *info, bool all_tokens);
 void format_running(buf *out, const json_t *info, const char *field);
 void format_logging_levels(buf *out, const json_t *info);
@@ -88,24 +94,28 @@ void format_auto_compaction(buf *out, const json_t *tables, bool each);
 void format_tables(buf *out, const json_t *tables); /* cfstats */
 void format_histograms(buf *out, const json_t *histograms);
 void format_histograms_compact(buf *out, const json_t *histograms);
-/* total: tables of the node, whichever are told of. */
+/* total: for the first line. The tables must be prepared (table_lines.h). A keyspace shows the sums
+ * of its list "summed", or else of "tables". */
 void format_tablestats(buf *out, const json_t *tables, size_t total, bool human);
 typedef struct tables_order {
     const char *key; /* as -F json has it: local_read_count */
     size_t top;      /* 0: all */
     size_t total;
 } tables_order;
-/* The greatest first; false: there is no such key. */
-bool format_sorted_tables(buf *out, const json_t *tables, const tables_order *o, bool human);
+/* Whether tables can be sorted by this key. Numbers descend, and names ascend. */
+bool tables_can_sort(const char *key);
+void format_sorted_tables(buf *out, const json_t *tables, const tables_order *o, bool human);
+json_t *sorted_tables_object(const json_t *tables, const tables_order *o,
+                             bool human);                                  /* the caller's */
 json_t *tablestats_object(const json_t *tables, size_t total, bool human); /* the caller's */
 void format_proxyhistograms(buf *out, const json_t *latencies);
 void format_tablehistograms(buf *out, const json_t *histograms);
 void format_rangekeysample(buf *out, const json_t *sample);
 void format_audit_log(buf *out, const json_t *status);
 void format_auto_repair_config(buf *out, const json_t *settings);
-void format_timeout(buf *out, const json_t *answer);
+void format_token_check(buf *out, const json_t *answer);
 void format_seeds(buf *out, const json_t *settings);
 void format_default_rf(buf *out, const json_t *settings);
 void format_gcstats(buf *out, const json_t *info);
-void format_samples(buf *out, const json_t *samples);
+void format_samples(buf *out, const json_t *samples, bool all); /* all: no -a */
 void format_backups(buf *out, const json_t *backups);

@@ -7,7 +7,9 @@ void format_cidr_groups(buf *out, const json_t *answer)
 {
     const json_t *cidrs = json_object_get(answer, "cidrs");
     const json_t *all = cidrs ? cidrs : json_object_get(answer, "groups");
-    buf_str(out, cidrs ? "CIDRs\n" : "CIDR Groups\n");
+    if (layout_is_5() && !json_array_size(all))
+        return;
+    buf_printf(out, "%s%s\n", cidrs ? "CIDRs" : "CIDR Groups", layout_is_5() ? ": " : "");
     for (size_t i = 0; i < json_array_size(all); i++) {
         const char *text = json_string_value(json_array_get(all, i));
         buf_printf(out, "%s\n", text ? text : "");
@@ -50,12 +52,26 @@ static void put_table(buf *out, json_t *rows, const char *const *head, size_t wi
     arena_done(&a);
 }
 
+/* The latencies in the layout's order: 5.0 has that of reloads last. The caller owns the object. */
+static json_t *latency_rows(const json_t *answer)
+{
+    static const char last[] = "CIDR groups cache reload latency (ns)";
+    json_t *all = json_object_get(answer, "latencies"), *rows = json_copy(all);
+    if (layout_is_5() && json_object_del(rows, last) == 0)
+        json_object_set(rows, last, json_object_get(all, last));
+    return rows;
+}
+
 void format_cidr_stats(buf *out, const json_t *answer)
 {
     static const char *const counts[] = {"name", "value"};
     static const char *const latencies[] = {"name", "p50th", "p95th", "p99th", "p999th", "max"};
-    buf_str(out, "cidr_filtering_metrics_counts:\n");
+    json_t *rows = latency_rows(answer);
+    const char *blank = layout_is_5() ? " " : "";
+    buf_printf(out, "cidr_filtering_metrics_counts:%s\n", blank);
     put_table(out, json_object_get(answer, "counts"), counts, ARRAY_LEN(counts));
-    buf_str(out, "\ncidr_filtering_metrics_latencies:\n");
-    put_table(out, json_object_get(answer, "latencies"), latencies, ARRAY_LEN(latencies));
+    buf_printf(out, "\ncidr_filtering_metrics_latencies:%s\n", blank);
+    put_table(out, rows, latencies, ARRAY_LEN(latencies));
+    json_decref(rows);
+    buf_str(out, layout_is_5() ? "\n" : "");
 }

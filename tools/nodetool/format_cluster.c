@@ -1,6 +1,7 @@
 /* format_cluster.c: nodes, tokens, schema versions, gossip. */
 #include <stdio.h>
 
+#include "base/must.h"
 #include "base/vec.h"
 #include "tools/nodetool/format.h"
 
@@ -33,7 +34,10 @@ static int widest_address(const json_t *nodes)
     json_t *node;
     json_array_foreach(nodes, i, node)
     {
-        size_t n = strlen(field_str(node, "address"));
+        const char *address = field_str(node, "address");
+        size_t n = strlen(address);
+        if (layout_is_5() && !strchr(address, ':')) /* it leaves room for the port */
+            n += (size_t)snprintf(NULL, 0, ":%lld", field_int(node, "port"));
         widest = n > widest ? n : widest;
     }
     return (int)widest;
@@ -62,7 +66,7 @@ static void with_cells(status_view *v, const json_t *node,
                   : (const char *[]){"--", "Address", "Load", share, "Host ID", "Token", "Rack"});
         return;
     }
-    format_size(field_real(node, "load_bytes"), load);
+    format_load(field_real(node, "load_bytes"), load);
     snprintf(tokens, sizeof tokens, "%lld", field_int(node, "n_tokens"));
     if (v->effective)
         snprintf(owns, sizeof owns, "%.1f%%", field_real(node, "owns") * 100);
@@ -165,7 +169,7 @@ static void put_ring_token(buf *out, int width, const json_t *node, const char *
                            bool effective)
 {
     char load[32], owns[24] = "?";
-    format_size(field_real(node, "load_bytes"), load);
+    format_load(field_real(node, "load_bytes"), load);
     if (effective)
         snprintf(owns, sizeof owns, "%.2f%%", field_real(node, "owns") * 100);
     put_ring_row(out, width,
@@ -217,6 +221,8 @@ void format_ring(buf *out, const json_t *ring)
                 "  To view status related info of a node use \"nodetool status\" instead.\n\n");
     if (!field_bool(ring, "effective"))
         buf_printf(out, "\n  %s", note);
+    else if (layout_is_5())
+        buf_str(out, "\n  ");
     vec_done(&dcs);
 }
 
@@ -325,6 +331,41 @@ void format_describecluster(buf *out, const json_t *cluster, const json_t *statu
         buf_printf(out, "\t%s -> Replication class: %s\n", name, json_string_value(value));
 }
 
+/* The states of Cassandra 5.0 that a node has here too, in its order. */
+static const char *const states_of_5[] = {
+    "STATUS",      "LOAD",        "SCHEMA", "DC", "RACK", "RELEASE_VERSION", "REMOVAL_COORDINATOR",
+    "RPC_ADDRESS", "NET_VERSION", "HOST_ID"};
+
+/* Prints a state of the endpoint under a name, if it has the state. */
+static void put_state(buf *out, const json_t *e, const char *state, const char *name)
+{
+    const char *value = json_string_value(json_object_get(json_object_get(e, "states"), state));
+    if (value)
+        buf_printf(out, "  %s:%lld:%s\n", name, field_int(json_object_get(e, "versions"), state),
+                   value);
+}
+
+/* Prints the states of 5.0, and none that only Ilion has. */
+static void put_states_of_5(buf *out, const json_t *e)
+{
+    const json_t *ports = json_object_get(e, "ports");
+    const json_t *ready = json_object_get(ports, "RPC_READY"),
+                 *port = json_object_get(ports, "NATIVE_PORT");
+    const char *address = field_str(json_object_get(e, "states"), "RPC_ADDRESS");
+    for (size_t i = 0; i < ARRAY_LEN(states_of_5); i++)
+        put_state(out, e, states_of_5[i], states_of_5[i]);
+    if (ready)
+        buf_printf(out, "  RPC_READY:%lld:%s\n", field_int(ready, "version"),
+                   field_str(ready, "value"));
+    if (port)
+        buf_printf(out, strchr(address, ':') ? "  %s:%lld:[%s]:%s\n" : "  %s:%lld:%s:%s\n",
+                   "NATIVE_ADDRESS_AND_PORT", field_int(port, "version"), address,
+                   field_str(port, "value"));
+    put_state(out, e, "STATUS", "STATUS_WITH_PORT");
+    buf_str(out, "  SSTABLE_VERSIONS:0:\n");
+    put_state(out, e, "DISK_USAGE", "DISK_USAGE");
+}
+
 void format_gossipinfo(buf *out, const json_t *gossipinfo)
 {
     size_t i;
@@ -337,8 +378,11 @@ void format_gossipinfo(buf *out, const json_t *gossipinfo)
         buf_printf(out, "%s%s\n  generation:%lld\n  heartbeat:%lld\n",
                    strchr(address, '/') ? "" : "/", address, field_int(e, "generation"),
                    field_int(e, "heartbeat"));
-        json_object_foreach(json_object_get(e, "states"), state, value) buf_printf(
-            out, "  %s:%lld:%s\n", state, field_int(versions, state), json_string_value(value));
+        if (layout_is_5())
+            put_states_of_5(out, e);
+        else
+            json_object_foreach(json_object_get(e, "states"), state, value)
+                put_state(out, e, state, state);
         buf_printf(out, "  TOKENS:%lld:<hidden>\n", field_int(versions, "TOKENS"));
     }
     buf_str(out, "\n");
@@ -355,4 +399,11 @@ void format_failuredetector(buf *out, const json_t *detector)
         snprintf(address, sizeof address, "/%s", field_str(e, "address"));
         buf_printf(out, "%10s,%16.8f\n", address, json_number_value(json_object_get(e, "phi")));
     }
+}
+
+/* checktokenmetadata of 5.0 prints an empty line if it finds nothing. */
+void format_token_check(buf *out, const json_t *answer)
+{
+    (void)answer;
+    buf_str(out, layout_is_5() ? "\n" : "");
 }

@@ -5,26 +5,26 @@
 
 #include "base/arena.h"
 #include "base/clock.h"
+#include "base/must.h"
 #include "tools/nodetool/format.h"
 
 #define MIB (1024.0 * 1024)
 
-enum { STATS_COLUMNS = 8, TASK_COLUMNS = 11, HISTORY_COLUMNS = 7 };
+enum { STATS_COLUMNS = 8, TASK_COLUMNS = 11, HISTORY_COLUMNS = 8 };
 
 static const char *amount(const json_t *c, const char *field, bool human, arena *a)
 {
     return human ? field_size(c, field, a) : arena_printf(a, "%.0f", field_real(c, field));
 }
 
-static void put_running(buf *out, const json_t *active, bool human)
+static void add_running(text_table *t, const json_t *active, bool human)
 {
     static const char *const head[STATS_COLUMNS] = {
         "id", "compaction type", "keyspace", "table", "completed", "total", "unit", "progress"};
-    text_table t;
-    arena *a = &t.arena;
+    arena *a = &t->arena;
     size_t i;
     json_t *c;
-    text_table_begin(&t, head, STATS_COLUMNS);
+    text_table_add(t, head);
     json_array_foreach(active, i, c)
     {
         double done = field_real(c, "done_bytes"), total = field_real(c, "total_bytes");
@@ -37,23 +37,21 @@ static void put_running(buf *out, const json_t *active, bool human)
             amount(c, "total_bytes", human, a),
             "bytes",
             total > 0 ? arena_printf(a, "%.2f%%", done / total * 100) : "n/a"};
-        text_table_add(&t, row);
+        text_table_add(t, row);
     }
-    text_table_end(&t, out);
 }
 
 /* -V */
-static void put_tasks(buf *out, const json_t *active, bool human)
+static void add_tasks(text_table *t, const json_t *active, bool human)
 {
     static const char *const head[TASK_COLUMNS] = {
         "keyspace",        "table",    "task id", "completion ratio", "kind",
         "progress",        "sstables", "total",   "total compressed", "unit",
         "target directory"};
-    text_table t;
-    arena *a = &t.arena;
+    arena *a = &t->arena;
     size_t i;
     json_t *c;
-    text_table_begin(&t, head, TASK_COLUMNS);
+    text_table_add(t, head);
     json_array_foreach(active, i, c)
     {
         double done = field_real(c, "done_bytes"), total = field_real(c, "total_bytes");
@@ -70,34 +68,85 @@ static void put_tasks(buf *out, const json_t *active, bool human)
             files ? amount(c, "disk_bytes", human, a) : "n/a",
             "bytes",
             field_str(c, "target_directory")};
-        text_table_add(&t, row);
+        text_table_add(t, row);
     }
-    text_table_end(&t, out);
 }
 
-static void put_remaining(buf *out, const json_t *active, double rate)
+/* The time that the running compactions need at the throughput limit: "0h00m19s". */
+static const char *remaining_time(const json_t *stats, arena *a)
 {
-    double left = 0;
-    char time[32] = "n/a";
+    double left = 0, rate = field_real(stats, "throughput_bytes_per_s");
     size_t i;
     json_t *c;
-    json_array_foreach(active, i, c) left +=
+    json_array_foreach(json_object_get(stats, "active"), i, c) left +=
         field_real(c, "total_bytes") - field_real(c, "done_bytes");
-    if (rate > 0) {
-        long s = (long)(left / rate);
-        snprintf(time, sizeof time, "%ldh%02ldm%02lds", s / 3600, s / 60 % 60, s % 60);
-    }
-    buf_printf(out, "%25s%10s\n", "Active compaction remaining time : ", time);
+    if (rate <= 0)
+        return "n/a";
+    long s = (long)(left / rate);
+    return arena_printf(a, "%ldh%02ldm%02lds", s / 3600, s / 60 % 60, s % 60);
 }
 
-static void put_stats(buf *out, const json_t *compactionstats, bool human, bool as_tasks)
+/* Adds a row whose cells after the third are empty. */
+static void add_short_row(text_table *t, const char *first, const char *second, const char *third)
 {
-    const json_t *active = json_object_get(compactionstats, "active");
-    buf_printf(out, "pending tasks: %lld\n\n", field_int(compactionstats, "pending"));
-    if (!json_array_size(active))
-        return;
-    (as_tasks ? put_tasks : put_running)(out, active, human);
-    put_remaining(out, active, field_real(compactionstats, "throughput_bytes_per_s"));
+    text_table_add(
+        t, (const char *[TASK_COLUMNS]){first, second, third, "", "", "", "", "", "", "", ""});
+}
+
+/* The rows with which Cassandra 5.0 begins. The node counts only the bytes on disk. */
+static void add_summary(text_table *t, const json_t *stats, bool human)
+{
+    arena *a = &t->arena;
+    const json_t *totals = json_object_get(stats, "totals");
+    const double hours = field_real(totals, "uptime_s") / 3600;
+    const double limit = field_real(stats, "throughput_bytes_per_s") / MIB;
+    char limit_text[40];
+    size_t i;
+    json_t *table;
+    format_double(limit, limit_text);
+    const char *const rows[][2] = {
+        {"compactions completed", amount(totals, "completed", false, a)},
+        {"data compacted", amount(totals, "bytes_in", human, a)},
+        {"compressed data compacted", amount(totals, "bytes_in", human, a)},
+        {"compactions aborted", amount(totals, "failed", false, a)},
+        {"compactions reduced", "0"},
+        {"sstables dropped from compaction", "0"},
+        {"15 minute rate", "0.00/minute"},
+        {"mean rate",
+         arena_printf(a, "%.2f/hour", hours > 0 ? field_real(totals, "completed") / hours : 0)},
+        {"compaction throughput (MiB/s)",
+         limit > 0 ? arena_strdup(a, limit_text) : "throttling disabled (0)"},
+    };
+    add_short_row(t, "concurrent compactors", amount(stats, "concurrent", false, a), "");
+    add_short_row(t, "pending tasks", amount(stats, "pending", false, a), "");
+    json_array_foreach(json_object_get(stats, "pending_tables"), i, table)
+        add_short_row(t, field_str(table, "keyspace"), field_str(table, "table"),
+                      amount(table, "pending", false, a));
+    for (i = 0; i < ARRAY_LEN(rows); i++)
+        add_short_row(t, rows[i][0], rows[i][1], "");
+}
+
+/* Cassandra 5.0 puts everything into one table, which is as wide as its widest row. */
+static void put_stats(buf *out, const json_t *stats, bool human, bool as_tasks)
+{
+    const json_t *active = json_object_get(stats, "active");
+    const bool running = json_array_size(active) > 0;
+    const size_t idle_columns = json_array_size(json_object_get(stats, "pending_tables")) ? 3 : 2;
+    text_table t = {.columns = !running ? idle_columns : as_tasks ? TASK_COLUMNS : STATS_COLUMNS};
+    arena_init(&t.arena, 4096);
+    const char *remaining = remaining_time(stats, &t.arena);
+    if (layout_is_5())
+        add_summary(&t, stats, human);
+    else
+        buf_printf(out, "pending tasks: %lld\n\n", field_int(stats, "pending"));
+    if (running)
+        (as_tasks ? add_tasks : add_running)(&t, active, human);
+    if (running && layout_is_5())
+        add_short_row(&t, "active compaction remaining time", remaining, "");
+    format_table(out, t.cells, t.rows, t.columns);
+    if (running && !layout_is_5())
+        buf_printf(out, "%25s%10s\n", "Active compaction remaining time : ", remaining);
+    arena_done(&t.arena);
 }
 
 void format_compactionstats(buf *out, const json_t *compactionstats, bool human)
@@ -127,14 +176,20 @@ static const struct {
     {"bytes_in", "bytes_in"},
     {"bytes_out", "bytes_out"},
     {"rows_merged", "rows_merged"},
+    {"compaction_properties", ""}, /* only in the layout of 5.0; the history has none */
 };
+
+static size_t history_width(void)
+{
+    return HISTORY_COLUMNS - !layout_is_5();
+}
 
 static const char *history_cell(const json_t *c, size_t column, arena *a)
 {
     const char *field = history_columns[column].field;
     if (strcmp(field, "compacted_at_ms") == 0)
         return local_time(field_int(c, field), a);
-    return field_text(c, field, a);
+    return *field ? field_text(c, field, a) : "{}";
 }
 
 void format_compactionhistory(buf *out, const json_t *compactionhistory)
@@ -150,11 +205,11 @@ void format_compactionhistory(buf *out, const json_t *compactionhistory)
     }
     arena_init(&a, 4096);
     const char **cells = arena_array(&a, const char *, rows *HISTORY_COLUMNS), **at = cells;
-    for (i = 0; i < HISTORY_COLUMNS; i++)
+    for (i = 0; i < history_width(); i++)
         *at++ = history_columns[i].title;
-    json_array_foreach(history, i, c) for (size_t k = 0; k < HISTORY_COLUMNS; k++) *at++ =
+    json_array_foreach(history, i, c) for (size_t k = 0; k < history_width(); k++) *at++ =
         history_cell(c, k, &a);
-    format_table(out, cells, rows, HISTORY_COLUMNS);
+    format_table(out, cells, rows, history_width());
     arena_done(&a);
 }
 
@@ -167,7 +222,7 @@ json_t *compactionhistory_object(const json_t *compactionhistory)
     json_array_foreach(json_object_get(compactionhistory, "history"), i, c)
     {
         json_t *o = json_object();
-        for (size_t k = 0; k < HISTORY_COLUMNS; k++) {
+        for (size_t k = 0; k < history_width(); k++) {
             const json_t *v = json_object_get(c, history_columns[k].field);
             bool plain = k != 3 && json_is_integer(v);
             json_object_set_new(o, history_columns[k].title,

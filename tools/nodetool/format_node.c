@@ -1,4 +1,4 @@
-/* format_node.c: one node: versions, load, pools, streams. */
+/* format_node.c: one node: versions, load, streams. */
 #include <stdio.h>
 
 #include "base/arena.h"
@@ -54,28 +54,90 @@ static void put_cache(buf *out, const char *name, const json_t *cache)
                field_int(cache, "save_period_s"));
 }
 
+/* What info shows of all tables together. */
+typedef struct table_sums {
+    double data_bytes, off_heap_bytes;
+    double replicated_bytes, repaired_bytes; /* of the tables that have other replicas */
+} table_sums;
+
+static table_sums sum_tables(const json_t *keyspaces)
+{
+    table_sums x = {0};
+    size_t i, k;
+    json_t *ks, *t;
+    json_array_foreach(keyspaces, i, ks) json_array_foreach(json_object_get(ks, "tables"), k, t)
+    {
+        const double data = field_real(t, "data_bytes");
+        x.data_bytes += data;
+        x.off_heap_bytes += field_real(t, "bloom_memory_bytes") + field_real(t, "index_bytes");
+        x.replicated_bytes += json_object_get(t, "percent_repaired") ? data : 0;
+        x.repaired_bytes += data * (field_real(t, "percent_repaired") / 100);
+    }
+    return x;
+}
+
+static void put_load(buf *out, const char *name, double size_bytes)
+{
+    char load[32];
+    format_load(size_bytes, load);
+    put_line(out, name, load);
+}
+
+/* The lines of 5.0 between the row cache and the tokens. Ilion has neither of these caches. */
+static void put_caches_and_repair(buf *out, const table_sums *x)
+{
+    char percent[40];
+    put_cache(out, "Counter Cache", NULL);
+    put_line(out, "Network Cache", "size 0 bytes, overflow size: 0 bytes, capacity 0 bytes");
+    format_double(x->replicated_bytes > 0 ? 100 * (x->repaired_bytes / x->replicated_bytes) : 100,
+                  percent);
+    buf_printf(out, "%-23s: %s%%\n", "Percent Repaired", percent);
+}
+
+/* The last lines of 5.0. A bootstrap or a decommission never stays in a failed state. */
+static void put_membership(buf *out, const json_t *info)
+{
+    const char *mode = field_str(info, "mode");
+    put_line(out, "Bootstrap state",
+             !strcmp(mode, "DECOMMISSIONED")                    ? mode
+             : !strcmp(mode, "JOINING")                         ? "IN_PROGRESS"
+             : json_array_size(json_object_get(info, "tokens")) ? "COMPLETED"
+                                                                : "NEEDS_BOOTSTRAP");
+    put_line(out, "Bootstrap failed", "false");
+    put_line(out, "Decommissioning", strcmp(mode, "LEAVING") == 0 ? "true" : "false");
+    put_line(out, "Decommission failed", "false");
+}
+
 void format_info(buf *out, const json_t *info, bool all_tokens)
 {
     static const double mb = 1024 * 1024;
-    char load[32];
+    const table_sums sums = sum_tables(json_object_get(info, "keyspaces"));
+    const json_t *skew = json_object_get(info, "clock_skew");
     put_line(out, "ID", field_str(info, "host_id"));
     put_bool(out, "Gossip active", info, "gossip_active");
-    put_bool(out, "Thrift active", info, "thrift_active");
+    if (!layout_is_5())
+        put_bool(out, "Thrift active", info, "thrift_active");
     put_bool(out, "Native Transport active", info, "native_active");
-    format_size(field_real(info, "load_bytes"), load);
-    put_line(out, "Load", load);
+    put_load(out, "Load", field_real(info, "load_bytes"));
+    if (layout_is_5())
+        put_load(out, "Uncompressed load", sums.data_bytes);
     put_number(out, "Generation No", info, "generation");
     put_number(out, "Uptime (seconds)", info, "uptime_s");
     buf_printf(out, "%-23s: %.2f / %.2f\n", "Heap Memory (MB)",
                field_real(info, "memory_bytes") / mb, field_real(info, "memory_total_bytes") / mb);
+    if (layout_is_5())
+        buf_printf(out, "%-23s: %.2f\n", "Off Heap Memory (MB)", sums.off_heap_bytes / mb);
     put_line(out, "Data Center", field_str(info, "datacenter"));
     put_line(out, "Rack", field_str(info, "rack"));
     put_number(out, "Exceptions", info, "exceptions");
     put_cache(out, "Key Cache", json_object_get(info, "key_cache"));
     put_cache(out, "Row Cache", json_object_get(info, "row_cache"));
+    if (layout_is_5())
+        put_caches_and_repair(out, &sums);
     put_tokens(out, json_object_get(info, "tokens"), all_tokens);
-    const json_t *skew = json_object_get(info, "clock_skew");
-    if (skew)
+    if (layout_is_5())
+        put_membership(out, info);
+    else if (skew)
         buf_printf(out, "%-23s: %+.3f s at /%s\n", "Largest Clock Skew",
                    field_real(skew, "offset_s"), field_str(skew, "address"));
 }
@@ -94,82 +156,12 @@ void format_logging_levels(buf *out, const json_t *info)
 /* As Java prints it: 0.0, 0.25, 1.0. */
 void format_trace_probability(buf *out, const json_t *info)
 {
-    char text[32];
-    snprintf(text, sizeof text, "%.15g", field_real(info, "trace_probability"));
+    char text[40];
+    if (layout_is_5())
+        format_double(field_real(info, "trace_probability"), text);
+    else
+        snprintf(text, sizeof text, "%.15g", field_real(info, "trace_probability"));
     buf_printf(out, "Current trace probability: %s%s\n", text, strpbrk(text, ".e") ? "" : ".0");
-}
-
-/* ---- pools ---- */
-
-enum { POOL_COLUMNS = 6 };
-static const struct {
-    const char *title, *key, *field;
-} pool_counts[POOL_COLUMNS - 1] = {
-    {"Active", "ActiveTasks", "active"},
-    {"Pending", "PendingTasks", "pending"},
-    {"Completed", "CompletedTasks", "completed"},
-    {"Blocked", "CurrentlyBlockedTasks", "blocked"},
-    {"All time blocked", "TotalBlockedTasks", "all_time_blocked"},
-};
-
-static void put_pools(buf *out, const json_t *pools)
-{
-    const char *row[POOL_COLUMNS] = {"Pool Name"};
-    text_table t;
-    size_t i;
-    json_t *p;
-    for (size_t k = 1; k < POOL_COLUMNS; k++)
-        row[k] = pool_counts[k - 1].title;
-    text_table_begin(&t, row, POOL_COLUMNS);
-    json_array_foreach(pools, i, p)
-    {
-        row[0] = field_str(p, "name");
-        for (size_t k = 1; k < POOL_COLUMNS; k++)
-            row[k] = arena_printf(&t.arena, "%lld", field_int(p, pool_counts[k - 1].field));
-        text_table_add(&t, row);
-    }
-    text_table_end(&t, out);
-}
-
-/* How long what was dropped had waited nobody measures. */
-static void put_dropped(buf *out, const json_t *dropped)
-{
-    enum { COLUMNS = 6 };
-    static const char *const head[COLUMNS] = {"Message type", "Dropped    ", "50%     ",
-                                              "95%     ",     "99%     ",    "Max"};
-    const char *type;
-    json_t *count;
-    text_table t;
-    text_table_begin(&t, head, COLUMNS);
-    json_object_foreach((json_t *)dropped, type, count)
-    {
-        const char *number = arena_printf(&t.arena, "%lld", json_integer_value(count));
-        text_table_add(&t, (const char *[]){type, number, "N/A", "N/A", "N/A", "N/A"});
-    }
-    text_table_end(&t, out);
-}
-
-void format_tpstats(buf *out, const json_t *tpstats)
-{
-    put_pools(out, json_object_get(tpstats, "pools"));
-    buf_str(out, "\nLatencies waiting in queue (micros) per dropped message types\n");
-    put_dropped(out, json_object_get(tpstats, "dropped"));
-}
-
-json_t *tpstats_object(const json_t *tpstats)
-{
-    json_t *pools = json_object(), *p;
-    size_t i;
-    json_array_foreach(json_object_get(tpstats, "pools"), i, p)
-    {
-        json_t *pool = json_object();
-        for (size_t k = 0; k < POOL_COLUMNS - 1; k++)
-            json_object_set_new(pool, pool_counts[k].key,
-                                json_integer(field_int(p, pool_counts[k].field)));
-        json_object_set_new(pools, field_str(p, "name"), pool);
-    }
-    return json_pack("{s:o, s:O, s:{}}", "ThreadPools", pools, "DroppedMessage",
-                     json_object_get(tpstats, "dropped"), "WaitLatencies");
 }
 
 /* ---- streams ---- */
@@ -236,9 +228,9 @@ static void put_streams_with(buf *out, const json_t *streams, const char *peer, 
     {
         long long done = field_int(s, "bytes"), all = field_int(s, "total_bytes");
         if (!strcmp(field_str(s, "peer"), peer) && field_bool(s, "sending") == sending)
-            buf_printf(out, "            %s %lld/%lld bytes (%.0f%%) %s /%s\n",
+            buf_printf(out, "            %s %lld/%lld bytes (%.0f%%) %s %s/%s\n",
                        field_str(s, "table"), done, all, percent(done, all),
-                       sending ? "sent to" : "received from", peer);
+                       sending ? "sent to" : "received from", layout_is_5() ? "idx:0" : "", peer);
     }
 }
 
@@ -258,7 +250,8 @@ static void put_streams(buf *out, const json_t *streams, bool human)
     if (!json_array_size(streams))
         buf_printf(out, "Not sending any streams.\n");
     else
-        buf_printf(out, "%s\n", field_str(json_array_get(streams, 0), "description"));
+        buf_printf(out, "%s%s\n", field_str(json_array_get(streams, 0), "description"),
+                   layout_is_5() ? " 00000000-0000-0000-0000-000000000000" : ""); /* a plan's id */
     json_array_foreach(streams, i, s)
     {
         if (!is_first_with(streams, i))

@@ -2,55 +2,57 @@
 #include "base/arena.h"
 #include "tools/nodetool/format.h"
 
+static const char *const by_count[4][2] = {
+    {"Table", "table"}, {"Partition", "value"}, {"Count", "count"}, {"+/-", "error"}};
+static const char *const by_size[4][2] = {
+    {"Table", "table"}, {"Partition", "value"}, {"Bytes", "count"}};
+static const char *const by_time[4][2] = {{"Query", "value"}, {"Microseconds", "count"}};
+
+/* In the order of printing. */
 static const struct {
-    const char *sampler, *title;
-    const char *columns[4][2]; /* heading, field */
+    bool own, of_5;      /* the layouts that have it here */
+    const char *sampler; /* NULL: Ilion has none, so it records nothing */
+    const char *title;
+    const char *const (*columns)[2]; /* heading, field */
 } tables[] = {
-    {"READS",
-     "Frequency of reads by partition",
-     {{"Table", "table"}, {"Partition", "value"}, {"Count", "count"}, {"+/-", "error"}}},
-    {"WRITES",
-     "Frequency of writes by partition",
-     {{"Table", "table"}, {"Partition", "value"}, {"Count", "count"}, {"+/-", "error"}}},
-    {"CAS_CONTENTIONS",
-     "Frequency of cas contentions by partition",
-     {{"Table", "table"}, {"Partition", "value"}, {"Count", "count"}, {"+/-", "error"}}},
-    {"WRITE_SIZE",
-     "Max mutation size by partition",
-     {{"Table", "table"}, {"Partition", "value"}, {"Bytes", "count"}}},
-    {"LOCAL_READ_TIME",
-     "Longest read query times",
-     {{"Query", "value"}, {"Microseconds", "count"}}},
+    {true, true, "READS", "Frequency of reads by partition", by_count},
+    {true, true, "WRITES", "Frequency of writes by partition", by_count},
+    {true, false, "CAS_CONTENTIONS", "Frequency of cas contentions by partition", by_count},
+    {true, false, "WRITE_SIZE", "Max mutation size by partition", by_size},
+    {true, true, "LOCAL_READ_TIME", "Longest read query times", by_time},
+    {false, true, NULL, "Partitions read with the most rows"},
+    {false, true, NULL, "Partitions read with the most tombstones"},
+    {false, true, NULL, "Partitions read with the most sstables"},
+    {false, true, "WRITE_SIZE", "Max mutation size by partition", by_size},
+    {false, true, "CAS_CONTENTIONS", "Frequency of CAS contention by partition", by_count},
 };
 
-/* The first column is empty: it indents. */
+/* Ilion's own layout indents the table by an empty first column. */
 static void put_samples(buf *out, const json_t *samples, const char *const columns[4][2])
 {
-    arena a;
-    size_t rows = json_array_size(samples) + 1, n = 1, i;
+    const char *row[5] = {"  "};
+    const size_t first = layout_is_5();
+    size_t n = 0, i;
     json_t *sample;
-    arena_init(&a, 4096);
-    while (n <= 4 && columns[n - 1][0])
-        n++;
-    const char **cells = arena_array(&a, const char *, rows *n), **at = cells;
-    *at++ = "  ";
-    for (size_t k = 0; k + 1 < n; k++)
-        *at++ = columns[k][0];
+    text_table t;
+    for (; n < 4 && columns[n][0]; n++)
+        row[n + 1] = columns[n][0];
+    text_table_begin(&t, row + first, n + 1 - first);
     json_array_foreach(samples, i, sample)
     {
-        *at++ = "  ";
-        for (size_t k = 0; k + 1 < n; k++)
-            *at++ = field_text(sample, columns[k][1], &a);
+        for (size_t k = 0; k < n; k++)
+            row[k + 1] = field_text(sample, columns[k][1], &t.arena);
+        text_table_add(&t, row + first);
     }
-    format_table(out, cells, rows, n);
-    arena_done(&a);
+    text_table_end(&t, out);
 }
 
-void format_samples(buf *out, const json_t *answer)
+void format_samples(buf *out, const json_t *answer, bool all)
 {
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
-        const json_t *samples = json_object_get(answer, tables[i].sampler);
-        if (!samples)
+        const char *sampler = tables[i].sampler;
+        const json_t *samples = sampler ? json_object_get(answer, sampler) : NULL;
+        if (!(layout_is_5() ? tables[i].of_5 : tables[i].own) || (sampler ? !samples : !all))
             continue;
         buf_printf(out, "%s%s:\n", out->n ? "\n" : "", tables[i].title);
         if (json_array_size(samples))
@@ -58,4 +60,5 @@ void format_samples(buf *out, const json_t *answer)
         else
             buf_str(out, "   Nothing recorded during sampling period...\n");
     }
+    buf_str(out, layout_is_5() ? "\n" : "");
 }

@@ -1,145 +1,26 @@
-/* format_tablestats.c: tablestats and tablehistograms as Cassandra prints them since they are
- * called so (2.2; the layout is that of 4.1). Their old names, cfstats and cfhistograms, keep the
- * old layout: format_tables.c. What nobody counts here has no line. */
+/* format_tablestats.c: tablestats, tablehistograms and proxyhistograms. table_lines.c has the lines
+ * of a table. In Ilion's own layout, cfstats and cfhistograms differ: format_tables.c. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/alloc.h"
+#include "base/must.h"
 #include "base/vec.h"
-#include "tools/nodetool/format.h"
-
-/* ---- what is told of a table, in order ---- */
-
-typedef enum kind {
-    COUNT,
-    TROUBLE,
-    SIZE,
-    SIZE_IF_ANY,
-    REAL,
-    MEAN,
-    MEAN_MS,
-    SHARE,
-    LEVELS,
-    TOLD
-} kind;
-
-static const struct {
-    const char *title, *key, *field;
-    kind kind;
-    const char *of; /* MEAN, MEAN_MS, SHARE: divided by */
-} lines[] = {
-    {"SSTable count", "sstable_count", "sstables", COUNT, NULL},
-    {"SSTables that cannot be read", "unreadable_sstable_count", "unreadable_sstables", TROUBLE,
-     NULL},
-    {"SSTables in each level", "sstables_in_each_level", "level_sstables", LEVELS, NULL},
-    {"Space used (live)", "space_used_live", "live_bytes", SIZE, NULL},
-    {"Space used (total)", "space_used_total", "total_bytes", SIZE, NULL},
-    {"Space used by indexes", "space_used_by_indexes", "index_file_bytes", SIZE_IF_ANY, NULL},
-    {"Space used by snapshots (total)", "space_used_by_snapshots_total", "snapshot_bytes", SIZE,
-     NULL},
-    {"SSTable Compression Ratio", "sstable_compression_ratio", "compression_ratio", REAL, NULL},
-    {"Number of partitions (estimate)", "number_of_partitions_estimate", "partitions_estimate",
-     COUNT, NULL},
-    {"Memtable cell count", "memtable_cell_count", "memtable_rows", COUNT, NULL},
-    {"Memtable data size", "memtable_data_size", "memtable_bytes", SIZE, NULL},
-    {"Memtable switch count", "memtable_switch_count", "memtable_switches", COUNT, NULL},
-    {"Speculative retries", "speculative_retries", "speculative_retries", COUNT, NULL},
-    {"Local read count", "local_read_count", "reads", COUNT, NULL},
-    {"Local read latency", "local_read_latency_ms", "read_us", MEAN_MS, "reads"},
-    {"Local write count", "local_write_count", "writes", COUNT, NULL},
-    {"Local write latency", "local_write_latency_ms", "write_us", MEAN_MS, "writes"},
-    {"Pending compactions", "pending_compactions", "pending_compactions", COUNT, NULL},
-    {"Percent repaired", "percent_repaired", "percent_repaired", TOLD, NULL},
-    {"Last repaired whole", "last_repaired_whole", "repaired_whole", TOLD, NULL},
-    {"Bloom filter false positives", "bloom_filter_false_positives", "bloom_false_positives", COUNT,
-     NULL},
-    {"Bloom filter false ratio", "bloom_filter_false_ratio", "bloom_false_positives", SHARE,
-     "reads"},
-    {"Bloom filter space used", "bloom_filter_space_used", "bloom_bytes", SIZE, NULL},
-    {"Index summary off heap memory used", "index_summary_off_heap_memory_used", "index_bytes",
-     SIZE, NULL},
-    {"Compacted partition minimum bytes", "compacted_partition_minimum_bytes",
-     "min_partition_bytes", COUNT, NULL},
-    {"Compacted partition maximum bytes", "compacted_partition_maximum_bytes",
-     "max_partition_bytes", COUNT, NULL},
-    {"Compacted partition mean bytes", "compacted_partition_mean_bytes", "mean_partition_bytes",
-     COUNT, NULL},
-    {"SSTables in correct location", "sstables_in_correct_location", "in_correct_location", TOLD,
-     NULL},
-    {"Average tombstones per slice (last five minutes)",
-     "average_tombstones_per_slice_last_five_minutes", "recent_tombstones_read", MEAN,
-     "recent_reads"},
-    {"Maximum tombstones per slice (last five minutes)",
-     "maximum_tombstones_per_slice_last_five_minutes", "recent_max_tombstones", COUNT, NULL},
-    {"Average SSTables per read (last five minutes)", "average_sstables_per_read_last_five_minutes",
-     "recent_sstables_read", MEAN, "recent_reads"},
-    {"Slow queries", "slow_queries", "slow_queries", COUNT, NULL},
-};
-enum { N_LINES = sizeof lines / sizeof *lines };
-
-static json_t *size_of(double bytes, bool human)
-{
-    static const char *const units[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};
-    char text[40];
-    unsigned i = 0;
-    for (; human && bytes >= 1024 && i < 4; i++)
-        bytes /= 1024;
-    snprintf(text, sizeof text, i ? "%.2f %s" : human ? "%.0f %s" : "%.0f", bytes, units[i]);
-    return json_string(text);
-}
-
-static json_t *text_of(const char *format, double v)
-{
-    char text[40];
-    snprintf(text, sizeof text, format, isnan(v) ? 0 : v);
-    return json_string(text);
-}
-
-static json_t *levels_of(const json_t *t)
-{
-    buf text = {0};
-    format_levels(&text, t);
-    json_t *v = text.n ? json_stringn((const char *)text.p, text.n) : NULL;
-    buf_done(&text);
-    return v;
-}
-
-/* NULL: it has no such line. */
-static json_t *value_of(const json_t *t, unsigned i, bool human)
-{
-    double v = field_real(t, lines[i].field), of = lines[i].of ? field_real(t, lines[i].of) : 1;
-    switch (lines[i].kind) {
-    case COUNT:
-        return json_integer(field_int(t, lines[i].field));
-    case TROUBLE: /* nothing, as a rule */
-        return v > 0 ? json_integer(field_int(t, lines[i].field)) : NULL;
-    case SIZE:
-        return size_of(v, human);
-    case SIZE_IF_ANY:
-        return v > 0 ? size_of(v, human) : NULL;
-    case REAL: /* -1: not compressed */
-        return json_real(v > 0 ? v : 0);
-    case MEAN:
-        return json_real(of > 0 ? v / of : 0);
-    case MEAN_MS:
-        return text_of("%.3f", of > 0 ? v / of / 1000 : 0);
-    case SHARE:
-        return text_of("%.5f", of > 0 ? v / of : 0);
-    case TOLD: /* as it is, where it is */
-        return json_deep_copy(json_object_get(t, lines[i].field));
-    default:
-        return levels_of(t);
-    }
-}
+#include "tools/nodetool/table_lines.h"
 
 /* ---- of a keyspace ---- */
 
 typedef struct sums {
-    double reads, read_us, writes, write_us;
+    double reads, read_us, writes, write_us, pending_flushes;
 } sums;
 
-static sums sum_up(const json_t *tables)
+/* Sums the tables that a keyspace's lines stand for. */
+static sums sum_up(const json_t *ks)
 {
+    const json_t *summed = json_object_get(ks, "summed");
+    const json_t *tables = summed ? summed : json_object_get(ks, "tables");
     sums x = {0};
     size_t i;
     json_t *t;
@@ -149,6 +30,7 @@ static sums sum_up(const json_t *tables)
         x.read_us += field_real(t, "read_us");
         x.writes += field_real(t, "writes");
         x.write_us += field_real(t, "write_us");
+        x.pending_flushes += field_real(t, "pending_flushes");
     }
     return x;
 }
@@ -160,45 +42,27 @@ static double mean_ms(double us, double n)
 
 /* ---- text ---- */
 
-static void put_lines(buf *out, const json_t *t, const char *indent, bool human)
-{
-    for (unsigned i = 0; i < N_LINES; i++) {
-        json_t *v = value_of(t, i, human);
-        char text[40];
-        format_double(json_real_value(v), text);
-        if (json_is_integer(v))
-            buf_printf(out, "%s%s: %lld\n", indent, lines[i].title, json_integer_value(v));
-        else if (json_is_boolean(v))
-            buf_printf(out, "%s%s: %s\n", indent, lines[i].title,
-                       json_is_true(v) ? "true" : "false");
-        else if (v)
-            buf_printf(out, "%s%s: %s%s\n", indent, lines[i].title,
-                       json_is_real(v) ? text : json_string_value(v),
-                       lines[i].kind == MEAN_MS ? " ms" : "");
-        json_decref(v);
-    }
-    buf_str(out, "\n");
-}
-
 static void put_table(buf *out, const json_t *t, bool human)
 {
     buf_printf(out, "\t\tTable: %s\n", field_str(t, "name"));
-    put_lines(out, t, "\t\t", human);
+    table_lines_print(out, t, "\t\t", human);
 }
 
 static void put_keyspace(buf *out, const json_t *ks, bool human)
 {
     const json_t *tables = json_object_get(ks, "tables");
-    sums x = sum_up(tables);
+    sums x = sum_up(ks);
     char read[40], write[40];
     size_t i;
     json_t *t;
     format_double(mean_ms(x.read_us, x.reads), read);
     format_double(mean_ms(x.write_us, x.writes), write);
     buf_printf(out,
-               "Keyspace : %s\n\tRead Count: %.0f\n\tRead Latency: %s ms\n"
+               "Keyspace%s: %s\n\tRead Count: %.0f\n\tRead Latency: %s ms\n"
                "\tWrite Count: %.0f\n\tWrite Latency: %s ms\n",
-               field_str(ks, "name"), x.reads, read, x.writes, write);
+               layout_is_5() ? "" : " ", field_str(ks, "name"), x.reads, read, x.writes, write);
+    if (layout_is_5())
+        buf_printf(out, "\tPending Flushes: %.0f\n", x.pending_flushes);
     json_array_foreach(tables, i, t) put_table(out, t, human);
     buf_str(out, "----------------\n");
 }
@@ -207,6 +71,8 @@ void format_tablestats(buf *out, const json_t *tables, size_t total, bool human)
 {
     size_t i;
     json_t *ks;
+    if (total == 0 && layout_is_5())
+        return;
     buf_printf(out, "Total number of tables: %zu\n----------------\n", total);
     json_array_foreach(json_object_get(tables, "keyspaces"), i, ks) put_keyspace(out, ks, human);
 }
@@ -214,126 +80,144 @@ void format_tablestats(buf *out, const json_t *tables, size_t total, bool human)
 /* ---- sorted ---- */
 
 typedef struct ranked {
-    const json_t *keyspace, *table;
+    const char *keyspace, *name;
+    const json_t *table;
     double value;
 } ranked;
+typedef vec(ranked) ranking;
 
-static int cmp_ranked(const void *a, const void *b)
+static int cmp_values(const void *a, const void *b)
 {
     double x = ((const ranked *)a)->value, y = ((const ranked *)b)->value;
     return x < y ? 1 : x > y ? -1 : 0;
 }
 
-/* By its name in JSON, or in the node's answer. */
-static int find_line(const char *key)
+static int cmp_names(const void *a, const void *b)
 {
-    for (int i = 0; i < N_LINES; i++)
-        if (strcmp(lines[i].key, key) == 0 || strcmp(lines[i].field, key) == 0)
-            return i;
-    return -1;
+    return strcmp(((const ranked *)a)->name, ((const ranked *)b)->name);
 }
 
-bool format_sorted_tables(buf *out, const json_t *tables, const tables_order *o, bool human)
+static int cmp_full_names(const void *a, const void *b)
 {
-    vec(ranked) all = {0};
+    int c = strcmp(((const ranked *)a)->keyspace, ((const ranked *)b)->keyspace);
+    return c ? c : cmp_names(a, b);
+}
+
+bool tables_can_sort(const char *key)
+{
+    bool by_name = strcmp(key, "table_name") == 0 || strcmp(key, "full_name") == 0;
+    return by_name ? layout_is_5() : table_lines_find(key) >= 0;
+}
+
+/* Returns the tables to show, in order. The caller frees the list. */
+static ranking rank_tables(const json_t *tables, const tables_order *o)
+{
+    const int line = table_lines_find(o->key);
+    ranking all = {0};
     size_t i, k;
     json_t *ks, *t;
-    int line = find_line(o->key);
-    if (line < 0)
-        return false;
     json_array_foreach(json_object_get(tables, "keyspaces"), i, ks)
         json_array_foreach(json_object_get(ks, "tables"), k, t)
     {
-        double of = lines[line].of ? field_real(t, lines[line].of) : 1;
-        vec_push(&all, ((ranked){ks, t, of > 0 ? field_real(t, lines[line].field) / of : 0}));
+        double value = line < 0 ? 0 : table_lines_rank(t, line);
+        vec_push(&all, ((ranked){field_str(ks, "name"), field_str(t, "name"), t, value}));
     }
     if (all.n)
-        qsort(all.p, all.n, sizeof *all.p, cmp_ranked);
-    size_t shown = o->top && o->top < all.n ? o->top : all.n;
+        qsort(all.p, all.n, sizeof *all.p,
+              line >= 0                           ? cmp_values
+              : strcmp(o->key, "table_name") == 0 ? cmp_names
+                                                  : cmp_full_names);
+    if (o->top && o->top < all.n)
+        all.n = o->top;
+    return all;
+}
+
+void format_sorted_tables(buf *out, const json_t *tables, const tables_order *o, bool human)
+{
+    ranking all = rank_tables(tables, o);
     buf_printf(out, "Total number of tables: %zu", o->total);
     if (o->top)
-        buf_printf(out, " (showing top %zu by %s)", shown, o->key);
+        buf_printf(out, " (showing top %zu by %s)", (size_t)all.n, o->key);
     buf_str(out, "\n----------------\n");
-    for (i = 0; i < shown; i++) {
-        buf_printf(out, "\tTable: %s.%s\n", field_str(all.p[i].keyspace, "name"),
-                   field_str(all.p[i].table, "name"));
-        put_lines(out, all.p[i].table, "\t", human);
+    for (size_t i = 0; i < all.n; i++) {
+        buf_printf(out, "\tTable: %s.%s\n", all.p[i].keyspace, all.p[i].name);
+        table_lines_print(out, all.p[i].table, "\t", human);
     }
     buf_str(out, "----------------\n");
     vec_done(&all);
-    return true;
 }
 
 /* ---- for programs ---- */
 
-static json_t *latency(double us, double n)
+json_t *sorted_tables_object(const json_t *tables, const tables_order *o, bool human)
 {
-    return n > 0 ? json_real(mean_ms(us, n)) : json_null();
+    json_t *object = json_pack("{s:I}", "total_number_of_tables", (json_int_t)o->total);
+    ranking all = rank_tables(tables, o);
+    for (size_t i = 0; i < all.n; i++) {
+        char *name autofree = xprintf("%s.%s", all.p[i].keyspace, all.p[i].name);
+        json_object_set_new(object, name, table_lines_object(all.p[i].table, human));
+    }
+    vec_done(&all);
+    return object;
 }
 
-static json_t *table_object(const json_t *t, bool human)
+/* A mean in milliseconds. Without a request, it is null in Ilion's own layout. */
+static json_t *latency(double us, double n)
 {
-    json_t *o = json_object();
-    for (unsigned i = 0; i < N_LINES; i++) {
-        json_t *v = value_of(t, i, human);
-        if (v)
-            json_object_set_new(o, lines[i].key, v);
+    return n > 0 || layout_is_5() ? format_real(mean_ms(us, n)) : json_null();
+}
+
+/* A keyspace's sums and tables. The caller owns the object. */
+static json_t *keyspace_object(const json_t *ks, bool human)
+{
+    const sums x = sum_up(ks);
+    json_t *tables = json_object(), *t;
+    size_t i;
+    json_array_foreach(json_object_get(ks, "tables"), i, t)
+        json_object_set_new(tables, field_str(t, "name"), table_lines_object(t, human));
+    json_t *o =
+        json_pack("{s:I, s:o, s:I, s:o, s:o}", "read_count", (json_int_t)x.reads, "read_latency_ms",
+                  latency(x.read_us, x.reads), "write_count", (json_int_t)x.writes,
+                  "write_latency_ms", latency(x.write_us, x.writes), "tables", tables);
+    if (layout_is_5()) {
+        json_object_set_new(o, "read_latency", latency(x.read_us, x.reads));
+        json_object_set_new(o, "pending_flushes", json_integer((json_int_t)x.pending_flushes));
     }
     return o;
 }
 
 json_t *tablestats_object(const json_t *tables, size_t total, bool human)
 {
-    json_t *all = json_pack("{s:I}", "total_number_of_tables", (json_int_t)total), *ks, *t;
-    size_t i, k;
+    json_t *all = json_pack("{s:I}", "total_number_of_tables", (json_int_t)total), *ks;
+    size_t i;
     json_array_foreach(json_object_get(tables, "keyspaces"), i, ks)
-    {
-        const json_t *list = json_object_get(ks, "tables");
-        json_t *of = json_object();
-        sums x = sum_up(list);
-        json_array_foreach(list, k, t)
-            json_object_set_new(of, field_str(t, "name"), table_object(t, human));
-        json_object_set_new(all, field_str(ks, "name"),
-                            json_pack("{s:I, s:o, s:I, s:o, s:o}", "read_count",
-                                      (json_int_t)x.reads, "read_latency_ms",
-                                      latency(x.read_us, x.reads), "write_count",
-                                      (json_int_t)x.writes, "write_latency_ms",
-                                      latency(x.write_us, x.writes), "tables", of));
-    }
+        json_object_set_new(all, field_str(ks, "name"), keyspace_object(ks, human));
     return all;
-}
-
-void format_json(buf *out, const json_t *v)
-{
-    char *text = json_dumps(v, JSON_COMPACT);
-    buf_printf(out, "%s\n", text);
-    free(text);
-}
-
-/* Objects of objects and plain values are all there is. A JSON string is a YAML one. */
-void format_yaml(buf *out, json_t *v, int depth)
-{
-    const char *key;
-    json_t *of;
-    json_object_foreach(v, key, of)
-    {
-        buf_printf(out, "%*s%s:", 2 * depth, "", key);
-        if (json_object_size(of)) {
-            buf_str(out, "\n");
-            format_yaml(out, of, depth + 1);
-            continue;
-        }
-        char *text = json_dumps(of, JSON_ENCODE_ANY);
-        buf_printf(out, " %s\n", text);
-        free(text);
-    }
 }
 
 /* ---- histograms ---- */
 
-static const char *const spreads[] = {"read_sstables", "write_us", "read_us", "partition_bytes",
-                                      "partition_cells"};
-enum { N_SPREADS = sizeof spreads / sizeof *spreads };
+/* The columns of tablehistograms in 5.0. Ilion's own layout swaps the first and the third. */
+static const struct spread {
+    const char *title, *unit, *field;
+    bool of_files; /* whole numbers, and NaN without SSTables */
+} spreads[] = {
+    {"Read Latency", "(micros)", "read_us", false},
+    {"Write Latency", "(micros)", "write_us", false},
+    {"SSTables", "", "read_sstables", false},
+    {"Partition Size", "(bytes)", "partition_bytes", true},
+    {"Cell Count", "", "partition_cells", true},
+};
+
+static const struct spread *spread_at(size_t column)
+{
+    return &spreads[layout_is_5() || column > 2 ? column : 2 - column];
+}
+
+static int width_at(size_t column)
+{
+    return layout_is_5() || column > 0 ? 18 : 10;
+}
 
 static long long at(const json_t *pairs, size_t i, size_t k)
 {
@@ -381,24 +265,34 @@ void format_proxyhistograms(buf *out, const json_t *latencies)
     buf_str(out, "\n");
 }
 
+/* Appends one percentile of each histogram. */
+static void put_percentiles(buf *out, const json_t *h, double share)
+{
+    for (size_t k = 0; k < ARRAY_LEN(spreads); k++) {
+        const struct spread *s = spread_at(k);
+        double v = percentile(json_object_get(h, s->field), share);
+        if (isnan(v) && (s->of_files || !layout_is_5()))
+            buf_printf(out, "%*s", width_at(k), "NaN");
+        else
+            buf_printf(out, "%*.*f", width_at(k), s->of_files ? 0 : 2, isnan(v) ? 0 : v);
+    }
+}
+
 void format_tablehistograms(buf *out, const json_t *h)
 {
-    const char *head = "%-10s%10s%18s%18s%18s%18s\n";
-    buf_printf(out, "%s/%s histograms\n", field_str(h, "keyspace"), field_str(h, "table"));
-    buf_printf(out, head, "Percentile", "SSTables", "Write Latency", "Read Latency",
-               "Partition Size", "Cell Count");
-    buf_printf(out, head, "", "", "(micros)", "(micros)", "(bytes)", "");
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        buf_printf(out, "%-10s", rows[i].name);
-        for (unsigned k = 0; k < N_SPREADS; k++) {
-            double v = percentile(json_object_get(h, spreads[k]), rows[i].share);
-            int width = k ? 18 : 10;
-            if (isnan(v))
-                buf_printf(out, "%*s", width, "NaN");
-            else
-                buf_printf(out, "%*.*f", width, k < 3 ? 2 : 0, v);
-        }
-        buf_str(out, "\n");
+    if (layout_is_5() && !json_array_size(json_object_get(h, "partition_bytes")))
+        buf_str(out, "No SSTables exists, unable to calculate 'Partition Size' and 'Cell Count' "
+                     "percentiles\n");
+    buf_printf(out, "%s/%s histograms\nPercentile", field_str(h, "keyspace"),
+               field_str(h, "table"));
+    for (size_t k = 0; k < ARRAY_LEN(spreads); k++)
+        buf_printf(out, "%*s", width_at(k), spread_at(k)->title);
+    buf_printf(out, "\n%10s", "");
+    for (size_t k = 0; k < ARRAY_LEN(spreads); k++)
+        buf_printf(out, "%*s", width_at(k), spread_at(k)->unit);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        buf_printf(out, "\n%-10s", rows[i].name);
+        put_percentiles(out, h, rows[i].share);
     }
-    buf_str(out, "\n");
+    buf_str(out, "\n\n");
 }

@@ -1,0 +1,355 @@
+#include "tools/nodetool/table_lines.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/must.h"
+
+/* How a field is shown. A field that the node lacks counts as zero. */
+typedef enum kind {
+    NO, /* the layout lacks the line */
+    COUNT,
+    TROUBLE, /* a count, unless it is zero */
+    SIZE,    /* with -H in larger units */
+    SIZE_IF_ANY,
+    MEMORY, /* as text always in larger units: 1.500KiB */
+    REAL,   /* at least zero */
+    RATIO,  /* as text with five places */
+    MEAN,
+    MEAN_MS,
+    SHARE,
+    LEVELS,
+    LEVEL_SIZES,
+    TOLD,    /* as it is, if it is there */
+    OR_NULL, /* the same, but null in an object if it is not */
+    EMPTY,   /* an empty object, and no line of text */
+} kind;
+
+/* In the order of printing. The text has the lines of SAI only for a table with such an index. */
+static const struct line {
+    kind own, of_5;
+    const char *title, *key, *field;
+    const char *of; /* MEAN, MEAN_MS, SHARE: divided by */
+} lines[] = {
+    {COUNT, COUNT, "SSTable count", "sstable_count", "sstables"},
+    {TROUBLE, TROUBLE, "SSTables that cannot be read", "unreadable_sstable_count",
+     "unreadable_sstables"},
+    {NO, COUNT, "Old SSTable count", "old_sstable_count", "old_sstables"},
+    {NO, MEMORY, "Max SSTable size", "max_sstable_size", "max_sstable_bytes"},
+    {NO, OR_NULL, "SSTables Time Window", "twcs", "window_text"},
+    {LEVELS, LEVELS, "SSTables in each level", "sstables_in_each_level", "level_sstables"},
+    {NO, LEVEL_SIZES, "SSTable bytes in each level", "sstable_bytes_in_each_level", "level_bytes"},
+    {SIZE, SIZE, "Space used (live)", "space_used_live", "live_bytes"},
+    {SIZE, SIZE, "Space used (total)", "space_used_total", "total_bytes"},
+    {SIZE_IF_ANY, NO, "Space used by indexes", "space_used_by_indexes", "index_file_bytes"},
+    {SIZE, SIZE, "Space used by snapshots (total)", "space_used_by_snapshots_total",
+     "snapshot_bytes"},
+    {NO, SIZE, "Off heap memory used (total)", "off_heap_memory_used_total", "off_heap_bytes"},
+    {REAL, RATIO, "SSTable Compression Ratio", "sstable_compression_ratio", "compression_ratio"},
+    {COUNT, COUNT, "Number of partitions (estimate)", "number_of_partitions_estimate",
+     "partitions_estimate"},
+    {COUNT, COUNT, "Memtable cell count", "memtable_cell_count", "memtable_rows"},
+    {SIZE, SIZE, "Memtable data size", "memtable_data_size", "memtable_bytes"},
+    {NO, SIZE, "Memtable off heap memory used", "memtable_off_heap_memory_used", ""},
+    {COUNT, COUNT, "Memtable switch count", "memtable_switch_count", "memtable_switches"},
+    {COUNT, COUNT, "Speculative retries", "speculative_retries", "speculative_retries"},
+    {COUNT, COUNT, "Local read count", "local_read_count", "reads"},
+    {MEAN_MS, MEAN_MS, "Local read latency", "local_read_latency_ms", "read_us", "reads"},
+    {COUNT, COUNT, "Local write count", "local_write_count", "writes"},
+    {MEAN_MS, MEAN_MS, "Local write latency", "local_write_latency_ms", "write_us", "writes"},
+    {NO, SHARE, "Local read/write ratio", "local_read_write_ratio", "reads", "writes"},
+    {NO, COUNT, "Pending flushes", "pending_flushes", "pending_flushes"},
+    {COUNT, NO, "Pending compactions", "pending_compactions", "pending_compactions"},
+    {TOLD, NO, "Percent repaired", "percent_repaired", "percent_repaired"},
+    {NO, REAL, "Percent repaired", "percent_repaired", "percent_of_data_repaired"},
+    {TOLD, NO, "Last repaired whole", "last_repaired_whole", "repaired_whole"},
+    {NO, MEMORY, "Bytes repaired", "bytes_repaired", "repaired_bytes"},
+    {NO, MEMORY, "Bytes unrepaired", "bytes_unrepaired", "unrepaired_bytes"},
+    {NO, MEMORY, "Bytes pending repair", "bytes_pending_repair", ""},
+    {COUNT, COUNT, "Bloom filter false positives", "bloom_filter_false_positives",
+     "bloom_false_positives"},
+    {SHARE, SHARE, "Bloom filter false ratio", "bloom_filter_false_ratio", "bloom_false_positives",
+     "reads"},
+    {SIZE, SIZE, "Bloom filter space used", "bloom_filter_space_used", "bloom_bytes"},
+    {NO, SIZE, "Bloom filter off heap memory used", "bloom_filter_off_heap_memory_used",
+     "bloom_memory_bytes"},
+    {SIZE, SIZE, "Index summary off heap memory used", "index_summary_off_heap_memory_used",
+     "index_bytes"},
+    {NO, SIZE, "Compression metadata off heap memory used",
+     "compression_metadata_off_heap_memory_used", ""},
+    {COUNT, COUNT, "Compacted partition minimum bytes", "compacted_partition_minimum_bytes",
+     "min_partition_bytes"},
+    {COUNT, COUNT, "Compacted partition maximum bytes", "compacted_partition_maximum_bytes",
+     "max_partition_bytes"},
+    {COUNT, COUNT, "Compacted partition mean bytes", "compacted_partition_mean_bytes",
+     "mean_partition_bytes"},
+    {TOLD, NO, "SSTables in correct location", "sstables_in_correct_location",
+     "in_correct_location"},
+    {NO, MEAN, "Average live cells per slice (last five minutes)",
+     "average_live_cells_per_slice_last_five_minutes", "recent_rows_read", "recent_reads"},
+    {NO, COUNT, "Maximum live cells per slice (last five minutes)",
+     "maximum_live_cells_per_slice_last_five_minutes", "recent_max_rows"},
+    {MEAN, MEAN, "Average tombstones per slice (last five minutes)",
+     "average_tombstones_per_slice_last_five_minutes", "recent_tombstones_read", "recent_reads"},
+    {COUNT, COUNT, "Maximum tombstones per slice (last five minutes)",
+     "maximum_tombstones_per_slice_last_five_minutes", "recent_max_tombstones"},
+    {MEAN, NO, "Average SSTables per read (last five minutes)",
+     "average_sstables_per_read_last_five_minutes", "recent_sstables_read", "recent_reads"},
+    {COUNT, NO, "Slow queries", "slow_queries", "slow_queries"},
+    {NO, SHARE, "Droppable tombstone ratio", "droppable_tombstone_ratio", "droppable_ratio"},
+    {NO, TOLD, "SSTables in correct location", "sstables_in_correct_location",
+     "in_correct_location"},
+    {NO, EMPTY, "", "top_size_partitions", ""},
+    {NO, EMPTY, "", "top_tombstone_partitions", ""},
+    {NO, MEAN_MS, "SAI local query latency (mean)", "sai_local_query_latency_ms", "", "no_sai"},
+    {NO, MEAN_MS, "SAI post-filtering latency (mean)", "sai_post_filtering_read_latency", "",
+     "no_sai"},
+    {NO, OR_NULL, "SAI space used (bytes)", "sai_disk_used_bytes", "sai_bytes"},
+    {NO, REAL, "SAI sstable indexes hit per query (mean)", "sai_sstable_indexes_hit", ""},
+    {NO, REAL, "SAI index segments hit per query (mean)", "sai_index_segments_hit", ""},
+    {NO, REAL, "SAI rows filtered per query (mean)", "sai_rows_filtered", ""},
+    {NO, COUNT, "SAI local query timeouts", "sai_total_query_timeouts", ""},
+    {NO, OR_NULL, "SAI queryable/total indexes", "sai_total_queryable_index_ratio", "sai_ratio"},
+};
+
+static kind kind_of(const struct line *l)
+{
+    return layout_is_5() ? l->of_5 : l->own;
+}
+
+/* ---- derived fields ---- */
+
+/* "1 DAYS, max duration: 2 hours 0 minutes 5 seconds", without zeros at either end. */
+static json_t *window_text(const json_t *t)
+{
+    static const char *const units[] = {"day", "hour", "minute", "second"};
+    const long long s = field_int(t, "max_duration_s");
+    const long long parts[] = {s / 86400, s / 3600 % 24, s / 60 % 60, s % 60};
+    size_t first = 0, last = ARRAY_LEN(parts) - 1;
+    buf text = {0};
+    while (first < last && !parts[first])
+        first++;
+    while (last > first && !parts[last])
+        last--;
+    buf_printf(&text, "%s, max duration:", field_str(t, "window"));
+    for (size_t i = first; i <= last; i++)
+        buf_printf(&text, " %lld %s%s", parts[i], units[i], parts[i] == 1 ? "" : "s");
+    json_t *v = json_stringn((const char *)text.p, text.n);
+    buf_done(&text);
+    return v;
+}
+
+void table_lines_prepare(json_t *t)
+{
+    const long long data = field_int(t, "data_bytes"), indexes = field_int(t, "sai_indexes");
+    const double percent = field_int(t, "sstables") ? field_real(t, "percent_repaired") : 100;
+    const long long repaired = llround((double)data * percent / 100);
+    json_object_update_new(
+        t, json_pack("{s:I, s:f, s:I, s:I, s:i}", "off_heap_bytes",
+                     field_int(t, "bloom_memory_bytes") + field_int(t, "index_bytes"),
+                     "percent_of_data_repaired", round(percent * 100) / 100, "repaired_bytes",
+                     repaired, "unrepaired_bytes", data - repaired, "no_sai", !indexes));
+    if (json_object_get(t, "window"))
+        json_object_set_new(t, "window_text", window_text(t));
+    if (!indexes)
+        return;
+    json_object_set_new(t, "sai_bytes", json_integer(field_int(t, "index_file_bytes")));
+    json_object_set_new(t, "sai_ratio",
+                        json_sprintf("%lld/%lld", field_int(t, "built_sai_indexes"), indexes));
+}
+
+/* ---- values ---- */
+
+/* Divides by 1024 until the size fits its unit, and returns the number of steps: 1 for KiB. */
+static unsigned scale(double *size)
+{
+    unsigned steps = 0;
+    for (; *size >= 1024 && steps < 4; steps++)
+        *size /= 1024;
+    return steps;
+}
+
+static const char *const size_units[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};
+
+/* "1536", or with -H "1.50 KiB". Cassandra 5.0 drops the last zero. */
+static json_t *size_of(double size, bool human)
+{
+    char text[32];
+    format_size(size, text);
+    if (!human || layout_is_5())
+        return human ? json_string(text) : json_sprintf("%.0f", size);
+    const unsigned steps = scale(&size);
+    return json_sprintf("%.*f %s", steps ? 2 : 0, size, size_units[steps]);
+}
+
+/* A list of texts, one for each level; empty unless the table is leveled. */
+static json_t *level_sizes_of(const json_t *sizes, bool human)
+{
+    json_t *list = json_array(), *size;
+    size_t i;
+    json_array_foreach(sizes, i, size)
+        json_array_append_new(list, size_of(json_number_value(size), human));
+    return list;
+}
+
+/* The numbers of SSTables: in the layout of 5.0 a list like that of the sizes, else one text. */
+static json_t *levels_of(const json_t *t)
+{
+    buf text = {0};
+    format_levels(&text, t);
+    buf_u8(&text, 0);
+    char *all = (char *)text.p, *rest;
+    json_t *v = layout_is_5() ? json_array() : *all ? json_string(all) : NULL;
+    for (char *p = strtok_r(all, "[, ]", &rest); p && layout_is_5();
+         p = strtok_r(NULL, "[, ]", &rest))
+        json_array_append_new(v, json_string(p));
+    buf_done(&text);
+    return v;
+}
+
+/* The line's field, divided if it has a divisor. `none` is the quotient without one. */
+static double number_of(const json_t *t, const struct line *l, double none)
+{
+    const double of = l->of ? field_real(t, l->of) : 1;
+    return of > 0 ? field_real(t, l->field) / of : none;
+}
+
+/* The value as -F shows it; NULL: the table has no such line. The caller owns it. */
+static json_t *value_of(const json_t *t, const struct line *l, bool human)
+{
+    json_t *field = json_object_get(t, l->field);
+    const double v = number_of(t, l, 0), mean = number_of(t, l, layout_is_5() ? NAN : 0);
+    switch (kind_of(l)) {
+    case NO:
+        break;
+    case COUNT:
+    case MEMORY:
+        return json_integer(json_integer_value(field));
+    case TROUBLE:
+        return v > 0 ? json_incref(field) : NULL;
+    case SIZE:
+        return size_of(v, human);
+    case SIZE_IF_ANY:
+        return v > 0 ? size_of(v, human) : NULL;
+    case REAL:
+        return json_real(v > 0 ? v : 0);
+    case RATIO:
+    case MEAN:
+        return format_real(mean);
+    case MEAN_MS:
+        return isnan(mean) ? json_string("NaN") : json_sprintf("%.3f", mean / 1000);
+    case SHARE:
+        return json_sprintf("%.5f", v);
+    case LEVELS:
+        return levels_of(t);
+    case LEVEL_SIZES:
+        return level_sizes_of(field, human);
+    case TOLD:
+        return json_incref(field);
+    case OR_NULL:
+        return json_is_integer(field) ? size_of(v, human)
+               : field                ? json_incref(field)
+                                      : json_null();
+    case EMPTY:
+        return json_object();
+    }
+    return NULL;
+}
+
+json_t *table_lines_object(const json_t *t, bool human)
+{
+    json_t *o = json_object();
+    for (const struct line *l = lines; l < lines + ARRAY_LEN(lines); l++) {
+        json_t *v = value_of(t, l, human);
+        if (v)
+            json_object_set_new(o, l->key, v);
+    }
+    return o;
+}
+
+/* ---- text ---- */
+
+/* "512B", "1.500KiB". */
+static void put_memory(buf *out, double size)
+{
+    const unsigned steps = scale(&size);
+    buf_printf(out, "%.*f%s", steps ? 3 : 0, size, steps ? size_units[steps] : "B");
+}
+
+/* "[1, 0, 0]". */
+static void put_list(buf *out, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        buf_printf(out, "%s%s", i ? ", " : "[", json_string_value(json_array_get(list, i)));
+    buf_str(out, "]");
+}
+
+/* Appends what follows the title. */
+static void put_value(buf *out, const json_t *v, kind k)
+{
+    char real[40];
+    format_double(json_is_real(v) ? json_real_value(v) : NAN, real);
+    if (k == MEMORY)
+        put_memory(out, json_number_value(v));
+    else if (k == RATIO)
+        buf_printf(out, "%.5f", json_real_value(v));
+    else if (k == MEAN || json_is_real(v))
+        buf_str(out, real);
+    else if (json_is_integer(v))
+        buf_printf(out, "%lld", json_integer_value(v));
+    else if (json_is_boolean(v))
+        buf_str(out, json_is_true(v) ? "true" : "false");
+    else if (json_is_array(v))
+        put_list(out, v);
+    else
+        buf_printf(out, "%s%s", json_string_value(v), k == MEAN_MS ? " ms" : "");
+}
+
+/* Whether the text has a line for this value. */
+static bool has_text(const json_t *t, const struct line *l, const json_t *v)
+{
+    if (strncmp(l->key, "sai_", 4) == 0)
+        return v && field_int(t, "sai_indexes");
+    return json_is_array(v) ? json_array_size(v) > 0 : v && !json_is_null(v) && !json_is_object(v);
+}
+
+void table_lines_print(buf *out, const json_t *t, const char *indent, bool human)
+{
+    for (const struct line *l = lines; l < lines + ARRAY_LEN(lines); l++) {
+        json_t *v = value_of(t, l, human);
+        if (has_text(t, l, v)) {
+            buf_printf(out, "%s%s: ", indent, l->title);
+            put_value(out, v, kind_of(l));
+            buf_str(out, "\n");
+        }
+        json_decref(v);
+    }
+    buf_str(out, "\n");
+}
+
+/* ---- sorting ---- */
+
+int table_lines_find(const char *key)
+{
+    static const char *const keys_of_5[][2] = {
+        {"read_latency", "local_read_latency_ms"},
+        {"write_latency", "local_write_latency_ms"},
+        {"twcs_max_duration", "twcs"},
+        {"dropped_mutations", "bytes_pending_repair"}, /* zero for all */
+    };
+    for (size_t i = 0; i < ARRAY_LEN(keys_of_5) && layout_is_5(); i++)
+        if (strcmp(key, keys_of_5[i][0]) == 0)
+            key = keys_of_5[i][1];
+    for (int i = 0; i < (int)ARRAY_LEN(lines) && *key; i++)
+        if (kind_of(&lines[i]) != NO &&
+            (!strcmp(lines[i].key, key) || !strcmp(lines[i].field, key)))
+            return i;
+    return -1;
+}
+
+double table_lines_rank(const json_t *t, int line)
+{
+    const bool window = strcmp(lines[line].key, "twcs") == 0;
+    return window ? field_real(t, "max_duration_s") : number_of(t, &lines[line], 0);
+}
