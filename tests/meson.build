@@ -56,6 +56,10 @@ test('vector-clients-long', find_program('/usr/bin/python3'),
 test('cutover-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/cutover_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
+# nodetool prints what that of a real Cassandra 5.0 prints.
+test('nodetool-layout-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/nodetool_layout_long.py')],
+  suite: 'long', timeout: 3600, is_parallel: false)
 # The Debian packages under systemd, from installation to purge.
 test('package-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/package_long.py')],

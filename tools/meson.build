@@ -16,6 +16,7 @@ nodetool_lib = static_library('nodetool', 'nodetool/commands.c', 'nodetool/comma
   'nodetool/commands_denylist.c',
   'nodetool/commands_files.c', 'nodetool/commands_guardrails.c', 'nodetool/commands_repair.c', 'nodetool/commands_samples.c', 'nodetool/commands_settings.c', 'nodetool/commands_snapshot.c', 'nodetool/commands_tables.c', 'nodetool/commands_views.c', 'nodetool/format.c', 'nodetool/format_compactions.c', 'nodetool/format_samples.c',
   'nodetool/format_cidr.c', 'nodetool/format_cluster.c', 'nodetool/format_hints.c', 'nodetool/format_node.c', 'nodetool/format_tables.c', 'nodetool/format_tablestats.c',
+  'nodetool/format_objects.c', 'nodetool/format_pools.c', 'nodetool/layout.c', 'nodetool/table_lines.c',
   'nodetool/addresses.c', 'nodetool/commands_auth_caches.c', 'nodetool/commands_auto_repair.c',
   'nodetool/commands_operations.c', 'nodetool/commands_repair_admin.c', 'nodetool/commands_throughput.c',
   'nodetool/client.c', 'nodetool/missing.c', 'nodetool/options.c', 'nodetool/password.c', 'nodetool/port.c',
