@@ -120,6 +120,11 @@ uint64_t files_cached_bytes(const storage *s)
     return blocks.bytes + page_cache_bytes(s->files->pages) + s->files->rows_bytes;
 }
 
+void files_get_block_figures(const storage *s, cache_figures *ret)
+{
+    lru_cache_get_figures(s->files->blocks, ret);
+}
+
 uint64_t files_max_dictionaries(const storage *s)
 {
     return page_cache_limit(s->files->pages) / 2 / DICTIONARY_MEMORY_BYTES;

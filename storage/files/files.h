@@ -4,6 +4,7 @@
  * Thread: any; the lock is worker 0's.
  */
 #pragma once
+#include "base/cache/lru_cache.h"
 #include "storage/core/parts.h"
 #include "storage/sstable/sstable.h"
 
@@ -24,6 +25,8 @@ uint64_t files_lend_to_rows(void *files, int64_t change);
 bool files_is_lending_most(const struct files *f); /* whether over 3/4 of that limit is lent */
 /* The memory of the cached blocks, index pages and bloom filters, and what is lent to rows. */
 uint64_t files_cached_bytes(const storage *s);
+/* The figures of the block cache. Sequential readers, such as compactions, do not use it. */
+void files_get_block_figures(const storage *s, cache_figures *ret);
 /* The number of dictionaries that fit in half of the memory for filters and index pages. */
 uint64_t files_max_dictionaries(const storage *s);
 /* The format of new SSTables. See storage_options.sstable_format. */

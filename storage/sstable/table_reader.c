@@ -319,6 +319,8 @@ block *table_cached_block(const table_reader *t, uint32_t i)
         chunk_file_prefetch(in->chunks, i);
     bool looks = in->cache && !SURPRISE("the block cache misses");
     cached *found = looks ? lru_cache_get(in->cache, bytes_of(id, sizeof id)) : NULL;
+    if (looks && !found)
+        lru_cache_missed(in->cache, bytes_of(id, sizeof id));
     return found ? container_of(found, block, cached) : NULL;
 }
 

@@ -33,6 +33,7 @@ static void get_storage_figures(storage *s, node_figures *ret)
     storage_compaction_totals(s, &ret->compactions);
     storage_cache_figures(s, CACHE_KEYS, &ret->keys);
     storage_cache_figures(s, CACHE_ROWS, &ret->rows);
+    files_get_block_figures(s, &ret->blocks);
     ret->file_cache_bytes = files_cached_bytes(s);
 }
 

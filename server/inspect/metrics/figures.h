@@ -24,7 +24,7 @@ typedef struct node_figures {
     hints_stats hints;
     storage_totals storage;
     compaction_totals compactions;
-    cache_figures keys, rows;
+    cache_figures keys, rows, blocks;
     messaging_stats messages;
     uint64_t resident_bytes, file_cache_bytes;
     uint64_t client_memory_bytes, replica_memory_bytes; /* that requests hold */

@@ -322,6 +322,29 @@ static void blocks_of_deleted_files_leave_the_cache(void **state)
     on_node(deleted_files_main);
 }
 
+static void block_figures_main(void *arg)
+{
+    node *n = arg;
+    cache_figures cold, warm;
+    n->o.block_cache_bytes = 64 << 20;
+    open_main(n);
+    check(n->result == 0);
+    fill(n, &TABLE, 200);
+    check(count_all(n, &TABLE) == 200);
+    files_get_block_figures(n->s, &cold);
+    check(cold.hits < cold.requests);
+    check(count_all(n, &TABLE) == 200);
+    files_get_block_figures(n->s, &warm);
+    check(warm.hits > cold.hits && warm.requests - warm.hits == cold.requests - cold.hits);
+    close_main(n);
+}
+
+static void the_block_cache_counts_hits_and_misses(void **state)
+{
+    (void)state;
+    on_node(block_figures_main);
+}
+
 static void rows_come_from_memory(void **state)
 {
     (void)state;
@@ -472,6 +495,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rows_come_from_memory),
         cmocka_unit_test(blocks_of_deleted_files_leave_the_cache),
+        cmocka_unit_test(the_block_cache_counts_hits_and_misses),
         cmocka_unit_test(hot_rows_grow_into_the_block_cache),
         cmocka_unit_test(rows_of_a_large_memtable_are_hot),
         cmocka_unit_test(deletions_leave_the_hot_rows_of_other_tables),
