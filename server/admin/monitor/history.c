@@ -8,7 +8,8 @@
 
 enum {
     KEY_BYTES = 3,
-    PAGE_TIER = 128, /* the first byte of a page's key */
+    PAGE_TIER = 128,     /* the first byte of a page's key */
+    CLOCK_MARGIN_S = 60, /* another node's clock may be ahead, and it reads a little later */
     WRITE_BUFFER_BYTES = 64 << 10,
     /* LevelDB's LOG and MANIFEST grow until the database is opened again. */
     REOPEN_AFTER_ADDS = 86400 / HISTORY_STEP_S,
@@ -57,6 +58,27 @@ history_window history_window_of(int64_t last_s, int64_t span_s, unsigned max_po
     step_s = divide_up(step_s, tiers[i].step_s) * tiers[i].step_s;
     int64_t points = divide_up(span_s, step_s);
     return (history_window){(last_s / step_s + 1 - points) * step_s, step_s, (unsigned)points};
+}
+
+/* Whether the tier that a window is read from is the best source for its beginning: it has not
+ * overwritten that time, or no tier reaches further back. */
+static bool tier_reaches(const history_window *w, int64_t now_s)
+{
+    unsigned i = tier_of(w->step_s);
+    return i + 1 == ARRAY_LEN(tiers) ||
+           now_s + CLOCK_MARGIN_S - w->start_s <= tiers[i].step_s * tiers[i].records;
+}
+
+/* A node derives the tier from the step alone, so the choice also holds for earlier releases. */
+history_window history_window_between(int64_t from_s, int64_t to_s, int64_t now_s,
+                                      unsigned max_points)
+{
+    for (int64_t step_s = HISTORY_STEP_S;; step_s += tiers[tier_of(step_s)].step_s) {
+        int64_t start_s = from_s - from_s % step_s, points = divide_up(to_s - start_s, step_s);
+        history_window w = {start_s, step_s, points < 2 ? 2 : (unsigned)points};
+        if (points <= max_points && tier_reaches(&w, now_s))
+            return w;
+    }
 }
 
 /* ---- the database ---- */

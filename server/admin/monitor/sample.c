@@ -40,9 +40,13 @@ static uint64_t lost_messages(const messaging_stats *s)
     return s->dropped + s->replies_dropped + s->timeouts;
 }
 
+/* Sets the values that are the growth of one of the node's own counters. */
 static void set_counters(uint64_t *v, const node_figures *before, const node_figures *now)
 {
-    v[SAMPLE_DETAIL_MS] = v[SAMPLE_MS];
+    v[SAMPLE_DETAIL_MS] = v[SAMPLE_PROCESS_MS] = v[SAMPLE_MS];
+    v[SAMPLE_PROCESS_CPU_US] = growth(before->machine.process_cpu_us, now->machine.process_cpu_us);
+    v[SAMPLE_BLOCK_CACHE_REQUESTS] = growth(before->blocks.requests, now->blocks.requests);
+    v[SAMPLE_BLOCK_CACHE_HITS] = growth(before->blocks.hits, now->blocks.hits);
     v[SAMPLE_KEY_CACHE_REQUESTS] = growth(before->keys.requests, now->keys.requests);
     v[SAMPLE_KEY_CACHE_HITS] = growth(before->keys.hits, now->keys.hits);
     v[SAMPLE_ROW_CACHE_REQUESTS] = growth(before->rows.requests, now->rows.requests);
@@ -180,6 +184,8 @@ static const struct {
     {"disk_written_bytes_per_s", SAMPLE_DISK_WRITTEN_BYTES, SAMPLE_DEVICE_MS, 1000, SUM},
     {"network_received_bytes_per_s", SAMPLE_RECEIVED_BYTES, SAMPLE_NETWORK_MS, 1000, SUM},
     {"network_sent_bytes_per_s", SAMPLE_SENT_BYTES, SAMPLE_NETWORK_MS, 1000, SUM},
+    {"process_cpu_cores", SAMPLE_PROCESS_CPU_US, SAMPLE_PROCESS_MS, 0.001, SUM},
+    {"block_cache_hit_rate", SAMPLE_BLOCK_CACHE_HITS, SAMPLE_BLOCK_CACHE_REQUESTS, 1, MEAN},
 };
 
 static const struct {

@@ -59,6 +59,11 @@ typedef enum sample_value {
     SAMPLE_NETWORK_MS, /* 0: the interface is unknown */
     SAMPLE_RECEIVED_BYTES,
     SAMPLE_SENT_BYTES,
+    /* Release 0.7.0 ends here, and the same holds for its samples. */
+    SAMPLE_PROCESS_MS,
+    SAMPLE_PROCESS_CPU_US,
+    SAMPLE_BLOCK_CACHE_REQUESTS,
+    SAMPLE_BLOCK_CACHE_HITS,
     SAMPLE_VALUES
 } sample_value;
 
@@ -73,7 +78,7 @@ void sample_add(sample *into, const sample *from);
 void sample_encode(const sample *s, buf *out);
 void sample_decode(reader *in, sample *ret); /* in->bad: malformed */
 
-enum { POINT_RATIOS = 33, POINT_SERIES = POINT_RATIOS + 4 };
+enum { POINT_RATIOS = 35, POINT_SERIES = POINT_RATIOS + 4 };
 
 /* The samples of several nodes for one period. Starts as zeros. */
 typedef struct point {

@@ -164,13 +164,36 @@ static int co_fn run_merge(merge *x)
 
 /* ---- the request ---- */
 
+/* Chooses the window of a request that has from_ms and to_ms. */
+static int choose_fixed_window(merge *x, int64_t now_s, unsigned points)
+{
+    admin_request *q = x->q;
+    long from_ms = -1, to_ms = -1;
+    int r = request_number(q, "from_ms", 0, LONG_MAX / 2, &from_ms);
+    if (r == 0)
+        r = request_number(q, "to_ms", 0, LONG_MAX / 2, &to_ms);
+    if (r < 0)
+        return r;
+    if (from_ms < 0 || to_ms < 0 || request_param(q, "seconds"))
+        return err_set(&q->err, ERR_INVALID, "Give either seconds, or both from_ms and to_ms");
+    if (to_ms <= from_ms || to_ms - from_ms > 1000L * HISTORY_SPAN_MAX_S)
+        return err_set(&q->err, ERR_INVALID, "to_ms must be after from_ms, by at most %d days",
+                       HISTORY_SPAN_MAX_S / 86400);
+    x->window = history_window_between(from_ms / 1000, (to_ms + 999) / 1000, now_s, points);
+    return 0;
+}
+
+/* Chooses the periods of the answer. Without from_ms and to_ms, they end with the latest sample. */
 static int choose_window(merge *x)
 {
     long span_s = 900, points = 300;
+    int64_t now_s = env_now_us(x->q->rq.env) / 1000000;
     int r = request_number(x->q, "seconds", SPAN_MIN_S, HISTORY_SPAN_MAX_S, &span_s);
     if (r == 0)
         r = request_number(x->q, "points", POINTS_MIN, HISTORY_POINTS_MAX, &points);
-    int64_t last_s = env_now_us(x->q->rq.env) / 1000000 - STORED_AFTER_S - HISTORY_STEP_S;
+    if (r == 0 && (request_param(x->q, "from_ms") || request_param(x->q, "to_ms")))
+        return choose_fixed_window(x, now_s, (unsigned)points);
+    int64_t last_s = now_s - STORED_AFTER_S - HISTORY_STEP_S;
     x->window = history_window_of(last_s, span_s, (unsigned)points);
     return r;
 }

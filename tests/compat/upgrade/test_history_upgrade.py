@@ -1,8 +1,11 @@
 """The dashboard's history in a ring of two releases, and across a change of release."""
+import time
+
 from conftest import require_program
 from monitor_client import get
 from releases import PREVIOUS, with_release
 from rings import Ring
+from stored_history import write_history
 from waiting import eventually
 
 
@@ -24,13 +27,23 @@ def test_either_release_reads_the_history_of_the_other(earlier):
     ring = Ring(2)
     node, old = ring.nodes
     node.path = old.path = earlier
+    night_s = int(time.time()) // 60 * 60 - 8 * 3600
     try:
+        for each in ring.nodes:
+            write_history(each, night_s, lambda time_s: {'reads': 50})
         ring.start()
         before = eventually(lambda: recorded(node, node, 'disk_total_bytes'))
         restart(node, require_program())
         assert before.items() <= recorded(node, node, 'disk_total_bytes').items()
         eventually(lambda: max(recorded(node, node, 'resident_bytes'), default=0) > max(before))
         eventually(lambda: recorded(node, old, 'disk_total_bytes') and recorded(node, old, 'resident_bytes'))
+
+        # The previous release answers for last night too. What it does not record is a gap, also in a sum.
+        path = f'history?from_ms={1000 * night_s}&to_ms={1000 * (night_s + 180)}'
+        series = eventually(lambda: not (history := get(node, path))['missing'] and history['series'])
+        assert series['reads_per_s'] == [20] * 3 and series['process_cpu_cores'] == [None] * 3
+        eventually(lambda: any(recorded(node, node, 'process_cpu_cores').values()))
+        assert not recorded(node, old, 'process_cpu_cores')
 
         stored = recorded(node, node, 'disk_total_bytes')
         eventually(lambda: stored.items() <= recorded(old, node, 'disk_total_bytes').items())

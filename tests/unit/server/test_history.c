@@ -63,10 +63,9 @@ static void add(int64_t from_s, int64_t to_s, int64_t every_s, sample s)
 }
 
 /* The reads in a window, or a negative error. */
-static int64_t count_reads(int64_t end_s, int64_t span_s, unsigned points)
+static int64_t reads_in(history_window w)
 {
     buf out = {0};
-    history_window w = history_window_of(end_s - 1, span_s, points);
     int64_t total = history_read(world.history, &w, &out, NULL);
     for (reader in = reader_of(buf_view(&out)); total >= 0 && rd_left(&in);) {
         sample s;
@@ -77,6 +76,11 @@ static int64_t count_reads(int64_t end_s, int64_t span_s, unsigned points)
     }
     buf_done(&out);
     return total;
+}
+
+static int64_t count_reads(int64_t end_s, int64_t span_s, unsigned points)
+{
+    return reads_in(history_window_of(end_s - 1, span_s, points));
 }
 
 static glob_t files(const char *pattern)
@@ -97,6 +101,39 @@ static void windows_cover_the_span(void **state)
             assert_true(w.start_s % w.step_s == 0 && w.step_s * w.points >= span_s);
             assert_int_equal((START_S + span_s - w.start_s) / w.step_s, w.points - 1);
         }
+}
+
+/* Nodes of every release refuse to read more than twice the longest span. */
+static void fixed_windows_cover_the_period(void **state)
+{
+    (void)state;
+    for (int64_t span_s = 1; span_s <= HISTORY_SPAN_MAX_S; span_s += 1 + span_s / 5)
+        for (int64_t age_s = -DAY_S; age_s < 20 * DAY_S; age_s += 9973)
+            for (unsigned points = 10; points <= HISTORY_POINTS_MAX; points += 330) {
+                int64_t from_s = START_S - age_s, to_s = from_s + span_s;
+                history_window w = history_window_between(from_s, to_s, START_S, points);
+                assert_in_range(w.points, 2, points);
+                assert_in_range(from_s - w.start_s, 0, w.step_s - 1);
+                assert_true(w.start_s % w.step_s == 0 && w.start_s + w.step_s * w.points >= to_s);
+                assert_true(w.step_s * w.points <= 2 * HISTORY_SPAN_MAX_S);
+            }
+}
+
+/* Later samples take the slots of the first ten minutes in one tier after the other. */
+static void a_past_period_has_the_finest_step_that_is_left(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t age_s, step_s;
+    } cases[] = {{0, 5},           {3 * 3600 - 900, 5},    {3 * 3600, 60}, {2 * DAY_S - 900, 60},
+                 {2 * DAY_S, 600}, {14 * DAY_S - 900, 600}};
+    for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+        int64_t now_s = START_S + cases[i].age_s + 600;
+        add(now_s - 600, now_s, 5, reads_of(i == 0, 1));
+        history_window w = history_window_between(START_S, START_S + 600, now_s, 120);
+        assert_int_equal(w.step_s, cases[i].step_s);
+        assert_int_equal(reads_in(w), 120);
+    }
 }
 
 static void every_resolution_has_all_samples_after_a_restart(void **state)
@@ -219,10 +256,14 @@ static void percentiles_are_those_of_all_requests(void **state)
 static sample sample_of_a_busy_node(void)
 {
     static const node_figures before = {.keys = {.requests = 10, .hits = 10},
+                                        .blocks = {.requests = 5, .hits = 1},
+                                        .machine = {.process_cpu_us = 500000},
                                         .data_disk = {.has_busy_time = true, .reads = {1, 0, 9}},
                                         .network = {true, 700, 0}},
                               now = {.resident_bytes = 4096,
                                      .keys = {.requests = 14, .hits = 13},
+                                     .blocks = {.requests = 13, .hits = 3},
+                                     .machine = {.process_cpu_us = 8000000},
                                      .data_disk = {.has_busy_time = true, .reads = {5, 500, 15}},
                                      .network = {true, 1700, 50}};
     sample s;
@@ -238,6 +279,8 @@ static void series_follow_from_two_readings(void **state)
     point_add(&p, &s);
     assert_true(value_of(&p, "resident_bytes") == 4096);
     assert_true(value_of(&p, "key_cache_hit_rate") == 0.75);
+    assert_true(value_of(&p, "block_cache_hit_rate") == 0.25);
+    assert_true(value_of(&p, "process_cpu_cores") == 1.5);
     assert_true(value_of(&p, "disk_read_wait_us") == 1500);
     assert_true(value_of(&p, "disk_read_bytes_per_s") == 100);
     assert_true(value_of(&p, "network_received_bytes_per_s") == 200);
@@ -271,6 +314,7 @@ static void what_an_earlier_release_lacks_is_a_gap(void **state)
     sample_add(&old, &s); /* the period in which the node was upgraded */
     point_add(&upgraded, &old);
     assert_true(value_of(&upgraded, "resident_bytes") == 4096);
+    assert_true(value_of(&upgraded, "process_cpu_cores") == 1.5);
     assert_true(value_of(&upgraded, "disk_read_bytes_per_s") == 100);
 }
 
@@ -279,10 +323,12 @@ TEST_MAIN()
 #define ON_DISK(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(windows_cover_the_span),
+        cmocka_unit_test(fixed_windows_cover_the_period),
         cmocka_unit_test(percentiles_are_those_of_all_requests),
         cmocka_unit_test(series_follow_from_two_readings),
         cmocka_unit_test(what_an_earlier_release_lacks_is_a_gap),
         ON_DISK(every_resolution_has_all_samples_after_a_restart),
+        ON_DISK(a_past_period_has_the_finest_step_that_is_left),
         ON_DISK(old_samples_are_overwritten),
         ON_DISK(pages_of_the_journal_last_for_eight_days),
         ON_DISK(damage_costs_only_samples),
