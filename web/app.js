@@ -11,6 +11,7 @@ const PAGES = [
   ['overview', 'Overview'], ['investigate', 'Investigate'], ['history', 'History'], ['nodes', 'Nodes'], ['keyspaces', 'Keyspaces'],
   ['queries', 'Statements'], ['activity', 'Activity'], ['backups', 'Backups'], ['console', 'CQL console'], ['settings', 'Settings'],
 ];
+const WITH_GRAPHS = ['overview', 'investigate']; // the header's links to them keep a fixed time range
 const VERDICTS = { ok: 'Healthy', warning: 'Needs attention', critical: 'Critical' };
 const OVERVIEW_MS = 3000;
 const THEME_KEY = 'ilion.theme';
@@ -22,6 +23,7 @@ let overview = null;
 let answeredMs = null;
 let sessionLife = new AbortController();
 let pageLife = new AbortController();
+let followRange = null; // shows another time range on the open page; returns false if the address differs in more
 
 // ---- the header ----
 
@@ -37,8 +39,9 @@ function logOut() {
 }
 
 function showHeader() {
-  const current = route().name;
-  const links = PAGES.map(([name, title]) => h('a', { href: href([name]), 'aria-current': name === current && 'page' }, title));
+  const { name: current, query: { from, to } } = route();
+  const links = PAGES.map(([name, title]) => h('a',
+    { href: href([name], WITH_GRAPHS.includes(name) ? { from, to } : {}), 'aria-current': name === current && 'page' }, title));
   fill(header,
     h('a.brand', { href: href(['overview']) }, h('img', { src: '/web/icon.svg', alt: '' }), 'Ilion',
       h('span', overview?.cluster_name)),
@@ -84,6 +87,9 @@ function route() {
   return { name, path: rest, query: Object.fromEntries(new URLSearchParams(query)) };
 }
 
+// An address without its time range.
+const viewOf = ({ name, path, query }) => href([name, ...path], { ...query, range: null, from: null, to: null });
+
 // Shows a task's error until the task succeeds again. The banner shows an unreachable node.
 function reporting(task, slot) {
   return async () => {
@@ -100,6 +106,7 @@ function reporting(task, slot) {
 function closePage() {
   pageLife.abort();
   pageLife = new AbortController();
+  followRange = null;
   document.querySelectorAll('dialog').forEach((dialog) => dialog.close());
   showHeader();
 }
@@ -120,7 +127,24 @@ async function openPage() {
     logIn,
     // Changes the URL's query without opening the page again.
     setQuery(changes) {
-      history.replaceState(null, '', href([name, ...path], Object.assign(query, changes)));
+      history.replaceState(history.state, '', href([name, ...path], Object.assign(query, changes)));
+    },
+    // Changes the time range in the query as a step that the browser's Back button undoes. It needs onRange().
+    pushRange(changes) {
+      const address = href([name, ...path], { ...query, ...changes });
+      if (address !== location.hash) history.pushState({ hasPrevious: true }, '', address);
+      followRange();
+    },
+    // Calls back when only the time range in the URL has changed. The page then stays open, and does not scroll.
+    onRange(callback) {
+      followRange = () => {
+        const next = route(), { range, from, to } = next.query;
+        if (viewOf(next) !== viewOf({ name, path, query })) return false;
+        Object.assign(query, { range, from, to });
+        showHeader();
+        callback();
+        return true;
+      };
     },
     poll: (task, intervalMs) => api.poll(reporting(task, problems.appendChild(h('div'))), intervalMs, signal),
     overview: () => overview, // the latest answer of GET overview; null before the first
@@ -192,6 +216,7 @@ function start() {
 
 document.documentElement.dataset.theme = localStorage.getItem(THEME_KEY) || '';
 addEventListener('hashchange', () => {
+  if (followRange?.()) return;
   openPage();
   scrollTo(0, 0);
   main.focus({ preventScroll: true });

@@ -1,11 +1,12 @@
 // A line chart of the series in an answer of GET history. A point without data is a gap.
-import { eventItems, eventMarkers, placeEvents } from './chart-events.js';
+import { eventItems, eventMarkers } from './chart-events.js';
+import { pointerHandlers } from './chart-pointer.js';
 import { fill, h, keep, svg } from './dom.js';
 import * as format from './format.js';
 
 const HEIGHT = 100; // of the SVG, whose width is the number of points; CSS stretches both
 const LEGEND_MAX = 6;
-const TICK_STEPS_S = [60, 300, 900, 1800, 3600, 7200, 21600, 43200, 86400, 172800];
+const TICK_STEPS_S = [15, 30, 60, 120, 300, 900, 1800, 3600, 7200, 21600, 43200, 86400, 172800];
 
 // The lowest round number that is at least max, and whose half is round too.
 function axisTop(max, base) {
@@ -33,17 +34,20 @@ function drawLine(line, values, top) {
     svg('path.line.dots', { d: runs.filter((run) => run.length === 1).map((run) => `M${run}h0`).join('') }));
 }
 
-// Labels at round times of the browser's time zone.
+// Labels at round times of the browser's time zone, and below them the days and the name of the zone.
 function timeLabels({ start_ms: startMs, step_s: stepS, points }) {
-  const spanMs = 1000 * stepS * (points - 1);
+  const spanMs = 1000 * stepS * (points - 1), endMs = startMs + spanMs;
   const tickMs = 1000 * (TICK_STEPS_S.find((s) => 5000 * s >= spanMs) || TICK_STEPS_S.at(-1));
-  const zoneMs = 60000 * new Date(startMs).getTimezoneOffset();
-  const labels = [];
-  for (let ms = Math.ceil((startMs - zoneMs) / tickMs) * tickMs + zoneMs; ms < startMs + 0.96 * spanMs; ms += tickMs) {
-    labels.push(h('span', { style: { left: `${100 * (ms - startMs) / spanMs}%` } },
-      tickMs >= 86400000 ? format.day(ms) : format.clock(ms).slice(0, 5)));
+  const text = (ms) => (tickMs >= 86400000 ? format.day(ms) : format.clock(ms).slice(0, tickMs < 60000 ? 8 : 5));
+  // Every zone is a whole number of quarter hours from UTC, and its offset can change within the range.
+  const strideMs = Math.min(tickMs, 900000), labels = [];
+  for (let ms = Math.ceil(startMs / strideMs) * strideMs; ms < startMs + 0.96 * spanMs; ms += strideMs) {
+    if ((ms + format.zoneOffsetMs(ms)) % tickMs === 0) {
+      labels.push(h('span', { style: { left: `${100 * (ms - startMs) / spanMs}%` } }, text(ms)));
+    }
   }
-  return labels;
+  const ends = (show) => [...new Set([show(startMs), show(endMs)])].join(' – ');
+  return [h('div.times', labels), h('div.zone', `${ends(format.day)}, ${ends(format.zone)}`)];
 }
 
 // The newest point may be incomplete, so the one before it can stand for the present.
@@ -58,53 +62,45 @@ function legendLines(lines, valueOf) {
 }
 
 // lines: [{series, label, color, area, faint}]. least: the lowest top of the axis. base: 1024 for bytes.
-// onpoint(index or null) reports the point that the visitor indicates, for setPoint() of all charts.
-// Returns the element, which has the methods setHistory(history, optional new lines), setPoint(index or null)
-// and setEvents(the events of GET events).
-export function chart({ title, lines, show, least, base = 10, none = 'No data' }, onpoint) {
+// onpoint(point, anchor) reports what the visitor indicates, for setPoint() of all charts. Both are indexes or null,
+// and a selection reaches from one to the other. onzoom(fromMs, toMs) reports a selection that is complete.
+// Returns the element, which has the methods setHistory(history, optional new lines), setPoint(point, anchor)
+// and annotate(groups of events, the point that the legend shows at rest or null for the present).
+export function chart({ title, lines, show, least, base = 10, none = 'No data' }, onpoint, onzoom) {
   const [time, legend, drawing, cursor] = [h('small'), h('div.legend'), h('div'), h('div.cursor', { hidden: true })];
   const [markers, nearby] = [h('div.markers'), h('ul.nearby', { 'aria-label': 'Events at this time' })];
-  let history = null, point = null, isIndicated = false, events = [], placed = [];
+  let history = null, point = null, anchor = null, restingPoint = null, isIndicated = false, groups = [];
 
-  function indicate(index) {
-    isIndicated = true;
-    onpoint(Math.max(0, Math.min(history.points - 1, index)));
-  }
-  function onpointermove({ clientX, currentTarget }) {
-    const { left, width } = currentTarget.getBoundingClientRect();
-    if (history) indicate(Math.round((clientX - left) / width * (history.points - 1)));
-  }
-  function onkeydown({ key }) {
-    const move = { ArrowLeft: -1, ArrowRight: 1 }[key];
-    if (move && history) indicate((point ?? history.points) + move);
-  }
-  function leave() {
-    isIndicated = false;
-    onpoint(null);
-  }
-
+  const timeAt = (index) => history.start_ms + 1000 * history.step_s * index;
+  const shareAt = (index) => index / (history.points - 1);
+  const handlers = pointerHandlers(() => ({ points: history?.points, point, anchor }), (newPoint, newAnchor) => {
+    isIndicated = newPoint !== null;
+    onpoint(newPoint, newAnchor);
+  }, (first, last) => onzoom(timeAt(first), timeAt(last + 1)));
+  const help = 'The arrow keys choose a time. With Shift they select a period, and Enter zooms to it.';
   const element = keep(h('section.card.chart', { 'aria-label': title },
     h('div.heading', h('h2', title), time), legend,
-    h('div.plot', { role: 'img', 'aria-label': `${title} over time. The arrow keys choose a time.`, tabindex: 0,
-      onpointermove, onkeydown, onpointerleave: leave, onblur: leave }, markers, drawing, cursor), nearby));
+    h('div.plot', { role: 'img', 'aria-label': `${title} over time. ${help}`, tabindex: 0, ...handlers }, markers, drawing, cursor),
+    nearby));
 
-  element.setPoint = (index) => {
-    point = index;
+  element.setPoint = (newPoint, newAnchor = null) => {
     if (!history) return;
+    // The visitor may have indicated a point of the previous range, which had more.
+    [point, anchor] = [newPoint, newAnchor].map((index) => (index === null ? null : Math.min(index, history.points - 1)));
+    const [first, last] = [Math.min(point, anchor ?? point), Math.max(point, anchor ?? point)], shown = point ?? restingPoint;
     cursor.hidden = point === null;
-    cursor.style.left = `${100 * point / (history.points - 1)}%`;
-    fill(time, point !== null && format.time(history.start_ms + 1000 * history.step_s * point));
-    const valueOf = ({ series }) => (point === null ? latest(history.series[series]) : history.series[series][point]);
+    Object.assign(cursor.style, { left: `${100 * shareAt(first)}%`, width: `${100 * shareAt(last - first)}%` });
+    fill(time, shown !== null && format.time(timeAt(shown)));
+    const valueOf = ({ series }) => (shown === null ? latest(history.series[series]) : history.series[series][shown]);
     fill(legend, legendLines(lines, valueOf).map(({ label, color, faint, value }) => h('span', { class: faint && 'faint' },
       h('i', { style: { background: `var(--${color})` } }), label, ' ', h('strong', show(value)))));
-    fill(nearby, isIndicated && point !== null && eventItems(placed, point / (history.points - 1)));
+    fill(nearby, isIndicated && point !== null && eventItems(groups, shareAt(point)));
   };
 
-  element.setEvents = (newEvents) => {
-    events = newEvents;
-    placed = history ? placeEvents(events, history) : [];
-    fill(markers, eventMarkers(placed));
-    element.setPoint(point);
+  element.annotate = (newGroups, newRestingPoint = null) => {
+    [groups, restingPoint] = [newGroups, newRestingPoint];
+    fill(markers, eventMarkers(groups));
+    element.setPoint(point, anchor);
   };
 
   element.setHistory = (newHistory, newLines = lines) => {
@@ -115,9 +111,9 @@ export function chart({ title, lines, show, least, base = 10, none = 'No data' }
       h('div.grid', [top, top / 2, 0].map((value) => h('div', h('span', all.length > 0 && (value ? show(value) : 0))))),
       svg('svg', { viewBox: `0 0 ${history.points - 1} ${HEIGHT}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
         [...lines].sort(faintLast).map((line) => drawLine(line, history.series[line.series], top)).reverse()),
-      h('div.times', timeLabels(history)),
+      timeLabels(history),
       all.length === 0 && h('p.empty', none));
-    element.setEvents(events);
+    element.setPoint(point, anchor);
   };
   return element;
 }

@@ -92,7 +92,7 @@ export function queryString(params) {
   return pairs.length ? `?${new URLSearchParams(pairs)}` : '';
 }
 
-// The address of a page: href(['nodes', '10.0.0.1'], {range: '1h'}).
+// The address of a page: href(['nodes', '10.0.0.1'], {range: '1h'}). Colons stay, so that times are readable.
 export function href(path, query = {}) {
-  return `#/${path.map(encodeURIComponent).join('/')}${queryString(query)}`;
+  return `#/${path.map(encodeURIComponent).join('/')}${queryString(query).replaceAll('%3A', ':')}`;
 }

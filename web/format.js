@@ -32,6 +32,26 @@ export const ago = orMissing((ageMs) => `${duration(ageMs / 1000)} ago`);
 export const clock = orMissing((ms) => new Date(ms).toLocaleTimeString('en-GB'));
 export const day = orMissing((ms) => new Date(ms).toLocaleDateString('en-US', { month: 'short', day: 'numeric' }));
 export const time = orMissing((ms) => `${day(ms)}, ${clock(ms)}`);
+export const zoneOffsetMs = (ms) => -60000 * new Date(ms).getTimezoneOffset();
+
+// The browser's time zone at a time: UTC, UTC-8 or UTC+5:30.
+export function zone(ms) {
+  const minutes = zoneOffsetMs(ms) / 60000, size = Math.abs(minutes);
+  if (minutes === 0) return 'UTC';
+  return `UTC${minutes < 0 ? '-' : '+'}${Math.floor(size / 60)}${size % 60 ? `:${size % 60}` : ''}`;
+}
+
+// Two times, without a repeated day and without seconds that are 0.
+export function period(fromMs, toMs) {
+  const short = (ms) => clock(ms).replace(/:00$/, '');
+  return `${day(fromMs)}, ${short(fromMs)} – ${day(toMs) === day(fromMs) ? '' : `${day(toMs)}, `}${short(toMs)}`;
+}
+
+// As an input of type datetime-local has it, or empty if the time is not valid.
+export const localInput = (ms) => new Date(ms + zoneOffsetMs(ms)).toJSON()?.slice(0, 19) ?? '';
+
+// The time between two points of a graph.
+export const step = (seconds) => (seconds % 60 ? `${seconds} s` : `${seconds / 60} min`);
 
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
 

@@ -3,6 +3,7 @@ import * as api from './api.js';
 import { missingNote } from './cluster.js';
 import { fill, h } from './dom.js';
 import * as format from './format.js';
+import { historyParams } from './time-range.js';
 import { timeline } from './timeline.js';
 
 export const line = (series, label, color = 'series-0', area = false) => ({ series, label, color, area });
@@ -23,20 +24,27 @@ const CHARTS = [
     lines: [line('load_bytes', 'Data', 'series-0', true), line('disk_used_bytes', 'Used', 'series-1', true),
       line('disk_total_bytes', 'Total', 'muted')] },
   { title: 'Disk utilization', show: format.percent, least: 1, lines: [line('disk_utilization', 'Busy', 'series-0', true)] },
-  { title: 'CPU utilization', show: format.percent, least: 1, lines: [line('cpu_utilization', 'Busy', 'series-0', true)] },
+  { title: 'Process CPU time', show: format.percent, least: 0.02, lines: [line('process_cpu_cores', 'Of one core', 'series-0', true)] },
+  { title: 'Machine CPU utilization', show: format.percent, least: 1, lines: [line('cpu_utilization', 'Busy', 'series-0', true)] },
   { title: 'System load', show: format.number, least: 1, lines: [line('load_average', 'Load average', 'series-0', true)] },
+  { title: 'Block cache hit rate', show: format.percent, least: 1, none: 'No lookups recorded',
+    lines: [line('block_cache_hit_rate', 'Hits', 'series-0', true)] },
 ];
+
+// Whether, in an answer of GET history, a node ran without recording a series that every node of this release records.
+export const lacksSeries = ({ series }, name) => series.nodes_up.some((up, i) => up !== null && series[name][i] === null);
 
 // scope() returns the parameters of GET history that select nodes. control stands beside the ranges.
 // Returns the element, which has the method refresh().
 export function graphs(page, scope, control) {
-  const note = h('div');
-  const { charts, ranges, refresh } = timeline(page, CHARTS, async (seconds) => {
-    const history = await api.get('history', { seconds, ...scope() });
-    return { stepS: history.step_s, draw() {
+  const note = h('div.notes');
+  const { charts, ranges, summary, refresh } = timeline(page, CHARTS, async (range) => {
+    const history = await api.get('history', { ...historyParams(range), ...scope() });
+    return { axis: history, missing: history.missing, draw() {
       charts.forEach((c) => c.setHistory(history));
-      fill(note, missingNote(page, history.missing));
+      fill(note, missingNote(page, history.missing), lacksSeries(history, 'process_cpu_cores')
+        && h('p.muted', 'An earlier release did not record the process CPU time and the block cache hit rate, so these have a gap.'));
     } };
   });
-  return Object.assign(h('div.stack', h('div.heading', control, ranges), note, h('div.charts', charts)), { refresh });
+  return Object.assign(h('div.stack', h('div.heading.controls', control, ranges), summary, note, h('div.charts', charts)), { refresh });
 }

@@ -1,10 +1,11 @@
 // The problems and events of the last week: #/history.
 import * as api from './api.js';
 import { missingNote, nodeLink } from './cluster.js';
-import { fill, h } from './dom.js';
+import { fill, h, href } from './dom.js';
 import * as format from './format.js';
 import { levelBadge, reasonDetails } from './reason.js';
 import { table } from './table.js';
+import { rangeQuery } from './time-range.js';
 import { card, heading, notice, search, segments } from './widgets.js';
 
 const HOUR_MS = 3600000;
@@ -20,15 +21,15 @@ function periodOf(query, nowMs) {
   return at > span ? { from_ms: Math.round(at - span / 2), to_ms: Math.round(at + span / 2) } : { from_ms: nowMs - span };
 }
 
-// As an input of type datetime-local has it, in the browser's time zone.
-function localText(ms) {
-  const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60000);
-  return Number.isNaN(local.getTime()) ? '' : local.toISOString().slice(0, 16);
+// A time that leads to the graphs of the hour around it.
+function timeLink(ms) {
+  const query = rangeQuery({ fromMs: ms - HOUR_MS / 2, toMs: ms + HOUR_MS / 2 });
+  return h('a', { href: href(['investigate'], query), title: 'Show the graphs of this time' }, format.time(ms));
 }
 
 function whenCell(finding) {
   const end = finding.ongoing ? 'until now' : `until ${format.time(finding.end_ms)}`;
-  return h('div.when', format.time(finding.begin_ms), h('small', end), h('small', times(finding)));
+  return h('div.when', timeLink(finding.begin_ms), h('small', end), h('small', times(finding)));
 }
 
 const NODES = { title: 'Nodes', minor: true, show: ({ nodes }) => h('div.tools', nodes.slice(0, 4).map(nodeLink)) };
@@ -41,7 +42,7 @@ const FINDINGS = [
 ];
 
 const EVENTS = [
-  { title: 'When', show: (event) => h('div.when', format.time(event.begin_ms)) },
+  { title: 'When', show: (event) => h('div.when', timeLink(event.begin_ms)) },
   { title: 'Event',
     show: (event) => h('div.story', event.text, event.count > 1 && h('small', ` ${times(event)}, until ${format.time(event.end_ms)}`)) },
   NODES,
@@ -73,7 +74,7 @@ export default function historyPage(page) {
   }
 
   const moment = h('input', { type: 'datetime-local', 'aria-label': 'Around this time', title: 'Around this time',
-    value: page.query.at && localText(Number(page.query.at)),
+    value: page.query.at && format.localInput(Number(page.query.at)).slice(0, 16),
     onchange: ({ target }) => change({ at: target.value ? new Date(target.value).getTime() : null }) });
   const filter = search('Search the history', page.query.search, (words) => {
     page.setQuery({ search: words });

@@ -3,6 +3,8 @@ import * as api from './api.js';
 import { groupBy, isReachable, missingNote } from './cluster.js';
 import { fill, h } from './dom.js';
 import * as format from './format.js';
+import { lacksSeries } from './graphs.js';
+import { historyParams } from './time-range.js';
 import { timeline } from './timeline.js';
 import { heading, nodeSelect, options, select } from './widgets.js';
 
@@ -21,14 +23,16 @@ const time = { show: format.micros, least: 100 };
 const TOPICS = {
   Requests: [
     ['Reads', 'reads_per_s', rate], ['Writes', 'writes_per_s', rate], ['Failed requests', 'errors_per_s', rate],
-    ['Read latency, p99', 'read_p99_us', time, 'No reads'], ['Write latency, p99', 'write_p99_us', time, 'No writes'],
-    ['CPU utilization', 'cpu_utilization', share]],
+    ['Read latency, p99', 'read_p99_us', time, 'No reads'], ['Write latency, p99', 'write_p99_us', time, 'No writes']],
+  CPU: [
+    ['Process CPU time', 'process_cpu_cores', { ...share, least: 0.02 }],
+    ['Machine CPU utilization', 'cpu_utilization', share], ['System load', 'load_average', { ...count, least: 1 }]],
   Memory: [
     ['Resident memory', 'resident_bytes', bytes], ['Memtables', 'memtable_bytes', bytes],
     ['Request memory', 'request_memory_bytes', bytes]],
   Caches: [
-    ['Size of all caches', 'cache_bytes', bytes], ['Key cache hit rate', 'key_cache_hit_rate', share, 'No lookups'],
-    ['Row cache hit rate', 'row_cache_hit_rate', share, 'No lookups']],
+    ['Size of all caches', 'cache_bytes', bytes], ['Block cache hit rate', 'block_cache_hit_rate', share, 'No lookups recorded'],
+    ['Key cache hit rate', 'key_cache_hit_rate', share, 'No lookups'], ['Row cache hit rate', 'row_cache_hit_rate', share, 'No lookups']],
   Compaction: [
     ['Pending compactions', 'pending_compactions', count], ['Data compacted', 'compacted_bytes_per_s', byteRate],
     ['Pending flushes', 'pending_flushes', count]],
@@ -50,10 +54,11 @@ const TOPICS = {
 const CHARTS = Object.entries(TOPICS).flatMap(([topic, charts]) => charts
   .map(([title, series, unit, none]) => ({ topic, title, series, none, lines: [], ...unit })));
 
-async function askEach(addresses, seconds, signal) {
+// Asks for the history of each node, until isWanted() says that the visitor has moved on.
+async function askEach(addresses, params, isWanted) {
   const [waiting, answers] = [[...addresses], []];
   await Promise.all(Array.from({ length: PARALLEL_REQUESTS }, async () => {
-    while (waiting.length > 0 && !signal.aborted) answers.push(await api.get('history', { seconds, address: waiting.shift() }));
+    while (waiting.length > 0 && isWanted()) answers.push(await api.get('history', { ...params, address: waiting.shift() }));
   }));
   return answers;
 }
@@ -72,16 +77,19 @@ function linesOf(nodes, { datacenter, node: chosen }) {
   })).filter(({ node }) => !datacenter || node.datacenter === datacenter);
 }
 
+// Names the nodes that ran an earlier release in this time range. Release 0.6.0 recorded fewer figures than 0.7.0.
 function olderNote(lines, histories) {
-  const lacksDetails = ({ series }) => series.nodes_up.some((up, i) => up !== null && series.resident_bytes[i] === null);
-  const older = lines.map(({ label }) => label).filter((address) => histories.has(address) && lacksDetails(histories.get(address)));
-  return older.length > 0 && h('p.muted', `Most graphs have a gap for ${older.length > 4 ? format.plural(older.length, 'node')
+  const lacking = (name) => lines.map(({ label }) => label)
+    .filter((address) => histories.has(address) && lacksSeries(histories.get(address), name));
+  const older = lacking('process_cpu_cores');
+  const graphs = lacking('resident_bytes').length > 0 ? 'Most graphs' : 'The process CPU time and the block cache hit rate';
+  return older.length > 0 && h('p.muted', `${graphs} have a gap for ${older.length > 4 ? format.plural(older.length, 'node')
     : older.join(', ')}, because an earlier release did not record these figures.`);
 }
 
 function build(page) {
   const histories = new Map(); // the last answer of each node, so that its line stays when it goes down
-  const notes = h('div');
+  const notes = h('div.notes');
   const lines = () => linesOf(page.overview().nodes, page.query);
 
   function draw(axis, missing) {
@@ -92,18 +100,20 @@ function build(page) {
     });
     fill(notes, missingNote(page, missing), olderNote(shown, histories));
   }
-  async function load(seconds) {
+  async function load(range) {
+    const before = { ...page.query };
+    const isWanted = () => !page.signal.aborted && ['range', 'from', 'to'].every((name) => page.query[name] === before[name]);
     const nodes = lines().map(({ node }) => node);
     const asked = nodes.filter(isReachable).map(({ address }) => address);
-    const answers = await askEach(asked.length > 0 ? asked : [page.overview().local], seconds, page.signal);
-    const unasked = nodes.filter((node) => !isReachable(node));
+    const answers = await askEach(asked.length > 0 ? asked : [page.overview().local], historyParams(range), isWanted);
+    const missing = [...nodes.filter((node) => !isReachable(node)), ...answers.flatMap((answer) => answer.missing)];
     const axis = answers.at(-1);
-    return { stepS: axis?.step_s, draw() {
+    return isWanted() && { axis, missing, draw() {
       answers.forEach((answer) => answer.nodes.forEach((address) => histories.set(address, answer)));
-      if (axis) draw(axis, [...unasked, ...answers.flatMap((answer) => answer.missing)]);
+      draw(axis, missing);
     } };
   }
-  const { charts, ranges, refresh } = timeline(page, CHARTS, load, () => PAUSE_PER_NODE_MS * lines().length);
+  const { charts, ranges, summary, refresh } = timeline(page, CHARTS, load, { pauseMs: () => PAUSE_PER_NODE_MS * lines().length });
 
   const sections = Object.keys(TOPICS).map((topic) => [topic,
     h('div.stack.tight', h('h2.topic', topic), h('div.charts.by-node', charts.filter((_, i) => CHARTS[i].topic === topic)))]);
@@ -123,8 +133,8 @@ function build(page) {
     datacenters.hidden = names.length < 2 && !page.query.datacenter;
   });
   showTopic();
-  page.root.append(heading('Investigate', topics, datacenters, nodeSelect(page, 'Highlight a node', refresh), ranges),
-    notes, ...sections.map(([, section]) => section));
+  page.root.append(heading('Investigate', topics, datacenters, nodeSelect(page, 'Highlight a node', refresh)),
+    h('div.heading.controls', h('small', 'Drag across a graph to zoom in.'), ranges), summary, notes, ...sections.map(([, section]) => section));
 }
 
 export default function investigate(page) {

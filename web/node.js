@@ -55,6 +55,12 @@ export default function nodePage(page) {
   const [address] = page.path;
   const [top, problem, details] = [h('div'), h('div'), h('div')];
   const link = (name, text) => h('a.button', { href: href([name], { node: address }) }, text);
+  const compare = link('investigate', 'Compare with other nodes');
+  // The time range can change at any moment, so the link takes it up just before it is used.
+  compare.onfocus = compare.onpointerdown = () => {
+    const { range, from, to } = page.query;
+    compare.href = href(['investigate'], { node: address, range, from, to });
+  };
   let charts = null;
   page.root.append(top, problem, details);
   page.onOverview(({ nodes, cluster_name: clusterName }) => {
@@ -62,7 +68,7 @@ export default function nodePage(page) {
     const title = crumbs(['nodes', 'Nodes'], address);
     if (node && !charts) {
       charts = graphs(page, () => ({ address }), h('div.tools',
-        link('investigate', 'Compare with other nodes'), link('activity', 'Activity'), link('settings', 'Settings')));
+        compare, link('activity', 'Activity'), link('settings', 'Settings')));
       page.root.append(charts);
     }
     if (charts) charts.hidden = !node || !cluster.isReachable(node);

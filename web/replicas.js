@@ -8,7 +8,7 @@ import { badge } from './widgets.js';
 const PARALLEL = 3; // a browser opens six connections, and the other requests need some
 
 // Sends one request to each node that answers, with send(path, params). Returns the answers, as
-// {address, answer, atMs}, and a note on the other nodes. Throws the first error if no node has answered.
+// {address, answer, atMs}, the other nodes and a note on them. Throws the first error if no node has answered.
 export async function askNodes(page, path, params, send = api.get) {
   const { nodes } = await new Promise((resolve) => page.onOverview(resolve, { once: true }));
   const waiting = nodes.filter(isReachable).map((node) => node.address);
@@ -24,7 +24,7 @@ export async function askNodes(page, path, params, send = api.get) {
   if (answers.length === 0 && errors.size) throw [...errors.values()][0];
   const missing = nodes.filter((node) => !answers.some(({ address }) => address === node.address))
     .map(({ address }) => ({ address, reason: errors.get(address)?.message, status: errors.get(address)?.status }));
-  return { answers, note: missingNote(page, missing) };
+  return { answers, missing, note: missingNote(page, missing) };
 }
 
 // Returns a function that adds rates to a replica's counters, from its previous reading under the

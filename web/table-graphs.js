@@ -1,13 +1,15 @@
 // The graphs of one table, added up from the last hour of each node.
-import { chart } from './chart.js';
 import { h } from './dom.js';
 import * as format from './format.js';
 import { line } from './graphs.js';
 import { askNodes } from './replicas.js';
-import { segments } from './widgets.js';
+import { boundsOf } from './time-range.js';
+import { timeline } from './timeline.js';
 
-const RANGES_S = { '5m': 300, '15m': 900, '1h': 3600 };
-const POLL_MS = 5000;
+const TABLE_HISTORY = {
+  names: ['5m', '15m', '1h'], longestMs: 3600000, keptMs: 3600000, loadsPerStep: 3,
+  kept: "Nodes keep a table's figures for one hour. The page Investigate has older figures of whole nodes.",
+};
 
 const CHARTS = [
   { title: 'Local requests', show: format.rate, least: 2,
@@ -39,27 +41,24 @@ function pointAt(answers, ms) {
 }
 
 // In the form of an answer of GET history.
-function merge(answers, spanS) {
+function merge(answers, range) {
   const stepS = answers[0].step_s, stepMs = 1000 * stepS;
-  const startMs = Math.floor(Math.max(...answers.map((answer) => answer.end_ms)) / stepMs) * stepMs - 1000 * spanS;
-  const points = Array.from({ length: spanS / stepS + 1 }, (_, i) => pointAt(answers, startMs + i * stepMs));
+  const [fromMs, toMs] = boundsOf(range, Math.max(...answers.map((answer) => answer.end_ms)));
+  const startMs = Math.floor(fromMs / stepMs) * stepMs;
+  const points = Array.from({ length: Math.ceil((toMs - startMs) / stepMs) }, (_, i) => pointAt(answers, startMs + i * stepMs));
   const series = Object.keys(points[0]).map((name) => [name, points.map((point) => point[name])]);
   return { start_ms: startMs, step_s: stepS, points: points.length, series: Object.fromEntries(series) };
 }
 
+// The graphs of the table that params names, with their controls.
 export function tableGraphs(page, params) {
-  const charts = CHARTS.map((options) => chart(options, (index) => charts.forEach((c) => c.setPoint(index))));
-  const range = () => (Object.hasOwn(RANGES_S, page.query.range) ? page.query.range : '15m');
-  const poll = page.poll(async () => {
+  const { charts, ranges, summary } = timeline(page, CHARTS, async (range) => {
     // The page itself reports a missing table and nodes that do not answer.
-    const { answers } = await askNodes(page, 'tablehistory', params).catch(() => ({ answers: [] }));
-    if (answers.length === 0) return;
-    const history = merge(answers.map(({ answer }) => answer), RANGES_S[range()]);
-    charts.forEach((c) => c.setHistory(history));
-  }, POLL_MS);
-  const ranges = segments('Time range', Object.keys(RANGES_S).map((name) => [name, name]), range(), (name) => {
-    page.setQuery({ range: name });
-    poll();
-  });
-  return h('div.stack', h('div.heading', h('small', 'Each replica counts its own reads and writes.'), ranges), h('div.charts', charts));
+    const { answers, missing } = await askNodes(page, 'tablehistory', params).catch(() => ({ answers: [] }));
+    if (answers.length === 0) return null;
+    const history = merge(answers.map(({ answer }) => answer), range);
+    return { axis: history, missing, draw: () => charts.forEach((c) => c.setHistory(history)) };
+  }, { source: TABLE_HISTORY });
+  return h('div.stack', h('div.heading.controls', h('small', 'Each replica counts its own reads and writes.'), ranges),
+    summary, h('div.charts', charts));
 }

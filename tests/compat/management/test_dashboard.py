@@ -75,6 +75,7 @@ def test_investigate(browser, ring):
         region(page, 'Received').getByText(re.compile(rf'^{node.host} [\d.]+ [KMG]iB/s$')).waitFor()
     region(page, 'Writes').getByText(re.compile(r'^127.0.0.1 [1-9][\d.]*/s$')).waitFor()  # the only coordinator
     region(page, 'Writes').getByText('127.0.0.3 0/s').waitFor()
+    region(page, 'Process CPU time').getByText(re.compile(r'^127.0.0.1 (?!0%)[\d.]+%$')).waitFor()
     region(page, 'Row cache hit rate').getByText('No lookups').waitFor()
     region(page, 'Size of all caches').getByText(re.compile(r'^127.0.0.1 [1-9][\d.]* [KM]?i?B$')).waitFor()
 
@@ -88,11 +89,12 @@ def test_investigate(browser, ring):
 
 def test_the_graph_of_a_large_cluster(browser, ring):
     legend, markers, events, images = browser.open(ring.nodes[0], 'nodes').evaluate('''(async () => {
-        const { chart } = await import('/web/chart.js');
+        const [{ chart }, { groupEvents }] = await Promise.all([import('/web/chart.js'), import('/web/chart-events.js')]);
         const lines = Array.from({ length: 50 }, (_, i) => ({ series: i, label: `n${i}`, color: 'ok', faint: i !== 3 }));
         const c = chart({ title: 'T', lines, show: String, least: 1 }, (point) => c.setPoint(point));
-        c.setHistory({ start_ms: 5000, step_s: 5, points: 3, series: lines.map((_, i) => [i, null, i]) });
-        c.setEvents([0, 15000, 16000, 20000].map((ms) => ({ kind: 'request', text: `%s`, begin_ms: ms, count: 1 })));
+        const history = { start_ms: 5000, step_s: 5, points: 3, series: lines.map((_, i) => [i, null, i]) };
+        c.setHistory(history);
+        c.annotate(groupEvents([0, 15000, 16000, 20000].map((ms) => ({ kind: 'request', text: `%s`, begin_ms: ms, count: 1 })), history));
         c.querySelector('.plot').dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowLeft' }));
         const texts = (selector) => [...c.querySelectorAll(selector)].map((element) => element.textContent);
         return ['.legend > span', '.markers i', 'li', 'img'].map(texts);
