@@ -94,7 +94,8 @@ def test_the_graph_of_a_large_cluster(browser, ring):
         const c = chart({ title: 'T', lines, show: String, least: 1 }, (point) => c.setPoint(point));
         const history = { start_ms: 5000, step_s: 5, points: 3, series: lines.map((_, i) => [i, null, i]) };
         c.setHistory(history);
-        c.annotate(groupEvents([0, 15000, 16000, 20000].map((ms) => ({ kind: 'request', text: `%s`, begin_ms: ms, count: 1 })), history));
+        const events = [0, 15000, 16000, 20000].map((ms) => ({ kind: 'request', text: `%s`, begin_ms: ms, count: 1 }));
+        c.annotate(groupEvents(events, history));
         c.querySelector('.plot').dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowLeft' }));
         const texts = (selector) => [...c.querySelectorAll(selector)].map((element) => element.textContent);
         return ['.legend > span', '.markers i', 'li', 'img'].map(texts);

@@ -61,7 +61,8 @@ def requests(page, path):
 
 
 def reloads_graphs(page):
-    """Watches for longer than lies between two polls of the graphs."""
+    """Watches for longer than lies between two polls of the graphs, on a clock that makes every pause seem over."""
+    page.evaluate('{ let ms = performance.now(); performance.now = () => (ms += 1e6); 0 }')
     page.evaluate('performance.clearResourceTimings()')
     eventually(lambda: requests(page, 'overview') >= 4)
     return requests(page, 'history') + requests(page, 'events') > 0
@@ -135,8 +136,7 @@ def test_zoom_share_and_go_back(browser, veteran):
     page.getByRole('button', name='5m', exact=True).click()
     assert page.url().endswith('#/overview?range=5m')
     await_graphs(page)
-    page.evaluate('performance.clearResourceTimings()')
-    eventually(lambda: requests(page, 'history'))
+    eventually(lambda: reloads_graphs(page))
 
 
 def test_the_keyboard_chooses_a_range(browser, veteran):
