@@ -13,6 +13,7 @@
 #include "runtime/env.h"
 #include "runtime/ticket_queue.h"
 
+struct request;
 struct statement_shape;
 struct trace;
 struct user;
@@ -29,11 +30,16 @@ typedef struct request_limit {
     /* How long the request has waited for its start. The front end sets it, and a write's later
      * waits add to it. */
     int64_t queued_us;
+    /* Set by the front end if a rate may apply. A statement on user tables calls it once, before
+     * its timeout begins. It may pause, refuse the request, or set a warning for the client. */
+    int co_fn (*throttle)(struct request *rq, const char **ret_warning);
+    int64_t paused_us; /* by that function; no timeout or latency includes it */
     /* Set by coordinator_limit_request. */
     int64_t timeout_us;       /* of one step; 0: the request is never ended */
     int64_t queue_timeout_us; /* the limit of its waits; 0: they are not limited */
     bool only_reads;
-    bool has_begun; /* it has passed coordinator/admit/write_queue.h, and cannot be refused */
+    bool has_scanned; /* it has read a range (coordinator/cluster/denylist.h) */
+    bool has_begun;   /* it has passed coordinator/admit/write_queue.h, and cannot be refused */
     /* The time that shortens each later timeout of the request. For a read, that is its waits for
      * its start, admission or memory, and the attempts that it had to repeat. */
     _Atomic int64_t waited_us;
