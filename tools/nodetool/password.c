@@ -5,9 +5,24 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/text.h"
 #include "tools/client/password_file.h"
 
 #define NO_BREAK_SPACE "\xc2\xa0"
+
+/* The password in the rest of a line, which it modifies: the first word, or all between two double
+ * quotes if they enclose several words. So a password such as "abc" keeps its quotes. */
+static const char *cut_password(char *rest)
+{
+    char *first = rest + strspn(rest, " \t"), *end = first + strcspn(first, " \t");
+    if (first == end)
+        return NULL;
+    char *last = first + text_trim(bytes_str(first), " \t").n - 1;
+    const bool is_quoted =
+        *first == '"' && last > end && *last == '"' && (end == first + 1 || end[-1] != '"');
+    *(is_quoted ? last : end) = 0;
+    return first + is_quoted;
+}
 
 /* Modifies text. NULL: the role has no line with a password. A line that was copied from a web page
  * may have a no-break space after the role. */
@@ -21,7 +36,7 @@ static const char *find_password(char *text, const char *role)
             memset(line + n, ' ', gap);
         const char *name = strtok_r(line, " \t", &words);
         if (name && *name != '#' && strcmp(name, role) == 0)
-            return strtok_r(NULL, " \t", &words);
+            return cut_password(words);
     }
     return NULL;
 }

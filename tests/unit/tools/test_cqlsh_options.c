@@ -107,9 +107,9 @@ static void rc_refused(void **state)
                    "rc:3: [connection] ssl: 'maybe' is neither true nor false.");
     expect_refused(read_rc("[ui]\ncompletekey = foo"),
                    "rc:2: [ui] completekey: 'foo' is neither tab nor a key like ^E.");
-    expect_refused(read_rc("[ui]\nbogus\n"), "rc:2: neither a [section] nor key = value: bogus");
-    expect_refused(read_rc("[nonsense\nx = y"), "rc:1: a section lacks its ]: [nonsense");
-    expect_refused(read_rc("x = y"), "rc:1: a key before the first [section]: x = y");
+    expect_refused(read_rc("[ui]\nbogus\n"), "rc:2: neither a [section] nor key = value");
+    expect_refused(read_rc("[nonsense\nx = y"), "rc:1: a section lacks its ]");
+    expect_refused(read_rc("x = y"), "rc:1: a key before the first [section]");
     arena_done(&memory);
 }
 

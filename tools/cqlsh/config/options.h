@@ -6,8 +6,8 @@
  * Errors: ERR_INVALID with a message for the user.
  */
 #pragma once
+#include "tools/client/ini.h"
 #include "tools/client/options.h"
-#include "tools/cqlsh/config/ini.h"
 
 typedef enum options_mode { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION } options_mode;
 typedef enum options_color { COLOR_AUTO, COLOR_ALWAYS, COLOR_NEVER } options_color;

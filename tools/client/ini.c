@@ -1,4 +1,4 @@
-#include "tools/cqlsh/config/ini.h"
+#include "tools/client/ini.h"
 
 #include <strings.h>
 
@@ -25,13 +25,14 @@ typedef struct parser {
     const char *section;
     size_t indent; /* of the last key */
     bool open;     /* its value may go on */
+    bool is_flat;
     unsigned line;
 } parser;
 
-static int wrong(const parser *p, const char *what, bytes line, err_info *e)
+/* Does not quote the line, because it may hold a password. */
+static int wrong(const parser *p, const char *what, err_info *e)
 {
-    return err_set(e, ERR_INVALID, "%s:%u: %s: %.*s", p->to->path, p->line, what,
-                   (int)(line.n < 80 ? line.n : 80), (const char *)line.p);
+    return err_set(e, ERR_INVALID, "%s:%u: %s", p->to->path, p->line, what);
 }
 
 bool ini_is_verbatim(const char *key)
@@ -43,7 +44,7 @@ static int read_section(parser *p, bytes line, err_info *e)
 {
     const uint8_t *end = memchr(line.p, ']', line.n);
     if (!end)
-        return wrong(p, "a section lacks its ]", line, e);
+        return wrong(p, "a section lacks its ]", e);
     p->section = arena_str(p->a, bytes_of(line.p + 1, (size_t)(end - line.p) - 1));
     p->open = false;
     return 0;
@@ -64,16 +65,17 @@ static int read_key(parser *p, bytes line, err_info *e)
     while (n < line.n && line.p[n] != '=' && line.p[n] != ':')
         n++;
     if (n == line.n)
-        return wrong(p, "neither a [section] nor key = value", line, e);
+        return wrong(p, p->is_flat ? "expected key = value" : "neither a [section] nor key = value",
+                     e);
     if (!p->section)
-        return wrong(p, "a key before the first [section]", line, e);
+        return wrong(p, "a key before the first [section]", e);
     p->to->entries = arena_grow(p->a, p->to->entries, p->to->n, sizeof *p->to->entries);
     const char *key = arena_str(p->a, trim(bytes_of(line.p, n)));
     bytes value = trim(bytes_of(line.p + n + 1, line.n - n - 1));
     p->to->entries[p->to->n++] = (ini_entry){
         p->section, key, arena_str(p->a, ini_is_verbatim(key) ? value : without_comment(value)),
         p->line};
-    p->open = true;
+    p->open = !p->is_flat;
     return 0;
 }
 
@@ -94,11 +96,11 @@ static int read_line(parser *p, bytes line, err_info *e)
     return line.p[0] == '[' ? read_section(p, line, e) : read_key(p, line, e);
 }
 
-int ini_parse(bytes text, const char *path, arena *a, ini *ret, err_info *e)
+/* Reads each line of the text into p.to. */
+static int parse(parser p, bytes text, const char *path, err_info *e)
 {
-    parser p = {.a = a, .to = ret};
     int r = 0;
-    *ret = (ini){.path = path};
+    *p.to = (ini){.path = path};
     while (text.n && r == 0) {
         const uint8_t *end = memchr(text.p, '\n', text.n);
         size_t n = end ? (size_t)(end - text.p) : text.n;
@@ -108,6 +110,16 @@ int ini_parse(bytes text, const char *path, arena *a, ini *ret, err_info *e)
         text = bytes_of(text.p + n, text.n - n);
     }
     return r;
+}
+
+int ini_parse(bytes text, const char *path, arena *a, ini *ret, err_info *e)
+{
+    return parse((parser){.a = a, .to = ret}, text, path, e);
+}
+
+int ini_parse_flat(bytes text, const char *path, arena *a, ini *ret, err_info *e)
+{
+    return parse((parser){.a = a, .to = ret, .section = "", .is_flat = true}, text, path, e);
 }
 
 const char *ini_find(const ini *f, const char *section, const char *key)
