@@ -74,12 +74,30 @@ static int co_fn log_in_by_request(admin_request *q)
     return log_in(q, name, &password);
 }
 
+/* If a login has failed because the node cannot read the roles, says how an operator gets in. */
+static void add_way_in(admin_request *q)
+{
+    static const char undecided[] = "Unable to perform authentication";
+    if (strncmp(q->err.text, undecided, strlen(undecided)) != 0)
+        return;
+    err_set(&q->err, q->err.code,
+            "%s. Logins need the replicas of system_auth. To get in without them, %s"
+            "run nodetool on the node's own machine without a username or a certificate",
+            arena_strdup(&q->arena, q->err.text),
+            q->node->config->admin_login == ADMIN_LOGIN_REMOTE
+                ? ""
+                : "restart the node with admin_login: remote, and ");
+}
+
 int co_fn access_authenticate(admin_request *q)
 {
     bool has_credentials = http_header(&q->http, "Authorization") || identity_of(q).p;
     if (!access_has_logins(q->node) || (!has_credentials && !requires_login(q)))
         return 0;
-    return log_in_by_request(q);
+    int r = log_in_by_request(q);
+    if (r < 0)
+        add_way_in(q);
+    return r;
 }
 
 int co_fn access_require_role(admin_request *q)
