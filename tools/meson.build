@@ -18,7 +18,7 @@ nodetool_lib = static_library('nodetool', 'nodetool/commands.c', 'nodetool/comma
   'nodetool/format_cidr.c', 'nodetool/format_cluster.c', 'nodetool/format_hints.c', 'nodetool/format_node.c', 'nodetool/format_tables.c', 'nodetool/format_tablestats.c',
   'nodetool/addresses.c', 'nodetool/commands_auth_caches.c', 'nodetool/commands_auto_repair.c',
   'nodetool/commands_operations.c', 'nodetool/commands_repair_admin.c', 'nodetool/commands_throughput.c',
-  'nodetool/client.c', 'nodetool/missing.c', 'nodetool/options.c', 'nodetool/password.c', 'nodetool/port.c',
+  'nodetool/client.c', 'nodetool/defaults.c', 'nodetool/missing.c', 'nodetool/options.c', 'nodetool/password.c', 'nodetool/port.c',
   include_directories: inc, dependencies: [model, password_file, curl, jansson], c_args: light_optimization)
 nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [model, password_file, curl, jansson, dependency('threads')],
   include_directories: inc)
@@ -31,7 +31,7 @@ more_programs = [] # of the folders below that have a meson.build
 cqlsh_lib = static_library('cqlsh',
   'cqlsh/commands.c', 'cqlsh/complete.c', 'cqlsh/describe.c', 'cqlsh/files.c', 'cqlsh/help.c', 'cqlsh/interactive.c',
   'cqlsh/login.c', 'cqlsh/roles.c', 'cqlsh/script.c', 'cqlsh/shell.c', 'cqlsh/show.c', 'cqlsh/trace.c',
-  'cqlsh/config/ini.c', 'cqlsh/config/options.c', 'cqlsh/config/options_rc.c', 'cqlsh/config/settings.c',
+  'cqlsh/config/options.c', 'cqlsh/config/options_rc.c', 'cqlsh/config/settings.c',
   'cqlsh/copy/copy.c', 'cqlsh/copy/csv.c', 'cqlsh/copy/export.c', 'cqlsh/copy/failures.c', 'cqlsh/copy/import.c',
   'cqlsh/copy/input.c', 'cqlsh/copy/inserter.c', 'cqlsh/copy/layout.c', 'cqlsh/copy/meter.c', 'cqlsh/copy/options.c',
   'cqlsh/copy/sink.c', 'cqlsh/copy/statement.c', 'cqlsh/copy/target.c', 'cqlsh/copy/value.c',

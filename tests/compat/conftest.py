@@ -26,6 +26,7 @@ CASSANDRA_CLI = pathlib.Path(os.environ.get('CASSANDRA_CLI', TOOLS / 'cassandra-
 HERE = pathlib.Path(__file__).resolve().parent
 # Helpers and tests import each other by bare names, from any folder. clients/ has programs, not modules.
 sys.path[:0] = [str(HERE), *sorted({str(path.parent) for path in HERE.glob('*/*.py')} - {str(HERE / 'clients')})]
+os.environ['ILION_NODETOOL_RC'] = os.devnull  # the developer's own file may name a real cluster
 
 CONFIG = """\
 cluster_name: 'Compat'

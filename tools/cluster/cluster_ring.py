@@ -5,6 +5,7 @@ import contextlib
 import dataclasses
 import functools
 import ipaddress
+import os
 import pathlib
 import re
 import time
@@ -178,7 +179,9 @@ class Cluster(abc.ABC):
 
     def nodetool(self, node: Node, *arguments: str, shown: bool = False) -> str:
         """For long operations, and for reports that the user reads. The tool uses only the exit status."""
-        command = ['nodetool', '-h', self.layout.admin_address(node), '-p', self.layout.port('admin_port')]
+        ignored = [f'--unset={name}' for name in os.environ if name.startswith('ILION_NODETOOL_')]  # they may be another cluster's
+        command = ['env', *ignored, 'ILION_NODETOOL_RC=/dev/null']
+        command += ['nodetool', '-h', self.layout.admin_address(node), '-p', self.layout.port('admin_port')]
         if arguments in (('status',), ('netstats',)):  # a node that hangs must not make the tool hang
             command = ['timeout', '--verbose', '60', *command]
         if not self.layout.secure:

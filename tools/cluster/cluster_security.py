@@ -84,8 +84,9 @@ class Security:
     def login(self, role: str) -> Login:
         """Reads the file as nodetool -pwf does."""
         text = decode_password_file(self.passwords.read_bytes())
-        if found := re.search(rf'(?:^|[\r\n])[ \t]*{re.escape(role)}[ \t\u00a0][ \t]*([^ \t\r\n]+)', text):
-            return role, found[1]
+        if found := re.search(rf'(?:^|[\r\n])[ \t]*{re.escape(role)}[ \t\u00a0][ \t]*([^ \t\r\n][^\r\n]*)', text):
+            quoted = re.fullmatch(r'"((?:[^ \t]*[^ \t"])?[ \t].*)"[ \t]*', found[1])
+            return role, quoted[1] if quoted else re.split('[ \t]', found[1])[0]
         raise Failure(f"{self.passwords} has no line '{role} PASSWORD'")
 
     def encrypt(self, address: str, channel: socket.socket) -> socket.socket:

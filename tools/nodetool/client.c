@@ -210,6 +210,8 @@ static int answer_code(long status)
 
 static int refused(const node_address *at, long status, const char *why, err_info *err)
 {
+    if (strstr(why, "Unable to perform authentication") == why && status == 401)
+        return unreachable(at, why, "", err); /* the password was not checked */
     if (status == 401)
         return unreachable(at, why,
                            at->password ? ". Check the role (-u) and its password (-pw or -pwf)"

@@ -7,6 +7,7 @@
 #include "base/unicode.h"
 #include "base/version.h"
 #include "tools/nodetool/commands.h"
+#include "tools/nodetool/defaults.h"
 #include "tools/nodetool/password.h"
 #include "tools/nodetool/port.h"
 
@@ -123,6 +124,8 @@ static int run(const command *c, const nodetool_options *o)
         fprintf(stderr, "nodetool: %s is not supported yet\n", o->command);
     else if (r < 0)
         unicode_fprintf(stderr, "%s\n", err.text);
+    if (r == ERR_REFUSED && o->origins)
+        unicode_fprintf(stderr, "These options were not on the command line: %s\n", o->origins);
     if (fflush(stdout) != 0)
         return 2;
     return r == 0 ? s.exit_status : status_of(o->command, r, &err);
@@ -137,6 +140,8 @@ int main(int argc, char **argv)
     int r = options_parse(argc, argv, args, &o, &err), code = 1;
     const command *c = o.command ? command_find(o.command) : NULL;
     const char *why;
+    arena defaults;
+    arena_init(&defaults, 1024);
     if (!o.command)
         code = usage(r < 0 ? err.text : NULL);
     else if (!c && (why = command_why_missing(o.command)))
@@ -147,8 +152,11 @@ int main(int argc, char **argv)
         code = print_help(c);
     else if (r < 0)
         fprintf(stderr, "%s\nSee 'nodetool help %s'.\n", err.text, o.command);
+    else if (c != command_find("help") && defaults_apply(&o, &defaults, &err) < 0)
+        code = complain(err.text);
     else
         code = run(c, &o);
+    arena_done(&defaults);
     free(args);
     return code;
 }
