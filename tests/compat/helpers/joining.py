@@ -59,7 +59,7 @@ def configure(node, more):
 def lose_disk(node):
     node.kill()
     for name in os.listdir(node.dir):
-        if name not in ('conf', 'output'):
+        if name not in ('conf', 'output', '.cassandra'):
             shutil.rmtree(os.path.join(node.dir, name), ignore_errors=True)
 
 

@@ -23,7 +23,8 @@ import shlex
 import subprocess
 import textwrap
 
-from conftest import ROOT, TOOLS
+from conftest import ROOT
+from secured import operator_environment
 from waiting import eventually
 
 INTRODUCTION = ''  # the step before the second heading
@@ -41,10 +42,9 @@ PART = re.compile('|'.join(f'(?P<{kind}>{pattern})' for kind, pattern in VARIABL
 SHELL = """\
 set -o pipefail
 sudo() {{ if [ "$1" = -u ]; then shift 2; fi; "$@"; }}
-nodetool() {{ command nodetool -h {node.host} -p {node.admin_port} "$@"; }}
 cassandra() {{ {node.path} -c "$CASSANDRA_CONF" "$@"; }}
 journalctl() {{ cat {node.output}; }}
-export CQLSH_HOST={node.host} CQLSH_PORT={node.native_port}
+[ -e ~/.cassandra/nodetoolrc ] || export CQLSH_HOST={node.host} ILION_NODETOOL_HOST={node.host}
 """
 
 
@@ -106,7 +106,7 @@ class Runbook:
 
     def __init__(self, page, nodes, names=None, environment=None):
         self.page, self.nodes, self.names = page, nodes, dict(names or {})
-        self.environment = dict(os.environ, PATH=f'{TOOLS}:{os.environ["PATH"]}', **(environment or {}))
+        self.environment = environment or {}
         self.examples = list(examples_of((ROOT / 'docs' / f'{page}.md').read_text()))
 
     def of_step(self, step):
@@ -169,7 +169,7 @@ class Runbook:
                  ':7199': f':{node.admin_port}', ':9042': f':{node.native_port}', '/etc/default/ilion': f'{node.dir}/default',
                  '/etc/ilion': f'{files}/conf', '/var/lib/ilion': files, '/var/log/ilion': files, **self.names}
         done = subprocess.run(['bash', '-c', SHELL.format(node=node) + replace_all(command, names)], cwd=node.dir, text=True,
-                              env=dict(self.environment, HOME=node.dir, CASSANDRA_CONF=f'{files}/conf'), timeout=120,
+                              env=dict(operator_environment(node), CASSANDRA_CONF=f'{files}/conf', **self.environment), timeout=120,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         return done.returncode, done.stdout
 

@@ -4,19 +4,35 @@ import pathlib
 import re
 
 from hinted_rings import OWN_READS, own_rows, write
-from rings import Ring, change_config, execute
+from rings import LONG_TIMEOUT, Ring, change_config, execute
+from secured import APPLICATION, SecuredRing, note_of
 from table_files import damage
 
 from cassandra import ConsistencyLevel as CL
+from cassandra.concurrent import execute_concurrent_with_args
 
 ORDERS, LOGS = set(range(2000)), set(range(100))
 # A ring change waits for one write timeout.
 CONFIG = OWN_READS + 'hints_flush_period: 100ms\nwrite_request_timeout: 500ms\ncounter_write_request_timeout: 500ms\n'
 
 
+def write_orders(session, keys, level=CL.QUORUM):
+    statement = session.prepare(f'INSERT INTO shop.orders (k, v, note) VALUES (?, ?, ?) {LONG_TIMEOUT}')
+    statement.consistency_level = level
+    execute_concurrent_with_args(session, statement, [(k, k, note_of(k)) for k in keys], concurrency=200)
+
+
 def place_orders(ring, keys, level=CL.QUORUM):
+    if isinstance(ring, SecuredRing):
+        with ring.cluster(ring.nodes[0], APPLICATION) as cluster:
+            return write_orders(cluster.connect(), keys, level)
     with ring.cluster(ring.nodes[0]) as cluster:
         write(cluster.connect(), keys, level, 'shop.orders')
+
+
+def assert_shop_works(ring, keys=ORDERS):
+    ring.assert_application_works('SELECT k, v, note FROM shop.orders', [(k, k, note_of(k)) for k in keys],
+                                  f'DELETE FROM shop.orders {LONG_TIMEOUT} WHERE k = -1')
 
 
 def orders_on(ring, node):
@@ -60,18 +76,28 @@ def stop(ring, *nodes):
 
 
 @contextlib.contextmanager
-def a_shop(members=3, spares=0, config=''):
-    """The spare nodes follow the members in `nodes`, and are not started."""
-    ring = Ring(members + spares, CONFIG + config)
+def a_shop(members=3, config=''):
+    ring = Ring(members, CONFIG + config)
     try:
         for node in ring.nodes:
             change_config(node, 'num_tokens: 256', 'num_tokens: 16')
-        for node in ring.nodes[:members]:
-            node.start()
-        ring.wait_states({'UN': members}, ring.nodes[:members])
+        ring.start()
         execute(ring, ring.nodes[0],
                 f"CREATE KEYSPACE shop WITH replication = {{'class': 'NetworkTopologyStrategy', 'datacenter1': {members}}}",
                 'CREATE TABLE shop.orders (k int PRIMARY KEY, v int)')
+        place_orders(ring, ORDERS, CL.ALL)
+        yield ring
+    finally:
+        ring.remove()
+
+
+@contextlib.contextmanager
+def a_secured_shop(members=3, spares=0, config=''):
+    """The spare nodes follow the members in `nodes`. They are fresh installations, and are not started."""
+    ring = SecuredRing(members + spares, CONFIG + config)
+    try:
+        ring.start(members)
+        execute(ring, ring.nodes[0], 'CREATE TABLE shop.orders (k int PRIMARY KEY, v int, note text)')
         place_orders(ring, ORDERS, CL.ALL)
         yield ring
     finally:

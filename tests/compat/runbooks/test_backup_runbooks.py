@@ -1,4 +1,4 @@
-"""Follows the procedures for backups, and the runbooks for a deletion, a failed backup and a lost cluster."""
+"""Follows the procedures for backups, and the runbooks for a deletion, a failed backup and a lost cluster, on secured clusters."""
 import contextlib
 import re
 import subprocess
@@ -6,10 +6,10 @@ import time
 
 import pytest
 
-from backup_clusters import CONTINUOUS, BackupCluster, moment
+from backup_clusters import CONTINUOUS, moment
 from manual_blocks import blocks
-from rings import change_config
 from runbooks import INTRODUCTION, Runbook
+from secured import SecuredBackupCluster
 from waiting import eventually
 
 pytestmark = pytest.mark.backups
@@ -20,12 +20,10 @@ BEFORE_DELETION = '2027-01-04T06:20:10Z'
 
 
 @contextlib.contextmanager
-def empty_cluster(directory, config=CONTINUOUS, nodes=3):
-    cluster = BackupCluster(nodes, directory.as_uri(), config)
+def empty_cluster(directory, config=CONTINUOUS, nodes=3, is_new=False):
+    cluster = SecuredBackupCluster(nodes, directory.as_uri(), config)
     try:
-        for node in cluster.nodes:
-            change_config(node, "'Compat'", "'Shop'")
-        cluster.start()
+        cluster.start(is_new=is_new)
         yield cluster
     finally:
         cluster.disconnect()
@@ -65,7 +63,7 @@ def test_the_procedures_for_backups(tmp_path):
 def test_the_commands_for_snapshots(tmp_path):
     """storage/test_backup_recipes.py runs the page's scripts."""
     with empty_cluster(tmp_path, nodes=1) as cluster:
-        cluster.create_orders(factor=1)
+        cluster.create_orders()
         book = Runbook('operate/snapshots', cluster.nodes)
         book.run('Take a snapshot')
         book.assert_followed()
@@ -78,7 +76,7 @@ def delete(cluster, statement):
     book = Runbook('runbooks/undo-deletion', cluster.nodes, {BEFORE_DELETION: moment()})
     cluster.execute(f'{statement}; {LATER_ORDER}')
     book.run(INTRODUCTION)
-    return book, sorted(rows + [('hooli', 1, 1)], key=repr)
+    return book, sorted(rows + [('hooli', 1, 1, None)], key=repr)
 
 
 def test_undo_a_truncation_by_its_snapshot(tmp_path):
@@ -89,11 +87,11 @@ def test_undo_a_truncation_by_its_snapshot(tmp_path):
             book.run('2', on=node)
         book.run('5')
         book.assert_followed(except_steps=('3', '4'))
-        assert cluster.rows(ORDERS) == expected
+        cluster.assert_shop_works(expected)
 
 
 @pytest.mark.parametrize('statement, commands', [
-    ("DELETE FROM shop.orders WHERE customer = 'acme'", ('COPY shop.orders_before', 'grep', 'COPY shop.orders FROM')),
+    ("DELETE FROM shop.orders WHERE customer = 'acme'", ('token(', 'COPY shop.orders_before', 'COPY shop.orders FROM')),
     ('TRUNCATE shop.orders', ('--merge',))], ids=['delete', 'truncate'])
 def test_undo_a_deletion_by_a_backup(tmp_path, statement, commands):
     with backed_up(tmp_path) as cluster:
@@ -102,7 +100,7 @@ def test_undo_a_deletion_by_a_backup(tmp_path, statement, commands):
         for command in commands:
             book.run('4', only=command)
         book.run('5')
-        assert cluster.rows(ORDERS) == expected
+        cluster.assert_shop_works(expected)
 
 
 def test_a_backup_failed(tmp_path):
@@ -110,6 +108,7 @@ def test_a_backup_failed(tmp_path):
     mounted.mkdir()
     with backed_up(mounted) as cluster:
         book = Runbook('runbooks/backup-failed', cluster.nodes)
+        orders = cluster.rows(ORDERS)
         mounted.rename(away)
         book.run('1')
         book.shows(INTRODUCTION, book.execute('nodetool diagnose', cluster.nodes[0])[1])
@@ -117,6 +116,7 @@ def test_a_backup_failed(tmp_path):
         book.run('3')
         book.run('4', until_shown=True)
         book.assert_followed()
+        cluster.assert_shop_works(orders)
 
 
 def test_the_cluster_is_lost(tmp_path):
@@ -129,13 +129,13 @@ def test_the_cluster_is_lost(tmp_path):
             node.kill()
         book = Runbook('runbooks/cluster-lost', lost.nodes)
         book.run(INTRODUCTION)
-    with empty_cluster(tmp_path, settings, nodes=2) as cluster:
+    with empty_cluster(tmp_path, settings, nodes=2, is_new=True) as cluster:
         book.nodes = cluster.nodes
         book.names['2027-01-04T09:41:07Z'] = re.findall(r'to (\S+) can be restored', book.run('2'))[-1]
         for step in '345':
             book.run(step)
         book.assert_followed()
-        assert cluster.rows(ORDERS) == expected
+        cluster.assert_shop_works(expected)
 
         cluster.execute(LATER_ORDER)
         eventually(lambda: not any(cluster.status(i)['log_behind'] for i in (0, 1)))

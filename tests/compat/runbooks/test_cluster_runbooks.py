@@ -1,4 +1,4 @@
-"""Follows the runbooks for failing requests, a slow cluster and a stuck ring change."""
+"""Follows the runbooks for failing requests, a slow cluster and a stuck ring change, on secured clusters."""
 import contextlib
 import pathlib
 import signal
@@ -6,10 +6,8 @@ import time
 
 import pytest
 
-from backup_clusters import BackupCluster
-from console_client import get
-from rings import change_config
 from runbooks import INTRODUCTION, Runbook
+from secured import SecuredBackupCluster, copy_configuration, get
 from waiting import eventually
 
 pytestmark = pytest.mark.rings
@@ -18,15 +16,11 @@ READ = '''cqlsh -e "CONSISTENCY QUORUM; SELECT total FROM shop.orders WHERE cust
 
 
 @contextlib.contextmanager
-def shop(factor=3, spare_nodes=0):
+def shop(factor=None, spare_nodes=0):
     """Three running nodes, and some that are not started."""
-    cluster = BackupCluster(3 + spare_nodes, None)
+    cluster = SecuredBackupCluster(3 + spare_nodes, None)
     try:
-        for node in cluster.nodes if spare_nodes else ():
-            change_config(node, 'write_request_timeout: 20s', 'write_request_timeout: 2s')  # a ring change waits that long
-        for node in cluster.nodes[:3]:
-            node.start()
-        cluster.wait_states({'UN': 3}, cluster.nodes[:3])
+        cluster.start(3)
         cluster.create_orders(factor)
         yield cluster
     finally:
@@ -38,6 +32,7 @@ def test_requests_fail():
     with shop() as cluster:
         first, *others = cluster.nodes
         book = Runbook('runbooks/requests-fail', cluster.nodes)
+        orders = cluster.rows(cluster.ORDERS)
         cluster.disconnect()
         for node in others:
             node.stop()
@@ -49,6 +44,7 @@ def test_requests_fail():
             book.run('2', on=node)
         book.run('3', until_shown=True)
         book.assert_followed()
+        cluster.assert_shop_works(orders)
 
 
 def test_the_cluster_is_slow():
@@ -60,6 +56,7 @@ def test_the_cluster_is_slow():
             cluster.execute(f"UPDATE shop.orders SET total = 1 WHERE customer = 'acme' AND id = {4 * i}")
             cluster.tool('flush', 'shop')
         cluster.execute('SELECT * FROM shop.orders WHERE total = 3 ALLOW FILTERING')
+        orders = cluster.rows(cluster.ORDERS)
 
         def is_slow_query_logged():
             last.signal(signal.SIGSTOP)
@@ -78,9 +75,9 @@ def test_the_cluster_is_slow():
             book.run('Block one partition', on=node, only='enable')
         for command in 'denylist add', 'cqlsh', 'denylist remove':
             book.run('Block one partition', only=command)
-        assert cluster.execute("SELECT count(*) FROM shop.orders WHERE customer = 'acme'") == [(250,)]
         book.run('5', until_shown=True)
         book.assert_followed()
+        cluster.assert_shop_works(orders)
 
 
 def stalls(node):
@@ -97,8 +94,10 @@ def test_a_ring_change_is_stuck():
     with shop(factor=2, spare_nodes=1) as cluster:
         *_, absent, joining = cluster.nodes
         book = Runbook('runbooks/ring-change-stuck', cluster.nodes)
+        orders = cluster.rows(cluster.ORDERS)
         cluster.disconnect()
         absent.stop()
+        copy_configuration(cluster.nodes[0], joining)
         joining.launch()
         book.run(INTRODUCTION, until_shown=True)
         book.run('1', on=joining, until_shown=True)
@@ -112,4 +111,4 @@ def test_a_ring_change_is_stuck():
         assert changes.count(f'The ring change (/{joining.host} joins) began.') == 1
         book.run('3', until_shown=True)
         book.assert_followed()
-        assert cluster.execute('SELECT count(*) FROM shop.orders') == [(1000,)]
+        cluster.assert_shop_works(orders)

@@ -6,22 +6,27 @@ import pytest
 
 from operator_nodes import nodetool
 from runbooks import Runbook
-from shops import ORDERS, a_shop, corrupt_orders, orders_file, orders_on, place_orders, stop
+from secured import copy_configuration
+from shops import ORDERS, a_secured_shop, a_shop, assert_shop_works, corrupt_orders, orders_file, orders_on, place_orders, stop
 
 pytestmark = pytest.mark.rings
 
 
 @pytest.mark.parametrize('removal', ['Remove a live node', 'Remove a dead node'])
 def test_a_node_is_added_and_removed(removal):
-    with a_shop(spares=1) as ring:
+    with a_secured_shop(spares=1) as ring:
         book, (*members, new) = Runbook('operate/topology', ring.nodes), ring.nodes
+        copy_configuration(members[0], new)
         book.run('Add a node', on=new)
+        assert_shop_works(ring)
         book.run('Cleanup')
         if removal == 'Remove a dead node':
             stop(ring, new)
         book.run(removal, on=new if new.running else members[0])
         ring.wait_states({'UN': 3}, members)
         assert [orders_on(ring, node) for node in members] == [ORDERS] * 3
+        new.stop()
+        assert_shop_works(ring)
 
 
 def test_managing_disk_space():

@@ -1,4 +1,4 @@
-"""Follows the runbooks for a node that is down, lost, full, corrupt or refused, and checks the rows afterwards."""
+"""Follows the runbooks for a node that is down, lost, full, corrupt or refused, on secured clusters."""
 import contextlib
 import itertools
 import pathlib
@@ -11,15 +11,16 @@ from datetime import datetime
 import pytest
 
 from backup_clusters import CONTINUOUS
-from conftest import require_program
-from driver import cluster_of, keyspace_of
-from hinted_rings import write
+from conftest import ROOT, require_program
+from driver import cluster_of
 from joining import configure, lose_disk
-from operator_nodes import nodetool
 from ring_changes import host_id
 from rings import change_config
 from runbooks import INTRODUCTION, Runbook
-from shops import LOGS, ORDERS, a_shop, back_up, corrupt_orders, logs_of, orders_on, place_orders, stop, write_logs
+from secured import (APPLICATION, SecuredRing, assert_protected, client_options, copy_configuration, create_roles,
+                     give_certificate, nodetool, note_of, run_on, secure)
+from shops import (LOGS, ORDERS, a_secured_shop, assert_shop_works, back_up, corrupt_orders, logs_of, orders_on, place_orders, stop,
+                   write_logs, write_orders)
 from small_disks import CrampedNode
 from table_files import damage
 from waiting import eventually
@@ -43,7 +44,7 @@ def refusal(node):
 
 
 def test_a_node_is_down():
-    with a_shop() as ring:
+    with a_secured_shop() as ring:
         book, third = Runbook('runbooks/node-down', ring.nodes), ring.nodes[2]
         stop(ring, third)
         place_orders(ring, LATER)
@@ -55,23 +56,26 @@ def test_a_node_is_down():
         book.run('5', until_shown=True)
         book.assert_followed()
         assert orders_on(ring, third) == ORDERS | LATER
+        assert_shop_works(ring, ORDERS | LATER)
 
 
 @pytest.mark.parametrize('at_own_address', [True, False])
 def test_replace_a_node(at_own_address, backups):
     """The new node gets the writes from before and during the replacement, without a manual repair."""
-    with a_shop(spares=1, config=backups) as ring, ring.cluster(ring.nodes[0]) as cluster, ThreadPoolExecutor(1) as pool:
+    with a_secured_shop(spares=1, config=backups) as ring, ring.cluster(ring.nodes[0], APPLICATION) as cluster, \
+            ThreadPoolExecutor(1) as pool:
         write_logs(ring)
         book, old = Runbook('runbooks/replace-node', ring.nodes, back_up(ring)), ring.nodes[2]
         new, session, written = old if at_own_address else ring.nodes[3], cluster.connect(), set(ORDERS)
         stop(ring, old)
         book.run('1')
+        copy_configuration(ring.nodes[0], new)
         if at_own_address:
             book.run('On the same machine', on=new)
             book.shows(INTRODUCTION, refusal(new))
         replacing = pool.submit(book.run, '3', on=new)
         for key in itertools.takewhile(lambda _: not replacing.done(), itertools.count(len(ORDERS))):
-            write(session, [key], CL.QUORUM, 'shop.orders')
+            write_orders(session, [key])
             written.add(key)
         replacing.result()
         book.run('4', on=new)
@@ -83,6 +87,7 @@ def test_replace_a_node(at_own_address, backups):
         book.run('6', until_shown=True)
         book.assert_followed(except_steps=() if at_own_address else (INTRODUCTION, 'On the same machine'))
         assert logs_of(ring) == LOGS
+        assert_shop_works(ring, written)
 
 
 def last_point(ring):
@@ -91,7 +96,7 @@ def last_point(ring):
 
 def test_a_majority_is_lost(backups):
     """Only the continuous backup has the lost rows, and the newest backup is from after the loss."""
-    with a_shop(config=backups + CONTINUOUS) as ring:
+    with a_secured_shop(config=backups + CONTINUOUS) as ring:
         book, (survivor, *lost) = Runbook('runbooks/majority-lost', ring.nodes, back_up(ring)), ring.nodes
         write_logs(ring)
         written_s = time.time()
@@ -101,6 +106,9 @@ def test_a_majority_is_lost(backups):
         for node in lost:
             lose_disk(node)
         book.run(INTRODUCTION)
+        refused = nodetool(survivor, '-u', 'monitor', '-pw', 'a third secret', 'status')
+        assert refused.returncode == 1 and refused.stderr.splitlines()[0].endswith(
+            "To get in without them, run nodetool on the node's own machine without a username or a certificate")
         book.shows(INTRODUCTION, nodetool(survivor, 'removenode', lost_id).stderr)
         assert '/runbooks/majority-lost.md' in nodetool(survivor, 'diagnose').stdout
         book.names['2027-01-04T09:41:07Z'] = last_point(ring)
@@ -119,6 +127,35 @@ def test_a_majority_is_lost(backups):
         book.run('9', until_shown=True)
         book.assert_followed()
         assert logs_of(ring) == LOGS
+        assert_shop_works(ring, ORDERS | LATER)
+
+
+def test_a_stricter_admin_login_names_the_way_in():
+    with contextlib.ExitStack() as stack:
+        ring = SecuredRing(3)
+        stack.callback(ring.remove)
+        first = ring.install()[0]
+        configure(first, 'admin_login: except_monitoring\n')
+        first.start()
+        assert 'requires a role name and a password' in nodetool(first, 'info').stderr
+        refused = nodetool(first, '-u', 'admin', '-pw', 'a long secret', 'info')
+        assert refused.returncode == 1 and 'restart the node with admin_login: remote, and run' in refused.stderr
+        assert 'Unable to perform authentication' in refused.stderr and 'Check the role' not in refused.stderr
+        change_config(first, 'except_monitoring', 'remote')
+        ring.nodetool(first.restart(), 'info')
+
+
+def test_a_certificate_expires():
+    with a_secured_shop(1) as ring:
+        book, node = Runbook('runbooks/certificate-expires', ring.nodes), ring.nodes[0]
+        give_certificate(node, days=20)
+        ring.nodetool(node, 'reloadssl')
+        book.run(INTRODUCTION, until_shown=True)
+        give_certificate(node)
+        book.run('2')
+        book.run('3', until_shown=True)
+        book.assert_followed()
+        assert_shop_works(ring)
 
 
 def first_refusal(insert):
@@ -136,15 +173,19 @@ def test_a_disk_is_full():
     with contextlib.ExitStack() as stack:
         node = CrampedNode(require_program())
         stack.callback(node.remove)
+        secure(node)
         node.mount(stack, 32)
-        session = stack.enter_context(cluster_of(node.start())).connect()
-        keyspace_of(session, 'shop')
+        create_roles(node.start(), 1)
+        for table in 'events', 'orders':
+            run_on(node, 'cqlsh', '-e', f'CREATE TABLE shop.{table} (k int PRIMARY KEY, v blob, note text)').check_returncode()
+        cluster = stack.enter_context(cluster_of(node, **client_options(APPLICATION)))
+        session, written = cluster.connect('shop'), set()
 
         def insert(table, key):
-            session.execute(f'INSERT INTO {table} (k, v) VALUES (%s, %s)', (key, random.Random(key).randbytes(50000)))
+            session.execute(f'INSERT INTO {table} (k, v, note) VALUES (%s, %s, %s)',
+                            (key, random.Random(key).randbytes(50000), note_of(key)))
+            written.add((table, key, note_of(key)))
 
-        for table in 'events', 'orders':
-            session.execute(f'CREATE TABLE {table} (k int PRIMARY KEY, v blob)')
         for key in range(250):
             insert('events', key)
         session.execute('TRUNCATE events')
@@ -157,11 +198,15 @@ def test_a_disk_is_full():
         book.run('Garbage')
         book.run('3', until_shown=True)
         book.assert_followed()
+        session = cluster.connect('shop')
         insert('orders', -1)
+        assert {('orders', *row) for row in session.execute('SELECT k, note FROM orders')} >= {
+            row for row in written if row[0] == 'orders'}
+        assert_protected(node)
 
 
 def test_a_file_is_corrupt_and_heals():
-    with a_shop() as ring:
+    with a_secured_shop() as ring:
         book, (_, second, third) = Runbook('runbooks/corrupt-file', ring.nodes), ring.nodes
         stop(ring, second)
         corrupt_orders(ring, third)
@@ -173,20 +218,21 @@ def test_a_file_is_corrupt_and_heals():
         book.run('4', on=third, until_shown=True)
         book.assert_followed(except_steps=['3'])
         assert orders_on(ring, third) == ORDERS
+        assert_shop_works(ring)
 
 
 def test_a_file_without_another_replica_is_corrupt(backups):
-    with a_shop(1, config=backups) as ring:
+    with a_secured_shop(1, config=backups) as ring:
         book, node = Runbook('runbooks/corrupt-file', ring.nodes, back_up(ring)), ring.nodes[0]
         corrupt_orders(ring, node)
         book.run('3')
         book.run('4', until_shown=True)
-        assert orders_on(ring, node) == ORDERS
+        assert_shop_works(ring)
 
 
 def test_a_node_will_not_start():
     """It has two faults, and reports one after the other."""
-    with a_shop(config='commitlog_sync: batch\n') as ring:
+    with a_secured_shop(config='commitlog_sync: batch\n') as ring:
         book, node = Runbook('runbooks/node-will-not-start', ring.nodes), ring.nodes[2]
         node.kill()
         written = {path: len(path.read_bytes().rstrip(b'\0')) for path in pathlib.Path(node.dir).glob('commitlog/CommitLog-*')}
@@ -206,3 +252,22 @@ def test_a_node_will_not_start():
         book.assert_followed()
         eventually(lambda: node.log_lines('has repaired'), node.log)
         assert orders_on(ring, node) == ORDERS
+        assert_shop_works(ring)
+
+
+def test_typing_mistakes_have_their_rows():
+    """No other row of the runbook's table matches their messages."""
+    rows = re.findall(r'(?m)^\| (.*?`.*?) \| (.*?) \|', (ROOT / 'docs/runbooks/node-will-not-start.md').read_text())
+    changed, wrong = 'A setting has changed since the first start.', "A setting's file or address is wrong."
+    with a_secured_shop(1) as ring:
+        node = ring.nodes[0]
+        node.stop()
+        pathlib.Path(node.dir, 'conf/cassandra-rackdc.properties').write_text('dc=other\nrack=rack1\n')
+        for right, mistaken, cause in [
+                ('num_tokens: 16', 'num_tokens: 61', changed), ('name: Shop', 'name: Shpo', changed),
+                ('num_tokens: 16', 'num_tokens: 16\nendpoint_snitch: GossipingPropertyFileSnitch', changed),
+                ('conf/node.pem', 'conf/nod.pem', wrong), ('listen_address: 127.0.0.1', 'listen_address: 192.0.2.1', wrong)]:
+            change_config(node, right, mistaken)
+            message = refusal(node)
+            change_config(node, mistaken, right)
+            assert [row[1] for row in rows if any(words in message for words in re.findall('`(.*?)`', row[0]))] == [cause], message

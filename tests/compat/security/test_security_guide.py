@@ -1,38 +1,23 @@
-"""The steps of docs/operate/security.md, run from the page itself."""
+"""The steps of docs/operate/security.md, run from the page itself. The runbooks' tests follow them with several nodes."""
 import json
-import os
 import pathlib
-import subprocess
 
 from audit_files import files_of
 from conftest import Node, require_program
-from manual_blocks import blocks
+from secured import assert_protected, create_roles, nodetool, run_on, secure
 
 
 def test_from_nothing_to_everything_on():
-    node = Node(require_program(), config=blocks('security.md', 'yaml')[0])
-    tools = node.path.parents[1] / 'tools'
-    node.environment['CASSANDRA_HOME'] = node.dir
-
-    def shell(script):
-        ports = (f'cqlsh() {{ {tools}/cqlsh "$1" "$2" {node.native_port} "${{@:3}}"; }}\n'
-                 f'nodetool() {{ {tools}/nodetool -p {node.admin_port} "$@"; }}\n')
-        return subprocess.run(['bash', '-ec', ports + script.replace('10.0.0.1', node.host)], capture_output=True,
-                              text=True, cwd=f'{node.dir}/conf', stdin=subprocess.DEVNULL, timeout=120,
-                              env=dict(os.environ, ADDRESS=node.host, HOME=node.dir))
-
+    node = Node(require_program())
     try:
-        for script in blocks('tls.md', 'sh')[:2]:
-            assert shell(script).returncode == 0
-        node.start()
-        done = shell(''.join(blocks('security.md', 'sh')))
-        assert done.returncode == 0 and f'UN  {node.host}' in done.stdout, done
-        trusting = 'export SSL_CERTFILE=ca.pem; '
-        for refused in ('nodetool --ssl status', "nodetool --ssl -u monitor -pw 'a third secret' flush",
-                        "nodetool -u monitor -pw 'a third secret' status",
-                        "cqlsh --ssl $ADDRESS -u cassandra -p 'a first secret' -e 'LIST ROLES'",
-                        "cqlsh --ssl $ADDRESS -u shop -p 'another secret' -e 'DROP KEYSPACE shop'"):
-            assert shell(trusting + refused).returncode != 0, refused
+        secure(node)
+        create_roles(node.start(), 1)
+        monitor = '-u', 'monitor', '-pw', 'a third secret'
+        for login in (), monitor:
+            assert f'UN  {node.host}' in nodetool(node, *login, 'status').stdout
+        assert 'no EXECUTE permission' in nodetool(node, *monitor, 'flush').stderr
+        assert 'TLS' in run_on(node, 'env', 'ILION_NODETOOL_SSL=false', 'nodetool', *monitor, 'status').stderr
+        assert_protected(node)
         assert node.stop() == 0
         audit = ''.join(path.read_text() for path in files_of(node))  # the log rolls on the hour
         types = {json.loads(line)['type'] for line in audit.splitlines()}
