@@ -31,6 +31,7 @@ INTRODUCTION = ''  # the step before the second heading
 PAGE_NETWORK, TEST_NETWORK = '10.0.0.', '127.0.0.'
 HEADING_OR_BLOCK = re.compile(r'(?ms)^##+ (?P<heading>[^\n]*)$|^ *```(?P<language>[\w-]*)\n(?P<block>.*?)^ *```$')
 SERVICE = re.compile(r'(?:sudo )?systemctl (start|stop|restart) ilion')
+PROGRESS = re.compile(r'(?m)^  \S+ \S+ of \S+ \S+ \(\d+%\)$')  # a backup or a restore prints it if the machine is slow
 UUID = r'[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}'
 VARIABLE = {
     'address': r'\d+\.\d+\.\d+\.\d+',
@@ -142,7 +143,7 @@ class Runbook:
         return last['output']
 
     def difference(self, shown, real):
-        missing, real_ids = compare(shown.replace(PAGE_NETWORK, TEST_NETWORK), real)
+        missing, real_ids = compare(shown.replace(PAGE_NETWORK, TEST_NETWORK), PROGRESS.sub('', real))
         self.names.update(real_ids)
         return missing is not None and f'The page shows: {missing}'
 

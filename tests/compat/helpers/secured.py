@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import ssl
 import subprocess
 import tempfile
@@ -119,7 +120,9 @@ def create_roles(node, members):
 
 
 def client_options(login=ADMIN):
-    return {'auth_provider': PlainTextAuthProvider(*login), 'ssl_context': trust(), 'schema_metadata_enabled': False}
+    """The driver sends a large request in pieces, the last of which would wait 40 ms without TCP_NODELAY."""
+    return {'auth_provider': PlainTextAuthProvider(*login), 'ssl_context': trust(), 'schema_metadata_enabled': False,
+            'sockopts': [(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)]}
 
 
 def get(node, path):
@@ -152,12 +155,14 @@ class Secured:
         return nodes
 
     def start(self, members=None, is_new=False):
-        first, *others = nodes = self.install(members, is_new)
-        first.start()
+        def start(node):
+            self.nodetool(node.start(), 'settimeout', 'write', '20000')
+
+        nodes = self.install(members, is_new)
+        if is_new:
+            start(nodes[0])  # the seed
         with ThreadPoolExecutor() as pool:
-            list(pool.map(lambda node: node.start(), others))
-        for node in nodes:
-            self.nodetool(node, 'settimeout', 'write', '20000')
+            list(pool.map(start, [node for node in nodes if not node.running]))
         self.wait_states({'UN': len(nodes)}, nodes)
 
     def nodetool(self, node, *args):
@@ -170,12 +175,15 @@ class Secured:
 
     def assert_application_works(self, query, rows, write):
         """Through each running node, a new connection of the application reads these rows, and can write."""
-        for node in filter(lambda node: node.running, self.nodes):
+        def check(node):
             with self.cluster(node, APPLICATION, token_metadata_enabled=False) as cluster:
                 session = cluster.connect()
                 assert set(session.execute(SimpleStatement(query, consistency_level=CL.QUORUM))) == set(rows)
                 session.execute(SimpleStatement(write, consistency_level=CL.QUORUM))
             assert_protected(node)
+
+        with ThreadPoolExecutor() as pool:
+            assert list(pool.map(check, [node for node in self.nodes if node.running]))
 
 
 class SecuredRing(Secured, Ring):

@@ -9,7 +9,7 @@ from secured import APPLICATION, SecuredRing, note_of
 from table_files import damage
 
 from cassandra import ConsistencyLevel as CL
-from cassandra.concurrent import execute_concurrent_with_args
+from cassandra.query import SimpleStatement
 
 ORDERS, LOGS = set(range(2000)), set(range(100))
 # A ring change waits for one write timeout.
@@ -17,9 +17,12 @@ CONFIG = OWN_READS + 'hints_flush_period: 100ms\nwrite_request_timeout: 500ms\nc
 
 
 def write_orders(session, keys, level=CL.QUORUM):
-    statement = session.prepare(f'INSERT INTO shop.orders (k, v, note) VALUES (?, ?, ?) {LONG_TIMEOUT}')
-    statement.consistency_level = level
-    execute_concurrent_with_args(session, statement, [(k, k, note_of(k)) for k in keys], concurrency=200)
+    """In batches, because the driver is slow with TLS."""
+    keys = list(keys)
+    for some in (keys[i:i + 50] for i in range(0, len(keys), 50)):
+        inserts = ' '.join(f'INSERT INTO shop.orders (k, v, note) VALUES ({k}, {k}, %s)' for k in some)
+        session.execute(SimpleStatement(f'BEGIN UNLOGGED BATCH {LONG_TIMEOUT} {inserts} APPLY BATCH', consistency_level=level),
+                        [note_of(k) for k in some])
 
 
 def place_orders(ring, keys, level=CL.QUORUM):

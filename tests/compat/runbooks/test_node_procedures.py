@@ -6,7 +6,7 @@ import pytest
 
 from operator_nodes import nodetool
 from runbooks import Runbook
-from secured import copy_configuration
+from secured import assert_protected, copy_configuration
 from shops import ORDERS, a_secured_shop, a_shop, assert_shop_works, corrupt_orders, orders_file, orders_on, place_orders, stop
 
 pytestmark = pytest.mark.rings
@@ -18,7 +18,7 @@ def test_a_node_is_added_and_removed(removal):
         book, (*members, new) = Runbook('operate/topology', ring.nodes), ring.nodes
         copy_configuration(members[0], new)
         book.run('Add a node', on=new)
-        assert_shop_works(ring)
+        assert_protected(new)
         book.run('Cleanup')
         if removal == 'Remove a dead node':
             stop(ring, new)

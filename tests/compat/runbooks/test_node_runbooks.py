@@ -180,10 +180,10 @@ def test_a_disk_is_full():
             run_on(node, 'cqlsh', '-e', f'CREATE TABLE shop.{table} (k int PRIMARY KEY, v blob, note text)').check_returncode()
         cluster = stack.enter_context(cluster_of(node, **client_options(APPLICATION)))
         session, written = cluster.connect('shop'), set()
+        inserts = {table: session.prepare(f'INSERT INTO {table} (k, v, note) VALUES (?, ?, ?)') for table in ('events', 'orders')}
 
         def insert(table, key):
-            session.execute(f'INSERT INTO {table} (k, v, note) VALUES (%s, %s, %s)',
-                            (key, random.Random(key).randbytes(50000), note_of(key)))
+            session.execute(inserts[table], (key, random.Random(key).randbytes(50000), note_of(key)))
             written.add((table, key, note_of(key)))
 
         for key in range(250):
