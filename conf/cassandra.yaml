@@ -164,7 +164,7 @@ rpc_port: 9160
 # DNS names under which the dashboard and the HTTP API may be opened, besides localhost and this
 # machine's host name, such as [db1.example.org]. The monitoring routes answer under any name.
 # admin_host_names:
-# Whether /metrics has figures for each table, up to 56 series each (docs/operate/monitoring.md).
+# Whether /metrics has figures for each table, up to 78 series each (docs/operate/monitoring.md).
 # table_metrics_enabled: true
 
 # ---- Client connections --------------------------------------------------------------------
@@ -591,7 +591,8 @@ authorizer: AllowAllAuthorizer
 
 # TLS on the client ports (docs/operate/tls.md). A store can be PKCS #12, JKS or PEM, and a relative
 # path starts at CASSANDRA_HOME. With optional, clients may also connect without TLS. With
-# require_client_auth, they need a certificate that the truststore trusts.
+# require_client_auth, they need a certificate that the truststore trusts; its value optional also
+# admits clients without one.
 # client_encryption_options:
 #     enabled: false
 #     optional: false

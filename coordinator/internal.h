@@ -39,6 +39,7 @@ struct coordinator {
     atomic_bool requested;         /* since streaming last looked; likewise */
     atomic_bool refuses_reads;     /* of some ranges (holdings/holdings.h); likewise */
     atomic_bool denies_partitions; /* cluster/denylist.h; likewise */
+    atomic_bool has_share_levels;  /* cluster/shares.h; likewise */
 
     struct versions *versions; /* cluster/ */
     struct denylist *denylist;
@@ -64,6 +65,7 @@ struct coordinator {
     struct read_queue *read_queues;
     struct write_queue *write_queues;
     struct rmw *rmw;
+    struct shares *shares;
     struct cas_queues *cas_queues;
     struct contention *contentions;
     struct pruner *pruner;

@@ -2,7 +2,7 @@
 coordinator_lib = static_library('coordinator',
   'placement/key_ranges.c', 'placement/local_ranges.c', 'placement/token_range.c',
   'placement/pairs.c', 'placement/plan.c', 'placement/proximity.c',
-  'cluster/denylist.c', 'cluster/features.c', 'cluster/local_state.c', 'cluster/services.c', 'cluster/timeouts.c',
+  'cluster/denylist.c', 'cluster/features.c', 'cluster/local_state.c', 'cluster/services.c', 'cluster/shares.c', 'cluster/timeouts.c',
   'cluster/leases.c', 'cluster/versions.c',
   'proposals/checkpoint.c', 'proposals/commits.c', 'proposals/paxos_table.c',
   'proposals/uncommitted.c',

@@ -7,6 +7,7 @@
 #include "coordinator/admit/rate_limiter.h"
 #include "coordinator/admit/write_queue.h"
 #include "coordinator/cluster/leases.h"
+#include "coordinator/cluster/shares.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/builder.h"
 #include "coordinator/derived/index/indexes.h"
@@ -198,6 +199,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->read_queues = read_queues_new(e);
     c->write_queues = write_queues_new(e);
     c->rmw = rmw_new(e);
+    c->shares = shares_new(e);
     c->cas_queues = cas_queues_new(e);
     c->contentions = contentions_new();
     c->pruner = pruner_new();
@@ -260,6 +262,7 @@ coordinator *coordinator_close(coordinator *c)
     pruner_free(c->pruner);
     free(c->contentions);
     free(c->cas_queues);
+    shares_free(c->shares);
     rmw_free(c->rmw);
     free(c->read_queues);
     free(c->write_queues);

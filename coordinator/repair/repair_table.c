@@ -1,9 +1,11 @@
 /* Repairs one table over the ranges of a session, one range at a time. See repair_compare.h. */
+#include "coordinator/cluster/new_tables.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/repair/repair_round.h"
 #include "coordinator/repair/repair_view.h"
 #include "coordinator/repair/repaired.h"
+#include "coordinator/request/stats.h"
 
 /* The function that repairs each range. */
 typedef struct range_work {
@@ -118,11 +120,12 @@ int co_fn repair_table(coordinator *c, const repair_part *base_part, const repai
     bool is_complete = s->whole && !part.preview && !part.pull;
     if (!s->n_others && !part.table->view)
         return 0;
+    request_stats_count_repair_job(c, &part.table->id, REPAIR_JOB_STARTED);
     arena a;
     arena_init(&a, 4096);
     request *rq = REQUEST(c->home, &a, &(err_info){0});
     const int64_t proven_us = is_complete ? repaired_read_clocks(c, rq, part.ring, s) : 0;
-    if (is_complete && part.round && !part.table->view &&
+    if (is_complete && part.round && !part.table->view && ring_knows_table(part.ring, part.table) &&
         (int64_t)part.round * 1000 < proven_us + PROOF_CLOCK_SKEW_US)
         repair_round_begin(c, rq, &round);
     part.others = s->others;
@@ -137,5 +140,6 @@ int co_fn repair_table(coordinator *c, const repair_part *base_part, const repai
         repaired_record(c, rq, &(repaired_update){&part.table->id, part.ring, s, proven_us});
     }
     arena_done(&a);
+    request_stats_count_repair_job(c, &part.table->id, REPAIR_JOB_ENDED);
     return r < 0 ? r : 0;
 }

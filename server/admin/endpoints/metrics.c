@@ -8,8 +8,10 @@
 #include "server/backup/backup.h"
 #include "server/core/encryption.h"
 #include "server/core/version.h"
+#include "server/identity/services.h"
 #include "server/inspect/metrics/exposition.h"
 #include "server/inspect/metrics/figures.h"
+#include "server/inspect/metrics/levels.h"
 #include "server/listen/listen.h"
 #include "server/observe/slow_queries.h"
 #include "storage/maintenance/maintenance.h"
@@ -20,7 +22,7 @@ typedef struct scraped_table {
     storage_table_stats stats;
     latency_histogram reads, writes;
     amount_histogram tombstones, sstables; /* per read */
-    uint64_t slow_queries, snapshot_bytes;
+    uint64_t slow_queries, snapshot_bytes, repairs_started, repairs_ended;
     table_repair repair;
     unsigned pending_compactions;
     int32_t gc_grace_s;
@@ -36,6 +38,8 @@ typedef struct scrape {
     storage_table_stats tables_sum;
     amount_histogram tombstones, sstables; /* per read, of all tables */
     uint64_t running_compactions, clock_skew_us, resident_bytes, machine_bytes;
+    unsigned n_levels;
+    share_usage levels[1 + SHARE_LEVELS_MAX];
     unsigned n_tables;
     scraped_table *tables;
 } scrape;
@@ -66,6 +70,9 @@ static void co_fn collect_table(scrape *s, const table *t)
     ret->writes = latency_histogram_of(&h.write_us, ret->stats.write_us);
     ret->pending_compactions = storage_pending_compactions(store, &t->id);
     ret->gc_grace_s = t->options.gc_grace_s;
+    ret->repairs_started =
+        coordinator_repair_jobs(s->node->coordinator, &t->id, REPAIR_JOB_STARTED);
+    ret->repairs_ended = coordinator_repair_jobs(s->node->coordinator, &t->id, REPAIR_JOB_ENDED);
     node_get_table_repair(s->node, t, &ret->repair);
 }
 
@@ -95,6 +102,7 @@ static void co_fn collect(scrape *s)
     memory_usage(&s->resident_bytes, &s->machine_bytes);
     node_get_repair_figures(n, &s->repairs);
     s->backups = backups_get_health(n->backups);
+    s->n_levels = node_list_levels(n, n->home, s->x.arena, s->levels);
     snapshot_measure_space(n->storage);
     collect_tables(s);
 }
@@ -148,19 +156,34 @@ static void put_ilion_requests_total(scrape *s)
 }
 
 /* Serial reads are among the reads, so the operations add up. */
+static const char *const operation_labels[REQUEST_KINDS] = {
+    [REQUEST_READ] = "operation=\"read\"",
+    [REQUEST_SCAN] = "operation=\"range\"",
+    [REQUEST_WRITE] = "operation=\"write\"",
+    [REQUEST_CAS] = "operation=\"cas_write\"",
+    [REQUEST_TRANSACTION] = "operation=\"transaction\""};
+
+/* One histogram for each operation. */
 static void put_ilion_request_latency_seconds(scrape *s)
 {
-    static const char *const names[REQUEST_KINDS] = {[REQUEST_READ] = "read",
-                                                     [REQUEST_SCAN] = "range",
-                                                     [REQUEST_WRITE] = "write",
-                                                     [REQUEST_CAS] = "cas_write",
-                                                     [REQUEST_TRANSACTION] = "transaction"};
     for (request_kind kind = 0; kind < REQUEST_KINDS; kind++) {
         latency_histogram h =
             latency_histogram_of(&s->figures.latency_us[kind], s->figures.latency_sum_us[kind]);
-        if (names[kind])
-            expose_latencies(&s->x, expose_label(&s->x, "", "operation", names[kind]), &h);
+        if (operation_labels[kind])
+            expose_latencies(&s->x, operation_labels[kind], &h);
     }
+}
+
+/* One value for each operation and cause. */
+static void put_ilion_request_failures_total(scrape *s)
+{
+    static const char *const causes[FAILURE_CAUSES] = {[CAUSE_TIMEOUT] = "timeout",
+                                                       [CAUSE_UNAVAILABLE] = "unavailable",
+                                                       [CAUSE_REPLICA_FAILURE] = "replica_failure"};
+    for (request_kind kind = 0; kind < REQUEST_KINDS; kind++)
+        for (failure_cause cause = 0; operation_labels[kind] && cause < FAILURE_CAUSES; cause++)
+            expose_value(&s->x, expose_label(&s->x, operation_labels[kind], "cause", causes[cause]),
+                         (double)coordinator_failures(s->node->coordinator, kind, cause));
 }
 
 static void put_ilion_transactions_total(scrape *s)
@@ -188,6 +211,49 @@ static void put_ilion_rate_limited_requests_total(scrape *s)
     expose_value(&s->x, "operation=\"write\"", (double)coordinator_rate_limited(c, RATE_WRITES));
 }
 
+static const char *level_label(scrape *s, const share_usage *u)
+{
+    return expose_label(&s->x, "", "service_level", u->name);
+}
+
+static void put_ilion_service_level_shares(scrape *s)
+{
+    for (const share_usage *u = s->levels; u < s->levels + s->n_levels; u++)
+        expose_value(&s->x, level_label(s, u), u->shares);
+}
+
+static void put_ilion_service_level_requests_total(scrape *s)
+{
+    for (const share_usage *u = s->levels; u < s->levels + s->n_levels; u++)
+        expose_value(&s->x, level_label(s, u), (double)u->requests);
+}
+
+static void put_ilion_service_level_request_seconds_total(scrape *s)
+{
+    for (const share_usage *u = s->levels; u < s->levels + s->n_levels; u++)
+        expose_value(&s->x, level_label(s, u), seconds(u->request_ns / 1000));
+}
+
+static void put_ilion_service_level_long_work_seconds_total(scrape *s)
+{
+    for (const share_usage *u = s->levels; u < s->levels + s->n_levels; u++)
+        expose_value(&s->x, level_label(s, u), seconds(u->long_work_ns / 1000));
+}
+
+static void put_level_delay(scrape *s, const share_usage *u, const char *cause, uint64_t ns)
+{
+    expose_value(&s->x, expose_label(&s->x, level_label(s, u), "cause", cause), seconds(ns / 1000));
+}
+
+static void put_ilion_service_level_delay_seconds_total(scrape *s)
+{
+    for (const share_usage *u = s->levels; u < s->levels + s->n_levels; u++) {
+        put_level_delay(s, u, "queue", u->queued_ns);
+        put_level_delay(s, u, "shares", u->slowed_ns);
+        put_level_delay(s, u, "rate", u->paused_ns);
+    }
+}
+
 /* One value for each kind of request. */
 static void put_ilion_denylist_refusals_total(scrape *s)
 {
@@ -195,6 +261,26 @@ static void put_ilion_denylist_refusals_total(scrape *s)
     expose_value(&s->x, "operation=\"read\"", (double)denylist_refusals(c, DENIED_READ));
     expose_value(&s->x, "operation=\"range\"", (double)denylist_refusals(c, DENIED_RANGE_READ));
     expose_value(&s->x, "operation=\"write\"", (double)denylist_refusals(c, DENIED_WRITE));
+}
+
+static const char *const class_labels[MESSAGE_CLASSES] = {[MESSAGE_LARGE] = "class=\"large\"",
+                                                          [MESSAGE_SMALL] = "class=\"small\"",
+                                                          [MESSAGE_GOSSIP] = "class=\"gossip\""};
+
+/* The column Pending of nodetool netstats. */
+static void put_ilion_internode_pending_messages(scrape *s)
+{
+    for (message_class c = 0; c < MESSAGE_CLASSES; c++)
+        expose_value(&s->x, class_labels[c], (double)s->figures.messages.requests[c].waiting);
+}
+
+/* The column Dropped of nodetool netstats. */
+static void put_ilion_internode_dropped_by_class_total(scrape *s)
+{
+    const messaging_stats *m = &s->figures.messages;
+    for (message_class c = 0; c < MESSAGE_CLASSES; c++)
+        expose_value(&s->x, class_labels[c],
+                     (double)(m->requests[c].dropped + m->replies[c].dropped));
 }
 
 static void put_ilion_storage_tombstones_per_read(scrape *s)
@@ -244,6 +330,16 @@ static void put_ilion_certificate_expiry_time_seconds(scrape *s)
         labels = expose_label(&s->x, labels, "subject", c->subject);
         labels = expose_label(&s->x, labels, "serial", c->serial);
         expose_value(&s->x, labels, (double)c->expires_s);
+    }
+}
+
+static void put_ilion_identity_service_failing(scrape *s)
+{
+    const service_statuses all = identity_services_list(s->node, s->x.arena);
+    for (unsigned i = 0; i < all.n; i++) {
+        const service_status *x = &all.at[i];
+        const char *service = expose_label(&s->x, "", "service", x->is_directory ? "ldap" : "jwt");
+        expose_value(&s->x, expose_label(&s->x, service, "name", x->name), x->failure != NULL);
     }
 }
 
