@@ -58,11 +58,6 @@
       {{- end }}
     {{- end }}
   {{- end }}
-  {{- range $key, $value := .externalAccess }}
-    {{- if and $value (ne (toString $value) "LoadBalancer") (not $.Values.externalAccess.enabled) }}
-      {{- fail (printf "externalAccess.%s has no effect alone. Set externalAccess.enabled" $key) }}
-    {{- end }}
-  {{- end }}
   {{- if and .metrics.serviceMonitor.labels (not .metrics.serviceMonitor.enabled) }}
     {{- fail "metrics.serviceMonitor.labels has no effect alone. Set metrics.serviceMonitor.enabled" }}
   {{- end }}
@@ -73,7 +68,7 @@
   {{- end }}
 {{- end }}
 {{- $pods := include "ilion.pods" . | splitList " " }}
-{{- with .Values.externalAccess }}
+{{- with ternary .Values.externalAccess dict .Values.externalAccess.enabled }}
   {{- /* An entry may be for a pod that a higher replicaCount will add. */}}
   {{- $ownPod := printf "^%s-(%s)-[0-9]+$" $name (keys $racks | join "|") }}
   {{- range keys .addresses .annotationsByPod | sortAlpha }}
@@ -84,7 +79,7 @@
   {{- if ne (values .addresses | uniq | len) (len .addresses) }}
     {{- fail "Two pods have the same entry in externalAccess.addresses. Each node needs an address of its own" }}
   {{- end }}
-  {{- range $pod := .enabled | ternary $pods list }}
+  {{- range $pod := $pods }}
     {{- if and (ne $.Values.externalAccess.type "LoadBalancer") (not (hasKey $.Values.externalAccess.addresses $pod)) }}
       {{- fail (printf "Without a load balancer, each pod needs an address. Set externalAccess.addresses.%s" $pod) }}
     {{- end }}

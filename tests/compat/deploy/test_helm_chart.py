@@ -234,7 +234,6 @@ def test_the_nodes_accept_the_name_that_the_jobs_use(given):
     ({'config': {'ldap_options': {'search_password': 'a'}}}, 'into a Secret'),
     ({'affinity': {'podAntiAffinity': {}}, 'podAntiAffinityPreset': 'hard'}, 'only one'),
     ({'service': {'loadBalancerSourceRanges': ['10.0.0.0/8']}}, 'unless service.type is LoadBalancer'),
-    ({'externalAccess': {'type': 'NodePort'}}, 'Set externalAccess.enabled'),
     ({'externalAccess': {'enabled': True, 'type': 'NodePort'}}, 'Set externalAccess.addresses.shop-ilion-rack1-0'),
     ({'externalAccess': {'enabled': True, 'addresses': {'ilion-0': 'a'}}}, 'not a pod of this release'),
     ({'externalAccess': {'enabled': True, 'addresses': {'shop-ilion-rack1-0': 'a:9042'}}}, 'a:9042'),
@@ -243,3 +242,8 @@ def test_the_nodes_accept_the_name_that_the_jobs_use(given):
 def test_refusals(values, message):
     done = helm('template', 'shop', **values)
     assert done.returncode != 0 and message in done.stderr
+
+
+def test_external_access_is_turned_off_by_its_switch_alone():
+    block = {'type': 'NodePort', 'annotations': {'a': 'b'}, 'addresses': {'shop-ilion-rack1-0': '10.0.0.1'}}
+    assert render(dbUser={'password': 'a'}, externalAccess={'enabled': False, **block}) == render(dbUser={'password': 'a'})
