@@ -70,6 +70,15 @@ void uv_tls_free(tls *base)
     free(t);
 }
 
+/* Whether the list has a certificate of the keystore's key that has not expired. */
+static bool has_valid_own(const certificate_list *all, env *e)
+{
+    return all->n && all->at->kind == CERTIFICATE_OWN &&
+           all->at->expires_s > env_now_us(e) / 1000000;
+}
+
+/* An expired certificate does not replace a valid one, because no verifying client could connect to
+ * undo that. Reloads do not overlap. */
 int uv_tls_reload(tls *base, err_info *err)
 {
     uv_tls *t = (uv_tls *)base;
@@ -79,6 +88,11 @@ int uv_tls_reload(tls *base, err_info *err)
     if (r < 0)
         return r;
     const certificate_list certificates = t->engine->list_certificates(loaded);
+    if (has_valid_own(&t->certificates, base->env) && !has_valid_own(&certificates, base->env)) {
+        free(certificates.at);
+        t->engine->context_free(loaded);
+        return err_set(err, ERR_CONFIG, "the certificate in %s has expired", t->options->keystore);
+    }
     pthread_mutex_lock(&t->lock);
     tls_context *old = t->context;
     t->context = loaded;

@@ -128,6 +128,8 @@ def test_the_stages_of_a_certificate(make_node, tmp_path):
     before = ends(node)
     (tmp_path / 'key').write_text('unreadable')
     assert nodetool(node, 'reloadssl').returncode != 0 and ends(node) == before
+    (tmp_path / 'key').write_bytes(issue('node', -1, root).store)
+    assert 'has expired' in nodetool(node, 'reloadssl').stderr and ends(node) == before
     load(good.store, root.pem, [])
     assert node.stop() == 0, node.log()
 
