@@ -1,5 +1,7 @@
 /* The identities of certificates, directory entries and tokens, and the roles that they log in as.
  */
+#include <strings.h>
+
 #include "cql/auth/access.h"
 #include "cql/auth/auth.h"
 
@@ -41,6 +43,50 @@ static bool is_protected(const exec *x, const roles *held)
     return roles_have_superuser(held) && !user_is_superuser(&x->rq) && !auth_is_restoring(x);
 }
 
+static bool has_prefix(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Whether the identity is meant for an external login, but has a form that none proves. */
+static bool is_misspelled(const char *identity)
+{
+    static const char *const kinds[] = {"ldap:", "jwt:", "cn:"};
+    for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+        const size_t n = strlen(kinds[i]) - 1;
+        if (!strncasecmp(identity, kinds[i], n) && (identity[n] == ':' || identity[n] == '='))
+            return !has_prefix(identity, kinds[i]) ||
+                   (has_prefix(identity, "jwt:") && !strchr(identity, '#'));
+    }
+    return false;
+}
+
+/* Warns if a role's stored password keeps the directory or a token from logging in. */
+static void co_fn warn_of_password(exec *x, bytes role)
+{
+    request own = x->rq;
+    credentials stored;
+    own.err = &(err_info){0};
+    if (credentials_read(x->q, &own, role, &stored) == 0 && credentials_have_password(&stored))
+        exec_warn(x, arena_printf(x->rq.arena,
+                                  "This identity cannot log in while role %s has a stored "
+                                  "password, which stays valid. See external-logins.md for how to "
+                                  "remove it",
+                                  login_name_text(role, x->rq.arena)));
+}
+
+/* The statement accepts any text, so it only warns of an identity that cannot log in. */
+static void co_fn warn_if_unusable(exec *x, const ast_identity *ast)
+{
+    const char *identity = arena_str(x->rq.arena, ast->identity);
+    if (is_misspelled(identity))
+        exec_warn(x, "No login has this identity. The forms are ldap:NAME, jwt:ISSUER#SUBJECT and "
+                     "cn:NAME, with the prefix in lower case");
+    else if (has_prefix(identity, "ldap:") || has_prefix(identity, "jwt:"))
+        warn_of_password(x, ast->role);
+}
+
+/* `bound` is the role that has the identity already, or NULL. */
 static int co_fn add_identity(exec *x, const ast_identity *ast, const char *bound)
 {
     const char *name = arena_str(x->rq.arena, ast->role);
@@ -59,6 +105,8 @@ static int co_fn add_identity(exec *x, const ast_identity *ast, const char *boun
                                   : err_set(x->rq.err, ERR_INVALID, "%.*s already exists",
                                             (int)ast->identity.n, ast->identity.p);
     const bytes values[] = {ast->identity, ast->role};
+    if (!auth_is_restoring(x))
+        warn_if_unusable(x, ast);
     return auth_query(x->q, &x->rq,
                       "INSERT INTO system_auth.identity_to_role (identity, role) VALUES (?, ?)",
                       VALUES(values), NULL);

@@ -124,7 +124,8 @@ static int connect_securely(LDAP *ld, ldap_session *s, const ldap_check *c, err_
         return fail(err, "it refuses StartTLS", code);
     return err_set(err, ERR_UNAVAILABLE,
                    "the TLS handshake failed; check that the port fits use_ssl or use_tls, and "
-                   "that truststore_path trusts a valid certificate for this host");
+                   "that the server's certificate has not expired, names this host, and is trusted "
+                   "by truststore_path");
 }
 
 /* ---- searching and binding ---- */

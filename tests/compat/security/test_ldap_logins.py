@@ -142,6 +142,19 @@ def test_no_password_outlives_the_directory(node, directory, person):
         shared.execute("ALTER ROLE shared WITH PASSWORD = 'b'")
 
 
+@pytest.mark.parametrize('identity, role, warning', [
+    ('ldap:hal', 'hal', None), ('cn:hal', 'local', None), ('spiffe://hal', 'local', None), ('jwt:issuer#hal', 'hal', None),
+    ('ldap:ida', 'local', 'has a stored password'), ('jwt:issuer#ida', 'local', 'has a stored password'),
+    ('LDAP:ida', 'hal', 'No login has'), ('CN=ida', 'hal', 'No login has'), ('jwt:ida', 'hal', 'No login has')])
+def test_an_identity_that_cannot_log_in_gets_a_warning(node, identity, role, warning):
+    with driver.cluster_of(node, auth_provider=PlainTextAuthProvider(*ROOT_LOGIN)) as cluster:
+        admin = cluster.connect()
+        admin.execute('CREATE ROLE IF NOT EXISTS hal WITH LOGIN = true')
+        admin.execute(f"CREATE ROLE IF NOT EXISTS local WITH LOGIN = true AND HASHED PASSWORD = '{CHEAP_HASH}'")
+        warnings = admin.execute(f"ADD IDENTITY '{identity}' TO ROLE {role}").response_future.warnings
+    assert warning in warnings[0] if warning else not warnings
+
+
 def test_an_empty_password_is_not_an_anonymous_bind(node, directory, person):
     name, password = person('gil')
     for wrong in '', password + '\0', '\0':
