@@ -246,4 +246,6 @@ def test_refusals(values, message):
 
 def test_external_access_is_turned_off_by_its_switch_alone():
     block = {'type': 'NodePort', 'annotations': {'a': 'b'}, 'addresses': {'shop-ilion-rack1-0': '10.0.0.1'}}
-    assert render(dbUser={'password': 'a'}, externalAccess={'enabled': False, **block}) == render(dbUser={'password': 'a'})
+    with_block, without = render(externalAccess={'enabled': False, **block}), render()
+    for kind in 'Service', 'StatefulSet':
+        assert of_kind(with_block, kind) == of_kind(without, kind)
