@@ -303,11 +303,8 @@ rpc_port: 9160
 # Take a snapshot of a table before each compaction. This uses much disk space.
 # snapshot_before_compaction: false
 
-# The response to an I/O error on the data disk (docs/operate/disk-failures.md). With stop, the node
-# stops gossip and the client ports, but still answers nodetool. With die, it exits with status 100.
-# With ignore, the request fails. With best_effort, reads skip unreadable SSTables and may return old
-# data. A corrupt SSTable only fails the request, except with die and stop_paranoid, which acts like
-# stop.
+# The response to an I/O error on the data disk (docs/operate/disk-failures.md): stop,
+# stop_paranoid, best_effort, ignore or die.
 # disk_failure_policy: stop
 
 # The response to an I/O error in the commit log: stop, stop_commit, ignore or die
@@ -466,7 +463,7 @@ commitlog_sync: periodic
 # they are about twice as large, but release 0.6.0 can read them (docs/reference/old-releases.md).
 # max_sstable_format: 4
 # The space of the data disk that writes must leave for deletions, cleanup and compaction
-# (docs/operate/full-disks.md). 0B lets them fill the disk. Default: about 3 % of the node's
+# (docs/reference/disk-space.md). 0B lets them fill the disk. Default: about 3 % of the node's
 # data, or more for a large SSTable.
 # disk_reserve:
 # The SSTables and index files that keep a file descriptor, and at most half of `ulimit -n`. Each

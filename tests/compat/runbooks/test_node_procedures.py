@@ -31,8 +31,8 @@ def test_a_node_is_added_and_removed(removal):
 
 def test_managing_disk_space():
     with a_shop(1) as ring:
-        book, node = Runbook('operate/full-disks', ring.nodes), ring.nodes[0]
-        book.run('Keep snapshots')
+        book, node = Runbook('reference/disk-space', ring.nodes), ring.nodes[0]
+        Runbook('operate/snapshots', ring.nodes).run('Take a snapshot', only='--ttl')
         before = live_bytes(book)
         with ring.cluster(node) as cluster:
             cluster.connect().execute('ALTER TABLE shop.orders DROP v')
@@ -42,13 +42,13 @@ def test_managing_disk_space():
 
 
 def live_bytes(book):
-    book.run('What holds the space')
-    return int(re.search(r'\(live\): (\d+)', book.run('What holds the space', only='tablestats'))[1])
+    book.run('What takes space')
+    return int(re.search(r'\(live\): (\d+)', book.run('What takes space', only='tablestats'))[1])
 
 
 def test_checking_sstables():
     with a_shop(1) as ring:
-        book, node = Runbook('operate/checking-sstables', ring.nodes), ring.nodes[0]
+        book, node = Runbook('reference/corruption', ring.nodes), ring.nodes[0]
         ring.nodetool(node, 'flush')
         book.run('Look at a partition')
         corrupt_orders(ring, node)
