@@ -4,6 +4,7 @@ import ast
 import pathlib
 import subprocess
 import sys
+from collections.abc import Iterable
 from typing import Any
 
 from common import argument_parser
@@ -22,6 +23,14 @@ def read_rows(table: str, macros: list[str]) -> list[Any]:
     rows = subprocess.run(['cpp', '-P', f'-I{ROOT}', *macros, str(ROOT / table)], check=True,
                           stdout=subprocess.PIPE, text=True).stdout
     return list(ast.literal_eval(f'[{rows}]'))
+
+
+def grouped(pairs: Iterable[tuple[str, str]]) -> list[list[str]]:
+    """Joins the names that have the same text, and omits those without any."""
+    names: dict[str, list[str]] = {}
+    for name, text in pairs:
+        names.setdefault(text, []).append(name)
+    return [[', '.join(group), text] for text, group in names.items() if text]
 
 
 def definitions(rows: list[list[str]]) -> str:

@@ -35,7 +35,8 @@ TEXTS = [(path.relative_to(ROOT), text) for path, text in texts()]
 def nodetool_commands():
     """The options of each command, from the reference that test_manual.py compares with the program."""
     def options(table):
-        return {name for names in re.findall(r'(?m)^[|-] `(-[^ `]+)', table) for name in names.split(',')}
+        return {name for terms in re.findall(r'(?m)^[|-] ((?:`-[^`]+`(?:, )?)+)', table)
+                for name in re.findall(r'(?<=[`,])-[^ `,]+', terms)}
 
     _, common, commands, own, _ = (ROOT / 'docs/reference/nodetool.md').read_text().split('\n## ')
     own = {name: options(section) for section in own.split('\n### ') for name in section.partition('\n')[0].split(', ')}
