@@ -38,7 +38,7 @@ def nodetool_commands():
         return {name for terms in re.findall(r'(?m)^[|-] ((?:`-[^`]+`(?:, )?)+)', table)
                 for name in re.findall(r'(?<=[`,])-[^ `,]+', terms)}
 
-    _, common, commands, own, _ = (ROOT / 'docs/reference/nodetool.md').read_text().split('\n## ')
+    *_, common, commands, own, _ = (ROOT / 'docs/reference/nodetool.md').read_text().split('\n## ')
     own = {name: options(section) for section in own.split('\n### ') for name in section.partition('\n')[0].split(', ')}
     return {name: options(common) | own.get(name, set()) for names in re.findall(r'(?m)^\| `([\w, ]+)', commands)
             for name in re.findall(r'(?:^|, )(\w+)', names)}
