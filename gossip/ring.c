@@ -324,6 +324,13 @@ static bool has_moved(const endpoint *was, const endpoint *e)
     return !same;
 }
 
+/* Some drivers read the peers again only after a topology event, not after UP of an unknown one. */
+static bool has_new_client_address(const endpoint *was, const endpoint *e)
+{
+    return is_known_to_clients(was) &&
+           (was->native_port != e->native_port || strcmp(was->rpc_address, e->rpc_address) != 0);
+}
+
 void ring_compare(const ring *before, const ring *now,
                   void (*tell)(void *arg, ring_news news, const endpoint *e), void *arg)
 {
@@ -338,7 +345,8 @@ void ring_compare(const ring *before, const ring *now,
     for (unsigned i = 0; i < now->n_endpoints; i++) {
         const endpoint *e = &now->endpoints[i], *was = same_node(before, e, i);
         bool local = i == now->local;
-        if (is_known_to_clients(e) && !(local ? is_member(was) : is_known_to_clients(was)))
+        const bool was_known = local ? is_member(was) : is_known_to_clients(was);
+        if (is_known_to_clients(e) && (!was_known || has_new_client_address(was, e)))
             tell(arg, NEWS_NEW_NODE, e);
         else if (has_moved(was, e))
             tell(arg, NEWS_MOVED_NODE, e);

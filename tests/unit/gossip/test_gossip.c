@@ -883,13 +883,18 @@ static void expect_heard(net *w, ring **seen, const char *want)
     assert_string_equal(heard, want);
 }
 
-static void serve(net *w, unsigned i, const char *serves)
+static void announce(net *w, unsigned i, application_state state, const char *text)
 {
     gossip_output out;
     gossip_output_init(&out);
-    gossip_set_text(w->nodes[i], STATE_RPC_READY, serves, &out);
+    gossip_set_text(w->nodes[i], state, text, &out);
     net_apply(w, i, &out);
     gossip_output_done(&out);
+}
+
+static void serve(net *w, unsigned i, const char *serves)
+{
+    announce(w, i, STATE_RPC_READY, serves);
 }
 
 static void clients_hear_of_a_node_when_it_serves(void **state)
@@ -912,6 +917,8 @@ static void clients_hear_of_a_node_when_it_serves(void **state)
     expect_heard(&w, &seen, "down ");
     serve(&w, 2, "true");
     expect_heard(&w, &seen, "up ");
+    announce(&w, 2, STATE_RPC_ADDRESS, "192.0.2.3");
+    expect_heard(&w, &seen, "new ");
     net_kill(&w, 2);
     net_start(&w, 2, 3000, ENDPOINT_JOINING);
     expect_heard(&w, &seen, "down ");
