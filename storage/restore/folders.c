@@ -346,18 +346,29 @@ static int co_fn adopt_replaced(survey *x, err_info *err)
     return adopt(x, all, n, err);
 }
 
-/* Cassandra's recipe deletes *.db before it copies a snapshot in, which leaves all files here. */
-static void warn_of_added_snapshots(const survey *x)
+static bool has_foreign_files(const folder *f)
+{
+    for (size_t i = 0; i < f->files.n; i++)
+        if (!manifest_has_file(f->known, f->files.p[i]))
+            return true;
+    return false;
+}
+
+/* Notes the tables whose own files have got company. Cassandra's recipe for a restore causes that,
+ * because it deletes *.db before it copies a snapshot in. */
+static void note_added_files(const survey *x)
 {
     for (size_t i = 0; i < x->folders.n; i++) {
         const folder *f = &x->folders.p[i];
-        if (f->has_list && !f->replaced && n_named(f))
-            log_warn(x->storage->env->log,
-                     "%s is not restored: a snapshot was added to the table's own files, so later "
-                     "writes and deletions remain. To get only the snapshot's rows, stop the node, "
-                     "delete the *.ldb files there, and copy the snapshot again. To keep both, "
-                     "delete " SNAPSHOT_MANIFEST " there",
-                     f->path);
+        if (f->replaced || !n_named(f) || !(f->has_list || has_foreign_files(f)))
+            continue;
+        vec_push(&x->storage->restore->added_to, f->id);
+        log_warn(x->storage->env->log,
+                 "%s is not restored: files were added to the table's own, so later writes and "
+                 "deletions remain. To get only a snapshot's rows, stop the node, delete the *.ldb "
+                 "files there, and copy the snapshot again. Otherwise delete any " SNAPSHOT_MANIFEST
+                 " that remains there",
+                 f->path);
     }
 }
 
@@ -386,7 +397,7 @@ int restore_folders(storage *s, err_info *err)
     find_folders(&x);
     int r = find_replaced(&x) ? adopt_replaced(&x, err) : 0;
     if (r == 0) {
-        warn_of_added_snapshots(&x);
+        note_added_files(&x);
         mark_all(&x);
     }
     for (size_t i = 0; i < x.folders.n; i++) {

@@ -65,8 +65,10 @@ int restore_save(storage *s, err_info *err)
 
 struct restore *restore_free(struct restore *x)
 {
-    if (x)
-        vec_done(&x->tables);
+    if (!x)
+        return NULL;
+    vec_done(&x->tables);
+    vec_done(&x->added_to);
     free(x);
     return NULL;
 }
@@ -85,6 +87,11 @@ unsigned storage_restored(const storage *s, const uuid *table)
 const restored_table *storage_restored_at(const storage *s, size_t i)
 {
     return i < s->restore->tables.n ? &s->restore->tables.p[i] : NULL;
+}
+
+const uuid *storage_added_to_at(const storage *s, size_t i)
+{
+    return i < s->restore->added_to.n ? &s->restore->added_to.p[i] : NULL;
 }
 
 /* It described the restored files only. */

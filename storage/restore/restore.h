@@ -32,6 +32,8 @@ bool storage_was_restored(const storage *s);
 unsigned storage_restored(const storage *s, const uuid *table);
 /* Returns the i-th of the affected tables, or NULL if there is no such table. */
 const restored_table *storage_restored_at(const storage *s, size_t i);
+/* Returns the i-th table to whose own files this start found others added, or NULL. */
+const uuid *storage_added_to_at(const storage *s, size_t i);
 /* Call this once everything that depends on the restored tables is durably scheduled for a
  * rebuild. */
 int co_fn storage_end_restore(storage *s, err_info *err);
@@ -46,6 +48,7 @@ unsigned storage_tables_with_rows(storage *s, arena *a, const stored_table **ret
 /* ---- within storage/ ---- */
 struct restore {
     vec(restored_table) tables;
+    vec(uuid) added_to; /* storage_added_to_at */
     bool happened;
     /* This start replaced some directories; it replaced those of system_schema. */
     bool folders, schema;

@@ -11,11 +11,17 @@
 #include "server/backup/restore/unfinished.h"
 #include "server/membership/cluster.h"
 #include "server/membership/membership.h"
+#include "storage/restore/restore.h"
 #include "storage/snapshot/snapshot.h"
 
 enum { FAILURES_MIN = 5, FAILURES_PERCENT = 1, DELAYED_MIN = 5 };
 enum { BATCH_AGE_S = 120, BUILD_IDLE_S = 60, RING_CHANGE_IDLE_S = 30, OPERATION_IDLE_S = 60 };
-enum { CORRUPT_TABLES_SENT = 8, HINT_TARGETS_SENT = 32, STATEMENT_BYTES = 400 };
+enum {
+    CORRUPT_TABLES_SENT = 8,
+    ADDED_TABLES_SENT = 8,
+    HINT_TARGETS_SENT = 32,
+    STATEMENT_BYTES = 400
+};
 enum { RANGES_SENT_BYTES = 4 << 10, LOST_TABLES_NAMED = 3, SNAPSHOTS_VALID_US = 10000000 };
 
 /* Notes the state of some work, and returns for how many seconds it has been the same. */
@@ -368,6 +374,14 @@ static void check_restore(admin_request *q, buf *out)
             out);
 }
 
+/* Reports the first few tables to which files were added before this start. */
+static void check_added_files(const node *n, buf *out)
+{
+    const uuid *id;
+    for (size_t i = 0; i < ADDED_TABLES_SENT && (id = storage_added_to_at(n->storage, i)); i++)
+        symptom_encode(&(symptom){SYMPTOM_FILES_ADDED, .table = *id}, out);
+}
+
 /* ---- hints, batches and builds ---- */
 
 /* Hints for a node that is up are idle while none at all are delivered. */
@@ -430,6 +444,7 @@ void co_fn outcomes_check(outcome_watch *w, admin_request *q, const statement_li
     check_snapshots(w, q, out);
     check_operations(w, q, out);
     check_restore(q, out);
+    check_added_files(q->node, out);
     check_hints(w, q, out);
     check_batches(q->node, out);
     check_build(w, q, out);

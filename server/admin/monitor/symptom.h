@@ -37,6 +37,7 @@ typedef enum symptom_kind {
     SYMPTOM_CERTIFICATE, /* one that expires; key: its store; text: its subject and serial number */
     SYMPTOM_IDENTITY_SERVICE, /* one that fails; key: the server or the issuer; text: why */
     SYMPTOM_PROTECTIONS,      /* not a problem by itself; text: protections_text */
+    SYMPTOM_FILES_ADDED,      /* to the table's directory, while the node was stopped */
     SYMPTOM_KINDS
 } symptom_kind;
 

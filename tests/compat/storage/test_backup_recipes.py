@@ -192,16 +192,18 @@ def test_a_table_of_an_earlier_release_gets_its_directory_at_the_start(make_site
     assert not list(site.folder('other').iterdir())
 
 
-@pytest.mark.parametrize('compacts', [False, True])
-def test_cassandras_recipe_for_a_stopped_node_says_that_it_restored_nothing(make_site, compacts):
+@pytest.mark.parametrize('compacts, copied', [(False, '*'), (True, '*'), (True, '*-Data.*')])
+def test_cassandras_recipe_for_a_stopped_node_says_that_it_restored_nothing(make_site, compacts, copied):
     site = with_backup(make_site())
     site.write({0: None})
     site.sh('nodetool flush' + '; nodetool compact' * compacts)
-    for suffix, rows in ('db', sorted(MONDAY.items())[1:]), ('ldb', sorted(MONDAY.items())):
+    for suffix, files, rows in ('db', copied, sorted(MONDAY.items())[1:]), ('ldb', '*', sorted(MONDAY.items())):
         site.sh('nodetool drain')
         site.node.stop()
-        site.sh(f'cd {site.folder("orders")}; rm -f "$COMMITLOG"/* *.{suffix}; cp "$BACKUP"/shop/orders-*/* .')
+        site.sh(f'cd {site.folder("orders")}; rm -f "$COMMITLOG"/* *.{suffix}; cp "$BACKUP"/shop/orders-*/{files} .')
         site.node.start()
+        told = site.sh('nodetool diagnose')
+        assert ('NOTICE (files_added): Files were added to those of shop.orders' in told) == (suffix == 'db')
         assert site.select('orders') == rows
     assert site.log().count(f'{site.folder("orders")} is not restored') == 1
 

@@ -262,6 +262,19 @@ static void put_build(const group *g)
                "wait for this one."});
 }
 
+/* Only a notice, because an operator may add files on purpose. It lasts until the next start. */
+static void put_added_files(const group *g)
+{
+    put(g, &(reason_words){
+               "files_added", LEVEL_NOTICE,
+               arena_printf(g->a,
+                            "Files were added to those of %s.%s on %s, and did not replace them.",
+                            g->table->keyspace, g->table->name, g->where),
+               "The table has their rows, but also all later writes and deletions.",
+               "If this was meant as a restore, stop the nodes, delete the table's *.ldb files, "
+               "and copy the snapshot again."});
+}
+
 /* ---- grouping ---- */
 
 static bool is_reported(const findings *f, const symptom *s)
@@ -269,6 +282,7 @@ static bool is_reported(const findings *f, const symptom *s)
     switch (s->kind) {
     case SYMPTOM_CORRUPT:
     case SYMPTOM_BUILD:
+    case SYMPTOM_FILES_ADDED:
         return schema_table_by_id(f->schema, &s->table) != NULL;
     case SYMPTOM_HINTS:
         return s->hints.idle_s >= HINTS_IDLE_S;
@@ -462,6 +476,7 @@ void outcomes_find(const findings *f)
     find_kind(f, SYMPTOM_HINTS, put_hints);
     find_kind(f, SYMPTOM_BATCHES, put_batches);
     find_kind(f, SYMPTOM_BUILD, put_build);
+    find_kind(f, SYMPTOM_FILES_ADDED, put_added_files);
 }
 
 /* ---- operations ---- */

@@ -28,6 +28,7 @@ static const struct {
      {"operation_stalled", "replication_waiting", "node_unstreamed", "replicas_lack_data",
       "rows_unshared"}},
     {"/runbooks/replace-node.md", {"rows_lost"}},
+    {"/runbooks/undo-deletion.md", {"files_added"}},
     {"/runbooks/certificate-expires.md", {"certificate_expiring", "certificate_expired"}},
 };
 
