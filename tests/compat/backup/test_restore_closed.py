@@ -13,6 +13,7 @@ from cassandra import ConsistencyLevel as CL
 from cassandra import InvalidRequest
 from cassandra.query import BatchStatement, SimpleStatement
 from nodetool_runs import get
+from ring_changes import begin
 from rings import change_config
 from waiting import eventually
 
@@ -325,13 +326,18 @@ def test_the_diagnosis_reports_a_replacement_that_has_only_dropped_tables(tmp_pa
         def tables():
             return len(cluster.execute("SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'shop'"))
 
-        restore = threading.Thread(target=cluster.refusal, args=('restore', backup(cluster), '--keyspace', 'shop', '--replace'))
-        restore.start()
-        while tables() == 30 and restore.is_alive():
-            pass
-        node.kill()
-        restore.join()
-        cluster.restart(0)
+        def kill_during_the_drops():
+            """Returns False if the restore was faster."""
+            restore = begin(node, 'restore', cluster.last, '--keyspace', 'shop', '--replace')
+            while tables() == 30 and restore.poll() is None:
+                pass
+            node.kill()
+            restore.communicate()
+            cluster.restart(0)
+            return tables() < 30
+
+        backup(cluster)
+        eventually(kill_during_the_drops)
         text, = eventually(lambda: advice(cluster))
         cluster.tool(*re.search('with nodetool (.*?),', text)[1].split())
         assert tables() == 30 and not advice(cluster)

@@ -1,14 +1,17 @@
 """nodetool takes its options for connecting from a file and the environment."""
 import os
 import subprocess
+import sys
 
 import pytest
 
 from admin_client import PASSWORDS, ROOT_LOGIN
 from certificates import make_certificate
-from conftest import TOOLS, Node, free_ports, require_program
+from conftest import ROOT, TOOLS, Node, free_ports, require_program
 from migration_pairs import login
-from test_password_files import cluster_security
+
+sys.path.insert(0, str(ROOT / 'tools/cluster'))
+import cluster_security  # noqa: E402
 
 SECRET = 'a long  #secret "é"'
 
