@@ -276,6 +276,26 @@ void journal_merge(json_t *merged, const json_t *entries, const char *observer)
     }
 }
 
+static bool is_about_reachability(const json_t *entry)
+{
+    static const char *const kinds[] = {"node_down", "node_up", "nodes_down", "no_quorum"};
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (strcmp(text_of(entry, "kind"), kinds[i]) == 0)
+            return true;
+    return false;
+}
+
+void journal_name_lone_observers(json_t *entries)
+{
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        json_t *entry = json_array_get(entries, i);
+        if (is_about_reachability(entry) && number_of(entry, "observers") == 1)
+            json_object_set_new(entry, "text",
+                                json_sprintf("%s Only node %s saw this.", text_of(entry, "text"),
+                                             text_of(entry, "observer")));
+    }
+}
+
 typedef struct listed {
     json_t *entry;
     size_t order; /* keeps the events of one moment as they were recorded */

@@ -363,6 +363,11 @@ int co_fn admin_events(admin_request *q)
     remove_keys(json_object_get(q->json, "findings"));
     remove_keys(json_object_get(q->json, "events"));
     add_runbooks(json_object_get(q->json, "findings"));
+    /* Of two nodes, only one can see that the other is down. */
+    if (request_ring(q)->n_endpoints - json_array_size(x.missing) > 2) {
+        journal_name_lone_observers(json_object_get(q->json, "findings"));
+        journal_name_lone_observers(json_object_get(q->json, "events"));
+    }
     json_object_update_new(q->json,
                            json_pack("{s:I, s:I, s:o}", "from_ms", (json_int_t)x.period.from_ms,
                                      "to_ms", (json_int_t)x.period.to_ms, "missing", x.missing));

@@ -129,6 +129,29 @@ static void what_several_nodes_saw_is_listed_once(void **state)
     assert_int_equal(json_integer_value(field(newest, "events", 0, "begin_ms")), START_MS + 9000);
 }
 
+static void the_view_of_a_node_that_is_cut_off_names_it(void **state)
+{
+    (void)state;
+    static const char *const views[][2] = {
+        {"a", "c is down."}, {"b", "c is down."}, {"c", "a is down."}};
+    json_auto_t *merged = json_object();
+    for (int i = 0; i < 3; i++) {
+        journal j = begun();
+        journal_add_event(&j, START_MS + i, "node_down", NULL, views[i][1]);
+        if (i == 2)
+            journal_add_event(&j, START_MS + 9, "request", NULL, "c was asked to flush.");
+        journal_merge(merged, j.page, views[i][0]);
+        journal_done(&j);
+    }
+    json_auto_t *all = journal_list(merged, 10);
+    journal_name_lone_observers(json_object_get(all, "events"));
+    assert_string_equal(json_string_value(field(all, "events", 0, "text")), "c is down.");
+    assert_string_equal(json_string_value(field(all, "events", 1, "text")),
+                        "a is down. Only node c saw this.");
+    assert_string_equal(json_string_value(field(all, "events", 2, "text")),
+                        "c was asked to flush.");
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -136,6 +159,7 @@ TEST_MAIN()
         cmocka_unit_test(flapping_is_counted),
         cmocka_unit_test(a_flood_of_one_kind_leaves_room_for_the_others),
         cmocka_unit_test(what_several_nodes_saw_is_listed_once),
+        cmocka_unit_test(the_view_of_a_node_that_is_cut_off_names_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
