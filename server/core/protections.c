@@ -21,8 +21,10 @@ const protection protections[] = {
     {"server_encryption_options.require_client_auth", "encryption"},
     {"admin_encryption_options.enabled", "encryption"},
     {"admin_encryption_options.optional", "encryption"},
-    {"backup_destination", "backups", .is_private = true},
-    {"backup_schedule", "backups", .is_private = true},
+    {"audit_logging_options.enabled", "audit logs"},
+    {"backup_destination", "backups"},
+    {"backup_schedule", "backups"},
+    {"backup_retention", "backups"},
     {"backup_key_file", "backups", .is_private = true},
     {"backup_continuous", "backups"},
     {NULL},
@@ -37,6 +39,15 @@ static const protection *protection_of(const char *key)
     return p->key ? p : NULL;
 }
 
+/* The parameters of a URL may differ between nodes, and so may a final slash. */
+static const char *comparable(const char *value, arena *a)
+{
+    size_t n = strcspn(value, "?\n");
+    while (n > 1 && value[n - 1] == '/')
+        n--;
+    return arena_str(a, bytes_of(value, n));
+}
+
 const char *protections_text(const config *c, arena *a)
 {
     buf text = {0};
@@ -44,7 +55,7 @@ const char *protections_text(const config *c, arena *a)
     for (size_t i = 0; config_next(c, &i, a, &s);) {
         const protection *p = protection_of(s.name);
         if (p && s.value && *s.value && (!s.fallback || strcmp(s.value, s.fallback) != 0))
-            buf_printf(&text, "%s: %s\n", p->key, p->is_private ? "set" : s.value);
+            buf_printf(&text, "%s: %s\n", p->key, p->is_private ? "set" : comparable(s.value, a));
     }
     return buf_finish_str(&text, a);
 }

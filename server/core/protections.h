@@ -10,7 +10,7 @@
 
 typedef struct protection {
     const char *key;     /* in cassandra.yaml */
-    const char *subject; /* "logins", "permissions", "encryption" or "backups" */
+    const char *subject; /* such as "logins" or "backups" */
     bool is_private;     /* only whether it is set counts; the value may differ, or be a secret */
 } protection;
 

@@ -38,13 +38,14 @@ def test_a_node_that_was_set_up_without_the_protections(make_ring, tmp_path):
     ring = make_ring(3)
     first, _, fresh = ring.nodes
     for node in ring.nodes[:2]:
-        configure(node, f'{PASSWORDS}authorizer: CassandraAuthorizer\nbackup_destination: file://{tmp_path}/{node.host}\n')
+        configure(node, f'{PASSWORDS}authorizer: CassandraAuthorizer\nbackup_destination: file://{tmp_path}{"/" * (node is first)}\n')
     ring.start()
     found = eventually(lambda: len(found := differences(first)) == 3 and '2 nodes' in found['logins']['evidence'] and found)
     assert {subject: reason['nodes'] for subject, reason in found.items()} == dict.fromkeys(
         ['logins', 'permissions', 'backups'], [fresh.host])
     assert found['logins']['evidence'] == f'authenticator is PasswordAuthenticator on 2 nodes, the default on node {fresh.host}.'
-    assert found['backups']['evidence'] == f'backup_destination is set on 2 nodes, not set on node {fresh.host}.'
+    assert found['backups']['evidence'] == \
+        f'backup_destination is file://{tmp_path} on 2 nodes, the default on node {fresh.host}.'
     fresh.stop()
     fresh.start()  # a restart is no change
     eventually(lambda: differences(fresh).keys() == found.keys())
