@@ -243,6 +243,8 @@ static void compare_jobs(const look *x, json_t *facts)
 {
     const job *j;
     for (size_t i = 0; (j = backups_job_at(x->node->backups, i)); i++) {
+        if (j->order.is_dry_run) /* it changes nothing, and its request has an event */
+            continue;
         look began = dated(x, j->op.lease.started_ms);
         if (is_news(x, facts, "began", j->number))
             add(&began, "operation", x->self, "The %s on node %s began.", j->op.lease.title,

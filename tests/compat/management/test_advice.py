@@ -64,6 +64,16 @@ def test_a_truncation_is_logged_and_recorded_with_its_time(make_node):
     assert len(events(node, 'truncate')) == 2
 
 
+def test_a_dry_run_is_no_restore_in_the_history(make_node, tmp_path):
+    node = make_node(config=f'backup_destination: {tmp_path.as_uri()}\n')
+    make_table(node)
+    ok(node, 'backup', '--name', 'b')
+    ok(node, 'restore', 'b', '--table', 'ks.t', '--as', 'ks.u', '--dry-run')
+    ok(node, 'flush')  # a request makes the node look for events
+    assert [text for text in events(node, 'operation') if 'backup' in text] and not any(
+        'restore' in text for text in events(node, 'operation'))
+
+
 def test_the_history_describes_requests_in_words(make_node):
     node = make_node()
     ok(node, 'clearsnapshot', '-t', 'old')
