@@ -4,13 +4,17 @@
 
 static const int64_t SECOND_NS = 1000000000;
 
+void token_bucket_reset(token_bucket *b, const env *e)
+{
+    b->next_ns = 0;
+    b->resets++;
+    memory_line_wake(e);
+}
+
 void token_bucket_set(token_bucket *b, const env *e, int64_t per_second)
 {
-    if (atomic_exchange(&b->per_second, per_second) == per_second)
-        return;
-    b->next_ns = 0;
-    b->changes++;
-    memory_line_wake(e);
+    if (atomic_exchange(&b->per_second, per_second) != per_second)
+        token_bucket_reset(b, e);
 }
 
 /* Returns when the next token exists, and takes it unless that is after latest_us. */

@@ -13,7 +13,7 @@
 typedef struct token_bucket {
     _Atomic int64_t per_second; /* 0: no limit */
     _Atomic int64_t next_ns;    /* when the next token exists, by env_mono_us */
-    _Atomic unsigned changes;   /* of the rate; each cancels all reservations */
+    _Atomic unsigned resets;    /* each makes all reservations due */
     /* For metrics. The callers count. */
     _Atomic uint64_t delayed, delayed_us, refused;
 } token_bucket;
@@ -23,8 +23,10 @@ static inline int64_t token_bucket_rate(const token_bucket *b)
 {
     return atomic_load_explicit(&b->per_second, memory_order_relaxed);
 }
-/* If the rate differs, this fills the bucket, cancels the reservations, and wakes the waiters of
- * all workers (runtime/memory_line.h). */
+/* Fills the bucket, makes all reservations due, and wakes the waiters of all workers
+ * (runtime/memory_line.h). */
+void token_bucket_reset(token_bucket *b, const env *e);
+/* Sets the rate, and resets the bucket if it differs. */
 void token_bucket_set(token_bucket *b, const env *e, int64_t per_second);
 /* Takes a token if there is one. */
 bool token_bucket_try(token_bucket *b, int64_t now_us);

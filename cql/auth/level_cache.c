@@ -37,7 +37,7 @@ static level_rate *find_rate(level_cache *cache, const char *level)
     return NULL;
 }
 
-/* Makes the buckets follow the levels. A changed rate wakes the requests that wait for it. */
+/* Makes the buckets follow the levels. A changed rate releases the requests that wait for it. */
 static void set_rates(level_cache *cache, const env *e, const service_levels *all)
 {
     for (level_rate *r = cache->rates; r < cache->rates + SHARE_LEVELS_MAX; r++) {
@@ -67,6 +67,27 @@ static void set_shares(cql *q, const service_levels *all)
     shares_set_levels(q->c, levels, n);
 }
 
+/* Whether each role has the same level in both. */
+static bool have_same_attachments(const service_levels *a, const service_levels *b)
+{
+    bool are_same = a->n_attachments == b->n_attachments;
+    for (unsigned i = 0; are_same && i < a->n_attachments; i++)
+        are_same = strcmp(a->attachments[i].role, b->attachments[i].role) == 0 &&
+                   strcmp(a->attachments[i].level, b->attachments[i].level) == 0;
+    return are_same;
+}
+
+/* Lets the paused requests go, because their roles may have other levels now. All rights expire
+ * first, so that the requests behind them get the new ones. That does not outdate the copy. */
+static void release_paused(auth *a, const env *e)
+{
+    a->changes++;
+    a->levels.copy->changes++;
+    for (unsigned i = 0; i < SHARE_LEVELS_MAX; i++)
+        if (token_bucket_rate(&a->levels.rates[i].bucket))
+            token_bucket_reset(&a->levels.rates[i].bucket, e);
+}
+
 /* Replaces the copy, unless a read that began later has done so. Returns the one to free. */
 static level_copy *install(cql *q, const env *e, level_copy *copy)
 {
@@ -75,6 +96,8 @@ static level_copy *install(cql *q, const env *e, level_copy *copy)
     if (old && (int)(old->number - copy->number) > 0)
         return copy;
     cache->copy = copy;
+    if (old && !have_same_attachments(&old->all, &copy->all))
+        release_paused(q->auth, e);
     set_rates(cache, e, &copy->all);
     set_shares(q, &copy->all);
     return old;

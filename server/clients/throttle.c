@@ -3,18 +3,18 @@
 #include "runtime/memory_line.h"
 
 /* A request that sleeps until the time of its token. It is in the worker's line only to learn of a
- * new rate, or that its connection closes. */
+ * reset, or that its connection closes. */
 typedef struct token_waiter {
     memory_waiter waiter;
     const throttle *throttle;
-    unsigned changes; /* of the bucket, before the reservation */
+    unsigned resets; /* of the bucket, before the reservation */
     co_event interrupted;
 } token_waiter;
 
 /* Whether the waiter's reservation no longer matters. */
 static bool is_interrupted(const token_waiter *x)
 {
-    return x->throttle->bucket->changes != x->changes || x->throttle->client->closing;
+    return x->throttle->bucket->resets != x->resets || x->throttle->client->closing;
 }
 
 /* Wakes an interrupted waiter. It takes no memory, so those behind it need not wait. */
@@ -26,22 +26,20 @@ static bool retry_token(memory_waiter *w)
     return false;
 }
 
-/* Reserves a token and sleeps until its time, again after each change of the rate. Returns false if
- * the connection closes first. */
+/* Reserves a token and sleeps until its time, or until the bucket is reset. Returns false if the
+ * connection closes first. */
 static bool co_fn await_token(const throttle *t)
 {
     env *e = t->runs_on->worker->env;
-    token_waiter x = {.waiter = {.retry = retry_token}, .throttle = t};
-    bool has_token = false;
+    token_waiter x = {.waiter = {.retry = retry_token}, .throttle = t, .resets = t->bucket->resets};
+    if (t->client->closing)
+        return false;
     co_event_init(&x.interrupted);
     memory_line_join(e, t->runs_on->account->budget, &x.waiter);
-    while (!has_token && !t->client->closing) {
-        x.changes = t->bucket->changes;
-        const int64_t due_us = token_bucket_reserve(t->bucket, env_mono_us(e));
-        has_token = due_us <= env_mono_us(e) || co_wait(e, &x.interrupted, due_us) < 0;
-    }
+    const int64_t due_us = token_bucket_reserve(t->bucket, env_mono_us(e));
+    const bool is_due = due_us <= env_mono_us(e) || co_wait(e, &x.interrupted, due_us) < 0;
     memory_line_leave(e, &x.waiter);
-    return has_token;
+    return is_due || !t->client->closing;
 }
 
 /* Waits for a token, and accounts for the pause. Meanwhile the request counts like one that is

@@ -1,4 +1,5 @@
 """Service levels on one node: their statements, and what they do to a role's requests."""
+import contextlib
 import itertools
 import re
 import struct
@@ -239,6 +240,18 @@ def test_the_rate_pauses_only_its_level_and_not_against_the_timeout(node, sessio
     assert not any(warnings_of(session, WRITE) for _ in range(5))
     admin('ALTER SERVICE LEVEL own WITH requests_per_second = null AND timeout = null')
     assert {user.answer()[0] for _ in range(n - len(answers))} == {wire.RESULT}
+
+
+@pytest.mark.parametrize('change', ['DETACH SERVICE LEVEL FROM {}', 'CREATE SERVICE LEVEL free; ATTACH SERVICE LEVEL free TO {}'])
+def test_a_role_that_loses_its_level_does_not_wait_for_the_rate(node, user, admin, change):
+    admin('ALTER SERVICE LEVEL own WITH requests_per_second = 1')
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(RoleClient(node, user.name)) for _ in range(80)]  # the last outwaits its socket
+        for c in clients:
+            c.send(b''.join(wire.query(WRITE, i) for i in range(3)))
+        eventually(lambda: usage(node, 'delay_seconds_total', 'rate') > 0)
+        admin(change.format(user.name))
+        assert {c.answer()[0] for c in reversed(clients) for _ in range(3)} == {wire.RESULT}
 
 
 def test_the_rate_pauses_thrift(node, user, admin):
