@@ -1,7 +1,6 @@
 #include "server/clients/levels.h"
 
 #include "cql/auth/levels.h"
-#include "server/core/node.h"
 
 /* Nothing of the level is used after the pause, during which the user's rights may be replaced. */
 int co_fn level_await_rate(throttle how, request *rq, const char **ret_warning)
@@ -9,14 +8,10 @@ int co_fn level_await_rate(throttle how, request *rq, const char **ret_warning)
     const role_level *level = rq->user ? user_level(rq) : NULL;
     if (!level || !level->bucket || token_bucket_try(level->bucket, env_mono_us(rq->env)))
         return 0;
-    const share_class class = level->class;
     const char *name = login_name_text(bytes_str(level->sources[LEVEL_RATE]), rq->arena);
     how.bucket = level->bucket;
     how.name = arena_printf(rq->arena, "service level %s's limit", name);
-    const int r = throttle_request(&how, rq, ret_warning);
-    shares_count_pause(how.runs_on->worker->node->coordinator, rq->env, class,
-                       rq->work->limit.paused_us);
-    return r;
+    return throttle_request(&how, rq, ret_warning);
 }
 
 /* The timeout is a default for USING TIMEOUT. It must stay out of request_limit.timeout_us, by

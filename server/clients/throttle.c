@@ -1,6 +1,8 @@
 #include "server/clients/throttle.h"
 
+#include "cql/auth/levels.h"
 #include "runtime/memory_line.h"
+#include "server/core/node.h"
 
 /* A request that sleeps until the time of its token. It is in the worker's line only to learn of a
  * reset, or that its connection closes. */
@@ -47,6 +49,8 @@ static bool co_fn await_token(const throttle *t)
 static bool co_fn pause_request(const throttle *t, request *rq)
 {
     connection *c = t->runs_on;
+    const role_level *level = rq->user ? user_level(rq) : NULL;
+    const share_class class = level ? level->class : SHARE_CLASS_DEFAULT;
     const int64_t began_us = env_mono_us(rq->env);
     t->bucket->delayed++;
     c->paused++;
@@ -56,6 +60,7 @@ static bool co_fn pause_request(const throttle *t, request *rq)
     c->paused--;
     c->resumed_us = env_mono_us(rq->env);
     t->bucket->delayed_us += (uint64_t)(c->resumed_us - began_us);
+    shares_count_pause(c->worker->node->coordinator, rq->env, class, c->resumed_us - began_us);
     rq->work->limit.paused_us += c->resumed_us - began_us;
     rq->work->limit.queued_us = 0;
     return has_token;

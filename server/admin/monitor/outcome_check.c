@@ -44,7 +44,7 @@ static uint64_t fold(uint64_t hash, bytes b)
 
 static request_mark count_requests(const node *n)
 {
-    request_mark now = {env_mono_us(n->home)};
+    request_mark now = {env_mono_us(n->home), .paused = n->request_rate.delayed};
     for (const worker *w = n->workers; w < n->workers + n->n_workers; w++) {
         now.requests += w->stats.native_requests + w->stats.thrift_requests;
         for (client_error kind = 0; kind < CLIENT_ERROR_INVALID; kind++)
@@ -68,6 +68,7 @@ static request_mark count_window(outcome_watch *w, const node *n)
         first++;
     now.requests -= first->requests;
     now.rate_limited -= first->rate_limited;
+    now.paused -= first->paused;
     for (client_error kind = 0; kind < CLIENT_ERROR_INVALID; kind++)
         now.errors[kind] -= first->errors[kind];
     return now;
@@ -113,6 +114,15 @@ static void check_requests(outcome_watch *w, const node *n, const statement_list
         s.failures.statement_id = f->shape.id;
     }
     symptom_encode(&s, out);
+}
+
+/* Reports the pauses for the node's rate, while that is in force. */
+static void check_rate(outcome_watch *w, const node *n, buf *out)
+{
+    const symptom s = {SYMPTOM_RATE, .rate = {count_window(w, n).paused,
+                                              (uint64_t)token_bucket_rate(&n->request_rate)}};
+    if (s.rate.per_second && s.rate.paused >= DELAYED_MIN)
+        symptom_encode(&s, out);
 }
 
 /* Only large reads wait, so the statement that waits most often is also the source of the load. */
@@ -435,6 +445,7 @@ void co_fn outcomes_check(outcome_watch *w, admin_request *q, const statement_li
                           buf *out)
 {
     check_requests(w, q->node, recent, out);
+    check_rate(w, q->node, out);
     check_overload(recent, out);
     check_files(q, out);
     if (!node_is_in_cluster(q->node))

@@ -21,6 +21,7 @@ typedef struct progress_mark {
 typedef struct request_mark {
     int64_t at_us;
     uint64_t requests, rate_limited, errors[CLIENT_ERROR_INVALID];
+    uint64_t paused; /* by the node's rate */
 } request_mark;
 
 /* What a node remembers between two checks. A zeroed struct is ready for use. */

@@ -38,6 +38,7 @@ typedef enum symptom_kind {
     SYMPTOM_IDENTITY_SERVICE, /* one that fails; key: the server or the issuer; text: why */
     SYMPTOM_PROTECTIONS,      /* not a problem by itself; text: protections_text */
     SYMPTOM_FILES_ADDED,      /* to the table's directory, while the node was stopped */
+    SYMPTOM_RATE,             /* the node's limit on requests has paused some */
     SYMPTOM_KINDS
 } symptom_kind;
 
@@ -125,6 +126,9 @@ typedef struct symptom {
         struct {
             uint64_t have_changed, age_s; /* of the change */
         } protections;
+        struct {
+            uint64_t paused, per_second;
+        } rate;
     };
 } symptom;
 

@@ -3,7 +3,7 @@ import time
 
 import pytest
 
-from admin_client import ask
+from admin_client import ask, nodetool
 from handoffs import handoffs, metric, pipeline, warm_up  # noqa: F401: a fixture
 from memory_load import OVERLOADED, startup
 from waiting import eventually
@@ -86,6 +86,20 @@ def test_a_new_rate_and_a_stop_end_long_pauses(limited):
     assert clients[-1].error()[0] == OVERLOADED
     for c in clients:
         c.close()
+
+
+def test_diagnose_gives_notice_of_pauses(make_node):
+    def diagnosis():
+        for _ in range(60):
+            c.ask(WRITE)
+        return nodetool(node, 'diagnose').stdout
+
+    node = start_limited(make_node, 50, '')
+    assert 'requests_paused' not in nodetool(node, 'diagnose').stdout
+    with Connection(node) as c:
+        eventually(lambda: 'NOTICE (requests_paused)' in diagnosis())
+        assert change(node, 'rate_limiting_enabled', 'false') == 200
+        eventually(lambda: 'requests_paused' not in diagnosis())
 
 
 def test_all_workers_share_the_rate(make_node, handoffs):  # noqa: F811

@@ -254,6 +254,18 @@ def test_a_role_that_loses_its_level_does_not_wait_for_the_rate(node, user, admi
         assert {c.answer()[0] for c in reversed(clients) for _ in range(3)} == {wire.RESULT}
 
 
+def test_pauses_for_the_rate_of_the_node_count_for_the_level(node, user):
+    def change(name, value):
+        assert ask(node, f'POST /api/v1/settings/set?name=native_transport_{name}&value={value}', ROOT).status == 200
+
+    change('max_requests_per_second', 5)
+    change('rate_limiting_enabled', 'true')
+    try:
+        eventually(lambda: ([user.execute(WRITE) for _ in range(3)], usage(node, 'delay_seconds_total', 'rate'))[-1] > 0)
+    finally:
+        change('rate_limiting_enabled', 'false')
+
+
 def test_the_rate_pauses_thrift(node, user, admin):
     _, types = thrift_client.generated()
     admin('ALTER SERVICE LEVEL own WITH requests_per_second = 5')

@@ -275,6 +275,22 @@ static void put_added_files(const group *g)
                "and copy the snapshot again."});
 }
 
+/* Only a notice, because an operator has chosen the rate. */
+static void put_rate(const group *g)
+{
+    const symptom *s = g->worst;
+    put(g, &(reason_words){
+               "requests_paused", LEVEL_NOTICE,
+               arena_printf(g->a, "The limit on the request rate delays requests on %s.", g->where),
+               arena_printf(g->a,
+                            "On node %s, %s requests paused in the last %d s. Its limit is %s per "
+                            "second.",
+                            s->node, count_text(g->a, s->rate.paused), WINDOW_S,
+                            count_text(g->a, s->rate.per_second)),
+               "If that is not intended, raise native_transport_max_requests_per_second, or turn "
+               "native_transport_rate_limiting_enabled off."});
+}
+
 /* ---- grouping ---- */
 
 static bool is_reported(const findings *f, const symptom *s)
@@ -477,6 +493,7 @@ void outcomes_find(const findings *f)
     find_kind(f, SYMPTOM_BATCHES, put_batches);
     find_kind(f, SYMPTOM_BUILD, put_build);
     find_kind(f, SYMPTOM_FILES_ADDED, put_added_files);
+    find_kind(f, SYMPTOM_RATE, put_rate);
 }
 
 /* ---- operations ---- */

@@ -2,7 +2,7 @@
 #include "base/must.h"
 #include "server/admin/monitor/verdict/findings.h"
 
-enum { KINDS_MAX = 12 }; /* of one page */
+enum { KINDS_MAX = 13 }; /* of one page */
 
 static const struct {
     const char *path;
@@ -21,7 +21,7 @@ static const struct {
     {"/runbooks/slow-cluster.md",
      {"hot_partition", "huge_partition", "tombstone_reads", "lwt_contention", "compaction_behind",
       "wasteful_scan", "cpu_saturated", "disk_saturated", "slow_replica", "dominant_client",
-      "uneven_ownership", "build_stalled"}},
+      "uneven_ownership", "build_stalled", "requests_paused"}},
     {"/runbooks/backup-failed.md",
      {"backup_failed", "backup_missing", "backup_damaged", "backup_overdue", "backup_log_behind"}},
     {"/runbooks/ring-change-stuck.md",
