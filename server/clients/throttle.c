@@ -72,8 +72,9 @@ int co_fn throttle_request(const throttle *t, request *rq, const char **ret_warn
     const long long per_second = token_bucket_rate(t->bucket);
     if (token_bucket_try(t->bucket, env_mono_us(rq->env)))
         return 0;
-    if (t->refuses || (limit->has_left && limit->has_left(limit->connection)) ||
-        !pause_request(t, rq)) {
+    if (!t->refuses && limit->has_left && limit->has_left(limit->connection))
+        return err_set(rq->err, ERR_OVERLOADED, "The client left before the request could start");
+    if (t->refuses || !pause_request(t, rq)) {
         t->bucket->refused++;
         return err_set(rq->err, ERR_OVERLOADED,
                        "Request breached %s of %lld requests/second. Server is currently in an "

@@ -43,7 +43,8 @@ bool native_probe_client(native_connection *c)
         stream_kick(c->stream);
         c->probed = true;
     }
-    return stream_is_broken(c->stream);
+    c->has_left = c->has_left || stream_is_broken(c->stream);
+    return c->has_left;
 }
 
 /* Versions 1 and 2 have an 8-byte header with a one-byte stream; the answer is in their form. */

@@ -38,6 +38,7 @@ typedef struct native_connection {
     bool streaming;  /* a large answer is under way (large_answer.c) */
     bool truncated;  /* and broke off: nothing more is sent */
     bool probed;     /* its input has ended, and it was sent output to see if it still reads */
+    bool has_left;   /* a probe has shown that no answer can reach the client */
     buf deferred;    /* messages that follow it; of a proxy: answers to report */
     co_event turn;   /* it has ended */
     native_compression compression;

@@ -260,10 +260,13 @@ static void probe_client(native_connection *c, void *ret_has_left)
     *(bool *)ret_has_left = native_probe_client(c);
 }
 
+/* A proxy remembers the answer too, for the errors of its requests. */
 static bool co_fn has_left(void *arg)
 {
+    native_connection *c = arg;
     bool left = false;
-    handoff_call_origin(arg, probe_client, &left);
+    handoff_call_origin(c, probe_client, &left);
+    c->has_left |= left;
     return left;
 }
 
@@ -283,7 +286,7 @@ static inline void end_statement(native_call *r, int64_t began_us, int result)
     node *n = r->c->worker->node;
     began_us += r->work.limit.paused_us;
     bool brief = r->work.shape && statement_stats_record(n->statement_stats, r->rq, began_us,
-                                                         result < 0) == began_us;
+                                                         result < 0 && !r->c->has_left) == began_us;
     if (!brief && slow_query_is_due(n->slow_queries, r->rq->env, began_us))
         native_record_slow(r, began_us, result);
     r->rq->work = NULL;
@@ -527,7 +530,7 @@ static void note_unprepared(native_connection *c, void *arg)
     unprepared_ids_add(&c->unprepared, bytes_of(err->statement_id, err->statement_id_bytes));
 }
 
-/* Appends the request's error as its answer. */
+/* Appends the request's error as its answer. It counts only if a client is there to get it. */
 __attribute__((cold)) static void co_fn answer_error(native_call *r)
 {
     err_info *err = r->rq->err;
@@ -540,7 +543,8 @@ __attribute__((cold)) static void co_fn answer_error(native_call *r)
     else
         native_put_error(out, r->c->version, err);
     native_finish(r->c, at);
-    tally_add(&r->c->worker->stats.client_errors[client_error_of(err->code)], 1);
+    if (!r->c->has_left)
+        tally_add(&r->c->worker->stats.client_errors[client_error_of(err->code)], 1);
 }
 
 __attribute__((cold)) static void end_trace(native_call *r)

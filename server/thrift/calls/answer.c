@@ -15,7 +15,9 @@ void thrift_send_error(thrift_session *s, const thrift_call *call, const err_inf
     size_t at = thrift_begin(s, out);
     thrift_encode_error(out, call, e);
     thrift_end(s, out, at);
-    tally_add(&s->worker->stats.client_errors[client_error_of(e->code)], 1);
+    const client_error kind = client_error_of(e->code);
+    if (kind >= CLIENT_ERROR_INVALID || !stream_is_broken(s->stream)) /* else it failed nobody */
+        tally_add(&s->worker->stats.client_errors[kind], 1);
 }
 
 static int fail_too_large(thrift_sink *sink)

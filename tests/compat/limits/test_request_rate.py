@@ -6,6 +6,7 @@ import pytest
 from admin_client import ask, nodetool
 from handoffs import handoffs, metric, pipeline, warm_up  # noqa: F401: a fixture
 from memory_load import OVERLOADED, startup
+from monitor_client import metrics
 from waiting import eventually
 from wire import ERROR, HEADER, OPTIONS, READY, RESULT, SUPPORTED, WARNING, Connection, frame, query
 
@@ -86,6 +87,14 @@ def test_a_new_rate_and_a_stop_end_long_pauses(limited):
     assert clients[-1].error()[0] == OVERLOADED
     for c in clients:
         c.close()
+
+
+def test_statements_of_a_client_that_has_left_are_no_errors(limited):
+    with Connection(limited) as c:
+        c.send(b''.join(query((WRITE, READ)[i % 2], i) for i in range(600)))
+        eventually(lambda: metric(limited, DELAYED))
+    eventually(lambda: metric(limited, 'ilion_connections') == 0)
+    assert metric(limited, REFUSED) == metrics(limited)['ilion_client_errors_total{kind="overloaded"}'] == 0
 
 
 def test_diagnose_gives_notice_of_pauses(make_node):
