@@ -24,7 +24,8 @@ server_needs = [base, config, process, native, thrift_columns, cql2_parse, proto
   zlib, jansson, nettle, tokens]
 server_lib = static_library('server', backup_sources, identity_sources,
   'core/client_errors.c', 'core/corruption_advice.c', 'core/encryption.c', 'core/key_text.c',
-  'core/lifecycle.c', 'core/protections.c', 'core/state.c', 'core/workers.c',
+  'core/lifecycle.c', 'core/protections.c', 'core/state.c', 'core/value_literal.c',
+  'core/workers.c',
   'observe/compaction_history.c', 'observe/slow_queries.c', 'observe/statement_stats.c',
   'observe/storage_guards.c', 'observe/tracing.c',
   'observe/audit/archiver.c', 'observe/audit/audit.c', 'observe/audit/entry.c', 'observe/audit/files.c',

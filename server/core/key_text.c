@@ -3,6 +3,7 @@
 #include "base/hex.h"
 #include "cql/terms/column_masks.h"
 #include "model/key.h"
+#include "server/core/value_literal.h"
 
 /* conditions: with column names and quoted strings, as in a WHERE clause. */
 static const char *join(arena *a, const table *t, bytes key, bool conditions)
@@ -50,12 +51,26 @@ typedef struct key_search {
 
 enum { KEY_ATTEMPTS_MAX = 1000 };
 
+/* Reads a value of any type that a key can have. A tuple may also have Cassandra's form, 1:a. */
+static bool read_value(key_search *x, const type *t, bytes text, bytes *ret)
+{
+    const bool has_brackets = text.n && text.p[0] == '(';
+    if (!type_has_elements(t) || (t->kind == TYPE_TUPLE && !has_brackets))
+        return type_from_text(x->arena, t, text, ret, x->err) >= 0;
+    if (value_from_literal(x->arena, t, text, ret))
+        return true;
+    err_set(x->err, ERR_INVALID,
+            "This is no value of type %s. Write it as toppartitions prints it, with all fields and "
+            "with sets and maps in order, or give the key in hexadecimal",
+            type_cql_name(x->arena, t));
+    return false;
+}
+
 /* Whether the text is a value of column i, which it then stores. */
 static bool take_value(key_search *x, unsigned i, bytes text)
 {
     const type *t = x->table->partition_columns[i].type;
-    return ++x->attempts <= KEY_ATTEMPTS_MAX &&
-           type_from_text(x->arena, t, text, &x->parts[i], x->err) >= 0 &&
+    return ++x->attempts <= KEY_ATTEMPTS_MAX && read_value(x, t, text, &x->parts[i]) &&
            (!x->is_exact || bytes_eq_str(text, type_to_text(x->arena, t, x->parts[i], false)));
 }
 

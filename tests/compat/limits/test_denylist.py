@@ -152,6 +152,23 @@ def test_it_locks_nobody_out(node, c):
     c.ask('DROP MATERIALIZED VIEW by_c')
 
 
+@pytest.mark.parametrize('kind, shown, wrong', [
+    ('tuple<int, text, inet>', "(1, 'it''s: (a), b', null)", '(1)'), ('list<text>', "['', 'null']", '[null]'),
+    ('set<int>', '{-1, 2}', '{2, -1}'), ('vector<float, 2>', '[1.5, -2.0]', '[1.5]'),
+    ('map<time, frozen<list<blob>>>', "{'01:02:03.000000004': [0x, 0xab], '05:00:00.000000001': []}", "{'01:02:03'}"),
+    ('place', "{name: 'a', at: (1, true)}", "{name: 'a', at: (1, true), more: 1}")])
+def test_keys_with_elements_have_the_form_that_nodetool_prints(node, c, kind, shown, wrong):
+    name = kind.split('<')[0] + '_keys'
+    c.ask('CREATE TYPE IF NOT EXISTS place (name text, at tuple<int, boolean>)')
+    c.ask(f"CREATE TABLE {name} (a {kind if 'vector' in kind else f'frozen<{kind}>'}, b text, PRIMARY KEY ((a, b)))")
+    denylist(node, 'add', 'd', name, f'{shown}:x:y')
+    assert refusal(c, f"INSERT INTO {name} (a, b) VALUES ({shown}, 'x:y')")
+    assert f'{shown}:x:y' in denylist(node, 'list', 'd', name)
+    for bad in wrong, shown[:-1]:
+        assert 'no value of type' in denylist(node, 'add', 'd', name, f'{bad}:x', status=1)
+    denylist(node, 'remove', 'd', name, f'{shown}:x:y')
+
+
 def test_composite_keys_have_the_form_that_nodetool_prints(node, c):
     c.ask('CREATE TABLE events (at timestamp, ip inet, name text, PRIMARY KEY ((at, ip, name)))')
     c.ask('CREATE TABLE pairs (a text, b text, PRIMARY KEY ((a, b)))')
