@@ -73,12 +73,14 @@ static int64_t last_slowed_us(const request *rq)
     return began_us + (rq->deadline - began_us) / SLOWED_PART;
 }
 
+/* Without a deadline, all reads share one quarter, because the driver's timeout covers them all. */
 void request_begin_slowing(const request *rq)
 {
     const request_limit *l = &rq->work->limit;
     const int64_t own_us = MIN(l->timeout_us, l->queue_timeout_us) / SLOWED_PART;
     const int64_t waited_us = l->only_reads ? l->waited_us : l->queued_us;
-    const int64_t until_us = env_mono_us(rq->env) + own_us - waited_us;
+    const int64_t from_us = rq->has_timeout ? env_mono_us(rq->env) : rq->account->share.began_us;
+    const int64_t until_us = from_us + own_us - waited_us;
     rq->account->share.slowed_until_us = MIN(until_us, last_slowed_us(rq));
 }
 

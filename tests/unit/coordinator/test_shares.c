@@ -115,7 +115,11 @@ static int co_fn take_locks(coordinator *c, request *rq, const table *t, const v
     env_sleep_us(rq->env, 3 * SECOND_US);
     check(slowed_for_us(&r) == 0);
     check(coordinate_read(c, &r.rq, &r.read, &rows) == 0);
-    check(slowed_for_us(&r) > SECOND_US); /* each page has its own time */
+    check(slowed_for_us(&r) == 0); /* a further page gets no new time */
+    client_read_done(&r);
+
+    client_read_init(&r, c, rq, t, "low");
+    check(slowed_for_us(&r) > SECOND_US);
     check(key_lock_take(rmw_locks(c), rq->env, 1, NO_DEADLINE, &held) == 0);
     check(coordinate_read(c, &r.rq, &r.read, &rows) == 0);
     check(slowed_for_us(&r) == 0);

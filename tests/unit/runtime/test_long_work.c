@@ -245,6 +245,7 @@ static void a_request_is_slowed_for_a_quarter_of_its_timeout(void **state)
                                    .queue_timeout_us = 12000000,
                                    .only_reads = true,
                                    .waited_us = 500000}};
+    j->account.share.began_us = w.sched.now_us;
     request_begin_slowing(
         &(request){&w.env, .deadline = NO_DEADLINE, .account = &j->account, .work = &work});
     assert_int_equal(percent_of(LOW, 490), 0);
