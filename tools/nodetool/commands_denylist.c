@@ -38,6 +38,18 @@ static int change(session *s, const char *path, err_info *err)
     return 0;
 }
 
+/* add. Quotes that were pasted from a statement make another key, which is valid too. */
+static int add_key(session *s, const char *path, err_info *err)
+{
+    const char *key = s->options->args[3];
+    const size_t n = strlen(key);
+    const int r = change(s, path, err);
+    if (r == 0 && n >= 2 && key[0] == '\'' && key[n - 1] == '\'')
+        buf_str(&s->out, "Warning: the quotes are part of the key. If they are CQL's, remove this "
+                         "key, and add it without them.\n");
+    return r;
+}
+
 /* list [keyspace [table]] */
 static int list_keys(session *s, const char *path, err_info *err)
 {
@@ -77,7 +89,7 @@ int run_denylist(session *s, err_info *err)
         int (*run)(session *s, const char *text, err_info *err);
         const char *text;
     } actions[] = {
-        {"add", 3, 3, change, API "denylist/add"},
+        {"add", 3, 3, add_key, API "denylist/add"},
         {"remove", 3, 3, change, API "denylist/remove"},
         {"reload", 0, 0, change, API "denylist/reload"},
         {"list", 0, 2, list_keys, API "denylist"},

@@ -127,11 +127,16 @@ int co_fn admin_denylist_add(admin_request *q)
 
 int co_fn admin_denylist_remove(admin_request *q)
 {
-    denied_key k;
+    denied_key k = {"", ""};
     const table *t;
     int r = request_await_start(q);
     if (r == 0)
         r = read_partition(q, &k, &t);
+    if (r == ERR_NOT_FOUND)
+        return err_set(&q->err, r,
+                       "Table %s.%s does not exist. To remove a key of a dropped table, give it in "
+                       "hexadecimal, as the list shows it",
+                       k.keyspace, k.table);
     if (r == 0)
         r = denylist_remove(q->node->coordinator, OWN_REQUEST(q), &k);
     return r < 0 ? r : admin_denylist_reload(q);

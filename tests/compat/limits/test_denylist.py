@@ -169,6 +169,14 @@ def test_keys_with_elements_have_the_form_that_nodetool_prints(node, c, kind, sh
     denylist(node, 'remove', 'd', name, f'{shown}:x:y')
 
 
+def test_likely_mistakes_get_advice(node, c):
+    c.ask('CREATE TABLE names (k text PRIMARY KEY)')
+    assert 'the quotes are part of the key' in denylist(node, 'add', 'd', 'names', "'q'")
+    c.ask('DROP TABLE names')
+    assert 'in hexadecimal' in denylist(node, 'remove', 'd', 'names', "'q'", status=2)
+    denylist(node, 'remove', '--hex-format', 'd', 'names', b"'q'".hex())
+
+
 def test_composite_keys_have_the_form_that_nodetool_prints(node, c):
     c.ask('CREATE TABLE events (at timestamp, ip inet, name text, PRIMARY KEY ((at, ip, name)))')
     c.ask('CREATE TABLE pairs (a text, b text, PRIMARY KEY ((a, b)))')
