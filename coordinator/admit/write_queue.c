@@ -21,6 +21,8 @@
 #define SMALL_WRITES_DELAY_SHARE 0.4375
 #define LARGE_WRITES_DELAY_SHARE 0.375
 #define STRAGGLER_DELAY_SHARE 0.875
+/* The windows of a batch level shrink before all others, which leaves those the link. */
+#define BATCH_DELAY_SHARE 0.1875
 enum {
     LARGE_WRITE_BYTES = 16 << 10,
     MESSAGE_BYTES = 512, /* what each write costs besides its mutations */
@@ -120,6 +122,7 @@ static void init_ticket(coordinator *c, request *rq, unsigned flow, bool is_slow
                         .needs_straggler = is_slow,
                         .can_refuse = can_refuse,
                         .is_always_shed = is_always_shed,
+                        .is_batch = l && l->is_batch,
                         .timeout_us = rq->has_timeout ? own_us : c->timeouts.write_us,
                         .arrived_us = now_us - (can_refuse ? l->queued_us : 0),
                         .expiry_us = rq->deadline};
@@ -319,6 +322,12 @@ int co_fn write_queue_enter_paxos(coordinator *c, request *rq, const uuid *table
     return enter(c, rq, t, size, cl);
 }
 
+/* A batch level leaves the link to others, until its writes have waited a third of their limit. */
+static bool yields(const write_ticket *t)
+{
+    return t->is_batch && t->ticket.began_us - t->arrived_us < (t->expiry_us - t->arrived_us) / 3;
+}
+
 /* After a write that has succeeded. The window grows only while it holds writes back, and at most
  * doubles in one round of them. It follows USING TIMEOUT only down to half of the write timeout,
  * because a shorter delay can be the distance of the replicas. */
@@ -328,7 +337,9 @@ static void adapt_window(const write_ticket *t, int64_t now_us, int64_t write_us
     const int64_t timeout_us = MAX(MIN(t->timeout_us, write_us), write_us / 2);
     const int64_t took_us = ticket_note_success(&q->tickets, &t->ticket, now_us) + 1;
     const double per_timeout = (double)t->window_bytes * (double)timeout_us / (double)took_us;
-    const double share = t->is_large ? LARGE_WRITES_DELAY_SHARE : SMALL_WRITES_DELAY_SHARE;
+    const double share = yields(t)     ? BATCH_DELAY_SHARE
+                         : t->is_large ? LARGE_WRITES_DELAY_SHARE
+                                       : SMALL_WRITES_DELAY_SHARE;
     const double least = t->needs_straggler && !t->is_large ? STRAGGLER_DELAY_SHARE : DELAY_SHARE;
     const double fit = MAX(least * per_timeout, MIN(share * per_timeout, SMALL_WINDOW_BYTES));
     const double spare = SPARE_BYTES * (1 + (double)(t->ticket.began_us - t->arrived_us) / 1e6);

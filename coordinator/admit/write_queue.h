@@ -42,7 +42,7 @@ typedef struct write_ticket {
     write_queue *queue; /* NULL: the write has no window */
     ticket_state state;
     bool is_large, needs_straggler;
-    bool can_refuse, is_always_shed;
+    bool can_refuse, is_always_shed, is_batch;
     int64_t timeout_us; /* its own, or the configured one */
     size_t bytes;
     size_t window_bytes;           /* in use once it was admitted, with its own */

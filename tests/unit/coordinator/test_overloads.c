@@ -332,6 +332,35 @@ static void co_fn load_as_a_batch_role(small_ring *r)
     load_below_the_limit(r);
 }
 
+static int64_t other_write_us; /* how long the last write_beside_a_loader took */
+
+/* Times a write beside a loader that has 2.5 s of work in flight. USING TIMEOUT gives it a queue of
+ * its own, so it waits only on the links. */
+static void co_fn write_beside_a_loader(small_ring *r)
+{
+    autofree writer *w = writer_new(r, 1);
+    while (w->sent < 10 * load->capacity) {
+        while (unanswered(w) < load->capacity * 5 / 2)
+            send_write(w, 1);
+        read_for_a_tick(w);
+    }
+    const attempt *other = &w->attempts[w->sent];
+    w->using = "USING TIMEOUT 20s";
+    send_write(w, 1);
+    while (other->number)
+        read_for_a_tick(w);
+    other_write_us = env_mono_us(w->env) - other->sent_us;
+    print_message("another write took %lld ms\n", (long long)other_write_us / 1000);
+    finish(r, w);
+    check(w->results == w->sent);
+}
+
+static void co_fn write_beside_a_batch_role(small_ring *r)
+{
+    small_ring_set_level(r, "workload_type = 'batch'");
+    write_beside_a_loader(r);
+}
+
 /* ---- the tests ---- */
 
 static void run_both(const char *config, void co_fn (*test)(small_ring *r))
@@ -414,6 +443,16 @@ static void a_workload_type_replaces_the_start_time_of_the_node(void **state)
     small_ring_run(SMALL_RING_LOGINS CONFIG "cql_start_time: QUEUE\n", load_as_a_batch_role);
 }
 
+static void a_batch_role_leaves_room_on_a_full_link(void **state)
+{
+    (void)state;
+    load = &SMALL;
+    small_ring_run(SMALL_RING_LOGINS CONFIG, write_beside_a_batch_role);
+    const int64_t beside_batch_us = other_write_us;
+    small_ring_run(SMALL_RING_LOGINS CONFIG, write_beside_a_loader);
+    assert_true(beside_batch_us < other_write_us * 2 / 3);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -427,6 +466,7 @@ TEST_MAIN()
         cmocka_unit_test(a_loader_is_only_slowed),
         cmocka_unit_test(a_wait_ends_at_its_limit_unless_the_statement_lengthens_it),
         cmocka_unit_test(a_workload_type_replaces_the_start_time_of_the_node),
+        cmocka_unit_test(a_batch_role_leaves_room_on_a_full_link),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
