@@ -241,11 +241,21 @@ static bool is_first_seed(const node *n)
            !has_other_member(gossiper_state(n->gossiper));
 }
 
-/* Waits for a live member: a seed that was starting itself may not have known any. */
+/* Waits for a live member: a seed that was starting itself may not have known any. If all nodes
+ * are empty and none may found a cluster, only the operator can end the wait, so it says how. */
 static void co_fn wait_for_others(node *n)
 {
-    while (node_is_in_cluster(n) && !is_first_seed(n) && !has_live_member(n))
+    int64_t next_log_us = env_mono_us(n->home) + n->config->ring_delay_ms * 1000 / 3;
+    while (node_is_in_cluster(n) && !is_first_seed(n) && !has_live_member(n)) {
+        if (env_mono_us(n->home) >= next_log_us) {
+            log_warn(n->home->log, "JOINING: no member has answered. Start one%s",
+                     n->config->may_found_cluster
+                         ? ""
+                         : ", or restart the seeds with may_found_cluster: true for a new cluster");
+            next_log_us = env_mono_us(n->home) + LOG_EVERY_US;
+        }
         env_sleep_us(n->home, RETRY_US);
+    }
 }
 
 static int co_fn try_topology_change(node *n, err_info *err)

@@ -112,6 +112,10 @@ static int co_fn ask_seeds(node *n, err_info *err)
         return err_set(err, ERR_CONFIG,
                        "This node has no data, and is its own only seed. Add a member of its "
                        "cluster to the seeds, or set may_found_cluster: true to start a new one");
+    if (r == ERR_TIMEOUT && n->config->is_seed && !n->config->may_found_cluster) {
+        const err_info why = *err;
+        return err_set(err, r, "%s. To start a new cluster, set may_found_cluster: true", why.text);
+    }
     if (r == ERR_EXISTS && initial_tokens_replaces_own_address(n)) {
         r = initial_tokens_adopt_host(n, err);
         if (r == 0)

@@ -32,6 +32,19 @@ def test_a_seed_does_not_start_alone(ring, seeds, reason, streams):
         node.start()
 
 
+def test_empty_seeds_that_may_found_no_cluster_name_the_setting(ring):
+    for node in ring.nodes:
+        set_seeds(node, *(n.host for n in ring.nodes))
+        node.properties += [NEVER, '-Dcassandra.ring_delay_ms=3000']
+    with pytest.raises(RuntimeError, match='set may_found_cluster: true'):
+        ring.nodes[0].start()
+    for node in ring.nodes:
+        node.properties[-1] = '-Dcassandra.ring_delay_ms=15000'
+        node.launch()
+    for node in ring.nodes:
+        eventually(lambda: node.log_lines('no member has answered', 'may_found_cluster: true'), node.log)
+
+
 def test_a_seed_bootstraps_and_a_member_starts_alone(ring):
     first, second = ring.nodes
     first.start()
