@@ -54,7 +54,7 @@ static void add_hole(log_holes *all, log_hole h)
 static const char *gap_text(const log_gap *g, arena *a)
 {
     static const char *const formats[GAP_KINDS] = {
-        [GAP_DISCARDED] = "it discarded segments that it could not upload",
+        [GAP_DISCARDED] = "it discarded segments, sent them elsewhere, or had no backup_continuous",
         [GAP_REPLACED] = "its data directory was replaced, and the last segments were lost",
         [GAP_CLOCK] = "its clock was set back, or differed from those of the other nodes"};
     return arena_printf(a, "%s, between %s and %s", formats[g->kind], time_text(g->from_ms, a),

@@ -135,3 +135,9 @@ bool log_status_add_gap(log_status *s, log_gap gap)
     s->gaps[s->n_gaps++] = gap;
     return true;
 }
+
+void log_status_add_gaps(log_status *s, const log_status *from)
+{
+    for (unsigned i = 0; i < from->n_gaps; i++)
+        log_status_add_gap(s, from->gaps[i]);
+}

@@ -12,7 +12,7 @@ enum { LOG_GAPS_MAX = 64, LOG_MEMBERS_MAX = 2 * RING_NODES_MAX };
 
 /* The numbers are stored. */
 typedef enum gap_kind {
-    GAP_DISCARDED, /* the node has discarded segments that it could not upload */
+    GAP_DISCARDED, /* the node has dropped segments that it had not uploaded to this destination */
     GAP_REPLACED,  /* another data directory has continued the log */
     GAP_CLOCK,     /* the records are there, but their times cannot be trusted */
     /* The log is complete, but the cluster has changed. Only the listing uses these. */
@@ -53,3 +53,5 @@ const log_gap *log_status_clock_gap(const log_status *s, int64_t ms);
  * LOG_GAPS_MAX entries; beyond that, the two oldest gaps of one kind are merged. Returns whether
  * the status has changed. */
 bool log_status_add_gap(log_status *s, log_gap gap);
+/* The same for each gap of another status. */
+void log_status_add_gaps(log_status *s, const log_status *from);

@@ -149,6 +149,27 @@ static void adopt(log_history *h, const log_status *s)
             add_member(h, s->members[i]);
 }
 
+/* A node that has lost segments without knowing how far its log reached has assumed too early a
+ * start for the gap. Up to its end, the destination's status knows better. */
+static void narrow_gaps(log_history *h, const log_status *found)
+{
+    log_gap before[LOG_GAPS_MAX];
+    unsigned n = h->status.n_gaps;
+    memcpy(before, h->gaps, sizeof before);
+    h->status.n_gaps = 0;
+    for (log_gap *g = before; g < before + n; g++) {
+        if (g->kind < GAP_CLOCK && g->from_ms < found->until_ms && found->until_ms < g->to_ms) {
+            for (const log_gap *f = found->gaps; f < found->gaps + found->n_gaps; f++)
+                if (f->kind == g->kind && f->to_ms > g->from_ms && f->from_ms < found->until_ms)
+                    log_status_add_gap(&h->status, (log_gap){g->kind, MAX(f->from_ms, g->from_ms),
+                                                             MIN(f->to_ms, g->to_ms)});
+            g->from_ms = found->until_ms;
+            h->is_saved = false;
+        }
+        log_status_add_gap(&h->status, *g);
+    }
+}
+
 /* A status from the future shows that the clock was set back while the node was down. */
 void log_history_continue(log_history *h, const log_status *found)
 {
@@ -156,6 +177,8 @@ void log_history_continue(log_history *h, const log_status *found)
     if (found->until_ms > node_now_ms(h->node) + c->clock_skew_warn_threshold_ms)
         log_history_add_gap(h, (log_gap){GAP_CLOCK, h->node->info.started_us / 1000,
                                          found->until_ms + c->backup_continuous_interval_ms});
+    else
+        narrow_gaps(h, found);
     if (!h->replaced_ms)
         return;
     adopt(h, found);

@@ -7,12 +7,12 @@
 #include "server/backup/catalog/shipped_log.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/log_history.h"
+#include "server/backup/jobs/log_receipt.h"
 #include "server/core/state.h"
 #include "storage/log/archive.h"
 
 enum { POLL_US = 10000, UPLOAD_WAIT_US = 30000000, LAST_WAIT_US = 10000000, BEHIND_MS = 120000 };
 enum { OBSERVE_US = 1000000, MEETING_US = 30000000 };
-#define SINCE_KEY "backup log"
 
 typedef struct shipper {
     node *node;
@@ -22,9 +22,12 @@ typedef struct shipper {
     co_mutex lock; /* of the task, `host` and `next` */
     effort effort;
     backup_task task;
-    uuid host;     /* whose log it continues */
-    uint64_t next; /* the number of the next segment; 0 until the destination was listed */
-    int64_t since_ms;
+    uuid host;        /* whose log it continues */
+    uint64_t next;    /* the number of the next segment; 0 until the destination was listed */
+    int64_t since_ms; /* see log_receipt_start */
+    /* The start and the gaps of the log that it has found in the destination. */
+    log_status found;
+    log_gap found_gaps[LOG_GAPS_MAX];
     _Atomic int64_t until_ms; /* of the last status */
     log_history history;
     bool is_member;  /* it has been in the ring during this run */
@@ -61,6 +64,14 @@ static bool knows_next_number(const shipper *s)
     return s->next && uuid_eq(s->host, s->node->host_id) && !s->history.replaced_ms;
 }
 
+/* Every later status repeats what the destination has recorded, so complete periods stay so. */
+static void keep_found(shipper *s, const log_status *found)
+{
+    s->found = (log_status){found->next ? found->since_ms : s->since_ms, .gaps = s->found_gaps};
+    log_status_add_gaps(&s->found, found);
+}
+
+/* Reads the node's log in the destination, in order to continue it. */
 static int co_fn find_next_number(shipper *s)
 {
     host_log log = {s->node->host_id};
@@ -68,8 +79,9 @@ static int co_fn find_next_number(shipper *s)
         return 0;
     s->next = 0;
     int r = task_run(&s->task, host_log_read, &log);
-    if (r < 0)
+    if (r < 0 || (r = log_receipt_check(&s->task, &log, &s->since_ms)) < 0)
         return r;
+    keep_found(s, &log.status);
     log_history_continue(&s->history, &log.status);
     if (log.status.until_ms <= node_now_ms(s->node))
         s->until_ms = MAX(s->until_ms, log.status.until_ms);
@@ -116,6 +128,7 @@ static int put_segment(backup_task *t, void *arg)
     return r;
 }
 
+/* The receipt is written before the archiver may delete the segment. */
 static int co_fn upload_segment(shipper *s, void *arg)
 {
     segment_upload *u = arg;
@@ -123,7 +136,7 @@ static int co_fn upload_segment(shipper *s, void *arg)
     u->name = log_object_name(&s->host, &o, &s->task.arena);
     int r = task_run(&s->task, put_segment, u);
     s->next += r == 0;
-    return r;
+    return r < 0 ? r : task_run(&s->task, log_receipt_write, (void *)u->name);
 }
 
 /* A node that is starting may not know yet which cluster it belongs to. */
@@ -209,11 +222,14 @@ static int co_fn upload_status(shipper *s, void *arg)
         return 0;
     log_history_observe(&s->history);
     log_status x = s->history.status;
-    x.since_ms = s->since_ms;
+    x.since_ms = s->found.since_ms;
     x.until_ms = until_ms;
     x.next = s->next;
     x.members = (void *)arena_copy(a, bytes_of(x.members, x.n_members * sizeof *x.members)).p;
-    x.gaps = (void *)arena_copy(a, bytes_of(x.gaps, x.n_gaps * sizeof *x.gaps)).p;
+    x.gaps = arena_array(a, log_gap, LOG_GAPS_MAX);
+    x.n_gaps = 0;
+    log_status_add_gaps(&x, &s->found);
+    log_status_add_gaps(&x, &s->history.status);
     x.has_left = s->left_ms && s->left_ms <= until_ms + 1;
     int r = task_run(&s->task, host_log_write_status, &(host_log){s->host, x});
     if (r == 0)
@@ -333,12 +349,19 @@ int co_fn shipper_note_replacement(shipper *s, err_info *err)
     return log_history_save(&s->history, err);
 }
 
-int64_t shipper_discarded_ms(const shipper *s)
+/* The end of the last gap of discarded segments, or 0. */
+static int64_t last_discarded_ms(const log_status *s)
 {
     int64_t ms = 0;
-    for (unsigned i = 0; s && i < s->history.status.n_gaps; i++)
-        ms = s->history.gaps[i].kind == GAP_DISCARDED ? MAX(ms, s->history.gaps[i].to_ms) : ms;
+    for (unsigned i = 0; i < s->n_gaps; i++)
+        ms = s->gaps[i].kind == GAP_DISCARDED ? MAX(ms, s->gaps[i].to_ms) : ms;
     return ms;
+}
+
+/* Segments that went elsewhere count too, because they also call for a backup. */
+int64_t shipper_discarded_ms(const shipper *s)
+{
+    return s ? MAX(last_discarded_ms(&s->history.status), last_discarded_ms(&s->found)) : 0;
 }
 
 /* A restore finds the row in the commit log. The listing reads no segments, and needs the gap. */
@@ -359,38 +382,10 @@ void co_fn backups_note_unlogged(backups *b, const uuid *table)
 
 /* ---- life cycle ---- */
 
-/* The row says since when all segments have gone to which destination. A run without continuous
- * backup clears it, and a new node has missed nothing. */
-static int64_t co_fn settle_since(node *n)
-{
-    const char *destination = n->config->backup_continuous ? n->config->backup_destination : NULL;
-    int64_t since_ms = n->first_start_us >= n->info.started_us ? 0 : n->info.started_us / 1000;
-    err_info why = {0};
-    bytes saved = BYTES_NULL;
-    buf now = {0};
-    arena a;
-    arena_init(&a, 1024);
-    state_get(n, SINCE_KEY, &a, &saved, &why);
-    reader in = reader_of(saved.p ? saved : BYTES_EMPTY);
-    int64_t saved_ms = rd_time_ms(&in);
-    if (destination && bytes_eq_str(rd_vbytes(&in), destination) && !in.bad)
-        since_ms = saved_ms;
-    if (destination) {
-        buf_vint(&now, (uint64_t)since_ms);
-        buf_vbytes(&now, bytes_str(destination));
-    }
-    if ((now.n || saved.n) && !bytes_eq(saved, buf_view(&now)) &&
-        state_put(n, SINCE_KEY, buf_view(&now), &why) < 0)
-        log_warn(n->home->log, "Failed to save the state of the continuous backup: %s", why.text);
-    buf_done(&now);
-    arena_done(&a);
-    return since_ms;
-}
-
 void co_fn shipper_start(node *n)
 {
     shipper *s = n->backups->shipper;
-    int64_t since_ms = settle_since(n);
+    int64_t since_ms = log_receipt_start(n);
     if (!s)
         return;
     s->since_ms = since_ms;

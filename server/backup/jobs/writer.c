@@ -31,6 +31,8 @@ static int co_fn save_state(writer *w, const writer_state *s, err_info *err)
     buf_bytes(&out, uuid_bytes(&s->cluster));
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         buf_be64(&out, numbers[i]);
+    for (size_t i = 0; i < LEFT_TOKENS_MAX && s->left[i]; i++)
+        buf_be64(&out, s->left[i]);
     w->is_saved = false;
     int r = state_put(w->node, STATE_KEY, buf_view(&out), err);
     w->is_saved = r == 0;
@@ -42,7 +44,7 @@ static int co_fn save_state(writer *w, const writer_state *s, err_info *err)
 static writer_state co_fn read_state(node *n, arena *a)
 {
     bytes saved = BYTES_NULL;
-    writer_state s;
+    writer_state s = {0};
     uint64_t *numbers[] = {&s.data_inode, &s.confirmed, &s.token, &s.destination,
                            &s.destination_inode};
     state_get(n, STATE_KEY, a, &saved, &(err_info){0});
@@ -51,6 +53,8 @@ static writer_state co_fn read_state(node *n, arena *a)
     s.cluster = rd_uuid(&in);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         *numbers[i] = rd_be64(&in);
+    for (size_t i = 0; i < LEFT_TOKENS_MAX && !in.bad && rd_left(&in); i++)
+        s.left[i] = rd_be64(&in);
     return in.bad ? (writer_state){0} : s;
 }
 
@@ -89,6 +93,28 @@ void co_fn writer_load(writer *w)
     arena_done(&a);
 }
 
+/* Whether this data directory has left that token in a destination, and then written to another. */
+static bool has_left_token(const writer_state *s, uint64_t token)
+{
+    for (size_t i = 0; i < LEFT_TOKENS_MAX && s->left[i]; i++)
+        if (s->left[i] == token)
+            return true;
+    return false;
+}
+
+/* This run's token has replaced `found` in the destination. If that was not the confirmed token,
+ * another destination still has that one, and the node may return there. */
+static void confirm_token(writer_state *s, uint64_t found)
+{
+    uint64_t known[1 + LEFT_TOKENS_MAX] = {s->confirmed};
+    memcpy(known + 1, s->left, sizeof s->left);
+    memset(s->left, 0, sizeof s->left);
+    for (size_t i = 0, n = 0; i <= LEFT_TOKENS_MAX && n < LEFT_TOKENS_MAX; i++)
+        if (known[i] && known[i] != found && known[i] != s->token)
+            s->left[n++] = known[i];
+    s->confirmed = s->token;
+}
+
 /* ---- one check ---- */
 
 typedef struct check {
@@ -99,6 +125,7 @@ typedef struct check {
     /* Findings. */
     owner owner;
     bool claims, displaces, renews;
+    uint64_t found_token; /* in this node's record; 0: there is none */
     int64_t rival_seen_ms;
 } check;
 
@@ -189,14 +216,19 @@ static int judge_unowned(backup_task *t, check *x)
     return 0;
 }
 
-/* An image of a running node's disk has its token. Only silence shows that the node has moved. */
+/* An image of a running node's disk has its token. Only silence shows that the node has moved.
+ * A token from before a change of the destination counts only at the same address, because an image
+ * that was given its own destination has it too. */
 static int judge_record(backup_task *t, check *x, const writer_record *found)
 {
-    bool has_token = found->token == x->state.token || found->token == x->state.confirmed;
+    bool has_token =
+        found->token == x->state.token || found->token == x->state.confirmed ||
+        (has_left_token(&x->state, found->token) && strcmp(found->address, x->record.address) == 0);
     int64_t age_ms = task_now_ms(t) - found->seen_ms;
     x->renews = found->token != x->state.token || found->generation != x->record.generation ||
                 age_ms >= RENEW_MS || age_ms < 0;
     x->displaces = !has_token;
+    x->found_token = found->token;
     if (x->intent >= INTENT_TAKE_OVER || x->is_replacement)
         return 0;
     if (!has_token)
@@ -282,6 +314,7 @@ static void co_fn note_rival(writer *w, int64_t seen_ms)
     bool has_renewed = w->rival_seen_ms && w->rival_seen_ms != seen_ms;
     w->rival_seen_ms = seen_ms;
     s.confirmed = 0;
+    memset(s.left, 0, sizeof s.left);
     if (has_renewed)
         save_state(w, &s, &(err_info){0});
 }
@@ -308,7 +341,7 @@ static int co_fn check_once(writer *w, backup_task *t, writer_intent i, const uu
         r = shipper_note_replacement(n->backups->shipper, &t->err);
     if (r == 0 && x.renews && (r = task_run(t, announce, &x)) == ERR_NO_SPACE && i == INTENT_DELETE)
         return 0;
-    x.state.confirmed = x.state.token;
+    confirm_token(&x.state, x.found_token);
     return r != 0 ? r : save_state(w, &x.state, &t->err);
 }
 

@@ -10,6 +10,8 @@
 #pragma once
 #include "server/backup/catalog/task.h"
 
+enum { LEFT_TOKENS_MAX = 8 };
+
 typedef struct writer_state {
     uuid host, cluster;
     uint64_t data_inode;
@@ -17,6 +19,8 @@ typedef struct writer_state {
     uint64_t confirmed, token;
     /* A hash of the backup_destination last written to, and the inode of its directory. */
     uint64_t destination, destination_inode;
+    /* The tokens that earlier destinations still have, the latest first; then zeros. */
+    uint64_t left[LEFT_TOKENS_MAX];
 } writer_state;
 
 typedef struct writer {

@@ -4,6 +4,7 @@ import pytest
 from backup_clusters import CONTINUOUS, BackupCluster, failing_load, started
 from cassandra import InvalidRequest
 from releases import PREVIOUS, with_release
+from rings import change_config
 
 
 @with_release('0.4.0')
@@ -83,6 +84,46 @@ def test_a_backup_with_format_4_is_not_restored_to_the_earlier_release(earlier, 
         cluster.start()
         assert 'Upgrade that node first' in cluster.refusal('restore', 'b')
         assert cluster.keyspaces() == []
+    finally:
+        cluster.disconnect()
+        cluster.remove()
+
+
+@with_release('0.7.0')
+def test_an_earlier_release_takes_part_in_a_detour(earlier, tmp_path):
+    """It continues the log, but leaves no receipt for the segments that it then sends elsewhere."""
+    def run(path, old, new, k):
+        node.path = path
+        change_config(node, str(old), str(new))
+        cluster.restart(0)
+        cluster.execute(f'INSERT INTO ks.t (k) VALUES ({k})')
+        return cluster.uploaded_moment(0)
+
+    a, b = tmp_path / 'a', tmp_path / 'b'
+    a.mkdir(), b.mkdir()
+    cluster = BackupCluster(1, a.as_uri(), CONTINUOUS)
+    node = cluster.nodes[0]
+    current, node.path = node.path, earlier
+    try:
+        cluster.start()
+        cluster.execute("""CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
+            CREATE TABLE ks.t (k int PRIMARY KEY)""")
+        cluster.tool('backup', '--name', 'first')
+        run(current, a, a, 1)
+        before = run(earlier, a, a, 2)
+        run(earlier, a, b, 3)
+        node.path = current
+        change_config(node, str(b), str(a))
+        cluster.restart(0)
+        cluster.tool('backup', '--take-over')  # that release has forgotten its token
+        after = cluster.uploaded_moment(0)
+        node.stop()
+        node.path = earlier
+        change_config(node, 'backup_continuous: true', 'backup_continuous: false')  # it only reads the status
+        cluster.restart(0)
+        assert 'it discarded segments' in cluster.refusal('restore', 'first', '--at', after, '--replace')
+        cluster.tool('restore', '--at', before, '--replace')
+        assert cluster.rows('SELECT * FROM ks.t') == [(1,), (2,)]
     finally:
         cluster.disconnect()
         cluster.remove()
