@@ -74,7 +74,8 @@ typedef vec(char *) names;
 static void note_log_file(void *arg, const char *name)
 {
     if (begins_with(name, "CommitLog-") || begins_with(name, "Buffer-") ||
-        strcmp(name, "RESTORED") == 0 || strcmp(name, "DAMAGED") == 0)
+        strcmp(name, "RESTORED") == 0 || strcmp(name, "DAMAGED") == 0 ||
+        strcmp(name, "UPLOADED") == 0)
         vec_push((names *)arg, xstrdup(name));
 }
 
