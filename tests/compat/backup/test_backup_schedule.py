@@ -104,7 +104,7 @@ def test_a_pause_of_continuous_backup(tmp_path):
             change_config(cluster.nodes[0], f'backup_continuous: {old}', f'backup_continuous: {new}')
             cluster.restart(0)
             cluster.execute(f'INSERT INTO ks.t (k) VALUES ({k})')
-        assert 'without a pause' in cluster.refusal('restore', '--at', moment(), '--replace')
+        assert 'had no backup_continuous' in cluster.refusal('restore', '--at', moment(), '--replace')
         cluster.tool('backup')
         cluster.execute('INSERT INTO ks.t (k) VALUES (2)')
         at = moment()
