@@ -232,7 +232,7 @@ const operation changes[] = {
     {"stream entries", stream_entries},
     {"stream a window", stream_window},
     {"import copies", import_copies, fill_source, .trusts_reads = true},
-    {"refresh", refresh, put_beside_table},
+    {"refresh", refresh, put_beside_table, .warns = true}, /* the start reports the files */
     {"stage and import", stage_and_import},
     {"scrub offline", scrub_offline, damage_files, .offline = true, .trusts_reads = true,
      .warns = true},
