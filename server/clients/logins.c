@@ -84,7 +84,8 @@ bool connection_needs_password(const node *n, const connection *c, arena *a)
  * reconnecting. They do retry after a closed connection. */
 static void close_undecided(connection *c)
 {
-    c->login_undecided = c->closing = true;
+    c->login_undecided = true;
+    c->closing = true;
     stream_shut(c->stream);
 }
 

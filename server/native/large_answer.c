@@ -79,7 +79,8 @@ static void co_fn send_message(native_connection *c, void *arg)
     buf_done(&w.piece);
     co_signal(c->worker->env, &c->turn);
     if (w.result < 0) { /* nothing can follow a part of a message */
-        c->truncated = c->base.closing = true;
+        c->truncated = true;
+        c->base.closing = true;
         return;
     }
     buf_bytes(stream_output(c->stream), buf_view(&c->deferred));

@@ -1,6 +1,8 @@
 /* Preloaded into a daemon. The lookup of held.invalid waits while the file that HOLD_LOOKUPS names
  * exists, and then fails. It asks no resolver. */
+#ifndef _GNU_SOURCE
 #define _GNU_SOURCE
+#endif
 #include <dlfcn.h>
 #include <netdb.h>
 #include <stdlib.h>

@@ -38,7 +38,8 @@ def test_a_node_that_was_set_up_without_the_protections(make_ring, tmp_path):
     ring = make_ring(3)
     first, _, fresh = ring.nodes
     for node in ring.nodes[:2]:
-        configure(node, f'{PASSWORDS}authorizer: CassandraAuthorizer\nbackup_destination: file://{tmp_path}{"/" * (node is first)}\n')
+        destination = f'file://{tmp_path}{"/" * (node is first)}'
+        configure(node, f'{PASSWORDS}authorizer: CassandraAuthorizer\nbackup_destination: {destination}\n')
     ring.start()
     found = eventually(lambda: len(found := differences(first)) == 3 and '2 nodes' in found['logins']['evidence'] and found)
     assert {subject: reason['nodes'] for subject, reason in found.items()} == dict.fromkeys(
