@@ -25,6 +25,11 @@ def begin(cluster):
     return write(cluster, 1)
 
 
+def listed_periods(cluster):
+    """The listing has whole seconds, so it omits a period until that includes one."""
+    return cluster.tool('listbackups').count('Points in time from')
+
+
 def change(cluster, old, new):
     change_config(cluster.nodes[0], str(old), str(new))
     cluster.restart(0)
@@ -59,6 +64,7 @@ def test_a_detour_to_another_directory(tmp_path):
     a.mkdir(), b.mkdir()
     with started(1, a.as_uri(), CONTINUOUS) as cluster:
         before = begin(cluster)
+        eventually(lambda: listed_periods(cluster) == 1)
         change(cluster, a, b)
         cluster.tool('backup')
         elsewhere = write(cluster, 2)
@@ -70,7 +76,7 @@ def test_a_detour_to_another_directory(tmp_path):
             assert GAP in cluster.refusal('restore', '--at', at, '--replace')
         cluster.tool('backup')
         assert restored(cluster, write(cluster, 4)) == [1, 2, 3, 4] and restored(cluster, before) == [1]
-        assert cluster.tool('listbackups').count('Points in time from') == 2
+        eventually(lambda: listed_periods(cluster) == 2)
         change(cluster, a, b)
         write(cluster, 5)
         assert restored(cluster, elsewhere) == [1, 2]
