@@ -125,15 +125,21 @@ static void co_fn check_data(ending *e)
 
 /* ---- the verdict ---- */
 
-/* Random tokens are uneven, and a table without gc_grace_seconds is always overdue. */
-static bool is_healthy(const json_t *verdict)
+/* Random tokens are uneven, a table without gc_grace_seconds is always overdue, and some runs leave
+ * system_auth with one replica. */
+static bool is_expected(const world *w, const char *kind)
+{
+    return strcmp(kind, "uneven_ownership") == 0 || strcmp(kind, "repair_overdue") == 0 ||
+           (strcmp(kind, "roles_unreplicated") == 0 && w->role_replicas == 1);
+}
+
+static bool is_healthy(const world *w, const json_t *verdict)
 {
     size_t i;
     const json_t *reason;
     json_array_foreach(json_object_get(verdict, "reasons"), i, reason)
     {
-        const char *kind = json_text_of(reason, "kind");
-        if (strcmp(kind, "uneven_ownership") != 0 && strcmp(kind, "repair_overdue") != 0)
+        if (!is_expected(w, json_text_of(reason, "kind")))
             return false;
     }
     return true;
@@ -147,7 +153,7 @@ static bool co_fn verdict_becomes(world *w, bool healthy, char ret_summary[200])
         json_auto_t *overview = nodetool_get(host_first_serving(w), "overview");
         const json_t *verdict = json_object_get(overview, "verdict");
         snprintf(ret_summary, 200, "%s", json_text_of(verdict, "summary"));
-        if (verdict && is_healthy(verdict) == healthy)
+        if (verdict && is_healthy(w, verdict) == healthy)
             return true;
     }
     return false;
