@@ -401,7 +401,7 @@ def test_pinned_files_are_not_copied_until_the_disk_is_full():
         nodetool(full, 'compact', 'full_node')  # a compaction that is still running would copy its inputs
         nodetool(full, 'snapshot', '-t', 'old', 'full_node')
         new.start()
-        eventually(lambda: 'Automatic cleanup failed' in full.log(), full.log)
+        eventually(lambda: full.log_lines('Automatic cleanup failed'), full.log)
         assert 'can free nothing' in evidence(full)
         for command, limit in (['garbagecollect'], 0.88), (['upgradesstables', '-a'], 0.93):
             with pytest.raises(subprocess.CalledProcessError):
@@ -554,9 +554,9 @@ def test_a_cramped_node_hands_over_the_hints_in_its_memory():
         with Connection(full) as direct:  # a driver may choose the other coordinator
             direct.ask('DELETE FROM full_node.a WHERE k = 0')
         nodetool(roomy, 'enablegossip')
-        eventually(lambda: nodetool(full, 'status').count('UN ') == 2 and 'they remain in memory' in full.log(), full.log)
+        eventually(lambda: nodetool(full, 'status').count('UN ') == 2 and full.log_lines('they remain in memory'), full.log)
         nodetool(full, 'decommission', '-f')
-        assert 'Hints remain on this node' not in full.log()
+        assert not full.log_lines('Hints remain on this node')
 
 
 def test_an_import_stays_out_of_the_reserve(tmp_path):
