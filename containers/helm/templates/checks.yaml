@@ -16,7 +16,7 @@
     {{- fail "Set only one of dbUser.password and dbUser.existingSecret" }}
   {{- end }}
   {{- if hasKey (get .config "ldap_options" | default dict) "search_password" }}
-    {{- fail "Whoever can read the pods would see config.ldap_options.search_password. Put it into a Secret, mount that with extraVolumes and extraVolumeMounts, and set search_password_file" }}
+    {{- fail "config.ldap_options.search_password would be visible to any user who can read the pods. Put it into a Secret, mount that with extraVolumes and extraVolumeMounts, and set search_password_file" }}
   {{- end }}
   {{- if eq .dbUser.password "cassandra" }}
     {{- fail "dbUser.password is the well-known default. Choose another, or omit it to get a random one" }}
