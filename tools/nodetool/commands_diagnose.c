@@ -214,7 +214,7 @@ static void point_to_past(session *s)
         ended += !field_bool(json_array_get(findings, i), "ongoing");
     if (ended)
         buf_printf(&s->out,
-                   "\n%zu earlier problem%s ended in the last 24 hours; see nodetool diagnose "
+                   "\n%zu earlier finding%s ended in the last 24 hours; see nodetool diagnose "
                    "--since 24h.\n",
                    ended, ended == 1 ? "" : "s");
 }

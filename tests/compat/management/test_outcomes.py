@@ -80,7 +80,8 @@ def test_corruption_and_failing_requests_are_found_and_remembered(make_node, bro
     assert not finding(node, 'corrupt_sstables') and not past(node, 'corrupt_sstables')[0]['ongoing']
     assert texts(node, 'schema_change')[1:] == ['Table ks.t was created.', 'Table ks.t was dropped.']
     assert len(past(node, 'node_started')) == 3
-    assert 'nodetool diagnose --since 24h' in nodetool(node, 'diagnose').stdout
+    pointer = r'\d+ earlier findings? ended in the last 24 hours; see nodetool diagnose --since 24h'
+    assert re.search(pointer, nodetool(node, 'diagnose').stdout)
     for options in ['--history'], ['--since', '1h'], ['--at', '10m'], ['--since', '2020-01-01', '--until', '2999-01-01 03:00']:
         assert re.search(r'(?s)\(corrupt_sstables\).*When:.*Setting read_request_timeout changed', ok(node, 'diagnose', *options))
     assert ok(node, 'diagnose', '--at', '3h').startswith('0 findings and 0 events')
