@@ -118,6 +118,9 @@ async function openPage() {
   const { signal } = pageLife;
   const problems = h('div.problems');
   const known = PAGES.find(([id]) => id === name);
+  // The page keeps its last overview, because its requests can outlive the session.
+  let latest = overview;
+  overviews.addEventListener('change', () => { latest = overview; }, { signal });
   const page = {
     root: h('div.stack'),
     path, // the parts of the URL after the page's name
@@ -147,11 +150,11 @@ async function openPage() {
       };
     },
     poll: (task, intervalMs) => api.poll(reporting(task, problems.appendChild(h('div'))), intervalMs, signal),
-    overview: () => overview, // the latest answer of GET overview; null before the first
+    overview: () => latest, // the latest answer of GET overview; null before the first
     // Calls back with that answer, and with each later one.
     onOverview(callback, { once = false } = {}) {
-      if (!(once && overview)) overviews.addEventListener('change', () => callback(overview), { signal, once });
-      if (overview) callback(overview);
+      if (!(once && latest)) overviews.addEventListener('change', () => callback(latest), { signal, once });
+      if (latest) callback(latest);
     },
   };
   document.title = [path.join('.'), known?.[1], 'Ilion'].filter(Boolean).join(' · ');

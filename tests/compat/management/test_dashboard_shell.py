@@ -8,6 +8,7 @@ from admin_client import PERMISSIONS, ROOT_LOGIN, ask
 from browser import log_in
 from conftest import Node, require_program
 from admin_roles import as_superuser, create_role
+from waiting import eventually
 
 pytest_plugins = ['browser']
 
@@ -61,6 +62,28 @@ def test_a_local_visitor_may_log_in(browser, make_node):
     page.getByRole('button', name='Log in').click()
     log_in(page, *ROOT_LOGIN)
     page.getByRole('button', name='Log out').waitFor()
+
+
+def test_an_answer_may_arrive_after_the_login_form_has_opened(browser, make_node):
+    page = browser.open(make_node(config=PERMISSIONS), 'nodes')
+    page.getByRole('link', name='Add node').waitFor()
+    page.evaluate("""{
+        const real = fetch, released = new Promise((resolve) => { window.release = resolve; });
+        window.fetch = async (url, options) => {
+            const response = await real(url, options), answer = await response.json();
+            if (url.startsWith('/api/v1/events')) {
+                window.isHeld = true;
+                await released;
+            }
+            return { ok: response.ok, status: response.status, json: () => answer };
+        };
+    }""")
+    page.getByRole('link', name='Overview').click()
+    eventually(lambda: page.evaluate('window.isHeld'))
+    page.getByRole('button', name='Log in').first().click()
+    page.getByLabel('Password').waitFor()
+    page.evaluate('window.release(), new Promise((resolve) => setTimeout(resolve))')
+    browser.close_pages()  # fails if the page has thrown an exception
 
 
 def test_another_site_can_link_but_not_act(browser, locked, make_node):
