@@ -97,7 +97,7 @@ deflate = dependency('libdeflate')
 zlib = dependency('zlib')
 nettle = dependency('nettle')
 lz4 = dependency('liblz4')
-# storage/sstable/dictionary.c uses calls that a later shared library may change or lack.
+# storage/sstable/block/dictionary.c uses calls that a later shared library may change or lack.
 zstd = dependency('libzstd', static: true)
 snappy = cc.find_library('snappy')
 crypt = cc.find_library('crypt')

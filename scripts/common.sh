@@ -11,7 +11,7 @@ export CCACHE_DEPEND=1
 export CCACHE_NOHASHDIR=1
 
 # The PYTHONPATH of the programs in bench/.
-bench_modules=bench/helpers:tests/compat:tests/compat/helpers:tests/compat/generators
+bench_modules=bench:bench/parts:bench/helpers:tests/compat:tests/compat/generators$(printf :%s tests/compat/helpers/ tests/compat/helpers/*/)
 
 usage() {
     sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$script"

@@ -11,14 +11,14 @@ subdir('client')
 # No subdir: its build folder would stand where the program goes.
 curl = dependency('libcurl')
 jansson = dependency('jansson')
-nodetool_lib = static_library('nodetool', 'nodetool/commands.c', 'nodetool/commands_clients.c', 'nodetool/commands_compaction.c',
-  'nodetool/commands_audit.c', 'nodetool/commands_backup.c', 'nodetool/commands_diagnose.c', 'nodetool/commands_membership.c',
-  'nodetool/commands_denylist.c',
-  'nodetool/commands_files.c', 'nodetool/commands_guardrails.c', 'nodetool/commands_repair.c', 'nodetool/commands_samples.c', 'nodetool/commands_settings.c', 'nodetool/commands_snapshot.c', 'nodetool/commands_tables.c', 'nodetool/commands_views.c', 'nodetool/format.c', 'nodetool/format_compactions.c', 'nodetool/format_samples.c',
+nodetool_lib = static_library('nodetool', 'nodetool/commands.c', 'nodetool/commands/commands_clients.c', 'nodetool/commands/commands_compaction.c',
+  'nodetool/commands/commands_audit.c', 'nodetool/commands/commands_backup.c', 'nodetool/commands/commands_diagnose.c', 'nodetool/commands/commands_membership.c',
+  'nodetool/commands/commands_denylist.c',
+  'nodetool/commands/commands_files.c', 'nodetool/commands/commands_guardrails.c', 'nodetool/commands/commands_repair.c', 'nodetool/commands/commands_samples.c', 'nodetool/commands/commands_settings.c', 'nodetool/commands/commands_snapshot.c', 'nodetool/commands/commands_tables.c', 'nodetool/commands/commands_views.c', 'nodetool/format.c', 'nodetool/format_compactions.c', 'nodetool/format_samples.c',
   'nodetool/format_cidr.c', 'nodetool/format_cluster.c', 'nodetool/format_hints.c', 'nodetool/format_node.c', 'nodetool/format_tables.c', 'nodetool/format_tablestats.c',
   'nodetool/format_objects.c', 'nodetool/format_pools.c', 'nodetool/layout.c', 'nodetool/table_lines.c',
-  'nodetool/addresses.c', 'nodetool/commands_auth_caches.c', 'nodetool/commands_auto_repair.c',
-  'nodetool/commands_operations.c', 'nodetool/commands_repair_admin.c', 'nodetool/commands_throughput.c',
+  'nodetool/addresses.c', 'nodetool/commands/commands_auth_caches.c', 'nodetool/commands/commands_auto_repair.c',
+  'nodetool/commands/commands_operations.c', 'nodetool/commands/commands_repair_admin.c', 'nodetool/commands/commands_throughput.c',
   'nodetool/client.c', 'nodetool/defaults.c', 'nodetool/missing.c', 'nodetool/options.c', 'nodetool/password.c', 'nodetool/port.c',
   include_directories: inc, dependencies: [model, password_file, curl, jansson], c_args: light_optimization)
 nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [model, password_file, curl, jansson, dependency('threads')],

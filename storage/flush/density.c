@@ -5,7 +5,7 @@
 
 #include "storage/files/files.h"
 #include "storage/flush/space.h"
-#include "storage/sstable/compressor.h"
+#include "storage/sstable/block/compressor.h"
 
 /* By its own choice, the node lets dense files grow only while this share of slack remains. */
 #define SPACE_AMPLE (2 * SPACE_TIGHT)

@@ -1,7 +1,7 @@
 /* density.h: chooses for every writer of SSTables whether to buy space with CPU time.
  *
- * A dense file may have Zstandard and a dictionary (sstable/block_density.h). Writing it, and each
- * read that misses the node's caches, takes about twice the CPU time. A file is dense if:
+ * A dense file may have Zstandard and a dictionary (sstable/block/block_density.h). Writing it, and
+ * each read that misses the node's caches, takes about twice the CPU time. A file is dense if:
  *
  *   - the operator asks for it, by a command or by naming Zstandard;
  *   - the disk is tight, or would come near that if dense inputs were rewritten with LZ4;

@@ -6,7 +6,7 @@
 #include "storage/files/unopened.h"
 #include "storage/flush/flush.h"
 #include "storage/read/scan.h"
-#include "storage/sstable/block_run.h"
+#include "storage/sstable/block/block_run.h"
 
 enum {
     MEMTABLE_BYTES_MAX = 8 << 20, /* more are flushed instead of copied */

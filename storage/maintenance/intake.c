@@ -13,7 +13,7 @@
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
 #include "storage/flush/space.h"
-#include "storage/sstable/block_run.h"
+#include "storage/sstable/block/block_run.h"
 
 struct intake {
     storage *storage;

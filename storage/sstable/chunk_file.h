@@ -11,7 +11,7 @@
  * Format: docs/internals/formats.md, "SSTable format 1".
  */
 #pragma once
-#include "storage/sstable/compressor.h"
+#include "storage/sstable/block/compressor.h"
 #include "storage/sstable/footer.h"
 
 typedef struct chunk_file chunk_file;

@@ -8,8 +8,8 @@
  * Thread: one.
  */
 #pragma once
-#include "storage/sstable/block_builder.h"
-#include "storage/sstable/block_codec.h"
+#include "storage/sstable/block/block_builder.h"
+#include "storage/sstable/block/block_codec.h"
 #include "storage/sstable/value_blocks.h"
 
 typedef struct table_layout {

@@ -5,7 +5,7 @@
  */
 #include <inttypes.h>
 
-#include "storage/sstable/block_codec.h"
+#include "storage/sstable/block/block_codec.h"
 #include "storage/sstable/paged_format.h"
 #include "storage/sstable/paged_internal.h"
 

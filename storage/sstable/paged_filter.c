@@ -1,6 +1,6 @@
 /* paged_filter.c: the bloom filters of an SSTable's sections. See paged_index.h. */
+#include "storage/sstable/block/compressor.h"
 #include "storage/sstable/bloom.h"
-#include "storage/sstable/compressor.h"
 #include "storage/sstable/paged_format.h"
 #include "storage/sstable/paged_internal.h"
 

@@ -6,7 +6,7 @@
 #include "base/alloc.h"
 #include "base/prefetch.h"
 #include "model/key.h"
-#include "storage/sstable/compressor.h"
+#include "storage/sstable/block/compressor.h"
 #include "storage/sstable/paged_format.h"
 #include "storage/sstable/paged_internal.h"
 

@@ -15,7 +15,7 @@
 #include "model/row/large_values.h"
 #include "model/schema/options/table_params.h"
 #include "runtime/env.h"
-#include "storage/sstable/block_density.h"
+#include "storage/sstable/block/block_density.h"
 #include "storage/sstable/page_cache.h"
 #include "storage/sstable/sstable_stats.h"
 

@@ -7,7 +7,7 @@
 #include "base/must.h"
 #include "model/key.h"
 #include "runtime/rare_path.h"
-#include "storage/sstable/block_run.h"
+#include "storage/sstable/block/block_run.h"
 #include "storage/sstable/paged_builder.h"
 #include "storage/sstable/paged_format.h"
 #include "storage/sstable/sstable.h"

@@ -2,7 +2,7 @@
 #include "storage/sstable/table_cursor.h"
 
 #include "base/prefetch.h"
-#include "storage/sstable/block_key.h"
+#include "storage/sstable/block/block_key.h"
 #include "storage/sstable/read_ahead.h"
 
 enum { PASSED_MAX = 64 << 10, PREFETCH_MAX = 2 << 10 };

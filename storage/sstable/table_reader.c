@@ -9,7 +9,7 @@
 #include "base/must.h"
 #include "model/key.h"
 #include "runtime/rare_path.h"
-#include "storage/sstable/block_codec.h"
+#include "storage/sstable/block/block_codec.h"
 #include "storage/sstable/number_index.h"
 #include "storage/sstable/table_format.h"
 

@@ -25,7 +25,8 @@ TOOLS = pathlib.Path(os.environ.get('ILION_TOOLS', ROOT / 'build' / 'tools'))
 CASSANDRA_CLI = pathlib.Path(os.environ.get('CASSANDRA_CLI', TOOLS / 'cassandra-cli'))
 HERE = pathlib.Path(__file__).resolve().parent
 # Helpers and tests import each other by bare names, from any folder. clients/ has programs, not modules.
-sys.path[:0] = [str(HERE), *sorted({str(path.parent) for path in HERE.glob('*/*.py')} - {str(HERE / 'clients')})]
+MODULES = [*HERE.glob('*/*.py'), *HERE.glob('helpers/*/*.py')]
+sys.path[:0] = [str(HERE), *sorted({str(path.parent) for path in MODULES} - {str(HERE / 'clients')})]
 os.environ['ILION_NODETOOL_RC'] = os.devnull  # the developer's own file may name a real cluster
 
 CONFIG = """\

@@ -4,8 +4,8 @@
 #include "base/must.h"
 #include "model/key.h"
 #include "model/row/row.h"
-#include "storage/sstable/block_builder.h"
-#include "storage/sstable/block_codec.h"
+#include "storage/sstable/block/block_builder.h"
+#include "storage/sstable/block/block_codec.h"
 
 enum { ROWS = 60, CHANGE_BYTES = 3, LENGTH_MAX = 4096 };
 

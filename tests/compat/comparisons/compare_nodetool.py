@@ -14,7 +14,7 @@ import sys
 import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / 'helpers'))
+sys.path.insert(0, str(HERE.parent / 'helpers/services'))
 import real_cassandra  # noqa: E402
 
 VERSION = '5.0.9'

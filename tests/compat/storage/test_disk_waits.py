@@ -1,4 +1,4 @@
-"""A worker never waits for a disk. helpers/watched_files.c reports each operation by which it could."""
+"""A worker never waits for a disk. helpers/preloaded/watched_files.c reports each operation by which it could."""
 import contextlib
 import os
 import pathlib

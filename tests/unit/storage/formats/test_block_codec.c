@@ -3,8 +3,8 @@
 
 #include "model/key.h"
 #include "model/row/row.h"
-#include "storage/sstable/block_builder.h"
-#include "storage/sstable/block_codec.h"
+#include "storage/sstable/block/block_builder.h"
+#include "storage/sstable/block/block_codec.h"
 #include "tests/unit/runtime/suite.h"
 #include "tests/unit/test_main.h"
 

@@ -1,7 +1,7 @@
 /* What iterators and reads that start early ask of the device. The simulator counts it. */
 #include "runtime/sim/sim.h"
 #include "storage/format/entry.h"
-#include "storage/sstable/block_run.h"
+#include "storage/sstable/block/block_run.h"
 #include "storage/sstable/checked_file.h"
 #include "storage/sstable/sstable_internal.h"
 #include "tests/unit/runtime/suite.h"

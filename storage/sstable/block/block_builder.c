@@ -1,7 +1,7 @@
 /* block_builder.c: see block_builder.h. */
-#include "storage/sstable/block_builder.h"
+#include "storage/sstable/block/block_builder.h"
 
-#include "storage/sstable/block_key.h"
+#include "storage/sstable/block/block_key.h"
 
 enum {
     RUN_ENTRIES = 16,

@@ -4,7 +4,7 @@
  * searches for its parameters, which takes five times as long, and a stable ZSTD_DDict owns its
  * memory.
  */
-#include "storage/sstable/dictionary.h"
+#include "storage/sstable/block/dictionary.h"
 
 #define ZDICT_STATIC_LINKING_ONLY
 #define ZSTD_STATIC_LINKING_ONLY

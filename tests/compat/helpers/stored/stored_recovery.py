@@ -8,7 +8,7 @@ from monitor_client import get
 from cassandra import ConsistencyLevel
 from cassandra.query import SimpleStatement
 
-FOLDER = pathlib.Path(__file__).parents[1] / 'stored/recoveries'
+FOLDER = pathlib.Path(__file__).parents[2] / 'stored/recoveries'
 PARTS = 'data', 'commitlog', 'saved_caches'
 CONFIG = 'commitlog_segment_size: 1MiB\nhinted_handoff_enabled: false\nauto_repair:\n  enabled: false\n'
 ROWS = 40

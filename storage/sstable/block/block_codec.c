@@ -1,5 +1,5 @@
 /* block_codec.c: encodes and decodes a block. See block_codec.h. */
-#include "storage/sstable/block_codec.h"
+#include "storage/sstable/block/block_codec.h"
 
 #include <stdlib.h>
 

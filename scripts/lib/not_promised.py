@@ -3,7 +3,7 @@ import pathlib
 
 import pytest
 
-TESTS = pathlib.Path(__file__).resolve().parents[1] / 'tests'
+TESTS = pathlib.Path(__file__).resolve().parents[2] / 'tests'
 
 
 def read_reasons() -> dict[str, str]:

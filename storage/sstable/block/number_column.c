@@ -1,5 +1,5 @@
 /* number_column.c: see number_column.h. All arithmetic on integers wraps. */
-#include "storage/sstable/number_column.h"
+#include "storage/sstable/block/number_column.h"
 
 #include <math.h>
 #include <sys/param.h>

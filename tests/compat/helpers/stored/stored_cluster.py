@@ -8,7 +8,7 @@ from admin_client import PERMISSIONS
 from backup_clusters import BackupCluster
 from stored_data import anonymous, text_of
 
-FOLDER = pathlib.Path(__file__).parents[1] / 'stored/clusters'
+FOLDER = pathlib.Path(__file__).parents[2] / 'stored/clusters'
 PARTS = 'data', 'commitlog'
 CONFIG = PERMISSIONS + 'dynamic_data_masking_enabled: true\ncommitlog_segment_size: 1MiB\n'
 QUERIES = [*(f'SELECT * FROM bank.{table}' for table in ('accounts', 'owners', 'notes', 'visits', 'cities_by_name')),

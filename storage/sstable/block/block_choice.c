@@ -4,7 +4,7 @@
  */
 #include <sys/param.h>
 
-#include "storage/sstable/block_codec.h"
+#include "storage/sstable/block/block_codec.h"
 #include "storage/sstable/paged_format.h"
 
 enum {

@@ -9,7 +9,7 @@ from typing import Any
 
 from common import argument_parser
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 def page_parser(description: str | None) -> argparse.ArgumentParser:

@@ -1,11 +1,11 @@
 /* block_run.c: see block_run.h. */
-#include "storage/sstable/block_run.h"
+#include "storage/sstable/block/block_run.h"
 
 #include <inttypes.h>
 #include <sys/param.h>
 
 #include "base/must.h"
-#include "storage/sstable/compressor.h"
+#include "storage/sstable/block/compressor.h"
 #include "storage/sstable/paged_format.h"
 #include "storage/sstable/sstable_internal.h"
 

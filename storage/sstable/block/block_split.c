@@ -3,7 +3,7 @@
 #include "model/key.h"
 #include "model/row/packed.h"
 #include "model/row/row_format.h"
-#include "storage/sstable/block_columns.h"
+#include "storage/sstable/block/block_columns.h"
 
 enum { CELL_HEAD = 5, ROW_HEAD = 9, NO_COLUMN = SPLIT_CELLS_MAX };
 

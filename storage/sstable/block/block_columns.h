@@ -11,8 +11,8 @@
  */
 #pragma once
 #include "base/vec.h"
-#include "storage/sstable/block_key.h"
-#include "storage/sstable/number_column.h"
+#include "storage/sstable/block/block_key.h"
+#include "storage/sstable/block/number_column.h"
 
 enum {
     SPLIT_CONTENT_MAX = 256 << 10, /* a larger block is not split */

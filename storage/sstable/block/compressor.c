@@ -1,5 +1,5 @@
 /* compressor.c: see compressor.h. */
-#include "storage/sstable/compressor.h"
+#include "storage/sstable/block/compressor.h"
 
 #include <libdeflate.h>
 #include <lz4.h>

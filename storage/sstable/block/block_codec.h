@@ -9,9 +9,9 @@
  * Format: docs/internals/formats.md, "SSTable".
  */
 #pragma once
-#include "storage/sstable/block_columns.h"
-#include "storage/sstable/block_density.h"
-#include "storage/sstable/compressor.h"
+#include "storage/sstable/block/block_columns.h"
+#include "storage/sstable/block/block_density.h"
+#include "storage/sstable/block/compressor.h"
 
 /* Long work calls fn(arg) now and then, unless fn is NULL. */
 typedef struct pause_hook {

@@ -4,7 +4,7 @@
  * Thread: a compressor belongs to one thread; the other functions are pure.
  */
 #pragma once
-#include "storage/sstable/dictionary.h"
+#include "storage/sstable/block/dictionary.h"
 
 typedef struct compressor {
     compression_params params;

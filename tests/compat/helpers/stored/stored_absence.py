@@ -4,7 +4,7 @@ import pathlib
 
 from backup_clusters import BackupCluster
 
-FOLDER = pathlib.Path(__file__).parents[1] / 'stored/absences'
+FOLDER = pathlib.Path(__file__).parents[2] / 'stored/absences'
 # Missed writes are fetched only if automatic repair is on. No scheduled repair begins during the test.
 CONFIG = 'commitlog_segment_size: 1MiB\nmax_hint_window: 1ms\nauto_repair: {initial_scheduler_delay: 1d}\n'
 KEYS = range(40)

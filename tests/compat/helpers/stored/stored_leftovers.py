@@ -7,7 +7,7 @@ import subprocess
 from backup_clusters import BackupCluster
 from conftest import TOOLS
 
-FOLDER = pathlib.Path(__file__).parents[1] / 'stored/leftovers'
+FOLDER = pathlib.Path(__file__).parents[2] / 'stored/leftovers'
 CONFIG = '''commitlog_segment_size: 1MiB
 hinted_handoff_enabled: false
 auto_repair:

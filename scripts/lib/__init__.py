@@ -1,0 +1,1 @@
+"""Modules and shell functions that the scripts share."""
