@@ -111,7 +111,8 @@ static size_t co_fn save_changes(saved_statements *x)
 static void co_fn save_loop(void *arg)
 {
     saved_statements *x = arg;
-    for (int64_t pause_us = CHECK_US; background_sleep_us(&x->tasks, pause_us);)
+    for (int64_t pause_us = CHECK_US;
+         background_sleep(&x->tasks, env_period_end(x->tasks.env, pause_us));)
         pause_us = CHECK_US + (int64_t)save_changes(x) * PAUSE_US_PER_BYTE;
 }
 

@@ -509,11 +509,10 @@ const seeds *gossiper_seeds(const gossiper *g)
 
 int co_fn gossiper_replace_seeds(gossiper *g, const char *const *names, size_t n, err_info *err)
 {
-    enum { POLL_US = 10000 };
     seeds *fresh = seeds_new(g->env, names, n, take_seeds, g), *unused = fresh;
     arena a;
     while (!seeds_looked_up(fresh))
-        env_sleep_us(g->env, POLL_US);
+        env_await_change(g->env, NO_DEADLINE);
     arena_init(&a, 1024);
     const char *addresses = seeds_text(fresh, &a);
     int r = *addresses ? 0

@@ -80,8 +80,9 @@ static void co_fn look_up_periodically(void *arg)
             if (!s->all[i].is_literal)
                 look_up(s, &s->all[i]);
         s->looked_up = true;
+        env_signal_change(s->env);
         period_us = env_mono_us(s->env) < eager_until ? EAGER_PERIOD_US : PERIOD_US;
-    } while (background_sleep_us(&s->tasks, period_us));
+    } while (background_sleep(&s->tasks, env_period_end(s->env, period_us)));
 }
 
 seeds *seeds_new(env *home, const char *const *names, size_t n, void (*changed)(void *arg),

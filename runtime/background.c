@@ -46,7 +46,7 @@ void background_spawn(background *b, void co_fn (*fn)(void *arg), void *arg)
 static void co_fn repeat(void *arg)
 {
     task t = *(task *)arg;
-    while (background_sleep_us(t.owner, t.period_us))
+    while (background_sleep(t.owner, env_period_end(t.owner->env, t.period_us)))
         t.fn(t.arg);
 }
 
@@ -79,9 +79,15 @@ bool co_fn background_sleep_us(background *b, int64_t us)
     return background_sleep(b, env_mono_us(b->env) + us);
 }
 
+bool co_fn background_await(background *b, int64_t deadline)
+{
+    return !b->stopping && env_await_change(b->env, deadline) && !b->stopping;
+}
+
 void background_cancel(background *b)
 {
     b->stopping = true;
+    env_signal_change(b->env);
     for (list *l = b->sleepers.next; l != &b->sleepers; l = l->next)
         co_signal(b->env, container_of(l, sleeper, link)->wake);
 }

@@ -1,7 +1,7 @@
 /* background.h: the coroutines that a module runs beside requests, and how they end.
  *
- * A module embeds a background and starts its coroutines there. They wait with background_sleep or
- * background_wait_for, and return soon after the stop. Modules that stop together can share one.
+ * A module embeds a background and starts its coroutines there. They wait with the functions below,
+ * and return soon after the stop. Modules that stop together can share one.
  *
  *     while (background_wait_for(&m->tasks, &m->wanted, next_us))
  *         next_us = work(m);
@@ -27,7 +27,8 @@ void background_init(background *b, env *e);
 void background_spawn(background *b, void co_fn (*fn)(void *arg), void *arg);
 /* Runs fn(arg) on the caller's coroutine, such as one from env_post. The stop waits for it. */
 void co_fn background_run(background *b, void co_fn (*fn)(void *arg), void *arg);
-/* Spawns a loop that sleeps for the period and then calls fn(arg), until the stop. */
+/* Spawns a loop that sleeps for the period (env_period_end) and then calls fn(arg), until the
+ * stop. */
 void background_every(background *b, int64_t period_us, void co_fn (*fn)(void *arg), void *arg);
 
 /* Sleeps until the deadline. Returns false, without further delay, once the stop has begun. */
@@ -35,6 +36,9 @@ bool co_fn background_sleep(background *b, int64_t deadline);
 bool co_fn background_sleep_us(background *b, int64_t us);
 /* The same, but `wake` also ends the sleep. The stop signals that event. */
 bool co_fn background_wait_for(background *b, co_event *wake, int64_t deadline);
+/* Waits for a condition as env_await_change does, but also returns false once the stop has begun.
+ */
+bool co_fn background_await(background *b, int64_t deadline);
 
 static inline bool background_is_stopping(const background *b)
 {

@@ -1,11 +1,14 @@
 #include "runtime/env.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
 #include "runtime/env_ops.h"
 #include "runtime/secret.h"
+
+enum { SECOND_US = 1000000 };
 
 int64_t env_now_us(env *e)
 {
@@ -120,6 +123,25 @@ int co_wait(env *e, co_event *v, int64_t deadline)
         sched_timer_set(e->sched, &w.timer, deadline);
     co_suspend();
     return w.signalled ? 0 : ERR_TIMEOUT;
+}
+
+int64_t env_period_end(env *e, int64_t period_us)
+{
+    const int64_t end_us = env_mono_us(e) + period_us;
+    return period_us % SECOND_US ? end_us : (end_us + SECOND_US / 2) / SECOND_US * SECOND_US;
+}
+
+bool co_fn env_await_change(env *e, int64_t deadline)
+{
+    if (env_mono_us(e) >= deadline)
+        return false;
+    co_wait(e, &e->sched->changed, MIN(deadline, env_period_end(e, SECOND_US)));
+    return true;
+}
+
+void env_signal_change(env *e)
+{
+    co_signal(e, &e->sched->changed);
 }
 
 static waiter *take_waiter(co_event *v)

@@ -85,6 +85,23 @@ int co_fn co_wait(env *e, co_event *v, int64_t deadline);
 /* Wakes all that wait now, in order; they run after the caller suspends or the turn goes on. */
 void co_signal(env *e, co_event *v);
 
+/* Waits for a condition on state that changes seldom, such as the ring, gossip, the schema or the
+ * node's life cycle:
+ *
+ *     while (!condition && env_await_change(e, deadline))
+ *         ;
+ *
+ * Returns true when the condition must be checked again: after env_signal_change on this worker, at
+ * the deadline, and about once a second, so that a missed signal is only a delay. Returns false if
+ * the deadline has already passed. Work that a stop must end uses background_await. */
+bool co_fn env_await_change(env *e, int64_t deadline);
+/* Wakes the coroutines that wait in env_await_change. Call it on e's thread. */
+void env_signal_change(env *e);
+/* Returns the time at which periodic work that waits from now is due again. A period of whole
+ * seconds ends at the nearest whole second of the monotonic clock, so that an idle worker wakes
+ * once for all such work. */
+int64_t env_period_end(env *e, int64_t period_us);
+
 /* A lock between coroutines of one env (read-modify-write of a key, one flush at a time). */
 typedef struct co_mutex {
     bool held;

@@ -25,6 +25,7 @@ void sched_init(sched *s, size_t stack_bytes, bool trims)
     long_work_init(&s->long_work);
     list_init(&s->hooks);
     list_init(&s->memory_line);
+    co_event_init(&s->changed);
     co_pool_init(&s->pool, stack_bytes);
     s->trim = (sched_timer){.fn = on_trim, .arg = s};
     s->held_back = (sched_timer){.fn = on_held_back};
@@ -54,6 +55,7 @@ void sched_abandon(sched *s)
     s->held_back.at = 0;
     s->ran = false;
     list_init(&s->memory_line);
+    co_event_init(&s->changed);
     s->memory_waiters = 0;
     s->is_memory_retry_due = false;
     co_pool_abandon(&s->pool);

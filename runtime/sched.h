@@ -39,7 +39,8 @@ typedef struct sched {
     list *next_hook; /* while they run: may be unhooked under our feet */
     co_pool pool;
     sched_timer trim;
-    bool trims; /* gives surplus stacks back after a while */
+    bool trims;       /* gives surplus stacks back after a while */
+    co_event changed; /* env_await_change */
     /* Of memory_line.c. Any thread reads the last two. */
     list memory_line;
     _Atomic unsigned memory_waiters;

@@ -22,7 +22,7 @@
 #include "server/process/options.h"
 #include "server/process/temporary.h"
 
-enum { POLL_US = 10000, PARENT_POLL_US = 100000 };
+enum { POLL_US = 10000, PARENT_POLL_US = 1000000 };
 
 typedef struct daemon_process {
     char **argv;
@@ -121,7 +121,7 @@ static void co_fn on_refusal(void *arg, const err_info *why)
         d->failed = true;
     }
     while (!d->started && !d->stopping && !join_is_waiting(d->node))
-        env_sleep_us(d->node->home, POLL_US);
+        env_await_change(d->node->home, NO_DEADLINE);
     stop(d);
 }
 
@@ -130,7 +130,7 @@ static void co_fn on_refusal(void *arg, const err_info *why)
 static void co_fn stop_with_parent(daemon_process *d)
 {
     while (!d->stopping && !temporary_is_orphaned(&d->temporary))
-        env_sleep_us(d->node->home, PARENT_POLL_US);
+        env_sleep_until(d->node->home, env_period_end(d->node->home, PARENT_POLL_US));
     stop(d);
 }
 
@@ -171,6 +171,7 @@ static void co_fn start(void *arg)
         return;
     }
     d->started = true;
+    env_signal_change(home);
     daemon_ready(&d->link);
     if (d->options.temporary) {
         temporary_announce(&d->temporary, d->config);

@@ -88,6 +88,7 @@ static void delivery_run(void *arg)
         w->ring = d->ring;
         w->ring_known = true;
     }
+    env_signal_change(d->to);
     env_post(d->from, delivery_done, d);
 }
 

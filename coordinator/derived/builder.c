@@ -250,6 +250,7 @@ static void co_fn build_loop(void *arg)
         uuid id;
         if (!build_queue_first(c, &id)) {
             c->builder->failures = 0;
+            env_signal_change(c->home);
             background_wait_for(&c->tasks, &c->builder->wake, NO_DEADLINE);
             c->builder->epoch = current_ring(c, c->home)->change.epoch;
             continue;
@@ -269,6 +270,7 @@ static void co_fn build_loop(void *arg)
             report_status(c, &id, "SUCCESS");
         c->builder->failure = err;
         c->builder->failures = r < 0 ? c->builder->failures + 1 : 0;
+        env_signal_change(c->home);
         if (r < 0 && r != ERR_CANCELLED) {
             log_task(c->home->log, "compaction", LOG_ERROR,
                      "Failed to build an index or a materialized view: %s", err.text);

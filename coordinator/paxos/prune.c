@@ -154,7 +154,7 @@ static void co_fn prune_loop(void *arg)
     request *rq = REQUEST(e, &a, &ignored);
     int64_t pause_us = IDLE_US, checkpoint_us = env_mono_us(e) + CHECKPOINT_US;
     arena_init(&a, 64 << 10);
-    while (background_sleep(&c->tasks, env_mono_us(e) + pause_us)) {
+    while (background_sleep(&c->tasks, env_period_end(e, pause_us))) {
         pause_us = send_queue(c, rq) ? BUSY_US : IDLE_US;
         if (env_mono_us(e) >= checkpoint_us) {
             renew_checkpoint(c, rq, HORIZON_AGE_US);

@@ -237,6 +237,6 @@ void co_fn cleanup_loop(void *arg)
         else if (is_settled(c) && !may_get_old_reads(c))
             background_sleep_us(&c->tasks, clean(c, &is_announced));
         else
-            background_sleep_us(&c->tasks, POLL_US);
+            background_sleep(&c->tasks, env_period_end(c->home, POLL_US));
     }
 }

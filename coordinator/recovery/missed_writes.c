@@ -103,15 +103,20 @@ static bool co_fn report_gap(coordinator *c, const uuid *host, const hint_gap *g
     return is_done;
 }
 
-void co_fn missed_writes_loop(void *arg)
+/* Reports each gap in the stored hints to the node that has missed those writes. */
+static void co_fn report_gaps(void *arg)
 {
     coordinator *c = arg;
     hint_store *store = c->hints->store;
     uuid host;
-    while (background_sleep_us(&c->tasks, CHECK_US))
-        for (size_t i = 0; hint_store_owes(store, i, &host, &(uint64_t){0}); i++) {
-            const hint_gap gap = hint_store_get_gap(store, &host);
-            if (gap.writes && report_gap(c, &host, &gap))
-                hint_store_close_gap(store, &host, &gap);
-        }
+    for (size_t i = 0; hint_store_owes(store, i, &host, &(uint64_t){0}); i++) {
+        const hint_gap gap = hint_store_get_gap(store, &host);
+        if (gap.writes && report_gap(c, &host, &gap))
+            hint_store_close_gap(store, &host, &gap);
+    }
+}
+
+void missed_writes_start(coordinator *c)
+{
+    background_every(&c->tasks, CHECK_US, report_gaps, c);
 }

@@ -151,7 +151,7 @@ void recovery_start(coordinator *c)
     background_spawn(&c->tasks, fetch_loop, c);
     background_spawn(&c->tasks, leftovers_loop, c);
     if (c->hints) {
-        background_spawn(&c->tasks, missed_writes_loop, c);
+        missed_writes_start(c);
         hints_space_start(c);
     }
     if (c->recovery->auto_cleanup)

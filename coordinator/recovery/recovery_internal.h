@@ -44,7 +44,8 @@ const char *recovery_unstreamed_peer(const ring *r);
 
 /* ---- the steps and loops of the other files ---- */
 void co_fn fetch_loop(void *arg);
-void co_fn missed_writes_loop(void *arg);
+/* Periodically reports writes for which no hint could be stored (missed_writes.c). */
+void missed_writes_start(coordinator *c);
 /* Deletes hints when the data needs their space (hints_space.c). */
 void hints_space_start(coordinator *c);
 /* Judges the stale ranges. With needs_pending, returns ERR_CANCELLED if a pending one must wait.

@@ -15,6 +15,7 @@ static void add_line(repair_job *j, char *line)
     vec_push(&j->lines, line);
     j->status.lines = j->lines.p;
     j->status.n_lines = (unsigned)j->lines.n;
+    env_signal_change(j->all->c->home);
 }
 
 static void job_free(repair_job *j)
@@ -305,6 +306,7 @@ static void co_fn job_main(void *arg)
     log_end(j, failed);
     j->status.error = failed ? j->why.text : NULL;
     j->status.state = failed ? REPAIR_FAILED : REPAIR_DONE;
+    env_signal_change(j->all->c->home);
     forget_old(all);
 }
 

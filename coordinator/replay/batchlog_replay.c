@@ -124,7 +124,7 @@ static void co_fn replay_loop(void *arg)
     coordinator *c = arg;
     env *e = c->home;
     int64_t pause_us = ROUND_US, full_us = 0;
-    while (background_sleep(&c->tasks, env_mono_us(e) + pause_us)) {
+    while (background_sleep(&c->tasks, env_period_end(e, pause_us))) {
         bool full = env_mono_us(e) >= full_us;
         pause_us = replay_all(c, full);
         if (full)

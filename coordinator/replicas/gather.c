@@ -24,7 +24,6 @@ enum {
     /* What a local request that no caller waits for any more takes besides its message. */
     UNAWAITED_EACH_BYTES = 24 << 10,
     AGAIN_US = 100000,
-    POLL_US = 1000,
     PATIENCE = 10 /* with who is to pass a question on: this part of the time that there is */
 };
 
@@ -79,8 +78,8 @@ static void co_fn await_earlier(void *arg)
     int64_t until_us = env_mono_us(e) + c->timeouts.write_us;
     w->generation++;
     w->earlier = w->open;
-    while (w->earlier && env_mono_us(e) < until_us)
-        env_sleep_us(e, POLL_US);
+    while (w->earlier && env_await_change(e, until_us))
+        ;
 }
 
 void co_fn gathers_await_writes(coordinator *c, env *e)
@@ -124,7 +123,8 @@ static void gather_free(gather *g)
     ring_unref(g->ring);
     trace_unref(g->trace);
     arena_done(&g->here);
-    w->earlier -= g->generation != w->generation;
+    if (g->generation != w->generation && --w->earlier == 0)
+        env_signal_change(g->env);
     if (--w->open == 0)
         co_signal(g->env, &w->none_open);
     g->magic = 0;

@@ -11,7 +11,6 @@
 enum {
     STEP_US = 3000000, /* for a node's own work, so that it reports a failure in time */
     RESPONSE_US = 5000000,
-    POLL_US = 5000,
 };
 /* For pause_body.mode of PAUSE_BEGIN. */
 enum { PAUSE_WHOLE_KEYSPACE = 1, PAUSE_BRIEF = 2 };
@@ -85,9 +84,8 @@ static int co_fn await_mode(coordinator *c, request *rq, const pause_body *b)
         const table *t = schema_table_by_id(current_schema(c, rq->env), &b->table);
         if (t && t->options.transactional_mode == b->mode)
             break;
-        if (env_mono_us(rq->env) >= rq->deadline)
+        if (!env_await_change(rq->env, rq->deadline))
             return ERR_TIMEOUT;
-        env_sleep_us(rq->env, POLL_US);
     }
     gathers_await_writes(c, rq->env);
     return 0;

@@ -12,8 +12,6 @@
 #include "model/cdc/streams.h"
 #include "runtime/trace.h"
 
-enum { LOOK_US = 1000 };
-
 typedef struct replica_worker {
     /* Computed from the worker's schema. */
     bool all_logged; /* every write is accepted, and is WRITE_LOGGED */
@@ -126,7 +124,8 @@ int co_fn replica_apply(coordinator *c, request *rq, const mutation *const *ms, 
     unsigned epoch = w->epoch;
     w->writes[epoch]++;
     int r = w->has_views ? c->hooks->write_with_views(c, rq, ms, n) : replica_write(c, rq, ms, n);
-    w->writes[epoch]--;
+    if (--w->writes[epoch] == 0 && epoch != w->epoch)
+        env_signal_change(rq->env);
     return r;
 }
 
@@ -136,7 +135,7 @@ static void co_fn wait_for_writes(void *arg)
     unsigned epoch = w->epoch;
     w->epoch = !epoch;
     while (w->writes[epoch])
-        env_sleep_us(env_here(), LOOK_US);
+        env_await_change(env_here(), NO_DEADLINE);
 }
 
 void co_fn replica_wait_for_writes(coordinator *c)

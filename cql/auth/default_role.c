@@ -200,7 +200,7 @@ static void co_fn keep_once(void *arg)
 static void co_fn keep(void *arg)
 {
     keeper k = *(keeper *)arg;
-    while (background_sleep_us(&k.q->auth->default_role, POLL_US))
+    while (background_sleep(&k.q->auth->default_role, env_period_end(k.env, POLL_US)))
         keep_once(&k);
 }
 

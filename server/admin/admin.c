@@ -114,6 +114,7 @@ void co_fn admin_quiesce(admin *a)
     if (!a)
         return;
     a->stopping = true;
+    env_signal_change(a->home);
     connections_finish_requests(a);
     relay_finish_jobs(a->relay);
     background_stop(&a->restart.tasks);

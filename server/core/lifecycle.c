@@ -63,6 +63,7 @@ void node_enter(node *n, node_state to)
     must_be(n, NODE_MAGIC);
     must(lifecycle_allows(node_get_state(n), to));
     n->lifecycle->state = to;
+    env_signal_change(n->home);
 }
 
 bool node_advance(node *n, node_state from, node_state to)

@@ -4,7 +4,7 @@
  * module may read the state. A drain or a stop can overtake any operation, so an operation that has
  * suspended ends with node_advance.
  *
- * Thread: the state changes on worker 0, and is read on any thread.
+ * Thread: the state changes on worker 0, which env_await_change notices, and is read on any thread.
  */
 #pragma once
 #include <stdbool.h>

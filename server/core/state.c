@@ -98,6 +98,7 @@ int co_fn state_set_generation(node *n, int32_t generation, err_info *err)
 {
     uint8_t out[4];
     n->generation = generation;
+    env_signal_change(n->home);
     put_be32(out, (uint32_t)generation);
     int r = state_save_generation(n, err);
     if (r != ERR_NO_SPACE)

@@ -313,7 +313,7 @@ int co_fn acks_wait(membership *m, uint64_t epoch, err_info *err)
         if (r <= 0)
             return r;
         membership_log_progress(m);
-        env_sleep_us(n->home, RETRY_US);
+        background_sleep_us(&n->cluster_tasks, RETRY_US);
     }
     return 1;
 }

@@ -124,6 +124,7 @@ int co_fn agreement_learn(membership *m, const transition *t, err_info *err)
         if (r == 0) {
             must(next.known.epoch > m->acceptor.known.epoch); /* guaranteed by the lock */
             m->acceptor = next;
+            env_signal_change(m->node->home);
             log_record(m->node, t);
         }
     }
@@ -367,7 +368,8 @@ int co_fn agreement_propose(membership *m, transition *next, err_info *err)
     for (int i = 0; r > 0 && i < TRIES && !membership_is_stopping(m); i++) {
         if (i) {
             REACHED("a vote on a ring change is repeated");
-            env_sleep_us(n->home, PAUSE_US + (int64_t)(env_random(n->home) % PAUSE_JITTER_US));
+            background_sleep_us(&n->cluster_tasks,
+                                PAUSE_US + (int64_t)(env_random(n->home) % PAUSE_JITTER_US));
         }
         p->ring = gossiper_ring(n->gossiper);
         r = try_once(m, p, next, err);

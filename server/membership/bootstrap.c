@@ -222,7 +222,7 @@ static void co_fn wait_for_schema(node *n)
 {
     while (node_is_in_cluster(n) &&
            !(schema_sync_agrees(n->cluster->schema_sync) && has_live_member(n)))
-        env_sleep_us(n->home, RETRY_US);
+        background_await(&n->cluster_tasks, NO_DEADLINE);
 }
 
 static int co_fn join_without_streaming(node *n, err_info *err)
@@ -254,7 +254,7 @@ static void co_fn wait_for_others(node *n)
                          : ", or restart the seeds with may_found_cluster: true for a new cluster");
             next_log_us = env_mono_us(n->home) + LOG_EVERY_US;
         }
-        env_sleep_us(n->home, RETRY_US);
+        background_await(&n->cluster_tasks, next_log_us);
     }
 }
 
@@ -287,7 +287,8 @@ static int co_fn retry_topology_change(node *n, err_info *err)
             log_info(n->home->log, "JOINING: waiting: %s", err->text);
             next_log_us = env_mono_us(n->home) + LOG_EVERY_US;
         }
-        env_sleep_us(n->home, RETRY_US + (int64_t)(env_random(n->home) % RETRY_US));
+        background_sleep_us(&n->cluster_tasks,
+                            RETRY_US + (int64_t)(env_random(n->home) % RETRY_US));
     }
 }
 

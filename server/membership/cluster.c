@@ -159,6 +159,7 @@ static void take_change(void *arg, const gossip_change *c)
         node_retire(n, NULL);
     }
     safeguards_see_change(n->cluster->safeguards, c);
+    env_signal_change(n->home);
 }
 
 /* ---- opening ---- */
@@ -329,7 +330,7 @@ void co_fn cluster_stop_messaging(node *n)
     if (n->coordinator)
         coordinator_stop(n->coordinator);
     while (n->cluster->join_waits || membership_is_busy(n->cluster->membership))
-        env_sleep_us(n->home, 10000);
+        env_await_change(n->home, NO_DEADLINE);
     background_join(&n->cluster_tasks);
     if (!node_is_stopping(n))
         management_reopen(n);

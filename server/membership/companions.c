@@ -16,6 +16,7 @@ static const char *const intent_texts[] = {[INTENT_NONE] = "",
 void membership_set_intent(membership *m, intent what)
 {
     m->intent = what;
+    env_signal_change(m->node->home);
     gossiper_set(m->node->gossiper, STATE_INTENT, bytes_str(intent_texts[what]));
 }
 

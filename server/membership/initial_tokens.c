@@ -8,7 +8,7 @@
 #include "server/membership/predecessor.h"
 #include "server/membership/token_claims.h"
 
-enum { LIVENESS_WAIT_US = 3000000, POLL_US = 50000 };
+enum { LIVENESS_WAIT_US = 3000000 };
 
 /* ---- replacing a dead node ---- */
 
@@ -165,11 +165,11 @@ int co_fn initial_tokens_adopt_host(node *n, err_info *err)
     return r;
 }
 
+/* Watches the host that this node replaces for a moment. ERR_INVALID: it is up. */
 static int co_fn check_dead(node *n, err_info *err)
 {
     int64_t until = env_mono_us(n->home) + LIVENESS_WAIT_US;
-    while (node_is_in_cluster(n) && env_mono_us(n->home) < until) {
-        env_sleep_us(n->home, POLL_US);
+    while (node_is_in_cluster(n) && background_await(&n->cluster_tasks, until)) {
         const endpoint *e = ring_host(n->ring, &n->cluster->replaces);
         if (e && e->alive)
             return err_set(err, ERR_INVALID, "Cannot replace a live node: /%s is up", e->address);

@@ -20,7 +20,6 @@ enum {
     MEMBER_WAITS_US = 2000000, /* for a seed, before a member starts with its saved peers */
     PEERS_WAIT_US = 1500000,   /* for known peers to come up, so that first requests find them */
     NAME_WAITS_DELAYS = 4,     /* times ring_delay, for the name of a seed to resolve */
-    CATCH_UP_POLL_US = 200000,
 };
 
 static int cancelled(err_info *err)
@@ -28,13 +27,18 @@ static int cancelled(err_info *err)
     return err_set(err, ERR_CANCELLED, "This node is stopping");
 }
 
-int co_fn join_wait_for(node *n, bool (*holds)(node *n), int64_t poll_us, int64_t deadline,
-                        err_info *err)
+static void set_waiting(node *n, bool is_waiting)
 {
-    n->cluster->join_waits = true;
-    while (node_is_in_cluster(n) && !holds(n) && env_mono_us(n->home) < deadline)
-        env_sleep_us(n->home, poll_us);
-    n->cluster->join_waits = false;
+    n->cluster->join_waits = is_waiting;
+    env_signal_change(n->home);
+}
+
+int co_fn join_wait_for(node *n, bool (*holds)(node *n), int64_t deadline, err_info *err)
+{
+    set_waiting(n, true);
+    while (node_is_in_cluster(n) && !holds(n) && background_await(&n->cluster_tasks, deadline))
+        ;
+    set_waiting(n, false);
     return node_is_in_cluster(n) ? 0 : cancelled(err);
 }
 
@@ -147,8 +151,8 @@ static void co_fn wait_for_peers(node *n)
 {
     int64_t until = env_mono_us(n->home) + PEERS_WAIT_US;
     env_yield(n->home);
-    while (!all_are_alive(n) && env_mono_us(n->home) < until)
-        env_sleep_us(n->home, 10000);
+    while (!all_are_alive(n) && background_await(&n->cluster_tasks, until))
+        ;
 }
 
 /* Makes this node known to the other nodes. */
@@ -180,7 +184,7 @@ static int co_fn announce_and_catch_up(node *n, err_info *err)
     if (r < 0)
         return r;
     wait_for_peers(n);
-    return join_wait_for(n, is_up_to_date, CATCH_UP_POLL_US, until, err);
+    return join_wait_for(n, is_up_to_date, until, err);
 }
 
 /* Whether the node must bootstrap. If not, this records that it is a member. */
@@ -200,9 +204,9 @@ static int co_fn start_as_member(node *n, err_info *err)
     if (r < 0 || !bootstraps)
         return r;
     node_enter(n, NODE_JOINING);
-    n->cluster->join_waits = true;
+    set_waiting(n, true);
     r = bootstrap_run(n, err);
-    n->cluster->join_waits = false;
+    set_waiting(n, false);
     return r < 0 || node_is_in_cluster(n) ? r : cancelled(err);
 }
 
@@ -326,9 +330,9 @@ int co_fn node_enter_ring(node *n, err_info *err)
     if (!gossiper_running(n->gossiper))
         return err_set(err, ERR_INVALID, "Gossip is not running; run nodetool enablegossip first");
     node_enter(n, NODE_JOINING);
-    n->cluster->join_waits = true;
+    set_waiting(n, true);
     int r = cluster_is_member(n) ? 0 : bootstrap_coordinator(n, err);
-    n->cluster->join_waits = false;
+    set_waiting(n, false);
     if (cluster_is_member(n))
         gossiper_hide(n->gossiper, false);
     else

@@ -166,7 +166,7 @@ static void co_fn await_view_builds(node *n)
     int64_t next_log_us = env_mono_us(n->home) + FIRST_LOG_US;
     uuid view;
     while (node_get_state(n) == state && build_queue_first(n->coordinator, &view) &&
-           background_sleep_us(&n->cluster_tasks, RETRY_US)) {
+           background_await(&n->cluster_tasks, NO_DEADLINE)) {
         if (env_mono_us(n->home) >= next_log_us) {
             log_view_builds(n);
             next_log_us += LOG_EVERY_US;
@@ -194,7 +194,8 @@ static int co_fn leave(node *n, bool force, err_info *err)
             log_info(n->home->log, "LEAVING: waiting: %s", err->text);
             next_log_us = env_mono_us(n->home) + LOG_EVERY_US;
         }
-        env_sleep_us(n->home, RETRY_US + (int64_t)(env_random(n->home) % RETRY_US));
+        background_sleep_us(&n->cluster_tasks,
+                            RETRY_US + (int64_t)(env_random(n->home) % RETRY_US));
     }
     membership_set_intent(m, INTENT_NONE);
     if (r < 0)

@@ -65,7 +65,7 @@ static int co_fn advance_to_step(membership *m, uint64_t began, transition_step 
             return r;
         membership_note_wait(m, err);
         membership_log_progress(m);
-        env_sleep_us(m->node->home, RETRY_US);
+        background_sleep_us(&m->node->cluster_tasks, RETRY_US);
     }
 }
 
@@ -81,7 +81,7 @@ static int co_fn wait_for_acks(membership *m, err_info *err)
         int r = acks_wait(m, epoch, err);
         if (r != ERR_UNAVAILABLE || membership_is_stopping(m))
             return r;
-        env_sleep_us(m->node->home, RETRY_US);
+        background_sleep_us(&m->node->cluster_tasks, RETRY_US);
     }
     return 0;
 }
@@ -151,16 +151,14 @@ static bool co_fn wait_for_old_writes(membership *m, transition *t, bool gathers
     const int64_t us = membership_write_timeout_us(m);
     int64_t until = env_mono_us(home) + (gathers && us < GATHER_MIN_US ? GATHER_MIN_US : us);
     snprintf(m->progress, sizeof m->progress, "waiting for writes in progress");
-    while (!membership_is_stopping(m)) {
+    int64_t more_us;
+    do {
         if (gathers && companions_add(m, t))
             return true;
         if (gathers && t->kind == TRANSITION_REPLICATION && replication_add_keyspaces(m, t))
             return true;
-        bool expects = gathers && companions_are_expected(m, t);
-        if (env_mono_us(home) >= until + (expects ? GATHER_MORE_US : 0))
-            break;
-        env_sleep_us(home, RETRY_US);
-    }
+        more_us = gathers && companions_are_expected(m, t) ? GATHER_MORE_US : 0;
+    } while (background_await(&m->node->cluster_tasks, until + more_us));
     return false;
 }
 
@@ -318,12 +316,12 @@ static void co_fn follow(membership *m, const transition *change)
         m->progress[0] = 0;
     statuses_begin(m, change->kind, &n->host_id);
     while (is_companion(m, change) && !membership_is_stopping(m) && !n->cluster->expelled)
-        env_sleep_us(n->home, RETRY_US);
+        background_await(&n->cluster_tasks, NO_DEADLINE);
     if (cluster_is_member(n) && !membership_is_stopping(m) && !n->cluster->expelled)
         gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
 }
 
-/* A joining node still wants its change, because it retries. */
+/* A joining node keeps its requested change, because it retries. */
 void membership_end_leading(membership *m)
 {
     must(m->leading);
@@ -334,6 +332,7 @@ void membership_end_leading(membership *m)
     m->progress_log.hash = 0;
     if (node_get_state(m->node) != NODE_JOINING || cluster_is_member(m->node))
         m->requested[0] = 0;
+    env_signal_change(m->node->home);
 }
 
 int co_fn membership_change(membership *m, const transition *change, err_info *err)
@@ -378,7 +377,7 @@ int co_fn membership_force(membership *m, err_info *err)
     if (m->leading) {
         m->forced = true;
         while (m->leading && !membership_is_stopping(m))
-            env_sleep_us(m->node->home, RETRY_US);
+            background_await(&m->node->cluster_tasks, NO_DEADLINE);
         return 0;
     }
     if (membership_has_live_leader(m))

@@ -7,7 +7,6 @@
 enum {
     SPREAD_US = 3000000, /* for the last heartbeats of a node that has just died to arrive */
     WATCH_US = 4000000,
-    POLL_US = 100000
 };
 
 /* ---- finding it ---- */
@@ -60,24 +59,25 @@ static int64_t last_sign_of_life(const member *m)
     return m ? (int64_t)m->generation << 32 | m->heartbeat : 0;
 }
 
+/* Watches the host's heartbeat, once gossip has had time to spread its old ones. ERR_INVALID: the
+ * host is alive. */
 static int co_fn check_silent(node *n, uuid host, err_info *err)
 {
     const gossip *g = gossiper_state(n->gossiper);
-    const int64_t began_us = env_mono_us(n->home);
+    const int64_t spread_us = env_mono_us(n->home) + SPREAD_US;
     int64_t last = 0;
-    for (int64_t us = 0; us < SPREAD_US + WATCH_US; us = env_mono_us(n->home) - began_us) {
+    bool has_spread;
+    do {
         const member *m = gossip_find_host(g, host);
-        if (!node_is_in_cluster(n))
-            return err_set(err, ERR_CANCELLED, "This node is stopping");
-        if (m && (m->alive || (us >= SPREAD_US && last && last_sign_of_life(m) > last)))
+        if (m && (m->alive || (last && last_sign_of_life(m) > last)))
             return err_set(err, ERR_INVALID,
                            "Cannot replace a live node: /%s is up, and has this node's node_name, "
                            "%s. Give each node a name of its own",
                            m->address, n->config->node_name);
-        last = last_sign_of_life(m);
-        env_sleep_us(n->home, POLL_US);
-    }
-    return 0;
+        has_spread = env_mono_us(n->home) >= spread_us;
+        last = has_spread ? last_sign_of_life(m) : 0;
+    } while (background_await(&n->cluster_tasks, spread_us + (has_spread ? WATCH_US : 0)));
+    return node_is_in_cluster(n) ? 0 : err_set(err, ERR_CANCELLED, "This node is stopping");
 }
 
 /* ---- whether the survivors have its rows ---- */

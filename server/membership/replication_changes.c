@@ -185,6 +185,7 @@ static void note_outcome(membership *m)
     const bool has_failed = t->step == STEP_CANCELLED && replication_is_wanted(m, t);
     m->replication.backoff_us = !has_failed ? 0 : us < LAST_BACKOFF_US ? us : LAST_BACKOFF_US;
     m->replication.not_before_us = env_mono_us(m->node->home) + m->replication.backoff_us;
+    env_signal_change(m->node->home);
 }
 
 static bool is_backing_off(const membership *m)
@@ -373,7 +374,7 @@ int co_fn membership_await_replication(membership *m, const char *keyspace, err_
                            "command again when nodetool operations no longer lists it");
         if (!is_logged)
             log_info(home->log, "A command waits for the change of replication to end");
-        if (node_is_stopping(m->node) || !background_sleep_us(&m->node->cluster_tasks, RETRY_US))
+        if (node_is_stopping(m->node) || !background_await(&m->node->cluster_tasks, NO_DEADLINE))
             return err_set(err, ERR_CANCELLED, "This node is stopping");
     }
     return r;
@@ -406,7 +407,7 @@ void co_fn membership_yield_to_replication(membership *m, const transition *chan
     for (bool is_logged = false; goes_first(m, change, &idle_since_us); is_logged = true) {
         if (!is_logged)
             log_info(m->node->home->log, "The topology change waits for a change of replication");
-        if (node_is_stopping(m->node) || !background_sleep_us(&m->node->cluster_tasks, RETRY_US))
+        if (node_is_stopping(m->node) || !background_await(&m->node->cluster_tasks, NO_DEADLINE))
             return;
     }
 }

@@ -6,7 +6,7 @@
 #include "server/membership/founding.h"
 #include "server/membership/safeguards_internal.h"
 
-enum { ROUND_US = 1000000, POLL_US = 10000, PARALLEL_REQUESTS = 32 };
+enum { ROUND_US = 1000000, PARALLEL_REQUESTS = 32 };
 
 /* The caller has written s->why. The background task stops the node. */
 static void refuse(safeguards *s, refusal_kind kind)
@@ -176,7 +176,7 @@ static void co_fn act_on_refusal(safeguards *s)
     if (refusal_store(s, &err) < 0)
         log_warn(n->home->log, "Failed to store the refusal: %s", err.text);
     while (node_get_state(n) == NODE_ANNOUNCED)
-        env_sleep_us(n->home, POLL_US);
+        env_await_change(n->home, NO_DEADLINE);
     env_spawn(n->home, end_node, s);
 }
 
@@ -185,7 +185,7 @@ static void co_fn watch(void *arg)
     safeguards *s = arg;
     node *n = s->node;
     while (!s->refusal &&
-           background_wait_for(&n->cluster_tasks, &s->wake, env_mono_us(n->home) + ROUND_US)) {
+           background_wait_for(&n->cluster_tasks, &s->wake, env_period_end(n->home, ROUND_US))) {
         if (is_outdated(s))
             raise_generation(s);
         if (!s->refusal && n->ring->n_endpoints > 1)

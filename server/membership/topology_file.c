@@ -53,7 +53,7 @@ static void co_fn watch(void *arg)
     topology_file f = {.node = arg};
     do
         check_file(&f);
-    while (background_sleep_us(&f.node->cluster_tasks, PERIOD_US));
+    while (background_sleep(&f.node->cluster_tasks, env_period_end(f.node->home, PERIOD_US)));
 }
 
 void topology_file_watch(node *n)

@@ -677,7 +677,7 @@ static int co_fn wait_for_receivers(receivers *x, uint64_t epoch, err_info *err)
             return err_set(err, ERR_UNAVAILABLE,
                            "/%s, which must stream new ranges of keyspace %s, is down",
                            x->down->address, gained_keyspace(x, x->down));
-        env_sleep_us(n->home, RETRY_US);
+        background_sleep_us(&m->node->cluster_tasks, RETRY_US);
     }
     return 0;
 }

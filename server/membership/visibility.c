@@ -64,7 +64,7 @@ void co_fn safeguards_await_visibility(safeguards *s)
     for (int64_t us = FIRST_POLL_US; visibility_check(s) && s->visibility.is_pending &&
                                      node_is_in_cluster(n) && env_mono_us(n->home) + us < until_us;
          us += us / 2)
-        env_sleep_us(n->home, us);
+        background_sleep_us(&n->cluster_tasks, us);
 }
 
 bool safeguards_is_visible(const node *n)

@@ -195,6 +195,7 @@ static void answer_release(operation_member *m, uint64_t id, reader *in)
     if (id == m->claim) {
         m->steps->take_outcome(m->node, in);
         m->effort.stop = true;
+        env_signal_change(m->node->home);
     } else {
         leases_drop(m->node->coordinator, m->node->home, id);
     }

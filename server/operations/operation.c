@@ -47,6 +47,7 @@ void operation_cancel(operation *op)
 {
     must(operation_rules[op->lease.kind].after_cancel);
     op->cancelled = true;
+    env_signal_change(op->node->home);
     op->effort.stop = true;
 }
 

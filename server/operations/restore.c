@@ -200,11 +200,11 @@ static bool all_built(node *n)
 
 int restore_await_builds(node *n, err_info *err)
 {
-    enum { WAIT_MAX_US = 10000000, PAUSE_US = 10000 };
+    enum { WAIT_MAX_US = 10000000 };
     if (!storage_was_restored(n->storage))
         return 0;
     int64_t until = env_mono_us(n->home) + WAIT_MAX_US;
-    int r = join_wait_for(n, all_built, PAUSE_US, until, err);
+    int r = join_wait_for(n, all_built, until, err);
     if (r < 0)
         return r;
     if (!all_built(n))

@@ -53,7 +53,7 @@ static void co_fn keep_filters_loaded(void *arg)
     storage *s = arg;
     do
         filter_loader_load_all(s);
-    while (background_sleep_us(&s->tasks, PERIOD_US));
+    while (background_sleep(&s->tasks, env_period_end(s->env, PERIOD_US)));
 }
 
 void filter_loader_start(storage *s)

@@ -166,6 +166,7 @@ static void run_archiver(void *arg)
         a->shipping = segment;
         a->failed = archive_one(s, segment, s->o.archiving.ship != NULL, &err) < 0;
         a->shipping = 0;
+        env_signal_change(s->env);
         if (!a->failed) {
             pause_s = 0;
             co_signal(s->env, &a->idle);

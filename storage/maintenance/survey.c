@@ -8,7 +8,6 @@ enum {
     YIELD_EVERY = 256, /* entries */
     REST_FACTOR = 20,
     BRIEF_US = 20000, /* a memtable that is read within this time is read by every survey */
-    LOOK_AGAIN_US = 10000,
 };
 
 static void co_fn read_memtable(env *e, memtable *m)
@@ -143,13 +142,14 @@ void co_fn storage_survey(storage *s, request *rq, const uuid *table, table_surv
     if (!t)
         return;
     while (t->surveying)
-        env_sleep_us(rq->env, LOOK_AGAIN_US);
+        env_await_change(s->env, NO_DEADLINE);
     t->surveying = true;
     table_version *v = table_version_ref(t);
     complete_lists(s, rq, v);
     for (top_measure m = 0; m < TOP_MEASURES; m++)
         add_up(s, v, m, rq->arena, ret);
     t->surveying = false;
+    env_signal_change(s->env);
     table_version_leave(s, v);
 }
 

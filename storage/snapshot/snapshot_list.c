@@ -425,7 +425,7 @@ static void co_fn expire(void *arg)
     while (x->next_expiry_ms && !background_is_stopping(&s->tasks)) {
         clear_job j = {.storage = s, .expired_by_ms = env_now_us(s->env) / 1000};
         if (j.expired_by_ms < x->next_expiry_ms) {
-            background_sleep_us(&s->tasks, EXPIRY_POLL_US);
+            background_sleep(&s->tasks, env_period_end(s->env, EXPIRY_POLL_US));
             continue;
         }
         x->next_expiry_ms = 0;

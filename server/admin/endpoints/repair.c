@@ -9,7 +9,7 @@
 #include "server/membership/leaving.h"
 #include "server/membership/membership.h"
 
-enum { PROGRESS_WAIT_US = 1000000, POLL_US = 20000 }; /* of a request for progress */
+enum { PROGRESS_WAIT_US = 1000000 }; /* of a request for progress */
 
 static repair_names names_of(admin_request *q, const char *param)
 {
@@ -183,10 +183,8 @@ int co_fn admin_repair_progress(admin_request *q)
     if (r == 0)
         r = repair_find(q->node->coordinator, (unsigned)number, &s, &q->err);
     while (r == 0 && s.state == REPAIR_RUNNING && s.n_lines <= (unsigned)from &&
-           env_mono_us(home) < until && !q->admin->stopping) {
-        env_sleep_us(home, POLL_US);
+           !q->admin->stopping && env_await_change(home, until))
         r = repair_find(q->node->coordinator, (unsigned)number, &s, &q->err);
-    }
     if (r == 0)
         q->json = status_json(&s, (unsigned)from);
     return r;

@@ -8,7 +8,7 @@
 #include "server/admin/endpoints/handlers.h"
 #include "server/core/key_text.h"
 
-enum { CAPACITY_MAX = 65536, DURATION_MAX_MS = 86400000, INTERVAL_MIN_MS = 100, PAUSE_US = 100000 };
+enum { CAPACITY_MAX = 65536, DURATION_MAX_MS = 86400000, INTERVAL_MIN_MS = 100 };
 
 static const char *const names[TRAFFIC_KINDS] = {
     [TRAFFIC_READS] = "READS",
@@ -119,8 +119,8 @@ int co_fn admin_samples(admin_request *q)
     if (r < 0)
         return r;
     int64_t end = env_mono_us(e) + w.duration_ms * 1000;
-    for (int64_t now; (now = env_mono_us(e)) < end && request_check_awaited(q) == 0;)
-        env_sleep_us(e, end - now < PAUSE_US ? end - now : PAUSE_US);
+    while (request_check_awaited(q) == 0 && env_await_change(e, end))
+        ;
     traffic_profile_end(c, all);
     schema *s = coordinator_schema(c, e);
     q->json = json_object();
@@ -143,12 +143,11 @@ typedef struct sample_job {
     bool stop;
 } sample_job;
 
-/* False: the job must end. */
+/* Waits until the given time. Returns false, without further delay, if the job must end. */
 static bool co_fn job_sleep_until(const sample_job *j, int64_t end_us)
 {
-    env *e = j->admin->home;
-    for (int64_t now; (now = env_mono_us(e)) < end_us && !j->stop;)
-        env_sleep_us(e, end_us - now < PAUSE_US ? end_us - now : PAUSE_US);
+    while (!j->stop && env_await_change(j->admin->home, end_us))
+        ;
     return !j->stop;
 }
 
@@ -197,6 +196,7 @@ static void co_fn run_job(void *arg)
         sample_once(j);
     }
     j->admin->sample_job = NULL;
+    env_signal_change(j->admin->home);
     free(j->keyspace);
     free(j->table);
     free(j);
@@ -206,8 +206,9 @@ void co_fn samples_stop_job(admin *a)
 {
     if (a->sample_job)
         a->sample_job->stop = true;
+    env_signal_change(a->home);
     while (a->sample_job && a->sample_job->stop)
-        env_sleep_us(a->home, PAUSE_US / 10);
+        env_await_change(a->home, NO_DEADLINE);
 }
 
 static const char *name_or_all(const admin_request *q, const char *param)

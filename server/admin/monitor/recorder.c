@@ -138,7 +138,8 @@ static void co_fn record_events(void *arg)
             saved_us = env_mono_us(home);
             pause_us = save_page(m, take_page(m));
         }
-    } while (background_sleep_us(&m->tasks, m->events.has_started ? LOOK_US : LOOK_STARTING_US));
+    } while (background_sleep(
+        &m->tasks, env_period_end(home, m->events.has_started ? LOOK_US : LOOK_STARTING_US)));
     stop_watching(m, &watch);
     look(m);
     journal_set_findings(&m->journal, now_ms(m), NULL);
@@ -187,7 +188,8 @@ static void co_fn record_findings(void *arg)
 {
     monitor *m = arg;
     env *home = m->admin->home;
-    for (int64_t pause_us = JUDGE_MIN_US; background_sleep_us(&m->tasks, pause_us);) {
+    for (int64_t pause_us = JUDGE_MIN_US;
+         background_sleep(&m->tasks, env_period_end(home, pause_us));) {
         admin_request q;
         int64_t began_us = env_mono_us(home);
         request_init(&q, m->admin);

@@ -62,10 +62,9 @@ int request_check_awaited(admin_request *q)
 
 int co_fn request_await_start(admin_request *q)
 {
-    enum { POLL_US = 10000 };
     int r = 0;
     while (r == 0 && node_is_starting(q->node)) {
-        env_sleep_us(q->admin->home, POLL_US);
+        env_await_change(q->admin->home, NO_DEADLINE);
         r = request_check_awaited(q);
     }
     return r;

@@ -55,8 +55,8 @@ static int co_fn pause_for(const run *r, int64_t us)
 {
     admin *a = r->admin;
     int64_t until = env_mono_us(a->home) + us;
-    while (!a->stopping && !r->op.cancelled && env_mono_us(a->home) < until)
-        background_sleep(&a->restart.tasks, env_mono_us(a->home) + POLL_US);
+    while (!a->stopping && !r->op.cancelled && background_await(&a->restart.tasks, until))
+        ;
     return a->stopping || r->op.cancelled ? ERR_CANCELLED : 0;
 }
 

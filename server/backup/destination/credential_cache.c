@@ -3,16 +3,17 @@
 
 #include <pthread.h>
 #include <stdlib.h>
-#include <unistd.h>
+#include <time.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
 
-enum { RETRY_MS = 10000, POLL_US = 10000, PATIENCE_US = 25000000 };
+enum { RETRY_MS = 10000, STOP_CHECK_S = 1, PATIENCE_US = 25000000 };
 
 struct credential_cache {
     env *env;
-    pthread_mutex_t lock; /* of all that follows; not held during a fetch */
+    pthread_cond_t fetched; /* is_fetching has become false */
+    pthread_mutex_t lock;   /* of all that follows; not held during a fetch */
     arena strings;
     s3_credentials held; /* key_id is NULL if there are none */
     uint64_t revision;   /* of the source at the last attempt */
@@ -28,6 +29,7 @@ credential_cache *credential_cache_new(env *e)
     credential_cache *c = xzalloc(sizeof *c);
     c->env = e;
     pthread_mutex_init(&c->lock, NULL);
+    pthread_cond_init(&c->fetched, NULL);
     arena_init_shared(&c->strings, 1024);
     return c;
 }
@@ -35,6 +37,7 @@ credential_cache *credential_cache_new(env *e)
 credential_cache *credential_cache_free(credential_cache *c)
 {
     arena_done(&c->strings);
+    pthread_cond_destroy(&c->fetched);
     pthread_mutex_destroy(&c->lock);
     free(c);
     return NULL;
@@ -110,6 +113,7 @@ static void renew(credential_cache *c, credential_source *s, arena *a)
     const int r = s->fetch(s, a, &fetched, &why);
     pthread_mutex_lock(&c->lock);
     c->is_fetching = false;
+    pthread_cond_broadcast(&c->fetched);
     if (r < 0 && atomic_load(s->stop))
         return;
     if (r == 0)
@@ -121,6 +125,15 @@ static void renew(credential_cache *c, credential_source *s, arena *a)
     c->failure = r < 0 ? why : (err_info){0};
     c->revision = s->revision;
     c->attempts++;
+}
+
+/* Waits for the end of another thread's fetch, but only so long that a stop is noticed soon. */
+static void await_fetch(credential_cache *c)
+{
+    struct timespec until;
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += STOP_CHECK_S;
+    pthread_cond_clockwait(&c->fetched, &c->lock, CLOCK_MONOTONIC, &until);
 }
 
 /* Returns once the cache has credentials to serve. The caller holds the lock. Those that were just
@@ -138,13 +151,10 @@ static int make_ready(credential_cache *c, credential_source *s, arena *a, err_i
             return err_set(err, c->failure.code, "%s", c->failure.text);
         if (has_tried && c->held.key_id)
             return 0;
-        if (c->is_fetching) {
-            pthread_mutex_unlock(&c->lock);
-            usleep(POLL_US);
-            pthread_mutex_lock(&c->lock);
-        } else {
+        if (c->is_fetching)
+            await_fetch(c);
+        else
             renew(c, s, a);
-        }
     }
     return err_set(err, ERR_CANCELLED, "it was stopped");
 }

@@ -12,7 +12,7 @@
 #include "server/core/state.h"
 
 enum { TURN_MS = 10000, RETRY_MS = 300000, GRACE_MIN_MS = 30000, AFTER_GAP_MS = 60000 };
-enum { CLOCK_DOUBT_HOURS = 12, LEARN_POLL_US = 250000, LEARN_RETRY_US = 20000000 };
+enum { CLOCK_DOUBT_HOURS = 12, LEARN_RETRY_US = 20000000 };
 #define OUTCOME_KEY "backup"
 
 int schedule_check_clock(backups *b, err_info *err)
@@ -131,11 +131,13 @@ void co_fn outcome_learn(void *arg)
 {
     backups *b = arg;
     int r = ERR_UNAVAILABLE;
-    int64_t pause_us = 0;
-    while (r < 0 && !b->outcome.stored_ms && background_sleep_us(&b->tasks, pause_us)) {
-        pause_us = b->writer.is_accepted ? LEARN_RETRY_US : LEARN_POLL_US;
-        if (!b->writer.is_accepted)
-            continue;
+    for (int64_t pause_us = 0; r < 0 && background_sleep_us(&b->tasks, pause_us);
+         pause_us = LEARN_RETRY_US) {
+        while (!b->writer.is_accepted && !b->outcome.stored_ms &&
+               background_await(&b->tasks, NO_DEADLINE))
+            ;
+        if (b->outcome.stored_ms || background_is_stopping(&b->tasks))
+            return;
         backup_task t;
         catalog c;
         task_init(&t, b->node, &b->listing);

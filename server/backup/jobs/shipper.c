@@ -11,7 +11,7 @@
 #include "server/core/state.h"
 #include "storage/log/archive.h"
 
-enum { POLL_US = 10000, UPLOAD_WAIT_US = 30000000, LAST_WAIT_US = 10000000, BEHIND_MS = 120000 };
+enum { UPLOAD_WAIT_US = 30000000, LAST_WAIT_US = 10000000, BEHIND_MS = 120000 };
 enum { OBSERVE_US = 1000000, MEETING_US = 30000000 };
 
 typedef struct shipper {
@@ -164,8 +164,8 @@ int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_i
 {
     node *n = arg;
     shipper *s = n->backups->shipper;
-    while (is_finding_ring(n) && !background_is_stopping(&n->backups->tasks))
-        env_sleep_us(n->home, POLL_US);
+    while (is_finding_ring(n) && background_await(&n->backups->tasks, NO_DEADLINE))
+        ;
     if (!s->started || has_failed_to_join(n))
         return err_set(err, ERR_CANCELLED, "the node has not started");
     if (n->ring->endpoints[n->ring->local].status == ENDPOINT_COORDINATOR)
@@ -267,27 +267,28 @@ static int co_fn ship_all(shipper *s, const atomic_bool *stop, int64_t wait_us, 
         return 0;
     int r = archive_rotate(n->storage, &last, err);
     while (r == 0 && !archive_has_reached(n->storage, last)) {
-        if (*stop || env_mono_us(n->home) > deadline)
+        if (*stop || !env_await_change(n->home, deadline))
             return err_set(err, ERR_TIMEOUT,
                            "commit log segments are still waiting for their upload");
-        env_sleep_us(n->home, POLL_US);
     }
     return r < 0 ? r : run_locked(s, upload_status, &until_ms, err);
 }
 
-/* A node that is drained or has left writes one more status. */
+/* Uploads the commit log periodically, once the node is a member. A node that is drained or has
+ * left writes one more status. */
 static void co_fn keep_shipping(void *arg)
 {
     shipper *s = arg;
     node *n = s->node;
     int64_t next_us = 0;
+    do
+        observe(s);
+    while (!s->is_member && background_await(&s->tasks, NO_DEADLINE));
     while (!s->ended && background_wait_for(&s->tasks, &s->wake, next_us)) {
         err_info why = {0};
         node_state state = node_get_state(n);
         next_us = env_mono_us(n->home) + n->config->backup_continuous_interval_ms * 1000;
         int r = ship_all(s, &s->tasks.stopping, UPLOAD_WAIT_US, &why);
-        if (!s->is_member)
-            next_us = env_mono_us(n->home) + 10 * POLL_US;
         if (r < 0 && !background_is_stopping(&s->tasks))
             log_warn(n->home->log, "The continuous backup is behind: %s", why.text);
         s->ended = r == 0 && (state == NODE_DRAINED || state == NODE_DECOMMISSIONED);
@@ -391,6 +392,7 @@ void co_fn shipper_start(node *n)
     s->since_ms = since_ms;
     log_history_load(&s->history, n);
     s->started = true;
+    env_signal_change(n->home);
     background_every(&s->tasks, OBSERVE_US, observe_and_save, s);
     background_spawn(&s->tasks, keep_shipping, s);
 }

@@ -361,6 +361,7 @@ int co_fn writer_check(backup_task *t, writer_intent i, const uuid *cluster)
     if (r == 0 || w->is_refused || r == ERR_CONFIG) {
         w->is_accepted = r == 0 && w->state.confirmed == w->state.token;
         w->problem = r == ERR_CONFIG ? t->err : (err_info){0};
+        env_signal_change(e);
     }
     co_unlock(e, &w->checking);
     return r > 0 ? refuse_cluster(t, "it has just claimed it") : r;
@@ -387,5 +388,5 @@ void co_fn writer_keep_renewing(void *arg)
         int r = writer_check(&t, INTENT_RENEW, NULL);
         task_done(&t);
         next_us = env_mono_us(n->home) + 1000LL * (r < 0 && !w->is_refused ? RETRY_MS : RENEW_MS);
-    } while (background_sleep_us(&n->backups->tasks, POLL_US));
+    } while (background_await(&n->backups->tasks, NO_DEADLINE));
 }

@@ -15,7 +15,7 @@
 #include "server/core/state.h"
 #include "storage/maintenance/import.h"
 
-enum { POLL_US = 20000, SWEEP_POLLS = 10, SCHEMA_WAIT_US = 60000000, BUILD_FAILURES_MAX = 20 };
+enum { SWEEP_US = 200000, SCHEMA_WAIT_US = 60000000, BUILD_FAILURES_MAX = 20 };
 
 /* ---- the mark of a restore that has begun ---- */
 
@@ -141,10 +141,9 @@ static int co_fn await_definition(backup_task *t, const restore_target *x)
     int64_t deadline = env_mono_us(e) + SCHEMA_WAIT_US;
     int r;
     while ((r = check_definition(t, x)) > 0 && (r = task_check_stop(t)) == 0) {
-        if (storage_was_dropped(t->node->storage, &x->id) || env_mono_us(e) > deadline)
+        if (storage_was_dropped(t->node->storage, &x->id) || !env_await_change(e, deadline))
             return err_set(&t->err, ERR_INVALID, "its schema lacks table %s.%s", x->keyspace,
                            x->name);
-        env_sleep_us(e, POLL_US);
     }
     return r;
 }
@@ -208,15 +207,15 @@ static int remove_replaced(backup_task *t, void *arg)
     return 0;
 }
 
-/* The builder repeats a failed build for ever, so the wait ends after some failures in a row. */
+/* Waits until the table's views are built. The builder repeats a failed build for ever, so the wait
+ * ends after some failures in a row. */
 static int co_fn await_builds(backup_task *t, const restore_target *x)
 {
     uint64_t before, failures;
     int r = 0;
     builder_failure(t->node->coordinator, &before);
-    for (unsigned polls = 1; is_building(t, &x->id) && (r = task_check_stop(t)) == 0; polls++) {
-        if (polls % SWEEP_POLLS == 0)
-            task_run(t, remove_replaced, NULL);
+    int64_t sweep_us = env_mono_us(t->node->home) + SWEEP_US;
+    while (is_building(t, &x->id) && (r = task_check_stop(t)) == 0) {
         const err_info *why = builder_failure(t->node->coordinator, &failures);
         before = failures < before ? 0 : before;
         if (failures - before >= BUILD_FAILURES_MAX)
@@ -224,7 +223,10 @@ static int co_fn await_builds(backup_task *t, const restore_target *x)
                            "the rows are restored, but the indexes and materialized views of %s.%s "
                            "are not, because a build keeps failing: %s",
                            x->keyspace, x->name, why->text);
-        env_sleep_us(t->node->home, POLL_US);
+        if (!env_await_change(t->node->home, sweep_us)) {
+            task_run(t, remove_replaced, NULL);
+            sweep_us = env_mono_us(t->node->home) + SWEEP_US;
+        }
     }
     return r;
 }
@@ -244,7 +246,7 @@ static int co_fn repair_views(backup_task *t, const restore_target *x)
             repair_cancel(c, &status.id);
             return r;
         }
-        env_sleep_us(t->node->home, POLL_US);
+        env_await_change(t->node->home, NO_DEADLINE);
     }
     if (r == 0 && status.error)
         r = err_set(&t->err, ERR_UNAVAILABLE,

@@ -5,7 +5,7 @@
 #include "base/alloc.h"
 #include "server/thrift/calls/data_migration.h"
 
-enum { AWAIT_US = 2000000, POLL_US = 5000, RETRY_US = 1000000 };
+enum { AWAIT_US = 2000000, RETRY_US = 1000000 };
 
 static const char left[] = "left"; /* in place of a host ID: only invalid values remain */
 
@@ -176,10 +176,9 @@ int co_fn column_moves_await_column(thrift_context *x, const table *t, const col
         env_mono_us(x->rq.env) + x->node->config->range_request_timeout_ms * INT64_C(500);
     while (moves) {
         schema *s;
-        if (env_mono_us(x->rq.env) >= until)
+        if (!env_await_change(x->rq.env, until))
             return err_set(x->rq.err, ERR_IO, "The values of column %s are not yet indexed",
                            c->name);
-        env_sleep_us(x->rq.env, POLL_US);
         const table *now = current_table(x, t->keyspace, t->name, &s);
         moves = now && column_moves(now, c->name_bytes, x->rq.arena);
         schema_unref(s);
@@ -189,13 +188,12 @@ int co_fn column_moves_await_column(thrift_context *x, const table *t, const col
 
 void co_fn column_moves_await(thrift_context *x, const char *keyspace, const char *table_name)
 {
-    bool moves = true;
-    for (int64_t end = env_mono_us(x->rq.env) + AWAIT_US; moves && env_mono_us(x->rq.env) < end;) {
+    const int64_t deadline = env_mono_us(x->rq.env) + AWAIT_US;
+    bool moves;
+    do {
         schema *s;
         const table *t = current_table(x, keyspace, table_name, &s);
         moves = t && is_ours(x->node, t);
         schema_unref(s);
-        if (moves)
-            env_sleep_us(x->rq.env, POLL_US);
-    }
+    } while (moves && env_await_change(x->rq.env, deadline));
 }

@@ -68,6 +68,56 @@ static void co_fn nothing_sleeps_after_the_stop(module *m)
     check(m->begun == 0 && m->ended == 1 && !background_is_running(&m->tasks));
 }
 
+static void co_fn await_work(void *arg)
+{
+    module *m = arg;
+    while (!m->begun && background_await(&m->tasks, NO_DEADLINE))
+        ;
+    m->ended++;
+}
+
+static void co_fn a_signal_or_a_stop_ends_a_wait_at_once(module *m)
+{
+    const int64_t began_us = env_mono_us(m->env);
+    background_spawn(&m->tasks, await_work, m);
+    env_signal_change(m->env);
+    env_yield(m->env);
+    check(m->ended == 0);
+    m->begun = 1;
+    env_signal_change(m->env);
+    background_join(&m->tasks);
+    m->begun = 0;
+    background_spawn(&m->tasks, await_work, m);
+    background_stop(&m->tasks);
+    check(m->ended == 2 && env_mono_us(m->env) < began_us + SECOND / 10);
+}
+
+static void co_fn a_missed_signal_only_delays(module *m)
+{
+    const int64_t began_us = env_mono_us(m->env);
+    background_spawn(&m->tasks, await_work, m);
+    m->begun = 1;
+    background_join(&m->tasks);
+    check(m->ended == 1 && env_mono_us(m->env) < began_us + 2 * SECOND);
+}
+
+static void co_fn a_wait_ends_at_its_deadline(module *m)
+{
+    const int64_t deadline = env_mono_us(m->env) + 3 * SECOND + 7;
+    while (background_await(&m->tasks, deadline))
+        ;
+    check(env_mono_us(m->env) >= deadline && env_mono_us(m->env) < deadline + SECOND / 10);
+}
+
+static void co_fn periods_of_whole_seconds_end_together(module *m)
+{
+    env_sleep_until(m->env, env_period_end(m->env, SECOND));
+    const int64_t end_us = env_period_end(m->env, 2 * SECOND);
+    env_sleep_us(m->env, 3 * SECOND / 4);
+    check(env_period_end(m->env, SECOND) == end_us);
+    check(env_period_end(m->env, SECOND / 10) == env_mono_us(m->env) + SECOND / 10);
+}
+
 static void co_fn run_posted(void *arg)
 {
     module *m = arg;
@@ -88,8 +138,13 @@ static void co_fn a_stop_waits_for_a_posted_coroutine(module *m)
 static void co_fn run_main(void *arg)
 {
     void (*cases[])(module * m) = {a_stop_waits_for_the_current_period,
-                                   an_event_wakes_only_its_sleeper, nothing_sleeps_after_the_stop,
-                                   a_stop_waits_for_a_posted_coroutine};
+                                   an_event_wakes_only_its_sleeper,
+                                   nothing_sleeps_after_the_stop,
+                                   a_stop_waits_for_a_posted_coroutine,
+                                   a_signal_or_a_stop_ends_a_wait_at_once,
+                                   a_missed_signal_only_delays,
+                                   a_wait_ends_at_its_deadline,
+                                   periods_of_whole_seconds_end_together};
     module m = {.env = arg};
     co_event_init(&m.wanted);
     background_init(&m.tasks, m.env);

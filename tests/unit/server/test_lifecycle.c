@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "runtime/sched.h"
 #include "server/core/node.h"
 #include "tests/unit/test_main.h"
 
@@ -38,8 +39,11 @@ static void a_node_never_returns_to_the_cluster(void **unused)
 static void a_drain_overtakes_a_move(void **unused)
 {
     static const node_state path[] = {NODE_ANNOUNCED, NODE_NORMAL, NODE_MOVING, NODE_DRAIN_CLIENTS};
-    node n = {.magic = NODE_MAGIC, .lifecycle = lifecycle_new()};
+    sched scheduler;
+    node n = {
+        .magic = NODE_MAGIC, .home = &(env){.sched = &scheduler}, .lifecycle = lifecycle_new()};
     (void)unused;
+    sched_init(&scheduler, 0, false);
     for (size_t i = 0; i < sizeof path / sizeof *path; i++)
         node_enter(&n, path[i]);
     assert_false(node_advance(&n, NODE_MOVING, NODE_NORMAL));
@@ -48,6 +52,7 @@ static void a_drain_overtakes_a_move(void **unused)
     assert_true(node_advance(&n, NODE_DRAIN_CLIENTS, NODE_DRAINING));
     assert_false(node_is_in_cluster(&n));
     lifecycle_free(n.lifecycle);
+    sched_done(&scheduler);
 }
 
 TEST_MAIN()
