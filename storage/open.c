@@ -131,12 +131,14 @@ static int open_sstable(storage *s, const manifest_table *mt, manifest_file f, s
 {
     autofree char *path = sstable_path_of(s->o.data_dir, mt->directory, f.generation);
     int r = files_open(s, path, f.generation, ret, err);
-    return r != ERR_NOT_FOUND ? r
-                              : err_set(err, r,
-                                        "%s is missing; restore it from a snapshot, or start with "
-                                        "disk_failure_policy: ignore and run nodetool scrub "
-                                        "(sstablescrub may bring deleted rows back)",
-                                        path);
+    return r != ERR_NOT_FOUND
+               ? r
+               : err_set(err, r,
+                         "%s is missing; restore it from a snapshot (to restore the whole table, "
+                         "copy the snapshot's manifest.json too), or start with "
+                         "disk_failure_policy: ignore and run nodetool scrub "
+                         "(sstablescrub may bring deleted rows back)",
+                         path);
 }
 
 /* To read the indexes of large files again would take longer than the first read may. */

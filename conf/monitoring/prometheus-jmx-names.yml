@@ -214,11 +214,13 @@ groups:
         expr: |
           sum without (operation) (ilion:latency_seconds:quantile5m{keyspace!="", operation="read"})
           * on (job, instance) group_left (cassandra_cluster, datacenter, rack) ilion:node
+      # An average is infinite if a restart has lowered the sum, but not the count.
       - record: cassandra_keyspace_readlatency_seconds_average
         expr: |
           sum without (table, operation) (rate(ilion_table_latency_seconds_sum{operation="read"}[5m]))
           / sum without (table, operation) (rate(ilion_table_latency_seconds_count{operation="read"}[5m]))
           * on (job, instance) group_left (cassandra_cluster, datacenter, rack) ilion:node
+          != +Inf
       - record: cassandra_keyspace_readlatency_seconds_count
         expr: sum without (table) (ilion_table_reads_total) * on (job, instance) group_left (cassandra_cluster, datacenter, rack) ilion:node
       - record: cassandra_keyspace_readlatency_seconds_sum
@@ -234,6 +236,7 @@ groups:
           sum without (table, operation) (rate(ilion_table_latency_seconds_sum{operation="write"}[5m]))
           / sum without (table, operation) (rate(ilion_table_latency_seconds_count{operation="write"}[5m]))
           * on (job, instance) group_left (cassandra_cluster, datacenter, rack) ilion:node
+          != +Inf
       - record: cassandra_keyspace_writelatency_seconds_count
         expr: sum without (table) (ilion_table_writes_total) * on (job, instance) group_left (cassandra_cluster, datacenter, rack) ilion:node
       - record: cassandra_keyspace_writelatency_seconds_sum

@@ -121,6 +121,13 @@ def test_latencies_are_recent_and_of_all_tables(tmp_path):
     })
 
 
+@pytest.mark.parametrize('operation', ['read', 'write'])
+def test_a_restart_gives_no_infinite_average(tmp_path, operation):
+    name = f'ilion_table_latency_seconds_%s{{keyspace="shop",table="a",operation="{operation}"}}'
+    check(tmp_path, {NODE_INFO: '1x5', name % 'count': '2x5', name % 'sum': '4 4 4 1 1 1'},
+          {f'cassandra_keyspace_{operation}latency_seconds_average >= 0': {}})
+
+
 def test_labels_of_the_scrape_configuration_stay(tmp_path):
     own = 'cassandra_cluster="mine",env="test"'
     check(tmp_path, {with_labels(NODE_INFO, own): '1x5', with_labels('ilion_nodes_up', own): '3x5'},

@@ -60,6 +60,16 @@ def test_a_node_that_was_set_up_without_the_protections(make_ring, tmp_path):
 
 
 @pytest.mark.rings
+def test_masks_and_the_filters_of_the_audit_log_are_compared(make_ring):
+    ring = make_ring(2)
+    configure(ring.nodes[1], 'dynamic_data_masking_enabled: true\naudit_logging_options:\n  excluded_users: ann\n')
+    ring.start()
+    found = eventually(lambda: len(found := differences(ring.nodes[0])) == 2 and found)
+    assert 'dynamic_data_masking_enabled' in found['permissions']['evidence']
+    assert 'excluded_users' in found['audit']['evidence'] and 'ann' not in found['audit']['evidence']
+
+
+@pytest.mark.rings
 def test_a_rolling_change_is_a_notice(make_ring, tmp_path):
     ring = make_ring(2)
     ring.start()
