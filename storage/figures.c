@@ -32,7 +32,7 @@ static void add_sstable(sstable *x, storage_table_stats *ret)
         ret->max_partition_bytes = st->max_partition_bytes;
 }
 
-/* Returns the uncompressed size of their rows. */
+/* Adds the figures of the version's SSTables to *ret. Returns their uncompressed size. */
 static uint64_t add_sstables(const table_version *v, storage_table_stats *ret)
 {
     uint64_t data_bytes = 0, compressed = 0, uncompressed = 0;
@@ -108,7 +108,7 @@ bool storage_has_rows(storage *s, const uuid *table)
     return has_rows;
 }
 
-/* Adds one SSTable to the sums that need nothing else. */
+/* Adds one SSTable's sizes and time span to the sums. */
 static void add_file(const sstable *x, file_sums *sums)
 {
     const sstable_stats *st = sstable_get_stats(x);

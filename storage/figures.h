@@ -12,14 +12,14 @@ typedef struct sstable_figures {
 unsigned storage_list_sstables(storage *s, const uuid *table, arena *a,
                                const sstable_figures **ret);
 
-/* What a table's SSTables and memtables add up to, beyond storage_table_stats. */
+/* Totals over a table's SSTables and memtables that storage_table_stats lacks. */
 typedef struct file_sums {
-    uint64_t old_sstables; /* that upgradesstables would rewrite */
+    uint64_t old_sstables; /* the SSTables that upgradesstables would rewrite */
     uint64_t max_sstable_bytes, level_bytes[LEVELS_MAX];
     uint64_t data_bytes;      /* before compression */
     uint64_t max_duration_us; /* the widest span of timestamps in one SSTable */
     uint64_t pending_flushes;
-    double droppable_ratio; /* of tombstones and expired cells from before gc_before_s */
+    double droppable_ratio; /* the share of tombstones and expired cells before gc_before_s */
 } file_sums;
-/* Zeros for an unknown table. */
+/* Computes the totals of a table. They are zero if the table is unknown. */
 file_sums storage_sum_files(storage *s, const uuid *table, int64_t gc_before_s);

@@ -13,7 +13,7 @@ typedef struct storage_losses {
     /* A damaged log stopped an earlier start, so a segment may have been moved away. */
     bool had_damaged_log;
     bool has_torn_log; /* a segment ends with bytes that are not a record */
-    /* With has_torn_log: every write from before this time has survived. 0: it is unknown. */
+    /* If has_torn_log is set, every write from before this time has survived; 0: unknown. */
     int64_t torn_since_s;
 } storage_losses;
 

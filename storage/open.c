@@ -216,8 +216,9 @@ int open_sstables(storage *s, const manifest_table *mt, err_info *err)
     return r;
 }
 
-/* A node that has a file of a newer format cannot be downgraded, so it need not wait for that. */
-static void keep_newest_format(storage *s, const table_version *v)
+/* Raises the format of new SSTables to the newest one among these files. A node that has such a
+ * file cannot be downgraded anyway. */
+static void raise_format_to_files(storage *s, const table_version *v)
 {
     for (unsigned i = 0; i < v->n_sstables; i++)
         files_raise_format(s, sstable_format(v->sstables[i]));
@@ -234,7 +235,7 @@ static int open_tables(storage *s, err_info *err)
         if (r < 0)
             return r;
         if (!mt->dropped)
-            keep_newest_format(s, table_get(s, &mt->id)->version);
+            raise_format_to_files(s, table_get(s, &mt->id)->version);
     }
     return 0;
 }
@@ -369,7 +370,7 @@ static void co_fn end_tasks(storage *s)
     join_tasks(s);
     s->log = commitlog_close(s->log, s->env);
     join_tasks(s);   /* what the log's streams asked for */
-    if (s->manifest) /* which holds the lock */
+    if (s->manifest) /* an open manifest means that this process holds the lock */
         ownership_release_log(s->env, &s->o, &s->displaced_log);
 }
 

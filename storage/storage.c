@@ -182,7 +182,7 @@ unsigned storage_leaving(storage *s, arena *a, const leaving_table **ret)
     return n;
 }
 
-/* Whether a table belongs into the same keyspace's directory as this one. */
+/* Whether any live table has its directory in the same keyspace directory as `directory`. */
 static bool has_neighbor(storage *s, const char *directory)
 {
     size_t n = strcspn(directory, "/");
@@ -198,9 +198,9 @@ typedef struct dropped_directory {
     bool has_neighbor;
 } dropped_directory;
 
-/* Removes the directory of a dropped table, and that of its keyspace, if they are empty. While a
- * reader has a file of the table, the next start does that. The keyspace's stays for a neighbor,
- * because a flush may be creating that table's directory in it. */
+/* Removes the directories of a dropped table and of its keyspace, if they are empty. If a reader
+ * still has a file of the table, the next start removes them. The keyspace's directory stays if it
+ * has another table, because a flush may be creating that table's directory. */
 static void remove_directories(void *arg)
 {
     const dropped_directory *d = arg;

@@ -23,8 +23,8 @@
 /* Opens or makes the directories, refuses a foreign cluster, partitioner or newer format with one
  * clear sentence (nothing touched), replays the commit log. Logs progress through the env. */
 int co_fn storage_open(env *e, const storage_options *o, storage **ret_storage, err_info *err);
-/* Call this once the node has passed the checks of its start. Until then, storage_close puts back a
- * commit log that storage_open has set aside (log/ownership.h). */
+/* Confirms that the node has passed its startup checks. Without this call, storage_close puts back
+ * a commit log that storage_open has set aside (log/ownership.h). */
 void storage_confirm_start(storage *s);
 storage *storage_close(storage *s); /* co_fn; NULL is fine; returns NULL */
 
@@ -55,7 +55,8 @@ void co_fn storage_pause(storage *s, request *rq);
 size_t storage_mutation_max(const storage *s);
 /* How many of them this worker holds up, for flushes or compactions are behind. */
 unsigned storage_held_writes(const storage *s, const env *e);
-/* For how long this worker has had writes that wait for a commit log segment; -1: it has none. */
+/* Returns how long this worker has had writes that wait for a commit log segment, or -1 if it has
+ * none. */
 int64_t storage_segment_awaited_us(const storage *s, const env *e);
 /* Answers a read from local data. The result lives in the request's arena. */
 int co_fn storage_read(storage *s, request *rq, const read_command *c, read_result **ret);
@@ -70,8 +71,8 @@ void storage_expect_rows(storage *s, const expected_row *rows, unsigned n);
 
 /* Flushes the memtables of one table (NULL: of all) to disk and waits. */
 int co_fn storage_flush(storage *s, const uuid *table, err_info *err);
-/* Replayed memtables have no index, so queries scan them. Call this at the start, once the indexes
- * are declared. It flushes the large ones; the flusher retries what fails. */
+/* Flushes the large replayed memtables of indexed tables. They have no index, so queries would scan
+ * them. Call it at the start, once the indexes are declared. The flusher retries a failure. */
 void co_fn storage_flush_unindexed(storage *s);
 /* Forgets all rows of a table, durably; the table may be used on. */
 int co_fn storage_truncate(storage *s, const uuid *table, err_info *err);
@@ -104,7 +105,7 @@ typedef struct storage_table_stats {
     uint64_t sstables, live_bytes, total_bytes, memtable_bytes, memtable_rows, memtable_switches;
     uint64_t reads, writes, bloom_false_positives, partitions_estimate;
     uint64_t bloom_bytes;                    /* filters of the SSTables */
-    uint64_t bloom_memory_bytes;             /* the part of them that is resident */
+    uint64_t bloom_memory_bytes;             /* the part of bloom_bytes that is in memory */
     uint64_t index_bytes;                    /* their indexes, in memory: of those that are read */
     uint64_t read_us, write_us;              /* summed latencies */
     uint64_t sstables_read, tombstones_read; /* by all reads */

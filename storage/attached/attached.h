@@ -113,13 +113,13 @@ void attached_file_unref(attached_file *f); /* NULL is fine */
 void attached_report_damage(storage *s, attached_file *f, const err_info *why);
 /* Reports that a query is scanning an SSTable of the table, so builds must not wait. */
 void attached_report_missing(storage *s, storage_table *t);
-/* Builds have a low priority, so scans of SSTables that lack their files would starve them. While
- * the background task builds, these scans together get half of the time of one processor. Each
- * counts its time, and waits while they must rest. */
+/* While the background task builds index files, the scans of SSTables that lack these files share
+ * half of one processor. They would otherwise starve the build, which has a low priority. A scan
+ * reports its time with attached_count_scan_time, and waits while attached_scans_must_rest. */
 void attached_count_scan_time(storage *s, env *e, int64_t ns);
 bool attached_scans_must_rest(storage *s, env *e);
-/* Counts a query that has to wait for that, unless there are too many. They must not fill their
- * clients' connections, which would hold up all other requests. */
+/* Counts a query whose scan must wait for a build, until attached_end_scan. Returns false if too
+ * many are counted: they would fill their clients' connections, and delay all other requests. */
 bool attached_admit_scan(storage *s);
 void attached_end_scan(storage *s);
 /* Reports that a query has scanned `entries` entries of the active memtable. The table is flushed

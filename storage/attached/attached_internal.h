@@ -42,14 +42,14 @@ struct attached {
     bool is_used;    /* a table has had an index or a file */
     bool is_running; /* the background task is running */
     co_event changed;
-    unsigned removals; /* files that are being deleted */
+    unsigned removals; /* the number of files that are being deleted */
     co_event removed;
     vec(found_file) found; /* their paths are owned */
     uint64_t built_bytes;  /* of the SSTables whose files the background task has built */
-    /* For all workers. */
-    atomic_bool is_building; /* the background task */
+    /* Any worker may use the remaining fields. */
+    atomic_bool is_building; /* the background task is building a file */
     atomic_uint admitted_scans;
-    _Atomic int64_t rest_until_ns; /* scans have used their share of the time until then */
+    _Atomic int64_t rest_until_ns; /* scans have used up their share of CPU time until then */
 };
 
 /* ---- slots.c ---- */
@@ -65,7 +65,7 @@ slot *slots_get(storage *s, sstable *of, const attached_kind *kind, uint64_t num
 void slots_set_file(storage *s, const sstable *of, slot *x, attached_file *f);
 /* Deletes the slot now, and its file in the background. */
 void slots_remove(storage *s, const sstable *of, slot *x);
-/* Waits until those files are gone, so that their names can be used again. */
+/* Waits until the files of removed slots are deleted, so that their names can be used again. */
 void co_fn slots_await_removals(storage *s);
 
 static inline bool slot_has_file_for(const slot *x, const storage_index *index)

@@ -7,7 +7,8 @@
 
 /* A memtable is flushed once scanning it has cost about as much as a flush and a build would. */
 enum { FLUSH_COST_ENTRIES = 1000000, BUILD_COST_SCANS = 256 };
-/* Scans run for half of a period at a time. A longer step has waited for other work. */
+/* Scans run for at most half of this period at a time. A step that takes longer has waited for
+ * other work. */
 enum { SCAN_PERIOD_NS = 4000000 };
 enum { ADMITTED_SCANS_MAX = 256 };
 

@@ -9,7 +9,7 @@ enum {
     REMOVED_ROWS_MAX = 8,         /* of one write */
     MERGED_BYTES_MAX = 4096,      /* a merge holds the lock of a shard */
     MERGED_CELLS_MAX = 32,        /* a merge decodes them all, however small the write */
-    SIZE_SAMPLING = 64,           /* one of so many rows counts in its table's hot_bytes */
+    SIZE_SAMPLING = 64,           /* one row in this many counts in its table's hot_bytes */
 };
 
 struct hot_rows {

@@ -7,9 +7,9 @@
  *   - The table's rows change without a write, as by an import, a truncation or a purge of
  *     tombstones (table_version.epoch).
  *   - A write of a few rows removes them, because merging them in turn would show a part of it.
- *   - A write concerns more of its partition than a few rows, and counts that for the partition.
- *     Only partitions of the same table share a counter. A row without clustering columns is
- *     removed instead.
+ *   - A write concerns more of its partition than a few rows, and increments the partition's
+ *     counter. Only partitions of the same table share a counter. A row without clustering columns
+ *     is removed instead.
  *   - It is not stored at all if its row is written between the miss and hot_rows_put.
  *
  * Owner:  one per storage; NULL is a cache that is off.
@@ -20,10 +20,11 @@
 #include "model/read/read.h"
 #include "storage/table/table.h"
 
-/* Returns NULL if the capacity is too small. A lender without a function keeps it fixed. */
+/* Creates the cache, which may grow with the lender's memory. If the lender has no function, the
+ * capacity is fixed. Returns NULL if the capacity is too small. */
 struct hot_rows *hot_rows_new(uint64_t capacity, unsigned workers, const fifo_lender *lender);
 struct hot_rows *hot_rows_free(struct hot_rows *c); /* returns NULL */
-/* Whether the rows take their memory from the block cache. */
+/* Whether the cache has borrowed memory from the block cache. */
 bool hot_rows_have_grown(const struct hot_rows *c);
 
 /* Returns the hash of a partition. If the table has no clustering columns, this is also the hash of
@@ -47,7 +48,8 @@ bytes hot_rows_get(struct hot_rows *c, hot_read *x);
  * must have found no deletion that covers more than the row, and no static row. */
 void hot_rows_put(struct hot_rows *c, const hot_read *x, bytes value);
 
-/* Call it on worker 0 when a table has lost all its rows, so that their memory can be reused. */
+/* Tells the cache that a table has lost all its rows, so that their memory can be reused. Call it
+ * on worker 0. */
 void hot_rows_forget(struct hot_rows *c, storage_table *t);
 
 /* Call hot_rows_write before memtable_end_put, so that no read finds the write in the memtable

@@ -87,7 +87,8 @@ static int pause_for_space(storage *s)
     return LEAST_PAUSE_US << (int)(fmin(lacking, 1) * SPACE_DOUBLINGS_MAX);
 }
 
-/* Warns once of a backlog that lasts. worst: the most throttled table, or NULL if there is none. */
+/* Logs one warning if a backlog persists. `worst` is the most throttled table, or NULL if none is
+ * throttled. */
 static void note_backlog(storage *s, const storage_table *worst, unsigned files)
 {
     int64_t *warn_at_us = &s->compactor->backlog_warning_us;

@@ -143,7 +143,7 @@ typedef struct chosen {
     storage *storage;
     storage_table *table;
     arena arena;
-    compaction_plan plan;         /* without inputs: overwrites_merge */
+    compaction_plan plan;         /* if it has no inputs, overwrites_merge runs instead */
     const table_version *version; /* only while it is chosen */
     uint64_t room, shard_bytes;
 } chosen;

@@ -15,9 +15,9 @@ struct compactor {
     co_event works_changed; /* a task has ended or must stop, or the limits have changed */
     uint64_t bytes_per_s;   /* the total for all tasks; 0 for no limit */
     int64_t free_us;        /* when the limit allows the next bytes */
-    bool is_limit_elastic;  /* storage_set_compaction_limit_elastic */
-    uint64_t earned_bytes;  /* that writes allow beyond an elastic limit */
-    uint64_t counted_bytes; /* the memtables' allocations that have earned their bytes */
+    bool is_limit_elastic;  /* see storage_set_compaction_limit_elastic */
+    uint64_t earned_bytes;  /* the credit from writes, to spend beyond an elastic limit */
+    uint64_t counted_bytes; /* the memtable allocations that are already credited */
     bool is_behind;         /* backlog.c: the compactions of some table must hurry */
     /* compactor.c */
     unsigned off; /* the number of requests to pause all compactions */
@@ -42,11 +42,11 @@ struct table_compaction {
     unsigned clearing;
     unsigned paused; /* the number of requests to pause this table's compactions */
     unsigned merges_in_parts;
-    uint64_t merged_bytes; /* its size after the last merge for space (reclaim.h) */
-    uint64_t live_bytes;   /* overwrites.c: what a merge of all files would keep, as last known */
-    bool is_overwritten;   /* overwrites.c: its last sample has led to a merge */
-    uint64_t tombstones;   /* overwrites.c: of its files when live_bytes was last forgotten */
-    uint64_t early_generation; /* outgrown.c: of its last file before the data outgrew the memory */
+    uint64_t merged_bytes;     /* its size after the last merge for space (reclaim.h) */
+    uint64_t live_bytes;       /* overwrites.c: the last known size of the live data */
+    bool is_overwritten;       /* overwrites.c: its last sample has led to a merge */
+    uint64_t tombstones;       /* overwrites.c: the files' count when live_bytes was last reset */
+    uint64_t early_generation; /* outgrown.c: the last file before the data outgrew the memory */
     bool configured;           /* its options are known */
     bool wanted;               /* something has changed */
     /* The operator's override: 1 enables compaction, -1 disables it, and 0 follows the table's

@@ -41,9 +41,9 @@ typedef struct compaction_event {
 /* Limits the number of concurrent compactions and their total throughput. A bytes_per_s of 0 means
  * no limit. */
 void storage_limit_compactions(storage *s, unsigned concurrent, uint64_t bytes_per_s);
-/* An elastic limit rises with the rate of writes, and does not apply while a table has a backlog or
- * the disk is nearly full. So it never causes writes to be throttled. It is not elastic at first.
- */
+/* Makes the throughput limit elastic or fixed; it is fixed at first. An elastic limit rises with
+ * the rate of writes, and does not apply while a table has a backlog or the disk is nearly full. So
+ * it never causes writes to be throttled. */
 void storage_set_compaction_limit_elastic(storage *s, bool is_elastic);
 bool storage_compaction_limit_is_elastic(const storage *s);
 unsigned storage_concurrent_compactions(const storage *s);

@@ -11,7 +11,7 @@
 enum { STEP_BYTES = 1 << 20, PAUSE_MIN_US = 1000, DATA_OVER_HEADROOM = 20 };
 enum {
     EARNED_PER_BYTE = 8,        /* about how often compactions read a row of a large table */
-    EARNED_MAX_BYTES = 16 << 20 /* writes long ago allow no burst */
+    EARNED_MAX_BYTES = 16 << 20 /* so that old writes do not allow a burst */
 };
 
 void file_work_begin(storage *s, file_work *w)
@@ -132,7 +132,8 @@ void file_work_interrupt_merges(storage *s, const storage_table *t)
     }
 }
 
-/* Returns how many of a step's bytes count against an elastic limit. */
+/* Pays for a step with the credit that writes have earned. Returns the remaining bytes, which count
+ * against the elastic limit. */
 static uint64_t spend_earned_bytes(storage *s, uint64_t bytes)
 {
     struct compactor *c = s->compactor;

@@ -7,11 +7,13 @@
 #include "storage/files/files.h"
 #include "storage/flush/density.h"
 
-/* Overwrites and merges let the data grow and shrink, so passing the memory once is not enough. */
+/* The data must exceed the memory by this factor, because overwrites and merges let it grow and
+ * shrink. */
 enum { OUTGROWN_FACTOR = 2 };
 
-/* Levels are rewritten anyway, and so is a table whose rows are overwritten. */
-static bool may_have_files(const storage *s, const storage_table *t)
+/* Whether the table may have files to recompress. Leveled tables and overwritten tables do not,
+ * because compaction rewrites their files anyway. */
+static bool may_need_rewrite(const storage *s, const storage_table *t)
 {
     const compression_params *p = &t->options.compression;
     return s->o.memory_bytes && t->version->bytes >= density_least_run_bytes(s) / 4 &&
@@ -38,7 +40,7 @@ static bool has_outgrown(storage *s)
 void outgrown_follow(storage *s, storage_table *t)
 {
     uint64_t *last = &t->compaction->early_generation;
-    if (!may_have_files(s, t) || has_outgrown(s))
+    if (!may_need_rewrite(s, t) || has_outgrown(s))
         return;
     for (unsigned i = 0; i < t->version->n_sstables; i++)
         *last = MAX(*last, sstable_generation(t->version->sstables[i]));
@@ -48,7 +50,7 @@ bool outgrown_choose(storage *s, storage_table *t, arena *a, compaction_plan *re
 {
     const table_version *v = t->version;
     const uint64_t last = t->compaction->early_generation;
-    if (!last || !may_have_files(s, t) || !has_outgrown(s))
+    if (!last || !may_need_rewrite(s, t) || !has_outgrown(s))
         return false;
     for (unsigned i = 0; i < v->n_sstables; i++) {
         sstable *x = v->sstables[i];

@@ -12,8 +12,8 @@
 
 #define GROWTH 2.3
 #define MOST_KEPT_SHARE 0.5
-#define CLEAN_SHARE 0.9      /* if the first places keep more, the sample ends */
-#define STRIDE 0.61803398875 /* the golden ratio spreads any number of places evenly */
+#define CLEAN_SHARE 0.9      /* sampling ends early if the first samples keep more than this */
+#define STRIDE 0.61803398875 /* the golden ratio spreads any number of samples evenly */
 enum {
     LEAST_TABLE_BYTES = 8 << 20, /* a smaller table has too little to free */
     PARTITIONS_PER_TOMBSTONE = 8,
@@ -59,7 +59,7 @@ void overwrites_follow(storage_table *t)
     }
 }
 
-/* A tight disk has its own rules (reclaim.h). A merge in parts needs room for its largest file. */
+/* A nearly full disk is left to reclaim.h. A merge in parts needs space for its largest file. */
 bool overwrites_are_due(storage *s, storage_table *t, const compaction_params *p)
 {
     const table_version *v = t->version;
@@ -89,14 +89,14 @@ bool overwrites_pile_up(const storage_table *t)
 
 /* ---- the sample ---- */
 
-/* One row, with all its versions. */
+/* One sampled row, which is merged from all its versions. */
 typedef struct place {
     rewrite rewrite;
     bytes key;
     rewrite_sample sample;
 } place;
 
-/* Appends the key at this share (0 to 1) of the files' bytes. */
+/* Appends the key that lies at this fraction (0 to 1) of the files' total size. */
 static int co_fn find_key(const sstable_list *files, double share, buf *key, err_info *err)
 {
     double offset = share * (double)sstables_size(files->p, files->n);
@@ -146,7 +146,7 @@ static double co_fn measure_key(storage *s, storage_table *t, const sstable_list
 }
 
 /* Estimates the share of the files that their merge would keep. Each byte of the files is equally
- * likely to be chosen, so the places have equal weights. */
+ * likely to be chosen, so the samples have equal weights. */
 static double co_fn estimate_kept_share(const file_work *w, const sstable_list *files)
 {
     storage *s = w->storage;
@@ -172,8 +172,8 @@ static void mark_files(const sstable_list *files, bool is_used)
         sstable_set_used(files->p[i], USE_MERGE, is_used);
 }
 
-/* Meanwhile the merge counts as pending, and no other compaction takes its files. Returns false if
- * it was stopped. */
+/* Estimates the share of the files that their merge would keep. Meanwhile the merge counts as
+ * pending, and no other compaction takes the files. Returns false if the sampling was stopped. */
 static bool co_fn sample_files(storage *s, storage_table *t, const sstable_list *files,
                                double *ret_kept_share)
 {

@@ -16,14 +16,15 @@
 #pragma once
 #include "storage/compaction/compaction.h"
 
-/* Call it when the table's files have changed. Lowers what is known of them if they have shrunk,
- * and forgets the live size if many tombstones have arrived, which may be small and delete much. */
+/* Updates the table's known live size; call it when the files have changed. The size is lowered if
+ * the files have shrunk. It is reset if many tombstones have arrived, because they may be small and
+ * delete much. */
 void overwrites_follow(storage_table *t);
-/* Whether the table has grown enough for overwrites_merge. p: its parameters. */
+/* Whether the table has grown enough for overwrites_merge. `p` has its compaction parameters. */
 bool overwrites_are_due(storage *s, storage_table *t, const compaction_params *p);
 /* Whether the table is known to be overwritten, and is above the size at which its merge begins.
  * Its compactions then hurry, because busy writers would otherwise leave them too little time. */
 bool overwrites_pile_up(const storage_table *t);
-/* Samples the table, and merges it if that would halve it. The caller holds a compactor, and
- * has not suspended since overwrites_are_due. Fails like merge_run. */
+/* Samples the table, and merges all its files if that would halve its size. The caller holds a
+ * compactor, and has not suspended since overwrites_are_due. Fails like merge_run. */
 int co_fn overwrites_merge(storage *s, storage_table *t);

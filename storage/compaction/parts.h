@@ -27,7 +27,7 @@ typedef struct part_limits {
     uint64_t tiny_bytes;  /* neighboring parts are always joined up to this size */
     uint64_t large_bytes; /* a larger part should be split */
     uint64_t room_bytes;  /* a larger part must be split */
-    double wide_share;    /* of a part that should be split: the most that may be written twice */
+    double wide_share;    /* the largest share of a part that splitting it may write twice */
 } part_limits;
 
 /* The parts that promise to free the most come first. Sorts the files, and points into the list. */

@@ -65,8 +65,9 @@ bool strategy_next(const compaction_params *p, const strategy_table *t, arena *a
  * one per window, the others one over all. Returns how many. */
 unsigned strategy_major(const compaction_params *p, const strategy_file *files, unsigned n,
                         arena *a, strategy_choice **ret);
-/* Returns the size of all files that are not busy, if the thresholds allow one merge of them; else
- * 0. With the default min_threshold, and outside UnifiedCompactionStrategy, two runs suffice. */
+/* Returns the total size of the files that are not busy, or 0 if the thresholds do not allow
+ * merging them all at once. With the default min_threshold, two runs suffice, except in
+ * UnifiedCompactionStrategy. */
 uint64_t strategy_mergeable_bytes(const compaction_params *p, const strategy_file *files,
                                   unsigned n);
 /* How many files of level 0 are more than the strategy wants to stand: they wait for a compaction,

@@ -81,17 +81,18 @@ typedef struct storage_options {
     uint32_t sync_period_ms;        /* periodic: how often; batch/group: window */
     uint64_t segment_bytes;         /* a value over half of it is ERR_TOO_LARGE */
     uint64_t commitlog_total_bytes; /* flush the oldest when exceeded */
-    uint64_t memory_bytes;          /* the node's, with the kernel's cache; 0: unknown */
-    uint64_t disk_bytes;            /* of the data disk, with other programs' files; 0: unknown */
-    uint64_t memtable_bytes;        /* global budget, not exceeded */
-    /* The smaller budget that memtables return to when they are old, and that a table with a vector
-     * index keeps (flush/pressure.h). 0: memtable_bytes. */
+    uint64_t memory_bytes;   /* the node's memory, including the kernel's cache; 0: unknown */
+    uint64_t disk_bytes;     /* the data disk's size, shared with other programs; 0: unknown */
+    uint64_t memtable_bytes; /* global budget, not exceeded */
+    /* A smaller budget, which applies to old memtables and to tables with a vector index
+     * (flush/pressure.h). 0 means memtable_bytes. */
     uint64_t memtable_base_bytes;
     /* The fraction of the budget at which the largest memtable is flushed; 0: default. */
     double memtable_cleanup;
     unsigned flush_writers; /* the number of concurrent flushes; 0 means 1 */
     uint64_t block_cache_bytes;
-    /* Filters and index pages may take this much, if it is more than their share of the above. */
+    /* The memory limit for filters and index pages, if it exceeds their share of the block
+     * cache. */
     uint64_t index_cache_bytes;
     uint64_t hot_rows_bytes; /* for rows that were read by their key (cache/hot_rows.h) */
     bool hot_rows_may_grow;  /* at the expense of the block cache */
@@ -124,8 +125,8 @@ typedef struct storage_options {
     /* Called from any thread when a failure policy demands action (stop, die). */
     void (*on_failure)(void *arg, failure_policy policy, const err_info *why);
     void *failure_arg;
-    /* Called on worker 0 before and after SSTables are added to a table with rows that did not
-     * arrive as writes (maintenance/import.h). May suspend. May be NULL. */
+    /* Called on worker 0 before and after a table receives SSTables whose rows did not arrive as
+     * writes (maintenance/import.h). May suspend. May be NULL. */
     void (*on_import)(void *arg, struct import_event *e);
     void *import_arg;
     /* Called on worker 0 when a compaction has succeeded (maintenance.h). May suspend. May be
@@ -139,8 +140,9 @@ typedef struct storage_options {
     unsigned max_open_sstables; /* the most SSTables that keep a file descriptor; 0: all */
     /* Space kept free on the data disk (flush/space.h); 0: writes may fill it. */
     uint64_t reserve_bytes;
-    unsigned sstable_format; /* the newest that new SSTables get, from 2 on; 0: the newest */
-    /* Up to this, storage_raise_format raises it, and so does a start that finds a newer file. */
+    unsigned sstable_format; /* the newest format to write, at least 2; 0: the newest of all */
+    /* The limit up to which sstable_format is raised, by storage_raise_format or by a start that
+     * finds a newer file. */
     unsigned max_sstable_format;
     size_t large_value_bytes; /* see sstable_write_options; only tests set it */
 } storage_options;
@@ -167,7 +169,7 @@ typedef struct storage_table_options {
     compaction_params compaction;
     compression_params compression;
     caching_params caching;
-    unsigned sstable_format; /* for a file that takes another's format; 0: the node's */
+    unsigned sstable_format; /* overrides the node's format for new files, unless it is 0 */
 } storage_table_options;
 storage_table_options storage_table_defaults(void);
 /* The cells of a dropped column up to this timestamp are never read again. */

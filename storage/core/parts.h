@@ -49,8 +49,10 @@ struct storage {
     uint64_t replayed;                  /* the mutations that were replayed at startup */
     bool had_damaged_log, has_torn_log; /* losses.h */
     int64_t torn_since_s;
-    directory_id displaced_log; /* log/ownership.h; until storage_confirm_start */
-    atomic_int purge_holds;     /* storage_hold_purges, for all tables */
+    /* The owner of the log that this start set aside (log/ownership.h). storage_confirm_start
+     * clears it. */
+    directory_id displaced_log;
+    atomic_int purge_holds; /* storage_hold_purges, for all tables */
 };
 
 /* Asserts, on entry to a function, that it runs on a coroutine of worker 0. */

@@ -6,7 +6,7 @@
 #include "storage/core/failure.h"
 
 enum { PAGES_MIN_BYTES = 4 << 20 };          /* index pages get this even without a block cache */
-enum { DICTIONARY_MEMORY_BYTES = 92 << 10 }; /* one of the default size, with its tables */
+enum { DICTIONARY_MEMORY_BYTES = 92 << 10 }; /* a dictionary of the default size, with its tables */
 
 struct files {
     co_mutex lock;
@@ -15,7 +15,7 @@ struct files {
     lru_cache *blocks;
     uint64_t cache_bytes;
     _Atomic uint64_t lent_bytes; /* of them */
-    _Atomic uint64_t rows_bytes; /* that the hot rows have borrowed */
+    _Atomic uint64_t rows_bytes; /* the memory that the hot rows have borrowed */
     page_cache *pages;
     atomic_uint format;     /* of new SSTables */
     atomic_int descriptors; /* that SSTables may still keep */

@@ -23,17 +23,20 @@ void files_return_memory(struct files *f, size_t n);
 /* Lends memory of the block cache to the hot rows; a fifo_lender's function. Any thread. */
 uint64_t files_lend_to_rows(void *files, int64_t change);
 bool files_is_lending_most(const struct files *f); /* whether over 3/4 of that limit is lent */
-/* The memory of the cached blocks, index pages and bloom filters, and what is lent to rows. */
+/* Returns the memory used by cached blocks, index pages and bloom filters, plus the memory that is
+ * lent to the hot rows. */
 uint64_t files_cached_bytes(const storage *s);
 /* The figures of the block cache. Sequential readers, such as compactions, do not use it. */
 void files_get_block_figures(const storage *s, cache_figures *ret);
 /* The number of dictionaries that fit in half of the memory for filters and index pages. */
 uint64_t files_max_dictionaries(const storage *s);
-/* The format of new SSTables. See storage_options.sstable_format. */
+/* Returns the format of new SSTables. See storage_options.sstable_format. */
 unsigned files_format(const storage *s);
-/* Raises it to this one, as far as the options allow. Returns whether it has changed. */
+/* Raises the format of new SSTables to `format`, as far as the options allow. Returns whether it
+ * has changed. */
 bool files_raise_format(storage *s, unsigned format);
-/* The format that every new SSTable has at least: only those with large values get format 4. */
+/* Returns the oldest format that a new SSTable can get. This is below files_format if that is 4,
+ * because only SSTables with large values get format 4. */
 unsigned files_least_format(const storage *s);
 void files_set_format(storage *s, unsigned format);
 /* Returns the generation for a new file, which is greater than all earlier ones. */

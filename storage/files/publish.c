@@ -125,7 +125,8 @@ typedef struct new_directories {
     vec(char *) paths;
 } new_directories;
 
-/* A failure is left to the table's first file, which makes the directory again and syncs it. */
+/* Creates the directories. Errors are ignored, because a table's first file creates its directory
+ * again, and syncs it. */
 static void make_directories(void *arg)
 {
     const new_directories *x = arg;
@@ -222,8 +223,8 @@ static void do_rest(void *change)
         sstable_rest(c->fresh[i]);
 }
 
-/* The files of a table that is only written need no index in memory, except for resident filters.
- */
+/* Releases the indexes of new files from memory if their table has not been read. Resident filters
+ * stay. */
 static void co_fn rest_unless_read(storage *s, storage_table *t, const file_change *c)
 {
     if (!table_was_read(t) && c->n_fresh)

@@ -32,8 +32,8 @@ void publish_version(storage_table *t, const file_change *c);
 
 /* The edit that says what of the log a switched memtable holds. */
 void publish_edit_flushed(storage *s, const storage_table *t, const memtable *m, buf *edits);
-/* Records and creates the directories of the tables whose names have become known. What fails now
- * is repeated with a table's first file. */
+/* Records and creates the directories of the tables whose names have become known. A step that
+ * fails is retried when the table writes its first file. */
 void co_fn publish_directories(storage *s);
 /* False for some directories that earlier releases chose: they cannot be made, or lie elsewhere. */
 bool publish_directory_is_safe(const char *directory);

@@ -13,7 +13,7 @@ enum {
     LEVEL_FILES_OF_DISK = 128,
     LEVEL_FILES_IN_FLUSH = 4, /* a larger SSTable would enlarge the reserve */
     DICTIONARIES_PER_SHARD =
-        4, /* shards have half to all of their limit, and there are other runs */
+        4, /* shards are half full to full, and other runs need dictionaries too */
     COUNT_MAX = 1 << 16,
     TIGHT_MIN_BYTES = 256 << 10,
     ROOMY_MIN_BYTES = 8 << 20,
@@ -53,7 +53,8 @@ unsigned shards_count_unified(const shard_params *p, uint64_t run_bytes)
     return (unsigned)fmin(base * exp2(doublings), COUNT_MAX);
 }
 
-/* Each dense shard has a dictionary, so a node with little memory needs fewer shards. */
+/* Returns the least limit on a shard's size while the disk has ample space. Each dense shard has a
+ * dictionary, so a node with little memory needs fewer and larger shards. */
 static uint64_t roomy_min_bytes(const storage *s, run_estimate run)
 {
     const uint64_t count = files_max_dictionaries(s) / DICTIONARIES_PER_SHARD + 1;

@@ -7,14 +7,17 @@
 #include "storage/flush/space.h"
 #include "storage/sstable/block/compressor.h"
 
-/* By its own choice, the node lets dense files grow only while this share of slack remains. */
+/* Unless the operator asks for it, dense files may grow only while this share of the disk remains
+ * as slack. */
 #define SPACE_AMPLE (2 * SPACE_TIGHT)
 enum {
-    /* With size tiers, at least four fifths of a table are then dense. */
+    /* A run is large from 1/16 of its table on. With size tiers, at least four fifths of a table
+     * are then dense. */
     LARGE_OF_TABLE = 16,
-    /* For flushes, which are soon rewritten, and for time windows, which end as one run. */
+    /* The share is 1/3 for flushes, which are soon rewritten, and for time windows, which end as
+     * one run. */
     LARGE_OF_YOUNG = 3,
-    /* A smaller run takes too little of the kernel's cache to matter. */
+    /* A run below this fraction of the memory takes too little of the kernel's cache to matter. */
     LEAST_OF_MEMORY = 32,
     LEAST_BYTES_MAX = 64 << 20,
     NEGLIGIBLE_OF_FREE = 8,
@@ -35,9 +38,9 @@ static bool is_dense(const sstable *x)
     return has_dictionary(x) || compression_is_dense(sstable_get_encoding(x).compression);
 }
 
-block_density density_of(const sstable *x)
+block_density density_of(const sstable *input)
 {
-    return (block_density){is_dense(x), has_dictionary(x), is_dense(x)};
+    return (block_density){is_dense(input), has_dictionary(input), is_dense(input)};
 }
 
 /* ---- the size of the data ---- */
@@ -75,7 +78,8 @@ static int64_t newest_timestamp(sstable *const *files, unsigned n)
     return newest;
 }
 
-/* New rows are taken to belong to the newest window. */
+/* Returns the size of the time window that the job writes to. A job without inputs is assumed to
+ * write to the newest window. */
 static uint64_t window_bytes(const storage_table *t, const density_job *job)
 {
     const table_version *v = t->version;
@@ -120,13 +124,15 @@ static compression_kind compressor_of(const sstable *x, const compression_params
                : sstable_get_encoding(x).compression;
 }
 
-/* Format 4 is no denser than format 3. */
+/* Whether the file's format is denser than the one that the node writes. Format 4 is no denser than
+ * format 3. */
 static bool has_denser_format(const storage *s, const sstable *x)
 {
     return sstable_format(x) >= SSTABLE_FORMAT_3 && files_format(s) < SSTABLE_FORMAT_3;
 }
 
-/* An upper bound: an input that the options may store less densely does not shrink at all. */
+/* Returns an upper bound on the growth of the job's files. It assumes no compression at all for an
+ * input that the options may store less densely. */
 static uint64_t bound_growth(const storage *s, const density_job *job, const compression_params *p)
 {
     uint64_t sum = 0;
@@ -139,8 +145,8 @@ static uint64_t bound_growth(const storage *s, const density_job *job, const com
     return sum;
 }
 
-/* The share of slack while outputs with this growth lie beside their inputs. Other programs' files
- * make the disk tight too, unless the node's data is too small to matter. */
+/* Returns the share of the disk that remains as slack while both the inputs and the grown outputs
+ * exist. Other programs' files count too, unless the node's data is too small to matter. */
 static double slack_after(const storage *s, const density_job *job, uint64_t growth)
 {
     const uint64_t beside =
@@ -153,8 +159,9 @@ static double slack_after(const storage *s, const density_job *job, uint64_t gro
     return MIN(own, ((double)f->slack - (double)taken) / (double)s->o.disk_bytes);
 }
 
-/* A weaker compression or an older format would take the space that a rewrite is meant to free. */
-static void keep_options(const storage *s, const density_job *job, storage_table_options *o)
+/* Gives *o the strongest compressor and the densest format of the inputs. Weaker ones would use up
+ * the space that the rewrite is meant to free. */
+static void keep_densest_options(const storage *s, const density_job *job, storage_table_options *o)
 {
     compression_kind strongest = o->compression.kind;
     for (unsigned i = 0; i < job->n_inputs; i++) {
@@ -181,11 +188,11 @@ density_choice density_choose(storage *s, const storage_table *t, const density_
     const double slack = slack_after(s, job, growth);
     const bool is_command = job->kind == WRITER_COMPACT || job->kind == WRITER_UPGRADE;
     const bool exceeds_memory = s->o.memory_bytes && node.data_bytes > s->o.memory_bytes;
-    uint64_t replaced = 0; /* dictionaries */
+    uint64_t replaced = 0; /* the dictionaries of the inputs */
     for (unsigned i = 0; i < job->n_inputs; i++)
         replaced += has_dictionary(job->inputs[i]);
     if (slack < SPACE_TIGHT && job->kind != WRITER_UPGRADE)
-        keep_options(s, job, o);
+        keep_densest_options(s, job, o);
 
     block_density d;
     d.must_not_grow = slack < (growth ? SPACE_AMPLE : SPACE_TIGHT) ||

@@ -1,4 +1,4 @@
-/* density.h: chooses for every writer of SSTables whether to buy space with CPU time.
+/* density.h: decides whether a writer of SSTables spends more CPU time to save disk space.
  *
  * A dense file may have Zstandard and a dictionary (sstable/block/block_density.h). Writing it, and
  * each read that misses the node's caches, takes about twice the CPU time. A file is dense if:
@@ -6,7 +6,7 @@
  *   - the operator asks for it, by a command or by naming Zstandard;
  *   - the disk is tight, or would come near that if dense inputs were rewritten with LZ4;
  *   - the node's data exceeds its memory, and the file's run is a large part of its table;
- *   - it replaces one dense file, so that a cleanup or a scrub does not double that.
+ *   - it replaces one dense file, so that a cleanup or a scrub does not double its size.
  *
  * Thread: worker 0; density_of on any.
  */
@@ -22,29 +22,31 @@ typedef enum writer_kind {
 
 typedef struct density_job {
     writer_kind kind;
-    uint64_t bytes;         /* the keys and values of the whole flush, merge or stream */
+    uint64_t bytes;         /* the size of all keys and values of the flush, merge or stream */
     unsigned level;         /* of the outputs */
-    sstable *const *inputs; /* that the outputs replace */
+    sstable *const *inputs; /* the files that the outputs replace */
     unsigned n_inputs;
     uint64_t claimed_bytes; /* what other work may still add to the disk */
 } density_job;
 
 typedef struct density_choice {
     block_density density;
-    /* The most by which the outputs exceed the inputs, if the disk is not tight after that. It is
-     * 0 otherwise: only WRITER_UPGRADE then lets files grow. */
+    /* The most by which the outputs may exceed the inputs. It is 0 if that growth would make the
+     * disk tight, because then only WRITER_UPGRADE lets files grow. */
     uint64_t growth_bytes;
 } density_choice;
 
-/* *o has the table's options. On a tight disk, it gets the compressor and the format of the inputs
- * if those are denser. */
+/* Chooses the density of a job's outputs. *o has the table's options. On a tight disk, its
+ * compressor and format are replaced by those of the inputs, if these are denser. */
 density_choice density_choose(storage *s, const storage_table *t, const density_job *job,
                               storage_table_options *o);
 /* Whether the run that the outputs belong to is a large part of its table, or of its time window.
  * A level is one run. */
 bool density_is_large(const storage *s, const storage_table *t, const density_job *job);
-/* No run below this size is large. It and the node's data count before compression. */
+/* Returns the least size of a large run, before compression. */
 uint64_t density_least_run_bytes(const storage *s);
+/* Returns the size of all the node's SSTables, before compression. */
 uint64_t density_node_bytes(storage *s);
-/* For a copy of a file or of its parts, which is no larger than the file. */
-block_density density_of(const sstable *x);
+/* Returns the density with which a copy of the file, or of its parts, is no larger than the
+ * file. */
+block_density density_of(const sstable *input);

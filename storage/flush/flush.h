@@ -30,12 +30,13 @@ struct table_flushing *flush_table_free(struct table_flushing *f); /* returns NU
 
 /* Writes all that is in the table's memtables now. */
 int co_fn flush_table(storage *s, storage_table *t, err_info *err);
-/* Like flush_table, and reports two moments. The table has no other flush between them. */
+/* The callbacks of flush_observed. No other flush of the table runs between the two calls. */
 typedef struct flush_observer {
-    void (*switched)(void *arg); /* later writes are not part of this flush */
-    void (*written)(void *arg);  /* all earlier ones are in SSTables; not after a failure */
+    void (*switched)(void *arg); /* called once later writes are excluded from this flush */
+    void (*written)(void *arg); /* called once all earlier writes are in SSTables; not on failure */
     void *arg;
 } flush_observer;
+/* Like flush_table, but reports its progress to the observer. */
 int co_fn flush_observed(storage *s, storage_table *t, const flush_observer *o, err_info *err);
 /* Requests a background flush of the table, and does not wait. Any worker may call it; `e` is that
  * worker's env. */

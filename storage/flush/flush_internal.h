@@ -13,7 +13,7 @@ typedef struct pressure {
     uint64_t flush_at, full_at; /* pressure.h */
     _Atomic uint64_t due_at;    /* flush_at, or less if the disk is short of space */
     _Atomic uint64_t stuck;     /* the memory of tables whose flushes fail */
-    atomic_int awaited;         /* the callers of pressure_await */
+    atomic_int awaited;         /* the number of callers that wait for a flush */
 } pressure;
 
 /* gate.c: where one worker's writes pass one by one when memory is short. */
@@ -80,8 +80,8 @@ uint64_t pressure_scale(const pressure *p, uint64_t bound);
 double pressure_level(const pressure *p);
 /* Returns whether memory use makes a flush due. */
 bool pressure_is_due(const pressure *p);
-/* Begins or ends a caller's wait for a flush. Flushes then also hurry: on a busy core, a large one
- * would otherwise take a minute. */
+/* Records that a caller begins (`on`) or ends waiting for a flush. Flushes hurry while any caller
+ * waits, because a large one could otherwise take a minute on a busy core. */
 void pressure_await(storage *s, bool on);
 size_t pressure_of_table(storage *s, storage_table *t);
 /* Call this on worker 0 when the set of tables that cannot be flushed has changed. */

@@ -42,7 +42,7 @@ static void take_samples(void *arg)
         }
         arena_reset(&room);
         if (++entries % GIVE_WAY_ENTRIES == 0)
-            env_give_way(x->storage->env, pressure_is_felt(x->storage));
+            env_give_way(x->storage->env, pressure_flush_must_hurry(x->storage));
     }
     x->first = x->keys.n ? x->keys.keys[0] : BYTES_EMPTY;
     x->last = buf_finish(&last, &x->arena);
@@ -92,11 +92,11 @@ void flush_write_find_shards(flush_write *w, const storage_table *t, arena *a)
 
 /* The partition that is being written. */
 typedef struct flush_partition {
-    buf prefix; /* empty unless it has a prelude */
+    buf prefix; /* empty unless the partition has a prelude */
     partition_prelude prelude;
     bool has_rows; /* the prelude is finished */
-    arena arena;   /* of the prelude */
-    buf value;     /* of a row that has lost cells */
+    arena arena;   /* holds the prelude */
+    buf value;     /* the encoding of a row that has lost cells */
 } flush_partition;
 
 /* Writes a deletion or a range tombstone, unless the partition's deletion covers it. */
@@ -118,7 +118,8 @@ static int write_prelude_entry(flush_partition *p, sstable_writer *to, const sst
     return sstable_writer_add(to, e, err);
 }
 
-/* Writes what the deletions of its partition leave of an entry. room: for this entry only. */
+/* Writes an entry, without the data that its partition's deletions cover. `room` is scratch memory
+ * for this entry. */
 static int write_entry(flush_partition *p, sstable_writer *to, sstable_entry e, arena *room,
                        err_info *err)
 {
@@ -156,7 +157,7 @@ static void note_progress(const flush_write *x, sstable_writer *w, double share)
     memtable *m = x->memtable;
     memtable_set_written(m, (size_t)((double)m->bytes * share));
     gate_open(x->storage);
-    sstable_writer_hurry(w, pressure_is_felt(x->storage));
+    sstable_writer_hurry(w, pressure_flush_must_hurry(x->storage));
 }
 
 static int finish_shard(flush_write *x, new_file *f, err_info *err)

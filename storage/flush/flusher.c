@@ -80,16 +80,17 @@ static storage_table *overdue(storage *s)
     return t;
 }
 
-/* Whether a large memtable would slow the table's reads, or is old. A vector search reads all its
- * rows, and so does an index query after a replay. Dead rows go only in flushes and compactions. */
+/* Whether the base budget applies to the table: its memtable is old, or a large one would slow its
+ * reads. A vector search reads all rows of a memtable, and so does an index query after a replay.
+ * Only flushes and compactions remove dead rows. */
 static bool counts_toward_base(const storage *s, const storage_table *t)
 {
     return t->has_graphs || t->indexers.n || t->has_dead_rows ||
            t->priority == PRIORITY_TRANSIENT || t->flushing->since + OLD_US <= env_mono_us(s->env);
 }
 
-/* The table with the largest of the memtables that the base budget is for, if they exceed the size
- * at which that budget has a flush. */
+/* Returns the table with the largest memtable under the base budget, if those memtables together
+ * exceed that budget's flush threshold. Otherwise returns NULL. */
 static storage_table *beyond_base(storage *s)
 {
     if (!pressure_exceeds_base(s, pressure_used_bytes(s)))
@@ -165,7 +166,8 @@ static int64_t due_at(const storage_table *t)
     return at > t->flushing->retry_at ? at : t->flushing->retry_at;
 }
 
-/* Writes wake the flushers only for the whole budget, so they poll for beyond_base(). */
+/* Returns when the flushers must next wake by themselves. Writes wake them only for the whole
+ * budget, so they poll for beyond_base(). */
 static int64_t next_by_clock(storage *s)
 {
     const bool has_base = pressure_exceeds_base(s, s->o.memtable_bytes);
@@ -195,9 +197,10 @@ static void co_fn rest(storage *s)
     co_wait(s->env, &f->flusher.wanted, until);
 }
 
-/* A segment that has ended after the flush of its records is held by no table. While it is the
- * oldest, no table would be flushed for the log. This suspends, and so may miss a signal: the
- * caller must look at everything again. */
+/* Discards the flushed segments if the commit log is over its limit. No table holds a segment that
+ * ended after its records were flushed, and while such a segment is the oldest, no flush would free
+ * the log. This suspends and may miss a signal, so the caller must check all its conditions
+ * again. */
 static void co_fn discard_flushed_segments(storage *s)
 {
     if (s->log && !background_is_stopping(&s->tasks) && commitlog_is_over(s->log))

@@ -3,7 +3,7 @@
 
 #include "storage/flush/flush_internal.h"
 
-#define END_SHARE 0.25 /* of the memory above full_at */
+#define END_SHARE 0.25 /* the share of the memory above full_at that is kept for a flush's end */
 
 void pressure_init(pressure *p, const storage_options *o)
 {
@@ -80,7 +80,7 @@ double pressure_pace(const storage *s)
     return ahead > flush_at ? (ahead - flush_at) / (full_at - flush_at) : 0;
 }
 
-bool pressure_is_felt(const storage *s)
+bool pressure_flush_must_hurry(const storage *s)
 {
     const pressure *p = &s->flushing->pressure;
     return atomic_load_explicit(&p->awaited, memory_order_relaxed) || pressure_pace(s) > 0;

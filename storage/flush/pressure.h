@@ -13,7 +13,7 @@
  * A budget above memtable_base_bytes is for bursts of writes. Memtables that are ten minutes old
  * return to that base, so that snapshots, estimates and tombstone purges do not wait for them for
  * long. Tables with indexes, those whose reads pass many dead rows, the batch log and the Paxos
- * state keep it always.
+ * state always stay within the base.
  *
  * A table whose flushes fail keeps its memory. The others share what is left, by the same rules;
  * writes to it are refused when it has taken a part that they cannot do without.
@@ -32,8 +32,11 @@ bool pressure_is_full(const storage *s);
 /* Returns how far the writes are ahead of the flushes: 0 at flush_at, 1 at full_at, and 2 when only
  * the end of a flush can make room. */
 double pressure_pace(const storage *s);
-bool pressure_is_felt(const storage *s); /* flushes hurry (env_give_way) */
-/* Whether the budget is above its base, which would have a flush at so many bytes of memtables. */
+/* Whether flushes must hurry (env_give_way), because writes are ahead of them or a caller waits for
+ * one. */
+bool pressure_flush_must_hurry(const storage *s);
+/* Whether `bytes` of memtables exceed the flush threshold of the base budget. Always false unless
+ * the base is below the whole budget. */
 bool pressure_exceeds_base(const storage *s, uint64_t bytes);
 uint64_t pressure_used_bytes(const storage *s);
 /* The part of the used bytes that is not yet written to a file. */

@@ -64,9 +64,9 @@ void space_try_again(storage *s);
 bool space_has_given_up(const storage *s); /* any thread */
 
 write_priority space_priority_of(storage *s, const mutation *const *ms, size_t n); /* any worker */
-/* Any worker: lets a write pass, waits for space, or fails with ERR_NO_SPACE or, some seconds
- * after since_us, ERR_OVERLOADED. A request with a fallback gets ERR_REFUSED instead of the wait. A
- * positive result goes to space_release after the write. */
+/* Admits a write, and waits for disk space if necessary. Fails with ERR_NO_SPACE, or with
+ * ERR_OVERLOADED some seconds after since_us. A request with a fallback gets ERR_REFUSED instead of
+ * waiting. Pass a positive result to space_release after the write. Any worker. */
 int co_fn space_admit(storage *s, const request *rq, const mutation *const *ms, size_t n,
                       int64_t since_us);
 void space_release(storage *s, int booked);

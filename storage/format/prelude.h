@@ -20,7 +20,8 @@ static inline bool prelude_has_part(uint8_t part)
     return part == PART_DELETION || part == PART_RANGE;
 }
 
-/* Adds an entry of the prelude. key: from the part on. Fails with ERR_CORRUPT. */
+/* Adds a partition deletion or a range tombstone. `key` is the entry's key without the partition
+ * prefix. Fails with ERR_CORRUPT. */
 static inline int prelude_add(partition_prelude *p, bytes key, bytes value, arena *a, err_info *err)
 {
     if (key.p[0] == PART_DELETION)
@@ -32,14 +33,15 @@ static inline int prelude_add(partition_prelude *p, bytes key, bytes value, aren
     return 0;
 }
 
-/* Call this after the last prelude_add. It makes the ranges disjoint, and drops those that the
- * partition's deletion covers. */
+/* Makes the ranges disjoint, and drops those that the partition's deletion covers. Call it after
+ * the last prelude_add. */
 static inline void prelude_finish(partition_prelude *p, arena *a)
 {
     p->ranges = ranges_normalize(p->ranges, p->n_ranges, p->deletion, a, &p->n_ranges);
 }
 
-/* Returns the newest deletion that applies to a row or the static row. key: from the part on. */
+/* Returns the newest deletion that applies to a row or the static row. `key` is the row's key
+ * without the partition prefix. */
 static inline deletion prelude_deletion_at(const partition_prelude *p, bytes key)
 {
     if (!p->n_ranges || key.p[0] != PART_ROW)

@@ -68,7 +68,7 @@ int co_fn hint_store_open(env *e, const hint_store_options *o, hint_store **ret,
     }
     for (size_t i = 0; i < s->targets.n; i++) {
         hint_target *t = s->targets.p[i];
-        t->is_pinned = t->files.n; /* a file does not say whether it has an only copy */
+        t->is_pinned = t->files.n; /* a file may hold the only copy of a write */
         note_size(s, t);
     }
     *ret = s;
@@ -303,7 +303,7 @@ void co_fn hint_store_forget(hint_store *s, const uuid *host)
     co_unlock(s->env, &s->busy);
 }
 
-/* The files go even if the gap cannot be saved, because that may need their space. */
+/* The files are deleted even if the gap cannot be saved, because saving it may need their space. */
 bool co_fn hint_store_discard(hint_store *s, const uuid *host)
 {
     reading x = {.s = s, .t = target_of(s, host)};

@@ -63,7 +63,8 @@ int co_fn hint_store_peek(hint_store *s, const uuid *host, arena *a, hint_batch 
 void co_fn hint_store_delivered(hint_store *s, const uuid *host, const hint_batch *b);
 /* Deletes the hints for a node, or for all nodes if host is NULL. */
 void co_fn hint_store_forget(hint_store *s, const uuid *host);
-/* Replaces a node's hint files by a gap. Returns false, and does nothing, if they are pinned. */
+/* Deletes a node's hint files, and records the missed writes as a gap (hint_gap). Returns false,
+ * and does nothing, if the hints are pinned. */
 bool co_fn hint_store_discard(hint_store *s, const uuid *host);
 
 /* Returns the i-th node that has ever had hints or a gap, and the size of its hints on disk.
@@ -83,17 +84,17 @@ unsigned co_fn hint_store_list(hint_store *s, arena *a, const hint_owed **ret);
 /* The writes that a node has missed, and that have no hints. */
 typedef struct hint_gap {
     int64_t since_s; /* when the first of them began; 0: unknown */
-    uint64_t writes; /* grows with each; 0: there is no gap */
+    uint64_t writes; /* increases with each missed write; 0: there is no gap */
 } hint_gap;
 /* Records that a node has missed a write, which began at this time, and gets no hint for it. */
 void hint_store_note_missed(hint_store *s, const uuid *host, int64_t begun_us);
 hint_gap hint_store_get_gap(hint_store *s, const uuid *host);
-/* Forgets a gap that the node knows of, unless it has grown since. */
+/* Forgets a gap that was reported to the node, unless the node has missed more writes since. */
 void hint_store_close_gap(hint_store *s, const uuid *host, const hint_gap *reported);
 
-/* Notes that a hint that was just added is the only copy of its write. The node's hints are then
- * not discarded until all are delivered. Returns false if that hint may be gone already. Hints from
- * before the store was opened are pinned too. */
+/* Keeps the node's hints from being discarded until all are delivered. Call it after adding a hint
+ * that is the only copy of its write. Returns false if that hint may have been discarded already.
+ * Hints from before the store was opened are always pinned. */
 bool hint_store_pin(hint_store *s, const uuid *host);
 bool hint_store_is_pinned(hint_store *s, const uuid *host);
 

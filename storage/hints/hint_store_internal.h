@@ -17,7 +17,7 @@ typedef struct hint_target {
     uint64_t disk_bytes;  /* guarded by store->lock */
     hint_gap gap;         /* guarded by store->lock */
     bool is_pinned;       /* guarded by store->lock */
-    bool was_discarded;   /* guarded by store->lock; since the start */
+    bool was_discarded;   /* guarded by store->lock; true if it ever happened since the start */
     vec(hint_file) files; /* guarded by store->busy; oldest first */
     file *open;           /* the newest, while it is written to */
     uint64_t at;          /* how far the oldest is delivered */

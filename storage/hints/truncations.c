@@ -51,8 +51,8 @@ static void read_lines(hint_store *s, const char *path, bytes text)
     }
 }
 
-/* Also without hints: a node that has left the ring misses truncations, and may hand older hints to
- * this one. */
+/* Loads the truncation times, even if there are no hints. A node that has left the ring misses
+ * truncations, and may hand older hints to this node. */
 int truncations_load(hint_store *s, err_info *err)
 {
     arena a;

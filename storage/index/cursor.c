@@ -7,7 +7,8 @@
 #include "storage/index/intersection.h"
 #include "storage/index/terms_file.h"
 
-/* The work of one seek in leaving out candidates, counted in steps over postings. */
+/* The most work that one seek spends on skipping candidates, and the cost of one test. The unit is
+ * a step over one posting. */
 enum { SKIPPED_STEPS_MAX = 1024, TEST_STEPS = 16 };
 enum { CLOCK_SKEW_S = 2 };
 
@@ -54,7 +55,8 @@ static void source_done(const source *s)
     memtable_source_free(s->memtable);
 }
 
-/* After an I/O error: with disk_failure_policy best_effort, an old answer is better than none. */
+/* Whether to skip an SSTable that had an I/O error. With disk_failure_policy best_effort, an old
+ * answer is better than none. */
 static bool is_left_out(const lookup *x, const sstable *of)
 {
     return x->storage->o.disk_failure == POLICY_BEST_EFFORT && sstable_is_unreadable(of);
@@ -93,7 +95,7 @@ static int co_fn seek_all(index_cursor *c, bytes from)
     return 0;
 }
 
-/* The least key at which another source than the first may have a candidate; null: none. */
+/* Returns the least key at which any source but the first may have a candidate, or null. */
 static bytes second_key(const index_cursor *c)
 {
     bytes least = BYTES_NULL;
@@ -115,7 +117,8 @@ static int co_fn leave_out(index_cursor *c, intersection *by)
     return r < 0 ? r : r + TEST_STEPS;
 }
 
-/* Returns 0 if the first candidate passes all intersections, and otherwise as leave_out does. */
+/* Returns 0 if the first candidate passes all intersections. Otherwise skips it, and returns the
+ * steps taken. */
 static int co_fn test_candidate(index_cursor *c)
 {
     for (size_t i = 0; i < c->intersections.n; i++) {
@@ -160,8 +163,9 @@ uint64_t index_cursor_omissions(const index_cursor *c)
     return c->omissions;
 }
 
-/* With best_effort, a row may have seemed absent because its SSTable was unreadable. A client can
- * also ask for a time in the future, which would make the run useless to other queries. */
+/* Nothing is marked with best_effort, because a row may have seemed absent only since its SSTable
+ * was unreadable. Nor is it for a query with a time in the future, whose run would be useless to
+ * other queries. */
 void index_cursor_mark_stale(index_cursor *c, bytes first, bytes last)
 {
     lookup *x = &c->x;

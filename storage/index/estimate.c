@@ -7,9 +7,9 @@
 #include "storage/index/postings.h"
 
 enum {
-    SAMPLE_ENTRIES = 10000, /* an SSTable with so many is large enough to end the counted range */
-    BATCH = 64,             /* entries of a memtable in one turn */
-    PATTERN_ONE_IN = 5,     /* testing so many terms costs about as much as reading a row */
+    SAMPLE_ENTRIES = 10000, /* an SSTable with this many entries may end the counted range */
+    BATCH = 64,             /* the entries of a memtable that one turn counts */
+    PATTERN_ONE_IN = 5,     /* testing this many terms costs about as much as reading a row */
     MEMTABLE_FACTOR = 16    /* a memtable is counted up to this multiple of the wanted rows */
 };
 
@@ -18,13 +18,13 @@ typedef struct counter {
     lookup x;
     index_estimate *estimate;
     unsigned source, stripe;
-    const btree_entry *last; /* that was counted in this stripe; NULL: none */
+    const btree_entry *last; /* the last entry counted in this stripe, or NULL */
     uint64_t in_memtable;
 } counter;
 
 typedef struct comparison {
     const table_version *version;
-    bytes horizon; /* the end of the counted range; null: that of each lookup */
+    bytes horizon; /* the end of the counted range; null: each lookup's own end */
     uint64_t memtable_max, partition_rows;
 } comparison;
 
@@ -33,21 +33,23 @@ static bytes end_of(const comparison *c, const lookup *x)
     return least_key(c->horizon, x->q.end);
 }
 
-/* A static row stands for the rows of an average partition. */
+/* Converts index entries to rows. A static row counts as the rows of an average partition. */
 static uint64_t rows_of(const comparison *c, const lookup *x, uint64_t entries)
 {
     return x->q.terms.is_static ? entries * c->partition_rows : entries;
 }
 
-/* For rows whose matches are not known. A pattern must win against a range that has most rows. */
-static uint64_t guess_of(const lookup *x, uint64_t rows)
+/* Guesses the cost of rows whose matches are unknown. A pattern is discounted, so that it wins
+ * against a range that covers most rows. */
+static uint64_t guess_candidates(const lookup *x, uint64_t rows)
 {
     return x->q.terms.accepts ? howmany(rows, PATTERN_ONE_IN) : rows;
 }
 
 /* ---- memtables ---- */
 
-/* The entries of one term are sorted by key, but those of a range are not. */
+/* Whether the entry is past the lookup's terms or past the key `end`. Only an equality checks the
+ * key, because the entries of a range of terms are not sorted by key. */
 static bool is_past(const lookup *x, const btree_entry *e, bytes end)
 {
     return lookup_is_past_term(x, term_of_entry(e)) ||
@@ -78,14 +80,15 @@ static bool count_batch(const comparison *c, counter *k, memtable *m)
     return true;
 }
 
-/* Returns whether the memtable is finished. One that must be scanned counts with all its rows. */
+/* Counts the next batch of a memtable, and returns whether the memtable is finished. A memtable
+ * that must be scanned counts with all its rows. */
 static bool count_in_memtable(const comparison *c, counter *k, memtable *m)
 {
     const lookup *x = &k->x;
     const bytes end = end_of(c, x);
     k->stripe = MAX(k->stripe, stripe_number(m, x->q.start));
     if (x->q.terms.match == TERM_ANY || x->q.terms.accepts || !count_batch(c, k, m)) {
-        k->estimate->candidates += guess_of(x, memtable_rows(m));
+        k->estimate->candidates += guess_candidates(x, memtable_rows(m));
         return true;
     }
     k->stripe += !k->last;
@@ -95,7 +98,7 @@ static bool count_in_memtable(const comparison *c, counter *k, memtable *m)
 
 /* ---- SSTables ---- */
 
-/* Finds the places from the lookup's start to `end`. */
+/* Finds the places (sstable_iter_place) of the lookup's start and of the key `end`. */
 static int co_fn find_places(lookup *x, sstable *of, bytes end, place_range *ret)
 {
     const sstable_stats *st = sstable_get_stats(of);
@@ -118,8 +121,8 @@ static bool co_fn has_keys(const lookup *x, sstable *of, bytes end)
            (!x->q.partition.p || sstable_may_contain(of, x->q.partition));
 }
 
-/* An SSTable that must be scanned counts with all its entries, and so does one with an error, which
- * the cursor will report. */
+/* Adds the SSTable's candidates to the estimate. An SSTable that must be scanned counts with all
+ * its entries. So does one with an error, which the cursor will report. */
 static int co_fn count_in_file(const comparison *c, counter *k, sstable *of)
 {
     lookup *x = &k->x;
@@ -135,7 +138,7 @@ static int co_fn count_in_file(const comparison *c, counter *k, sstable *of)
         r = r < 0 ? r : postings_estimate(x, (terms_file *)f, places, &n);
     }
     attached_file_unref(f);
-    k->estimate->candidates += r < 0 ? guess_of(x, st->entries) : rows_of(c, x, n);
+    k->estimate->candidates += r < 0 ? guess_candidates(x, st->entries) : rows_of(c, x, n);
     if (r != ERR_NOT_FOUND && r != ERR_IO && r != ERR_CORRUPT)
         return r;
     *x->rq->err = (err_info){0};
@@ -144,8 +147,8 @@ static int co_fn count_in_file(const comparison *c, counter *k, sstable *of)
 
 /* ---- the turns ---- */
 
-/* Goes on with the next lookup of a union. */
-static void count_other(counter *k)
+/* Moves the counter to the next lookup of a union. */
+static void begin_next_lookup(counter *k)
 {
     const lookup before = k->x;
     lookup_done(&k->x);
@@ -165,13 +168,14 @@ static int co_fn take_turn(const comparison *c, counter *k)
         k->stripe = k->in_memtable = 0;
     }
     if (k->source == v->n_memtables + v->n_sstables && k->x.q.other)
-        count_other(k);
+        begin_next_lookup(k);
     k->estimate->is_partial = k->source < v->n_memtables + v->n_sstables;
     return r < 0 ? r : lookup_step(&k->x, 0);
 }
 
-/* A table's sorted runs are divided into shards. Up to the end of the first large one, the lookups
- * are counted in one or a few SSTables of each run. */
+/* Returns the key up to which the lookups are counted: the end of the first large SSTable after
+ * `start`, or null. Sorted runs are divided into shards, so this range touches only one or a few
+ * SSTables of each run. */
 static bytes find_horizon(const table_version *v, bytes start)
 {
     bytes least = BYTES_NULL;
@@ -197,7 +201,8 @@ static uint64_t average_partition_rows(const table_version *v)
     return MAX(entries / MAX(partitions, 1), 1);
 }
 
-/* Returns the position of the counter that has finished with the lowest count. */
+/* Advances the counter with the lowest count until that counter has finished. Returns its
+ * position. */
 static int co_fn run_turns(const comparison *c, counter *all, unsigned n)
 {
     for (;;) {

@@ -47,7 +47,7 @@ typedef struct term_search {
     bool (*accepts)(const void *arg, bytes term, arena *scratch); /* NULL: all */
     const void *arg;
     bool is_static; /* only static rows have terms */
-    /* The terms need no large values of other columns; NULL: they may. */
+    /* The columns whose large values are needed to compute the terms; NULL: all columns. */
     const column_filter *valued;
 } term_search;
 
@@ -58,19 +58,20 @@ typedef struct index_lookup {
     bytes partition; /* the prefix of the only partition that is asked for; or null */
     bytes start;     /* the storage key that the cursor will seek first */
     int64_t now_s;   /* values that have expired by then may be left out */
-    const struct index_lookup *other; /* for estimates: one whose candidates are added; or NULL */
+    const struct index_lookup *other; /* for estimates: the next lookup of a union, or NULL */
 } index_lookup;
 
 typedef struct index_estimate {
     const index_lookup *lookup;
-    /* Those near the lookup's start, stale ones included unless they were marked. A memtable or
-     * SSTable that must be scanned counts with all its rows, and a static row with those of its
-     * partition. */
+    /* The number of candidates near the lookup's start, including stale ones that were not marked.
+     * A memtable or SSTable that must be scanned counts with all its rows, and a static row with
+     * the rows of its partition. */
     uint64_t candidates;
     bool is_partial; /* the count has stopped, because another lookup has fewer */
 } index_estimate;
-/* Estimates lookups of the same table and keys, for a page of so many rows. Returns the position of
- * the first one with the fewest candidates. This costs about as much as opening its cursor. */
+/* Estimates the candidates of n lookups on the same table and key range, for a page of wanted_rows.
+ * Returns the position of the first lookup with the fewest. This costs about as much as opening
+ * that lookup's cursor. */
 int co_fn index_compare_lookups(storage *s, const request *rq, index_estimate *all, unsigned n,
                                 uint32_t wanted_rows);
 
@@ -82,17 +83,17 @@ int index_cursor_open(storage *s, const request *rq, const index_lookup *q, inde
  * is null if there is none, and is valid until the next call. `from` must not decrease from call to
  * call. */
 int co_fn index_cursor_seek(index_cursor *c, bytes from, bytes *ret_key);
-/* The row of the last candidate, if it is small and was found in an SSTable. The value is valid
- * until the next seek, and the SSTable until the cursor is closed. */
+/* Returns the stored row of the last candidate, if it is small and was found in an SSTable. The
+ * value is valid until the next seek, and the SSTable until the cursor is closed. */
 found_row index_cursor_found(const index_cursor *c);
-/* From now on, leaves out most candidates whose rows do not match this search too. Some still
- * come, so that a seek takes a bounded time. What the search points to must outlive the cursor. */
+/* Makes the cursor skip most candidates whose rows do not also match `terms`. It still returns
+ * some, so that a seek takes a bounded time. What `terms` points to must outlive the cursor. */
 void index_cursor_intersect(index_cursor *c, const term_search *terms);
-/* Grows whenever an intersection leaves out candidates. */
+/* Returns a counter that increases whenever an intersection skips candidates. */
 uint64_t index_cursor_omissions(const index_cursor *c);
 /* Tells the cursor that no row from the key `first` to the key `last` has a matching term at now_s.
- * Later cursors then skip these postings of the SSTables that this one has. It is not for TERM_ANY,
- * nor with `accepts`. */
+ * Later cursors then skip those postings in the SSTables that this cursor reads. The search must
+ * not be TERM_ANY or have `accepts`. */
 void co_fn index_cursor_mark_stale(index_cursor *c, bytes first, bytes last);
 /* Skips the candidates before `until` in the SSTables that have no timestamp above `timestamp`. */
 int co_fn index_cursor_pass_older(index_cursor *c, bytes until, int64_t timestamp);

@@ -15,12 +15,12 @@ typedef struct tested_memtable {
 struct intersection {
     lookup x;
     buf static_key;
-    /* Of the row that is being tested. */
+    /* The partition prefix of the row that is being tested. */
     bytes prefix;
     buf clustering_end; /* its clustering and a zero byte; empty for a static row */
     vec(tested_memtable) memtables;
-    vec(sstable *) unreached; /* by their first keys, descending */
-    vec(tested_file) reached; /* those that may have candidates from the last key on */
+    vec(sstable *) unreached; /* SSTables that begin after the last key; by first key, descending */
+    vec(tested_file) reached; /* SSTables that may have candidates from the last key on */
 };
 
 static bytes first_key(const sstable *t)
@@ -51,19 +51,19 @@ intersection *intersection_new(const lookup *of, const table_version *v, const t
     return x;
 }
 
-void intersection_free(intersection *x)
+void intersection_free(intersection *filter)
 {
-    for (size_t i = 0; i < x->memtables.n; i++)
-        memtable_source_free(x->memtables.p[i].source);
-    for (size_t i = 0; i < x->reached.n; i++)
-        file_source_free(x->reached.p[i].source);
-    vec_done(&x->memtables);
-    vec_done(&x->unreached);
-    vec_done(&x->reached);
-    buf_done(&x->static_key);
-    buf_done(&x->clustering_end);
-    lookup_done(&x->x);
-    free(x);
+    for (size_t i = 0; i < filter->memtables.n; i++)
+        memtable_source_free(filter->memtables.p[i].source);
+    for (size_t i = 0; i < filter->reached.n; i++)
+        file_source_free(filter->reached.p[i].source);
+    vec_done(&filter->memtables);
+    vec_done(&filter->unreached);
+    vec_done(&filter->reached);
+    buf_done(&filter->static_key);
+    buf_done(&filter->clustering_end);
+    lookup_done(&filter->x);
+    free(filter);
 }
 
 /* ---- one row ---- */
@@ -86,7 +86,8 @@ static void split_key(intersection *x, bytes key)
     buf_u8(&x->clustering_end, 0);
 }
 
-/* The windows of a time series all have the partition, but only one has the row. */
+/* Whether the SSTable may have the tested row, by its clustering bounds and its filter. In a time
+ * series all windows have the partition, but only one has the row. */
 static bool co_fn may_have_row(const intersection *x, sstable *of)
 {
     const bytes end = buf_view(&x->clustering_end);
@@ -95,7 +96,7 @@ static bool co_fn may_have_row(const intersection *x, sstable *of)
            sstable_may_contain(of, x->prefix);
 }
 
-/* Returns as file_source_test does. */
+/* Tests the row against one SSTable. Returns 1, 0 or SOURCE_ENDED, like file_source_test. */
 static int co_fn test_file(intersection *x, tested_file *f, bytes key, const file_source *found_by)
 {
     const bool has_row = found_by && file_source_sstable(found_by) == f->of;
@@ -133,36 +134,36 @@ static bytes static_key_of(intersection *x, bytes key)
     return buf_view(&x->static_key);
 }
 
-int intersection_test(intersection *x, bytes key, const file_source *found_by)
+int intersection_test(intersection *filter, bytes key, const file_source *found_by)
 {
     int r = 0;
-    if (x->x.q.terms.is_static) {
-        key = static_key_of(x, key);
+    if (filter->x.q.terms.is_static) {
+        key = static_key_of(filter, key);
         found_by = NULL;
     }
-    for (size_t i = 0; i < x->memtables.n && r == 0; i++)
-        r = test_memtable(&x->memtables.p[i], key);
+    for (size_t i = 0; i < filter->memtables.n && r == 0; i++)
+        r = test_memtable(&filter->memtables.p[i], key);
     if (r == 0)
-        r = test_files(x, key, found_by);
+        r = test_files(filter, key, found_by);
     if (r != ERR_IO && r != ERR_CORRUPT)
         return r;
-    *x->x.rq->err = (err_info){0}; /* the read of the row reports it */
+    *filter->x.rq->err = (err_info){0}; /* the read of the row reports it */
     return 1;
 }
 
 /* ---- a series of rows ---- */
 
-/* Places can be compared only within one SSTable. So this works as far as no other source has
- * candidates of either search. */
-int intersection_skip(intersection *x, file_source *found_by, bytes until, int most_steps)
+/* Places can be compared only within one SSTable. So skipping ends where another source may have a
+ * candidate of either search. */
+int intersection_skip(intersection *filter, file_source *found_by, bytes until, int most_steps)
 {
-    const tested_file *only = x->reached.n ? x->reached.p : NULL;
-    if (x->x.q.terms.is_static || x->reached.n > 1 ||
+    const tested_file *only = filter->reached.n ? filter->reached.p : NULL;
+    if (filter->x.q.terms.is_static || filter->reached.n > 1 ||
         (only && only->of != file_source_sstable(found_by)))
         return 0;
-    if (x->unreached.n)
-        until = least_key(until, first_key(x->unreached.p[x->unreached.n - 1]));
-    for (size_t i = 0; i < x->memtables.n; i++)
-        until = least_key(until, x->memtables.p[i].next);
+    if (filter->unreached.n)
+        until = least_key(until, first_key(filter->unreached.p[filter->unreached.n - 1]));
+    for (size_t i = 0; i < filter->memtables.n; i++)
+        until = least_key(until, filter->memtables.p[i].next);
     return file_source_skip(found_by, only ? only->source : NULL, until, most_steps);
 }

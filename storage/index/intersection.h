@@ -11,14 +11,17 @@
 #include "storage/index/lookup.h"
 
 typedef struct intersection intersection;
-/* `of` is the cursor's lookup. A search of static rows tests that of a row's partition. */
+/* Creates an intersection of the cursor's lookup `of` with the search `terms`. A search of static
+ * rows tests the static row of each candidate's partition. */
 intersection *intersection_new(const lookup *of, const table_version *v, const term_search *terms);
-void intersection_free(intersection *x);
+void intersection_free(intersection *filter);
 
-/* Returns 1 if the row with this key may match, or 0. `found_by` is the source whose candidate it
- * is, or NULL for a memtable. Keys must not decrease from call to call. */
-int co_fn intersection_test(intersection *x, bytes key, const file_source *found_by);
-/* After a test has returned 0: lets `found_by` skip its next candidates that must fail too, without
- * reading their blocks. No candidate of another source may lie before `until`, which is null if
- * there is none. Returns the number of steps that this took, about `most_steps` at most. */
-int co_fn intersection_skip(intersection *x, file_source *found_by, bytes until, int most_steps);
+/* Returns 1 if the row with this key may match, or 0. `found_by` is the source that found the row,
+ * or NULL if a memtable did. Keys must not decrease from call to call. */
+int co_fn intersection_test(intersection *filter, bytes key, const file_source *found_by);
+/* Lets `found_by` skip its next candidates that must also fail the test, without reading their
+ * blocks. Call it after intersection_test has returned 0. No other source may have a candidate
+ * before `until`; null means that they have none. Returns the steps taken, about `most_steps` at
+ * most. */
+int co_fn intersection_skip(intersection *filter, file_source *found_by, bytes until,
+                            int most_steps);

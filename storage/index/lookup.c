@@ -5,33 +5,34 @@
 
 enum { CHECK_ENTRIES = 256, CHECK_BYTES = 64 << 10 };
 
-void lookup_init(lookup *x, storage *s, storage_table *t, const request *rq, const index_lookup *q)
+void lookup_init(lookup *state, storage *s, storage_table *t, const request *rq,
+                 const index_lookup *q)
 {
-    *x = (lookup){s, t, rq, *q};
-    arena_init(&x->scratch, 2048);
+    *state = (lookup){s, t, rq, *q};
+    arena_init(&state->scratch, 2048);
 }
 
-void lookup_done(lookup *x)
+void lookup_done(lookup *state)
 {
-    if (x->table)
-        counters_add_examined(table_counters_of(x->table, x->rq->env->worker), x->entries,
-                              x->bytes);
-    if (x->is_admitted)
-        attached_end_scan(x->storage);
-    arena_done(&x->scratch);
-    buf_done(&x->probed);
+    if (state->table)
+        counters_add_examined(table_counters_of(state->table, state->rq->env->worker),
+                              state->entries, state->bytes);
+    if (state->is_admitted)
+        attached_end_scan(state->storage);
+    arena_done(&state->scratch);
+    buf_done(&state->probed);
 }
 
 /* A terms file omits the values that had expired when its SSTable was created. They are live again
  * for a query with an earlier time, as after the clock was set back. */
-attached_file *lookup_find_file(const lookup *x, const sstable *of)
+attached_file *lookup_find_file(const lookup *state, const sstable *of)
 {
     const sstable_stats *st = sstable_get_stats(of);
-    const bool may_omit_live = st->max_ttl_s != NO_TTL && x->q.now_s < st->created_s &&
+    const bool may_omit_live = st->max_ttl_s != NO_TTL && state->q.now_s < st->created_s &&
                                st->min_local_deletion_s <= st->created_s;
-    return x->q.terms.match == TERM_ANY || may_omit_live
+    return state->q.terms.match == TERM_ANY || may_omit_live
                ? NULL
-               : attached_find(of, &terms_kind, &x->q.terms.index->base);
+               : attached_find(of, &terms_kind, &state->q.terms.index->base);
 }
 
 int co_fn lookup_step(lookup *x, size_t size)

@@ -17,14 +17,15 @@ typedef struct lookup {
     buf probed;                /* a key for a bloom filter */
     uint64_t entries, bytes;   /* examined so far: rows, terms and postings */
     uint64_t memtable_entries; /* entries scanned because the first memtable lacks the index */
-    bool is_admitted;          /* by attached_admit_scan */
+    bool is_admitted;          /* attached_admit_scan has counted this lookup */
 } lookup;
 
-void lookup_init(lookup *x, storage *s, storage_table *t, const request *rq, const index_lookup *q);
-/* Adds what was examined to the table's counters. */
-void lookup_done(lookup *x);
+void lookup_init(lookup *state, storage *s, storage_table *t, const request *rq,
+                 const index_lookup *q);
+/* Frees the lookup's memory, and adds the entries that it examined to the table's counters. */
+void lookup_done(lookup *state);
 /* Returns a reference to the SSTable's terms file, or NULL if its rows must be scanned. */
-attached_file *lookup_find_file(const lookup *x, const sstable *of);
+attached_file *lookup_find_file(const lookup *state, const sstable *of);
 /* Counts an entry, and now and then yields and checks the request's limits. */
 int co_fn lookup_step(lookup *x, size_t bytes);
 /* Whether a term matches. The term must not be less than the search's `from`. */
@@ -39,7 +40,7 @@ static inline bool lookup_is_past_key(const lookup *x, bytes key)
 {
     return x->q.end.p && bytes_cmp(key, x->q.end) >= 0;
 }
-/* A null key stands for the end. */
+/* Returns the lesser of two keys. A null key sorts after all others. */
 static inline bytes least_key(bytes a, bytes b)
 {
     return !a.p || (b.p && bytes_cmp(b, a) < 0) ? b : a;
@@ -49,7 +50,8 @@ static inline bytes least_key(bytes a, bytes b)
 int co_fn lookup_matches(lookup *x, bytes key, bytes value, deletion covering);
 
 /* ---- memtable_source.c ---- */
-/* The two parts of an entry of a memtable's index. */
+/* An entry of a memtable's index consists of a term and a row's key. These functions return
+ * them. */
 static inline bytes term_of_entry(const btree_entry *e)
 {
     return bytes_of(e->key, e->value_size);
@@ -78,15 +80,16 @@ enum { SOURCE_PAUSED = 2, SOURCE_ENDED };
 int co_fn file_source_seek(file_source *s, bytes from, bytes *ret_key);
 found_row file_source_found(const file_source *s); /* see index_cursor_found */
 const sstable *file_source_sstable(const file_source *s);
-/* For a source that is never sought: returns 1 if the row with this key may be a candidate, 0 if it
- * is none, and SOURCE_ENDED if no later row is either. Keys must not decrease. `found_by` is NULL,
- * or a source of another search whose candidate this row is. `is_alone`: no other SSTable has
- * candidates here. */
+/* Returns 1 if the row with this key may be a candidate, 0 if it is not, and SOURCE_ENDED if no
+ * later row is either. Keys must not decrease, and file_source_seek must not be used on the same
+ * source. `found_by` is the source of another search that found the row, or NULL. `is_alone` means
+ * that no other SSTable has candidates here. */
 int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by, bool is_alone);
-/* Makes the next seek pass over the candidates before the key `until` (null: all) that `tested`
- * lacks. That is a source of the same SSTable, or NULL for one without candidates. Returns the
- * number of steps taken. */
+/* Makes the next seek skip the candidates that `tested` lacks, up to the key `until` (null: the
+ * end). `tested` is a source of the same SSTable, or NULL if that search has no candidates there.
+ * Returns the number of steps taken. */
 int co_fn file_source_skip(file_source *s, file_source *tested, bytes until, int most_steps);
-/* For a new source; see index_cursor_mark_stale. It does nothing after an error. */
+/* Marks the postings of the keys from `first` to `last` as stale (index_cursor_mark_stale). The
+ * source must be new. After an error, nothing is marked. */
 void co_fn file_source_mark_stale(file_source *s, bytes first, bytes last);
 void file_source_free(file_source *s); /* NULL is fine */

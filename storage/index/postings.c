@@ -7,7 +7,7 @@ enum {
     LISTS_MAX = 4096,
     STEPS_BEFORE_SEEK = 4,
     FIRST_TURN_BLOCKS = 8,
-    REJECTED_MAX = 8,     /* then the ends of a range are opened term by term */
+    REJECTED_MAX = 8,     /* after this many rejections, a range's ends are read term by term */
     TERMS_PER_BLOCK = 128 /* walking them costs about as much as scanning a block of rows */
 };
 
@@ -25,9 +25,9 @@ static bytes cut_to_bound(bytes term)
     return bytes_of(term.p, MIN(term.n, TERMS_BOUND_BYTES));
 }
 
-bool co_fn postings_may_exist_in(lookup *x, const terms_file *f, uint32_t segment)
+bool co_fn postings_may_exist_in(lookup *state, const terms_file *f, uint32_t segment)
 {
-    const term_search *s = &x->q.terms;
+    const term_search *s = &state->q.terms;
     const terms_segment *g = &f->segments.p[segment];
     bytes last = s->match == TERM_EQUAL ? s->from : s->to;
     if (bytes_cmp(cut_to_bound(s->from), g->greatest) > 0 ||
@@ -35,8 +35,8 @@ bool co_fn postings_may_exist_in(lookup *x, const terms_file *f, uint32_t segmen
         return false;
     if (s->match != TERM_EQUAL)
         return true;
-    terms_key_begin(&x->probed, segment, 0, s->from);
-    return sstable_may_contain(f->table, buf_view(&x->probed));
+    terms_key_begin(&state->probed, segment, 0, s->from);
+    return sstable_may_contain(f->table, buf_view(&state->probed));
 }
 
 bool co_fn postings_may_exist(lookup *x, const terms_file *f)
@@ -149,7 +149,8 @@ static void sift_down(postings *p, size_t i)
     all[i] = moved;
 }
 
-/* The iterator stands on a chunk of the list that is not after the one with `from`. */
+/* Adds the named list to the heap, positioned at the posting `from`. The iterator must stand on the
+ * list's chunk that contains `from`, or on an earlier one. */
 static int co_fn add_list(postings *p, bytes name, uint64_t from, bool is_doubtful)
 {
     posting_list l = {.is_doubtful = is_doubtful};
@@ -177,7 +178,7 @@ typedef struct term_span {
     unsigned level;
     bytes from, to;
     bool begins_group; /* no group of this level has terms on both sides of `from` */
-    bytes around; /* at level 0: the name of a list of level 1 that has all its terms; or null */
+    bytes around; /* at level 0: the name of a level 1 list that contains the whole span; or null */
 } term_span;
 
 typedef struct covering {
@@ -220,7 +221,7 @@ static int co_fn next_list(covering *c, const term_span *span, bytes *ret_term)
     return r < 0 ? r : 1;
 }
 
-/* Leaves a part of the group at the iterator to the level below. */
+/* Queues a part of the group at the iterator, to be covered by the lists of a lower level. */
 static void leave_to_lower_level(covering *c, term_span part)
 {
     postings *p = c->p;
@@ -282,7 +283,8 @@ static int co_fn cover_span(covering *c, term_span span)
     return r;
 }
 
-/* Takes the list around the span if that is allowed, and its own lists otherwise. */
+/* Adds the one list that contains the span, if doubtful postings are allowed. Otherwise adds the
+ * span's own lists. */
 static int co_fn open_span(covering *c, term_span span)
 {
     postings *p = c->p;

@@ -22,11 +22,11 @@ typedef struct postings {
     bool is_open;   /* the segment's lists are in the heap */
     bool overflows; /* it is cheaper to scan the rows up to `scan_until` */
     uint64_t scan_until;
-    /* The caller may set these two before a seek. */
+    /* The caller may set the next two fields before a seek. */
     uint64_t last; /* later postings may be left out */
     bool allows_doubtful;
     bool is_doubtful;     /* the last posting may belong to a term outside the range */
-    unsigned rejected;    /* doubtful postings */
+    unsigned rejected;    /* the number of doubtful postings that did not match */
     uint32_t turn_blocks; /* the number of blocks of rows in the scan's next turn */
     sstable_iter *it;
     buf key;
@@ -36,10 +36,10 @@ typedef struct postings {
 
 /* Returns false if the file's filter and bounds show that no term matches. */
 bool co_fn postings_may_exist(lookup *x, const terms_file *f);
-bool co_fn postings_may_exist_in(lookup *x, const terms_file *f, uint32_t segment);
-/* Estimates the matching postings at these places, without those that are known to be stale
- * (postings_estimate.c). ERR_NOT_FOUND: the search tests each term, and there are too many. */
-int co_fn postings_estimate(lookup *x, terms_file *f, place_range places, uint64_t *ret);
+bool co_fn postings_may_exist_in(lookup *state, const terms_file *f, uint32_t segment);
+/* Estimates the number of matching postings at these places, without those known to be stale. Fails
+ * with ERR_NOT_FOUND if the search must test each term and there are too many. */
+int co_fn postings_estimate(lookup *state, terms_file *f, place_range places, uint64_t *ret);
 
 void postings_init(postings *p, lookup *x, const terms_file *f);
 /* The first posting that is not less than `from`, which must not decrease; or NO_POSTING. If it

@@ -10,8 +10,8 @@
 enum {
     COUNTED_POSTINGS = 512,
     COUNTED_CHUNKS = 64,
-    COUNTED_SEGMENTS = 2, /* of a file; the later ones are taken to be like these */
-    BLOCK_BYTES = 3840    /* of a terms file, about */
+    COUNTED_SEGMENTS = 2, /* per file; later segments are assumed to be similar */
+    BLOCK_BYTES = 3840    /* the approximate size of a block of a terms file */
 };
 
 typedef struct list_walk {
@@ -19,9 +19,9 @@ typedef struct list_walk {
     sstable_iter *it;
     buf key;
     uint32_t segment;
-    place_range places; /* of the postings that count */
+    place_range places; /* only postings at these places are counted */
     uint64_t postings, chunks;
-    bool has_passed; /* the last of these places, in the list of an equality */
+    bool has_passed; /* the list of an equality has passed places.last */
 } list_walk;
 
 static double offset_of(const list_walk *w)
@@ -61,7 +61,7 @@ static int co_fn seek_bound(list_walk *w, bytes bound)
     return seek_key(w);
 }
 
-/* Seeks the first or the last of the chunks that count. */
+/* Seeks the first or the last chunk of the search's postings. */
 static int co_fn seek_end(list_walk *w, bool is_last)
 {
     const term_search *s = &w->x->q.terms;
@@ -91,7 +91,9 @@ static int co_fn count_chunk(list_walk *w)
     return sstable_iter_next(w->it, w->x->rq->err);
 }
 
-/* The first terms that a pattern tests say nothing about the others. */
+/* Counts the postings in the first chunks of a segment, and extrapolates to the rest. Fails with
+ * ERR_NOT_FOUND if a pattern has more chunks, because its first terms say nothing about the
+ * others. */
 static int co_fn walk_lists(list_walk *w, double *ret)
 {
     int r = seek_end(w, false);
@@ -114,8 +116,9 @@ static double count_blocks(place_range p)
     return (double)((p.last >> 32) - (p.first >> 32)) + 1;
 }
 
-/* The chunks of one term are sorted by place, so its count is that of the wanted places. The
- * postings of a range of terms are taken to be spread evenly over the whole segment. */
+/* Estimates a segment's matching postings at the wanted places. The chunks of one term are sorted
+ * by place, so they are counted there directly. The postings of a range of terms are assumed to be
+ * spread evenly over the segment. */
 static int co_fn estimate_segment(list_walk *w, uint32_t segment, place_range wanted,
                                   place_range whole, double *ret)
 {
@@ -127,9 +130,9 @@ static int co_fn estimate_segment(list_walk *w, uint32_t segment, place_range wa
     return r;
 }
 
-int postings_estimate(lookup *x, terms_file *f, place_range places, uint64_t *ret)
+int postings_estimate(lookup *state, terms_file *f, place_range places, uint64_t *ret)
 {
-    list_walk w = {x, sstable_iter_new_for(f->table, x->rq->arena)};
+    list_walk w = {state, sstable_iter_new_for(f->table, state->rq->arena)};
     double sum = 0, counted_blocks = 0, blocks = 0;
     unsigned counted = 0;
     int r = 0;
@@ -139,14 +142,14 @@ int postings_estimate(lookup *x, terms_file *f, place_range places, uint64_t *re
                                    f->segments.p[i].last_posting};
         const place_range wanted = {MAX(whole.first, places.first), MIN(whole.last, places.last)};
         double n = 0;
-        if (wanted.first > wanted.last || !postings_may_exist_in(x, f, i))
+        if (wanted.first > wanted.last || !postings_may_exist_in(state, f, i))
             continue;
         blocks += count_blocks(wanted);
         if (counted++ >= COUNTED_SEGMENTS)
             continue;
         r = estimate_segment(&w, i, wanted, whole, &n);
         counted_blocks += count_blocks(wanted);
-        sum += n * (1 - stale_runs_measure(&f->stale, &x->q, wanted));
+        sum += n * (1 - stale_runs_measure(&f->stale, &state->q, wanted));
     }
     *ret = counted ? (uint64_t)ceil(fmin(sum * blocks / counted_blocks, (double)f->postings)) : 0;
     sstable_iter_free(w.it);

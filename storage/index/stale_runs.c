@@ -7,7 +7,7 @@
 #include "base/alloc.h"
 
 enum { VALUES_MAX = 16384, RANGES_MAX = 16, RUNS_MAX = 1024 /* of a search */ };
-enum { BLOCK_BYTES = 4096 }; /* of rows, about */
+enum { BLOCK_BYTES = 4096 }; /* the approximate size of a block of rows */
 
 typedef struct stale_run {
     place_range places;
@@ -43,7 +43,7 @@ void stale_runs_done(stale_runs *s)
     pthread_mutex_destroy(&s->lock);
 }
 
-/* `outer` is a range. */
+/* Whether the range `outer` includes all terms of the search `inner`. */
 static bool contains(const term_search *outer, const term_search *inner)
 {
     if (bytes_cmp(outer->from, inner->from) > 0 || !outer->to.p)
@@ -52,7 +52,8 @@ static bool contains(const term_search *outer, const term_search *inner)
                                       : inner->to.p && bytes_cmp(inner->to, outer->to) <= 0;
 }
 
-/* Returns the number of ranges if this one has no runs. */
+/* Returns the position of the range with exactly these bounds, or the number of ranges if there is
+ * none. */
 static size_t find_range(const stale_runs *s, const term_search *terms)
 {
     size_t i = 0;
@@ -95,7 +96,8 @@ static stale_search *new_search(const term_search *terms)
     return t;
 }
 
-/* Moves the range to the end of the list, or adds it there in place of the first. */
+/* Returns the range's entry, which it creates if necessary, and marks it as the most recent. A full
+ * list loses its oldest entry. */
 static stale_search *use_range(stale_runs *s, const term_search *terms)
 {
     const size_t i = find_range(s, terms);
@@ -106,7 +108,8 @@ static stale_search *use_range(stale_runs *s, const term_search *terms)
     return t;
 }
 
-/* Returns NULL if the value is new, and there are too many. */
+/* Returns the value's entry, which it creates if necessary. Returns NULL if there is no room for
+ * another. */
 static stale_search *use_value(stale_runs *s, const term_search *terms)
 {
     stale_search *t = map_get(&s->values, terms->from);
@@ -117,7 +120,8 @@ static stale_search *use_value(stale_runs *s, const term_search *terms)
     return t;
 }
 
-/* Lists the searches whose runs hold for this one. Returns their number. */
+/* Lists the recorded searches that include `terms`, so that their runs apply to it. Returns their
+ * number. */
 static size_t list_covering(const stale_runs *s, const term_search *terms,
                             const stale_search *ret[static RANGES_MAX + 1])
 {

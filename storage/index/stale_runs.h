@@ -1,10 +1,10 @@
 /* stale_runs.h: the runs of postings in a terms file whose rows no longer match a search.
  *
- * A value that was overwritten or deleted, or has expired, stays in its file until a compaction.
- * It cannot become live again, because a new write has a posting of its own. So what one query has
+ * A value that was overwritten or deleted, or has expired, stays in its file until a compaction. It
+ * cannot become live again, because a new write has a posting of its own. So what one query has
  * found out by reading the rows spares later queries these reads. It is kept only in memory, and
- * only for a few ranges of each file. Single values are many, but each has a long run of postings.
- * The runs of a range also hold for the searches within it.
+ * only for a few ranges of each file. It is kept for many single values, because each has a long
+ * run of postings. The runs of a range also hold for the searches within it.
  *
  * Owner:  embeds; stale_runs_done.
  * Thread: any.
@@ -17,24 +17,24 @@
 #include "base/vec.h"
 #include "storage/index/index.h"
 
-/* Places in an SSTable (sstable_iter_place); both are included. */
+/* An inclusive range of places in an SSTable (sstable_iter_place). */
 typedef struct place_range {
     uint64_t first, last;
 } place_range;
 
 typedef struct stale_runs {
     pthread_mutex_t lock;
-    map values;                        /* the equalities, by their terms */
-    vec(struct stale_search *) ranges; /* the most recently extended last */
+    map values;                        /* the searches for one value, by term */
+    vec(struct stale_search *) ranges; /* the range searches, most recently extended last */
 } stale_runs;
 
 void stale_runs_init(stale_runs *s);
 void stale_runs_done(stale_runs *s);
-/* The search's postings at these places are stale from the lookup's time on. The search must be an
- * equality, or a range that accepts all its terms. */
+/* Records that the search's postings at these places are stale from the lookup's time on. The
+ * search must be an equality, or a range that accepts all its terms. */
 void stale_runs_add(stale_runs *s, const index_lookup *q, place_range run);
 /* Returns the first run that is stale for the lookup and does not end before the place. If there is
  * none, both ends of the result are UINT64_MAX. */
 place_range stale_runs_find(stale_runs *s, const index_lookup *q, uint64_t place);
-/* The approximate fraction of these places that such runs cover. */
+/* Returns the approximate fraction of these places that is stale for the lookup. */
 double stale_runs_measure(stale_runs *s, const index_lookup *q, place_range places);

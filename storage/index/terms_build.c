@@ -232,8 +232,8 @@ static deletion find_covering(terms_build *b, uint8_t part, bytes clustering)
                : b->deletion;
 }
 
-/* A flush keeps rows that a partition or range deletion covers, and values that have expired. They
- * get no terms. */
+/* Adds the terms of one entry of the SSTable. Values that have expired, or that a partition or
+ * range deletion covers, get no terms. */
 static int take_entry(terms_build *b, bytes key, bytes value, err_info *err)
 {
     const indexer *by = (const indexer *)b->from.index;

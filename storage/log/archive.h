@@ -48,7 +48,7 @@ void archive_request(void *storage, env *e);
  * archive_has_reached(*ret_last). */
 int co_fn archive_rotate(storage *s, uint64_t *ret_last, err_info *err);
 bool archive_has_reached(storage *s, uint64_t segment);
-/* Ends the pause after a segment that has failed. */
+/* Makes the archiver retry a failed segment now, without waiting for its pause to end. */
 void archive_retry(storage *s);
 /* Waits until all finished segments are archived, one of them fails, or one takes too long. */
 void co_fn archive_finish(storage *s);

@@ -26,8 +26,8 @@ typedef struct buffer_file {
 /* Returns the path, which the caller frees. The number is the id of the first segment that the file
  * serves, so no name is reused. */
 char *buffer_file_path(const char *dir, uint64_t number);
-/* Creates a file in place of the one that `b` may have. It accepts no records during the call, and
- * is then full until it is reset. */
+/* Creates the buffer file, and deletes any file that `b` had before. The buffer accepts no records
+ * during the call, nor afterwards until it is reset. */
 int co_fn buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity,
                            err_info *err);
 /* Set `keep` if the file has records that the segment lacks. Otherwise the file is deleted. */

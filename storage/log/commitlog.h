@@ -76,9 +76,9 @@ typedef struct logged_write {
     struct log_stream *stream; /* the worker's */
     uint64_t mark;             /* how far the stream went with it */
     log_position end;          /* where it ends */
-    size_t record_bytes;       /* after COMMITLOG_AGAIN: the room that it needs */
-    bool takes_spare;          /* it is urgent, and the disk has no space for another segment */
-    int64_t held_since_us;     /* when gate_admit first delayed it; 0: never */
+    size_t record_bytes;       /* after COMMITLOG_AGAIN: the space that the record needs */
+    bool takes_spare;      /* the write is urgent, and the disk has no space for another segment */
+    int64_t held_since_us; /* when gate_admit first delayed it; 0: never */
 } logged_write;
 
 enum { COMMITLOG_AGAIN = 1 }; /* nothing was written; the write must start at commitlog_begin */
@@ -88,11 +88,12 @@ int commitlog_begin(commitlog *l, const request *rq, logged_write *w);
 /* Copies the mutations into the worker's buffer: all or none. COMMITLOG_AGAIN: no segment can take
  * them yet. */
 int commitlog_append(logged_write *w, err_info *err);
-/* Follows COMMITLOG_AGAIN: waits for the next segment or a slow append. Returns COMMITLOG_AGAIN, or
- * the reason why there is no room: ERR_OVERLOADED after the deadline. */
+/* Waits for the next segment, or for a slow append to end. Call it after COMMITLOG_AGAIN. Returns
+ * COMMITLOG_AGAIN if the write can be retried, or else an error: ERR_OVERLOADED after the
+ * deadline. */
 int co_fn commitlog_wait_for_room(logged_write *w, int64_t deadline, err_info *err);
-/* For how long this worker has had writes that wait for a segment; -1: it has none, or its disk
- * is known to be slow. */
+/* Returns how long this worker has had writes that wait for a segment. Returns -1 if it has none,
+ * or if its disk is known to be slow. */
 int64_t commitlog_awaited_us(const commitlog *l, const env *e);
 /* What mutation_encode made of its mutations; good until the worker appends again. */
 typedef struct encoded_mutations {
@@ -102,8 +103,9 @@ typedef struct encoded_mutations {
 encoded_mutations commitlog_encoded(const logged_write *w);
 /* One after the other; null: it has to be encoded anew. */
 bytes commitlog_next_encoded(encoded_mutations *x);
-/* Follows commitlog_append: waits until a kill cannot lose the write, so that the caller may make
- * it visible. In batch mode it waits until the sync has begun, beside which the worker has time. */
+/* Waits until the appended write would survive a kill of the process, so that the caller may make
+ * it visible. In batch mode it waits until the sync has begun, so that the worker's remaining work
+ * overlaps the sync. */
 int co_fn commitlog_wait_visible(const logged_write *w, err_info *err);
 /* Waits until it may be acknowledged. */
 int co_fn commitlog_wait(const logged_write *w, err_info *err);
@@ -147,7 +149,7 @@ bool commitlog_is_newly_full(const commitlog *l, const env *e);
 /* ---- commitlog_replay.c ---- */
 typedef struct commitlog_replay_result {
     uint64_t max_segment, records, bytes, cut;
-    /* With `cut`: the lost writes were logged after this time. 0: it is unknown. */
+    /* If `cut` is not 0, the lost writes were logged after this time; 0: unknown. */
     int64_t durable_ms;
     vec(uint64_t) ids;   /* of all segments, ascending */
     vec(uint64_t) sizes; /* with the records from buffer files */

@@ -29,7 +29,8 @@ typedef struct append_job {
     int64_t stall_us; /* how long the kernel has blocked the append; 0: not for long */
 } append_job;
 
-/* A thread that was only preempted has not blocked. */
+/* Appends the records, and sets stall_us if the kernel blocked the thread for long. Preemption does
+ * not count as blocking. */
 static int append_records(void *arg, err_info *err)
 {
     append_job *j = arg;
@@ -42,7 +43,7 @@ static int append_records(void *arg, err_info *err)
     return r;
 }
 
-/* ERR_CLOSED: the segment was given up meanwhile. */
+/* Runs the append on an I/O thread. Returns ERR_CLOSED if the segment was given up meanwhile. */
 static int co_fn append_on_io_thread(log_stream *s, append_job *j, err_info *err)
 {
     log_segment *g = s->current;
@@ -59,7 +60,8 @@ static int co_fn append_on_io_thread(log_stream *s, append_job *j, err_info *err
     return r;
 }
 
-/* After an append that has succeeded: chooses the thread that makes the next one. */
+/* Chooses whether the worker or an I/O thread makes the next append. Call it after a successful
+ * append, with the time for which that append stalled. */
 static void choose_thread(log_stream *s, int64_t stall_us)
 {
     if (!stall_us && SURPRISE("the kernel blocks an append to the commit log"))

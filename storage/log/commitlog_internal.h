@@ -12,7 +12,8 @@
 
 /* Room behind a full segment for urgent records. */
 enum { SEGMENT_SPARE = 64 << 10 };
-/* Bytes of records whose writes may wait outside a memtable, whose limit does not count them. */
+/* The most bytes of records whose writes may wait outside a memtable, where the memtable limit does
+ * not count them. */
 enum { UNAPPLIED_MAX = 256 << 10 };
 enum { KEPT_MAX = 2 << 20 }; /* larger buffers are freed after use */
 
@@ -29,14 +30,14 @@ typedef struct log_segment {
     uint64_t id;
     char *path;
     file *file;
-    unsigned jobs;       /* that use the file on other threads, such as syncs */
-    bool closed;         /* freed after the last of those */
+    unsigned jobs;       /* the operations on other threads that use the file, such as syncs */
+    bool closed;         /* the segment is freed when its last job ends */
     bool given_up;       /* POLICY_IGNORE: failed */
     uint64_t full_bytes; /* it ends at this size, unless its first record is larger */
     uint64_t size;       /* with what is still in the buffer */
     uint64_t written;    /* accepted by the file */
     uint64_t synced;     /* known to be durable */
-    uint64_t mark_bytes; /* of its sync marks, which the log's size includes once it is closed */
+    uint64_t mark_bytes; /* the size of its sync marks; added to the log's size when it closes */
     uint64_t reserved;   /* space is set aside up to here; 0: this file system cannot */
     bool fills;          /* with zeros: syncs are waited for */
 } log_segment;
@@ -48,14 +49,14 @@ typedef struct log_stream {
     log_segment *current, *next; /* next: made ahead, or NULL */
     bool preparing;              /* an I/O thread makes or enlarges the next one */
     co_event prepared;
-    unsigned waiting_writes;    /* for the next segment */
-    int64_t awaited_since_us;   /* while there are any */
+    unsigned waiting_writes;    /* the writes that wait for the next segment */
+    int64_t awaited_since_us;   /* since when there have been waiting writes */
     vec(log_segment *) rotated; /* ended, not yet synced */
     buf pending;                /* not yet in the file */
     buffer_file copy;           /* of the latest records, and so of `pending` */
     bool copy_failure_logged;
     bool is_slow;   /* an I/O thread appends `pending`, and `copy` is not used */
-    bool appending; /* it does so now, and `pending` must not change */
+    bool appending; /* an I/O thread is appending now, so `pending` must not change */
     int64_t slow_until_us;
     co_event append_ended;
     buf scratch;              /* the record made last */
@@ -64,7 +65,7 @@ typedef struct log_stream {
     uint64_t appended, handed, claimed, synced;
     uint64_t lost_from, lost_to; /* marks given up under POLICY_IGNORE */
     uint64_t vouched;            /* the records up to this mark need no further sync mark */
-    _Atomic int64_t durable_ms;  /* all that it took before this time is durable */
+    _Atomic int64_t durable_ms;  /* all records that the stream took before this time are durable */
     int64_t marked_ms;           /* the last time mark of the current segment */
     _Atomic log_position position;
     env_hook hook;
@@ -80,7 +81,7 @@ typedef struct log_stream {
     int failed;
     err_info why;
     background tasks;
-    co_event sync_due; /* an ended segment need not wait for the period */
+    co_event sync_due; /* signaled to sync an ended segment before the period ends */
     co_event turn_ended;
 } log_stream;
 
@@ -116,7 +117,7 @@ bool commitlog_lacks_room(commitlog *l, uint64_t more);
 /* A new file with its header, durable, and space for all of it. */
 int log_segment_create(commitlog *l, env *e, unsigned stream, log_segment **ret, err_info *err);
 log_segment *log_segment_free(log_segment *g); /* NULL is fine; returns NULL */
-/* Sets space aside for so many bytes in all, if the file system can. */
+/* Preallocates disk space for the first `bytes` of the segment, if the file system can. */
 int log_segment_reserve(log_segment *g, uint64_t bytes, err_info *err);
 bool log_segment_is_reusable(const commitlog *l, const log_segment *g);
 /* The file of a discarded segment may serve another one. False: there are enough. */
@@ -129,20 +130,20 @@ void log_segment_remove(commitlog *l, env *e, log_segment *g);
 
 /* ---- commitlog_stream.c ---- (the stream's worker) */
 log_stream *log_stream_new(commitlog *l, env *e);
-/* On success the record is in the buffer file or in the segment, and so survives a kill, unless the
- * stream is slow. */
+/* Appends a write's record. On success the record is in the buffer file or in the segment, and so
+ * survives a kill, unless the stream is slow. */
 int log_stream_append(log_stream *s, logged_write *w, err_info *err);
 /* See commitlog_wait_for_room. */
 int co_fn log_stream_wait_for_room(log_stream *s, logged_write *w, int64_t deadline, err_info *err);
 /* Writes a sync mark (segment.h), if no mark covers the records that were synced last. */
 void co_fn log_stream_vouch(log_stream *s);
-/* Releases all but the structure. The caller frees it after it has closed all streams, because each
- * reads the durable_ms of the others. */
+/* Releases everything but the structure itself. The caller frees the structures after closing all
+ * streams, because each stream reads the durable_ms of the others. */
 void co_fn log_stream_close(log_stream *s);
 bool log_stream_is_newly_full(const log_stream *s);
-/* Refuses writes until there is space again. Both return ERR_NO_SPACE, with the client's message.
- */
+/* Makes the stream refuse writes until there is space again. Returns like log_stream_no_space. */
 int log_stream_run_out_of_space(log_stream *s, const err_info *why, err_info *err);
+/* Returns ERR_NO_SPACE, with the message for the client. */
 int log_stream_no_space(const log_stream *s, err_info *err);
 /* The file could not be written or synced: the policy acts. Returns the code. */
 int log_stream_fail(log_stream *s, int code, const err_info *why);
@@ -157,7 +158,8 @@ int co_fn log_stream_rotate(log_stream *s, err_info *err);
 /* Appends the buffered records to the segment. Suspends only if the stream is slow and has any. */
 int log_stream_hand_over(log_stream *s, err_info *err);
 /* Waits until the kernel has the records up to the mark. Returns at once if the worker will append
- * them in this loop iteration into reserved space, which only a failing file system refuses. */
+ * them to preallocated space in this loop iteration, because only a file system failure can prevent
+ * that. */
 int co_fn log_stream_wait_handed(log_stream *s, uint64_t mark, err_info *err);
 
 /* ---- commitlog_sync.c ---- (the stream's worker) */

@@ -132,7 +132,7 @@ typedef struct lane {
     bool opened, finished;
     segment_reader reader;
     size_t extended;         /* bytes of `content` that are from a buffer file */
-    int64_t durable_ms;      /* of the last sync mark before the first gap; 0: there is none */
+    int64_t durable_ms;      /* the time of the last sync mark before the first gap, or 0 */
     uint64_t records, bytes; /* since the last stop */
     int result;
     err_info err;

@@ -132,8 +132,8 @@ static bool begin_in_idle(commitlog *l, env *e, unsigned stream, log_segment *g)
 
 /* ---- making one ---- */
 
-/* Creates the segment's file. Unless that will be overwritten or archived, only a replay reads it,
- * so a finished one leaves the kernel's cache to the SSTables. */
+/* Creates the segment's file. Unless the file will be overwritten or archived, only a replay reads
+ * it, so it is dropped from the kernel's cache when it is finished. */
 static int begin_in_new(const commitlog *l, env *e, unsigned stream, log_segment *g, err_info *err)
 {
     const int caching = g->fills || l->o.archive ? 0 : FILE_RARELY_READ;

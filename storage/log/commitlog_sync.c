@@ -16,7 +16,7 @@
 #include "storage/log/commitlog_internal.h"
 
 enum { GATHER_TURNS = 8, SLOW_SYNC_S = 10 };
-enum { MARK_PERIOD_MS = 10000 }; /* in batch and group mode */
+enum { MARK_PERIOD_MS = 10000 }; /* the period of sync marks in batch and group mode */
 
 typedef struct log_waiter {
     list link;
@@ -283,7 +283,7 @@ int log_stream_end_segment(log_stream *s, err_info *err)
     return r;
 }
 
-/* Syncs all that the stream has taken so far, and says so in the segment. */
+/* Syncs all records that the stream has taken so far, and writes a sync mark. */
 static void co_fn sync_and_vouch(log_stream *s)
 {
     const int64_t began_ms = env_now_us(s->env) / 1000;

@@ -45,8 +45,8 @@ static void note_id(void *arg, const char *name)
         strcpy(x->found->text, id);
 }
 
-/* The id is empty if the directory has none. One that was copied over another has several, and
- * gives the greatest. */
+/* Reads a directory's id, which is empty if it has none. A directory that was copied over another
+ * has several ids, and the greatest counts. */
 static int read_id(env *e, const char *dir, const char *prefix, directory_id *ret, err_info *err)
 {
     *ret = (directory_id){0};
@@ -116,7 +116,8 @@ static char *kept_path(const char *log_dir, const directory_id *owner)
     return xprintf("%s/" KEPT_PREFIX "%s", log_dir, owner->text);
 }
 
-/* Keeps the log of `from`, and makes `to` the owner. Returns the number of files that it keeps. */
+/* Moves the log of the owner `from` into a subdirectory, and makes `to` the owner. Returns the
+ * number of files moved. */
 static int set_aside(env *e, const char *log_dir, const directory_id *from, const directory_id *to,
                      err_info *err)
 {
@@ -198,7 +199,8 @@ int ownership_claim_log(env *e, const storage_options *o, directory_id *ret_disp
 
 /* ---- a stop ---- */
 
-/* Any data directory may take an empty log. The deletion of its segments must be durable first. */
+/* Removes the owner file of an empty log, so that any data directory may use it. The deletion of
+ * the segments is made durable first. */
 static void disown_if_empty(env *e, const char *log_dir, const directory_id *owner)
 {
     autofree char *path = id_path(log_dir, LOG_OWNER_PREFIX, owner);

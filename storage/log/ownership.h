@@ -17,13 +17,13 @@
 #define DATA_ID_PREFIX "ID-"
 #define LOG_OWNER_PREFIX "OWNER-"
 
-/* Gives a data directory its id, before it gets its first manifest. One that already has tables was
- * restored, and becomes the owner of the present log. */
+/* Gives a data directory its id. Call it before the first manifest is written. A directory that
+ * already has tables was restored, so it becomes the owner of the present log. */
 int ownership_name_directory(env *e, const storage_options *o, bool has_tables, err_info *err);
 /* Makes the log directory hold the log of this data directory, which must be locked. If it sets
  * another log aside, *ret_displaced becomes that log's owner. */
 int ownership_claim_log(env *e, const storage_options *o, directory_id *ret_displaced,
                         err_info *err);
-/* Call this once the log is closed. It puts back the log that a failed start has set aside, if any,
- * and leaves nothing of an empty log. */
+/* Puts back the log that a failed start has set aside, if any. Otherwise removes the owner file of
+ * an empty log. Call it once the log is closed. */
 void ownership_release_log(env *e, const storage_options *o, const directory_id *displaced);

@@ -82,7 +82,8 @@ void storage_set_compared(storage *s, const uuid *table, uint64_t at_ms)
 
 /* ---- sizes ---- */
 
-/* A file is created after its rows have arrived. One of format 1 does not say when. */
+/* Whether the SSTable may have rows that the query asks for. A file is created after its rows have
+ * arrived; format 1 does not record when. */
 static bool may_have_changes(const sstable *x, const change_query *q)
 {
     const int64_t created_s = sstable_get_stats(x)->created_s;

@@ -33,11 +33,11 @@ typedef struct imported {
 typedef struct import_event {
     const uuid *table;
     bool done;     /* false in the first call */
-    uint64_t memo; /* for the callee; 0 at first */
+    uint64_t memo; /* the callback may keep a value here between the calls; 0 at first */
     const struct load_job *job;
 } import_event;
-/* In the first call: whether the files have a key outside these sorted, disjoint ranges. A file
- * that cannot be read may have any key. */
+/* Whether the imported files have a key outside these sorted, disjoint ranges. A file that cannot
+ * be read counts as having one. Valid only in the first call of on_import. */
 bool co_fn import_has_keys_outside(const import_event *e, const key_range *ranges, unsigned n);
 
 /* At the start: there are SSTables in this directory of a table that the manifest does not name. */

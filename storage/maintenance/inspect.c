@@ -42,8 +42,8 @@ typedef struct reopening {
     const sstable *file;
 } reopening;
 
-/* On a pool thread. Opening reads the footer, the statistics and the top of the index from the
- * disk. */
+/* Opens the SSTable again, which reads its footer, its statistics and the top of its index from the
+ * disk. Runs on a pool thread. */
 static int reopen_file(void *arg, err_info *err)
 {
     const reopening *x = arg;
@@ -72,8 +72,8 @@ static int co_fn check_ownership(sstable *x, const verify_options *o, err_info *
     return r;
 }
 
-/* Checks that the next start can open the file. Reading it shows that only for its blocks, and an
- * open file can still be read after it was deleted. */
+/* Checks that the next start can open the file. Reading the rows does not prove this: it checks
+ * only the blocks, and an open file can still be read after it was deleted. */
 static int co_fn check_opens(storage *s, sstable *x, err_info *err)
 {
     const int r = env_offload_job(s->env, POOL_IO, reopen_file, &(reopening){s, x}, err);

@@ -108,7 +108,8 @@ static bool has_what_goes(const storage_table *t, const compaction_plan *p, cons
     return true;
 }
 
-/* A rewrite leaves out the files that could not be read, so their rows are still there. */
+/* Fails with ERR_CORRUPT if a corrupt SSTable may have rows that the cleanup should have removed.
+ * The rewrite skips such files. */
 static int check_suspects(storage *s, storage_table *t, const compaction_plan *p, err_info *err)
 {
     table_version *v = table_files_ref(t);

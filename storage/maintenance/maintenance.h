@@ -68,8 +68,8 @@ typedef struct cleanup_cursor {
 int co_fn storage_cleanup_step(storage *s, cleanup_cursor *c, err_info *err);
 /* Returns the newest format that new SSTables get. Any thread. */
 unsigned storage_format(const storage *s);
-/* From now on, new SSTables get this format, 3 or 4, as far as the options allow. Older releases
- * cannot read it, so call this only once no failed start would take the node back to one. */
+/* Raises the format of new SSTables to 3 or 4, as far as the options allow. Older releases cannot
+ * read the new files, so call this only once a failed start can no longer lead to a downgrade. */
 void storage_raise_format(storage *s, unsigned format);
 /* Rewrites the SSTables of formats that are not written now, or with `all` every SSTable, one at a
  * time. A nonzero created_s limits this to those created by that time, in seconds since 1970. */

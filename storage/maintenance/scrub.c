@@ -16,14 +16,14 @@ void scrub_init(scrub *x, storage *s, sstable *file, const char *directory,
     arena_init(&x->late_room, 4096);
 }
 
-void scrub_init_for(scrub *x, storage *s, const storage_table *t, sstable *file)
+void scrub_init_for(scrub *ret, storage *s, const storage_table *t, sstable *file)
 {
     const density_job job = {.bytes = sstable_get_stats(file)->data_bytes,
                              .level = sstable_level(file),
                              .inputs = &file,
                              .n_inputs = 1};
-    scrub_init(x, s, file, t->directory, &t->options);
-    x->density = density_choose(s, t, &job, &x->options).density;
+    scrub_init(ret, s, file, t->directory, &t->options);
+    ret->density = density_choose(s, t, &job, &ret->options).density;
 }
 
 void scrub_done(scrub *x, bool taken)

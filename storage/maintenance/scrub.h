@@ -53,11 +53,11 @@ typedef struct scrub {
     atomic_uint_fast64_t done_bytes;
 } scrub;
 
-/* Without a running node: the outputs are as dense as the file. */
+/* Prepares a scrub whose outputs are as dense as the file. It needs no running node. */
 void scrub_init(scrub *x, storage *s, sstable *file, const char *directory,
                 const storage_table_options *o);
-/* On worker 0, for a file of this table. */
-void scrub_init_for(scrub *x, storage *s, const storage_table *t, sstable *file);
+/* Like scrub_init, but for a file of a live table, whose density the node chooses. Worker 0. */
+void scrub_init_for(scrub *ret, storage *s, const storage_table *t, sstable *file);
 /* 1: there is more to do; 0: the outputs are complete; or an error. */
 int scrub_step(scrub *x, uint64_t budget_bytes, err_info *err);
 void scrub_done(scrub *x, bool taken);

@@ -16,8 +16,8 @@ typedef struct offline_file {
     const char *path;
     bool missing, unreadable;  /* it is not there; it cannot be opened: nothing was saved */
     storage_scrubbed scrubbed; /* else */
-    bool is_rewritten;         /* also for a damaged filter or dictionary, which loses nothing */
-    err_info why;              /* of missing and unreadable */
+    bool is_rewritten; /* also if only a filter or dictionary was damaged, and no row lost */
+    err_info why;      /* of missing and unreadable */
 } offline_file;
 
 typedef struct offline_options {

@@ -28,7 +28,7 @@ void storage_start_caches(storage *s);
 struct cache_keeper *caches_new(storage *s);  /* and its caches */
 struct cache_keeper *caches_free(storage *s); /* returns NULL */
 void co_fn caches_save(storage *s);
-/* Whether a range read is part of a scan that would turn the caches over. */
+/* Whether a range read is part of a scan that would evict most of the caches' contents. */
 struct reading;
 bool caches_is_long_scan(const struct reading *r);
 /* Soon, all that is cached of a table: it takes up space, but is no answer to anything any more. */

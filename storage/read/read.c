@@ -67,7 +67,8 @@ int read_take_deletion(reading *r, partition *p, bytes value)
     return 0;
 }
 
-/* A collection with so many cells is probably a queue, whose dead cells only a flush removes. */
+/* Counts a row's tombstones, and flags the table if the row has very many cells. Such a collection
+ * is probably a queue, whose dead cells only a flush removes. */
 static int count_row(reading *r, const row *x, bytes value)
 {
     if (value.n > MANY_CELLS_BYTES && row_count_items(value) > MANY_DEAD_ROWS)
@@ -75,9 +76,9 @@ static int count_row(reading *r, const row *x, bytes value)
     return read_met_tombstones(r, tombstones_of_row(&r->command->counting, x, r->command->now_s));
 }
 
-/* Decodes a copy of the row, of only these columns unless they are NULL. It omits the values that a
- * file of format 4 would have omitted, and takes them off *size. So a page ends at the same row on
- * each replica, wherever that has its rows. */
+/* Decodes a copy of the row, with only `columns` unless that is NULL. It omits the large values
+ * that a file of format 4 would omit, and subtracts them from *size. So a page ends at the same row
+ * on each replica, whether its rows are in memtables or in files. */
 static inline int copy_row(reading *r, bytes value, const column_filter *columns, row *ret,
                            size_t *size)
 {
@@ -172,7 +173,8 @@ static void begin_scan(reading *r)
     r->scan.spares_caches = !r->command->key.p && caches_is_long_scan(r);
 }
 
-/* A live row takes up to two steps, one of them for its partition. */
+/* Flags the table if the read has passed many dead rows. A live row takes up to two steps, one of
+ * them for its partition. */
 static void note_dead_rows(const reading *r)
 {
     if (r->steps > 2 * (uint64_t)r->result->live_rows + MANY_DEAD_ROWS && !r->table->has_dead_rows)
@@ -198,8 +200,8 @@ static void add_sources_of_one(reading *r, bytes prefix)
             scan_add_sstable(&r->scan, v->sstables[i])->number = i;
 }
 
-/* Opens the files that may have a deletion of the partition, or a static row that is asked for. No
- * statistics bound these. */
+/* Seeks the partition in the files that may have its deletion, or its static row if the read wants
+ * that. Clustering statistics cannot rule these out. */
 static int seek_partition(reading *r, bytes prefix)
 {
     const read_command *c = r->command;
@@ -350,7 +352,7 @@ static int read_next_partition(reading *r, const uint32_t **moments)
     return is_inside ? scan_seek(&r->scan, read_key_behind(r, prefix), false, r->err) : 0;
 }
 
-/* Does the range begin with the rest of a partition, which the last page has read a part of? */
+/* Whether the range begins inside a partition that the previous page has partly read. */
 static bool resumes_in_partition(reading *r, bytes from)
 {
     const read_command *c = r->command;
@@ -360,8 +362,8 @@ static bool resumes_in_partition(reading *r, bytes from)
            (!c->to.p || bytes_cmp(from, c->to) < 0) && !read_command_skip(c, from, &range).p;
 }
 
-/* Reads that rest like a partition by its key. The files that the earlier pages have finished, and
- * those that this page does not reach, stay closed. */
+/* Reads the rest of the partition in which the previous page ended, like a single-partition read.
+ * The files that earlier pages have finished, or that this page does not reach, stay closed. */
 static int read_resumed_partition(reading *r, const uint32_t **moments, bytes prefix)
 {
     scan *s = &r->scan;
@@ -423,7 +425,7 @@ static int read_once(reading *r)
         result = read_single_row(r);
     } else if (c->limit > 0) {
         if (c->key.p && r->version->n_sstables < PLACES_FILES_MIN)
-            read_prefetch_files(r, r->prefix); /* of many files, it may need only a few */
+            read_prefetch_files(r, r->prefix); /* with many files, the read may need only a few */
         begin_scan(r);
         result = c->key.p ? read_one(r) : read_partitions(r);
         scan_done(&r->scan);
@@ -532,8 +534,8 @@ static int read_unchanged(reading *r)
     }
 }
 
-/* Every read first asks all files, because an I/O error may pass. With best_effort, a read that
- * meets one is repeated without the unreadable files. */
+/* Every read first tries all files, because an I/O error may be transient. With best_effort, a read
+ * that meets one is repeated without the unreadable files. */
 int read_table(storage *s, storage_table *t, const request *rq, const read_command *c,
                read_result **ret)
 {

@@ -59,7 +59,8 @@ static int head_take_entry(making *m, uint8_t part)
     return result;
 }
 
-/* Lets the files without a prelude join the scan, once it has passed the prelude. */
+/* Adds the files without a prelude to the scan, once the scan has passed the partition's
+ * prelude. */
 static int co_fn reach_rows(making *m, bytes prefix)
 {
     if (m->scan.rows.from.p || (inside(m, prefix) && m->scan.key.p[prefix.n] != PART_ROW))
@@ -170,7 +171,8 @@ static bool may_answer(const head *h, const read_command *c, size_t prefix_size)
                                  (begins_with_head(c) && rows_wanted(c) < h->live_rows)));
 }
 
-/* How many are cached of a partition. A read that skips files must not fill the cache. */
+/* Returns how many rows of a partition the row cache keeps. Returns 0 for a read that skips files,
+ * which must not fill the cache. */
 static uint32_t cached_rows(const reading *r)
 {
     uint32_t rows = atomic_load_explicit(&r->table->cached_rows, memory_order_relaxed);

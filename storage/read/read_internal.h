@@ -24,7 +24,7 @@ typedef struct reading {
     uint32_t resumed_rows;   /* those of it on pages before */
     bool passing_covered;    /* a deletion covered all of the last row */
     bool skips_unreadable;   /* best_effort, after an I/O error: the answer may be old */
-    value_filter values;     /* of the command's `valued` */
+    value_filter values;     /* omits the large values that the command's `valued` does not list */
     scan scan;               /* of a read that is not of one row; scan_init */
 } reading;
 
@@ -68,7 +68,7 @@ static inline bool co_fn read_may_contain(sstable *t, bytes prefix)
     return read_in_span(t, prefix) && sstable_may_contain(t, prefix);
 }
 
-/* Is the key one of that partition? */
+/* Whether the key belongs to the partition with this prefix. */
 static inline bool read_is_inside(bytes key, bytes prefix)
 {
     return key.n > prefix.n && memcmp(key.p, prefix.p, prefix.n) == 0;
@@ -77,19 +77,22 @@ static inline bool read_is_inside(bytes key, bytes prefix)
 /* ---- read_partition.c ---- */
 /* Reads the partition whose first entry the scan stands on (or would). */
 int co_fn read_partition(reading *r, bytes key, bytes prefix);
-/* Appends it to the result, unless it is empty. */
+/* Appends the partition to the result, unless it is empty. */
 void read_push_partition(reading *r, const partition *p);
-/* Called for each row and partition. The scan may suspend here as it does for the disk, and ends
- * with ERR_TIMEOUT after its deadline. */
+/* Yields now and then, as a disk read would, and fails with ERR_TIMEOUT after the deadline. Call it
+ * for each row and partition. */
 int co_fn read_checkpoint(reading *r);
+/* Returns how many more rows and bytes the read expects to take from its scan. */
 scan_demand read_demand(const void *reading);
 bool read_page_is_full(reading *r);
 bool read_partition_is_full(const reading *r, const partition *p);
 
 /* ---- read_files.c ---- (of the version's SSTable i) */
-/* May it have what is asked for, by the key cache and its statistics? Reads nothing. */
+/* Whether SSTable i may have data for the read, by the key cache and its statistics. Does no
+ * I/O. */
 bool read_file_is_candidate(const reading *r, unsigned i, bytes prefix);
-/* Probes its filter, and notes a miss in the key cache. */
+/* Whether the bloom filter of SSTable i may contain the partition. Records a miss in the key
+ * cache. */
 bool co_fn read_file_passes_filter(const reading *r, unsigned i, bytes prefix);
 bool read_file_has_range(const reading *r, unsigned i, bytes from, bytes to); /* to may be null */
 /* Before all files are asked one by one. */
@@ -104,7 +107,8 @@ bool co_fn read_file_may_hold(const reading *r, unsigned i, bytes prefix);
 bytes read_cache_key(const reading *r, bytes prefix);
 /* Prefetches the filters of all files, unless places will say which of them to ask. */
 void read_expect_files(const reading *r);
-/* Sets places, if that pays. True: the key cache lacked them, so they rule out no file yet. */
+/* Sets r->places from the key cache, if that is worthwhile. Returns true after a cache miss, when
+ * the places rule out no file yet. */
 bool co_fn read_places(reading *r, bytes prefix);
 /* Only puts them into the cache; false: they are of no use there. */
 bool co_fn read_warm_places(const reading *r, bytes prefix);

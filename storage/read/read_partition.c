@@ -32,9 +32,10 @@ int read_checkpoint(reading *r)
                : err_set(r->err, ERR_TIMEOUT, "the read has passed its deadline");
 }
 
-/* Whether a read ends before n bytes that its account has refused, instead of waiting for them. A
- * capped read does not, or it would pass the admission of large reads in small pages. One whose
- * digest is compared waits for other requests, because a mismatch takes far more memory. */
+/* Whether a read should end its page when its account has refused n bytes, instead of waiting for
+ * them. A capped read never does, because its small pages would bypass the admission of large
+ * reads. A read whose digest is compared waits if other requests hold the memory, because a
+ * mismatch takes far more. */
 static bool ends_for_memory(const reading *r, size_t n)
 {
     const memory_account *a = arena_account(r->arena);
@@ -61,7 +62,7 @@ bool read_partition_is_full(const reading *r, const partition *p)
     return r->resumed_rows + r->partition_live >= c->partition_limit;
 }
 
-/* A read looks at one row more than its limit allows. */
+/* Returns how many more rows a read will look at, which is one more than its limit allows. */
 static uint64_t rows_left(uint32_t limit, uint32_t taken)
 {
     return limit == UINT32_MAX ? UINT64_MAX : (uint64_t)(limit - MIN(limit, taken)) + 1;
@@ -162,7 +163,7 @@ static int take_slice(range_walk *w, bytes start, bytes end, bytes resume)
     const read_command *c = r->command;
     scan *s = &r->scan;
     bytes prefix = w->prefix, from = prefix, to = BYTES_NULL;
-    bool has_files = s->partition.p && (s->n_waiting || s->files); /* which need the slice */
+    bool has_files = s->partition.p && (s->n_waiting || s->files); /* files need the bounds */
     bool all = !start.n && !end.p && !resume.p && !c->reversed && !s->backward && !has_files;
     if (!all) {
         from = read_key(r, prefix, PART_ROW, start);

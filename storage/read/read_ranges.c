@@ -215,7 +215,7 @@ static int seek_file_backward(range_walk *w, range_source *s)
     return r;
 }
 
-/* To its first range that touches the slice or lies behind it. */
+/* Moves the source to its first range that touches the slice or lies after it. */
 static int seek_source(range_walk *w, range_source *s)
 {
     s->inside = false;
@@ -286,7 +286,7 @@ static void find_next_bound(range_walk *w)
         w->next = first;
 }
 
-/* Brings the sources that are new, or new to this slice, to its beginning. */
+/* Positions the sources at the start of the slice, if they are new or the slice is. */
 static int place_sources(range_walk *w)
 {
     if (w->arrived.n == 0 && w->n_placed == w->n)

@@ -40,17 +40,18 @@ typedef struct range_walk {
     partition *p;
     bytes prefix;
     bytes from, to;       /* the slice; `to` may be null */
-    uint32_t n, n_placed; /* sources; those that have sought the slice */
+    uint32_t n, n_placed; /* the number of sources, and of those positioned in the slice */
     range_source *sources;
-    range_list arrived; /* of files that have only few, until they become one source */
-    bool has_ranges;    /* there is a source, or `arrived` has any */
+    range_list arrived; /* ranges from files that have only a few, until they become one source */
+    bool has_ranges;    /* there is a source, or `arrived` is not empty */
     bytes next;         /* the nearest bound of the placed sources; null: none is left */
     deletion open;      /* what the ranges delete at the current position */
     buf position;       /* a copy of the bound that is being passed */
     bool past_limit;    /* the read has all its rows: further bounds are not counted */
 } range_walk;
 
-/* Also takes the ranges of the files that the reading's scan opens after the prelude. */
+/* Begins the walk of a partition. It also collects the ranges of files that the scan opens after
+ * the prelude. */
 void read_ranges_init(range_walk *w, reading *r, partition *p, bytes prefix);
 void read_ranges_done(range_walk *w);
 /* Where the scan has come to the first range tombstone of the partition. Moves its sources: it must

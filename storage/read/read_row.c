@@ -29,7 +29,8 @@ typedef struct single {
     bytes static_value, value;
     bytes decoded; /* the value that `known` comes from */
     row known;
-    bool spares_blocks; /* the row goes to the hot rows, which compete with them for memory */
+    /* Rarely fill the block cache, because the row goes to the hot rows, which share its memory. */
+    bool spares_blocks;
     arena *large; /* for large values on their way, freed even if the read is repeated; or NULL */
 } single;
 
@@ -203,8 +204,9 @@ static deletion covering(const single *x)
     return d;
 }
 
-/* A partition deletion or a static row yields only to a newer partition deletion, and a range
- * tombstone also to a newer one over the row. */
+/* Whether the statistics show that the SSTable cannot change the result. `parts` are the kinds of
+ * prelude entries that it may have. Only a newer partition deletion supersedes a partition deletion
+ * or a static row; a newer range tombstone over the row also supersedes a range tombstone. */
 static bool adds_nothing(single *x, const sstable *t, uint8_t parts)
 {
     const sstable_stats *st = sstable_get_stats(t);
@@ -222,7 +224,7 @@ static bool is_absent(const single *x, uint8_t parts)
            bytes_eq(x->reading->command->slices[0].start, CLUSTERING_EMPTY);
 }
 
-/* The row, and the range tombstone over it. */
+/* Merges the row from SSTable i, and the range tombstone that covers it, into the result. */
 static int take_row_of_file(single *x, unsigned i, sstable_iter *it)
 {
     reading *r = x->reading;
@@ -243,8 +245,8 @@ static int take_row_of_file(single *x, unsigned i, sstable_iter *it)
     return 0;
 }
 
-/* A file with a prelude is asked even if the row lies outside its clusterings, but only for that.
- */
+/* Reads the row and the prelude `parts` from SSTable i. If the row lies outside the file's
+ * clusterings, only the prelude is read. */
 static int ask_sstable(single *x, unsigned i, uint8_t parts)
 {
     reading *r = x->reading;
@@ -263,15 +265,16 @@ static int ask_sstable(single *x, unsigned i, uint8_t parts)
     int result = prelude ? single_take_prelude(x, it, prelude) : 0;
     if (result == 0 && (!prelude || sstable_stats_touch_slice(st, row->start, row->end)))
         result = take_row_of_file(x, i, it);
-    if (cursors) /* the next read must not take a row without its values for a whole one */
+    if (cursors) /* the next read must not mistake a row with omitted values for a whole one */
         row_cursors_give_back(cursors, t, it, result == 0 && !r->values.has_omitted);
     else
         sstable_iter_free(it);
     return result;
 }
 
-/* A bloom filter costs a cache miss, or a read if it is not in memory. So the statistics are
- * checked first, unless nothing is known yet, or a large row would have to be decoded for them. */
+/* Whether SSTable i must be read, by its statistics and its bloom filter. The filter costs a cache
+ * miss, or a read if it is not in memory. So the statistics are checked first, unless nothing is
+ * known yet or they would require decoding a large row. */
 static bool passes_checks(single *x, unsigned i, uint8_t parts)
 {
     const reading *r = x->reading;
@@ -283,8 +286,8 @@ static bool passes_checks(single *x, unsigned i, uint8_t parts)
     return read_file_passes_filter(r, i, x->prefix) && !adds_nothing(x, t, parts);
 }
 
-/* Asks the file, unless it can add nothing. Its deletions and static rows count only if they may be
- * of this partition. */
+/* Reads SSTable i, unless it can add nothing. Its deletions and static rows count only if they may
+ * belong to this partition. */
 static int consider_sstable(single *x, unsigned i)
 {
     const reading *r = x->reading;
@@ -304,7 +307,7 @@ static int consider_sstable(single *x, unsigned i)
     return ask_sstable(x, i, parts);
 }
 
-/* Whether the caller has all that the SSTable can add. */
+/* Whether the row that the caller has found (found_row) is all that the SSTable can add. */
 static bool is_found_in(const single *x, const sstable *t)
 {
     const row_cursors *cursors = x->reading->command->cursors;
@@ -401,15 +404,17 @@ static int ask_sources(single *x)
     return result < 0 ? result : h ? ask_head(x, h) : ask_sstables(x);
 }
 
-/* A search of such a memtable stays within the CPU's caches. The flag is tested first, because all
- * writers change the memtable's size. */
+/* Whether the table is just one memtable, so small that a search stays within the CPU's caches.
+ * has_hot_rows is tested before the size, which all writers change. */
 static bool is_in_small_memtable(const reading *r)
 {
     return !r->version->n_sstables && !r->table->has_hot_rows &&
            r->version->memtables[0]->bytes < SMALL_MEMTABLE_BYTES;
 }
 
-/* The rows of a small memtable, of the row cache and of Paxos are not worth a second copy. */
+/* Looks the row up in the hot rows, and else in the memtables and SSTables. Rows of a small
+ * memtable, of the row cache and of Paxos bypass the hot rows, because a second copy is not
+ * worthwhile. */
 static int ask_hot_rows_or_sources(single *x)
 {
     reading *r = x->reading;
@@ -440,7 +445,7 @@ int read_single_row(reading *r)
     int result = ask_hot_rows_or_sources(&x);
     if (result == 0)
         result = take_values(&x);
-    if (c->cursors) /* the series stands for a scan */
+    if (c->cursors) /* a series of reads with cursors is counted like a scan */
         counters_add_examined(r->counters, 0, x.key.n + x.value.n);
     if (x.large)
         arena_done(x.large);

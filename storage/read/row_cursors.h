@@ -17,7 +17,7 @@ typedef struct found_row {
 } found_row;
 
 typedef struct row_cursors {
-    found_row found; /* of the next read, which then need not look for it in that SSTable */
+    found_row found; /* the next read's row, so that it need not search that SSTable */
     struct {
         struct sstable *of;
         struct sstable_iter *it;
@@ -27,7 +27,8 @@ typedef struct row_cursors {
 
 /* Returns an iterator of the SSTable. The caller returns it with row_cursors_give_back. */
 struct sstable_iter *row_cursors_take(row_cursors *c, struct sstable *of, const arena *a);
-/* Frees the iterator unless it is worth keeping. It is not usable after a failed move. */
+/* Returns an iterator after use, and frees it unless it is worth keeping. Pass false for is_usable
+ * after a failed move. */
 void row_cursors_give_back(row_cursors *c, struct sstable *of, struct sstable_iter *it,
                            bool is_usable);
 void row_cursors_done(row_cursors *c);

@@ -354,8 +354,8 @@ static bool has_foreign_files(const folder *f)
     return false;
 }
 
-/* Notes the tables whose own files have got company. Cassandra's recipe for a restore causes that,
- * because it deletes *.db before it copies a snapshot in. */
+/* Records and logs the tables whose directories have foreign files beside their own. Cassandra's
+ * restore procedure causes this, because it deletes only *.db before it copies a snapshot in. */
 static void note_added_files(const survey *x)
 {
     for (size_t i = 0; i < x->folders.n; i++) {

@@ -17,7 +17,7 @@
 typedef enum restore_kind {
     RESTORED_FOLDER = 1,  /* its directory was replaced */
     RESTORED_LOG = 2,     /* it receives mutations from the commit log archive */
-    RESTORED_REWOUND = 4, /* with RESTORED_LOG: also those that it had flushed or discarded */
+    RESTORED_REWOUND = 4, /* with RESTORED_LOG: also mutations that it had flushed or discarded */
 } restore_kind;
 
 typedef struct restored_table {
@@ -30,9 +30,10 @@ bool storage_was_restored(const storage *s);
 /* Returns the restore_kind bits of a table, or 0 if the table is not affected or
  * storage_end_restore was called. */
 unsigned storage_restored(const storage *s, const uuid *table);
-/* Returns the i-th of the affected tables, or NULL if there is no such table. */
+/* Returns the i-th restored table, or NULL if there are no more. */
 const restored_table *storage_restored_at(const storage *s, size_t i);
-/* Returns the i-th table to whose own files this start found others added, or NULL. */
+/* Returns the i-th table in whose directory this start found foreign files beside the table's own,
+ * or NULL if there are no more. */
 const uuid *storage_added_to_at(const storage *s, size_t i);
 /* Call this once everything that depends on the restored tables is durably scheduled for a
  * rebuild. */

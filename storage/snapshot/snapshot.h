@@ -30,20 +30,21 @@ int co_fn snapshot_take_with(storage *s, const uuid *table, const snapshot_optio
                              err_info *err);
 bool co_fn snapshot_exists(storage *s, const uuid *table, const char *tag);
 
-/* Fixes the rows of a table, and begins to flush them. It waits for the disk only if the table is
- * being flushed already. Pass the result to snapshot_hold. */
+/* Fixes the set of rows that a snapshot of the table will have (the cut), and begins to flush them.
+ * It waits for the disk only if the table is being flushed already. Pass the result to
+ * snapshot_hold. */
 typedef struct snapshot_cut snapshot_cut;
 snapshot_cut *co_fn snapshot_cut_begin(storage *s, const uuid *table);
-/* Waits for the flush, and frees the cut. Returns SSTables with the rows of the cut and no later
- * writes, which stay on the disk until snapshot_release. They replace *held, which is released
- * unless it is NULL. *held becomes NULL after an error, or if the table is unknown. Files that
- * could not be opened are omitted. */
+/* Waits for the cut's flush, and frees the cut. Releases *held unless it is NULL, and sets it to
+ * the SSTables with the cut's rows and no later writes. They stay on the disk until
+ * snapshot_release. *held becomes NULL after an error, or if the table is unknown. Files that could
+ * not be opened are omitted. */
 struct table_version;
 int co_fn snapshot_hold(snapshot_cut *c, struct table_version **held, err_info *err);
 void co_fn snapshot_release(storage *s, struct table_version *v);
 /* Grows whenever this node has taken or cleared a snapshot. */
 uint64_t snapshot_count_changes(const storage *s);
-/* Any thread: an SSTable has got another name, so its compaction now frees no space. */
+/* Records that an SSTable got a new hard link, so compacting it now frees no space. Any thread. */
 void snapshot_note_link(storage *s);
 /* The bytes of the held SSTables that their tables no longer have. */
 uint64_t snapshot_held_bytes(const storage *s);

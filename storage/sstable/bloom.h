@@ -24,6 +24,7 @@ bloom bloom_of(bytes filter);
 /* Prefetches the bits of the first probes, which rule out most absent keys. */
 void bloom_prefetch(const bloom *b, uint32_t hash);
 bool bloom_may_have(const bloom *b, uint32_t hash);
-/* The same for a filter whose bits are inverted, and which another thread may be writing. */
+/* Like bloom_may_have, for a filter whose bits are inverted and which another thread may be
+ * writing. */
 bool bloom_inverse_may_have(const _Atomic uint8_t *bits, uint32_t n_bits, uint32_t probes,
                             uint32_t hash);

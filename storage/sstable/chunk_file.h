@@ -33,7 +33,7 @@ typedef struct chunk_span {
 } chunk_span;
 /* What lies inside a chunk costs all of it. */
 int co_fn chunk_file_read(const chunk_file *c, chunk_span at, void *p, err_info *err);
-/* The same, but takes the file's bytes from another source. */
+/* Like chunk_file_read, but reads the file's bytes from `from`. */
 int co_fn chunk_file_read_from(const chunk_file *c, const byte_source *from, chunk_span at, void *p,
                                err_info *err);
 /* Sends for where that one lies. */

@@ -21,12 +21,12 @@ struct page_cache {
     list clock, scanned, dictionaries; /* each page is in one of them */
     uint64_t scanned_bytes, dictionary_bytes;
     uint64_t pages, bytes, min_bytes;
-    list filters;          /* those that can be evicted, the lowest rank first */
-    uint64_t filter_bytes; /* of all that are resident */
+    list filters;          /* the filters that can be evicted, the lowest rank first */
+    uint64_t filter_bytes; /* the size of all resident filters */
     uint64_t charged, lent;
     lru_cache *blocks;
     uint64_t budget, reserved; /* reserved: what the block cache has given up */
-    uint64_t extra;            /* beside the budget, and not for blocks */
+    uint64_t extra;            /* memory in addition to the budget, never used for blocks */
 };
 
 page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks)
@@ -172,7 +172,7 @@ static void drop_page(page_cache *c, page *p)
     free(p);
 }
 
-static bool take_used(page *p)
+static bool test_and_clear_used(page *p)
 {
     return atomic_exchange_explicit(&p->slot->used, false, memory_order_relaxed);
 }
@@ -188,7 +188,8 @@ static bool try_to_evict(page *p)
     return false;
 }
 
-/* Evicts the oldest pages of scans, until these take no more than `keep` or all pages fit. */
+/* Evicts the oldest pages of scans, until they take at most `keep` bytes or all pages take at most
+ * `most`. */
 static void evict_scanned(page_cache *c, uint64_t keep, uint64_t most)
 {
     for (uint64_t left = c->pages; left > 0 && c->scanned_bytes > keep && c->bytes > most; left--) {
@@ -204,20 +205,21 @@ static void evict_scanned(page_cache *c, uint64_t keep, uint64_t most)
     }
 }
 
-/* Evicts from one clock until all pages take at most so many bytes. Two rounds find every page that
+/* Evicts from one clock until all pages take at most `most` bytes. Two rounds find every page that
  * is not in use. */
 static void evict_by_clock(page_cache *c, list *clock, uint64_t most)
 {
     for (uint64_t left = 2 * c->pages; left > 0 && c->bytes > most && !list_empty(clock); left--) {
         page *p = container_of(list_pop(clock), page, link);
-        if (!take_used(p) && try_to_evict(p))
+        if (!test_and_clear_used(p) && try_to_evict(p))
             drop_page(c, p);
         else
             list_push(clock, &p->link);
     }
 }
 
-/* Memory that a full block cache would have to give up is not free for scans. */
+/* Evicts pages until they are within their limits. Scans may not keep more than their share if a
+ * full block cache would have to give up the memory. */
 static void evict_pages(page_cache *c)
 {
     uint64_t most = minus(limit_of(c), c->filter_bytes), for_scans = limit_of(c) / SCAN_SHARE;
@@ -328,7 +330,8 @@ static bool ranks_lower(filter_rank a, filter_rank b)
                                         : a.max_timestamp < b.max_timestamp;
 }
 
-/* A filter never displaces one of its own rank, so two cannot displace each other in turn. */
+/* Whether the filter would fit after evicting those of lower rank. A filter never displaces one of
+ * its own rank, so two cannot displace each other in turn. */
 static bool has_room(page_cache *c, uint64_t filter_bytes, filter_rank rank)
 {
     uint64_t needed = c->filter_bytes + resident_filter_size(filter_bytes);

@@ -47,12 +47,13 @@ page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks);
  * is used first, and never holds blocks. Call it before the cache is used. */
 void page_cache_raise_limit(page_cache *c, uint64_t bytes);
 page_cache *page_cache_free(page_cache *c); /* NULL is fine; returns NULL */
-uint64_t page_cache_bytes(page_cache *c);   /* of the filters and pages */
+uint64_t page_cache_bytes(page_cache *c);   /* the memory of the filters and pages */
 uint64_t page_cache_limit(page_cache *c);
 /* Counts memory that cannot be evicted against the shared budget, or returns it (negative). */
 void page_cache_charge(page_cache *c, int64_t bytes);
-/* Takes memory from the block cache alone, or returns it (negative). Returns the most that should
- * be lent in all: three quarters of the budget, less what filters, pages and charges take. */
+/* Borrows memory from the block cache's part of the budget, or returns it (negative). Returns the
+ * limit on all borrowing: three quarters of the budget, less what filters, pages and charges
+ * take. */
 uint64_t page_cache_lend(page_cache *c, int64_t bytes);
 
 /* Whether a page of this size would displace neither a page nor a block. */
@@ -63,18 +64,19 @@ page *page_pin(page_slot *s, bool is_scan);
 page *page_new(size_t size, bool cached);
 /* Caches a new page unless the slot has one by now. The caller still holds the page. */
 void page_cache_put(page_cache *c, page_slot *s, page *p, bool is_scan);
-/* The same for a slot that no cache knows. Its owner frees the page that it has in the end. */
+/* Like page_cache_put, for a slot that belongs to no cache. The slot's owner frees the page in the
+ * end. */
 void page_keep(page_slot *s, page *p);
 void page_release(page *p); /* NULL is fine */
 /* Empties a slot that no reader uses any more. */
 void page_cache_forget(page_cache *c, page_slot *s);
 
-/* Whether a filter fits, if those are evicted that rank lower. */
+/* Whether a filter would fit after evicting the filters of lower rank. */
 bool page_cache_has_room(page_cache *c, uint64_t filter_bytes, filter_rank rank);
-/* Makes that room, and makes the filter resident for the caller to fill. Returns false if it does
- * not fit. The filter is not evicted before page_cache_end_filter. */
+/* Evicts filters of lower rank as needed, and makes this filter resident for the caller to fill.
+ * Returns false if it does not fit. The filter is not evicted before page_cache_end_filter. */
 bool page_cache_begin_filter(page_cache *c, resident_filter *f, uint64_t filter_bytes,
                              filter_rank rank);
 void page_cache_end_filter(page_cache *c, resident_filter *f);
-/* Returns the memory of a filter that no reader uses any more. */
+/* Frees the memory of a filter that no reader uses any more. */
 void page_cache_forget_filter(page_cache *c, resident_filter *f);

@@ -9,20 +9,20 @@
 
 enum {
     NEAR_BLOCKS = 8,
-    FIRST_BLOCKS = 2,            /* of a run; they may be all that a small slice needs */
+    FIRST_BLOCKS = 2,            /* read without read-ahead, since a small slice may need no more */
     CACHED_RUN_BYTES = 32 << 10, /* the later blocks of a run evict nothing from the block cache */
-    SECTION_BYTES_MAX = 2 << 20, /* that a window grows by to include an index page */
+    SECTION_BYTES_MAX = 2 << 20, /* the most that a window grows by to include an index page */
     WINDOW_STEP_MAX = 2 * SSTABLE_READ_AHEAD,
     REQUEST_BUFFERS_MAX = 8 << 20,
     SUMMARY_BYTES_MIN = 8 << 10,
 };
 
-/* Offsets in the file, or positions. */
+/* A range of file offsets, or of positions (see read_run). */
 typedef struct extent {
     uint64_t from, to;
 } extent;
 
-/* Turns offsets into positions, and back. Multiples of a window's size remain so. */
+/* Converts file offsets to positions, or back. Multiples of a window's size stay aligned. */
 static extent orient(const read_ahead *a, extent x)
 {
     const uint64_t origin = roundup(a->table->size, WINDOW_STEP_MAX);
@@ -39,7 +39,8 @@ static void prefetch(const sstable *t, extent offsets)
     sstable_prefetch_bytes(t, offsets.from, offsets.to - offsets.from);
 }
 
-/* Returns the positions of a block. A place of format 1 may count bytes before compression. */
+/* Returns the range of positions of a block. In format 1, `at` may count bytes before
+ * compression. */
 static extent locate(const read_ahead *a, const block_place *at)
 {
     const table_reader *table = a->content->table;
@@ -63,8 +64,8 @@ static bool co_fn place_key(const read_ahead *a, page_hold *page, bytes key, blo
            table_place_block(table, page, number, ret, &ignored) == 0;
 }
 
-/* Sets `stop` after the block of the end key. Until the index page of that key is in memory, the
- * end of its section must do. */
+/* Sets `stop` to the end of the block that holds the end key. Until that key's index page is in
+ * memory, it uses the end of the key's section. */
 static void co_fn find_stop(read_ahead *a, page_hold *cursor_page)
 {
     a->stop = last_position(a);
@@ -86,7 +87,7 @@ static void co_fn find_stop(read_ahead *a, page_hold *cursor_page)
     buf_done(&room);
 }
 
-/* The bytes of the file that the expected entries take, by their average. */
+/* Estimates the bytes of the file that the expected entries take, from the average entry size. */
 static uint64_t expected_bytes(const read_ahead *a)
 {
     const sstable *t = a->table;
@@ -126,12 +127,12 @@ static void inherit_run(read_ahead *a, extent b)
     }
     run->passes_stops =
         run->bytes >= RUN_LONG_BYTES && (found.passes_stops || b.from >= found.stop);
-    /* Otherwise the kernel may have evicted the window long ago. */
+    /* Only a long, recent run keeps its window; the kernel may have evicted others long ago. */
     if (found.bytes >= SSTABLE_READ_AHEAD && again <= RUN_GAP_MAX)
         run->fetched = MAX(run->fetched, found.fetched);
 }
 
-/* Makes `run` the one that leads to this block. */
+/* Continues the current run if it leads to this block, and otherwise begins a new one. */
 static void enter_run(read_ahead *a, extent b, int64_t hop)
 {
     if (!continues_run(a, b)) {
@@ -166,8 +167,8 @@ static uint64_t power_of_two_within(uint64_t n)
     return UINT64_C(1) << (63 - __builtin_clzll(n));
 }
 
-/* An index page lies behind its blocks, and a forward run needs it before them. So a window of
- * full size includes the page of the last section that it reaches. */
+/* Extends a full-size forward window to the index page of the last section that it reaches, and
+ * returns its new end. The page lies after its blocks, but is needed before them. */
 static uint64_t include_page(const read_ahead *a, uint64_t end, uint64_t lead)
 {
     if (a->backward || !a->content->paged || lead < SSTABLE_READ_AHEAD)
@@ -190,8 +191,8 @@ static void advance_window(read_ahead *a, extent needed, uint64_t lead)
     a->run.fetched = end;
 }
 
-/* How far the window should reach beyond the block: to the end of the expected entries, or by twice
- * what the run has taken beyond them. */
+/* Returns how far the window should reach beyond the block: to the end of the expected entries, or
+ * twice as far as the run has gone beyond them. */
 static uint64_t lead_of(const read_ahead *a, extent b)
 {
     const uint64_t expected = a->entries ? expected_bytes(a) : 0, had = a->used + b.to - b.from;
@@ -202,8 +203,9 @@ static uint64_t lead_of(const read_ahead *a, extent b)
 
 /* ---- the buffer ---- */
 
-/* A buffer takes a small part of what its request may still use, so the buffers of many files
- * shrink, and leave the memory that the result needs. It never takes the budget's reserve. */
+/* Returns the largest buffer that the request can afford. This is a small part of the memory that
+ * it may still use, so the buffers of many files shrink and leave enough for the result. A buffer
+ * never takes the budget's reserve. */
 static size_t affordable_bytes(const read_ahead *a)
 {
     const memory_account *m = a->account;
@@ -232,7 +234,8 @@ static bool is_buffered(const read_ahead *a, uint64_t offset, size_t n)
     return offset >= a->buffer_offset && offset + n <= a->buffer_offset + a->buffered;
 }
 
-/* The positions that one call should read for this block: about two blocks or more, or just it. */
+/* Returns the positions that one system call should read for this block: either about two blocks or
+ * more, or only the block. */
 static extent plan_read(const read_ahead *a, extent b)
 {
     if (a->run.blocks < FIRST_BLOCKS || b.from < a->exact_until ||
@@ -242,7 +245,8 @@ static extent plan_read(const read_ahead *a, extent b)
     return to > b.to + (b.to - b.from) / 8 * 7 ? (extent){b.from, to} : b;
 }
 
-/* An error may lie in bytes that no read needs. So after one, the blocks are read singly. */
+/* Reads these positions into the buffer. After an error their blocks are read singly, because the
+ * error may lie in bytes that no read needs. */
 static void co_fn fill_buffer(read_ahead *a, extent wide)
 {
     const extent x = orient(a, wide);
@@ -284,7 +288,7 @@ static void co_fn read_beyond(read_ahead *a, page_hold *page, extent b)
         resize_buffer(a, 0);
 }
 
-/* A long run uses only the free part of the block cache. */
+/* Whether to put the block into the block cache. A long run uses only the cache's free part. */
 static bool keeps_block(const read_ahead *a, bool cursor_keeps)
 {
     const lru_cache *cache = a->table->cache;
@@ -314,7 +318,8 @@ void read_ahead_end(read_ahead *a)
 
 /* ---- reads that start early ---- */
 
-/* Only the footer has the summary's size. Most summaries are smaller than this part of the file. */
+/* The summary's size is known only from the footer, so this guesses a size that covers most
+ * summaries. */
 void sstable_start_summary(const sstable *t)
 {
     const uint64_t n = MIN(t->size, SUMMARY_BYTES_MIN + t->size / 8192);
@@ -339,8 +344,8 @@ void sstable_start_page(sstable *t, bytes key)
         prefetch(t, (extent){s.filter_offset, s.filter_end});
 }
 
-/* Starts the block and the expected bytes behind it, unless the block cache has the block. */
-static void co_fn start_from(read_ahead *a, page_hold *page, const block_place *at)
+/* Prefetches the block and the expected bytes after it, unless the block cache has the block. */
+static void co_fn prefetch_from_block(read_ahead *a, page_hold *page, const block_place *at)
 {
     block *cached_block = table_cached_block(a->content->table, at->number);
     block_unref(cached_block);
@@ -367,7 +372,7 @@ void sstable_start_blocks(sstable *t, bytes key, bool backward, const sstable_sl
     buf room = {0};
     block_place at;
     if (place_key(&a, &page, sstable_table_key(t, key, &room), &at))
-        start_from(&a, &page, &at);
+        prefetch_from_block(&a, &page, &at);
     page_release(page.page);
     buf_done(&room);
 }
@@ -383,7 +388,7 @@ static void start_pages_of(const read_ahead *a, const uint32_t *numbers, unsigne
     }
 }
 
-/* Near blocks share a device read, and those in the window of the run need none. */
+/* Nearby blocks share a device read, and blocks within the run's window need none. */
 void read_ahead_start_blocks(const read_ahead *a, const uint32_t *numbers, unsigned n)
 {
     const table_reader *table = a->content->table;

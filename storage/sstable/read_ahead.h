@@ -21,12 +21,13 @@
 #include "storage/sstable/sstable.h"
 #include "storage/sstable/table_cursor.h"
 
-/* A position counts bytes in the direction of the run: backward, from behind the file. */
+/* A series of nearby blocks that were read in order. Its positions count bytes in the direction of
+ * reading, so those of a backward run count from beyond the end of the file. */
 typedef struct read_run {
     uint64_t end, bytes; /* the position after its last block, and the bytes of its blocks */
-    uint64_t fetched;    /* the position up to which the kernel was asked */
-    uint64_t stop;       /* that of its last iterator, once that has ended */
-    uint32_t blocks;     /* counted only up to the first that reads ahead */
+    uint64_t fetched;    /* the position up to which prefetching was requested */
+    uint64_t stop;       /* where the slice of its last iterator ended */
+    uint32_t blocks;     /* the number of its blocks, counted only until read-ahead begins */
     bool backward;
     bool passes_stops; /* another slice has continued it beyond `stop`, so more may follow */
 } read_run;
@@ -34,29 +35,29 @@ typedef struct read_run {
 typedef struct read_ahead {
     sstable *table;
     const struct sstable_content *content;
-    memory_account *account; /* is charged for the buffer; or NULL */
+    memory_account *account; /* is charged for the buffer; may be NULL */
     size_t buffer_max;
     bytes end_key;    /* see sstable_iter_expect */
     uint64_t entries; /* likewise */
     bool backward;
-    bool keeps_blocks; /* sstable_iter_keep_blocks */
+    bool keeps_blocks; /* see sstable_iter_keep_blocks */
 
-    bool has_stepped; /* from one block to a near one, in this run */
+    bool has_stepped; /* the iterator has moved to a nearby block in this run */
     bool knows_stop;
     read_run run;
     uint64_t stop;        /* the position after the last block of the slice, or a later one */
     uint64_t used;        /* the bytes of this iterator's blocks in the run, less their gaps */
-    uint64_t exact_until; /* a read up to this position has failed */
+    uint64_t exact_until; /* blocks before this position are read singly, after an error */
     uint8_t *buffer;
     uint64_t buffer_offset;
     size_t buffered, capacity;
 } read_ahead;
 
-/* Reads a block through c->ahead. `hop` is the number of blocks that the cursor has moved by; 0:
- * it had no block. */
+/* Reads a block through c->ahead. `hop` is the number of blocks that the cursor has moved by, or 0
+ * if it had no block before. */
 int co_fn read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, block **ret,
                            err_info *err);
-/* See sstable_iter_start_blocks. */
+/* Starts the device reads for the blocks with these numbers. See sstable_iter_start_blocks. */
 void co_fn read_ahead_start_blocks(const read_ahead *a, const uint32_t *numbers, unsigned n);
 void read_ahead_end(read_ahead *a);
 static inline void read_ahead_done(read_ahead *a)
@@ -66,10 +67,11 @@ static inline void read_ahead_done(read_ahead *a)
 }
 
 /* ---- recent_runs.c: where the latest runs of an SSTable ended. Any thread. ---- */
-enum { RUN_GAP_MAX = 32 << 10 }; /* between blocks: an index page, or blocks that were cached */
+enum { RUN_GAP_MAX = 32 << 10 }; /* the largest gap within a run: an index page, or cached blocks */
 enum { RUN_LONG_BYTES = 64 << 10 };
 typedef struct recent_runs recent_runs;
 void recent_runs_add(sstable *t, const read_run *run);
-/* Removes and returns a run that has covered this position, or ended shortly before it. */
+/* Moves a run that covers this position, or ends shortly before it, to *ret. Returns false if there
+ * is none. */
 bool recent_runs_take(sstable *t, uint64_t position, bool backward, read_run *ret);
 void recent_runs_free(sstable *t);

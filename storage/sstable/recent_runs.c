@@ -11,7 +11,7 @@ enum { SLOTS = 16, ALL_SLOTS = 2 * SLOTS, REREAD_BYTES_MAX = 1 << 20 };
 struct recent_runs {
     pthread_mutex_t lock;
     unsigned next[2];
-    read_run slots[ALL_SLOTS]; /* one without blocks is free */
+    read_run slots[ALL_SLOTS]; /* a slot is free if its `blocks` is 0 */
 };
 
 static void free_runs(recent_runs *r)
@@ -21,7 +21,8 @@ static void free_runs(recent_runs *r)
     free(r);
 }
 
-/* Most SSTables are never scanned, so the first run allocates the slots. */
+/* Returns the SSTable's slots. They are allocated on first use, because most SSTables are never
+ * scanned. */
 static recent_runs *runs_of(sstable *t)
 {
     recent_runs *r = t->runs, *none = NULL;
@@ -47,7 +48,8 @@ void recent_runs_add(sstable *t, const read_run *run)
     pthread_mutex_unlock(&r->lock);
 }
 
-/* A replica may read more than the page gets, so the next page can begin before the run's end. */
+/* Whether a read at this position continues the run. A replica may read more rows than a page
+ * returns, so the next page can begin before the run's end. */
 static bool leads_to(const read_run *run, uint64_t position)
 {
     return run->blocks && position <= run->end + RUN_GAP_MAX &&

@@ -27,7 +27,8 @@ bool resident_filter_is_evictable(const resident_filter *f)
     return f->size >= MAPPED_MIN;
 }
 
-/* A huge page could span two filters, and bring back the memory of one that is evicted. */
+/* Maps zeroed memory without huge pages, or returns NULL. A huge page could span two filters, and
+ * bring back the memory of an evicted one. */
 static void *map_zeros(size_t size)
 {
     void *p = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);

@@ -36,13 +36,15 @@ typedef struct filter_span {
     uint32_t at, n;
 } filter_span;
 
-/* Returns the memory that filters of so many bytes take. */
+/* Returns the memory needed to keep filter_bytes of filters resident. */
 size_t resident_filter_size(uint64_t filter_bytes);
-/* Makes the filter resident, without any section. Returns false if the system has no memory. */
+/* Makes the filter resident, with no section stored yet. Returns false if the system has no
+ * memory. */
 bool resident_filter_begin(resident_filter *f, uint64_t filter_bytes);
 /* Copies a section's filter, whose checksum the caller has verified. */
 void resident_filter_store(resident_filter *f, uint32_t at, bytes filter);
-/* A filter of less than 16 KiB shares its pages with other data, so it cannot be evicted. */
+/* Whether the filter can be evicted. One of less than 16 KiB cannot, because it shares its memory
+ * pages with other data. */
 bool resident_filter_is_evictable(const resident_filter *f);
 void resident_filter_evict(resident_filter *f);
 void resident_filter_done(resident_filter *f);
@@ -54,7 +56,8 @@ static inline bool resident_filter_is_on(const resident_filter *f)
 bool resident_filter_has_section(const resident_filter *f, filter_span s);
 
 typedef enum filter_answer { FILTER_ABSENT, FILTER_MAYBE, FILTER_NOT_RESIDENT } filter_answer;
-/* `hash` is the key's bloom_hash. */
+/* Tests a key against one section's filter. `hash` is the key's bloom_hash. */
 filter_answer resident_filter_probe(const resident_filter *f, filter_span s, uint32_t hash);
-/* Returns false if the filter is not resident. */
+/* Prefetches the bits for a probe into the CPU's cache. Returns false if the filter is not
+ * resident. */
 bool resident_filter_prefetch(const resident_filter *f, filter_span s, uint32_t hash);

@@ -8,8 +8,9 @@
 
 enum { SECTIONS_PER_STEP = 16, SHARDS_MAX = 4096, SHORT_KEY_BYTES = 128 };
 
-/* A shard's filter, divided by its share of the tokens, gives the size of its run's filters. Sizes
- * within a factor of four form a class. */
+/* Returns the eviction rank of the file's filter. The filter's size, divided by the file's share of
+ * the tokens, estimates the size of its whole run's filters. Sizes within a factor of four form a
+ * class. */
 static filter_rank rank_of(const sstable *t)
 {
     uint64_t tokens = key_head(t->stats.max_key, 0xff) - key_head(t->stats.min_key, 0);
@@ -23,7 +24,8 @@ uint64_t sstable_filter_memory_bytes(const sstable *t)
     return x && (t->legacy || paged_has_resident_filter(x->content.paged)) ? t->bloom_bytes : 0;
 }
 
-/* The summary of a resting file that has failed is not read again. */
+/* An unreadable file wants none. Nor does a corrupt one whose summary would have to be read
+ * again. */
 bool sstable_wants_filter(const sstable *t)
 {
     if (t->legacy || t->bloom_bytes == 0 || sstable_filter_memory_bytes(t) > 0)

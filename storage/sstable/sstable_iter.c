@@ -11,7 +11,7 @@ struct sstable_iter {
     const sstable_content *content; /* NULL until the first seek */
     sstable_content *uncached;      /* the content of a sequential iterator; or NULL */
     table_cursor cursor;
-    read_ahead ahead; /* also has the direction and the account */
+    read_ahead ahead; /* also holds the iterator's direction and memory account */
     joined_row joined;
     bool spares_cache;
     bytes key; /* null: the cursor does not stand on data */
@@ -127,8 +127,9 @@ void sstable_iter_mark_scan(sstable_iter *it, size_t buffer_max)
     it->ahead.buffer_max = buffer_max;
 }
 
-/* Completes the row at which a move of the cursor has ended with this result. */
-static inline int iter_join(sstable_iter *it, int result, err_info *why)
+/* Loads the large values of the row that the cursor has moved to. `result` is the move's result,
+ * and is returned if there is nothing to load. */
+static inline int iter_load_values(sstable_iter *it, int result, err_info *why)
 {
     return it->cursor.has_value_blocks && result == 0
                ? joined_row_load(&it->joined, &it->cursor, why)
@@ -163,7 +164,7 @@ int sstable_iter_seek(sstable_iter *it, bytes key, bool backward, err_info *err)
     else
         r = table_cursor_last(c, blocks - 1, &why);
     buf_done(&room);
-    return iter_settle(it, iter_join(it, r, &why), &why, err);
+    return iter_settle(it, iter_load_values(it, r, &why), &why, err);
 }
 
 int sstable_iter_seek_share(sstable_iter *it, double share, err_info *err)
@@ -174,7 +175,7 @@ int sstable_iter_seek_share(sstable_iter *it, double share, err_info *err)
     err_info why;
     it->ahead.backward = false;
     r = table_cursor_seek_share(&it->cursor, share, &why);
-    return iter_settle(it, iter_join(it, r, &why), &why, err);
+    return iter_settle(it, iter_load_values(it, r, &why), &why, err);
 }
 
 uint64_t sstable_iter_place(const sstable_iter *it)
@@ -190,7 +191,7 @@ int sstable_iter_seek_place(sstable_iter *it, uint64_t place, err_info *err)
     err_info why;
     it->ahead.backward = false;
     r = table_cursor_seek_offset(&it->cursor, (uint32_t)(place >> 32), (uint32_t)place, &why);
-    r = iter_settle(it, iter_join(it, r, &why), &why, err);
+    r = iter_settle(it, iter_load_values(it, r, &why), &why, err);
     if (r == 0 && (!it->key.p || sstable_iter_place(it) != place))
         return err_set(err, ERR_NOT_FOUND, "%s has no row at a place that its index names",
                        it->table->path);
@@ -223,7 +224,7 @@ int sstable_iter_next(sstable_iter *it, err_info *err)
     err_info why;
     int r = it->ahead.backward ? table_cursor_prev(&it->cursor, &why)
                                : table_cursor_next(&it->cursor, &why);
-    return iter_settle(it, iter_join(it, r, &why), &why, err);
+    return iter_settle(it, iter_load_values(it, r, &why), &why, err);
 }
 
 int sstable_iter_skip(sstable_iter *it, err_info *err)
@@ -232,7 +233,8 @@ int sstable_iter_skip(sstable_iter *it, err_info *err)
     err_info why;
     int r;
     do
-        r = iter_join(it, table_cursor_first(&it->cursor, it->cursor.number + 1, &why), &why);
+        r = iter_load_values(it, table_cursor_first(&it->cursor, it->cursor.number + 1, &why),
+                             &why);
     while (r == ERR_CORRUPT);
     return iter_settle(it, r, &why, err);
 }

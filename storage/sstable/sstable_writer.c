@@ -1,7 +1,6 @@
-/* sstable_writer.c: writes an SSTable. The builder encodes it; this gathers the statistics and does
- * the I/O. The file is synced before it is closed; the caller writes to a temporary name and
- * renames.
- */
+/* sstable_writer.c: writes an SSTable. The builder encodes it; this file gathers the statistics and
+ * does the I/O. The file is synced before it is closed; the caller writes to a temporary name and
+ * renames. */
 #include <math.h>
 
 #include "base/must.h"
@@ -53,8 +52,8 @@ static int flush_output(sstable_writer *w, err_info *err)
     return w->failed;
 }
 
-/* The bits for each key. A false positive of a cold file costs two reads, an index page and a
- * block, so the filter aims at half the chance. */
+/* Returns the filter's bits for each key. A false positive on a cold file costs two reads, an index
+ * page and a block, so the filter aims at half of fp_chance. */
 static unsigned filter_bits(double fp_chance)
 {
     if (!(fp_chance > 0 && fp_chance < 1))
@@ -70,8 +69,8 @@ static void give_way(void *arg)
     env_give_way(w->env, w->hurried);
 }
 
-/* The builder pauses while it writes the blocks that it has held. Writing them out meanwhile keeps
- * the buffer small. The next call reports an error. */
+/* Yields, and writes out a full buffer so that it stays small. The builder calls this while it
+ * encodes the blocks that it has held back. The writer's next call reports any error. */
 static void pause_between_blocks(void *arg)
 {
     sstable_writer *w = arg;
@@ -166,7 +165,7 @@ static bool is_prelude(const sstable_entry *e)
                                                  e->key.p[e->partition_size] == PART_STATIC);
 }
 
-/* Sets w->split if the entry is a row with large values. */
+/* Whether the entry is a row with large values. If so, w->split has its stub and values. */
 static bool splits_entry(sstable_writer *w, const sstable_entry *e)
 {
     if (e->value.n < w->large_value_bytes)

@@ -266,8 +266,8 @@ static int enter(table_cursor *c, uint32_t number, err_info *err)
     return get_block(c, number, hop, err);
 }
 
-/* Moves *number by steps of 1 or -1 until it is no value block. */
-static int pass_values(table_cursor *c, uint32_t *number, int direction, err_info *err)
+/* Advances *number past any value blocks. `direction` is 1 or -1. */
+static int skip_value_blocks(table_cursor *c, uint32_t *number, int direction, err_info *err)
 {
     for (; *number < table_blocks(c->table); *number += (uint32_t)direction) {
         block_place at;
@@ -282,7 +282,7 @@ static int pass_values(table_cursor *c, uint32_t *number, int direction, err_inf
 
 int table_cursor_first(table_cursor *c, uint32_t number, err_info *err)
 {
-    int r = c->has_value_blocks ? pass_values(c, &number, 1, err) : 0;
+    int r = c->has_value_blocks ? skip_value_blocks(c, &number, 1, err) : 0;
     if (r < 0)
         return r;
     if (number >= table_blocks(c->table)) {
@@ -295,7 +295,7 @@ int table_cursor_first(table_cursor *c, uint32_t number, err_info *err)
 
 int table_cursor_last(table_cursor *c, uint32_t number, err_info *err)
 {
-    int r = c->has_value_blocks ? pass_values(c, &number, -1, err) : 0;
+    int r = c->has_value_blocks ? skip_value_blocks(c, &number, -1, err) : 0;
     if (r == 0)
         r = enter(c, number, err);
     return r < 0 ? r : arrive(c, step_before(c, c->block->end, err));
@@ -357,7 +357,7 @@ static uint32_t whole_before(const block *b, uint32_t offset)
 
 int table_cursor_seek_offset(table_cursor *c, uint32_t number, uint32_t offset, err_info *err)
 {
-    int r = c->has_value_blocks ? pass_values(c, &number, 1, err) : 0;
+    int r = c->has_value_blocks ? skip_value_blocks(c, &number, 1, err) : 0;
     r = enter_found(c, r, number, err);
     if (r < 0 || !c->block)
         return r;

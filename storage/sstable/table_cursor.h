@@ -1,6 +1,7 @@
 /* table_cursor.h: walks over a table's entries, in both directions.
  *
- * It steps over value blocks, and gives the stubs of their rows as they are (value_blocks.h).
+ * It steps over value blocks, and returns their rows as stubs, without the large values
+ * (value_blocks.h).
  *
  * Owner:   embeds; table_cursor_done.
  * Thread:  one; the table outlives it.
@@ -53,16 +54,16 @@ int co_fn table_cursor_seek_share(table_cursor *c, double share, err_info *err);
 int co_fn table_cursor_seek_offset(table_cursor *c, uint32_t number, uint32_t offset,
                                    err_info *err);
 /* These move to the first and to the last entry of a block. With the number table_blocks(),
- * table_cursor_first moves past the end. From a value block, the first goes on forward, and the
- * second backward. */
+ * table_cursor_first moves past the end. If the block is a value block, table_cursor_first
+ * continues forward, and table_cursor_last backward. */
 int co_fn table_cursor_first(table_cursor *c, uint32_t number, err_info *err);
 int co_fn table_cursor_last(table_cursor *c, uint32_t number, err_info *err);
 int co_fn table_cursor_next(table_cursor *c, err_info *err);
 int co_fn table_cursor_prev(table_cursor *c, err_info *err);
 
-/* For a file with value blocks. Neither moves the cursor. */
+/* The following functions are for a file with value blocks. They do not move the cursor. */
 /* Counts the value blocks of the current entry, which follow the cursor's block. */
 int co_fn table_cursor_count_values(table_cursor *c, uint32_t *ret, err_info *err);
-/* Reads one of them. The caller accounts for its memory, and releases it. */
+/* Reads a value block. The caller accounts for its memory, and releases it. */
 int co_fn table_cursor_read_value(table_cursor *c, const block_place *at, block **ret,
                                   err_info *err);

@@ -51,7 +51,7 @@ uint64_t table_reader_bytes(const table_reader *t); /* in memory */
 /* Blocks are numbered from 0 on. */
 uint32_t table_blocks(const table_reader *t);
 bool table_is_paged(const table_reader *t);
-/* The index, if the file has value blocks (value_blocks.h); otherwise NULL. */
+/* Returns the file's index if the file has value blocks (value_blocks.h), and otherwise NULL. */
 const paged_index *table_value_index(const table_reader *t);
 /* On an error, both functions set *ret to a block that cannot be located. table_find_block finds
  * a block such that the first key >= `key` is in it or begins the next one. A result of
@@ -69,7 +69,7 @@ uint64_t co_fn table_locate_block(const table_reader *t, uint32_t i);
 
 typedef struct block_read {
     const block_place *at;
-    bool keep;               /* the block stays in the cache; that of a scan is evicted first */
+    bool keep;               /* cache the block; a scan's block is evicted first */
     const byte_source *from; /* supplies the file's bytes; NULL: the table's own input */
 } block_read;
 /* Returns NULL if the block is not in the cache; table_place_block and table_read_block then read

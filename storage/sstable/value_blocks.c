@@ -6,7 +6,7 @@
 
 #include "runtime/rare_path.h"
 
-enum { STUB_MARK = 0 }; /* no row that has cells begins with it */
+enum { STUB_MARK = 0 }; /* no encoded row with cells begins with this byte */
 
 /* ---- writing ---- */
 
@@ -15,7 +15,8 @@ static bool is_large(const cell *c, size_t min_bytes)
     return c->value.n >= min_bytes && !cell_is_valued(c, &(column_filter){0});
 }
 
-/* Repair hashes encoded rows, so a reader must get the very bytes that were written. */
+/* Whether encoding the row again gives the same bytes. Repair hashes encoded rows, so a reader must
+ * get exactly the bytes that were written. */
 static bool encodes_alike(const row *r, bytes encoded)
 {
     buf again = {0};
@@ -69,9 +70,9 @@ typedef struct joining {
     table_cursor *cursor;
     arena scratch;
     row row;
-    uint32_t n;     /* values */
-    reader indexes; /* of their cells */
-    bytes bare;     /* the encoded row without them */
+    uint32_t n;     /* the number of large values */
+    reader indexes; /* the indexes of their cells */
+    bytes bare;     /* the encoded row without the large values */
     vec(block *) blocks;
     size_t loaded_bytes;
 } joining;
@@ -95,7 +96,8 @@ static int decode_stub(joining *x, err_info *err)
                                                                         : 0;
 }
 
-/* A value is held in its block and in the joined row, so it needs twice its size at first. */
+/* Charges a value to the cursor's account. At first it needs twice its size, because it is held
+ * both in its block and in the joined row. */
 static int charge(joining *x, size_t length, err_info *err)
 {
     memory_account *account = x->cursor->account;
@@ -108,7 +110,8 @@ static int charge(joining *x, size_t length, err_info *err)
     return 0;
 }
 
-/* A value block has one entry, whose key is empty. Null: it is malformed. */
+/* Returns the value in a value block, or null if the block is malformed. The block has one entry,
+ * whose key is empty. */
 static bytes value_in(const block *b)
 {
     reader r = reader_of(bytes_of(b->entries, b->end));

@@ -21,8 +21,8 @@ typedef struct split_row {
     vec(bytes) values; /* they point into the encoded row */
 } split_row;
 
-/* Takes the values of at least min_bytes out of a row. Returns false if it is to be stored whole.
- */
+/* Splits a row into a stub and its values of at least min_bytes. Returns false if the row must be
+ * stored whole. */
 bool split_row_set(split_row *s, bytes encoded, size_t min_bytes);
 void split_row_done(split_row *s);
 
@@ -31,11 +31,11 @@ void split_row_done(split_row *s);
 typedef struct joined_row {
     value_filter *filter; /* NULL: all values are read */
     buf row;
-    size_t charged; /* to the cursor's account */
+    size_t charged; /* the bytes charged to the cursor's account */
 } joined_row;
 
-/* Call this after each move of a cursor in a file of format 4. If it stands on a stub, this reads
- * the needed values, and makes the row the cursor's value. */
+/* If the cursor stands on a stub, reads the needed values and makes the complete row the cursor's
+ * value. Call it after each move of a cursor in a file of format 4. */
 int co_fn joined_row_load(joined_row *j, table_cursor *c, err_info *err);
 /* Frees the last row. The structure can be used again. */
 void joined_row_release(joined_row *j, const table_cursor *c);

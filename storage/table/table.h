@@ -48,9 +48,9 @@ typedef struct storage_table {
     _Atomic uint32_t cached_rows; /* options.caching.rows_per_partition, for readers */
     atomic_bool cached_keys;      /* options.caching.keys, for readers */
     atomic_bool has_hot_rows;     /* has_hot_rows has been set in all `users` */
-    atomic_bool has_dead_rows;    /* a read has passed many since the last memtable switch */
-    bool had_dead_rows;           /* its value at that switch, for worker 0 */
-    _Atomic uint64_t hot_bytes;   /* that were offered to cache/hot_rows.c */
+    atomic_bool has_dead_rows;    /* a read has met many dead rows since the last memtable switch */
+    bool had_dead_rows;           /* has_dead_rows at that switch; worker 0 */
+    _Atomic uint64_t hot_bytes;   /* an estimate of the bytes offered to cache/hot_rows.c */
     _Atomic uint32_t *_Atomic partition_writes; /* cache/hot_rows.c; set before has_hot_rows */
     memtable *_Atomic taking_writes; /* the version's first memtable; only for comparing pointers */
     /* options.priority, for writers; PRIORITY_ESSENTIAL until the options are set. */

@@ -15,7 +15,7 @@ typedef struct block_builder {
     row_pattern pattern;
 } block_builder;
 
-/* `last` is the previous key, with which this one has `shared` bytes in common. */
+/* Appends an entry. `last` is the previous key, with which `key` has `shared` bytes in common. */
 void block_builder_add(block_builder *b, bytes last, size_t shared, bytes key, bytes value);
 /* The size of the content if the block ended now. */
 static inline size_t block_builder_size(const block_builder *b)

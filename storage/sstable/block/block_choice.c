@@ -9,7 +9,7 @@
 
 enum {
     TRIAL_BLOCKS = 16,
-    TRIAL_BYTES = 16 << 10, /* of a block that is too large to be split */
+    TRIAL_BYTES = 16 << 10, /* the part that is tried of a block too large to be split */
     SAMPLE_BYTES = 512 << 10,
     DEFAULT_DICTIONARY_BYTES = 64 << 10, /* also the most that LZ4 can use */
     BYTES_PER_DICTIONARY_BYTE = 24,
@@ -18,17 +18,18 @@ enum {
     TRAINABLE_BYTES = 16 << 10,
 };
 
-/* The largest sizes, relative to the faster method, for which a slower one is taken. Splitting adds
- * little to the time that Zstandard takes, so it needs to save less beside it. */
+/* A slower method is chosen only if its size, relative to the faster method, is at most this ratio.
+ * Splitting adds little to the time that Zstandard takes, so it needs to save less there. */
 static const double split_ratio = 0.875, split_ratio_with_zstd = 0.97;
 typedef struct ratios {
-    double zstd;       /* with or without a dictionary, over LZ4 */
-    double dictionary; /* over plain Zstandard */
+    double zstd;       /* Zstandard, with or without a dictionary, relative to LZ4 */
+    double dictionary; /* a dictionary, relative to plain Zstandard */
 } ratios;
 static const ratios usual_ratios = {0.7, 0.875}, tight_ratios = {0.9, 0.98};
-/* Numbers in columns do not shrink further. The rest must be this share of a file. */
+/* A slower compressor is tried only if compressed bytes are this share of a file, because numbers
+ * in columns do not shrink further. */
 static const double least_compressed_share = 0.25;
-/* What Zstandard cannot shrink to this ratio is too random to train on. */
+/* Data that Zstandard cannot shrink to this ratio is too random to train a dictionary on. */
 static const double random_ratio = 0.85;
 
 typedef struct choice {
@@ -47,7 +48,7 @@ typedef struct trial {
     double input, output; /* of the compressor */
 } trial;
 
-/* Returns what the compressor gets of a block. */
+/* Returns the part of a block that goes to the compressor. */
 static bytes input_of(choice *c, bytes block, bool splits, size_t *ret_numbers_bytes)
 {
     block_splitter *s = &c->encoder->splitter;
@@ -79,7 +80,7 @@ static trial try_method(choice *c, compressor *with, bool splits)
     return (trial){t.stored * scale, t.input * scale, t.output * scale};
 }
 
-static bool train(choice *c, const trial *best, bool splits, buf *out)
+static bool train_dictionary(choice *c, const trial *best, bool splits, buf *out)
 {
     const compression_params *p = &c->encoder->compressor.params;
     const size_t wanted = p->dictionary_bytes && p->kind == COMPRESSION_ZSTD
@@ -107,14 +108,15 @@ static void replace_compressor(block_encoder *e, const compressor *with)
     e->compressor = *with;
 }
 
-/* What a method must achieve, for the blocks that are held. */
+/* The size that a method must stay below, for the blocks that the choice is based on. */
 typedef struct goal {
     double bytes;
     /* If not 0, a dictionary must also save as much over this size as it takes in memory. */
     double plain_bytes;
 } goal;
 
-/* Trains a dictionary, and gives the encoder this compressor with it if they reach the goal. */
+/* Trains a dictionary for the compressor `p`. If the two reach the goal, installs them in the
+ * encoder and returns true. */
 static bool try_dictionary(choice *c, const compression_params *p, const trial *best, bool splits,
                            goal g)
 {
@@ -122,8 +124,8 @@ static bool try_dictionary(choice *c, const compression_params *p, const trial *
     buf content = {0};
     compressor with;
     compressor_init(&with, p);
-    bool pays =
-        train(c, best, splits, &content) && compressor_set_dictionary(&with, buf_view(&content));
+    bool pays = train_dictionary(c, best, splits, &content) &&
+                compressor_set_dictionary(&with, buf_view(&content));
     if (pays) {
         dictionary_pack(buf_view(&content), &e->dictionary);
         const double stored =
@@ -166,7 +168,7 @@ static bool try_zstd(choice *c, const trial *best, bool splits)
     return has_dictionary || is_plain;
 }
 
-/* Returns whether it has replaced the table's compressor by a slower one. */
+/* Replaces the table's compressor by a slower one, if that saves enough. Returns whether it did. */
 static bool try_slower(choice *c, const trial *best, bool splits)
 {
     const compression_params p = c->encoder->compressor.params;

@@ -13,7 +13,7 @@
 #include "storage/sstable/block/block_density.h"
 #include "storage/sstable/block/compressor.h"
 
-/* Long work calls fn(arg) now and then, unless fn is NULL. */
+/* A callback that long work calls now and then, so that it can pause. fn may be NULL. */
 typedef struct pause_hook {
     void (*fn)(void *arg);
     void *arg;
@@ -37,13 +37,14 @@ void block_encoder_done(block_encoder *e);
 /* Chooses the method for a file that begins with these blocks. Call it before block_encode. */
 void block_encoder_choose(block_encoder *e, block_density density, const bytes *blocks, size_t n,
                           pause_hook pause);
-/* In place of choosing, takes the compressor and the packed dictionary (or none) of another file.
- * Returns false if they are malformed. */
+/* Uses the compressor and the packed dictionary (or none) of another file, instead of
+ * block_encoder_choose. Returns false if they are malformed. */
 bool block_encoder_adopt(block_encoder *e, compression_kind kind, bytes dictionary);
-/* Appends the stored form. That is the content itself, unless it is shorter. */
+/* Appends a block's stored form: the encoded content if that is enough shorter, and otherwise the
+ * content itself. */
 void block_encode(block_encoder *e, bytes content, buf *out);
 
 /* Decodes a stored form that is shorter than its content, to exactly `length` bytes. Returns false
- * if it is malformed. JOIN_PADDING bytes must be readable past it, and writable past the content.
- */
+ * if it is malformed. JOIN_PADDING bytes must be readable past `stored`, and writable past the
+ * output. */
 bool block_decode(const decompressor *d, bytes stored, uint8_t *to, size_t length);

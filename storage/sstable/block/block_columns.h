@@ -20,33 +20,34 @@ enum {
     JOIN_PADDING = 32,             /* see block_join */
 };
 
-/* The first two sequences of numbers. Those of the columns follow. */
+/* The indexes of the sequences of numbers. One sequence for each column begins at NUMBERS_CELLS. */
 enum { NUMBERS_KEYS, NUMBERS_TIMESTAMPS, NUMBERS_CELLS };
 
-/* An entry's byte in the rest. Its low three bits are the packing of its row. */
+/* The flags in the byte that describes an entry in the rest. The low three bits are its row's
+ * packing. */
 enum {
     ENTRY_PACKING = 0x07,
     ENTRY_SPLIT = 0x08,      /* the numbers in its cells are taken out */
     ENTRY_BEGINS_RUN = 0x10, /* its key is whole */
     ENTRY_KEY_NUMBER = 0x20, /* its key is the previous one plus a number */
     ENTRY_KEY_HASHED = 0x40, /* its key begins with the Murmur3 token, which is left out */
-    ENTRY_ONLY_ROW = 0x80,   /* that key has no clustering */
+    ENTRY_ONLY_ROW = 0x80,   /* with ENTRY_KEY_HASHED: its key has no clustering */
 };
 
 /* What follows the partition in the key of a row without clustering columns. */
 #define ONLY_ROW BYTES_LIT("\x30\x38")
 
-/* The values of the row that packed rows follow. */
+/* The layout of the values of the pattern row, which the packed rows after it share. */
 typedef struct row_shape {
     unsigned n;
     struct shape_value {
         uint16_t bytes;
-        uint8_t sequence; /* of numbers; 0: the value stays in the rest */
+        uint8_t sequence; /* the index of its sequence of numbers; 0: the value stays in the rest */
     } values[SPLIT_CELLS_MAX];
 } row_shape;
 
-/* A key's number is the 8 bytes before its last. Returns where they end, or 0 if the key is too
- * short or has no clustering. */
+/* Returns where a key's number ends, or 0 if the key is too short or has no clustering. The number
+ * is the 8 bytes before the key's last byte. */
 static inline size_t block_key_number_end(bytes key)
 {
     return key.n > sizeof(uint64_t) && key_ending_bytes(key) == 1 ? key.n - 1 : 0;
@@ -68,6 +69,7 @@ typedef struct block_splitter {
 void block_split(block_splitter *s, bytes content);
 void block_splitter_done(block_splitter *s);
 
-/* Writes exactly `length` bytes of content, or returns false. The input may be any bytes.
- * JOIN_PADDING bytes must be readable past each input, and writable past the content. */
+/* Restores a block from the two parts that block_split made. Writes exactly `length` bytes, or
+ * returns false. The input may be any bytes. JOIN_PADDING bytes must be readable past each input,
+ * and writable past the output. */
 bool block_join(bytes numbers, bytes rest, uint8_t *to, size_t length);

@@ -18,16 +18,17 @@ typedef struct sequence {
     const uint64_t *next, *end;
 } sequence;
 
-/* What changes seldom. */
+/* The state of a join that seldom changes. */
 typedef struct join_tables {
-    bytes columns; /* the ids and widths of those with numbers */
+    bytes columns; /* the ids and widths of the columns that have numbers */
     sequence sequences[NUMBERS_CELLS + SPLIT_CELLS_MAX];
     row_shape shape;
     unsigned numbers_in_shape;
     buf key, next_key;
 } join_tables;
 
-/* What changes with each entry. It stays in registers, so its functions are inline. */
+/* The state of a join that changes with each entry. It stays in registers, so its functions are
+ * inline. */
 typedef struct join {
     join_tables *tables;
     reader in;
@@ -45,7 +46,8 @@ JOIN_STEP uint64_t take_number(join *j, unsigned i)
     return 0;
 }
 
-/* Short bytes are copied with what follows them, which takes no branch on their length. */
+/* Appends bytes to the output, or sets in.bad if they do not fit. A short input is copied with its
+ * padding, which avoids branches on its length. */
 JOIN_STEP void put_checked(join *j, bytes b)
 {
     if (__builtin_expect(j->in.bad || j->end - j->to < (ptrdiff_t)b.n, 0)) {
@@ -75,7 +77,7 @@ JOIN_STEP void put_low_bytes(join *j, uint64_t v, unsigned n)
     j->to += n;
 }
 
-/* put_vint with few branches on the length, which cannot be predicted for timestamps. */
+/* Like put_vint, but with few branches on the length, which is unpredictable for timestamps. */
 JOIN_STEP uint8_t *put_difference(uint8_t *p, uint64_t v)
 {
     if (v < 1 << 14) {
@@ -176,7 +178,7 @@ JOIN_STEP void join_cell(join *j, struct shape_value v, bool has_length)
     put_since(j, from);
 }
 
-/* Returns a value of the column with this id, without its length if that is not a number. */
+/* Returns the width and the sequence of the column with this id, or zeros if it has no numbers. */
 static struct shape_value find_column(const join_tables *t, uint32_t id)
 {
     for (size_t at = 0, i = 0; at < t->columns.n; at += COLUMN_BYTES, i++)
@@ -283,7 +285,7 @@ JOIN_STEP const uint64_t *take_numbers(join *j, unsigned i, size_t n)
     return j->in.bad ? NULL : (s->next += n) - n;
 }
 
-/* The same as join_entry for n such entries, in a third of the time. */
+/* Like join_entry for n entries that pass is_series, in a third of the time. */
 JOIN_STEP void join_series(join *j, unsigned form, size_t n)
 {
     const row_shape *shape = &j->tables->shape;
@@ -324,7 +326,8 @@ static void put_le32(uint8_t *p, size_t v)
     put_be32(p, __builtin_bswap32((uint32_t)v));
 }
 
-/* The offsets of the runs are written last, because entries may write past their end. */
+/* Writes all entries, and then the offsets of the runs. The offsets come last because an entry may
+ * write past its end. */
 static bool join_entries(join_tables *t, bytes forms, reader in, buf *content)
 {
     const size_t runs = count_runs(forms), length = content->n;

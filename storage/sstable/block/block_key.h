@@ -42,7 +42,8 @@ static inline void block_key_replace_from(buf *key, size_t shared, bytes own, si
     key->n += own.n + ending;
 }
 
-/* Turns the previous key into the entry's. Sets r->bad if the entry is malformed. */
+/* Reads an entry's key into `key`, which holds the previous key. Sets r->bad if the entry is
+ * malformed. */
 static inline void block_key_take(buf *key, unsigned bits, reader *r)
 {
     size_t ending = bits == KEY_PLAIN ? 0 : key_ending_bytes(bytes_of(key->p, key->n));

@@ -160,7 +160,7 @@ static int plan_run(run_reader *q, size_t max_bytes)
     return 0;
 }
 
-/* Starts the device reads for this run, and for the next while this one is sent. */
+/* Starts the device reads for this run, and for the next run while this one is sent. */
 static void co_fn prefetch_after(const run_reader *q)
 {
     const uint64_t ahead = roundup(q->run.offset + q->run.data.n + PREFETCH_BYTES, PREFETCH_BYTES);

@@ -22,7 +22,7 @@ typedef struct stored_block {
     bytes separator;
     bytes stored;    /* without the checksum */
     uint32_t length; /* before compression */
-    bool is_value;   /* value_blocks.h */
+    bool is_value;   /* it is a value block (value_blocks.h) */
 } stored_block;
 
 /* Sets r->bad if the bytes are malformed. The run points into them. */

@@ -13,7 +13,7 @@ typedef struct split {
     uint8_t *to; /* in splitter->bytes */
     row_pattern pattern;
     row_shape shape;
-    bool has_shape; /* of the pattern */
+    bool has_shape; /* `shape` describes the current pattern */
 } split;
 
 static void put_number(split *x, unsigned sequence, uint64_t v)
@@ -64,8 +64,8 @@ static bool split_key_number(split *x, unsigned bits, bool begins_run)
     return true;
 }
 
-/* Returns the length of the key's partition prefix and sets the raw partition key, if the key
- * begins with the Murmur3 token of that. Otherwise returns 0. */
+/* If the key begins with the Murmur3 token of its partition key, sets `raw` to that partition key
+ * and returns the length of the partition prefix. Otherwise returns 0. */
 static size_t find_hashed_partition(bytes key, buf *raw)
 {
     const size_t length = key_partition_length(PARTITIONER_MURMUR3, key);
@@ -85,7 +85,7 @@ static void put_vbytes(split *x, bytes b)
     x->to = put_bytes(put_vint(x->to, b.n), b);
 }
 
-/* Returns the key's flags of the entry. */
+/* Splits off an entry's key. Returns the ENTRY_ flags that describe it. */
 static unsigned split_key(split *x, unsigned bits, bool begins_run)
 {
     block_splitter *s = x->splitter;
@@ -112,7 +112,8 @@ static unsigned split_key(split *x, unsigned bits, bool begins_run)
 
 /* ---- columns ---- */
 
-/* Short text has the length of a number too, but a compressor does better with it. */
+/* Whether the value has the length of a number and is not printable text, which a compressor
+ * handles better. */
 static bool looks_like_number(bytes value)
 {
     if (value.n != 2 && value.n != 4 && value.n != 8)
@@ -123,8 +124,9 @@ static bool looks_like_number(bytes value)
     return false;
 }
 
-/* The first value of a column in the block decides whether it has numbers. Rows mostly have the
- * same columns, so the search begins with a guess. */
+/* Returns the position of a column, which it adds if it is new, or NO_COLUMN if there are too many.
+ * The first value of a column in the block decides whether it has numbers. Rows mostly have the
+ * same columns, so `guess` is tried first. */
 static unsigned find_column(block_splitter *s, uint32_t id, bytes value, unsigned guess)
 {
     if (guess < s->n_columns && s->columns[guess].id == id)
@@ -200,7 +202,8 @@ static unsigned split_whole_value(split *x)
     return ENTRY_SPLIT;
 }
 
-/* Whether each number among values with their lengths has the width of its column. */
+/* Whether each number in `cells` has the width of its column. Each value there follows its
+ * length. */
 static bool has_same_widths(const row_shape *shape, bytes cells)
 {
     reader r = reader_of(cells);

@@ -22,13 +22,15 @@ uint32_t chunk_check(uint64_t at, bytes stored)
 
 /* ---- compressing ---- */
 
-/* Each block begins with a copy of the state that has only seen the dictionary. */
+/* LZ4's state with a dictionary. Each block begins with a copy of `loaded`, which has seen only the
+ * dictionary. */
 struct lz4_dictionary {
     LZ4_stream_t loaded, stream;
     char content[];
 };
 
-/* A block's length and dictionary are known to its reader, so frames omit them. */
+/* Creates a compression context. Its frames omit the length and the dictionary id, which a block's
+ * reader knows. */
 static ZSTD_CCtx *new_zstd(int level)
 {
     ZSTD_CCtx *zstd = ZSTD_createCCtx();
@@ -161,7 +163,8 @@ static void make_zstd_key(void)
     must(pthread_key_create(&zstd_key, free_zstd) == 0);
 }
 
-/* Each thread keeps a context, because making one takes longer than decompressing a block. */
+/* Returns this thread's decompression context. It is kept because creating one takes longer than
+ * decompressing a block. */
 static ZSTD_DCtx *zstd_of_thread(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;

@@ -26,7 +26,8 @@ void compressor_init(compressor *c, const compression_params *p);
 void compressor_done(compressor *c);
 /* Copies the dictionary. Returns false if it is malformed, or the compressor takes none. */
 bool compressor_set_dictionary(compressor *c, bytes content);
-/* Whether stored bytes are enough shorter than the raw ones, by the table's options. */
+/* Whether compressing `raw` bytes to `stored` bytes saves as much as the table's options
+ * require. */
 bool compression_pays(const compression_params *p, size_t raw, size_t stored);
 /* Appends the compressed form if it pays, and otherwise the bytes as they are. After failed
  * attempts, some blocks are stored without an attempt, until compressor_forget_failures. */

@@ -22,8 +22,8 @@ void dictionary_samples_done(dictionary_samples *s);
  * samples are too few. */
 bool dictionary_train(const dictionary_samples *s, size_t max_bytes, int level, buf *out);
 
-/* A file has its dictionary in compressed form. dictionary_unpack returns false if that is
- * malformed. Both append. */
+/* These functions compress a dictionary for storage in a file, and decompress it. Both append to
+ * `out`. dictionary_unpack returns false if its input is malformed. */
 void dictionary_pack(bytes content, buf *out);
 bool dictionary_unpack(bytes packed, buf *out);
 
@@ -33,5 +33,6 @@ typedef struct prepared_dictionary {
     const struct ZSTD_DDict_s *zstd; /* NULL for LZ4 */
 } prepared_dictionary;
 size_t dictionary_prepared_size(compression_kind kind, bytes content);
-/* `to` has that size, and is aligned to 8 bytes. Returns false if the content is malformed. */
+/* Prepares a dictionary for decompression. `to` must have dictionary_prepared_size bytes, aligned
+ * to 8. Returns false if the content is malformed. */
 bool dictionary_prepare(compression_kind kind, bytes content, prepared_dictionary *to);

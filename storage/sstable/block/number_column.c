@@ -5,18 +5,18 @@
 #include <sys/param.h>
 
 enum {
-    GROUP = 16,         /* numbers that share a bit width */
+    GROUP = 16,         /* the count of numbers that share a bit width */
     BITS_MAX = 56,      /* so that a number lies within one unaligned word */
-    GROUP_VINTS = 0xfe, /* in place of a width */
+    GROUP_VINTS = 0xfe, /* stored instead of a width: the group consists of vints */
     GROUP_WORDS = 64,
-    VINTS_ABOVE_BITS = 12, /* below, they would save too little to be worth trying */
+    VINTS_ABOVE_BITS = 12, /* for narrower numbers, vints save too little to be worth trying */
     METHOD_CONSTANT = 0,
     METHOD_OFFSETS = 1,
     METHOD_DIFFERENCES = 2,
     METHOD_DECIMALS = 3, /* plus the number of decimal places */
     PLACES_MAX = 15,
     SAMPLES = 8,
-    ULPS_MAX = 2, /* by which a computed double may miss its decimal */
+    ULPS_MAX = 2, /* the units in the last place by which a double may miss its decimal */
 };
 
 static const double powers_of_ten[PLACES_MAX + 1] = {1e0, 1e1, 1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
@@ -34,7 +34,7 @@ static unsigned bits_of(uint64_t v)
 
 /* ---- groups ---- */
 
-static uint64_t union_of(const uint64_t *v, size_t n)
+static uint64_t bitwise_or(const uint64_t *v, size_t n)
 {
     uint64_t all = 0;
     for (size_t i = 0; i < n; i++)
@@ -50,11 +50,11 @@ static size_t vint_bytes(const uint64_t *v, size_t n)
     return sum;
 }
 
-/* Returns the group's first byte. Vints are shorter if a few numbers are much larger than the rest.
- */
+/* Returns a group's first byte: its bit width, or GROUP_VINTS. Vints are shorter if a few numbers
+ * are much larger than the rest. */
 static unsigned choose_width(const uint64_t *v, size_t n, size_t *ret_bytes)
 {
-    unsigned bits = bits_of(union_of(v, n));
+    unsigned bits = bits_of(bitwise_or(v, n));
     bits = bits > BITS_MAX ? GROUP_WORDS : bits;
     size_t packed = (n * bits + 7) / 8, vints = bits > VINTS_ABOVE_BITS ? vint_bytes(v, n) : packed;
     *ret_bytes = MIN(packed, vints);
@@ -101,18 +101,19 @@ static void put_groups(const uint64_t *v, size_t total, buf *out)
     }
 }
 
-/* How the numbers of groups become values. */
+/* The parameters that turn stored numbers back into values. */
 typedef struct scale {
     uint64_t base, factor, step;
 } scale;
 
-static inline uint64_t apply(scale *s, uint64_t v, bool by_differences)
+static inline uint64_t unscale(scale *s, uint64_t v, bool by_differences)
 {
     return by_differences ? s->base += (unzigzag(v) + s->step) * s->factor
                           : s->base + v * s->factor;
 }
 
-/* Inline, so that each method has its own loops. */
+/* Decodes `total` values from their groups. It is inline, so that each method gets its own
+ * loops. */
 static inline __attribute__((always_inline)) void take_groups(reader *r, scale s, uint64_t *v,
                                                               size_t total, bool by_differences)
 {
@@ -120,7 +121,7 @@ static inline __attribute__((always_inline)) void take_groups(reader *r, scale s
         const size_t n = MIN(GROUP, (size_t)(end - v)), bits = rd_u8(r);
         if (bits == GROUP_VINTS) {
             for (size_t i = 0; i < n; i++)
-                v[i] = apply(&s, rd_vint(r), by_differences);
+                v[i] = unscale(&s, rd_vint(r), by_differences);
             continue;
         }
         r->bad |= bits > BITS_MAX && bits != GROUP_WORDS;
@@ -129,7 +130,7 @@ static inline __attribute__((always_inline)) void take_groups(reader *r, scale s
             return;
         const uint64_t mask = bits == GROUP_WORDS ? UINT64_MAX : (UINT64_C(1) << bits) - 1;
         for (size_t i = 0, at = 0; i < n; i++, at += bits)
-            v[i] = apply(&s, get_word(p + at / 8) >> at % 8 & mask, by_differences);
+            v[i] = unscale(&s, get_word(p + at / 8) >> at % 8 & mask, by_differences);
     }
 }
 
@@ -153,7 +154,7 @@ static uint64_t greatest_common_divisor(uint64_t a, uint64_t b)
     return a;
 }
 
-/* Returns 0 if all are 0. */
+/* Returns the greatest common divisor of the numbers, or 0 if all are 0. */
 static uint64_t common_divisor(const uint64_t *v, size_t n)
 {
     uint64_t divisor = 0;
@@ -162,7 +163,8 @@ static uint64_t common_divisor(const uint64_t *v, size_t n)
     return divisor;
 }
 
-/* The median of three differences, so that one jump does not mislead. */
+/* Returns the typical difference between neighbours: the median of three, so that one jump does not
+ * mislead. */
 static uint64_t usual_step(const uint64_t *v, size_t n)
 {
     if (n < 4)
@@ -172,7 +174,8 @@ static uint64_t usual_step(const uint64_t *v, size_t n)
     return (uint64_t)MAX(MIN(a, b), MIN(MAX(a, b), c));
 }
 
-/* Compares the two methods on two groups, from the first and the second half. */
+/* Whether differences are shorter than offsets, judged by one group from each half of the
+ * numbers. */
 static bool prefers_differences(const uint64_t *v, size_t n, uint64_t step)
 {
     size_t offsets = 0, differences = 1, one;
@@ -263,7 +266,8 @@ static uint64_t decimal_bits(uint64_t digits, unsigned places, unsigned width)
     return width == sizeof single ? (uint64_t)(int64_t)low : bits;
 }
 
-/* Returns 0 for a number that has too many digits to be told from noise, or is not finite. */
+/* Returns the number times 10^places, rounded to an integer. Returns 0 if it is not finite, or has
+ * too many digits to be told from noise. */
 static uint64_t digits_of(uint64_t bits, unsigned places, unsigned width)
 {
     const double scaled = real_of(bits, width) * powers_of_ten[places];
@@ -278,7 +282,8 @@ static bool is_decimal(uint64_t bits, unsigned places, unsigned width)
     return digits && bits - decimal_bits(digits, places, width) + ulps <= 2 * ulps;
 }
 
-/* Returns the decimal places that most of a sample needs, or -1 if these are no decimals. */
+/* Returns the number of decimal places that a sample of the values needs, or -1 if too few of them
+ * are decimals. */
 static int count_places(const uint64_t *v, size_t n, unsigned width)
 {
     unsigned most = 0, found = 0, missed = 0;

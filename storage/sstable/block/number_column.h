@@ -10,7 +10,7 @@
 #pragma once
 #include "base/buf.h"
 
-/* The decoder reads whole words, up to so many bytes past the end of its input. */
+/* The decoder reads whole words, up to this many bytes past the end of its input. */
 enum { NUMBERS_PADDING = 8 };
 
 /* Appends n values, each the sign-extended bits of a number of `width` bytes. The array has room

@@ -469,16 +469,16 @@ static void await_flushes(void *arg)
     for (size_t i = 0; i < sizeof callers / sizeof *callers; i++) {
         check(write_key(n, &TABLE, 1, KIB) == 0);
         flush_lock(n->s, table_get(n->s, &TABLE));
-        check(!pressure_is_felt(n->s));
+        check(!pressure_flush_must_hurry(n->s));
         n->writers = 1;
         env_spawn(n->e, callers[i], n);
         env_sleep_us(n->e, 100000);
-        check(pressure_is_felt(n->s));
+        check(pressure_flush_must_hurry(n->s));
         flush_unlock(n->s, table_get(n->s, &TABLE));
         while (n->writers)
             env_sleep_us(n->e, 1000);
     }
-    check(!pressure_is_felt(n->s));
+    check(!pressure_flush_must_hurry(n->s));
     n->s = storage_close(n->s);
 }
 
