@@ -23,7 +23,8 @@ const backlog_entry *backlog_first(const backlog *b)
     return b->n ? container_of(b->entries.next, backlog_entry, link) : NULL;
 }
 
-/* Runs while the backlog has entries. Expired ones end at once, so it yields. */
+/* Starts the entries in order, until the backlog is empty. It yields between them, because expired
+ * entries end without suspending. */
 static void co_fn start_in_order(void *arg)
 {
     backlog *b = arg;

@@ -1,9 +1,10 @@
 /* backlog.h: the received requests of one connection that cannot start yet, in order of arrival.
  *
- * They wait here, as undecoded frames without a stack, and not in the socket. So requests of other
- * kinds can pass them, and their age is known. Connections of clients and of peers both use it.
+ * They wait here rather than in the socket, as undecoded frames without a stack. So requests of
+ * other kinds can overtake them, and their age is known. Connections of clients and of peers both
+ * use it.
  *
- * Owner:  embeds; it must be empty before it goes. Thread: the connection's worker.
+ * Owner:  embeds; it must be empty before it is freed. Thread: the connection's worker.
  */
 #pragma once
 #include "runtime/env.h"
@@ -16,19 +17,20 @@ typedef struct backlog_entry {
 } backlog_entry;
 
 typedef struct backlog {
-    /* The owner sets these, and then calls backlog_init. */
+    /* The owner sets the next four fields, and then calls backlog_init. */
     env *env;
-    co_event *settled; /* when can_start may have changed; it is also signalled after each start */
+    co_event *settled; /* signaled when can_start may have changed, and after each start */
     bool (*can_start)(const struct backlog *b, const backlog_entry *first);
-    void co_fn (*start)(struct backlog *b, const backlog_entry *first); /* or drops it */
+    void co_fn (*start)(struct backlog *b, const backlog_entry *first); /* may also drop it */
     list entries;
     unsigned n;
 } backlog;
 
 void backlog_init(backlog *b);
-/* The caller fills the frame, and then pushes the entry or calls free(). */
+/* Allocates an entry. The caller fills its frame, and then pushes the entry or calls free(). */
 backlog_entry *backlog_entry_new(size_t size, int64_t arrived_us);
-/* Takes the entry over. A coroutine starts the entries as soon as they can. */
+/* Appends the entry, and takes ownership of it. A coroutine starts each entry as soon as can_start
+ * allows. */
 void backlog_push(backlog *b, backlog_entry *e);
-/* NULL: it is empty. */
+/* Returns the oldest entry, or NULL if the backlog is empty. */
 const backlog_entry *backlog_first(const backlog *b);

@@ -1,4 +1,4 @@
-/* certificates.h: the certificates that a tls has loaded, and when they expire.
+/* certificates.h: the certificates that a `tls` object has loaded, and when they expire.
  *
  * Thread: any.
  */
@@ -6,15 +6,16 @@
 #include "runtime/tls.h"
 
 typedef enum certificate_kind {
-    CERTIFICATE_OWN,     /* that of the keystore's key */
-    CERTIFICATE_CHAIN,   /* an issuer that is sent with it */
-    CERTIFICATE_TRUSTED, /* of the truststore */
+    CERTIFICATE_OWN,     /* the certificate of the keystore's key */
+    CERTIFICATE_CHAIN,   /* an issuer that is sent with the own certificate */
+    CERTIFICATE_TRUSTED, /* a certificate in the truststore */
 } certificate_kind;
 
 typedef struct certificate {
     certificate_kind kind;
     int64_t expires_s; /* since 1970; not negative */
-    /* Printable ASCII, cut to fit: the name as in RFC 2253, and the number in hexadecimal. */
+    /* The subject as in RFC 2253, and the serial number in hexadecimal. Both are printable ASCII,
+     * truncated to fit. */
     char subject[200], serial[48];
 } certificate;
 
@@ -27,6 +28,6 @@ typedef struct certificate_list {
     certificate *at;
 } certificate_list;
 
-/* Copies the list into the arena. It is ordered by kind and then by expiry, and leaves out the
- * certificates of a bundle. */
+/* Returns the loaded certificates in the arena, ordered by kind and then by expiry. A truststore
+ * that is a bundle of public CAs is left out. */
 certificate_list tls_list_certificates(tls *t, arena *a);

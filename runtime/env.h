@@ -139,7 +139,7 @@ typedef enum env_pool {
     POOL_NAMES,
     POOL_BACKUP,   /* waits for a backup's destination */
     POOL_STREAM,   /* long work in short steps, which must not queue behind a compaction's */
-    POOL_IDENTITY, /* waits for a directory, or for the keys of tokens */
+    POOL_IDENTITY, /* waits for an LDAP directory, or for the keys of JWTs */
     POOL_COMMANDS
 } env_pool;
 enum { POOL_IDENTITY_THREADS = 9 };
@@ -274,12 +274,13 @@ bool file_store(file *f, size_t offset, const void *p, size_t n);
 /* On a coroutine: takes pages that are in memory, or come within a moment; else reads on POOL_IO
  * while suspended. On a plain stack: file_pread. */
 int co_fn file_pread_co(file *f, void *p, size_t n, uint64_t offset, err_info *err);
-/* Turns the kernel's read-ahead off for this open file, and lets file_prefetch work. Both happen
- * only on a file system that can start a read without waiting for it. A blocking call, before the
- * file is shared. */
+/* Turns the kernel's read-ahead off for this open file, and enables file_prefetch. It does nothing
+ * unless the file system can start a read without waiting for it. This call blocks; make it before
+ * the file is shared. */
 void file_own_read_ahead(file *f);
-/* After file_own_read_ahead: starts to read these bytes into the kernel's page cache, and does not
- * wait for them. It is only advice, so the read that needs them reports any error. */
+/* Starts to read these bytes into the kernel's page cache, and does not wait for them. It works
+ * only after file_own_read_ahead. It is only advice, so the read that needs the bytes reports any
+ * error. */
 void file_prefetch(file *f, uint64_t offset, size_t n);
 /* Coroutines of the env that opened the file share syncs. An error is kept: every later call on
  * this file gets it too, for what a failed fdatasync dropped is not written by the next one. */

@@ -37,7 +37,8 @@ int file_append(file *f, const void *p, size_t n, err_info *err)
     return f->env->ops->file_append(f, p, n, err);
 }
 
-/* Without its read-ahead, the kernel would fetch a long read piece by piece. */
+/* A long read is prefetched first, because without read-ahead the kernel would fetch it piece by
+ * piece. */
 int file_pread(file *f, void *p, size_t n, uint64_t offset, err_info *err)
 {
     for (size_t at = 0; n > SHORT_READ_BYTES && at < n; at += PREFETCH_BYTES_MAX)

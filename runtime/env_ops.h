@@ -104,7 +104,8 @@ struct env_ops {
     int (*file_pread)(file *f, void *p, size_t n, uint64_t offset, err_info *err);
     /* On a coroutine, which it may suspend for a moment. 1: not without a thread that waits. */
     int (*file_pread_nowait)(file *f, void *p, size_t n, uint64_t offset, err_info *err);
-    /* The most bytes that one file_prefetch can start; 0: the file system cannot. */
+    /* Returns the most bytes that one file_prefetch can start, or 0 if the file system cannot
+     * prefetch. */
     size_t (*file_own_read_ahead)(file *f);
     void (*file_prefetch)(file *f, uint64_t offset, size_t n);
     int (*file_sync)(file *f, err_info *err);

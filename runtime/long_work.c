@@ -29,7 +29,8 @@ static bool has_work(const level_work *l)
     return !list_empty(&l->waiting);
 }
 
-/* Returns a list for another level: a new one, or the empty one that was unused longest. */
+/* Returns a list for a new level: an unused one, or else the empty one that has been idle longest.
+ * Returns NULL if all have work. */
 static level_work *spare_list(long_work *w)
 {
     if (w->n_lists < LONG_WORK_LISTS)
@@ -41,8 +42,9 @@ static level_work *spare_list(long_work *w)
     return oldest;
 }
 
-/* Returns the list of an account's level. A level gets one with its first work, so a replica need
- * not know it, and a dropped one needs no notice. If all are in use, it joins the default level. */
+/* Returns the list of an account's level. A level gets a list with its first work, so a replica
+ * need not know the level in advance, nor learn that it was dropped. If all lists are in use, the
+ * work joins the default level. */
 static level_work *list_of(long_work *w, const memory_account *a)
 {
     if (!a || !a->share.level)
@@ -65,7 +67,8 @@ static bool is_urgent(const memory_account *a, int64_t now_ns)
     return a && a->share.level && !account_slowed_for_us(a, now_ns / 1000);
 }
 
-/* The level takes the shares of its latest work, so a change of them needs no notice either. */
+/* The level takes the shares of its latest work, so the scheduler need not be told when they
+ * change. */
 void long_work_push(long_work *w, co *c, const memory_account *a, int64_t now_ns)
 {
     level_work *l = list_of(w, a);
@@ -77,9 +80,9 @@ void long_work_push(long_work *w, co *c, const memory_account *a, int64_t now_ns
     w->n_waiting++;
 }
 
-/* Moves the waiting work that has become urgent: by its age, or because another task of its request
- * has taken a lock or the reserve. */
-static void review(long_work *w, int64_t now_ns)
+/* Moves waiting work to the urgent list if it has become urgent: by its age, or because another
+ * task of its request has taken a lock or the reserve. */
+static void promote_urgent_work(long_work *w, int64_t now_ns)
 {
     w->review_ns = now_ns + REVIEW_NS;
     for (level_work *l = w->lists + FIRST_LEVEL_LIST; l < w->lists + w->n_lists; l++) {
@@ -109,8 +112,8 @@ static bool is_held_back(const long_work *w, const level_work *l, int64_t now_ns
     return false;
 }
 
-/* Returns the list with the least time for each share that may run, or NULL. */
-static level_work *choose(long_work *w, int64_t now_ns)
+/* Returns the list that has had the least time per share, among those that may run, or NULL. */
+static level_work *choose_level(long_work *w, int64_t now_ns)
 {
     level_work *best = NULL;
     for (level_work *l = w->lists; l < w->lists + w->n_lists; l++)
@@ -119,7 +122,8 @@ static level_work *choose(long_work *w, int64_t now_ns)
     return best;
 }
 
-/* Measures all leads from the chosen level, which may be NULL, and counts the others' delays. */
+/* Makes all leads relative to the chosen level, which may be NULL, and counts the delays of the
+ * other levels. */
 static void note_choice(long_work *w, const level_work *chosen, int64_t now_ns)
 {
     const int64_t base_ns = chosen ? chosen->lead_ns : 0;
@@ -134,8 +138,8 @@ static void note_choice(long_work *w, const level_work *chosen, int64_t now_ns)
 bool long_work_take(long_work *w, int64_t now_ns, long_turn *ret)
 {
     if (now_ns >= w->review_ns)
-        review(w, now_ns);
-    level_work *l = choose(w, now_ns);
+        promote_urgent_work(w, now_ns);
+    level_work *l = choose_level(w, now_ns);
     note_choice(w, l, now_ns);
     if (!l)
         return false;

@@ -6,8 +6,9 @@
  * of a request inherit it. All other work has the default level, with SHARES_MAX.
  *
  * A single scan leaves gaps while it waits for a replica or for its client. Many scans would fill
- * them, and get half of the time whatever their shares. So a level is awaited after it has run: for
- * twice as long, and at most 20 ms, a level with fewer shares cannot get ahead of it.
+ * them, and get half of the time whatever their shares. So after a level has run, it is "awaited"
+ * for twice that time, but at most 20 ms. While it is awaited, no level with fewer shares can get
+ * ahead of it.
  *
  * Urgent work has its own list, with SHARES_MAX. That is the work of a request that other requests
  * may wait for, or that has been slowed for as long as its timeout allows.
@@ -20,23 +21,23 @@
 #include "base/memory_budget.h"
 #include "runtime/co.h"
 
-enum { LONG_WORK_LISTS = 2 + SHARE_LEVELS_MAX }; /* with the default and the urgent one */
+enum { LONG_WORK_LISTS = 2 + SHARE_LEVELS_MAX }; /* with the default list and the urgent list */
 
 typedef struct level_work {
     list waiting; /* of co.link */
     _Atomic uint32_t level;
     unsigned shares;
-    int64_t lead_ns;          /* its time at SHARES_MAX, beyond that of the last chosen level */
-    int64_t used_ns;          /* when it was last resumed */
+    int64_t lead_ns; /* its run time, scaled to SHARES_MAX, beyond the last chosen level's */
+    int64_t used_ns; /* when it was last resumed */
     int64_t awaited_until_ns; /* valid while it has no work */
-    int64_t passed_ns;        /* since when it waits for other levels; 0: it does not */
+    int64_t passed_ns;        /* since when it has waited for other levels; 0: it is not waiting */
     _Atomic uint64_t ran_ns, delayed_ns;
 } level_work;
 
 typedef struct long_work {
     unsigned n_waiting;
     unsigned n_lists;
-    int64_t divided_until_ns; /* a level has had work recently */
+    int64_t divided_until_ns; /* until then, a service level counts as active */
     int64_t review_ns;        /* when to look for waiting work that has become urgent */
     level_work lists[LONG_WORK_LISTS];
 } long_work;
@@ -45,20 +46,21 @@ typedef struct long_work {
 typedef struct long_turn {
     co *co;
     level_work *from; /* the list that pays for it */
-    level_work *own;  /* that of its level, which differs for urgent work */
+    level_work *own;  /* the list of its level; differs from `from` for urgent work */
     bool is_request;
     int64_t began_ns;
 } long_turn;
 
-/* Also forgets all coroutines. */
+/* Makes all lists empty. Any coroutines in them are forgotten. */
 void long_work_init(long_work *w);
 /* Adds a coroutine that is about to suspend. `a` is its account, or NULL. */
 void long_work_push(long_work *w, co *c, const memory_account *a, int64_t now_ns);
-/* Removes the coroutine that runs next. Returns false if there is none, or all have to wait. */
+/* Removes the coroutine that should run next, and describes it in *ret. Returns false if there is
+ * none, or if all must wait for an awaited level. */
 bool long_work_take(long_work *w, int64_t now_ns, long_turn *ret);
-/* Call it when that coroutine has suspended or ended. */
+/* Charges a turn's time to its level. Call it when the turn's coroutine has suspended or ended. */
 void long_work_charge(const long_work *w, const long_turn *t, int64_t now_ns);
-/* When the next awaited level stops holding others back. */
+/* Returns the earliest time at which an awaited level stops holding the others back. */
 int64_t long_work_awaited_until_ns(const long_work *w, int64_t now_ns);
 
 /* Whether a request with this account competes with other levels, or may do so. */
@@ -71,6 +73,7 @@ static inline bool long_work_is_divided(const long_work *w, const memory_account
 typedef struct long_work_times {
     uint64_t ran_ns, delayed_ns;
 } long_work_times;
+/* Adds the times of this level to *sum. */
 void long_work_add_times(const long_work *w, uint32_t level, long_work_times *sum);
-/* The same for the scheduler of a worker. */
+/* Like long_work_add_times, for the scheduler of a worker. */
 void env_add_long_work_times(const struct env *e, uint32_t level, long_work_times *sum);

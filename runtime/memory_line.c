@@ -34,7 +34,7 @@ static void wake_all(void *arg)
     memory_line_wake(arg);
 }
 
-/* The budget may have changed since the waiter's last try. */
+/* It triggers a retry at once, because the budget may have changed since the waiter's last try. */
 void memory_line_join(env *e, memory_budget *b, memory_waiter *w)
 {
     b->wake_arg = e;

@@ -8,7 +8,7 @@
 enum {
     WAIT_MAX_US = 60000000,
     COPY_PIECE_BYTES = 1 << 20,
-    SLOWED_PART = 4, /* of its time: for so long, a service level may slow a request */
+    SLOWED_PART = 4, /* a service level may slow a request for 1/4 of its time */
     SAMPLE_NS = 20000000,
     GRACE_NS = 500000000,
     ALLOWANCE_NS_PER_BYTE = 60, /* about a second for 16 MiB */
@@ -40,7 +40,7 @@ int64_t request_wait_deadline(const request *rq)
     return MIN(rq->deadline, env_mono_us(rq->env) + left_us);
 }
 
-/* A client that is slow itself is excused without a limit. */
+/* The excused time is limited, unless the request's own client has unread answers. */
 int64_t request_excuse_wait(const request *rq, int64_t us)
 {
     memory_account *a = rq->account;
@@ -66,7 +66,8 @@ void request_end_wait(const request *rq, int64_t mark_us)
         w->limit.waited_us = waited_us;
 }
 
-/* A deadline holds for all reads of a request together, so its part counts from the start. */
+/* Returns the latest time until which a request with a deadline may be slowed. The deadline covers
+ * all its reads, so the quarter counts from the request's start. */
 static int64_t last_slowed_us(const request *rq)
 {
     const int64_t began_us = rq->account->share.began_us;
@@ -93,9 +94,9 @@ typedef struct reservation {
     co_event ended;
 } reservation;
 
-/* A read that has begun overdraws the budget instead of waiting for slow clients. If even that
- * fails, the local replica's share of a read ends, because its coordinator's deadline is fixed. The
- * whole read then waits. */
+/* Tries a waiting reservation again, and returns whether it has ended. A read that has begun
+ * overdraws the budget instead of waiting for slow clients. If even that fails, the local replica's
+ * part of a read ends, because its coordinator's deadline is fixed. The whole read then waits. */
 static bool retry_reservation(memory_waiter *w)
 {
     reservation *r = container_of(w, reservation, waiter);
@@ -116,7 +117,7 @@ static bool retry_reservation(memory_waiter *w)
     return true;
 }
 
-/* Returns 0 once the bytes may be allocated. */
+/* Waits in the worker's memory queue. Returns 0 once n bytes may be allocated. */
 static int co_fn wait_in_line(const request *rq, size_t n)
 {
     env *e = rq->env;
@@ -155,7 +156,8 @@ static int co_fn wait_for_memory(const request *rq, size_t n)
                             "(request_memory_budget): retry later");
 }
 
-/* After the account has refused n bytes. */
+/* Reserves n bytes that the account has refused, by lifting its cap or by waiting. A capped replica
+ * read fails instead. */
 static int co_fn reserve_slowly(const request *rq, size_t n)
 {
     if (rq->account->cap && rq->is_replica_read)
@@ -228,7 +230,7 @@ int co_fn request_checkpoint(const request *rq)
         return request_yield(rq);
     if (rq->has_timeout && env_mono_us(rq->env) >= rq->deadline)
         return err_set(rq->err, ERR_TIMEOUT, "Operation timed out - received only 0 responses.");
-    if (rq->has_timeout && rq->account && rq->account->share.level) /* it may be newer */
+    if (rq->has_timeout && rq->account && rq->account->share.level) /* the deadline may be new */
         rq->account->share.slowed_until_us =
             MIN(rq->account->share.slowed_until_us, last_slowed_us(rq));
     int r = 0;

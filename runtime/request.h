@@ -33,19 +33,19 @@ typedef struct request_limit {
     /* Set by the front end if a rate or a service level may apply. cql_admit calls it. It may
      * pause, refuse the request, or set a warning for the client. */
     int co_fn (*throttle)(struct request *rq, const char **ret_warning);
-    int64_t paused_us; /* by that function; no timeout or latency includes it */
-    /* Set by the request's service level. */
+    int64_t paused_us; /* the time spent in `throttle`; no timeout or latency includes it */
+    /* The request's service level sets the next fields. */
     uint32_t share_class;
-    uint32_t default_timeout_ms;   /* it has set the deadline; 0: not, or USING TIMEOUT has */
-    bool is_interactive, is_batch; /* either replaces cql_start_time */
+    uint32_t default_timeout_ms;   /* if the level's timeout has set the deadline; otherwise 0 */
+    bool is_interactive, is_batch; /* the workload type; either overrides cql_start_time */
     /* Set by coordinator_limit_request. */
     bool only_reads;
     bool has_scanned;   /* it has read a range (coordinator/cluster/denylist.h) */
     bool has_begun;     /* it has passed coordinator/admit/write_queue.h, and cannot be refused */
     int64_t timeout_us; /* of one step; 0: the request is never ended */
     int64_t queue_timeout_us; /* the limit of its waits; 0: they are not limited */
-    /* The time that shortens each later timeout of the request. For a read, that is its waits for
-     * its start, admission or memory, and the attempts that it had to repeat. */
+    /* The time to subtract from each later timeout of the request. For a read, it covers the waits
+     * for its start, for admission and for memory, and the attempts that it had to repeat. */
     _Atomic int64_t waited_us;
     /* The state of request_checkpoint, which samples the processor time now and then. */
     unsigned samples;
@@ -68,16 +68,16 @@ typedef enum admission_state {
 typedef struct read_admission {
     unsigned readers; /* running reads; the other members are valid while there is one */
     admission_state state;
-    size_t held_before; /* by the account, when the first of them began */
-    size_t read_bytes;  /* by the request's earlier large reads; always valid */
+    size_t held_before; /* what the account held when the first running read began */
+    size_t read_bytes;  /* the bytes of the request's earlier large reads; always valid */
     ticket ticket;
-    /* While it waits. */
+    /* The remaining fields are used while it waits. */
     memory_account *account;
-    size_t bytes;  /* to be promised */
+    size_t bytes;  /* the memory to promise it on admission */
     uint32_t hash; /* of the read that has asked for admission */
     uint8_t flow;  /* coordinator/request/flow.h */
     bool lacks_memory;
-    int64_t excused_us; /* of its queue, when it last looked */
+    int64_t excused_us; /* the queue's total excused time, when it last looked */
 } read_admission;
 
 /* What a client's request has cost so far, for the statistics of its statement and its limit. */
@@ -93,14 +93,14 @@ typedef struct request_work {
 } request_work;
 
 typedef struct request {
-    env *env;                /* the worker that it runs on */
-    arena *arena;            /* memory that is freed when the request ends */
-    err_info *err;           /* why it failed; never NULL */
-    int64_t deadline;        /* NO_DEADLINE: each step takes its own timeout */
-    const char *client;      /* the client's "ip:port"; NULL for an internal request */
-    struct trace *trace;     /* records the request's events (trace.h); NULL if not traced */
-    struct user *user;       /* the logged-in user (cql/auth); NULL if there is none */
-    const char *identity;    /* what this request's login has proved; NULL: no more than a role */
+    env *env;             /* the worker that it runs on */
+    arena *arena;         /* memory that is freed when the request ends */
+    err_info *err;        /* why it failed; never NULL */
+    int64_t deadline;     /* NO_DEADLINE: each step takes its own timeout */
+    const char *client;   /* the client's "ip:port"; NULL for an internal request */
+    struct trace *trace;  /* records the request's events (trace.h); NULL if not traced */
+    struct user *user;    /* the logged-in user (cql/auth); NULL if there is none */
+    const char *identity; /* the identity that this request's login has proved; NULL: only a role */
     memory_account *account; /* what its memory is charged to; NULL: it has no limit */
     request_work *work;      /* NULL: it is not counted */
     bool has_timeout;        /* the client chose the deadline; it replaces configured timeouts */
@@ -109,11 +109,11 @@ typedef struct request {
     bool may_use_reserve;
     bool has_paused;   /* storage_pause has throttled it, so its writes do not pause again */
     bool has_fallback; /* another node can take its write, so it does not wait for disk space */
-    /* It reads on a replica for a coordinator, so it ends at its deadline, and fails with
-     * ERR_NEEDS_MEMORY at its account's cap. Any other work lifts the cap. */
+    /* The request is a replica's read for a coordinator. It ends at its deadline, and fails with
+     * ERR_NEEDS_MEMORY at its account's cap. Any other request lifts the cap instead. */
     bool is_replica_read;
-    /* It writes on a replica for a coordinator, which gives up at the deadline and stores a hint.
-     */
+    /* The request is a replica's write for a coordinator, which gives up at the deadline and stores
+     * a hint. */
     bool is_replica_write;
 } request;
 
@@ -121,7 +121,7 @@ typedef struct request {
 #define REQUEST(e, a, why)                                                                         \
     (&(request){.env = (e), .arena = (a), .err = (why), .deadline = NO_DEADLINE})
 
-/* The timeout from which its service level has set the request's deadline, or 0. */
+/* Returns the service level's timeout if that has set the request's deadline, and otherwise 0. */
 static inline uint32_t request_default_timeout_ms(const request *rq)
 {
     return rq->has_timeout && rq->work ? rq->work->limit.default_timeout_ms : 0;
@@ -144,40 +144,42 @@ static inline int64_t request_time_left_us(const request *rq, int64_t timeout_us
     const int64_t left_us = (own_us > timeout_us ? own_us : timeout_us) - waited_us;
     return left_us < timeout_us ? left_us : timeout_us;
 }
-/* When a wait that begins now has to end. A client's read has the rest of its timeout, and a write
- * that has not begun the rest of its queue timeout. Other requests have a minute. */
+/* Returns the deadline for a wait that begins now. A client's read has the rest of its timeout, and
+ * a write that has not begun has the rest of its queue timeout. Other requests have a minute. */
 int64_t request_wait_deadline(const request *rq);
 static inline bool request_has_waited_too_long(const request *rq)
 {
     return __builtin_expect(rq->work && rq->work->limit.waited_us, 0) &&
            env_mono_us(rq->env) >= request_wait_deadline(rq);
 }
-/* When a write that has not begun is dropped. That is after its coordinator has timed out, so that
- * the client does not get a failure instead. */
+/* Returns the time at which a replica drops a write that has not begun. That is shortly after the
+ * coordinator's timeout, so that the client gets a timeout and not a failure. */
 static inline int64_t request_write_expiry(const request *rq)
 {
     enum { EXPIRY_GRACE_US = 100000 };
     return rq->is_replica_write && rq->deadline != NO_DEADLINE ? rq->deadline + EXPIRY_GRACE_US
                                                                : NO_DEADLINE;
 }
-/* The clock of a request's waits. It stands for the time that request_excuse_wait has excused. */
+/* Returns the clock by which a request's waits are measured: the monotonic time, less the time that
+ * request_excuse_wait has excused. */
 static inline int64_t request_clock_us(const request *rq)
 {
     return env_mono_us(rq->env) - (rq->account ? rq->account->excused_us : 0);
 }
-/* Call it after a request has lacked memory for `us` while unsent answers held that
- * (account_awaits_readers). For a read that time does not count, because shedding it would save no
- * work. Returns the time that it has excused. */
+/* Keeps a wait of `us` from counting against a read's timeout, because shedding the read would save
+ * no work. Call it after a request has lacked memory that unsent answers held
+ * (account_awaits_readers). Returns the time excused, which is 0 for a write. */
 int64_t request_excuse_wait(const request *rq, int64_t us);
-/* These two surround a wait, which then counts as a delay, and against the timeout of a client's
- * read. The first returns a mark for the second. Waits that overlap count once. */
+/* Call request_begin_wait before a wait, and pass its result to request_end_wait afterwards. The
+ * wait then counts as a delay, and against the timeout of a client's read. Waits that overlap count
+ * once. */
 static inline int64_t request_begin_wait(const request *rq)
 {
     return request_clock_us(rq) - (rq->work ? rq->work->limit.waited_us : 0);
 }
 void request_end_wait(const request *rq, int64_t mark_us);
-/* For a client's request that has a service level, at its start and before each of its reads. The
- * level may slow it for a quarter of its timeout, less what it has waited. */
+/* Lets the service level slow the request for a quarter of its timeout, less what it has waited.
+ * Call it at the start of a client's request that has a level, and before each of its reads. */
 void request_begin_slowing(const request *rq);
 
 /* ---- memory and time ----
@@ -206,8 +208,9 @@ static inline void request_charge_time(const request *rq, int64_t ns)
     if (rq->work)
         rq->work->limit.step_ns += ns;
 }
-/* After a step that cannot wait was refused by account_try: waits until it can be repeated, and
- * promises it that memory, which others could otherwise take again meanwhile. */
+/* Waits for the memory that account_try has refused to a step that could not wait, so that the step
+ * can be repeated. The memory is promised to the request, because others could otherwise take it
+ * meanwhile. */
 int co_fn request_reserve_refused(const request *rq);
 /* arena_copy for a value of any size: reserves, and yields between pieces. Null stays null. */
 int co_fn request_copy(const request *rq, bytes from, bytes *ret);

@@ -40,13 +40,13 @@ typedef struct sched {
     co_pool pool;
     sched_timer trim;
     bool trims;       /* gives surplus stacks back after a while */
-    co_event changed; /* env_await_change */
-    /* Of memory_line.c. Any thread reads the last two. */
+    co_event changed; /* env_await_change waits for it */
+    /* The state of memory_line.c. Any thread reads memory_waiters and is_memory_retry_due. */
     list memory_line;
     _Atomic unsigned memory_waiters;
     atomic_bool is_memory_retry_due;
     sched_timer held_back; /* set while all long work waits for an awaited level */
-    long_work long_work;   /* yielded in a long computation */
+    long_work long_work;   /* the coroutines that have yielded in a long computation */
 } sched;
 
 void sched_init(sched *s, size_t stack_bytes, bool trims);

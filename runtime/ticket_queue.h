@@ -1,8 +1,8 @@
 /* ticket_queue.h: requests that wait in order for a share of a limit, and those that have one.
  *
- * The owner keeps the limit, and decides who is admitted. In an overload all requests are slow. One
- * that runs far longer than the others is stuck: it waits for something else, such as a frozen
- * replica, so the owner should take its share back.
+ * The owner keeps the limit, and decides which request is admitted. In an overload all requests are
+ * slow. One that runs far longer than the others is stuck: it waits for something else, such as a
+ * frozen replica, so the owner should take its share back.
  *
  * Owner:  embeds. Thread: one worker.
  */
@@ -25,7 +25,7 @@ typedef struct ticket {
 
 typedef struct ticket_queue {
     list waiting, running; /* the oldest first */
-    int64_t usual_us;      /* how long recent requests have run, if they have succeeded */
+    int64_t usual_us;      /* the average run time of recent successful requests */
 } ticket_queue;
 
 static inline void ticket_queue_init(ticket_queue *q)
@@ -35,7 +35,7 @@ static inline void ticket_queue_init(ticket_queue *q)
     q->usual_us = TICKET_FIRST_USUAL_US;
 }
 
-/* Of either list; NULL: it is empty. */
+/* Returns the oldest ticket of a queue's `waiting` or `running` list, or NULL if it is empty. */
 static inline ticket *ticket_first(const list *l)
 {
     return list_empty(l) ? NULL : container_of(l->next, ticket, link);
@@ -47,14 +47,14 @@ static inline void ticket_enqueue(ticket_queue *q, ticket *t)
     list_push(&q->waiting, &t->link);
 }
 
-/* The ticket must be in no list. */
+/* Adds a ticket, which must be in no list, to the running ones. */
 static inline void ticket_begin(ticket_queue *q, ticket *t, int64_t now_us)
 {
     t->began_us = now_us;
     list_push(&q->running, &t->link);
 }
 
-/* When the oldest running ticket is stuck. */
+/* Returns the time from which the oldest running ticket counts as stuck, or NO_DEADLINE. */
 static inline int64_t ticket_stuck_at_us(const ticket_queue *q)
 {
     const ticket *oldest = ticket_first(&q->running);
@@ -64,15 +64,15 @@ static inline int64_t ticket_stuck_at_us(const ticket_queue *q)
                : NO_DEADLINE;
 }
 
-/* Waits for `changed`. The first waiter also times out when a ticket gets stuck, so signal it after
- * each admission. */
+/* Waits for the ticket's `changed` event. The first waiter also times out when a running ticket
+ * gets stuck, so signal that waiter after each admission. */
 static inline int co_fn ticket_wait(const ticket_queue *q, ticket *t, env *e, int64_t deadline)
 {
     const int64_t stuck_us = ticket_first(&q->waiting) == t ? ticket_stuck_at_us(q) : NO_DEADLINE;
     return co_wait(e, &t->changed, stuck_us < deadline ? stuck_us : deadline);
 }
 
-/* Call it after a request has succeeded. Returns how long it has run. */
+/* Adds a successful request's run time to the queue's average, and returns that run time. */
 static inline int64_t ticket_note_success(ticket_queue *q, const ticket *t, int64_t now_us)
 {
     const int64_t took_us = now_us - t->began_us;

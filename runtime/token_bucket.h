@@ -13,8 +13,8 @@
 typedef struct token_bucket {
     _Atomic int64_t per_second; /* 0: no limit */
     _Atomic int64_t next_ns;    /* when the next token exists, by env_mono_us */
-    _Atomic unsigned resets;    /* each makes all reservations due */
-    /* For metrics. The callers count. */
+    _Atomic unsigned resets;    /* the number of token_bucket_reset calls */
+    /* Counters for metrics, which the bucket's callers update. */
     _Atomic uint64_t delayed, delayed_us, refused;
 } token_bucket;
 

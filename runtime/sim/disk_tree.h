@@ -42,7 +42,8 @@ struct inode {
     unsigned errors; /* syncs that failed: each open file hears of it once */
     buf before;      /* durable content that an unsynced truncation hides; p NULL: none */
     bool lossy;      /* a sync failed: data beyond `synced` never becomes durable */
-    /* kernel_cache.c: when each page arrives in the cache (0: never), as of this eviction. */
+    /* kernel_cache.c: the time at which each page arrives in the cache (0: never). It is valid
+     * while `eviction` equals the node's count of evictions. */
     vec(int64_t) arrivals_us;
     unsigned eviction;
     inode *copy; /* while a tree is copied */
@@ -87,7 +88,8 @@ void tree_crash(disk *d);
 void tree_copy(disk *to, const disk *from);
 void tree_free(disk *d);
 
-/* kernel_cache.c, for a node whose cache is modelled: starts the device reads that these bytes
- * need. kernel_cache_read also counts a call, and returns the time at which it ends. */
+/* Both functions start the device reads that these bytes need, on a node whose page cache is
+ * modelled (kernel_cache.c). kernel_cache_read also counts a call, and returns the time at which it
+ * ends. */
 void kernel_cache_fetch(sim_node *n, inode *f, uint64_t offset, size_t bytes);
 int64_t kernel_cache_read(sim_node *n, inode *f, uint64_t offset, size_t bytes);

@@ -28,7 +28,8 @@ static void count_device_read(sim_node *n)
     n->reads.most_open = MAX(n->reads.most_open, n->open_reads);
 }
 
-/* Returns the time at which the last of the bytes arrives. */
+/* Starts device reads for the pages that are not cached. Returns the time at which the last of the
+ * bytes arrives. */
 static int64_t fetch_pages(sim_node *n, inode *f, uint64_t offset, size_t bytes)
 {
     const uint64_t end = MIN(offset + bytes, f->data.n);

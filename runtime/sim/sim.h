@@ -198,12 +198,13 @@ typedef struct sim_reads {
     uint64_t device_reads, device_bytes; /* also those that file_prefetch starts */
     uint64_t waits;                      /* calls whose bytes had not arrived */
     uint64_t rounds;    /* waits for a device read that began after the last round had ended */
-    uint64_t most_open; /* device reads that began within the time of one */
+    uint64_t most_open; /* the most device reads that were in progress at once */
 } sim_reads;
-/* Empties the node's page cache, and sets its sim_reads to zero. Until the first call, a random
- * read in four needs the I/O pool. After it, a page is cached once it was read, and the kernel does
- * not read ahead. Adjacent missing pages are one device read of up to SIM_DEVICE_READ_BYTES. Each
- * takes SIM_DEVICE_READ_US, however many are open; a plain stack counts its wait but goes on. */
+/* Empties the node's page cache, and sets its sim_reads to zero. Until the first call, one read in
+ * four, at random, needs the I/O pool. After it, a page is cached once it was read, and the kernel
+ * does not read ahead. Adjacent missing pages are one device read of up to SIM_DEVICE_READ_BYTES.
+ * Each takes SIM_DEVICE_READ_US, however many are open; a plain stack counts its wait but goes
+ * on. */
 void sim_node_evict_files(sim_node *n);
 sim_reads sim_node_reads(const sim_node *n);
 /* From now on, adds the bytes read from files whose path contains the text to the counter. Both

@@ -51,7 +51,7 @@ struct sim_node {
     unsigned evictions; /* 0: the cache is not modelled */
     sim_reads reads;
     int64_t round_ends_us, wave_began_us;
-    uint64_t open_reads; /* those that began since wave_began_us */
+    uint64_t open_reads; /* the device reads that began since wave_began_us */
     unsigned watched;    /* operations */
     void (*watch)(void *arg, sim_op op, const char *path);
     void *watch_arg;

@@ -10,7 +10,8 @@
 #include "base/alloc.h"
 #include "base/must.h"
 
-/* OpenSSL rejects a certificate whose time it cannot read, so that counts as expired. */
+/* Returns the certificate's expiry time. An unreadable time counts as expired, because OpenSSL
+ * rejects such a certificate. */
 static int64_t expiry_s(const X509 *x)
 {
     struct tm end;
@@ -35,7 +36,7 @@ static void write_serial(const X509 *x, certificate *to)
         snprintf(to->serial + 2 * i, 3, "%02X", ASN1_STRING_get0_data(serial)[i]);
 }
 
-static void add(certificate_list *to, const X509 *x, certificate_kind kind)
+static void add_certificate(certificate_list *to, const X509 *x, certificate_kind kind)
 {
     certificate *c = &to->at[to->n++];
     *c = (certificate){.kind = kind, .expires_s = expiry_s(x)};
@@ -63,11 +64,11 @@ certificate_list tls_context_list_certificates(tls_context *c)
     const int n_chain = chain ? sk_X509_num(chain) : 0, n_trusted = sk_X509_num(trusted);
     certificate_list all = {0, xmalloc((size_t)(1 + n_chain + n_trusted) * sizeof *all.at)};
     if (own)
-        add(&all, own, CERTIFICATE_OWN);
+        add_certificate(&all, own, CERTIFICATE_OWN);
     for (int i = 0; i < n_chain; i++)
-        add(&all, sk_X509_value(chain, i), CERTIFICATE_CHAIN);
+        add_certificate(&all, sk_X509_value(chain, i), CERTIFICATE_CHAIN);
     for (int i = 0; i < n_trusted && n_trusted <= TRUSTED_CERTIFICATES_MAX; i++)
-        add(&all, sk_X509_value(trusted, i), CERTIFICATE_TRUSTED);
+        add_certificate(&all, sk_X509_value(trusted, i), CERTIFICATE_TRUSTED);
     sk_X509_pop_free(trusted, X509_free);
     ERR_clear_error();
     qsort(all.at, all.n, sizeof *all.at, by_kind_and_expiry);

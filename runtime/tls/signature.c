@@ -61,7 +61,7 @@ static bool verify_sha256(EVP_PKEY *key, bytes message, bytes signature)
     return valid;
 }
 
-/* OpenSSL takes r and s in DER. */
+/* Verifies an ES256 signature, after converting r and s to DER for OpenSSL. */
 static bool verify_ecdsa(EVP_PKEY *key, bytes message, bytes signature)
 {
     if (signature.n != 2 * (size_t)P256_BYTES)
@@ -71,7 +71,7 @@ static bool verify_ecdsa(EVP_PKEY *key, bytes message, bytes signature)
     ECDSA_SIG *pair = ECDSA_SIG_new();
     unsigned char *der = NULL;
     int n = 0;
-    if (pair && ECDSA_SIG_set0(pair, r, s) == 1) { /* it takes both numbers */
+    if (pair && ECDSA_SIG_set0(pair, r, s) == 1) { /* `pair` now owns r and s */
         n = i2d_ECDSA_SIG(pair, &der);
     } else {
         BN_free(r);
@@ -89,7 +89,7 @@ static bool verify(const public_key *k, bytes message, bytes signature)
     EVP_PKEY *key = is_rsa ? import_rsa(k) : import_p256(k);
     const bool valid = key && (is_rsa ? verify_sha256 : verify_ecdsa)(key, message, signature);
     EVP_PKEY_free(key);
-    ERR_clear_error(); /* the worker's TLS connections share the queue */
+    ERR_clear_error(); /* the worker's TLS connections share OpenSSL's error queue */
     return valid;
 }
 

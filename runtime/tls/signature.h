@@ -17,7 +17,7 @@ typedef enum signature_algorithm {
     SIGNATURE_ES256  /* ECDSA on the curve P-256 with SHA-256 */
 } signature_algorithm;
 
-/* The numbers are big-endian. */
+/* An RSA or P-256 public key. The numbers are big-endian. */
 typedef struct public_key {
     signature_algorithm algorithm;
     bytes modulus, exponent; /* RS256 */
@@ -25,7 +25,8 @@ typedef struct public_key {
 } public_key;
 
 typedef struct signature_engine {
-    /* An ES256 signature is r and s, with P256_BYTES each. An invalid key verifies nothing. */
+    /* Whether the signature is valid for the message. An ES256 signature is r and s, with
+     * P256_BYTES each. An invalid key verifies nothing. */
     bool (*verify)(const public_key *key, bytes message, bytes signature);
 } signature_engine;
 

@@ -179,14 +179,14 @@ int co_fn posix_pread_nowait(file *f, void *p, size_t n, uint64_t offset, err_in
     struct iovec v = {p, n};
     (void)err;
     pages found = read_from_memory(f, &v, offset);
-    if (found == PAGES_COMING) /* if read_ahead_kb is 0, only the first page is */
+    if (found == PAGES_COMING) /* if read_ahead_kb is 0, only the first page is being read */
         file_prefetch(f, offset, n);
     if (found == PAGES_COMING && n <= POLL_BYTES_MAX)
         found = poll_disk(worker_of(env_here()), f, &v, offset);
     return found != PAGES_READ;
 }
 
-/* The largest request of a block device or of the disk of a partition, in bytes; 0: unknown. */
+/* Returns the largest request, in bytes, of a block device or of a partition's disk; 0: unknown. */
 static size_t request_max_of(dev_t device)
 {
     static const char *const queues[] = {"queue", "../queue"};

@@ -38,5 +38,5 @@ sock *sock_new(worker *w, int fd, const struct sockaddr_storage *peer);
 void sock_destroy(sock *s);
 /* Polls for exactly these events; 0: none. */
 void sock_watch(sock *s, int events);
-/* Waits until the socket is ready for the event. Nothing is received meanwhile. preamble.c */
+/* Waits until the socket is ready for the event. Nothing is received meanwhile. See preamble.c. */
 int co_fn sock_wait_ready(sock *s, int event, int64_t deadline);

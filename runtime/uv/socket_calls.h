@@ -1,7 +1,8 @@
 /* socket_calls.h: recv and send for the path of every request.
  *
  * The C library's versions are cancellation points, which costs two atomic operations a call,
- * although no thread is ever cancelled. Builds with a sanitizer use them, because it watches them.
+ * although no thread is ever cancelled. Builds with a sanitizer use the library's versions, which
+ * the sanitizer intercepts.
  */
 #pragma once
 #include <sys/socket.h>

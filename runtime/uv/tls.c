@@ -70,8 +70,8 @@ void uv_tls_free(tls *base)
     free(t);
 }
 
-/* Whether the list has a certificate of the keystore's key that has not expired. */
-static bool has_valid_own(const certificate_list *all, env *e)
+/* Whether the list has an unexpired certificate for the keystore's own key. */
+static bool has_valid_own_certificate(const certificate_list *all, env *e)
 {
     return all->n && all->at->kind == CERTIFICATE_OWN &&
            all->at->expires_s > env_now_us(e) / 1000000;
@@ -88,7 +88,8 @@ int uv_tls_reload(tls *base, err_info *err)
     if (r < 0)
         return r;
     const certificate_list certificates = t->engine->list_certificates(loaded);
-    if (has_valid_own(&t->certificates, base->env) && !has_valid_own(&certificates, base->env)) {
+    if (has_valid_own_certificate(&t->certificates, base->env) &&
+        !has_valid_own_certificate(&certificates, base->env)) {
         free(certificates.at);
         t->engine->context_free(loaded);
         return err_set(err, ERR_CONFIG, "the certificate in %s has expired", t->options->keystore);
