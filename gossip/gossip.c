@@ -82,8 +82,9 @@ static bool was_paused(gossip *g, int64_t now_us)
     return g->paused_us && now_us - g->paused_us < PAUSE_US;
 }
 
-/* Marks silent members as down. It forgets one without tokens only if it is down, because a short
- * ring_delay can pass between two heartbeats of a node that waits to join. */
+/* Marks silent members as down, and forgets those that have been silent for too long. A member
+ * without tokens is forgotten only if it is down, because a short ring_delay can pass between two
+ * heartbeats of a node that waits to join. */
 static void check_members(gossip *g, int64_t now_us, gossip_output *out)
 {
     bool paused = was_paused(g, now_us);
@@ -381,8 +382,9 @@ static void remember_own_address(gossip *g, const gossip_body *table, arena *a)
             gossip_remember_self(g, &table->nodes[i]);
 }
 
-/* The ACK that a node gets while it has no peers, or from another ring, is a whole table. Returns
- * false if that has another token owner at this node's address. */
+/* Looks for this node's address in an ACK that holds a whole table: one that arrives while the node
+ * has no peers, or from another ring. Returns false if the table has another token owner at that
+ * address. */
 static bool check_first_ack(gossip *g, const char *from, const gossip_body *ack, gossip_output *out)
 {
     if (!g->shadowing || !member_value(g->self, STATE_NAME).n) /* else it may have to restart */
@@ -422,17 +424,19 @@ static void receive_ack(gossip *g, const char *from, const gossip_body *ack, int
         out_send(out, from, VERB_GOSSIP_ACK2, encoded(out, &answer));
 }
 
-/* Wiped members that start together confirm each other's addresses, and a client can give their
- * ring a history before a surviving member reaches them. Live members do so within ring_delay.
- * Later, the other ring is more likely the remains of an earlier cluster at these addresses. */
+/* Whether this node may be a wiped member of another ring. Wiped members that start together
+ * confirm each other's addresses, and a client can give their ring a history before a surviving
+ * member reaches them. Live members do so within ring_delay. Later, the other ring is more likely
+ * the remains of an earlier cluster at these addresses. */
 static bool may_be_wiped_member(const gossip *g, int64_t now_us)
 {
     return !g->was_member && !g->shadowing && gossip_has_history(g) &&
            now_us - g->first_tick_us < g->ring_delay_us;
 }
 
-/* A SYN gets the whole table, from which the sender can tell what it has met. This node asks for
- * the other table first if it may merge, or if that ring may have a member at its address. */
+/* Handles a message from another ring. A SYN is answered with the whole table, from which the
+ * sender can tell which ring it has met. This node first asks for the other table if it may merge,
+ * or if that ring may have a member at its address. */
 static void receive_from_other_ring(gossip *g, const gossip_message *m, const gossip_body *b,
                                     int64_t now_us, gossip_output *out)
 {

@@ -32,12 +32,13 @@ typedef struct gossiper_options {
     void (*on_ring)(void *arg, ring *r);
     /* Each change, after on_ring; may be NULL. For clients' events and schema pulls. */
     void (*on_change)(void *arg, const gossip_change *c);
-    /* Asked before each message is handled, so that the answer tells a new node; may be NULL. */
+    /* Whether this node's ring has a history (gossip.h). It is called before each message is
+     * handled, so that the reply tells a new node. May be NULL. */
     bool (*has_history)(void *arg);
     /* Asked once a minute; may be NULL. */
     double (*load_bytes)(void *arg);
     disk_usage (*disk)(void *arg);
-    /* Asked in every round; may be NULL. */
+    /* The next two are called in every round, and may be NULL. */
     bool (*refuses_writes)(void *arg);
     uint64_t (*unbuilt_indexes)(void *arg); /* see endpoint.unbuilt_indexes */
     void *arg;

@@ -5,7 +5,7 @@
 #include "base/must.h"
 #include "gossip/incoming.h"
 
-enum { GREETING_MAX = 512 /* connections before the end of their handshake */ };
+enum { GREETING_MAX = 512 /* the most connections with an unfinished handshake */ };
 #define HELLO_TIMEOUT_US 10000000
 #define SAID_AGAIN_US 600000000LL
 

@@ -8,8 +8,8 @@
 
 enum {
     INCOMING_MAX = 4096,
-    IN_FLIGHT_MAX = 1024, /* of writes, of reads, and of other requests */
-    IN_FLIGHT_MIN = 16,   /* of writes and of reads, however many the other connections run */
+    IN_FLIGHT_MAX = 1024, /* each for writes, for reads, and for other requests */
+    IN_FLIGHT_MIN = 16,   /* writes or reads that may always run, whatever other connections do */
     PARKED_PATIENCE_US = 100000,
     INCREMENTS_MAX = 4096, /* more are refused */
     UNSENT_MAX = 1 << 20,
@@ -85,7 +85,7 @@ static void put_reply(task *t, int result, err_info *err)
     if (result < 0) {
         if (!err->code)
             err_set(err, result, "%s", err_text(result));
-        if (err->code == ERR_NEEDS_MEMORY) /* its code on the wire */
+        if (err->code == ERR_NEEDS_MEMORY) /* it is sent as ERR_OVERLOADED */
             err->code = ERR_OVERLOADED;
         f.flags |= FRAME_ERROR;
         t->reply.n = 0;
@@ -222,9 +222,10 @@ static bool is_within_limits(const incoming *c, message_volume v)
     return v.n < IN_FLIGHT_MAX && (!b || v.bytes <= b->shared_max / 8);
 }
 
-/* No budget counts a request's stack and allowance, and coordinators do not wait for a replica that
- * lags. Only the writes that storage delays count. Others may wait for a peer's write, as those of
- * views do, so a low limit on them would let two nodes wait for each other. */
+/* Whether the worker has too many reads, or too many writes that storage delays. No budget counts a
+ * request's stack and allowance, and coordinators do not wait for a replica that lags. Other writes
+ * do not count: they may wait for a peer's write, as those of views do, so a low limit on them
+ * would let two nodes wait for each other. */
 static bool is_crowded(const lane *l, task_kind kind)
 {
     const messaging *m = l->m;
@@ -234,7 +235,8 @@ static bool is_crowded(const lane *l, task_kind kind)
     return m->memory && n * ACCOUNT_ALLOWANCE * l->env->workers >= 2 * m->memory->shared_max;
 }
 
-/* If not, the connection has a request of that kind whose end will wake the backlog. */
+/* Whether another request of this kind may start. If not, the connection has a running one, whose
+ * end will wake the backlog. */
 static bool can_start(const parked_requests *b)
 {
     const incoming *c = b->of;
@@ -243,12 +245,13 @@ static bool can_start(const parked_requests *b)
            (running.n < IN_FLIGHT_MIN || !is_crowded(c->lane, b->kind));
 }
 
-static bool is_unparking(const incoming *c)
+static bool has_parked_requests(const incoming *c)
 {
     return c->writes.frames.n || c->reads.frames.n;
 }
 
-/* Without room for the other requests, the connection is not read. */
+/* Whether the connection may start more requests that are neither writes nor reads. If not, it is
+ * not read. */
 static bool has_room(const incoming *c)
 {
     const message_volume *other = &c->running[TASK_OTHER];
@@ -269,7 +272,7 @@ static void co_fn task_main(void *arg)
         wait_for_reader(t);
     if (!(t->frame.flags & FRAME_ONE_WAY))
         put_reply(t, r, &err);
-    const bool is_awaited = c->gone || is_unparking(c) || !has_room(c);
+    const bool is_awaited = c->gone || has_parked_requests(c) || !has_room(c);
     const task_kind kind = kind_of(&t->frame);
     c->running[kind].n--;
     c->running[kind].bytes -= t->frame.body.n;
@@ -327,7 +330,8 @@ static bool can_unpark(const backlog *frames, const backlog_entry *first)
     return b->of->gone || can_start(b);
 }
 
-/* Decodes a parked frame, with its timeout shortened by its wait. Returns false if none is left. */
+/* Decodes a parked frame, and shortens its timeout by its wait. Returns false if no time is
+ * left. */
 static bool decode_parked(const backlog_entry *e, int64_t now_us, internode_frame *ret)
 {
     size_t size;
@@ -370,9 +374,9 @@ static bool can_park(const parked_requests *b)
     return !b->frames.n || *b->lane_bytes < b->of->lane->m->queue_bytes;
 }
 
-/* While the parked requests start without much delay, those behind them wait in the socket.
- * Otherwise they are refused, and the coordinator sends them again, asks another replica or stores
- * hints. */
+/* Waits until another request can be parked, as long as the parked ones start without much delay;
+ * later requests meanwhile wait in the socket. Otherwise it returns, and they are refused. The
+ * coordinator then sends them again, asks another replica or stores hints. */
 static void co_fn await_parking_space(parked_requests *b)
 {
     env *e = b->of->lane->env;
@@ -468,7 +472,7 @@ static void co_fn run_connection(void *arg)
     if (e.code)
         log_warn(l->env->log, "Closing the connection of /%s, which sent %s", c->peer, e.text);
     c->gone = true;
-    while (total_running(c).n || is_unparking(c))
+    while (total_running(c).n || has_parked_requests(c))
         co_wait(l->env, &c->settled, NO_DEADLINE);
     list_remove(&c->link);
     l->n_incoming--;

@@ -7,11 +7,11 @@
 #include "gossip/lanes.h"
 #include "runtime/backlog.h"
 
-/* Each has its own limit, so that one kind does not wait for another. */
+/* The kinds of request. Each has its own limit, so that one kind does not wait for another. */
 typedef enum task_kind {
-    TASK_WRITE,     /* storage may hold it for seconds */
-    TASK_READ,      /* a slow disk may hold it as long */
-    TASK_INCREMENT, /* of a counter; these may wait for each other for long */
+    TASK_WRITE,     /* storage may delay it for seconds */
+    TASK_READ,      /* a slow disk may delay it for seconds */
+    TASK_INCREMENT, /* counter updates, which may wait long for each other */
     TASK_OTHER,
     TASK_KINDS
 } task_kind;
@@ -21,7 +21,7 @@ typedef struct parked_requests {
     backlog frames;
     struct incoming *of;
     task_kind kind;
-    size_t *lane_bytes; /* of that kind, on all connections of the worker */
+    size_t *lane_bytes; /* the parked bytes of this kind, on all the worker's connections */
 } parked_requests;
 
 typedef struct incoming {

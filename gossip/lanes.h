@@ -68,8 +68,8 @@ struct lane {
     unsigned n_incoming;
     list greeting; /* those of them before the end of their handshake, the oldest first */
     unsigned n_greeting;
-    unsigned n_reads;                             /* that run for all incoming connections */
-    size_t parked_write_bytes, parked_read_bytes; /* of all of them (incoming.h) */
+    unsigned n_reads; /* the running reads of all incoming connections */
+    size_t parked_write_bytes, parked_read_bytes; /* of all incoming connections (incoming.h) */
     listener *listener;
     background tasks; /* the coroutines that use the lane */
     bool sweeping;

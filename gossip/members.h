@@ -122,10 +122,10 @@ bool members_may_displace(const gossip *g, const gossip_node *holder);
 /* ---- other_rings.c ---- */
 ring_identity identity_of_own_ring(const gossip *g, arena *a);
 bool identity_has_owners(const gossip *g);
-/* Whether a sender of that ring is to be believed. */
+/* Whether to believe a sender that belongs to the ring `theirs`. */
 bool identity_compare(const gossip *g, const ring_identity *theirs);
-/* If the ring is this node's, notes its history. Call it after the sender's nodes are known,
- * because a new node has no common owner before. */
+/* Adopts the history of `theirs` if that is this node's ring. Call it after the sender's nodes are
+ * known, because until then a new node has no token owner in common with it. */
 void identity_share_history(gossip *g, const ring_identity *theirs);
 /* Whether the operator lets this node merge with another ring. */
 bool identity_is_overridden(const gossip *g);

@@ -64,7 +64,7 @@ typedef struct messaging_options {
     internode_compression compression;
     const char *dc;          /* this node's data center; NULL: it has none */
     uuid host;               /* this node's host id */
-    const char *cluster_tag; /* peers that have another one are refused; NULL: none */
+    const char *cluster_tag; /* peers with a different tag are refused; NULL: none */
 } messaging_options;
 
 /* Copies the strings. */

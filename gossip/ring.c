@@ -324,7 +324,8 @@ static bool has_moved(const endpoint *was, const endpoint *e)
     return !same;
 }
 
-/* Some drivers read the peers again only after a topology event, not after UP of an unknown one. */
+/* Whether the address that clients use for a node has changed. That needs a topology event, because
+ * some drivers do not read the peers again after UP of an unknown address. */
 static bool has_new_client_address(const endpoint *was, const endpoint *e)
 {
     return is_known_to_clients(was) &&

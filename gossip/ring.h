@@ -66,7 +66,7 @@ typedef struct endpoint {
     token_list *list;    /* that they are in; else they are copied */
 } endpoint;
 
-/* Several indexes may share a bit. */
+/* Returns the index's bit in endpoint.unbuilt_indexes. Several indexes may share a bit. */
 static inline uint64_t index_bit(const uuid *shared_id)
 {
     return UINT64_C(1) << shared_id->b[0] % 64;

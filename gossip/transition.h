@@ -68,7 +68,7 @@ typedef struct transition_absent {
     uuid host;
     bool must_stream;  /* it gained ranges and has not streamed them yet */
     bool has_joined;   /* it joined in a change of several nodes, and may not know that */
-    bool only_altered; /* no removal gave it any of those ranges */
+    bool only_altered; /* it gained none of those ranges through the removal of a node */
 } transition_absent;
 
 typedef struct transition {
