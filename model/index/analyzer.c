@@ -179,7 +179,7 @@ static void split_words(const analyzer *an, bytes text, arena *a, text_terms *al
     }
 }
 
-/* Into runs of letters, or of all characters but white space. */
+/* Splits the text into runs of letters, or into runs of characters other than white space. */
 static void split_runs(const analyzer *an, bytes text, arena *a, text_terms *all)
 {
     for (size_t start = 0, end = 0; end <= text.n;) {

@@ -63,8 +63,8 @@ bytes index_map_address(bytes address, arena *a)
                           : address;
 }
 
-/* Returns the form as the index orders it. A bound of a range may be empty, or have further bytes.
- */
+/* Converts a value's key form to the one that the index orders by (index_maps_addresses). A bound
+ * of a range may be empty, or have further bytes. */
 static bytes map_form(const index_def *ix, bytes form, arena *a)
 {
     if (!form.n || !index_maps_addresses(ix))

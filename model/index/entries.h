@@ -20,13 +20,15 @@ index_values index_values_of(const table *t, const index_def *ix, bytes key, con
 /* The terms of one value, by the index's analyzer. */
 index_values index_analyze(const index_def *ix, bytes form, arena *a);
 
-/* As in Cassandra, SAI orders an IPv4 address like its IPv4-mapped IPv6 address, ::ffff:a.b.c.d.
- * The type itself orders by bytes, which mixes the two families. */
+/* Whether the index orders an IPv4 address like its IPv4-mapped IPv6 address, ::ffff:a.b.c.d, as
+ * SAI does in Cassandra. The type itself orders by bytes, which mixes the two families. */
 bool index_maps_addresses(const index_def *ix);
+/* Returns the IPv4-mapped form of an IPv4 address, and any other address unchanged. */
 bytes index_map_address(bytes address, arena *a);
 
-/* Returns NULL if the table, which may be NULL, has no index that can serve the clause. The
- * coordinator may know another kind by the same name, if that was dropped and created again. */
+/* Returns the index that serves the clause, or NULL if there is none or `t` is NULL. The
+ * coordinator may know an index of another kind by the same name, if it was dropped and created
+ * again. */
 const index_def *index_of_clause(const table *t, const index_clause *clause);
 
 /* A clause carries its value as the client gave it. A search is a clause after analysis: a row

@@ -72,7 +72,8 @@ static const char *language_of(const index_def *ix, arena *a)
     return language;
 }
 
-/* NULL: the index has none. SASI has always stored the option, without effect. */
+/* Returns the option index_analyzer of an SAI index, or NULL. SASI has always stored the option,
+ * without effect. */
 static const char *named_analyzer_of(const index_def *ix)
 {
     return index_options_are_sai(ix->options) ? options_get(ix->options, INDEX_OPTION_ANALYZER)

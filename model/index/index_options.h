@@ -17,7 +17,8 @@ int index_options_check(const index_def *ix, arena *a, const char **ret_warning,
 bool index_options_are_sai(options o);
 /* Whether it is an SAI index with text options, which the operator `:` needs. */
 bool index_options_analyze(const index_def *ix);
-bool index_has_named_analyzer(const index_def *ix); /* the option index_analyzer */
+/* Whether it is an SAI index with the option index_analyzer. */
+bool index_has_named_analyzer(const index_def *ix);
 
 /* A legacy index has this option if it was created as ScyllaDB's local index, ON t((p), v). It
  * changes only how the index is described, and what counts as its duplicate. */

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-/* One search, or all single terms that are asked of one index, as by a long IN. */
+/* A test of one search, or of all single terms that are asked of one index, as by a long IN. */
 typedef struct index_test {
     const index_def *index;
     const index_search *search; /* NULL: a row must have one of the terms */
@@ -47,7 +47,8 @@ bool index_matcher_init(index_matcher *m, const table *t, const index_clause *fi
     return true;
 }
 
-static bool passes(const index_matcher *m, const index_test *t, bytes key, const row *r, arena *a)
+static bool passes_test(const index_matcher *m, const index_test *t, bytes key, const row *r,
+                        arena *a)
 {
     if (!r)
         return false;
@@ -64,7 +65,7 @@ static bool passes(const index_matcher *m, const index_test *t, bytes key, const
 bool index_matcher_has_row(const index_matcher *m, bytes key, const row *r, arena *a)
 {
     for (const index_test *t = m->tests; t < m->tests + m->n_tests; t++)
-        if (index_names_rows(t->index) && passes(m, t, key, r, a))
+        if (index_names_rows(t->index) && passes_test(m, t, key, r, a))
             return true;
     return false;
 }
@@ -74,7 +75,8 @@ bool index_matcher_has_partition(const index_matcher *m, const partition *p, are
     const row any = {.live = {0, NO_TTL, NO_DELETION_TIME}, .deletion = DELETION_NONE};
     for (const index_test *t = m->tests; t < m->tests + m->n_tests; t++)
         if (!index_names_rows(t->index) &&
-            passes(m, t, p->key, t->index->column->kind == COLUMN_STATIC ? p->static_row : &any, a))
+            passes_test(m, t, p->key,
+                        t->index->column->kind == COLUMN_STATIC ? p->static_row : &any, a))
             return true;
     return false;
 }

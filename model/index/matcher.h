@@ -25,12 +25,13 @@ typedef struct index_matcher {
     int64_t now_s;
     unsigned n;
     const clause_search *all;
-    bool names_rows, names_partitions, reads_static; /* some clause does */
+    bool names_rows, names_partitions, reads_static; /* each is true if it holds for any clause */
     unsigned n_tests;
     const struct index_test *tests;
 } index_matcher;
 
-/* Returns false if the table, which may be NULL, lacks the index of one of the clauses. */
+/* Prepares a matcher for the clause `first` and its alternatives. Returns false if `t` is NULL, or
+ * lacks the index of one of the clauses. */
 bool index_matcher_init(index_matcher *m, const table *t, const index_clause *first, int64_t now_s,
                         arena *a);
 /* Whether a live row matches a clause that names rows. */

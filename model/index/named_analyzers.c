@@ -82,7 +82,7 @@ static int set_language(reading *x, const char *given)
                : err_set(x->err, ERR_CONFIG, "Ilion has no stemmer for '%.100s'", given);
 }
 
-/* {"name": ..., "args": {...}} */
+/* Adds a tokenizer or a filter, given as {"name": ..., "args": {...}}. */
 static int add_step(reading *x, const char *kind, const named *all, json_t *step)
 {
     const char *name, *key;

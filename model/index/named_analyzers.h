@@ -10,5 +10,6 @@
 
 #define INDEX_OPTION_ANALYZER "index_analyzer"
 
-/* ERR_CONFIG: the value is malformed, or names something that Ilion lacks. err may be NULL. */
+/* Parses the value of index_analyzer. Fails with ERR_CONFIG if it is malformed, or names something
+ * that Ilion lacks. err may be NULL. */
 int named_analyzer_read(const char *value, arena *a, analyzer *ret, err_info *err);

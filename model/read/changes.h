@@ -9,7 +9,7 @@ typedef struct change_query {
     uint64_t round;
     bytes from, to; /* storage keys; a null `to` means the end of the ring */
     uint32_t limit; /* partitions */
-    /* If not 0, it may also omit data that arrived before this time, by the replica's clock. */
+    /* If not 0, the replica may also omit data that arrived before this time, by its own clock. */
     int64_t since_s;
 } change_query;
 

@@ -55,7 +55,7 @@ typedef struct range_set {
     const key_range *p;
 } range_set;
 
-/* Every read copies one, so its members are ordered to leave no gaps. */
+/* Every read copies a read_command, so its members are ordered to leave no padding. */
 typedef struct read_command {
     uuid table;
     /* One partition: key set. A range: key null, from (inclusive) and to (exclusive) in storage
@@ -79,8 +79,8 @@ typedef struct read_command {
     tombstone_rules counting;                /* not sent; zero: the coordinator sets it */
     /* Not sent: rows may lack other columns. Only for an answer that is not compared. NULL: all. */
     const column_filter *columns;
-    /* Other columns may lack their large values (model/row/large_values.h). NULL: all are needed.
-     * Release 0.7.0 refuses it. */
+    /* The columns whose large values are needed (model/row/large_values.h); NULL: all columns.
+     * Release 0.7.0 refuses a command that has this field. */
     const column_filter *valued;
     /* Resume: position of the last row returned (partition key, clustering); null = the start. */
     bytes resume_key;
@@ -88,7 +88,7 @@ typedef struct read_command {
     uint32_t resume_partition_rows; /* rows of that partition already returned */
     /* Not sent: how far partition_limit exceeds the need, in place of rows of dropped columns. */
     uint32_t spare_rows;
-    index_clause index; /* reversed only with a key, and not by 0.7.0 */
+    index_clause index; /* a reversed index read needs a key, and 0.7.0 refuses it */
     /* The parts of the range that are read; NULL: all of it. */
     const range_set *only;
     /* Not sent: a range read may skip the SSTables that have only older timestamps. 0: none. */
@@ -145,7 +145,7 @@ typedef struct read_result {
     bool range_ended;    /* it reaches the end of a token range; not sent */
     bool differed;       /* it was merged from answers that were not alike; not sent */
     bool lacks_rows;     /* see read_result_forget_dropped; not sent */
-    bool lacks_values;   /* by the command's `valued`; such rows must not be stored */
+    bool lacks_values;   /* large values outside `valued` were omitted; do not store the rows */
     int64_t took_ns;     /* by whoever read it or had it read; not sent */
 } read_result;
 
@@ -187,9 +187,9 @@ int read_result_decode(bytes encoded, arena *a, read_result *ret, err_info *e);
  * answers that have `more` and equal digests end at the same place. */
 void read_result_digest(const read_command *c, const read_result *r, uint8_t ret[16]);
 
-/* Sets the end of one replica's answer whose digest is also that of the others. What follows a
- * live row that filled the limit was not compared, so the next read resumes after that row. Any
- * other end stays as the replica has reported it. */
+/* Sets where one replica's answer ends, once its digest has matched those of the others. What
+ * follows a live row that filled the limit was not compared, so the next read resumes after that
+ * row. Any other end stays as the replica has reported it. */
 void read_result_agreed(const read_command *c, read_result *r);
 
 /* One answer out of several replicas' (same command, n >= 1): partitions in ring order, rows

@@ -15,7 +15,7 @@ typedef struct digester {
     arena scratch;
 } digester;
 
-/* A cell that has expired by now_s counts as a tombstone. */
+/* Appends a cell to the digest's input. A cell that has expired by now_s counts as a tombstone. */
 static void digest_cell(buf *out, const cell *c, const read_command *command)
 {
     const int64_t now_s = command->now_s;
@@ -117,8 +117,8 @@ static void digest_ranges(buf *out, const read_command *c, const partition *p, b
     }
 }
 
-/* `open` says that the answer has stopped in the middle of the partition. Returns whether the
- * partition has content. */
+/* Appends a partition to the digest's input, and returns whether it has content. `open` says that
+ * the answer has stopped in the middle of the partition. */
 static bool digest_partition(digester *d, const partition *p, bool open)
 {
     buf *out = &d->content;
@@ -143,9 +143,9 @@ static bool digest_partition(digester *d, const partition *p, bool open)
     return out->n > before;
 }
 
-/* Replicas with equal content may have stopped at different places, as where an index page ends at
- * a stale entry. The next read must not skip what only one of them has examined. So the digest has
- * the end of a page, wherever the content does not imply it. */
+/* Appends the end of a page to the digest's input, unless the content implies it. Replicas with
+ * equal content may have stopped at different places, as where an index page ends at a stale entry.
+ * The next read must not skip what only one of them has examined. */
 static void digest_end(buf *out, const read_command *c, const read_result *r, bool has_content)
 {
     const partition *p = &r->partitions[r->n_partitions - 1];

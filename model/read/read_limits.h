@@ -6,8 +6,8 @@
 #pragma once
 #include "model/read/read.h"
 
-/* A bit of max_bytes: the digest says where and why the answer ended. Every read that
- * compares digests sets it (coordinator/read/replica_read.c). */
+/* A flag in read_command.max_bytes, which makes the digest cover where and why the answer ended.
+ * Every read that compares digests sets it (coordinator/read/replica_read.c). */
 enum { READ_END_TOLD = 1 };
 
 /* With static_only: the static row is the first live thing, and ends the partition. */

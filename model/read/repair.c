@@ -41,8 +41,8 @@ static bool is_same_write(const cell *a, const cell *b)
            a->local_s == b->local_s;
 }
 
-/* Returns the row without the cells that may lack their values, which `theirs` must have already.
- */
+/* Returns the row without the cells whose values may have been omitted. Sets d->needs_values if
+ * `theirs` lacks one of these cells. */
 static row without_omitted(differ *d, const row *merged, const row *theirs)
 {
     row r = *merged;

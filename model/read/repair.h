@@ -8,7 +8,8 @@
 #include "model/read/read.h"
 #include "model/schema/schema.h"
 
-/* Appends one mutation for each partition that differs. They share the memory of `merged`.
- * Returns false if they are incomplete, because `merged` lacks a value that the replica needs. */
+/* Appends one mutation for each partition in which `theirs` differs from `merged`. The mutations
+ * share the memory of `merged`. Returns false if they are incomplete, because `merged` lacks a
+ * value that the replica needs. */
 bool read_result_diff(const read_command *c, const read_result *merged, const read_result *theirs,
                       arena *a, mutations *ret);

@@ -15,7 +15,7 @@
 
 enum { LARGE_VALUE_BYTES = 32 << 10 };
 
-/* Shared by the sources of one read. */
+/* Selects the large values that a read needs. All sources of the read share it. */
 typedef struct value_filter {
     const column_filter *valued;
     bool has_omitted; /* a source has omitted a value */

@@ -25,8 +25,8 @@ restore_mark restoring_read_mark(const schema_row *r, const uuid *id)
     return (restore_mark){command.n ? arena_str(r->arena, command) : NULL, x->timestamp};
 }
 
-/* The cell stays, because a tombstone could be purged before every node has seen it. The row also
- * has the id, without which a change counts as a DROP. */
+/* It empties the cell instead of deleting it, because a tombstone could be purged before every node
+ * has seen it. It also writes the id, without which a change counts as a DROP. */
 void restoring_open(const schema_edit *e, const table *t)
 {
     row_builder b = schema_edit_begin(e, "tables", t->keyspace);
@@ -39,7 +39,8 @@ void restoring_open(const schema_edit *e, const table *t)
 
 /* ---- requests ---- */
 
-/* NULL: the schema lacks the base table. */
+/* Returns the base table of a view or a CDC log, or else t itself. Returns NULL if the schema lacks
+ * the base table. */
 static const table *base_of(const schema *s, const table *t)
 {
     return t->view ? schema_table_by_id(s, &t->view->base_id) : schema_cdc_base(s, t);
@@ -51,7 +52,8 @@ bool restoring_is_closed(const schema *s, const table *t)
     return base && base->restore.command;
 }
 
-/* The restore's leader may have died at any moment, so the message covers both cases. */
+/* The restore's leader may have died at any moment, so the message covers both a running and an
+ * interrupted restore. */
 int restoring_check(const schema *s, const table *t, err_info *err)
 {
     if (!restoring_is_closed(s, t))

@@ -11,7 +11,7 @@
 
 /* Whether t is closed. A materialized view and a CDC log are closed with their base table. */
 bool restoring_is_closed(const schema *s, const table *t);
-/* For a client's request. ERR_INVALID: t is closed. */
+/* Fails with ERR_INVALID if t is closed. Call it for each client's request. */
 int restoring_check(const schema *s, const table *t, err_info *err);
 /* Appends the change that opens a base table. It ignores e->timestamp: every node writes the same
  * cells, which any DROP of the table deletes. */

@@ -264,9 +264,9 @@ typedef struct rows_sum {
     size_t bytes; /* of the same rows (schema_size.h) */
 } rows_sum;
 
-/* Of a table that a restore has created (restoring.h); zeros for any other. */
+/* The state of a table that a restore has created (restoring.h). It is zero for any other table. */
 typedef struct restore_mark {
-    const char *command; /* that resumes the restore; NULL: the table has all its rows */
+    const char *command; /* the command that resumes the restore; NULL: the table is complete */
     int64_t written_us;
 } restore_mark;
 

@@ -313,7 +313,8 @@ static void delete_name(merging *m, const char *keyspace, const char *name)
     schema_drop_table(e->schema, &t, e->timestamp - 1, e->now_s, m->arena, e->out);
 }
 
-/* A table whose rows are written again stays closed, unless either node has seen it open. */
+/* Returns the restore command of a merged table. The table stays closed, unless either node has
+ * seen it open. */
 static const char *restore_command_of(const merged_table *t)
 {
     return !t->older || t->older->restore.command ? t->newer->restore.command : NULL;

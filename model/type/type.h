@@ -130,7 +130,8 @@ const char *type_cql_name(arena *a, const type *t); /* as DESCRIBE and system_sc
  */
 const char *type_signature_name(arena *a, const type *t);
 const char *type_class_name(arena *a, const type *t); /* full org.apache... form; frozen shown */
-/* The same as Cassandra sends it to CQL clients. It differs inside tuples, and is never stored. */
+/* Returns the class name as Cassandra sends it to CQL clients. It differs from type_class_name
+ * inside tuples, and is never stored. */
 const char *type_client_class_name(arena *a, const type *t);
 
 bool type_equal(const type *a, const type *b);

@@ -68,9 +68,9 @@ static void put_cql(buf *b, const type *t, bool quote_reserved)
         buf_u8(b, '>');
 }
 
-/* Whether the parts of t go without FrozenType(...). Cassandra marks nothing inside a frozen type
- * or a tuple. Stored names must not change: they mark the fields of a tuple, and start over in a
- * vector. */
+/* Whether the parts of t are written without FrozenType(...). Cassandra marks nothing inside a
+ * frozen type or a tuple. Stored names must not change: they mark the fields of a tuple, and the
+ * marking starts again inside a vector. */
 static bool implies_frozen(const type *t, bool in_frozen, bool for_clients)
 {
     if (for_clients)

@@ -24,7 +24,8 @@ const compaction_params compaction_params_default = {
     .tombstone_interval_s = DAY_S,
     .bucket_low = 0.5,
     .bucket_high = 1.5,
-    /* Cassandra has 50 MiB for both, and so rewrites a smaller table after every three flushes. */
+    /* Cassandra uses 50 MiB for both of these sizes, and so rewrites a smaller table after every
+     * three flushes. */
     .min_sstable_bytes = 256 << 10,
     .min_split_bytes = 50 * MIB,
     .sstable_bytes = 160 * MIB,

@@ -7,7 +7,7 @@ bool option_whole(const char *text, int64_t least, int64_t most, int64_t *ret);
 /* Digits only. */
 bool option_digits(const char *text, int64_t most, int64_t *ret);
 bool option_real(const char *text, double *ret);
-/* A number and a unit, as in "64KiB" or "1.5 GB". */
+/* Parses a size with a unit, such as "64KiB" or "1.5 GB". Returns false if it is malformed. */
 bool option_size(const char *text, double *ret_bytes);
 /* As Java writes a double. */
 const char *option_real_text(arena *a, double d);

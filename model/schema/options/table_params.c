@@ -119,7 +119,7 @@ static int read_trained_zstd(options map, compression_params *p, err_info *err)
     return r;
 }
 
-/* The last three are ScyllaDB's and Cassandra 6's. */
+/* The compressor classes. The last three come from ScyllaDB and Cassandra 6. */
 static const struct compressor_class {
     const char *name;
     compression_kind kind;

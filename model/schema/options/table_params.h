@@ -82,7 +82,7 @@ typedef struct compression_params {
     int lz4_high;         /* LZ4: the level of its slow, better compressor; 0: the fast one */
     int zstd_level;       /* Zstandard: how hard it tries */
     dictionary_use dictionary;
-    uint32_t dictionary_bytes, sample_bytes; /* the most for training one; 0: the writer's choice */
+    uint32_t dictionary_bytes, sample_bytes; /* limits for training; 0: the writer chooses */
 } compression_params;
 extern const compression_params compression_params_default;
 int compression_params_parse(options map, compression_params *ret, err_info *err);
